@@ -28,7 +28,7 @@ func (s *Server) logExposure() {
 	defaults := s.safeDefaults()
 	for _, name := range defaults {
 		if !slices.Contains(s.exposure.defaults, name) {
-			s.log.Warn(exposure.SafeDefault(name, uint32(s.machine.Level())))
+			s.log.Warn(exposure.SafeDefault(name))
 		}
 	}
 	effective := *settings

@@ -22,8 +22,8 @@ type ChangeRejectedError struct{ Why string }
 
 func (e *ChangeRejectedError) Error() string { return e.Why }
 
-// Is reports the cause of the rejection, if it is ErrAwaitingFiles or ErrDisksFull. The leader may run version 0.8, and
-// sends nothing but the text, so these phrases are part of the protocol between servers.
+// Is reports the cause of the rejection, if it is ErrAwaitingFiles or ErrDisksFull. The leader sends nothing but the
+// text, so these phrases are part of the protocol between servers.
 func (e *ChangeRejectedError) Is(target error) bool {
 	switch target {
 	case ErrAwaitingFiles:

@@ -91,15 +91,9 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	if cmd, err = a.server.completeCommand(cmd, w.GetNewPassword()); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	recordsChoices := a.server.level.Load() >= uint32(chat.Level13)
 	r, err := a.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
 	if err != nil {
 		return nil, err
-	}
-	if r.Code == "" && !recordsChoices {
-		if err := a.server.saveChoice(cmd); err != nil {
-			return nil, status.Error(codes.Internal, err.Error())
-		}
 	}
 	return wire.EncodeReply(&r, ""), nil
 }

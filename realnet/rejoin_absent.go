@@ -35,7 +35,7 @@ func (s *Server) recallAbsent(cfg *replica.Config, rec *replica.Recovered) {
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
 	case isMissing && isNew:
 		_ = s.storeAbsent(nil) // without the file, the next start only waits longer
-	case isMissing: // normal at the first start after an upgrade from 0.8
+	case isMissing: // normal at the first start after an upgrade from 0.8 or earlier
 		s.log.Info("there is no " + absentName + consequence)
 		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	case err != nil:

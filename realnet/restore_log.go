@@ -37,23 +37,14 @@ func AmendStore(dir string, h *Home, commands []chat.Command) (err error) {
 	if _, err := s.Save(replica.Save{Seq: rec.Seq, Hard: &rec.Raft.Hard, Append: entries}); err != nil {
 		return err
 	}
-	rows := &rowWriter{Store: s, seq: rec.Seq}
-	if _, err := follow(context.Background(), h, rows, rec); err != nil || level >= chat.Level13 {
-		return err
-	}
-	// The previous release must be able to open this store, and can't decode the entries.
-	_, err = s.Save(replica.Save{Seq: rows.seq + 1, Compact: last.Index})
+	_, err = follow(context.Background(), h, &rowWriter{s}, rec)
 	return err
 }
 
 // rowWriter saves only a replica's rows. It keeps the imaginary configuration of follow out of a real server's store.
-type rowWriter struct {
-	replica.Store
-	seq uint64 // of the last save
-}
+type rowWriter struct{ replica.Store }
 
 func (w *rowWriter) Save(save replica.Save) (replica.Saved, error) {
-	w.seq = save.Seq
 	return w.Store.Save(replica.Save{Seq: save.Seq, Applied: save.Applied, Effects: save.Effects})
 }
 

@@ -4,12 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/netip"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +18,6 @@ import (
 	"parley/internal/server/exposure"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
-	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
 )
 
@@ -29,17 +26,16 @@ import (
 // them: it requires an invite from anyone who isn't on its own machine, and it takes daily backups if it can be reached
 // from a network.
 //
-// Only the server that receives a request knows where it came from, so none of this is part of chat.State.Apply, and
-// it applies at every feature level. A choice is recorded in one of three places: in Birth.Chosen when the cluster is
-// created, in the replicated state from level chat.Level13, and below that level in a file on the server where the
-// operator ran the command.
+// Only the server that receives a request knows where it came from, so none of this is part of chat.State.Apply. A
+// choice is recorded in Birth.Chosen when the cluster is created, and in the replicated state afterwards.
 
+// choicesName is the file in which release 0.9 recorded the choices that an operator made on this server below feature
+// level 13. It is only read.
 const choicesName = "chosen-settings.json"
 
 // choices tracks which of the unsafe settings are deliberate.
 type choices struct {
-	mu       sync.Mutex                     // held while local is saved
-	local    atomic.Pointer[[]string]       // names of the settings in choicesName
+	local    []string                       // names of the settings in choicesName; constant after loadChoices
 	unchosen atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
 }
 
@@ -48,38 +44,14 @@ type unsafeDefaults struct{ openRegistration, noBackups bool }
 
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
 func (s *Server) loadChoices() {
-	var names []string
 	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName), bounded.Record)
 	if err == nil {
-		err = json.Unmarshal(text, &names)
+		err = json.Unmarshal(text, &s.choices.local)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.log.Warn("cannot read "+choicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
 	}
-	s.choices.local.Store(&names)
 	s.choices.unchosen.Store(&unsafeDefaults{openRegistration: !s.home.Settings.OpenAuth})
-}
-
-// saveChoice records an operator's command on this server if it chooses an unsafe value. It is needed only for a
-// command that was applied below level chat.Level13.
-func (s *Server) saveChoice(cmd chat.Command) error {
-	set, ok := cmd.(chat.Set)
-	if !ok || !exposure.NeedsChoice(set) {
-		return nil
-	}
-	s.choices.mu.Lock()
-	defer s.choices.mu.Unlock()
-	names := *s.choices.local.Load()
-	if slices.Contains(names, set.Name) {
-		return nil
-	}
-	names = append(slices.Clone(names), set.Name)
-	text, _ := json.Marshal(names) // strings always encode
-	if err := datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName), append(text, '\n')); err != nil {
-		return fmt.Errorf("record the choice of %s on this server: %w", set.Name, err)
-	}
-	s.choices.local.Store(&names)
-	return nil
 }
 
 // findUnchosen evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
@@ -90,7 +62,7 @@ func (s *Server) findUnchosen(state *chat.State) unsafeDefaults {
 		return unsafeDefaults{}
 	}
 	isChosen := func(name string) bool {
-		return state.IsExplicitlySet(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(*s.choices.local.Load(), name)
+		return state.IsExplicitlySet(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(s.choices.local, name)
 	}
 	return unsafeDefaults{
 		openRegistration: exposure.AdmitsAnyone(set) && !isChosen(exposure.Registration),

@@ -79,8 +79,7 @@ func TestEmailAddressAndReset(t *testing.T) {
 	p.as("new", 0, "reset --password-stdin "+relay.Next(t).Link())
 	p.stdin = "second password\nthird password\n"
 	p.prints("new", 0, "passwd --password-stdin", "reset links go to bob@example.test")
-	p.stdin = "third password\nfourth password\n"
-	p.prints("new", 0, "passwd --password-stdin --hold-scheduled", "removed the email address bob@example.test")
+	p.as("new", 0, "email remove")
 	p.prints("new", 0, "email", `address: +none`)
 }
 

@@ -342,7 +342,7 @@ func TestSendPhotoWithLocation(t *testing.T) {
 	p.write("p.jpg", p.stdin)
 	p.play([]step{
 		{"ada", 0, "send #ops --file $D/p.jpg --id k", `removed the location .* "p.jpg"; --keep-location`},
-		{"ada", 0, "send #ops --file - --name p.jpg --remove-location --id k", "removed the location"},
+		{"ada", 0, "send #ops --file - --name p.jpg --id k", "removed the location"},
 		{"bob", 0, "download #ops last -o -", "!" + geotagtest.Place},
 		{"ada", 0, "send #ops --file $D/p.jpg --keep-location", "!location"},
 		{"bob", 0, "download #ops last -o -", geotagtest.Place},

@@ -30,7 +30,7 @@ func TestHoldScheduledAndResume(t *testing.T) {
 	}
 
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
-	p.prints("ada", 0, "user logout bob --hold-scheduled", "held 1 scheduled item")
+	p.prints("ada", 0, "user logout bob", "held 1 scheduled item")
 	p.prints("ada", 0, "later hold bob --json", `"t":"hold","name":"bob","held":0`)
 }
 

@@ -23,8 +23,7 @@ import (
 )
 
 // Each script runs the real main against its own server. The server requires passwords if the script's name contains
-// "password", and runs at the newest feature level unless the name contains "level12". In addition to testscript's
-// commands, a script can use these:
+// "password". In addition to testscript's commands, a script can use these:
 //
 //	as NAME CODE ARGS…  run parley ARGS with NAME's own directories, and require the exit code CODE
 //	server stop|start   stop or restart the server
@@ -61,11 +60,7 @@ func setUpScript(env *testscript.Env) error {
 	if err := makeFilesPrivate(env.WorkDir); err != nil {
 		return err
 	}
-	s, err := startServers(t, env.WorkDir, 1, !strings.Contains(name, "password"), nil, func(b *realnet.Birth) {
-		if strings.Contains(name, "level12") {
-			b.Level = chat.Level12
-		}
-	})
+	s, err := startServers(t, env.WorkDir, 1, !strings.Contains(name, "password"), nil)
 	if err != nil {
 		return err
 	}

@@ -122,14 +122,14 @@ func TestResetFactorsHoldsScheduled(t *testing.T) {
 	r.script("desk", exit.OK, "send root --at 2h --zone UTC pay", "")
 	r.script("root", exit.OK, "send ada --at 2h --zone UTC lunch", "")
 
-	r.script("root", exit.Refused, "user reset-factors root --password-stdin --hold-scheduled", "another administrator")
+	r.script("root", exit.Refused, "user reset-factors root --password-stdin", "another administrator")
 	r.script("root", exit.OK, "later", "  scheduled  ")
 
 	r.script("root", exit.OK, "user reset-factors ada --password-stdin --keep-created", "Reset ada's 2FA")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 	r.script("laptop", exit.OK, "later", "  scheduled  ")
 
-	r.script("root", exit.OK, "user reset-factors ada --password-stdin --hold-scheduled", "held 1 scheduled item")
+	r.script("root", exit.OK, "user reset-factors ada --password-stdin", "held 1 scheduled item")
 	r.script("laptop", exit.Refused, "whoami", "signed out by the administrator root")
 	r.script("laptop", exit.OK, "login ada --password-stdin", render.LoginDone)
 	r.script("laptop", exit.OK, "later", "someone else may have had access")

@@ -48,7 +48,7 @@ func TestOperatorManagesBots(t *testing.T) {
 	o.sees("bot set nobody backlog all", cli.ExitNo, "no bot with that name exists")
 	o.sees("bot list --json", cli.ExitOK, `"settings":{"repeat_window_sec":120,"backlog_sec":900}`)
 	o.sees("bot revoke echo", cli.ExitOK, "Revoked the token of echo")
-	o.sees("bot revoke echo --hold-scheduled", cli.ExitOK, "Revoked the token of echo")
+	o.sees("bot revoke echo --keep-created", cli.ExitOK, "Revoked the token of echo")
 	o.sees("bot list", cli.ExitOK, "echo member offline no 0")
 	logsIn(second, replica.BadPassword)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -76,8 +77,8 @@ func askPage(t *testing.T, page, name, header string) string {
 	return string(body)
 }
 
-// Below the feature level that records choices, every server rejects an uninvited sign-up that has passed through a
-// proxy, until the operator chooses open registration on that server. Sign-ups on loopback are unaffected.
+// Every server rejects an uninvited sign-up that has passed through a proxy, until open registration is chosen. A choice
+// that 0.9 has recorded in a file counts on that server. Sign-ups on loopback are unaffected.
 func TestRemoteSignUpNeedsAChoice(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -85,8 +86,7 @@ func TestRemoteSignUpNeedsAChoice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := realnettest.Start(t, realnettest.Options{NoSearch: true, Web: site.Serve, Tuning: realnettest.Patient,
-		Older: func(int) bool { return true }})
+	c := realnettest.Start(t, realnettest.Options{NoSearch: true, Web: site.Serve, Tuning: realnettest.Patient})
 	follower := (c.Leader() + 1) % 3
 	count := 0
 	signsUp := func(i int, header string, want bool) {
@@ -110,8 +110,10 @@ func TestRemoteSignUpNeedsAChoice(t *testing.T) {
 	}
 	signUp(t, "local", c.Addresses())
 
-	operator{t: t, dir: c.Dir(follower)}.sees("set registration open", cli.ExitOK, "on every other server")
 	c.Stop(follower)
+	if err := os.WriteFile(filepath.Join(c.Dir(follower), "chosen-settings.json"), []byte(`["registration"]`), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	c.Restart(follower)
 	c.Until("the restarted web app", func() bool { return !c.Status(follower).GetWebPending() })
 	signsUp(follower, proxied, true)

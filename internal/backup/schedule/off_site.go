@@ -83,7 +83,7 @@ func (s *Service) watchOffSite(ctx context.Context, isExpected func() bool) {
 	}
 }
 
-// recordOffSite turns the setting on. If that fails, for example below feature level 13, watchOffSite tries again.
+// recordOffSite turns the setting on. If that fails, watchOffSite tries again.
 func recordOffSite(ctx context.Context, data string) {
 	ctx, cancel := context.WithTimeout(ctx, majorityTimeout)
 	defer cancel()

@@ -42,26 +42,17 @@ const (
 	Backups      = "backup-every"
 )
 
-// NeedsChoice reports whether set selects a value that applies on a network only if someone has chosen it.
-func NeedsChoice(set chat.Set) bool {
-	return set == chat.Set{Name: Registration, Value: "open"} || set == chat.Set{Name: Backups, Value: "off"}
-}
-
 // SafeDefault explains what a server does because nobody has chosen the value of a setting, and names the commands that
-// choose one. level is the active feature level.
-func SafeDefault(setting string, level uint32) string {
-	where := ""
-	if level < uint32(chat.Level13) {
-		where = " on every server"
-	}
+// choose one.
+func SafeDefault(setting string) string {
 	if setting == Registration {
 		return "people on other machines need an invite to sign up, because nobody has chosen open registration. " +
 			"To keep it that way, run `parleyd set registration invite`. " +
-			"To let anyone sign up, run `parleyd set registration open`" + where
+			"To let anyone sign up, run `parleyd set registration open`"
 	}
 	return "daily backups are on, because the cluster is on a network and nobody has chosen to turn them off. " +
 		"They keep erased text for a week by default. To keep them, run `parleyd set backup-every 1d`. " +
-		"To turn them off, run `parleyd set backup-every off`" + where
+		"To turn them off, run `parleyd set backup-every off`"
 }
 
 // IsPublicURL reports whether webURL names a host other than this machine.

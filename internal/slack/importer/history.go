@@ -87,17 +87,12 @@ func (p *plan) withHistoryLimits(t *target, finish chat.FinishImport) chat.Comma
 	return cmd
 }
 
-// checkHistoryLimits fails if the cluster can't keep the history of a new private room hidden, and reports the rooms
-// whose members lose access because the export doesn't say what they could read.
-func (r *importRun) checkHistoryLimits() error {
+// reportUnknownReaders reports the private rooms whose members lose access to the history, because the export doesn't
+// say what they could read.
+func (r *importRun) reportUnknownReaders() error {
 	for _, t := range r.targets {
 		if !t.limitsHistory() || t.imported.Public || t.current.SharedHistory {
 			continue
-		}
-		if !t.imported.Done && r.site.Level < chat.Level13 {
-			return newImportError("run parleyd upgrade, then import again",
-				"nothing was imported: hiding the history of %s from later members needs feature level %d",
-				t.shownName(), chat.Level13)
 		}
 		access := r.historyAccessOf(t)
 		isUnknown := func(who *person) bool {

@@ -59,15 +59,6 @@ func TestHiddenHistoryStaysHidden(t *testing.T) {
 	wantAll(t, newCluster(t).imports(board(adaAndBob, "", records...), Options{}).shown(), "parley room share board")
 }
 
-// A cluster that can't hide a history imports nothing.
-func TestHiddenHistoryNeedsTheLevel(t *testing.T) {
-	c := newClusterAt(t, chat.Level12)
-	_, err := c.try(board(adaAndBob, "", record(1, "U1", "a")), Options{})
-	if err == nil || !strings.Contains(err.Error(), "feature level 13") || c.s.Len() != 0 {
-		t.Errorf("error %v, and %d accounts", err, c.s.Len())
-	}
-}
-
 // A later export shows a new member no message from before they joined.
 func TestLaterExportKeepsHistoryHidden(t *testing.T) {
 	a := record(1, "U1", "a")

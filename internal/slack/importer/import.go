@@ -75,7 +75,7 @@ const (
 // result back. It can be interrupted at any point, and the next call resumes from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &importRun{Options: o, ctx: ctx, cluster: to, mode: importing}
-	return r.runSteps(x, r.checkDownloadToken, r.checkHistoryLimits, r.confirmWarnings, r.recordImport, r.createAccounts,
+	return r.runSteps(x, r.checkDownloadToken, r.reportUnknownReaders, r.confirmWarnings, r.recordImport, r.createAccounts,
 		r.syncAccess, r.importMessagesWithRetry, r.addLateMembers, r.finishAll, r.enableAutoJoin,
 		r.importUserGroups, r.importEmoji, r.verifyImport)
 }
@@ -84,7 +84,7 @@ func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, er
 // succeeds.
 func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &importRun{Options: o, ctx: ctx, cluster: to, mode: planning}
-	return r.runSteps(x, r.checkDownloadToken, r.checkHistoryLimits, r.confirmWarnings, r.createAccounts, r.syncAccess,
+	return r.runSteps(x, r.checkDownloadToken, r.reportUnknownReaders, r.confirmWarnings, r.createAccounts, r.syncAccess,
 		r.importMessagesWithRetry, r.addLateMembers, r.enableAutoJoin,
 		r.importUserGroups, r.importEmoji)
 }
@@ -122,9 +122,7 @@ func (r *importRun) runSteps(x *Export, steps ...func() error) (*Report, error) 
 // readSite fetches the site, which is the cluster's summary of its accounts, conversations and earlier imports.
 func (r *importRun) readSite() (site chat.ImportSite, err error) {
 	if r.cluster == nil {
-		site = chat.New(chat.DefaultSettings()).ImportSite()
-		site.Level = chat.NewestLevel
-		return site, nil
+		return chat.New(chat.DefaultSettings()).ImportSite(), nil
 	}
 	ctx, stop := context.WithTimeout(r.ctx, callTimeout)
 	defer stop()
@@ -151,7 +149,6 @@ func (r *importRun) refreshSite() error {
 	if err != nil {
 		return err
 	}
-	site.Level = r.site.Level // keep one feature level for the whole run
 	r.setSite(site)
 	for _, t := range r.targets {
 		if !r.loadTargetState(t) && t.id != 0 {

@@ -90,9 +90,6 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 			if err == nil && c.DisplayName != "" {
 				s.setDisplayName(ctx, c.DisplayName)
 			}
-			if err == nil && c.Enrolment != nil && !c.Signup {
-				s.EndPasswordOnlyDevices(ctx)
-			}
 			return reply, err
 		}
 	}

@@ -43,23 +43,17 @@ func (c Cluster) Consequences(b *chat.Belongings, change AccessChange) (lines []
 	}
 	offboard := command("user offboard " + b.Name + " --to NAME")
 	hooks := hookNames(b)
-	switch {
-	case b.Suspended:
+	if b.Suspended {
 		say(hooks != "" && change >= Deletion,
 			"These webhooks will be permanently revoked with the account: %s. To transfer them first: %s", hooks, offboard)
-	case c.pauses():
+	} else {
 		say(hooks != "" && change >= Deletion,
 			"These webhooks will be paused: %s. To give one a new owner and URL: parley hook take ROOM NAME --new-url", hooks)
-	default:
-		say(hooks != "" && change >= Deletion, "These webhooks will keep working: %s. To revoke them: %s", hooks, offboard)
-	}
-	tokens := "These bots will lose their tokens: %s. To issue a new token: %s"
-	if !c.pauses() {
-		tokens = "The tokens of these bots will keep working: %s. To replace one: %s"
 	}
 	say(change >= Suspension && ownerlessRooms(b) != "",
 		"These rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerlessRooms(b))
-	say(change >= Deletion && len(b.Bots) > 0, tokens, list(b.Bots), command("bot token NAME"))
+	say(change >= Deletion && len(b.Bots) > 0, "These bots will lose their tokens: %s. To issue a new token: %s",
+		list(b.Bots), command("bot token NAME"))
 	say(change == Suspension && len(b.UserGroups) > 0,
 		"These user groups still include %s, who is not notified of their mentions: %s",
 		b.Name, list(b.UserGroups))

@@ -26,7 +26,6 @@ confirmation, and then makes all these changes atomically:
             No one is added to a room.
   webhooks  Webhooks are paused, because NAME knows their URLs. They are
             transferred to the --to user, who is told how to get new URLs.
-            Below feature level 13, they are revoked instead.
   invites   Other people's shared invites are revoked, because NAME could use
             them to rejoin. The command shows how to replace each of them.
   bots      Bot tokens that were issued to NAME are revoked, and those bots'

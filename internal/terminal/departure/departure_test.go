@@ -60,7 +60,7 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 // Whoever suspends, offboards or deletes somebody learns which user groups lose them.
 func TestUserGroupsAreNamed(t *testing.T) {
 	b := &chat.Belongings{Name: "lea", UserGroups: []string{"oncall"}}
-	c := Cluster{Level: chat.Level13, Command: strings.Clone}
+	c := Cluster{Command: strings.Clone}
 	for want, lines := range map[string][]string{
 		"will no longer include lea":                    Plan(b, chat.Offboard{}),
 		"who is not notified of their mentions: oncall": c.Consequences(b, Suspension),

@@ -36,32 +36,6 @@ func RoomList(words []string) []string {
 	return each(names, func(name string) string { return wire.NormalizeRoomName("#" + strings.TrimPrefix(name, "#")) })
 }
 
-// Rooms returns the value for chat.SetRole.Rooms, which older feature levels don't accept.
-func (c Cluster) Rooms(kept []string) string {
-	if !c.pauses() {
-		return ""
-	}
-	return strings.Join(kept, ",")
-}
-
-// UnwantedRooms returns the rooms that the account is in and that kept doesn't name.
-func UnwantedRooms(b *chat.Belongings, kept []string) []string {
-	return slices.DeleteFunc(slices.Clone(b.MemberOf), func(room string) bool {
-		return slices.ContainsFunc(kept, func(name string) bool { return strings.EqualFold(name, room) })
-	})
-}
-
-// StillInRooms returns the note for a new guest below feature level chat.Level13, where a change of role doesn't
-// remove anyone from a room.
-func (c Cluster) StillInRooms(name string) []string {
-	if c.pauses() {
-		return nil
-	}
-	return []string{fmt.Sprintf(
-		"%s may still be in other rooms, because removing a guest from all of them requires feature level 13. An owner can run parley room remove ROOM %[1]s",
-		name)}
-}
-
 func roomNames(visible []string, hidden int) string {
 	names := slices.Clone(visible)
 	if hidden > 0 {

@@ -19,15 +19,14 @@ them, and says how to restore each. For a routine change, pass --keep-created.`
 const PasskeyHelp = `Passkeys work without the password, so they are removed too, unless you pass
 --keep-created.`
 
-// The names of the flags. HoldFlag only states the default, and is accepted because scripts pass it.
+// The names of the flags.
 const (
 	KeepCreatedFlag = "keep-created"
 	KeepEmailFlag   = "keep-email"
-	HoldFlag        = "hold-scheduled"
 )
 
 // KeepFlags holds the opt-outs of a command that revokes access to an account.
-type KeepFlags struct{ Created, Email, Hold bool }
+type KeepFlags struct{ Created, Email bool }
 
 // Add adds the flags to fl. withEmail is false for a command that can't keep an email address.
 func (k *KeepFlags) Add(fl *pflag.FlagSet, withEmail bool) {
@@ -35,13 +34,11 @@ func (k *KeepFlags) Add(fl *pflag.FlagSet, withEmail bool) {
 	if withEmail {
 		fl.BoolVar(&k.Email, KeepEmailFlag, false, "keep the account's email address, whichever device added it")
 	}
-	fl.BoolVar(&k.Hold, HoldFlag, false, "hold scheduled messages for review (the default)")
-	fl.Lookup(HoldFlag).Hidden = true
 }
 
-// Keep returns what the flags keep. If they contradict each other, the safer one wins.
+// Keep returns what the flags keep.
 func (k KeepFlags) Keep() (keep chat.Keep) {
-	if k.Created && !k.Hold {
+	if k.Created {
 		keep |= chat.KeepCreated
 	}
 	if k.Email {

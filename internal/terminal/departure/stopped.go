@@ -24,11 +24,6 @@ type RevocationEffects struct {
 	LeftRooms       []string             `json:"left_rooms,omitempty"`
 	LeftOtherRooms  int                  `json:"left_other_rooms,omitempty"` // private rooms that the asker can't see
 
-	// The next three fields are set only below feature level chat.Level13, which can't pause anything.
-	SuspendedHooks []hookJSON `json:"suspended_hooks,omitempty"` // refused while their holder is suspended
-	WorkingHooks   []hookJSON `json:"working_hooks,omitempty"`
-	WorkingBots    []string   `json:"working_bots,omitempty"`
-
 	Unchecked bool `json:"unchecked,omitempty"` // the cluster didn't say what has stopped
 
 	name    string
@@ -109,8 +104,6 @@ func (s RevocationEffects) hookNotes() (lines []string) {
 	}
 	add(s.PausedHooks, "paused the webhook %s. To give it a new URL: parley hook take %s --new-url. To keep the old URL: parley hook resume %[2]s")
 	add(s.RevokedHooks, "revoked the webhook %s. To replace it: parley hook create %s")
-	add(s.SuspendedHooks, "the webhook %s is disabled while its owner is suspended. To give it a new URL: parley hook take %s --new-url")
-	add(s.WorkingHooks, "the webhook %s still works, because pausing it requires feature level 13. To replace its URL: parley hook take %s --new-url")
 	return lines
 }
 
@@ -121,11 +114,6 @@ func (s RevocationEffects) botNotes() (lines []string) {
 	}
 	for _, bot := range s.RevokedBots {
 		lines = append(lines, fmt.Sprintf("revoked the token of the bot %s. To give it a new token: %s",
-			bot, s.command("bot token "+bot)))
-	}
-	for _, bot := range s.WorkingBots {
-		lines = append(lines, fmt.Sprintf(
-			"the token of the bot %s still works, because pausing it requires feature level 13. To replace it: %s",
 			bot, s.command("bot token "+bot)))
 	}
 	return lines

@@ -330,8 +330,6 @@ func hookListNotes(hooks []chat.Hook) []string {
 		return []string{"There are no webhooks."}
 	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.Paused != 0 }):
 		return []string{"To give a paused webhook a new URL, run parley hook take ROOM ID. To keep its URL, run parley hook resume ROOM ID."}
-	case slices.ContainsFunc(hooks, func(h chat.Hook) bool { return h.MakerSuspended }):
-		return []string{"To take over a suspended user's webhook, run parley hook take ROOM ID."}
 	}
 	return nil
 }

@@ -65,6 +65,5 @@ func hooksOfLeaver(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) (
 	if err == nil && !room.Private {
 		return stopped
 	}
-	access, _ := s.Access(ctx) // if no server responds, the change fails too
-	return access.LeavingRoom(theirs)
+	return departure.LeavingRoom(theirs)
 }

@@ -68,7 +68,7 @@ read it from standard input.`,
 	}
 	cmd.Flags().StringArrayVar(&e.paths, "file", nil, "attach a `FILE` (repeatable)")
 	cmd.Flags().StringArrayVar(&e.remove, "remove-file", nil, "remove the attachment called `NAME` (repeatable)")
-	locationFlags(cmd, &e.keepLocation)
+	addKeepLocationFlag(cmd, &e.keepLocation)
 	return cmd
 }
 
@@ -102,7 +102,7 @@ func handleLaterEditLine(d *linemode.Dialogue, c linemode.Call, id, rest string)
 // parseLine parses the line after the ID and reports whether it specifies a change. A lone -- sets an empty text.
 func (e *scheduledEdit) parseLine(rest string) (ok bool) {
 	if first, _ := linemode.CutWord(rest); !slices.Contains(
-		[]string{"--", "--file", "--remove-file", "--keep-location", "--remove-location"}, first,
+		[]string{"--", "--file", "--remove-file", "--keep-location"}, first,
 	) {
 		e.text = rest
 		e.hasText = true
@@ -111,7 +111,7 @@ func (e *scheduledEdit) parseLine(rest string) (ok bool) {
 	words, text, whole := linemode.CutPaths(rest)
 	e.text = text
 	e.hasText = text != "" || len(words) == 0
-	words, e.keepLocation = cutLocationFlags(words)
+	words, e.keepLocation = cutFlag(words, "--keep-location")
 	list := &e.paths
 	for _, word := range words {
 		switch word {

@@ -129,7 +129,7 @@ func handleScheduleLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action
 		o.at = typedTime{text: at}
 		paths, o.Body, whole = linemode.CutPaths(files)
 	}
-	paths, keepLocation := cutLocationFlags(paths)
+	paths, keepLocation := cutFlag(paths, "--keep-location")
 	paths, _ = cutFlag(paths, "--file") // --file may be repeated, as in a shell
 	switch {
 	case o.To == "":

@@ -405,7 +405,6 @@ func listActions(limit int, all string) cluster.Job {
 		actions, more, err := fetchActions(ctx, s, limit)
 		var rows [][]string
 		for _, a := range actions {
-			a.Text = chat.CurrentWording(a.Text) // a 0.8 server sends the stored text
 			r.Add(actionJSON{1, "action", a.Index, render.TimeJSON(a.Date), a.By, a.By == "", a.Kind, a.Text}, "")
 			by := cmp.Or(safe.Text(a.By), "an operator") // unambiguous: account names have no spaces
 			rows = append(rows, []string{time.UnixMilli(a.Date).Format("2006-01-02 15:04"), by, safe.Text(a.Text)})

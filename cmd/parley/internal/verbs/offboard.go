@@ -53,7 +53,6 @@ func offboardCommand(a *app.App) *cobra.Command {
 
 // offboarding holds the information gathered before offboarding a user.
 type offboarding struct {
-	access     departure.Cluster
 	belongings *chat.Belongings
 	cmd        chat.Offboard
 	botHooks   departure.BotHooks
@@ -81,15 +80,15 @@ func lookUpOffboarding(
 	if err != nil {
 		return nil, problem.Usage("%v", err)
 	}
-	access, err := s.Access(ctx)
+	policy, err := s.Policy(ctx)
 	if err != nil {
 		return nil, err
 	}
 	cmd.To = to
-	cmd = access.PlanOffboarding(b, cmd)
+	cmd = departure.RefuseOwnAddress(b, cmd, policy.SignInPage != "")
 	namesake, err := checkHandover(ctx, s, cmd)
 	ofBots := departure.FindBotHooks(ctx, b, s.Belongings)
-	return &offboarding{access, b, cmd, ofBots, findReentryRoutes(ctx, s, b), namesake}, err
+	return &offboarding{b, cmd, ofBots, findReentryRoutes(ctx, s, b), namesake}, err
 }
 
 func (f *offboarding) object() belongingsJSON {
@@ -157,17 +156,17 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 	before := f.belongings
 	cmd := f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		watch := f.access.TrackChange(ctx, cmd.Name)
-		reply, err := s.SubmitAndWait(ctx, f.access.Offboarding(cmd), problem.Details{Name: cmd.Name})
+		watch := s.Access().TrackChange(ctx, cmd.Name)
+		reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: cmd.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		stopped, failed := watch.FinishOffboarding(ctx, cmd)
-		if failed == nil && endInvites {
-			failed = revokeInvites(ctx, s, f.reentry.Invites)
-		}
+		stopped := watch.FinishOffboarding(ctx, cmd)
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
 		r := cluster.CommittedResult(reply, offboardedJSON{account, reply.Result.Discarded}, "Offboarded "+safe.Text(cmd.Name)+".")
+		if endInvites {
+			r.Failed = revokeInvites(ctx, s, f.reentry.Invites)
+		}
 		var notes []string
 		if cmd.KeepTokens {
 			notes = append(notes, f.botHooks.Notes(cmd.Name, parleyCommandLine)...)
@@ -176,7 +175,7 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 			notes = append(notes, departure.HeldNote(held))
 		}
 		r.Notes = safeLines(append(departure.ManualSteps(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
-		return withStopped(s, r, stopped, failed), nil
+		return withStopped(s, r, stopped), nil
 	}
 }
 
@@ -208,11 +207,7 @@ func consequences(ctx context.Context, s *cluster.Session, name string, change d
 }
 
 func consequencesFor(ctx context.Context, s *cluster.Session, b *chat.Belongings, change departure.AccessChange) []string {
-	access, err := s.Access(ctx)
-	if err != nil { // the change doesn't depend on its notes
-		return nil
-	}
-	notes := access.Consequences(b, change)
+	notes := s.Access().Consequences(b, change)
 	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
 		notes = append(notes, findReentryRoutes(ctx, s, b).Notes(b.Name, false, parleyCommandLine)...)
 	}

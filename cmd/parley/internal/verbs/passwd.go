@@ -25,7 +25,6 @@ func passwdCommand(a *app.App) *cobra.Command {
 	pw := &passwords{app: a}
 	o := passwordChange{revocation: &revocation{setsPassword: true}}
 	var proof cluster.Proof
-	var closeOthers bool
 	cmd := &cobra.Command{
 		Args: args(cobra.NoArgs),
 		Long: `Change your password and sign out your other devices. With --password-stdin or
@@ -38,9 +37,6 @@ that would stop, and are asked whether to keep them.
 
 ` + departure.PasskeyHelp,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.keepDevices && (closeOthers || o.flags.Hold) {
-				return problem.Usage("--keep-devices cannot be combined with --close-others or --hold-scheduled")
-			}
 			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 				current, next, err := readPasswordChange(ctx, s, pw)
 				if err == nil {
@@ -60,8 +56,6 @@ that would stop, and are asked whether to keep them.
 	pw.flags(cmd.Flags())
 	proofFlags(cmd, &proof)
 	cmd.Flags().BoolVar(&o.keepDevices, "keep-devices", false, "keep your other devices signed in")
-	cmd.Flags().BoolVar(&closeOthers, "close-others", false, "sign out your other devices (the default)")
-	cmd.Flags().Lookup("close-others").Hidden = true
 	return o.addTo(cmd, true)
 }
 
@@ -121,19 +115,9 @@ func (o passwordChange) submit(current, next string) revoker {
 				r.Notes = []string{"signed out " + format.Count(others, "other device") + "; sign in there with the new password"}
 			}
 			r.Notes = append(r.Notes, inviteNotes()...)
-			if o.flags.Hold && !o.flags.Email {
-				removeEmailAfterTheft(ctx, s)
-			}
 			return r, nil
 		}
 	}
-}
-
-// removeEmailAfterTheft removes even an address that this device added, because --hold-scheduled says that the password
-// was stolen.
-func removeEmailAfterTheft(ctx context.Context, s *cluster.Session) {
-	_, err := removeEmail("")(ctx, s)
-	s.Warn(s.Complete("your email address may remain; check it with parley email"), err)
 }
 
 // countOtherDevices returns the number of the account's other devices, or 0 if the lookup fails.

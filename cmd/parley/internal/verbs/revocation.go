@@ -13,7 +13,6 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/departure"
-	"parley/internal/terminal/safe"
 )
 
 // A command that revokes access to an account also stops what an intruder may have created with it. This file wraps
@@ -42,63 +41,39 @@ func cutKeepFlags(line string) ([]string, *revocation) {
 	words := strings.Fields(line)
 	words, v.flags.Created = cutFlag(words, "--"+departure.KeepCreatedFlag)
 	words, v.flags.Email = cutFlag(words, "--"+departure.KeepEmailFlag)
-	words, v.flags.Hold = cutFlag(words, "--"+departure.HoldFlag)
 	return words, v
 }
 
 // job returns the job that revokes access to the named account, or to the user's own if name is empty.
 func (v *revocation) job(name string, revoke revoker) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		account := cmp.Or(name, s.Profile.Device.Account)
-		c, err := s.Access(ctx)
-		if err != nil {
-			return cluster.JobResult{}, err
-		}
 		keep := v.flags.Keep()
-		watch := c.TrackChange(ctx, account)
-		r, err := revoke(c.Keep(keep))(ctx, s)
+		watch := s.Access().TrackChange(ctx, cmp.Or(name, s.Profile.Device.Account))
+		r, err := revoke(keep)(ctx, s)
 		switch {
 		case isOutcomeUnknown(err):
-			return cluster.JobResult{Failed: err, Notes: unconfirmedNotes(c, watch.Before, account, keep)}, nil
+			return cluster.JobResult{Failed: err, Notes: unconfirmedNotes(watch.Before, keep)}, nil
 		case err != nil:
 			return r, err
 		case r.Failed != nil:
-			r.Notes = append(r.Notes, unconfirmedNotes(c, watch.Before, account, keep)...)
+			r.Notes = append(r.Notes, unconfirmedNotes(watch.Before, keep)...)
 			return r, nil
 		}
-		stopped, err := watch.FinishRevocation(ctx, keep)
-		if err != nil {
-			r.Notes = append(r.Notes, "access is revoked, but scheduled messages or an email address may remain. "+
-				"To retry: "+signOutCommand(name))
-		}
-		return withStopped(s, r, stopped, err), nil
+		return withStopped(s, r, watch.FinishRevocation(ctx)), nil
 	}
-}
-
-func signOutCommand(name string) string {
-	if name == "" {
-		return "parley device end others"
-	}
-	return "parley user logout " + name
 }
 
 // unconfirmedNotes says what will happen if a revocation whose outcome is unknown takes effect.
-func unconfirmedNotes(c departure.Cluster, b *chat.Belongings, name string, keep chat.Keep) []string {
+func unconfirmedNotes(b *chat.Belongings, keep chat.Keep) []string {
 	created := departure.RevocableLines(b)
-	switch {
-	case keep&chat.KeepCreated != 0:
-		return nil
-	case c.Level < chat.Level13:
-		return []string{"nothing is held yet. Once this change is confirmed, run: parley later hold " + safe.Text(name)}
-	case len(created) == 0:
+	if keep&chat.KeepCreated != 0 || len(created) == 0 {
 		return nil
 	}
 	return safeLines([]string{"once this change is confirmed, it also stops " + strings.Join(created, ", ")})
 }
 
-// withStopped adds what has stopped to a result. err is the error of a follow-up command.
-func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.RevocationEffects, err error) cluster.JobResult {
-	r.Failed = cmp.Or(r.Failed, err)
+// withStopped adds what has stopped to a result.
+func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.RevocationEffects) cluster.JobResult {
 	if stopped.IsZero() {
 		return r
 	}

@@ -27,19 +27,12 @@ type keepQuestion struct {
 }
 
 // questions returns the questions that the flags haven't answered yet.
-func (v *revocation) questions(ctx context.Context, s *cluster.Session) (list []keepQuestion, _ error) {
-	if v.flags.Hold {
-		return nil, nil
-	}
-	c, err := s.Access(ctx)
-	if err != nil {
-		return nil, err
-	}
-	b := c.Belongings(ctx, s.Profile.Device.Account)
+func (v *revocation) questions(ctx context.Context, s *cluster.Session) (list []keepQuestion) {
+	b := s.Belongings(ctx, s.Profile.Device.Account)
 	if b == nil {
-		return nil, nil
+		return nil
 	}
-	if lines := describeCreated(ctx, s, c, b, v.setsPassword); len(lines) > 0 && !v.flags.Created {
+	if lines := describeCreated(ctx, s, b, v.setsPassword); len(lines) > 0 && !v.flags.Created {
 		list = append(list, keepQuestion{lines,
 			"Keep them? Answer y only if no one else had access, or they will be stopped.", &v.flags.Created})
 	}
@@ -49,13 +42,11 @@ func (v *revocation) questions(ctx context.Context, s *cluster.Session) (list []
 			" can reset your password, and another device may have added it. It will be removed."}
 		list = append(list, keepQuestion{lines, "Keep this address? Answer y only if it is yours.", &v.flags.Email})
 	}
-	return list, nil
+	return list
 }
 
 // describeCreated returns a heading and the list of what a revocation would stop, or nil if that is nothing.
-func describeCreated(
-	ctx context.Context, s *cluster.Session, c departure.Cluster, b *chat.Belongings, withPasskeys bool,
-) []string {
+func describeCreated(ctx context.Context, s *cluster.Session, b *chat.Belongings, withPasskeys bool) []string {
 	var lines []string
 	items, err := s.Scheduled(ctx)
 	for _, one := range items {
@@ -68,11 +59,9 @@ func describeCreated(
 	if err == nil {
 		others.Scheduled = 0
 	}
-	if c.Level >= chat.Level13 {
-		lines = append(lines, safeLines(departure.RevocableLines(&others))...)
-		if withPasskeys && b.Passkeys > 0 {
-			lines = append(lines, describePasskeys(ctx, s, b.Passkeys)...)
-		}
+	lines = append(lines, safeLines(departure.RevocableLines(&others))...)
+	if withPasskeys && b.Passkeys > 0 {
+		lines = append(lines, describePasskeys(ctx, s, b.Passkeys)...)
 	}
 	if len(lines) == 0 {
 		return nil
@@ -101,13 +90,14 @@ func (v *revocation) ask(ctx context.Context, s *cluster.Session) error {
 	if !s.CanAsk() {
 		return nil
 	}
-	list, err := v.questions(ctx, s)
-	for _, q := range list {
-		if *q.flag, err = askYesOrNo(ctx, s, q.lines, q.text); err != nil {
+	for _, q := range v.questions(ctx, s) {
+		yes, err := askYesOrNo(ctx, s, q.lines, q.text)
+		if err != nil {
 			return err
 		}
+		*q.flag = yes
 	}
-	return err
+	return nil
 }
 
 func askYesOrNo(ctx context.Context, s *cluster.Session, lines []string, question string) (bool, error) {
@@ -145,9 +135,9 @@ func (v *revocation) askInLineMode(d *linemode.Dialogue, proceed linemode.Step) 
 			return next(d)
 		})
 	}
-	return d.RunAndThen(func(ctx context.Context, s *cluster.Session) (_ cluster.JobResult, err error) {
-		list, err = v.questions(ctx, s)
-		return cluster.JobResult{}, err
+	return d.RunAndThen(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		list = v.questions(ctx, s)
+		return cluster.JobResult{}, nil
 	}, next)
 }
 
@@ -155,13 +145,12 @@ func (v *revocation) askInLineMode(d *linemode.Dialogue, proceed linemode.Step) 
 // their password, so nothing stops unless they say so.
 func reviewAfterReset(ctx context.Context, s *cluster.Session) error {
 	const command = "parley device end others --keep-email"
-	c, err := s.Access(ctx)
 	b := s.Belongings(ctx, s.Profile.Device.Account)
-	if err != nil || b == nil {
+	if b == nil {
 		s.Note("if someone else had access to your account, run " + command)
 		return nil // the reset has succeeded
 	}
-	lines := describeCreated(ctx, s, c, b, false)
+	lines := describeCreated(ctx, s, b, false)
 	if len(lines) == 0 {
 		return nil
 	}

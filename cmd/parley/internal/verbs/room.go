@@ -287,7 +287,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
-		return withStopped(s, result, stopped, nil), nil
+		return withStopped(s, result, stopped), nil
 	}
 }
 

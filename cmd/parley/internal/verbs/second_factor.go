@@ -110,7 +110,6 @@ func addAuthenticatorApp(ctx context.Context, s *cluster.Session, p *reauthentic
 		}
 		return r, nil
 	}
-	s.EndPasswordOnlyDevices(ctx)
 	r.Notes = []string{"Authenticator app added. Your other devices are signed out, and need a code to sign in again."}
 	return r, nil
 }
@@ -230,17 +229,11 @@ func unlinkCommand(a *app.App) *cobra.Command { return reauthUserCommand(a, unli
 
 func unlink(p *reauthenticator, name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		c, err := s.Access(ctx)
-		if err != nil {
-			return cluster.JobResult{}, err
-		}
-		watch := c.TrackChange(ctx, name)
+		watch := s.Access().TrackChange(ctx, name)
 		r, err := p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "Unlinked "+name+" from SSO.")
 		if err != nil {
 			return r, err
 		}
-		// Only the cluster knows whether there was a link, so an older one gets no follow-up commands.
-		stopped, err := watch.FinishRevocation(ctx, chat.KeepCreated|chat.KeepAddress)
-		return withStopped(s, r, stopped, err), nil
+		return withStopped(s, r, watch.FinishRevocation(ctx)), nil
 	}
 }

@@ -140,7 +140,7 @@ is missing the keys used since that backup.`,
 	cmd.Flags().BoolVar(&o.also, "also", false, "with --thread, also show the reply in the conversation")
 	cmd.Flags().StringArrayVar(&o.paths, "file", nil, "attach a `FILE`, or - for standard input")
 	cmd.Flags().StringVar(&o.name, "name", "", "file `NAME` to show for standard input or a single attachment")
-	locationFlags(cmd, &o.keepLocation)
+	addKeepLocationFlag(cmd, &o.keepLocation)
 	cmd.Flags().StringVar(&o.id, "id", "", "idempotency `KEY`: retries with the same key send only one message")
 	cmd.Flags().StringVar(&o.at.text, "at", "", "schedule the message for `TIME`")
 	o.at.zoneFlag(cmd)

@@ -353,7 +353,7 @@ func sameFile(a, b event.File) bool { return a.Name == b.Name && a.SHA256 == b.S
 // handleUploadLine handles \upload. After the upload, the message is sent like any other line-mode message.
 func handleUploadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	paths, text, whole := linemode.CutPaths(c.Rest)
-	paths, keepLocation := cutLocationFlags(paths)
+	paths, keepLocation := cutFlag(paths, "--keep-location")
 	to := d.Conversation()
 	switch {
 	case to == "":

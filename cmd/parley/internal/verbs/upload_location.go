@@ -8,20 +8,10 @@ import (
 )
 
 // Photos and videos often record where they were taken. That metadata is removed before an upload, unless the user
-// passes --keep-location. --remove-location only states the default, and is accepted because scripts pass it.
+// passes --keep-location.
 
-func locationFlags(cmd *cobra.Command, keep *bool) {
+func addKeepLocationFlag(cmd *cobra.Command, keep *bool) {
 	cmd.Flags().BoolVar(keep, "keep-location", false, "send photos and videos unchanged, including location metadata")
-	cmd.Flags().Bool("remove-location", false, "remove location metadata (the default)")
-	cmd.Flags().Lookup("remove-location").Hidden = true
-	cmd.MarkFlagsMutuallyExclusive("keep-location", "remove-location")
-}
-
-// cutLocationFlags is the line-mode equivalent of locationFlags. It returns the other words.
-func cutLocationFlags(words []string) (rest []string, keep bool) {
-	words, keep = cutFlag(words, "--keep-location")
-	words, remove := cutFlag(words, "--remove-location")
-	return words, keep && !remove
 }
 
 // removeLocations removes location metadata from the opened files, and names each file that it changes.

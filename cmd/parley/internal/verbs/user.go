@@ -47,19 +47,14 @@ For someone who is leaving the team, use parley user offboard.`,
 
 func suspendUser(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		c, err := s.Access(ctx)
-		if err != nil {
-			return r, err
-		}
-		watch := c.TrackChange(ctx, name)
+		watch := s.Access().TrackChange(ctx, name)
 		notes := consequencesFor(ctx, s, watch.Before, departure.Suspension)
-		r, err = changeUser(ctx, s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "%s is suspended.")
+		r, err := changeUser(ctx, s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "%s is suspended.")
 		if err != nil {
 			return r, err
 		}
 		r.Notes = notes
-		stopped, err := watch.FinishDeparture(ctx)
-		return withStopped(s, r, stopped, err), nil
+		return withStopped(s, r, watch.FinishDeparture(ctx)), nil
 	}
 }
 
@@ -84,7 +79,7 @@ func releaseNameCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.ExactArgs(1)),
 		Long: `Allow a new account to use the name of a deleted one. Unless registration is
 open, such a name is reserved, because colleagues and scripts may still send
-private messages to it. This requires feature level 13.`,
+private messages to it.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runForUser(cmd.Context(), a, list[0], releaseName)
 		},

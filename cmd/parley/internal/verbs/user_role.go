@@ -79,11 +79,7 @@ type demotion struct {
 }
 
 func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	c, err := s.Access(ctx)
-	if err != nil {
-		return r, err
-	}
-	watch := c.TrackChange(ctx, o.name)
+	watch := s.Access().TrackChange(ctx, o.name)
 	becomesGuest, err := o.makesNewGuest(ctx, s)
 	if err == nil && becomesGuest {
 		o.rooms, err = o.chooseRooms(ctx, s, watch.Before)
@@ -92,7 +88,7 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 		return r, err
 	}
 	notes := consequencesFor(ctx, s, watch.Before, departure.Demotion)
-	r, err = changeUser(ctx, s, chat.SetRole{Name: o.name, Guest: o.role == "guest", Rooms: c.Rooms(o.rooms)},
+	r, err = changeUser(ctx, s, chat.SetRole{Name: o.name, Guest: o.role == "guest", Rooms: strings.Join(o.rooms, ",")},
 		render.AccountJSON{Name: o.name, State: "role set", Role: o.role}, "%s is now a "+o.role+".")
 	if problem.HasCode(err, string(chat.NoSuchRoom)) {
 		p := problem.From(err)
@@ -104,14 +100,9 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 	}
 	r.Notes = notes
 	if !becomesGuest {
-		return withStopped(s, r, watch.FinishChange(ctx), nil), nil
+		return withStopped(s, r, watch.FinishChange(ctx)), nil
 	}
-	if c.Level < chat.Level13 && watch.Before != nil {
-		o.removeFromRooms(ctx, s, watch.Before)
-	}
-	r.Notes = append(r.Notes, c.StillInRooms(o.name)...)
-	stopped, err := watch.FinishDeparture(ctx)
-	return withStopped(s, r, stopped, err), nil
+	return withStopped(s, r, watch.FinishDeparture(ctx)), nil
 }
 
 func (o demotion) makesNewGuest(ctx context.Context, s *cluster.Session) (bool, error) {
@@ -154,13 +145,4 @@ func (o demotion) chooseRooms(ctx context.Context, s *cluster.Session, b *chat.B
 		}
 	}
 	return rooms, nil
-}
-
-// removeFromRooms removes a new guest from the rooms that the administrator may manage, in a cluster that is too old to
-// do so itself. The caller's note covers the other rooms, so errors are ignored.
-func (o demotion) removeFromRooms(ctx context.Context, s *cluster.Session, b *chat.Belongings) {
-	for _, room := range departure.UnwantedRooms(b, o.rooms) {
-		_, _ = s.SubmitAndWait(ctx, chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{Name: room}, User: o.name},
-			problem.Details{})
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"parley/core/replica"
 	"parley/internal/testing/slacktest"
@@ -42,15 +41,7 @@ func (s *workspace) importHistory(ctx context.Context, messages int) error {
 	if err := n1.start(ctx, "init", "--serve", "--login-policy", "multi", "--send-rate", "0"); err != nil {
 		return err
 	}
-	help, err := n1.operate(ctx, "import", "slack", "--help")
-	if err != nil {
-		return err
-	}
-	args := []string{"import", "slack", export, "--no-invites"}
-	if strings.Contains(help.output, "--skip-files") { // 0.8 doesn't have the flag
-		args = append(args, "--skip-files")
-	}
-	if _, err := n1.operate(ctx, args...); err != nil {
+	if _, err := n1.operate(ctx, "import", "slack", export, "--no-invites", "--skip-files"); err != nil {
 		return err
 	}
 	c, err := n1.signIn(ctx, "person0")

@@ -74,8 +74,7 @@ Administrators can do the same with parley bot. To suspend or delete a bot, see 
 	}
 	resume := add("resume NAME", "deploybot", "Let a paused bot use its token again", f.resume)
 	resume.Long = `Let a paused bot use its token again. A bot is paused when the access of the person who received its
-token is revoked. That person may still know the token, so we recommend parleyd bot token instead.
-This requires feature level 13.`
+token is revoked. That person may still know the token, so we recommend parleyd bot token instead.`
 	return bot
 }
 
@@ -99,14 +98,14 @@ func (f *botFlags) revoke(ctx context.Context, name string) error {
 // replaceToken is like submit, and also names what has stopped with the old token.
 func (f *botFlags) replaceToken(ctx context.Context, cmd chat.SetBotToken, token, done string) error {
 	change := beginAccessChange(ctx, f.data, cmd.Name)
-	cmd.Keep = change.Keep(f.keep.Keep())
+	cmd.Keep = f.keep.Keep()
 	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if err != nil {
 		return explainBotError(err, did, cmd.Name)
 	}
-	stopped, err := change.watch.FinishRevocation(ctx, f.keep.Keep())
+	stopped := change.watch.FinishRevocation(ctx)
 	defer printStopped(f.io, stopped)
-	return cmp.Or(err, f.print(botResult{1, cmd.Name, did.UID, token, stopped}, done))
+	return f.print(botResult{1, cmd.Name, did.UID, token, stopped}, done)
 }
 
 func (f *botFlags) resume(ctx context.Context, name string) error {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,11 +27,12 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err := f.checkHandover(ctx, cmd); err != nil {
 		return err
 	}
-	change, err := f.beginOffboarding(ctx, before.Name)
+	provider, _, err := readProvider(ctx, f.data)
 	if err != nil {
 		return err
 	}
-	cmd = change.PlanOffboarding(before, cmd)
+	cmd = departure.RefuseOwnAddress(before, cmd, provider.Issuer != "")
+	change := beginAccessChange(ctx, f.data, before.Name)
 	ofBots := departure.FindBotHooks(ctx, before, change.Belongings)
 	notes := append(ofBots.Notes(cmd.Name, f.commandHint), departure.SuccessorNotes(before, cmd)...)
 	back := f.remainingAccess(ctx, before)
@@ -66,26 +66,13 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	return err
 }
 
-// beginOffboarding is like beginAccessChange. It fails without the feature level, which decides the webhooks' fate.
-func (f *userFlags) beginOffboarding(ctx context.Context, name string) (accessChange, error) {
-	change := beginAccessChange(ctx, f.data, name)
-	if change.Level == 0 {
-		return change, cli.Fail(cli.ExitNo, errors.New("the server did not report its feature level; nothing was changed"),
-			"try again, or check the server with parleyd status")
-	}
-	provider, _, err := readProvider(ctx, f.data)
-	change.HasSSO = provider.Issuer != ""
-	return change, err
-}
-
 func (f *userFlags) submitOffboarding(
 	ctx context.Context, change accessChange, before *chat.Belongings, cmd chat.Offboard, listed departure.BelongingsJSON,
 ) error {
-	submitted := change.Offboarding(cmd)
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(submitted)); err != nil {
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
-	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, submitted)
+	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if did.Code == chat.BadHandover {
 		return badHandover(cmd.To)
 	} else if err != nil {
@@ -93,8 +80,8 @@ func (f *userFlags) submitOffboarding(
 	}
 	// The error is ignored, because the offboarding has already succeeded.
 	after, _ := f.readBelongings(ctx, cmd.Name)
-	stopped, err := change.watch.FinishOffboarding(ctx, cmd)
-	err = cmp.Or(err, f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+"."))
+	stopped := change.watch.FinishOffboarding(ctx, cmd)
+	err = f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+".")
 	f.printNotes(departure.ManualSteps(before, after, cmd, f.commandHint))
 	printStopped(f.io, stopped)
 	if did.Discarded > 0 {

@@ -46,8 +46,8 @@ func ReportsCommand(io cli.Stdio) *cobra.Command {
 parley reports, but can't see or dismiss those about their own messages. This command shows all of
 them, including a report about the only administrator.
 
-From feature level 13, a report keeps the text that was reported, even if the author edits or
-deletes the message. The text is erased when the report is closed.`,
+A report keeps the text that was reported, even if the author edits or deletes the message. The text
+is erased when the report is closed.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context()) },
 	}
 	cli.DataFlag(cmd.PersistentFlags(), &f.data, cli.RunningServer)
@@ -55,7 +55,7 @@ deletes the message. The text is erased when the report is closed.`,
 	cmd.AddCommand(&cobra.Command{
 		Use: "dismiss ID --data DIR", Short: "Close a report and keep the message",
 		Long: `Close a report and all other reports about the same message. The message is kept, and any earlier
-text that the reports have kept is erased. This requires feature level 13.`,
+text that the reports have kept is erased.`,
 		Example: "  parleyd reports dismiss 412",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseUint(strings.Join(args, " "), 10, 64)

@@ -54,9 +54,8 @@ func (f *roomFlags) newOwner(io cli.Stdio) *cobra.Command {
 	cmd := f.newManage(io, "owner ROOM NAME", "ops ada", "Make a member the owner of a room that has no owner")
 	cmd.Long += `
 
-From feature level 13, this also recovers a private room that its last member has left. NAME joins
-it as its owner and can read its whole history. Write the room as parleyd room list shows it, such
-as contracts:12.`
+This also recovers a private room that its last member has left. NAME joins it as its owner and can
+read its whole history. Write the room as parleyd room list shows it, such as contracts:12.`
 	return cmd
 }
 
@@ -128,9 +127,6 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	case did.Code == chat.NotMember:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s is not a member of %s", owner, room.Name),
 			"choose a member, or have a member invite "+owner)
-	case did.Code == chat.NoSuchRoom && isEmptied && owner != "":
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has no members, and recovering it requires feature level 13", room.Name),
-			"once all servers run this version, run parleyd upgrade")
 	case did.Code == chat.NoSuchRoom:
 		return fmt.Errorf("%s is archived", room.Name)
 	case err != nil:

@@ -13,10 +13,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/server/exposure"
 	"parley/internal/terminal/overview"
 	"parley/internal/text/settingtext"
 	lin "parley/linearizability"
@@ -39,7 +37,7 @@ it is safe to retry.
 
 Until someone sets registration to open, people on other machines need an invite to sign up. Until
 someone sets backup-every to off, servers on a network take daily backups. parleyd status says when
-these defaults apply. Below feature level 13, make either choice on every server.
+these defaults apply.
 
 max-file limits the size of one file, file-quota limits each user's total, and file-quota-cluster
 limits the cluster's total. Lowering a limit blocks new uploads that exceed it but does not delete
@@ -121,9 +119,6 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if set == (chat.Set{Name: "company-sign-in", Value: "required"}) {
 		defer warnOfUnlinked(ctx, io.Err, f.data)
 	}
-	if exposure.NeedsChoice(set) {
-		defer f.printLocalChoiceNote(ctx, io)
-	}
 	defer f.printEffects(ctx, io, set)
 	if f.json {
 		return f.show(ctx, io, []string{set.Name})
@@ -148,15 +143,6 @@ func (f *setFlags) printEffects(ctx context.Context, io cli.Stdio, set chat.Set)
 			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
 	f.warnIfLimitInactive(ctx, io, set)
-}
-
-// printLocalChoiceNote says if the other servers can't learn that an unsafe value was chosen deliberately.
-func (f *setFlags) printLocalChoiceNote(ctx context.Context, io cli.Stdio) {
-	own := status.AskLocal(ctx, f.data)
-	if own.GetLevel() < uint32(chat.Level13) && len(own.GetMembers()) > 1 {
-		fmt.Fprintf(io.Err, "Below feature level %d, only this server records that you chose this value. "+
-			"Run the same command on every other server.\n", chat.Level13)
-	}
 }
 
 func (f *setFlags) printEncryptionNote(io cli.Stdio, keys string) {

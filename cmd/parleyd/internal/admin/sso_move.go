@@ -2,13 +2,11 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/terminal/overview"
 	"parley/internal/terminal/shell"
@@ -70,16 +68,10 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 	return nil
 }
 
-// checkRequirement explains how users get back in if SSO is required and the issuer is replaced. Below feature level
-// chat.Level13 it fails, because the cluster would accept passwords again.
+// checkRequirement explains how users get back in if SSO is required and the issuer is replaced.
 func (f *ssoFlags) checkRequirement(ctx context.Context) error {
 	if required, err := f.isRequired(ctx); !required {
 		return err
-	}
-	if status.AskLocal(ctx, f.data).GetLevel() < uint32(chat.Level13) {
-		return cli.Fail(cli.ExitNo,
-			errors.New("below feature level 13, a new issuer would let users sign in with passwords; nothing was changed"),
-			"run parleyd upgrade first. To accept passwords instead, run parleyd set company-sign-in optional")
 	}
 	fmt.Fprintf(f.io.Err, "SSO stays required, so passwords and passkeys still don't sign users in.\n"+
 		"If an administrator is locked out: %s\n", cli.DirOf(f.data).Command("parleyd user rescue NAME"))

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/terminal/departure"
 	"parley/realnet"
@@ -23,15 +22,11 @@ type accessChange struct {
 // beginAccessChange records what an account owns. A failed query doesn't prevent the change, which may be urgent.
 func beginAccessChange(ctx context.Context, data, name string) accessChange {
 	c := departure.Cluster{
-		Level: uint8(status.AskLocal(ctx, data).GetLevel()),
 		Belongings: func(ctx context.Context, name string) *chat.Belongings {
 			ctx, stop := context.WithTimeout(ctx, departure.QueryTimeout)
 			defer stop()
 			b, _ := realnet.ReadBelongings(ctx, data, strings.ToValidUTF8(name, "?"))
 			return b
-		},
-		Submit: func(ctx context.Context, cmd chat.Command) (chat.Result, error) {
-			return cli.SubmitOperatorCommandResult(ctx, data, cmd)
 		},
 		Command: func(words string) string { return cli.DirOf(data).Command("parleyd " + words) },
 	}

@@ -125,7 +125,7 @@ revoked, and the command shows how to replace each of them.`
 	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
 	release := add("release NAME", "lea", "Allow a deleted account's name to be used again", f.release)
 	release.Long = `Allow a deleted account's name to be used again. Unless registration is open, the name is reserved
-so that no one else receives messages meant for that account. This requires feature level 13.`
+so that no one else receives messages meant for that account.`
 	del := add("delete NAME", "eve", "Delete an account and optionally erase its messages", f.delete)
 	del.Long = `Delete an account. Its messages are kept by default. Its webhooks are paused, and the bot tokens that
 it received and the shared invites that it could know are revoked. Unless registration is open, its
@@ -230,15 +230,13 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 		return err
 	}
 	change := beginAccessChange(ctx, f.data, account.Name)
-	reset := chat.ResetPassword{Name: args[0], Keep: change.Keep(f.keep.Keep())}
+	reset := chat.ResetPassword{Name: args[0], Keep: f.keep.Keep()}
 	if err := cli.AskServer(ctx, f.data, func(ctx context.Context) error {
 		return realnet.ResetPasswordWith(ctx, f.data, reset, password)
 	}); err != nil {
 		return err
 	}
-	stopped, err := change.watch.FinishRevocation(ctx, f.keep.Keep())
-
-	return cmp.Or(err, f.printChange(args[0], "has a new password and has been signed out everywhere.", stopped))
+	return f.printChange(args[0], "has a new password and has been signed out everywhere.", change.watch.FinishRevocation(ctx))
 }
 
 func (f *userFlags) suspend(ctx context.Context, args []string) error {
@@ -248,8 +246,7 @@ func (f *userFlags) suspend(ctx context.Context, args []string) error {
 		return err
 	}
 	defer f.printNotes(notes)
-	stopped, err := change.watch.FinishDeparture(ctx)
-	return cmp.Or(err, f.printChange(args[0], "is suspended and has been signed out everywhere.", stopped))
+	return f.printChange(args[0], "is suspended and has been signed out everywhere.", change.watch.FinishDeparture(ctx))
 }
 
 // resume ends a suspension, and names whatever stays paused for another reason.
@@ -309,8 +306,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 
 // finishDeletion reports the deletion of an account, and says if its name stays reserved.
 func (f *userFlags) finishDeletion(ctx context.Context, change accessChange, name, state string) error {
-	stopped, err := change.watch.FinishDeparture(ctx)
-	err = cmp.Or(err, f.printChange(name, state, stopped))
+	err := f.printChange(name, state, change.watch.FinishDeparture(ctx))
 	settings, _ := cli.ReadSettings(ctx, f.data) // optional: used only for a note
 	if slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "registration" && s.Value != "open" }) {
 		f.printNotes([]string{overview.NameReservedNote(name, f.commandHint)})

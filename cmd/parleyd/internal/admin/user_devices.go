@@ -71,7 +71,7 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 // endDevices submits a forced sign-out, and returns what has stopped with it.
 func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.RevocationEffects, error) {
 	change := beginAccessChange(ctx, f.data, cmd.Name)
-	cmd.Keep = change.Keep(f.keep.Keep())
+	cmd.Keep = f.keep.Keep()
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return chat.Result{}, departure.RevocationEffects{}, err
 	}
@@ -79,8 +79,7 @@ func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.R
 	if err != nil {
 		return did, departure.RevocationEffects{}, err
 	}
-	stopped, err := change.watch.FinishRevocation(ctx, f.keep.Keep())
-	return did, stopped, err
+	return did, change.watch.FinishRevocation(ctx), nil
 }
 
 func (f *userFlags) reset(ctx context.Context, args []string) error {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -104,9 +103,9 @@ func (f *userFlags) unlink(ctx context.Context, args []string) error {
 	}
 	var stopped departure.RevocationEffects
 	if account.Linked { // otherwise no access was revoked
-		stopped, err = change.watch.FinishRevocation(ctx, 0)
+		stopped = change.watch.FinishRevocation(ctx)
 	}
 	state := "is no longer linked to an SSO identity. To let them link one or choose a password: " +
 		f.commandHint("user reset "+args[0])
-	return cmp.Or(err, f.printChange(args[0], state, stopped))
+	return f.printChange(args[0], state, stopped)
 }

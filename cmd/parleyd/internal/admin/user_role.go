@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
@@ -39,19 +38,17 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 		if err != nil {
 			return err
 		}
-		set.Rooms = change.Rooms(kept)
+		set.Rooms = strings.Join(kept, ",")
 	}
 	notes := f.consequenceNotes(ctx, change, departure.Demotion)
 	if err := f.submitRole(ctx, set); err != nil {
 		return err
 	}
+	defer f.printNotes(notes)
 	if !becomesGuest {
-		defer f.printNotes(notes)
 		return f.printChange(set.Name, "is now a "+args[1]+".", change.watch.FinishChange(ctx))
 	}
-	defer f.printNotes(slices.Concat(notes, change.StillInRooms(set.Name)))
-	stopped, err := change.watch.FinishDeparture(ctx)
-	return cmp.Or(err, f.printChange(set.Name, "is now a guest.", stopped))
+	return f.printChange(set.Name, "is now a guest.", change.watch.FinishDeparture(ctx))
 }
 
 // roomsToKeep returns the rooms in which a new guest stays. Without --rooms, it asks if there is a terminal.

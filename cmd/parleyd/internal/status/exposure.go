@@ -28,7 +28,7 @@ func (v *siteView) addSafeDefaults(r *wire.StatusReply) {
 	for _, name := range r.GetSafeDefaults() {
 		if !slices.Contains(v.SafeDefaults, name) {
 			v.SafeDefaults = append(v.SafeDefaults, name)
-			v.safeDefaultNotes = append(v.safeDefaultNotes, exposure.SafeDefault(name, r.GetLevel()))
+			v.safeDefaultNotes = append(v.safeDefaultNotes, exposure.SafeDefault(name))
 		}
 	}
 }

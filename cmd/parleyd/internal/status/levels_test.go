@@ -147,7 +147,7 @@ func TestStatusBelowTheFloor(t *testing.T) {
 	}
 }
 
-// A rolling upgrade can't start from a version before 0.8, and waiting doesn't change that.
+// A rolling upgrade can't start from a version before 0.9, and waiting doesn't change that.
 func TestCannotStopBesideVersionBeforeTheFloor(t *testing.T) {
 	replies := mixedReplies(chat.Teams, "ooo")
 	replies[2].Version = "0.3.0"

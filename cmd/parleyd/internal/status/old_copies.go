@@ -47,9 +47,6 @@ func (m *MemberView) oldDirectories() (copies []ErasureBlocker) {
 		add(fmt.Sprintf("keeps files from before %s in %s, %s. To delete them, run this on %s: parleyd recover clean --data DIR",
 			event, cli.OneLine(d.GetPath()), fate, m.ID))
 	}
-	if m.Erasure.BeforeRecover && len(dirs) == 0 { // version 0.8 doesn't report their names
-		add("still has its data from before the recovery. To delete it: parleyd recover clean --yes --data DIR")
-	}
 	return copies
 }
 

@@ -128,9 +128,6 @@ func (s *backupSetup) readCluster(ctx context.Context, location string) (outside
 	switch flag := s.plan.FlagDir(); {
 	case err != nil:
 		return outside, err
-	case status.AskLocal(ctx, s.data).GetLevel() < uint32(chat.Level13):
-		return outside, cli.Fail(cli.ExitNo, fmt.Errorf("backup setup needs feature level %d", chat.Level13),
-			"once all servers run this version, run parleyd upgrade. Older versions cannot join the cluster afterwards")
 	case s.location == setup.Default:
 		return outside, cli.Usage("the cluster has no backup location yet: pass an S3 URL or a directory")
 	case outside.KeysInherited:

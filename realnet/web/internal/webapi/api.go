@@ -140,7 +140,6 @@ type apiCall struct {
 	// The remaining fields are filled in from the replica's state on each call of withView.
 	bot             chat.UID
 	botName         string
-	level           uint8 // the cluster's feature level
 	maxBody         int
 	maxPageMessages int // the cluster's page-messages setting
 	options         chat.BotOptions
@@ -298,7 +297,6 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 	) {
 		c.bot = bot
 		c.botName = m.Chat().ShownName(bot)
-		c.level = m.Chat().Level()
 		c.maxBody = m.Settings().MaxBody
 		c.caughtUp = c.caughtUp || current
 		c.maxPageMessages = m.Settings().PageMessages

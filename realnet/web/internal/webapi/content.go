@@ -76,7 +76,7 @@ var controlMethods = []string{"chat.postMessage", "chat.postEphemeral", "chat.up
 // convertContent converts the message content in args to Parley's text format. Whether mentions are enabled is taken
 // from the call's own arguments.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
-	keepsControls := c.level >= chat.Level13 && slices.Contains(controlMethods, c.method)
+	keepsControls := slices.Contains(controlMethods, c.method)
 	ids := newSlackIDs()
 	size := len(args["text"]) + len(args["blocks"]) + len(args["attachments"]) + len(args["markdown_text"])
 	convert := func() error {

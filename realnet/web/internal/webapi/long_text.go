@@ -154,20 +154,15 @@ func (a *API) fitPost(
 	ctx context.Context, r *http.Request, post *replica.Post, given slack.Post, uploadKey uint64,
 ) (wasLong bool, _ error) {
 	text := outgoingText{Post: given}
-	var mayAttach bool
 	err := a.cfg.Gateway.ReadState(ctx, func(s *chat.State) {
 		text.maxBody = s.Settings().MaxBody
 		text.mentions = s.Mentionable(post.Hash, chat.TruncateText(post.To, maxNameBytes))
-		mayAttach = s.Level() >= chat.Level13
 	})
 	if err != nil {
 		return false, err
 	}
 	var files []chat.File
 	post.Body, files, wasLong = text.fit(nil, func() (chat.File, bool) {
-		if !mayAttach {
-			return chat.File{}, false
-		}
 		return a.storeFullText(ctx, r, post.Hash, post.Key, uploadKey, text.Text)
 	})
 	post.Files = fileIDsOf(files)

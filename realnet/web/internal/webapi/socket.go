@@ -92,7 +92,7 @@ type botSocket struct {
 	secret [wire.SecretLen]byte // the device's secret
 	bot    chat.UID
 	botID  string
-	// id identifies the socket in socket_turns.go. It is 0 below feature level 13, where all sockets follow the feed.
+	// id identifies the socket in socket_turns.go. It is never 0.
 	id        uint64
 	startTime time.Time // the origin of the redelivery machine's clock
 
@@ -156,9 +156,7 @@ func (s *botSocket) identify(c *apiCall) error {
 	err := c.catchUp()
 	s.bot = c.bot
 	s.botID = c.userID(c.bot)
-	if c.level >= chat.Level13 {
-		s.id = rand.Uint64() | 1
-	}
+	s.id = rand.Uint64() | 1
 	return err
 }
 

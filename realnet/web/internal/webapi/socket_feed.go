@@ -190,7 +190,7 @@ func (s *socketFeed) countSkipped(event uint64) {
 }
 
 func (s *socketFeed) reportSkipped() {
-	if s.skipped.Count == 0 || s.id == 0 {
+	if s.skipped.Count == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), lastNoteTimeout)

@@ -63,7 +63,7 @@ func (s *botSocket) passFeed(ctx context.Context, from, to uint64) error {
 // takeFeed takes the feed for a new socket. If another socket takes it at the same moment, one of them stands by.
 func (s *botSocket) takeFeed() error {
 	before, length, err := s.readProgress()
-	if err != nil || s.id == 0 {
+	if err != nil {
 		return err
 	}
 	if err := s.passFeed(s.r.Context(), before.holder, s.id); err != nil || before.holder == 0 {
@@ -90,9 +90,6 @@ func (s *botSocket) checkTurn() error {
 
 // standBy waits until this socket has the feed again.
 func (s *botSocket) standBy() error {
-	if s.id == 0 { // the feature level has been raised, and the socket needs an ID
-		return errReplaced
-	}
 	var last feedProgress
 	for since := time.Now(); s.r.Context().Err() == nil; httpbase.Sleep(s.r.Context(), standbyPoll) {
 		p, length, err := s.readProgress()
@@ -118,7 +115,5 @@ func (s *botSocket) standBy() error {
 func (s *botSocket) releaseFeed() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.r.Context()), lastNoteTimeout)
 	defer cancel()
-	if s.id != 0 {
-		_ = s.passFeed(ctx, s.id, 0) // after a failure, the other sockets notice the stall
-	}
+	_ = s.passFeed(ctx, s.id, 0) // after a failure, the other sockets notice the stall
 }
