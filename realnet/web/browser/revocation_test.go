@@ -12,17 +12,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/internal/testing/mailtest"
-	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 )
-
-// believesLevel makes the tab behave as if the cluster were at an earlier feature level.
-func (p *tab) believesLevel(level int) {
-	p.t.Helper()
-	p.is(`Object.defineProperty((await importFile('lib/state.js')).state.hello, 'levelInForce',
-		{get: () => $[0], set() {}})`, level)
-}
 
 // addHook creates the room #ops with the webhook "alerts", and returns the webhook's URL.
 func (c *cluster) addHook(owner person, private bool, members ...string) string {
@@ -269,57 +260,6 @@ func TestResetLeavesOnlyRecoveryCodes(t *testing.T) {
 	bob.submit("label", "Laptop")
 	bob.savedCodes()
 	bob.sees(".hint", "You sign in with a passkey")
-}
-
-// Below level 13, the web app itself revokes the invites and removes the email address of an account that an
-// administrator signs out, unless they are kept. A new password always removes both.
-func TestSignOutRevokesInvitesBelowLevel13(t *testing.T) {
-	tier.Nightly(t, "page")
-	c, ada := openMade(t, proctest.Named("0.8"), "browser-star", nil) // stays at level 12 for a day
-	relay := c.startRelay(mailtest.Options{})
-	c.person(chat.Signup{Name: "lea"})
-	c.operate("set", "login-policy", "multi")
-	c.operate("user", "role", "ada", "admin")
-	c.operate("user", "role", "lea", "admin")
-	ada.reloadAndWait()
-	ada.sees("#administration", "")
-	ada.until("(await importFile('lib/state.js')).state.hello.levelInForce === 12")
-	lea := open(t, c.url).signIn("lea", password)
-	const has = `(await (await importFile('net/connection.js')).askNow({ listInvites: {} })).invites.open.length === $[0] &&
-		(await (await importFile('net/connection.js')).askNow({ listAccounts: { from: 'lea' } })).accounts.accounts[0].email === $[1]`
-	equip := func() {
-		lea.addAddress("lea@example.test")
-		lea.submit("link", relay.Next(t).Link())
-		lea.sees(".addresses", "Confirmed.")
-		lea.is(`await (await importFile('net/sender.js')).runNow({ createInvite: { hash: btoa('x'.repeat(32)), uses: 1, lifeNs: 3600e9 } })`)
-	}
-	equip()
-
-	ada.clicks("Administration", "lea", "Sign out all")
-	ada.sees(".consequences", "1 invite will be revoked")
-	ada.sees(".consequences", "lea@example.test")
-	ada.clicks("Keep these working", "Keep this address", "Sign out")
-	ada.sees(".hint", "lea is not signed in")
-	ada.is(has, 1, "lea@example.test")
-
-	lea = open(t, c.url).signIn("lea", password)
-	ada.click("Close")
-	ada.clickAmong("button.row", "lea")
-	ada.click("Sign out")
-	ada.sees(".consequences", "lea@example.test")
-	ada.click("Sign out")
-	ada.sees("p", "1 invite was revoked")
-	ada.sees("p", "was removed from the account")
-	ada.look("signed-out-level-12")
-	ada.is(has, 0, "")
-
-	relay.Next(t) // tells the address that it was removed
-	lea = open(t, c.url).signIn("lea", password)
-	equip()
-	ada.clicks("Done", "Reset password", "set a password yourself")
-	ada.submit("newPassword", "a new password")
-	ada.sees("p", "1 invite was revoked")
-	ada.is(has, 0, "")
 }
 
 // An administrator cannot erase a message of theirs that was reported, by deleting its room or by shortening retention.

@@ -124,7 +124,7 @@ function renderAccount() {
 }
 
 // checkRole looks for changes to the user's role or sign-in requirements. It also runs periodically, because servers
-// signal only a new role, and only from feature level 13.
+// signal only a new role.
 async function checkRole() {
   const { identity } = await call({ whoami: {} });
   if (

@@ -12,7 +12,7 @@ import {
   onPeople,
   showFromDirectory,
 } from './people.js';
-import { ENROLLED, INVITED, RECOVERED, WAS_RESET } from './signin.js';
+import { INVITED, RECOVERED, WAS_RESET } from './signin.js';
 
 export const showAccount = () => showFromDirectory(labelOf(state.me.name), (loaded) => loaded.showAccount());
 
@@ -41,7 +41,6 @@ export function remind() {
     (state.hello.policy.providerPage && !linked) ||
     localStorage.getItem(RECOVERED) ||
     localStorage.getItem(INVITED) ||
-    localStorage.getItem(ENROLLED) ||
     importedNamesake(),
   );
   if (reminded)

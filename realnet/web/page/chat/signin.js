@@ -33,9 +33,6 @@ export const RECOVERED = 'recovered';
 // INVITED is the localStorage key that is set after joining with a link that may have been emailed, until the user has
 // answered whether its address is theirs.
 export const INVITED = 'invited';
-// ENROLLED is the localStorage key that is set after the account's first second factor was added, until its other
-// devices have been signed out.
-export const ENROLLED = 'enrolled';
 // WAS_RESET is the localStorage key that is set after a sign-in with a reset link, until the user has reviewed the
 // account.
 export const WAS_RESET = 'was reset';
@@ -200,7 +197,6 @@ export async function openDevice(call, flow) {
     localStorage.setItem('name', reply.name || typed || reply.result?.label || '');
     localStorage.setItem(PROVED, call.way ? `${Date.now()}` : '');
     localStorage.setItem(RECOVERED, call.way === 'WAY_RECOVERY_CODE' ? '1' : '');
-    localStorage.removeItem(ENROLLED);
     const isReset = call.useReset || (call.signIn?.code && call.way !== 'WAY_RESCUE');
     localStorage.setItem(WAS_RESET, isReset ? '1' : '');
     const usedLink = call.signup?.invite || call.useReset || call.signIn?.code;
@@ -230,11 +226,7 @@ export async function openDevice(call, flow) {
   if (code === 'E_NAME_NEEDED' && flow.askForName) return flow.askForName(reply.result?.label ?? '');
   if (NEEDS_MORE.includes(code) && !call.signIn) return (await signingIn()).showStep(reply, call, flow);
   if (code === 'E_SHORT_PASSWORD') await refreshPolicy();
-  // Below feature level 13, this is how servers reject a reserved name.
-  const error =
-    code === 'E_OLDER_SERVER' && call.signup
-      ? new Refusal('E_NAME_TAKEN', { result: { label: 'deleted-name' } })
-      : new Refusal(code, reply);
+  const error = new Refusal(code, reply);
   if (flow.inDoubt && call.signup)
     throw new Error(`${error.message} Your account may have been created, so try signing in later.`);
   return flow.refused?.(error, call) ?? Promise.reject(error);

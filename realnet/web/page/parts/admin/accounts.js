@@ -1,7 +1,6 @@
 // The Accounts section of the administration UI: the account list and the actions on an account.
 
 /** @import { Section } from './admin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, confirm, dialog, el, form, formDialog, field, load, thisDialog, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -118,7 +117,7 @@ export function accountsSection() {
     'div.buttons',
     button('Offboard a deleted account', offboardDeleted, '.destructive'),
     button('Erase a deleted account', eraseDeleted, '.destructive'),
-    supports('reservedNames') && button('Release a deleted name', releaseName),
+    button('Release a deleted name', releaseName),
   );
   return { content: [button('Create a bot', createBot), content, forDeleted], update };
 }
@@ -291,7 +290,7 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
     });
   const reactivate = offer(
     'Reactivate',
-    `${name} will be able to sign in again.${supports('pauses') ? ' Webhooks and bots that the suspension paused will resume.' : ''}`,
+    `${name} will be able to sign in again. Webhooks and bots that the suspension paused will resume.`,
     give({ resume: { name } }, 'can sign in again'),
     '.primary',
   );
@@ -368,7 +367,7 @@ function offerReset(name, uid) {
     });
   };
   const text =
-    `Create a link that lets ${name} choose a new password. Using it signs out their other devices${supports('pauses') ? ', removes their passkeys' : ''} and revokes their invites. ` +
+    `Create a link that lets ${name} choose a new password. Using it signs out their other devices, removes their passkeys and revokes their invites. ` +
     `The link can be used once, expires in ${RESET_HOURS} hours and replaces any previous link.`;
   // An account whose last passkey was removed still needs a recovery code, but is listed without any 2FA method.
   const reset2FA = async () => (await signingIn()).helpWithLostPhone(name, uid);

@@ -1,6 +1,5 @@
 // The settings dialog for bots.
 
-import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
@@ -27,10 +26,8 @@ const eventChoices = (events) =>
   el(
     'fieldset.choices',
     el('legend', 'Subscribed events'),
-    ...EVENT_NAMES.map(
-      ([name, meaning], bit) =>
-        (supports('reactionEvents') || !name.startsWith('reaction')) &&
-        checkbox(`${meaning} (${name})`, name, { checked: Boolean((events || DEFAULT_EVENTS) & (1 << bit)) }),
+    ...EVENT_NAMES.map(([name, meaning], bit) =>
+      checkbox(`${meaning} (${name})`, name, { checked: Boolean((events || DEFAULT_EVENTS) & (1 << bit)) }),
     ),
   );
 

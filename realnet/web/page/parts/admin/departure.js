@@ -1,7 +1,6 @@
 // Helpers for suspending, demoting or offboarding a user: how the user could regain access, and who takes over their
 // rooms.
 
-import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -14,14 +13,12 @@ import { personOf } from '../../chat/people.js';
  * administrator can select others. Call the returned close function after the change.
  * @param {Received.Belongings} b
  */
-export async function waysBack({ name, sharedInvites }) {
+export async function waysBack({ name, sharedInvites: shared }) {
   const [reply, settings] = await Promise.all([askNow({ listInvites: {} }), askNow({ listSettings: {} })]).catch(
     () => [],
   );
-  const { bot, guest } = personOf(name) ?? {};
+  const { bot } = personOf(name) ?? {};
   const open = bot ? [] : (reply?.invites.open ?? []);
-  // An older server doesn't report the shared invites.
-  const shared = sharedInvites ?? open.filter((v) => !v.address && (v.guests || !guest));
   const others = open.filter((v) => v.by !== name && !shared.some(({ hash }) => hash === v.hash));
   const describe = (/** @type {Received.OpenInvite} */ v) =>
     `the invite from ${v.by || 'an operator'}${v.address && ` to ${v.address}`}, with ${count(v.uses, 'use')} left`;
@@ -39,7 +36,7 @@ export async function waysBack({ name, sharedInvites }) {
     node: matters ? el('section.belongings', el('h3', 'Ways to rejoin'), el('p.hint', hints.join(' ')), boxes) : '',
     async close() {
       const chosen = others.filter((_, i) => boxes[i].querySelector('input')?.checked);
-      for (const { hash } of [...(supports('pauses') ? [] : shared), ...chosen])
+      for (const { hash } of chosen)
         await runNow({ revokeInvite: { hash: hash ?? '' } }).catch((error) => {
           if (error.code !== 'E_NO_SUCH_INVITE') throw error; // the change itself revokes the user's own invites
         });

@@ -2,7 +2,6 @@
 // the administrator confirms by typing the name.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import { dialog, el, field, form, formDialog, offerCancel, thisDialog, toast } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
@@ -90,7 +89,7 @@ export async function eraseAccount(name, uid) {
     async (typed) => {
       if (typed.toLowerCase() !== preview.name.toLowerCase()) throw new Refusal('E_NOT_CONFIRMED');
       await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
-      const before = supports('pauses') && !preview.deleted ? belongings : undefined;
+      const before = preview.deleted ? undefined : belongings;
       const stopped = await findStopped(name, before);
       if (before?.bots.length)
         stopped.notes.push(`These bots have stopped: ${before.bots.join(', ')}. Give each a new token under Accounts.`);

@@ -2,7 +2,6 @@
 // only a room's managers create them.
 
 /** @import { Section } from './admin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
@@ -10,7 +9,7 @@ import { directory } from '../../chat/people.js';
 import { searchList } from './elements.js';
 
 /** @param {Received.Hook} hook */
-const isStopped = (hook) => Boolean(hook.paused) || hook.roomArchived || (hook.makerSuspended && !supports('pauses'));
+const isStopped = (hook) => Boolean(hook.paused) || hook.roomArchived;
 
 /** @returns {Section} */
 export function hooksSection() {

@@ -1,6 +1,5 @@
 // The field of the invite forms that chooses the rooms that the invited people join.
 
-import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, inputOf } from '../../lib/dom.js';
 import { isRoom } from '../../lib/state.js';
 import { joined } from '../../chat/conversations.js';
@@ -15,7 +14,7 @@ export function roomsField(roles) {
   const rooms = joined()
     .filter((c) => isRoom(c) && !c.archived && c.name !== '#parley')
     .sort((a, b) => a.name.localeCompare(b.name));
-  if (!supports('inviteRooms') || rooms.length === 0) return '';
+  if (rooms.length === 0) return '';
   const chosen = el('input', { type: 'hidden', name: 'rooms' });
   const list = el(
     'div.invite-rooms',

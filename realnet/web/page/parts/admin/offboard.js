@@ -1,7 +1,6 @@
 // Offboarding. One dialog lists everything that a departing user owns, and one command transfers or revokes it.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import { $, button, checkbox, closeDialog, dialog, el, field, form, offerCancel, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -132,7 +131,7 @@ async function renderBotHooks(b) {
   return part(
     'Bots’ webhooks',
     items,
-    `The bots keep these webhooks, and ${b.name} may know their URLs. ${supports('pauses') ? 'They are paused when a bot’s token is revoked. ' : ''}In Webhooks, take over each one and replace its URL, or revoke it.`,
+    `The bots keep these webhooks, and ${b.name} may know their URLs. They are paused when a bot’s token is revoked. In Webhooks, take over each one and replace its URL, or revoke it.`,
   );
 }
 
@@ -143,12 +142,11 @@ async function renderBotHooks(b) {
 function hookChoice(name) {
   /** @type {(label: string, value: string, checked?: boolean) => Child} */
   const option = (label, value, checked = false) => checkbox(label, 'hooks', { type: 'radio', value, checked });
-  const pauses = supports('pauses');
   return el(
     'div.choices',
     { role: 'radiogroup', ariaLabel: 'What happens to the webhooks' },
-    pauses && option('Pause and transfer them. The new owner is notified and can get new URLs', 'pause', true),
-    option('Revoke them', 'end', !pauses),
+    option('Pause and transfer them. The new owner is notified and can get new URLs', 'pause', true),
+    option('Revoke them', 'end'),
     option(`Transfer them and keep the URLs working. ${name} can still post with them`, 'keep'),
   );
 }
@@ -156,7 +154,7 @@ function hookChoice(name) {
 /** @param {Received.Belongings} b @param {Sent.Offboard} did */
 function describeHooks({ name }, { endHooks, keepHooks, to }) {
   if (endHooks) return 'These were revoked. A room’s owners can create new ones in its Details.';
-  if (keepHooks || !supports('pauses'))
+  if (keepHooks)
     return `${to} now owns these webhooks. ${name} may still know their URLs, which ${to} can replace in each room’s Details.`;
   return `These are paused. ${to} now owns them, was notified, and can get new URLs under Webhooks in each room’s Details.`;
 }
@@ -216,7 +214,7 @@ function openLater() {
 async function showDone(b, did, replacements) {
   const { findStopped, renderPaused, stepsElsewhere, tryBelongings } = await directory();
   // An administrator who takes over the webhooks can restore them right here.
-  const takesOver = supports('pauses') && did.to === state.me.name && !did.endHooks && !did.keepHooks;
+  const takesOver = did.to === state.me.name && !did.endHooks && !did.keepHooks;
   const stopped = await findStopped(b.name, takesOver ? b : undefined);
   const after = await tryBelongings(b.name);
   // Fetch the bots' webhooks again, because the bots' tokens could still create more while the confirmation dialog was
@@ -299,7 +297,7 @@ export async function offboard(name, uid) {
           uid: b.uid,
           to,
           endHooks: values.hooks === 'end',
-          ...(values.hooks === 'keep' && supports('pauses') && { keepHooks: true }),
+          ...(values.hooks === 'keep' && { keepHooks: true }),
           keepTokens: 'keepTokens' in values,
           archiveRooms: 'archiveRooms' in values,
           ...(values.refuse ? { refuse: values.refuse } : {}),
@@ -329,8 +327,6 @@ export async function offboard(name, uid) {
 export const offboardDeleted = () =>
   askForDeleted(
     'Offboard',
-    supports('pauses')
-      ? 'A deleted account’s webhooks are paused until someone takes them over. Offboarding transfers or revokes them all at once.'
-      : 'A deleted account’s webhooks keep working, as do any bot tokens that it received.',
+    'A deleted account’s webhooks are paused until someone takes them over. Offboarding transfers or revokes them all at once.',
     offboard,
   );

@@ -1,6 +1,5 @@
 // The section of a bot's account in which administrators register and remove its slash commands.
 
-import { supports } from '../../lib/capabilities.js';
 import { button, confirm, el, field, formDialog, thisDialog, toast } from '../../lib/dom.js';
 import { askNow } from '../../net/connection.js';
 import { addRefusals } from '../../net/refusals.js';
@@ -15,7 +14,7 @@ addRefusals({ E_TOO_MANY_COMMANDS: 'Your team has reached its limit of 100 slash
 
 /** @param {Received.Account} bot @param {() => unknown} showAgain */
 export async function renderSlashCommands(bot, showAgain) {
-  if (!bot.bot || !supports('slashCommands')) return null;
+  if (!bot.bot) return null;
   const { commands } = (await askNow({ listSlashCommands: {} })).slashCommands;
   const own = commands.filter((command) => command.bot === bot.name);
   return el(

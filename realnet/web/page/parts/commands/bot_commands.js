@@ -2,7 +2,6 @@
 // whenever the user starts typing a command.
 
 /** @import { SlashCommand } from './commands.js' */
-import { supports } from '../../lib/capabilities.js';
 import { el, toast } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -19,12 +18,12 @@ const COMPLETION_MS = 300;
 let registered;
 let refreshed = { at: -Infinity, done: Promise.resolve() };
 
-export const knowsBotCommands = () => Boolean(registered) || !supports('slashCommands');
+export const knowsBotCommands = () => Boolean(registered);
 
 // refreshBotCommands fetches the list. It keeps the previous one if that fails, and an unknown command is never posted
 // without asking.
 export async function refreshBotCommands() {
-  const reply = supports('slashCommands') && (await askNow({ listSlashCommands: {} }).catch(() => null));
+  const reply = await askNow({ listSlashCommands: {} }).catch(() => null);
   if (reply) registered = reply.slashCommands.commands;
 }
 

@@ -1,6 +1,5 @@
 // The Settings dialog for the user's own account.
 
-import { supports } from '../../lib/capabilities.js';
 import {
   button,
   checkbox,
@@ -180,10 +179,8 @@ async function changePassword() {
     endedInvites(state.me.name),
   ];
   formDialog('Change password', fields, 'Change password', async ({ others, password, newPassword }) => {
-    // An older server signs out other devices only on request, and doesn't know keepOthers.
-    const devices = others ? { closeOthers: true } : supports('revocationPreview') ? { keepOthers: true } : {};
     const stopped = await revocation.run((keep) =>
-      proof.run({ passwd: { ...devices, ...keep } }, { password, newPassword }),
+      proof.run({ passwd: { keepOthers: !others, ...keep } }, { password, newPassword }),
     );
     showStopped('Password changed.', stopped);
   });

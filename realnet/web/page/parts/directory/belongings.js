@@ -1,6 +1,5 @@
 // Describes how a change to an account affects its "belongings": the rooms, webhooks, bots and invites that it owns.
 
-import { supports } from '../../lib/capabilities.js';
 import { el, isolated } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -24,7 +23,7 @@ export const hookNames = (hooks) =>
  */
 export function nameAfterDeletion(subject) {
   const { inviteOnly, closedRegistration } = state.hello.policy;
-  return supports('revocationPreview') && (inviteOnly || closedRegistration)
+  return inviteOnly || closedRegistration
     ? `${subject} stays reserved until an administrator releases it.`
     : `${subject} will become available.`;
 }
@@ -76,7 +75,7 @@ function describeHooks(b, change) {
     return `These webhooks will stop until ${b.name} is reactivated or someone takes them over: ${hooks}.`;
   if (deletes && b.suspended)
     return `These webhooks will be revoked permanently unless someone takes them over first: ${hooks}.`;
-  if (change !== 'demote' && supports('pauses'))
+  if (change !== 'demote')
     return `These webhooks will be paused until someone resumes them or gets new URLs: ${hooks}.`;
   return b.suspended ? '' : `These webhooks will keep working with the same URLs: ${hooks}.`;
 }
@@ -85,7 +84,6 @@ function describeHooks(b, change) {
 function describeBots(b, change, who) {
   if (b.bots.length === 0) return '';
   const [lead, bots] = [`${who} received these bots’ tokens`, nameList(b.bots)];
-  if (!supports('pauses')) return `${lead} and can use them until they are revoked: ${bots}.`;
   return {
     demote: `${lead}: ${bots}. Those that are administrators will be paused.`,
     guest: `${lead}, so the bots will be paused: ${bots}.`,
@@ -112,7 +110,6 @@ export function renderConsequences(b, change) {
     deletes && b.userGroups.length > 0 && `This removes the account from these user groups: ${nameList(b.userGroups)}.`,
     b.invites.length > 0 && `This revokes ${count(b.invites.length, 'invite')}.`,
     change === 'erase' &&
-      supports('pauses') &&
       b.sharedInvites.length > 0 &&
       `This revokes ${count(b.sharedInvites.length, 'shared invite')} that ${b.name} may know. You can create new ones under Invites.`,
     b.resetLinks > 0 && `This revokes ${count(b.resetLinks, 'reset link')}.`,

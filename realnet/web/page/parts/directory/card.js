@@ -1,6 +1,5 @@
 // A user's profile card, and the form for editing one's own profile.
 
-import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
 import {
   button,
@@ -144,7 +143,7 @@ export async function editProfile() {
       photoField(),
       fields,
       end.element,
-      supports('profileZones') && zoneField(before?.zone ?? ''),
+      zoneField(before?.zone ?? ''),
       el('p.hint', `Your account name is still ${state.me.name}. It is used for signing in and for @mentions.`),
     ],
     'Save',

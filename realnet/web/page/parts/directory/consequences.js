@@ -1,7 +1,6 @@
 // Describes the side effects of a change, for its confirmation dialog. The dialog opens immediately, so details that
 // need a server request are filled in later.
 
-import { supports } from '../../lib/capabilities.js';
 import { el, fill } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -35,9 +34,7 @@ export function afterLeaving(room) {
       el(
         'b',
         ' You are the last member, so the room will be archived and no one will be able to read it. ',
-        supports('pauses')
-          ? 'Only an operator can give it an owner again.'
-          : 'Not even an administrator can reopen it.',
+        'Only an operator can give it an owner again.',
       ),
     pausedHooks(room, state.me.name),
   ];
@@ -54,9 +51,7 @@ export const pausedHooks = (room, name) =>
     const { hooks } = (await askNow({ listHooks: { room: { id: room.id } } })).hooks;
     const names = listed(hooks.filter((hook) => hook.maker === name && !hook.paused).map((hook) => hook.name));
     if (!names) return '';
-    return supports('pauses')
-      ? ` These webhooks will be paused until an owner resumes them or gets new URLs: ${names}.`
-      : ` These webhooks will keep working until an owner replaces their URLs: ${names}.`;
+    return ` These webhooks will be paused until an owner resumes them or gets new URLs: ${names}.`;
   });
 
 /** @param {Received.Summary} room the room that is about to be archived */

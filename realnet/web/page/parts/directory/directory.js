@@ -15,7 +15,7 @@ export { addPeopleTo, hasOwner, renderMembers } from './members.js';
 export { pauseOf, renderHook } from './programs.js';
 export { createBot, renderTokenActions } from './bot_tokens.js';
 export { reviewAfterReset } from './reset_review.js';
-export { Revocation, confirmRevocation, holdScheduled } from './revocation.js';
+export { Revocation, confirmRevocation } from './revocation.js';
 export { dangerZone, renderErasure, renderRoomSettings, setting } from './room_settings.js';
 export { browseRooms, createRoom } from './rooms.js';
 export { setStatus } from './status_presets.js';

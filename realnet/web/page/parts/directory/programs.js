@@ -3,7 +3,6 @@
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64, utf8 } from '../../lib/bytes.js';
-import { supports } from '../../lib/capabilities.js';
 import {
   button,
   checkbox,
@@ -178,8 +177,7 @@ export function showHooks(room, manages = true) {
 export function renderHook(hook, listed, showAgain, namesRoom = !showAgain) {
   const { id, name, roomName, maker, date, lastDate, refusal } = hook;
   const use = lastDate ? `last used ${dateAndTime(lastDate)}` : refusal ? 'nothing posted yet' : 'never used';
-  const isSuspended = hook.makerSuspended && !supports('pauses');
-  const stopped = hook.roomArchived ? 'the room is archived' : isSuspended && `${maker} is suspended`;
+  const stopped = hook.roomArchived && 'the room is archived';
   const resume = () =>
     confirmResumption(
       `the webhook ${name}`,

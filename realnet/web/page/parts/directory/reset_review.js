@@ -1,7 +1,6 @@
 // A reset link stops nothing, because most people who follow one have only forgotten their password. The web app then
 // shows what the account has, and asks whether someone else may have created it.
 
-import { supports } from '../../lib/capabilities.js';
 import { $, addToFooter, button, closeDialog, dialog, el, form, theDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -30,7 +29,7 @@ export async function reviewAfterReset() {
     answered();
     return showWays();
   }
-  const text = `Your password was reset${supports('pauses') ? ', any passkeys were removed' : ''}, and your other devices were signed out. If someone else had access to your account, stop what they may have set up:`;
+  const text = `Your password was reset, any passkeys were removed, and your other devices were signed out. If someone else had access to your account, stop what they may have set up:`;
   dialog(
     'Did someone else have access?',
     form([el('p', text), revocation.element], 'Stop these', async () => {

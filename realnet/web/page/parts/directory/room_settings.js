@@ -2,7 +2,6 @@
 // retention and webhooks. Leaving, archiving and deleting are set apart below them.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, confirm, el, field, formDialog, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -177,7 +176,7 @@ function renderHooks(c, manages) {
     button('Manage webhooks', () => showHooks(c, manages)),
   );
   node.hidden = !manages;
-  if (!manages && !state.me.guest && supports('pauses'))
+  if (!manages && !state.me.guest)
     askNow({ listHooks: { room: { id: c.id } } }).then(
       ({ hooks }) => (node.hidden = hooks.hooks.length === 0),
       () => {}, // the server rejects the query if the user has no webhook here

@@ -2,7 +2,6 @@
 // unnoticed.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import { $, button, closeDialog, dialog, el, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -36,7 +35,6 @@ export async function findStopped(name, before) {
   /** @type {Stopped} */
   const stopped = { name, before, hooks: [], bots: [], held: 0, at: { index: state.index }, notes: [] };
   if (!before) return stopped;
-  if (!supports('pauses')) return { ...stopped, notes: describeUnpaused(before) };
   const [after, all] = await Promise.all([
     tryBelongings(name),
     state.me.admin && askNow({ listHooks: {} }).catch(() => undefined),
@@ -53,15 +51,6 @@ export async function findStopped(name, before) {
     notes: after || all ? [] : [UNKNOWN],
   };
 }
-
-/** @param {Received.Belongings} b */
-const describeUnpaused = (b) =>
-  [
-    b.hooks.length > 0 &&
-      `These webhooks cannot be paused until all servers are upgraded. If someone else may know their URLs, replace them: ${hookNames(b.hooks)}.`,
-    b.bots.length > 0 &&
-      `These bots cannot be paused until all servers are upgraded. If someone else may know their tokens, replace them: ${nameList(b.bots)}.`,
-  ].filter((line) => typeof line === 'string');
 
 /** @param {Stopped} stopped */
 function describeHeld({ name, held }) {

@@ -2,7 +2,6 @@
 
 /** @import { Text } from '../../chat/attachments.js' */
 import { utf8 } from '../../lib/bytes.js';
-import { supports } from '../../lib/capabilities.js';
 import { $, confirm, el, field, fill, formDialog, toast } from '../../lib/dom.js';
 import { on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
@@ -30,12 +29,8 @@ export function report(m) {
     el(
       'p',
       'Administrators will see this message, its files and your name. They will not see the rest of a private conversation. ' +
-        (supports('reportedText')
-          ? 'The report keeps the text, even if the message is edited or deleted. '
-          : 'Editing a message erases the reported text, so quote the relevant part. ') +
-        (supports('reportsHiddenFromSubject')
-          ? 'The author cannot see the report, even if they are an administrator.'
-          : 'The author is not notified unless they are an administrator.'),
+        'The report keeps the text, even if the message is edited or deleted. ' +
+        'The author cannot see the report, even if they are an administrator.',
     ),
     field('Reason (optional)', 'reason', {
       required: false,

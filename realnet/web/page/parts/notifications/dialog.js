@@ -2,7 +2,6 @@
 // indicator.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { supports } from '../../lib/capabilities.js';
 import {
   $,
   button,
@@ -127,8 +126,7 @@ export function showNotifications() {
         ),
     ),
     email && section('email', 'By email', email),
-    supports('keywords') &&
-      !state.me.bot &&
+    !state.me.bot &&
       section(
         'keywords',
         'Keywords',

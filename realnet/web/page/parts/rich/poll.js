@@ -3,7 +3,6 @@
 // same format in core/chat/poll.go, and reject an edit that would change the meaning of a vote.
 
 /** @import { Row } from '../../chat/row.js' */
-import { supports } from '../../lib/capabilities.js';
 import { el, fill, showError, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -188,10 +187,8 @@ export function drawPoll(body, row) {
     item.style.setProperty('--share', `${total && (100 * n) / total}%`);
   });
   const choice = mayVote && (poll.isSingle ? 'Choose one' : 'Choose any');
-  // Even where votes are protected, the edit may be older than that protection.
-  const caveat = supports('protectedVotes') ? 'Edited' : 'Edited, so votes may be for earlier options';
   const omitted = uncounted.length && `Not counted for choosing several: ${listed(uncounted.map(labelOf))}`;
-  const notes = [count(total, 'vote'), omitted, row.edited && total && caveat, choice, 'Votes are public'];
+  const notes = [count(total, 'vote'), omitted, row.edited && total && 'Edited', choice, 'Votes are public'];
   body.querySelector('.total')?.replaceChildren(notes.filter(Boolean).join(' · '));
   hideVotes(message, row, votes);
 }

@@ -2,7 +2,6 @@
 // out.
 
 /** @import { Task } from './provider.js' */
-import { supports } from '../../lib/capabilities.js';
 import { button, confirm, el } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
@@ -155,7 +154,7 @@ export async function helpWithLostPhone(name, uid) {
 export function confirmUnlink(name, uid, offerReset) {
   confirm(
     `Unlink ${name}?`,
-    `${name} will be signed out and will need a reset link to set a password or link another SSO account.${supports('pauses') ? ' Their scheduled messages will be held, and their webhooks and bots will be paused.' : ''}`,
+    `${name} will be signed out and will need a reset link to set a password or link another SSO account. Their scheduled messages will be held, and their webhooks and bots will be paused.`,
     'Unlink',
     async () => {
       const { findStopped, showStopped, tryBelongings } = await directory();

@@ -5,7 +5,6 @@
 // SSO. An operator's rescue link, /rescue#NAME.CODE, signs in without any other credential.
 
 /** @import { Flow } from '../../chat/signin.js' */
-import { supports } from '../../lib/capabilities.js';
 import { el, field, fill, form, isolated } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { deviceLabel, isDeadLink, newPasswordField, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
@@ -94,7 +93,7 @@ export async function resetPassword(signedInAs) {
   const text = [
     welcome
       ? 'Your account and conversations are ready.'
-      : `This signs you in to ${teamName()} and signs out your other devices.${supports('pauses') ? ' It also removes any passkeys.' : ''}`,
+      : `This signs you in to ${teamName()} and signs out your other devices. It also removes any passkeys.`,
     replaces(signedInAs, name),
   ];
 

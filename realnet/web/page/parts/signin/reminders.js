@@ -1,12 +1,10 @@
 // The banner above the composer that shows the most urgent outstanding task for the user's account, such as setting up
 // 2FA.
 
-import { supports } from '../../lib/capabilities.js';
 import { button, el, fill } from '../../lib/dom.js';
 import { state, store, stored, teamName } from '../../lib/state.js';
-import { run } from '../../net/sender.js';
 import { importedNamesake, showFromDirectory } from '../../chat/people.js';
-import { ENROLLED, RECOVERED } from '../../chat/signin.js';
+import { RECOVERED } from '../../chat/signin.js';
 import { askAboutInvitedAddress } from './email.js';
 import { noteUnlinked, providerName } from './provider.js';
 import { showWays } from './ways.js';
@@ -57,18 +55,9 @@ function mostUrgent() {
   ];
 }
 
-// signOutOthers signs out the devices that were signed in without the new second factor. From feature level 13, the
-// servers do this themselves.
-function signOutOthers() {
-  if (!localStorage.getItem(ENROLLED)) return;
-  localStorage.removeItem(ENROLLED);
-  if (!supports('pauses')) run({ endDevices: { all: true } });
-}
-
 export function remindOfSignIn() {
   const notice = document.getElementById('notice');
   if (!notice) return; // the user has signed out
-  signOutOthers();
   askAboutInvitedAddress();
   noteUnlinked(state.me.linked ? '' : state.me.guest ? 'guest' : 'member');
   const [text, ...buttons] = mostUrgent();

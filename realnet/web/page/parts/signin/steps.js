@@ -8,7 +8,7 @@
 import { button, el, form, isolated, showError } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
 import { Refusal } from '../../net/refusals.js';
-import { ENROLLED, deviceLabel, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
+import { deviceLabel, openDevice, refreshPolicy, showCard } from '../../chat/signin.js';
 import { codeField, codeProof, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, showRecoveryCodes } from './enrol.js';
 import { mayHavePasskey, passkeyProof, whyNoPasskeys } from './passkey.js';
@@ -129,7 +129,6 @@ function askToEnrol(call, flow) {
     ...flow,
     done(reply, last) {
       const enter = () => flow.done(reply, last);
-      localStorage.setItem(ENROLLED, '1');
       if (last.way === 'WAY_NEW_FACTOR') return showRecoveryCodes(enrolment, enter);
       // A response was lost or another tab enrolled first, so the servers may not have these recovery codes.
       showCard(

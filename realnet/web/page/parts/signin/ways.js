@@ -4,7 +4,7 @@
 import { confirm, dialog, el, form, load, thisDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { remind } from '../../chat/account.js';
-import { ENROLLED, refreshPolicy } from '../../chat/signin.js';
+import { refreshPolicy } from '../../chat/signin.js';
 import { shortDay } from '../../chat/text.js';
 import { action, row, showDialog, textButton } from './elements.js';
 import { enrolApp, enrolPasskey, newRecoveryCodes, sendFactor, showRecoveryCodes } from './enrol.js';
@@ -136,7 +136,6 @@ function newEnrolment(factors, withCodes) {
     async send(proof) {
       const isShown = thisDialog();
       await runFresh({ addFactor: {} }, proof);
-      if (factors.length === 0) localStorage.setItem(ENROLLED, '1');
       state.me.mustEnrol = false;
       remind();
       // Show the recovery codes even if the dialog was closed, because this is the only copy.
