@@ -51,6 +51,7 @@ func TestAFleetSaysTheSameWithAnyNumberOfWorkers(t *testing.T) {
 
 // A passing fleet prints a short summary that ends with the verdict, and --details adds the counts.
 func TestFleetSummary(t *testing.T) {
+	tier.Slow(t)
 	var out strings.Builder
 	run(t.Context(), []string{"fleet", "--seeds=1-2"}, stdio{nil, &out, io.Discard})
 	if text := out.String(); len(text) > 800 || !strings.HasSuffix(text, "\nPASS: 2 runs, no failures\n") {
@@ -227,6 +228,7 @@ func TestNoveltyCountsPairs(t *testing.T) {
 
 // A plan that struck a world is made small by any number of workers in the same way.
 func TestTrialsComeBackInOrder(t *testing.T) {
+	tier.Slow(t)
 	var trials []sim.Trial
 	for seed := range uint64(8) {
 		p := sim.Canary(seed)

@@ -64,11 +64,7 @@ func lines(t testing.TB, out string) []map[string]any {
 func TestWrongUsageHasItsCode(t *testing.T) {
 	canary := sim.Canary(1)
 	plan := file(t, "plan.json", string(canary.Encode()))
-	for _, c := range []struct {
-		args string
-		code int
-		says string
-	}{
+	checkWrongUsage(t, []wrongUsage{
 		{"nonsense", exitUsage, `unknown command "nonsense"`},
 		{"rnu --seed=1", exitUsage, "did you mean parleysim run?"},
 		{"run", exitUsage, "either --seed or --plan"},
@@ -87,9 +83,7 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"fleet --seeds=9-1", exitUsage, "--seeds=9-1"},
 		{"fleet --seeds=1-2,x", exitUsage, "--seeds=1-2,x"},
 		{"fleet --seeds=1-2 --jobs=0", exitUsage, "--jobs=0"},
-		{"replay --seed=1 --until=99999999", exitUsage, "the run ends after"},
 		{"shrink --seed=1 --no-checker=order", exitUsage, "apply only to"},
-		{"shrink --seed=1", exitNo, "nothing to shrink"},
 		{"mutants --seeds=0", exitUsage, "must be at least 1"},
 		{"mutants M01 --table --recheck", exitUsage, "--table needs all seeds"},
 		{"mutants M01 --table", exitUsage, "--table needs all bugs"},
@@ -97,7 +91,27 @@ func TestWrongUsageHasItsCode(t *testing.T) {
 		{"explore --rollbacks=some", exitUsage, "use quick, all, or one of rollback-small"},
 		{"explore --rollbacks=quick --crashes=2", exitUsage, "--crashes does not apply"},
 		{"report --seed=1", exitUsage, "--html=FILE or --log=FILE"},
-	} {
+	})
+}
+
+// Mistakes that only show after a whole simulation are reported in the same way.
+func TestWrongUsageAfterARun(t *testing.T) {
+	tier.Slow(t)
+	checkWrongUsage(t, []wrongUsage{
+		{"replay --seed=1 --until=99999999", exitUsage, "the run ends after"},
+		{"shrink --seed=1", exitNo, "nothing to shrink"},
+	})
+}
+
+type wrongUsage struct {
+	args string
+	code int
+	says string
+}
+
+func checkWrongUsage(t *testing.T, cases []wrongUsage) {
+	t.Helper()
+	for _, c := range cases {
 		r := parleysim(t, strings.Fields(c.args)...)
 		if r.code != c.code || !strings.HasPrefix(r.err, "parleysim: ") || !strings.Contains(r.err, c.says) || r.out != "" {
 			t.Errorf("%s: exit %d, want %d with %q\nstdout %s\nstderr %s", c.args, r.code, c.code, c.says, r.out, r.err)
@@ -177,6 +191,7 @@ func TestAFailureIsACard(t *testing.T) {
 
 // A world in which nothing is wrong can be drawn, too.
 func TestAWorldThatPassesIsDrawn(t *testing.T) {
+	tier.Slow(t)
 	page, log := filepath.Join(t.TempDir(), "page.html"), filepath.Join(t.TempDir(), "log")
 	if r := parleysim(t, "report", "--seed=4711", "--html="+page, "--log="+log); r.code != exitOK {
 		t.Fatalf("exit %d\n%s%s", r.code, r.out, r.err)
