@@ -14,14 +14,24 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parley/internal/testing/tier"
 )
 
-// In core and sim there is nothing by which two runs of the same inputs could differ.
-func TestDeterminism(t *testing.T) {
-	load := exports(t, "./core/...", "./sim/...")
+// In core there is nothing by which two runs of the same inputs could differ.
+func TestDeterminism(t *testing.T) { checkDeterminism(t, true, "./core/...") }
+
+// The same applies to sim and the other deterministic packages, which take much longer to compile.
+func TestDeterminismOutsideCore(t *testing.T) {
+	tier.Slow(t)
+	checkDeterminism(t, false, "./core/...", "./sim/...")
+}
+
+func checkDeterminism(t *testing.T, inCore bool, imported ...string) {
+	load := exports(t, imported...)
 	_, packages := ours(t)
 	for name, p := range packages {
-		if !deterministic(name) {
+		if !deterministic(name) || strings.HasPrefix(name, "core/") != inCore {
 			continue
 		}
 		for _, f := range inspect(t, load, p.ImportPath, p.Dir, p.GoFiles) {
@@ -107,31 +117,29 @@ type finding struct {
 }
 
 // exports gives an importer over the compiled packages that the named ones need.
-func exports(t *testing.T, names ...string) func(*token.FileSet) types.Importer {
+func exports(t *testing.T, names ...string) types.Importer {
 	t.Helper()
 	files := map[string]string{}
 	for _, p := range goList(t, append([]string{"-export", "-deps"}, names...)...) {
 		files[p.ImportPath] = p.Export
 	}
-	return func(fset *token.FileSet) types.Importer {
-		return importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
-	}
+	return importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 }
 
 // inspect reads the files of one package, with types, and tells what breaks a rule.
-func inspect(t *testing.T, load func(*token.FileSet) types.Importer, path, dir string, names []string) []finding {
+func inspect(t *testing.T, load types.Importer, path, dir string, names []string) []finding {
 	t.Helper()
 	fset := token.NewFileSet()
 	var files []*ast.File
 	for _, name := range names {
-		f, err := parser.ParseFile(fset, filepath.Join(dir, name), nil, parser.ParseComments)
+		f, err := parser.ParseFile(fset, filepath.Join(dir, name), nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
 		files = append(files, f)
 	}
 	info := types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{}}
-	conf := types.Config{Importer: load(fset)}
+	conf := types.Config{Importer: load}
 	if _, err := conf.Check(path, fset, files, &info); err != nil {
 		t.Fatal(err)
 	}

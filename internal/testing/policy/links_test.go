@@ -45,13 +45,19 @@ func readPage(t *testing.T, page string) string {
 	return string(text)
 }
 
+// anchors caches the anchors of each page, because many links lead to the same page.
+var anchors = map[string][]string{}
+
 // hasAnchor reports whether a heading of the page has this anchor on GitHub.
 func hasAnchor(page, anchor string) bool {
-	text, _ := os.ReadFile(page) // a missing page has no headings
-	return slices.ContainsFunc(heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(text), ""),
-		-1), func(m []string) bool {
-		return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor
-	})
+	if anchors[page] == nil {
+		text, _ := os.ReadFile(page) // a missing page has no headings
+		for _, m := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(string(text), ""), -1) {
+			title := punctuation.ReplaceAllString(strings.ToLower(m[1]), "")
+			anchors[page] = append(anchors[page], strings.ReplaceAll(title, " ", "-"))
+		}
+	}
+	return slices.Contains(anchors[page], anchor)
 }
 
 // link is a relative link as it is written, with the path and the anchor that it leads to.
@@ -133,7 +139,8 @@ func TestDocsLinksResolve(t *testing.T) {
 func TestDocsNameRealTests(t *testing.T) {
 	_, packages := ours(t)
 	tests := map[string]bool{}
-	declared := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
+	declared := regexp.MustCompile(`\nfunc ((?:Test|Fuzz)\w+)\(`) // a literal prefix is much faster than ^
+	named := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w+`)
 	for _, p := range packages {
 		files, _ := filepath.Glob(filepath.Join(p.Dir, "*_test.go"))
 		for _, f := range files {
@@ -155,7 +162,7 @@ func TestDocsNameRealTests(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, name := range regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w+`).FindAllString(string(text), -1) {
+		for _, name := range named.FindAllString(string(text), -1) {
 			if !tests[name] && name != "TestT03" { // a prefix, for -run
 				t.Errorf("%s names %s: there is no such test", page, name)
 			}

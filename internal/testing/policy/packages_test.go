@@ -8,11 +8,13 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
+	"io/fs"
 	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"parley/internal/testing/tier"
@@ -36,8 +38,33 @@ type pkg struct {
 	Module                        *struct{ Path string }
 }
 
+// listed caches the results of goList by its arguments. These tests don't run in parallel.
+var listed = map[string][]pkg{}
+
+// trackTree makes go test's result cache depend on the whole repository. The cache sees neither what go list reads nor
+// the change of directory in TestMain, so it would otherwise report an old pass.
+var trackTree = sync.OnceValue(func() error {
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	return filepath.WalkDir(root, func(_ string, entry fs.DirEntry, _ error) error {
+		if entry != nil && entry.IsDir() && entry.Name() == ".git" {
+			return fs.SkipDir
+		}
+		return nil // other tests may remove their temporary files meanwhile
+	})
+})
+
 func goList(t *testing.T, args ...string) []pkg {
 	t.Helper()
+	if err := trackTree(); err != nil {
+		t.Fatal(err)
+	}
+	key := strings.Join(args, " ")
+	if list, ok := listed[key]; ok {
+		return list
+	}
 	fields := "-json=ImportPath,Dir,Name,Export,GoFiles,TestGoFiles,Imports,TestImports,XTestImports,Standard,Module"
 	cmd := exec.Command("go", append([]string{"list", fields}, args...)...)
 	cmd.Stderr = os.Stderr
@@ -49,6 +76,7 @@ func goList(t *testing.T, args ...string) []pkg {
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p pkg
 		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
+			listed[key] = list
 			return list
 		} else if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"parley/internal/testing/tier"
 )
 
 // limitedElsewhere lists the files that may call a function such as io.ReadAll on an arbitrary reader, with the number
@@ -64,8 +66,8 @@ func unboundedReads(fset *token.FileSet, file *ast.File) (found []string) {
 		if alias, function, _ := strings.Cut(name, "."); packageOf[alias] != "" {
 			name = packageOf[alias] + "." + function
 		}
-		isLimited := limitedReader.MatchString(types.ExprString(call))
-		if wholeFile.MatchString(name) || (wholeStream.MatchString(name) && !isLimited) {
+		isUnlimitedStream := wholeStream.MatchString(name) && !limitedReader.MatchString(types.ExprString(call))
+		if wholeFile.MatchString(name) || isUnlimitedStream {
 			found = append(found, fmt.Sprintf("%s: %s", fset.Position(call.Pos()), name))
 		}
 	}
@@ -99,6 +101,7 @@ func forEachProgramFile(t *testing.T, visit func(path string, fset *token.FileSe
 
 // Programs read no file or stream into memory without a limit.
 func TestReadsAreBounded(t *testing.T) {
+	tier.Slow(t)
 	calls := map[string]int{}
 	forEachProgramFile(t, func(path string, fset *token.FileSet, file *ast.File) {
 		found := unboundedReads(fset, file)
@@ -141,6 +144,7 @@ func TestUnboundedReadsAreFound(t *testing.T) {
 
 // Programs load time zones only through package tzdb, because other sources may have outdated rules.
 func TestTimeZonesComeFromTZDB(t *testing.T) {
+	tier.Slow(t)
 	forEachProgramFile(t, func(_ string, fset *token.FileSet, file *ast.File) {
 		for node := range ast.Preorder(file) {
 			use, ok := node.(*ast.SelectorExpr)

@@ -73,7 +73,7 @@ func loadReplica(t *testing.T, planted map[string]string) replicaCode {
 		}
 		files = append(files, f)
 	}
-	conf := types.Config{Importer: exports(t, p.Imports...)(c.fset)}
+	conf := types.Config{Importer: exports(t, p.Imports...)}
 	var err error
 	if c.pkg, err = conf.Check(p.ImportPath, c.fset, files, &types.Info{Uses: c.uses}); err != nil {
 		t.Fatal(err)

@@ -8,15 +8,23 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 )
 
 var repository = os.DirFS("../../../..")
 
+// indexRepository parses all tests only once.
+var indexRepository = sync.OnceValues(func() (*testIndex, error) { return indexTests(repository) })
+
 func mustRead(t *testing.T, tree fs.FS) *testIndex {
 	t.Helper()
-	s, err := indexTests(tree)
+	read := func() (*testIndex, error) { return indexTests(tree) }
+	if tree == repository {
+		read = indexRepository
+	}
+	s, err := read()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func (s *testIndex) readFile(name string) error {
 	if err != nil || (!isTestFile && !strings.Contains(string(text), `"testing"`)) {
 		return err
 	}
-	file, err := parser.ParseFile(s.files, name, text, parser.ParseComments)
+	file, err := parser.ParseFile(s.files, name, text, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		return err
 	}
