@@ -1,5 +1,5 @@
 # Shortcuts for go and .ci commands. Keep the logic there, so that make stays optional.
-.PHONY: help demo build test slow seed play site docs lint generate ci nightly
+.PHONY: help demo build test slow seed play site docs lint generate changed ci nightly
 
 SEED ?= 1
 
@@ -13,10 +13,10 @@ build: ## build parley and parleyd into this directory
 	go build -o . ./cmd/parley ./cmd/parleyd
 
 test: ## run the plain tests, which need only Go
-	go test ./...
+	. .ci/flags.sh && go test ./...
 
 slow: ## run the slow tests too, which need Chromium and git
-	go test -tags slow -timeout 40m ./...
+	. .ci/flags.sh && go test -tags slow -timeout 40m ./...
 
 seed: ## run one simulation: make seed SEED=7
 	go test ./sim -v -seed=$(SEED)
@@ -35,6 +35,9 @@ lint: ## run go vet, the linters and the type checker
 
 generate: ## regenerate the protobuf code and types
 	go generate ./...
+
+changed: ## check only what differs from main
+	.ci/run --changed
 
 ci: ## run the checks that CI runs on every change
 	.ci/run
