@@ -42,7 +42,7 @@ func main() {
 // incompatible returns apidiff's messages about the names that the manual shows, sorted.
 func incompatible(oldDir, newDir, manual string) ([]string, error) {
 	// As internal/testing/proctest builds it, so that Go compiles it once.
-	before, err := load(oldDir, "GOFLAGS=-buildvcs=false", "GOEXPERIMENT=nojsonv2")
+	before, err := load(oldDir, "GOFLAGS=-buildvcs=false")
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", oldDir, err)
 	}

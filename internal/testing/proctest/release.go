@@ -114,9 +114,8 @@ var toolchain = runtime.Version() + "-" + runtime.GOOS + "-" + runtime.GOARCH
 // flags.
 func build(t testing.TB, module, into string, packages ...string) {
 	t.Helper()
-	// A library of 0.8 doesn't compile against the standard library's encoding/json/v2.
 	outputIn(t, module, "env",
-		append([]string{"GOFLAGS=-buildvcs=false", "GOEXPERIMENT=nojsonv2", "go", "build", "-ldflags=-s -w", "-o", into}, packages...)...)
+		append([]string{"GOFLAGS=-buildvcs=false", "go", "build", "-ldflags=-s -w", "-o", into}, packages...)...)
 }
 
 // cached returns a directory in the user's cache, calling fill to create its content if it does not exist. The

@@ -182,6 +182,9 @@ func TestReleasedPlans(t *testing.T) {
 		if r.Level >= chat.Level12 {
 			names = append(names, "daily-limit", "held-changes", "random-seed")
 		}
+		if r.Level >= chat.Level13 {
+			names = append(names, "automatic-upgrade", "busy-hashers", "few-feeds", "short-log")
+		}
 		for _, name := range names {
 			contains(t, proctest.Output(t, today.command(t, "parleysim", "run", plan(name))), "no failures")
 		}

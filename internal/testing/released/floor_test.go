@@ -1,6 +1,7 @@
 package released
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +22,7 @@ func TestFirstStartRaisesToTheFloor(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "promises")
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		if r.Level != chat.Level11 { // the newest data that needs the raise is tested with every change
+		if r.Level != chat.FloorLevel-1 { // the newest data that needs the raise is tested with every change
 			r.NightlyUnlessLatest(t)
 		}
 		dir := r.unpack(t)
@@ -70,7 +71,8 @@ func TestOldServerWithoutAMajority(t *testing.T) {
 	s.start(0, today, "--backups", "off")
 	realnettest.Until(t, "the status to name the feature level", func() bool {
 		result := proctest.Run(t, today.command(t, "parleyd", "status", "--data", s.Dirs[0]))
-		return result.Code != 0 && strings.Contains(result.Stdout+result.Stderr, "from feature level 7 to 12")
+		return result.Code != 0 &&
+			strings.Contains(result.Stdout+result.Stderr, fmt.Sprint("from feature level 7 to ", chat.FloorLevel))
 	})
 	backup := filepath.Join(t.TempDir(), "stuck.backup")
 	today.operate(t, "backup", "create", backup, "--alone", "--data", s.Dirs[0])

@@ -15,11 +15,13 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/internal/testing/proctest"
 )
 
 // A server may be upgraded while it has log entries that it hasn't applied, and the other servers have applied them
 // under the rules of their feature level. Those rules must therefore never change. The files in testdata/logs are
-// committed logs from the simulator of 0.8, chosen to take both sides of the level conditions in core/chat.
+// committed logs from the simulators of releases. Those of 0.8 take both sides of the level conditions in core/chat up
+// to level 12, and those of 0.9 were chosen for the statements of core/chat that they execute at level 13.
 
 // recordedLog is the content of such a file, encoded with gob and gzip.
 type recordedLog struct {
@@ -48,7 +50,7 @@ type checkpoint struct {
 	Digest [2]uint64
 }
 
-// Applying a recorded log produces the rows that 0.8 produced, and every closed feature level has such a log.
+// Applying a recorded log produces the rows that its release produced, and every closed feature level has such a log.
 func TestRecordedLogs(t *testing.T) {
 	t.Parallel()
 	paths, err := filepath.Glob("testdata/logs/*.gob.gz")
@@ -64,7 +66,7 @@ func TestRecordedLogs(t *testing.T) {
 			check(t, log.replay(t))
 		})
 	}
-	for level := chat.FirstLevel; level <= chat.Level12; level++ {
+	for level := chat.FirstLevel; level <= proctest.Latest().Level; level++ {
 		if !recorded[level] {
 			t.Errorf("no log has a checkpoint at feature level %d", level)
 		}

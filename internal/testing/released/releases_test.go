@@ -98,6 +98,23 @@ func named(name string) (r release) {
 			logs:   []int{3450, 28248},
 			people: peopleOf08, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":110,"imported":110,"files":{"imported":6},"user_groups":3,"emoji":2}`}
+	case "0.9":
+		r = release{port: 26240, servers: []int{1, 2, 4}, accounts: 119,
+			backupRows: []string{"account 127", "message 175", "room 32", "file 16", "program 18",
+				"choice 7", "room_option 2",
+				"import_note 9", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1",
+				"refused_address 1",
+				"provider_token 4", "message_layout 6", "bot 11", "restored_room 3", "restored_member 4",
+				"bot_option 3", "bot_delivery 2", "provider_standing 6", "scheduled 18", "user_group 3", "mentioned 7",
+				"message_layout_key 6", "mentioned_key 4", "unread_thread 4", "scheduled_interval 6",
+				"sidebar_section 6", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
+				"mail_relay 1", "email 13", "mail_invitation 6", "mail_failure 6",
+				"subscription 2", "paused_program 5", "credential_device 6", "single_invite 5", "chosen_setting 2",
+				"released_name 1", "report_text 2", "message_blocks 1", "message_blocks_key 1", "slash_command 1",
+				"bot_backlog 10", "added_member 3", "invite_rooms 1", "guest_inviter 3", "keywords 2", "profile_zone 1"},
+			logs:   []int{4480, 10186, 16331},
+			people: peopleOf09, warning: "yan, zoe",
+			scheduledFiles: 16, exported: `{"read":175,"imported":175,"files":{"imported":8},"user_groups":3,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

@@ -17,7 +17,12 @@ import (
 
 // peopleOf08 checks the team of 0.7 as stored by 0.8, and the features that 0.8 added.
 func peopleOf08(t *testing.T, s *servers, dir string, who func(home string) person) {
-	storedSafeguards(t, s, dir, who, time.Date(2027, 1, 5, 18, 45, 0, 0, time.UTC))
+	storedOversight(t, s, dir, who, time.Date(2027, 1, 5, 18, 45, 0, 0, time.UTC))
+}
+
+// storedOversight checks what releases have stored since 0.8.
+func storedOversight(t *testing.T, s *servers, dir string, who func(home string) person, codesUsedUntil time.Time) {
+	storedSafeguards(t, s, dir, who, codesUsedUntil)
 
 	// Offboarding lea held this message of her bot.
 	id := objectsOf(t, textOf(t, dir, "api-offboarded.json"))[0]["scheduled_message_id"]
@@ -127,12 +132,17 @@ func TestReleasedBackupSpool(t *testing.T) {
 		b := continuousBackups{t, r.unpack(t)}
 		s := r.storedServers(t, b.dir)
 		r.promisedData(t)
+		spool := func() []string {
+			paths, _ := filepath.Glob(filepath.Join(s.Dirs[0], "backup-spool/*/[as]*/*")) // attachments and segments
+			return paths
+		}
+		stored := spool()
+		if len(stored) == 0 {
+			t.Fatal("the release has spooled nothing")
+		}
 		s.startAll(today)
 		s.level(today, 3)
-		realnettest.Until(t, "the spool to be uploaded", func() bool {
-			left, _ := filepath.Glob(filepath.Join(s.Dirs[0], "backup-spool/*/*/*_00000000072*")) // it is well formed
-			return len(left) == 0
-		})
+		realnettest.Until(t, "the spool to be uploaded", func() bool { return slices.Equal(without(stored, spool()), stored) })
 		sue := b.restore("n1/backups", "sue", "--at", lineOf(t, b.dir, "index-spooled.txt"))
 		if n := sue.downloadsAll(filepath.Join(b.dir, "sent"), "ray"); n != 1 {
 			t.Errorf("sue has %d files from ray, want the spooled one", n)
@@ -160,6 +170,9 @@ func TestReleasedEmailedInvites(t *testing.T) {
 		s.level(today, 3)
 		ada := s.storedPerson(dir, "home-ada2")
 		ada.printsExpected(t, dir, "emailed-invites", "invite", "list", "--emailed")
+		if r.Level >= chat.Level13 {
+			s.storedPerson(dir, "home-bea").printsExpected(t, dir, "invites", "invite", "list")
+		}
 		failures := objectsOf(t, ada.parley("email", "failures", "--json"))
 		for _, want := range objectsOf(t, textOf(t, dir, "expected", "failures.json")) {
 			isListed := func(got map[string]any) bool { return differences("", got, want, "age_ms") == nil }

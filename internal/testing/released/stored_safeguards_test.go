@@ -26,7 +26,7 @@ func storedSafeguards(t *testing.T, s *servers, dir string, who func(home string
 	sameObjects(t, askWithStoredCookie(t, s.page, dir, "cleo", "listChoices"),
 		`{"choices":{"sections":`+textOf(t, dir, "expected", "sections.json")+`}}`)
 	storedRecurring(t, dir, who("home-ray"))
-	storedLegacyMentions(t, s.page, dir, who("home-tom"))
+	storedLegacyMentions(t, s, dir, who("home-tom"))
 	storedReviewHolds(t, s.page, dir, who("home-tom"), who("home-ray"))
 }
 
@@ -75,14 +75,16 @@ func isSameCycle(repeat any, a, b time.Time) bool {
 
 // storedLegacyMentions checks that parse=none suppresses mentions even where legacy-mentions is stored, and that a
 // webhook's owner is not notified twice of the same missed mention.
-func storedLegacyMentions(t *testing.T, page, dir string, tom person) {
+func storedLegacyMentions(t *testing.T, s *servers, dir string, tom person) {
 	post := func(hook, payload string) {
-		newVisitor(t, page).request(200, "POST", lineOf(t, dir, hook), payload)
+		newVisitor(t, s.page).request(200, "POST", lineOf(t, dir, hook), payload)
 	}
-	post("hook-legacy.txt", `{"text":"@tom from the old webhook","parse":"none"}`)
+	if s.storedLevel < chat.Level13 {
+		post("hook-legacy.txt", `{"text":"@tom from the old webhook","parse":"none"}`)
+	}
 	post("hook-new.txt", `{"text":"@tom from the new webhook","parse":"none"}`)
 	tom.parley("room", "invite", "pings", "veteran")
-	newBot(t, page, lineOf(t, dir, "bot-veteran.txt")).succeeds("chat.postMessage",
+	newBot(t, s.page, lineOf(t, dir, "bot-veteran.txt")).succeeds("chat.postMessage",
 		`{"channel":"pings","text":"@tom from the old bot","parse":"none"}`)
 	mentions := tom.parley("mentions")
 	if strings.Contains(mentions, "from the old ") || strings.Contains(mentions, "from the new webhook") {

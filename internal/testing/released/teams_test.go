@@ -28,8 +28,8 @@ func storedTeam(t *testing.T, s *servers, dir string, who func(home string) pers
 	password := filepath.Join(dir, "pw")
 	ada.settles("unsettled") // first, because any command of hers would do it
 	for _, line := range linesOf(t, dir, "expected", "commands") {
-		// The relay accepts a queued invite at once, so TestReleasedEmailedInvites checks that list.
-		if words := strings.Fields(line); words[0] != "emailed-invites" {
+		// The relay accepts a queued invite at once, so TestReleasedEmailedInvites checks the lists of invites.
+		if words := strings.Fields(line); !strings.HasSuffix(words[0], "invites") {
 			who("home-"+words[1]).printsExpected(t, dir, words[0], words[2:]...)
 		}
 	}
@@ -115,9 +115,9 @@ func storedTokens(t *testing.T, dir string, who func(home string) person) {
 	use := func(home string, code int, args ...string) string {
 		return who(home).ends(code, append(args, "--password-file", password, "--json")...).Stdout
 	}
-	sameObjects(t, use("home-fay", 0, "join", token("invite.txt"), "--name", "fay"),
-		`{"name":"fay","state":"signed up"}`)
-	sameObjects(t, use("home-ivy", 77, "join", token("invite.txt"), "--name", "ivy"), `{"code":"E_NO_SUCH_INVITE"}`)
+	sameObjects(t, use("home-nia", 0, "join", token("invite.txt"), "--name", "nia"),
+		`{"name":"nia","state":"signed up"}`)
+	sameObjects(t, use("home-zed", 77, "join", token("invite.txt"), "--name", "zed"), `{"code":"E_NO_SUCH_INVITE"}`)
 	for name, file := range map[string]string{"ines": "invite-ines.txt", "gil": "reset-gil.txt"} {
 		use("reset-"+name, 0, "reset", token(file))
 		sameObjects(t, use("login-"+name, 0, "login", name), fmt.Sprintf(`{"name":%q}`, name))

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parley/core/chat"
 )
 
 // peopleOf04 looks at the team of 0.3, as 0.4 has stored it, and at all that 0.4 has added.
@@ -25,21 +27,21 @@ func storedUpkeep(t *testing.T, s *servers, dir string, who func(home string) pe
 		"backup-recipient": regexp.MustCompile(`age1\w+`).FindString(textOf(t, dir, "backup.key"))})
 	sameObjects(t, today.operate(t, "retention", "--json", "--data", s.Dirs[0]), `{"imported":{"by_date":true}}`)
 
-	// Fay has used the invite, so she is in #news. Only its owner begins messages there.
-	fay := who("home-fay")
-	sameObjects(t, fay.parley("room", "info", "news", "--json"), `{"role":"member"}`)
-	sameObjects(t, fay.try("send", "#news", "hello", "--json").Stdout, `{"code":"E_NOT_ALLOWED"}`)
+	// Nia has used the invite, so she is in #news. Only its owner begins messages there.
+	nia := who("home-nia")
+	sameObjects(t, nia.parley("room", "info", "news", "--json"), `{"role":"member"}`)
+	sameObjects(t, nia.try("send", "#news", "hello", "--json").Stdout, `{"code":"E_NOT_ALLOWED"}`)
 	who("home-ada").parley("send", "#news", "welcome")
 
 	storedBrowser(t, s.page, dir)
 	storedPasskey(t, s.page, dir)
 	storedCompanyAccounts(t, s)
-	storedOffboarding(t, s.page, dir, who)
+	storedOffboarding(t, s, dir, who)
 	storedWebAPI(t, s.page, dir)
 }
 
 // storedOffboarding demands that nothing of lea's lets anybody in, and that her webhook posts for bob.
-func storedOffboarding(t *testing.T, page, dir string, who func(home string) person) {
+func storedOffboarding(t *testing.T, s *servers, dir string, who func(home string) person) {
 	refused := func(home, code, passwordFile string, args ...string) {
 		t.Helper()
 		args = append(args, "--json", "--password-file", filepath.Join(dir, passwordFile))
@@ -48,10 +50,14 @@ func storedOffboarding(t *testing.T, page, dir string, who func(home string) per
 	who("home-lea").ends(77, "whoami")
 	refused("home-lea", "E_SUSPENDED", "pw", "login", "lea")
 	refused("home-max", "E_NO_SUCH_INVITE", "pw", "join", lineOf(t, dir, "invite-lea.txt"), "--name", "max")
-	bot := newBot(t, page, lineOf(t, dir, "bot-lea.txt"))
+	bot := newBot(t, s.page, lineOf(t, dir, "bot-lea.txt"))
 	sameObjects(t, bot.call("auth.test", `{}`), `{"error":"invalid_auth"}`)
 
 	hook := visitor{t: t, header: http.Header{}}
+	if s.storedLevel >= chat.Level13 { // offboarding has paused it
+		hook.request(403, "POST", lineOf(t, dir, "hook-lea.txt"), `{"text":"paused"}`)
+		who("home-bob").parley("hook", "resume", "builds", "ci")
+	}
 	hook.request(200, "POST", lineOf(t, dir, "hook-lea.txt"), `{"text":"still green"}`)
 	sameObjects(t, who("home-bob").parley("history", "#builds", "--limit", "1", "--json"), `{"body":"still green"}`)
 }

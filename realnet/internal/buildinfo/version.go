@@ -15,7 +15,7 @@ import (
 )
 
 // nextRelease is the upcoming release. Builds without a git tag are named after it.
-const nextRelease = "v0.9.0"
+const nextRelease = "v0.10.0"
 
 // Version returns a string that identifies this build. realnet.BuildVersion describes its format.
 func Version() string { return buildVersion() }

@@ -26,7 +26,7 @@ import (
 func TestReleasedBrowserStorage(t *testing.T) {
 	tier.Nightly(t, "promises")
 	needBrowser(t)
-	lockPorts := map[string]int{"0.5": 26160, "0.6": 26180, "0.7": 26200, "0.8": 26220}
+	lockPorts := map[string]int{"0.5": 26160, "0.6": 26180, "0.7": 26200, "0.8": 26220, "0.9": 26240}
 	eachRelease(t, chat.Level9, func(t *testing.T, r proctest.Release) {
 		noa := checkStoredBrowser(t, startStoredServers(t, r, lockPorts[r.Name]))
 		if r.Level >= chat.Level12 { // she has opened the formatting toolbar, and voted in her poll
