@@ -1,7 +1,6 @@
 package replica_test
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 	"time"
@@ -79,7 +78,7 @@ func (a *alone) upgradeFrom(level uint8) {
 		if e.Kind == raft.Command {
 			e.Data = slices.Clone(e.Data)
 			e.Data[0] = level
-			if bytes.Equal(e.Data[headLength:], chat.EncodeCommand(chat.Raise{Level: chat.FloorLevel})) {
+			if cmd, _ := chat.DecodeCommand(e.Data[headLength:]); chat.InfoOf(cmd).Name == "raise" {
 				e.Data = chat.AppendCommand(e.Data[:headLength], chat.Raise{Level: level})
 			}
 		}

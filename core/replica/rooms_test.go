@@ -14,13 +14,15 @@ import (
 var ops = chat.Where{Name: "#ops"}
 
 // inRoom starts a replica with the private room #ops. Ada made it, and invited bob after its first message.
+// That happened at feature level 12, which posted no notice about him, so the next message is number 2.
 func inRoom(t *testing.T, alter func(*chat.Settings)) (a *alone, ada, bob *person) {
 	a = start(t, alter)
-	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	ada = a.signup(1, "ada")
 	bob = a.signup(2, "bob")
 	a.apply(ada, chat.ChangeRoom{Op: chat.CreateRoom, Room: ops, Private: true},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"})
+	a.upgradeFrom(chat.Level12)
+	a.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	return a, ada, bob
 }
 
@@ -85,9 +87,9 @@ func TestPrivateRoomShowsOnlyTheMembership(t *testing.T) {
 		t.Errorf("a late catch-up shows %+v", late)
 	}
 	a.apply(ada, chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "bob"}, toOps("again"))
-	a.wantBodies(a.ask(bob, replica.History{With: "#ops"}).Thread.Messages, "again")
+	a.wantBodies(a.ask(bob, replica.History{With: "#ops"}).Thread.Messages, "added bob|again")
 	a.step(replica.Attach{Conn: 9, Sub: 1, Device: bob.dev, Token: bob.tok, Rooms: true})
-	a.wantBodies(a.pushedMessages(), chat.ReplacedBody+"|again")
+	a.wantBodies(a.pushedMessages(), chat.ReplacedBody+"|added bob|again")
 }
 
 // While the leader reads the message of an edit, later commands of that device wait, and those of others do not.
@@ -209,6 +211,7 @@ func TestRoomCommandsAreRateLimited(t *testing.T) {
 		s.SendPerSec = 1
 		s.SendBurst = 2
 	})
+	a.apply(ada, toOps("uses"), toOps("the burst"))
 	for _, cmd := range []chat.Command{
 		toOps("x"), chat.Edit{In: ops}, chat.Unsend{In: ops}, chat.ChangeRoom{Op: chat.SetTopic, Room: ops},
 	} {
@@ -272,7 +275,7 @@ func TestEditsDoNotStarveHistory(t *testing.T) {
 
 // Who is removed while a page is read gets no later edit, even if invited again.
 func TestHistoryShowsNoEditFromAfterRemoval(t *testing.T) {
-	for _, then := range []chat.RoomOp{chat.SetTopic, chat.InviteMember} {
+	for then, shown := range map[chat.RoomOp]string{chat.SetTopic: "", chat.InviteMember: "added bob"} {
 		a, ada, bob := inRoom(t, nil)
 		id := a.apply(ada, toOps("old")).Conversation
 		a.wait(5 * time.Second)
@@ -288,7 +291,7 @@ func TestHistoryShowsNoEditFromAfterRemoval(t *testing.T) {
 		a.held = held
 		a.replies = nil
 		a.answerHeld()
-		a.wantBodies(a.replies[0].Thread.Messages, "")
+		a.wantBodies(a.replies[0].Thread.Messages, shown)
 	}
 }
 

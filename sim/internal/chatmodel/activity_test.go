@@ -13,11 +13,11 @@ import (
 func TestOutdatedEvidenceFailsAtItsEntry(t *testing.T) {
 	for _, outdated := range []bool{false, true} {
 		l := inPrivateRoom()
-		l.run(ann, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil)
+		l.run(ann, chat.React{In: ops, Seq: 3, Emoji: "🎉"}, nil)
 		if outdated {
 			l.activity = ""
 		}
-		l.run(bob, chat.React{In: ops, Seq: 2, Emoji: "🎉"}, nil)
+		l.run(bob, chat.React{In: ops, Seq: 3, Emoji: "🎉"}, nil)
 		if outdated {
 			l.want(t, "an outdated activity", "entry:    8 by bob", "changed:  7 by ann")
 		} else {
@@ -40,14 +40,14 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 		l := inPrivateRoom()
 		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		attached := replica.Output{
-			Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 2, Pos: replica.Pos{Index: 6}}},
+			Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 3, Pos: replica.Pos{Index: 6}}},
 		}
-		server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 2, Level: chat.Teams, Live: c.live},
+		server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 3, Level: chat.Teams, Live: c.live},
 			&attached, l.last)
-		l.run(ann, chat.Pin{In: ops, Seq: 2}, nil)
+		l.run(ann, chat.Pin{In: ops, Seq: 3}, nil)
 		var out replica.Output
 		if c.pushed {
-			change := replica.ActivityChange{Conversation: 4, Seq: 2,
+			change := replica.ActivityChange{Conversation: 4, Seq: 3,
 				Activity: chat.Activity{Changed: 7, PinnedBy: "ann"}}
 			out.Pushes = []replica.Push{{Pos: replica.Pos{Index: 7}, Activity: &change}}
 		}
@@ -66,7 +66,7 @@ func TestListMayMissOnlyALostRow(t *testing.T) {
 		want         []string
 	}{{"pin", 4, 7, nil}, {"mention", 4, 7, wrong}, {"pin", 1, 7, wrong}, {"pin", 4, 8, wrong}} {
 		l := inPrivateRoom()
-		l.run(ann, chat.Pin{In: ops, Seq: 2}, nil)
+		l.run(ann, chat.Pin{In: ops, Seq: 3}, nil)
 		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
 		server.NoteMissingRow(c.table, c.owner, 6)

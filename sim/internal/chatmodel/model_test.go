@@ -59,7 +59,7 @@ func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome))
 	l.model.Apply(&e, &out)
 }
 
-// inPrivateRoom has ann write "first" to bob in a private room, as message 2 and entry 6.
+// inPrivateRoom has ann write "first" to bob in a private room, as message 3 and entry 6.
 func inPrivateRoom() *log {
 	l := &log{state: chat.New(chat.DefaultSettings())}
 	l.model = chatmodel.New(chat.DefaultSettings(), chat.Sizes{}, l)
@@ -89,7 +89,7 @@ func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 	l := inPrivateRoom()
 	l.run(bob, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}, func(out *chat.Outcome) { out.Events = nil })
 	l.want(t, `7 by bob (account 3) at level 13: leave "#ops"`,
-		"got:      no event", "expected: event 3 of entry 7: left private #ops (4) after message 2")
+		"got:      no event", "expected: event 4 of entry 7")
 }
 
 // A member's feed must have the present text of a message, and a former member's only word that it was edited.
@@ -98,24 +98,26 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 		for _, showsEdit := range []bool{false, true} {
 			l := inPrivateRoom()
 			if removed {
+				first := l.said
 				l.run(ann, chat.ChangeRoom{Op: chat.RemoveMember, Room: ops, User: "bob"}, nil)
+				l.said = first // instead of the notice
 			}
-			l.run(ann, chat.Edit{In: ops, Seq: 2, Body: "second"}, nil)
+			l.run(ann, chat.Edit{In: ops, Seq: 3, Body: "second"}, nil)
 			l.said.Body = chat.ReplacedBody
 			l.said.Edited = l.last
 			if showsEdit {
 				l.said.Body = "second"
 			}
 			out := replica.Output{
-				Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 1, Pos: replica.Pos{Index: 6}}},
-				Pushes: []replica.Push{{Event: *l.model.Event(3, 2), Pos: replica.Pos{Index: 6}, Message: &l.said,
+				Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 2, Pos: replica.Pos{Index: 6}}},
+				Pushes: []replica.Push{{Event: *l.model.Event(3, 3), Pos: replica.Pos{Index: 6}, Message: &l.said,
 					Room: "#ops", Author: "ann"}},
 			}
 			server := l.model.Watch("n1", chatmodel.Acknowledgements{})
-			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 1, Rooms: true}, &out, l.last)
+			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 2, Rooms: true}, &out, l.last)
 			if removed == showsEdit {
 				l.want(t, "n1 pushed an event or text that differs",
-					`change message 2 of "#ops" to "second"`)
+					`change message 3 of "#ops" to "second"`)
 			} else {
 				l.want(t)
 			}
