@@ -12,6 +12,7 @@ import (
 
 	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -133,6 +134,10 @@ func TestHintsWithoutMajorityWork(t *testing.T) {
 
 // What waits for a feature level works after the command of its hint.
 func TestUpgradeHintWorks(t *testing.T) {
+	needsNewest := chat.ReleaseName{} // replace it and the command lines below when the newest level gets a command
+	if chat.LevelOf(needsNewest) < chat.NewestLevel {
+		t.Skip("no command of an operator needs the newest feature level yet")
+	}
 	t.Parallel()
 	older := true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return older }})
