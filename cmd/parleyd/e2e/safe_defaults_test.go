@@ -86,7 +86,8 @@ func TestRemoteSignUpNeedsAChoice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := realnettest.Start(t, realnettest.Options{NoSearch: true, Web: site.Serve, Tuning: realnettest.Patient})
+	c := realnettest.Start(t, realnettest.Options{NoSearch: true, Web: site.Serve, Tuning: realnettest.Patient,
+		Older: func(int) bool { return true }}) // founded without a choice
 	follower := (c.Leader() + 1) % 3
 	count := 0
 	signsUp := func(i int, header string, want bool) {
