@@ -21,15 +21,18 @@ func inSmallRepository(t *testing.T, script string) proctest.Result {
 	}
 	cmd := exec.Command(tier.Tool(t, "bash"), "-ec", `
 		write() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }
+		app=realnet/web # a variable, so that .ci/slow-changed finds no mention of the real page here
 		write go.mod 'module small'
 		write cmd/parley/main.go 'package main; func main() {}'
 		write cmd/parley/e2e/a_test.go 'package e2e; import ("os/exec"; "testing")
 			func TestRuns(t *testing.T) { if exec.Command("go", "run", "..").Run() != nil { t.Fail() } }'
+		write cmd/parley/e2e/b_test.go $'package e2e; import . "testing"\nfunc TestPin(*T) {\n// unpin\n}\nfunc TestSend(*T) {\n}'
+		write docs/reference/parley.md '## parley pin'
 		write core/a.go 'package core'
 		write realnet/web/a.go 'package web; import _ "small/core"'
 		write realnet/web/a_test.go 'package web'
-		write realnet/web/page/main.js ''
-		write sim/outbox/a_test.go $'package outbox; import "testing"\nfunc TestA(*testing.T) {} // tier.Slow, ../web/page'
+		write $app/page/main.js ''
+		write sim/outbox/a_test.go $'package outbox; import "testing"\nfunc TestA(*testing.T) {} // tier.Slow, '$app/page
 		write internal/testing/policy/a_test.go 'package policy'
 		git init -qb main && git add . && git -c user.name=a -c user.email=a@example.org commit -qm first
 		`+script)
@@ -43,16 +46,19 @@ func inSmallRepository(t *testing.T, script string) proctest.Result {
 func TestChangesSelectChecks(t *testing.T) {
 	tier.Slow(t)
 	const policy = "internal/testing/policy "
+	const verbs = "cmd/parley/internal/verbs/"
 	for script, want := range map[string]string{
-		".ci/run --changed main --list":                                        "",
-		"write realnet/web/page/main.js x; .ci/run --changed main --list":      "tests lint-js page slow",
-		"rm cmd/parley/main.go; .ci/run --changed main --list":                 "tests generated vet lint-go promises slow",
-		"write CI.yml x; .ci/nightly --changed":                                "workflow",
-		"echo >>.ci/webpush; .ci/nightly --changed main":                       "webpush",
-		`write a_test.go 'tier.Nightly(t, "dns")'; .ci/nightly --changed main`: "properties builds dns",
-		"echo >>core/a.go; .ci/slow-changed --list main":                       policy + "realnet/web",
-		"write realnet/web/page/lib/state.js x; .ci/slow-changed --list main":  policy + "realnet/web sim/outbox",
-		".ci/run --changed mian || echo $?":                                    "64",
+		".ci/run --changed main --list":                                            "",
+		"write $app/page/main.js x; .ci/run --changed main --list":                 "tests lint-js page slow",
+		"rm cmd/parley/main.go; .ci/run --changed main --list":                     "tests generated vet lint-go promises slow",
+		"write CI.yml x; .ci/nightly --changed":                                    "workflow",
+		"echo >>.ci/webpush; .ci/nightly --changed main":                           "webpush",
+		`write a_test.go 'tier.Nightly(t, "dns")'; .ci/nightly --changed main`:     "properties builds dns",
+		"echo >>core/a.go; .ci/slow-changed --list main":                           policy + "realnet/web",
+		"write $app/page/lib/state.js x; .ci/slow-changed --list main":             policy + "realnet/web sim/outbox",
+		"write " + verbs + "pin.go 'package verbs'; .ci/slow-changed --list main":  policy + "except TestSend",
+		"write " + verbs + "main.go 'package verbs'; .ci/slow-changed --list main": "internal/testing/policy",
+		".ci/run --changed mian || echo $?":                                        "64",
 	} {
 		if r := inSmallRepository(t, script); r.Code != 0 || strings.Join(strings.Fields(r.Stdout), " ") != want {
 			t.Errorf("%s: got %+v, want %q", script, r, want)
