@@ -27,41 +27,22 @@ func (e *FormatError) Error() string {
 // Read reads a history and refuses, with a *FormatError, what is none: it is strict about fields,
 // types, Unicode and the order of events. Gzip, UTF-16, a byte-order mark and empty lines are no part of it. A last line
 // that is cut is dropped, for that is how a killed recorder stops; that the end is missing is for Check to say.
-func Read(r io.Reader) (*History, error) { return ReadWith(r, ReadOptions{}) }
-
-// ReadOptions change nothing about what is accepted.
-type ReadOptions struct {
-	// Progress, unless nil, is called now and then, and once at the end, with how many lines and
-	// bytes have been read.
-	Progress func(lines int, bytes int64)
-}
-
-// progressEvery is the number of lines between two reports of progress; about a hundredth of a
-// second.
-const progressEvery = 1 << 14
-
-// ReadWith is Read with options. What it returns has its events packed: All goes through them.
-func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
+func Read(r io.Reader) (*History, error) {
 	in, isUTF16, err := unwrap(r)
 	if err != nil {
 		return nil, fmt.Errorf("read history: %w", err)
 	}
-	d := newDecoder()
-	size := int64(0)
+	d := &decoder{t: newPackedEvents()}
 	for line := 1; ; line++ {
 		b, err := readLine(in)
-		size += int64(len(b))
 		if b = bytes.TrimSpace(b); err == io.EOF && (json.Valid(b) || !d.begun && len(b) > 0) {
 			err = nil // only its newline is missing, or it never was a history
-		}
-		if o.Progress != nil && (err != nil || line%progressEvery == 0) {
-			o.Progress(line-1, size)
 		}
 		if err == io.EOF {
 			if !d.begun {
 				return nil, &FormatError{1, "", "no meta line"}
 			}
-			d.t.words.done()
+			d.t.indexes = nil
 			return &History{Meta: d.v.meta, packed: d.t}, nil
 		}
 		if err != nil {
@@ -73,10 +54,10 @@ func ReadWith(r io.Reader, o ReadOptions) (*History, error) {
 		if isUTF16 && bytes.ContainsRune(b, utf8.RuneError) {
 			return nil, &FormatError{line, "", replacedInUTF16}
 		}
-		size++
 		if len(b) == 0 {
-			d.t.skipLine()
-		} else if err := d.decode(line, b); err != nil {
+			continue
+		}
+		if err := d.decode(line, b); err != nil {
 			return nil, err
 		}
 	}
@@ -107,29 +88,15 @@ func readLine(in *bufio.Reader) ([]byte, error) {
 type decoder struct {
 	begun bool // the meta line is read
 	v     validator
-	t     *tape
-	scan  scanner
-	line  line
+	t     *packedEvents
+	line  Event
 	pairs []pair
-}
-
-func newDecoder() *decoder {
-	t := newTape()
-	return &decoder{t: t, scan: scanner{words: t.words}}
 }
 
 // A pair is one member of a JSON object, its value still as it stands in the file.
 type pair struct{ key, raw []byte }
 
 func (d *decoder) decode(line int, b []byte) error {
-	if d.begun {
-		if p, ok := d.fast(b); ok {
-			if p != none {
-				return &FormatError{line, p.field, p.text}
-			}
-			return nil
-		}
-	}
 	d.pairs = d.pairs[:0]
 	var p problem
 	switch {
@@ -179,29 +146,14 @@ func (d *decoder) meta(b []byte) problem {
 	if err := m.valid(); err != nil {
 		return problem{"", err.Error()}
 	}
-	d.v, d.begun = validator{meta: m.Meta}, true
+	d.v, d.begun = newValidator(m.Meta), true
 	return none
 }
 
-// fast reads a line as the encoder writes it, or leaves it to event.
-func (d *decoder) fast(b []byte) (problem, bool) {
-	l := &d.line
-	h, ok := d.scan.scan(b, l, &d.v)
-	if !ok {
-		return none, false
-	}
-	if p := d.v.event(&l.Event); p != none {
-		return p, true
-	}
-	l.no[cConv] = d.t.conv(l.Conv)
-	d.t.pack(l, h)
-	return none, true
-}
-
-// event decodes any other line.
+// event decodes any line but the first.
 func (d *decoder) event(b []byte) problem {
-	d.line.Event = Event{}
-	e := &d.line.Event
+	d.line = Event{}
+	e := &d.line
 	pairs, err := d.split(b)
 	if err != nil {
 		return problem{"", err.Error()}
@@ -215,8 +167,7 @@ func (d *decoder) event(b []byte) problem {
 			}
 		}
 	}
-	op := d.v.opOf(e.ID)
-	shape := e.shape(op)
+	shape := e.shape(d.v.opOf(e.ID))
 	if shape == nil {
 		return d.shapeless(e)
 	}
@@ -226,12 +177,7 @@ func (d *decoder) event(b []byte) problem {
 	if p := d.v.event(e); p != none {
 		return p
 	}
-	if e.E == Inv {
-		op = e.Op
-	}
-	h := e.head(op)
-	d.t.number(&d.line, h)
-	d.t.pack(&d.line, h)
+	d.t.add(e)
 	return none
 }
 

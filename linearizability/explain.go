@@ -1,244 +1,254 @@
 package linearizability
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-// name says in a few words what an operation was.
-func (o *operation) name() string {
-	switch o.op {
-	case opSignup, opLogin:
-		return fmt.Sprintf("%s's %s as %s", o.who(), ops[o.op], o.userName())
-	case opAdmin:
-		return strings.TrimSpace(fmt.Sprintf("%s's %s %s", o.who(), o.adminKind(), o.userName()))
-	case opSend:
-		return fmt.Sprintf("%s's %s to %s", o.who(), quoted(o.text()), quoted(o.userName()))
-	case opHistory:
-		return fmt.Sprintf("%s's read of %s after message %d", o.who(), conversationName(o.Conv), o.After)
-	case opList:
-		return fmt.Sprintf("%s's list of %q", o.who(), o.Prefix)
-	case opRoom:
-		if o.concernsItem() {
-			return fmt.Sprintf("the call in which %s %s", o.who(), o.itemDeed())
-		}
-		return fmt.Sprintf("%s's %s in %s", o.who(), o.verb, o.roomName())
+// culprit returns the response that does not fit the longest valid order of a failed piece.
+func (pc *piece) culprit() *entry {
+	at := pc.deepest
+	left := slices.DeleteFunc(pc.unordered(at), func(e *entry) bool { return e.optional })
+	if len(left) == 0 { // the budget ran out
+		return &entry{call: serverCall(0, 0, 0)}
 	}
-	return fmt.Sprintf("%s's %s", o.who(), ops[o.op])
-}
-
-// quoted is a name or a body in a sentence: as it is if it is one short word, else cut and in quotation marks.
-func quoted(text string) string {
-	const most = 40
-	if len(text) > most {
-		return cut(text, most) + fmt.Sprintf(" (%d bytes)", len(text))
-	}
-	return cut(text, most)
-}
-
-func cut(text string, most int) string {
-	switch {
-	case len(text) > most:
-		return strconv.Quote(strings.ToValidUTF8(text[:most], "")) + "…"
-	case text == "" || strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || r == '"' || !strconv.IsPrint(r) }):
-		return strconv.Quote(text)
-	}
-	return text
-}
-
-// unsent says why a body should have been shown to nobody, or not yet: what became of its send, if there is one.
-func (ev *evidence) unsent(body uint32) (string, *operation) {
-	for o := range ev.sendersOf(body) {
-		return fmt.Sprintf("which %s sent only later, at %d", o.who(), o.call), o
-	}
-	for o := range each(ev.ops, ev.denied) {
-		switch {
-		case o.op != opSend || o.body != body:
-		case o.code() != "":
-			return fmt.Sprintf("though %s was refused: %s", o.name(), o.code()), o
-		default:
-			return fmt.Sprintf("though %s failed, and certainly left no trace", o.name()), o
+	first := slices.MinFunc(left, func(a, b *entry) int { return cmp.Compare(a.call.to, b.call.to) })
+	for _, e := range left { // other operations may only be waiting for a page that is wrong
+		if e.kind == read && e.number == at.count && e.from <= first.to && !at.shows(&e.operation) {
+			return e
 		}
 	}
-	return "which nobody sent", nil
+	return first
 }
 
-// who is the device. Real ones have names that nobody can read, so of these the beginning has to do.
-func (o *operation) who() string { return shortened(o.deviceName()) }
-
-func shortened(dev string) string {
-	const most = 12
-	if len(dev) <= most || strings.Trim(dev, "0123456789abcdef") != "" {
-		return dev
-	}
-	return dev[:8] + "…"
-}
-
-// answer says what was recorded.
-func (o *operation) answer() string {
-	switch {
-	case o.unknown():
-		return "nothing"
-	case o.code() != "":
-		return o.code()
-	}
-	switch o.op {
-	case opSignup, opAdmin:
-		if o.makesAccount() {
-			return fmt.Sprintf("uid %d", o.ans.UID)
-		}
-	case opLogin:
-		return fmt.Sprintf("uid %d epoch %d cursor %d", o.ans.UID, o.ans.Epoch, o.ans.Cursor)
-	case opSend:
-		return fmt.Sprintf("message %d of %s", o.ans.Seq, conversationName(o.ans.Conv))
-	case opHistory:
-		return fmt.Sprintf("%s last %d%s", rowsText(o.ans.Rows), o.ans.Last, firstText(o.ans.First))
-	case opList:
-		return namesText(o.ans.Names, o.ans.More)
-	case opRoom:
-		return o.roomAnswerText(o.ans.event(o))
-	}
-	return "ok"
-}
-
-// explain says why a step does not fit where the positions put it, right after it was tried.
-func (c *certificate) explain(st *step, out outcome) string {
-	if c.watch {
-		c.helped = make([][]int, len(c.order)+1)
-		for i, list := range c.inserted {
-			c.helped[i] = slices.Clone(list)
+// firstDifference returns the first message in a page that differs from the state, or nil.
+func (s state) firstDifference(page *entry) *message {
+	for _, m := range page.page() {
+		if page.number == s.count && m.number <= s.count && !m.matches(s.messages.at(m.number)) {
+			return m
 		}
 	}
-	return fmt.Sprintf("%s returned %s, but replaying the log gives %s",
-		st.name(), st.answer(), c.sp.expected(c.s, st, out))
+	return nil
 }
 
-func (sp *spec) expected(s *state, st *step, out outcome) string {
-	if out.code != "" {
-		return out.code
+// disputedSeq returns the sequence number of the message that the culprit disagrees about.
+func (pc *piece) disputedSeq() uint64 {
+	e := pc.culprit()
+	if m := pc.deepest.firstDifference(e); m != nil {
+		return m.number
 	}
-	switch st.op {
-	case opSignup:
-		if st.at == 0 {
-			return "a new account"
-		}
-		return fmt.Sprintf("uid %d", st.at)
-	case opLogin:
-		return fmt.Sprintf("uid %d epoch %d", s.accounts[out.account].uid, out.epoch)
-	case opSend:
-		if out.last == nil {
-			return "another order of this device's numbers"
-		}
-		a, b := s.accounts[out.author].uid, s.accounts[out.account].uid
-		return fmt.Sprintf("message %d of %s", out.last.seq, conversationName(convBetween(a, b).uids()))
-	case opHistory:
-		r := sp.edited(s, out.last)
-		return fmt.Sprintf("%s last %d%s", rowsText(rowsExpected(s, &r, max(st.After, r.erased))), out.last.count(), firstText(r.erased+1))
-	case opRoom:
-		if st.concernsItem() && (out.room != nil || out.last != nil) {
-			return st.roomAnswerText(out.itemAnswer())
-		}
-		if out.room != nil {
-			return st.roomAnswerText(out.room.answer())
-		}
-	case opList:
-		return namesText(sp.namesExpected(s, st))
+	if e.kind == edit {
+		return e.number
 	}
-	if st.code() != "" {
-		return "ok"
-	}
-	return "another order of this device's numbers"
+	return pc.deepest.count
 }
 
-// conversationName describes a direct conversation by the IDs of its accounts.
-func conversationName(uids []uint64) string {
-	switch len(uids) {
-	case 1:
-		return fmt.Sprintf("the conversation of account %d", uids[0])
-	case 2:
-		return fmt.Sprintf("the conversation of accounts %d and %d", uids[0], uids[1])
-	}
-	return fmt.Sprintf("the conversation %v", uids)
-}
-
-// shown is how many items a text names.
-const shown = 5
-
-func rowsExpected(s *state, r *room, after uint64) (rows []Row) {
-	for seq := after + 1; seq <= r.last.count() && len(rows) <= shown; seq++ {
-		rows = append(rows, rowExpected(s, r, r.last.at(seq)))
-	}
-	return rows
-}
-
-func rowExpected(s *state, r *room, m *message) Row {
-	row := Row{Seq: m.count(), Pos: m.pos, From: s.author(m.signer()).uid, Body: m.op.text(), Root: m.op.root, Both: m.op.both}
-	if r.hasNoText(s, m) {
-		row.Body, row.Edited = "", true
-	} else if e := r.edited(row.Seq); e != nil {
-		row.Body, row.Edited = m.op.in.words.at(e.body), true
-	} else if m.isNotice() {
-		row.Body = "(notice)"
-	}
-	return row
-}
-
-func (sp *spec) namesExpected(s *state, st *step) (names []string, more bool) {
-	for k := st.from; k < st.to; k++ {
-		if acct := s.names[k]; acct != nobody && sp.sees(s, st, acct, true) {
-			if uint64(len(names)) == st.Limit {
-				return names, true
+// witnesses returns the operations that the culprit of a failed search conflicts with.
+func (s *search) witnesses(culprit *entry) []*entry {
+	at := s.stuck.deepest
+	if s.partition.name != "" {
+		for ; at.last != nil; at = at.previous {
+			if at.holder != at.previous.holder {
+				return []*entry{at.last}
 			}
-			names = append(names, sp.signups[acct].userName())
+		}
+		return nil
+	}
+	number := s.stuck.disputedSeq()
+	list := []*entry{s.partition.acked[number]}
+	if want := at.messages.at(number); want.edited {
+		for _, e := range s.partition.entries {
+			if e.kind == edit && editOf(e) == (editedRow{number, want.text}) && e.from <= culprit.to {
+				list[0] = e
+			}
 		}
 	}
-	return names, false
+	if culprit.kind != edit && culprit.number > at.count {
+		list = append(list, s.partition.acked[at.count+1])
+	}
+	return slices.DeleteFunc(list, func(e *entry) bool { return e == nil || e.call == culprit.call || e.call.Op == "" })
 }
 
-func rowsText(rows []Row) string {
-	var b strings.Builder
-	b.WriteByte('[')
-	for i, r := range rows {
-		if i > 0 {
-			b.WriteByte(' ')
-		}
-		if i == shown {
-			b.WriteString("…")
-			break
-		}
-		fmt.Fprintf(&b, "%d:%d:%s", r.Seq, r.From, cut(r.Body, 16))
-		if r.Edited {
-			b.WriteString("(edited)")
-		}
-		if r.Both {
-			fmt.Fprintf(&b, "(also in thread %d)", r.Root)
-		} else if r.Root != 0 {
-			fmt.Fprintf(&b, "(in thread %d)", r.Root)
-		}
-	}
-	return b.String() + "]"
+// narrator describes operations for a human reader, with names instead of IDs where the history reveals them.
+type narrator struct {
+	known  *conversations
+	rename func(string) string // may be nil
 }
 
-func firstText(first uint64) string {
-	if first <= 1 {
-		return ""
+// explain describes why a search failed, and returns the calls that conflict.
+func (n narrator) explain(s *search) (string, []*call) {
+	e := s.stuck.culprit()
+	at := s.stuck.deepest.state
+	text := fmt.Sprintf("%s: %s, but at that point %s",
+		n.objectName(s.partition.object), n.action(e), n.describeState(at, s.partition.name != ""))
+	if m := at.firstDifference(e); m != nil {
+		text += fmt.Sprintf(", and message %d is %s instead of %s",
+			m.number, n.describeMessage(at.messages.at(m.number)), n.describeMessage(m))
+	} else if e.kind == read && e.number == at.count {
+		text += ", and the page skips or misplaces a message"
 	}
-	return fmt.Sprintf(", first %d", first)
+	calls := []*call{e.call}
+	for _, w := range s.witnesses(e) {
+		text += "; " + n.action(w)
+		calls = append(calls, w.call)
+	}
+	return text, calls
 }
 
-func namesText(names []string, more bool) string {
-	if more {
-		return some(names) + " and more"
+func (n narrator) describeState(s state, isName bool) string {
+	switch {
+	case s.group:
+		return "it belongs to a user group"
+	case s.holder == unknownHolder:
+		return "it is taken"
+	case s.holder != noHolder:
+		return "it belongs to " + n.account(s.holder)
+	case s.count > 0:
+		return fmt.Sprintf("the latest message is %s (message %d)", n.describeMessage(s.messages.at(s.count)), s.count)
+	case isName:
+		return "it is free"
 	}
-	return some(names)
+	return "it is empty"
 }
 
-// some is a list of which a long one shows only the beginning.
-func some[T any](list []T) string {
-	if len(list) <= shown {
-		return fmt.Sprint(list)
+func (n narrator) shownName(name string) string {
+	if n.rename == nil {
+		return name
 	}
-	return strings.TrimSuffix(fmt.Sprint(list[:shown]), "]") + fmt.Sprintf(" … (%d)]", len(list))
+	return n.rename(name)
 }
+
+// account returns an account's name, followed by its uid if several accounts have had that name.
+func (n narrator) account(uid uint64) string {
+	switch name := n.known.names[uid]; {
+	case name == "":
+		return fmt.Sprintf("account %d", uid)
+	case len(n.known.signUps[name]) > 1:
+		return fmt.Sprintf("%s (account %d)", n.shownName(name), uid)
+	default:
+		return n.shownName(name)
+	}
+}
+
+func (n narrator) objectName(o object) string {
+	switch {
+	case n.known.roomNames[o.room] != "":
+		return fmt.Sprintf("%s (room %d)", n.known.roomNames[o.room], o.room)
+	case o.room != 0:
+		return fmt.Sprintf("room %d", o.room)
+	case o.isDirect():
+		return fmt.Sprintf("the conversation of %s and %s", n.account(o.low), n.account(o.high))
+	}
+	return "the name " + quote(n.shownName(o.name))
+}
+
+func (n narrator) describeMessage(m *message) string {
+	if m.author == 0 || m.author == serverAuthor {
+		return m.quoted()
+	}
+	return m.quoted() + " by " + n.account(m.author)
+}
+
+func (m *message) quoted() string {
+	switch {
+	case m.prefix != "":
+		return quote(m.prefix + "…" + m.text)
+	case m.edited && m.text == "":
+		return "a message without text"
+	case m.edited:
+		return quote(m.text) + " (edited)"
+	case m.anyText:
+		return "a notice"
+	}
+	return quote(m.text)
+}
+
+func (n narrator) caller(c *call) string {
+	switch names := n.known.deviceNames[c.Dev]; {
+	case len(names) == 1:
+		return n.shownName(names[0])
+	case c.Op == OpSignup || c.Op == OpLogin:
+		return n.shownName(lowerASCII(c.Name))
+	case c.isPost():
+		return "an integration"
+	case c.Op == "" || c.inRoom(RoomDeliver):
+		return "a server"
+	case c.Dev == Operator:
+		return "an operator"
+	}
+	return fmt.Sprintf("device %.12s", strings.Trim(quote(c.Dev), `"`))
+}
+
+// action describes who made a call and what it did.
+func (n narrator) action(e *entry) string {
+	who := n.caller(e.call)
+	if e.optional {
+		who += " perhaps"
+	}
+	if e.call.Op == "" {
+		return who + " " + n.deed(&e.operation)
+	}
+	return fmt.Sprintf("%s %s (call %d)", who, n.deed(&e.operation), e.call.ID)
+}
+
+func (n narrator) deed(o *operation) string {
+	switch {
+	case o.kind < send:
+		return n.nameDeed(o)
+	case o.kind >= schedule:
+		return itemDeed(o)
+	case o.kind == fill:
+		return fmt.Sprintf("posts messages %d to %d, which have no recorded call", o.after+1, o.number)
+	case o.kind == send && o.unanswered:
+		return "sends " + o.messages[0].quoted()
+	case o.kind == send:
+		return fmt.Sprintf("sends %s, which is stored as message %d", o.messages[len(o.messages)-1].quoted(), o.number)
+	case o.kind == edit && o.messages[0].text == "":
+		return fmt.Sprintf("deletes message %d", o.number)
+	case o.kind == edit:
+		return fmt.Sprintf("changes message %d to %s", o.number, quote(o.messages[0].text))
+	case o.number == 0 && len(o.messages) == 0:
+		return "sees no messages"
+	}
+	return fmt.Sprintf("sees a history that ends at message %d", o.number)
+}
+
+func (n narrator) nameDeed(o *operation) string {
+	account := "an account"
+	if o.uid != 0 {
+		account = fmt.Sprintf("account %d", o.uid)
+	}
+	switch {
+	case o.group && (o.kind == signUp || o.kind == rename):
+		return "gives the name to a user group"
+	case o.group:
+		return "takes the name from a user group"
+	case o.kind == signUp:
+		return "creates " + account
+	case o.kind == findTaken:
+		return "finds the name taken by " + account
+	case o.kind == findFree:
+		return "finds no such account"
+	}
+	return "deletes " + account
+}
+
+// itemDeed describes an operation on a scheduled message or reminder, identifying it by the call that created it.
+func itemDeed(o *operation) string {
+	switch {
+	case o.kind == schedule:
+		return "schedules " + o.messages[0].quoted()
+	case o.kind == change && len(o.messages) > 0:
+		return fmt.Sprintf("changes what call %d scheduled to %s", o.item, o.messages[0].quoted())
+	case o.kind == deliver && !o.unanswered:
+		return fmt.Sprintf("delivers what call %d scheduled, as message %d", o.item, o.number)
+	}
+	verbs := map[kind]string{change: "moves", cancel: "cancels", deliver: "delivers", putOff: "snoozes",
+		markDone: "marks as done"}
+	return fmt.Sprintf("%s what call %d scheduled", verbs[o.kind], o.item)
+}
+
+// quote truncates and quotes user-supplied text, escaping unprintable characters.
+func quote(text string) string { return fmt.Sprintf("%.40q", text) }

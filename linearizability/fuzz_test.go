@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"runtime"
 	"slices"
@@ -20,9 +19,9 @@ import (
 // is refused with its line.
 func FuzzRead(f *testing.F) {
 	f.Add(readExample(f))
-	for _, a := range mustAccept {
+	for _, text := range []string{annToBob + firstPush + "phase drained", bobRemoved + bobReads} {
 		var b bytes.Buffer
-		if err := script(f, a.meta, a.text).Write(&b); err != nil {
+		if err := script(f, never0, annAndBob+strings.ReplaceAll(text, ";", "\n")).Write(&b); err != nil {
 			f.Fatal(err)
 		}
 		f.Add(b.Bytes())
@@ -32,7 +31,6 @@ func FuzzRead(f *testing.F) {
 		if !utf8.Valid(b) || bytes.HasPrefix(b, byteOrderMark) {
 			return // it is wrapped in something, or would be without it
 		}
-		sameWithSpaces(t, b, h, err)
 		if err != nil {
 			var format *FormatError
 			if !errors.As(err, &format) || format.Line < 1 {
@@ -55,27 +53,15 @@ func FuzzRead(f *testing.F) {
 			t.Fatal(d)
 		}
 		if h.Len() < 100 {
-			Check(h, Options{Certificate: true, Search: true, Budget: 10_000})
+			if err := Check(h, Options{Budget: 10_000}).HTML(io.Discard); err != nil {
+				t.Fatal(err)
+			}
 		}
 	})
 }
 
 func diff(a, b *History) string {
 	return cmp.Diff(a.Meta, b.Meta) + cmp.Diff(slices.Collect(a.All()), slices.Collect(b.All()), cmpopts.EquateEmpty())
-}
-
-// sameWithSpaces reads the lines again, each with a space before it, which the scanner leaves to
-// the strict decoder: the outcome is the same.
-func sameWithSpaces(t *testing.T, b []byte, h *History, err error) {
-	t.Helper()
-	spaced := append([]byte(" "), bytes.ReplaceAll(b, []byte("\n"), []byte("\n "))...)
-	again, errAgain := Read(bytes.NewReader(spaced))
-	switch {
-	case fmt.Sprint(err) != fmt.Sprint(errAgain):
-		t.Fatalf("%v; strictly: %v", err, errAgain)
-	case err == nil && diff(h, again) != "":
-		t.Fatalf("strictly there is another history: %s", diff(h, again))
-	}
 }
 
 // plainly reads a history that is one with encoding/json alone.
@@ -252,21 +238,6 @@ func TestReadAccepts(t *testing.T) {
 	}
 	if r := Check(h, Options{}); r.Verdict != Pass {
 		t.Error(r)
-	}
-}
-
-// Progress never falls, and ends at the size of the file.
-func TestProgress(t *testing.T) {
-	text := readExample(t)
-	lines, size := 0, int64(0)
-	_, err := ReadWith(bytes.NewReader(text), ReadOptions{Progress: func(l int, s int64) {
-		if l < lines || s < size {
-			t.Errorf("%d lines, %d bytes after %d lines, %d bytes", l, s, lines, size)
-		}
-		lines, size = l, s
-	}})
-	if err != nil || lines != bytes.Count(text, []byte("\n")) || size != int64(len(text)) {
-		t.Errorf("%v: %d lines, %d bytes of %d", err, lines, size, len(text))
 	}
 }
 

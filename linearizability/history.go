@@ -8,7 +8,7 @@ type History struct {
 	Meta   Meta
 	Events []Event // as built in memory; what Read returns has none, see All
 
-	packed *tape // as read; does not change
+	packed *packedEvents // as read; does not change
 }
 
 // All goes through the events in their order, whether built in memory or read from a file, where
@@ -16,8 +16,8 @@ type History struct {
 func (h *History) All() iter.Seq[Event] {
 	return func(yield func(Event) bool) {
 		if h.packed != nil {
-			for l := range h.packed.all() {
-				if !yield(l.Event) {
+			for e := range h.packed.all {
+				if !yield(e) {
 					return
 				}
 			}
@@ -30,31 +30,10 @@ func (h *History) All() iter.Seq[Event] {
 	}
 }
 
-// lines is All with the line of the file on which each event stands.
-func (h *History) lines() iter.Seq2[int, Event] {
-	return func(yield func(int, Event) bool) {
-		var skipped []skippedLines
-		if h.packed != nil {
-			skipped = h.packed.skipped
-		}
-		event, line := 0, 2
-		for e := range h.All() {
-			for ; len(skipped) > 0 && skipped[0].before == event; skipped = skipped[1:] {
-				line += skipped[0].count
-			}
-			if !yield(line, e) {
-				return
-			}
-			event++
-			line++
-		}
-	}
-}
-
 // Len is the number of events.
 func (h *History) Len() int {
 	if h.packed != nil {
-		return h.packed.events + len(h.Events)
+		return h.packed.count + len(h.Events)
 	}
 	return len(h.Events)
 }
@@ -80,15 +59,9 @@ type Meta struct {
 	Began     uint64 // when a ClockMono stood at 0, in µs since 1970 by the machine's wall clock; see Join
 	Cluster   string // which it was, and since when its positions count; annotation, see Join
 	Seed      uint64 // annotation
-
-	LeaseMs    uint64 // how long a lease lasts after each renewal; 0: not known, and not checked
-	MaxDevices uint64 // of one account; 0: no account meets the limit
-	KeptOwn    uint64 // own messages whose numbers a read mark keeps; 0: 32
-	Counted    uint64 // messages that the leader reads to place a read mark; 0: 10,000
-	OldNames   uint64 // that a room may have; 0: 20
 }
 
-// Rules are the settings of the server that change what its clients may see.
+// Rules are the settings of the server that change what its clients may see; annotation.
 type Rules struct {
 	Login  string // LoginExclusive or LoginMulti
 	Expiry string // ExpiryNever, ExpiryLogged or ExpiryAny

@@ -1,7 +1,6 @@
 package linearizability
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -26,7 +25,7 @@ func Join(parts []*History, skew uint64) (*History, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &joiner{v: validator{meta: meta}, began: meta.Began, ids: map[partID]uint64{}, last: map[Kind]uint64{}, again: repeats(parts)}
+	j := &joiner{v: newValidator(meta), began: meta.Began, ids: map[partID]uint64{}, last: map[Kind]uint64{}, again: repeats(parts)}
 	for i, h := range parts {
 		next, stop := iter.Pull(h.All())
 		defer stop()
@@ -36,7 +35,11 @@ func Join(parts []*History, skew uint64) (*History, error) {
 		}
 		j.parts = append(j.parts, p)
 	}
-	t := tapeOf(j.events)
+	t := newPackedEvents()
+	for e := range j.events {
+		t.add(&e)
+	}
+	t.indexes = nil
 	return &History{Meta: meta, packed: t}, j.err
 }
 
@@ -55,12 +58,6 @@ func joinedMeta(parts []*History, skew uint64) (Meta, error) {
 	meta := parts[0].Meta
 	for i, h := range parts {
 		m, text := h.Meta, ""
-		if m.Rules.Login != meta.Rules.Login && slices.ContainsFunc(parts, setsLogin) { // the earliest counts
-			if m.Began < meta.Began {
-				meta.Rules.Login = m.Rules.Login
-			}
-			m.Rules.Login = meta.Rules.Login
-		}
 		switch {
 		case m.Clock != ClockMono:
 			text = "its clock counts events, not time: it was recorded alone"
@@ -68,12 +65,6 @@ func joinedMeta(parts []*History, skew uint64) (Meta, error) {
 			text = `it does not say when its clock began ("began" in the first line)`
 		case m.Cluster != meta.Cluster:
 			text = "it is of another cluster, or of another epoch of it"
-		case m.Rules != meta.Rules:
-			text = fmt.Sprintf("it was recorded under the rules %v, the first under %v", m.Rules, meta.Rules)
-		case m.LeaseMs != meta.LeaseMs || m.MaxDevices != meta.MaxDevices:
-			text = "it names another lease, or another limit on devices"
-		case m.KeptOwn != meta.KeptOwn || m.Counted != meta.Counted || m.OldNames != meta.OldNames:
-			text = "it has another kept_own, counted or old_names"
 		case m.Positions != meta.Positions:
 			text = "one has positions, the other has none"
 		}
@@ -203,23 +194,4 @@ func (j *joiner) number(kind Kind, p *joinedPart, id uint64) uint64 {
 		j.ids[at] = no
 	}
 	return no
-}
-
-// SkewWanted is by how much clocks must have differed, in ns, for the positions to keep real time: under no
-// smaller skew does the order that they claim stand.
-func (h *History) SkewWanted() uint64 {
-	exact := *h
-	exact.Meta.Skew = 0
-	ops := slices.DeleteFunc(newRecord(&exact).ops, func(o *operation) bool { return o.unknown() || o.pos() == 0 })
-	slices.SortStableFunc(ops, func(a, b *operation) int {
-		return cmp.Or(compare(a.pos(), b.pos()), besides(a, b))
-	})
-	latest, wanted := uint64(0), uint64(0)
-	for _, o := range ops {
-		if latest > o.ret {
-			wanted = max(wanted, latest-o.ret)
-		}
-		latest = max(latest, o.call)
-	}
-	return wanted
 }

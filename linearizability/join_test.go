@@ -69,21 +69,17 @@ func joined(t *testing.T, parts []*History, skew uint64) *History {
 
 // What several clients recorded, each with a clock of his own, is one history again. A part alone is none.
 func TestJoin(t *testing.T) {
-	alone := 0
-	for seed := range uint64(120) {
-		plan := worldPlan{clients: 3 + int(seed%4), ops: 60, accounts: 3, unknown: int(seed % 3 * 4), resolve: true, feeds: true}
-		h := newWorld(seed, allRules[seed%4], plan).run()
+	for seed := range uint64(20) {
+		h := busyCluster{clients: 3 + int(seed%4), rooms: 2, operations: 60, seed: seed}.history()
+		drop(h, func(e *Event) bool { return e.E == Phase })
 		parts := apart(h, shift{0, 0, 0})
 		whole := joined(t, parts, 0)
-		if r := Check(whole, Options{}); r.Verdict != Pass || whole.Len() < h.Len()-1 {
+		if r := Check(whole, Options{}); r.Verdict != Pass || whole.Len() != h.Len() {
 			t.Fatalf("seed %d: %d of %d events:\n%v", seed, whole.Len(), h.Len(), r)
 		}
-		if Check(parts[0], Options{}).Verdict > Unknown {
-			alone++
+		if r := Check(parts[0], Options{}); r.Verdict != Unknown {
+			t.Errorf("seed %d: a part alone: %v", seed, r)
 		}
-	}
-	if alone < 60 {
-		t.Errorf("only %d parts fail alone", alone)
 	}
 }
 
@@ -91,24 +87,14 @@ func TestJoin(t *testing.T) {
 // is.
 func TestJoinSkew(t *testing.T) {
 	const wrong = 40_000 // ns: forty events
-	wronged := 0
-	for seed := range uint64(40) {
-		h := newWorld(seed, never0.Rules, worldPlan{clients: 4, ops: 60, accounts: 3}).run()
-		parts := apart(h, shift{0, wrong, -wrong})
+	for seed := range uint64(20) {
+		parts := apart(busyCluster{clients: 4, rooms: 2, operations: 60, seed: seed}.history(), shift{0, wrong, -wrong})
 		if r := Check(joined(t, parts, 2*wrong), Options{}); r.Verdict != Pass {
 			t.Errorf("seed %d:\n%v", seed, r)
 		}
-		exact := joined(t, parts, 0)
-		if Check(exact, Options{}).Verdict > Unknown {
-			wronged++
-			exact.Meta.Skew = exact.SkewWanted()
-			if r := Check(exact, Options{}); r.Verdict != Pass || exact.Meta.Skew > 2*wrong {
-				t.Errorf("seed %d, with the skew wanted, %d ns:\n%v", seed, exact.Meta.Skew, r)
-			}
+		if r := Check(joined(t, parts, 0), Options{}); r.Verdict != Illegal {
+			t.Errorf("seed %d, without a skew:\n%v", seed, r)
 		}
-	}
-	if wronged < 20 {
-		t.Errorf("only %d fail without a skew", wronged)
 	}
 }
 
@@ -124,7 +110,7 @@ func TestJoinKeepsOwnOrder(t *testing.T) {
 		}
 	}
 	h.Meta.Clock, h.Meta.Skew = ClockMono, 1_000_000
-	if r := Check(h, Options{Certificate: true}); r.Verdict != PositionContract || r.Findings[0].Rule != RuleRealTime {
+	if r := Check(h, Options{}); r.Verdict != Illegal || r.Findings[0].Rule != RulePositions {
 		t.Error(r)
 	}
 }
@@ -164,12 +150,11 @@ func TestJoinRefuses(t *testing.T) {
 		return &History{Meta: Meta{Clock: ClockMono, Positions: PositionsEvery, Rules: never0.Rules, Began: 1 << 50, Cluster: "c-1"}}
 	}
 	for want, change := range map[string]func(*Meta){
-		"part 2: its clock counts events, not time: it was recorded alone":                         func(m *Meta) { m.Clock = ClockEvent },
-		`part 2: it does not say when its clock began ("began" in the first line)`:                 func(m *Meta) { m.Began = 0 },
-		"part 2: it is of another cluster, or of another epoch of it":                              func(m *Meta) { m.Cluster = "c-2" },
-		"part 2: it was recorded under the rules {multi never}, the first under {exclusive never}": func(m *Meta) { m.Rules.Login = LoginMulti },
-		"part 2: one has positions, the other has none":                                            func(m *Meta) { m.Positions = PositionsNone },
-		"part 2: it was recorded too long after the first":                                         func(m *Meta) { m.Began += 1 << 44 },
+		"part 2: its clock counts events, not time: it was recorded alone":         func(m *Meta) { m.Clock = ClockEvent },
+		`part 2: it does not say when its clock began ("began" in the first line)`: func(m *Meta) { m.Began = 0 },
+		"part 2: it is of another cluster, or of another epoch of it":              func(m *Meta) { m.Cluster = "c-2" },
+		"part 2: one has positions, the other has none":                            func(m *Meta) { m.Positions = PositionsNone },
+		"part 2: it was recorded too long after the first":                         func(m *Meta) { m.Began += 1 << 44 },
 	} {
 		other := good()
 		change(&other.Meta)

@@ -1,181 +1,139 @@
 package linearizability
 
 import (
+	"cmp"
+	"maps"
 	"slices"
-	"sort"
-	"strings"
 )
 
-// partition splits operations into parts that can be judged apart: the connected components of
-// "one operation touches both", over devices, names and uids. Anything finer is not sound: a send
-// touches two accounts, a page of names all that it could have shown, and each part alone may be
-// in order while the whole is not.
-func partition(ops []*operation) [][]*operation { return new(parts).partition(ops) }
-
-// parts is a union-find forest. Its nodes are names, pages of them, devices, uids and conversations.
-// It keeps room for one set of operations after the other.
-type parts struct {
-	parent                []int32
-	names, devices, convs smallNumbers // node, plus 1
-	pages                 smallNumbers // those of names
-	uids                  map[uint64]int32
-
-	keys []nameNode // sorted
+// object identifies a name, a room or group DM, or the DM between two accounts.
+type object struct {
+	name      string
+	room      uint64
+	low, high uint64
 }
 
-// nameNode is a folded name and its node.
-type nameNode struct {
-	key  string
-	node int32
+func (o object) isDirect() bool      { return o.low != 0 }
+func (o object) isSelfDM() bool      { return o.isDirect() && o.low == o.high }
+func (o object) has(uid uint64) bool { return uid == o.low || uid == o.high }
+
+// partition holds all operations on one object. A history is linearizable if the history of each object is (Herlihy and
+// Wing, theorem 1).
+type partition struct {
+	object
+	entries []*entry
+
+	// The remaining fields summarise what the responses reveal about a conversation.
+	highestSeq uint64
+	acked      map[uint64]*entry // the operations that definitely posted a message, by its sequence number
+	filled     uint64            // how many sequence numbers belong to fill operations
+	unrecorded uint64            // filled, plus the edited messages whose text is trusted
+
+	// mayBeScheduled reports whether a message may be the delivery of a scheduled message or reminder.
+	mayBeScheduled func(*message) bool
+	// mayRepeat holds the authors who may post a recorded text again without a recorded call.
+	mayRepeat map[uint64]bool
 }
 
-func (p *parts) partition(ops []*operation) [][]*operation {
-	if slices.ContainsFunc(ops, (*operation).touchesEverybody) {
-		return [][]*operation{slices.Clone(ops)}
-	}
-	p.parent, p.keys = p.parent[:0], p.keys[:0]
-	p.uids = map[uint64]int32{}
-	p.nameNodes(ops)
-	for _, o := range ops {
-		p.touch(o)
-	}
-	no := make([]int32, len(p.parent)) // root → part, counted from 1
-	var sizes []int
-	for _, o := range ops {
-		root := p.find(p.node(&p.devices, o.device))
-		if no[root] == 0 {
-			sizes = append(sizes, 0)
-			no[root] = int32(len(sizes))
-		}
-		sizes[no[root]-1]++
-	}
-	list, room := make([][]*operation, len(sizes)), make([]*operation, len(ops))
-	for i, n := range sizes {
-		list[i], room = room[:0:n], room[n:]
-	}
-	for _, o := range ops {
-		part := &list[no[p.find(p.node(&p.devices, o.device))]-1]
-		*part = append(*part, o)
-	}
-	p.forget(ops)
-	return list
+// entry is an operation in a partition.
+type entry struct {
+	operation
+	call     *call
+	from, to int64 // the call's interval, unless the responses narrow it
+	optional bool  // the operation may take effect at any time after its call, or never
+
+	// For a page, these are set by newShortcuts.
+	blocksSends bool
+	rank        int32
 }
 
-func (o *operation) touchesEverybody() bool {
-	return o.adminKind() == AdminSet || o.administersRooms() || o.makesGuests() || o.erasesInBulk() || o.withoutDevice()
+// partitions holds the partitions in the order of their first operations, which makes reports deterministic.
+type partitions struct {
+	list     []*partition
+	byObject map[object]*partition
 }
 
-// forget leaves no numbers behind.
-func (p *parts) forget(ops []*operation) {
-	for _, o := range ops {
-		*p.devices.at(o.device) = 0
-		*p.convs.at(int32(o.conv)) = 0
-		*p.convs.at(int32(o.ans.conv)) = 0
-		*p.pages.at(o.page) = 0
-		if o.key != nobody {
-			*p.names.at(o.key) = 0
-		}
+func (all *partitions) of(o object) *partition {
+	if all.byObject[o] == nil {
+		all.byObject[o] = &partition{object: o, acked: map[uint64]*entry{},
+			mayBeScheduled: func(*message) bool { return false }}
+		all.list = append(all.list, all.byObject[o])
 	}
+	return all.byObject[o]
 }
 
-// nameNodes makes a node for each name that is mentioned.
-func (p *parts) nameNodes(ops []*operation) {
-	for _, o := range ops {
-		if o.key == nobody || *p.names.at(o.key) != 0 {
-			continue
-		}
-		p.keys = append(p.keys, nameNode{fold(o.userName()), p.node(&p.names, o.key)})
+func (p *partition) add(c *call, op operation, optional bool) {
+	e := &entry{operation: op, call: c, from: c.from, to: c.to, optional: optional}
+	p.entries = append(p.entries, e)
+	if optional {
+		e.to = endOfTime
+		return
 	}
-	slices.SortFunc(p.keys, func(a, b nameNode) int { return strings.Compare(a.key, b.key) })
-}
-
-// node is the node of what has a number.
-func (p *parts) node(numbers *smallNumbers, no int32) int32 {
-	n := numbers.at(no)
-	if *n == 0 {
-		*n = p.newNode() + 1
-	}
-	return *n - 1
-}
-
-func (p *parts) newNode() int32 {
-	n := int32(len(p.parent))
-	p.parent = append(p.parent, n)
-	return n
-}
-
-// allRooms is a uid that no file can hold. Its node stands for all rooms.
-const allRooms = 1 << 63
-
-// touch joins what an operation touches.
-func (p *parts) touch(o *operation) {
-	dev := p.node(&p.devices, o.device)
-	if o.key != nobody {
-		p.union(dev, p.node(&p.names, o.key))
-	}
-	switch o.op {
-	case opSignup, opLogin, opBlock, opUnblock:
-		if o.ok() {
-			p.union(dev, p.uid(o.ans.UID))
-		}
-	case opSend:
-		if o.ok() {
-			p.union(dev, p.conv(o, o.ans.conv))
-		}
-	case opHistory:
-		p.union(dev, p.conv(o, o.conv))
-	case opList:
-		p.union(dev, p.page(o))
-	case opRoom:
-		p.union(dev, p.uid(allRooms))
-		if o.verb == RoomMembers || len(p.keys) > maxMembers || o.namesGroup() { // any signup may change who is in #general, or in a group
-			p.union(dev, p.page(o))
+	p.highestSeq = max(p.highestSeq, op.number)
+	switch op.kind {
+	case deliver:
+		p.acked[op.number] = cmp.Or(p.acked[op.number], e)
+	case send:
+		for i := range op.messages {
+			number := op.number - uint64(i)
+			p.acked[number] = cmp.Or(p.acked[number], e)
 		}
 	}
 }
 
-// page is the node of a page, joined to those of the names that it may show.
-func (p *parts) page(o *operation) int32 {
-	known := *p.pages.at(o.page) != 0
-	page := p.node(&p.pages, o.page)
-	if known {
-		return page
-	}
-	prefix, after := fold(o.Prefix), fold(o.AfterKey)
-	i := sort.Search(len(p.keys), func(i int) bool { return p.keys[i].key >= prefix && p.keys[i].key > after })
-	for ; i < len(p.keys) && strings.HasPrefix(p.keys[i].key, prefix); i++ {
-		p.union(page, p.keys[i].node)
-	}
-	return page
-}
-
-// conv is the node of a conversation that o names, joined to those of its uids.
-func (p *parts) conv(o *operation, no uint32) int32 {
-	known := *p.convs.at(int32(no)) != 0
-	n := p.node(&p.convs, int32(no))
-	if !known {
-		for _, uid := range o.in.convs[no].uids() {
-			p.union(n, p.uid(uid))
+// answeredCalls yields the recorded calls that definitely took effect on the object.
+func (p *partition) answeredCalls(yield func(*call) bool) {
+	for _, e := range p.entries {
+		if !e.optional && e.call.Op != "" && !yield(e.call) {
+			return
 		}
 	}
-	return n
 }
 
-func (p *parts) uid(uid uint64) int32 {
-	n, known := p.uids[uid]
-	if !known {
-		n = p.newNode()
-		p.uids[uid] = n
+// hasGaps reports whether the conversation has sequence numbers that no operation is known to have received.
+func (p *partition) hasGaps() bool { return uint64(len(p.acked))+p.filled < p.highestSeq }
+
+// shownGaps returns the messages that pages show although no operation is known to have posted them, by sequence number.
+// It prefers a page that has the original text.
+func (p *partition) shownGaps() map[uint64]*message {
+	shown := map[uint64]*message{}
+	if !p.hasGaps() {
+		return shown
 	}
-	return n
-}
-
-func (p *parts) find(n int32) int32 {
-	for p.parent[n] != n {
-		p.parent[n] = p.parent[p.parent[n]]
-		n = p.parent[n]
+	for _, e := range p.entries {
+		for _, m := range e.page() {
+			if known := shown[m.number]; p.acked[m.number] == nil && (known == nil || known.edited) {
+				shown[m.number] = m
+			}
+		}
 	}
-	return n
+	for _, e := range p.entries {
+		if e.kind == fill {
+			for _, m := range e.messages {
+				delete(shown, m.number)
+			}
+		}
+	}
+	return shown
 }
 
-func (p *parts) union(a, b int32) { p.parent[p.find(a)] = p.find(b) }
+// page returns the messages that the entry has read.
+func (e *entry) page() []*message {
+	if e.kind != read {
+		return nil
+	}
+	return e.messages
+}
+
+// mayPost reports whether the entry may or may not have appended a message.
+func (e *entry) mayPost() bool { return e.optional && (e.kind == send || e.kind == deliver) }
+
+// ackedSend returns the acknowledged send that received the sequence number, or nil. p may be nil.
+func (p *partition) ackedSend(number uint64) *entry {
+	if p != nil && p.acked[number] != nil && p.acked[number].call.isSend() {
+		return p.acked[number]
+	}
+	return nil
+}
+
+func sortedKeys[V any](m map[uint64]V) []uint64 { return slices.Sorted(maps.Keys(m)) }

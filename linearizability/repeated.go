@@ -58,7 +58,7 @@ type told struct {
 }
 
 // repeats finds the commands that processes repeated for each other. Calls of one number that are not the
-// same, or were answered differently, are left apart: that is for the judge to see.
+// same, or were answered differently, are left apart: that is for Check to see.
 func repeats(parts []*History) map[partID]*repeated {
 	commands := map[named][]*told{}
 	shared := sharedDevices(parts)

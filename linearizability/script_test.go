@@ -18,7 +18,7 @@ import (
 //	sub 1 d1 0 [had]  push 1 1 @13 11,12#1 11:m1        push 1 2 @14 catch-up 11,12#2 4
 //	ack 1 1           close 1                           push 1 3 @15 delivered
 //
-// and: entry @13 d1 2 [ms]; expire @14 d1 [ms]; renew @15 d1 epoch ms; wait 3s; phase drained; cut (no end).
+// and: phase drained; cut (no end).
 func script(t testing.TB, meta Meta, text string) *History {
 	t.Helper()
 	s := &scripter{h: &History{Meta: meta}, calls: map[string]*Event{}, info: map[string]bool{}, dseq: map[string]uint64{}}
@@ -37,7 +37,7 @@ func script(t testing.TB, meta Meta, text string) *History {
 		s.h.End(s.t + 1)
 	}
 	if meta.Positions == PositionsNone {
-		stripPositions(nil, s.h)
+		stripPositions(s.h)
 	}
 	return s.h
 }
@@ -100,14 +100,6 @@ func (s *scripter) line(w []string) {
 		s.emit(Event{E: Ack, Sub: num(w[1]), N: num(w[2])})
 	case "close":
 		s.emit(Event{E: Close, Sub: num(w[1])})
-	case "entry":
-		s.emit(Event{E: Entry, Pos: num(w[1]), Dev: w[2], Dseq: num(w[3]), TimeMs: num(append(w, "0")[4])})
-	case "expire":
-		s.emit(Event{E: Entry, Pos: num(w[1]), Op: OpExpire, Dev: w[2], TimeMs: num(append(w, "0")[3])})
-	case "renew":
-		s.emit(Event{E: Entry, Pos: num(w[1]), Op: OpRenew, Dev: w[2], Epoch: num(w[3]), TimeMs: num(w[4])})
-	case "wait":
-		s.t += num(strings.TrimSuffix(w[1], "s")) * 1e9
 	case "phase":
 		s.emit(Event{E: Phase, Name: w[1]})
 	default:
@@ -118,7 +110,7 @@ func (s *scripter) line(w []string) {
 func (s *scripter) push(w []string) {
 	e := Event{E: Push, Sub: num(w[1]), N: num(w[2]), Pos: num(w[3]), Kind: w[4]}
 	switch {
-	case pushVariant(w[4]) == pushRoom:
+	case strings.HasPrefix(w[4], "room-"), w[4] == PushJoined, w[4] == PushLeft:
 		roomFields(&e, w[5:])
 	case w[4] == PushErased:
 		e.Conv, e.Seq = message1(w[5])
@@ -259,4 +251,65 @@ func (s *scripter) result(op Op, w []string, e *Event) {
 		}
 		e.Names = w
 	}
+}
+
+// roomFields reads the fields of a line about rooms: "#ops", "13#2" (id and seq), "seq=2", and rows "2:11:m1". A text
+// that ends in * is edited. A reply's row ends in its root, "3:11:r1:2", and in + if it is shown in the conversation
+// too.
+func roomFields(e *Event, words []string) {
+	for _, w := range words {
+		name, value, named := strings.Cut(w, "=")
+		switch part := strings.Split(w, ":"); {
+		case name == "names":
+			e.Names = strings.Split(value, ",")
+		case name == "conv":
+			e.Conv = nums(value)
+		case w == "both", w == "edited", w == "more", w == "erase", w == "repeats":
+			*e.flag(codeOf[w]) = true
+		case named && codeOf[name].isNumber():
+			*e.num(codeOf[name]) = num(value)
+		case named:
+			*e.text(codeOf[name]) = value
+		case strings.HasPrefix(w, "#"):
+			e.To = w
+		case len(part) == 2:
+			e.From = num(part[0])
+			e.Body, e.Edited = strings.CutSuffix(part[1], "*")
+		case len(part) >= 3:
+			body, edited := strings.CutSuffix(part[2], "*")
+			root, both := strings.CutSuffix(append(part, "0")[3], "+")
+			e.Rows = append(e.Rows,
+				Row{Seq: num(part[0]), From: num(part[1]), Body: body, Edited: edited, Root: num(root), Both: both})
+		default:
+			id, seq := message1(w)
+			e.Room = id[0]
+			e.Seq = seq
+		}
+	}
+}
+
+var never0 = Meta{Clock: ClockEvent, Positions: PositionsEvery, Rules: Rules{LoginExclusive, ExpiryNever}}
+
+const annAndBob = `
+	d1 signup ann = 11 @11
+	d2 signup Bob = 12 @12
+`
+
+func stripPositions(h *History) {
+	h.Meta.Positions = PositionsNone
+	for i := range h.Events {
+		e := &h.Events[i]
+		e.Pos = 0
+		for j := range e.Rows {
+			e.Rows[j].Pos = 0
+		}
+	}
+}
+
+func dump(h *History) string {
+	var b strings.Builder
+	if err := h.Write(&b); err != nil {
+		return err.Error()
+	}
+	return b.String()
 }

@@ -1,175 +1,260 @@
 package linearizability
 
-import "slices"
+import (
+	"slices"
 
-// The search looks for any order at all. It looks at no position, so a server that hands out the
-// wrong ones, or reads at them, cannot excuse itself.
-
-// searched is how a search ended.
-type searched uint8
-
-const (
-	foundOrder searched = iota
-	foundNone
-	guessed  // at its end, but it rests on a guess whose uid was whose
-	gaveUp   // the budget is spent
-	disputed // a bug of ours: the engine found none, porcupine an order
+	"github.com/anishathalye/porcupine"
 )
 
-// search judges the components one after the other, until one fails. The budget comes
-// on top of a share for each operation.
-func (ev *evidence) search(budget int, stats *Stats) (searched, []*operation) {
-	known, loose := ev.resolve()
-	return ev.searchFor(slices.Concat(known, ev.relevant(loose), ev.raises()), budget, stats)
+// Porcupine stores one bit per operation with every state that it visits, so its memory grows quadratically. This file
+// therefore cuts a long conversation at points in time, and has Porcupine search one piece after another.
+//
+// A piece is finished once it has ordered every operation that returned before the cut. The next piece starts from the
+// resulting state, and inherits the operations that are still pending. Every valid order passes through such a
+// boundary, so cutting changes no verdict as long as the search backtracks: if a piece has no valid order, the previous
+// piece must find another boundary. That is rare, because the responses usually fix the state.
+
+// pieceSize is the number of calls that start in one piece.
+const pieceSize = 500
+
+// The search measures its work in units of a rejected step, which is much cheaper than an accepted one.
+const (
+	stepCost = 16
+	maxFuel  = 1 << 30 // for one piece
+)
+
+// position is a state of the model, and the order of operations that led there from the start of a piece.
+type position struct {
+	state
+	progress
+	previous *position
+	last     *entry
+	depth    int // the number of operations since the start of the history
+	due      int // the number of operations that the piece must still order
 }
 
-// search is the same without evidence, which only unknown outcomes need.
-func (rec *record) search(budget int, stats *Stats) (searched, []*operation) {
-	if slices.ContainsFunc(rec.ops, (*operation).unknown) {
-		return newEvidence(rec).search(budget, stats)
+// boundary is where one piece ends and the next starts.
+type boundary struct {
+	position
+	pending []*entry
+}
+
+// piece is one run of Porcupine.
+type piece struct {
+	shortcuts *shortcuts
+	start     position
+	entries   []*entry
+	cut       int64      // the operations that return before this time are due
+	isLast    bool       // all operations that are not optional are due
+	deadEnds  []boundary // from which the next piece has failed
+
+	fuel    int
+	end     *boundary // the result, or nil if there is no valid order
+	deepest *position
+}
+
+// search is the result of searching one object's operations for a valid order.
+type search struct {
+	partition *partition
+	result    porcupine.CheckResult
+	first     *piece
+	stuck     *piece // the failed piece that got furthest
+	cost      int
+}
+
+func (s *search) steps() int { return s.cost / stepCost }
+
+// searchObject searches for a valid order, in pieces of the given size.
+func searchObject(p *partition, budget, size int) *search {
+	s := searchPieces(p, budget, size)
+	if s.result != porcupine.Unknown {
+		return s
 	}
-	return rec.searchFor(rec.ops, budget, stats)
-}
-
-// sharePerOperation is what each operation adds to the budget, in configurations. One without
-// unknowns near it needs one, or less; the others take from their share.
-const sharePerOperation = 16
-
-// sought is what a search found, and where it stopped.
-type sought struct {
-	found searched
-	part  []*operation
-}
-
-func (rec *record) searchFor(ops []*operation, budget int, stats *Stats) (searched, []*operation) {
-	if rec.sought == nil {
-		budget += sharePerOperation * len(ops)
-		s := searcher{record: rec, left: budget}
-		parts := s.parts.partition(ops)
-		rec.sought = s.components(parts, stats)
-		stats.Components, stats.Search = len(parts), budget-s.left
-	}
-	return rec.sought.found, rec.sought.part
-}
-
-func (s *searcher) components(parts [][]*operation, stats *Stats) *sought {
-	worst := &sought{found: foundOrder}
-	for _, part := range parts {
-		stats.Largest = max(stats.Largest, len(part))
-		switch s.component(part) {
-		case foundNone:
-			return &sought{s.confirm(part, stats), part}
-		case gaveUp, guessed:
-			worst = &sought{gaveUp, part}
+	// Concurrent edits leave many boundaries to rule out. Ignoring those of other messages can only remove conflicts,
+	// so a conflict that remains is real.
+	if simpler := p.withoutEditsExcept(s.stuck.disputedSeq()); simpler != nil {
+		again := searchPieces(simpler, budget, size)
+		again.cost += s.cost
+		s.cost = again.cost
+		if again.result == porcupine.Illegal {
+			return again
 		}
 	}
-	return worst
+	return s
 }
 
-// relevant drops the unknowns that no order needs: those without effect, and sends whose
-// conversation has no place left for them below what was seen.
-func (ev *evidence) relevant(loose []*operation) []*operation {
-	if len(loose) == 0 {
-		return nil
-	}
-	if ev.rooms.used { // a send may show in an unread count
-		return slices.DeleteFunc(slices.Clone(loose), func(o *operation) bool { return o.place() == 0 && o.onlyCounts() })
-	}
-	seen, room := ev.sightings(), map[uint64]bool{} // uid → in one of its conversations; 0: in any
-	for conv, top := range seen.top {
-		if seen.filled[conv] < top {
-			room[0], room[conv[0]], room[conv[1]] = true, true, true
+func searchPieces(p *partition, budget, size int) *search {
+	s := &search{partition: p, result: porcupine.Illegal}
+	shortcuts := newShortcuts(p)
+	count := max(1, (len(shortcuts.entries)+size-1)/size)
+	budget = min(budget, maxFuel/stepCost) * stepCost
+	allowance := int64(budget) + int64(budget/50)*int64(count-1)
+	deadEnds := make([][]boundary, count+1)
+	for path := []boundary{{}}; len(path) > 0; {
+		i := len(path) - 1
+		if i == count {
+			s.result = porcupine.Ok
+			break
 		}
-	}
-	var kept []*operation
-	for _, o := range loose {
-		if o.place() == 0 && (o.op == opSend && !room[ev.deviceUID[o.device]] || o.onlyCounts()) {
+		pc := newPiece(shortcuts, path[i], i*size, size)
+		pc.deadEnds = deadEnds[i+1]
+		if s.first == nil {
+			s.first = pc
+		}
+		fuel := int(min(int64(budget), allowance))
+		pc.run(fuel)
+		allowance -= int64(fuel - pc.fuel)
+		s.cost += fuel - pc.fuel
+		if pc.end != nil {
+			path = append(path, *pc.end)
 			continue
 		}
-		kept = append(kept, o)
+		if s.stuck == nil || pc.deepest.depth > s.stuck.deepest.depth {
+			s.stuck = pc
+		}
+		if pc.fuel < 0 {
+			s.result = porcupine.Unknown
+			break
+		}
+		deadEnds[i] = append(deadEnds[i], path[i])
+		path = path[:i]
 	}
-	return kept
+	return s
 }
 
-type searcher struct {
-	record   *record
-	engine   engine
-	compiler compiler
-	parts    parts
-	left     int // configurations
-}
-
-// configsPerOperation is what an easy component needs, with room to spare.
-const configsPerOperation = 2
-
-// component searches one component. Unknown outcomes that nothing shows are left out at first,
-// which is allowed and nearly always enough. But to prove that it is not enough can take forever
-// where the search with them is easy, and the other way round, and so it is with more patience; so
-// all take turns, each with twice what it had before.
-func (s *searcher) component(part []*operation) searched {
-	var known []*operation
-	for _, o := range part {
-		if o.ret != forever {
-			known = append(known, o)
+// newPiece returns the piece that starts at a boundary and adds up to size entries, from the index first on.
+func newPiece(shortcuts *shortcuts, from boundary, first, size int) *piece {
+	all := shortcuts.entries
+	next := min(first+size, len(all))
+	pc := &piece{shortcuts: shortcuts, start: from.position, entries: slices.Concat(from.pending, all[first:next]),
+		isLast: next == len(all)}
+	if !pc.isLast {
+		pc.cut = all[next].from
+	}
+	for _, e := range pc.entries {
+		if pc.isDue(e) {
+			pc.start.due++
 		}
 	}
-	if len(known) == len(part) {
-		return s.part(part, s.left)
-	}
-	without, patience := gaveUp, 1
-	for budget := configsPerOperation * len(part); s.left > 0; budget *= 2 {
-		if without == gaveUp {
-			without = foundOrder
-			for _, sub := range s.parts.partition(known) {
-				without = worse(without, s.part(sub, budget))
-			}
-		}
-		if without == foundOrder {
-			return foundOrder
-		}
-		s.load(part)
-		for p := patience; p < patience+turns; p++ {
-			found := s.search(budget, p)
-			switch {
-			case found == foundOrder || found != gaveUp && !s.engine.cut:
-				return found
-			case found != gaveUp && p == patience:
-				patience++
-			}
-		}
-	}
-	return gaveUp
+	return pc
 }
 
-// turns is how many degrees of patience take turns.
-const turns = 2
+func (pc *piece) isDue(e *entry) bool { return !e.optional && (pc.isLast || e.to < pc.cut) }
 
-// worse of two parts of one component: if one has no order, the whole has none.
-func worse(a, b searched) searched {
-	if a == foundNone || b == foundNone {
-		return foundNone
+// run has Porcupine search the piece. Porcupine supports only a time limit, so the steps are counted here. Once the
+// fuel is used up, every step fails and the search unwinds.
+func (pc *piece) run(fuel int) {
+	pc.fuel = fuel
+	pc.deepest = &pc.start
+	if pc.start.due == 0 {
+		pc.finish(&pc.start)
+		return
 	}
-	return max(a, b)
+	porcupine.CheckOperations(porcupineModel, pc.history())
 }
 
-// part searches operations that belong together, all of them known.
-func (s *searcher) part(ops []*operation, budget int) searched {
-	s.load(ops)
-	return s.search(budget, 0)
+// history returns the piece in Porcupine's format. An operation's input is its entry, which includes the response, and
+// its output is the piece.
+func (pc *piece) history() []porcupine.Operation {
+	ops := make([]porcupine.Operation, len(pc.entries))
+	for i, e := range pc.entries {
+		ops[i] = porcupine.Operation{Input: e, Output: pc, Call: e.from, Return: e.to}
+	}
+	return ops
 }
 
-func (s *searcher) load(ops []*operation) { s.engine.load(s.compiler.compile(s.record, ops)) }
+// finished is Porcupine's state once a piece has reached a boundary. It accepts the operations that remain pending.
+type finished struct{}
 
-func (s *searcher) search(budget, patience int) searched {
-	budget = min(budget, s.left)
-	found := s.engine.search(budget, patience)
-	s.left -= budget - s.engine.left
-	precise := !s.engine.sp.imprecise
-	if found == foundOrder {
-		precise = s.engine.exhibit()
+// porcupineModel adapts model.go to Porcupine. Its state is nil at the start of a piece, then a *position, and finally
+// finished.
+var porcupineModel = porcupine.Model{
+	Init: func() any { return nil },
+	Step: func(from, input, output any) (bool, any) {
+		pc := output.(*piece)
+		switch at := from.(type) {
+		case nil:
+			return pc.step(&pc.start, input.(*entry))
+		case *position:
+			return pc.step(at, input.(*entry))
+		}
+		return true, finished{}
+	},
+	Equal: func(a, b any) bool {
+		s, sRunning := a.(*position)
+		t, tRunning := b.(*position)
+		return sRunning == tRunning && (!sRunning || s.equal(t.state))
+	},
+}
+
+func (pc *piece) step(at *position, e *entry) (bool, any) {
+	pc.fuel--
+	if pc.fuel < 0 || !pc.shortcuts.allow(at, e) {
+		return false, nil
 	}
-	if found != gaveUp && !precise {
-		return guessed
+	ok, after := at.step(&e.operation)
+	if !ok {
+		return false, nil
 	}
-	return found
+	pc.fuel -= stepCost
+	if e.kind >= schedule { // the new state has its own copy of the scheduled messages
+		pc.fuel -= stepCost * len(after.items)
+	}
+	pc.fuel -= stepCost * (len(pc.entries) / 1024) // Porcupine's bits
+	next := &position{state: after, progress: at.after(e), previous: at, last: e, depth: at.depth + 1, due: at.due}
+	if next.depth > pc.deepest.depth {
+		pc.deepest = next
+	}
+	if pc.isDue(e) {
+		next.due--
+	}
+	if next.due > 0 {
+		return true, next
+	}
+	return pc.finish(next), finished{}
+}
+
+// finish makes a position the end of the piece, unless the next piece has already failed from there.
+func (pc *piece) finish(at *position) bool {
+	end := boundary{position: *at, pending: pc.unordered(at)}
+	end.previous = nil // lets the rest of the piece be collected
+	end.last = nil
+	pc.fuel -= len(pc.entries) + len(pc.deadEnds)
+	for _, dead := range pc.deadEnds {
+		if slices.Equal(dead.pending, end.pending) && dead.equal(end.state) {
+			return false
+		}
+	}
+	pc.end = &end
+	return true
+}
+
+// unordered returns the piece's entries that have not taken effect at a position.
+func (pc *piece) unordered(at *position) (left []*entry) {
+	ordered := map[*entry]bool{}
+	for p := at; p.last != nil; p = p.previous {
+		if at.due > 0 || !pc.isDue(p.last) {
+			ordered[p.last] = true
+		}
+	}
+	for _, e := range pc.entries {
+		if !ordered[e] && (at.due > 0 || !pc.isDue(e)) {
+			left = append(left, e)
+		}
+	}
+	return left
+}
+
+// withoutEditsExcept returns a copy of the partition that has only the edits of one message, and accepts any edited text
+// for the others. It returns nil if there are no other edits.
+func (p *partition) withoutEditsExcept(number uint64) *partition {
+	simpler := *p
+	simpler.entries = slices.DeleteFunc(slices.Clone(p.entries), func(e *entry) bool {
+		return e.kind == edit && e.number != number
+	})
+	if len(simpler.entries) == len(p.entries) {
+		return nil
+	}
+	simpler.trustEdits(func(_ *entry, m *message) bool { return m.number != number })
+	return &simpler
 }

@@ -5,10 +5,8 @@ import "strings"
 // A field is one name of a JSON object and where its value lives in T.
 type field[T any] struct {
 	name     string
-	key      literal // as it stands in a line, behind another field
-	code     code    // of events only
-	optional bool    // may be missing, and is left out when zero
-	written  bool    // also when zero, although it is optional
+	optional bool // may be missing, and is left out when zero
+	written  bool // also when zero, although it is optional
 	at       func(*T) any
 }
 
@@ -26,7 +24,7 @@ func shapeOf(names string) shape[Event] {
 			panic("linearizability: no field " + name)
 		}
 		json, _, _ := strings.Cut(name, ":")
-		s = append(s, field[Event]{json, newLiteral(`,"` + json + `":`), c, optional, written, c.in})
+		s = append(s, field[Event]{json, optional, written, c.in})
 	}
 	return s
 }
@@ -108,7 +106,7 @@ func (e *Event) shape(op Op) shape[Event] {
 		}
 		return results[op]
 	case Push:
-		return [...]shape[Event]{otherPush, pushMessage: messagePush, pushCatchUp: catchUpPush, pushRoom: roomPush, pushErased: erasedPush}[pushVariant(e.Kind)]
+		return pushShape(e.Kind)
 	case Entry:
 		switch e.Op {
 		case "":
@@ -156,12 +154,15 @@ var metaShape = shape[metaLine]{
 	{name: "began", optional: true, at: func(m *metaLine) any { return &m.Began }},
 	{name: "cluster", optional: true, at: func(m *metaLine) any { return &m.Cluster }},
 	{name: "seed", optional: true, at: func(m *metaLine) any { return &m.Seed }},
-	{name: "lease_ms", optional: true, at: func(m *metaLine) any { return &m.LeaseMs }},
-	{name: "max_devices", optional: true, at: func(m *metaLine) any { return &m.MaxDevices }},
-	{name: "kept_own", optional: true, at: func(m *metaLine) any { return &m.KeptOwn }},
-	{name: "counted", optional: true, at: func(m *metaLine) any { return &m.Counted }},
-	{name: "old_names", optional: true, at: func(m *metaLine) any { return &m.OldNames }},
+	// Simulators up to 0.9 wrote these, and nothing reads them.
+	{name: "lease_ms", optional: true, at: discarded},
+	{name: "max_devices", optional: true, at: discarded},
+	{name: "kept_own", optional: true, at: discarded},
+	{name: "counted", optional: true, at: discarded},
+	{name: "old_names", optional: true, at: discarded},
 }
+
+func discarded(*metaLine) any { return new(uint64) }
 
 // A code names a field of events to code that has no time for names.
 type code uint8

@@ -45,24 +45,24 @@ func (m *metaLine) valid() error {
 }
 
 // A validator follows a history event by event and says which one cannot be: an answer without a
-// call, an id twice, a clock going back. Both Read and Check use it, so that a history built in
-// memory is held to the same.
+// call, an id twice, a clock going back. Read and Join use it.
 type validator struct {
 	meta  Meta
 	t     uint64
 	any   bool // t has been set
 	ended bool
-	ids   numbering // id → call
-	calls blocks[call]
-	procs numbering // process → its last call
-	subs  numbering // feed → its place in feeds
-	feeds []feedState
+	calls map[uint64]callStatus // by id
+	procs map[uint64]uint64     // process → its last call
+	feeds map[uint64]*feedState
 }
 
-// A call is where an operation stands.
-type call struct {
-	id      uint64
-	opNo    head
+func newValidator(m Meta) validator {
+	return validator{meta: m, calls: map[uint64]callStatus{}, procs: map[uint64]uint64{}, feeds: map[uint64]*feedState{}}
+}
+
+// A callStatus is where an operation stands.
+type callStatus struct {
+	op      Op
 	state   callState
 	retired bool // its process is: it was unknown once, and nothing frees it
 }
@@ -80,19 +80,7 @@ type feedState struct {
 	closed bool
 }
 
-func (v *validator) call(id uint64) *call {
-	if i, known := v.ids.get(id); known {
-		return v.calls.at(int(i))
-	}
-	return nil
-}
-
-func (v *validator) opOf(id uint64) Op {
-	if c := v.call(id); c != nil && int(c.opNo) < len(ops) {
-		return ops[c.opNo]
-	}
-	return ""
-}
+func (v *validator) opOf(id uint64) Op { return v.calls[id].op }
 
 func (v *validator) event(e *Event) problem {
 	if v.ended {
@@ -154,11 +142,8 @@ func (v *validator) values(e *Event) problem {
 	if hasConv && len(e.Conv) == 0 {
 		return problem{"conv", "empty"}
 	}
-	if e.E == Inv && e.Op == OpAdmin && adminKindNo(e.Kind) == 0 {
-		return problem{"kind", fmt.Sprintf("%q is none of %v", e.Kind, adminKinds[1:])}
-	}
-	if e.E == Inv && e.Op == OpRoom && !slices.Contains(roomKinds, e.Kind) {
-		return problem{"kind", fmt.Sprintf("%q is none of %v", e.Kind, roomKinds)}
+	if e.E == Inv && (e.Op == OpAdmin || e.Op == OpRoom) && e.Kind == "" {
+		return problem{"kind", "empty"}
 	}
 	if e.E == Err && e.Code == "" {
 		return problem{"code", "empty"}
@@ -167,29 +152,27 @@ func (v *validator) values(e *Event) problem {
 }
 
 func (v *validator) inv(e *Event) problem {
-	if v.call(e.ID) != nil {
+	if _, known := v.calls[e.ID]; known {
 		return problem{"id", fmt.Sprintf("%d twice", e.ID)}
 	}
-	if last, any := v.procs.get(e.P); any {
-		if open := v.calls.at(int(last)); open.state == callOpen || open.retired {
-			return problem{"p", fmt.Sprintf("process %d still has operation %d", e.P, open.id)}
+	if last, any := v.procs[e.P]; any {
+		if open := v.calls[last]; open.state == callOpen || open.retired {
+			return problem{"p", fmt.Sprintf("process %d still has operation %d", e.P, last)}
 		}
 	}
-	no := uint32(v.calls.len())
-	v.ids.put(e.ID, no)
-	v.procs.put(e.P, no)
-	v.calls.add(call{id: e.ID, opNo: opNo(e.Op)})
+	v.procs[e.P] = e.ID
+	v.calls[e.ID] = callStatus{op: e.Op}
 	return none
 }
 
 func (v *validator) answer(e *Event) problem {
-	c := v.call(e.ID)
+	c, known := v.calls[e.ID]
 	want := callOpen
 	if e.E == Resolved {
 		want = callUnknown
 	}
 	switch {
-	case c == nil:
+	case !known:
 		return problem{"id", fmt.Sprintf("no call %d to answer", e.ID)}
 	case e.E == Try:
 		return none
@@ -204,24 +187,24 @@ func (v *validator) answer(e *Event) problem {
 	default:
 		c.state = callDone
 	}
+	v.calls[e.ID] = c
 	return none
 }
 
 func stateName(s callState) string { return [...]string{"open", "unknown", "done"}[s] }
 
 func (v *validator) feed(e *Event) problem {
-	no, known := v.subs.get(e.Sub)
+	f, known := v.feeds[e.Sub]
 	switch {
 	case e.E == Sub && known:
 		return problem{"sub", fmt.Sprintf("%d twice", e.Sub)}
 	case e.E == Sub:
-		v.subs.put(e.Sub, uint32(len(v.feeds)))
-		v.feeds = append(v.feeds, feedState{stored: e.After})
+		v.feeds[e.Sub] = &feedState{stored: e.After}
 		return none
 	case !known:
 		return problem{"sub", fmt.Sprintf("no feed %d", e.Sub)}
 	}
-	switch f := &v.feeds[no]; {
+	switch {
 	case f.closed:
 		return problem{"sub", fmt.Sprintf("feed %d is closed", e.Sub)}
 	case e.E == Push:

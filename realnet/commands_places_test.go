@@ -146,7 +146,6 @@ var unjudged = strings.Fields(`SetProfile SetPhoto DropFile SetNotify Subscribe 
 	Schedule.Kind Schedule.Due Schedule.ToUID Schedule.Files Schedule.About Schedule.AboutSeq ChangeScheduled.Body ChangeScheduled.Due
 	ChangeScheduled.Files ManageScheduled.Due ChangeUserGroup.ID ChangeUserGroup.NewName
 	MailInvite.Address MailInvite.Name MailInvite.LifeNs MailInvite.Admin MailInvite.KeepOpen MailInvite.Link
-	CreateInvite.Rooms MailInvite.Rooms
 	ResendInvite AnswerEmailOffer
 	Passwd.Keep ResetPassword.Keep EndDevices.Keep SetBotToken.Keep SetRole.Rooms Offboard.KeepHooks
 	ManageReminder.Op ManageReminder.Room ManageReminder.Due ManageReminder.Body

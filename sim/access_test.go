@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Under faults, takeovers replace devices, and guests are removed and reach their daily limit. The model and the judge
+// Under faults, takeovers replace devices, and guests are removed and reach their daily limit. The checkers
 // agree with the servers.
 func TestTakeoversAndGuestUploads(t *testing.T) {
 	tier.Nightly(t, "sweeps")
@@ -26,7 +26,7 @@ func TestTakeoversAndGuestUploads(t *testing.T) {
 					p.Ops[i].Kind = "guest" // the moves of guests
 				}
 			}
-			return world.IsUnrestricted(p)
+			return world.HasMoves(p)
 		},
 		coverage.GuestOverDailyFiles: func(p *Plan) bool {
 			return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoUpload })

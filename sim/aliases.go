@@ -100,7 +100,3 @@ type (
 
 // Lite is the smallest Profile. Package plan defines the others.
 const Lite = plan.Lite
-
-// Certificate names the part of the "history" checker that relies on the log positions returned to clients. See
-// Options.Without.
-const Certificate = check.Certificate

@@ -42,7 +42,7 @@ func TestErasureUnderFaults(t *testing.T) {
 	t.Logf("the last seed was %d", seed-1)
 }
 
-// One feed shows an edit whose author it does not name, and a later one shows that event as erased. The judge takes
+// One feed shows an edit whose author it does not name, and a later one shows that event as erased. The audits take
 // them for the same.
 func TestEditWithoutAuthorMayBeErasedLater(t *testing.T) {
 	t.Parallel()

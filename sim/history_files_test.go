@@ -8,7 +8,6 @@ import (
 
 	"parley/internal/testing/tier"
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/plan"
 )
@@ -41,9 +40,8 @@ func TestHistoryFromAFileHasTheSameVerdict(t *testing.T) {
 	}
 }
 
-// verdictsOf returns what Parley's linearizability checker and Porcupine find in a history.
+// verdictsOf returns what Porcupine and the audits find in a history.
 func verdictsOf(h *lin.History) []any {
-	ours := lin.Check(h, lin.Options{Certificate: true})
-	porcupine := crosscheck.Check(h, crosscheck.Options{Budget: check.PorcupineBudget})
-	return []any{ours.Verdict, ours.Findings, porcupine.Counts, porcupine.Findings}
+	r := lin.Check(h, lin.Options{Budget: check.PorcupineBudget})
+	return []any{r.Verdict, r.Counts, r.Findings}
 }

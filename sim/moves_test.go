@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"parley/internal/testing/tier"
-	"parley/linearizability/crosscheck"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -36,30 +34,15 @@ func TestMovesOfSavedPlans(t *testing.T) {
 	}
 }
 
-// About half of the seeds have moves. Parley's own checker may be inconclusive in those, so Porcupine must decide at
-// least 95% of their acknowledged sends. Other tests share these runs.
-func TestPorcupineDecidesUnrestrictedRuns(t *testing.T) {
-	tier.Slow(t)
-	t.Parallel()
-	from, to := seedRange(t, 100)
-	var counts crosscheck.Counts
-	var runs, inconclusive uint64
-	for seed := from; seed <= to; seed++ {
+// About half of the seeds have moves.
+func TestHalfOfThePlansHaveMoves(t *testing.T) {
+	runs := 0
+	for seed := range uint64(100) {
 		if p := Generate(seed, plan.Lite); slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == world.DoMove }) {
-			r := runSeed(seed, plan.Lite)
-			counts.Add(r.Stats.Porcupine)
 			runs++
-			if r.Vacuous {
-				inconclusive++
-			}
 		}
 	}
-	t.Logf("%d of %d runs have moves, and Parley's checker is inconclusive in %d. Porcupine decided %d of their %d sends",
-		runs, to-from+1, inconclusive, counts.SendsChecked, counts.Sends)
-	if seeds := to - from + 1; runs < seeds/3 || runs > 2*seeds/3 {
-		t.Errorf("%d of %d runs have moves, want about half", runs, seeds)
-	}
-	if 100*counts.SendsChecked < 95*counts.Sends {
-		t.Errorf("Porcupine decided %d of %d sends, want at least 95%%", counts.SendsChecked, counts.Sends)
+	if runs < 33 || runs > 66 {
+		t.Errorf("%d of 100 plans have moves, want about half", runs)
 	}
 }

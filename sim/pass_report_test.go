@@ -85,7 +85,7 @@ func TestFailureReportSaysWhatToRunNext(t *testing.T) {
 // A violation of linearizability is reported with the actual and the expected response.
 func TestFailureReportExplainsLinearizability(t *testing.T) {
 	t.Parallel()
-	c := Options{Without: checkersExcept("history", "certificate")}.Case(smallPlan(t, lyingDisks))
+	c := Options{Without: checkersExcept("history", "porcupine")}.Case(smallPlan(t, lyingDisks))
 	text := Card(&c)
-	wantAll(t, text, "FAIL history: ", "\nactual ", "\nexpected message 2 of the conversation of bob and ada")
+	wantAll(t, text, "FAIL porcupine: the conversation of", "but at that point", "which is stored as message")
 }

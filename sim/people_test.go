@@ -38,13 +38,11 @@ func TestRulesWithTinySizesAndOldValues(t *testing.T) {
 	for seed := range cmp.Or(*peopleWorlds, tier.Size[uint64](5, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := peoplePlan(seed)
-			o := Options{}
-			if seed%4 == 3 { // the judge has no rule for which rooms a cleanup leaves for later
+			if seed%4 == 3 {
 				p.Knobs.Sizes.Cleaned = 1 + int(seed%3)
 				p.Knobs.Sizes.ExcessRooms = 1
-				o.Without = []string{"history"}
 			}
-			r := RunWith(p, o)
+			r := Run(p)
 			judge(t, fmt.Sprintf("-run 'TestRulesWithTiny/^%d$' -people-worlds=%d", seed, seed+1), &r)
 			if r.Failure == nil && r.Stats.Committed < 200 {
 				t.Errorf("only %d of the crowd's 600 commands have reached the log", r.Stats.Committed)

@@ -326,7 +326,7 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 		r := Run(p)
 		text := PassReport(&r, "how")
 		for _, want := range []string{
-			"3 servers", "2.5 s    All servers lose power", "linearizable " + word, "Porcupine    " + word,
+			"3 servers", "2.5 s    All servers lose power", "audits       Pass", "Porcupine    " + word,
 		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("nothing says %q:\n%s", want, text)
@@ -337,8 +337,9 @@ func TestSummaryGivesBothVerdicts(t *testing.T) {
 
 // The summary says how much of the epilogue was checked, and how much was not.
 func TestSummaryCountsTheEpilogue(t *testing.T) {
-	r := Result{Stats: Stats{EpilogueCalls: 30, EpilogueUnjudged: 10}}
-	want := "30 more operations in a closing scenario: 20 linearizable, 10 not checked"
+	r := Result{Stats: Stats{EpilogueCalls: 30}}
+	r.Stats.EpiloguePorcupine.Unknown = 10
+	want := "30 more operations in a closing scenario; no violation, but the search gave up on 10"
 	if text := PassReport(&r, "how"); !strings.Contains(text, want) {
 		t.Errorf("nothing says %q:\n%s", want, text)
 	}

@@ -27,7 +27,7 @@ func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
-	case slices.Contains([]string{"history", check.Porcupine, "invariant", "crash", "budget"}, f.Checker):
+	case slices.Contains([]string{check.Audits, check.Porcupine, "invariant", "crash", "budget"}, f.Checker):
 		// A rerun would stop at the same point.
 		report.SetUnchecked(c, c)
 	default:

@@ -120,8 +120,7 @@ func TestSeeds(t *testing.T) {
 		tell(t, "with several seeds, -html draws only a run that fails; -seed=N draws any")
 	}
 	var all Stats
-	var judged, unmodelled, nothing int
-	vacuous, profile := 0, Profile(*profileFlag)
+	nothing, profile := 0, Profile(*profileFlag)
 	if *seedFlag+*seedsFlag == "" && profile == plan.Lite {
 		fillRan(from, to)
 	}
@@ -132,14 +131,9 @@ func TestSeeds(t *testing.T) {
 		} else {
 			r = runPlan(t, seedFlags(seed, profile), Generate(seed, profile))
 		}
-		if r.Vacuous {
-			vacuous++
-			if r.Report.Stats.Definite == 0 {
-				nothing++
-			}
+		if r.Stats.Porcupine.Checked == 0 {
+			nothing++
 		}
-		judged += r.Report.Stats.Operations
-		unmodelled += r.Report.Stats.Outside
 		all.Virtual += r.Stats.Virtual
 		all.Porcupine.Add(r.Stats.Porcupine)
 		all.Events += r.Stats.Events
@@ -161,7 +155,7 @@ func TestSeeds(t *testing.T) {
 	}
 	seeds := to - from + 1
 	if seeds > 1 {
-		t.Logf("%d commands acknowledged, %d runs with too little to check; %v", all.Acknowledged, vacuous, all.Porcupine)
+		t.Logf("%d commands acknowledged, %d runs with too little to check; %v", all.Acknowledged, nothing, all.Porcupine)
 	}
 	if *seedsFlag != "" {
 		result := fmt.Sprintf("%s: %v of simulated time, %d events", describe.Count(int(seeds), "run"),
@@ -171,11 +165,8 @@ func TestSeeds(t *testing.T) {
 		}
 		tell(t, result)
 	}
-	if seeds >= 50 && uint64(nothing) > seeds/10 {
-		t.Errorf("%d of %d seeds give the linearizability checker no response to check: the workload is off", nothing, seeds)
-	}
-	if seeds >= 50 && unmodelled > judged/10 {
-		t.Errorf("%d of %d operations were rejected for reasons that the linearizability checker does not model: the workload is off", unmodelled, judged)
+	if seeds >= 50 && profile != plan.UnderLoad && uint64(nothing) > seeds/10 {
+		t.Errorf("%d of %d seeds give Porcupine no response to check: the workload is off", nothing, seeds)
 	}
 	if seeds >= 50 && profile != plan.UnderLoad && all.Porcupine.Percent() < 95 {
 		t.Errorf("Porcupine has decided too little: %#v", all.Porcupine)
@@ -306,38 +297,11 @@ func TestLongHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := lin.Check(h, lin.Options{Certificate: true})
-	t.Logf("%v%+v", v, v.Stats)
+	v := lin.Check(h, lin.Options{})
+	t.Log(v)
 	if v.Verdict != lin.Pass {
 		t.Errorf("%v", v)
 	}
-}
-
-// What the certificate adds to a sweep over seeds, in percent of the time without it; below ten is
-// what we want. Run it with
-//
-//	go test ./sim -run '^$' -bench Certificate -benchtime 1x
-func BenchmarkCertificate(b *testing.B) {
-	const seeds = 200
-	var all, judged time.Duration
-	for b.Loop() {
-		for seed := uint64(1); seed <= seeds; seed++ {
-			p := Generate(seed, plan.Lite)
-			p.Search = false
-			start := time.Now()
-			r := Run(p)
-			all += time.Since(start)
-			if r.Failure != nil {
-				b.Fatal(r.Failure)
-			}
-			start = time.Now()
-			lin.Check(r.History, lin.Options{Certificate: true})
-			judged += time.Since(start)
-		}
-	}
-	b.ReportMetric(100*judged.Seconds()/(all-judged).Seconds(), "%")
-	b.ReportMetric(judged.Seconds()*1e6/float64(b.N*seeds), "µs/check")
-	b.ReportMetric(all.Seconds()*1e6/float64(b.N*seeds), "µs/seed")
 }
 
 // Another process comes to the same trace.

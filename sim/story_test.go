@@ -88,7 +88,7 @@ func TestPorcupineIsAskedAfterACheckerHasFailed(t *testing.T) {
 	}
 }
 
-// The summary claims nothing for the messages of a run whose judge was not heard.
+// The summary claims nothing for the messages of a run that Porcupine did not check.
 func TestSummaryClaimsOnlyWhatWasChecked(t *testing.T) {
 	t.Parallel()
 	r := RunWith(smallPlan(t, lyingDisks), Options{Without: append(Checkers(), Refusals()...), Events: 100_000})

@@ -12,7 +12,7 @@ import (
 
 var tinyFlag = flag.String("tiny", "", "with -history: run the small example world with this name (tiny_test.go lists them)")
 
-// tinyWorlds are worlds whose histories are small enough for the judge's brute force: two people,
+// tinyWorlds are worlds whose histories are small enough for linearizability's tests to corrupt in every way: two people,
 // few commands, close together. Their histories are kept in linearizability/testdata/tiny.
 var tinyWorlds = map[string]struct {
 	seed    uint64

@@ -32,7 +32,7 @@ func (c *mutantsCommand) ablated(ctx context.Context, binary string, t *trial) e
 		}
 	}
 	if slices.Contains(spoke, freshness) {
-		return c.without(ctx, binary, t, knowsLog, append(twinned, "--no-checker="+sim.Certificate+","+freshness))
+		return c.without(ctx, binary, t, knowsLog, append(twinned, "--no-checker=history,"+freshness))
 	}
 	return nil
 }

@@ -48,9 +48,8 @@ report.
 The command fails if any run fails, or if 8 of 24 consecutive failovers are slower than usual. It
 also fails if coverage is too low:
 
-  50 or more runs      In over 10% of runs, under 20% of client attempts get a response or the
-                       linearizability checker sees no response. Or over 10% of all operations
-                       are rejected for reasons that this checker does not model.
+  50 or more runs      In over 10% of runs, under 20% of client attempts get a response or
+                       Porcupine has no response to check.
   500 or more runs     Porcupine reaches a verdict on under 95% of acknowledged sends or page reads.
   10,000 or more runs  A fault type never occurs, a checker never runs, or no run reaches one of the
                        common coverage points (named situations, such as "invite refused").
@@ -210,10 +209,6 @@ type outcome struct {
 	profile sim.Profile
 	stats   sim.Stats
 	asked   int // operations of the plan, without rests
-	vacuous bool
-	judged  int  // operations in its history
-	outside int  // those of them that the judge has no model of
-	nothing bool // it passed, though the judge could decide none of them
 	trace   uint64
 	failure *sim.Failure
 	sign    string   // its signature
@@ -231,9 +226,7 @@ func (c *conditions) try(order int, seed uint64) outcome {
 
 func outcomeOf(r *sim.Result) outcome {
 	p := &r.Plan
-	o := outcome{seed: p.Seed, profile: p.Profile, stats: r.Stats, vacuous: r.Vacuous, trace: r.Trace, failure: r.Failure}
-	o.judged, o.outside = r.Report.Stats.Operations, r.Report.Stats.Outside
-	o.nothing = r.Vacuous && r.Report.Stats.Definite == 0
+	o := outcome{seed: p.Seed, profile: p.Profile, stats: r.Stats, trace: r.Trace, failure: r.Failure}
 	for _, op := range p.Ops {
 		if op.Kind != plan.DoRest {
 			o.asked++

@@ -28,7 +28,7 @@ func (t *tally) report(details bool) string {
 		t.Seeds, strings.Join(profiles, ", "), time.Duration(t.Virtual)*time.Second, t.Seconds)
 	line("faults", "%d injected, of %s", faults, plural(kinds, "kind"))
 	line("cluster", "sent %d responses to clients and committed %d log entries", t.Answered, t.Entries)
-	line("checked", "%d events for invariants, and %d operations for linearizability", t.Events, t.Judged)
+	line("checked", "%d events for invariants, and %d operations for linearizability", t.Events, t.Porcupine.Checked)
 	if checker, caught := strings.CutPrefix(t.Canary, "died of "); caught {
 		line("self-test", "the checker %q detected a disk that deliberately loses synced data", checker)
 	}
@@ -62,8 +62,7 @@ func (t *tally) writeDetails(line func(label, format string, args ...any)) {
 	line("deadlines", "highest share of each time limit used: %s", counts(t.Heat))
 	line("failovers", "%s", counts(t.Failovers))
 	line("weak runs", "%d responded to under 20%% of attempts, and %d had too little to check for linearizability",
-		t.Low, t.Vacuous)
-	line("unmodelled", "%d of %d responses", t.Unmodelled, t.Judged)
+		t.Low, t.Nothing)
 	p := t.Porcupine
 	line("Porcupine", "%d operations checked and %d undecided: %d of %d acknowledged sends, %d of %d page reads",
 		p.Checked, p.Unknown, p.SendsChecked, p.Sends, p.PagesChecked, p.Pages)

@@ -174,7 +174,7 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 		looked[i] = 1
 	}
 	good := outcome{stats: sim.Stats{Attempts: 10, Acknowledged: 2, Faults: faults, Marks: marks, Checks: looked}}
-	good.judged, good.outside = 100, 10
+	good.stats.Porcupine.Checked = 100
 	for _, c := range []struct {
 		name  string
 		n     int
@@ -183,9 +183,8 @@ func TestAFleetThatTestsLittleHasHoles(t *testing.T) {
 	}{
 		{"all is well", manySeeds, func(*outcome) {}, ""},
 		{"little is answered", enoughSeeds, func(o *outcome) { o.stats.Acknowledged = 1 }, "respond to under 20% of"},
-		{"the judge sees little", enoughSeeds, func(o *outcome) { o.outside = 11 }, "does not model"},
-		{"the judge sees nothing", enoughSeeds, func(o *outcome) { o.judged, o.outside, o.nothing = 0, 0, true }, "no response to check"},
-		{"few worlds are no fleet", enoughSeeds - 1, func(o *outcome) { o.outside = 11 }, ""},
+		{"Porcupine sees nothing", enoughSeeds, func(o *outcome) { o.stats.Porcupine.Checked = 0 }, "no response to check"},
+		{"few worlds are no fleet", enoughSeeds - 1, func(o *outcome) { o.stats.Porcupine.Checked = 0 }, ""},
 		{"a mark is missing", manySeeds, func(o *outcome) { o.stats.Marks = nil }, fmt.Sprintf("reached the coverage point %q", common[0])},
 		{"a fault is missing", manySeeds, func(o *outcome) { o.stats.Faults = nil }, "no fault \"crash\" was injected"},
 		{"a checker sleeps", manySeeds, func(o *outcome) { o.stats.Checks[0] = 0 }, fmt.Sprintf("the checker %q never ran", sim.Checkers()[0])},

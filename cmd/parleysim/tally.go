@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"parley/linearizability/crosscheck"
+	lin "parley/linearizability"
 	"parley/sim"
 	"parley/sim/plan"
 )
@@ -27,15 +27,12 @@ type tally struct {
 	Events      uint64                `json:"events"`
 	Seconds     float64               `json:"s"`
 	Faults      map[sim.FaultKind]int `json:"faults"`
-	Checks      map[string]uint64     `json:"checks"` // how often each checker looked
-	Marks       map[sim.Mark]int      `json:"marks"`  // worlds that reached it
-	Never       []sim.Mark            `json:"never"`  // common marks that none reached
-	Low         int                   `json:"low"`    // worlds that answered less than a fifth of what clients tried
-	Vacuous     int                   `json:"vacuous"`
-	Nothing     int                   `json:"nothing"`    // worlds in which the judge could decide no operation
-	Judged      uint64                `json:"judged"`     // operations in the histories
-	Unmodelled  uint64                `json:"unmodelled"` // those of them that were refused for a reason that the judge has no model of
-	Heat        map[string]hottest    `json:"heat"`       // how near the worlds came to the limits of liveness
+	Checks      map[string]uint64     `json:"checks"`  // how often each checker looked
+	Marks       map[sim.Mark]int      `json:"marks"`   // worlds that reached it
+	Never       []sim.Mark            `json:"never"`   // common marks that none reached
+	Low         int                   `json:"low"`     // worlds that answered less than a fifth of what clients tried
+	Nothing     int                   `json:"nothing"` // worlds in which Porcupine has checked no operation
+	Heat        map[string]hottest    `json:"heat"`    // how near the worlds came to the limits of liveness
 	Novelty     []novelty             `json:"novelty"`
 	Newest      uint64                `json:"newest"` // the last seed that reached something for the first time
 	Canary      string                `json:"canary,omitempty"`
@@ -43,7 +40,7 @@ type tally struct {
 	Holes       []string              `json:"holes"`     // what the fleet ought to have tested and did not
 	Failovers   map[string]*failovers `json:"failovers"` // by what happened to the leader
 	Interrupted bool                  `json:"interrupted,omitempty"`
-	Porcupine   crosscheck.Counts     `json:"porcupine"`
+	Porcupine   lin.Counts            `json:"porcupine"`
 
 	conditions *conditions
 	pairs      map[[2]sim.Mark]bool
@@ -110,13 +107,8 @@ func (t *tally) add(o *outcome) (isNew bool) {
 		t.Checks[name] += o.stats.Checks.Of(name)
 	}
 	t.Porcupine.Add(o.stats.Porcupine)
-	t.Judged += uint64(o.judged)
-	t.Unmodelled += uint64(o.outside)
-	if o.nothing {
+	if o.failure == nil && o.stats.Checks.Of("porcupine") > 0 && o.stats.Porcupine.Checked == 0 {
 		t.Nothing++
-	}
-	if o.vacuous {
-		t.Vacuous++
 	}
 	if o.failure == nil && o.stats.Acknowledged*5 < o.stats.Attempts {
 		t.Low++
@@ -195,8 +187,7 @@ func (t *tally) close(took time.Duration, interrupted bool) {
 	}
 	if t.Seeds >= enoughSeeds {
 		t.hole(uint64(t.Low) > t.Seeds/10, "%d of %d runs respond to under 20%% of client attempts", t.Low, t.Seeds)
-		t.hole(uint64(t.Nothing) > t.Seeds/10, "%d of %d runs give the linearizability checker no response to check", t.Nothing, t.Seeds)
-		t.hole(t.Unmodelled > t.Judged/10, "%d of %d operations were rejected for reasons that the linearizability checker does not model", t.Unmodelled, t.Judged)
+		t.hole(uint64(t.Nothing) > t.Seeds/10, "%d of %d runs give Porcupine no response to check", t.Nothing, t.Seeds)
 	}
 	if t.Seeds >= 10*enoughSeeds { // in a smaller fleet, one large conversation that is not decided weighs too much
 		t.hole(t.Porcupine.Percent() < 95, "Porcupine reached a verdict on only %d%% of the acknowledged sends or page reads", t.Porcupine.Percent())

@@ -57,7 +57,7 @@ func (c *conditions) check() error {
 	if c.codec != "copy" && c.codec != "wire" {
 		return usage("--codec=%s: use copy or wire", c.codec)
 	}
-	checkers := append(append(sim.Checkers(), sim.Refusals()...), sim.Certificate, failover)
+	checkers := append(append(sim.Checkers(), sim.Refusals()...), failover)
 	for _, name := range c.noCheckers {
 		if !slices.Contains(checkers, name) {
 			return usage("--no-checker=%s: use one of %s", name, strings.Join(checkers, ", "))
@@ -67,7 +67,7 @@ func (c *conditions) check() error {
 		if !slices.Contains(sim.Checkers(), c.only) || len(c.noCheckers) > 0 {
 			return usage("--only-checker=%s: use one of %s, and leave out --no-checker", c.only, strings.Join(sim.Checkers(), ", "))
 		}
-		c.noCheckers = slices.DeleteFunc(checkers, func(name string) bool { return name == c.only || name == sim.Certificate })
+		c.noCheckers = slices.DeleteFunc(checkers, func(name string) bool { return name == c.only })
 	}
 	if _, err := (sim.Plan{}).Without(c.noFaults...); err != nil {
 		return usage("--no-fault: %w", err)

@@ -21,10 +21,8 @@ func emailCommand(cmd chat.Command) lin.Event {
 	case chat.ResendInvite:
 		return otherCommand("resend-invite")
 	case chat.MailInvite:
-		// The checker must know that a later sign-up may create a guest. An invitation to an existing account ignores
-		// Guest, because it sends a reset link.
-		if c.Guest && c.Name == "" {
-			return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminInviteGuest}
+		if c.Name == "" { // an invitation to an existing account is a reset link
+			return Command(chat.CreateInvite{Guest: c.Guest, Rooms: c.Rooms})
 		}
 		return otherCommand("mail-invite")
 	}

@@ -93,7 +93,7 @@ func Command(cmd chat.Command) lin.Event {
 func adminCommand(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.CreateInvite:
-		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Guest, lin.AdminInviteGuest, lin.AdminInvite)}
+		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Guest, lin.AdminInviteGuest, lin.AdminInvite), Body: c.Rooms}
 	case chat.RevokeInvite:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminRevoke}
 	case chat.SetRole:

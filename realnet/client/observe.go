@@ -58,7 +58,7 @@ func (c *Client) record(o Observation) {
 
 // observeSend tells the recorder of an attempt, and before the first of a number of the call.
 func (c *Client) observeSend(s *session.ClientSend, o *op, call *replica.Call) {
-	if c.cfg.Record == nil || o == nil {
+	if c.cfg.Record == nil || o == nil || call.Stale { // a stale read promises no order
 		return
 	}
 	if o.observe != 0 && o.dseq != s.DSeq && o.retried != nil { // E_RETRY, and now the next number

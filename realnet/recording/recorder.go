@@ -8,7 +8,7 @@
 // A history begins with an empty cluster and holds what all its clients did. A Recorder takes the
 // observations of one process; those of a process that was not alone, or came later, lack calls
 // that the others made, and can be judged only once they are joined with theirs.
-// (linearizability/README.md, "What a file must hold".)
+// (linearizability/README.md, "What a history must contain".)
 package recording
 
 import (

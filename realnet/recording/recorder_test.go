@@ -106,12 +106,7 @@ func TestRecord(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out.String())
 			}
-			report := lin.Check(h, lin.Options{Certificate: true, Search: true})
-			accepted := report.Verdict == lin.Pass
-			for _, f := range report.Findings { // small histories, of which a refusal is much
-				accepted = accepted || f.Rule == lin.RuleVacuous
-			}
-			if !accepted {
+			if report := lin.Check(h, lin.Options{}); report.Verdict != lin.Pass {
 				t.Errorf("%s\n%s", report, out.String())
 			}
 			if n := strings.Count(timeless(out.String()), test.want); n != 1 {

@@ -18,7 +18,7 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	size := sizes(profile)
 	r := d.Roll(planPurpose, 0)
 	p := Plan{Format: planFormat, Seed: seed, Profile: profile, Voters: size.voters(r), Clients: 1 + r.UpTo(size.clients),
-		Chaos: Span(size.chaos), Multi: r.Ppm(250_000), Password: r.Ppm(400_000), Search: seed%size.searchEvery == 0}
+		Chaos: Span(size.chaos), Multi: r.Ppm(250_000), Password: r.Ppm(400_000)}
 	p.Knobs = drawKnobs(d.Roll(planPurpose, 1))
 	if p.Multi && p.Knobs.MaxDevices > 0 {
 		p.Knobs.MaxDevices += 2 // nobody is evicted there, and who is refused at home has nothing more to do
@@ -102,13 +102,12 @@ func (k *Knobs) drawSwitches(d Dice) {
 
 // size is what a profile says about a plan.
 type size struct {
-	voters      func(r *Roll) int
-	clients     int // at most
-	chaos       time.Duration
-	items       int // of all scripts together, about
-	faults      int // of one family at most
-	again       int // second phases after the first
-	searchEvery uint64
+	voters  func(r *Roll) int
+	clients int // at most
+	chaos   time.Duration
+	items   int // of all scripts together, about
+	faults  int // of one family at most
+	again   int // second phases after the first
 }
 
 func sizes(p Profile) size {
@@ -116,11 +115,11 @@ func sizes(p Profile) size {
 	many := func(r *Roll) int { return []int{3, 3, 3, 5, 5, 5, 1, 2, 4, 6, 7, 7}[r.UpTo(12)] }
 	switch p {
 	case Std:
-		return size{voters: many, clients: 16, chaos: 40 * time.Second, items: 800, faults: 12, again: 3, searchEvery: 4}
+		return size{voters: many, clients: 16, chaos: 40 * time.Second, items: 800, faults: 12, again: 3}
 	case Long:
-		return size{voters: many, clients: 16, chaos: 10 * time.Minute, items: 8000, faults: 60, again: 3, searchEvery: 64}
+		return size{voters: many, clients: 16, chaos: 10 * time.Minute, items: 8000, faults: 60, again: 3}
 	}
-	return size{voters: few, clients: 5, chaos: 8 * time.Second, items: 160, faults: 3, searchEvery: 1}
+	return size{voters: few, clients: 5, chaos: 8 * time.Second, items: 160, faults: 3}
 }
 
 // rest is the mean time between two things that one client does, so that all do something during most
@@ -159,7 +158,7 @@ func (c Catalog) GenerateLong(seed uint64, operations int) Plan {
 	const clients, perItem, rest = 6, 1.7, 75 * time.Millisecond
 	items := max(1, int(float64(operations)/perItem/clients)) //arch:allow float: an estimate, before the run
 	p := c.Generate(seed, Lite)
-	p.Profile, p.Voters, p.Clients, p.Multi, p.Search, p.Ops, p.Liveness, p.Older = Long, 3, clients, false, false, nil, Liveness{}, nil
+	p.Profile, p.Voters, p.Clients, p.Multi, p.Ops, p.Liveness, p.Older = Long, 3, clients, false, nil, Liveness{}, nil
 	p.Knobs.KeepEntries, p.Knobs.MaxAppend, p.Knobs.MaxQueue = 4096, 1<<20, 10_000
 	p.Knobs.Window, p.Knobs.Page, p.Knobs.MaxDevices, p.Knobs.Outbox = 8, 10, 0, 0
 	d := Dice(seed)

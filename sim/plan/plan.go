@@ -27,7 +27,7 @@ type Plan struct {
 	Clients  int     `json:"clients"`
 	Multi    bool    `json:"multi,omitempty"`    // an account can be signed in on several devices
 	Password bool    `json:"password,omitempty"` // accounts have passwords
-	Search   bool    `json:"search,omitempty"`   // also check linearizability by search, without using log positions
+	Search   bool    `json:"search,omitempty"`   // has no effect; plans that 0.9 and earlier saved contain it
 	// Replicas that start on the previous release, for a rolling upgrade.
 	Older []int `json:"older,omitempty"`
 	// Corruption may exceed what the cluster tolerates, so halting is also correct.

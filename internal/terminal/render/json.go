@@ -15,7 +15,6 @@ import (
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/safe"
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/realnet/client"
 )
 
@@ -287,17 +286,9 @@ type InviteJSON struct {
 // ReportJSON is the judgement on one file.
 type ReportJSON struct {
 	V    int    `json:"v"`
-	T    string `json:"t"` // history
+	T    string `json:"t"` // history, or porcupine without the audits
 	File string `json:"file"`
 	lin.Report
-}
-
-// PorcupineJSON is what Porcupine has found in one history.
-type PorcupineJSON struct {
-	V    int    `json:"v"`
-	T    string `json:"t"` // porcupine
-	File string `json:"file"`
-	crosscheck.Report
 }
 
 // DemoJSON is one line of the demo's report.
@@ -309,7 +300,7 @@ type DemoJSON struct {
 	Ms    int64  `json:"ms,omitempty"`    // leader, failover, ok
 	Count int    `json:"count,omitempty"` // messages, delivery, history
 
-	Porcupine *crosscheck.Counts `json:"porcupine,omitempty"` // history
+	Porcupine *lin.Counts `json:"porcupine,omitempty"` // history
 }
 
 // SentObject is the receipt of an acknowledged message.

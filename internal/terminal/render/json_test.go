@@ -12,7 +12,6 @@ import (
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/problem"
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/realnet/client"
 )
 
@@ -48,7 +47,7 @@ func TestJSONGolden(t *testing.T) {
 	notice.Notice = true
 	promoted.Kind = event.KindMembership
 	promoted.Change = chat.OwnerEvent
-	counts := crosscheck.Counts{Checked: 7, Unknown: 2, Steps: 30, Sends: 5, SendsChecked: 4, Pages: 3, PagesChecked: 1}
+	counts := lin.Counts{Checked: 7, Unknown: 2, Steps: 30, Sends: 5, SendsChecked: 4, Pages: 3, PagesChecked: 1}
 
 	var out bytes.Buffer
 	for _, v := range []any{
@@ -68,14 +67,14 @@ func TestJSONGolden(t *testing.T) {
 		ProblemObject(problem.Refusal(session.Rejected, "E_NO_SUCH_USER", problem.Details{Name: "bob"})),
 		VersionJSON{1, "version", "0.1.0", "go1.26"},
 		ReportJSON{1, "history", "h.jsonl", lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{
-			{Verdict: lin.Illegal, Rule: lin.RuleLostAck, Ops: []uint64{4, 3}, Pos: 13,
+			{Verdict: lin.Illegal, Rule: lin.RuleSearch, Ops: []uint64{4, 3},
 				Text: "a read ends too early"}}}},
 		DemoJSON{1, "demo", "failover",
 			"n2 leads term 2; 140 ms from the kill to the next acknowledgement", 140, 0, nil},
 		EventObject(&reply), EventObject(&unsent), EventObject(&notice), EventObject(&promoted), RoomObject(opsRoom),
 		MemberJSON{1, "member", "#ops", "ada", 1, "owner", false, false},
-		PorcupineJSON{1, "porcupine", "h.jsonl",
-			crosscheck.Report{Verdict: lin.Illegal, Findings: []lin.Finding{}, Counts: counts}},
+		ReportJSON{1, "porcupine", "h.jsonl",
+			lin.Report{Verdict: lin.Illegal, Findings: []lin.Finding{}, Counts: counts}},
 		DemoJSON{1, "demo", "history", "linearizable", 0, 9, &counts},
 	} {
 		if err := PrintJSON(&out, v); err != nil {

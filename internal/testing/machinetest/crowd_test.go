@@ -21,7 +21,6 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/realnet/client"
 	"parley/realnet/recording"
 	"parley/realnet/trust"
@@ -326,12 +325,10 @@ func (c *crowd) judge() error {
 	if err != nil {
 		return err
 	}
-	judge := lin.Check(history, lin.Options{})
-	porcupine := crosscheck.Check(history, crosscheck.Options{})
-	verdicts := fmt.Sprintf("the judge: %v\n%v", strings.TrimSpace(judge.String()), porcupine)
-	if judge.Verdict != lin.Pass || porcupine.Verdict != lin.Pass {
-		return errors.New(verdicts)
+	report := lin.Check(history, lin.Options{})
+	if report.Verdict != lin.Pass {
+		return errors.New(report.String())
 	}
-	c.t.Log(verdicts)
+	c.t.Log(report)
 	return nil
 }

@@ -21,7 +21,7 @@ const (
 	simStd = coreStd + ` bufio embed encoding/json io`
 
 	machines   = `core/chat core/feed core/raft core/replica core/row core/session`
-	judge      = `linearizability linearizability/transcribe linearizability/crosscheck`
+	judge      = `linearizability linearizability/transcribe`
 	examples   = `core/chat/texttest`
 	anyTest    = `internal/testing/tier internal/testing/proctest internal/testing/encodingtest internal/testing/geotagtest internal/testing/oidctest internal/testing/mailtest` // what every test may import
 	rapid      = `pgregory.net/rapid`
@@ -170,9 +170,8 @@ var rooms = []room{
 	{name: "sim/internal/bootstrapsearch", ours: "internal/server/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},
 	{name: "sim/weboutbox", tests: "core/session internal/testing/webfailover " + goja},
-	// The judge shares no code with what it judges.
-	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " " + rapid + " golang.org/x/text"},
-	{name: "linearizability/crosscheck", ours: "linearizability", modules: "github.com/anishathalye/porcupine"},
+	// The checker shares no code with what it checks.
+	{name: "linearizability", modules: "golang.org/x/text github.com/anishathalye/porcupine golang.org/x/text/transform", tests: goCmp + " golang.org/x/text"},
 	{name: "linearizability/transcribe", ours: "core/chat core/replica linearizability", std: coreStd},
 
 	{name: "internal/text/markup", ours: "core/chat internal/text/accountname", tests: examples + " internal/testing/mentiontest " + goja + " " + goCmp},
@@ -341,7 +340,7 @@ var rooms = []room{
 	{name: "internal/terminal/event", ours: inTerminal("format") + "core/chat core/replica", tests: "internal/testing/mentiontest"},
 	{name: "internal/terminal/attention", ours: inTerminal("event") + "core/chat"},
 	{name: "internal/terminal/render", ours: inTerminal("event format problem safe") + "internal/text/when " +
-		"internal/text/markup internal/terminal/overview core/chat core/replica realnet/emoji linearizability/crosscheck " +
+		"internal/text/markup internal/terminal/overview core/chat core/replica realnet/emoji " +
 		"linearizability realnet/client core/session",
 		tests: examples},
 	{name: "internal/terminal/profile", ours: inTerminal("editor event exit format problem safe") +
@@ -353,10 +352,10 @@ var rooms = []room{
 		"internal/sys/onpanic internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell internal/auth/totp core/raft " +
 		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},
 	{name: "cmd/parley/internal/demo", ours: inTerminal("app exit problem render") +
-		"core/chat core/raft core/replica linearizability/crosscheck linearizability realnet realnet/client " +
+		"core/chat core/raft core/replica linearizability realnet realnet/client " +
 		"internal/sys/process realnet/loopback realnet/recording realnet/trust"},
 	{name: "cmd/parley/internal/check", ours: inTerminal("app exit problem render safe") +
-		"linearizability/crosscheck linearizability realnet/progress", modules: "github.com/spf13"},
+		"linearizability realnet/progress", modules: "github.com/spf13"},
 	{name: "cmd/parley/internal/linemode", ours: inTerminal("app attention cluster editor event exit format problem profile render safe textinput") +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/testing/attentiontest realnet/realnettest realnet/trust"},
@@ -440,7 +439,7 @@ var rooms = []room{
 
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
-	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability/crosscheck core/chat core/raft core/replica core/row realnet/diary " +
+	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability core/chat core/raft core/replica core/row realnet/diary " +
 		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/sys/revision internal/testing/simnames internal/testing/watchdog",
 		modules: "github.com/spf13 google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},
@@ -456,7 +455,7 @@ var rooms = []room{
 		modules: websocket},
 	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
 	{name: "cmd/parleystorm/internal/storm", ours: "internal/sys/tzdb cmd/internal/exitcode internal/sys/host internal/sys/process " +
-		machines + " linearizability/crosscheck linearizability linearizability/transcribe " +
+		machines + " linearizability linearizability/transcribe " +
 		"realnet realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
 		// Only the files for virtual time, which have build tags, import the rest.
 		"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/testing/platter " +

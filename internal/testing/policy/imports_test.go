@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"go/ast"
 	"go/parser"
 	"go/token"
 	"path/filepath"
@@ -105,37 +104,6 @@ func TestImportBansBite(t *testing.T) {
 			}
 		}
 	}
-}
-
-// Porcupine's check imports the judge's package for the format of histories. The judge's rules are all behind Check.
-func TestPorcupineDoesNotAskTheJudge(t *testing.T) {
-	files, _ := filepath.Glob("linearizability/crosscheck/*.go")
-	if len(files) == 0 {
-		t.Fatal("Porcupine's check has moved")
-	}
-	for _, name := range files {
-		if !strings.HasSuffix(name, "_test.go") && namesOtherCheck(t, name) {
-			t.Errorf("%s uses another Check than its own: a second opinion must not ask the judge", name)
-		}
-	}
-	if !namesOtherCheck(t, "tools/testdata/arch/imports/crosscheck.go") {
-		t.Error("the planted use of the judge was not found")
-	}
-}
-
-// namesOtherCheck reports whether a file has X.Check, whatever name X an import has got.
-func namesOtherCheck(t *testing.T, name string) bool {
-	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for node := range ast.Preorder(file) {
-		if use, ok := node.(*ast.SelectorExpr); ok && use.Sel.Name == "Check" {
-			return true
-		}
-	}
-	return false
 }
 
 // No binary contains what is for tests.

@@ -60,10 +60,6 @@ func (c *fuzzer) anyRepeat() chat.Repeat {
 func (c *fuzzer) anySchedule(name string) chat.Schedule {
 	v := c.conversation(name, c.oneIn(3))
 	s := c.send(name, v)
-	// The linearizability checker doesn't track messages in the warning room.
-	if chatmodel.Lower(s.To) == chat.WarningRoom {
-		s.To = chat.General
-	}
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: c.anyDue(), Body: s.Body, Repeat: c.anyRepeat()}
 	switch c.upTo(8) {
 	case 0:

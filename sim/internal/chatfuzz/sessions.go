@@ -68,7 +68,7 @@ func DrawMove(session Session, model *chatmodel.Model, upTo func(n int) int, nam
 	if t.prepare != nil && s.oneIn(6) {
 		move = t.prepare
 	}
-	s.varied(move, variation{oneIn: 3, unrestricted: true})()
+	s.varied(move, variation{oneIn: 3})()
 	s.ask(s.person, pick(s.fuzzer, t.reads()...))
 	s.commit()
 	return s.cluster.(*draft).rounds

@@ -43,8 +43,6 @@ type swarm struct {
 	sim     SwarmCluster
 	jobs    *jobFuzzer
 	signIns *signInFuzzer
-
-	unrestricted bool // as in SwarmOptions
 }
 
 // SwarmOptions sizes the swarm's work.
@@ -53,8 +51,6 @@ type SwarmOptions struct {
 	// FirstTopic is any number, and selects the first episode's main topic. Later episodes take the following topics,
 	// so consecutive seeds cover all topics evenly.
 	FirstTopic uint64
-	// Unrestricted allows commands that Parley's linearizability checker may have no rules for.
-	Unrestricted bool
 }
 
 // Every swarm ends with a theft (see revocation.go), and with another for each commandsPerTheft of its commands.
@@ -65,8 +61,7 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: o.Commands, serial: 1 << 44,
 		names: []string{"Vic", "wen", "xia"}, conversational: true, erasing: true, awaitsLevel: true,
 		feeds: map[string]*feed{}}
-	s := &swarm{sim: cluster, jobs: &jobFuzzer{fuzzer: c, cluster: jobs}, signIns: newSignInFuzzer(c, cluster),
-		unrestricted: o.Unrestricted}
+	s := &swarm{sim: cluster, jobs: &jobFuzzer{fuzzer: c, cluster: jobs}, signIns: newSignInFuzzer(c, cluster)}
 	c.turn("swarm", 0)
 	if c.oneIn(4) {
 		s.beginAtOldLevel()
@@ -159,7 +154,7 @@ func (s *swarm) play(n int, mainTopic uint64) {
 		moves = append(moves, s.weigh(t.moves)...)
 	}
 	moves = append(moves, s.weigh(s.disturbances())...)
-	variation := variation{oneIn: pick(s.fuzzer, 1, 2, 4), unrestricted: s.unrestricted}
+	variation := variation{oneIn: pick(s.fuzzer, 1, 2, 4)}
 	readEvery := pick(s.fuzzer, 1, 3, episodeSteps)
 	for i := 0; i < episodeSteps && s.commandsLeft > 0 && !s.cluster.Failed(); i++ {
 		if !s.turn("swarm step", n*episodeSteps+i) {

@@ -16,9 +16,6 @@ import (
 // variation says how the commands of the current move are redrawn. The zero value changes nothing.
 type variation struct {
 	oneIn int // one command in this many is redrawn
-	// unrestricted also redraws enumerations, targets and senders. Parley's linearizability checker has no rules for
-	// some of the results.
-	unrestricted bool
 }
 
 // varied returns a move whose commands are redrawn. The commands that prepare and end an episode are not.
@@ -44,7 +41,7 @@ func (c *fuzzer) vary(o Request) Request {
 		o.Query = q
 	case nil:
 		o.Command = c.varyCommand(o.Command)
-		if c.variation.unrestricted && !chat.InfoOf(o.Command).FirstContact && c.oneIn(6) {
+		if !chat.InfoOf(o.Command).FirstContact && c.oneIn(6) {
 			if d := c.device(c.accountOfAnyKind().Name); d != nil {
 				o.Device = d.ID
 			}
@@ -68,7 +65,7 @@ func (c *fuzzer) varyCommand(cmd chat.Command) chat.Command {
 			c.varyOption(field)
 		}
 	}
-	if c.variation.unrestricted && len(fields) > 0 {
+	if len(fields) > 0 {
 		c.varyTarget(pick(c, fields...), fields)
 	}
 	varied, err := chat.DecodeCommand(chat.EncodeCommand(v.Interface().(chat.Command)))
@@ -90,7 +87,7 @@ func (c *fuzzer) varyOption(field reflect.Value) {
 		if !slices.Contains(c.enumerations, field.Interface()) {
 			c.enumerations = append(c.enumerations, field.Interface())
 		}
-		if c.variation.unrestricted && c.oneIn(4) {
+		if c.oneIn(4) {
 			field.Set(reflect.ValueOf(pick(c, slices.DeleteFunc(slices.Clone(c.enumerations), func(value any) bool {
 				return reflect.TypeOf(value) != field.Type()
 			})...)))

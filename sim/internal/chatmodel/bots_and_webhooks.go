@@ -68,14 +68,6 @@ func (m *Model) Hooks(pos uint64) []*Integration {
 	return filter(m.programs, func(p *Integration) bool { return p.Room != nil && p.hasToken(pos) })
 }
 
-// RoomOfHook returns the room of a webhook, even a revoked one, or nil.
-func (m *Model) RoomOfHook(id chat.UID) *Conversation {
-	if p := first(m.programs, func(p *Integration) bool { return p.Account.UID == id }); p != nil {
-		return p.Room
-	}
-	return nil
-}
-
 // Posted returns the log indexes at which a post with an idempotency key took effect. There are several only if the
 // cluster forgot the key in between.
 func (p *Integration) Posted(key chat.PostKey) (entries []uint64) {

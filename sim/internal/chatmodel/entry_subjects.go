@@ -239,8 +239,6 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 			isPosition := i >= 2 && (words[i-2] == "at" || words[i-2] == "to")
 			if n < uint64(len(about)) && !isPosition {
 				s.addOfEntry(about[n])
-				// The linearizability checker reports long after the entry.
-				last = cmp.Or(when(checker == "history", n), last)
 			}
 		case slices.Contains(strings.Fields(idLabels), label) || strings.Contains(text, " ("+words[i]+")"):
 			s.add(changed, m.Account(chat.UID(n)), m.Conversation(chat.ConversationID(n)), m.File(chat.FileID(n)))

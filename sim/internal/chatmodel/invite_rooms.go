@@ -106,9 +106,6 @@ func (m *Model) welcome(v *invite, a *Account) {
 	}
 }
 
-// HasInviter reports whether the account signed up as the guest of a user, whom it can therefore see.
-func (a *Account) HasInviter() bool { return a.inviter.now() != nil }
-
 // announceArrival tells the members of a room that an account has joined it through an invite.
 func (m *Model) announceArrival(d *dueNotice) chat.Result {
 	m.scheduler.notices = filter(m.scheduler.notices, func(other *dueNotice) bool { return other != d })

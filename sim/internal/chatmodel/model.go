@@ -149,7 +149,6 @@ type entry struct {
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
 	deliveredItem *ScheduledItem
 	itemsChanged  []*Account // accounts whose scheduled items changed
-	afterRewind   bool       // see SentAfterRewind
 	onlyDebts     bool       // see NoticeOmitsOwnItems
 }
 
@@ -172,8 +171,7 @@ type outcome struct {
 	checker string // overrides the checker name for a wrong outcome
 	silent  bool   // the entry's message is not announced to anyone
 
-	removedByProvider  []*Account
-	closedByRevocation []chat.DeviceID
+	removedByProvider []*Account
 }
 
 // Apply applies the next entry to the model, and compares the result with core's outcome.

@@ -51,7 +51,6 @@ func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integr
 		m.expectNoticeAbout(m.notifiedAdministrators(), a, "`parley bot resume "+a.Name+"`", "`parley bot token "+a.Name+"`")
 	}
 	for _, d := range a.Devices {
-		m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)
 		m.closeDevice(d, chat.DeviceClosed)
 	}
 	m.endInvitesOf(a)

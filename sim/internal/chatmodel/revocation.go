@@ -186,15 +186,10 @@ func (m *Model) signOutOthers(a *Account, by string) {
 	for _, d := range a.Devices {
 		if d.ID != m.want.device {
 			m.observer.RecordMark(coverage.WeakerDeviceSignedOut)
-			m.want.closedByRevocation = append(m.want.closedByRevocation, d.ID)
 			m.endDevice(d, by)
 		}
 	}
 }
-
-// ClosedByRevocation returns the devices that the last entry closed because it paused their bot, or because their
-// account got a stronger authentication method.
-func (m *Model) ClosedByRevocation() []chat.DeviceID { return m.want.closedByRevocation }
 
 // RemovedByProvider returns the accounts that the last entry found to be removed at the SSO provider.
 func (m *Model) RemovedByProvider() []*Account { return m.want.removedByProvider }

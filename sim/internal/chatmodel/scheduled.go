@@ -40,8 +40,6 @@ type ScheduledItem struct {
 	sentTexts     []string // texts that were sent as messages
 
 	groups []*UserGroup // user groups that the author mentioned
-	// rewound is true if the reminder's due time was moved back, after a clock jump was undone, since it was last sent.
-	rewound bool
 }
 
 // ScheduledFields holds the fields of a scheduled message or reminder that can change over time.

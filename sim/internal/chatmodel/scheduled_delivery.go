@@ -104,8 +104,6 @@ func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.R
 		m.observer.RecordMark(coverage.ItemSent)
 		m.markIf(inherited, coverage.InheritedItemSent)
 		m.markIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
-		m.want.afterRewind = it.rewound
-		it.rewound = false
 		m.checkAudience(it, got)
 		m.recordSent(it, after, r, m.at.Date-t.Due > int64(m.sizes.LateAfterMs))
 	default:
@@ -146,13 +144,9 @@ func (m *Model) rewindReminder(c chat.Rewind) {
 		m.observer.RecordMark(coverage.ReminderRewound)
 		t.forwardJump = clockJump{}
 		t.Due = min(t.Due, max(c.Next, m.at.Date))
-		it.rewound = true
 		m.setTerms(it, t)
 	}
 }
-
-// SentAfterRewind reports whether the last entry sent a reminder for the first time since it was rewound.
-func (m *Model) SentAfterRewind() bool { return m.want.afterRewind }
 
 // NoticeOmitsOwnItems reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
 // scheduled messages, but only other lines that they were due, such as about users whom a message missed.

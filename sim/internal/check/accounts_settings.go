@@ -26,7 +26,7 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 		l.passwords[uid] = append(l.passwords[uid], Password{c.Hash[len(OperatorSalt):], e.Index})
 		call.Kind = lin.AdminReset
 		call.Name = c.Name
-	case chat.Set, chat.Suspend, chat.Resume, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite,
+	case chat.Set, chat.Suspend, chat.Resume, chat.EndDevices, chat.ManageRoom, chat.SetRole, chat.CreateInvite, chat.MailInvite,
 		chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.AgeImports, chat.Offboard, chat.Unlink:
 		call = describe.Call(c)
 		call.Dev = lin.Operator
@@ -42,20 +42,12 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 		result = l.outcome.Result
 		call.Dev = lin.Operator
 		call.Dseq = seq
-	case chat.MailInvite:
-		if !c.Guest || c.Name != "" { // the checker needs to know only that a sign-up may create a guest
-			return
-		}
-		call.Kind = lin.AdminInviteGuest
 	case chat.FinishLimitedImport:
 		// To the linearizability checker, this is the same as restoring a room.
 		call = describe.Call(chat.FinishRestore{Finish: c.Finish, First: c.First})
 		result = l.outcome.Result
 		call.Dev = lin.Operator
 		call.Dseq = seq
-	case chat.SetRoomOption:
-		call.Kind = describe.Call(c).Kind
-		call.Room = uint64(l.outcome.Result.Conversation)
 	case chat.DeleteUser:
 		if uid == 0 {
 			return

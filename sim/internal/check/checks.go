@@ -28,10 +28,8 @@ type Checks struct {
 	Log []raft.Entry // the committed log; each entry is written only once
 	// The term in which each entry of Log was first known to be committed.
 	commitTerms []raft.Term
-	CommittedAt []time.Duration // when each entry of Log was first known to be committed
-	allEntries  entriesByIndex  // every entry that any server has started to save
-	// LeasesEnded lists, by log index, the devices whose leases that entry ended.
-	LeasesEnded map[raft.Index][]chat.DeviceID
+	CommittedAt []time.Duration                   // when each entry of Log was first known to be committed
+	allEntries  entriesByIndex                    // every entry that any server has started to save
 	Configs     []*raft.Members                   // the initial configuration and all committed ones
 	Calls       [plan.MaxMachines + 1][]*OpenCall // open calls by server, oldest first
 	Owners      map[session.DeviceID]chat.UID     // the account that each device was told it belongs to
@@ -101,9 +99,9 @@ func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, findings: k.findings, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
 		posts: k.posts, presentedProofs: k.presentedProofs,
-		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
-		Owners: map[session.DeviceID]chat.UID{},
-		Ledger: newLedger(k), attempts: map[commandID]attempts{}, liveCallsByIntent: map[intent]int{},
+		Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
+		Owners:  map[session.DeviceID]chat.UID{},
+		Ledger:  newLedger(k), attempts: map[commandID]attempts{}, liveCallsByIntent: map[intent]int{},
 		leaderRequests: map[leaderRequest]requestSent{}, comparisons: digestComparisons{at: map[raft.Index]*digestComparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
 		feed: newFeedCheck()}
@@ -137,11 +135,6 @@ func (k *Checks) Stepped(step view.Step) {
 	}
 	if save := s.Out.Save; save != nil {
 		k.runWritingHooks(s, save.Effects)
-	}
-	for i := range s.Out.Notes {
-		if n := &s.Out.Notes[i]; n.Kind == replica.LeaseEnded {
-			k.recordLeaseEnd(n)
-		}
 	}
 	k.order.seen[s.ID-1].look(s)
 }

@@ -1,17 +1,26 @@
 package check
 
-// The "history" checker is package linearizability, which checks the clients' observations at the end of a run. Its
-// model of the chat shares no code with core.
-const ofHistory = "history"
+// Package linearizability checks what the clients observed, at the end of a run. These checkers have no hooks, because
+// the simulation calls that package directly.
+const (
+	Porcupine = "porcupine" // the search for a valid order
+	Audits    = "history"   // the audits of feeds, privacy, erasure and log positions
+)
 
-// historyChecker has no hooks, because the simulation calls the linearizability checker directly.
+// PorcupineBudget is the number of search steps allowed for each name and conversation. It bounds the time that a
+// simulation run spends on the search.
+const PorcupineBudget = 300_000
+
 func historyChecker() Checker {
 	return Checker{
-		Name:   ofHistory,
-		Demand: "the clients' history is linearizable: it fits one order of operations that respects real time",
+		Name:   Audits,
+		Demand: "clients receive each message once, never see private or erased text, and get log positions that respect real time",
 	}
 }
 
-// Certificate names the part of the "history" checker that trusts the log positions in clients' responses. If it is
-// disabled, the linearizability checker searches for a valid order in every run.
-const Certificate = "certificate"
+func porcupineChecker() Checker {
+	return Checker{
+		Name:   Porcupine,
+		Demand: "operations on each name and conversation are linearizable: each takes effect between its request and its response",
+	}
+}

@@ -292,32 +292,18 @@ func (l *scheduledCheck) applied(a AppliedCommand) {
 	}
 }
 
-// noteDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message, a
-// reminder or a notice about them. It must see every such entry, because the linearizability checker infers no
-// deliveries in a history that records any.
+// noteDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message or a
+// reminder. It must see every such entry, because the model infers no deliveries in a history that records any.
 func (k *Checks) noteDelivery(a AppliedCommand) {
 	msg := a.Outcome.Message
-	if _, tells := a.Command.(chat.TellWriter); msg == nil || (tells && msg.Notice) { // see recordNotices
+	c, fires := a.Command.(chat.Fire)
+	if msg == nil || !fires {
 		return
 	}
-	call := lin.Event{Op: lin.OpRoom, Dev: lin.Operator, Dseq: msg.Index, Body: msg.Body}
-	switch c := a.Command.(type) {
-	case chat.Fire:
-		call.Kind = lin.RoomDeliver
-		call.Seq = uint64(c.ID)
-		call.After = uint64(c.Due)
-		call.Repeats = k.Ledger.Model.SentAfterRewind()
-		if pair := a.Outcome.Result.Members; pair != [2]chat.UID{} {
-			call.Conv = slices.Compact([]uint64{uint64(min(pair[0], pair[1])), uint64(max(pair[0], pair[1]))})
-		}
-	case chat.TellWriter:
-		call.Kind = lin.RoomTell
-		call.Conv = []uint64{uint64(c.Account)}
-		if k.Ledger.Model.NoticeOmitsOwnItems() || k.Level() >= chat.Level13 {
-			call.Name = k.Ledger.Model.Account(c.Account).Name
-		}
-	default:
-		return
+	call := lin.Event{Op: lin.OpRoom, Kind: lin.RoomDeliver, Dev: lin.Operator, Dseq: msg.Index, Seq: uint64(c.ID),
+		Body: msg.Body}
+	if pair := a.Outcome.Result.Members; pair != [2]chat.UID{} {
+		call.Conv = slices.Compact([]uint64{uint64(min(pair[0], pair[1])), uint64(max(pair[0], pair[1]))})
 	}
 	k.operatorEvents = append(k.operatorEvents,
 		OperatorCommand{Call: call, At: a.Entry.Index, Result: chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})

@@ -20,17 +20,13 @@ type Ledger struct {
 	outcome chat.Outcome // buffer for the outcome of the current entry
 	Devices map[session.DeviceID]*Device
 	// All lists every device, in the order of their first commands in the log.
-	All      []*Device
-	Settings map[string]string // only the settings that have been changed
-	Executed []ExecutedCommand // in log order
-	// FirstUnmodeled is the first entry whose effect the linearizability checker cannot model, or 0.
-	// FirstBeyondPorcupine is the first one whose effect Porcupine's model lacks too, or 0.
-	FirstUnmodeled, FirstBeyondPorcupine raft.Index
-	deviceReplacements                   []Replacement
-	passwords                            map[chat.UID][]Password
-	appliedOperatorCommands              []operatorRecord
-	serverModels                         [plan.MaxMachines + 1]modelServer
-	flushed                              flushedRows
+	All                     []*Device
+	Settings                map[string]string // only the settings that have been changed
+	Executed                []ExecutedCommand // in log order
+	passwords               map[chat.UID][]Password
+	appliedOperatorCommands []operatorRecord
+	serverModels            [plan.MaxMachines + 1]modelServer
+	flushed                 flushedRows
 }
 
 // The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,
@@ -125,7 +121,6 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
 		k.recordOperatorEntry(e, req.Command)
 		l.recordExecuted(e.Index, &req)
-		k.recordUnmodeled()
 		k.applied(AppliedCommand{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executingDevice(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
@@ -135,7 +130,6 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		k.checkHasAttempt(e, &req)
 		k.checkAuthorization(d, &req, e.Index)
 		l.recordExecuted(e.Index, &req)
-		k.recordUnmodeled()
 		k.applied(AppliedCommand{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	}
 	for _, id := range l.outcome.Closed {
@@ -210,21 +204,6 @@ func (l *Ledger) recordDecision(d *Device, req *replica.Request, at raft.Index) 
 	if IsLogin(req.Command) {
 		d.UID = result.UID
 	}
-	_, reset := req.Command.(chat.UseReset)
-	if closed := l.closedDirectly(); IsLogin(req.Command) && !reset && l.Chat.Settings().MultiLogin && len(closed) > 0 {
-		l.deviceReplacements = append(l.deviceReplacements, Replacement{New: d.ID, Old: session.DeviceID(closed[0])})
-	}
-}
-
-// Replacement records that a new device has signed out an old one, because the account had reached its device limit.
-type Replacement struct{ New, Old session.DeviceID }
-
-// TakeReplacements returns the replacements since the last call. No response names the old device, so the
-// linearizability checker can learn of them only from the log.
-func (l *Ledger) TakeReplacements() (list []Replacement) {
-	list = l.deviceReplacements
-	l.deviceReplacements = nil
-	return list
 }
 
 // RequestAt returns the request in the committed entry i. It returns false if that entry is not a committed command.
@@ -234,13 +213,4 @@ func (k *Checks) RequestAt(i raft.Index) (replica.Request, bool) {
 	}
 	req, err := replica.DecodeRequest(k.Log[i-1].Data)
 	return req, err == nil
-}
-
-func (k *Checks) recordLeaseEnd(n *replica.Note) {
-	for _, d := range k.LeasesEnded[n.Index] {
-		if d == n.Device {
-			return
-		}
-	}
-	k.LeasesEnded[n.Index] = append(k.LeasesEnded[n.Index], n.Device)
 }

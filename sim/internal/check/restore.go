@@ -46,7 +46,6 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	for i := range to {
 		k.Log = old.Log[:i+1]
 		k.commitTerms[i] = 0
-		k.LeasesEnded[i+1] = old.LeasesEnded[i+1]
 		k.commit(&k.Log[i])
 	}
 	k.Log[to-1].Chain = chain

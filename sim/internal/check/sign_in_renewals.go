@@ -9,7 +9,6 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	lin "parley/linearizability"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/proofs"
 )
@@ -119,7 +118,7 @@ func (s *signInCheck) checkTokenRefreshed(cmd chat.Refreshed, out *chat.Outcome)
 	if len(out.Closed) > 0 {
 		s.require(slices.ContainsFunc(told, s.rulesExclude),
 			"devices were signed out, although the SSO provider confirmed the user")
-		s.recordDevicesSignedOut(cmd.Account, out, true)
+		s.checkRemoval(cmd.Account, out)
 		left, code := s.k.Ledger.Chat.Belongings(0, s.k.Ledger.Model.Account(cmd.Account).Name, int64(s.entry.Time))
 		s.require(code == chat.OK && left.ResetLinks == 0, "somebody whom no SSO rule admits still has a reset link")
 	}
@@ -157,7 +156,9 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 		"devices were signed out, although the SSO provider did not reject the latest sign-in")
 	s.require(!hasAnother || !s.offersOffboarding(out, cmd.Account),
 		"the expiry of one SSO session was reported as the user's removal")
-	s.recordDevicesSignedOut(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
+	if !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired {
+		s.checkRemoval(cmd.Account, out)
+	}
 }
 
 // The intervals that docs/admin/sso.md promises.
@@ -239,22 +240,14 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 	}
 }
 
-// recordDevicesSignedOut records for the linearizability checker that an account has lost all of its devices, if it has. After a
-// removal at the provider, it must have.
-func (s *signInCheck) recordDevicesSignedOut(uid chat.UID, out *chat.Outcome, removed bool) {
+// checkRemoval verifies that an account has lost all of its devices after a removal at the provider.
+func (s *signInCheck) checkRemoval(uid chat.UID, out *chat.Outcome) {
 	c := s.credentialsOf(uid)
-	l := &s.k.Ledger
-	all := !slices.ContainsFunc(l.Open(uid), func(d *Device) bool { return !slices.Contains(out.Closed, chat.DeviceID(d.ID)) })
-	if removed {
-		s.require(all, "a user who was removed at the SSO provider still has a signed-in device")
-		c.permits[chat.ByApproval] = timedAuthorization{}
-		c.permits[chat.BySinglePassword] = timedAuthorization{}
-	}
-	if all {
-		call := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: l.Model.Account(uid).Name,
-			Dev: lin.Operator, Dseq: importDseqBase + uint64(s.entry.Index)}
-		s.k.operatorEvents = append(s.k.operatorEvents, OperatorCommand{Call: call, At: s.entry.Index})
-	}
+	isLeft := func(d *Device) bool { return !slices.Contains(out.Closed, chat.DeviceID(d.ID)) }
+	s.require(!slices.ContainsFunc(s.k.Ledger.Open(uid), isLeft),
+		"a user who was removed at the SSO provider still has a signed-in device")
+	c.permits[chat.ByApproval] = timedAuthorization{}
+	c.permits[chat.BySinglePassword] = timedAuthorization{}
 }
 
 // StillSignedIn describes a user whom the leader has yet to sign out or mark as unconfirmed, or returns "". now is a

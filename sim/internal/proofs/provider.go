@@ -31,7 +31,6 @@ type Person struct {
 	Unverified     bool   // the email address is not verified
 	Outsider       bool   // the user is in neither Domain nor Group
 	NoRefreshToken bool   // further sign-ins get no refresh token
-	OneSession     bool   // all sign-ins belong to one session, so the cluster keeps one token
 	TokenLifeSec   uint64 // the token lifetime that responses announce
 	RenamedTo      string // the temporary name of Domain and Group; see Provider.Rename
 
@@ -178,9 +177,6 @@ func (g *Grant) issueClaims(newToken bool) chat.Claims {
 	c.Session = g.Session
 	c.IssuedAt = g.IssuedAt
 	c.TokenLifeSec = g.Person.TokenLifeSec
-	if g.Person.OneSession {
-		c.Session = g.Person.Subject
-	}
 	if newToken {
 		g.token = fmt.Sprint(g.Session, ".", len(g.SentClaims))
 		c.RefreshToken = g.token

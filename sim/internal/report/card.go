@@ -181,9 +181,6 @@ func (c *Case) rawHeadline() (string, []string) {
 			more = append(more, l)
 		}
 	}
-	if f.Checker == "history" {
-		head, more = historyFailure(&c.Result, append([]string{head}, more...))
-	}
 	return head, more[:min(len(more), 9)]
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	lin "parley/linearizability"
+	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"
 	"parley/sim/internal/tape"
@@ -88,13 +89,9 @@ func (l *messageLog) sentDuringFaults() (n int) {
 	return n
 }
 
-// isHistoryChecked reports whether the linearizability checker has accepted the responses that it models. If it is
-// inconclusive, Porcupine must have decided every send instead.
+// isHistoryChecked reports whether Porcupine has reached a verdict on every acknowledged send.
 func isHistoryChecked(r *result.Result) bool {
-	if result.IsInconclusive(&r.Report) {
-		return r.Stats.Porcupine.SendsChecked == r.Stats.Porcupine.Sends
-	}
-	return r.Report.Stats.Events > 0 && (r.Report.Verdict == lin.Pass || r.Vacuous)
+	return r.Stats.Checks.Of(check.Porcupine) > 0 && r.Stats.Porcupine.SendsChecked == r.Stats.Porcupine.Sends
 }
 
 // messageOutcome says how many messages a passing run acknowledged, and whether any were lost. It claims only what was

@@ -92,11 +92,11 @@ func (t *passText) verdict(v verdict) { t.line(v.By, v.Word+": "+v.Why) }
 
 // finalPhaseChecks says how much of the run's final phase was checked. The verdicts count only the earlier operations.
 func finalPhaseChecks(s *result.Stats) string {
-	if s.EpilogueUnjudged == 0 {
-		return describe.Count(s.EpilogueCalls, "more operation") + " in a closing scenario, all linearizable"
+	text := describe.Count(s.EpilogueCalls, "more operation") + " in a closing scenario"
+	if unknown := s.EpiloguePorcupine.Unknown; unknown > 0 {
+		return fmt.Sprintf("%s; no violation, but the search gave up on %d", text, unknown)
 	}
-	return fmt.Sprintf("%s in a closing scenario: %d linearizable, %d not checked",
-		describe.Count(s.EpilogueCalls, "more operation"), s.EpilogueCalls-s.EpilogueUnjudged, s.EpilogueUnjudged)
+	return text + ", all linearizable"
 }
 
 func formatSeconds(d time.Duration) string {

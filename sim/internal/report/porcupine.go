@@ -9,7 +9,6 @@ import (
 
 	"parley/internal/testing/simnames"
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -35,10 +34,10 @@ func (c *Case) seenByClients() *Case {
 	return u
 }
 
-// isCutShort reports whether a run stopped before its end, where the linearizability checkers run.
+// isCutShort reports whether a run stopped before its end, where its history is checked.
 func (c *Case) isCutShort() bool {
 	r := &c.Result
-	return r.Stopped != "" || (r.Failure != nil && !failedBy(r, "history") && !failedBy(r, check.Porcupine))
+	return r.Stopped != "" || (r.Failure != nil && !failedInHistory(r))
 }
 
 // passScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it has seen
@@ -48,23 +47,24 @@ func (c *Case) passScope() string {
 	return textIf(seen.isCutShort(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
 }
 
-// crosschecked runs Porcupine on the recorded history of a case. It returns false if there is no history to check.
-func (c *Case) crosschecked() (crosscheck.Report, bool) {
+// porcupineReport runs Porcupine on the recorded history of a case. It returns false if there is no history to check.
+func (c *Case) porcupineReport() (lin.Report, bool) {
 	if c.Result.History == nil || c.Result.Plan.Load != nil {
-		return crosscheck.Report{}, false
+		return lin.Report{}, false
 	}
-	return crosscheck.Check(c.withFaultTimes(), crosscheck.Options{Budget: check.PorcupineBudget, AssumeComplete: true}), true
+	return lin.Check(c.withFaultTimes(),
+		lin.Options{Budget: check.PorcupineBudget, AssumeComplete: true, NoAudits: true, Rename: simnames.Replace}), true
 }
 
 // Porcupine returns Porcupine's verdict on any case, including one that a checker has stopped.
 func Porcupine(c *Case) PorcupineVerdict {
 	seen := c.seenByClients()
-	report, ok := seen.crosschecked()
+	report, ok := seen.porcupineReport()
 	if !ok {
 		return PorcupineVerdict{"Skipped", notRun}
 	}
-	if slices.ContainsFunc(report.Findings, func(f lin.Finding) bool { return f.Verdict == lin.Illegal }) {
-		return PorcupineVerdict{"Fail", tape.Named(seen.Tape, report.WithNames(simnames.Replace).Explanation())}
+	if report.Verdict == lin.Illegal {
+		return PorcupineVerdict{"Fail", tape.Named(seen.Tape, report.Findings[0].Text)}
 	}
 	return opinionOf(report.Counts)
 }
@@ -74,7 +74,7 @@ func (c *Case) shownFailure() (head string, rest []string) {
 	if failedBy(&c.Result, check.Porcupine) {
 		if o := Porcupine(c); o.Word == "Fail" {
 			object, why, _ := strings.Cut(o.Why, ": ")
-			return object + " is not linearizable", []string{why}
+			return object + " is not linearizable", strings.Split(why, "; ")
 		}
 	}
 	return c.rawHeadline()
@@ -82,12 +82,12 @@ func (c *Case) shownFailure() (head string, rest []string) {
 
 // porcupinePage returns Porcupine's HTML visualisation of the history.
 func (c *Case) porcupinePage() (string, error) {
-	report, ok := c.seenByClients().crosschecked()
+	report, ok := c.seenByClients().porcupineReport()
 	if !ok || report.Counts.Checked == 0 {
 		return "", nil
 	}
 	var page strings.Builder
-	err := report.WithNames(simnames.Replace).HTML(&page)
+	err := report.HTML(&page)
 	return page.String(), err
 }
 
@@ -168,7 +168,9 @@ func (c *Case) writeClientImpact(line func(label, format string, args ...any)) {
 	case "Fail":
 		object, rest, _ := strings.Cut(o.Why, ": ")
 		line("clients", "%s finds that %s is not linearizable:", intro, object)
-		line("clients", "%s", rest)
+		for part := range strings.SplitSeq(rest, "; ") {
+			line("clients", "%s", part)
+		}
 	case "Pass":
 		line("clients", "%s finds the clients' history linearizable%s", intro, c.passScope())
 	case "Unknown":

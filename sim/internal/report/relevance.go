@@ -72,7 +72,7 @@ func (c *Case) clusterCreationStep() int {
 	i := slices.IndexFunc(c.Tape.Facts, func(f tape.Fact) bool {
 		return f.Kind == tape.FactFault && f.Text == tape.Founded
 	})
-	if i < 0 || c.Result.Failure.Checker == "history" {
+	if i < 0 || failedInHistory(&c.Result) {
 		return 0
 	}
 	return c.Tape.Facts[i].Step
@@ -83,7 +83,7 @@ func (c *Case) clusterCreationStep() int {
 func (c *Case) aboutState() bool {
 	f := c.Result.Failure
 	return strings.Contains(f.Text, "the first row that differs") ||
-		(f.Checker != "history" && len(f.Entries) > 0 && len(c.named()) == 0)
+		(!failedInHistory(&c.Result) && len(f.Entries) > 0 && len(c.named()) == 0)
 }
 
 // causedLastRestart reports whether a fault has crashed a server that the failure mentions, and that server has

@@ -21,13 +21,12 @@ import (
 func (c *Case) crux() []int {
 	t := c.Tape
 	r := &c.Result
-	if core := r.Report.Core; core != nil && r.Failure.Checker == "history" {
+	if len(r.Report.Findings) > 0 && r.Failure.Rule == r.Report.Findings[0].Rule {
 		var steps []int
-		for _, o := range core.Ops {
-			steps = append(steps, t.StepOfLine(o.Called), t.StepOfLine(o.Line))
-		}
-		if b := core.Because; b != nil {
-			steps = append(steps, t.StepOfLine(b.Called), t.StepOfLine(b.Line))
+		for i, e := range r.History.Events {
+			if slices.Contains(r.Report.Findings[0].Ops, e.ID) {
+				steps = append(steps, t.StepOfLine(i+2)) // lines are numbered from 1, and the first is the header
+			}
 		}
 		slices.Sort(steps)
 		if steps = slices.Compact(slices.DeleteFunc(steps, func(s int) bool { return s < 0 })); len(steps) > 0 {

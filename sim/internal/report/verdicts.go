@@ -2,16 +2,16 @@ package report
 
 import (
 	"fmt"
+	"slices"
 
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"
 )
 
-// verdict is the result of the invariant checkers, Parley's linearizability checker or Porcupine.
+// verdict is the result of the invariant checkers, Porcupine or the audits.
 type verdict struct {
 	By   string `json:"by"`
 	Word string `json:"word"` // Pass, Fail, Unknown or Skipped
@@ -22,20 +22,20 @@ const notRun = "this check did not run"
 
 func verdicts(r *result.Result) []verdict {
 	o := porcupineVerdict(r)
-	return []verdict{invariantsVerdict(r), linearizabilityVerdict(r), {"Porcupine", o.Word, o.Why}}
+	return []verdict{invariantsVerdict(r), {"Porcupine", o.Word, o.Why}, auditsVerdict(r)}
 }
 
 // verdicts returns the verdicts for a case. It runs Porcupine even if another checker has failed first.
 func (c *Case) verdicts() []verdict {
 	all := verdicts(&c.Result)
-	if last := &all[len(all)-1]; c.Result.Failure != nil {
+	if shown := &all[1]; c.Result.Failure != nil {
 		o := Porcupine(c)
-		last.Word = o.Word
-		last.Why = describe.OneLine(o.Why)
+		shown.Word = o.Word
+		shown.Why = describe.OneLine(o.Why)
 		if c.seenByClients() != c {
-			last.Why = "with the checkers off, " + last.Why
+			shown.Why = "with the checkers off, " + shown.Why
 		}
-		last.Why += textIf(o.Word == "Pass", c.passScope())
+		shown.Why += textIf(o.Word == "Pass", c.passScope())
 	}
 	return all
 }
@@ -44,9 +44,13 @@ func failedBy(r *result.Result, checker string) bool {
 	return r.Failure != nil && r.Failure.Checker == checker
 }
 
+func failedInHistory(r *result.Result) bool {
+	return failedBy(r, check.Porcupine) || failedBy(r, check.Audits)
+}
+
 func invariantsVerdict(r *result.Result) verdict {
 	const by = "invariants"
-	if r.Failure != nil && !failedBy(r, "history") && !failedBy(r, check.Porcupine) {
+	if r.Failure != nil && !failedInHistory(r) {
 		return verdict{by, "Fail", fmt.Sprintf("the checker %q found a violation", r.Failure.Checker)}
 	}
 	if r.Stats.Marks[coverage.RollbackUndetectable] > 0 {
@@ -55,27 +59,23 @@ func invariantsVerdict(r *result.Result) verdict {
 	return verdict{by, "Pass", "no violation in " + describe.Count(int(r.Stats.Events), "event")}
 }
 
-func linearizabilityVerdict(r *result.Result) verdict {
-	const by = "linearizable"
-	s := &r.Report.Stats
-	switch {
-	case failedBy(r, "history"), r.Report.Verdict > lin.Unknown:
-		return verdict{by, "Fail", "Parley's checker rejects the responses that the clients received"}
-	case s.Events == 0 && failedBy(r, check.Porcupine) && r.Stats.EpilogueCalls > 0:
-		// The final phase produces no Report.
-		return verdict{by, "Unknown", "no violation, but only a part of the final phase may have been checked"}
-	case s.Events == 0:
-		return verdict{by, "Skipped", notRun}
-	case result.IsInconclusive(&r.Report):
-		return verdict{by, "Unknown", result.InconclusiveText}
-	case r.Report.Verdict == lin.Unknown && s.Outside > 0:
-		return verdict{by, "Unknown", fmt.Sprintf("no violation, but Parley's checker doesn't model %d of %s",
-			s.Outside, describe.Count(s.Operations, "response"))}
-	case r.Report.Verdict == lin.Unknown:
-		return verdict{by, "Unknown", "no violation, but too few operations completed"}
+func auditsVerdict(r *result.Result) verdict {
+	const by = "audits"
+	for _, f := range r.Report.Findings {
+		isAudit := !slices.Contains([]string{lin.RuleSearch, lin.RuleBudget, lin.RuleUnrecorded, lin.RuleVacuous}, f.Rule)
+		if isAudit && f.Verdict == lin.Illegal {
+			return verdict{by, "Fail", fmt.Sprintf("the %s audit found a violation", f.Rule)}
+		} else if isAudit {
+			return verdict{by, "Unknown", fmt.Sprintf("no violation, but the %s audit could not decide", f.Rule)}
+		}
 	}
-	return verdict{by, "Pass",
-		"Parley's checker found a valid order for all " + describe.Count(s.Operations, "client operation")}
+	switch {
+	case failedBy(r, check.Audits):
+		return verdict{by, "Fail", fmt.Sprintf("the %s audit found a violation", r.Failure.Rule)}
+	case r.Stats.Checks.Of(check.Audits) == 0:
+		return verdict{by, "Skipped", notRun}
+	}
+	return verdict{by, "Pass", "no gap, duplicate or leak in " + describe.Count(r.Report.Stats.Pushes, "pushed event")}
 }
 
 func porcupineVerdict(r *result.Result) PorcupineVerdict {
@@ -89,7 +89,7 @@ func porcupineVerdict(r *result.Result) PorcupineVerdict {
 }
 
 // opinionOf returns Porcupine's verdict for a history in which it has found no violation.
-func opinionOf(c crosscheck.Counts) PorcupineVerdict {
+func opinionOf(c lin.Counts) PorcupineVerdict {
 	switch {
 	case c.Unknown > 0:
 		return PorcupineVerdict{"Unknown", fmt.Sprintf("%d operations are linearizable, and the search gave up on %d",
@@ -98,5 +98,5 @@ func opinionOf(c crosscheck.Counts) PorcupineVerdict {
 		return PorcupineVerdict{"Unknown", "no operation on names or messages completed"}
 	}
 	return PorcupineVerdict{"Pass",
-		"this independent checker found " + describe.Count(c.Checked, "operation") + " linearizable"}
+		describe.Count(c.Checked, "operation") + " found linearizable"}
 }

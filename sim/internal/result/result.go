@@ -9,7 +9,6 @@ import (
 	"time"
 
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/sim/internal/check"
 	"parley/sim/plan"
 )
@@ -23,7 +22,6 @@ type Result struct {
 	Begun   []int  // ops, by client
 	History *lin.History
 	Report  lin.Report
-	Vacuous bool     // the judge saw too little that it has a model for; Report.Stats says how much
 	LowUse  bool     // less than a fifth of what was tried was answered before all healed
 	Failure *Failure // nil: nothing was found
 	Stopped string   // the state after the event Options.Until, or before it if that event caused Failure
@@ -97,11 +95,10 @@ type Stats struct {
 	Failovers   []Failover // if the plan asks for them
 	ChangeHeat  int        // like Heat, for timed changes of members
 
-	Porcupine crosscheck.Counts
+	Porcupine lin.Counts
 
-	EpilogueCalls     int               // answered calls of the epilogue, which the judge and Porcupine have got in histories of their own
-	EpilogueUnjudged  int               // those of them behind a command that the judge has no rule for
-	EpiloguePorcupine crosscheck.Counts // of these histories. Each begins with the commands that its log had already
+	EpilogueCalls     int        // answered calls of the epilogue, which are checked in histories of their own
+	EpiloguePorcupine lin.Counts // of these histories. Each begins with the commands that its log had already
 
 	ReturnHeat int // like Heat, for pages that have lost their server; only plans with a Load have any
 }

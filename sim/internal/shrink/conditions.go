@@ -45,9 +45,7 @@ func (s *shrinker) resetKnobs() {
 	all.Network = plan.ReliableNetwork()
 	all.Multi = false
 	all.Password = false
-	all.Search = false
 	if all.Still || s.adopt([]plan.Plan{all}) < 0 {
-		s.reset(func(p *plan.Plan) { p.Search = false })
 		s.reset(func(p *plan.Plan) { p.Multi = false })
 		s.reset(func(p *plan.Plan) { p.Password = false })
 		s.reset(func(p *plan.Plan) { p.Older = nil })

@@ -13,7 +13,6 @@ import (
 // pin aims every fault at whom it hit, and forgets the kinds that never struck, unless the failure needs them.
 func (s *shrinker) pin() {
 	s.adopt([]plan.Plan{s.out.Now.Pinned})
-	s.reset(func(p *plan.Plan) { p.Search = false }) // the search takes longer than all the rest
 	s.thin(len(s.plan().Unstruck), func(p plan.Plan, kept []bool) plan.Plan {
 		p.Unstruck = keepOnly(p.Unstruck, kept)
 		return p

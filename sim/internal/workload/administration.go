@@ -157,7 +157,7 @@ func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
 			return
 		}
 	}
-	if provokes(c, r, 5) {
+	if r.UpTo(2) == 0 {
 		c.UseReset(op.To, code)
 	}
 }

@@ -229,7 +229,7 @@ func noteDeliveries(c *world.Client, r *plan.Roll) {
 // tokensMayMove reports whether a token can move to another bot during a read. Real tokens are random and cannot, so
 // such runs make no reads with tokens.
 func tokensMayMove(w *world.World) bool {
-	return w.SharesIdentifiers() || w.ReusesValues() || w.Unrestricted()
+	return w.SharesIdentifiers() || w.ReusesValues() || world.HasMoves(&w.Plan)
 }
 
 // readByToken reads with the newest tokens, which may be revoked or belong to a webhook.

@@ -84,7 +84,7 @@ func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func block(c *world.Client, r *plan.Roll, op plan.Op) {
-	if provokes(c, r, 3) {
+	if r.UpTo(2) == 0 {
 		c.Send(chat.Block{Name: world.AccountName(op.To)})
 	} else {
 		c.Send(chat.Unblock{Name: world.AccountName(op.To)})

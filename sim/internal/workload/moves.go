@@ -22,13 +22,9 @@ func movesFeature() world.Feature {
 	return f
 }
 
-// addMoves replaces a quarter of the operations in half of the plans, which makes them unrestricted (see
-// world.IsUnrestricted). Parley's linearizability checker has no rules for sessions that expire, so plans in which they
-// can expire always get moves.
+// addMoves replaces a quarter of the operations in half of the plans.
 func addMoves(p *plan.Plan, r *plan.Roll) {
-	sessionsExpire := p.Has(plan.DaysPass) &&
-		slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoSignInCrowd })
-	if r.UpTo(2) == 0 && !sessionsExpire {
+	if r.UpTo(2) == 0 {
 		return
 	}
 	for i, op := range p.Ops {
@@ -37,18 +33,6 @@ func addMoves(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = world.DoMove
 		}
 	}
-	if world.IsUnrestricted(p) && p.Knobs.Sizes != (chat.Sizes{}) {
-		p.Knobs.Sizes.Counted = TinySizes(r).Counted // see addSizes
-	}
-}
-
-// provokes decides whether to send a command that Parley's linearizability checker has no rule for, because it will
-// probably be rejected. The chance is one in n, or one in two in an unrestricted run.
-func provokes(c *world.Client, r *plan.Roll, n int) bool {
-	if c.World.Unrestricted() {
-		n = 2
-	}
-	return r.UpTo(n) == 0
 }
 
 // sendMove sends a move from a topic or, if that is empty, from one of the run's topics.

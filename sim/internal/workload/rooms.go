@@ -47,12 +47,9 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// conversations returns all conversations. Only an unrestricted run includes the room where servers warn
-// administrators, because Parley's linearizability checker doesn't know its messages.
+// conversations returns a copy of the list of all conversations.
 func conversations(c *world.Client) []*chatmodel.Conversation {
-	return slices.DeleteFunc(slices.Clone(model(c).Conversations()), func(v *chatmodel.Conversation) bool {
-		return v.Name == chat.WarningRoom && !c.World.Unrestricted()
-	})
+	return slices.Clone(model(c).Conversations())
 }
 
 // account returns the account of the client's device, or nil.

@@ -50,7 +50,7 @@ func drawDue(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
 	now := max(c.World.Date(), c.World.Checks.MajorityDate())
 	switch n := r.UpTo(100); {
-	case n < 10 && provokes(c, r, 10):
+	case n < 10 && r.UpTo(2) == 0:
 		return now + pick(r, -time.Second, 400*day).Milliseconds()
 	case n < 14:
 		return now + r.Between(time.Hour, 5*day).Milliseconds()

@@ -23,11 +23,6 @@ func addSizes(p *plan.Plan, r *plan.Roll) {
 	if p.Has(plan.ClusterRollback) { // a rollback to before the retained history might go undetected
 		z.KeptStretches = 0
 	}
-	// The linearizability checker needs the response to know where a capped read mark stops, and clients may not get
-	// one.
-	if p.HasRooms() {
-		z.Counted = 0
-	}
 	p.Knobs.Sizes = z
 }
 
@@ -78,6 +73,8 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.ListedUserGroups = limit(2)
 	z.ListedGroupMembers = limit(3)
 	z.SignalledMembers = limit(3)
+	z.Cleaned = limit(3)
+	z.ExcessRooms = limit(1)
 	return z
 }
 

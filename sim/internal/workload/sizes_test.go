@@ -97,12 +97,6 @@ func TestEveryLimitIsAccountedFor(t *testing.T) {
 	}
 }
 
-// undrawnSizes lists the fields of chat.Sizes that generated plans leave at their defaults.
-var undrawnSizes = []string{
-	"Cleaned",     // histories do not record which rooms a cleanup leaves for later
-	"ExcessRooms", // the linearizability checker expects a deletion to archive all of them
-}
-
 // Every field of chat.Sizes and replica.Limits is small in at least one of the first 100 default plans.
 func TestEveryConfigurableLimitIsDrawn(t *testing.T) {
 	t.Parallel()
@@ -117,8 +111,8 @@ func TestEveryConfigurableLimitIsDrawn(t *testing.T) {
 		}
 	}
 	for name, drawn := range isDrawn {
-		if drawn == slices.Contains(undrawnSizes, name) {
-			t.Errorf("%s must be either drawn in sizes.go or listed in undrawnSizes (drawn: %t)", name, drawn)
+		if !drawn {
+			t.Errorf("%s must be drawn in sizes.go", name)
 		}
 	}
 }

@@ -129,11 +129,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.Plan.Knobs.SaveMin = plan.Span(time.Hour)
 			w.Plan.Knobs.SaveMax = plan.Span(2 * time.Hour)
 		}},
-		{"an acknowledged message is not in the history that was read", "history", "", func(w *World) {
-			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })
-		}},
-		{"two messages have one number, and the judge is off", "porcupine", "gets number 1", func(w *World) {
-			w.without = []string{"history"}
+		{"two messages have one number", "porcupine", "stored as message 1", func(w *World) {
 			spoil(w, func(e *lin.Event) bool { return e.E == lin.OK && e.Seq == 2 }, func(e *lin.Event) { e.Seq = 1 })
 		}},
 		{"a push shows another body", "history", "", func(w *World) {

@@ -97,7 +97,6 @@ func (c *Client) abandon(why string) {
 	for _, e := range c.ops {
 		if e.op != nil {
 			c.World.history.unknown(e.op, why)
-			c.World.history.abandoned = append(c.World.history.abandoned, abandoned{e, c.dev.id})
 		}
 	}
 }
@@ -353,7 +352,6 @@ func (c *Client) send(s *session.ClientSend) {
 	c.numbers[s.ID], c.shown[s.ID] = s.DSeq, shownHistory{s.MinPos.Epoch, s.Anchor}
 	if _, void := in.Command.(chat.Void); void {
 		c.voids[s.ID] = true
-		c.sentVoid(s)
 	}
 	if c.overconfirms && in.Through+1 == in.DSeq {
 		c.overconfirms, in.Through = false, in.DSeq+s.ID%100

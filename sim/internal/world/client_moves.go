@@ -6,13 +6,11 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	lin "parley/linearizability"
 	"parley/sim/internal/chatfuzz"
-	"parley/sim/internal/result"
 	"parley/sim/plan"
 )
 
-// This file sends the swarm's moves through a client's session, and says what that means for the checkers.
+// This file sends the swarm's moves through a client's session.
 
 // DoMove sends a random move from one of the swarm's topics.
 const DoMove plan.OpKind = "move"
@@ -51,32 +49,12 @@ func MoveTopics() []MoveTopic {
 	}
 }
 
-// IsUnrestricted reports whether a plan has moves. Its workloads then ignore what Parley's linearizability checker has
-// rules for, so that checker may be inconclusive, and the chat model and Porcupine decide.
-func IsUnrestricted(p *plan.Plan) bool {
+// HasMoves reports whether a plan has moves.
+func HasMoves(p *plan.Plan) bool {
 	moves := MoveTopics()
 	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool {
 		return slices.ContainsFunc(moves, func(m MoveTopic) bool { return m.Kind == op.Kind })
 	})
-}
-
-// Unrestricted reports whether IsUnrestricted is true of the run's plan.
-func (w *World) Unrestricted() bool {
-	if w.history.unrestricted == nil { // cached, because epilogues replace the plan
-		w.history.unrestricted = new(IsUnrestricted(&w.Plan))
-	}
-	return *w.history.unrestricted
-}
-
-// checkLinearizable runs Parley's linearizability checker. In an unrestricted run, a violation of its rules may be
-// correct behaviour, so the verdict is then unknown.
-func (w *World) checkLinearizable(h *lin.History, o lin.Options) lin.Report {
-	o.PassOnly = w.Unrestricted()
-	report := lin.Check(h, o)
-	if w.Unrestricted() && report.Verdict != lin.Pass && !result.IsVacuous(&report) {
-		return result.Inconclusive(report.Stats)
-	}
-	return report
 }
 
 // operatorDelay is how long a client waits for a request that bypasses its session, whose response it doesn't see.

@@ -355,9 +355,6 @@ func (c *Client) handleVoidOutcome(v *pending, o *session.Outcome, reply *replic
 	switch o.Reply.Class {
 	case session.Applied, session.Rejected:
 		h.burnt(v.op, o.Reply.Code, o.Reply.Pos.Index)
-		if sent := h.void(c.dev.id, o.DSeq); sent != nil {
-			sent.answered = true
-		}
 	case session.Unknown:
 		h.unknown(v.op, o.Reply.Code)
 		return

@@ -9,7 +9,7 @@ import (
 )
 
 // epilogue runs the last phase, after the clients have finished: a restore, a rollback, and then each feature's own
-// epilogue. All checkers stay active. The linearizability checkers get separate histories; see history_epilogue.go.
+// epilogue. All checkers stay active. The linearizability check gets separate histories; see history_epilogue.go.
 func (w *World) epilogue() {
 	var due []*Epilogue
 	for _, f := range w.features {

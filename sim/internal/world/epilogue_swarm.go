@@ -33,8 +33,7 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 		w.Plan = before
 		w.crowd = nil
 	}()
-	options := chatfuzz.SwarmOptions{Commands: w.SwarmCommands(), FirstTopic: w.Plan.Seed,
-		Unrestricted: w.Unrestricted()}
+	options := chatfuzz.SwarmOptions{Commands: w.SwarmCommands(), FirstTopic: w.Plan.Seed}
 	w.shutDown()
 	w.announce(tape.Founded)
 	w.absentAfter = 0

@@ -40,7 +40,7 @@ const (
 
 // addLogContext adds the log entries and snapshots that led to a failure.
 func (w *World) addLogContext(f *result.Failure) {
-	if judged := f.Checker == "history" || f.Checker == check.Porcupine; judged && w.checkedLogGeneration != w.logGeneration {
+	if judged := f.Checker == check.Audits || f.Checker == check.Porcupine; judged && w.checkedLogGeneration != w.logGeneration {
 		return
 	}
 	var named, related []uint64

@@ -1,17 +1,13 @@
 package world
 
 import (
-	"parley/core/chat"
 	"parley/core/replica"
-	"parley/core/session"
 	lin "parley/linearizability"
 	"parley/linearizability/transcribe"
-	"parley/sim/internal/check"
-	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
 
-// recorder writes the history that the judge reads. It stamps with a counter of its own, never with
+// recorder writes the history that package linearizability checks. It stamps with a counter of its own, never with
 // virtual time: equal stamps would mean "concurrent" and quietly weaken the verdict.
 type recorder struct {
 	h      lin.History
@@ -20,12 +16,6 @@ type recorder struct {
 	procs  uint64
 	subs   uint64
 	closed bool
-	cut    historyCut
-
-	unrestricted *bool // see World.Unrestricted
-
-	abandoned []abandoned
-	voids     []sentVoid
 
 	// A long history goes to a file as it grows, and h holds only its end.
 	out     *lin.Encoder
@@ -67,21 +57,8 @@ func (r *recorder) flush() {
 	r.write(end)
 }
 
-// isFinal says that the record of a call will not change: it has its number, and is no takeover that may yet replace a device.
-func (r *recorder) isFinal(o *operation) bool {
-	return o.done || r.event(o.inv).Dseq != 0 && (o.info || !r.event(o.inv).Takeover)
-}
-
-// replaced notes in the calls of takeovers which devices they have ended.
-func (r *recorder) replaced(list []check.Replacement) {
-	for _, one := range list {
-		for i := range r.h.Events {
-			if e := &r.h.Events[i]; e.Takeover && e.Dev == describe.Device(one.New) {
-				e.To = describe.Device(one.Old)
-			}
-		}
-	}
-}
+// isFinal says that the record of a call will not change: it has its number.
+func (r *recorder) isFinal(o *operation) bool { return o.done || r.event(o.inv).Dseq != 0 }
 
 func (r *recorder) write(end int) {
 	ready := end - r.written
@@ -174,7 +151,6 @@ func (r *recorder) burnt(o *operation, code string, at uint64) {
 
 // end closes the history. Its lines are counted from the meta line on.
 func (r *recorder) end() {
-	r.dropAfterCut()
 	r.add(lin.Event{E: lin.End, Lines: uint64(r.written+len(r.h.Events)) + 1})
 }
 
@@ -196,97 +172,3 @@ func (r *recorder) ack(sub, n uint64) { r.add(lin.Event{E: lin.Ack, Sub: sub, N:
 func (r *recorder) close(sub uint64, why string) { r.add(lin.Event{E: lin.Close, Sub: sub, Why: why}) }
 
 func (r *recorder) push(sub uint64, p *replica.Push) { r.add(transcribe.Push(sub, p)) }
-
-// entries records what only the log knows: where commands of unknown outcome stand, and which leases were renewed or ended. A
-// command whose number was not the next of an open device is not one that stands there: it was refused, and is sent again or never.
-func (r *recorder) entries(k *check.Checks) {
-	for _, e := range k.Log {
-		req, ok := k.RequestAt(e.Index)
-		if !ok {
-			continue
-		}
-		put := func(dev session.DeviceID, line lin.Event) {
-			line.E, line.Pos, line.Dev, line.TimeMs = lin.Entry, uint64(e.Index), describe.Device(dev), uint64(e.Time/1e6)
-			r.put(line)
-		}
-		switch cmd := req.Command.(type) {
-		case chat.Void:
-		case chat.Heard:
-			for _, it := range cmd.Items {
-				put(session.DeviceID(it.Device), lin.Event{Op: lin.OpRenew, Epoch: it.Epoch})
-			}
-		default:
-			if was := k.Ledger.Devices[req.Device].Decided(req.DSeq); was != nil && was.At <= e.Index && was.Fingerprint == req.Fingerprint {
-				put(req.Device, lin.Event{Dseq: req.DSeq})
-			}
-		}
-		for _, d := range k.LeasesEnded[e.Index] {
-			put(session.DeviceID(d), lin.Event{Op: lin.OpExpire})
-		}
-		if executed := k.Ledger.ExecutedAt(e.Index); executed != nil {
-			for _, d := range executed.AlsoClosed {
-				put(session.DeviceID(d), lin.Event{Op: lin.OpLogout})
-			}
-		}
-	}
-}
-
-// abandoned is a command whose device was given up before the answer came.
-type abandoned struct {
-	*pending
-	dev session.DeviceID
-}
-
-// refusals tells the judge which abandoned commands the log has refused. It has no model of some reasons, and would take these
-// commands for done.
-func (r *recorder) refusals(l *check.Ledger) {
-	for _, a := range r.abandoned {
-		if was := l.Devices[a.dev].Decided(a.dseq); was != nil && was.Code != chat.OK && was.Fingerprint == chat.Fingerprint(a.bytes) {
-			r.answer(a.op, &replica.Reply{Code: string(was.Code), Pos: replica.Pos{Index: was.At}})
-		}
-	}
-}
-
-// sentVoid is the first Void under a number. A Void takes its device's lease, so the judge must know of each one in the
-// log: also of those that the client machine sends by itself, and whose answers nobody sees.
-type sentVoid struct {
-	dev      session.DeviceID
-	dseq     uint64
-	op       *operation
-	answered bool // the history has an answer to some Void under this number
-}
-
-func (r *recorder) void(dev session.DeviceID, dseq uint64) *sentVoid {
-	for i := range r.voids {
-		if v := &r.voids[i]; v.dseq == dseq && v.dev == dev {
-			return v
-		}
-	}
-	return nil
-}
-
-// sentVoid notes an attempt that carries a Void. One that only asks which number is free never applies.
-func (c *Client) sentVoid(s *session.ClientSend) {
-	h := &c.World.history
-	if probe := s.DSeq == 1<<62; probe || h.void(c.dev.id, s.DSeq) != nil {
-		return
-	}
-	v := sentVoid{dev: c.dev.id, dseq: s.DSeq}
-	if e := c.open[s.For]; e != nil && e.burns {
-		v.op = e.op
-	} else {
-		v.op = h.begin(c.proc(), lin.Event{Op: lin.OpVoid, Dev: describe.Device(v.dev), Dseq: v.dseq})
-		h.unknown(v.op, "nobody waits for it")
-	}
-	h.voids = append(h.voids, v)
-}
-
-// resolveVoids tells the judge where the log has applied the Voids without an answer.
-func (r *recorder) resolveVoids(l *check.Ledger) {
-	void := chat.Fingerprint(chat.EncodeCommand(chat.Void{}))
-	for _, v := range r.voids {
-		if was := l.Devices[v.dev].Decided(v.dseq); !v.answered && was != nil && was.Code == chat.OK && was.Fingerprint == void {
-			r.answer(v.op, &replica.Reply{Pos: replica.Pos{Index: was.At}})
-		}
-	}
-}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -13,12 +12,10 @@ import (
 	"parley/linearizability/transcribe"
 	"parley/sim/internal/check"
 	"parley/sim/internal/describe"
-	"parley/sim/internal/result"
 )
 
-// This file records the epilogue in separate histories for Parley's linearizability checker and Porcupine. A restore, a
-// rollback or a new cluster ends one history and starts the next. Both checkers need a history that starts with an
-// empty cluster, so each history begins with the commands already in its log.
+// This file records the epilogue in separate histories. A restore, a rollback or a new cluster ends one history and
+// starts the next. A history must start with an empty cluster, so each begins with the commands already in its log.
 //
 // Most epilogue calls have no client, so calls and responses are recorded at the servers.
 
@@ -55,11 +52,8 @@ type timedCall struct{ call, answer *lin.Event }
 
 // epilogueHistory is a finished history, which is checked at the end of the run.
 type epilogueHistory struct {
-	whole            *lin.History
-	certifiable      *lin.History // the prefix before the first command that Parley's checker can't model
-	uncertifiedCalls int          // the number of calls after that prefix
-	calls            int          // the number of calls that servers responded to
-	onlyVoid         bool         // all calls are Voids, so Porcupine has nothing to check
+	*lin.History
+	calls int // the number of calls that servers responded to
 	// logNo is the value of World.logGeneration for the log that this history describes. A restore, a rollback or a new
 	// cluster starts a new one.
 	logNo int
@@ -116,7 +110,7 @@ func (r *epilogueRecorder) stepped(s *Server, in replica.Input) {
 		case c.Command != nil:
 			r.commandAnswered(s.w.Checks, c, reply)
 		default:
-			r.readAnswered(s.w.Checks, c, reply)
+			r.readAnswered(c, reply)
 		}
 		delete(r.open, key)
 	}
@@ -138,11 +132,11 @@ func (r *epilogueRecorder) commandAnswered(k *check.Checks, c openCall, reply *r
 }
 
 // readAnswered records a successful read. It skips a stale read that missed an entry, because that is allowed.
-func (r *epilogueRecorder) readAnswered(k *check.Checks, c openCall, reply *replica.Reply) {
+func (r *epilogueRecorder) readAnswered(c openCall, reply *replica.Reply) {
 	if reply.Code != "" || (c.Stale && reply.Pos.Index < c.committed) {
 		return
 	}
-	if call := transcribe.Query(c.Query); call.Op != "" && !inWarningRoom(k, &call) {
+	if call := transcribe.Query(c.Query); call.Op != "" {
 		call.Dev = describe.Device(c.Device)
 		r.add(call, transcribe.Answer(call.Op, reply), c.at, r.tick())
 	}
@@ -168,20 +162,9 @@ func (w *World) endRecording() {
 		return
 	}
 	h := epilogueHistory{calls: len(r.calls), logNo: w.logGeneration}
-	h.onlyVoid = !slices.ContainsFunc(r.calls, func(c timedCall) bool { return c.call.Op != lin.OpVoid })
 	r.recordCommits(k)
 	r.addFromLog(k)
-	h.whole = r.history(k)
-	h.certifiable = h.whole
-	if end := uint64(k.Ledger.FirstUnmodeled); end != 0 {
-		h.certifiable = r.before(end, h.whole)
-		for _, c := range r.calls[:h.calls] {
-			h.uncertifiedCalls += int(bit(c.answer.Pos >= end))
-		}
-	}
-	if end := uint64(k.Ledger.FirstBeyondPorcupine); end != 0 {
-		h.whole = r.before(end, h.whole)
-	}
+	h.History = r.history()
 	w.epilogues = append(w.epilogues, h)
 }
 
@@ -196,60 +179,28 @@ func (r *epilogueRecorder) addFromLog(k *check.Checks) {
 		}
 	}
 	for _, c := range k.OperatorCommands() {
-		// A webhook's post names its room only in the result.
-		if !inWarningRoom(k, &c.Call) && !isWarningRoom(k.Ledger.Model.Conversation(c.Result.Conversation)) {
-			answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
-			r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
-		}
-	}
-	// Add a synthetic call for the servers' warning room. These histories have no event feeds, so nothing else may
-	// reveal that the room exists.
-	if slices.ContainsFunc(k.Ledger.Model.Conversations(), isWarningRoom) {
-		call := otherCommand(chat.WarningRoom)
-		call.Dev = lin.Operator
-		call.Dseq = 1 << 50
-		r.add(call, lin.Event{E: lin.OK, Pos: 1}, 0, 1) // the first entry of a log is never a command
+		answer := transcribe.Answer(c.Call.Op, &replica.Reply{Pos: replica.Pos{Index: c.At}, Result: c.Result})
+		r.add(c.Call, answer, r.committedAt[c.At-1]-1, r.committedAt[c.At-1])
 	}
 }
 
-// history sorts the calls and responses by time, and adds the events that are known only from the log.
-func (r *epilogueRecorder) history(k *check.Checks) *lin.History {
+// history sorts the calls and responses by time.
+func (r *epilogueRecorder) history() *lin.History {
 	events := make([]*lin.Event, 0, 2*len(r.calls))
 	for _, c := range r.calls {
 		events = append(events, c.call, c.answer)
 	}
 	slices.SortFunc(events, func(a, b *lin.Event) int { return cmp.Or(cmp.Compare(a.T, b.T), cmp.Compare(a.ID, b.ID)) })
-	out := recorder{h: lin.History{Meta: r.meta, Events: make([]lin.Event, 0, len(events)+2*len(k.Log))}}
+	out := recorder{h: lin.History{Meta: r.meta, Events: make([]lin.Event, 0, len(events)+2)}}
 	for _, e := range events {
 		out.add(*e)
 	}
 	out.phase(lin.PhaseWhole)
-	out.entries(k)
-	for i := range k.Ledger.Executed {
-		e := &k.Ledger.Executed[i]
-		for _, id := range implicitlyClosedDevices(e) { // a sign-in that claims an account closes its devices first
-			out.put(lin.Event{E: lin.Entry, Op: lin.OpLogout, Pos: uint64(e.At) - bit(e.Claims),
-				Dev: describe.Device(session.DeviceID(id))})
-		}
-	}
 	out.end()
 	return &out.h
 }
 
-// before returns the part of whole that precedes log position end.
-func (r *epilogueRecorder) before(end uint64, whole *lin.History) *lin.History {
-	out := recorder{h: lin.History{Meta: r.meta}, t: uint64(whole.Len())}
-	for _, e := range whole.Events {
-		if e.E != lin.End && e.Pos < end && (e.E != lin.Inv || r.calls[e.ID-1].answer.Pos < end) {
-			out.put(e)
-		}
-	}
-	out.end()
-	return &out.h
-}
-
-// checkEpilogueHistories runs both linearizability checkers on the epilogue's histories. It returns the first that
-// fails, or nil.
+// checkEpilogueHistories checks the epilogue's histories. It returns the first that fails, or nil.
 func (w *World) checkEpilogueHistories() *lin.History {
 	for _, h := range w.epilogues {
 		if w.failure != nil {
@@ -257,34 +208,11 @@ func (w *World) checkEpilogueHistories() *lin.History {
 		}
 		w.checkedLogGeneration = h.logNo
 		w.stats.EpilogueCalls += h.calls
-		w.stats.EpilogueUnjudged += h.uncertifiedCalls
-		if report := w.certify(h.certifiable); result.IsInconclusive(&report) {
-			w.stats.EpilogueUnjudged += h.calls - h.uncertifiedCalls
-		}
-		if !h.onlyVoid {
-			w.stats.EpiloguePorcupine.Add(w.askPorcupine(h.whole))
-		}
+		w.stats.EpiloguePorcupine.Add(w.checkHistory(h.History).Counts)
 		if w.failure != nil {
 			w.failure.Text = strings.Replace(w.failure.Text+"\n", "\n", ", in the history of the final phase\n", 1)
-			return h.whole
+			return h.History
 		}
 	}
 	return nil
-}
-
-// certify verifies the order that the log positions in h claim. A vacuous verdict passes, because the epilogue
-// deliberately provokes rejections that the checker doesn't model. All other responses are still checked.
-func (w *World) certify(h *lin.History) (report lin.Report) {
-	if slices.Contains(w.without, "history") || slices.Contains(w.without, check.Certificate) {
-		return report
-	}
-	w.Checks.Looked("history")
-	report = w.checkLinearizable(h, lin.Options{Certificate: true})
-	if report.Verdict == lin.Pass || result.IsVacuous(&report) {
-		return report
-	}
-	f := result.MostSevere(&report)
-	w.fail("history", "%s: %s (entry %d)\n%s", f.Rule, f.Text, f.Pos, strings.Join(result.Explanation(&report), "\n"))
-	w.failure.Rule = f.Rule
-	return report
 }

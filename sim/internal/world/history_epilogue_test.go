@@ -27,7 +27,7 @@ func withCrowd(t *testing.T, faults ...plan.Fault) *World {
 	return w
 }
 
-// The judge and Porcupine each notice a wrong answer between a restore and a rollback, and one after both.
+// Porcupine notices a wrong number, and the audits a wrong position, between a restore and a rollback, and one after both.
 func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 	t.Parallel()
 	w := withCrowd(t, plan.Fault{ID: 4, Kind: plan.BackupRestore, On: "n1", At: plan.Span(2 * time.Second)},
@@ -37,24 +37,22 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 	}
 	for n, h := range w.epilogues {
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
-			checked := h.whole
-			if checker == "history" {
-				checked = h.certifiable
-			}
 			var send *lin.Event
-			for i := range checked.Events {
-				if e := &checked.Events[i]; e.E == lin.OK && e.Conv != nil {
+			for i := range h.Events {
+				if e := &h.Events[i]; e.E == lin.OK && e.Conv != nil {
 					send = e
 				}
 			}
+			right := *send
 			send.Seq += 100
+			send.Pos = 1
 			w.failure = nil
 			w.without = []string{other}
-			if w.checkEpilogueHistories() != h.whole {
+			if w.checkEpilogueHistories() != h.History {
 				t.Fatalf("%s misses a wrong number in history %d", checker, n)
 			}
 			wantInFailure(t, w, checker, "in the history of the final phase")
-			send.Seq -= 100
+			*send = right
 		}
 	}
 }

@@ -88,8 +88,11 @@ func (w *World) Result() result.Result {
 	for _, c := range w.Clients[:w.Plan.Clients] {
 		r.Begun = append(r.Begun, min(c.item, len(w.Plan.Script(c.Number))))
 	}
-	r.History = w.checkHistory(&r)
-	w.stats.Porcupine = w.askPorcupine(r.History)
+	w.closeHistory()
+	r.History = &w.history.h
+	r.History.Meta = w.historyMeta()
+	r.Report = w.checkHistory(r.History)
+	w.stats.Porcupine = r.Report.Counts
 	if failed := w.checkEpilogueHistories(); failed != nil {
 		r.History = failed
 		r.Report = lin.Report{}
@@ -311,19 +314,17 @@ func (w *World) finalReads() {
 	}
 }
 
-// historyMeta returns the rules under which the history must be checked.
+// historyMeta returns the first line of a history.
 func (w *World) historyMeta() lin.Meta {
 	login := lin.LoginExclusive
 	if w.Plan.Multi {
 		login = lin.LoginMulti
 	}
 	return lin.Meta{Clock: lin.ClockEvent, Positions: lin.PositionsEvery, Seed: w.Plan.Seed & (1<<53 - 1),
-		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}, LeaseMs: uint64(w.Plan.Knobs.Lease / 1e6),
-		MaxDevices: uint64(w.Plan.Settings().MaxDevices), KeptOwn: uint64(w.Plan.Knobs.Sizes.KeptNumbers),
-		Counted: uint64(w.Plan.Knobs.Sizes.Counted), OldNames: uint64(w.Plan.Knobs.Sizes.OldNames)}
+		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}}
 }
 
-// closeHistory ends the history, after adding the events that are known only from the log.
+// closeHistory ends the history.
 func (w *World) closeHistory() {
 	if w.history.closed {
 		return
@@ -332,38 +333,7 @@ func (w *World) closeHistory() {
 	for _, c := range w.Clients {
 		c.abandon("the world ended")
 	}
-	w.history.refusals(&w.Checks.Ledger)
-	w.history.resolveVoids(&w.Checks.Ledger)
-	w.history.entries(w.Checks)
 	w.history.end()
-}
-
-// crossCheckBudget is the linearizability search budget when log positions already decide the history, so that the
-// search only cross-checks the checker. The few searches that need more would take a fifth of total run time.
-const crossCheckBudget = 50_000
-
-// checkHistory closes the history, checks that it is linearizable and returns it.
-func (w *World) checkHistory(r *result.Result) *lin.History {
-	w.closeHistory()
-	h := &w.history.h
-	h.Meta = w.historyMeta()
-	if w.failure != nil {
-		w.checkHistoryAfterHalt(h)
-		return h
-	}
-	w.Checks.Looked("history")
-	blind := slices.Contains(w.without, check.Certificate)
-	options := lin.Options{Certificate: !blind, Search: blind || w.Plan.Search}
-	if !blind && w.Plan.Search {
-		options.Budget = crossCheckBudget
-	}
-	r.Report = w.checkLinearizable(h, options)
-	r.Vacuous = result.IsVacuous(&r.Report)
-	if r.Report.Verdict != lin.Pass && !r.Vacuous && !slices.Contains(w.without, "history") {
-		w.fail("history", "%v", r.Report)
-		w.failure.Rule = result.MostSevere(&r.Report).Rule
-	}
-	return h
 }
 
 // mustConverge fails the run unless all replicas have applied the whole log within a minute.
@@ -407,28 +377,10 @@ func (w *World) countOldEntries() int {
 	return n
 }
 
-// A replica that panics or halts shows that something is wrong, but often not the cause. The checkers therefore inspect
-// its state first, and the linearizability checker inspects what clients saw.
-
-// checkPanickedServer runs the checkers on a replica that panicked during a step.
+// checkPanickedServer runs the checkers on a replica that panicked during a step, because the panic often hides the cause.
 func (w *World) checkPanickedServer() {
 	if s := w.steppingServer; s != nil && w.failure == nil {
 		s.Status = s.Machine.Status()
 		w.Checks.Panicked(&s.Server)
-	}
-}
-
-// checkHistoryAfterHalt checks the history after a replica halted or panicked, and reports a violation there as the
-// primary failure.
-func (w *World) checkHistoryAfterHalt(h *lin.History) {
-	f := w.failure
-	if f.Checker != "halt" && f.Checker != "invariant" {
-		return
-	}
-	w.Checks.Looked("history")
-	if report := w.checkLinearizable(h, lin.Options{Certificate: true}); report.Verdict > lin.Unknown {
-		f.Text = report.String() + "\n" + f.Checker + ": " + f.Text
-		f.Checker = "history"
-		f.Rule = result.MostSevere(&report).Rule
 	}
 }

@@ -22,7 +22,7 @@ func (w *World) recordFailureContext(h *lin.History) {
 		return
 	}
 	f := w.failure
-	judged := f == nil || f.Checker == "history" || f.Checker == check.Porcupine
+	judged := f == nil || f.Checker == check.Audits || f.Checker == check.Porcupine
 	if judged {
 		nameAccounts(w.tape.Tape, h)
 	}

@@ -332,7 +332,6 @@ func (s *Server) observeStep(step view.Step) {
 	known := len(s.w.Checks.Configs)
 	w.Checks.Stepped(step)
 	w.recordOperators()
-	w.history.replaced(w.Checks.Ledger.TakeReplacements())
 	w.handleNewConfigs(w.Checks.Configs[known-1:])
 	s.updateExportPause(step.In)
 	w.lively(s, step.In)

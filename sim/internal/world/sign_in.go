@@ -212,11 +212,9 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 	return proofs.Next(a, way, pos, 0)
 }
 
-// PersonOf returns the provider's identity for a client's account. It has a single session there, because the
-// linearizability checker can't model an entry that closes only some devices.
+// PersonOf returns the provider's identity for a client's account.
 func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 	who := w.Provider().Person(fmt.Sprint("p", a.UID))
-	who.OneSession = true
 	who.Refusal = chat.TokenRejected + chat.TokenFailure(a.UID%2)
 	return who
 }

@@ -25,7 +25,7 @@
 //	epilogue*.go                  final scenarios: restores, rollbacks, timed failovers and membership changes,
 //	                              aging, simulated users who try edge cases, and background jobs
 //	incident*.go                  the last scenario: recovery from rare combinations of failures
-//	history*.go                   the histories for the linearizability checker and Porcupine
+//	history*.go                   the histories that package linearizability checks
 //	trace.go, tape.go, marks.go   the record of a run: its hash, its steps and the coverage points that it reached
 //	outline*.go                   data for the visualization: server and link states, and the path of each call
 //	explanation.go, diagnosis.go  the details that a failure reports in addition to the violated rule
@@ -349,7 +349,7 @@ func mentions(text string, s *Server) bool {
 // roleOfNamedServer returns the Raft role of the first replica that a failure message mentions, or "".
 func (w *World) roleOfNamedServer(checker, text string) string {
 	switch checker {
-	case "liveness", "history", check.Porcupine, "digest", "budget", stopped:
+	case "liveness", check.Audits, check.Porcupine, "digest", "budget", stopped:
 		return "" // these failures are detected late, after roles have changed
 	}
 	who := tape.FirstNamed(text)

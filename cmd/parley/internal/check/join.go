@@ -15,7 +15,7 @@ import (
 func (c *Checker) judgeJoined(files []string) error {
 	var parts []*lin.History
 	for _, file := range files {
-		h, _, err := c.load(file)
+		h, err := c.load(file)
 		if err != nil {
 			return err
 		}
@@ -35,16 +35,13 @@ func (c *Checker) judgeJoined(files []string) error {
 	return c.judgeAll([]string{c.join})
 }
 
-// doubtClocks tells a server that breaks real time from clocks that were further apart than declared, as far
-// as that is possible: it says with which skew all would be explained.
+// doubtClocks notes if an illegal history would pass with a skew that is ten times as large, because the recorders'
+// clocks are then a likely cause.
 func (c *Checker) doubtClocks(h *lin.History) {
-	wanted := h.SkewWanted()
-	if h.Meta.Skew == 0 || wanted <= h.Meta.Skew {
-		return
-	}
 	again := *h
-	if again.Meta.Skew = wanted; lin.Check(&again, c.options).Verdict == lin.Pass {
-		c.Note("if the recorders' clocks differed by %v, the history would be linearizable: either they did (pass --skew), or a server has a bug.",
-			time.Duration(wanted).Truncate(time.Microsecond)+time.Microsecond)
+	again.Meta.Skew *= 10
+	if h.Meta.Skew != 0 && lin.Check(&again, c.options).Verdict != lin.Illegal {
+		c.Note("if the recorders' clocks differed by up to %v, the history would not be illegal: either they did (pass --skew), or a server has a bug.",
+			time.Duration(again.Meta.Skew).Round(time.Millisecond))
 	}
 }

@@ -54,7 +54,7 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	if (status.Signaled() && status.Signal() == syscall.SIGKILL) || outOfMemory.Match(crash.Bytes()) {
 		return true, &problem.Error{Exit: lin.Unknown.ExitCode(),
 			Text: "not enough memory to check " + safe.Text(strings.Join(files, ", ")),
-			Hint: "the check needs about as much memory as the file's size; close other programs, raise the limit (ulimit -v), or use another machine"}
+			Hint: "a million operations need about 1 GiB; close other programs, raise the limit (ulimit -v), or use another machine"}
 	}
 	_, _ = real.Write(crash.Bytes())
 	return true, &problem.Error{Exit: exit.ExitCode(), Quiet: true}
@@ -77,7 +77,7 @@ func isLarge(files []string) bool {
 			total += info.Size()
 		}
 	}
-	return total >= large/8
+	return total >= 8<<20
 }
 
 func isGzip(file string) bool {

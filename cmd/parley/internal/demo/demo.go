@@ -17,7 +17,6 @@ import (
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/render"
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/realnet/recording"
 )
 
@@ -258,8 +257,7 @@ func (d *demo) restart(ctx context.Context) (render.DemoJSON, error) {
 	return render.DemoJSON{Text: "all stopped, all started; digest " + after + " unchanged"}, nil
 }
 
-// history reads all messages again, and then verifies the recorded history with Parley's linearizability checker and
-// with Porcupine.
+// history reads all messages again, and then verifies the recorded history with Porcupine and the audits.
 func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
 	d.record.Phase(lin.PhaseHealed)
 	// bob has already received everything, but reads and listens again for the recorded history.
@@ -287,10 +285,6 @@ func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
 	if report.Verdict != lin.Pass {
 		return render.DemoJSON{}, errors.New(strings.TrimSpace(report.String()))
 	}
-	second := crosscheck.Check(h, crosscheck.Options{})
-	if second.Verdict == lin.Illegal {
-		return render.DemoJSON{}, errors.New(second.String())
-	}
-	return render.DemoJSON{Text: fmt.Sprintf("%d operations: linearizable; %v", report.Stats.Operations, second.Counts),
-		Count: report.Stats.Operations, Porcupine: &second.Counts}, nil
+	return render.DemoJSON{Text: fmt.Sprintf("%d operations: linearizable; %v", report.Stats.Operations, report.Counts),
+		Count: report.Stats.Operations, Porcupine: &report.Counts}, nil
 }

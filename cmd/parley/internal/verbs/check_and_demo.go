@@ -22,19 +22,13 @@ can record one with parley --record, parleybench --record, or the simulator. Use
 --join to merge recordings from several clients. See linearizability/README.md
 for details.
 
-There are two methods. --certificate verifies the order given by the log
-positions in the responses. --search ignores those positions and looks for any
-valid order. By default, the positions are tried first, and the search runs if
-they are missing or do not explain the history.
-
-For a second opinion, --porcupine uses the Porcupine checker instead. Its
-smaller model covers only accounts and conversations, and it uses request and
-response times rather than log positions.
+Porcupine searches for a valid order of the operations on each name and
+conversation. Audits then check feeds, delivery, privacy, erasure and log
+positions.
 
 The exit code reflects the worst result among the files:
   0  pass: an order was found that explains every response
- 10  illegal: no such order exists
- 11  position contract: the log order does not explain the responses
+ 10  illegal: no such order exists, or an audit failed
  12  unknown: the budget ran out, or the recording is truncated, started late
      or contains too little
  65  a file is not a history (if no result is worse than unknown)
@@ -52,8 +46,8 @@ func demoCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.NoArgs),
 		Long: `Run a failover demo with three server processes in a temporary directory. While
 ada sends messages to bob, the demo kills the leader with SIGKILL. It then
-restarts all servers and verifies the recorded history with both Parley's
-linearizability checker and Porcupine.
+restarts all servers and verifies the recorded history with Porcupine and the
+audits of parley check.
 
 The exit code is 0 if every check passes. Otherwise, the demo reports the failed
 check, keeps the directory and history, and exits with 1.`,

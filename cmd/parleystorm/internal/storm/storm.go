@@ -14,7 +14,6 @@ import (
 	"time"
 
 	lin "parley/linearizability"
-	"parley/linearizability/crosscheck"
 	"parley/realnet/recording"
 )
 
@@ -362,7 +361,7 @@ func (s *storm) printStats(describe func(byName map[string]int) string) {
 		len(s.servers), starts, s.term, s.connections())
 }
 
-// checkHistory verifies the recorded history with Parley's linearizability checker and with Porcupine.
+// checkHistory verifies the recorded history with Porcupine and the audits.
 func (s *storm) checkHistory(ctx context.Context) error {
 	file, err := os.Open(filepath.Join(s.dir, HistoryName))
 	if err != nil {
@@ -375,23 +374,17 @@ func (s *storm) checkHistory(ctx context.Context) error {
 	}
 	verdict := make(chan lin.Report, 1)
 	// lin.Check can't be cancelled, so this goroutine may run until the process exits.
-	go func() { verdict <- lin.Check(history, lin.Options{}) }()
+	go func() { verdict <- lin.Check(history, lin.Options{AssumeComplete: true}) }()
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case r := <-verdict:
 		text := strings.TrimSpace(r.String())
 		if r.Verdict != lin.Pass {
-			return fmt.Errorf("the judge says %s\nTo see it: go run ./cmd/parley check --html out.html %s",
+			return fmt.Errorf("the history is %s\nTo see it: go run ./cmd/parley check --html out.html %s",
 				text, file.Name())
 		}
-		s.printStat("judge", "%s", text)
+		s.printStat("history", "%s", text)
 	}
-	second := crosscheck.Check(history, crosscheck.Options{AssumeComplete: true})
-	if second.Verdict == lin.Illegal {
-		return fmt.Errorf("%v\nTo see it: go run ./cmd/parley check --porcupine --html out.html %s",
-			second, file.Name())
-	}
-	s.printStat("porcupine", "%v", second)
 	return nil
 }

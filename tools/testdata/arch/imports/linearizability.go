@@ -3,8 +3,8 @@
 package planted
 
 import (
-	"parley/core/chat"                  // want refused: the judge shares nothing with the judged
-	"parley/linearizability/crosscheck" // want refused: nor with its second opinion
+	"parley/core/chat"                  // want refused: it shares no code with what it checks
+	"parley/linearizability/transcribe" // want refused
 	"parley/sim"                        // want refused
 
 	"github.com/anishathalye/porcupine"

@@ -1,0 +1,160 @@
+package linearizability
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// seqRange is the sequence numbers from first to last.
+type seqRange struct{ first, last uint64 }
+
+// inbox is what the feeds of one account have delivered.
+type inbox struct {
+	number    uint64                // the highest event number
+	hasHoles  bool                  // some events were skipped or replaced, or went to no recorded feed
+	delivered map[object][]seqRange // each message that was pushed or named in a catch-up
+	member    map[object][]seqRange // for each room, the messages during which the feeds show a membership
+}
+
+// auditDelivery checks that every acknowledged message has reached the accounts that were listening when the history
+// was drained.
+func (k *checker) auditDelivery() {
+	if k.drainedAt == 0 {
+		return
+	}
+	inboxes := map[uint64]*inbox{}
+	reached := map[*feed]uint64{}
+	for p := range k.pushes {
+		if inboxes[p.uid] == nil {
+			inboxes[p.uid] = &inbox{delivered: map[object][]seqRange{}, member: map[object][]seqRange{}}
+		}
+		if int64(p.T) <= k.drainedAt {
+			inboxes[p.uid].add(p)
+			reached[p.feed] = max(p.feed.after, p.N)
+		}
+	}
+	owed := k.findOwedMessages()
+	for _, f := range k.listeners() {
+		listener := push{feed: f, uid: k.uidByDevice[f.device]}
+		box := inboxes[listener.uid]
+		switch {
+		case reached[f] < box.number:
+			k.pushViolation(RuleDelivery, listener, nil, "it stopped at event %d, but another feed delivered event %d",
+				reached[f], box.number)
+		case !box.hasHoles:
+			if e, in := owed.firstMissing(listener.uid, box); e != nil {
+				k.pushViolation(RuleDelivery, listener, e, "message %d of %s never arrived, although %s",
+					e.number, k.objectName(in), k.action(e))
+			}
+		}
+	}
+}
+
+func (b *inbox) add(p push) {
+	if p.E == Sub {
+		b.hasHoles = b.hasHoles || p.feed.after > b.number
+		return
+	}
+	if p.N <= b.number {
+		return
+	}
+	b.number = p.N
+	spans := b.member[p.in]
+	isMember := len(spans) > 0 && spans[len(spans)-1].last == math.MaxUint64
+	switch p.Kind {
+	case PushSkipped, PushUpgrade:
+		b.hasHoles = true
+	case PushJoined:
+		b.member[p.in] = append(spans, seqRange{p.Seq + 1, math.MaxUint64})
+	case PushLeft:
+		if isMember {
+			spans[len(spans)-1].last = p.Seq
+		}
+	case PushRoomMessage, PushRoomCatchUp:
+		if !isMember { // a room's first members get no event for joining
+			b.member[p.in] = append(spans, seqRange{p.Seq, math.MaxUint64})
+		}
+		fallthrough
+	case PushMessage, PushCatchUp, PushErased, PushRoomErased:
+		got := b.delivered[p.in]
+		if n := len(got); n > 0 && got[n-1].last+1 == p.Seq {
+			got[n-1].last = max(p.Seq, p.ToSeq)
+		} else {
+			b.delivered[p.in] = append(got, seqRange{p.Seq, max(p.Seq, p.ToSeq)})
+		}
+	}
+}
+
+// owedMessages holds the acknowledged sends that feeds must deliver.
+type owedMessages struct {
+	sends    map[object][]*entry // in order of sequence number
+	directs  map[uint64][]object // the DMs of each account
+	rooms    []object
+	blocks   map[uint64]bool // the accounts that may have blocked someone
+	expiring map[uint64]bool // the IDs of the rooms whose messages may expire; 0 stands for all conversations
+}
+
+func (k *checker) findOwedMessages() owedMessages {
+	o := owedMessages{sends: map[object][]*entry{}, directs: map[uint64][]object{}, blocks: map[uint64]bool{},
+		expiring: map[uint64]bool{}}
+	for _, c := range k.calls {
+		if c.Op == OpBlock && !c.refused() {
+			o.blocks[k.uidByDevice[c.Dev]] = true
+		} else if c.expires && !c.refused() {
+			o.expiring[c.Room] = true
+		}
+	}
+	for _, p := range k.all.list {
+		for _, number := range sortedKeys(p.acked) {
+			if e := p.ackedSend(number); e != nil && e.to < k.drainedAt {
+				o.sends[p.object] = append(o.sends[p.object], e)
+			}
+		}
+		if p.isDirect() {
+			o.directs[p.low] = append(o.directs[p.low], p.object)
+			o.directs[p.high] = append(o.directs[p.high], p.object)
+		} else if p.room != 0 && !o.expiring[0] && !o.expiring[p.room] { // an expired message may miss its catch-up
+			o.rooms = append(o.rooms, p.object)
+		}
+	}
+	return o
+}
+
+// firstMissing returns a send that an account's feeds should have delivered but have not, and its conversation.
+func (o owedMessages) firstMissing(uid uint64, box *inbox) (*entry, object) {
+	for _, in := range o.directs[uid] {
+		for e := range undelivered(o.sends[in], seqRange{1, math.MaxUint64}, box.delivered[in]) {
+			isOwn := e.messages[0].author == uid // only an account's own messages wait for a catch-up
+			mayBeBlocked := !isOwn && (o.blocks[uid] || o.blocks[0])
+			if !mayBeBlocked && (!isOwn || !o.expiring[0]) {
+				return e, in
+			}
+		}
+	}
+	for _, in := range o.rooms {
+		for _, span := range box.member[in] {
+			for e := range undelivered(o.sends[in], span, box.delivered[in]) {
+				return e, in
+			}
+		}
+	}
+	return nil, object{}
+}
+
+// undelivered yields the sends within a range of sequence numbers that none of the delivered ranges covers.
+func undelivered(sends []*entry, within seqRange, delivered []seqRange) func(yield func(*entry) bool) {
+	slices.SortFunc(delivered, func(a, b seqRange) int { return cmp.Compare(a.first, b.first) })
+	return func(yield func(*entry) bool) {
+		next := within.first
+		for _, got := range append(slices.Clip(delivered), seqRange{math.MaxUint64, 0}) {
+			i, _ := slices.BinarySearchFunc(sends, next, func(e *entry, n uint64) int { return cmp.Compare(e.number, n) })
+			for ; i < len(sends) && sends[i].number < got.first && sends[i].number <= within.last; i++ {
+				if !yield(sends[i]) {
+					return
+				}
+			}
+			next = max(next, got.last+1)
+		}
+	}
+}

@@ -1,0 +1,255 @@
+package linearizability
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Responses contain sequence numbers, which determine most of a conversation's order. This file uses them to spare
+// Porcupine the orders that are bound to fail, and those that are no better than another. None of it changes a verdict,
+// which TestSearchAgreesWithBruteForce verifies.
+
+// shortcuts holds what the search of one partition needs.
+type shortcuts struct {
+	*partition
+	entries []*entry // in order of start time, without the optional ones that no response needs
+	order   numberedOps
+	shown   map[uint64]*message // see partition.shownGaps
+	pages   map[uint64]int32    // the number of pages that block sends, by their last sequence number
+}
+
+// numberedOps lists operations in the order that their sequence numbers require.
+type numberedOps []numberedOp
+
+// numberedOp is an operation whose response places it in the conversation.
+type numberedOp struct {
+	key           uint64 // sendKey or pageKey
+	latestCall    int64  // of this operation and all before it
+	firstResponse int64  // the earliest response to this operation or any after it
+}
+
+func sendKey(number uint64) uint64 { return 2 * number }
+func pageKey(last uint64) uint64   { return 2*last + 1 }
+
+// progress counts the pages that have been ordered since the last message.
+type progress struct{ pages, ranked int32 }
+
+func newShortcuts(p *partition) *shortcuts {
+	s := &shortcuts{partition: p, order: sortNumbered(p), shown: p.shownGaps(), pages: map[uint64]int32{}}
+	editedRows := p.editedRows()
+	var unknownSends []*entry
+	for _, e := range p.entries {
+		switch {
+		case e.mayPost():
+			unknownSends = append(unknownSends, e)
+		case e.kind == fill:
+			s.entries = append(s.entries, s.pinned(e, e.after+1, e.number))
+		case !e.optional || e.kind != edit || editedRows[editOf(e)]:
+			s.entries = append(s.entries, e)
+		}
+	}
+	if p.hasGaps() {
+		slices.SortStableFunc(unknownSends, byStart)
+		s.placeUnknownSends(unknownSends)
+	}
+	slices.SortStableFunc(s.entries, byStart)
+	s.rankPages()
+	return s
+}
+
+func byStart(a, b *entry) int { return cmp.Compare(a.from, b.from) }
+
+func sortNumbered(p *partition) (list numberedOps) {
+	for _, e := range p.entries {
+		switch {
+		case e.optional:
+		case e.kind == send, e.kind == deliver:
+			list = append(list, numberedOp{sendKey(e.number), e.from, e.to})
+		case e.kind == read:
+			list = append(list, numberedOp{pageKey(e.number), e.from, e.to})
+		}
+	}
+	slices.SortFunc(list, func(a, b numberedOp) int { return cmp.Compare(a.key, b.key) })
+	for i := 1; i < len(list); i++ {
+		j := len(list) - 1 - i
+		list[i].latestCall = max(list[i].latestCall, list[i-1].latestCall)
+		list[j].firstResponse = min(list[j].firstResponse, list[j+1].firstResponse)
+	}
+	return list
+}
+
+// window returns the times between which the message with a sequence number must have been posted.
+func (list numberedOps) window(number uint64) (from, to int64) {
+	i, _ := slices.BinarySearchFunc(list, sendKey(number), func(op numberedOp, key uint64) int {
+		return cmp.Compare(op.key, key)
+	})
+	to = endOfTime
+	if i > 0 {
+		from = list[i-1].latestCall
+	}
+	if i < len(list) {
+		to = list[i].firstResponse
+	}
+	return from, to
+}
+
+// pinned returns a copy of an entry that definitely posted the messages first to last.
+func (s *shortcuts) pinned(e *entry, first, last uint64) *entry {
+	pin := *e
+	pin.optional = false
+	pin.unanswered = false
+	pin.number = last
+	from, _ := s.order.window(first)
+	_, to := s.order.window(last)
+	pin.from = max(e.from, from)
+	pin.to = max(pin.from, to)
+	return &pin
+}
+
+// mayFill reports whether an optional send may have posted the message with a sequence number.
+func (s *shortcuts) mayFill(e *entry, m *message, number uint64) bool {
+	shown := s.shown[number]
+	return (e.unanswered || e.number == number) && (shown == nil || shown.mayBeVersionOf(m))
+}
+
+// mayBeVersionOf reports whether a message in a page may be the original message, or that message after an edit.
+func (m *message) mayBeVersionOf(original *message) bool {
+	if m.edited {
+		return m.matches(&message{author: original.author, edited: true, anyText: true})
+	}
+	return m.matches(original)
+}
+
+// placeUnknownSends adds the sends without a known outcome to the entries. They would be pending in every later piece,
+// so it gives them sequence numbers wherever the choice is forced or makes no difference.
+func (s *shortcuts) placeUnknownSends(sends []*entry) {
+	if slices.ContainsFunc(sends, func(e *entry) bool { return e.kind == deliver }) { // its text depends on the order
+		s.entries = append(s.entries, sends...)
+		return
+	}
+	sends = slices.DeleteFunc(sends, func(e *entry) bool {
+		return !e.unanswered && (s.acked[e.number] != nil || e.number > s.highestSeq)
+	})
+	gaps, sends := s.pinOnlyCandidates(s.firstGaps(len(sends)), sends)
+	isSelective := func(gap uint64) bool {
+		return slices.ContainsFunc(sends, func(e *entry) bool { return !s.mayFill(e, e.messages[0], gap) })
+	}
+	if slices.ContainsFunc(gaps, isSelective) {
+		s.entries = append(s.entries, sends...)
+		return
+	}
+	for i := range min(len(gaps), len(sends)) { // the earliest calls fit wherever later ones do
+		s.entries = append(s.entries, s.pinned(sends[i], gaps[i], gaps[i]))
+	}
+}
+
+// firstGaps returns up to limit sequence numbers that no operation is known to have received, in order.
+func (p *partition) firstGaps(limit int) (gaps []uint64) {
+	fillEnds := map[uint64]uint64{}
+	for _, e := range p.entries {
+		if e.kind == fill {
+			fillEnds[e.after+1] = e.number
+		}
+	}
+	for n := uint64(1); n <= p.highestSeq && len(gaps) < limit; n++ {
+		if end, isFilled := fillEnds[n]; isFilled {
+			n = end
+		} else if p.acked[n] == nil {
+			gaps = append(gaps, n)
+		}
+	}
+	return gaps
+}
+
+// pinOnlyCandidates pins each send that is the only explanation of a message in a page. It returns the gaps and sends
+// that remain.
+func (s *shortcuts) pinOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, []*entry) {
+	byText := map[string][]*entry{}
+	var notices []*entry
+	for _, e := range sends {
+		if m := e.messages[0]; m.anyText {
+			notices = append(notices, e)
+		} else {
+			byText[m.text] = append(byText[m.text], e)
+		}
+	}
+	isPinned := map[*entry]bool{}
+	gaps = slices.DeleteFunc(gaps, func(gap uint64) bool {
+		shown := s.shown[gap]
+		if shown == nil {
+			return false
+		}
+		candidates := slices.Concat(byText[shown.text], notices)
+		if shown.edited {
+			candidates = slices.Clone(sends)
+		}
+		candidates = slices.DeleteFunc(candidates, func(e *entry) bool {
+			return isPinned[e] || !s.mayFill(e, e.messages[0], gap)
+		})
+		if len(candidates) == 1 {
+			isPinned[candidates[0]] = true
+			s.entries = append(s.entries, s.pinned(candidates[0], gap, gap))
+		}
+		return len(candidates) == 1
+	})
+	return gaps, slices.DeleteFunc(sends, func(e *entry) bool { return isPinned[e] })
+}
+
+// rankPages prepares two rules. A message waits for the pages that end just before it. Pages with the same last
+// message take effect in the order of their calls, unless they show a message that is ever edited.
+func (s *shortcuts) rankPages() {
+	isEdited := map[uint64]bool{}
+	for _, e := range s.entries {
+		if e.kind == edit {
+			isEdited[e.number] = true
+		}
+	}
+	ranked := map[uint64]int32{}
+	for _, e := range s.entries {
+		if e.kind != read {
+			continue
+		}
+		// A stale page blocks nothing, so that the search fails at that page rather than long before it.
+		_, deadline := s.order.window(e.number + 1)
+		e.blocksSends = e.from <= deadline
+		e.rank = 0
+		if !e.blocksSends {
+			continue
+		}
+		s.pages[e.number]++
+		if !slices.ContainsFunc(e.messages, func(m *message) bool { return isEdited[m.number] }) {
+			ranked[e.number]++
+			e.rank = ranked[e.number]
+		}
+	}
+}
+
+// allow reports whether it is worth trying an entry at a position.
+func (s *shortcuts) allow(at *position, e *entry) bool {
+	next := at.count + 1
+	switch {
+	case e.kind == read:
+		return e.number == at.count && (e.rank == 0 || e.rank == at.ranked+1)
+	case e.kind != send && e.kind != deliver && e.kind != fill:
+		return true
+	case !e.optional:
+		return (e.kind == fill || len(e.messages) > 1 || e.number == next) && at.pages == s.pages[at.count]
+	case next > s.highestSeq || s.acked[next] != nil || at.pages != s.pages[at.count]:
+		return false
+	case e.kind == deliver:
+		it, exists := at.items[e.item]
+		return exists && s.mayFill(e, it.message, next)
+	}
+	return s.mayFill(e, e.messages[0], next)
+}
+
+// after returns the progress once an entry has taken effect.
+func (p progress) after(e *entry) progress {
+	switch {
+	case e.kind == send, e.kind == deliver, e.kind == fill:
+		return progress{}
+	case e.blocksSends:
+		return progress{p.pages + 1, max(p.ranked, e.rank)}
+	}
+	return p
+}

@@ -1,0 +1,193 @@
+package linearizability
+
+import "slices"
+
+// Some messages have no call in a history: the servers post notices by themselves, and integrations post and edit over
+// HTTP. The model must not call those illegal, and must not need a rule for each new feature that posts. It therefore
+// accepts such a message under its sequence number if anything in the history may have caused it, and checks all other
+// messages as usual. A second copy of a recorded message is never accepted.
+
+// excuse reports whether a message may have been posted or edited without a call. m is nil if no page shows it.
+type excuse func(m *message) bool
+
+func anyMessage(*message) bool { return true }
+
+// mayHaveUnknownEffects reports whether a command is outside the model, and may therefore make the servers post or
+// erase something, now or later.
+func (c *call) mayHaveUnknownEffects() bool {
+	isModelled := c.isAdmin(AdminDelete, AdminErase, AdminSet, AdminCreateUserGroup, AdminRenameUserGroup,
+		AdminDeleteUserGroup, AdminImportMessage, AdminImportFinish)
+	return c.Op == OpAdmin && !c.refused() && !isModelled
+}
+
+// excuseIn returns the excuse for a conversation's messages in a history that has every client.
+func (v *conversations) excuseIn(o object) excuse {
+	return func(m *message) bool {
+		switch {
+		case m == nil && o.isSelfDM():
+			return v.hasUnknownEffects || len(v.scheduledItems) > 0
+		case m == nil && o.isDirect():
+			return v.integrations[o.low] || v.integrations[o.high]
+		case m == nil:
+			return v.hasUnknownEffects || len(v.integrations) > 0
+		case v.integrations[m.author]:
+			return true
+		case m.edited:
+			return v.hasUnknownEffects && m.text == ""
+		case o.isDirect():
+			return o.isSelfDM() && m.author == 0
+		}
+		return v.hasUnknownEffects
+	}
+}
+
+// addUnrecorded makes a conversation accept the messages and edits that have no call but have an excuse. It reports
+// whether there are any.
+func (p *partition) addUnrecorded(isExcused excuse) bool {
+	before := p.unrecorded
+	if p.hasGaps() {
+		p.addFills(isExcused)
+	}
+	isRecorded := map[editedRow]bool{}
+	for _, e := range p.entries {
+		if e.kind == edit {
+			isRecorded[editOf(e)] = true
+		}
+	}
+	trusted := map[uint64]bool{}
+	p.trustEdits(func(_ *entry, m *message) bool {
+		trust := !isRecorded[editedRow{m.number, m.text}] && !p.importedAs(m) && isExcused(m)
+		if trust {
+			trusted[m.number] = true
+		}
+		return trust
+	})
+	p.unrecorded += uint64(len(trusted))
+	return p.unrecorded > before
+}
+
+// importedAs reports whether a message was already edited when it was imported.
+func (p *partition) importedAs(m *message) bool {
+	e := p.acked[m.number]
+	return e != nil && e.kind == send && m.matches(e.messages[len(e.messages)-1-int(e.number-m.number)])
+}
+
+// addFills adds a fill operation for each run of excused messages that no page ends in.
+func (p *partition) addFills(isExcused excuse) {
+	shown := p.shownGaps()
+	hasSource := p.recordedTexts()
+	isPageEnd := map[uint64]bool{}
+	fillEnds := map[uint64]uint64{}
+	stops := slices.Concat(sortedKeys(p.acked), sortedKeys(shown), []uint64{p.highestSeq})
+	for _, e := range p.entries {
+		switch e.kind {
+		case read:
+			isPageEnd[e.number] = true
+			stops = append(stops, e.number)
+		case fill:
+			fillEnds[e.after+1] = e.number
+			stops = append(stops, e.after, e.number)
+		}
+	}
+	slices.Sort(stops)
+	var run *entry // the fill that the next messages can join
+	done := uint64(0)
+	extend := func(last uint64, m *message) {
+		if (m != nil && hasSource(m)) || !isExcused(m.original()) {
+			run = nil
+			return
+		}
+		if run == nil {
+			run = &entry{operation: operation{kind: fill, after: done}, call: serverCall(0, 0, endOfTime), to: endOfTime}
+			p.entries = append(p.entries, run)
+		}
+		run.number = last
+		if m != nil {
+			run.messages = append(run.messages, m.original())
+		}
+		p.filled += last - done
+		p.unrecorded += last - done
+	}
+	for _, stop := range stops {
+		if end, isFilled := fillEnds[done+1]; isFilled {
+			done = end
+			run = nil
+		}
+		if stop > done+1 {
+			extend(stop-1, nil)
+			done = stop - 1
+		}
+		if stop == done+1 && p.acked[stop] == nil {
+			extend(stop, shown[stop])
+		}
+		if stop > done && (p.acked[stop] != nil || isPageEnd[stop]) {
+			run = nil
+		}
+		done = max(done, stop)
+	}
+}
+
+// original returns what a message in a page reveals about that message before any edit. m may be nil.
+func (m *message) original() *message {
+	if m == nil || !m.edited {
+		return m
+	}
+	return &message{number: m.number, author: m.author, anyText: true}
+}
+
+// recordedTexts returns a function that reports whether a recorded call sent or scheduled a message's text. The model
+// must explain such a message, so that it notices duplicates.
+func (p *partition) recordedTexts() func(*message) bool {
+	byText := map[string][]*message{}
+	for _, e := range p.entries {
+		if e.kind == send && e.call.isSend() {
+			byText[e.messages[0].text] = append(byText[e.messages[0].text], e.messages[0])
+		}
+	}
+	return func(m *message) bool {
+		mustBeExplained := !m.edited && !p.mayRepeat[m.author]
+		return mustBeExplained && (slices.ContainsFunc(byText[m.text], m.matches) || p.mayBeScheduled(m))
+	}
+}
+
+// editedRow is a message with an edited text.
+type editedRow struct {
+	number uint64
+	text   string
+}
+
+func editOf(e *entry) editedRow { return editedRow{e.number, e.messages[0].text} }
+
+// editedRows returns the edited messages that pages show.
+func (p *partition) editedRows() map[editedRow]bool {
+	rows := map[editedRow]bool{}
+	for _, e := range p.entries {
+		for _, m := range e.page() {
+			if m.edited {
+				rows[editedRow{m.number, m.text}] = true
+			}
+		}
+	}
+	return rows
+}
+
+// trustEdits makes pages accept any text for the edited messages that trust selects. It replaces the entries of those
+// pages instead of changing them.
+func (p *partition) trustEdits(trust func(page *entry, m *message) bool) {
+	trusted := map[*message]*message{}
+	for i, e := range p.entries {
+		for j, m := range e.page() {
+			if !m.edited || m.anyText || !trust(e, m) {
+				continue
+			}
+			if p.entries[i] == e {
+				p.entries[i] = new(*e)
+				p.entries[i].messages = slices.Clone(e.messages)
+			}
+			if trusted[m] == nil {
+				trusted[m] = &message{number: m.number, author: m.author, text: m.text, edited: true, anyText: true}
+			}
+			p.entries[i].messages[j] = trusted[m]
+		}
+	}
+}
