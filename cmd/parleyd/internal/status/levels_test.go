@@ -141,7 +141,7 @@ func TestStatusOfAutomaticUpgrade(t *testing.T) {
 // A cluster whose data is below the oldest level that serves clients is unavailable, and status says what it waits for.
 func TestStatusBelowTheFloor(t *testing.T) {
 	v := judgeReplies(mixedReplies(chat.Teams, "nnn"))
-	if err := v.verdict(); err == nil || !strings.Contains(err.Error(), "from feature level 7 to 12") ||
+	if err := v.verdict(); err == nil || !strings.Contains(err.Error(), "from feature level 7 to 13") ||
 		v.Verdict.State != health.Unavailable {
 		t.Errorf("the state is %s, and the error is %v", v.Verdict.State, err)
 	}
