@@ -25,9 +25,26 @@ import (
 // Slow puts a test into the slow tier.
 func Slow(t testing.TB) {
 	t.Helper()
-	if !hasTag("slow") && !hasTag("nightly") && !isNamed(t) && !slowIsIncluded {
+	if !includesSlow(t) {
 		t.Skip("it runs with -tags slow")
 	}
+}
+
+// Sample returns few in the plain tier, and all wherever a slow test would run. The test must have called
+// Again(t, "slow"), because otherwise .ci/run would run only the sample.
+func Sample[T any](t testing.TB, few, all T) T {
+	t.Helper()
+	if _, ok := sampledTests.Load(t.Name()); !ok {
+		t.Fatalf(`only the slow tier runs all cases: call tier.Again(t, "slow") in %s`, t.Name())
+	}
+	if includesSlow(t) {
+		return all
+	}
+	return few
+}
+
+func includesSlow(t testing.TB) bool {
+	return hasTag("slow") || hasTag("nightly") || isNamed(t) || slowIsIncluded
 }
 
 var slowIsIncluded bool
@@ -46,10 +63,19 @@ func Nightly(t testing.TB, part string) {
 }
 
 // Again makes a part of .ci/nightly run the test as well, for example at a larger Size or in another browser. The test
-// stays in its tier.
-func Again(t testing.TB, part string) { nightlyTests.Store(t.Name(), true) }
+// stays in its tier. The part "slow" is the slow step of .ci/run, for a plain test that calls Sample.
+func Again(t testing.TB, part string) {
+	if part == "slow" {
+		sampledTests.Store(t.Name(), true)
+		return
+	}
+	nightlyTests.Store(t.Name(), true)
+}
 
-var nightlyTests sync.Map // the names of the tests that have called Nightly or Again
+var (
+	nightlyTests sync.Map // the names of the tests that have called Nightly, or Again with a nightly part
+	sampledTests sync.Map // the names of the tests that have called Again with "slow"
+)
 
 // NightlyCase skips a subtest outside the nightly tier, unless -run contains its name. The parent test must have called
 // Again or Nightly, because otherwise the subtest would never run.
