@@ -1,10 +1,11 @@
-package plan
+package plan_test
 
 import (
 	"strings"
 	"testing"
 
 	"parley/internal/testing/encodingtest"
+	"parley/sim/plan"
 )
 
 // An error in a plan's JSON names its line and its cause, whichever line ends the file has.
@@ -25,7 +26,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
 			saved := "\ufeff" + strings.ReplaceAll(text, "\n", end)
-			if _, err := (Catalog{}).Read(strings.NewReader(saved)); err == nil ||
+			if _, err := (plan.Catalog{}).Read(strings.NewReader(saved)); err == nil ||
 				!strings.Contains(err.Error(), want) {
 				t.Errorf("%q: %v, want %q", saved, err, want)
 			}
@@ -35,7 +36,7 @@ func TestErrorsNameLineAndCause(t *testing.T) {
 
 // A plan may have a byte order mark, CRLF or UTF-16.
 func TestPlanEncodings(t *testing.T) {
-	encodingtest.Check(t, "{\n\"voters\": 5\n}\n", func(file string) (Plan, error) {
-		return Catalog{}.Read(strings.NewReader(file))
+	encodingtest.Check(t, "{\n\"voters\": 5\n}\n", func(file string) (plan.Plan, error) {
+		return plan.Catalog{}.Read(strings.NewReader(file))
 	})
 }

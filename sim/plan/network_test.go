@@ -1,9 +1,11 @@
-package plan
+package plan_test
 
 import (
 	"slices"
 	"testing"
 	"time"
+
+	"parley/sim/plan"
 )
 
 // Delays have the shape that they are called by.
@@ -12,16 +14,16 @@ func TestDelaysHaveTheirShapes(t *testing.T) {
 	least := 10 * time.Millisecond
 	most := 90 * time.Millisecond
 	for _, c := range []struct {
-		shape              Shape
+		shape              plan.Shape
 		median, beyond, at time.Duration // beyond: how many of a hundred exceed at
 	}{
-		{Uniform, 50 * time.Millisecond, 0, most},
-		{Constant, most, 0, most},
-		{Exponential, least + 13863*time.Microsecond, 2, most},
-		{TwoMode, least + 5300*time.Microsecond, 6, most},
+		{plan.Uniform, 50 * time.Millisecond, 0, most},
+		{plan.Constant, most, 0, most},
+		{plan.Exponential, least + 13863*time.Microsecond, 2, most},
+		{plan.TwoMode, least + 5300*time.Microsecond, 6, most},
 	} {
-		d := Delays{Span(least), Span(most), c.shape}
-		r := Dice(1).Roll(3, 7)
+		d := plan.Delays{plan.Span(least), plan.Span(most), c.shape}
+		r := plan.Dice(1).Roll(3, 7)
 		var all []time.Duration
 		beyond := 0
 		for range n {

@@ -1,4 +1,4 @@
-package chatfuzz
+package chatfuzz_test
 
 import (
 	"go/ast"
@@ -18,6 +18,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/chatfuzz"
 )
 
 // longTimeout is the duration above which a timeout needs a draw of its own. Ordinary faults outlast shorter ones.
@@ -83,7 +84,7 @@ func TestEveryLongTimeoutIsAccountedFor(t *testing.T) {
 		case !slices.Contains(leapedPackages, pkg):
 			t.Errorf("nothing is known to outlast %s (%v). Draw durations on both sides of it, for example in "+
 				"sim/plan/degraded.go, and list it in otherTimeouts.", name, d)
-		case !slices.Contains(lifetimes, d):
+		case !chatfuzz.SkipsAround(d):
 			t.Errorf("the swarm never skips to either side of %s. Add %v to lifetimes in swarm.go.", name, d)
 		}
 	}

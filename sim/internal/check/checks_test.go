@@ -1,3 +1,8 @@
+//go:build slow || nightly
+
+// These tests use private names and run whole simulations, so Go compiles this package and every package between it and
+// simtest a second time for them. The plain tier has only the cases in world_test.go, which need no private names.
+
 package check
 
 import (
@@ -10,24 +15,24 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/sim/internal/chatmodel"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
 
-// RunCalm runs a calm world, calls plant in the middle of it, and returns the failure. world_test.go sets it: package
+// RunCalm runs a calm world, calls plant in the middle of it, and returns the failure. run_calm_test.go sets it: package
 // world imports this one.
 var RunCalm func(plant func(*Checks)) (checker, text string)
 
 // Every checker speaks when there is something to say. Here what a checker knows is changed in the middle of a calm
 // world. The test of the same name in package world changes the world instead.
 func TestCheckersFindPlantedBugs(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, bug := range []struct {
 		name, checker, says string
 		plant               func(k *Checks)
 	}{
-		{"nothing", "", "", func(*Checks) {}},
 		{"a server forgets its term", "order", "may decrease: term", func(k *Checks) {
 			k.order.seen[0].term += 100
 		}},
@@ -183,10 +188,6 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 				at += hashStateEvery
 			}
 		}},
-		{"an answer stands where the log has another command", "exactly-once", "but that entry is command", func(k *Checks) {
-			dev := k.Ledger.Open(0)[0].ID
-			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Epoch: 1, Index: 5}})
-		}},
 		{"one operation becomes two messages", "exactly-once", "twice", func(k *Checks) {
 			for i := range uint64(2) {
 				k.written(k.w.Leader(), chat.MessageRow(chat.Message{Index: 5 + i, Author: 2, Body: "once"}))
@@ -199,14 +200,6 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s := k.w.Leader()
 			s.Out.Replies = append(s.Out.Replies, replica.Reply{})
 			k.checkPositions(s)
-		}},
-		{"a device changes hands", "incarnation", "it had uid 999 before", func(k *Checks) {
-			for dev := range k.Owners {
-				k.Owners[dev] = 999
-			}
-		}},
-		{"an event is stored that no entry has made", "feed", "that the log did not produce", func(k *Checks) {
-			k.Ledger.Model.Stored("n1", &chat.Event{Account: 1, N: 1 << 40, Index: uint64(len(k.Log) + 1)})
 		}},
 		{"a device is shown the second event before the first", "feed", "expected consecutive events", func(k *Checks) {
 			for dev, n := range k.feed.cursors {
@@ -238,17 +231,6 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.checkResponse(k.w.Leader(), &OpenCall{Call: last},
 				&replica.Reply{Class: session.Rejected, Code: string(session.Window)})
 		}},
-		{"a device in use is closed as idle", "accounts", "feeds that an entry closed differ", func(k *Checks) {
-			idle := []chat.DeviceID{chat.DeviceID(k.Ledger.Open(0)[0].ID)}
-			at := chat.Stamp{Index: uint64(len(k.Log) + 1), Time: int64(k.Log[len(k.Log)-1].Time)}
-			k.Ledger.Model.Apply(&chatmodel.Entry{Stamp: at, Command: chat.CloseIdle{Devices: idle}},
-				&chat.Outcome{Closed: idle})
-		}},
-		{"a device is served without its token", "claims", "without that device's token", func(k *Checks) {
-			for _, d := range k.Ledger.All {
-				d.Token[1]++
-			}
-		}},
 		{"a leader floods its peers", "chatter", "messages in", func(k *Checks) {
 			chatty(k, messageCounts{messages: 1 << 20, floodedWindows: maxFloodedWindows - 1})
 		}},
@@ -266,6 +248,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 
 // A conflict between log entries shows both entries, the leader that created each, and the disks that have each.
 func TestConflictShowsBothEntries(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	_, text := RunCalm(func(k *Checks) {
 		last := &k.Log[len(k.Log)-1]

@@ -331,7 +331,7 @@ const changeResponseTimeout = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftP
 // changeResponseLimit returns how long an operator's membership change may wait for a response. On slow links, that is
 // three times the read latency that the measured delays could cause.
 func (k *Checks) changeResponseLimit(s *view.Server) time.Duration {
-	return max(changeResponseTimeout, min(scaleByMillionths(3*k.readTime(s), slowestClock), timing.LongestReadWait))
+	return max(changeResponseTimeout, min(ScaleByMillionths(3*k.readTime(s), slowestClock), timing.LongestReadWait))
 }
 
 // checkMembershipStep checks how a replica's step defers or forwards a membership change, and checks the configuration

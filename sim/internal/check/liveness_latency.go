@@ -12,9 +12,9 @@ import (
 // This file contains the checkers' own measurements of the delays that a run has imposed on a server. Adaptive timeouts
 // may grow only in proportion to them. Times are on that server's clock.
 
-// scaleByMillionths multiplies d by a number of millionths. It divides first, because a server's clock can jump by days and the
-// product would overflow.
-func scaleByMillionths(d, millionths time.Duration) time.Duration {
+// ScaleByMillionths multiplies d by a number of millionths. It divides first, because a server's clock can jump by days
+// and the product would overflow.
+func ScaleByMillionths(d, millionths time.Duration) time.Duration {
 	return d/1_000_000*millionths + d%1_000_000*millionths/1_000_000
 }
 
@@ -98,7 +98,7 @@ func (k *Checks) checkSilentTarget(s *view.Server, in replica.Input) {
 // isOutpaced reports whether another voter has saved more entries than the leader, with a latency of at most a third of
 // the time that the leader has waited.
 func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
-	waited = scaleByMillionths(waited, 1_000_000-timing.MaxDriftPpm)
+	waited = ScaleByMillionths(waited, 1_000_000-timing.MaxDriftPpm)
 	for i, a := range k.facts[s.ID].leading.lastResponses {
 		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) &&
 			waited >= 3*k.ackTime(s, id) {
@@ -142,7 +142,7 @@ func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 		return 0
 	}
 	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
-	return min(scaleByMillionths(3*waited, slowestClock), timing.LongestQuorumWait)
+	return min(ScaleByMillionths(3*waited, slowestClock), timing.LongestQuorumWait)
 }
 
 // clockLatency measures how long voters take to report their wall clocks to a leader.
@@ -170,7 +170,7 @@ func (k *Checks) measureClockLatency(step view.Step) {
 // is longer.
 func (k *Checks) clockReadingLifetime(lead *view.Server) time.Duration {
 	c := &k.facts[lead.ID].leading.clocks
-	return max(readingLifetime, scaleByMillionths(2*c.value(c.askedAt), slowestClock))
+	return max(readingLifetime, ScaleByMillionths(2*c.value(c.askedAt), slowestClock))
 }
 
 // readLatency holds the delays that a linearizable read on one server has to wait for.

@@ -1,4 +1,4 @@
-package workload
+package workload_test
 
 import (
 	"go/ast"
@@ -16,6 +16,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/sim/internal/workload"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -101,7 +102,7 @@ func TestEveryLimitIsAccountedFor(t *testing.T) {
 func TestEveryConfigurableLimitIsDrawn(t *testing.T) {
 	t.Parallel()
 	isDrawn := map[string]bool{}
-	catalog := world.CatalogOf(Features())
+	catalog := world.CatalogOf(workload.Features())
 	for seed := range uint64(100) {
 		knobs := catalog.Generate(seed+1, plan.Lite).Knobs
 		for _, limits := range []any{knobs.Sizes, knobs.Limits} {
