@@ -39,8 +39,7 @@ func benchBatches(each func(*batch)) {
 	}
 }
 
-// ProcessorTime is exported for the benchmark in package search_test.
-func ProcessorTime() time.Duration {
+func processorTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
@@ -48,13 +47,13 @@ func ProcessorTime() time.Duration {
 
 // measure prints the processor time of some work, and the size of the index after it.
 func (f *fixture) measure(what string, work func()) {
-	begin := ProcessorTime()
+	begin := processorTime()
 	work()
 	f.must(f.emptyWAL())
 	info, err := os.Stat(filepath.Join(f.cfg.Dir, fileName))
 	f.must(err)
 	fmt.Printf("%-30s %-24s %7.3f s %7.1f MB\n",
-		f.Name(), what, (ProcessorTime() - begin).Seconds(), float64(info.Size())/1e6)
+		f.Name(), what, (processorTime() - begin).Seconds(), float64(info.Size())/1e6)
 }
 
 // BenchmarkForget compares ways to remove erased texts from the file. It leaves out the pauses. Run it

@@ -35,6 +35,8 @@ type App struct {
 	Stderr io.Writer
 	Getenv func(string) string
 	Dial   dialer
+	// Agent is the program's name and version, which the servers log.
+	Agent string
 
 	Settings Settings
 	Dirs     profile.Dirs

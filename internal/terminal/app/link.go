@@ -11,7 +11,6 @@ import (
 	"parley/core/session"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/safe"
-	"parley/realnet"
 	"parley/realnet/client"
 )
 
@@ -76,7 +75,7 @@ func (a *App) ClientConfig() client.Config {
 	cfg := client.Config{
 		Servers: slices.Concat(a.Settings.Servers, a.Settings.Fallbacks),
 		Timeout: a.Settings.Timeout, Insecure: a.Settings.Insecure,
-		Agent: "parley " + realnet.BuildVersion(), Keys: a.Keyring,
+		Agent: a.Agent, Keys: a.Keyring,
 	}
 	if a.recorder != nil {
 		cfg.Record = a.recorder.Observe

@@ -11,19 +11,24 @@ import (
 
 	"parley/core/replica"
 	"parley/realnet/client"
-	"parley/realnet/realnettest"
+	"parley/realnet/loopback"
 )
 
 // Why no server can be reached is said at once and in plain words, whatever is there instead.
 func TestTroubles(t *testing.T) {
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
+	unused, release, err := loopback.Reserve(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
 	far := strings.Replace(web.Listener.Addr().String(), "127.0.0.1", "LOCALHOST", 1) // taken for another machine
 	for address, want := range map[string]string{
-		web.Listener.Addr().String():       "not a Parley server",
-		realnettest.FreeAddresses(t, 1)[0]: "connection refused",
-		"no..host:2056":                    "unknown host",
-		far:                                "it doesn't use TLS",
+		web.Listener.Addr().String(): "not a Parley server",
+		unused[0]:                    "connection refused",
+		"no..host:2056":              "unknown host",
+		far:                          "it doesn't use TLS",
 	} {
 		cfg := client.Config{Servers: []string{address}, Timeout: 10 * time.Second}
 		c, err := client.New(cfg)

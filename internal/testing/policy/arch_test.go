@@ -194,8 +194,8 @@ var rooms = []room{
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/testing/platter " + rapid},
 	{name: "realnet/search", ours: "internal/sys/disk " + machines + " internal/text/markup " + inRealnet("shmguard searchtext"),
-		modules: "modernc.org/sqlite",
-		tests:   "realnet realnet/client realnet/realnettest"},
+		modules: "modernc.org/sqlite"},
+	{name: "realnet/search/e2e", tests: "core/chat core/replica core/session realnet realnet/client realnet/realnettest"},
 	{name: "realnet/internal/shmguard", modules: "golang.org/x/sys modernc.org/sqlite modernc.org/libc"},
 	{name: "realnet/internal/buildinfo"},
 	{name: "realnet/internal/datadir", ours: "internal/sys/disk internal/sys/durable"},
@@ -335,7 +335,7 @@ var rooms = []room{
 	{name: "internal/terminal/localfile", ours: "internal/text/safename", modules: "golang.org/x/sys"},
 	{name: "internal/terminal/format", ours: "internal/sys/tzdb core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
 	{name: "internal/terminal/problem", ours: inTerminal("exit format safe") + "internal/terminal/shell core/replica core/chat core/session realnet/client realnet/trust",
-		modules: "github.com/spf13", tests: "core/replica realnet/realnettest"},
+		modules: "github.com/spf13", tests: "core/replica realnet/loopback"},
 	{name: "internal/terminal/textinput", ours: inTerminal("problem") + "internal/text/textio", tests: inTerminal("exit")},
 	{name: "internal/terminal/event", ours: inTerminal("format") + "core/chat core/replica", tests: "internal/testing/mentiontest"},
 	{name: "internal/terminal/attention", ours: inTerminal("event") + "core/chat"},
@@ -347,7 +347,7 @@ var rooms = []room{
 		"internal/sys/durable internal/text/textfile internal/terminal/shell core/chat core/replica core/session realnet/client"},
 	{name: "internal/terminal/editor", ours: inTerminal("safe"), modules: "github.com/clipperhouse/displaywidth golang.org/x/term golang.org/x/text"},
 	{name: "internal/terminal/app", ours: inTerminal("exit problem profile render safe textinput") + "internal/terminal/shell " +
-		"core/chat core/replica core/session linearizability realnet realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
+		"core/chat core/replica core/session linearizability realnet/client realnet/recording realnet/trust", modules: "github.com/spf13 golang.org/x/term"},
 	{name: "internal/terminal/cluster", ours: "internal/sys/tzdb " + inTerminal("app attention event exit format problem profile render safe") +
 		"internal/sys/onpanic internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell internal/auth/totp core/raft " +
 		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},

@@ -1,6 +1,6 @@
 //go:build unix
 
-package search_test
+package e2e
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -20,7 +21,6 @@ import (
 	"parley/core/replica"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
-	"parley/realnet/search"
 )
 
 var messages = flag.Int("messages", 10_000, "how many BenchmarkSearch writes first")
@@ -106,7 +106,7 @@ func timeSearches(b *testing.B, asker *client.Client, typed func() string) {
 	hits := 0
 	for b.Loop() {
 		begin := time.Now()
-		worked := search.ProcessorTime()
+		worked := processorTime()
 		q, err := client.ParseForgivingSearch(typed(), "u0", begin)
 		if err != nil {
 			b.Fatal(err)
@@ -117,7 +117,7 @@ func timeSearches(b *testing.B, asker *client.Client, typed func() string) {
 		}
 		tookMs = append(tookMs, time.Since(begin).Seconds()*1000)
 		hits = hits + len(r.Found.Hits)
-		workedMs = append(workedMs, (search.ProcessorTime()-worked).Seconds()*1000)
+		workedMs = append(workedMs, (processorTime()-worked).Seconds()*1000)
 	}
 	slices.Sort(tookMs)
 	slices.Sort(workedMs)
@@ -178,4 +178,10 @@ func write(b *testing.B, writer *client.Client, me, n int) {
 			done(b, open[0])
 		}
 	}
+}
+
+func processorTime() time.Duration {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for invalid arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -1,4 +1,4 @@
-package search_test
+package e2e
 
 import (
 	"context"

@@ -1,4 +1,6 @@
-package search_test
+// Package e2e tests search through real servers. In the directory of package search, these tests would make Go compile
+// realnet a second time, against the variant of search that contains its internal tests.
+package e2e
 
 import (
 	"fmt"
