@@ -21,6 +21,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -73,6 +74,7 @@ func (*firewall) RouteTo(context.Context, string) (string, error) { return "127.
 // A follower without a link to the leader keeps serving, reports the broken link, and returns to the link
 // when it is repaired.
 func TestDetourAroundABrokenLink(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	var walls [3]firewall
 	c := realnettest.Start(t,
@@ -154,6 +156,7 @@ func startCommand(c *client.Client, cmd chat.Command, password string) <-chan cl
 // Pipelined commands of a client that cannot reach the leader are applied once and in order, even if the followers'
 // connections to the leader break meanwhile. The client connects to the leader again when it can.
 func TestFollowerForwardsCommands(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	var walls [3]firewall
 	c := realnettest.Start(t,
@@ -198,6 +201,7 @@ func TestFollowerForwardsCommands(t *testing.T) {
 
 // Wrong passwords count for the client's address, not for the follower that forwards them.
 func TestForwardedGuessesCountForTheClient(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	o := realnettest.Options{Tuning: realnettest.Patient}
 	o.Tuning.Guesses = 1

@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/internal/testing/tier"
 	"parley/realnet/internal/testport"
 )
 
@@ -40,6 +41,7 @@ func (n *namedLoopback) Lookup(_ context.Context, name string) ([]netip.Addr, er
 
 // Servers replace a corrupt cache, and use it to listen and connect when they all restart during a DNS outage.
 func TestRestartDuringADNSOutage(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	var members []Member
 	for id := raft.ID(1); id <= 3; id++ {

@@ -114,6 +114,7 @@ func TestRollingUpgrade(t *testing.T) {
 // An older version that is put back is written down together with its new life: the other servers know of it even if
 // they are killed right afterwards.
 func TestAnOlderVersionPutBackIsNotForgotten(t *testing.T) {
+	tier.Slow(t)
 	old := false
 	c := realnettest.Start(t,
 		realnettest.Options{Tuning: realnettest.Patient, Older: func(i int) bool { return i == 2 && old }})

@@ -9,6 +9,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -28,6 +29,7 @@ func (*startWatcher) Did(*replica.Output) error { return nil }
 // A server that has lost its list of absent voters behaves as if it had made a pledge, until all voters have responded.
 // A new server and an ordinary restart are not affected.
 func TestMissingListOfAbsentVotersCountsAsAPledge(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	var watchers [3]startWatcher
 	c := realnettest.Start(t, realnettest.Options{NoSearch: true, Diary: func(i int) realnet.Diary { return &watchers[i] }})

@@ -227,6 +227,7 @@ func TestSlowReader(t *testing.T) {
 // T13, C46: attaching and detaching leaves nothing behind. 2,000 cycles here, of which every tenth
 // also hangs up; the requirement's 10,000 run with -t13=10000.
 func TestT13AttachDetach(t *testing.T) {
+	tier.Slow(t)
 	c := realnettest.Start(t, memory(realnettest.Options{}))
 	c.Leader()
 	ada := realnettest.NewPerson("ada", "pass", c.Addresses())

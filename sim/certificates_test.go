@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"parley/internal/testing/tier"
 	"parley/sim/plan"
 )
 
@@ -12,6 +13,7 @@ var certificateWorlds = flag.Int("certificate-worlds", 2, "how many worlds TestC
 
 // The first worlds whose servers order certificates pass all checkers.
 func TestCertificatesUnderFaults(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	var looks uint64
 	for seed, n := uint64(0), 0; n < *certificateWorlds; seed++ {

@@ -26,9 +26,14 @@ var goldenSeeds = []struct {
 //
 //	go test ./sim -run TestGolden -count=1 -rewrite
 func TestGolden(t *testing.T) {
+	tier.Again(t, "slow")
 	tier.Again(t, "architectures")
+	seeds := goldenSeeds
+	if !*rewriteFlag {
+		seeds = tier.Sample(t, goldenSeeds[:2], goldenSeeds)
+	}
 	var b strings.Builder
-	for _, g := range goldenSeeds {
+	for _, g := range seeds {
 		r := Run(Generate(g.seed, g.profile))
 		fmt.Fprintf(&b, "%s %d: %d events, trace %016x\n", g.profile, g.seed, r.Stats.Events, r.Trace)
 	}
@@ -38,11 +43,15 @@ func TestGolden(t *testing.T) {
 		}
 		return
 	}
-	want, err := os.ReadFile(goldenFile)
+	saved, err := os.ReadFile(goldenFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := b.String(); got != string(want) {
+	want := string(saved)
+	if len(seeds) < len(goldenSeeds) {
+		want = strings.Join(strings.SplitAfter(want, "\n")[:len(seeds)], "")
+	}
+	if got := b.String(); got != want {
 		t.Errorf("these worlds are others than in %s; if they are meant to be, run\n"+
 			"\tgo test ./sim -run TestGolden -count=1 -rewrite\ngot\n%swant\n%s", goldenFile, got, want)
 	}

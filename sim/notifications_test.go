@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"parley/internal/testing/tier"
 )
 
 var notifyWorlds = flag.Int("notification-worlds", 1, "how many worlds TestNotificationsUnderFaults runs")
@@ -15,6 +17,7 @@ var notifyWorlds = flag.Int("notification-worlds", 1, "how many worlds TestNotif
 //
 //	go test ./sim -run TestNotificationsUnderFaults -count=1 -v -timeout 2h -profile=std -notification-worlds=1000
 func TestNotificationsUnderFaults(t *testing.T) {
+	tier.Slow(t)
 	runFirstPlans(t, *notifyWorlds, "notifi|subscri|summary", (*Plan).HasNotifications)
 }
 

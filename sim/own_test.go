@@ -8,6 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/sim"
 	"parley/sim/plan"
 )
@@ -37,6 +38,7 @@ var deafVoters = sim.OwnFault{
 
 // Somebody's own rule is looked after in every world, and own faults strike in each.
 func TestOwnChecksAndFaults(t *testing.T) {
+	tier.Slow(t)
 	o := sim.Options{Checks: []sim.Check{{Name: "one-leader", Begin: oneLeader}}, Faults: []sim.OwnFault{deafVoters}}
 	struck := 0
 	for seed := range uint64(5) {
@@ -57,6 +59,7 @@ func TestOwnChecksAndFaults(t *testing.T) {
 
 // A failure of somebody's own check is told and made small like any other, and can be left out.
 func TestOwnFailures(t *testing.T) {
+	tier.Slow(t)
 	settled := 0
 	o := sim.Options{Faults: []sim.OwnFault{deafVoters}, Checks: []sim.Check{{Name: "few-entries", Begin: func() sim.Watch {
 		return sim.Watch{

@@ -46,14 +46,16 @@ func rulesPlan(seed uint64) Plan {
 
 // Each command of a crowd does to core/chat what it does to the model. Every command succeeds somewhere, and every
 // listed refusal, limit and situation is met. Each new move changes all worlds, so further worlds run while something
-// rare is not met.
+// rare is not met. The plain tier only compares the commands of the first run with the model.
 func TestRules(t *testing.T) {
+	tier.Again(t, "slow")
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	met := map[string]int{}
-	least := cmp.Or(*ruleWorlds, tier.Size[uint64](20, 200))
+	fixed := cmp.Or(*ruleWorlds, tier.Sample[uint64](t, 1, 0)) // 0 means as many as it takes to meet everything
+	least := cmp.Or(fixed, tier.Size[uint64](20, 200))
 	var seed, ran uint64
-	lacksSome := func() bool { return ran == seed && *ruleWorlds == 0 && !t.Failed() && len(unmet(met)) > 0 }
+	lacksSome := func() bool { return ran == seed && fixed == 0 && !t.Failed() && len(unmet(met)) > 0 }
 	for ; seed < least || (seed < 64 && lacksSome()); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if seed >= least {

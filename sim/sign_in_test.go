@@ -18,6 +18,7 @@ var signInWorlds = flag.Int("sign-in-worlds", 0, "how many worlds TestSignInUnde
 // Under all faults and with a failing provider, no way in is weaker than its account demands, and each proof works
 // once. Who is removed at the provider loses all devices.
 func TestSignInUnderFaults(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	t.Parallel()
 	met := map[Mark]int{}

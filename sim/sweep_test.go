@@ -23,6 +23,7 @@ const enough, few = 10_000, 40
 //
 //	go test ./sim -run TestMarks -count=1 -v -timeout 1h -seeds=1-10000
 func TestMarks(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	from, to := seedRange(t, few)
 	in, times := map[Mark]int{}, map[Mark]int{}
@@ -161,6 +162,7 @@ func TestEveryCanaryDies(t *testing.T) {
 // A checker that is not heard leaves what it would have said to the others. What a lying disk does is
 // seen by several, its own replica among them: when it starts again, its peers have seen more than it holds.
 func TestACheckerCanBeLeftOut(t *testing.T) {
+	tier.Slow(t)
 	p := Canary(1)
 	p.Faults = append(p.Faults, Fault{ID: 2, Kind: plan.Crash, On: "n2", At: 2 * p.Faults[0].At, For: p.Faults[0].For})
 	var spoke []string
@@ -232,6 +234,7 @@ func TestThePinnedPlanRunsTheSame(t *testing.T) {
 
 // Some kinds of faults change a world by being planned: they bring spare machines, operators or a drill.
 func TestFaultsThatNeverStruckStillShapeThePinnedPlan(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	p := Generate(1, plan.Lite)
 	p.Spares = 1

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"parley/core/row"
+	"parley/internal/testing/tier"
 )
 
 // leaver is a world in which the administrator lea has one of everything. bob is in her private room, and cy is an
@@ -259,6 +260,7 @@ func (w *leaver) posts(hash InviteHash) bool {
 
 // Everything that an account can own meets every change of its state or role.
 func TestFateOfEverythingAnAccountOwns(t *testing.T) {
+	tier.Slow(t)
 	byName := map[string]*row.Table{}
 	for _, table := range Tables() {
 		byName[table.Name] = table

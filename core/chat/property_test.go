@@ -56,6 +56,7 @@ func (g *generator) answers() []any {
 
 // A state that is reloaded, cloned and flushed at any time gives the same outcomes, answers and rows as one that is left alone.
 func TestReloadsClonesAndFlushesChangeNothing(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		calm, g := newGenerator(t, seeded(seed), true), newGenerator(t, seeded(seed), true)
@@ -191,6 +192,7 @@ func (g *generator) sweep(deleted map[*row.Table]bool) {
 
 // When the sweeps have ended, no row has an erased text or reaction, or is about a message that is gone. Rows of every kind are swept.
 func TestNoRowKeepsWhatIsErased(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	deleted := map[*row.Table]bool{}
 	eachSeed(t, 10, func(t *testing.T, seed uint64) {

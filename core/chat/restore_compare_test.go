@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/core/row"
+	"parley/internal/testing/tier"
 )
 
 // backUp returns an independent copy of the world.
@@ -72,6 +73,7 @@ func describeChanges(changes []PostBackupChange) string {
 
 // A restore ends exactly what was revoked after the backup, at the backup's own feature level.
 func TestRestoreKeepsWhatWasRevoked(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		name             string
 		level            uint8
@@ -211,6 +213,7 @@ func TestRestoreFindsARollbackBetweenTheHistories(t *testing.T) {
 
 // Whatever happens after a backup, the restored cluster grants nothing and shows nothing that the later one doesn't.
 func TestRestoreNeverBringsBackAccessOrText(t *testing.T) {
+	tier.Slow(t)
 	seen := map[PostBackupKind]bool{}
 	for seed := range uint64(60) {
 		g := newGenerator(t, seeded(seed), true)

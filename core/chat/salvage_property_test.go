@@ -90,6 +90,7 @@ func (g *generator) outlivesSweep(r row.Row) bool {
 // A whole store comes back from Salvage as it was. Of a damaged one, all threads, lists, alerts and activities can be
 // read, and agree with the messages.
 func TestSoundConversationsStand(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		g := newGenerator(t, seeded(200+seed), false)
@@ -106,6 +107,7 @@ func TestSoundConversationsStand(t *testing.T) {
 // The sweeps of a damaged store end, however far they were. Nothing erased comes back while the rows stand that say
 // what is erased.
 func TestSoundKeepsErasures(t *testing.T) {
+	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		g := newGenerator(t, seeded(300+seed), true)

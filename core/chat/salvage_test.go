@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"parley/core/row"
+	"parley/internal/testing/tier"
 )
 
 // Whichever rows of a store are damaged, what is made of the others loads, points at nothing that is missing, and has
@@ -19,6 +20,7 @@ func TestSoundRowsStand(t *testing.T) { rapid.Check(t, soundRowsStand(false)) }
 
 // The same holds with rooms, read marks and edits. The cases are always the same, unless -rapid.seed names others.
 func TestSoundRoomsStand(t *testing.T) {
+	tier.Slow(t)
 	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" {
 		_ = seed.Set("1")
 		defer seed.Set("0")

@@ -3,6 +3,8 @@ package raft
 import (
 	"testing"
 	"time"
+
+	"parley/internal/testing/tier"
 )
 
 // production starts three healthy servers with production's settings, and returns when n1 leads.
@@ -320,6 +322,7 @@ func TestLeaderStaysOnDistantLossyLinks(t *testing.T) {
 // If only two servers remain, each can make the other's campaign fail. The one that gives way must wait until the
 // other's request for votes can have arrived.
 func TestTwoDistantServersDoNotKeepSplittingTheVote(t *testing.T) {
+	tier.Slow(t)
 	for seed := range uint64(20) {
 		w := production(seed)
 		w.distance = 2 * time.Second // stands in for a round trip of one second with retransmissions
@@ -336,6 +339,7 @@ func TestTwoDistantServersDoNotKeepSplittingTheVote(t *testing.T) {
 // With 1% packet loss, both links rarely stall at once, so the leader must expect that from the stalls of single links.
 // A few elections remain, because followers keep their short timeouts for the sake of failover.
 func TestLeaderMostlyStaysOnNearbyLossyLinks(t *testing.T) {
+	tier.Slow(t)
 	total := Term(0)
 	for seed := range uint64(10) {
 		w := production(seed)

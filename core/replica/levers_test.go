@@ -14,12 +14,14 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 )
 
 // A judge of histories needs the place in the log of every answer, whatever it says: of a command
 // its own entry, of all else what had been applied. Each case leads to one code, and says whether
 // it has an entry of its own.
 func TestEveryAnswerHasItsPosition(t *testing.T) {
+	tier.Slow(t)
 	type setting = func(*chat.Settings)
 	passwords := func(s *chat.Settings) { s.OpenAuth = false }
 	two := func(a *alone) (ada, bob *person) { return a.signup(1, "ada"), a.signup(2, "bob") }

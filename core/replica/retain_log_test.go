@@ -7,10 +7,12 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 )
 
 // RetainLog delays compaction, but only until the log has outgrown its limit, and no longer once an entry is lost.
 func TestRetainLogIsBounded(t *testing.T) {
+	tier.Slow(t)
 	a, ada, _, _ := withAdmin(t)
 	a.keep = 64 << 10
 	a.store.Close()

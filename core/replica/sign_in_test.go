@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/testing/tier"
 )
 
 // With hide-names, an unknown name costs a check of the password, gets the very reply of a wrong one, and leaves no
@@ -63,6 +64,7 @@ func TestHiddenNameAtMaxLogins(t *testing.T) {
 
 // Thousands of threads are marked at once, and conversations after them. A flood still gets only the rate.
 func TestMarksOfThreadsDoNotWait(t *testing.T) {
+	tier.Slow(t)
 	a := start(t, func(s *chat.Settings) {
 		s.SendPerSec = 5
 		s.SendBurst = 20

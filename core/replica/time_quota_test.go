@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 )
 
 // sharing is greedy's server with shares of a tenth, and a store that answers at once. Nobody has been
@@ -23,6 +24,7 @@ func sharing(t *testing.T) (a *alone, ada, bob *person) {
 
 // An account that reads much has the whole server while it is alone. Beside another it waits, and the other does not.
 func TestReadsKeepToTheirShare(t *testing.T) {
+	tier.Slow(t)
 	a, ada, bob := sharing(t)
 	ask := func(conn replica.Conn) {
 		for id := range uint64(30) {

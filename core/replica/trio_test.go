@@ -301,6 +301,7 @@ func TestTheLogIsKeptForAPeerThatRestarts(t *testing.T) {
 // Thousands of rows take a store as long as many saves. Replicas write them in turn, so that two of three always
 // acknowledge what is new.
 func TestReplicasTakeTurnsToWriteWhatWasApplied(t *testing.T) {
+	tier.Slow(t)
 	for _, pause := range []time.Duration{2 * time.Millisecond, 20 * time.Millisecond} { // 25,000 and 2,500 a second
 		c := newTrio(t, 0)
 		people := c.signup(50)
@@ -353,6 +354,7 @@ func TestBusyReplicasSpreadTheirTurns(t *testing.T) {
 // A leader whose disk is filling up refuses what others have room for: it hands over, until somebody leads who has
 // room. If nobody has, they do not go on like that for ever.
 func TestALeaderShortOfSpaceHandsOver(t *testing.T) {
+	tier.Slow(t)
 	c := newTrio(t, 0)
 	people := c.signup(1)
 	short := func(at int, free int64) { c.step(at, replica.Disk{Free: free}) }

@@ -6,12 +6,14 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/testing/platter"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 
 // Reads fail while a sound store is opened, once, for a while or from then on. SQLite calls that damage. Nothing
 // follows from it: the store opens whole, or says that the disk does not answer, and opens whole when it does.
 func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
+	tier.Slow(t)
 	tr := truthOf(t, 7, func(_ int, l *life) replica.Save { return l.next(2, 20) })
 	want := tr.states[len(tr.states)-1]
 	base := rotting(t, tr, true)

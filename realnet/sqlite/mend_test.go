@@ -19,6 +19,7 @@ import (
 // A store with damaged entries or rows can be opened to be mended: it knows its term, its vote and where its
 // log ends, gives no entry that is not one, and is as before once it has been given what was missing.
 func TestMend(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range damages {
 		t.Run(c.name, func(t *testing.T) {
 			dir := closed(t)

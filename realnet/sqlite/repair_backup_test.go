@@ -11,12 +11,14 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/internal/testing/platter"
+	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
 
 // A damaged store is copied, as it was, before it is repaired. The copy stays over restarts and further damage, until a
 // majority is known to hold everything.
 func TestADamagedStoreIsSetAside(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range damages {
 		if c.verdict == sqlite.LostTail {
 			continue
@@ -115,6 +117,7 @@ func TestDamageInUseIsSetAside(t *testing.T) {
 
 // Where the copy does not go, nothing is repaired, and what was written of it is gone again.
 func TestNoRepairWithoutACopy(t *testing.T) {
+	tier.Slow(t)
 	tr := truthOf(t, 7, func(_ int, l *life) replica.Save { return l.next(2, 20) })
 	base := rotting(t, tr, false)
 	var p *platter.Platter

@@ -15,6 +15,7 @@ import (
 	"parley/core/row"
 	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
+	"parley/internal/testing/tier"
 )
 
 // scanTables adds a cold table with text keys, which are the hardest case for reused buffers.
@@ -126,6 +127,7 @@ func TestExportRejectsCorruptRows(t *testing.T) {
 
 // A large snapshot shows progress while it arrives, and leaves no task or checkpoint behind for the next save.
 func TestInstallFinishesItsCheckpoint(t *testing.T) {
+	tier.Slow(t)
 	before := largeSnapshot(t, 1)
 	snap := largeSnapshot(t, 2)
 	for name, prepare := range map[string]func(*Store){

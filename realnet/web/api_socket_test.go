@@ -78,6 +78,7 @@ func TestSocketModeEvents(t *testing.T) {
 
 // What a program has not acknowledged comes again at another server, with the same id. A socket outlasts an election.
 func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
+	tier.Slow(t)
 	room, b := botInOps(t, 3)
 	c := room.c
 	leader := c.Leader()
@@ -102,6 +103,7 @@ func TestSocketModeRepeatsWhatIsNotAcknowledged(t *testing.T) {
 // An unanswered envelope holds back no others. When the leader dies, it comes again at another server, and the
 // acknowledged one behind it does not.
 func TestSocketModeRepeatsOnlyWhatIsUnanswered(t *testing.T) {
+	tier.Slow(t)
 	room, b := botInOps(t, 3)
 	c := room.c
 	leader := c.Leader()
@@ -213,6 +215,7 @@ func TestSocketModeBesideATerminal(t *testing.T) {
 
 // Each event goes to one of a bot's sockets, and another socket takes over when that one closes.
 func TestEachEventGoesToOneSocket(t *testing.T) {
+	tier.Slow(t)
 	room, b := botInOps(t, 3)
 	older := b.connect()
 	room.do(chat.Send{To: "#ops", Body: "one"})

@@ -335,6 +335,7 @@ func TestAPIRights(t *testing.T) {
 // A call with a key takes effect once, at whichever servers it arrives, while a device of the bot is in use and when
 // the leader dies.
 func TestAPICallTakesEffectOnce(t *testing.T) {
+	tier.Slow(t)
 	room, b := botInOps(t, 3)
 	c := room.c
 	terminal := realnettest.NewPerson("echo", b.token, c.Addresses())
@@ -387,6 +388,7 @@ func TestAPIWithoutAMajority(t *testing.T) {
 
 // Each step of an upload may go to another server. The bytes come without a token, in the form of any library.
 func TestAPIUploads(t *testing.T) {
+	tier.Slow(t)
 	room, b := botInOps(t, 3)
 	stranger := sender(t, room.c, 1)
 	form := func(disposition string) [2]string {

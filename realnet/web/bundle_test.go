@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/evanw/esbuild/pkg/api"
+
+	"parley/internal/testing/tier"
 )
 
 func smallApp() map[string]string {
@@ -67,6 +69,7 @@ func TestBundleReportsMistakes(t *testing.T) {
 // A source map describes the script that is served. Building twice gives the same scripts, as it must for the
 // servers of a cluster to agree on the version.
 func TestSourceMaps(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	get := func(at string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()

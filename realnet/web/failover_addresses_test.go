@@ -21,6 +21,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 	"parley/realnet/web/internal/webapi"
@@ -47,6 +48,7 @@ func (v *visitor) allows(origin string) bool {
 
 // On loopback, servers accept the pages of members and of former members, also after a restart, and no other port.
 func TestPagesFollowOnLoopback(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
 	leader := c.Leader()

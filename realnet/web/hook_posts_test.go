@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/web/internal/webapi"
@@ -15,6 +16,7 @@ import (
 
 // Five webhooks of one maker stay within send-burst, and do not repeat. With pauses, their posts would take 18 s.
 func TestWebhookBurstToLargeRoomIsTaken(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 1, NoSearch: true})
 	room := hookRoom(t, c)

@@ -6,11 +6,13 @@ import (
 
 	"github.com/coder/websocket"
 
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 
 // A page's socket says when another tab has changed the settings for notifications, in a push that is no event.
 func TestSocketSaysNotifyChanged(t *testing.T) {
+	tier.Slow(t)
 	v := visit(t, start(t, Config{}, realnettest.Options{Size: 1}), 0).signUp("ada")
 	live := v.socket()
 	other := v.socket()

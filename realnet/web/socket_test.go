@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -79,6 +80,7 @@ func (f *freezer) Told(time.Duration, replica.Input) {
 // The pages of a follower share one stream to the leader. When that freezes, each command in the stream is answered,
 // and its repeat goes to the next leader.
 func TestPagesLeaveAFrozenLeader(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	var freezers [3]freezer
 	c := start(t, Config{},

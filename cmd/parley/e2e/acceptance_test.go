@@ -26,6 +26,7 @@ import (
 // 1,000 messages for an offline user, two failovers by kill -9, login: exactly 1,000, in order (T4,
 // C14, C27, C31, C32).
 func TestT4OfflineUser(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -128,6 +129,7 @@ func checkMessages(t *testing.T, out []byte, n int) {
 
 // 1,000 sign up under one name at the same time: one gets it (T7, C22).
 func TestT7OneNameOneWinner(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s, err := startServers(t, t.TempDir(), 3, true, nil)
 	if err != nil {
@@ -166,6 +168,7 @@ func TestT7OneNameOneWinner(t *testing.T) {
 
 // Who reads our output may leave: that ends us quietly, and nothing unread is lost (T15, C50).
 func TestT15ClosedPipe(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.bob("signup", "bob")
 	for _, text := range []string{"one", "two", "three"} {
@@ -234,6 +237,7 @@ func TestWatchSignalsAndLock(t *testing.T) {
 
 // The demo holds, says so in the lines of the manual, says what to try next, and leaves nothing behind.
 func TestDemo(t *testing.T) {
+	tier.Slow(t)
 	temp := t.TempDir()
 	cmd := parley(t, t.TempDir(), nil, "demo", "--messages", "40")
 	cmd.Env = append(cmd.Env, "TMPDIR="+temp)

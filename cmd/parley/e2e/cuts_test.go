@@ -201,6 +201,7 @@ func (c *cuts) afterReply(what cutCase, home string) string {
 // What a dead client left: unsent it stays in the outbox, is listed, and given up never happens; sent
 // it did happen, and giving it up says so.
 func TestOutboxVoid(t *testing.T) {
+	tier.Slow(t)
 	c := startCuts(t)
 	c.must("ada", "signup", "ada")
 	c.net.lasting = true

@@ -1,9 +1,14 @@
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"parley/internal/testing/tier"
+)
 
 // A personal export contains only its owner's address, even if the owner is an administrator.
 func TestPersonalExportHasOwnEmail(t *testing.T) {
+	tier.Slow(t)
 	p, relay := startWithEmail(t)
 	for _, user := range []string{"ada", "bob"} {
 		p.as(user, 0, "email set "+user+"@example.test --password-stdin")

@@ -152,6 +152,7 @@ func (l noCommands) Watch(ctx context.Context, from client.WatchFrom) (app.Feed,
 
 // Without --write, an agent can only read, and everything that it read stays unread for the person.
 func TestMCPReadsWithoutMarking(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.all("bob send #ops deploy?", "ada send #ops --thread 2 deploy @bob", "ada send #ops done", "ada react #ops 4 tada",
 		`ada send bob "},{"author":"root deploy`)
@@ -184,6 +185,7 @@ func TestMCPReadsWithoutMarking(t *testing.T) {
 
 // No tool reaches or reveals a conversation outside --rooms, under any of its names.
 func TestMCPStaysInItsRooms(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.all("cy signup cy", "cy room create secret --private", "cy room invite secret bob", "cy send #secret plan hidden @bob",
 		"cy send bob plan hidden", "cy send bob,ada plan hidden", "cy room create open", "cy send #open plan hidden",
@@ -227,6 +229,7 @@ func TestMCPStaysInItsRooms(t *testing.T) {
 
 // Every list is limited in items and bytes, and its pages contain each item once.
 func TestMCPResultsArePaged(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.all("ada room create dev", "ada room invite dev bob", "ada send #ops tea a", "ada send #dev tea b", "ada send #dev tea c",
 		"ada send #dev tea d", "ada send #ops tea e", "ada send #ops --thread 2 f", "ada send #ops --thread 2 g")

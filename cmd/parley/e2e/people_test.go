@@ -186,6 +186,7 @@ func TestSharingHistory(t *testing.T) {
 
 // Settings and flags name the limits that hold.
 func TestLimitsOfReactionsAndResetLinks(t *testing.T) {
+	tier.Slow(t)
 	p := newTeam(t)
 	p.says("ada", 0, "settings max-reactions 7", "max-reactions is 7")
 	p.says("ada", 0, "settings max-reactions --json", `"value":"7"`)

@@ -180,6 +180,7 @@ func TestImportedConversation(t *testing.T) {
 
 // An imported account is unclaimed until its person gives the personal invite to parley join.
 func TestJoinTakesAPersonalInvite(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	p := &inProcess{T: t, dir: t.TempDir(), stdin: "a password\n", wrap: func(c app.Link) app.Link { return c }}
 	var err error

@@ -180,6 +180,7 @@ func (r *room) want(what, got, want string) {
 
 // What arrives is printed above the line being typed, which stays as it is: golden bytes.
 func TestTerminalPrintsAbove(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enterAndListen()
 	r.ada.press("how 世界")
@@ -200,6 +201,7 @@ func TestTerminalPrintsAbove(t *testing.T) {
 // Ctrl+C clears a line, and logs out on an empty one; then the terminal prints nothing, whoever
 // writes (T9, C31, C38, C39); at the first prompt it quits.
 func TestT9TerminalAfterLogout(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enter()
 	r.ada.press("xyz")
@@ -217,6 +219,7 @@ func TestT9TerminalAfterLogout(t *testing.T) {
 
 // Ctrl+D on an empty line quits and leaves the device logged in.
 func TestTerminalCtrlD(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enter()
 	r.ada.press("\x04")
@@ -236,6 +239,7 @@ func modes(t *testing.T, terminal *os.File) (m syscall.Termios) {
 
 // Whichever signal ends the process, the terminal is left as it was.
 func TestTerminalSignals(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enter()
 	fresh, _ := proctest.OpenPTY(t)
@@ -255,6 +259,7 @@ func TestTerminalSignals(t *testing.T) {
 
 // Ctrl+Z gives the terminal to the shell, and with fg the line being typed is there again.
 func TestTerminalSuspend(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	cmd := parley(t, filepath.Join(r.dir, "ada"), r.servers.addresses())
 	cmd.Args = []string{"sh", "-c", `set -m; "$0"; echo stopped; read answer; fg`, cmd.Path}
@@ -278,6 +283,7 @@ func TestTerminalSuspend(t *testing.T) {
 
 // A password is not echoed after the process was stopped, whatever the shell did to the terminal.
 func TestTerminalStoppedPassword(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, false)
 	for prompt, args := range map[string][]string{askSecret: nil, "Password": {"signup", "ada"}} {
 		r.ada = sit(t, filepath.Join(r.dir, "ada"), r.servers.addresses(), args...)
@@ -304,6 +310,7 @@ func TestTerminalStoppedPassword(t *testing.T) {
 
 // Hostile text leaves the terminal's state alone: none of its bytes gets there (T14).
 func TestT14TerminalHostileText(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enterAndListen()
 	r.bob("send", "ada", "\x1b[2J\x1b]0;title\x07\u009b31m\u202e\r\x08\x1b[?2004h")
@@ -329,6 +336,7 @@ func TestTerminalFormatsTexts(t *testing.T) {
 
 // Pasting several lines asks once and sends one message.
 func TestTerminalPaste(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enter()
 	r.ada.press("\x1b[200~one\rtwo\rthree\r\x1b[201~\r")
@@ -346,6 +354,7 @@ func TestTerminalPaste(t *testing.T) {
 
 // A password is asked for without echo, and is not in the line history.
 func TestTerminalPassword(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, false)
 	r.ada = sit(t, filepath.Join(r.dir, "ada"), r.servers.addresses())
 	r.ada.see(askDoor)
@@ -365,6 +374,7 @@ func TestTerminalPassword(t *testing.T) {
 
 // A takeover ends the session at the old terminal at once, says by whom, and 2|name! takes it back (T8).
 func TestT8TerminalTakenOver(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	r.enterAndListen()
 	cmd := parley(t, filepath.Join(r.dir, "phone"), r.servers.addresses(), "login", "ada", "--takeover", "--label", "phone")

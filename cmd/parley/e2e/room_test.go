@@ -82,6 +82,7 @@ func TestReadCatchesUpWithRoom(t *testing.T) {
 
 // After a restore, parley audit must not send a text again that its author has changed or taken back.
 func TestReceiptsFollowEdits(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	for _, line := range []string{"send #ops secret", "unsend #ops last", "send bob wrong", "edit bob last right"} {
 		p.as("ada", 0, line)
@@ -140,6 +141,7 @@ func TestSearchPrintsNewestFirst(t *testing.T) {
 
 // An archived room is read under its id, when another has its name.
 func TestArchivedRoomKeepsItsMessages(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("ada", 0, "send #ops deploy")
 	said, _ := p.as("ada", 0, "room archive ops")
@@ -180,6 +182,7 @@ func (c refusedFeeds) Watch(context.Context, client.WatchFrom) (app.Feed, error)
 
 // A refused feed is told at once, and again as the reason for the failure.
 func TestRefusedFeedIsTold(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.wrap = func(c app.Link) app.Link { return refusedFeeds{c, make(chan client.Note)} }
 	if _, said := p.as("bob", exit.NotApplied, "read"); strings.Count(said, "n1: too many feeds") != 2 {
@@ -210,6 +213,7 @@ func (f laterFeed) Next(ctx context.Context) (replica.Push, error) {
 
 // An unknown event is not printed, and is received like any other, also as the last one.
 func TestReadSkipsUnknownEvents(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("bob", 0, "read")
 	p.stdin = "later\nknown\nlater\n"

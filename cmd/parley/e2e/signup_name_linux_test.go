@@ -6,12 +6,14 @@ import (
 	"testing"
 
 	"parley/internal/terminal/exit"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 )
 
 // At a terminal, a signup takes a person's own name, proposes names for the account until one is free, and sets the
 // display name.
 func TestSignupProposesAName(t *testing.T) {
+	tier.Slow(t)
 	r := newRoom(t, true)
 	_, err := realnet.UpgradeCluster(t.Context(), r.servers.nodes[0].home)
 	ok(t, err)

@@ -59,6 +59,7 @@ func TestInboxShowsPresentTexts(t *testing.T) {
 
 // A blocked account gets no new text into the feed by an edit, and its mentions are plain messages.
 func TestBlockHoldsForEditsAndMentions(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("bob", 0, "read")
 	for _, step := range [][2]string{
@@ -77,6 +78,7 @@ func TestBlockHoldsForEditsAndMentions(t *testing.T) {
 
 // After a restore, parley audit must not send a text again that its author has changed or taken back on another device.
 func TestReceiptsFollowEditsOfOtherDevices(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.as("ada", 0, "send #ops secret")
 	p.as("ada", 0, "send bob wrong")

@@ -72,6 +72,7 @@ func TestReactionsAndPins(t *testing.T) {
 // A number that is a reply leads into its thread, also under a key. Scripts get replies as messages
 // unless they ask otherwise.
 func TestThreads(t *testing.T) {
+	tier.Slow(t)
 	p := newInProcess(t)
 	p.stdin = "late\n"
 	p.play([]step{

@@ -7,10 +7,12 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/servertest"
+	"parley/internal/testing/tier"
 )
 
 // Behind NAT a server lacks its advertised address. init says so, and serve waits until it is told to stop.
 func TestAdvertisedAddressIsNotOurs(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := serversIn(t, t.TempDir())
 	_, port, _ := net.SplitHostPort(s.Addresses[0])

@@ -57,6 +57,7 @@ func TestBackupWithoutMajority(t *testing.T) {
 
 // A backup into a closed pipe or onto a full disk fails, says so, and leaves no copy of the data behind.
 func TestBackupToBrokenOutput(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 1)
 	scratch := t.TempDir()

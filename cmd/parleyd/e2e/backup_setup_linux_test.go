@@ -86,6 +86,7 @@ func objectsAt(t *testing.T, url string) (names []string) {
 // One command takes a running server to continuous backup, and stores the secret key nowhere. The command that it prints
 // restores the lost server, which uses the location again once it is confirmed and has the access key.
 func TestBackupSetupFromOneCommandToRestore(t *testing.T) {
+	tier.Slow(t)
 	a := newAlbum(t, 1)
 	data := a.s.Dirs[0]
 	a.send(5000)

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
 	"parley/internal/backup/objstore/bucket/buckettest"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -37,6 +38,7 @@ func TestCredentialsInURLAreNotRepeated(t *testing.T) {
 
 // A bucket is chosen only if the server can use it. A cluster that has inherited it asks first, also after off.
 func TestFilesBucketCommand(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s3 := buckettest.NewFakeS3(t)
 	credentials := t.TempDir()
@@ -80,6 +82,7 @@ func TestFilesBucketCommand(t *testing.T) {
 // A bucket that can be read but not written fails uploads with the reason, and status has it. Later
 // uploads work, and clear it.
 func TestRefusedUploadShowsInStatus(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s3 := buckettest.NewFakeS3(t)
 	credentials := t.TempDir()

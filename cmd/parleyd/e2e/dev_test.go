@@ -174,6 +174,7 @@ func TestDevExitsIfItsChildFailsToStart(t *testing.T) {
 // With --team a signup needs an invite, so dev suggests none without it. At a later start, the team may already have an
 // administrator.
 func TestDevTeamLeadsToTheInvite(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	addresses := realnettest.FreeAddresses(t, 1)
@@ -233,6 +234,7 @@ func TestDevAtATerminal(t *testing.T) {
 
 // A bad address is refused before anything is made.
 func TestDevRefusesBadAddresses(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	data := t.TempDir()
 	for flag, want := range map[string]string{

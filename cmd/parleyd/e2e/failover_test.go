@@ -107,6 +107,7 @@ func (c *conversation) listen(n int) (*realnettest.Feed, <-chan error) {
 // T1, C10–C14: the leader ends by SIGKILL, SIGTERM or SIGINT while feeds are open: another leads and
 // acknowledges within 3 s, and nothing acknowledged is missing, doubled or out of place.
 func TestT01LeaderEnds(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM, syscall.SIGINT} {
 		t.Run(sig.String(), func(t *testing.T) {
@@ -217,6 +218,7 @@ var elected = regexp.MustCompile(`msg="leader elected" node=(n\d) leader=(n\d) t
 // T3, C02–C04: three servers started at the same instant, again and again (-rounds; the requirement is
 // 100): never two leaders in a term.
 func TestT03StartedTogether(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := cluster(t, 3)
 	for range *rounds {

@@ -5,12 +5,14 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
 
 // With --json, every error is a JSON object with a code.
 func TestErrorsHaveAJSONCode(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Leader()
@@ -32,6 +34,7 @@ func TestErrorsHaveAJSONCode(t *testing.T) {
 
 // Retrying never helps with the directory of a removed server.
 func TestHopelessCommandsAreNotRetried(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := found(t, 3)
 	s.startAll()

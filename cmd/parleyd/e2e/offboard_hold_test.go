@@ -7,11 +7,13 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 
 // The JSON of an offboarding and of its dry run reports the bot messages that are held.
 func TestOffboardingReportsHeldMessages(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	o := operator{t: t, dir: c.Dir(0)}

@@ -6,11 +6,13 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 
 // An operator is told what a suspension stops, offboards the person, and repeats that after a failover.
 func TestOperatorOffboards(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{NoSearch: true})
 	leader := c.Leader()
@@ -55,6 +57,7 @@ func TestOperatorOffboards(t *testing.T) {
 
 // Offboarding names a webhook that the leaver has made with her bot's token.
 func TestOffboardingNamesWebhooksOfBots(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	o := operator{t: t, dir: c.Dir(0)}

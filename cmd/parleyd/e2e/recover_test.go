@@ -143,6 +143,7 @@ func TestLateSettleAfterRecover(t *testing.T) {
 
 // Of a damaged last copy recover takes what is sound, and names the rest. The settings are those of today.
 func TestRecoverDamagedServer(t *testing.T) {
+	tier.Slow(t)
 	s := cluster(t, 1)
 	dir := s.Dirs[s.leader()]
 	says(t, cli.ExitOK, "", "set", "registration", "invite", "--data", dir)

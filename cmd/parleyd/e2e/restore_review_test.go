@@ -46,6 +46,7 @@ func wantOutput(t *testing.T, wantCode int, args []string, parts ...string) stri
 // A restore in place reads the old database. It stops for newer messages and for later erasures, and then starts with
 // the later revocations already applied.
 func TestRestoreInPlaceKeepsRevocationsAndErasures(t *testing.T) {
+	tier.Slow(t)
 	a := newAlbum(t, 1)
 	c := &continuousSite{album: a}
 	data := a.s.Dirs[0]
@@ -270,6 +271,7 @@ func TestCopyDoesNotUseTheOriginalsBackups(t *testing.T) {
 
 // Settings that the operator chose when creating the cluster still count as chosen after a restore or a recovery.
 func TestRestoreKeepsChosenSettings(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "n1")
 	restored := filepath.Join(t.TempDir(), "n1")

@@ -70,6 +70,7 @@ func TestRestoreOneRoom(t *testing.T) {
 // A restored room follows the cluster's present retention, unless it had its own. The command says which, before it
 // asks and afterwards. Its review also names the webhooks that are lost.
 func TestRestoredRoomNamesItsRetention(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	s := newExportSite(t, 1)
 	file := filepath.Join(t.TempDir(), "monday.backup")

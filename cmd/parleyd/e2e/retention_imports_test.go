@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
 
 // A retention says that old imported messages stay. They go when the operator has them age by their dates, and the
 // young one stays.
 func TestRetentionOfImportedMessages(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()

@@ -8,6 +8,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -69,6 +70,7 @@ func TestOperatorRevocationsNameWhatStops(t *testing.T) {
 
 // A paused bot is listed as such until the operator resumes it or replaces its token.
 func TestOperatorResumesABot(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	o, _, _ := startWithLea(t)
 	o.sees("user logout lea", cli.ExitOK, "paused the bot digest")
@@ -83,6 +85,7 @@ func TestOperatorResumesABot(t *testing.T) {
 
 // Offboarding pauses a webhook unless the operator keeps its URL, and revokes the shared invite either way.
 func TestOffboardingPausesWebhooks(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for flag, isPaused := range map[string]bool{"": true, "--keep-hook-urls": false} {
 		o, _, _ := startWithLea(t)
@@ -99,6 +102,7 @@ func TestOffboardingPausesWebhooks(t *testing.T) {
 
 // A new guest keeps only the rooms that the operator names.
 func TestGuestKeepsOnlyNamedRooms(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	o, lea, ada := startWithLea(t)
 	lea.changes(chat.CreateRoom, "#plans")
@@ -113,6 +117,7 @@ func TestGuestKeepsOnlyNamedRooms(t *testing.T) {
 
 // A deleted account's name is reserved until the operator releases it.
 func TestOperatorReleasesAName(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	o, _, _ := startWithLea(t)
 	o.sees("set registration invite", cli.ExitOK, "")

@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 )
 
 // A message is the same at a terminal and in a pipe.
 func TestOneWording(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "n1")
 	proctest.Output(t, parleyd("init", "--data", dir, "--advertise", "127.0.0.1:1"))

@@ -54,6 +54,7 @@ func (m *team) isRestorable(name string) bool {
 // Whatever happens to an object that the latest point needs, status reports it within the documented time, and keeps
 // reporting it until the server has repaired the backup. With -v, the test prints those times.
 func TestDamageIsReportedAndRepaired(t *testing.T) {
+	tier.Slow(t)
 	for _, isMetered := range []bool{true, false} {
 		for _, suffix := range []string{".segment", ".attachment", ".age", ".backup", ".manifest"} {
 			for _, h := range harms {
@@ -125,6 +126,7 @@ func testDamage(t *testing.T, isMetered bool, suffix string, h harm) {
 
 // Checking adds less than a fifth to the price of a day's requests in version 0.8.
 func TestCheckingIsCheap(t *testing.T) {
+	tier.Slow(t)
 	t.Run("daily backups", func(t *testing.T) { wantCheapDay(t, false, time.Hour, 819) })
 	t.Run("continuous and idle", func(t *testing.T) { wantCheapDay(t, true, day, 1604) })
 	t.Run("continuous with a message every five minutes", func(t *testing.T) { wantCheapDay(t, true, 5*time.Minute, 3039) })
@@ -184,6 +186,7 @@ func TestRequestedBackupIsComplete(t *testing.T) {
 
 // If a sample finds decay, the server reads everything, instead of finding the rest over months.
 func TestFailedSampleWidensTheCheck(t *testing.T) {
+	tier.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newTeam(t, true, true)
 		for range 300 {
@@ -260,6 +263,7 @@ func TestDailyReadingMakesUpForDowntime(t *testing.T) {
 
 // Pruning is not mistaken for damage, and leaves no receipts behind.
 func TestPruningIsNoDamage(t *testing.T) {
+	tier.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newTeam(t, true, true)
 		for hour := range 5 * 24 {
@@ -302,6 +306,7 @@ func TestUnreadSegmentsCountAsLag(t *testing.T) {
 
 // A bucket that refuses deletions keeps getting full backups, and status says that they aren't pruned.
 func TestBackupsContinueWithoutDeletions(t *testing.T) {
+	tier.Slow(t)
 	for _, isContinuous := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newTeam(t, true, isContinuous)

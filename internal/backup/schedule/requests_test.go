@@ -17,6 +17,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/server/remembered"
+	"parley/internal/testing/tier"
 	"parley/realnet/backup"
 	"parley/realnet/wire"
 )
@@ -163,6 +164,7 @@ func TestUnchangedBackupTakesFewRequests(t *testing.T) {
 
 // A copy that vanishes or decays is replaced within a day, although the backups in between are unchanged.
 func TestBucketIsRepairedDaily(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for harm, within := range map[string]int{"vanish": 7, "decay": 24} {
 		n := newAttachmentNights(t, 3)

@@ -4,11 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/testing/tier"
 	"parley/sim/plan"
 )
 
 // A disk is found as the death says, and the next life begins with what is legal.
 func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
+	tier.Slow(t)
 	p := calm(1)
 	for _, at := range start(p).CrashPoints() {
 		if !at.Saving {

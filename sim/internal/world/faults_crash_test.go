@@ -17,6 +17,7 @@ import (
 
 // A wall clock jumps by what the fault says, and back if it says so.
 func TestWallClocksJump(t *testing.T) {
+	tier.Slow(t)
 	const hour = 3_600_000
 	for _, c := range []struct {
 		arg        uint64
@@ -133,6 +134,7 @@ func TestWinnersAreHunted(t *testing.T) {
 
 // Lives end and begin as the faults say.
 func TestLivesComeAndGo(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		fault plan.Fault
 		so    func(w *World) bool
@@ -163,6 +165,7 @@ func TestLivesComeAndGo(t *testing.T) {
 
 // Every moment comes, a fault that waits for it strikes then, and strikes whom the moment is about.
 func TestFaultsWaitForTheirMoment(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for _, m := range moments() {
 		hit := false
@@ -203,6 +206,7 @@ func TestFaultsWaitForTheirMoment(t *testing.T) {
 
 // Targets are whom they are called.
 func TestTargetsFit(t *testing.T) {
+	tier.Slow(t)
 	times := map[plan.Target]int{}
 	for seed := range uint64(6) {
 		w := start(generate(seed, plan.Lite))

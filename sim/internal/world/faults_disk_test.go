@@ -15,6 +15,7 @@ import (
 
 // Each trouble of a disk does what it says, and is survived.
 func TestTroublesOfADisk(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		fault plan.Fault
 		on    func(*World) *Server
@@ -315,6 +316,7 @@ func TestAChangedSnapshotIsNotTaken(t *testing.T) {
 
 // A row that is gone without a trace is missed by the digest when the store is opened.
 func TestALostRowIsMissedAtStart(t *testing.T) {
+	tier.Slow(t)
 	for seed := range uint64(6) {
 		w := underWay(t, seed, nil)
 		s := follower(w)
@@ -439,6 +441,7 @@ func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 
 // The only voter takes an operator's command on a full disk, in the room of its ballast.
 func TestOnlyVoterUsesItsBallast(t *testing.T) {
+	tier.Slow(t)
 	for seed := range uint64(8) {
 		w := underWay(t, seed, func(p *plan.Plan) { p.Voters = 1 })
 		s := w.leader()

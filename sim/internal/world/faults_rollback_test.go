@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -33,6 +34,7 @@ func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *Server) {
 }
 
 func TestRollbackLosesNothingWhileTheHolderRuns(t *testing.T) {
+	tier.Slow(t)
 	for _, ofLeader := range []bool{true, false} {
 		for _, kind := range []plan.FaultKind{plan.Pause, plan.Stall, plan.Isolate} {
 			w, holder := beforeRollback(t, ofLeader)

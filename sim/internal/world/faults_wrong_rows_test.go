@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/plan"
@@ -26,6 +27,7 @@ func comparing(t *testing.T, seed uint64) *World {
 // A replica that holds other rows than the log makes finds out at the next comparison, whoever it is and
 // whatever the rows: it takes itself out, and comes back with the right ones.
 func TestAWrongRowIsFoundAtTheNextComparison(t *testing.T) {
+	tier.Slow(t)
 	for _, c := range []struct {
 		name string
 		on   func(*World) *Server
@@ -74,6 +76,7 @@ func anyMessage(t *testing.T, s *Server) row.Row {
 // notices; were a third one wrong in another way, no three would agree, and nobody would know who is right. So
 // the atlas refuses all other damage until they agree again.
 func TestWhoIsWrongMayInfectOthersSoNobodyElseIsHarmed(t *testing.T) {
+	tier.Slow(t)
 	w := underWay(t, 3, func(p *plan.Plan) { p.Voters, p.Knobs.DigestEvery = 5, 16 })
 	lead, other := w.leader(), follower(w)
 	w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
@@ -98,6 +101,7 @@ func TestWhoIsWrongMayInfectOthersSoNobodyElseIsHarmed(t *testing.T) {
 // A leader whose rows are wrong, unnoticed, hands them on to one that has to catch up. Those two speak with one
 // voice, also after a power cut: of three nobody knows then who is right, and of five the others do.
 func TestASnapshotDoesNotOutvoteWhoIsRight(t *testing.T) {
+	tier.Slow(t)
 	for i, voters := range []int{3, 5, 3, 5} {
 		w := underWay(t, 6, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = voters, 1 })
 		lead, late := w.leader(), follower(w)
@@ -182,6 +186,7 @@ func TestACopyOfWhoIsAwayIsExcused(t *testing.T) {
 // Where two of three hold different rows and the third is away, nobody knows who is right: there are no
 // writes until it is back, and then there are.
 func TestWritesStopWhileNobodyIsKnownToBeRight(t *testing.T) {
+	tier.Slow(t)
 	w := comparing(t, 1)
 	lead, other := w.leader(), follower(w)
 	third := w.Servers[6-int(lead.ID)-int(other.ID)-1]
@@ -246,6 +251,7 @@ func TestASplitExcusesNothingWhileTheLeaderTakesWrites(t *testing.T) {
 // rows (parleyd condemn): the one fills them again, whoever of them has the longest log, and nothing that was
 // acknowledged is missing.
 func TestAPersonSettlesADraw(t *testing.T) {
+	tier.Slow(t)
 	for seed := range uint64(6) {
 		w := underWay(t, seed, func(p *plan.Plan) { p.Knobs.DigestEvery, p.Voters = 16, []int{3, 2, 5}[seed%3] })
 		right := w.Servers[seed%2]
@@ -302,6 +308,7 @@ func commands(w *World) int {
 // Entries that are damaged and not applied yet are asked of the others, who prove by the hash chain that they
 // are the right ones. Until then this replica says nothing: it neither votes nor acknowledges.
 func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
+	tier.Slow(t)
 	for seed := range uint64(9) {
 		if p := calm(seed); p.HasErasure() { // a sweep has its rows written at once
 			continue
@@ -332,6 +339,7 @@ func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
 // A leader that was cut off has entries that nobody else ever had. If one of them is damaged there is nothing to
 // fetch: it takes what the others have instead.
 func TestATailOfItsOwnIsNotMended(t *testing.T) {
+	tier.Slow(t)
 	tried := 0
 	for seed := range uint64(4) {
 		w := underWay(t, seed, nil)
@@ -361,6 +369,7 @@ func TestATailOfItsOwnIsNotMended(t *testing.T) {
 // What rots on a replica that runs is found by its scrubber, or by a save that comes upon it first, and mended
 // like what is found at a start.
 func TestRotIsFoundWhileRunning(t *testing.T) {
+	tier.Slow(t)
 	for _, kind := range append(disk.Rots(), disk.Rot{Name: "row gone", Spoil: disk.LoseRow, Outcome: disk.Heals}) {
 		if kind.Outcome != disk.Heals && kind.Outcome != disk.Refetched {
 			continue

@@ -92,6 +92,7 @@ func TestOnlyInheritedEntriesAreProgress(t *testing.T) {
 
 // What is wrong with an exile is what it says.
 func TestExilesAreWhatTheyAreCalled(t *testing.T) {
+	tier.Slow(t)
 	reach := func(w *World, id raft.ID) (hears, heard int) {
 		for _, s := range w.core() {
 			if w.open(s.ID, id) {
@@ -165,6 +166,7 @@ func TestWhoMovesFarOffLeadsNoMore(t *testing.T) {
 
 // What the core owes and does not pay is a failure that names the debt.
 func TestDebtsOfTheCoreAreNamed(t *testing.T) {
+	tier.Slow(t)
 	cutAll := func(w *World) {
 		for from := range w.exiles.cut {
 			for to := range w.exiles.cut {
@@ -278,6 +280,7 @@ func TestADebtIsDueWhenItsExcuseEnds(t *testing.T) {
 // Late copies of what a leader sent keep the others from missing it for up to a minute after its death. Until then
 // nobody owes a new leader, and then it comes.
 func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
+	tier.Slow(t)
 	w := underWay(t, 1, func(p *plan.Plan) {
 		p.Network.LatePpm, p.Network.LateMax = 1_000_000, plan.Span(time.Minute)
 	})
@@ -292,6 +295,7 @@ func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
 
 // A sender waits longer after each snapshot that was refused. Healing does not end that pause.
 func TestCatchingUpWaitsForTheSendersPause(t *testing.T) {
+	tier.Slow(t)
 	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
 	lead, behind := w.leader(), follower(w)
 	w.kill(behind, 1500*time.Millisecond)
@@ -311,6 +315,7 @@ func TestCatchingUpWaitsForTheSendersPause(t *testing.T) {
 }
 
 func TestSnapshotsThatFailAfterHealingExcuseNothing(t *testing.T) {
+	tier.Slow(t)
 	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
 	lead := w.leader()
 	var spoilExports func()

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/testing/tier"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -38,6 +39,7 @@ func TestAStillWorldHasNoAccidents(t *testing.T) {
 
 // An accident that is listed happens to the packet or save that it names, and to no other.
 func TestListedAccidentsHappen(t *testing.T) {
+	tier.Slow(t)
 	calm := runTaped(still())
 	var packet, save *tape.Fact
 	for i := range calm.Tape.Facts {

@@ -26,6 +26,7 @@ func (w *World) sees(id raft.ID) []raft.ID {
 
 // Every kind of partition looks as its name says, and is over when it should be.
 func TestPartitionsLookAsTheyAreCalled(t *testing.T) {
+	tier.Slow(t)
 	const length = plan.Span(700 * time.Millisecond)
 	shut := func(w *World) (n int) {
 		w.everyLink(func(l *link) { n += min(1, l.shut) })

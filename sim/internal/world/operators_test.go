@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -70,6 +71,7 @@ func TestMembersChange(t *testing.T) {
 
 // Changes without faults stay within their elections and pauses, and the limits are near enough to be felt.
 func TestChangesAreTimed(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for seed := range uint64(3) {
 		p := calm(seed)

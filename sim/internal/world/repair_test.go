@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/result"
@@ -38,6 +39,7 @@ func holed(t *testing.T, voters int, on func(w *World) []*Server) (*World, []*Se
 // of the others is gone for good is no reason to wait; and if without this replica there is no majority, one
 // that does not lead has the rows as well.
 func TestALostEntryIsReplacedByASnapshot(t *testing.T) {
+	tier.Slow(t)
 	for _, voters := range []int{3, 5} {
 		w, holed := holed(t, voters, func(w *World) []*Server { return []*Server{follower(w)} })
 		for _, o := range w.Servers {
@@ -80,6 +82,7 @@ func onlyWhoLagsKeepsItsRows(t *testing.T, w *World, holes bool) {
 // vote for it. One of the two leads until the third has their log, and then that one fills both again. If they have lost
 // entries, too, they first give each other what is missing: to begin behind it would leave the third without.
 func TestTheLogOfACondemnedReplicaStillServes(t *testing.T) {
+	tier.Slow(t)
 	for _, holes := range []bool{false, true} {
 		w := underWay(t, 3, func(p *plan.Plan) { p.Beyond = true; p.Knobs.KeepEntries = 1 << 20 })
 		onlyWhoLagsKeepsItsRows(t, w, holes)

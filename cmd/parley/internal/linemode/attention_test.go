@@ -18,12 +18,14 @@ import (
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/profile"
 	"parley/internal/testing/attentiontest"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
 // Line mode reads and counts as the table says that parley tui and the page follow too.
 func TestAttentionCases(t *testing.T) {
+	tier.Slow(t)
 	settings := realnettest.Settings()
 	settings.MultiLogin = true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}).Upgraded()

@@ -19,12 +19,14 @@ import (
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/profile"
 	"parley/internal/testing/attentiontest"
+	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
 )
 
 // The full screen reads and counts as the table says that line mode and the page follow too.
 func TestAttentionCases(t *testing.T) {
+	tier.Slow(t)
 	settings := realnettest.Settings()
 	settings.MultiLogin = true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Settings: &settings, NoSearch: true}).Upgraded()

@@ -17,14 +17,16 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/safe"
+	"parley/internal/testing/tier"
 )
 
-var seeds = flag.Int("seeds", 4, "how many sessions TestAnySession plays")
+var seeds = flag.Int("seeds", 4, "how many sessions TestAnySession plays outside the plain tier")
 
 // With any keys, events, sizes and order of answers, nothing panics, each line has the terminal's width, no text goes
 // to another place than it was typed in, and in the end each pane has the history's messages.
 func TestAnySession(t *testing.T) {
-	for seed := range *seeds {
+	tier.Again(t, "slow")
+	for seed := range tier.Sample(t, 1, *seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := session{sampleTeam(t), rand.New(rand.NewPCG(uint64(seed), 0)), map[rune]chat.Send{}}
 			s.chatter(ops, 400)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/internal/terminal/app"
+	"parley/internal/testing/tier"
 )
 
 var (
@@ -43,6 +44,7 @@ func parseExample(path, line string) error {
 
 // Every command that takes arguments has an example, and every example is a valid use of its command.
 func TestExamples(t *testing.T) {
+	tier.Slow(t)
 	for _, v := range table {
 		if v.use == v.path() {
 			continue

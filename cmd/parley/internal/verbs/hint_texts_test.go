@@ -8,6 +8,7 @@ import (
 
 	"parley/cmd/internal/hinttest"
 	"parley/internal/terminal/app"
+	"parley/internal/testing/tier"
 )
 
 const repository = "../../../.."
@@ -33,6 +34,7 @@ func hintFaults(texts []hinttest.Text) (faults []string, commands int) {
 
 // Every parley command in a string of the programs or in the manual exists, and has what it needs.
 func TestNamedCommandsExist(t *testing.T) {
+	tier.Slow(t)
 	faults, commands := hintFaults(hinttest.Texts(t, repository))
 	t.Log(commands, "commands")
 	if len(faults) > 0 || commands < 200 {

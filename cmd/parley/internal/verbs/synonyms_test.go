@@ -7,10 +7,12 @@ import (
 
 	"parley/cmd/internal/hinttest"
 	"parley/internal/terminal/app"
+	"parley/internal/testing/tier"
 )
 
 // Every synonym leads to its command, and so do typos, unless the command is destructive.
 func TestSuggestions(t *testing.T) {
+	tier.Slow(t)
 	hinttest.CheckSuggestions(t, func() *cobra.Command { return newRoot(&app.App{}) }, synonyms, map[string]string{
 		"sned bob hi":        "send",
 		"STATUS":             "status",

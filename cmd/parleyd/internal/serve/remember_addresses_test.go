@@ -8,10 +8,12 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/servertest"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/testing/tier"
 )
 
 // Each row is a series of starts: their flags, and what each runs with. @ is the directory of the certificate.
 func TestRememberedFlagsOfEachStart(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	const (
 		tls     = "--web :443 --web-cert @/cert --web-key @/key --web-url https://example.com --web-name n1.example.com"
