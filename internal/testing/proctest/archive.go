@@ -22,11 +22,11 @@ import (
 // absolute paths in serve.json.
 const archivedRoot = "/srv/archive"
 
-// Data returns a temporary directory with a copy of the release's main archive.
-func (r Release) Data(t testing.TB) string {
+// Data returns a temporary directory with a copy of the release's main archive, or of only the named parts.
+func (r Release) Data(t testing.TB, only ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	extract(t, r.testdata(t, "data.tar.gz"), dir)
+	extract(t, r.testdata(t, "data.tar.gz"), dir, only...)
 	return dir
 }
 
@@ -67,13 +67,13 @@ func (r Release) testdata(t testing.TB, path ...string) string {
 	return filepath.Join(moduleRoot(t), "internal/testing/released/testdata", r.Commit, filepath.Join(path...))
 }
 
-func extract(t testing.TB, path, dir string) {
+func extract(t testing.TB, path, dir string, only ...string) {
 	t.Helper()
 	packed, err := os.ReadFile(path)
 	check(t, err)
 	archive, err := gzip.NewReader(bytes.NewReader(packed))
 	check(t, err)
-	Untar(t, archive, dir)
+	Untar(t, archive, dir, only...)
 }
 
 // writeArchive stores the directories and regular files of dir. It fails if they are missing, as after a skipped test.

@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -69,8 +70,9 @@ var findRoot = sync.OnceValues(func() (string, error) {
 	})
 })
 
-// Untar extracts the directories, regular files and hard links of a tar archive into dir.
-func Untar(t testing.TB, archive io.Reader, dir string) {
+// Untar extracts the directories, regular files and hard links of a tar archive into dir. If there are names, it
+// extracts only those top-level files and directories.
+func Untar(t testing.TB, archive io.Reader, dir string, only ...string) {
 	t.Helper()
 	into, err := os.OpenRoot(dir)
 	check(t, err)
@@ -81,7 +83,11 @@ func Untar(t testing.TB, archive io.Reader, dir string) {
 			return
 		}
 		check(t, err)
-		switch name, mode := path.Clean(h.Name), h.FileInfo().Mode().Perm(); h.Typeflag {
+		name := path.Clean(h.Name)
+		if top, _, _ := strings.Cut(name, "/"); len(only) > 0 && !slices.Contains(only, top) {
+			continue
+		}
+		switch mode := h.FileInfo().Mode().Perm(); h.Typeflag {
 		case tar.TypeDir:
 			check(t, into.MkdirAll(name, mode))
 		case tar.TypeLink:

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -158,7 +159,7 @@ func (s *servers) servePage(version binaries, flags ...string) string {
 	s.t.Helper()
 	address := realnettest.FreeAddresses(s.t, 1)[0]
 	s.serve(version, append(flags, "--web", address)...)
-	s.Servers[0].AwaitMatch("(?:chat in a browser|serving the web app).*" + address)
+	s.Servers[0].AwaitMatch("serving the web app.*" + address)
 	return "http://" + address
 }
 
@@ -241,6 +242,17 @@ func (s *servers) level(version binaries, n int) (v status) {
 		return level
 	})
 	return v
+}
+
+// hasLevel waits until a feature level is in effect.
+func (s *servers) hasLevel(version binaries, level uint8) {
+	s.t.Helper()
+	want := regexp.MustCompile(fmt.Sprintf(`Feature level: %d\b`, level))
+	var result proctest.Result
+	awaitResult(s.t, want.String(), &result, func() bool {
+		result = proctest.Run(s.t, version.command(s.t, "parleyd", "status", "--data", s.Dirs[0]))
+		return want.MatchString(result.Stdout)
+	})
 }
 
 // leader waits for one that a majority follows.

@@ -63,6 +63,8 @@ var runningReadings = []reading{
 	"ugo usergroup list", "ugo usergroup show: oncall",
 	"tom later", "tom history: tom", "tom hook list: pings", "ava email", "ben email", "cyd email", "dot email",
 	"ada2 invite list: --emailed", "ada2 email failures",
+	"abe keywords", "abe history: #launch", "abe hook list: launch", "abe bot command list", "bea history: #vault",
+	"parleyd bot command list: --data n1", "parleyd reports: --data n1",
 	// These are last, because they change what waits for a device.
 	"cleo read: --peek", "cleo watch => 130",
 }
@@ -79,6 +81,9 @@ var notCompared = map[string]map[string]string{
 	"it prints help, which TestReleasedCommandsAndFlags compares": {
 		"parley":  "bot completion device emoji factor help hook mark room user usergroup",
 		"parleyd": "backup bot completion help import log room user",
+
+		"parley bot":  "command",
+		"parleyd bot": "command",
 	},
 	"it prints a script of package cobra, which only a shell reads": {
 		"parley completion":  "bash fish powershell zsh",

@@ -147,7 +147,7 @@ func (rd *reader) run(r reading, flags ...string) (result proctest.Result) {
 }
 
 // awaitResult waits for a fact, and shows the last result if it waits in vain.
-func awaitResult(t *testing.T, what string, last *proctest.Result, fact func() bool) {
+func awaitResult(t testing.TB, what string, last *proctest.Result, fact func() bool) {
 	reached := false
 	defer func() {
 		if !reached {

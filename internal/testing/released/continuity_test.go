@@ -34,7 +34,7 @@ func storedContinuity(t *testing.T, s *servers, dir string, who func(home string
 	refusal := v.request(403, "POST", s.page+"/api/session", s.company.signInCall(v, "lp"))
 	contains(t, refusal, `"E_NOT_ADMITTED"`, `"refused-address"`)
 
-	sameObjects(t, cleo.search("--forgiving", "deplo", "is:thread"), `{"conv":"#ops","seq":11} {"hits":1}`)
+	sameObjects(t, cleo.search("--forgiving", "deplo", "is:thread", "in:#ops"), `{"conv":"#ops","seq":11} {"hits":1}`)
 	sameObjects(t, cleo.search("--forgiving", "has:file", "bro"), `{"conv":"#ops","seq":14} {"hits":1}`)
 
 	// The export has another text than ada's edit, and does not have bob as a member.

@@ -82,8 +82,9 @@ func TestReleasedServersAndPeople(t *testing.T) {
 		dir := r.unpack(t)
 		s := r.storedServers(t, dir)
 		r.promisedData(t)
-		for _, n := range r.servers { // in a copy, so that the servers meet their files as the kill left them
-			today.operate(t, "verify", "--data", filepath.Join(r.unpack(t), fmt.Sprint("n", n)))
+		spare := r.unpack(t) // so that the servers meet their files as the kill left them
+		for _, n := range r.servers {
+			today.operate(t, "verify", "--data", filepath.Join(spare, fmt.Sprint("n", n)))
 		}
 		s.startAll(today)
 		s.leader(today)
@@ -123,8 +124,8 @@ func TestReleasedServersAndPeople(t *testing.T) {
 	})
 }
 
-// usesLevel13 upgrades the stored cluster, and fills tables of feature level 13 while n1 is down. n1 then receives them
-// in a snapshot, and uses them as the leader.
+// usesLevel13 upgrades the stored cluster, and adds rows to tables of feature level 13 while n1 is down. n1 then receives
+// them in a snapshot, and uses them as the leader.
 func usesLevel13(t *testing.T, s *servers, who func(home string) person) {
 	ada := who("home-ada")
 	bob := who("home-bob")
@@ -313,7 +314,7 @@ func TestReleasedBackup(t *testing.T) {
 				}
 			}
 		}
-		backup := filepath.Join(r.unpack(t), "backup.parley")
+		backup := filepath.Join(r.Data(t, "backup.parley"), "backup.parley")
 		contains(t, today.operate(t, "backup", "verify", backup), "Verified")
 		whole("the backup", backup, false)
 		s := found(t, today, 3, "backup restore "+backup)

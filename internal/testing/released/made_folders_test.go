@@ -91,6 +91,51 @@ func TestReleasedFormerBackupFolder(t *testing.T) {
 	})
 }
 
+// An attachment that a release has declared lost stays lost, until today's server imports it from a backup.
+func TestReleasedLostAttachment(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Level13, func(t *testing.T, r release) {
+		s := r.made(t, "lost-attachment", 26540, func(t *testing.T, s site, old binaries) {
+			s.serveWithAda(old).parley("send", "#general", "--file", newFile(t, "plan.txt", "the plan"))
+			s.operate(old, "backup", "create", s.path("backup"), "--unencrypted")
+			s.Stop(0, syscall.SIGTERM)
+			check(t, os.RemoveAll(s.Dirs[0]))
+			s.operate(old, "backup", "restore", s.path("backup"), "--without-files", "--name", "n1",
+				"--peers", proctest.Peers(s.Addresses))
+			s.serve(old)
+			ada := s.user(old, "restored")
+			ada.parley("login", "ada")
+			id := fmt.Sprint(objectsOf(t, ada.parley("files", "#general", "--json"))[0]["id"])
+			realnettest.Until(t, "the release to declare the file lost", func() bool {
+				return proctest.Run(t, old.command(t, "parleyd", "files", "lost", id, "--yes", "--data", s.Dirs[0])).Code == 0
+			})
+		})
+		s.serve(today)
+		download := []string{"download", "#general", "1", "--output", "-"}
+		ada := s.user(today, "restored")
+		ada.ends(67, download...)
+		s.operate(today, "files", "import", s.path("backup"))
+		realnettest.Until(t, "the imported file", func() bool { return ada.try(download...).Stdout == "the plan" })
+	})
+}
+
+// A release's backup setup has made a directory the cluster's backup location. Today's server keeps that setting,
+// and the backup verifies.
+func TestReleasedBackupDirectorySetting(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Level13, func(t *testing.T, r release) {
+		key := filepath.Join(r.Data(t, "backup.key"), "backup.key")
+		s := r.made(t, "backup-directory", 26550, func(t *testing.T, s site, old binaries) {
+			s.serveWithAda(old)
+			s.save("location", s.path("elsewhere"))
+			s.operate(old, "backup", "setup", s.path("elsewhere"), "--identity", key)
+		})
+		s.serve(today, "--backups", "off") // the setting names the directory in which the archive was created
+		s.hasSettings(map[string]string{"backup-location": saved[string](s, "location"), "backup-continuous": "on"})
+		today.operate(t, "backup", "verify", s.path("elsewhere"), "--at", "latest", "--identity", key)
+	})
+}
+
 // A picture whose previews a release has kept has previews of the same size today.
 func TestReleasedPreviews(t *testing.T) {
 	tier.Slow(t)
@@ -100,7 +145,7 @@ func TestReleasedPreviews(t *testing.T) {
 			s.create(old)
 			v := newVisitor(t, s.servePage(old))
 			v.request(200, "POST", v.page+"/api/session", `{"signup":{"name":"ada"},"password":"right"}`)
-			picture := textOf(t, r.unpack(t), "sent", "graph.png")
+			picture := textOf(t, r.Data(t, "sent"), "sent", "graph.png")
 			key := objectsOf(t, v.request(200, "POST", v.page+"/api/files?key=1&name=graph.png", picture))[0]["key"]
 			s.save("key", key)
 			s.save("cookie", v.header.Get("Cookie"))

@@ -1,7 +1,6 @@
 package released
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -58,7 +57,7 @@ func createDerivedKeys(t *testing.T, s site, old binaries) {
 	bot.succeeds("conversations.join", `{"channel":"ops"}`)
 	root := bot.succeeds("chat.postMessage", `{"channel":"ops","text":"the build runs"}`)["ts"].(string)
 	postWithoutKeys(bot, root)
-	sameObjects(t, ada.parley("history", "#ops", "--json"), `{"t":"notice"} {"body":"the build runs"}
+	sameObjects(t, ada.parley("history", "#ops", "--json"), `{"t":"notice"} {"t":"notice"} {"body":"the build runs"}
 		{"body":"it took a minute"} {"body":"alert\ndisk"} {"body":"by webhook"}`)
 	s.save("token", token)
 	s.save("root", root)
@@ -116,23 +115,14 @@ func TestReleasedRefreshTokensFromBelowLevel9(t *testing.T) {
 	})
 }
 
-// createOldRefreshTokens starts from the archive "refresh-token" of 0.4, in which sam has signed in with SSO.
+// createOldRefreshTokens starts from the archive of 0.8, because later releases don't serve below level 9. The provider
+// is not running, so the release can't renew the tokens.
 func createOldRefreshTokens(t *testing.T, s site, old binaries) {
-	named("0.4").ExtractMade(t, "refresh-token", s.dir)
-	provider := s.startTokenRecorder()
+	named("0.8").ExtractMade(t, "old-refresh-tokens", s.dir)
 	s.serve(old)
-	provider.signIn(s, "uma")
 	s.operate(old, "upgrade")
 	s.Stop(0, syscall.SIGKILL)
-	rows := s.rowCounts(old)
-	contains(t, rows, " provider_link 2")
-	if len(provider.unspent()) != 2 || strings.Contains(rows, "provider_token") {
-		t.Fatalf("the release has the tokens %q, want two that have not moved:\n%s", provider.unspent(), rows)
-	}
-	// The release renews sam's token, which is long overdue.
-	tokens := saved[map[string]string](s, "tokens")
-	tokens["sam"] = without(provider.unspent(), []string{tokens["uma"]})[0]
-	s.save("tokens", tokens)
+	contains(t, s.rowCounts(old), " provider_link 2,", " provider_token 0,")
 }
 
 func (s site) isSignedIn(name string) bool {
@@ -186,22 +176,4 @@ func (p *tokenRecorder) unspent() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.tokens)
-}
-
-// signIn adds a user to the provider, creates their account with SSO, and archives their refresh token.
-func (p *tokenRecorder) signIn(s site, name string) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), realnettest.Patience)
-	defer cancel()
-	p.Add(name, nil)
-	device := realnettest.NewPerson(name, "", s.Addresses)
-	defer device.Close()
-	device.Secrets.Way = chat.ByProvider
-	device.Secrets.Proof = proofFrom(s.t, p.Provider, s.Dirs[0], name)
-	if reply, err := device.Command(ctx, chat.SignIn{Label: "browser"}); err != nil || reply.Code != "" {
-		s.t.Fatalf("sign %s in: %q, %v", name, reply.Code, err)
-	}
-	tokens := saved[map[string]string](s, "tokens")
-	unspent := p.unspent()
-	tokens[name] = unspent[len(unspent)-1]
-	s.save("tokens", tokens)
 }

@@ -3,11 +3,11 @@ package released
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -135,42 +135,19 @@ func isTrueOfIndex(t *testing.T, dir, condition string) (isTrue bool) {
 	return isTrue
 }
 
-// With legacy-retries, a release keeps an envelope beyond the usual three retries. Today's server sends it once
-// more, with that count.
+// With legacy-retries, a release before 0.9 kept an envelope beyond the usual three retries. Today's server sends it
+// once more, with that count.
 func TestReleasedEnvelopeWithLegacyRetries(t *testing.T) {
 	tier.Nightly(t, "promises")
-	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
-		s := r.made(t, "retried-envelope", 26420, createRetriedEnvelope)
-		ws := dialSocketMode(t, newBot(t, s.servePage(today), saved[string](s, "token")))
-		if got := nextAttempt(t, ws); got != 4 {
-			t.Fatalf("today's server sends attempt %d, want 4", got)
-		}
-	})
-}
-
-// createRetriedEnvelope takes four minutes, because retries are a minute apart.
-func createRetriedEnvelope(t *testing.T, s site, old binaries) {
-	s.create(old, "--auth", "open")
-	page := s.servePage(old)
-	token := strings.TrimSpace(s.operate(old, "bot", "create", "deaf"))
-	s.save("token", token)
-	s.operate(old, "bot", "set", "deaf", "legacy-retries", "on")
-	ada := s.user(old, "ada")
-	ada.parley("signup", "ada")
-	bot := newBot(t, page, token)
-	ws := dialSocketMode(t, bot)
-	ada.parley("send", "deaf", "ignore this")
-	for attempt := range 5 {
-		if got := nextAttempt(t, ws); got != attempt {
-			t.Fatalf("the release sends attempt %d, want %d", got, attempt)
-		}
+	t.Parallel()
+	for _, name := range []string{"0.7", "0.8"} {
+		t.Run(name, func(t *testing.T) {
+			s := named(name).made(t, "retried-envelope", 26420, nil)
+			ws := dialSocketMode(t, newBot(t, s.servePage(today), saved[string](s, "token")))
+			frames := readUntil(t, ws, "ignore this")
+			sameObjects(t, frames[strings.LastIndex(frames, "\n"):], `{"retry_attempt":4}`)
+		})
 	}
-	realnettest.Until(t, "the release to store the count", func() bool {
-		_ = ws.CloseNow() // it may be closed already
-		ws = dialSocketMode(t, bot)
-		return nextAttempt(t, ws) == 4
-	})
-	s.killWithRowIn(old, "bot_delivery")
 }
 
 func dialSocketMode(t *testing.T, bot *visitor) *websocket.Conn {
@@ -182,21 +159,18 @@ func dialSocketMode(t *testing.T, bot *visitor) *websocket.Conn {
 	return ws
 }
 
-// nextAttempt waits for the envelope of the message "ignore this", and returns its retry_attempt.
-func nextAttempt(t *testing.T, ws *websocket.Conn) int {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute+realnettest.Patience)
+// readUntil reads frames until each text has occurred. It returns the frames, each after a newline.
+func readUntil(t *testing.T, ws *websocket.Conn, texts ...string) (frames string) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute+realnettest.Patience) // retries are a minute apart
 	defer cancel()
-	for {
+	for slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(frames, text) }) {
 		_, frame, err := ws.Read(ctx)
-		check(t, err)
-		if strings.Contains(string(frame), "ignore this") {
-			var envelope struct {
-				Attempt int `json:"retry_attempt"`
-			}
-			check(t, json.Unmarshal(frame, &envelope))
-			return envelope.Attempt
+		if err != nil {
+			t.Fatalf("wait for %q: %v, after%s", texts, err, frames)
 		}
+		frames += "\n" + strings.TrimSpace(string(frame))
 	}
+	return frames
 }
 
 // A Go program that was built against a release withdraws one of two pending messages. A client of today opens the
@@ -222,6 +196,25 @@ func TestReleasedWithdrawalByGoProgram(t *testing.T) {
 		check(t, err)
 		realnettest.Until(t, "an empty outbox", func() bool { return len(kim.Pending()) == 0 })
 		sameObjects(t, s.user(today, "ada").parley("history", "kim", "--json"), `{"body":"kept"} {"body":"last"}`)
+	})
+}
+
+// A reaction that a release's parley left in its outbox is sent once by today's.
+func TestReleasedPendingReaction(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Level13, func(t *testing.T, r release) {
+		s := r.made(t, "pending-reaction", 26560, func(t *testing.T, s site, old binaries) {
+			ada := s.serveWithAda(old)
+			ada.parley("send", "#general", "it works")
+			s.Stop(0, syscall.SIGTERM)
+			react := proctest.Start(t, ada.command("react", "#general", "1", "tada", "--timeout", "5m"))
+			awaitOutbox(t, ada.home, "🎉")
+			react.Kill()
+		})
+		s.serve(today)
+		ada := s.user(today, "ada")
+		ada.parley("outbox", "retry")
+		sameObjects(t, ada.parley("history", "#general", "--json"), `{"reactions":[{"emoji":"🎉","count":1}]}`)
 	})
 }
 

@@ -71,7 +71,7 @@ func createBuckets(t *testing.T, s site, old binaries) {
 	s.save("objects", slices.Concat(s3.objects("files"), s3.objects("backups")))
 }
 
-// s3Server has the buckets "files" and "backups".
+// s3Server has the buckets "files", "attachments" and "backups".
 type s3Server struct {
 	t     *testing.T
 	url   string
@@ -86,7 +86,7 @@ type s3Object struct {
 
 func (s site) startS3(objects []s3Object) s3Server {
 	store := s3mem.New()
-	check(s.t, errors.Join(store.CreateBucket("files"), store.CreateBucket("backups")))
+	check(s.t, errors.Join(store.CreateBucket("files"), store.CreateBucket("attachments"), store.CreateBucket("backups")))
 	for _, o := range objects {
 		_, err := store.PutObject(o.Bucket, o.Key, o.Metadata, bytes.NewReader(o.Content), int64(len(o.Content)), nil)
 		check(s.t, err)

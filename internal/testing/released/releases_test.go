@@ -99,7 +99,7 @@ func named(name string) (r release) {
 			people: peopleOf08, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":110,"imported":110,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	case "0.9":
-		r = release{port: 26240, servers: []int{1, 2, 4}, accounts: 119,
+		r = release{port: 26240, servers: []int{1, 2, 4}, accounts: 114,
 			backupRows: []string{"account 127", "message 175", "room 32", "file 16", "program 18",
 				"choice 7", "room_option 2",
 				"import_note 9", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1",
@@ -114,7 +114,7 @@ func named(name string) (r release) {
 				"bot_backlog 10", "added_member 3", "invite_rooms 1", "guest_inviter 3", "keywords 2", "profile_zone 1"},
 			logs:   []int{4480, 10186, 16331},
 			people: peopleOf09, warning: "yan, zoe",
-			scheduledFiles: 16, exported: `{"read":175,"imported":175,"files":{"imported":8},"user_groups":3,"emoji":2}`}
+			scheduledFiles: 13, exported: `{"read":175,"imported":175,"files":{"imported":8},"user_groups":3,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

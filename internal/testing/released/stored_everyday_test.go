@@ -1,15 +1,12 @@
 package released
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/coder/websocket"
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
@@ -106,18 +103,9 @@ func (p person) awaitText(text string, args ...string) (out string) {
 // storedEnvelopes checks that Socket Mode redelivers the open envelope, but neither the abandoned nor the
 // acknowledged one.
 func storedEnvelopes(t *testing.T, bot *visitor, sender person) {
-	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
-	defer cancel()
-	ws, _, err := websocket.Dial(ctx, bot.succeeds("apps.connections.open", `{}`)["url"].(string), nil)
-	check(t, err)
-	defer ws.CloseNow()
+	ws := dialSocketMode(t, bot)
 	sender.parley("send", "deaf", "a new command")
-	frames := ""
-	for !strings.Contains(frames, "ignore this for now") || !strings.Contains(frames, "a new command") {
-		_, frame, err := ws.Read(ctx)
-		check(t, err)
-		frames += string(frame) + "\n"
-	}
+	frames := readUntil(t, ws, "ignore this for now", "a new command")
 	if strings.Contains(frames, "ignore this for good") || strings.Contains(frames, "take this") {
 		t.Errorf("a settled envelope was redelivered:\n%s", frames)
 	}

@@ -10,6 +10,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/proctest"
+	"parley/internal/testing/tier"
 	"parley/linearizability"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -18,35 +20,55 @@ import (
 
 // The tests of this file open what the releases stored in this process, and so need no program.
 
-// Each server's store opens, and today's rules make the same rows of its log as the release did.
+// The stores of the first and the latest release open.
 func TestReleasedStores(t *testing.T) {
-	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
-		r.promisedData(t)
-		dir := r.unpack(t)
-		replayed := 0
-		b := readBackup(t, dir)
-		for _, n := range r.servers {
-			check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir,
-				fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {
-				digest, err := w.Retrace(t.Context(), realnet.Origin{Scratch: dir})
-				if errors.As(err, new(*realnet.NoLog)) { // the log was compacted
-					digest, err = w.Retrace(t.Context(),
-						realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
-				}
-				if errors.As(err, new(*realnet.NoLog)) { // also after the backup
-					return nil
-				}
-				replayed++
-				if err == nil && digest != w.Found.Digest {
-					t.Errorf("the log of n%d gives the digest %v, and its rows have %v", n, digest, w.Found.Digest)
-				}
-				return err
-			}))
-		}
-		if replayed == 0 {
-			t.Error("no log was replayed")
-		}
-	})
+	t.Parallel()
+	openStores(t, proctest.Named("0.1"), proctest.Latest())
+}
+
+// So do the stores of the releases in between.
+func TestStoresOfOtherReleases(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	all := proctest.Releases(chat.FirstLevel)
+	openStores(t, all[1:len(all)-1]...)
+}
+
+func openStores(t *testing.T, releases ...proctest.Release) {
+	for _, r := range releases {
+		t.Run(r.Name, named(r.Name).checkStores)
+	}
+}
+
+// checkStores checks that each server's store opens, and that today's rules make the same rows of its log as the
+// release did.
+func (r release) checkStores(t *testing.T) {
+	t.Parallel()
+	r.promisedData(t)
+	dir := r.Data(t, "n1", "n2", "n3", "n4", "backup.parley")
+	replayed := 0
+	b := readBackup(t, dir)
+	for _, n := range r.servers {
+		check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir,
+			fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {
+			digest, err := w.Retrace(t.Context(), realnet.Origin{Scratch: dir})
+			if errors.As(err, new(*realnet.NoLog)) { // the log was compacted
+				digest, err = w.Retrace(t.Context(),
+					realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
+			}
+			if errors.As(err, new(*realnet.NoLog)) { // also after the backup
+				return nil
+			}
+			replayed++
+			if err == nil && digest != w.Found.Digest {
+				t.Errorf("the log of n%d gives the digest %v, and its rows have %v", n, digest, w.Found.Digest)
+			}
+			return err
+		}))
+	}
+	if replayed == 0 {
+		t.Error("no log was replayed")
+	}
 }
 
 func readBackup(t *testing.T, dir string) *backup.Backup {
@@ -62,9 +84,10 @@ func readBackupFile(t testing.TB, path string) *backup.Backup {
 
 // A backup verifies, and has all its rows.
 func TestReleasedBackupOpens(t *testing.T) {
+	tier.Slow(t)
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promisedData(t)
-		b := readBackup(t, r.unpack(t))
+		b := readBackup(t, r.Data(t, "backup.parley"))
 		check(t, b.Verify(t.TempDir()))
 		rows := rowCounts(b)
 		if lost := without(r.backupRows, rows); len(lost) > 0 {
@@ -83,13 +106,14 @@ func rowCounts(b *backup.Backup) (rows []string) {
 
 // A history that was recorded with a release gets the same verdict.
 func TestReleasedHistory(t *testing.T) {
+	tier.Slow(t)
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.promisedData(t)
-		dir := r.unpack(t)
 		names := []string{"history.jsonl"}
 		if r.Level >= chat.Level10 {
 			names = append(names, "history-later.jsonl")
 		}
+		dir := r.Data(t, names...)
 		for _, name := range names {
 			h, err := linearizability.Read(strings.NewReader(textOf(t, dir, name)))
 			check(t, err)
@@ -102,9 +126,10 @@ func TestReleasedHistory(t *testing.T) {
 
 // The input log of a server decodes to its end. That of 0.1 is in package diary.
 func TestReleasedInputLog(t *testing.T) {
+	tier.Slow(t)
 	eachRelease(t, chat.Rooms, func(t *testing.T, r release) {
 		r.promisedData(t)
-		dir := r.unpack(t)
+		dir := r.Data(t, "diary")
 		for i, want := range r.logs {
 			name := fmt.Sprintf("n1-%d.diary", i+1)
 			p, err := diary.Play(strings.NewReader(textOf(t, dir, "diary", name)))

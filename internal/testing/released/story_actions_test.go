@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/johannesboyne/gofakes3"
@@ -101,9 +102,15 @@ func (s *storyRun) await(r reading, pattern *regexp.Regexp) {
 func (s *storyRun) crash(r reading, text string) {
 	who, _, _, _ := r.split()
 	p := proctest.Start(s.t, s.command(r, false))
-	realnettest.Until(s.t, text+" in the outbox", func() (found bool) {
+	awaitOutbox(s.t, s.homeOf(who), text)
+	p.Kill()
+}
+
+// awaitOutbox waits until the outbox of a terminal profile contains text.
+func awaitOutbox(t *testing.T, home, text string) {
+	realnettest.Until(t, text+" in the outbox", func() (found bool) {
 		// the callback has no error
-		_ = filepath.WalkDir(s.homeOf(who), func(path string, _ fs.DirEntry, _ error) error {
+		_ = filepath.WalkDir(home, func(path string, _ fs.DirEntry, _ error) error {
 			content, _ := os.ReadFile(path) // a directory has no text
 			found = found ||
 				(strings.Contains(filepath.Base(path), "outbox") && strings.Contains(string(content), text))
@@ -111,7 +118,6 @@ func (s *storyRun) crash(r reading, text string) {
 		})
 		return found
 	})
-	p.Kill()
 }
 
 func (s *storyRun) serverNamed(name string) int {

@@ -14,4 +14,5 @@ var continuousBackupChapter = chapter{"continuous-backup", storyOpening + `
 	parleyd backup history: --identity backup.key --data n1
 	parleyd room restore: plans --at $POINT --with-members --identity backup.key --yes --data n1
 	ada history: #plans
+	parleyd backup setup: $DIR/elsewhere --identity backup.key --data n1
 `}

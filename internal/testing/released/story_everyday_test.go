@@ -71,4 +71,4 @@ var everydayChapter = chapter{"everyday", storyOpening + `
 `}
 
 // storyItem finds the id of what was just scheduled.
-const storyItem = `"id":(\d+)|^(\d+)`
+const storyItem = `"id":(\d+)`

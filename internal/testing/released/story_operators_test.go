@@ -23,6 +23,8 @@ var operatorsChapter = chapter{"operators", storyOpening + `
 	parleyd user delete: cleo --yes --data n1
 	ada list
 
+	parleyd invite: --uses 2 --data n1
+	! keep INVITE ` + storyLink + `
 	parleyd invite list: --data n1
 	parleyd invite revoke: $INVITE --data n1
 	dan join: $INVITE --name dan => 77
@@ -36,7 +38,7 @@ var operatorsChapter = chapter{"operators", storyOpening + `
 	! keep LINK ` + storyLink + `
 	bob reset: $LINK --label desk
 	parleyd retention: 365 --data n1 => 64
-	parleyd retention: 365 --yes --data n1
+	parleyd retention: 365 --all-rooms --yes --data n1
 	parleyd retention: --data n1
 	parleyd retention: off --data n1
 
@@ -127,7 +129,7 @@ var backupsChapter = chapter{"backups", `
 	phone login: ada --label phone
 	phone history: ada
 
-	parleyd confirm-restore: --data n2
+	parleyd confirm-restore: --data n2 => 64
 	parleyd confirm-restore: --yes --data n2
 	! stop n2
 
@@ -177,6 +179,7 @@ var clusterChapter = chapter{"cluster", `
 	parleyd condemn: --data n3
 
 	parleyd members remove: n3 --data n1
+	parleyd members confirm-deleted: n3 --data n1
 	parleyd members remove: n9 --data n1 => 1
 	parleyd invite server: --data n1
 	! keep TOKEN (\S+)

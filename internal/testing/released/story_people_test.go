@@ -163,7 +163,7 @@ var roomsChapter = chapter{"rooms", storyOpening + `
 	bob room list: --mine
 	ada retention: #launch 30 => 64
 	ada retention: #launch 30 --yes
-	bob retention: 30 --yes => 77
+	bob retention: 30 => 77
 	ada retention
 	ada room delete: launch => 64
 	ada room delete: launch --confirm launch
@@ -228,6 +228,10 @@ var messagesChapter = chapter{"messages", storyOpening + `
 	bob quiet: off
 	bob resume
 	bob unmute: ada,cleo
+	bob keywords: add outage 'on call'
+	bob keywords: remove outage
+	bob keywords
+	bob me: --zone Asia/Tokyo
 	bob notifications
 
 	// A threat is reported, and then edited into a greeting.
@@ -236,14 +240,18 @@ var messagesChapter = chapter{"messages", storyOpening + `
 	bob report: cleo 99 => 65
 	cleo edit: bob 1 have a nice day
 	ada reports
-	! keep REPORT "id":(\d+)|^report (\d+)
+	! keep REPORT "id":(\d+)
 	bob reports dismiss: $REPORT => 77
 	ada reports dismiss: $REPORT
 	ada report: #ops 4 rude
 	ada reports
-	! keep REPORT "id":(\d+)|^report (\d+)
+	! keep REPORT "id":(\d+)
 	ada reports remove: $REPORT
 	ada reports
+	bob report: #ops 2 loud
+	parleyd reports: --data n1
+	! keep REPORT "id":(\d+)
+	parleyd reports dismiss: $REPORT --data n1
 	bob remove: #ops 3 => 77
 	ada remove: #ops last => 64
 	ada remove: #ops 5
@@ -251,7 +259,7 @@ var messagesChapter = chapter{"messages", storyOpening + `
 	ada actions
 
 	ada search: look has:file --forgiving
-	ada send: bob --file dot.png --remove-location
+	ada send: bob --file dot.png --keep-location
 
 	ada star: #ops
 	ada star: #nowhere => 67
@@ -267,6 +275,10 @@ var messagesChapter = chapter{"messages", storyOpening + `
 	ada unsave: #ops 2
 	ada only-unread: on
 	ada only-unread
+
+	! write calls '{"jsonrpc":"2.0","id":1,"method":"initialize","params":{"protocolVersion":"2025-06-18"}}'
+		'{"jsonrpc":"2.0","id":2,"method":"tools/list"}'
+	ada mcp: --write < calls
 `}
 
 var accountsChapter = chapter{"accounts", storyOpening + `
@@ -336,6 +348,9 @@ var accountsChapter = chapter{"accounts", storyOpening + `
 	gil send: #builds erase me too
 	gil delete-account: --erase --confirm gil
 	ada history: #builds
+	bob user release: cleo => 77
+	ada user release: cleo
+	parleyd user release: gil --data n1
 
 	bob factor recovery-codes => 77
 	bob factor add
@@ -344,7 +359,7 @@ var accountsChapter = chapter{"accounts", storyOpening + `
 	phone login: bob => 77
 	phone login: bob --label phone --code $CODE
 	bob factor list
-	! keep FACTOR "id":(\d+)|^ *(\d+)
+	! keep FACTOR "id":(\d+)
 	bob factor remove: 1 => 67
 	bob factor remove: $FACTOR
 	bob factor list

@@ -43,9 +43,6 @@ var webhooksChapter = chapter{"webhooks", storyOpeningWithBot + `
 	bob mentions
 	ada hook list: ops
 
-	bob hook set: ops alerts legacy-mentions on => 77
-	ada hook set: ops alerts legacy-mentions on
-
 	bob hook take: ops alerts => 77
 	ada room role: ops bob owner
 	bob hook take: ops alerts
@@ -57,6 +54,14 @@ var webhooksChapter = chapter{"webhooks", storyOpeningWithBot + `
 	ada user suspend: bob
 	anybody POST: $HOOK {"text":"stopped"} => 403
 	ada user resume: bob
+	bob login: bob --label desk
+	ada user logout: bob
+	anybody POST: $HOOK {"text":"paused"} => 403
+	ada hook list: ops
+	ada hook resume: ops alerts
+	anybody POST: $HOOK {"text":"resumed"}
+	! header X-GitHub-Event ping
+	anybody POST: $HOOK {"zen":"hello","hook":{"events":["push"]},"repository":{"full_name":"example/rocket"}}
 	ada hook revoke: ops nothing => 67
 	ada hook revoke: ops alerts
 	anybody POST: $HOOK {"text":"revoked"} => 404
@@ -96,6 +101,16 @@ var webhooksChapter = chapter{"webhooks", storyOpeningWithBot + `
 	parleyd bot set: ada backlog 1h --data n1 => 1
 	ada bot list
 	parleyd bot list: --data n1
+
+	// A bot is paused when the holder of its token is signed out.
+	ada bot token: echo
+	ada bot token: relay
+	parleyd user logout: ada --data n1
+	ada login: ada --label desk
+	ada bot list
+	ada bot resume: echo
+	ada bot resume: nobody => 67
+	parleyd bot resume: relay --data n1
 `}
 
 var webAPIChapter = chapter{"api", storyOpeningWithBot + `
@@ -204,7 +219,7 @@ var webAPIChapter = chapter{"api", storyOpeningWithBot + `
 	echo bots.info: bot=$BOB => bot_not_found
 	echo users.profile.get: user=$BOB
 	echo users.profile.get: user=U0 => user_not_found
-	echo users.lookupByEmail: email=bob@example.com => users_not_found
+	echo users.lookupByEmail: email=bob@example.com => missing_scope
 	echo pins.add: channel=ops&timestamp=$ROOT
 	echo pins.add: channel=ops&timestamp=$ROOT => already_pinned
 	bob pins: #ops
@@ -262,6 +277,10 @@ var webAPIChapter = chapter{"api", storyOpeningWithBot + `
 	anybody usergroups.list => not_authed
 	echo chat.scheduledMessages.list: channel=nowhere => invalid_channel
 
+	bob search: thanks
+	echo search.messages: query=thanks
+	anybody search.messages: query=thanks => not_authed
+
 	ada user suspend: echo
 	echo auth.test => account_inactive
 `}
@@ -304,6 +323,27 @@ var socketChapter = chapter{"socket", storyOpeningWithBot + `
 	ada bot set: echo retry-forever on
 	bob send: #ops '@echo the chosen marker'
 	echo Socket: the chosen marker
+
+	ada bot set: echo events reaction_added
+	bob react: #ops 4 eyes
+	echo Socket: reaction_added
+
+	bob bot command add: echo /deploy => 77
+	ada bot command add: echo /deploy Deploy a service --hint service
+	parleyd bot command add: echo /undo --data n1
+	bob bot command list
+	parleyd bot command list: --data n1
+	bob slash: #ops /deploy api
+	echo Socket: slash_commands
+	! keep RESPONSE "response_url":"(.+?)"
+	anybody POST: $RESPONSE {"response_type":"in_channel","text":"Deploy?","blocks":[{"type":"actions","elements":[
+		{"type":"button","action_id":"go","value":"api","text":{"type":"plain_text","text":"Approve"}}]}]}
+	bob history: #ops --limit 1
+	bob click: #ops last Approve
+	echo Socket: block_actions
+	ada bot command remove: /deploy
+	parleyd bot command remove: /undo --data n1
+	bob slash: #ops /deploy api => 67
 
 	ada bot revoke: echo
 	echo Socket: disconnect

@@ -84,7 +84,7 @@ func (s *storyRun) prepare(t *testing.T) {
 	s.dir = t.TempDir()
 	s.header = http.Header{}
 	midnight := time.Now().Add(48 * time.Hour).Truncate(24 * time.Hour)
-	s.variables = map[string]string{"anybody": "", "TOMORROW": fmt.Sprint(midnight.Unix())}
+	s.variables = map[string]string{"anybody": "", "DIR": s.dir, "TOMORROW": fmt.Sprint(midnight.Unix())}
 	check(t, os.CopyFS(s.dir, storyFiles()))
 
 	addresses := realnettest.FreeAddresses(t, 5)
@@ -163,10 +163,12 @@ func (s *storyRun) runWith(r reading, asJSON bool) (result proctest.Result) {
 	return proctest.Run(s.t, s.command(r, asJSON))
 }
 
+// unknownOutcome is the exit code of a command that may or may not have taken effect.
+const unknownOutcome = 75
+
 // loginUntilSettled repeats a login that was to be refused, and has no outcome. If the hash of a password takes long,
 // as on a busy machine, the client asks again, and then cannot know what became of its first attempt.
 func (s *storyRun) loginUntilSettled(r reading, asJSON bool) (result proctest.Result) {
-	const unknownOutcome = 75
 	who, _, _, _ := r.split()
 	awaitResult(s.t, string(r), &result, func() bool {
 		result = proctest.Run(s.t, s.command(r, asJSON))

@@ -22,8 +22,8 @@ package released
 //
 //	! serve n1                  an action: see storyRun.act
 //
-// $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, $TOMORROW is a time ahead in seconds since 1970, and
-// the action "keep" sets others.
+// $NAME is a variable. $N1 to $N4 and $PAGE are free addresses, $DIR is the working directory, $TOMORROW is a time
+// ahead in seconds since 1970, and the action "keep" sets others.
 
 import (
 	"regexp"

@@ -16,7 +16,7 @@ var upgradeChapter = chapter{"upgrade", `
 	! start n2
 	! start n3
 	! set SERVERS $N1,$N2,$N3` + storyAwaitsHealth + `
-	! await parleyd upgrade: --data n1 ~ in force
+	! await parleyd upgrade: --data n1 ~ is active
 	ada signup: ada --label desk
 	bob signup: bob --label desk
 	parleyd user role: ada admin --data n1
@@ -36,7 +36,7 @@ var upgradeChapter = chapter{"upgrade", `
 	! start n2` + storyAwaitsHealth + `
 	! stop n3
 	! start n3` + storyAwaitsHealth + `
-	! await parleyd upgrade: --data n2 ~ is (in force|active)` + integrationsWork("after")}
+	! await parleyd upgrade: --data n2 ~ is active` + integrationsWork("after")}
 
 const storyAwaitsHealth = `
 	! await parleyd status: --json --data n1 ~ "health":"ok"`

@@ -55,13 +55,16 @@ func TestRollingUpgradeOfReleases(t *testing.T) {
 }
 
 // The same with TLS, passwords and invites. Two people talk in a room, and two more use all that rooms offer, with each
-// server that is replaced and under each leader. Both versions show the same conversation, and both pass the history.
+// server that is replaced and under each leader. The cluster stays at the release's feature level until the operator
+// raises it. Both versions show the same conversation, and both pass the history.
 func TestRollingUpgradeWithRooms(t *testing.T) {
 	tier.Slow(t)
-	old := latest(t).commands(t)
+	r := latest(t)
+	old := r.commands(t)
 	s := found(t, old, 3, "init", "--registration", "invite", "--send-rate", "0", "--max-queue", "1000000")
 	s.startAll(old)
 	s.level(old, 3)
+	s.hasLevel(old, r.Level)
 
 	dir := t.TempDir()
 	h := &histories{dir: dir}
@@ -92,6 +95,13 @@ func TestRollingUpgradeWithRooms(t *testing.T) {
 		adas.more(20)
 		bobs.more(20)
 	})
+	s.hasLevel(today, r.Level)
+	realnettest.Until(t, "the newest feature level", func() bool { // it is refused until all servers have been heard
+		return proctest.Run(t, today.command(t, "parleyd", "upgrade", "--data", s.Dirs[0])).Code == 0
+	})
+	s.hasLevel(today, chat.NewestLevel)
+	adas.more(20)
+	bobs.more(20)
 
 	fromAda := adas.stop()
 	fromBob := bobs.stop()
@@ -112,7 +122,7 @@ func useRooms(t *testing.T, h *histories, room string, owner, guest person) {
 	word := "in" + room[1:]
 	h.parley(owner, "room", "create", room, "--private")
 	h.parley(owner, "room", "invite", room, guestName)
-	// From feature level 13 on, a notice about the guest precedes the first message.
+	// A notice about the guest precedes the first message.
 	seq, _ := strconv.Atoi(fmt.Sprint(objectsOf(t, h.parley(owner, "send", room, "frist", "--json"))[0]["seq"]))
 	h.parley(owner, "edit", room, "last", word, "@"+guestName)
 	h.parley(guest, "send", room, "a mistake")

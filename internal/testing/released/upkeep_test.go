@@ -27,10 +27,10 @@ func storedUpkeep(t *testing.T, s *servers, dir string, who func(home string) pe
 		"backup-recipient": regexp.MustCompile(`age1\w+`).FindString(textOf(t, dir, "backup.key"))})
 	sameObjects(t, today.operate(t, "retention", "--json", "--data", s.Dirs[0]), `{"imported":{"by_date":true}}`)
 
-	// Nia has used the invite, so she is in #news. Only its owner begins messages there.
-	nia := who("home-nia")
-	sameObjects(t, nia.parley("room", "info", "news", "--json"), `{"role":"member"}`)
-	sameObjects(t, nia.try("send", "#news", "hello", "--json").Stdout, `{"code":"E_NOT_ALLOWED"}`)
+	// The joiner has used the invite, and so is in #news. Only its owner begins messages there.
+	joiner := who("home-joiner")
+	sameObjects(t, joiner.parley("room", "info", "news", "--json"), `{"role":"member"}`)
+	sameObjects(t, joiner.try("send", "#news", "hello", "--json").Stdout, `{"code":"E_NOT_ALLOWED"}`)
 	who("home-ada").parley("send", "#news", "welcome")
 
 	storedBrowser(t, s.page, dir)
