@@ -26,6 +26,9 @@ func storedEveryday(t *testing.T, s *servers, dir string, who func(home string) 
 	ugo := who("home-ugo")
 	relay := newBot(t, s.page, lineOf(t, dir, "bot-relay.txt"))
 	storedSchedule(t, dir, who("home-tia"), ugo, relay)
+	if s.storedLevel >= chat.Level13 { // its backlog of 15 minutes follows the real date
+		today.operate(t, "bot", "set", "deaf", "backlog", "all", "--data", s.Dirs[0])
+	}
 	storedEnvelopes(t, newBot(t, s.page, lineOf(t, dir, "bot-deaf.txt")), ugo)
 
 	// Commands are applied in order, so the withdrawn message would arrive before this one.
