@@ -22,11 +22,14 @@ import (
 // maxRecompiledMethods limits the methods that one package compiles for a generic type of another package.
 const maxRecompiledMethods = 100
 
+// higherLimits lists the exceptions. The methods of versioned are a few lines each, and only the simulator reaches them.
+var higherLimits = map[string]int{"sim/internal/chatmodel.versioned": 220}
+
 // genericMethod matches a line of "go tool nm" and captures the receiver's package and type. Every method has such a
 // symbol, because Go adds one with a pointer receiver for each method with a value receiver.
 var genericMethod = regexp.MustCompile(` T ([\w./-]+)\.\(\*(\w+)\[`)
 
-// recompiledTypes describes the generic types of a module that exceed maxRecompiledMethods in a compiled package.
+// recompiledTypes describes the generic types of a module that exceed their limit in a compiled package.
 func recompiledTypes(t *testing.T, module string, p pkg) (found []string) {
 	t.Helper()
 	methods := map[string]int{}
@@ -37,7 +40,7 @@ func recompiledTypes(t *testing.T, module string, p pkg) (found []string) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(methods)) {
-		if methods[name] > maxRecompiledMethods {
+		if methods[name] > max(maxRecompiledMethods, higherLimits[strings.TrimPrefix(name, module+"/")]) {
 			found = append(found, fmt.Sprintf("%s compiles %d methods of %s: turn them into functions",
 				p.ImportPath, methods[name], name))
 		}
