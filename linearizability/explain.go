@@ -7,26 +7,33 @@ import (
 	"strings"
 )
 
-// culprit returns the response that does not fit the longest valid order of a failed piece.
-func (pc *piece) culprit() *entry {
+// conflict returns the response that does not fit the longest valid order of a failed piece, and the state that it
+// contradicts.
+func (pc *piece) conflict() (*entry, state) {
 	at := pc.deepest
 	left := slices.DeleteFunc(pc.unordered(at), func(e *entry) bool { return e.optional })
 	if len(left) == 0 { // the budget ran out
-		return &entry{call: serverCall(0, 0, 0)}
+		return &entry{call: serverCall(0, 0, 0)}, at.state
 	}
 	first := slices.MinFunc(left, func(a, b *entry) int { return cmp.Compare(a.call.to, b.call.to) })
 	for _, e := range left { // other operations may only be waiting for a page that is wrong
 		if e.kind == read && e.number == at.count && e.from <= first.to && !at.shows(&e.operation) {
-			return e
+			return e, at.state
 		}
 	}
-	return first
+	if first.kind == edit {
+		ok, after := at.step(&first.operation)
+		if page := pc.shortcuts.pageBefore(at, first); ok && page != nil {
+			return page, after
+		}
+	}
+	return first, at.state
 }
 
 // firstDifference returns the first message in a page that differs from the state, or nil.
 func (s state) firstDifference(page *entry) *message {
 	for _, m := range page.page() {
-		if page.number == s.count && m.number <= s.count && !m.matches(s.messages.at(m.number)) {
+		if page.number >= s.count && m.number <= s.count && !m.matches(s.messages.at(m.number)) {
 			return m
 		}
 	}
@@ -35,21 +42,21 @@ func (s state) firstDifference(page *entry) *message {
 
 // disputedSeq returns the sequence number of the message that the culprit disagrees about.
 func (pc *piece) disputedSeq() uint64 {
-	e := pc.culprit()
-	if m := pc.deepest.firstDifference(e); m != nil {
+	e, s := pc.conflict()
+	if m := s.firstDifference(e); m != nil {
 		return m.number
 	}
 	if e.kind == edit {
 		return e.number
 	}
-	return pc.deepest.count
+	return s.count
 }
 
 // witnesses returns the operations that the culprit of a failed search conflicts with.
-func (s *search) witnesses(culprit *entry) []*entry {
-	at := s.stuck.deepest
+func (s *search) witnesses() []*entry {
+	culprit, at := s.stuck.conflict()
 	if s.partition.name != "" {
-		for ; at.last != nil; at = at.previous {
+		for at := s.stuck.deepest; at.last != nil; at = at.previous {
 			if at.holder != at.previous.holder {
 				return []*entry{at.last}
 			}
@@ -65,7 +72,7 @@ func (s *search) witnesses(culprit *entry) []*entry {
 			}
 		}
 	}
-	if culprit.kind != edit && culprit.number > at.count {
+	if culprit.kind != edit && culprit.number > at.count && at.firstDifference(culprit) == nil {
 		list = append(list, s.partition.acked[at.count+1])
 	}
 	return slices.DeleteFunc(list, func(e *entry) bool { return e == nil || e.call == culprit.call || e.call.Op == "" })
@@ -79,18 +86,17 @@ type narrator struct {
 
 // explain describes why a search failed, and returns the calls that conflict.
 func (n narrator) explain(s *search) (string, []*call) {
-	e := s.stuck.culprit()
-	at := s.stuck.deepest.state
-	text := fmt.Sprintf("%s: %s, but at that point %s",
-		n.objectName(s.partition.object), n.action(e), n.describeState(at, s.partition.name != ""))
+	e, at := s.stuck.conflict()
+	expected := n.describeState(at, s.partition.name != "")
 	if m := at.firstDifference(e); m != nil {
-		text += fmt.Sprintf(", and message %d is %s instead of %s",
+		expected = fmt.Sprintf("message %d is %s instead of %s",
 			m.number, n.describeMessage(at.messages.at(m.number)), n.describeMessage(m))
 	} else if e.kind == read && e.number == at.count {
-		text += ", and the page skips or misplaces a message"
+		expected += ", and the page skips or misplaces a message"
 	}
+	text := fmt.Sprintf("%s: %s, but at that point %s", n.objectName(s.partition.object), n.action(e), expected)
 	calls := []*call{e.call}
-	for _, w := range s.witnesses(e) {
+	for _, w := range s.witnesses() {
 		text += "; " + n.action(w)
 		calls = append(calls, w.call)
 	}

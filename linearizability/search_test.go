@@ -26,7 +26,10 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 			if want != (s.result == porcupine.Ok) {
 				t.Fatalf("seed %d: in pieces of %d, the search says %v", seed, size, s.result)
 			}
-			if !want && s.stuck.culprit().call.unknown() {
+			if want {
+				continue
+			}
+			if culprit, _ := s.stuck.conflict(); culprit.call.unknown() {
 				t.Fatalf("seed %d: in pieces of %d, an operation without a response is blamed", seed, size)
 			}
 		}

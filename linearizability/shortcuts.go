@@ -16,6 +16,22 @@ type shortcuts struct {
 	order   numberedOps
 	shown   map[uint64]*message // see partition.shownGaps
 	pages   map[uint64]int32    // the number of pages that block sends, by their last sequence number
+
+	// lastShown holds, for a text that an edit can replace but none can restore, the latest page that shows it.
+	lastShown map[version]*entry
+}
+
+// version is one text of a message. The original text is not spelled out.
+type version struct {
+	editedRow
+	edited bool
+}
+
+func versionOf(number uint64, m *message) version {
+	if !m.edited {
+		return version{editedRow{number: number}, false}
+	}
+	return version{editedRow{number, m.text}, true}
 }
 
 // numberedOps lists operations in the order that their sequence numbers require.
@@ -53,7 +69,7 @@ func newShortcuts(p *partition) *shortcuts {
 		s.placeUnknownSends(unknownSends)
 	}
 	slices.SortStableFunc(s.entries, byStart)
-	s.rankPages()
+	s.rankPages(s.findLastShown())
 	return s
 }
 
@@ -131,16 +147,39 @@ func (s *shortcuts) placeUnknownSends(sends []*entry) {
 		return !e.unanswered && (s.acked[e.number] != nil || e.number > s.highestSeq)
 	})
 	gaps, sends := s.pinOnlyCandidates(s.firstGaps(len(sends)), sends)
-	isSelective := func(gap uint64) bool {
-		return slices.ContainsFunc(sends, func(e *entry) bool { return !s.mayFill(e, e.messages[0], gap) })
+	if pins := s.pinEarliest(gaps, sends); pins != nil {
+		sends = pins
 	}
-	if slices.ContainsFunc(gaps, isSelective) {
-		s.entries = append(s.entries, sends...)
-		return
+	s.entries = append(s.entries, sends...)
+}
+
+// pinEarliest gives each gap the earliest send that fits it. It returns nil unless that is as good as any other choice,
+// which holds if all sends fit all gaps, or if no other choice would let a gap be filled sooner.
+func (s *shortcuts) pinEarliest(gaps []uint64, sends []*entry) []*entry {
+	var selective, open []uint64
+	for _, gap := range gaps {
+		if slices.ContainsFunc(sends, func(e *entry) bool { return !s.mayFill(e, e.messages[0], gap) }) {
+			selective = append(selective, gap)
+		} else {
+			open = append(open, gap)
+		}
 	}
-	for i := range min(len(gaps), len(sends)) { // the earliest calls fit wherever later ones do
-		s.entries = append(s.entries, s.pinned(sends[i], gaps[i], gaps[i]))
+	pins := []*entry{}
+	unused := slices.Clone(sends)
+	for _, gap := range slices.Concat(selective, open) {
+		fits := func(e *entry) bool { return s.mayFill(e, e.messages[0], gap) }
+		first := slices.IndexFunc(sends, fits)
+		i := slices.IndexFunc(unused, fits)
+		switch soonest, _ := s.order.window(gap); {
+		case first < 0, i < 0 && len(selective) == 0:
+			continue // no order is valid
+		case len(selective) > 0 && (i < 0 || unused[i].from > max(soonest, sends[first].from)):
+			return nil
+		}
+		pins = append(pins, s.pinned(unused[i], gap, gap))
+		unused = slices.Delete(unused, i, i+1)
 	}
+	return pins
 }
 
 // firstGaps returns up to limit sequence numbers that no operation is known to have received, in order.
@@ -195,15 +234,44 @@ func (s *shortcuts) pinOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, 
 	return gaps, slices.DeleteFunc(sends, func(e *entry) bool { return isPinned[e] })
 }
 
-// rankPages prepares two rules. A message waits for the pages that end just before it. Pages with the same last
-// message take effect in the order of their calls, unless they show a message that is ever edited.
-func (s *shortcuts) rankPages() {
-	isEdited := map[uint64]bool{}
+// findLastShown sets lastShown, and returns the sequence numbers of the messages that are ever edited.
+func (s *shortcuts) findLastShown() (isEdited map[uint64]bool) {
+	isEdited = map[uint64]bool{}
+	writers := map[editedRow]int{}
 	for _, e := range s.entries {
 		if e.kind == edit {
 			isEdited[e.number] = true
+			writers[editOf(e)]++
 		}
 	}
+	s.lastShown = map[version]*entry{}
+	for _, e := range s.entries {
+		for _, m := range e.page() {
+			if !isEdited[m.number] || m.anyText {
+				continue
+			}
+			v := versionOf(m.number, m)
+			canRecur := m.edited && (writers[v.editedRow] > 1 || s.importedAs(m))
+			if last := s.lastShown[v]; !canRecur && (last == nil || last.number < e.number) {
+				s.lastShown[v] = e
+			}
+		}
+	}
+	return isEdited
+}
+
+// pageBefore returns a later page that shows the text which an edit would replace, or nil.
+func (s *shortcuts) pageBefore(at *position, e *entry) *entry {
+	page := s.lastShown[versionOf(e.number, at.messages.at(e.number))]
+	if page == nil || page.number <= at.count {
+		return nil
+	}
+	return page
+}
+
+// rankPages prepares two rules. A message waits for the pages that end just before it. Pages with the same last
+// message take effect in the order of their calls, unless they show a message that is ever edited.
+func (s *shortcuts) rankPages(isEdited map[uint64]bool) {
 	ranked := map[uint64]int32{}
 	for _, e := range s.entries {
 		if e.kind != read {
@@ -230,6 +298,8 @@ func (s *shortcuts) allow(at *position, e *entry) bool {
 	switch {
 	case e.kind == read:
 		return e.number == at.count && (e.rank == 0 || e.rank == at.ranked+1)
+	case e.kind == edit:
+		return s.pageBefore(at, e) == nil
 	case e.kind != send && e.kind != deliver && e.kind != fill:
 		return true
 	case !e.optional:
