@@ -14,9 +14,10 @@ import (
 
 // The history of a generated run has the same events and verdicts when it is read from a file as it has in memory.
 func TestHistoryFromAFileHasTheSameVerdict(t *testing.T) {
+	tier.Again(t, "slow")
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	for seed := range uint64(tier.Size(20, 100)) {
+	for seed := range uint64(tier.Sample(t, 2, tier.Size(20, 100))) {
 		r := runSeed(seed+1, plan.Lite)
 		inMemory := &lin.History{Meta: r.History.Meta, Events: slices.Clone(r.History.Events)}
 		replaceInvalidText(inMemory)

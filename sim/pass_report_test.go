@@ -6,6 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"parley/internal/testing/tier"
 	"parley/sim/internal/report"
 	"parley/sim/plan"
 )
@@ -31,9 +32,13 @@ func wantPlainLines(t *testing.T, text string, columns int) {
 
 // The report of any passing seed fits on one screen, and uses no raw IDs or obsolete words.
 func TestPassReportFitsOneScreen(t *testing.T) {
+	tier.Again(t, "slow")
 	t.Parallel()
-	results := []Result{runSeed(4711, plan.Lite), runSeed(38, plan.UnderLoad)}
-	for seed := range uint64(20) {
+	results := []Result{runSeed(4711, plan.Lite)}
+	for _, seed := range tier.Sample(t, nil, []uint64{38}) {
+		results = append(results, runSeed(seed, plan.UnderLoad))
+	}
+	for seed := range tier.Sample[uint64](t, 2, 20) {
 		results = append(results, runSeed(seed+1, plan.Lite))
 	}
 	for _, r := range results {

@@ -34,6 +34,7 @@ func peoplePlan(seed uint64) Plan {
 
 // core/chat and the model also agree when sizes are tiny, people show old values, and commands are about one thing.
 func TestRulesWithTinySizesAndOldValues(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	for seed := range cmp.Or(*peopleWorlds, tier.Size[uint64](5, 100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -120,6 +120,7 @@ func TestPlanIsFoundFromTheTop(t *testing.T) {
 
 // Each click does what it says, to whom it says.
 func TestClicksTakeEffect(t *testing.T) {
+	tier.Slow(t)
 	for edit, want := range map[string]string{
 		`{"do":"crash","at":"2s","for":"1s","on":"n2"}`:                 "{n2 down}",
 		`{"do":"pause","at":"2s","for":"1s","on":"n3"}`:                 "{n3 paused}",

@@ -112,7 +112,8 @@ func readPlan(t *testing.T, name string) Plan {
 
 // TestSeeds runs worlds from seeds: the one of -seed, those of -seeds, or else a fixed set.
 func TestSeeds(t *testing.T) {
-	from, to := seedRange(t, 60)
+	tier.Again(t, "slow")
+	from, to := seedRange(t, tier.Sample[uint64](t, 4, 60))
 	if !slices.Contains([]Profile{plan.Lite, plan.Std, plan.Long, plan.UnderLoad}, Profile(*profileFlag)) {
 		t.Fatalf("-profile=%s: want lite, std, long or load", *profileFlag)
 	}
@@ -249,6 +250,7 @@ func writeHistory(t *testing.T, name string, r *Result) {
 }
 
 func TestHistoryWithBadTextCanBeWritten(t *testing.T) {
+	tier.Slow(t)
 	r := runSeed(1, plan.Lite)
 	history := lin.History{Meta: r.History.Meta, Events: slices.Clone(r.History.Events)}
 	i := slices.IndexFunc(history.Events, func(e lin.Event) bool { return e.Op == lin.OpSend })
@@ -306,6 +308,7 @@ func TestLongHistory(t *testing.T) {
 
 // Another process comes to the same trace.
 func TestAnotherProcessSeesTheSameRun(t *testing.T) {
+	tier.Slow(t)
 	r := Run(Generate(17, plan.Lite))
 	want := r.String()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestSeeds$", "-test.v", "-seed=17")
@@ -335,6 +338,7 @@ func TestARunIsTheSameEveryTime(t *testing.T) {
 
 // With -seed and no -run, only that world runs. It tells its story, and -html draws it although it passes.
 func TestSeedRunsOnlyItsWorld(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	cmd := exec.Command(fullPath(os.Args[0]), "-test.v", "-seed=3", "-html=run.html")
 	cmd.Dir = t.TempDir()

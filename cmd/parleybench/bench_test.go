@@ -78,6 +78,7 @@ func TestHandover(t *testing.T) {
 
 // All kinds of requests are told apart, --most ends a run early, and each server says what it cost.
 func TestMix(t *testing.T) {
+	tier.Slow(t)
 	r := bench(t, "--connections", "3", "--inflight", "2", "--mix", "send=2,list=1,history=1", "--most", "400",
 		"--duration", "1h", "--accounts", "5", "--messages", "50")
 	if r.Count < 400 || r.Count > 420 || r.failed() != 0 || len(r.Kinds) != 3 {

@@ -134,6 +134,7 @@ func TestHintsWithoutMajorityWork(t *testing.T) {
 
 // What waits for a feature level works after the command of its hint.
 func TestUpgradeHintWorks(t *testing.T) {
+	tier.Slow(t)
 	needsNewest := chat.ReleaseName{} // replace it and the command lines below when the newest level gets a command
 	if chat.LevelOf(needsNewest) < chat.NewestLevel {
 		t.Skip("no command of an operator needs the newest feature level yet")

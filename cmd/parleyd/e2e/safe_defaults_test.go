@@ -23,6 +23,7 @@ import (
 
 // A cluster that other machines can reach is created with the team settings, and explicit choices are recorded.
 func TestInitSelectsTeamSettingsOnANetwork(t *testing.T) {
+	tier.Slow(t)
 	t.Parallel()
 	const network = "--advertise 192.0.2.1:2056 "
 	for flags, want := range map[string]string{

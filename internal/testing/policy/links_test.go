@@ -163,7 +163,7 @@ func TestDocsNameRealTests(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range named.FindAllString(string(text), -1) {
-			if !tests[name] && name != "TestT03" { // a prefix, for -run
+			if !tests[name] {
 				t.Errorf("%s names %s: there is no such test", page, name)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/timing"
@@ -19,6 +20,7 @@ import (
 // Every checker speaks when there is something to say: a bug is planted in the middle of a calm
 // world, and the checker named must be the one that finds it. Package check has more of these.
 func TestCheckersFindPlantedBugs(t *testing.T) {
+	tier.Slow(t)
 	for _, bug := range []struct {
 		name    string
 		checker string
