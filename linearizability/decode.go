@@ -177,7 +177,7 @@ func (d *decoder) event(b []byte) problem {
 	if p := d.v.event(e); p != none {
 		return p
 	}
-	d.t.add(e)
+	d.t.add(e, shape)
 	return none
 }
 

@@ -56,13 +56,9 @@ type push struct {
 
 // pushes yields the history's pushes in order. It also yields the opening of each feed, as a push whose E is Sub.
 func (k *checker) pushes(yield func(push) bool) {
-	if len(k.feeds) == 0 {
-		return
-	}
-	e := new(Event)
-	for *e = range k.history.All() {
+	for e := range k.history.feedEvents {
 		f := k.feeds[e.Sub]
-		if f == nil || (e.E != Push && e.E != Sub) {
+		if f == nil {
 			continue
 		}
 		p := push{Event: e, feed: f, uid: k.uidByDevice[f.device], in: directObject(e.Conv...)}

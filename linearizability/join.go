@@ -37,7 +37,7 @@ func Join(parts []*History, skew uint64) (*History, error) {
 	}
 	t := newPackedEvents()
 	for e := range j.events {
-		t.add(&e)
+		t.add(&e, e.shape(j.v.opOf(e.ID)))
 	}
 	t.indexes = nil
 	return &History{Meta: meta, packed: t}, j.err

@@ -8,16 +8,21 @@ import "encoding/binary"
 type packedEvents struct {
 	count   int
 	data    []byte
+	onFeeds []int // where each Sub and Push event starts in data
 	strings []string
 	indexes map[string]uint64 // of strings; nil once the last event has been added
 }
 
 func newPackedEvents() *packedEvents { return &packedEvents{indexes: map[string]uint64{}} }
 
-func (p *packedEvents) add(e *Event) {
-	for c := range codes {
-		if at := c.in(e); !isZero(at) {
-			p.data = append(p.data, byte(c))
+// add appends the fields of an event that its shape lists.
+func (p *packedEvents) add(e *Event, fields shape[Event]) {
+	if e.E == Sub || e.E == Push {
+		p.onFeeds = append(p.onFeeds, len(p.data))
+	}
+	for _, f := range fields {
+		if at := f.at(e); !isZero(at) {
+			p.data = append(p.data, byte(f.code))
 			p.put(at)
 		}
 	}
@@ -69,13 +74,37 @@ func putList[T any](p *packedEvents, list []T) {
 func (p packedEvents) all(yield func(Event) bool) {
 	e := new(Event)
 	for len(p.data) > 0 { // p is a copy, so it can consume its data
-		*e = Event{}
-		for c := code(p.takeNumber()); c != codes; c = code(p.takeNumber()) {
-			p.take(c.in(e))
-		}
+		p.takeEvent(e)
 		if !yield(*e) {
 			return
 		}
+	}
+}
+
+// feedEvents yields the history's Sub and Push events in order. Each is valid until the next.
+func (h *History) feedEvents(yield func(*Event) bool) {
+	if h.packed != nil {
+		e := new(Event)
+		p := *h.packed
+		for _, start := range p.onFeeds {
+			p.data = h.packed.data[start:]
+			p.takeEvent(e)
+			if !yield(e) {
+				return
+			}
+		}
+	}
+	for i := range h.Events {
+		if e := &h.Events[i]; (e.E == Sub || e.E == Push) && !yield(e) {
+			return
+		}
+	}
+}
+
+func (p *packedEvents) takeEvent(e *Event) {
+	*e = Event{}
+	for c := code(p.takeNumber()); c != codes; c = code(p.takeNumber()) {
+		p.take(c.in(e))
 	}
 }
 

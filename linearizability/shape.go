@@ -5,6 +5,7 @@ import "strings"
 // A field is one name of a JSON object and where its value lives in T.
 type field[T any] struct {
 	name     string
+	code     code // of events only
 	optional bool // may be missing, and is left out when zero
 	written  bool // also when zero, although it is optional
 	at       func(*T) any
@@ -24,7 +25,7 @@ func shapeOf(names string) shape[Event] {
 			panic("linearizability: no field " + name)
 		}
 		json, _, _ := strings.Cut(name, ":")
-		s = append(s, field[Event]{json, optional, written, c.in})
+		s = append(s, field[Event]{json, c, optional, written, c.in})
 	}
 	return s
 }

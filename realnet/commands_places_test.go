@@ -54,11 +54,11 @@ func wantPlaces(t *testing.T) {
 			Interact HandleInteraction SetSlashCommand`},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
-		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand`},
+		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand holdScheduled`},
 		{ofOperators, "cmd/parleyd internal/slack internal/terminal/departure internal/terminal/invites " +
 			"internal/terminal/overview realnet/trust", "chat.%s{",
 			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery NoteSkipped RemoveEmoji
-			RequestReset StopMail`},
+			RequestReset StopMail HoldScheduled`},
 		{signIns, "realnet/web/frames.go", "Get%s()", ``},
 		{signIns, "internal/terminal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/internal/testing/tier"
 )
 
 // require asks one of them for the newest level.
@@ -125,9 +126,7 @@ func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 var needsNewest = chat.SetRole{Name: "u0", Guest: true, Rooms: "#general"}
 
 func skipUnlessCommandNeedsNewest(t *testing.T) {
-	if chat.LevelOf(needsNewest) < chat.NewestLevel {
-		t.Skip("no command of a device or an operator needs the newest feature level yet")
-	}
+	tier.NeedsCommandAtNewestLevel(t, chat.LevelOf(needsNewest), chat.NewestLevel)
 }
 
 // botCallNeedingNewest creates a bot, and returns a call from it that needs the newest feature level. It carries the

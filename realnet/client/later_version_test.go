@@ -9,15 +9,14 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 )
 
 // An older server would misread a call of a later level. It never sees one, and other calls go on.
 func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
 	needsNewest := chat.SetRole{Name: "eve", Guest: true, Rooms: "#ops"} // replace it when the newest level gets a command
-	if chat.LevelOf(needsNewest) <= chat.FloorLevel {
-		t.Skip("no call needs the newest feature level yet")
-	}
+	tier.NeedsCommandAtNewestLevel(t, chat.LevelOf(needsNewest), chat.NewestLevel)
 	cluster := newFakeCluster(t, 1) // its hello names no level
 	cluster.setFault(func(_ int, call *replica.Call) fakeFault {
 		switch call.Command.(type) {

@@ -136,9 +136,7 @@ func TestHintsWithoutMajorityWork(t *testing.T) {
 func TestUpgradeHintWorks(t *testing.T) {
 	tier.Slow(t)
 	needsNewest := chat.ReleaseName{} // replace it and the command lines below when the newest level gets a command
-	if chat.LevelOf(needsNewest) < chat.NewestLevel {
-		t.Skip("no command of an operator needs the newest feature level yet")
-	}
+	tier.NeedsCommandAtNewestLevel(t, chat.LevelOf(needsNewest), chat.NewestLevel)
 	t.Parallel()
 	older := true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, Older: func(int) bool { return older }})

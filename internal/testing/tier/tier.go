@@ -122,6 +122,15 @@ func Lacks(t testing.TB, format string, args ...any) {
 	t.Skipf("this test needs "+format, args...)
 }
 
+// NeedsCommandAtNewestLevel skips a test of feature levels if the command that it sends is older than the newest level,
+// which has no commands right after a release.
+func NeedsCommandAtNewestLevel(t testing.TB, level, newest uint8) {
+	t.Helper()
+	if level < newest {
+		t.Skipf("this test needs a command of feature level %d, but its command has level %d", newest, level)
+	}
+}
+
 // hasTag reports whether the test binary was built with a tag. It reads the build info, because a separate file for
 // each tag would make every tier recompile all tests.
 func hasTag(tag string) bool {

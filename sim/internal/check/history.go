@@ -1,16 +1,9 @@
 package check
 
-// Package linearizability checks what the clients observed, at the end of a run. These checkers have no hooks, because
-// the simulation calls that package directly.
-const (
-	Porcupine = "porcupine" // the search for a valid order
-	Audits    = "history"   // the audits of feeds, privacy, erasure and log positions
-)
+// Audits is the name of the checker that audits the feeds, privacy, erasure and log positions in the clients' history.
+const Audits = "history"
 
-// PorcupineBudget is the number of search steps allowed for each name and conversation. It bounds the time that a
-// simulation run spends on the search.
-const PorcupineBudget = 300_000
-
+// historyChecker has no hooks, because the simulation calls package linearizability directly.
 func historyChecker() Checker {
 	return Checker{
 		Name:   Audits,
@@ -18,9 +11,3 @@ func historyChecker() Checker {
 	}
 }
 
-func porcupineChecker() Checker {
-	return Checker{
-		Name:   Porcupine,
-		Demand: "operations on each name and conversation are linearizable: each takes effect between its request and its response",
-	}
-}

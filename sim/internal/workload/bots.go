@@ -164,8 +164,7 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 		}
 		switch {
 		case v.Member(bot, chatmodel.Now) != nil:
-		case c.World.Checks.Level() >= chat.Level13 && r.UpTo(8) != 0:
-			// The notice that a bot has joined would end the part of the history that can be checked.
+		case r.UpTo(2) == 0:
 			c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: bot.Name})
 		default:
 			c.Post(r, replica.Post{Hash: token, Command: chat.ChangeRoom{Op: chat.JoinRoom, Room: in}}, true)
