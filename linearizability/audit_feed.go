@@ -1,5 +1,7 @@
 package linearizability
 
+import "slices"
+
 // auditFeeds checks that each feed has no gaps or duplicates, and that its messages agree with the responses.
 func (k *checker) auditFeeds() {
 	type feedProgress struct{ number, pos uint64 }
@@ -10,7 +12,7 @@ func (k *checker) auditFeeds() {
 	feeds := map[*feed]feedProgress{}
 	lastSeq := map[stream]uint64{}
 	highest := map[uint64]uint64{} // the highest event number of each account
-	duplicates := duplicateFinder{}
+	sends := sendsByText{}
 	for p := range k.pushes {
 		at := feeds[p.feed]
 		inOrder := p.isMessage() || p.Kind == PushRoomCatchUp // a DM's catch-up may follow later messages
@@ -38,22 +40,21 @@ func (k *checker) auditFeeds() {
 		}
 		if p.isMessage() {
 			at.pos = max(at.pos, p.Pos)
-			k.auditPushedMessage(p, duplicates)
+			k.auditPushedMessage(p, sends)
 		}
 		feeds[p.feed] = at
 	}
 }
 
 // auditPushedMessage compares a pushed message with the send that received its sequence number.
-func (k *checker) auditPushedMessage(p push, duplicates duplicateFinder) {
+func (k *checker) auditPushedMessage(p push, sends sendsByText) {
 	conversation := k.all.byObject[p.in]
 	shown := &message{number: p.Seq, author: p.From, text: p.Body, edited: p.Edited}
 	sent := conversation.ackedSend(p.Seq)
 	switch {
 	case sent == nil:
-		if first := duplicates.originalOf(conversation, shown); first != nil {
-			k.pushViolation(RuleFeed, p, first, "message %d of %s is %s, which was stored as message %d",
-				p.Seq, k.objectName(p.in), k.describeMessage(shown), first.number)
+		if conversation != nil && !p.Edited && conversation.acked[p.Seq] == nil {
+			k.auditUnacknowledged(p, shown, sends)
 		}
 	case p.Edited && p.Body == "": // an erased message may have lost its author too
 	case !shown.mayBeVersionOf(sent.messages[0]):
@@ -67,33 +68,46 @@ func (k *checker) auditPushedMessage(p push, duplicates duplicateFinder) {
 	}
 }
 
-// duplicateFinder indexes the sends of conversations by their text, when first needed.
-type duplicateFinder map[*partition]map[string][]*entry
-
-// originalOf returns an acknowledged send of the same text as a message that has no acknowledged send. It returns nil
-// if another call may have posted the message.
-func (d duplicateFinder) originalOf(p *partition, m *message) (original *entry) {
-	if p == nil || m.edited {
-		return nil
-	}
-	if p.acked[m.number] != nil || p.mayRepeat[m.author] || p.mayBeScheduled(m) {
-		return nil
-	}
-	if d[p] == nil {
-		d[p] = map[string][]*entry{}
-		for _, e := range p.entries {
-			if e.call.isSend() {
-				d[p][e.call.Body] = append(d[p][e.call.Body], e)
-			}
-		}
-	}
-	for _, e := range d[p][m.text] {
-		if m.matches(e.messages[0]) {
-			if e.optional {
-				return nil
-			}
+// auditUnacknowledged checks that something may have posted a pushed message that no response accounts for.
+func (k *checker) auditUnacknowledged(p push, shown *message, sends sendsByText) {
+	conversation := k.all.byObject[p.in]
+	var original *entry
+	for _, e := range sends.candidates(conversation, shown.text) {
+		switch {
+		case !shown.matches(e.messages[0]):
+		case e.optional:
+			return
+		case e.call.isSend():
 			original = e
 		}
 	}
-	return original
+	switch {
+	case conversation.mayRepeat[shown.author], conversation.mayBeScheduled(shown), k.stranger != "":
+	case original != nil:
+		k.pushViolation(RuleFeed, p, original, "message %d of %s is %s, which was stored as message %d",
+			p.Seq, k.objectName(p.in), k.describeMessage(shown), original.number)
+	case k.hasAllClients && !k.excuseIn(p.in)(shown):
+		k.pushViolation(RuleFeed, p, nil, "message %d of %s is %s, which nobody sent there",
+			p.Seq, k.objectName(p.in), k.describeMessage(shown))
+	}
+}
+
+// sendsByText indexes the sends of conversations by their text, when first needed. Notices have the empty text.
+type sendsByText map[*partition]map[string][]*entry
+
+// candidates returns a conversation's sends of a text, and the notices that it may have.
+func (s sendsByText) candidates(p *partition, text string) []*entry {
+	if s[p] == nil {
+		s[p] = map[string][]*entry{}
+		for _, e := range p.entries {
+			switch {
+			case e.kind != send:
+			case e.call.isSend():
+				s[p][e.call.Body] = append(s[p][e.call.Body], e)
+			case e.optional:
+				s[p][""] = append(s[p][""], e)
+			}
+		}
+	}
+	return slices.Concat(s[p][text], s[p][""])
 }

@@ -38,7 +38,11 @@ func (k *checker) auditPrivacy() {
 		if p.isMessage() && sent != nil { // a member may receive a message after leaving
 			during = sent.call
 		}
-		if v := k.verdictOnAccess(rooms, p.uid, p.in, during); v != Pass {
+		v := k.verdictOnAccess(rooms, p.uid, p.in, during)
+		if v == Illegal && !k.hasAllClients && p.in.room != 0 && during.target == nil {
+			v = Unknown // no response need show the notice of an unrecorded invitation yet
+		}
+		if v != Pass {
 			k.reportOutsider(v, fmt.Sprintf("%s received event %d of feed %d from %s",
 				k.account(p.uid), p.N, p.feed.id, k.objectName(p.in)))
 		}
@@ -96,11 +100,13 @@ func (k *checker) verdictOnAccess(r *privateRooms, uid uint64, in object, during
 		return Pass
 	}
 	member := membership{in.room, uid}
-	mayLast := func(entry *call) bool {
-		return entry.from <= during.to && !slices.ContainsFunc(r.exits[member], func(exit *call) bool {
-			return entry.to < exit.from && exit.to < during.from
-		})
+	leftAt := int64(-1) // when the last removal started that was complete before the call
+	for _, exit := range r.exits[member] {
+		if exit.to < during.from {
+			leftAt = exit.from
+		}
 	}
+	mayLast := func(entry *call) bool { return entry.from <= during.to && entry.to >= leftAt }
 	signedUpSince := func(invite int64) bool {
 		return slices.ContainsFunc(k.signUps[name], func(c *call) bool {
 			return c.to >= max(invite, r.created[in.room].from) && invite != endOfTime && mayLast(c)

@@ -29,6 +29,8 @@ func TestAudits(t *testing.T) {
 		{RuleFeed, "an event twice", annToBob + firstPush, secondPush, firstPush},
 		{RuleFeed, "a message twice", annToBob + firstPush, secondPush, "push 1 2 @13 11,12#1 11:m1"},
 		{RuleFeed, "a text twice", annToBob + firstPush + secondPush, "", "push 1 3 @15 11,12#3 11:m2"},
+		{RuleFeed, "an invented message", "phase whole;" + annToBob + firstPush + secondPush + "a: d1 send bob m3;",
+			"push 1 3 @15 11,12#3 11:m3", "push 1 3 @15 11,12#3 11:x"},
 		{RuleFeed, "another text", annToBob, firstPush, "push 1 1 @13 11,12#1 11:x"},
 		{RuleFeed, "another author", annToBob, firstPush, "push 1 1 @13 11,12#1 12:m1"},
 		{RuleFeed, "another position", annToBob, firstPush, "push 1 1 @14 11,12#1 11:m1"},
@@ -113,6 +115,13 @@ func TestUnrecordedEffects(t *testing.T) {
 			"3:11:added~cat 4:20:hi @22", Unknown, "cat read #ops (room 13) (call 8), and may have become a member"},
 		{"a bot posts and edits over HTTP", bot + "2:13:m1 3:13:x* last 3 @20", Pass, RuleUnrecorded},
 		{"which excuses nobody else", "phase whole;" + bot + "2:11:x last 2 @20", Illegal, RuleSearch},
+		{"a rejected send is no notice", "phase whole;" + invite + "d1 room send #ops body=x ! E_RATE;" + page +
+			"3:11:x 4:20:hi @22", Illegal, RuleSearch},
+		{"nor is a DM", "phase whole;" + invite + "d1 send bob x = 11,12#1 @23;" + page + "3:11:x 4:20:hi @23", Illegal, RuleSearch},
+		{"a text does not vanish", "phase whole;" + invite + page + "3:11:a 4:20:* @22", Illegal, RuleSearch},
+		{"an unrecorded invitation", privateRoom + "sub 1 d2 0; push 1 1 @15 joined 13#2", Unknown, RulePrivacy},
+		{"an unrecorded partner repeats a text", "d9 send bob ok = 9,12#1 @13; sub 1 d9 0; push 1 1 @13 9,12#1 9:ok;" +
+			"push 1 2 @14 9,12#2 12:ok", Unknown, RulePart},
 		{"a recording that starts late", "d9 send bob m1 = 9,12#9007199254740991 @13", Unknown, RulePart},
 	} {
 		if r := checkScript(t, c.history, Options{}); r.Verdict != c.want || !strings.Contains(r.String(), c.says) {

@@ -67,6 +67,7 @@ func (c *call) isPage() bool {
 type recording struct {
 	history *History
 	calls   []*call // those that got a response or may have taken effect, in order of start time
+	failed  []*call // those that certainly had no effect
 	feeds   map[uint64]*feed
 	faults  []Event
 	stats   Stats
@@ -94,6 +95,7 @@ func readRecording(h *History) *recording {
 			c.answer = shared.response(&e)
 			c.to = int64(e.T + h.Meta.Skew) // events within the clock skew are concurrent
 			if e.E == Fail || e.Never {
+				r.failed = append(r.failed, new(*c))
 				c.target = nil
 			}
 		default:

@@ -24,6 +24,9 @@ type conversations struct {
 	recordsDeliveries bool
 	renamesUserGroups bool // the history may rename a user group
 	hasUnknownEffects bool // see call.mayHaveUnknownEffects
+	mayEraseTexts     bool // see call.mayEraseTexts
+
+	wasSent func(*message) bool // see sentTexts
 
 	roomNames  map[uint64]string // by ID: the name with which each room was created
 	fixedNames map[uint64]string // by ID: the name of each room that was definitely never renamed
@@ -49,6 +52,7 @@ func findConversations(calls []*call, a *accounts) *conversations {
 			v.pageSize = min(v.pageSize, n)
 		}
 		v.hasUnknownEffects = v.hasUnknownEffects || c.mayHaveUnknownEffects()
+		v.mayEraseTexts = v.mayEraseTexts || c.mayEraseTexts()
 		if c.ok() {
 			v.learnID(c)
 		}
@@ -90,7 +94,8 @@ func (v *conversations) learnIDsFromTexts(calls []*call) {
 
 func (v *conversations) learnID(c *call) {
 	for _, name := range []string{lowerASCII(c.To), lowerASCII(c.Name)} { // a rename has the new name in Name
-		if c.Op == OpRoom && c.answer.Room != 0 && !slices.Contains(v.roomsByName[name], c.answer.Room) {
+		isNamed := c.Op == OpRoom && c.answer.Room != 0 && (strings.HasPrefix(name, "#") || strings.Contains(name, ","))
+		if isNamed && !slices.Contains(v.roomsByName[name], c.answer.Room) {
 			v.roomsByName[name] = append(v.roomsByName[name], c.answer.Room)
 		}
 	}
@@ -163,6 +168,7 @@ func (v *conversations) assign(r *recording, all *partitions) {
 			unplaced = append(unplaced, entry{call: c, operation: op})
 		}
 	}
+	v.wasSent = v.sentTexts(r)
 	v.assignUnplaced(unplaced, all)
 	v.assignScheduledCalls(all)
 	for _, p := range all.list {

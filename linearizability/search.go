@@ -220,6 +220,10 @@ func (pc *piece) finish(at *position) bool {
 	end.previous = nil // lets the rest of the piece be collected
 	end.last = nil
 	pc.fuel -= len(pc.entries) + len(pc.deadEnds)
+	pc.fuel -= stepCost * min(len(end.pending)*(len(pc.entries)/1024), maxFuel/stepCost) // Porcupine's bits for those
+	if pc.fuel < 0 {
+		return false
+	}
 	for _, dead := range pc.deadEnds {
 		if slices.Equal(dead.pending, end.pending) && dead.equal(end.state) {
 			return false

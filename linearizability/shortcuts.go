@@ -136,10 +136,14 @@ func (m *message) mayBeVersionOf(original *message) bool {
 	return m.matches(original)
 }
 
+// maxPlacedSends limits the work of placeUnknownSends, which can be quadratic and is not part of the budget.
+const maxPlacedSends = 30_000
+
 // placeUnknownSends adds the sends without a known outcome to the entries. They would be pending in every later piece,
 // so it gives them sequence numbers wherever the choice is forced or makes no difference.
 func (s *shortcuts) placeUnknownSends(sends []*entry) {
-	if slices.ContainsFunc(sends, func(e *entry) bool { return e.kind == deliver }) { // its text depends on the order
+	hasDeliveries := slices.ContainsFunc(sends, func(e *entry) bool { return e.kind == deliver }) // their text may vary
+	if hasDeliveries || len(sends) > maxPlacedSends {
 		s.entries = append(s.entries, sends...)
 		return
 	}

@@ -5,19 +5,45 @@ import "slices"
 // Some messages have no call in a history: the servers post notices by themselves, and integrations post and edit over
 // HTTP. The model must not call those illegal, and must not need a rule for each new feature that posts. It therefore
 // accepts such a message under its sequence number if anything in the history may have caused it, and checks all other
-// messages as usual. A second copy of a recorded message is never accepted.
+// messages as usual. The text of a user's recorded send is never taken for a notice.
 
 // excuse reports whether a message may have been posted or edited without a call. m is nil if no page shows it.
 type excuse func(m *message) bool
 
 func anyMessage(*message) bool { return true }
 
-// mayHaveUnknownEffects reports whether a command is outside the model, and may therefore make the servers post or
-// erase something, now or later.
+// mayHaveUnknownEffects reports whether a command is outside the model, and may therefore make the servers post
+// something, now or later.
 func (c *call) mayHaveUnknownEffects() bool {
 	isModelled := c.isAdmin(AdminDelete, AdminErase, AdminSet, AdminCreateUserGroup, AdminRenameUserGroup,
 		AdminDeleteUserGroup, AdminImportMessage, AdminImportFinish)
 	return c.Op == OpAdmin && !c.refused() && !isModelled
+}
+
+// mayEraseTexts reports whether a command may remove the texts of messages that it does not name.
+func (c *call) mayEraseTexts() bool {
+	return !c.refused() && (c.expires || c.isAdmin(AdminDeleteRoom, AdminImportBegin, AdminImportPrivate))
+}
+
+// sentTexts returns a function that reports whether a message's author ever tried to send its text, to any conversation
+// and with any outcome. Such a message is not a notice.
+func (v *conversations) sentTexts(r *recording) func(*message) bool {
+	type sent struct {
+		author uint64
+		text   string
+	}
+	var texts map[sent]bool // built when first needed, because most histories have no unexplained message
+	return func(m *message) bool {
+		if texts == nil {
+			texts = map[sent]bool{}
+			for _, c := range slices.Concat(r.calls, r.failed) {
+				if uid := v.uidByDevice[c.Dev]; c.isSend() && uid != 0 {
+					texts[sent{uid, c.Body}] = true
+				}
+			}
+		}
+		return texts[sent{m.author, m.text}]
+	}
 }
 
 // excuseIn returns the excuse for a conversation's messages in a history that has every client.
@@ -33,11 +59,11 @@ func (v *conversations) excuseIn(o object) excuse {
 		case v.integrations[m.author]:
 			return true
 		case m.edited:
-			return v.hasUnknownEffects && m.text == ""
+			return v.mayEraseTexts && m.text == ""
 		case o.isDirect():
 			return o.isSelfDM() && m.author == 0
 		}
-		return v.hasUnknownEffects
+		return v.hasUnknownEffects && (m.anyText || !v.wasSent(m))
 	}
 }
 

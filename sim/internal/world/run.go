@@ -158,6 +158,9 @@ func (w *World) recover() {
 	w.settleItems()
 	if !w.runUntil(60*time.Second, func() bool { return w.describeLaggard() == "" }) {
 		w.fail("liveness", "the cluster has not caught up a minute after the last command: %s", w.describeLaggard())
+		if w.failure == nil { // that checker is disabled, so the audits must find what has not arrived
+			w.history.phase("drained")
+		}
 		return
 	}
 	if w.atlas.excused() { // corruption exceeded what the cluster tolerates, so nothing has to drain
