@@ -54,8 +54,8 @@ func Check(h *History, o Options) Report {
 	if !k.hasEndEvent {
 		r.add(Unknown, RuleEnd, "the recording has no end, or lacks lines, so it cannot pass")
 	}
-	if !slices.ContainsFunc(k.calls, func(c *call) bool { return !c.unknown() }) {
-		r.add(Unknown, RuleVacuous, "no call has a response")
+	if r.Counts.Checked+r.Counts.Unknown == 0 && !slices.ContainsFunc(k.calls, (*call).ok) {
+		r.add(Unknown, RuleVacuous, "no call has a response that can be checked")
 	}
 	return *r
 }

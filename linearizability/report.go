@@ -37,7 +37,7 @@ const (
 	RuleUnrecorded = "not recorded"      // a conversation has messages or edits that no recorded call made
 	RulePart       = "beginning missing" // the recording began late, or lacks a client
 	RuleEnd        = "recording cut"     // the end event is missing, or counts other lines
-	RuleVacuous    = "too little seen"   // no call has a response
+	RuleVacuous    = "too little seen"   // no call has a response that can be checked
 	RuleBudget     = "budget spent"      // the search gave up
 )
 

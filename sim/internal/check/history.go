@@ -10,4 +10,3 @@ func historyChecker() Checker {
 		Demand: "clients receive each message once, never see private or erased text, and get log positions that respect real time",
 	}
 }
-
