@@ -66,8 +66,10 @@ func (s *Settings) teamOptions() []settingOption {
 	file.min = 1
 	return []settingOption{
 		{name: password.name, meaning: "characters that a new password must have", number: password, unit: 1},
-		{name: every.name, meaning: "time between the backups of each server", number: every, unit: 1, isPeriod: true},
-		{name: keep.name, meaning: "backups that each server keeps", number: keep, unit: 1, defaultValue: DefaultBackupKeep},
+		{name: every.name, meaning: "time between the backups of each server; only operators set it",
+			number: every, unit: 1, isPeriod: true},
+		{name: keep.name, meaning: "backups that each server keeps; only operators set it",
+			number: keep, unit: 1, defaultValue: DefaultBackupKeep},
 		{name: file.name, meaning: "size that one file may have", number: file, unit: 1, isSize: true,
 			defaultValue: defaultMaxFile},
 		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, isSize: true},

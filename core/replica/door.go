@@ -75,9 +75,11 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	if c.Date != 0 { // a clock that was ahead may be corrected
 		m.date = c.Date
 	}
-	if cmd, changed := chat.WithoutRemovedOption(c.Command); changed {
-		c = new(*c)
-		c.Command = cmd
+	for _, restrict := range [...]func(chat.Command) (chat.Command, bool){chat.WithoutRemovedOption, chat.WithoutBackupChange} {
+		if cmd, changed := restrict(c.Command); changed {
+			c = new(*c)
+			c.Command = cmd
+		}
 	}
 	who, info := m.who(c), chat.InfoOf(c.Command)
 	m.shares.saw(who.uid, now)

@@ -15,7 +15,7 @@ var rewordedMeanings = map[string]string{
 	"page-messages":       "maximum number of messages per response",
 	"lease":               "how many seconds a device counts as active after its last command or connection",
 	"min-password":        "minimum length of a new password, in characters",
-	"backup-every":        "interval between automatic backups on each server",
+	"backup-every":        "interval between automatic backups on each server; operators only",
 	"max-file":            "maximum size of an attachment",
 	"file-quota":          "maximum total size of one user's files",
 	"file-quota-cluster":  "maximum total size of all files",

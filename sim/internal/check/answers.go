@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
@@ -123,7 +124,8 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			if c.Command == nil {
 				continue
 			}
-			c.command = commandID{numbered{c.Device, c.DSeq}, fingerprint(k.Ledger.Model.AsLogged(c.Command))}
+			logged, _ := chat.WithoutBackupChange(k.Ledger.Model.AsLogged(c.Command))
+			c.command = commandID{numbered{c.Device, c.DSeq}, fingerprint(logged)}
 			a := k.attempts[c.command]
 			a.unrejectedByServer[s.ID]++
 			if c.Secret {

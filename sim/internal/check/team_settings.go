@@ -1,6 +1,8 @@
 package check
 
 import (
+	"strings"
+
 	"parley/core/chat"
 	"parley/sim/internal/describe"
 	"parley/sim/plan"
@@ -55,6 +57,8 @@ func (t *teamSettings) applied(a AppliedCommand) {
 	value, good := allowed[set.Value]
 	switch code := a.Outcome.Result.Code; {
 	case field == nil:
+	case code == chat.OK && a.Command == set && strings.HasPrefix(set.Name, "backup-"):
+		t.k.fail(ofTeamSettings, "entry %d sets %s for a device, but only operators may do that", a.Entry.Index, set.Name)
 	case code == chat.OK && !good, code == chat.BadSetting && good:
 		t.k.fail(ofTeamSettings, "entry %d, which sets %s to %s, has the wrong result %q",
 			a.Entry.Index, set.Name, set.Value, code)

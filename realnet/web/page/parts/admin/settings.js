@@ -52,7 +52,7 @@ const WORDS = {
     'contact': ['Support contact', 'Shown publicly under “Forgot your password?”.'],
     'min-password': [
       'Minimum password length',
-      'Applies to new passwords only. A server’s --min-password flag overrides this setting.',
+      'Applies to new passwords only. A server’s --min-password flag overrides this setting. Only an operator can change this.',
     ],
     'hide-names': [
       'Hide who has an account',
@@ -125,7 +125,10 @@ const WORDS = {
       'Time between backups',
       'How often each server creates a backup. A server’s own schedule overrides this setting.',
     ],
-    'backup-keep': ['Backups to keep', 'How many backups each server keeps. Older backups are deleted.'],
+    'backup-keep': [
+      'Backups to keep',
+      'How many backups each server keeps. Older backups are deleted. Only an operator can change this.',
+    ],
     'backup-continuous': [
       'Continuous backup',
       'Backs up each change within seconds. Deleted messages then remain in the encrypted backups until those are pruned. Only an operator can change this.',
