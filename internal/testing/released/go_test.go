@@ -39,10 +39,11 @@ func TestReleasedGoNames(t *testing.T) {
 // fragmentContext declares what the manual's fragments take from the text around them.
 const fragmentContext = `package example
 import (
-	"context"; "encoding/json"; "fmt"; "os"; "time"
+	"context"; "encoding/json"; "fmt"; "log"; "os"; "time"
 	"parley/core/chat"; "parley/core/raft"; "parley/core/replica"; "parley/realnet/client"; "parley/realnet/slack"
+	"parley/realnet/bot"
 )
-var (ctx context.Context; c *client.Client; p replica.Push; root uint64; after raft.Index; myName string)
+var (ctx context.Context; b *bot.Bot; c *client.Client; p replica.Push; root uint64; after raft.Index; myName string)
 var dropUpTo, dropRooms, dropAuthors func(...any)
 func must[T any](v T, _ error) T { return v }
 func _() {

@@ -3,6 +3,7 @@ package released
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -89,6 +90,8 @@ func storedPauses(t *testing.T, page, dir string, who func(home string) person) 
 		t.Errorf("want the delivery once in\n%s", history)
 	}
 	post(200, "taken")
+	long := strings.TrimSuffix(textOf(t, dir, "sent", "message.txt"), "\n") // the archive has the post without it
+	check(t, os.WriteFile(filepath.Join(dir, "sent", "message.txt"), []byte(long), 0o600))
 	if n := abe.downloadsAll(filepath.Join(dir, "sent"), "#launch"); n != 2 {
 		t.Errorf("#launch has %d files, want the long post and the minutes", n)
 	}
