@@ -32,8 +32,7 @@ const (
 	exitInterrupted = 130
 )
 
-// maxTime keeps users below the limits in docs/reference/limits.md, which the linearizability checker does not expect
-// them to reach.
+// maxTime keeps users below the limits in docs/reference/limits.md.
 const maxTime = 30 * time.Minute
 
 // maxFiles keeps the file storage test within roughly maxTime.

@@ -193,7 +193,7 @@ func (s *storm) compareFiles() error {
 	for _, f := range kept {
 		if f.downloadedAtEnd.Load() {
 			read++
-		} else if f.isInDM() { // for a room, the linearizability checker decides who may still read it
+		} else if f.isInDM() { // its sender may have left a room
 			return fmt.Errorf("file %d is in no message that %s has read", f.ID, f.by.name)
 		}
 	}

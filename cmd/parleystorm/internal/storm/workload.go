@@ -19,7 +19,7 @@ import (
 )
 
 // operation is one kind of user action. do reports whether it succeeded, which must happen at least once per run. It
-// may send requests that get rejected, because the linearizability checker verifies rejections too. do must itself
+// may send requests that get rejected, which the linearizability checker verifies to have no effect. do must itself
 // check anything that the checker does not model, using failf.
 type operation struct {
 	name   string
