@@ -202,7 +202,8 @@ func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 
 // isFromUnknownDevice reports whether a call succeeded on a device that has not signed up or signed in.
 func (a *accounts) isFromUnknownDevice(c *call) bool {
-	return c.ok() && a.deviceNames[c.Dev] == nil && c.Dev != Operator && !c.isPost() && c.Op != OpVoid
+	needsAccount := c.Dev != Operator && !c.isPost() && c.Op != OpVoid
+	return needsAccount && c.ok() && a.deviceNames[c.Dev] == nil
 }
 
 // mayHaveAssigned reports whether a call may have assigned the name to an account or a user group.

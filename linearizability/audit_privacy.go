@@ -126,5 +126,6 @@ func (k *checker) verdictOnAccess(r *privateRooms, uid uint64, in object, during
 // notice, which then has no recorded call.
 func (k *checker) mayLackCallsIn(room object) bool {
 	p := k.all.byObject[room]
-	return !k.hasAllClients && (k.stranger != "" || p == nil || p.filled > 0 || p.hasGaps())
+	hasUnrecorded := p == nil || p.filled > 0 || p.hasGaps()
+	return !k.hasAllClients && (k.stranger != "" || hasUnrecorded)
 }

@@ -244,6 +244,6 @@ func (m message) hasText(text string) bool {
 }
 
 func (s state) equal(t state) bool {
-	return s.holder == t.holder && s.group == t.group && s.count == t.count &&
-		s.messages.equal(t.messages) && maps.Equal(s.items, t.items)
+	isSameName := s.holder == t.holder && s.group == t.group
+	return isSameName && s.count == t.count && s.messages.equal(t.messages) && maps.Equal(s.items, t.items)
 }
