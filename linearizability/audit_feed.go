@@ -12,7 +12,7 @@ func (k *checker) auditFeeds() {
 	feeds := map[*feed]feedProgress{}
 	lastSeq := map[stream]uint64{}
 	highest := map[uint64]uint64{} // the highest event number of each account
-	sends := sendsByText{}
+	var unacknowledged []push
 	for p := range k.pushes {
 		at := feeds[p.feed]
 		inOrder := p.isMessage() || p.Kind == PushRoomCatchUp // a DM's catch-up may follow later messages
@@ -40,22 +40,28 @@ func (k *checker) auditFeeds() {
 		}
 		if p.isMessage() {
 			at.pos = max(at.pos, p.Pos)
-			k.auditPushedMessage(p, sends)
+			if !k.auditPushedMessage(p) {
+				p.Event = new(*p.Event)
+				unacknowledged = append(unacknowledged, p)
+			}
 		}
 		feeds[p.feed] = at
 	}
+	sends := k.sendsOfTexts(unacknowledged)
+	for _, p := range unacknowledged {
+		k.auditUnacknowledged(p, slices.Concat(sends[textIn{p.in, p.Body}], sends[textIn{in: p.in}]))
+	}
 }
 
-// auditPushedMessage compares a pushed message with the send that received its sequence number.
-func (k *checker) auditPushedMessage(p push, sends sendsByText) {
+// auditPushedMessage compares a pushed message with the send that received its sequence number. It returns false if
+// no response accounts for that number.
+func (k *checker) auditPushedMessage(p push) bool {
 	conversation := k.all.byObject[p.in]
-	shown := &message{number: p.Seq, author: p.From, text: p.Body, edited: p.Edited}
+	shown := p.message()
 	sent := conversation.ackedSend(p.Seq)
 	switch {
 	case sent == nil:
-		if conversation != nil && !p.Edited && conversation.acked[p.Seq] == nil {
-			k.auditUnacknowledged(p, shown, sends)
-		}
+		return conversation == nil || p.Edited || conversation.acked[p.Seq] != nil
 	case p.Edited && p.Body == "": // an erased message may have lost its author too
 	case !shown.mayBeVersionOf(sent.messages[0]):
 		k.pushViolation(RuleFeed, p, sent, "message %d of %s is %s, but %s",
@@ -66,13 +72,15 @@ func (k *checker) auditPushedMessage(p push, sends sendsByText) {
 		k.pushViolation(RuleFeed, p, sent, "message %d of %s has log position %d, but its send had %d",
 			p.Seq, k.objectName(p.in), p.Pos, sent.call.answer.Pos)
 	}
+	return true
 }
 
 // auditUnacknowledged checks that something may have posted a pushed message that no response accounts for.
-func (k *checker) auditUnacknowledged(p push, shown *message, sends sendsByText) {
+func (k *checker) auditUnacknowledged(p push, candidates []*entry) {
+	shown := p.message()
 	conversation := k.all.byObject[p.in]
 	var original *entry
-	for _, e := range sends.candidates(conversation, shown.text) {
+	for _, e := range candidates {
 		switch {
 		case !shown.matches(e.messages[0]):
 		case e.optional:
@@ -92,22 +100,32 @@ func (k *checker) auditUnacknowledged(p push, shown *message, sends sendsByText)
 	}
 }
 
-// sendsByText indexes the sends of conversations by their text, when first needed. Notices have the empty text.
-type sendsByText map[*partition]map[string][]*entry
+// textIn is a text in a conversation. The empty text stands for notices.
+type textIn struct {
+	in   object
+	text string
+}
 
-// candidates returns a conversation's sends of a text, and the notices that it may have.
-func (s sendsByText) candidates(p *partition, text string) []*entry {
-	if s[p] == nil {
-		s[p] = map[string][]*entry{}
+// sendsOfTexts returns the sends of the pushes' texts, and the notices that may have been posted.
+func (k *checker) sendsOfTexts(pushes []push) map[textIn][]*entry {
+	sends := map[textIn][]*entry{}
+	for _, p := range pushes {
+		sends[textIn{p.in, p.Body}] = nil
+		sends[textIn{in: p.in}] = nil
+	}
+	for _, p := range k.all.list {
+		if _, isWanted := sends[textIn{in: p.object}]; !isWanted {
+			continue
+		}
 		for _, e := range p.entries {
-			switch {
-			case e.kind != send:
-			case e.call.isSend():
-				s[p][e.call.Body] = append(s[p][e.call.Body], e)
-			case e.optional:
-				s[p][""] = append(s[p][""], e)
+			key := textIn{in: p.object}
+			if e.call.isSend() {
+				key.text = e.call.Body
+			}
+			if known, isWanted := sends[key]; isWanted && e.kind == send && (e.call.isSend() || e.optional) {
+				sends[key] = append(known, e)
 			}
 		}
 	}
-	return slices.Concat(s[p][text], s[p][""])
+	return sends
 }

@@ -11,28 +11,30 @@ func (k *checker) auditPositions() {
 	byStart := slices.DeleteFunc(slices.Clone(k.calls), func(c *call) bool { return !c.ok() || c.answer.Pos == 0 })
 	byEnd := slices.Clone(byStart)
 	slices.SortStableFunc(byEnd, func(a, b *call) int { return cmp.Compare(a.to, b.to) })
-	var highest *call              // among the calls that have returned
-	previous := map[uint64]*call{} // of each process, whose own order no clock skew excuses
-	commands := map[commandID]*call{}
+	var highest *call                // among the calls that have returned
+	previous := map[uint64]*call{}   // of each process, whose own order no clock skew excuses
+	commands := map[string][]*call{} // of each device, in the order of their numbers
 	for _, c := range byStart {
 		for ; len(byEnd) > 0 && byEnd[0].to < c.from; byEnd = byEnd[1:] {
 			if highest == nil || byEnd[0].answer.Pos > highest.answer.Pos {
 				highest = byEnd[0]
 			}
 		}
-		id := commandID{c.Dev, c.Dseq}
-		switch first := commands[id]; {
-		case first == nil:
+		sent := commands[c.Dev]
+		i, isRetry := slices.BinarySearchFunc(sent, c, func(a, b *call) int { return cmp.Compare(a.Dseq, b.Dseq) })
+		switch {
+		case !isRetry:
 			k.auditOrder(highest, c)
 			if previous[c.P] != highest {
 				k.auditOrder(previous[c.P], c)
 			}
-		case first.answer.Pos != c.answer.Pos:
+		case sent[i].answer.Pos != c.answer.Pos:
+			first := sent[i]
 			k.violation(RulePositions, []*call{c, first}, "command %d of %s took effect at both %d (call %d) and %d (call %d)",
 				c.Dseq, k.caller(c), first.answer.Pos, first.ID, c.answer.Pos, c.ID)
 		}
-		if c.Dseq != 0 && c.Dev != Operator && !c.isPost() {
-			commands[id] = c
+		if !isRetry && c.Dseq != 0 && c.Dev != Operator && !c.isPost() {
+			commands[c.Dev] = slices.Insert(sent, i, c)
 		}
 		previous[c.P] = c
 	}

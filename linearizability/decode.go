@@ -42,7 +42,7 @@ func Read(r io.Reader) (*History, error) {
 			if !d.begun {
 				return nil, &FormatError{1, "", "no meta line"}
 			}
-			d.t.indexes = nil
+			d.t.finish()
 			return &History{Meta: d.v.meta, packed: d.t}, nil
 		}
 		if err != nil {

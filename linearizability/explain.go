@@ -159,8 +159,8 @@ func (n narrator) describeMessage(m *message) string {
 
 func (m *message) quoted() string {
 	switch {
-	case m.prefix != "":
-		return quote(m.prefix + "…" + m.text)
+	case m.isAbout:
+		return quote(aboutPrefix + "…" + m.text)
 	case m.edited && m.text == "":
 		return "a message without text"
 	case m.edited:

@@ -75,6 +75,10 @@ func (k *checker) pushes(yield func(push) bool) {
 
 func (p push) isMessage() bool { return p.Kind == PushMessage || p.Kind == PushRoomMessage }
 
+func (p push) message() *message {
+	return &message{number: p.Seq, author: p.From, text: p.Body, edited: p.Edited}
+}
+
 // pushViolation reports that an audit has failed at a push. send is the call that the push contradicts, or nil.
 func (k *checker) pushViolation(rule string, p push, send *entry, format string, args ...any) {
 	var calls []*call

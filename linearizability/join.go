@@ -39,7 +39,7 @@ func Join(parts []*History, skew uint64) (*History, error) {
 	for e := range j.events {
 		t.add(&e, e.shape(j.v.opOf(e.ID)))
 	}
-	t.indexes = nil
+	t.finish()
 	return &History{Meta: meta, packed: t}, j.err
 }
 

@@ -56,11 +56,14 @@ type message struct {
 	number  uint64 // set only in a page or a fill
 	author  uint64 // 0 if no response reveals it
 	text    string
-	prefix  string // if set, the message has server-generated words between prefix and text
 	edited  bool
 	anyText bool // the history does not determine the text, as for a notice
+	isAbout bool // the message is aboutPrefix, then words that the server generated, and then text
 	renamed bool // the message was scheduled, and user groups that it mentions may have been renamed
 }
+
+// aboutPrefix starts a reminder about another message.
+const aboutPrefix = "Reminder about "
 
 // state is the state of one object. Porcupine backtracks to earlier states, so a step must not modify data that states
 // share.
@@ -240,7 +243,10 @@ func (m message) hasText(text string) bool {
 		m.text = mentions.ReplaceAllString(m.text, "@")
 		text = mentions.ReplaceAllString(text, "@")
 	}
-	return strings.HasPrefix(text, m.prefix) && strings.HasSuffix(text, m.text) && (m.prefix != "" || text == m.text)
+	if m.isAbout {
+		return strings.HasPrefix(text, aboutPrefix) && strings.HasSuffix(text, m.text)
+	}
+	return text == m.text
 }
 
 func (s state) equal(t state) bool {

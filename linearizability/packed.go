@@ -1,6 +1,9 @@
 package linearizability
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // packedEvents holds events in about 30 bytes each, instead of the 500 that an Event takes. An event is a list of its
 // non-zero fields, each as a code and a value. Values are varints, and strings are indexes into a table, because pages
@@ -28,6 +31,12 @@ func (p *packedEvents) add(e *Event, fields shape[Event]) {
 	}
 	p.data = append(p.data, byte(codes))
 	p.count++
+}
+
+// finish releases the memory that only adding events needs.
+func (p *packedEvents) finish() {
+	p.indexes = nil
+	p.data = slices.Clone(p.data)
 }
 
 // put appends the value that at points to.

@@ -148,7 +148,7 @@ func (v *conversations) message(it *scheduledItem, text string) *message {
 	case text != "":
 		text = ": " + text
 	}
-	return &message{author: serverAuthor, prefix: "Reminder about ", text: text}
+	return &message{author: serverAuthor, isAbout: true, text: text}
 }
 
 func (v *conversations) mayBeDeliveredAs(it *scheduledItem, shown *message) bool {

@@ -101,7 +101,7 @@ func (p *partition) importedAs(m *message) bool {
 // addFills adds a fill operation for each run of excused messages that no page ends in.
 func (p *partition) addFills(isExcused excuse) {
 	shown := p.shownGaps()
-	hasSource := p.recordedTexts()
+	hasSource := p.recordedTexts(shown)
 	isPageEnd := map[uint64]bool{}
 	fillEnds := map[uint64]uint64{}
 	stops := slices.Concat(sortedKeys(p.acked), sortedKeys(shown), []uint64{p.highestSeq})
@@ -161,13 +161,16 @@ func (m *message) original() *message {
 	return &message{number: m.number, author: m.author, anyText: true}
 }
 
-// recordedTexts returns a function that reports whether a recorded call sent or scheduled a message's text. The model
-// must explain such a message, so that it notices duplicates.
-func (p *partition) recordedTexts() func(*message) bool {
+// recordedTexts returns a function that reports whether a recorded call sent or scheduled the text of one of the given
+// messages. The model must explain such a message, so that it notices duplicates.
+func (p *partition) recordedTexts(shown map[uint64]*message) func(*message) bool {
 	byText := map[string][]*message{}
+	for _, m := range shown {
+		byText[m.text] = nil
+	}
 	for _, e := range p.entries {
-		if e.kind == send && e.call.isSend() {
-			byText[e.messages[0].text] = append(byText[e.messages[0].text], e.messages[0])
+		if sent, isShown := byText[e.call.Body]; isShown && e.kind == send && e.call.isSend() {
+			byText[e.call.Body] = append(sent, e.messages[0])
 		}
 	}
 	return func(m *message) bool {
