@@ -268,6 +268,13 @@ func (s *swarm) changeEmoji() {
 	s.shareFile()
 }
 
+// removeEmoji has the owner of each custom emoji remove it, which frees its place under the limit.
+func (s *swarm) removeEmoji() {
+	for _, f := range s.model.CustomEmoji(chatmodel.Now) {
+		s.do(f.Owner.Name, chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
+	}
+}
+
 // reactWithEmoji reacts with a custom emoji, which may not exist.
 func (s *swarm) reactWithEmoji() {
 	name := "absent"
