@@ -173,7 +173,7 @@ var historyFlag = flag.String("history", "", "keep the last history of Benchmark
 // BenchmarkCheck reads and checks a file with the garbage collector set as in parley check. peak-MiB is the most memory
 // that the process has taken from the system so far, so the smaller cases come first.
 func BenchmarkCheck(b *testing.B) {
-	defer debug.SetGCPercent(debug.SetGCPercent(30))
+	defer debug.SetGCPercent(debug.SetGCPercent(20))
 	for _, size := range []struct{ operations, rooms int }{{100_000, 1}, {300_000, 1}, {1_000_000, 1000}, {1_000_000, 1}} {
 		b.Run(fmt.Sprintf("operations=%d/rooms=%d", size.operations, size.rooms), func(b *testing.B) {
 			name := cmp.Or(*historyFlag, filepath.Join(b.TempDir(), "history.jsonl"))

@@ -157,7 +157,7 @@ func (c *Checker) read(name string, in io.Reader, size int64) (*lin.History, err
 }
 
 // largeHistoryGCPercent keeps the heap close to the data of a large history, which is live until the end.
-const largeHistoryGCPercent = 30
+const largeHistoryGCPercent = 20
 
 // open finds the file, and its size if it has one.
 func (c *Checker) open(name string) (io.ReadCloser, int64, error) {
