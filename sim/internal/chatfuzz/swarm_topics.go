@@ -75,7 +75,7 @@ func (s *swarm) conversationTopics() []topic {
 			moves: append(s.onSubject(job.usePendingFiles, job.usePendingFiles, job.unshare, job.download, job.setBucket),
 				s.upload, s.upload, s.changeEmoji, s.changeEmoji, s.reactWithEmoji, s.changeEmojiPolicy),
 			prepare: s.addEmoji,
-			restore: s.removeEmoji,
+			restore: func() { s.changeEmoji(); s.removeEmoji() },
 			stories: []func(string){s.tryCustomEmoji},
 			reads:   func() []replica.Query { return append(conversation(), replica.ListEmoji{}, replica.ListPeople{}) },
 		},
