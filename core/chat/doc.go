@@ -47,7 +47,7 @@
 // feature that it controls.
 //
 //	settings.go settings_change.go settings_size.go settings_team.go stored_settings.go settings_text.go limits.go
-//	sizes.go daily_limit.go backup_recipient.go backup_location.go call_url.go settings_chosen.go
+//	sizes.go daily_limit.go backup_recipient.go backup_location.go call_url.go settings_chosen.go settings_backup.go
 //
 // Accounts cover names, devices, leases, profiles and blocking. They may use feeds, and they use rooms for #general and
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
