@@ -5,7 +5,7 @@
 // The state machines inside are those of production. The simulator replaces the network, the disks and the clocks, and crashes
 // servers. First everything happens that the plan holds. Then all heals, and what was promised must come true: every command is
 // answered, every feed is complete, and all replicas are equal. Checkers look after every step, and at the end package
-// linearizability checks what the clients saw.
+// linearizability judges what the clients saw.
 //
 // The same plan gives the same run, event by event: Result.Trace is a hash over all of it. Each random value depends only on the
 // seed, its purpose, the actor and a counter, so leaving out a fault changes only what the fault caused.
