@@ -68,14 +68,10 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 		err = os.RemoveAll(dir)
 	}
 	if err == nil && !a.Settings.JSON {
-		a.Note(checkerNote)
 		a.Note(nextStepsNote)
 	}
 	return err
 }
-
-// checkerNote explains why the "history" line has two operation counts.
-const checkerNote = "Parley's checker verified all operations, and Porcupine verified those on accounts and messages"
 
 // nextStepsNote is printed to standard error, so that standard output contains only the report.
 const nextStepsNote = `what to try next:
