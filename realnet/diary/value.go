@@ -30,7 +30,7 @@ var (
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
 
-const newest format = 11
+const newest format = 12
 
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now. That includes the
 // fields in removed.
