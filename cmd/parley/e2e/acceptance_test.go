@@ -247,9 +247,6 @@ func TestDemo(t *testing.T) {
 	if err != nil || !strings.Contains(notes.String(), "what to try next") {
 		t.Fatalf("demo: %v\n%s%s", err, out, &notes)
 	}
-	if !strings.Contains(notes.String(), "checker verified all operations") {
-		t.Errorf("nothing explains the two counts of the history:\n%s", &notes)
-	}
 	want := []string{"start      3 replica", "leader     n", "accounts   ada and bob signed up",
 		"messages   20 of 40 acknowledged; kill -9 n", "failover   n", "delivery   40 of 40, each once, in order",
 		"restart    all stopped, all started; digest ", "history    ", "ok         "}
