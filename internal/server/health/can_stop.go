@@ -47,6 +47,8 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) StopDecision {
 	case len(rs.Members()) > 1 && slices.ContainsFunc(rs, predatesFloor):
 		return StopDecision{IsFinal: true, Reason: "a server runs a version older than 0.9, which cannot be upgraded one server at a time. " +
 			"Take a backup, stop all servers, install this version on each, and start them"}
+	case len(rs.Members()) > 1 && runsBelowFloor(leader) && runsBelowFloor(rs.Of(id)):
+		return StopDecision{IsFinal: true, Reason: belowFloorText(leader)}
 	case len(others) == 0:
 		return StopDecision{Yes: true, Reason: "it is the only voter, so nobody can send until it is back" + rs.unshippedClause(id)}
 	case len(others) < need:

@@ -14,6 +14,18 @@ func awaitsFloor(r *wire.StatusReply) bool {
 	return hasState && r.GetLevel() < uint32(chat.FloorLevel) && r.GetNewestLevel() > uint32(chat.FloorLevel)
 }
 
+// runsBelowFloor reports whether a server runs 0.9 at a feature level at which this version would serve no clients.
+// r may be nil.
+func runsBelowFloor(r *wire.StatusReply) bool {
+	hasState := r.GetQuarantine() == "" && r.GetMending() == "" && r.GetLevel() != 0
+	return hasState && r.GetLevel() < uint32(chat.FloorLevel) && r.GetNewestLevel() == uint32(chat.FloorLevel)
+}
+
+func belowFloorText(r *wire.StatusReply) string {
+	return fmt.Sprintf("the cluster is at feature level %d, but this version serves clients only from level %d. "+
+		"Before you restart a server with this version, take a backup and run parleyd upgrade", r.GetLevel(), chat.FloorLevel)
+}
+
 // predatesFloor reports whether a server is known to run a version older than 0.9.
 func predatesFloor(r *wire.StatusReply) bool {
 	return r.GetVersion() != "" && !r.GetDetailsHidden() && r.GetNewestLevel() < uint32(chat.FloorLevel)

@@ -20,6 +20,9 @@ func (m *MemberView) isHidden() bool    { return m.DetailsHidden }
 // hasDetails reports whether the server's version and flags are known.
 func (m *MemberView) hasDetails() bool { return !m.isDown() && !m.DetailsHidden }
 
+func runsFloorVersion(m *MemberView) bool { return m.newestLevel == uint32(chat.FloorLevel) }
+func runsNewerVersion(m *MemberView) bool { return m.newestLevel > uint32(chat.FloorLevel) }
+
 // namesWhere returns the comma-separated names of the servers for which chosen is true.
 func (v *View) namesWhere(chosen func(*MemberView) bool) string {
 	var list []string
@@ -67,6 +70,9 @@ func (v *View) upgradeAdvice() string {
 		return "Start the new version on " + lockedOut + ", because the older version can no longer join the cluster"
 	case v.Level >= newest || v.Leader == "":
 		return ""
+	case v.Level < uint32(chat.FloorLevel) && v.namesWhere(runsFloorVersion) != "" && v.namesWhere(runsNewerVersion) == "":
+		return fmt.Sprintf("Before you restart a server with this version, take a backup and raise the level to %d: %s",
+			chat.FloorLevel, v.dir.Command("parleyd upgrade"))
 	case v.namesWhere((*MemberView).isHidden) != "":
 		return fmt.Sprintf("Feature level %d requires the new version on all servers, and takes effect automatically a day later",
 			newest)
@@ -75,8 +81,13 @@ func (v *View) upgradeAdvice() string {
 	case down != "":
 		return fmt.Sprintf("For level %d, first start the new version on %s", newest, down)
 	}
-	return fmt.Sprintf("All servers are ready for level %d, which takes effect automatically %s. This cannot be undone. To activate it now: %s",
+	advice := fmt.Sprintf("All servers are ready for level %d, which takes effect automatically %s. This cannot be undone. To activate it now: %s",
 		newest, v.AutoUpgrade.when(), v.dir.Command("parleyd upgrade"))
+	if !slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.Backups != nil }) {
+		advice += "\nBackups are off, so no server takes one before the level rises. To be able to go back, run: " +
+			v.dir.Command("parleyd backup create FILE")
+	}
+	return advice
 }
 
 // printLevel prints the feature level and the next step of an upgrade, if there is one.

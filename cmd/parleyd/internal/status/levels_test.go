@@ -155,3 +155,32 @@ func TestCannotStopBesideVersionBeforeTheFloor(t *testing.T) {
 		t.Errorf("%+v", answer)
 	}
 }
+
+// A cluster that runs 0.9 below the floor must raise its level before a rolling upgrade. Both the status and the
+// restart check say so.
+func TestCannotStopBelowTheFloor(t *testing.T) {
+	for level, mustRaise := range map[uint8]bool{chat.FloorLevel - 1: true, chat.FloorLevel: false} {
+		replies := mixedReplies(level, "ooo")
+		for _, r := range replies {
+			r.NewestLevel = uint32(chat.FloorLevel)
+		}
+		v := judgeReplies(replies)
+		out, _ := printed(v, true)
+		answer := v.healthVerdict.CanStop(2, 0)
+		if answer.IsFinal != mustRaise || strings.Contains(answer.Reason, "parleyd upgrade") != mustRaise ||
+			strings.Contains(out, "raise the level to 13") != mustRaise {
+			t.Errorf("at level %d: %+v\n%s", level, answer, out)
+		}
+	}
+}
+
+// Status asks for a backup before the level rises only if no server would take one.
+func TestStatusAsksForABackupBeforeTheLevelRises(t *testing.T) {
+	for _, backups := range []*wire.BackupStatus{nil, {EveryMs: 3_600_000}} {
+		replies := mixedReplies(chat.FloorLevel, "nnn")
+		replies[2].Backups = backups
+		if out, _ := printed(judgeReplies(replies), true); strings.Contains(out, "backup create FILE") != (backups == nil) {
+			t.Errorf("with the backups %v:\n%s", backups, out)
+		}
+	}
+}
