@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// Man pages are generated from the output of --help. cobra's own generator needs the command tree, so using it would
+// Man pages are generated from the output of help --all. cobra's own generator needs the command tree, so using it would
 // link a Markdown parser into both programs.
 
 var summaries = map[string]string{"parley": "Chat through a Parley cluster", "parleyd": "Run and manage Parley servers"}
 
 // addManual adds the man pages for a command and for all its subcommands and help topics.
 func (r *release) addManual(command []string, summary string) error {
-	help, err := output(filepath.Join(r.hostBin, command[0]), slices.Concat(command[1:], []string{"--help"})...)
+	help, err := output(filepath.Join(r.hostBin, command[0]), slices.Concat([]string{"help", "--all"}, command[1:])...)
 	if err != nil {
 		return err
 	}

@@ -11,13 +11,22 @@ import (
 	"parley/cmd/internal/hinttest"
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/program"
+	"parley/internal/testing/tier"
 )
 
-// The help lists each command once, under the title of its group.
+// The help of parleyd and of serve fits on one screen, and every command and flag can be found from there.
+func TestHelpIsShortAndComplete(t *testing.T) {
+	tier.Slow(t)
+	for _, problem := range hinttest.HelpProblems(func() *cobra.Command { return program.NewRoot(cli.Stdio{}) }, "", "serve") {
+		t.Error(problem)
+	}
+}
+
+// The full help lists each command once, under the title of its group.
 func TestHelpListsEachCommandOnce(t *testing.T) {
 	var help strings.Builder
 	root := program.NewRoot(cli.Stdio{Out: &help})
-	root.SetArgs([]string{"help"})
+	root.SetArgs([]string{"help", "--all"})
 	if err := root.Execute(); err != nil {
 		t.Fatal(err)
 	}

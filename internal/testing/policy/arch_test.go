@@ -286,6 +286,7 @@ var rooms = []room{
 	// Each package of the terminal client imports only those that stand above it here.
 	{name: "internal/terminal/shell"},
 	{name: "cmd/internal/suggest", modules: "github.com/spf13"},
+	{name: "cmd/internal/shorthelp", modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
 	{name: "cmd/internal/exitcode"},
 	{name: "internal/sys/junkfiles"},
 	{name: "internal/backup/objstore", ours: "internal/sys/junkfiles internal/sys/durable"},
@@ -371,7 +372,7 @@ var rooms = []room{
 		inParley("check demo linemode mcp tui") + "internal/text/settingtext " +
 		"internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
-		"cmd/internal/suggest core/chat core/feed core/replica " +
+		"cmd/internal/shorthelp cmd/internal/suggest core/chat core/feed core/replica " +
 		"core/session realnet realnet/client realnet/photo realnet/progress realnet/trust", modules: "github.com/spf13",
 		tests: "cmd/internal/helppage cmd/internal/hinttest internal/testing/refpage golang.org/x/text"},
 	{name: "cmd/parley", ours: inParley("verbs")},
@@ -424,7 +425,7 @@ var rooms = []room{
 		modules: "github.com/spf13",
 		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
 	{name: "cmd/parleyd/internal/program", ours: "internal/sys/tzdb " + inParleyd("cli status setup admin storage slack serve") +
-		"cmd/internal/suggest realnet realnet/progress",
+		"cmd/internal/shorthelp cmd/internal/suggest realnet realnet/progress",
 		modules: "github.com/spf13", tests: "cmd/internal/hinttest"},
 	{name: "cmd/parleyd/parleydtest", ours: inParleyd("cli program serve") + "realnet"},
 	{name: "cmd/parleyd", ours: inParleyd("program")},

@@ -48,6 +48,9 @@ func TestReleasedCommandsAndFlags(t *testing.T) {
 func (b binaries) help(t *testing.T, command string) help {
 	words := strings.Fields(command + " --help")
 	result := proctest.Run(t, b.command(t, words[0], words[1:]...))
+	if more := moreHelp.FindString(result.Stdout); more != "" && !strings.Contains(result.Stdout, "Usage:\n") {
+		result = proctest.Run(t, b.command(t, words[0], strings.Fields(more)...))
+	}
 	return parseHelp(result.Stdout + result.Stderr)
 }
 
@@ -80,6 +83,7 @@ type option struct {
 }
 
 var (
+	moreHelp    = regexp.MustCompile(`help --all( [a-z]+)*`) // as a short help recommends it
 	commandLine = regexp.MustCompile(`(?m)^  ([a-z][a-z-]+) `)
 	topicLine   = regexp.MustCompile(`(?m)^(?:  parleyd?|parleybench) ([a-z][a-z-]+) `)
 	// A flag as cobra prints it, or as package flag does, with its description on the next line.

@@ -3,7 +3,6 @@ package verbs
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -73,15 +72,6 @@ func TestBrokenExamplesAreRejected(t *testing.T) {
 	} {
 		if parseExample("history", line) == nil {
 			t.Errorf("%s was accepted", line)
-		}
-	}
-}
-
-// Every command in the short help exists.
-func TestCommonCommandsExist(t *testing.T) {
-	for _, name := range commonCommands {
-		if !slices.ContainsFunc(table, func(v verb) bool { return v.path() == name }) {
-			t.Errorf("there is no command %s", name)
 		}
 	}
 }

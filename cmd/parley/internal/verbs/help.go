@@ -1,55 +1,17 @@
 package verbs
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/spf13/cobra"
 
-	"parley/internal/terminal/app"
+	"parley/cmd/internal/shorthelp"
 	"parley/internal/terminal/exit"
 )
 
-// commonCommands are the commands in the short help, in the order in which a new user needs them.
-var commonCommands = []string{
-	"join", "signup", "login", "tui", "send", "read", "unread", "history", "search", "download",
-	"room", "people", "remind",
-	"status", "logout",
-}
-
-const moreUsage = `
-More help:
-  parley help --all       List all commands, global flags and help topics
-  parley COMMAND --help   Show a command's flags and examples
-`
-
-// shortenHelpAtTerminal makes the top-level help list only the common commands, unless the user runs help --all.
-// Piped help stays complete, because scripts and the man page generator read it.
-func shortenHelpAtTerminal(root *cobra.Command, a *app.App) {
-	root.InitDefaultHelpCmd()
-	help, _, _ := root.Find([]string{"help"})
-	help.Short = "Show help for a command or topic"
-	help.Long = ""
+// shortenHelp makes the top-level help list only the common commands, in the order in which a new user needs them.
+func shortenHelp(root *cobra.Command) {
+	help := shorthelp.Install(root, map[string]shorthelp.Page{"parley": {
+		Commands: "join signup login tui send read unread history search download room people remind status logout"}})
 	help.Example = "  parley help room create\n  parley help exit-codes\n  parley help --all"
-	all := help.Flags().Bool("all", false, "list all commands, even at a terminal")
-	fullHelp := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if cmd != root || *all || !a.StdoutIsTerminal() {
-			fullHelp(cmd, args)
-			return
-		}
-		fmt.Fprint(a.Stdout, shortHelp(root))
-	})
-}
-
-func shortHelp(root *cobra.Command) string {
-	var text strings.Builder
-	fmt.Fprintf(&text, "%s\n\nUsage:\n  %s [command] [flags]\n\nCommon commands:\n", root.Long, root.Name())
-	for _, name := range commonCommands {
-		cmd, _, _ := root.Find([]string{name})
-		fmt.Fprintf(&text, "  %-10s %s\n", cmd.Name(), cmd.Short)
-	}
-	return text.String() + moreUsage
 }
 
 // topics returns the help pages that are not commands.

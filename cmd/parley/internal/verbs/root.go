@@ -60,7 +60,7 @@ individual tasks and in scripts.`,
 	addCommands(root, a)
 	a.Commands = profileCommands(root)
 	root.AddCommand(topics()...)
-	shortenHelpAtTerminal(root, a)
+	shortenHelp(root)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	completer{a}.completeFlags(root)

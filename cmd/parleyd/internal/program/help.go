@@ -1,6 +1,24 @@
 package program
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"parley/cmd/internal/shorthelp"
+)
+
+// shortenHelp limits the help of parleyd and of parleyd serve to what an ordinary team needs.
+func shortenHelp(root *cobra.Command) {
+	help := shorthelp.Install(root, map[string]shorthelp.Page{
+		"parleyd": {
+			Commands: "dev init join serve status members invite user set domain import backup confirm-restore recover"},
+		"parleyd serve": {Intro: serveIntro, Flags: "data advertise listen domain web web-url web-proxy"},
+	})
+	help.Example = "  parleyd help backup restore\n  parleyd help --all\n  parleyd help --all serve"
+}
+
+const serveIntro = `Run a server from a data directory created by init, join or backup restore.
+It logs to standard error, and stops cleanly on SIGTERM or Ctrl+C. It remembers
+the flags below, except --data and --web-proxy.`
 
 // helpTopics returns the help pages that are not commands.
 func helpTopics() []*cobra.Command {

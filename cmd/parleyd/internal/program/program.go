@@ -33,7 +33,7 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON {
 		report = cli.ReportJSON
 	}
-	if hint := synonyms.Hint(cmd, "parleyd help"); err != nil && hint != "" {
+	if hint := synonyms.Hint(cmd, "parleyd help --all"); err != nil && hint != "" {
 		return report(cli.Fail(cli.ExitUsage, suggest.UnknownCommand(cmd), hint), io.Err)
 	}
 	return report(cli.CompleteHints(cmd, explainMissingData(cmd, err)), io.Err)
@@ -100,8 +100,8 @@ func NewRoot(io cli.Stdio) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "parleyd",
 		Short: "Run and manage Parley servers",
-		Long: `parleyd runs and manages the servers in a Parley cluster. To try Parley on this machine, run
-parleyd dev. To set up a real cluster, start with parleyd init.`,
+		Long: `parleyd runs and manages the servers in a Parley cluster. To try Parley on this
+machine, run parleyd dev. To set up a real cluster, start with parleyd init.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
@@ -124,6 +124,7 @@ parleyd dev. To set up a real cluster, start with parleyd init.`,
 	root.AddCommand(newVersion(io))
 	root.AddCommand(helpTopics()...)
 	addDataDirLookup(root)
+	shortenHelp(root)
 	return root
 }
 

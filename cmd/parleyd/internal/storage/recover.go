@@ -57,7 +57,7 @@ func RecoverCommand(std cli.Stdio) *cobra.Command {
 	var r recovery
 	cmd := &cobra.Command{
 		Use:   "recover --data DIR",
-		Short: "Rebuild the cluster from one server after permanently losing the majority",
+		Short: "Rebuild a cluster that has permanently lost its majority",
 		Long: `Rebuild the cluster from the stopped server in DIR after permanently losing the majority. The result
 is a new single-server cluster that contains everything in this server's log. Any data that existed
 only on the lost servers is gone. The server keeps its name and key, so users stay signed in. Its
