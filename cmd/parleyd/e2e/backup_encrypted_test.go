@@ -133,7 +133,7 @@ func (a *album) restoreFromBucket(url, key string) {
 	a.s.Kill(0)
 	data := a.t.TempDir()
 	buckettest.WriteCredentials(a.t, data, buckettest.BucketSecret)
-	says(a.t, cli.ExitOK, "new backups are saved in the bucket only if",
+	says(a.t, cli.ExitOK, "parleyd confirm-restore",
 		"backup", "restore", url+"/"+latest, "--identity", key,
 		"--name", "n1", "--peers", "n1="+a.s.Addresses[0], "--data", data)
 	a.s.Dirs[0] = data

@@ -59,7 +59,8 @@ func (c *continuousSite) restoreAsPrinted(output string) {
 	key, err := os.Open(c.key)
 	c.must(err)
 	defer key.Close()
-	cmd := withAccessKey(parleyd(strings.Fields(strings.ReplaceAll(printed[1], "'", ""))...))
+	args := append(strings.Fields(strings.ReplaceAll(printed[1], "'", "")), "--advertise", c.s.Addresses[0])
+	cmd := withAccessKey(parleyd(args...))
 	cmd.Stdin = key
 	mustEnd(c.t, cli.ExitOK, "replayed to index", cmd)
 	c.s.start(0)
@@ -84,7 +85,7 @@ func objectsAt(t *testing.T, url string) (names []string) {
 }
 
 // One command takes a running server to continuous backup, and stores the secret key nowhere. The command that it prints
-// restores the lost server, which uses the location again once it is confirmed and has the access key.
+// restores the lost server, which uses the location again once it is confirmed.
 func TestBackupSetupFromOneCommandToRestore(t *testing.T) {
 	tier.Slow(t)
 	a := newAlbum(t, 1)
@@ -113,11 +114,10 @@ func TestBackupSetupFromOneCommandToRestore(t *testing.T) {
 	c.compare()
 	before := len(objectsAt(t, c.location))
 	mustEnd(t, cli.ExitNo, "confirm-restore", withAccessKey(parleyd("backup", "setup", "--data", data)))
-	says(t, cli.ExitOK, "Confirmed", "confirm-restore", "--yes", "--data", data)
-	c.until(0, "there are no credentials", "status")
 	if len(objectsAt(t, c.location)) != before {
-		t.Error("the restored server has written to the location without the access key")
+		t.Error("the restored server has written to the location before the confirmation")
 	}
+	says(t, cli.ExitOK, "Backups have resumed in "+c.location, "confirm-restore", "--yes", "--data", data)
 	mustEnd(t, cli.ExitOK, "with the secret key succeeded",
 		withAccessKey(parleyd("backup", "setup", "--identity", c.key, "--data", data)))
 	says(t, cli.ExitOK, c.location, "backup", "now", "--data", data)

@@ -19,8 +19,8 @@ func checkedProgram() hinttest.Program {
 		switch {
 		case cmd.CommandPath() == "parleyd room restore":
 			return []string{"from|at", "owner|with-members"}
-		case cmd.Name() == "restore":
-			return []string{"name"}
+		case cmd.Name() == "restore": // its --data has a default
+			return nil
 		case strings.Contains(cmd.Use, "--data") && !finds:
 			return []string{"data"}
 		}
@@ -58,7 +58,7 @@ func TestPlantedHintsAreFound(t *testing.T) {
 		"parleyd serve lacks the value of --data": inGo(`"parleyd serve --data starts it"`),
 		"no command has --advertize":              inGo(`"start it with --advertize HOST:PORT"`),
 		"there is no docs/repair.md":              inGo(`"see docs/repair.md"`),
-		"parleyd backup restore lacks --name":     inGo("cobra.Command{Example: `  parleyd backup restore FILE`}"),
+		"parleyd backup restore lacks LOCATION":   inGo("cobra.Command{Example: `  parleyd backup restore --data DIR`}"),
 		"parleyd recover lacks --data":            inManual("```\nsudo -u parley parleyd recover # on one\n```"),
 		"parleyd invite has no flag --days":       inManual("Run `parleyd invite --days 3`."),
 		`parleyd set does not know "max-room"`:    inManual("Run `parleyd set max-room 3`."),

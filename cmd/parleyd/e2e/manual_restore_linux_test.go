@@ -34,11 +34,10 @@ var (
 	stepBlock      = regexp.MustCompile("(?s)```\\w*\n(.*?)\n *```")
 
 	errBeforeSignOuts = errors.New("the page confirms while devices that were signed out would be notified")
-	errBeforeDNS      = errors.New("the page confirms before the step for the DNS records")
 )
 
-// The manual's steps bring back a cluster of three, from a folder of backups or from a bucket. Whoever
-// was shut out stays out.
+// The manual's steps bring back a cluster and its backups, from a directory or from a bucket. Revoked access stays
+// revoked.
 func TestManualRestore(t *testing.T) {
 	tier.Nightly(t, "servers")
 	tier.Again(t, "race")
@@ -72,15 +71,13 @@ func TestManualRestore(t *testing.T) {
 			r.checkRestored()
 		})
 	}
-	for late, want := range map[string]error{"user logout": errBeforeSignOuts, "parleyd domain": errBeforeDNS} {
-		planted := slices.Insert(slices.Clone(steps), stepWith(late), confirm)
-		t.Run("planted: confirm before "+late, func(t *testing.T) {
-			t.Parallel()
-			if err := newRestorer(t, bin, t.TempDir()).follow(planted); !errors.Is(err, want) {
-				t.Errorf("got %v, want %v", err, want)
-			}
-		})
-	}
+	planted := slices.Insert(slices.Clone(steps), stepWith("user logout"), confirm)
+	t.Run("planted: confirm before the sign-outs", func(t *testing.T) {
+		t.Parallel()
+		if err := newRestorer(t, bin, t.TempDir()).follow(planted); !errors.Is(err, errBeforeSignOuts) {
+			t.Errorf("got %v, want %v", err, errBeforeSignOuts)
+		}
+	})
 }
 
 const (
@@ -108,6 +105,9 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.subscribe("bob", "http://"+unused)
 	r.subscribe("eve", "http://"+unused)
 	buckettest.WriteCredentials(t, r.Dirs[oldMachine], buckettest.BucketSecret)
+	recipient, key := newBackupKey(t)
+	r.on(oldMachine, "set", "backup-recipient", recipient)
+	r.sees(oldMachine, "cp "+key+" parley-backups.key", "")
 	r.sees(oldMachine, `cp "$PARLEYD_DATA/bucket-credentials" key.txt
 		for name in ada cy; do parleyd invite --no-code | parley --profile $name join --name $name; done
 		echo the plan | parley --profile ada send '#general' --file - --name plan.txt
@@ -115,6 +115,7 @@ func newRestorer(t *testing.T, bin, backups string) *restorer {
 	r.Kill(oldMachine)
 	r.serve(oldMachine, "--backups", backups)
 	r.await(oldMachine, "parleyd status", "The latest backup of n1")
+	r.Kill(oldMachine)
 	r.machine()
 	if err := os.Mkdir(r.Dirs[restoredMachine], 0o700); err != nil { // as the package does
 		t.Fatal(err)
@@ -141,25 +142,10 @@ func (r *restorer) subscribe(name, service string) {
 
 // follow runs the steps in their order.
 func (r *restorer) follow(steps []string) error {
-	otherSource := "restore BACKUP"
-	if strings.HasPrefix(r.backups, "http") {
-		otherSource = "restore FILE"
-	}
 	for _, step := range steps {
-		blocks := stepBlock.FindAllStringSubmatch(step, -1)
-		if strings.Contains(step, "until there are three") {
-			blocks = slices.Repeat(blocks, 2)
-		}
-		for _, block := range blocks {
-			machine := restoredMachine
-			if strings.Contains(block[1], otherSource) {
-				continue
-			}
-			if strings.Contains(block[1], "parleyd join") {
-				machine = r.machine()
-			}
+		for _, block := range stepBlock.FindAllStringSubmatch(step, -1) {
 			for line := range strings.Lines(block[1]) {
-				if err := r.followLine(machine, strings.TrimSpace(line)); err != nil {
+				if err := r.followLine(restoredMachine, strings.TrimSpace(line)); err != nil {
 					return err
 				}
 			}
@@ -169,47 +155,39 @@ func (r *restorer) follow(steps []string) error {
 }
 
 func (r *restorer) followLine(machine int, line string) error {
-	files, _ := filepath.Glob(filepath.Join(r.backups, "*.backup")) // none in a bucket
 	filled := strings.NewReplacer(
-		cli.ServiceData, r.Dirs[machine], "-o parley ", "", "HOST:2056", r.Addresses[machine],
-		" FILE", " "+strings.Join(files, " "), "URL", r.backups, "BACKUP", r.lastPrinted(`http://\S+\.backup`),
+		cli.ServiceData, r.Dirs[machine], "LOCATION", r.backups+" --credentials key.txt --advertise "+r.Addresses[machine],
 		"confirm-restore", "confirm-restore --yes", "cy --erase", "cy --erase --confirm cy",
-		"parleyd join", fmt.Sprintf("parleyd join --listen %s <<<%q",
-			r.Addresses[machine], r.lastPrinted(`parleyd://\S+`)),
 	).Replace(line)
-	wantCode := cli.ExitOK
 	switch {
-	case line == "sudo systemctl disable --now parleyd":
-		r.Kill(oldMachine)
-		return nil
-	case line == "sudo systemctl enable --now parleyd" && machine == restoredMachine:
-		r.serve(machine, "--backups", r.backups) // the step's text says to add it
-		return nil
 	case line == "sudo systemctl enable --now parleyd":
 		r.serve(machine)
 		return nil
-	case strings.Contains(line, "backup verify URL"): // it lists the backups
-		wantCode = cli.ExitUsage
 	case strings.HasSuffix(line, "confirm-restore"):
 		if status := r.await(
 			machine, "parleyd status --json", `"unconfirmed":true`,
 		); !strings.Contains(status, `"unconfirmed":true,"subscriptions":0`) {
 			return errBeforeSignOuts
 		}
-		if !strings.Contains(r.printed, "Domain: chat.example.test, with certificates") {
-			return errBeforeDNS
-		}
 	}
 	out, code := r.shell(machine, filled)
 	r.t.Logf("$ %s\n%s", line, out)
 	r.printed += out
-	if code != wantCode {
-		return fmt.Errorf("%s: exit code %d, want %d", line, code, wantCode)
+	if code != cli.ExitOK {
+		return fmt.Errorf("%s: exit code %d", line, code)
 	}
 	return nil
 }
 
 func (r *restorer) checkRestored() {
+	r.sees(restoredMachine, "parleyd backup now", r.backups)
+	for range 2 {
+		token, _ := r.shell(restoredMachine, "parleyd invite server 2>/dev/null")
+		added := r.machine()
+		r.sees(added, fmt.Sprintf(`parleyd join --no-serve --listen %s --data "$PARLEYD_DATA" <<<%q`,
+			r.Addresses[added], strings.TrimSpace(token)), "")
+		r.serve(added)
+	}
 	r.vote(restoredMachine, restoredMachine+1, restoredMachine+2)
 	r.sees(restoredMachine, "parleyd confirm-restore", "no restore to confirm")
 	r.sees(restoredMachine, "parleyd user list | grep ^eve", "suspended")

@@ -60,7 +60,7 @@ func withheldNotes(data DataDir, plan Plan) []string {
 	location := cmp.Or(known[OnHoldKey], known[WithheldKey])
 	if location == "" || location == plan.Dir || plan.FlagDir() != "" {
 		return nil
-	} else if known[OnHoldKey] != "" {
+	} else if known[OnHoldKey] != "" || (known[confirmedKey] == "" && LoadResumption(data.Path).Location == location) {
 		return []string{fmt.Sprintf("this restore is unconfirmed, so the server doesn't write backups to %s. "+
 			"Unless it is a test, run:  %s", location, data.Command("parleyd confirm-restore"))}
 	}

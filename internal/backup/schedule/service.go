@@ -7,7 +7,7 @@
 //	attachments.go continuous.go         their attachments, and the segments of continuous backup
 //	segment_checks.go complaint.go       finding damage in those segments, and what commands have found
 //	prune.go former.go leftovers.go      what expires, and what only an operator deletes
-//	provisional.go                       keeping test restores and copies out of the live cluster's location
+//	provisional.go resume.go             keeping test restores and copies out of the live cluster's location
 package schedule
 
 import (

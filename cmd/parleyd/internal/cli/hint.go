@@ -66,18 +66,6 @@ func (d ServerDir) StartCommand() string {
 	return "parleyd serve --data " + shell.Path(d.path)
 }
 
-// StartCommandWith is like StartCommand, but also passes flags to the server. For the system service, it also
-// returns a line that says where to put them first. A pod takes its flags from the chart, so they are left out.
-func (d ServerDir) StartCommandWith(flags string) (preparation, command string) {
-	switch {
-	case d.inPod():
-		return "", d.StartCommand()
-	case d.Service:
-		return "Unless this is a test, first add  " + flags + "  to PARLEYD_FLAGS in /etc/default/parleyd.\n", d.StartCommand()
-	}
-	return "", d.StartCommand() + " " + flags
-}
-
 // frozenRemedy returns the hint for a server whose process exists but doesn't respond.
 func (d ServerDir) frozenRemedy() string {
 	if d.inPod() {

@@ -22,6 +22,20 @@ func TerminalOf(io Stdio) (fd int, ok bool) {
 	return int(f.Fd()), term.IsTerminal(int(f.Fd()))
 }
 
+// ReopenTerminal returns streams for prompts, for a command that reads data from standard input. They read from the
+// controlling terminal if there is one and standard error shows the prompts. done closes it.
+func ReopenTerminal(io Stdio) (prompts Stdio, done func()) {
+	if _, isTyped := TerminalOf(io); isTyped || !isTerminal(io.Err) {
+		return io, func() {}
+	}
+	terminal, err := os.Open("/dev/tty")
+	if err != nil {
+		return io, func() {}
+	}
+	io.In = terminal
+	return io, func() { _ = terminal.Close() }
+}
+
 // OnScreen reports whether standard output is a terminal.
 func OnScreen(io Stdio) bool { return isTerminal(io.Out) }
 

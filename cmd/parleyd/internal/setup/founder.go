@@ -3,10 +3,10 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"strings"
 	"time"
@@ -16,7 +16,6 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/terminal/overview"
-	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 
@@ -49,10 +48,12 @@ type Founding struct {
 	Settled []string // flags allowed only on the first founder
 	Birth   func([]realnet.Member) (realnet.Birth, error)
 	Create  func(dir string, h realnet.Home) error
-	Bucket  string // the URL to recommend for --backups next to the start command, or empty
 	// WebURL, if set, predicts the URL of the new server's web app, or returns "".
 	WebURL func(context.Context, *realnet.Home) string
 }
+
+// Dir returns the data directory to create.
+func (f *Founder) Dir() string { return cmp.Or(f.Data, filepath.Join("parley-data", f.Name)) }
 
 // Found creates the data directory of one of a new cluster's initial servers, and prints the next steps.
 func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
@@ -68,10 +69,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	if home.Listen == "" {
 		home.Listen = birth.Address(id)
 	}
-	dir := f.Data
-	if dir == "" {
-		dir = filepath.Join("parley-data", f.Name)
-	}
+	dir := f.Dir()
 	if err := how.Create(dir, home); err != nil {
 		return err
 	}
@@ -90,7 +88,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 		}
 	}
 	WarnOfAddress(cmd.Context(), io.Err, birth.Address(id), home.Listen)
-	printStartCommand(io.Err, cli.DirOf(dir), how.Bucket)
+	fmt.Fprintf(io.Err, "Start the server with:  %s\n", cli.DirOf(dir).StartCommand())
 	return nil
 }
 
@@ -102,21 +100,6 @@ func (f *Founder) printToken(io cli.Stdio, birth *realnet.Birth, command string)
 	fmt.Fprintf(io.Err, "On each of the other servers, run  %s%s --cluster -  and paste this token (secret):\n",
 		command, cli.Either(f.Data == "", "", " --data DIR"))
 	fmt.Fprintln(io.Out, birth.Token())
-}
-
-// printStartCommand prints the command that starts the server. If bucket is not empty, it first explains how to keep
-// saving backups there.
-func printStartCommand(w io.Writer, dir cli.ServerDir, bucket string) {
-	start := dir.StartCommand()
-	if bucket != "" {
-		flag := "--backups " + shell.Path(bucket)
-		fmt.Fprintf(w, "warning: new backups are saved in the bucket only if you start the server with  %s\n"+
-			"Omit that flag for a test restore, whose backups must not mix with the live cluster's.\n", flag)
-		preparation, command := dir.StartCommandWith(flag)
-		fmt.Fprint(w, preparation)
-		start = command
-	}
-	fmt.Fprintf(w, "Start the server with:  %s\n", start)
 }
 
 // birth returns the bootstrap configuration from the token or, if there is no token, creates a new one.

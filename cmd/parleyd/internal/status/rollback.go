@@ -46,5 +46,5 @@ func (v *View) printRollbacks(w io.Writer) {
 	}
 	fmt.Fprintf(w, "These users' devices report that the cluster was rolled back: %s\n", strings.Join(list, ", "))
 	fmt.Fprintln(w,
-		"  If servers were restored from an older copy, later changes are lost; see docs/operating/recovery.md. A single report may be a false alarm.")
+		"  If servers were restored from an older copy, later changes are lost; see docs/reference/rollbacks.md. A single report may be a false alarm.")
 }

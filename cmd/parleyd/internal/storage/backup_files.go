@@ -219,10 +219,12 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 func backupSources(ctx context.Context, file string, b *backup.Backup, named []string) (*fileSources, error) {
 	s := &fileSources{credentialsDir: accessOf(ctx).credentialsDir}
 	var err error
-	if p := accessOf(ctx).point; p != nil {
-		err = p.opened.addSources(s, b)
-	} else {
+	p := accessOf(ctx).point
+	if p == nil || b.Contents != backup.FilesExternal {
 		err = s.addBackup(ctx, file, b)
+	}
+	if p != nil && err == nil {
+		err = p.opened.addSources(s, b)
 	}
 	if err != nil {
 		return s, err
@@ -368,7 +370,6 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 				backupfiles.FolderName)
 		}
 	}
-	fmt.Fprint(w, confirmRestoreAdvice(dir, b))
 }
 
 // confirmRestoreAdvice returns a line that lists the features, such as the bucket, Web Push and SSO, that stay

@@ -29,44 +29,64 @@ import (
 type restoreFlags struct {
 	setup.Founder
 	restoreChoices
-	scratch      string
-	sources      []string // additional attachment sources
-	damaged      bool
-	withoutFiles bool
+	advertise, credentials, scratch string
+	sources                         []string // additional attachment sources
+	damaged                         bool
+	withoutFiles                    bool
+
+	isDefaultPoint  bool         // --at was not passed for a location
+	forgetAccessKey func() error // undoes obtainAccessKey; nil if that has saved nothing
 }
 
 func newBackupRestore(io cli.Stdio) *cobra.Command {
 	var f restoreFlags
 	cmd := &cobra.Command{
-		Use:   "restore FILE --name n1 --peers n1=HOST:PORT",
+		Use:   "restore LOCATION [--identity FILE] [--advertise HOST:PORT] [--data DIR]",
 		Short: "Restore a backup into a new cluster",
-		Long: `Restore a backup into the data directory of one server in a new cluster, which gets a new ID and
-secret. Restore the same backup on every server. The first server prints a token, which the others
-prompt for when you pass --cluster -.
+		Long: `Restore the latest point in LOCATION, the directory or S3 URL of the backups, with its attachments.
+This creates the first server of a new cluster. Stop the old cluster first, because clients that keep
+using it would end up with a different history. Afterwards, start the server and run
+parleyd confirm-restore, which resumes the backups.
 
-FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standard input. A name
-is looked up in the data directories described in parleyd help environment.
+The command asks for the server's address unless you pass --advertise. A bucket's access key comes
+from --credentials, from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from the data directory, or from
+a prompt. It is saved in the data directory.
 
-With --at, the command restores a point in time from continuous backup, and FILE is the directory or
-URL of the backups. For a cluster of several servers, pass the same log index and options on each.
+The command stops if the location holds several clusters, or if it would leave out newer data or
+attachments. Access that was revoked later stays revoked. If data was erased later, you must choose
+what happens to it with --erasures. The backup's retention periods apply as soon as the server starts.
 
-Stop the old cluster first. Its servers cannot communicate with the new cluster, so clients that
-keep using it would end up with a different history.
+To go back in time, pass --at. To restore a single backup, replace LOCATION with its path or URL, a
+name from parleyd backup list, or - for standard input. A scheduled backup needs the parley-files
+directory next to it.
 
-The command looks for later data next to the backup. It stops if it would leave out newer data or
-attachments, unless you pass --accept-loss or choose a point with --at. Access that was revoked later
-stays revoked. If data was erased later, you must choose what happens to it with --erasures. The
-backup's retention periods apply as soon as the server starts.
+To restore several servers at once, pass --name on each and --peers on the first. It prints a token,
+which the others prompt for when you pass --cluster -. All must restore the same backup or log index.`,
+		Example: `  parleyd backup restore https://s3.example.com/our-backups/chat --identity parley-backups.key
+  parleyd backup restore /mnt/backups --identity parley-backups.key --advertise 10.0.0.1 --data DIR
 
-A scheduled backup stores its attachments in the parley-files directory next to it.`,
-		Example: `  parleyd backup restore chat.backup --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
-  parleyd backup restore chat.backup --name n2 --cluster -
-  parleyd backup restore /mnt/backups --at latest --identity key.txt --name n1 --peers n1=10.0.0.1:2056`,
-		Args: cli.OneFile,
+  # Restore a single backup on three servers at once
+  parleyd backup restore chat.backup --name n1 --peers n1=10.0.0.1:2056,n2=10.0.0.2:2056,n3=10.0.0.3:2056
+  parleyd backup restore chat.backup --name n2 --cluster -`,
+		PreRunE: f.defaultToLatest,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) != 1 || args[0] == "" {
+				return cli.Usage("backup restore takes one LOCATION: the directory or S3 URL of the backups, or a backup file")
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, args []string) error { return restoreBackup(cmd, io, &f, args[0]) },
 	}
 	f.AddFlags(cmd)
 	f.addFlags(cmd)
+	cmd.Flag("name").Usage += " (default: n1)"
+	cmd.Flag("peers").Usage += "; the default applies only with --name"
+	cmd.Flag("listen").Usage =
+		"`host:port` to listen on (default: the server's address, or its port on all addresses behind NAT)"
+	cmd.Flags().StringVar(&f.advertise, "advertise", "",
+		"`host:port` that peers and clients use to reach this server; the port defaults to 2056")
+	cmd.Flags().StringVar(&f.credentials, "credentials", "",
+		"read the bucket's access key from `FILE`, or from standard input with -")
 	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default: the name in the backup)")
 	cmd.Flags().BoolVar(&f.damaged, "damaged", false,
 		"accept a backup whose attachment section is truncated, and restore the remaining attachments")
@@ -76,22 +96,53 @@ A scheduled backup stores its attachments in the parley-files directory next to 
 	PointInTimeFlags(cmd)
 	IdentityFlag(cmd, io)
 	cmd.Flags().StringVar(&f.scratch, "scratch", "",
-		"temporary `DIR` for --at, or a backup read from standard input or S3 (default: the system's temporary directory)")
+		"temporary `DIR` for a location, or a backup read from standard input or S3 (default: the system's temporary directory)")
 	return cmd
 }
 
-func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file string) error {
-	if file == "-" && f.Token == "-" {
-		return cli.Usage("the backup and the token cannot both come from standard input")
-	}
-	if f.withoutFiles && len(f.sources) > 0 {
-		return cli.Usage("--files cannot be combined with --without-files")
+// prepare checks the flags, and asks for what they leave open. It returns the path or URL to read.
+func (f *restoreFlags) prepare(cmd *cobra.Command, io cli.Stdio, file string) (string, error) {
+	identities, _ := cmd.Flags().GetStringArray("identity") // IdentityFlag has declared it
+	piped := countStandardInput(slices.Concat(identities, f.sources, []string{file, f.Token}))
+	switch {
+	case file == "-" && f.Token == "-":
+		return "", cli.Usage("the backup and the token cannot both come from standard input")
+	case cli.IsStandardInput(f.credentials) && piped > 0:
+		return "", cli.Usage("--credentials - cannot share standard input. Pass a file, or set AWS_ACCESS_KEY_ID and " +
+			"AWS_SECRET_ACCESS_KEY")
+	case f.withoutFiles && len(f.sources) > 0:
+		return "", cli.Usage("--files cannot be combined with --without-files")
 	}
 	if err := f.validate(); err != nil {
-		return err
+		return "", err
 	}
 	ctx, file := locateBackup(cmd.Context(), file)
+	if err := checkSource(file); err != nil {
+		return "", err
+	}
+	if p := accessOf(ctx).point; p != nil {
+		p.needsOnlyCluster = f.isDefaultPoint && p.target.Branch == ""
+	}
+	terminal := io
+	if piped > 0 {
+		var done func()
+		terminal, done = cli.ReopenTerminal(io)
+		defer done()
+	}
+	if err := f.chooseServer(cmd, terminal); err != nil {
+		return "", err
+	}
+	ctx, err := f.obtainAccessKey(ctx, io, terminal, bucketOfBackup(ctx, file))
 	cmd.SetContext(ctx)
+	return file, err
+}
+
+func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file string) error {
+	file, err := f.prepare(cmd, io, file)
+	if err != nil {
+		return err
+	}
+	ctx := cmd.Context()
 	return withBackup(ctx, file, f.scratch, func(b *backup.Backup) error {
 		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup), truncatedRemedy)
@@ -110,12 +161,15 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 		}
 		err = f.Found(cmd, io, setup.Founding{
 			Command: "parleyd backup restore FILE --name NAME",
-			Bucket:  cli.Either(hasLocation(b), "", bucketOfBackup(ctx, file)),
 			Birth:   r.birth,
 			Create:  func(dir string, h realnet.Home) error { return r.create(ctx, io.Err, dir, h) },
 		})
-		if err != nil || f.Token != "" {
+		if err != nil {
 			return err
+		}
+		fmt.Fprint(io.Err, confirmRestoreAdvice(r.dir, b))
+		if f.Token != "" {
+			return nil
 		}
 		return r.reportLockout(io.Err, r.dir)
 	})
@@ -173,9 +227,11 @@ func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h rea
 	} else {
 		files, err = restoreWithFiles(ctx, r.backup, dir, h, r.from, f.acceptLoss || f.damaged)
 	}
+	if errors.Is(err, realnet.ErrExists) && f.forgetAccessKey != nil { // the directory belongs to something else
+		err = errors.Join(err, f.forgetAccessKey())
+	}
 	if err != nil {
-		return setup.ExplainNotMade(dir, err,
-			"nothing was changed, because a restore never overwrites data. Pass another --data, or move the data elsewhere")
+		return setup.ExplainNotMade(dir, err, occupiedRemedy)
 	}
 	r.dir = dir
 	r.reportBackup(w, r.file, dir)
@@ -183,8 +239,11 @@ func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h rea
 		reportSkippedFiles(w, dir, r.backup)
 	}
 	reportRestored(w, dir, r.backup, files)
-	r.reportNextSteps(ctx, w, &h)
-	if hasLocation(r.backup) {
+	resumption := r.planResumption(ctx)
+	r.reportNextSteps(ctx, w, &h, resumption.Location != "")
+	if err := errors.Join(keepEnvironmentKey(ctx, w, r.file, dir), resumption.Save(dir, h.Epoch)); err != nil {
+		return err
+	} else if hasLocation(r.backup) {
 		return nil
 	}
 	return schedule.RecordWithheldLocation(DataDir(dir), scheduledLocation(ctx, r.file))
@@ -210,13 +269,9 @@ func (r *review) reportBackup(w io.Writer, file, dir string) {
 	}
 }
 
-func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *realnet.Home) {
-	if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup {
+func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *realnet.Home, resumesBackups bool) {
+	if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup && !resumesBackups {
 		fmt.Fprintln(w, "Backups are off on this server. To enable them, start it with --backups DIR.")
-	}
-	if hasLocation(r.backup) {
-		fmt.Fprintf(w, "Once the restore is confirmed, check that this server can use the cluster's backup location:  %s\n",
-			cli.DirOf(r.dir).Command("parleyd backup setup"))
 	}
 	reportNextEncryption(ctx, w, r.file, r.backup)
 	if hasDomain(r.backup) {
@@ -228,8 +283,8 @@ func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *realn
 	}
 	if r.usesDefaultPeers {
 		fmt.Fprintf(w, "warning: without --peers, the servers are %s, which only this machine can reach.\n"+
-			"To use other machines, remove %s and restore again with --peers %s=HOST:PORT\n",
-			setup.DefaultPeers, shell.Path(r.dir), r.flags.Name)
+			"To use other machines, remove %s and restore again with --advertise HOST:PORT\n",
+			setup.DefaultPeers, shell.Path(r.dir))
 	}
 	fmt.Fprintf(w, "The servers have new keys. CLI users stay signed in if they run parley join and paste the output of:  %s\n",
 		cli.DirOf(r.dir).Command("parleyd invite --no-code"))

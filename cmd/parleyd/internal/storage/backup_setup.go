@@ -42,9 +42,9 @@ from the key that this server already has, or from a prompt. It is saved on this
 Unless the cluster has an encryption key or you pass one, the command generates a key and prints it
 to standard output. It is shown only once and never stored, and nobody can restore without it.
 
-LOCATION becomes the cluster setting backup-location. On each other server, and on a restored one, run
-the command without LOCATION to save the access key or to create the directory. A server's own
---backups flag overrides the setting.`,
+LOCATION becomes the cluster setting backup-location. On each other server, run the command without
+LOCATION to save the access key or to create the directory. A server's own --backups flag overrides
+the setting.`,
 		Example: `  parleyd backup setup https://s3.eu-west-1.amazonaws.com/our-backups/chat
   parleyd backup setup /mnt/backups --recipient age1…
   parleyd backup setup`,
@@ -291,17 +291,9 @@ func (s *backupSetup) printNextSteps() {
 }
 
 func (s *backupSetup) printRestoreCommand() {
-	command := DataDir(s.data).Command(fmt.Sprintf(
-		"parleyd backup restore %s --at latest --identity - --name n1 --peers n1=%s",
-		shell.Path(s.location), s.home.Address(s.home.ID)))
-	preparation := "mount the backup disk"
-	if bucket.IsURL(s.location) {
-		preparation = "export AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-		command = strings.Replace(command, "sudo ", "sudo --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY ", 1)
-	}
-	fmt.Fprintf(s.io.Err, "Keep this command with the key. To restore on a new machine, %s,\n"+
-		"put that machine's address in --peers, and run:\n  %s < %s\n",
-		preparation, command, keyFileName)
+	command := DataDir(s.data).Command("parleyd backup restore " + shell.Path(s.location) + " --identity -")
+	fmt.Fprintf(s.io.Err, "Keep this command with the key. To restore on a new machine, %s and run:\n  %s < %s\n",
+		cli.Either(bucket.IsURL(s.location), "have the access key ready", "mount the backup disk"), command, keyFileName)
 }
 
 // poll calls isDone until it returns true.

@@ -21,7 +21,6 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/internal/sys/bounded"
 	"parley/internal/terminal/shell"
 )
 
@@ -85,51 +84,15 @@ func (s *backupSetup) newCredentials(ctx context.Context, at bucket.Location, in
 	_, isTyped := cli.TerminalOf(s.io)
 	switch {
 	case s.credentialsFile != "":
-		c, err := s.readCredentials(at)
-		if err != nil {
-			return nil, cli.Misconfigured(fmt.Errorf("--credentials: %w", err),
-				cli.Either(errors.Is(err, fs.ErrPermission), "let your shell read the file:  --credentials - < FILE",
-					"the file has two lines, AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=..."))
-		}
-		return &c, nil
+		return readAccessKey(s.io, s.credentialsFile, at)
 	case bucket.HasEnvCredentials():
 		return new(bucket.CredentialsOf("")), nil
 	case isNamed || (isSaved && !slices.ContainsFunc(inUse, isElsewhere)):
 		return nil, nil
 	case !isTyped:
-		return nil, cli.Misconfigured(errors.New("there is no access key for this bucket"),
-			"run this command in a terminal, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or pass the key in a file: "+
-				"see --help")
+		return nil, cli.Misconfigured(errNoAccessKey, accessKeyRemedy+"pass the key in a file: see --help")
 	}
-	id, err := cli.PromptLine(ctx, s.io, "Access key ID: ", false)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := cli.PromptLine(ctx, s.io, "Secret access key: ", true)
-	if err == nil && (strings.TrimSpace(id) == "" || strings.TrimSpace(secret) == "") {
-		err = errors.New("the access key is incomplete")
-	}
-	return new(bucket.StaticCredentials(id, secret)), err
-}
-
-// maxCredentialsBytes limits the file of --credentials.
-const maxCredentialsBytes = 256 << 10
-
-func (s *backupSetup) readCredentials(at bucket.Location) (none bucket.Credentials, err error) {
-	from := s.io.In
-	if !cli.IsStandardInput(s.credentialsFile) {
-		f, err := os.Open(s.credentialsFile)
-		if err != nil {
-			return none, err
-		}
-		defer f.Close()
-		from = f
-	}
-	text, err := bounded.ReadAll(from, maxCredentialsBytes)
-	if err != nil {
-		return none, err
-	}
-	return bucket.ReadCredentials(text, at)
+	return promptAccessKey(ctx, s.io)
 }
 
 func (s *backupSetup) saveCredentials(context.Context) error {

@@ -10,9 +10,6 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/backup/schedule"
-	"parley/internal/server/remembered"
-	"parley/internal/terminal/shell"
 	"parley/realnet"
 )
 
@@ -29,12 +26,17 @@ read-only, and it does not write to the cluster's backup location, request certi
 notifications or email, refresh SSO sessions or deliver scheduled messages from the backup.
 
 Run this command once, on any running server, after the old cluster has been shut down permanently.
-Never run it on a test restore.`,
+Never run it on a test restore.
+
+The command resumes the backups and waits for the first one. If the cluster has no backup location, or
+its directory is missing on this machine, they resume in the location that this server was restored
+from. If the server has no access key for a bucket, the command takes it from AWS_ACCESS_KEY_ID and
+AWS_SECRET_ACCESS_KEY, or asks for it.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return confirmRestore(cmd.Context(), io, data, yes) },
 	}
 	cli.DataFlag(cmd.Flags(), &data, cli.RunningServer)
-	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
+	cmd.Flags().BoolVar(&yes, "yes", false, "confirm without any prompts")
 	return cmd
 }
 
@@ -51,23 +53,30 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 		fmt.Fprintln(io.Out, "There is no restore to confirm.")
 		return nil
 	}
-	if err := promptForReplacement(ctx, io, data, o, yes, "--yes"); err != nil {
+	backups, err := newBackupResumption(ctx, io, data)
+	if err != nil {
+		return err
+	}
+	if err := promptForReplacement(ctx, io, backups.describe(), o, yes, "--yes"); err != nil {
 		return err
 	}
 	// Test the bucket first. Uploads currently go to local disks, and would start to fail after the confirmation.
 	if o.BucketInherited {
+		if err := supplyAccessKey(ctx, io, data, o.Bucket.FolderURL(), !yes); err != nil {
+			return err
+		}
 		if err := testBucket(ctx, data, o.Bucket.FolderURL(), true); err != nil {
 			return err
 		}
+	}
+	if err := backups.prepare(ctx, !yes); err != nil {
+		return err
 	}
 	if err := cli.SubmitOperatorCommand(ctx, data, chat.ConfirmRestore{Epoch: home.Epoch}); err != nil {
 		return err
 	}
 	fmt.Fprintln(io.Out, "Confirmed. This cluster now replaces the old one.")
-	if known, _ := remembered.Load(data); known[schedule.WithheldKey] != "" && known["backups"] == "" {
-		fmt.Fprintf(io.Err, "To resume the backups in the old cluster's location, run:  %s\n",
-			DataDir(data).Command("parleyd backup setup "+shell.Path(known[schedule.WithheldKey])))
-	}
+	backups.finish(ctx)
 	return nil
 }
 
@@ -78,16 +87,10 @@ func hasFeaturesOnHold(o realnet.ExternalServices) bool {
 	return isBucketReadOnly || o.DomainInherited || holdsBack
 }
 
-// locationOnHold returns the cluster's backup location if the server uses it only after the confirmation, or "".
-func locationOnHold(data string) string {
-	known, _ := remembered.Load(data) // status reports a corrupt file
-	return known[schedule.OnHoldKey]
-}
-
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
-// if the named flag was passed, which skips the prompt.
+// if the named flag was passed, which skips the prompt. backups is the line about backups.
 func promptForReplacement(
-	ctx context.Context, io cli.Stdio, data string, o realnet.ExternalServices, given bool, flag string,
+	ctx context.Context, io cli.Stdio, backups string, o realnet.ExternalServices, given bool, flag string,
 ) error {
 	fmt.Fprintln(io.Err, "This cluster was restored from another one. Once you confirm that it replaces the original, it")
 	if o.BucketInherited {
@@ -95,9 +98,7 @@ func promptForReplacement(
 			"  - writes to %s, and after 30 days DELETES the files there that it has no record of, including those uploaded after the backup\n",
 			o.Bucket.FolderURL())
 	}
-	if location := locationOnHold(data); location != "" {
-		fmt.Fprintf(io.Err, "  - writes and prunes its backups in %s\n", location)
-	}
+	fmt.Fprint(io.Err, backups)
 	if o.DomainInherited {
 		fmt.Fprintf(io.Err, "  - requests and renews the certificates for %s\n", o.Domain)
 	}

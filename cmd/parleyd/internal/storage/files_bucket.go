@@ -100,17 +100,24 @@ func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) er
 	next := chat.Bucket{URL: url, Folder: cmp.Or(o.Bucket.Folder, "parley-"+strings.ToLower(rand.Text()[:12])),
 		Epoch: home.Epoch}
 	// Ask even for a different URL, which could be an alias of the same bucket.
+	backups := new(backupResumption) // changes nothing
 	if o.BucketInherited {
 		if err := testBucket(ctx, data, next.FolderURL(), false); err != nil {
 			return err
 		}
 		confirmed := o
 		confirmed.Bucket.URL = url
-		if err := promptForReplacement(ctx, io, data, confirmed, yes, "--replaces-old-cluster"); err != nil {
+		if backups, err = newBackupResumption(ctx, io, data); err != nil {
+			return err
+		}
+		if err := promptForReplacement(ctx, io, backups.describe(), confirmed, yes, "--replaces-old-cluster"); err != nil {
 			return err
 		}
 	}
 	if err := testBucket(ctx, data, next.FolderURL(), true); err != nil {
+		return err
+	}
+	if err := backups.prepare(ctx, !yes); err != nil {
 		return err
 	}
 	err = cli.SubmitOperatorCommand(ctx, data, chat.SetBucket{URL: next.URL, Folder: next.Folder, Epoch: next.Epoch})

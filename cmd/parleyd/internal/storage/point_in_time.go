@@ -44,6 +44,8 @@ type pointInTime struct {
 	route   backuplog.RestorePath // likewise
 	// isInferred is true if several branches matched, and the command has found the one in use.
 	isInferred bool
+	// needsOnlyCluster is true if the operator chose neither a point nor a branch, and so may not know of other clusters.
+	needsOnlyCluster bool
 }
 
 // PointInTimeFlags adds --at and --branch to a command that also calls IdentityFlag.
@@ -96,6 +98,8 @@ type backupLocation struct {
 	ctx     context.Context // has the location's credentials
 	cluster string          // the abbreviated ID of the cluster in --data; may be empty
 	skipped []skippedBackup // sorted by name
+	// hasSegments is true if the location has been used for continuous backup.
+	hasSegments bool
 	// omitsClusters is true if the listing leaves out clusters that are not in the history of the server in --data.
 	omitsClusters bool
 	// lineages has the lineage of each cluster that has a readable full backup, by its abbreviated ID.
@@ -126,20 +130,25 @@ func openLocation(ctx context.Context, dir string) (l *backupLocation, err error
 			locationRemedy)
 	} else if _, err := bucket.Parse(dir); bucket.IsURL(dir) && err != nil {
 		return nil, cli.Usage("%v", err)
-	} else if access.identities == nil {
-		return nil, keyError("continuous backup in "+dir, backupcrypt.ErrNoKey)
 	}
 	if l, err = listLocation(context.WithValue(ctx, backupAccessKey{}, access), dir, true); err != nil {
 		return nil, cli.Fail(cli.ExitNo, err,
 			"nothing was changed"+cli.Either(errors.Is(err, os.ErrNotExist), "; "+locationRemedy, ""))
 	}
-	if len(l.Backups) > 0 {
+	if access.identities == nil && l.needsKey() {
+		return nil, keyError(dir, backupcrypt.ErrNoKey)
+	} else if len(l.Backups) > 0 {
 		return l, nil
 	} else if n := len(l.skipped); n > 0 {
 		return nil, l.explainSkipped(l.skipped[n-1], "segments cannot be restored without a full backup")
 	}
 	return nil, cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", dir),
 		"nothing was changed; "+locationRemedy)
+}
+
+// needsKey reports whether the location has segments or encrypted full backups that could not be read.
+func (l *backupLocation) needsKey() bool {
+	return l.hasSegments || slices.ContainsFunc(l.skipped, func(b skippedBackup) bool { return backupcrypt.IsKeyError(b.err) })
 }
 
 // listLocation lists a directory or bucket. It needs no key, but skips the full backups that it can't decrypt. If
@@ -159,7 +168,7 @@ func listLocation(ctx context.Context, dir string, withSpools bool) (*backupLoca
 	return l, nil
 }
 
-const locationRemedy = "pass the directory or URL that you passed to --backups, including any prefix"
+const locationRemedy = "pass the directory or URL that you passed to backup setup or --backups, including any prefix"
 
 func ownLocation(data string) (string, error) {
 	if data == "" {
@@ -205,6 +214,7 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store, data st
 			owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool { return !own.has(o.Cluster()) })
 		}
 	}
+	l.hasSegments = len(owners) > 0
 	var backups []backuplog.Backup
 	for _, name := range names {
 		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, schedule.PreRollbackSuffix)}
@@ -275,7 +285,17 @@ func withPointInTime(ctx context.Context, dir, scratch string, do func(*backup.B
 	}
 	p.route = routes[0]
 	p.isInferred = target.Branch != p.target.Branch
-	return l.withRoutes(routes, scratch, p.remarks, func(b *backup.Backup) error {
+	if p.needsOnlyCluster {
+		if err := l.checkOnlyCluster(p.route.Chain.Server.Cluster()); err != nil {
+			return err
+		}
+	}
+	remarks := p.remarks
+	if !l.hasSegments && accessOf(ctx).identities == nil { // there is nothing to replay
+		fmt.Fprintf(remarks, "using the full backup %s\n", p.route.Base.Name)
+		remarks = nil
+	}
+	return l.withRoutes(routes, scratch, remarks, func(b *backup.Backup) error {
 		l.warnOfSkipped(p.remarks)
 		if t := p.unreached(); t != nil {
 			fmt.Fprintf(p.remarks, "warning: %s has later changes, up to %v, but no full backup to apply them to\n",

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
+	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backuplog"
+	"parley/realnet"
 	"parley/realnet/backup"
 )
 
@@ -91,5 +94,30 @@ func (l *backupLocation) isOutlived(lineage backup.Lineage) bool {
 	parent := lineage[len(lineage)-2].Cluster[:8]
 	return slices.ContainsFunc(l.Chains, func(c *backuplog.Chain) bool {
 		return c.Server.Cluster() == parent && c.End.Date > restoredAt+rounding
+	})
+}
+
+// checkOnlyCluster fails if the location also has a cluster that the keys can't open, other than an ancestor of the
+// one that they can. The operator may have brought the wrong key.
+func (l *backupLocation) checkOnlyCluster(used string) error {
+	for _, b := range slices.Backward(l.skipped) {
+		other := b.Server.Cluster()
+		_, isReadable := l.lineages[other]
+		isAncestor := func(a realnet.Ancestor) bool { return strings.HasPrefix(a.Cluster, other) }
+		if !isReadable && !slices.ContainsFunc(l.lineages[used], isAncestor) {
+			return cli.Fail(cli.ExitUsage,
+				fmt.Errorf("%s holds several clusters, and %s cannot be read: %w", l.name(), b.Name, b.err),
+				"nothing was changed. Pass that cluster's key with --identity, or add one of these:"+
+					l.listBranches(l.readableBranches()))
+		}
+	}
+	return nil
+}
+
+// readableBranches returns the branches of the clusters that have a readable full backup.
+func (l *backupLocation) readableBranches() []backuplog.Branch {
+	return slices.DeleteFunc(l.Branches(), func(b backuplog.Branch) bool {
+		_, isReadable := l.lineages[b.Top().Server.Cluster()]
+		return !isReadable
 	})
 }
