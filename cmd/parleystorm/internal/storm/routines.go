@@ -147,7 +147,7 @@ func (c *machines) testRestore(r *round) (func() error, error) {
 	return c.runTrial(trial, x)
 }
 
-// retrieveFromCopy follows "Retrieve messages that the cluster lost" in docs/operating/recovery.md.
+// retrieveFromCopy follows "Retrieve messages that the cluster lost" in docs/reference/rollbacks.md.
 // The original server returns while its copy still runs.
 func (c *machines) retrieveFromCopy(r *round) (func() error, error) {
 	x, err := c.startCorrespondence(r.victim)
