@@ -39,7 +39,8 @@ func TestEveryCommandSucceedsOften(t *testing.T) {
 		}
 	}
 	for _, cmd := range chat.Commands() {
-		if _, is := cmd.(chat.AmendRestore); is { // no server proposes it; core/chat has its property test
+		switch cmd.(type) {
+		case chat.AmendRestore, chat.RestrictRestore: // no server proposes them; see package restoreaccess
 			continue
 		}
 		kind := chat.InfoOf(cmd).Kind

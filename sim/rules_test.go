@@ -112,7 +112,7 @@ func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 // worlds have those.
 var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFiles DropFile SetPhoto SetBucket
 	AddEmoji RemoveEmoji
-	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore AmendRestore CloseIdle Rewind`)
+	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore AmendRestore RestrictRestore CloseIdle Rewind`)
 
 // wantedRefusals are those that the crowd must meet, by command.
 var wantedRefusals = map[string][]chat.Code{

@@ -225,9 +225,10 @@ var (
 		Columns: numberColumns("conversation", "seq")}
 
 	activityState = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnActivity,
-		salvage: (*mender).activities}
+		salvage: (*mender).activities, restore: restoresAsInBackup}
 	// Key rows are rebuilt when the activities are salvaged.
-	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
 )
 
 func (a *StoredActivity) row() row.Row {

@@ -293,6 +293,7 @@ var alertState = &table{
 			}
 		}
 	},
+	restore: restoresNothingPending,
 }
 
 // storedAlert is an alert together with its recipient.

@@ -77,6 +77,7 @@ var sharedAlertState = &table{
 			each(s.sharedAlertRow(shared))
 		}
 	},
+	restore: restoresNothingPending,
 }
 
 func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {

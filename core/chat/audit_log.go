@@ -57,7 +57,8 @@ var actionTable = &row.Table{
 		row.Column{Name: "text", Kind: row.Text}),
 }
 
-var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams}
+var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams,
+	restore: restoresAsInBackup}
 
 // actorName returns the name under which the audit log records a device's command.
 func (s *State) actorName(x execution) string {

@@ -37,8 +37,8 @@ var (
 		table: &row.Table{Name: "backup_off_site", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 
-	backupLocationState = backupLocationSetting.state()
-	offSiteBackupState  = offSiteBackupSetting.state()
+	backupLocationState = backupLocationSetting.state().onRestore(restoresBackups)
+	offSiteBackupState  = offSiteBackupSetting.state().onRestore(restoresSettings)
 )
 
 // BackupLocation returns the value of the setting backup-location, or "" if each server uses its default folder.

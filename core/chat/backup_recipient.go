@@ -68,5 +68,5 @@ var (
 		value: func(s *State) *string { return &s.backupRecipient },
 		table: &row.Table{Name: "backup_recipient", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
-	backupRecipientState = backupRecipientText.state()
+	backupRecipientState = backupRecipientText.state().onRestore(restoresBackups)
 )

@@ -248,6 +248,7 @@ var blocksState = &table{
 			m.s.level = max(m.s.level, Level13)
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 // BlocksRanges returns the database ranges that hold the blocks of the messages from…to of a conversation.

@@ -105,6 +105,7 @@ var bucketState = &table{
 			each(b.row())
 		}
 	},
+	restore: restoresOnceConfirmed,
 }
 
 func (b Bucket) row() row.Row {

@@ -19,7 +19,7 @@ var (
 		maxBytes: 200, level: Level11, value: func(s *State) *string { return &s.callURL }, checkForm: checkCallURL,
 		table: &row.Table{Name: "call_url", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
-	callURLState = callURLSetting.state()
+	callURLState = callURLSetting.state().onRestore(restoresSettings)
 )
 
 // CallURL returns the value of the setting call-url. It is empty while calls are off.

@@ -431,6 +431,7 @@ var certificateState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresOnceConfirmed,
 }
 
 func (s *State) certificates() []Certificate {

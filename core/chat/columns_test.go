@@ -81,7 +81,7 @@ func TestWritingARowOnlyReadsTheValue(t *testing.T) {
 func TestRowSetHoldsUnownedRows(t *testing.T) {
 	var set rowSet[sampleRow]
 	samples := unownedRowSetTable(sampleTable, Level9, func(*State) *rowSet[sampleRow] { return &set },
-		validatingDecoder(func(_ *State, v sampleRow) bool { return v.name != "" }))
+		validatingDecoder(func(_ *State, v sampleRow) bool { return v.name != "" })).onRestore(restoresAsInBackup)
 	equal(t, "fields that the table lacks", len(missing(samples)), 0)
 	rows := []row.Row{
 		sampleRow{group: 7, place: 1, name: "a"}.row(),

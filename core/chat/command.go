@@ -42,6 +42,7 @@ var commands = []Command{
 	SetMailRelay{}, SetEmail{}, ConfirmEmail{}, RemoveEmail{}, SetEmailNotify{}, StopMail{}, RequestReset{},
 	MailInvite{}, ResendInvite{}, AnswerEmailOffer{}, Mailed{}, NoteMailFailures{}, ResumeMail{},
 	SetDomain{}, BeginOrder{}, UpdateOrder{}, RenewCertificates{}, ConfirmRestore{}, AmendRestore{},
+	RestrictRestore{},
 	RemoveMessage{}, ReportMessage{}, DismissReport{}, DeleteRoom{}, EraseUser{}, SetRetention{}, ExpireMessages{},
 	DeleteErased{}, BlankErased{},
 	IndexThreads{},

@@ -108,6 +108,7 @@ var writingDayState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) dayAt(key rowKey) (row.Row, bool) {

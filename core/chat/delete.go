@@ -42,6 +42,10 @@ func (s *State) endAccount(at Stamp, a *account, out *Outcome) {
 	out.Result.Discarded = a.queued()
 	out.Name = a.name
 	s.endHeldTokens(execution{at: at, out: out}, a)
+	s.forgetAccount(at, a, out)
+}
+
+func (s *State) forgetAccount(at Stamp, a *account, out *Outcome) {
 	for _, t := range tables {
 		t.forget(s, deletion{at, a, out})
 	}

@@ -219,6 +219,7 @@ var endedDeviceState = &table{
 			return e.owner == d.account.uid
 		})
 	},
+	restore: restoresDevices,
 }
 
 func (e *endedDevice) row() row.Row {

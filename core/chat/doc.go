@@ -144,5 +144,7 @@
 // The remaining files manage the cluster's domain and certificates, and handle restores. Only the files about restores
 // may use other features.
 //
-//	domain.go certificate.go restore.go restore_compare.go restore_settings.go restore_erasures.go restore_amend.go
+//	domain.go certificate.go restore.go restore_rules.go restore_compare.go restore_accounts.go restore_bots.go
+//	restore_rooms.go restore_settings.go restore_backups.go restore_erasures.go restore_pending.go restore_plan.go
+//	restore_amend.go restore_restrict.go
 package chat

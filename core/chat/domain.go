@@ -186,7 +186,8 @@ var domainState = &table{
 	// The row is validated when it is set or loaded, so the consistency check skips this table.
 	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, salvage: salvagedAtTeams((*State).loadDomain),
-	rows: singleRow((*State).domainRow),
+	rows:    singleRow((*State).domainRow),
+	restore: restoresOnceConfirmed,
 }
 
 func (s *State) domainRow(rowKey) (row.Row, bool) {

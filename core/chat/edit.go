@@ -346,6 +346,7 @@ var unsentState = &table{
 		s.unsent = append(s.unsent, unsent{uint64(v[0].Int), v[1].Int})
 		return nil
 	},
+	restore: restoresAsInBackup,
 }
 
 func (u unsent) row() row.Row { return numberRow(unsentTable, u.index, uint64(u.time)) }
@@ -369,10 +370,11 @@ var (
 	}
 
 	editState = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
-		salvage: (*mender).revisions}
+		salvage: (*mender).revisions, restore: restoresErasures}
 	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
-		salvage: (*mender).revisions}
-	editedState = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere} // salvaged with the edits
+		salvage: (*mender).revisions, restore: restoresErasures}
+	editedState = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresErasures} // salvaged with the edits
 )
 
 func (m *mender) learnRevision(r row.Row) {

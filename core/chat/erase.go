@@ -235,6 +235,7 @@ var erasedState = &table{
 			each(c.erasedRow())
 		}
 	},
+	restore: restoresErasures,
 }
 
 func (c *conversation) erasedRow() row.Row {
@@ -318,6 +319,7 @@ var erasureState = &table{
 			each(s.erasure.row())
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (e *erasure) row() row.Row {

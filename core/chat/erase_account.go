@@ -159,6 +159,7 @@ var erasedAccountState = &table{
 			each(numberRow(erasedAccountTable, uint64(e.uid), e.index))
 		}
 	},
+	restore: restoresErasures,
 }
 
 func (s *State) loadErasedAccount(v []row.Value) error {

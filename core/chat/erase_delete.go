@@ -337,6 +337,7 @@ var referenceTable = &row.Table{
 var referenceState = &table{
 	Table: referenceTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows, 2) },
+	restore: restoresAsInBackup,
 }
 
 // noteReferences writes a referenceTable row if a log entry edited a message or added it to mention lists, so that

@@ -24,6 +24,7 @@ var factorState = &table{
 			}
 		}
 	},
+	restore: restoresFactors,
 }
 
 // storedFactors is the row of an account's 2FA state. Passkeys have their own rows.
@@ -83,6 +84,7 @@ var passkeyState = &table{
 			}
 		}
 	},
+	restore: restoresFactors,
 }
 
 // ownedPasskey is the row of a passkey, which includes its owner.

@@ -14,7 +14,8 @@ var (
 		Columns: numberColumns("conversation", "seq", "message")}
 
 	// A corrupt store's rows of this table are not kept, because recovering the files rebuilds them.
-	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
 )
 
 var fileState = &table{
@@ -31,6 +32,7 @@ var fileState = &table{
 			each(f.row())
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (f *file) columns(c *columnVisitor) {

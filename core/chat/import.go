@@ -205,6 +205,7 @@ var importedState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, rowKey{uint64(id)}) }

@@ -148,6 +148,7 @@ var importedAccountState = &table{
 		})
 		return s.imports.accounts[i].row(), true
 	},
+	restore: restoresAsInBackup,
 }
 
 func (a importedAccount) row() row.Row {

@@ -362,6 +362,7 @@ var openThreadState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) touchOpenThread(t *openThread) {

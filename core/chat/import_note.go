@@ -95,6 +95,7 @@ var importNoteState = &table{
 			each(n.row())
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (n *importNote) row() row.Row {
@@ -127,6 +128,7 @@ var messageNoteState = &table{
 			m.s.level = max(m.s.level, Upkeep)
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func saveMessageNote(msg *Message, written uint64, note string, out *Outcome) {

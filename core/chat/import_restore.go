@@ -236,6 +236,7 @@ var restoredRoomState = &table{
 			each(r.row())
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (r *RestoredRoom) row() row.Row {
@@ -274,6 +275,7 @@ var restoredMemberState = &table{
 			}
 		}
 	},
+	restore: restoresMembers,
 }
 
 func (m *membership) restoredRow() (row.Row, bool) {

@@ -504,6 +504,7 @@ var continuedState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (c *imported) continuedRow() (row.Row, bool) {
@@ -550,6 +551,7 @@ var updateState = &table{
 		s.imports.update = importUpdateProgress{uint64(v[1].Int), uint64(v[2].Int)}
 		return nil
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) updateRow(rowKey) (row.Row, bool) {

@@ -28,7 +28,7 @@ var (
 )
 
 func (c keyCopy) state() *table {
-	return &table{Table: c.keys, forget: outlivesAccounts, salvage: c.salvage}
+	return &table{Table: c.keys, forget: outlivesAccounts, salvage: c.salvage, restore: restoresAsInBackup}
 }
 
 // salvage recovers duplicated keys from a corrupt store, keeping only those whose original rows survived. The recovered

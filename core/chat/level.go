@@ -45,7 +45,7 @@ const (
 	// Level13 makes a revocation end what the revoked access created (revoke.go), closes several leaks, and adds
 	// buttons, slash commands and reaction events for bots.
 	Level13 uint8 = 13
-	// Level14 is open, and has no rules of its own yet.
+	// Level14 is open. It keeps who had access to a deleted room.
 	Level14 uint8 = 14
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored

@@ -191,6 +191,7 @@ var limitState = &table{
 			salvagedAt(limit(r.Values[0].Int).level(), (*State).loadLimit)(m, rows[i:i+1])
 		}
 	},
+	restore: restoresSettings,
 }
 
 func (s *State) loadLimit(v []row.Value) error {

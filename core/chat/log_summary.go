@@ -126,6 +126,7 @@ var stretchState = &table{
 		s.stretches = append(s.stretches, a)
 		return nil
 	},
+	restore: restoresAsInBackup,
 }
 
 func (a stretch) row() row.Row {

@@ -197,6 +197,7 @@ var mailRelayState = &table{
 	Table: mailRelayTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: loadMailRelay, salvage: salvagedAt(Level11, loadMailRelay),
 	rowAt: mailRelayRow, rows: singleRow(mailRelayRow),
+	restore: restoresRelay,
 }
 
 func mailRelayRow(s *State, _ rowKey) (row.Row, bool) {

@@ -129,6 +129,7 @@ var emailState = &table{
 			each(rowOf(emailTable, e))
 		}
 	},
+	restore: restoresAddresses | restoresLinks,
 }
 
 func loadEmail(s *State, v []row.Value) error {

@@ -141,7 +141,8 @@ func (s *State) updateMentionLists(at Stamp, msg *Message, changes []mentionChan
 
 var (
 	mentionTable = &row.Table{Name: "mention", Key: 2, Later: true, Columns: numberColumns("account", "message")}
-	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions}
+	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions,
+		restore: restoresAsInBackup}
 )
 
 // MentionList returns the database range of an account's own mention list, newest first. State.MentionLists also

@@ -205,6 +205,7 @@ var mentionedState = &table{
 			m.s.level = max(m.s.level, Level10)
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (t *StoredMentions) row() row.Row {

@@ -105,6 +105,7 @@ var sharedMentionState = &table{
 			m.s.level = max(m.s.level, Upkeep)
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, Later: true,
@@ -133,6 +134,7 @@ var mentionSourceState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (src *mentionSource) row(uid UID) row.Row {

@@ -122,6 +122,7 @@ var removalTable = &row.Table{Name: "removal", Key: 2, Later: true,
 var removalState = &table{
 	Table: removalTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows, 2) },
+	restore: restoresErasures,
 }
 
 // RemovalRange returns the database range that records which moderators removed the messages in an EditRange.

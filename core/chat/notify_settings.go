@@ -363,6 +363,7 @@ var notifySettingState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 // storedNotifySettings is a row of notifySettingTable.
@@ -423,6 +424,7 @@ var notifyLevelState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) loadNotifyLevel(v []row.Value) error {

@@ -314,6 +314,8 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "guest_inviter") // see TestInviteArrivalEndsWithAccount, as for the next
 	delete(byName, "arrival")
 	delete(byName, "mail_invitation") // see TestEndedInvitationIsErased
+
+	delete(byName, "deleted_room_access") // see TestRestoreComparesADeletedRoom
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {
 			return c.Name == "account" || c.Name == "maker" || c.Name == "owner"

@@ -38,7 +38,8 @@ func (c Pin) apply(s *State, x execution) {
 var (
 	pinTable = &row.Table{Name: "pin", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message")}
 	// Recovery from a corrupt store rebuilds the pin rows from the activity rows.
-	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
 )
 
 func pinRow(msg *Message) row.Row {

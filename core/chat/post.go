@@ -290,6 +290,7 @@ var postState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresAsInBackup,
 }
 
 func (p *program) postRow(i int) row.Row {

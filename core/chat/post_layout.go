@@ -33,6 +33,7 @@ var layoutState = &table{
 			m.s.level = max(m.s.level, Level9)
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 // saveLayout records the line at which the Slack-style attachments start in the message that a bot or webhook has just

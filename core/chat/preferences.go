@@ -129,6 +129,7 @@ var choiceState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (c *storedChoice) row(uid UID) row.Row {

@@ -256,6 +256,7 @@ var profileState = &table{
 			}
 		}
 	},
+	restore: restoresAccounts,
 }
 
 func (a *account) profileRow() (row.Row, bool) {

@@ -345,7 +345,8 @@ var providerState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, salvage: salvagedAt(Upkeep, (*State).loadProvider),
-	rows: singleRow((*State).providerRow),
+	rows:    singleRow((*State).providerRow),
+	restore: restoresSSO,
 }
 
 func (s *State) providerRow(rowKey) (row.Row, bool) {

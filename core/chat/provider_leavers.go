@@ -126,7 +126,7 @@ var refusedAddressState = func() *table {
 			return r, r.list != "" && Offboard{Refuse: r.list}.CheckAddresses() == nil
 		})
 	t.salvage = salvagedAt(Level9, t.loadRow)
-	return t
+	return t.onRestore(restoresAccounts)
 }()
 
 func (r refusedAddresses) key() rowKey { return rowKey{uint64(r.account)} }

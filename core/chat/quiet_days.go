@@ -52,6 +52,7 @@ var quietDaysState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) loadQuietDays(v []row.Value) error {

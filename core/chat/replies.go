@@ -370,9 +370,11 @@ var (
 		Columns: numberColumns("account", "last_entry", "message")}
 
 	// Recovery from a corrupt store rebuilds these rows from the messages.
-	replyState = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	replyState = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
 	// Recovery from a corrupt store rebuilds these rows from the threads' followers.
-	followedState = &table{Table: followedTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	followedState = &table{Table: followedTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
 )
 
 func replyRow(msg *Message, ordinal uint64) row.Row {

@@ -75,7 +75,8 @@ var (
 	runTable = &row.Table{Name: "reply_run", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "first", "last")}
 	// Recovery from a corrupt store rebuilds these rows from the messages.
-	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere}
+	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
 )
 
 func (r threadOnlyRun) row(id ConversationID) row.Row {
@@ -159,6 +160,7 @@ var activeState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (c *conversation) activeRow() row.Row {

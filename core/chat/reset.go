@@ -215,6 +215,7 @@ var resetLinkState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresLinks,
 }
 
 func (l *resetLink) row() row.Row {

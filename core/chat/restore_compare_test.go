@@ -19,7 +19,7 @@ func (w *world) backUp() *world {
 }
 
 func (w *world) history() History {
-	return History{w.reload(), w.at.Index, func(visit func(row.Row) error) error {
+	return History{w.reload(), w.at.Index, w.at.Time, func(visit func(row.Row) error) error {
 		for _, t := range Tables() {
 			for _, r := range w.store.rows(t) {
 				if err := visit(r); err != nil {
@@ -31,19 +31,20 @@ func (w *world) history() History {
 	}}
 }
 
-func (w *world) compareWith(later *world, shared uint64) HistoryDiff {
+func (w *world) compareWith(later *world, shared uint64) []PostBackupChange {
 	w.t.Helper()
-	found, err := CompareHistories(w.history(), later.history(), shared)
-	if err != nil {
+	diff := NewHistoryDiff(w.history())
+	if _, err := diff.Add(later.history(), shared, 0); err != nil {
 		w.t.Fatalf("compare: %v", err)
 	}
-	return found
+	return diff.Changes()
 }
 
 // repeat applies the changes that keeps selects as a restore does, through their encoding.
 func (w *world) repeat(changes []PostBackupChange, keeps func(PostBackupKind) bool) {
 	w.t.Helper()
 	plan := NewRestorePlan(w.reload(), w.at.Index, w.at.Time, w.at.Date)
+	plan.SettlePending()
 	for _, c := range changes {
 		if keeps(c.Kind) && !plan.Keep(c) {
 			w.t.Fatalf("cannot repeat %+v", c)
@@ -54,6 +55,7 @@ func (w *world) repeat(changes []PostBackupChange, keeps func(PostBackupKind) bo
 		if err != nil {
 			w.t.Fatalf("%+v: %v", cmd, err)
 		}
+		w.at.Level = RestoreEntryLevel(w.s.Level(), decoded)
 		w.internal(decoded)
 	}
 	w.s = w.reload()
@@ -62,18 +64,22 @@ func (w *world) repeat(changes []PostBackupChange, keeps func(PostBackupKind) bo
 func everyKind(PostBackupKind) bool { return true }
 
 func describeChanges(changes []PostBackupChange) string {
-	names := strings.Fields(`- hold sign-out password unlink factors address links invite demotion guest removal suspension
-		departure token pause hook-pause hook-end setting retention revisions expiry room deletion erasure`)
+	erasures := strings.Fields("revisions expiry room deletion erasure")
 	var list []string
 	for _, c := range changes {
-		list = append(list, strings.TrimSpace(names[c.Kind]+" "+c.Name))
+		if c.Kind.IsErasure() {
+			list = append(list, strings.TrimSpace(erasures[c.Kind-PostBackupRevisions]+" "+c.Name))
+		} else if c.Text != "" {
+			list = append(list, c.Text)
+		}
 	}
-	return strings.Join(list, ", ")
+	return strings.Join(list, "; ")
 }
 
-// A restore ends exactly what was revoked after the backup, at the backup's own feature level.
+// A restore ends exactly what was revoked after the backup, and raises the feature level no further than a server would.
 func TestRestoreKeepsWhatWasRevoked(t *testing.T) {
 	tier.Slow(t)
+	const paused = "the webhook alerts of #board: paused"
 	for _, c := range []struct {
 		name             string
 		level            uint8
@@ -82,33 +88,34 @@ func TestRestoreKeepsWhatWasRevoked(t *testing.T) {
 	}{
 		{"nothing", NewestLevel, func(w *leaver) { w.send("bob", General, "hi") },
 			"", "webhook bot scheduled invite address"},
-		{"sign-out", NewestLevel, func(w *leaver) { w.must(dev("lea"), Logout{}) },
-			"sign-out lea", "webhook bot scheduled invite address"},
-		{"suspension that was lifted", NewestLevel, func(w *leaver) { w.operateAll(Suspend{"cy"}, Resume{"cy"}) },
-			"sign-out cy", "webhook bot scheduled invite address"},
+		{"sign-out", Level13, func(w *leaver) { w.must(dev("lea"), Logout{}) },
+			"lea: signed out on 1 device", "webhook bot scheduled invite address"},
+		{"suspension that was lifted", Level13, func(w *leaver) { w.operateAll(Suspend{"cy"}, Resume{"cy"}) },
+			"cy: signed out on 1 device", "webhook bot scheduled invite address"},
 		{"token", NewestLevel, func(w *leaver) { w.operateAll(SetBotToken{Name: "digest", Hash: InviteHash{9}}) },
-			"token digest", "webhook scheduled invite address"},
+			"the bot digest: its token is revoked", "webhook scheduled invite address"},
 		{"webhook", NewestLevel, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
-			"hook-pause alerts", "bot scheduled invite address"},
+			paused, "bot scheduled invite address"},
 		{"webhook before the upgrade", Level12, func(w *leaver) { w.must(dev("lea"), RevokeHook{w.hook}) },
-			"hook-end alerts", "bot scheduled invite address"},
+			paused, "bot scheduled invite address"},
 		{"invite", NewestLevel, func(w *leaver) { w.operateAll(RevokeInvite{InviteHash{4}}) },
-			"invite 04000000", "webhook bot scheduled address"},
+			"the invite 04000000 is revoked", "webhook bot scheduled address"},
 		{"forced password after the upgrade", Level12, func(w *leaver) {
-			w.internal(Raise{Level: NewestLevel})
-			w.at.Level = NewestLevel
+			w.internal(Raise{Level: Level13})
+			w.at.Level = Level13
 			w.operateAll(SetPassword{Name: "lea", Hash: "new"})
-		}, "hold lea, sign-out lea, password lea, address lea, links bob, links lea, invite 04000000, token digest, " +
-			"hook-end alerts", ""},
+		}, paused + "; the bot digest: paused; lea: signed out on 1 device; " +
+			"lea: the password was changed, so neither the old nor the new one works; lea: the email address is removed; " +
+			"lea: 1 scheduled message held", ""},
 	} {
 		w := withLeaver(t, c.level)
 		restored := *w
 		restored.world = w.backUp()
 		c.later(w)
-		changes := restored.compareWith(w.world, restored.at.Index).Changes
+		changes := restored.compareWith(w.world, restored.at.Index)
 		equal(t, c.name, describeChanges(changes), c.changes)
 		restored.repeat(changes, everyKind)
-		equal(t, c.name+": level", restored.s.Level(), c.level)
+		equal(t, c.name+": level", restored.s.Level(), max(c.level, FloorLevel))
 		equal(t, c.name+": still working", restored.working(), c.working)
 	}
 }
@@ -122,8 +129,8 @@ func TestRestoreRevokesAChangedPassword(t *testing.T) {
 	w.try(dev("ada"), Passwd{}, Evidence{Hash: "new", Version: w.s.names["ada"].version})
 	plan := NewRestorePlan(restored.reload(), restored.at.Index, restored.at.Time, restored.at.Date)
 	equal(t, "can sign in before", plan.CanAdminSignIn(), true)
-	changes := restored.compareWith(w, restored.at.Index).Changes
-	equal(t, "changes", describeChanges(changes), "password ada")
+	changes := restored.compareWith(w, restored.at.Index)
+	equal(t, "changes", describeChanges(changes), "ada: the password was changed, so neither the old nor the new one works")
 	plan.Keep(changes[0])
 	equal(t, "password", plan.state.names["ada"].hash, revokedPassword)
 	equal(t, "devices", len(plan.state.names["ada"].devices), 1)
@@ -140,7 +147,7 @@ func TestRestoreRevokesARemovedFactor(t *testing.T) {
 	w.enrolAda()
 	restored := w.backUp()
 	w.operateAll(ResetFactors{"ada"})
-	restored.repeat(restored.compareWith(w, restored.at.Index).Changes, everyKind)
+	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
 	ada := restored.s.names["ada"]
 	equal(t, "needs 2FA", ada.hasFactors(), true)
 	equal(t, "methods", fmt.Sprint(restored.s.Factors(ada.uid)), fmt.Sprint(FactorList{}))
@@ -153,12 +160,13 @@ func TestRestoreKeepsSaferSettings(t *testing.T) {
 	w.operateAll(month, Set{"registration", "invite"})
 	restored := w.backUp()
 	w.operateAll(SetRetention{Cluster: true, Seconds: daySec}, Set{"registration", "open"}, Set{"max-body", "100"})
-	equal(t, "less safe", describeChanges(restored.compareWith(w.world, restored.at.Index).Changes), "")
+	equal(t, "less safe", describeChanges(restored.compareWith(w.world, restored.at.Index)), "")
 
 	w.operateAll(SetRetention{Cluster: true, Seconds: 90 * daySec}, SetRetention{Room: w.board.ID, Seconds: KeepForever},
 		Set{"registration", "closed"}, Set{"second-factor", "required"})
-	changes := restored.compareWith(w.world, restored.at.Index).Changes
-	equal(t, "safer", describeChanges(changes), "setting registration, setting second-factor, retention, retention")
+	changes := restored.compareWith(w.world, restored.at.Index)
+	equal(t, "safer", describeChanges(changes),
+		"registration is closed; second-factor is required; the cluster has the longer retention; #board has the longer retention")
 	restored.repeat(changes, everyKind)
 	equal(t, "the cluster's retention", restored.s.RetentionSec(), 90*daySec)
 	equal(t, "the room's retention", restored.s.effectiveRetention(restored.s.roomByID(w.board.ID)), 0)
@@ -173,8 +181,8 @@ func TestRestoreCanUndoErasures(t *testing.T) {
 	restored.world = w.backUp()
 	bob := w.uid("bob")
 	w.operateAll(DeleteRoom{w.board.ID, "#board"}, EraseUser{"bob", bob})
-	changes := restored.compareWith(w.world, restored.at.Index).Changes
-	equal(t, "changes", describeChanges(changes), "departure bob, room #board, erasure bob")
+	changes := restored.compareWith(w.world, restored.at.Index)
+	equal(t, "changes", describeChanges(changes), "bob: suspended, because the account was deleted; room #board; erasure bob")
 	restored.repeat(changes, func(k PostBackupKind) bool { return !k.IsErasure() })
 	equal(t, "bob is erased", restored.s.IsErased(bob), false)
 	equal(t, "bob is suspended", restored.s.byUID(bob).suspended, true)
@@ -190,7 +198,7 @@ func TestRestoreComparesWithADivergedHistory(t *testing.T) {
 	w.signup("eve")
 	other.signup("zed", "zoe")
 	other.operateAll(Suspend{"cy"}, Suspend{"zed"}, Suspend{"zoe"})
-	equal(t, "changes", describeChanges(w.compareWith(other, shared).Changes), "suspension cy")
+	equal(t, "changes", describeChanges(w.compareWith(other, shared)), "cy: suspended")
 }
 
 // After a rollback, the same IDs can mean other accounts and rooms, so only the entries before it are compared.
@@ -222,7 +230,7 @@ func TestRestoreNeverBringsBackAccessOrText(t *testing.T) {
 		before := g.reload()
 		shared := g.at.Index
 		g.steps(120)
-		changes := restored.compareWith(g.world, shared).Changes
+		changes := restored.compareWith(g.world, shared)
 		restored.repeat(changes, everyKind)
 		for _, c := range changes {
 			seen[c.Kind] = true
@@ -231,8 +239,8 @@ func TestRestoreNeverBringsBackAccessOrText(t *testing.T) {
 			t.Fatalf("seed %d: after repeating %s:\n%s", seed, describeChanges(changes), problem)
 		}
 	}
-	for _, kind := range []PostBackupKind{PostBackupSignOut, PostBackupPassword, PostBackupRemoval, PostBackupRevisions, PostBackupErasure} {
-		equal(t, describeChanges([]PostBackupChange{{Kind: kind}})+" occurs", seen[kind], true)
+	for _, kind := range []PostBackupKind{PostBackupAccess, PostBackupRevisions, PostBackupErasure} {
+		equal(t, fmt.Sprint("kind ", kind, " occurs"), seen[kind], true)
 	}
 }
 
@@ -258,7 +266,10 @@ func excessAccess(before, restored, later *State) (problems string) {
 		report(a.suspended != (b.suspended || before.byUID(a.uid).suspended), "differs in suspension")
 		report((a.admin && !b.admin) || (!a.isGuest() && b.isGuest()), "has an old role")
 		for _, d := range before.byUID(a.uid).devices {
-			report((restored.devices[d.id] == nil) != (later.devices[d.id] == nil), "differs in a device")
+			_, refusal := later.Access(d.id)
+			_, is := restored.Access(d.id)
+			_, was := before.Access(d.id)
+			report((is == OK) != (was == OK && refusal == OK), "differs in a device")
 		}
 		for _, m := range a.rooms {
 			report(m.room.private && later.roomByID(m.room.thread.id).member(b) == nil, "is in "+m.room.name)

@@ -1,13 +1,14 @@
 package chat
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"parley/core/row"
 )
 
-// This file is the part of CompareHistories that finds the text that was erased after a backup.
+// This file is the part of HistoryDiff that finds the text that was erased after a backup.
 
 // RowScan calls visit with every row of a state, in the order of Tables. visit must not keep a row's Values.
 type RowScan func(visit func(row.Row) error) error
@@ -41,23 +42,49 @@ func (scan RowScan) ConfirmsRestoreAfter(index uint64) (isConfirmed bool, err er
 	return isConfirmed, err
 }
 
+// compareErasures finds the deleted accounts and rooms. index is that of the later state.
+func (c *historyComparison) compareErasures(index uint64) {
+	old := c.backup.State
+	for _, a := range old.accounts {
+		b := c.laterSelf(a)
+		if b == nil {
+			continue
+		}
+		deletion := RestrictRestore{Op: restrictDeletion, Account: a.uid, Value: uint64(b.extras().endedDate)}
+		if c.later.IsErased(a.uid) && !old.IsErased(a.uid) {
+			c.note(PostBackupChange{Kind: PostBackupErasure, Name: a.name}, deletion, EraseUser{a.name, a.uid})
+		} else if a.isLiving() && !b.isLiving() {
+			c.note(PostBackupChange{Kind: PostBackupDeletion, Name: a.name}, deletion)
+		}
+	}
+	forRooms(func(c *historyComparison, r, after *room) {
+		if id := r.thread.id; !after.isDeleted() && (c.only == 0 || c.only == id) {
+			c.roomSeenAt[id] = max(c.roomSeenAt[id], index)
+		} else if _, isKnown := accessTo(c.later, after, 0); after.isDeleted() && isKnown {
+			c.hasLastAccess[id] = true
+		}
+	})(c)
+	c.compareConversations()
+}
+
 // compareConversations finds the deleted rooms, and the messages that a changed retention period has erased. A period
 // that the backup already has needs no choice, because it applies again when the cluster starts.
 func (c *historyComparison) compareConversations() {
-	expiry := PostBackupChange{Kind: PostBackupExpiry}
+	old := c.backup.State
+	expiry := PostBackupChange{Kind: PostBackupExpiry, Room: c.only}
 	var commands []Command
 	for _, after := range c.later.erasure.conversations {
-		before := c.old.threadOf(after.id)
-		if before == nil || uint64(after.id) > c.shared {
+		before := old.threadOf(after.id)
+		if before == nil || uint64(after.id) > c.shared || (c.only != 0 && c.only != after.id) {
 			continue
 		}
-		r := c.old.roomByID(after.id)
+		r := old.roomByID(after.id)
 		through := min(after.erasedPart().through, before.last)
-		isSamePeriod := c.old.effectiveRetention(r) == c.later.effectiveRetention(c.later.roomByID(after.id))
+		isSamePeriod := old.effectiveRetention(r) == c.later.effectiveRetention(c.later.roomByID(after.id))
 		if after.erasedPart().deleted {
 			if r != nil && !r.isDeleted() {
-				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Count: int(before.kept())},
-					DeleteRoom{after.id, r.name})
+				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Room: after.id, Count: int(before.kept()),
+					Index: after.erasedPart().changed}, DeleteRoom{after.id, r.name})
 			}
 		} else if !isSamePeriod && !c.hasDiverged && before.keeps(through) && !r.isBeingImported() {
 			expiry.Count += int(through - before.erasedPart().through)
@@ -67,8 +94,23 @@ func (c *historyComparison) compareConversations() {
 	c.note(expiry, commands...)
 }
 
+// Unseen describes what may have happened in a room between the last state that shows it and its deletion, which is
+// the change. It returns "" if nothing can have.
+func (d *HistoryDiff) Unseen(change PostBackupChange) string {
+	seen := max(d.roomSeenAt[change.Room], d.backup.Index)
+	if seen+1 >= change.Index {
+		return ""
+	}
+	text := fmt.Sprintf("Messages and files that were deleted or edited in %s after log entry %d may reappear", change.Name, seen)
+	if !d.hasLastAccess[change.Room] {
+		text += ", and so may members who were removed since then"
+	}
+	return text
+}
+
 // postBackupRevision is an edit or a deletion of a message that the backup has.
 type postBackupRevision struct {
+	index     uint64 // log index of the edit
 	body      string // empty for a deletion
 	moderator UID
 	restored  Evidence // the message as the backup has it
@@ -77,34 +119,46 @@ type postBackupRevision struct {
 }
 
 // compareMessages finds the messages that were edited or deleted, and counts the new ones.
-func (c *historyComparison) compareMessages(restored, later RowScan) error {
+func (c *historyComparison) compareMessages(later RowScan) (added int, err error) {
 	revisions := map[uint64]*postBackupRevision{} // by the message's log index
-	err := later(func(r row.Row) error {
+	err = later(func(r row.Row) error {
+		added += int(bit(isMessageAfter(r, c.shared)))
 		c.takeLaterRow(r, revisions)
 		return nil
 	})
 	if err != nil || len(revisions) == 0 {
-		return err
+		return added, err
 	}
-	if err := restored(func(r row.Row) error { return takeRestoredRow(r, revisions) }); err != nil {
-		return err
+	if err := c.backup.Rows(func(r row.Row) error { return takeRestoredRow(r, revisions) }); err != nil {
+		return added, err
 	}
-	var commands []Command
 	for _, index := range slices.Sorted(maps.Keys(revisions)) {
 		rev := revisions[index]
 		msg := rev.restored.Message
-		if msg == nil || rev.isKnown || rev.restored.Unsent {
+		if msg == nil || rev.restored.Unsent || (c.only != 0 && c.only != msg.Conversation) {
 			continue
 		}
 		// An account's erasure is a separate choice.
-		if !c.later.IsErased(msg.Author) && c.old.threadOf(msg.Conversation).keeps(msg.Seq) {
-			commands = append(commands, AmendRestore{Op: amendMessage, Account: rev.moderator,
-				Conversation: msg.Conversation, Number: msg.Seq, Body: rev.body,
-				Evidence: string(AppendEvidence(nil, rev.restored))})
+		if c.later.IsErased(msg.Author) || !c.backup.State.threadOf(msg.Conversation).keeps(msg.Seq) {
+			continue
+		}
+		// A deletion wins over any edit.
+		if known := c.revisions[index]; known == nil || (known.body != "" && (rev.body == "" || rev.index > known.index)) {
+			c.revisions[index] = rev
 		}
 	}
-	c.note(PostBackupChange{Kind: PostBackupRevisions, Count: len(commands)}, commands...)
-	return nil
+	return added, nil
+}
+
+func (d *HistoryDiff) revisionCommands() (commands []Command) {
+	for _, index := range slices.Sorted(maps.Keys(d.revisions)) {
+		if rev := d.revisions[index]; !rev.isKnown {
+			msg := rev.restored.Message
+			commands = append(commands, AmendRestore{Op: amendMessage, Account: rev.moderator, Conversation: msg.Conversation,
+				Number: msg.Seq, Body: rev.body, Evidence: string(AppendEvidence(nil, rev.restored))})
+		}
+	}
+	return commands
 }
 
 func (c *historyComparison) takeLaterRow(r row.Row, revisions map[uint64]*postBackupRevision) {
@@ -117,10 +171,9 @@ func (c *historyComparison) takeLaterRow(r row.Row, revisions map[uint64]*postBa
 	}
 	v := r.Values
 	switch r.Table {
-	case messageTable:
-		c.Messages += int(bit(isMessageAfter(r, c.shared)))
 	case editTable:
 		if uint64(v[2].Int) > c.shared && uint64(v[3].Int) <= c.shared {
+			revisionOf(v[3]).index = uint64(v[2].Int)
 			revisionOf(v[3]).body = v[4].Str
 		}
 	case removalTable:

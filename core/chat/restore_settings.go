@@ -2,47 +2,205 @@ package chat
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 )
 
-// This file is the part of CompareHistories that finds the settings that became safer after a backup: those that keep
-// people out, and retention periods that keep messages longer. An operator can undo either, but can't recall what an
-// intruder has read or bring back what retention has erased.
+// This file has the restore rules for settings, SSO, email and retention. An operator can undo each restriction, but
+// can't recall what an intruder has read or bring back what retention has erased.
 
-// restrictiveSettings are the settings whose words go from the least to the most restrictive.
-var restrictiveSettings = []string{"registration", "second-factor"}
+// settingRule declares what a restore does with the later values of some settings.
+type settingRule struct {
+	names  string // separated by spaces
+	effect string // for the manual
+	// choose returns the value for the restored cluster, given those of the backup and the later state as
+	// DescribeSettings shows them. It is nil if the backup's value stays, or if another rule decides.
+	choose func(was, later string) string
+}
+
+var settingRules = []settingRule{
+	{"registration", "The stricter value", stricterOf("open", "invite", "closed")},
+	{"login-policy", "The stricter value", stricterOf("multi", "exclusive")},
+	{"second-factor", "The stricter value", stricterOf("optional", "required")},
+	{"take-back edit", "The stricter value", stricterOf("always", "day")},
+	{"add-emoji", "The stricter value", stricterOf("members", "admins")},
+	{"push", "The stricter value", stricterOf("on", "off")},
+	{"push-hosts", "The hosts that both have", commonHosts},
+	{"min-password backup-keep", "The higher value", higherNumber},
+	{"session-max session-idle unconfirmed-max", "The shorter time", shorterPeriod},
+	{"hide-names backup-off-site backup-continuous", "On if it is on in either", stricterOf("off", "on")},
+	{"backup-every", "On if it is on in either", laterUnlessOn},
+	{requireProviderName, "Required if it is required in either. If SSO is off, members need reset links and " +
+		"registration is closed instead.", nil},
+	{"backup-recipient backup-location", "Backups wait", nil},
+	{"auth send-rate send-burst max-body max-queue max-devices page-accounts page-messages lease max-file file-quota " +
+		"file-quota-cluster guest-daily-files contact team-name call-url push-delay max-rooms max-created max-joined " +
+		"max-added max-added-person max-added-room max-members cluster-rooms cluster-memberships max-invites " +
+		"max-blocked max-logins daily-bytes max-reactions max-scheduled cluster-scheduled", "As in the backup", nil},
+}
+
+// settingRuleOf returns nil if a setting has no rule.
+func settingRuleOf(name string) *settingRule {
+	for i, r := range settingRules {
+		if slices.Contains(strings.Fields(r.names), name) {
+			return &settingRules[i]
+		}
+	}
+	return nil
+}
+
+// stricterOf takes a setting's values from the least to the most restrictive.
+func stricterOf(values ...string) func(was, later string) string {
+	return func(was, later string) string {
+		return values[max(slices.Index(values, was), slices.Index(values, later))]
+	}
+}
+
+func higherNumber(was, later string) string {
+	a, _ := strconv.Atoi(was)
+	b, _ := strconv.Atoi(later)
+	return strconv.Itoa(max(a, b))
+}
+
+func shorterPeriod(was, later string) string {
+	a, _ := parsePeriod(was)
+	b, _ := parsePeriod(later)
+	if b != 0 && (a == 0 || b < a) {
+		return later
+	}
+	return was
+}
+
+func laterUnlessOn(was, later string) string {
+	if was == "off" {
+		return later
+	}
+	return was
+}
+
+func commonHosts(was, later string) string {
+	return cmp.Or(strings.Join(common(strings.Split(was, ","), strings.Split(later, ",")), ","), "none")
+}
+
+// common returns the items of one list that another has too.
+func common(list, other []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return !slices.Contains(other, item) })
+}
 
 func (c *historyComparison) compareSettings() {
-	after := c.later.settings.options()
-	for i, o := range c.old.settings.options() {
-		if !slices.Contains(restrictiveSettings, o.name) {
+	after := c.later.DescribeSettings()
+	for i, was := range c.restored.DescribeSettings() {
+		rule := settingRuleOf(was.Name)
+		if rule == nil || rule.choose == nil {
 			continue
 		}
-		was := o.describe().Value
-		set := Set{o.name, after[i].describe().Value}
-		if slices.Index(o.words, set.Value) > slices.Index(o.words, was) && c.old.level >= set.info().Level {
-			c.note(PostBackupChange{Kind: PostBackupSetting, Name: o.name, OldValue: was}, set)
+		value := rule.choose(was.Value, after[i].Value)
+		if was.Name == "session-max" && value != "off" && c.hasDefaultSSOLimit() {
+			value = shorterPeriod(value, formatPeriod(ssoSessionMaxNs/second))
 		}
+		if was.Name == "registration" && c.requiresSSO() && !c.restored.provider.isOn() {
+			value = "closed" // nothing else would stop sign-ups with a password
+		}
+		if value != was.Value {
+			c.note(saferSetting(was.Name+" is "+value, toUndo("parleyd set", was.Name, was.Value)), Set{was.Name, value})
+		}
+	}
+	if c.requiresSSO() && c.restored.provider.isOn() && !c.restored.settings.RequireProvider {
+		c.note(saferSetting(requireProviderName+" is required", toUndo("parleyd set", requireProviderName, "optional")),
+			RestrictRestore{Op: restrictToSSO})
+	}
+}
+
+// hasDefaultSSOLimit reports whether either state limits SSO sessions because session-max is off.
+func (c *historyComparison) hasDefaultSSOLimit() bool {
+	hasLimit := func(s *State) bool { return s.provider.isOn() && s.settings.SessionMaxSec == 0 }
+	return hasLimit(c.backup.State) || hasLimit(c.later)
+}
+
+// requiresSSO reports whether either state requires SSO.
+func (c *historyComparison) requiresSSO() bool {
+	requires := func(s *State) bool { return s.provider.isOn() && s.settings.RequireProvider }
+	return requires(c.backup.State) || requires(c.later)
+}
+
+func (c *historyComparison) compareProvider() {
+	was := c.restored.provider
+	later := c.later.provider
+	if !was.isOn() || c.hasDiverged {
+		return
+	}
+	next := was
+	switch {
+	case later.Everybody:
+	case was.Everybody:
+		next.Everybody = false
+		next.Domains = later.Domains
+		next.Groups = later.Groups
+	default:
+		next.Domains = common(was.Domains, later.Domains)
+		next.Groups = common(was.Groups, later.Groups)
+	}
+	undo := toUndo("parleyd sso set --issuer", was.Issuer, "--client-id", was.ClientID)
+	if was.Everybody {
+		undo.Command = append(undo.Command, "--allow-everybody")
+	}
+	for _, rule := range was.allRules() {
+		kind, value, _ := strings.Cut(rule, " ")
+		undo.Command = append(undo.Command, "--allow-"+kind, value)
+	}
+	// Without rules, everyone who has an account can sign in, which is more than any rule allows.
+	limits := func(p Provider) bool { return !p.Everybody && len(p.allRules()) > 0 }
+	switch {
+	case later.Issuer != was.Issuer, (limits(was) || limits(later)) && !limits(next):
+		c.note(saferSetting("SSO is off, because its provider or rules were replaced", undo), SetProvider{})
+	case next.Everybody != was.Everybody || len(next.allRules()) != len(was.allRules()):
+		c.note(saferSetting("SSO allows only: "+cmp.Or(strings.Join(next.allRules(), ", "), "invited users"), undo),
+			SetProvider{next})
+	}
+}
+
+func (c *historyComparison) compareRelay() {
+	was := c.restored.Mail().Relay()
+	later := c.later.Mail().Relay()
+	switch {
+	case !was.IsOn() || c.hasDiverged:
+	case later.Server != was.Server || later.PublicURL != was.PublicURL:
+		c.note(saferSetting("email is off, because its relay or public URL was replaced",
+			toUndo("parleyd mail set --relay", was.Server, "--from", was.From, "--url", was.PublicURL)),
+			SetMailRelay{Relay: MailRelay{NoResets: was.NoResets || later.NoResets}})
+	case later.NoResets && !was.NoResets:
+		was.NoResets = true
+		c.note(saferSetting("password resets by email are off", toUndo("parleyd mail set --password-resets on")),
+			SetMailRelay{Relay: was})
 	}
 }
 
 func (c *historyComparison) compareRetention() {
-	isLonger := func(before, after *room) bool {
-		was := cmp.Or(*c.old.ownRetention(before), c.old.erasure.retention)
-		now := cmp.Or(*c.later.ownRetention(after), c.later.erasure.retention)
-		return was > 0 && (now <= 0 || now > was)
+	cluster := c.restored.erasure.retention
+	laterCluster := c.later.erasure.retention
+	isLonger := func(was, later int64) bool { return was > 0 && (later <= 0 || later > was) }
+	if isLonger(cluster, laterCluster) {
+		c.note(saferSetting("the cluster has the longer retention", toUndo("parleyd retention", retentionDays(cluster))),
+			SetRetention{Cluster: true, Seconds: laterCluster})
 	}
-	if isLonger(nil, nil) {
-		c.note(PostBackupChange{Kind: PostBackupRetention}, SetRetention{Cluster: true, Seconds: c.later.erasure.retention})
-	}
-	for _, before := range c.old.rooms.all {
-		after := c.later.roomByID(before.thread.id)
-		if after == nil || after.isDeleted() || before.isDeleted() {
-			continue
+	forRooms(func(c *historyComparison, r, after *room) {
+		last, isKnown := accessTo(c.later, after, 0)
+		if isKnown && last.retention != r.retention && isLonger(cmp.Or(r.retention, cluster), cmp.Or(last.retention, laterCluster)) {
+			c.note(saferSetting(r.name+" has the longer retention", toUndo("parleyd retention", r.name, retentionDays(r.retention))).in(r),
+				SetRetention{Room: r.thread.id, Seconds: last.retention})
 		}
-		if after.retention != before.retention && isLonger(before, after) {
-			c.note(PostBackupChange{Kind: PostBackupRetention, Room: before.name},
-				SetRetention{Room: before.thread.id, Seconds: after.retention})
-		}
+	})(c)
+	if c.restored.erasure.calendar != (dateMapping{}) && c.later.erasure.calendar == (dateMapping{}) {
+		c.note(saferSetting("retention counts from the import", toUndo("parleyd retention --imported by-date")), AgeImports{})
 	}
+}
+
+// retentionDays formats a period that is not KeepForever as parleyd retention accepts it.
+func retentionDays(seconds int64) string {
+	if seconds == 0 {
+		return "cluster"
+	}
+	return fmt.Sprint((seconds + daySec - 1) / daySec)
 }

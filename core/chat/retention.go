@@ -278,6 +278,7 @@ var retentionState = &table{
 			}
 		}
 	},
+	restore: restoresRetention,
 }
 
 func (s *State) loadRetention(v []row.Value) error {

@@ -138,7 +138,8 @@ var calendarState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, salvage: salvagedAt(Upkeep, (*State).loadCalendar),
-	rows: singleRow((*State).calendarRow),
+	rows:    singleRow((*State).calendarRow),
+	restore: restoresRetention,
 }
 
 func (s *State) calendarRow(rowKey) (row.Row, bool) {

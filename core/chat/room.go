@@ -420,6 +420,16 @@ func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
 func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	r := m.room
 	a := m.account
+	s.endMembership(at, m, out)
+	if r.private {
+		s.pauseWhere(execution{at: at, out: out}, PausedByDeparture, func(p *program) bool { return r.hasHook(p) && p.isHeldBy(a) })
+	}
+	s.archiveIfAbandoned(r)
+}
+
+func (s *State) endMembership(at Stamp, m *membership, out *Outcome) {
+	r := m.room
+	a := m.account
 	m.deferFrom(0)
 	r.members = without(r.members, a.uid, compareMember)
 	a.rooms = without(a.rooms, r.thread.id, compareMembershipRoom)
@@ -434,9 +444,9 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	s.recordMemberLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
-	if r.private {
-		s.pauseWhere(execution{at: at, out: out}, PausedByDeparture, func(p *program) bool { return r.hasHook(p) && p.isHeldBy(a) })
-	}
+}
+
+func (s *State) archiveIfAbandoned(r *room) {
 	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could join it again
 		s.archive(r)
 	}

@@ -59,6 +59,7 @@ var addedMemberState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) loadAddedMember(v []row.Value) error {

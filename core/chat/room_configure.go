@@ -168,6 +168,7 @@ var sharedHistoryState = &table{
 			}
 		}
 	},
+	restore: restoresRooms,
 }
 
 func (s *State) loadSharedHistory(v []row.Value) error {

@@ -48,6 +48,9 @@ func (c DeleteRoom) apply(s *State, x execution) {
 		x.out.Name = r.name
 		x.out.Result.Discarded = r.thread.kept()
 		s.noteDeletedRoom(x.at, r)
+		if x.at.Level >= Level14 {
+			keepLastAccess(s, r)
+		}
 		s.deleteRoom(x.at, r, x.out)
 	}
 }

@@ -202,6 +202,7 @@ var roomCreatorState = &table{
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return s.roomByID(ConversationID(key[0])).creatorRow(), true
 	},
+	restore: restoresAsInBackup,
 }
 
 func (r *room) creatorRow() row.Row {
@@ -243,6 +244,7 @@ var membershipMakerState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) touchMembershipMaker(m *membership) { s.touchRow(membershipMakerTable, m.key()) }

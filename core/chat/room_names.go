@@ -137,6 +137,7 @@ var oldNameState = &table{
 		}
 		return row.Row{}, false
 	},
+	restore: restoresAsInBackup,
 }
 
 func (s *State) touchOldName(n *oldName) {

@@ -147,6 +147,7 @@ var roomOptionState = &table{
 			}
 		}
 	},
+	restore: restoresRooms,
 }
 
 func (s *State) loadRoomOption(v []row.Value) error {

@@ -14,6 +14,7 @@ var roomState = &table{
 	check: (*State).checkRooms, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds the rooms together with the direct conversations.
 	learn: (*mender).learnRoom, salvage: salvagedElsewhere,
+	restore: restoresRooms,
 }
 
 var membershipTable = &row.Table{
@@ -26,7 +27,8 @@ var membershipState = &table{
 	loadRow: (*State).loadMembership,
 	check:   checkedElsewhere, // validated with their rooms
 	learn:   (*mender).learnMembership, salvage: (*mender).memberships,
-	forget: func(s *State, d deletion) { s.leaveAll(d.at, d.account, d.out) },
+	forget:  func(s *State, d deletion) { s.leaveAll(d.at, d.account, d.out) },
+	restore: restoresMembers,
 }
 
 func (s *State) touchRoom(r *room) { s.touchRow(roomTable, rowKey{uint64(r.thread.id)}) }

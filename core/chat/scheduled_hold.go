@@ -67,16 +67,19 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 		if waiting.Kind == StatusExpiry {
 			continue
 		}
-		it := *waiting
-		it.setState(Held)
-		it.Label = ReviewLabel
-		it.LastDue = it.Due
-		it.Due = 0
-		it.markUnreported(a, Held)
-		l.put(it, out)
+		l.hold(*waiting, ReviewLabel, out)
 		held++
 	}
 	return held
+}
+
+func (l Schedules) hold(it scheduledItem, label string, out *Outcome) {
+	it.setState(Held)
+	it.Label = label
+	it.LastDue = it.Due
+	it.Due = 0
+	it.markUnreported(l.s.byUID(it.account), Held)
+	l.put(it, out)
 }
 
 // holdLeaversBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing user,

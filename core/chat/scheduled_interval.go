@@ -44,6 +44,7 @@ var intervalState = &table{
 			}
 		}
 	},
+	restore: restoresSchedules,
 }
 
 func intervalRow(it *scheduledItem) (_ row.Row, exists bool) {

@@ -138,6 +138,7 @@ var leapState = &table{
 			}
 		}
 	},
+	restore: restoresAsInBackup,
 }
 
 func clockJumpRow(it *scheduledItem) (_ row.Row, exists bool) {

@@ -206,6 +206,7 @@ var scheduledState = &table{
 			}
 		}
 	},
+	restore: restoresSchedules,
 }
 
 func (it *scheduledItem) columns(c *columnVisitor) {
@@ -342,6 +343,7 @@ var confirmationState = &table{
 	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: confirmationRow, rows: singleRow(confirmationRow),
 	loadRow: loadConfirmation, salvage: salvagedAt(Level10, loadConfirmation),
+	restore: restoresOnceConfirmed,
 }
 
 func confirmationRow(s *State, _ rowKey) (row.Row, bool) {

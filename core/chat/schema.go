@@ -23,6 +23,7 @@ var settingState = &table{
 		flush: (*State).flushSettings, load: (*loader).settings, clone: (*State).cloneSettings,
 		finishLoad: (*loader).blocksAndRoles, finishSalvage: (*mender).blocksAndRoles,
 	},
+	restore: restoresAccounts | restoresSettings | restoresInvites | restoresBlocks,
 }
 
 // accountTable stores the rarely changing fields of an account. Rows of deleted accounts remain: ended is the log index
@@ -40,7 +41,8 @@ var accountTable = &row.Table{
 var accountState = &table{
 	Table: accountTable, rows: (*State).accountRows, check: (*State).checkAccounts,
 	salvage: (*mender).accounts, forget: (*State).freeName,
-	fast: &fastPath{flush: (*State).flushAccounts, load: (*loader).accounts, clone: (*State).cloneAccounts},
+	fast:    &fastPath{flush: (*State).flushAccounts, load: (*loader).accounts, clone: (*State).cloneAccounts},
+	restore: restoresPasswords | restoresDevices | restoresErasures,
 }
 
 // mailboxTable stores the fields of an account that change with every message, so its rows are kept small. leases has
@@ -64,6 +66,7 @@ var mailboxState = &table{
 		load:       func(l *loader, rows []row.Row) error { return loadAll(rows, mailboxTable, l.mailbox) },
 		finishLoad: (*loader).settle, finishSalvage: (*mender).announceUndelivered,
 	},
+	restore: restoresAsInBackup,
 }
 
 // deviceTable stores the signed-in devices. cursor is used only with the login policy multi.
@@ -86,6 +89,7 @@ var deviceState = &table{
 		flush: (*State).flushDevices, clone: (*State).cloneDevices,
 		load: func(l *loader, rows []row.Row) error { return loadAll(rows, deviceTable, l.device) },
 	},
+	restore: restoresDevices,
 }
 
 // conversationTable stores the direct conversations. low and high are the members' sorted UIDs, and places contains the
@@ -109,6 +113,7 @@ var conversationState = &table{
 		flush: (*State).flushConversations, clone: (*State).cloneConversations,
 		load: func(l *loader, rows []row.Row) error { return loadAll(rows, conversationTable, l.conversation) },
 	},
+	restore: restoresAsInBackup,
 }
 
 // messageTable stores the messages in log order. id is index<<16 | the position among that entry's messages.
@@ -126,6 +131,7 @@ var messageState = &table{
 	Table: messageTable, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds the messages together with their conversations.
 	learn: (*mender).learnMessage, salvage: salvagedElsewhere,
+	restore: restoresErasures,
 }
 
 // threadTable stores the log indexes of a conversation's older messages, one block per row (see thread.go).
@@ -141,6 +147,7 @@ var threadState = &table{
 	Table: threadTable, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds these rows together with their conversations.
 	learn: (*mender).learnPlaces, salvage: salvagedElsewhere,
+	restore: restoresAsInBackup,
 }
 
 // feedTable stores the older events of each account's event feed, one block of events per row (see block.go).
@@ -156,4 +163,5 @@ var feedState = &table{
 	Table: feedTable, forget: func(s *State, d deletion) { s.drop(d.account, d.account.length, d.out) },
 	// Recovery from a corrupt store handles these rows together with the accounts' mailbox rows.
 	learn: (*mender).learnEvents, salvage: salvagedElsewhere,
+	restore: restoresAsInBackup,
 }

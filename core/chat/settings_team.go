@@ -199,6 +199,7 @@ var teamSettingState = &table{
 		return numberRow(teamSettingTable, key[0], uint64(value)), value != 0
 	},
 	loadRow: func(s *State, v []row.Value) error { return s.settings.loadTeamSetting(v) },
+	restore: restoresSettings,
 }
 
 func teamRows(settings Settings) (rows []row.Row) {

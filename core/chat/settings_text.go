@@ -36,8 +36,8 @@ var (
 		table: &row.Table{Name: "team_name", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 
-	contactState  = contactSetting.state()
-	teamNameState = teamNameSetting.state()
+	contactState  = contactSetting.state().onRestore(restoresSettings)
+	teamNameState = teamNameSetting.state().onRestore(restoresSettings)
 )
 
 // Contact returns the value of the setting contact. It may be empty.

@@ -64,6 +64,8 @@ type State struct {
 	reportTexts   rowSet[reportText]
 	releasedNames rowSet[releasedName]
 
+	deletedRoomAccess rowSet[roomAccess]
+
 	agendas agendas // see Schedules
 
 	userGroups userGroups

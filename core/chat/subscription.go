@@ -272,6 +272,7 @@ var subscriptionState = &table{
 			}
 		}
 	},
+	restore: restoresOnceConfirmed,
 }
 
 // storedSubscription is a row of subscriptionTable.

@@ -52,6 +52,7 @@ var tables = []*table{
 	blocksState, blocksKeys.state(), interactionTableState, slashCommandState, backlogState,
 	addedMemberState,
 	inviteRoomsState, guestInviterState, arrivalState, keywordState, profileZoneState,
+	deletedRoomAccessState,
 }
 
 // Tables lists the row kinds of the chat.
@@ -71,6 +72,8 @@ type table struct {
 	forget func(s *State, d deletion)
 	// salvage takes the rows of a damaged store that can stand, once the earlier tables have theirs: see Salvage.
 	salvage func(m *mender, rows []row.Row)
+	// restore names the rules by which a restore treats later rows. See restore_rules.go.
+	restore restoreRule
 	// learn, if set, comes before any salvage. It notes the conversations and messages that a row proves to exist. A message
 	// never moves, so sound rows agree, and their order does not matter.
 	learn func(m *mender, r row.Row)

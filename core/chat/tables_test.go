@@ -21,6 +21,7 @@ func missing(t *table) (fields []string) {
 	plain := t.Hot && t.fast == nil
 	fast := t.fast != nil
 	need("forget", true, t.forget != nil)
+	need("restore", true, t.restore != 0)
 	need("salvage", !plain, t.salvage != nil)
 	need("rows", t.Hot, t.rows != nil)
 	need("check", t.Hot, t.check != nil)
@@ -52,7 +53,7 @@ func TestTablesAreComplete(t *testing.T) {
 		t.Errorf("the source has only the tables %v of %v", declared, listed)
 	}
 	bare := &table{Table: &row.Table{Hot: true}}
-	equal(t, "what a bare table lacks", strings.Join(missing(bare), " "), "forget rows check rowAt loadRow")
+	equal(t, "what a bare table lacks", strings.Join(missing(bare), " "), "forget restore rows check rowAt loadRow")
 }
 
 func declaredTables(t *testing.T) (names []string) {

@@ -224,8 +224,9 @@ var readMarkTable = &row.Table{
 
 var readMarkState = &table{
 	Table: readMarkTable, rows: (*State).markRows, rowAt: (*State).markAt, loadRow: (*State).loadMark,
-	check:  checkedElsewhere, // validated with their memberships, and on load
-	forget: outlivesAccounts, // direct conversations keep their marks; a room's are deleted with the membership
+	check:   checkedElsewhere, // validated with their memberships, and on load
+	forget:  outlivesAccounts, // direct conversations keep their marks; a room's are deleted with the membership
+	restore: restoresAsInBackup,
 }
 
 func (s *State) touchMark(a *account, id ConversationID) {

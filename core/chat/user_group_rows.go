@@ -222,6 +222,7 @@ var userGroupState = &table{
 			each(rowOf(userGroupTable, g))
 		}
 	},
+	restore: restoresGroups,
 }
 
 // loadUserGroup skips members and managers without a live account, so that a salvaged group keeps the others. Load

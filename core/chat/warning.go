@@ -217,6 +217,7 @@ var warningState = &table{
 		}
 		return s.warnings[i].row(), true
 	},
+	restore: restoresAsInBackup,
 }
 
 func (w warning) row() row.Row {

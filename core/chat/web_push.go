@@ -275,7 +275,8 @@ var webPushState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, salvage: salvagedAtTeams((*State).loadWebPush),
-	rows: singleRow((*State).webPushRow),
+	rows:    singleRow((*State).webPushRow),
+	restore: restoresSettings | restoresOnceConfirmed,
 }
 
 // storedWebPush is the table's only row.

@@ -12,7 +12,7 @@ import (
 	"parley/realnet"
 )
 
-// History loads the backup's state into memory, for chat.CompareHistories and chat.NewRestorePlan. Its rows can be
+// History loads the backup's state into memory, for chat.NewHistoryDiff and chat.NewRestorePlan. Its rows can be
 // scanned while the backup is open.
 func (b *Backup) History() (chat.History, error) {
 	var hot []row.Row
@@ -30,7 +30,7 @@ func (b *Backup) History() (chat.History, error) {
 	if err != nil {
 		return chat.History{}, fmt.Errorf("load the backup's state: %w", err)
 	}
-	return chat.History{State: state, Index: b.Head.Index, Rows: b.scanRows}, nil
+	return chat.History{State: state, Index: b.Head.Index, Time: int64(b.Snapshot.Mark.Time), Rows: b.scanRows}, nil
 }
 
 func (b *Backup) scanRows(visit func(row.Row) error) error {

@@ -48,9 +48,9 @@ func TestRestoreOneRoom(t *testing.T) {
 	s.o.sees(restore+" --yes", cli.ExitNo, "needs --identity FILE")
 	restore += " --identity " + key
 	s.o.sees(restore+" --yes", cli.ExitNo, "has not been deleted")
+	ada.does(chat.Send{To: chat.General, Body: "since the backup"})
 	s.o.sees("room delete plans --confirm plans", cli.ExitOK, "")
 	s.o.sees("user delete eve --erase --confirm eve", cli.ExitOK, "")
-	ada.does(chat.Send{To: chat.General, Body: "since the backup"})
 	s.o.sees(restore, cli.ExitUsage, "may reappear")
 	s.o.sees(restore+" --yes", cli.ExitOK, "Restored #plans with 3 messages")
 	s.o.sees(restore+" --yes", cli.ExitOK, "already")

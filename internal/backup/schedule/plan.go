@@ -166,8 +166,8 @@ func ParseRecipients(value string) (*backupcrypt.Recipients, error) {
 		return nil, nil
 	}
 	if value == chat.UnconfirmedRecipient {
-		return nil, fmt.Errorf("the encryption key may have been lost when this cluster's data was salvaged: "+
-			"run parleyd set %s KEY, or set it to off for unencrypted backups", backupcrypt.Setting)
+		return nil, fmt.Errorf("backups are waiting for an operator, because a restore found a later key or location, or a "+
+			"salvage may have lost the key: check backup-location, then run parleyd set %s KEY, or set it to off for unencrypted backups", backupcrypt.Setting)
 	}
 	r, err := backupcrypt.ParseRecipients(value)
 	if err != nil {

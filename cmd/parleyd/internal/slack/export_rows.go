@@ -32,6 +32,7 @@ type exportRows struct {
 	time     int64 // cluster time
 	state    *chat.State
 	store    *sqlite.Store
+	dir      string // of the store
 }
 
 // takeExportRows requests a snapshot from the running server and builds a store from it in scratch.
@@ -69,22 +70,39 @@ func loadRows(
 	}
 	rows := &exportRows{
 		home: home, cluster: hex.EncodeToString(home.Cluster[:]), position: uint64(snapshot.Mark.Index),
-		time: int64(snapshot.Mark.Time), state: chat.New(chat.Settings{}),
+		time: int64(snapshot.Mark.Time), dir: dir,
 	}
-	if rows.store, err = sqlite.OpenWithProgress(ctx, dir, sqlite.Identity{}, replica.Catalogue()); err != nil {
-		return nil, err
+	return rows, rows.open(ctx)
+}
+
+// amend applies the commands of a chat.RestorePlan.
+func (r *exportRows) amend(ctx context.Context, commands []chat.Command) error {
+	if len(commands) == 0 {
+		return nil
 	}
-	found, err := rows.store.Recover()
+	r.close()
+	if err := realnet.AmendStore(r.dir, r.home, commands); err != nil {
+		return fmt.Errorf("apply the later changes: %w", err)
+	}
+	return r.open(ctx)
+}
+
+func (r *exportRows) open(ctx context.Context) (err error) {
+	r.state = chat.New(chat.Settings{})
+	if r.store, err = sqlite.OpenWithProgress(ctx, r.dir, sqlite.Identity{}, replica.Catalogue()); err != nil {
+		return err
+	}
+	found, err := r.store.Recover()
 	if err == nil {
-		err = rows.state.Load(slices.DeleteFunc(found.Hot, func(r row.Row) bool {
+		err = r.state.Load(slices.DeleteFunc(found.Hot, func(r row.Row) bool {
 			return slices.Contains(session.Tables(), r.Table)
 		}))
 	}
 	if err != nil {
-		rows.close()
-		return nil, fmt.Errorf("load the snapshot: %w", err)
+		r.close()
+		return fmt.Errorf("load the snapshot: %w", err)
 	}
-	return rows, nil
+	return nil
 }
 
 // receiveSnapshot copies a snapshot from the server without processing it, so that the server can release it quickly.
@@ -103,7 +121,12 @@ func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot r
 	return snapshot, cli.ExplainCallError(ctx, data, err)
 }
 
-func (r *exportRows) close() { _ = r.store.Close() } // nothing was written
+func (r *exportRows) close() {
+	if r.store != nil {
+		_ = r.store.Close() // nothing was written
+		r.store = nil
+	}
+}
 
 var exportedKinds = map[chat.ImportRole]exporter.Kind{
 	chat.AsMember: exporter.Member, chat.AsGuest: exporter.Guest, chat.AsBot: exporter.Bot,

@@ -15,6 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
+	"parley/core/row"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/terminal/overview"
 	"parley/internal/terminal/shell"
@@ -33,6 +34,8 @@ type roomRestore struct {
 
 	backupRows, liveRows *exportRows
 	room                 chat.ExportedConversation
+	review               storage.RoomReview
+	later                storage.RoomFindings
 	access               restoredAccess
 	files                backupfiles.Sources
 	cluster              *realnet.Import
@@ -55,8 +58,10 @@ old IDs, and later Slack imports add to the restored room.
 With continuous backup, pass --at with the index that parleyd backup history shows for the deletion.
 BACKUP is then the directory or URL of the backups, and defaults to that of the server.
 
-Text that was deleted, removed or edited since the backup may reappear. Account erasures and
-retention periods still apply.
+Like a full restore, the command compares the room with its last state before the deletion, in the
+running cluster and in the later backups. Members who were removed stay out, and text that was deleted
+or edited is left out unless you pass --erasures undo. The command says what no backup shows. Account
+erasures and retention periods always apply.
 
 The restore is recorded in the audit log. If it is interrupted, run the command again to resume.`,
 		Example: "  parleyd room restore plans --from monday.backup --owner ada\n" +
@@ -86,6 +91,7 @@ The restore is recorded in the audit log. If it is interrupted, run the command 
 		"also look for attachments in `SOURCE`: a backup or a directory of scheduled backups (repeatable)")
 	flags.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
 	storage.ScratchFlag(cmd, &r.scratch, "four times", "the system's temporary directory")
+	r.review.AddFlags(cmd)
 	storage.PointInTimeFlags(cmd)
 	storage.IdentityFlag(cmd, io)
 	return cmd
@@ -133,9 +139,32 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 				if err := r.findDeletedRoom(room); err != nil {
 					return err
 				}
+				if err := r.applyLaterChanges(ctx, b); err != nil {
+					return err
+				}
 				return r.restore(ctx, &b.Head, owners)
 			})
 	})
+}
+
+// applyLaterChanges repeats in the backup's rows what was revoked or erased in the room before its deletion.
+func (r *roomRestore) applyLaterChanges(ctx context.Context, b *backup.Backup) (err error) {
+	live := r.liveRows
+	r.review.Data = r.data
+	r.review.Lineage = append(slices.Clone(live.home.Ancestors),
+		realnet.Ancestor{Cluster: live.cluster, Epoch: live.home.Epoch, Index: live.position})
+	// The deletion has erased the room's messages, so their rows show nothing.
+	r.review.Live = chat.History{State: live.state, Index: live.position, Time: live.time,
+		Rows: func(func(row.Row) error) error { return nil }}
+	if r.later, err = r.review.Run(ctx, b, r.from, r.scratch, r.room.ID); err != nil {
+		return err
+	}
+	if err := r.backupRows.amend(ctx, r.later.Commands); err != nil {
+		return err
+	}
+	all := r.backupRows.state.Exportable().Conversations
+	r.room = all[slices.IndexFunc(all, func(c chat.ExportedConversation) bool { return c.ID == r.room.ID })]
+	return nil
 }
 
 // isSameCluster reports whether the backup's accounts are this cluster's. Comparing cluster IDs isn't enough, because a
@@ -211,13 +240,12 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	whoReads := strings.Join(r.owners, " and ") + " will be able to read the whole history"
 	forWhom := strings.Join(r.owners, ", ")
 	if r.withMembers {
-		whoReads = r.access.describe(&r.room)
+		whoReads = r.access.describe(&r.room, r.later.Access)
 		forWhom = strings.Join(append([]string{"its members, as a " + r.access.kind() + " room"}, r.owners...),
 			", and ")
 	}
-	warning := fmt.Sprintf("This restores %s as it was on %s. Messages and files that were deleted or edited since then may reappear.\n%s.\n%s%s",
-		r.room.Name, taken, r.describeRetention(begin.Name), c.planContinuation(&site)+r.describeHooks(begin.Name),
-		whoReads)
+	warning := fmt.Sprintf("This restores %s as it was on %s.\n%s%s.\n%s%s", r.room.Name, taken, r.describeText(),
+		r.describeRetention(begin.Name), c.planContinuation(&site)+r.describeHooks(begin.Name), whoReads)
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
 	}
@@ -296,6 +324,14 @@ func (c *roomCopy) report(name string) error {
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the room was restored, but is missing %s: %q",
 		cli.CountOfFiles(int64(len(c.missingFiles))), c.missingFiles),
 		"if another backup has the files, delete the room and restore it again with --files SOURCE")
+}
+
+// describeText returns the lines about text that was erased after the backup.
+func (r *roomRestore) describeText() (lines string) {
+	for _, line := range r.later.Text {
+		lines += line + "\n"
+	}
+	return lines
 }
 
 // describeHooks returns a line about the webhooks that the room had in the backup, or "" if it had none.

@@ -30,15 +30,9 @@ type restoredMember struct {
 func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (restoredAccess, error) {
 	var who restoredAccess
 	then := r.backupRows.state.RoomAccess(r.room.ID)
-	atDeletion := r.liveRows.state.RoomAccess(r.room.ID)
 	if r.withMembers {
-		if atDeletion.Private && !then.Private {
-			return who, cli.Fail(cli.ExitNo,
-				fmt.Errorf("%s is public in the backup, but became private later", r.room.Name),
-				"use a later backup, or omit --with-members")
-		}
 		who.public = !then.Private
-		who.historyFromJoin = then.Private && !(then.Shared && atDeletion.Shared)
+		who.historyFromJoin = then.Private && !then.Shared
 	}
 	unmatched := slices.Clone(r.without)
 	deleted := len(then.First)
@@ -83,8 +77,8 @@ func (who *restoredAccess) validate(unmatched []string) error {
 
 func (who *restoredAccess) kind() string { return cli.Either(who.public, "public", "private") }
 
-// describe lists the members for the operator to confirm.
-func (who *restoredAccess) describe(room *chat.ExportedConversation) string {
+// describe lists the members for the operator to confirm, and the restrictions from after the backup.
+func (who *restoredAccess) describe(room *chat.ExportedConversation, restrictions []string) string {
 	lines := []string{
 		fmt.Sprintf("It will be a %s room with %s:", who.kind(), overview.Count(len(who.members), "member")),
 	}
@@ -102,9 +96,11 @@ func (who *restoredAccess) describe(room *chat.ExportedConversation) string {
 	if len(who.excluded) > 0 {
 		lines = append(lines, "Not restored: "+strings.Join(who.excluded, ", ")+".")
 	}
-	lines = append(lines, "Room options are reset: the room is not archived, and all members can post.")
+	if len(restrictions) > 0 {
+		lines = append(lines, "Changed after the backup: "+strings.Join(restrictions, "; ")+".")
+	}
 	return strings.Join(append(lines,
-		"Members who left or were removed after the backup are added again. To skip one, pass --without NAME"), "\n")
+		"Room options are reset: the room is not archived, and all members can post. To skip a member, pass --without NAME"), "\n")
 }
 
 // addMembersTo adds the members to cmd. skipped is the number of oldest messages that the copy omits.

@@ -16,6 +16,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/backup/objstore/bucket"
@@ -202,7 +203,7 @@ func (r *restoration) birth(members []realnet.Member) (realnet.Birth, error) {
 // followFirstFounder fails unless this founder comes to the same changes as the one that created the token.
 func (r *restoration) followFirstFounder(birth *realnet.Birth) error {
 	b := r.backup
-	if b.Founds(birth) && len(r.found.Changes) == 0 { // the first founder has changed nothing
+	if b.Founds(birth) && len(r.diff.Changes()) == 0 { // the first founder has changed nothing
 		return nil
 	}
 	r.amend(birth, restoredBackup(b))
@@ -273,7 +274,9 @@ func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *realn
 	if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup && !resumesBackups {
 		fmt.Fprintln(w, "Backups are off on this server. To enable them, start it with --backups DIR.")
 	}
-	reportNextEncryption(ctx, w, r.file, r.backup)
+	if r.history.State.BackupRecipient() != chat.UnconfirmedRecipient { // otherwise the review has said that backups wait
+		reportNextEncryption(ctx, w, r.file, r.backup)
+	}
 	if hasDomain(r.backup) {
 		fmt.Fprintln(w,
 			"The server will serve the original cluster's domain on port 443. For a test restore, start it with --web off.")

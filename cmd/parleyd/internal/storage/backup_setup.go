@@ -133,6 +133,9 @@ func (s *backupSetup) readCluster(ctx context.Context, location string) (outside
 	case outside.KeysInherited:
 		return outside, cli.Fail(cli.ExitNo, errors.New("this cluster was restored, and may be only a test restore"),
 			"if it replaces the old cluster, first run  parleyd confirm-restore")
+	case location == "" && s.settings[backupcrypt.Setting] == chat.UnconfirmedRecipient && s.recipient == "":
+		return outside, cli.Fail(cli.ExitNo, errors.New("backups are waiting for an operator to choose their location and key"),
+			"nothing was changed. Pass the LOCATION, and the public key with --recipient unless you want a new key")
 	case flag != "" && flag != s.location:
 		return outside, cli.Misconfigured(
 			fmt.Errorf("this server's flag --backups %s would override the location", shell.Path(flag)),

@@ -110,8 +110,7 @@ func promptForReplacement(
 			"  - lets parleyd domain off --revoke revoke all of its certificates, including the old cluster's")
 	}
 	if o.PushInherited {
-		fmt.Fprintln(io.Err,
-			"  - sends notifications to subscribed devices, including notifications about messages that were read after the backup")
+		fmt.Fprintln(io.Err, "  - sends notifications to subscribed devices")
 	}
 	if o.ProviderInherited {
 		fmt.Fprintln(io.Err,
@@ -122,7 +121,7 @@ func promptForReplacement(
 			"  - sends the backup's scheduled messages and reminders that become due from now on. Earlier ones stay held")
 	}
 	if o.MailInherited {
-		fmt.Fprintln(io.Err, "  - sends email, including emails about messages that were read after the backup")
+		fmt.Fprintln(io.Err, "  - sends email")
 	}
 	if given {
 		return nil

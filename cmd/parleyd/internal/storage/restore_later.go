@@ -96,7 +96,7 @@ func exportDatabase(ctx context.Context, data, scratch, file string) error {
 // readExport compares the backup with the file that exportDatabase has written, unless that has failed with err.
 func (r *review) readExport(ctx context.Context, data, file string, err error) {
 	name := "the database in " + data
-	var found chat.HistoryDiff
+	var found chat.Additions
 	if err == nil {
 		err = withOneBackup(ctx, file, r.scratch, func(later *backup.Backup) (err error) {
 			found, err = r.compare(later, name)
@@ -119,7 +119,7 @@ func isExactPoint(ctx context.Context) bool {
 	return p != nil && (!p.target.IsLatest() || p.target.Branch != "")
 }
 
-func describeAdded(found chat.HistoryDiff) string {
+func describeAdded(found chat.Additions) string {
 	var parts []string
 	add := func(n int, noun string) {
 		if n > 0 {
@@ -133,19 +133,19 @@ func describeAdded(found chat.HistoryDiff) string {
 }
 
 // compare adds what later shows to the review. It does nothing unless later continues or replaces the backup's cluster.
-func (r *review) compare(later *backup.Backup, name string) (found chat.HistoryDiff, err error) {
+func (r *review) compare(later *backup.Backup, name string) (found chat.Additions, err error) {
 	shared, isLater := r.backup.LastCommonIndex(later)
 	if !isLater {
 		return found, nil
 	}
 	history, err := later.History()
 	if err == nil {
-		found, err = chat.CompareHistories(r.history, history, shared)
+		found, err = r.diff.Add(history, shared, r.onlyRoom)
 	}
 	if err != nil {
 		return found, err
 	}
-	r.found.Add(found)
+	r.noteLineage(later.Lineage())
 	r.compared = append(r.compared, name)
 	r.readTo[later.Head.Cluster[:8]] = max(r.readTo[later.Head.Cluster[:8]], later.Head.Index)
 	return found, nil
@@ -200,6 +200,7 @@ func (r *review) readLocation(l *backupLocation, wantsNewest bool) {
 
 // readOwnCluster is readLocation for the backup's own cluster.
 func (r *review) readOwnCluster(l *backupLocation, wantsNewest bool) {
+	r.addLocation(l)
 	cluster := r.backup.Head.Cluster[:8]
 	if what := l.describeLater(cluster, r.point); what != "" && wantsNewest {
 		r.noteNewer(l, what, l.newestRemedy(cluster, r.point))
@@ -222,6 +223,7 @@ func (r *review) readOwnCluster(l *backupLocation, wantsNewest bool) {
 
 // readSuccessors is readLocation for the clusters that were restored later, which no older server knows of.
 func (r *review) readSuccessors(l *backupLocation, wantsNewest bool) {
+	r.addLocation(l)
 	if l.omitsClusters {
 		all := &backupLocation{ctx: l.ctx, store: l.store, cluster: l.cluster, lineages: map[string]backup.Lineage{}}
 		if err := all.list(l.ctx, l.store, ""); err != nil {

@@ -72,7 +72,13 @@ type review struct {
 
 	isOwnData bool // the backup is an export of the recovered server
 
-	found    chat.HistoryDiff
+	diff *chat.HistoryDiff
+	// onlyRoom limits the comparison to one room. It is 0 for the whole cluster.
+	onlyRoom  chat.ConversationID
+	locations []*backupLocation // those that were read
+	// laterEnds has the clusters that the later data descends from, by abbreviated ID, with their last log indexes.
+	laterEnds map[string]uint64
+
 	compared []string          // the later data that was read
 	readTo   map[string]uint64 // how far each cluster's later data was read
 	newer    []newerData       // what the restore leaves out without having been asked to
@@ -95,11 +101,13 @@ type unreadData struct {
 func newReview(choices *restoreChoices, b *backup.Backup, scratch string) (*review, error) {
 	history, err := b.History()
 	return &review{restoreChoices: choices, backup: b, history: history, scratch: scratch,
+		diff: chat.NewHistoryDiff(history), laterEnds: map[string]uint64{},
 		point: pointOf(b.Head.Index, b.Head.Taken), readTo: map[string]uint64{}}, err
 }
 
-// check fails unless the operator has made every choice that the review needs.
+// check completes the comparison, and fails unless the operator has made every choice that the review needs.
 func (r *review) check() error {
+	r.readUndoneRooms()
 	var problems, remedies []string
 	for _, n := range r.newer {
 		if !r.acceptLoss {
@@ -147,7 +155,7 @@ func (r *review) erasuresFound() []chat.PostBackupChange {
 }
 
 func (r *review) changes(matches func(chat.PostBackupChange) bool) []chat.PostBackupChange {
-	return slices.DeleteFunc(slices.Clone(r.found.Changes), func(c chat.PostBackupChange) bool { return !matches(c) })
+	return slices.DeleteFunc(r.diff.Changes(), func(c chat.PostBackupChange) bool { return !matches(c) })
 }
 
 func isNamed(c chat.PostBackupChange, name string) bool {
@@ -168,11 +176,13 @@ func (r *review) isKept(c chat.PostBackupChange) bool {
 }
 
 func (r *review) revocations() []chat.PostBackupChange {
-	return r.changes(func(c chat.PostBackupChange) bool { return !c.Kind.IsErasure() && !c.Kind.IsSetting() && r.isKept(c) })
+	return r.changes(func(c chat.PostBackupChange) bool {
+		return c.Kind == chat.PostBackupAccess || (c.Kind == chat.PostBackupDeparture && r.isKept(c))
+	})
 }
 
 func (r *review) settings() []chat.PostBackupChange {
-	return r.changes(func(c chat.PostBackupChange) bool { return c.Kind.IsSetting() })
+	return r.changes(func(c chat.PostBackupChange) bool { return c.Kind == chat.PostBackupSetting })
 }
 
 func (r *review) keptErasures() []chat.PostBackupChange {
@@ -190,6 +200,7 @@ func (r *review) amend(birth *realnet.Birth, did string) {
 	plan := chat.NewRestorePlan(r.history.State, uint64(mark.Index), int64(mark.Time), int64(birth.Epoch))
 	hadAdmin := plan.CanAdminSignIn()
 	plan.Record(did + r.summarise())
+	plan.SettlePending()
 	for _, c := range r.changes(r.isKept) {
 		if !plan.Keep(c) {
 			r.failed = append(r.failed, c)
@@ -233,19 +244,21 @@ func resetCode(birth *realnet.Birth) []byte {
 
 // report says what the restore has done about later changes. dir is the new data directory.
 func (r *review) report(w io.Writer, dir string) {
-	server := cli.DirOf(dir)
+	describe := func(c chat.PostBackupChange) string { return describeChange(c, cli.DirOf(dir)) }
 	var text string
 	for _, n := range r.newer {
 		text += "\nLeft out: " + n.what + "."
 	}
-	text += r.listChanges("\nAccess that was revoked after the backup stays revoked:", r.revocations(),
-		func(c chat.PostBackupChange) string { return describeRevocation(c, server) })
-	text += r.listChanges("\nSettings that became safer after the backup stay that way:", r.settings(),
-		func(c chat.PostBackupChange) string { return describeSetting(c, server) })
+	text += r.listChanges("\nAccess that was revoked after the backup stays revoked:", r.revocations(), describe)
+	text += r.listChanges("\nSettings that became safer after the backup stay that way:", r.settings(), describe)
 	text += r.listChanges("\nErased again:", r.keptErasures(), describeErasure)
 	text += r.listChanges("\nBrought back, although it was erased after the backup:", r.undoneErasures(), describeErasure)
-	text += r.listChanges("\nwarning: these could not be repeated, so repeat them once the server is running:", r.failed,
-		func(c chat.PostBackupChange) string { return describeRevocation(c, server) })
+	text += r.listChanges("\nwarning: these could not be repeated, so repeat them once the server is running:", r.failed, describe)
+	for _, c := range r.undoneRooms() {
+		if unseen := r.diff.Unseen(c); unseen != "" {
+			text += "\nwarning: " + cli.OneLine(unseen)
+		}
+	}
 	for _, u := range r.unread {
 		text += "\nwarning: " + cli.OneLine(u.err.Error())
 	}
@@ -256,7 +269,7 @@ func (r *review) report(w io.Writer, dir string) {
 		text += fmt.Sprintf("\nwarning: nothing is known about changes after %s. "+
 			"Repeat any later suspensions, sign-outs, password or token changes and erasures once the server is running",
 			r.backup.Head.Taken.Format(time.RFC3339))
-	case len(r.found.Changes) == 0:
+	case len(r.revocations())+len(r.settings())+len(r.erasuresFound()) == 0:
 		text += "\nNothing was revoked or erased later, according to " + strings.Join(r.compared, " and ") + "."
 	}
 	fmt.Fprint(w, strings.TrimPrefix(text+"\n", "\n"))
@@ -267,7 +280,7 @@ func (r *review) listChanges(heading string, list []chat.PostBackupChange, descr
 		return ""
 	}
 	for _, c := range list {
-		heading += "\n  " + cli.OneLine(describe(c))
+		heading += "\n  " + describe(c)
 	}
 	return heading
 }

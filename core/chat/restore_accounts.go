@@ -1,0 +1,260 @@
+package chat
+
+import (
+	"fmt"
+	"slices"
+)
+
+// This file has the restore rules for accounts and their credentials. In each, a is the account as it would be
+// restored, and b is its later self.
+
+func (c *historyComparison) compareAccount(a, b *account) {
+	resume := toUndo("parleyd user resume", a.name)
+	suspend := RestrictRestore{Op: restrictSuspension, Account: a.uid}
+	if !b.isLiving() {
+		if !a.suspended {
+			c.note(PostBackupChange{Kind: PostBackupDeparture, Name: a.name,
+				Text: a.name + ": suspended, because the account was deleted", Remedies: []Remedy{resume}}, suspend)
+		}
+		return
+	}
+	before, _ := findRow(c.restored.refused, rowKey{uint64(a.uid)})
+	if refused, _ := findRow(c.later.refused, rowKey{uint64(a.uid)}); refused != before {
+		suspend.Text = refused.list
+	}
+	if (b.suspended && !a.suspended) || suspend.Text != "" {
+		c.note(revokedAccess(a.name+": suspended", resume), suspend)
+	}
+	undoRole := toUndo("parleyd user role", a.name, roleName(a.admin, false))
+	if b.isGuest() && !a.isGuest() {
+		c.note(revokedAccess(a.name+": a guest", undoRole), RestrictRestore{Op: restrictToGuest, Account: a.uid})
+	} else if a.admin && !b.admin {
+		c.note(revokedAccess(a.name+": not an administrator", undoRole), RestrictRestore{Op: restrictToMember, Account: a.uid})
+	}
+}
+
+func (c *historyComparison) compareDevices(a, b *account) {
+	var signOuts, stale []Command
+	for _, d := range a.devices {
+		after := c.later.devices[d.id]
+		isGone := after == nil || (c.later.fenced(after) && !c.restored.fenced(d))
+		if c.hasDiverged {
+			isGone = slices.ContainsFunc(c.later.ended, func(e endedDevice) bool { return e.id == d.id })
+		}
+		in, _ := c.restored.signInOf(d)
+		if isGone {
+			signOuts = append(signOuts, AmendRestore{Op: amendDevice, Device: d.id})
+		} else if c.backup.Time < in.freshUntil && after != nil && (!c.isStillFresh(after) || c.losesMandatorySSO(a, b)) {
+			stale = append(stale, RestrictRestore{Op: restrictRecentAuth, Account: a.uid, Text: string(d.id[:])})
+		}
+	}
+	c.note(revokedAccess(a.name+": signed out on "+countOf(int64(len(signOuts)), "device"),
+		remedy("To sign in again", "parley login", b.name)), signOuts...)
+	c.note(PostBackupChange{Kind: PostBackupUnlisted}, stale...)
+}
+
+// isStillFresh reports whether a device of the later state has authenticated recently.
+func (c *historyComparison) isStillFresh(d *device) bool {
+	in, _ := c.later.signInOf(d)
+	return c.laterTime < in.freshUntil && c.later.checkAuthMethod(d.owner, in.way) == OK
+}
+
+func (c *historyComparison) compareFactors(a, b *account) {
+	before := a.factors()
+	after := b.factors()
+	var revoked, used []Command
+	compare := func(was, is factorUse) {
+		switch {
+		case was.id == 0 || was.id > c.shared:
+		case is.id != was.id:
+			revoked = append(revoked, AmendRestore{Op: amendFactor, Account: a.uid, Number: was.id})
+		case is.counter > was.counter:
+			used = append(used, RestrictRestore{Op: restrictCounter, Account: a.uid, ID: was.id, Value: is.counter})
+		}
+	}
+	compare(before.app.factorUse, after.app.factorUse)
+	for _, k := range before.passkeys {
+		if is := after.passkey(k.id); is != nil && !c.losesMandatorySSO(a, b) {
+			compare(k.factorUse, is.factorUse)
+		} else {
+			compare(k.factorUse, factorUse{})
+		}
+	}
+	unused := commonRecoveryCodes(before.recoveryHashes, after.recoveryHashes)
+	if unused != before.recoveryHashes && !c.hasDiverged {
+		revoked = append(revoked, AmendRestore{Op: amendRecoveryCodes, Account: a.uid, Body: unused})
+	}
+	c.note(revokedAccess(a.name+": 2FA methods and recovery codes that were removed or used don't work",
+		remedy("If none is left", "parleyd user reset-factors", a.name)), revoked...)
+	c.note(PostBackupChange{Kind: PostBackupUnlisted}, used...)
+}
+
+// hasNewCredential reports whether an account's password, token or SSO link was replaced.
+func (c *historyComparison) hasNewCredential(a, b *account) bool {
+	return b.version > c.shared && b.hash != c.backup.State.byUID(a.uid).hash
+}
+
+// losesMandatorySSO reports whether an account must use SSO in either state, but the restored cluster can't require that.
+func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
+	was := c.backup.State
+	return (c.later.mustLink(b) || was.mustLink(was.byUID(a.uid))) && !c.restored.mustLink(a) && !c.restored.isLinked(a)
+}
+
+// whyPasswordIsTooWeak explains why whatever replaces an account's password must not be enough to sign in either, such
+// as an emailed reset link. It returns "" if there is no such reason.
+func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
+	f := b.factors()
+	isNew := f.app.id > c.shared || slices.ContainsFunc(f.passkeys, func(k *storedPasskey) bool { return k.id > c.shared })
+	switch {
+	case b.hasFactors() && !a.hasFactors() && (isNew || !c.hasDiverged):
+		return "2FA was added"
+	case c.losesMandatorySSO(a, b):
+		return "the account must use SSO"
+	case b.hash == noPassword && c.hasNewCredential(a, b):
+		return "the password was removed or replaced by SSO"
+	}
+	return ""
+}
+
+func (c *historyComparison) comparePassword(a, b *account) {
+	reset := remedy("For a reset link", "parleyd user reset", a.name)
+	remove := RestrictRestore{Op: restrictPassword, Account: a.uid}
+	before, isLinked := findRow(c.restored.links, rowKey{uint64(a.uid)})
+	after, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
+	switch why := c.whyPasswordIsTooWeak(a, b); {
+	case isLinked && b.version > c.shared && after.subject != before.subject:
+		c.note(revokedAccess(a.name+": unlinked from SSO", reset), remove)
+	case isLinked && after.subject == before.subject && !c.hasDiverged:
+		c.compareLink(before, after)
+	case !a.hasPassword():
+	case why != "":
+		c.note(revokedAccess(a.name+": "+why+", so the password doesn't work", reset), remove)
+	case a.hash != revokedPassword && c.hasNewCredential(a, b):
+		c.note(revokedAccess(a.name+": the password was changed, so neither the old nor the new one works", reset),
+			AmendRestore{Op: amendPassword, Account: a.uid})
+	}
+}
+
+// compareLink keeps what the provider has said about a user since. The user's next sign-in decides.
+func (c *historyComparison) compareLink(before, after providerLink) {
+	var commands []Command
+	if after.matchedRule && !before.matchedRule {
+		commands = append(commands, RestrictRestore{Op: restrictToRules, Account: before.account})
+	}
+	if after.removed && !before.removed {
+		commands = append(commands,
+			RestrictRestore{Op: restrictRejected, Account: before.account, Value: bit(c.later.isKnownRemoved(after))})
+	}
+	c.note(PostBackupChange{Kind: PostBackupUnlisted}, commands...)
+}
+
+func (c *historyComparison) compareAddresses(a, b *account) {
+	before := c.restored.Mail().Email(a.uid)
+	after := c.later.Mail().Email(a.uid)
+	mayBeNewer := c.hasDiverged && !c.hasNewCredential(a, b)
+	switch {
+	case before.Address == "" || mayBeNewer:
+	case before.Address != after.Address && !before.FromSSO:
+		c.note(revokedAccess(a.name+": the email address is removed",
+			remedy("The user can add it again with", "parley email set", before.Address)),
+			RestrictRestore{Op: restrictAddress, Account: a.uid})
+	case after.Off && !before.Off:
+		c.note(revokedAccess(a.name+": gets no emails about missed messages",
+			remedy("The user can undo that with", "parley email notifications on")), StopMail{a.uid, before.Version})
+	}
+	claim, isClaimable := findRow(c.restored.addresses, rowKey{uint64(a.uid)})
+	kept, _ := findRow(c.later.addresses, rowKey{uint64(a.uid)})
+	hasClaimed := after.FromSSO && fold(after.Address) == claim.address
+	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
+	if isClaimable && !isKept && !mayBeNewer {
+		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",
+			remedy("For a personal invite", "parleyd user reset", a.name)), SetClaimAddress{Account: a.uid})
+	}
+}
+
+// compareLinks also finds the links that have expired, because cluster time stands still from the backup to the restore.
+func (c *historyComparison) compareLinks(a, b *account) {
+	kept := c.later.signInLinks(b, c.laterTime)
+	isTooWeak := c.whyPasswordIsTooWeak(a, b) != "" && !c.restored.isLinked(a)
+	var commands []Command
+	for _, hash := range c.restored.signInLinks(a, c.backup.Time) {
+		if isTooWeak || (!c.hasDiverged && !slices.Contains(kept, hash)) {
+			commands = append(commands, RestrictRestore{Op: restrictLink, Account: a.uid, Text: string(hash[:])})
+		}
+	}
+	c.note(revokedAccess(a.name+": "+countOf(int64(len(commands)), "sign-in or reset link")+" revoked",
+		remedy("For a new one", "parleyd user reset", a.name)), commands...)
+}
+
+// signInLinks lists the single-use links and codes that lead into an account at a cluster time.
+func (s *State) signInLinks(a *account, now int64) (hashes []InviteHash) {
+	add := func(hash InviteHash, expires int64) {
+		if now < expires {
+			hashes = append(hashes, hash)
+		}
+	}
+	if l := lookup(s.resets, a.uid, compareReset); l != nil {
+		add(l.hash, l.expires)
+	}
+	for _, g := range rowsOf(s.grants, a) {
+		add(g.hash, g.expires)
+	}
+	if e := a.email(); e != nil {
+		add(e.confirm.hash, e.confirm.expires)
+		add(e.reset.hash, e.reset.expires)
+	}
+	return hashes
+}
+
+func (c *historyComparison) compareInvites() {
+	if c.hasDiverged {
+		return
+	}
+	another := remedy("For a new one", "parleyd invite")
+	for _, v := range c.restored.invites {
+		i := c.later.findInvite(v.hash)
+		if i < 0 || c.later.invites[i].expires <= c.laterTime {
+			c.note(revokedAccess("the invite "+v.hash.ID()+" is revoked", another), RevokeInvite{v.hash})
+			continue
+		}
+		after := &c.later.invites[i]
+		hash := string(v.hash[:])
+		admins := c.later.adminUses(after, c.later.Level())
+		if after.uses < v.uses || admins < c.restored.adminUses(&v, c.restored.Level()) {
+			c.note(revokedAccess(fmt.Sprintf("the invite %s has %s left, %d for administrators",
+				v.hash.ID(), countOf(int64(after.uses), "use"), admins), another),
+				RestrictRestore{Op: restrictInviteUses, ID: after.uses, Value: admins, Text: hash})
+		}
+		for _, id := range difference(c.restored.inviteRoomIDs(&v), c.later.inviteRoomIDs(after)) {
+			c.note(revokedAccess("the invite "+v.hash.ID()+" doesn't lead to "+c.restored.RoomName(ConversationID(id)), another),
+				RestrictRestore{Op: restrictInviteRoom, ID: id, Text: hash})
+		}
+	}
+}
+
+func (c *historyComparison) compareBlocks(a, b *account) {
+	var commands []Command
+	for _, blocked := range b.extras().blocked {
+		if other := c.restored.byUID(blocked.uid); other.isLiving() && c.laterSelf(other) != nil && !a.blocks(other) {
+			commands = append(commands, RestrictRestore{Op: restrictSender, Account: a.uid, ID: uint64(other.uid)})
+		}
+	}
+	c.note(revokedAccess(a.name+": blocks "+countOf(int64(len(commands)), "more account"),
+		remedy("The user can undo that with", "parley unblock NAME")), commands...)
+}
+
+func (c *historyComparison) compareSchedules(a, _ *account) {
+	var commands []Command
+	for _, it := range c.restored.Schedules().agenda(a.uid).due {
+		if !it.sends() || it.version > c.shared {
+			continue
+		}
+		after := c.later.Schedules().find(a.uid, it.ID)
+		if after == nil || after.version != it.version || after.Due == 0 {
+			commands = append(commands, RestrictRestore{Op: restrictSchedule, Account: a.uid, ID: uint64(it.ID),
+				Value: bit(after != nil && after.isInReview())})
+		}
+	}
+	c.note(revokedAccess(a.name+": "+countOf(int64(len(commands)), "scheduled message")+" held",
+		remedy("The account can review them with", "parley later")), commands...)
+}

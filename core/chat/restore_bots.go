@@ -1,0 +1,75 @@
+package chat
+
+// This file has the restore rules for bots and webhooks.
+
+func (c *historyComparison) compareTokens() {
+	for _, p := range c.restored.programs.all {
+		if !p.hasToken() || c.laterSelf(p.account) == nil || !c.later.IsProgram(p.account.uid) {
+			continue
+		}
+		if q := c.later.program(p.account.uid); p.isHook() {
+			c.compareHook(p, q)
+		} else if q.account.isLiving() { // the operator may undo a deletion
+			c.compareBot(p, q)
+		}
+	}
+}
+
+func (c *historyComparison) compareBot(p, q *program) {
+	name := p.account.name
+	if p.hash != q.hash {
+		c.note(revokedAccess("the bot "+name+": its token is revoked", remedy("For a new one", "parleyd bot token", name)),
+			SetBotToken{Name: name, Keep: KeepAll})
+		return
+	}
+	c.notePause(p, c.later.pauseOf(p.account.uid), revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume", name)))
+}
+
+func (c *historyComparison) compareHook(p, q *program) {
+	cause := c.later.pauseOf(p.account.uid)
+	if after := c.later.roomByID(p.room); after != nil && after.isDeleted() {
+		cause = c.pauseInDeletedRoom(p, after)
+	} else if p.hash != q.hash {
+		cause = PausedByRevocation
+	}
+	r := c.restored.roomByID(p.room)
+	c.notePause(p, cause, revokedAccess("the webhook "+p.account.name+" of "+r.name+": paused",
+		remedy("For a new URL", "parley hook take", r.name, p.account.name, "--new-url")).in(r))
+}
+
+// pauseInDeletedRoom returns the reason why a webhook must be paused if the deletion of its room is undone, or 0. That
+// deletion has revoked the webhook, so nothing has paused it when its holder lost access afterwards.
+func (c *historyComparison) pauseInDeletedRoom(hook *program, deleted *room) PauseReason {
+	last, isKnown := accessTo(c.later, deleted, hook.account.uid)
+	holder := c.later.byUID(hook.responsible)
+	switch {
+	case isKnown && last.token != tokenFingerprint(hook):
+		return PausedByRevocation
+	case !holder.isLiving(), holder.isGuest() && !c.backup.State.IsGuest(holder.uid):
+		return PausedByDeparture
+	case holder.version > deleted.thread.erasedPart().changed:
+		return PausedByRevocation
+	case holder.suspended:
+		return PausedBySuspension
+	}
+	return 0
+}
+
+// notePause pauses a bot or webhook if cause is not 0, unless it is paused for at least as long.
+func (c *historyComparison) notePause(p *program, cause PauseReason, change PostBackupChange) {
+	was := c.restored.pauseOf(p.account.uid)
+	if cause != 0 && cause != was && (was == 0 || was == PausedBySuspension) {
+		c.note(change, RestrictRestore{Op: restrictPause, Account: p.account.uid, Value: uint64(cause)})
+	}
+}
+
+func (c *historyComparison) compareSlashCommands() {
+	for _, r := range c.restored.slashCommands {
+		after, _ := c.later.SlashCommands().find(r.name)
+		if r.id <= c.shared && after.bot != r.bot && c.later.byUID(r.bot).isLiving() {
+			c.note(revokedAccess("the command "+r.name+" is removed",
+				toUndo("parleyd bot command add", c.restored.ShownName(r.bot), r.name)),
+				SetSlashCommand{Command: SlashCommand{Name: r.name}, Remove: true})
+		}
+	}
+}

@@ -1,0 +1,265 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+)
+
+// RestrictRestore takes one right away in the state that a cluster was restored with, without the side effects that an
+// operator's command would have. It does nothing if its target doesn't exist.
+//
+// No running server proposes it, and the restore applies it before any server starts, so it needs no raise to its
+// feature level. It writes only rows that are valid at FloorLevel.
+type RestrictRestore struct {
+	Op        RestrictOp
+	Account   UID
+	ID, Value uint64
+	Text      string
+}
+
+// RestrictOp is the operation of a RestrictRestore.
+type RestrictOp uint8
+
+const (
+	restrictPending RestrictOp = iota + 1 // drop the pending work
+	restrictBackups                       // make backups wait, and send Text to the administrators
+	restrictToSSO                         // require SSO, even if no administrator is linked
+	restrictPause                         // pause the bot or webhook Account for the reason Value
+
+	// These apply to the invite with the hash Text.
+	restrictInviteUses // leave at most ID uses, and at most Value for administrators
+	restrictInviteRoom // remove the room ID
+
+	// These apply to Account.
+	restrictSuspension // suspend it, and block the addresses in Text from SSO
+	restrictDeletion   // delete it, with the date Value
+	restrictToMember
+	restrictToGuest
+	restrictPassword   // remove its password and SSO link
+	restrictToRules    // apply the SSO rules to it
+	restrictRejected   // record that the provider has signed it out. Value is 1 if the user is known to have left
+	restrictRecentAuth // make the device Text authenticate again
+	restrictCounter    // reject the codes or signatures of its 2FA method ID up to Value
+	restrictLink       // revoke its link or code with the hash Text
+	restrictAddress    // remove its email address
+	restrictSender     // block the account ID
+	restrictSchedule   // hold its scheduled item ID. Value is 1 for a review
+
+	// These apply to the room ID.
+	restrictToPrivate
+	restrictHistory // hide the history from new members
+	restrictToOwners
+	restrictToArchive
+
+	// These apply to Account in the room ID.
+	restrictMembership
+	restrictToNewMessages
+	restrictOwner
+)
+
+func (RestrictRestore) info() Info {
+	return Info{Kind: 120, Name: "restrictrestore", Level: Level14, From: FromLeader, Rate: Unlimited}
+}
+
+func (c RestrictRestore) appendTo(b []byte) []byte {
+	b = appendNumber(append(b, byte(c.Op)), uint64(c.Account))
+	return appendText(appendNumber(appendNumber(b, c.ID), c.Value), c.Text)
+}
+
+func (RestrictRestore) decode(r *reader) Command {
+	return RestrictRestore{RestrictOp(r.byte()), UID(r.number()), r.number(), r.number(), r.text()}
+}
+
+func (c RestrictRestore) apply(s *State, x execution) {
+	a := s.byUID(c.Account)
+	r := s.room(Where{ID: ConversationID(c.ID)})
+	switch {
+	case s.level < FloorLevel:
+		x.out.Result.Code = NotAllowed
+	case c.Op < restrictInviteUses:
+		c.restrictCluster(s, x)
+	case c.Op < restrictSuspension:
+		c.restrictInvite(s)
+	case c.Op < restrictToPrivate:
+		if a.isLiving() {
+			c.restrictAccount(s, x, a)
+		}
+	case r == nil || r.importing:
+	case c.Op < restrictMembership:
+		c.restrictRoom(s, r)
+	case a != nil && r.member(a) != nil:
+		c.restrictMember(s, x, r.member(a))
+	}
+}
+
+func (c RestrictRestore) restrictCluster(s *State, x execution) {
+	switch {
+	case c.Op == restrictPending:
+		pendingWork{s}.drop(x.at)
+	case c.Op == restrictBackups:
+		suspendBackups(s, x.at, c.Text)
+	case c.Op == restrictToSSO && s.provider.isOn():
+		s.settings.RequireProvider = true // which Set then accepts and stores
+		s.set(x.at, Set{requireProviderName, "required"}, x.out)
+		for _, a := range s.byKey {
+			s.giveTimeToLink(x.at, a)
+		}
+	case c.Op == restrictPause && s.HasToken(c.Account) && c.Value != 0:
+		c.pause(s, x, s.program(c.Account))
+	}
+}
+
+func (c RestrictRestore) pause(s *State, x execution, p *program) {
+	cause := PauseReason(min(c.Value, uint64(PausedByDeparture)))
+	if s.pauseOf(c.Account) == 0 {
+		s.announcePause(p, cause)
+	}
+	putRow(s, &s.pauses, pausedProgram{c.Account, cause})
+	s.closeAll(p.account, nil, DeviceClosed, x.out)
+}
+
+func (c RestrictRestore) restrictInvite(s *State) {
+	i := slices.IndexFunc(s.invites, func(v invite) bool { return string(v.hash[:]) == c.Text })
+	if i < 0 {
+		return
+	}
+	v := &s.invites[i]
+	if c.Op == restrictInviteRoom {
+		ids := difference(s.inviteRoomIDs(v), []uint64{c.ID})
+		removeRow(s, &s.inviteRooms, v.ref().key())
+		s.putInviteRooms(v, ids)
+		return
+	}
+	v.uses = max(min(v.uses, c.ID), 1)
+	v.admins = min(v.admins, v.uses, c.Value)
+	s.change(v.row())
+}
+
+func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
+	switch c.Op {
+	case restrictSuspension:
+		s.setSuspended(a, true)
+		s.closeAll(a, nil, DeviceClosed, x.out)
+		if c.Text != "" && (Offboard{Refuse: c.Text}).CheckAddresses() == nil {
+			putRow(s, &s.refused, refusedAddresses{a.uid, strings.Clone(c.Text)})
+		}
+	case restrictDeletion:
+		s.setSuspended(a, false)
+		for _, m := range slices.Clone(a.rooms) {
+			s.endMembership(x.at, m, x.out)
+			s.archiveIfAbandoned(m.room)
+		}
+		x.at.Date = int64(c.Value & maxKey)
+		s.forgetAccount(x.at, a, x.out)
+	case restrictToMember, restrictToGuest:
+		s.setAdmin(a, false)
+		s.dismissFromWarningRooms(x)
+		s.setGuest(a, a.isGuest() || c.Op == restrictToGuest)
+	case restrictAddress:
+		s.Mail().removeAddress(a, x.out)
+	case restrictSender:
+		if other := s.byUID(UID(c.ID)); other.isLiving() && other != a && !a.blocks(other) {
+			s.addBlock(a, other)
+			s.changed.blocks = append(s.changed.blocks, [2]UID{a.uid, other.uid})
+		}
+	case restrictSchedule:
+		c.holdScheduled(s.Schedules(), a, x.out)
+	default:
+		c.restrictCredential(s, x, a)
+	}
+}
+
+func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
+	link, isLinked := findRow(s.links, rowKey{uint64(a.uid)})
+	switch f := a.factors(); {
+	case c.Op == restrictPassword && !a.program:
+		s.setCredential(x.at, a, noPassword)
+	case c.Op == restrictToRules && isLinked:
+		link.matchedRule = true
+		putRow(s, &s.links, link)
+	case c.Op == restrictRejected && isLinked:
+		if c.Value == 0 {
+			s.setSignOutState(s.ruleStatusOf(link), unexplained)
+		}
+		link.removed = true
+		putRow(s, &s.links, link)
+		s.dropToken(a.uid)
+	case c.Op == restrictRecentAuth:
+		for _, in := range rowsOf(s.signIns, a) {
+			if string(in.device[:]) == c.Text {
+				in.freshUntil = 0
+				putRow(s, &s.signIns, in)
+			}
+		}
+	case c.Op == restrictCounter && f.passkey(c.ID) != nil:
+		f.passkey(c.ID).counter = max(f.passkey(c.ID).counter, c.Value)
+		s.touchRow(passkeyTable, rowKey{uint64(a.uid), c.ID})
+	case c.Op == restrictCounter && f.app.id == c.ID && c.ID != 0:
+		s.editFactors(a).app.counter = max(f.app.counter, c.Value)
+	case c.Op == restrictLink:
+		c.revokeLink(s, a)
+	}
+}
+
+func (c RestrictRestore) revokeLink(s *State, a *account) {
+	isMeant := func(hash InviteHash) bool { return string(hash[:]) == c.Text }
+	s.deleteResets(func(l *resetLink) bool { return l.account == a.uid && isMeant(l.hash) })
+	for _, g := range slices.Clone(rowsOf(s.grants, a)) {
+		if isMeant(g.hash) {
+			removeRow(s, &s.grants, g.key())
+		}
+	}
+	if e := a.email(); e != nil && (isMeant(e.confirm.hash) || isMeant(e.reset.hash)) {
+		s.Mail().cancelLinks(a)
+	}
+}
+
+func (c RestrictRestore) holdScheduled(l Schedules, a *account, out *Outcome) {
+	it := l.find(a.uid, ScheduledID(c.ID))
+	if it == nil || it.Due == 0 || !it.sends() {
+		return
+	}
+	label := ""
+	if c.Value != 0 {
+		label = ReviewLabel
+	}
+	if a.program {
+		l.queueNotice(l.s.responsibleUsers(a), l.noticeHeading(it, it.Due)+heldAfterRestore)
+	}
+	l.hold(*it, label, out)
+}
+
+func (c RestrictRestore) restrictRoom(s *State, r *room) {
+	switch {
+	case r.isGroup():
+	case c.Op == restrictToPrivate && !r.private && s.imported(r.thread.id) != nil: // only an import does this
+		s.makePrivate(r)
+		s.touchRoom(r)
+	case c.Op == restrictHistory:
+		r.sharesHistory = false
+		s.touchRow(sharedHistoryTable, rowKey{c.ID})
+	case c.Op == restrictToOwners:
+		s.putRoomOption(r, OwnersOnly, true)
+	case c.Op == restrictToArchive && !r.archived:
+		s.archive(r)
+	}
+}
+
+func (c RestrictRestore) restrictMember(s *State, x execution, m *membership) {
+	switch {
+	case c.Op == restrictOwner && m.owner:
+		m.owner = false
+		s.touchMembership(m)
+		s.emitRoleChange(x.at, m, x.out)
+	case c.Op == restrictMembership:
+		s.emitLeft(x.at, m, true, x.out)
+		s.endMembership(x.at, m, x.out)
+		s.archiveIfAbandoned(m.room)
+	case c.Op == restrictToNewMessages && !m.room.isGroup():
+		s.emitLeft(x.at, m, true, x.out)
+		s.endMembership(x.at, m, x.out)
+		again := s.join(m.room, m.account)
+		again.owner = m.owner
+		s.emitJoined(x.at, again, x.out)
+	}
+}

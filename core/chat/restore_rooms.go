@@ -1,0 +1,205 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+
+	"parley/core/row"
+)
+
+// This file has the restore rules for rooms and user groups.
+//
+// The operator may undo the deletion of a room, so a deleted room is compared with its last state before the deletion.
+// From feature level 14 on, DeleteRoom stores the part of that state which it destroys. Below that level, only another
+// backup can show it.
+
+func (c *historyComparison) compareRoom(r, after *room) {
+	restrict := func(op RestrictOp, text string, how Remedy) {
+		c.note(revokedAccess(r.name+": "+text, how).in(r), RestrictRestore{Op: op, ID: uint64(r.thread.id)})
+	}
+	if after.private && !r.private {
+		restrict(restrictToPrivate, "private", remedy("To let someone in", "parley room invite", r.name, "NAME"))
+	}
+	if after.private && !after.sharesHistory && (r.sharesHistory || !r.private) {
+		restrict(restrictHistory, "the history is hidden from new members", byOwner("parley room share", r.name))
+	}
+	if after.options[OwnersOnly] && !r.options[OwnersOnly] {
+		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only", r.name, "off"))
+	}
+	// Other rooms are archived when their members leave, which compareMembers repeats.
+	isAbandoned := after.private && len(after.members) == 0 && !after.isDeleted()
+	wasChosen := !r.isGroup() && r.key != WarningRoom && !isAbandoned
+	if last, _ := accessTo(c.later, after, 0); last.isArchived && wasChosen && !r.archived {
+		restrict(restrictToArchive, "archived", byOwner("parley room unarchive", r.name))
+	}
+}
+
+func byOwner(command string, arguments ...string) Remedy {
+	return remedy("An owner can undo that with", command, arguments...)
+}
+
+func (c *historyComparison) compareMembers(r, after *room) {
+	for _, m := range r.members {
+		if b := c.laterSelf(m.account); b.isLiving() {
+			c.compareMember(m, b, after)
+		}
+	}
+}
+
+func (c *historyComparison) compareMember(m *membership, b *account, after *room) {
+	r := m.room
+	restrict := func(op RestrictOp, text string, how Remedy) {
+		c.note(revokedAccess(b.name+": "+text+" "+r.name, how).in(r), RestrictRestore{Op: op, Account: b.uid, ID: uint64(r.thread.id)})
+	}
+	last, isKnown := accessTo(c.later, after, b.uid)
+	isNewGuest := b.isGuest() && !c.backup.State.IsGuest(b.uid)
+	// A new guest stays only in the rooms that were chosen for that, which a deleted room can't have been.
+	if after.isDeleted() && isNewGuest && !last.isGuest {
+		last = roomAccess{}
+	} else if !isKnown || (c.hasDiverged && !isNewGuest) {
+		return
+	}
+	if !last.isMember && (r.private || b.isGuest() || b.program) {
+		restrict(restrictMembership, "not in", remedy("A member can undo that with", "parley room invite", r.name, b.name))
+		return
+	}
+	if first := m.firstUnread() - m.restoredHistory; r.private && last.first > first && first <= r.thread.last {
+		restrict(restrictToNewMessages, "left and returned, so reads only new messages in", byOwner("parley room share", r.name))
+	}
+	if m.owner && !last.isOwner {
+		restrict(restrictOwner, "not an owner of", byOwner("parley room role", r.name, b.name, "owner"))
+	}
+}
+
+// compareUserGroups ignores a deleted group, which is content that the restore brings back.
+func (c *historyComparison) compareUserGroups() {
+	if c.hasDiverged {
+		return
+	}
+	for _, g := range c.restored.userGroups {
+		after := c.later.userGroups.find(g.id, "")
+		if after == nil {
+			continue
+		}
+		if _, removed := c.splitByLaterSet(g.members, after.members); len(removed) > 0 {
+			c.note(revokedAccess("the user group "+g.name+": without "+strings.Join(removed, ", "),
+				toUndo("parley usergroup add "+g.name, removed...)),
+				ChangeUserGroup{Op: RemoveFromUserGroup, ID: g.id, People: strings.Join(removed, ",")})
+		}
+		kept, removed := c.splitByLaterSet(g.managers, after.managers)
+		if len(removed) == 0 && (after.membersManage || !g.membersManage) {
+			continue
+		}
+		undo := toUndo("parley usergroup managers "+g.name, slices.Concat(kept, removed)...)
+		if len(kept)+len(removed) == 0 {
+			undo.Command = append(undo.Command, "--nobody")
+		}
+		if g.membersManage {
+			undo.Command = append(undo.Command, "--members")
+		}
+		// The command rejects guests, who can't change a group anyway.
+		kept = slices.DeleteFunc(kept, func(name string) bool { return c.restored.recipient(name).isGuest() })
+		c.note(revokedAccess("the user group "+g.name+": fewer people can change it", undo),
+			ChangeUserGroup{Op: SetUserGroupManagers, ID: g.id, People: strings.Join(kept, ","),
+				MembersManage: g.membersManage && after.membersManage})
+	}
+}
+
+// splitByLaterSet returns the names of the accounts in a set that the later set has too, and of those that were removed
+// from it. A deleted account counts as kept.
+func (c *historyComparison) splitByLaterSet(set, later numberSet) (kept, removed []string) {
+	for _, uid := range set.list() {
+		name := c.restored.byUID(UID(uid)).name
+		if later.has(uid) || !c.later.byUID(UID(uid)).isLiving() {
+			kept = append(kept, name)
+		} else {
+			removed = append(removed, name)
+		}
+	}
+	return kept, removed
+}
+
+// roomAccess is what a member or a webhook may do in a room. With account 0, it describes the room itself.
+type roomAccess struct {
+	account UID
+	room    ConversationID
+
+	isMember, isOwner, isGuest bool
+	first                      uint64 // the first message that the member may read, unless the history is shared
+
+	token uint64 // the tokenFingerprint of a webhook that isn't paused
+
+	isArchived bool
+	retention  int64
+}
+
+func tokenFingerprint(p *program) uint64 { return Fingerprint(p.hash[:]) >> 1 }
+
+// accessTo returns an account's access to a room. For a deleted room, it returns the access just before the deletion,
+// and reports whether that is known.
+func accessTo(s *State, r *room, uid UID) (access roomAccess, isKnown bool) {
+	if r.isDeleted() {
+		access, _ = findRow(s.deletedRoomAccess, rowKey{uint64(uid), uint64(r.thread.id)})
+		_, isKnown = findRow(s.deletedRoomAccess, rowKey{0, uint64(r.thread.id)})
+		return access, isKnown
+	}
+	access = roomAccess{account: uid, room: r.thread.id}
+	switch m, p := lookup(r.members, uid, compareMember), s.program(uid); {
+	case uid == 0:
+		access.isArchived = r.archived
+		access.retention = r.retention
+	case m != nil:
+		access.isMember = true
+		access.isOwner = m.owner
+		access.isGuest = m.account.isGuest()
+		access.first = m.firstUnread() - m.restoredHistory
+	case p != nil && r.hasHook(p) && s.pauseOf(uid) == 0:
+		access.token = tokenFingerprint(p)
+	}
+	return access, true
+}
+
+// keepLastAccess stores the access to a room that is about to be deleted.
+func keepLastAccess(s *State, r *room) {
+	keep := func(uid UID) {
+		access, _ := accessTo(s, r, uid)
+		putRow(s, &s.deletedRoomAccess, access)
+	}
+	keep(0)
+	for _, m := range r.members {
+		keep(m.account.uid)
+	}
+	for _, p := range s.programs.all {
+		if r.hasHook(p) {
+			keep(p.account.uid)
+		}
+	}
+}
+
+func (v *roomAccess) columns(c *columnVisitor) {
+	numberColumn(c, "account", &v.account)
+	numberColumn(c, "room", &v.room)
+	c.flag("member", &v.isMember)
+	c.flag("owner", &v.isOwner)
+	c.flag("guest", &v.isGuest)
+	numberColumn(c, "first_seq", &v.first)
+	numberColumn(c, "token", &v.token)
+	c.flag("archived", &v.isArchived)
+	numberColumn(c, "retention", &v.retention)
+}
+
+func (v roomAccess) key() rowKey  { return rowKey{uint64(v.account), uint64(v.room)} }
+func (v roomAccess) row() row.Row { return rowOf(deletedRoomAccessTable, &v) }
+
+var deletedRoomAccessTable = &row.Table{
+	Name: "deleted_room_access", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(roomAccess)),
+}
+
+var deletedRoomAccessState = func() *table {
+	rows := func(s *State) *rowSet[roomAccess] { return &s.deletedRoomAccess }
+	t := unownedRowSetTable(deletedRoomAccessTable, Level14, rows, validatingDecoder(func(s *State, v roomAccess) bool {
+		return s.roomByID(v.room) != nil && (v.account == 0 || s.byUID(v.account) != nil)
+	}))
+	t.forget = func(s *State, d deletion) { removeRowsOf(s, rows(s), d.account) }
+	return t.onRestore(restoresRooms | restoresMembers | restoresTokens)
+}()
