@@ -154,9 +154,10 @@ var rooms = []room{
 	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs") + judge,
 		std: simStd + " reflect", tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
+	{name: "sim/internal/restoreaccess", ours: ofSim(""), std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("callers describe disk"), std: simStd},
 	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/testing/webfailover", std: simStd},
-	{name: "sim/internal/world", ours: ofSim("load restores timing describe disk view coverage tape chatfuzz chatmodel proofs "+
+	{name: "sim/internal/world", ours: ofSim("load restoreaccess restores timing describe disk view coverage tape chatfuzz chatmodel proofs "+
 		"valuereuse callers check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
 	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel chatfuzz check world"), std: simStd},
 	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},

@@ -3,6 +3,7 @@ package world
 import (
 	"slices"
 
+	"parley/sim/internal/restoreaccess"
 	"parley/sim/internal/restores"
 	"parley/sim/plan"
 )
@@ -45,6 +46,7 @@ func (w *World) playRoughRestores(seed uint64) {
 		w.Mark(m, "n1")
 	}
 	if r.Failure == "" {
+		w.checkAccessAfterRestore(seed)
 		return
 	}
 	w.announce("devices live through restores and rollbacks, with small clusters of their own")
@@ -55,5 +57,20 @@ func (w *World) playRoughRestores(seed uint64) {
 		f.State = r.Story
 		f.Source = r.Source
 		f.Stack = r.Stack
+	}
+}
+
+// checkAccessAfterRestore plays a run of package restoreaccess, which needs no servers.
+func (w *World) checkAccessAfterRestore(seed uint64) {
+	r := restoreaccess.Run(seed)
+	if len(r.Findings) == 0 {
+		return
+	}
+	w.announce("a separate chat state is restored to an earlier point")
+	w.fail("restore", "%v", r.Findings[0])
+	if f := w.failure; f != nil {
+		f.Entries = nil
+		f.Past = nil
+		f.State = r.Story
 	}
 }
