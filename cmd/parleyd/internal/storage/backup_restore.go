@@ -203,8 +203,17 @@ func (r *restoration) birth(members []realnet.Member) (realnet.Birth, error) {
 // followFirstFounder fails unless this founder comes to the same changes as the one that created the token.
 func (r *restoration) followFirstFounder(birth *realnet.Birth) error {
 	b := r.backup
-	if b.Founds(birth) && len(r.diff.Changes()) == 0 { // the first founder has changed nothing
-		return nil
+	if len(r.diff.Changes()) == 0 {
+		if b.Founds(birth) { // the first founder has changed nothing
+			return nil
+		}
+		// A token from 0.9 stands for a log that only records the restore, and leaves the pending work.
+		plan := chat.NewRestorePlan(r.history.State.Clone(), r.history.Index, r.history.Time, int64(birth.Epoch))
+		plan.Record(restoredBackup(b))
+		b.Amend(plan.Commands)
+		if b.Founds(birth) {
+			return nil
+		}
 	}
 	r.amend(birth, restoredBackup(b))
 	if b.Founds(birth) || !strings.HasPrefix(birth.Backup, b.Sum) { // the restore reports another backup
