@@ -19,6 +19,10 @@ const (
 
 	backupRecipientName = "backup-recipient"
 	maxBackupRecipients = 4
+
+	// A post-quantum key is valid from level 14 on.
+	postQuantumPrefix = "age1pq1"
+	postQuantumDigits = 1952
 )
 
 // BackupRecipient returns the comma-separated public keys of the backup-recipient setting, or "" if it is off.
@@ -31,8 +35,14 @@ func checkBackupRecipient(value string) error {
 		return nil
 	}
 	for i, key := range strings.Split(value, ",") {
-		digits, ok := strings.CutPrefix(key, "age1")
-		if !ok || i == maxBackupRecipients || len(digits) != 58 ||
+		prefix := "age1"
+		length := 58
+		if strings.HasPrefix(key, postQuantumPrefix) {
+			prefix = postQuantumPrefix
+			length = postQuantumDigits
+		}
+		digits, ok := strings.CutPrefix(key, prefix)
+		if !ok || i == maxBackupRecipients || len(digits) != length ||
 			strings.Trim(digits, "023456789acdefghjklmnpqrstuvwxyz") != "" {
 			return fmt.Errorf("%s takes off, or up to %d public keys of age with commas between them",
 				backupRecipientName, maxBackupRecipients)
@@ -49,6 +59,8 @@ func (s *State) setBackupRecipient(x execution, value string) Code {
 		return NotAllowed
 	case checkBackupRecipient(value) != nil, value == "off" && s.settings.ContinuousBackup:
 		return BadSetting
+	case x.at.Level < Level14 && strings.Contains(value, postQuantumPrefix):
+		return BadSetting
 	case value == "off":
 		value = ""
 	}
@@ -64,9 +76,10 @@ func (s *State) describeBackupRecipient() Setting {
 // The backup encryption keys are stored like any other text setting, but are not shown to unauthenticated clients.
 var (
 	backupRecipientText = &textSetting{
-		name: backupRecipientName, maxBytes: 63 * maxBackupRecipients, level: Upkeep,
-		value: func(s *State) *string { return &s.backupRecipient },
-		table: &row.Table{Name: "backup_recipient", Key: 1, Hot: true, Later: true, Columns: textColumns},
+		name: backupRecipientName, level: Upkeep,
+		maxBytes: (len(postQuantumPrefix) + postQuantumDigits + 1) * maxBackupRecipients,
+		value:    func(s *State) *string { return &s.backupRecipient },
+		table:    &row.Table{Name: "backup_recipient", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 	backupRecipientState = backupRecipientText.state().onRestore(restoresBackups)
 )

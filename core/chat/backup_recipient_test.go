@@ -43,3 +43,25 @@ func TestContinuousBackupNeedsARecipient(t *testing.T) {
 	w.operated(Set{"backup-continuous", "off"}, OK)
 	w.operated(Set{"backup-recipient", "off"}, OK)
 }
+
+// Post-quantum keys are accepted from level 14 on.
+func TestPostQuantumBackupRecipient(t *testing.T) {
+	key := "age1pq1" + strings.Repeat("q", 1952)
+	four := Set{"backup-recipient", key + strings.Repeat(","+key, 3)}
+	administeredAt(t, Level13).operated(Set{"backup-recipient", key}, BadSetting)
+	w := administeredAt(t, Level14)
+	w.operated(Set{"backup-recipient", key[:62]}, BadSetting)
+	w.operated(four, OK)
+	equal(t, "keys", w.reload().BackupRecipient(), four.Value)
+}
+
+// No setting about backups is open to an administrator's device.
+func TestEveryBackupSettingIsForOperators(t *testing.T) {
+	w := administeredAt(t, NewestLevel)
+	for _, s := range w.s.DescribeSettings() {
+		if strings.HasPrefix(s.Name, "backup-") {
+			admitted, _ := WithoutBackupChange(Set{s.Name, s.Value})
+			w.refused(dev("ada"), admitted, NotAllowed)
+		}
+	}
+}
