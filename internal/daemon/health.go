@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -26,6 +28,7 @@ type Health struct {
 func (c *Config) watchHealth(ctx context.Context, listen string) {
 	defer c.Health.Publish(nil)
 	watch := chat.WarningDebouncer{After: c.Health.WarnAfter}
+	var lostBackups []chat.Warn // at the previous check
 	began := time.Now()
 	looks := time.NewTicker(cmp.Or(watch.Interval(), healthCheckInterval))
 	defer looks.Stop()
@@ -41,12 +44,28 @@ func (c *Config) watchHealth(ctx context.Context, listen string) {
 			continue
 		}
 		look.Now = time.Since(began)
-		for _, warn := range watch.Observe(look) {
+		due := watch.Observe(look)
+		current := unannouncedLosses(look)
+		for _, warn := range current {
+			if !slices.ContainsFunc(lostBackups, func(w chat.Warn) bool { return w.Topic == warn.Topic }) {
+				due = append(due, warn) // if this fails, the debouncer tries again
+			}
+		}
+		lostBackups = current
+		for _, warn := range due {
 			if err := sendWarning(ctx, c.DataDir, warn); err != nil && ctx.Err() == nil {
 				c.Log.Warn("cannot warn the administrators about a problem", "topic", warn.Topic, "err", err)
 			}
 		}
 	}
+}
+
+// unannouncedLosses returns the warnings about lost backups that this server should post. They don't wait for WarnAfter,
+// because such a problem never passes, and its cause may still be at work.
+func unannouncedLosses(look chat.HealthSample) []chat.Warn {
+	return slices.DeleteFunc(slices.Clone(look.Problems), func(w chat.Warn) bool {
+		return !look.IsLeader || !strings.HasSuffix(w.Topic, health.BackupsLostTopic) || slices.Contains(look.OpenTopics, w.Topic)
+	})
 }
 
 const warnTimeout = 10 * time.Second // per warning command; the next check retries

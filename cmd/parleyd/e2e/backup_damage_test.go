@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
 )
@@ -62,7 +63,8 @@ func TestLostOffSiteBackupIsAProblem(t *testing.T) {
 			return got == code && strings.Contains(out+stderr, text)
 		})
 	}
-	a.restartWith("--backups", t.TempDir())
+	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
+	a.restartWith("--backups", buckettest.NewFakeS3(t).URL+"/backups?unencrypted=yes")
 	awaitStatus(cli.ExitOK, "latest backup")
 	file := filepath.Join(t.TempDir(), "chat.backup")
 	says(t, cli.ExitOK, "", "backup", "create", file, "--data", data)

@@ -58,7 +58,7 @@ func TestBackupNowToS3(t *testing.T) {
 	}
 	s3 := buckettest.NewFakeS3(t)
 	buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
-	a.restartWith("--backups", s3.URL+"/backups?region=test", "--backup-keep", "1")
+	a.restartWith("--backups", s3.URL+"/backups?region=test&unencrypted=yes", "--backup-keep", "1")
 	a.s.AwaitText(0, "backup created")
 	says(t, cli.ExitOK, "", "backup", "now", "--data", data)
 	before := s3.Requests.Load()

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -43,7 +44,7 @@ func TestBackupScheduleOutlastsRestarts(t *testing.T) {
 	says(t, cli.ExitOK, "", "recover", "--data", data)
 	serve(t.TempDir(), "backup created")
 	s.AwaitText(0, "backups are scheduled")
-	if left := backups(); len(first) != 1 || len(left) != 1 || left[0] == first[0] {
+	if left := backups(); len(first) != 1 || len(left) != 2 || !slices.Contains(left, first[0]) {
 		t.Errorf("before the recover there was %q, and after it %q", first, left)
 	}
 	serve(here, "backups are off", "--backups", "off")

@@ -39,10 +39,10 @@ func mustEnd(t *testing.T, code int, want string, cmd *exec.Cmd) proctest.Result
 }
 
 // setUpBackups runs parleyd backup setup on the first server, and keeps the key that it prints.
-func setUpBackups(a *album, location string) (c *continuousSite, output string) {
+func setUpBackups(a *album, location string, flags ...string) (c *continuousSite, output string) {
 	a.t.Helper()
 	r := mustEnd(a.t, cli.ExitOK, "A test restore from that location with the secret key succeeded",
-		withAccessKey(parleyd("backup", "setup", location, "--data", a.s.Dirs[0])))
+		withAccessKey(parleyd(append([]string{"backup", "setup", location, "--data", a.s.Dirs[0]}, flags...)...)))
 	c = &continuousSite{album: a, location: location, key: filepath.Join(a.t.TempDir(), "parley-backups.key")}
 	a.must(os.WriteFile(c.key, []byte(r.Stdout), 0o600))
 	return c, r.Stderr
@@ -147,7 +147,8 @@ func TestFailedBackupSetupChangesNothing(t *testing.T) {
 		{"", cli.ExitUsage, "must not contain credentials", setup("https://id:secret@s3.test/chat")},
 		{"", cli.ExitConfig, "there is no access key", setup(location)},
 		{"", cli.ExitConfig, "it is larger than", setup(location, "--credentials", "/dev/zero")},
-		{"", cli.ExitNo, "mount the disk", setup(filepath.Join(t.TempDir(), "unmounted", "backups"))},
+		{"", cli.ExitNo, "mount the disk", setup(filepath.Join(t.TempDir(), "unmounted", "backups"), "--same-disk")},
+		{"", cli.ExitNo, "mount the backup disk first", setup(t.TempDir())},
 		{"", cli.ExitNo, "has no secret key for", withAccessKey(setup(location, "--recipient", recipient, "--identity", otherKey))},
 		{"PUT", cli.ExitNo, "write to bucket", withAccessKey(setup(location))},
 		{"list-type", cli.ExitNo, "list bucket", withAccessKey(setup(location))},
@@ -226,13 +227,13 @@ func TestClusterDirectoryIsNeverCreatedByAServer(t *testing.T) {
 	a := newAlbum(t, 1)
 	data := a.s.Dirs[0]
 	dir := filepath.Join(t.TempDir(), "backups")
-	says(t, cli.ExitOK, dir, "set", "backup-location", dir, "--data", data)
+	says(t, cli.ExitOK, dir, "set", "backup-location", dir, "--same-disk", "--data", data)
 	says(t, cli.ExitOK, "1d", "set", "backup-every", "1d", "--data", data)
 	a.until(0, "lacks the cluster's backup directory", "status")
 	if code, _, _ := outcome(t, "status", "--data", data); code != cli.ExitNo || cli.Exists(dir, ".") {
 		t.Errorf("status exits with %d, and the directory exists: %t", code, cli.Exists(dir, "."))
 	}
-	setUpBackups(a, dir)
+	setUpBackups(a, dir, "--same-disk")
 	says(t, cli.ExitOK, "", "status", "--data", data)
 }
 

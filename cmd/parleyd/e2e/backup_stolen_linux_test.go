@@ -106,13 +106,16 @@ func s3Client(t *testing.T, bucketURL string) *minio.Client {
 	return c
 }
 
-// pruneOnce takes backups until the first one is gone from the listing, and returns the status.
+// pruneOnce has the server prune a backup, and returns the status.
 func (c *continuousSite) pruneOnce() (status string) {
 	data := c.s.Dirs[0]
 	says(c.t, cli.ExitOK, "", "set", "backup-keep", "1", "--data", data)
+	says(c.t, cli.ExitOK, "", "set", "backup-every", "1s", "--data", data)
 	for range 3 {
 		says(c.t, cli.ExitOK, "", "backup", "now", "--data", data)
 	}
+	says(c.t, cli.ExitOK, "", "set", "backup-every", "1d", "--data", data)
+	says(c.t, cli.ExitOK, "", "backup", "now", "--data", data)
 	code, status, _ := outcome(c.t, "status", "--data", data)
 	if code != cli.ExitOK {
 		c.t.Errorf("status exits with %d:\n%s", code, status)

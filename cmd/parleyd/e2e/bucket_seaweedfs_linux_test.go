@@ -274,7 +274,7 @@ func TestWithSeaweedFS(t *testing.T) {
 
 	t.Log("a scheduled backup goes to the bucket, with its files")
 	u.Kill(2)
-	u.serve(2, "--backups", s3.url+"/backups")
+	u.serve(2, "--backups", s3.url+"/backups?unencrypted=yes")
 	u.until("a backup", func(v *status.View) bool {
 		return v.Members[2].Backups != nil && v.Members[2].Backups.AgeMs >= 0
 	})
@@ -317,7 +317,7 @@ func TestWithSeaweedFS(t *testing.T) {
 		t.Error("the attachment from after the backup is gone")
 	}
 	r.Kill(0)
-	r.serve(0, "--backups", s3.url+"/backups", "--backup-keep=1")
+	r.serve(0, "--backups", s3.url+"/backups?unencrypted=yes", "--backup-keep=1")
 	r.AwaitText(0, "backup created and verified")
 	if now := s3.objects("backups"); len(now) != len(backupsBefore)+2 { // a backup, and one new file
 		t.Errorf("the backups were %v, and are %v", backupsBefore, now)

@@ -27,13 +27,13 @@ type continuousSite struct {
 	location, recipient, key string
 }
 
-func newContinuousSite(t *testing.T, servers int, location string) *continuousSite {
+func newContinuousSite(t *testing.T, servers int, location string, flags ...string) *continuousSite {
 	c := &continuousSite{album: newAlbum(t, servers), location: location}
 	c.recipient, c.key = newBackupKey(t)
 	for i, data := range c.s.Dirs {
 		buckettest.WriteCredentials(t, data, buckettest.BucketSecret)
 		c.s.Stop(i, syscall.SIGTERM)
-		c.s.Launch(i, parleyd("serve", "--data", data, "--ballast", "0", "--backups", location))
+		c.s.Launch(i, parleyd(append([]string{"serve", "--data", data, "--ballast", "0", "--backups", location}, flags...)...))
 	}
 	c.until(0, "backup-recipient is off", "set", "backup-continuous", "on")
 	c.until(0, "backup-recipient is age1", "set", "backup-recipient", c.recipient)
@@ -289,7 +289,7 @@ func TestRollbackToBeforeContinuousBackup(t *testing.T) {
 // backup has expired, until an operator deletes it.
 func TestRollbackKeepsTheAbandonedBranch(t *testing.T) {
 	tier.Nightly(t, "servers")
-	c := newContinuousSite(t, 1, t.TempDir())
+	c := newContinuousSite(t, 1, t.TempDir(), "--backup-keep", "1", "--backup-every", "10s")
 	data := c.s.Dirs[0]
 	snapshot := filepath.Join(t.TempDir(), "n1")
 	c.say("say before")

@@ -65,7 +65,7 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	first := operator{t, s.Dirs[0], "short\n"}
 	joined := operator{t, s.Dirs[1], "short\n"}
 	s.AwaitText(1, "backup created")
-	joined.sees("backup schedule", cli.ExitOK, "every day in "+filepath.Join(joined.dir, "backups")+" and keeps the latest 7")
+	joined.sees("backup schedule", cli.ExitOK, "every day in "+filepath.Join(joined.dir, "backups")+" and keeps at least the latest 7")
 	first.sees("backup schedule", cli.ExitOK, "Backups are off")
 	joined.sees("set min-password 12", cli.ExitOK, "min-password is 12")
 	ada := realnettest.NewPerson("ada", "short", s.Addresses[:1])

@@ -18,11 +18,14 @@ func GenerateKey() (keys Identities, file string, err error) {
 	return Identities{key}, fmt.Sprintf("# public key: %s\n%s\n", key.Recipient(), key), nil
 }
 
-// PublicKeys returns the comma-separated public keys of the X25519 keys in the set.
+// PublicKeys returns the comma-separated public keys of the set.
 func (keys Identities) PublicKeys() string {
 	var public []string
 	for _, identity := range keys {
-		if key, is := identity.(*age.X25519Identity); is {
+		switch key := identity.(type) {
+		case *age.X25519Identity:
+			public = append(public, key.Recipient().String())
+		case *age.HybridIdentity:
 			public = append(public, key.Recipient().String())
 		}
 	}

@@ -28,7 +28,9 @@ func TestNearMissesOfKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
-		hybrid.Recipient().String():          "post-quantum",
+		hybrid.Recipient().String():          "",
+		hybrid.Recipient().String()[:1000]:   "mistyped",
+		hybrid.Recipient().String() + ",PUB": "keys of one kind",
 		hybrid.String():                      "the secret key",
 		"\ufeff# ada, at home\r\nPUB\r\n":    "",
 		"PUB\t# ada":                         "",

@@ -31,7 +31,7 @@ type Recipients struct {
 }
 
 // ParseRecipients parses public keys separated by commas or spaces, or the contents of a recipients file, including
-// comments. It accepts only X25519 keys, which every version of age supports.
+// comments. It accepts X25519 keys and post-quantum keys, but not both together.
 func ParseRecipients(text string) (*Recipients, error) {
 	if IsSecret(text) {
 		return nil, errors.New(
@@ -51,11 +51,15 @@ func ParseRecipients(text string) (*Recipients, error) {
 	words = slices.Compact(slices.Sorted(slices.Values(words)))
 	r := &Recipients{text: strings.Join(words, ",")}
 	for _, word := range words {
-		key, err := age.ParseX25519Recipient(word)
+		key, err := parseRecipient(word)
 		if err != nil {
 			return nil, explainRecipient(text, word)
 		}
 		r.keys = append(r.keys, key)
+	}
+	if slices.ContainsFunc(words, IsPostQuantum) && slices.ContainsFunc(words, func(key string) bool { return !IsPostQuantum(key) }) {
+		return nil, errors.New("age cannot combine post-quantum keys (age1pq1…) with other keys, which would cancel their " +
+			"protection. Pass keys of one kind")
 	}
 	var empty bytes.Buffer
 	if err := r.Encrypt(&empty, func(io.Writer) error { return nil }); err != nil {
@@ -65,7 +69,22 @@ func ParseRecipients(text string) (*Recipients, error) {
 	return r, nil
 }
 
+func parseRecipient(key string) (age.Recipient, error) {
+	if IsPostQuantum(key) {
+		return age.ParseHybridRecipient(key)
+	}
+	return age.ParseX25519Recipient(key)
+}
+
+// IsPostQuantum reports whether a public key, or the first one in a list, is a post-quantum key.
+func IsPostQuantum(key string) bool { return strings.HasPrefix(key, "age1pq1") }
+
+// Abbreviate shortens the post-quantum keys in a text, which have 1,959 characters, for display.
+func Abbreviate(text string) string { return longKey.ReplaceAllString(text, "$1…$2") }
+
 var (
+	longKey = regexp.MustCompile(`(age1pq1\w{16})\w{100,}(\w{8})`)
+
 	commentPattern = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
 	separators     = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
 
@@ -77,12 +96,9 @@ var (
 // explainRecipient returns an error that describes what the user passed instead of a public key. word is the part of
 // text that failed to parse.
 func explainRecipient(text, word string) error {
-	const form = "A public key begins with age1 and has 62 characters: age-keygen -y FILE prints it"
+	const form = "A public key begins with age1 and has 62 characters, or 1,959 if it is post-quantum: age-keygen -y FILE prints it"
 	_, statErr := os.Stat(word)
 	switch {
-	case strings.HasPrefix(word, "age1pq1"):
-		return errors.New("that is a post-quantum key, and only X25519 keys are supported. " +
-			"Create one with age-keygen -pq=false, or let parleyd backup setup create it")
 	case strings.Contains(text, "ssh-ed25519 ") || strings.Contains(text, "ssh-rsa "):
 		return errors.New("that is an SSH key, and only age keys are supported. " + form)
 	case statErr == nil || (strings.ContainsAny(text, `/\.`) && !strings.Contains(text, "age1")) ||

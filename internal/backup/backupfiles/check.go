@@ -20,6 +20,7 @@ type MissingSummary struct {
 	Files, Bytes int64
 	IDs          []chat.FileID
 	Example      string // description of one of the problems
+	Unverified   int64  // how many of Files may be intact, but can't be verified yet
 }
 
 // CheckAttachments returns a MissingSummary for each named backup with missing or corrupt attachments. It checks the size and storage
@@ -41,7 +42,7 @@ func (d Folder) CheckAttachments(ctx context.Context, names ...string) (map[stri
 			return
 		}
 		s := MissingSummary{found[name].Files + 1, found[name].Bytes + c.Size, append(found[name].IDs, c.ID),
-			fmt.Sprintf("file %d is missing", c.ID)}
+			fmt.Sprintf("file %d is missing", c.ID), found[name].Unverified}
 		if e, there := have.entries[c.Key()]; e.IsArchived {
 			s.Example = have.name(c.Key()) + " is in an archive storage class"
 		} else if there {
@@ -49,6 +50,7 @@ func (d Folder) CheckAttachments(ctx context.Context, names ...string) (map[stri
 		}
 		if isBad && !isCertain {
 			s.Example = have.name(c.Key()) + " cannot be verified while another server's backup is unfinished"
+			s.Unverified++
 		}
 		found[name] = s
 	})

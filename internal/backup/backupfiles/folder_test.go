@@ -285,7 +285,7 @@ func TestFolderIsMendedAndNeverOverfilled(t *testing.T) {
 	m.files[attachmentPath(FolderName, filesOf(1)[0].Key())][0]++
 	delete(m.files, attachmentPath(FolderName, filesOf(2)[0].Key()))
 	if lacking, err := a.CheckAttachments(t.Context(), "a-1.backup"); err != nil ||
-		!reflect.DeepEqual(lacking["a-1.backup"], MissingSummary{2, Bytes(filesOf(1, 2)), []chat.FileID{1, 2}, "file 2 is missing"}) {
+		!reflect.DeepEqual(lacking["a-1.backup"], MissingSummary{2, Bytes(filesOf(1, 2)), []chat.FileID{1, 2}, "file 2 is missing", 0}) {
 		t.Errorf("lacking: %v %v", lacking, err)
 	}
 	mustBackUp(t, a, "2", 1, 2)

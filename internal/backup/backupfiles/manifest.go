@@ -209,16 +209,22 @@ func (d Folder) readReferences(ctx context.Context, name string, crcs *crcTable)
 	return copies, err
 }
 
-// IndexOf returns the log index of a backup, taken from its manifest or its header. It does not verify the backup.
+// IndexOf returns the log index of a backup, like PointOf.
 func (d Folder) IndexOf(ctx context.Context, name string) (uint64, error) {
+	index, _, err := d.PointOf(ctx, name)
+	return index, err
+}
+
+// PointOf returns the log index and the time of a backup, from its manifest or its header. It does not verify the backup.
+func (d Folder) PointOf(ctx context.Context, name string) (index uint64, taken time.Time, err error) {
 	if m, err := d.readManifest(ctx, name); err == nil {
-		return m.Index, nil
+		return m.Index, m.Taken, nil
 	}
 	r, err := d.Store.Get(ctx, name)
 	if err != nil {
-		return 0, err
+		return 0, taken, err
 	}
 	defer r.Close()
 	head, err := backup.PeekHead(r)
-	return head.Index, err
+	return head.Index, head.Taken, err
 }

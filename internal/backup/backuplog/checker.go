@@ -24,6 +24,8 @@ type DamagedObject struct {
 	Why       string
 	Index     uint64 // a full backup at this log index makes the object unnecessary for later points
 	IsSegment bool
+	// WasNeverCopied is true if the object only records that the server could not read an attachment.
+	WasNeverCopied bool
 	// Since is when the changes in a segment began, as far as that is known. It is zero for an attachment.
 	Since time.Time
 }

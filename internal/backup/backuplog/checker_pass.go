@@ -242,6 +242,7 @@ func (p *checkPass) findDamage(objects []*object) (found []DamagedObject) {
 			previous = time.UnixMilli(n.Date)
 		} else if n, _ := parseAttachmentName(o.Name); n.IsMissing {
 			d.Why = "records that an attachment could not be copied"
+			d.WasNeverCopied = true
 		}
 		if d.Why != "" {
 			found = append(found, d)

@@ -90,6 +90,12 @@ type TreeLister interface {
 	ListTree(ctx context.Context, folder string) ([]Entry, error)
 }
 
+// A Sizer is a Store that can look up one file far more cheaply than it can list a folder.
+type Sizer interface {
+	// Size returns the size of a file, or fs.ErrNotExist if there is none.
+	Size(ctx context.Context, name string) (int64, error)
+}
+
 // Entry is a file or subfolder returned by List.
 type Entry struct {
 	Name   string // base name

@@ -96,6 +96,11 @@ func (s *scheduler) checkAttachments(ctx context.Context, selection copySelectio
 	next.retryAt = now.Add(min(recentCheckInterval*time.Duration(1+s.versions.Len()/1000), attachmentCheckInterval))
 	if !s.folder.isMetered() {
 		next.retryAt = now.Add(diskCheckInterval)
+	} else if next.olderDue.Before(next.retryAt) {
+		next.retryAt = next.olderDue
+	}
+	if err == nil {
+		s.findLostAttachments(backups, s.versions.Findings > findings)
 	}
 	next.missing = last.missingFiles.Files
 	next.needsRepair = (before.needsRepair && last.name == before.backupName) || s.versions.Findings > findings
@@ -189,7 +194,7 @@ func (s *scheduler) sweepFiles(ctx context.Context) {
 	defer s.warnIfSlow(bytes, s.plan.Dir+" did not respond")()
 	err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix)
 	s.sweepNote = ""
-	if errors.As(err, new(*backupfiles.UnreadableBackupError)) { // only a note, like every bad earlier backup
+	if errors.As(err, new(*backupfiles.UnreadableBackupError)) { // the ledger reports that backup
 		s.sweepNote = "unused attachments are kept, because " + err.Error()
 	} else if err != nil && ctx.Err() == nil {
 		s.lastErr = fmt.Errorf("cannot delete the attachments of old backups: %w", err)

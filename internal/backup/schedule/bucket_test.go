@@ -35,7 +35,7 @@ func newBucketNights(t *testing.T) *bucketNights {
 
 func (n *bucketNights) startIn(data string) {
 	buckettest.WriteCredentials(n.t, data, buckettest.BucketSecret)
-	n.start(data, remembered.Settings{"backups": n.s3.URL + "/backups?region=test", "backup-keep": "2"})
+	n.start(data, remembered.Settings{"backups": n.s3.URL + "/backups?region=test&unencrypted=yes", "backup-keep": "2"})
 	n.freeSpace = func(string) (int64, bool) { return 0, false }
 	n.create = func(ctx context.Context, o BackupSpec) error {
 		at, err := bucket.Parse(o.Path)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -63,6 +64,7 @@ func TakeInventory(
 		return found, err
 	}
 	f.findLeftovers(ctx, plan.recipient != "")
+	f.findBeyondKeep(plan)
 	if b := f.newestGood(time.Now()); b != nil {
 		found.HasGood = true
 		found.IsUnencrypted = f.isUnencrypted[b.name]
@@ -73,6 +75,20 @@ func TakeInventory(
 	}
 	found.Folders = append(found.Folders, f)
 	return found, nil
+}
+
+// findBeyondKeep adds the backups that only their period keeps to the leftovers. Only the server knows which backups the
+// segments start from, so it assumes that any extra backup follows a gap, and that an abandoned branch needs them all.
+func (f *Folder) findBeyondKeep(plan Plan) {
+	if f.hasAbandoned || !f.find(plan.last).isIntact(time.Now()) {
+		return
+	}
+	if slices.Contains(f.logServers, f.logServer()) {
+		f.needed = strings.Fields(plan.extra)
+	}
+	for _, b := range f.beyondKeep(plan, time.Now()) {
+		f.Leftovers = append(f.Leftovers, Leftover{LeftoverBeyondKeep, b.name, f.isUnencrypted[b.name]})
+	}
 }
 
 // IsOfThisCluster reports whether a file's header or manifest identifies this cluster. Other clusters and programs may
@@ -93,6 +109,8 @@ func (f *Folder) IsOfThisCluster(ctx context.Context, name string) bool {
 func (f *Folder) DeleteLeftovers(ctx context.Context, deleted func(path string)) error {
 	if f.isFormer {
 		defer requestFormerScan(f.data.Path)
+	} else if err := announceDeletion(f.data.Path, f.Leftovers); err != nil {
+		return fmt.Errorf("tell the server about the deletion: %w", err)
 	}
 	for _, l := range f.Leftovers {
 		if l.Name == backupfiles.FolderName {

@@ -1,8 +1,6 @@
 package schedule
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,8 +10,6 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/sys/bounded"
-	"parley/internal/sys/durable"
 	"parley/realnet"
 )
 
@@ -37,9 +33,7 @@ const complaintFile = "backup-complaint.json"
 func ReportProblem(data string, plan Plan, c ProblemReport) error {
 	c.Dir = plan.Dir
 	c.At = time.Now()
-	return durable.Replace(filepath.Join(data, complaintFile), func(draft *os.File) error {
-		return errors.Join(json.NewEncoder(draft).Encode(c), durable.ChownToDirOwner(data, draft))
-	})
+	return saveJSON(data, complaintFile, c)
 }
 
 func (c *ProblemReport) problem() string {
@@ -48,9 +42,8 @@ func (c *ProblemReport) problem() string {
 
 // readComplaint returns the complaint about the current location, or nil.
 func (s *scheduler) readComplaint() *ProblemReport {
-	text, err := bounded.ReadFile(filepath.Join(s.data.Path, complaintFile), bounded.Record)
 	c := new(ProblemReport)
-	if err != nil || json.Unmarshal(text, c) != nil || c.Dir != s.plan.Dir {
+	if loadJSON(s.data.Path, complaintFile, c) != nil || c.Dir != s.plan.Dir {
 		return nil
 	}
 	return c

@@ -153,6 +153,8 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 		if f.isMetered() {
 			pause = bucketScanInterval
 		}
+	case !f.isMetered() && head.Series != "":
+		pause = min(pause, diskCheckInterval*time.Duration(max(1, s.segments.subfolders)))
 	}
 	if err != nil && s.lastLogCheck.err == nil {
 		s.log.Error("cannot check or prune the segments of continuous backup", "err", err)
@@ -174,6 +176,7 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 	if err != nil {
 		return unknownStart, err
 	}
+	s.findLostSegments() // before pruning voids their receipts
 	// The segments of a new series would look as if they had no full backup.
 	if shipper := s.state.shipper.Load(); shipper != nil {
 		if now, _ := shipper.Head(); now.Series != head.Series {

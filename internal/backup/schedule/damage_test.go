@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/internal/server/health"
 	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 )
@@ -52,7 +53,7 @@ func (m *team) isRestorable(name string) bool {
 }
 
 // Whatever happens to an object that the latest point needs, status reports it within the documented time, and keeps
-// reporting it until the server has repaired the backup. With -v, the test prints those times.
+// reporting it after the server has repaired the backup. With -v, the test prints those times.
 func TestDamageIsReportedAndRepaired(t *testing.T) {
 	tier.Slow(t)
 	for _, isMetered := range []bool{true, false} {
@@ -106,8 +107,8 @@ func testDamage(t *testing.T, isMetered bool, suffix string, h harm) {
 		return m.backUp(ctx, o)
 	}
 	tick := max(time.Second, limit/1440)
-	for !m.isRestorable(victim) || m.problem() != "" {
-		if m.problem() == "" && reported != never {
+	for !m.isRestorable(victim) || m.unrepaired() != "" {
+		if m.unrepaired() == "" && reported != never {
 			t.Fatal("status is healthy again before the repair")
 		} else if time.Since(began) > limit+time.Minute+2*tick {
 			t.Fatalf("after %v, status says %q", time.Since(began), m.problem())
@@ -121,10 +122,14 @@ func testDamage(t *testing.T, isMetered bool, suffix string, h harm) {
 		t.Logf("not reported; superseded after %v", time.Since(began)-tick)
 		return
 	}
+	if !strings.Contains(m.problem(), health.BackupsLost) {
+		t.Error("the repair has hidden the damage")
+	}
 	t.Logf("reported after %v, repaired after %v", reported, time.Since(began)-tick)
 }
 
-// Checking adds less than a fifth to the price of a day's requests in version 0.8.
+// Checking adds less than a fifth to the price of a day's requests in version 0.8, and the spot checks add less than two
+// cents a month.
 func TestCheckingIsCheap(t *testing.T) {
 	tier.Slow(t)
 	t.Run("daily backups", func(t *testing.T) { wantCheapDay(t, false, time.Hour, 819) })
@@ -143,6 +148,7 @@ func wantCheapDay(t *testing.T, isContinuous bool, messageEvery time.Duration, r
 	synctest.Test(t, func(t *testing.T) {
 		m := newTeam(t, true, isContinuous)
 		before := m.store.cost()
+		m.store.heads = 0
 		for range day / messageEvery {
 			m.commit()
 			m.pass(messageEvery, min(messageEvery, time.Minute))
@@ -151,6 +157,11 @@ func wantCheapDay(t *testing.T, isContinuous bool, messageEvery time.Duration, r
 		t.Logf("%.0f millionths of a dollar a day, or %.2f times the cost in 0.8", cost, cost/released)
 		if cost > 1.2*released || m.problem() != "" {
 			t.Errorf("that is too much, or there is a problem: %s", m.problem())
+		}
+		cents := float64(m.store.heads) * 31 * 0.4 / 10_000
+		t.Logf("%d spot checks a day × 31 days × $0.40 per million = %.2f cents a month", m.store.heads, cents)
+		if cents > 2 || (m.store.heads > 0) != isContinuous {
+			t.Error("that is too much, or continuous backup has no spot checks")
 		}
 	})
 }
@@ -205,7 +216,7 @@ func TestFailedSampleWidensTheCheck(t *testing.T) {
 				t.Fatalf("%s is still corrupt; status says %q", name, m.problem())
 			}
 		}
-		if found := len(m.checker().DamagedObjects(0)); found != len(segments) || m.problem() != "" {
+		if found := len(m.checker().DamagedObjects(0)); found != len(segments) || m.unrepaired() != "" {
 			t.Errorf("%d of %d corrupt segments were found; status says %q", found, len(segments), m.problem())
 		}
 	})
@@ -232,6 +243,7 @@ func TestDamageIsRememberedUntilItIsRepaired(t *testing.T) {
 		}
 		m.create = m.backUp
 		m.pass(time.Minute, time.Second)
+		m.acknowledge(t)
 		if status = m.state.Status(); status.GetError() != "" || !strings.Contains(fmt.Sprint(status.GetNotes()), "is corrupt") {
 			t.Errorf("after the repair, the status is %v", status)
 		}
@@ -266,6 +278,7 @@ func TestPruningIsNoDamage(t *testing.T) {
 	tier.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newTeam(t, true, true)
+		m.ledger.Backups[m.plan.last].ExpiresAt -= 5 * day // as if backup-keep had always been 2
 		for hour := range 5 * 24 {
 			if hour%24 == 5 {
 				m.restart()
@@ -340,7 +353,7 @@ func TestComplaintLeadsToRepair(t *testing.T) {
 		}
 		m.restart()
 		m.pass(5*time.Second, time.Second)
-		if m.problem() != "" || !m.isRestorable(victim) || exists(m.data.Path, complaintFile) {
+		if m.unrepaired() != "" || !m.isRestorable(victim) || exists(m.data.Path, complaintFile) {
 			t.Errorf("status says %q, and the copy is good: %t", m.problem(), m.isRestorable(victim))
 		}
 	})

@@ -15,8 +15,8 @@ import (
 )
 
 // A server's backups in a former location would keep erased data for ever, often unencrypted. They expire as if they had
-// moved with the server: once the new location has backup-keep good regular backups. What pruning would keep stays a
-// leftover, such as the backups and segments from before a rollback.
+// moved with the server: once the new location has backup-keep good regular backups, and their periods have passed. What
+// pruning would keep stays a leftover, such as the backups and segments from before a rollback.
 //
 // The new location may have enough backups from the start, as after an upgrade. The operator still needs time to test
 // the key, so nothing is deleted until status has announced it for a grace period.
@@ -81,7 +81,18 @@ func (s *Service) expireFormerFolder(
 	}
 	announced := announcedAt(f.data.Path, dir, now)
 	earliest := announced.Add(plan.gracePeriod())
-	isDue := r.goodRegular >= plan.Keep && len(r.problems) == 0 && !now.Before(earliest)
+	l, _ := loadLedger(f.data.Path)
+	var remaining time.Duration
+	for _, b := range f.files {
+		if b.prefix == f.prefix {
+			remaining = max(remaining, l.remaining(b.name))
+		}
+	}
+	if end := l.ClockAt.Add(remaining); remaining > 0 && end.After(earliest) {
+		earliest = end
+	}
+	isHealthy := len(r.problems) == 0 && r.losses == ""
+	isDue := r.goodRegular >= plan.Keep && isHealthy && remaining == 0 && !now.Before(earliest)
 	a := tried[dir]
 	if a.latest != plan.last || a.wasDue != isDue || (a.err != nil && now.Sub(a.at) > maxRetryDelay) {
 		a = expiryAttempt{latest: plan.last, wasDue: isDue, at: now, err: errProvisional}

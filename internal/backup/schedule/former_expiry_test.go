@@ -111,7 +111,7 @@ func TestExpiryIsAnnouncedBeforehand(t *testing.T) {
 		}
 		n.has(old)
 	}
-	n.pass(time.Second)
+	n.pass(day, day, day) // the period of the old backup
 	wantAnnouncement(day)
 	n.must(forgetAnnouncements(n.data.Path))
 	n.pass(day)
@@ -125,7 +125,7 @@ func TestExpiryIsAnnouncedBeforehand(t *testing.T) {
 	}
 }
 
-// A directory on the server's disk neither replaces a bucket, nor counts as an off-site backup after one.
+// A directory on the server's disk neither replaces a bucket, nor counts as an off-site backup.
 func TestServersDiskDoesNotReplaceABucket(t *testing.T) {
 	t.Parallel()
 	const url = "https://s3.invalid/chat"
@@ -135,13 +135,8 @@ func TestServersDiskDoesNotReplaceABucket(t *testing.T) {
 	if data.replaces(dir, url) || !data.replaces(url, dir) || !data.replaces(dir, other) {
 		t.Error("a location replaces a safer one, or doesn't replace one that is no safer")
 	}
-	for _, former := range []string{other, url} {
-		if err := saveFormerFolder(data, former); err != nil {
-			t.Fatal(err)
-		}
-		if got := data.countsAsOffSite(dir); got != (former != url) {
-			t.Errorf("after %s, the directory counts as off-site: %t", former, got)
-		}
+	if data.countsAsOffSite(dir) || !data.countsAsOffSite(url) {
+		t.Error("the directory counts as off-site, or the bucket doesn't")
 	}
 }
 

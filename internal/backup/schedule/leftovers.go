@@ -35,9 +35,11 @@ var (
 	LeftoverRenamed       = &LeftoverKind{"renamed", "backups that were renamed or made by hand"}
 	LeftoverUnchecked     = &LeftoverKind{"unchecked", "encrypted backups without a valid manifest"}
 	LeftoverUnencrypted   = &LeftoverKind{"unencrypted", "backups from before backup-recipient was set"}
+	// LeftoverBeyondKeep is no reason for a status note, because the server prunes these when their period has passed.
+	LeftoverBeyondKeep = &LeftoverKind{"beyond-keep", "backups beyond the newest backup-keep whose period has not passed"}
 
 	LeftoverKinds = []*LeftoverKind{LeftoverRemovedServer, LeftoverFormerFolder, LeftoverBeforeRestore,
-		LeftoverRenamed, LeftoverUnchecked, LeftoverUnencrypted}
+		LeftoverRenamed, LeftoverUnchecked, LeftoverUnencrypted, LeftoverBeyondKeep}
 )
 
 // removedServers returns a predicate for names that start with the prefix of a server that was removed from the

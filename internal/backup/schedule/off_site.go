@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -39,10 +38,9 @@ func (d DataDir) replaces(location, former string) bool {
 	return (d.isOffSite(location) || !d.isOffSite(former)) && (d.outlivesDisk(location) || !d.outlivesDisk(former))
 }
 
-// countsAsOffSite is like isOffSite, but excludes a directory on the server's disk if the server had a safer location.
+// countsAsOffSite is like isOffSite, but excludes a directory on the server's disk.
 func (d DataDir) countsAsOffSite(location string) bool {
-	isSafer := func(former string) bool { return !d.replaces(location, former) }
-	return d.isOffSite(location) && !slices.ContainsFunc(FormerLocations(d.Path), isSafer)
+	return d.isOffSite(location) && d.outlivesDisk(location)
 }
 
 // offSiteState is what a server reports about off-site backups.

@@ -51,8 +51,10 @@ func expireWithoutBackups(ctx context.Context, data string, plan Plan, log *slog
 
 func expiredDirectories(data string, plan Plan, now time.Time) []realnet.OldDirectory {
 	dirs, _ := realnet.OldDirectories(data) // on error, nothing expires
+	l, _ := loadLedger(data)
+	period := max(plan.retention(), l.longestPeriod()) // the schedule may have been shortened since the recovery
 	return slices.DeleteFunc(dirs, func(d realnet.OldDirectory) bool {
-		return !d.Expires || now.Sub(d.Recovered) < plan.retention()
+		return !d.Expires || now.Sub(d.Recovered) < period
 	})
 }
 

@@ -30,7 +30,7 @@ func TestOldDirectoryExpiresAfterItsBackups(t *testing.T) {
 	n.fails = errors.New("the disk is full")
 	n.pass(10 * day)
 	n.fails = nil
-	n.pass(day)
+	n.pass(day, day)
 	if !exists(kept, "") || !exists(oldBackup, "") {
 		t.Fatalf("the old files expired before their backup: %q", n.files())
 	}

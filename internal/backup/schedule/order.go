@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore"
 )
 
@@ -98,6 +99,8 @@ type ListedBackup struct {
 	Taken   time.Time
 	Index   uint64 // log index; 0 if unknown
 	Size    int64
+
+	point backuplog.RestorePoint // without a hash
 }
 
 // Path returns the backup's path or URL.
@@ -115,8 +118,11 @@ func List(ctx context.Context, store objstore.Store) (found []ListedBackup, err 
 			continue
 		}
 		b := ListedBackup{Store: store, Name: e.Name, Cluster: parts[2], Size: e.Size}
-		b.Taken, _ = time.Parse(backupTimeLayout, parts[3])                // generated names always have a valid date
-		b.Index, _ = backupfiles.Folder{Store: store}.IndexOf(ctx, b.Name) // on error, it is ordered by date
+		b.Taken, _ = time.Parse(backupTimeLayout, parts[3])                      // generated names always have a valid date
+		index, taken, _ := backupfiles.Folder{Store: store}.PointOf(ctx, b.Name) // on error, it is ordered by date
+		b.Index = index
+		// taken is rounded down, so the backup may contain entries from the following second.
+		b.point = backuplog.RestorePoint{Link: backuplog.Link{Index: index}, Date: taken.Add(time.Second).UnixMilli()}
 		found = append(found, b)
 	}
 	return found, err

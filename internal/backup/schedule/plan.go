@@ -10,6 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
+	"parley/internal/backup/objstore/bucket"
 	"parley/internal/server/remembered"
 	"parley/realnet"
 	"parley/realnet/trust"
@@ -23,6 +24,8 @@ type Plan struct {
 	Keep  int
 
 	recipient string // the backup-recipient setting; empty for no encryption
+	// allowsUnencrypted is true if the operator has added bucket.UnencryptedOption to the URL. Dir doesn't include it.
+	allowsUnencrypted bool
 
 	fromFlags, fromCluster scheduleSettings
 	// formerDir is the value of --backups before this start. It stays remembered for as long as the new folder can't
@@ -86,6 +89,7 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 	case p.fromCluster.every != "":
 		p.Dir = cmp.Or(p.fromCluster.dir, data.DefaultFolder)
 	}
+	p.Dir, p.allowsUnencrypted = bucket.CutUnencrypted(p.Dir)
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
 		p.last = old["last-backup"]
 		p.lastIndex, _ = strconv.ParseUint(old["last-backup-index"], 10, 64)
@@ -184,11 +188,26 @@ func (p Plan) LastTaken() time.Time { return TimeInName(p.last) }
 
 // IsClusterLocation reports whether Dir comes from the setting backup-location.
 func (p Plan) IsClusterLocation() bool {
-	return p.fromFlags.dir == "" && p.Dir != "" && p.Dir == p.fromCluster.dir
+	return p.fromFlags.dir == "" && p.Dir != "" && p.fromCluster.dir != ""
 }
 
 // Recipients returns the keys for which backups are encrypted, or nil if they aren't.
 func (p Plan) Recipients() (*backupcrypt.Recipients, error) { return ParseRecipients(p.recipient) }
+
+// needsKey reports whether the plan would send unencrypted backups to a bucket, although no operator has chosen that.
+func (p Plan) needsKey() bool {
+	return bucket.IsURL(p.Dir) && p.recipient == "" && !p.allowsUnencrypted
+}
+
+// keyRemedy says how to make the choice that needsKey is about.
+func (p Plan) keyRemedy(data DataDir) string {
+	optOut := "start the server with --backups " + data.Quote(bucket.WithUnencrypted(p.Dir))
+	if p.IsClusterLocation() {
+		optOut = "run:  " + data.Command("parleyd set "+chat.BackupLocationName+" "+data.Quote(bucket.WithUnencrypted(p.Dir)))
+	}
+	return fmt.Sprintf("To encrypt them, run:  %s  To go without encryption, %s",
+		data.Command("parleyd backup setup "+data.Quote(p.Dir)), optOut)
+}
 
 // exists reports whether dir contains an entry called name.
 func exists(dir, name string) bool {

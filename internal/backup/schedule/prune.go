@@ -11,13 +11,15 @@ import (
 	"parley/internal/backup/objstore/bucket"
 )
 
+// A backup is pruned only when its period has passed (see ledger.go) and enough newer ones exist, which this file decides.
+//
 // A server keeps its newest backup-keep regular backups. An extra backup, which was taken on request while none was
-// due, doesn't count towards them, because it would shorten the period that they cover. Extra backups have an allowance
-// of the same size, so that frequent requests can't fill the disk. None is older than the oldest regular backup, so
-// they don't keep erased data for longer.
+// due, doesn't count towards them, because it would shorten the time that they cover. Extra backups have an allowance
+// of the same size. The allowance covers none that is older than the oldest regular backup, so they don't keep erased
+// data for longer.
 //
 // The first backup after a gap in continuous backup is exempt from that allowance, because the segments after the gap
-// can't be restored without it. Requests can't add to those backups, since each gap has only one.
+// can't be restored without it.
 
 // pruneCandidate is what selectExpired needs to know about a backup.
 type pruneCandidate struct {
@@ -65,14 +67,29 @@ func (f *Folder) extraNames(plan Plan, next string, isExtra bool) string {
 // prune deletes the backups that have expired, and calls beforeDelete for each. The plan's latest backup must be the
 // one that was just created.
 func (f *Folder) prune(
-	ctx context.Context, plan Plan, now time.Time, beforeDelete func(name string),
+	ctx context.Context, plan Plan, l *ledger, now time.Time, beforeDelete func(name string),
 ) (err error) {
 	if err := f.renamePreRollback(ctx, plan); err != nil {
 		return err
 	}
-	f.sortByLogIndex(plan)
-	defer func() { slices.SortFunc(f.files, f.newestFirst) }()
 	f.removeOrphanedManifests(ctx)
+	for _, b := range f.beyondKeep(plan, now) {
+		e := l.Backups[b.name]
+		if e == nil || l.remaining(b.name) > 0 {
+			continue
+		}
+		e.IsWatched = false
+		l.isEdited = true
+		beforeDelete(b.name)
+		err = cmp.Or(err, f.forgetAfter(b, f.expire(ctx, b)))
+	}
+	return err
+}
+
+// beyondKeep returns the backups that enough newer ones have replaced.
+func (f *Folder) beyondKeep(plan Plan, now time.Time) (replaced []*backupFile) {
+	f.sortByLogIndex(plan)
+	defer slices.SortFunc(f.files, f.newestFirst)
 	spared := f.protectedPrefixes()
 	prunable := slices.DeleteFunc(slices.Clone(f.files), func(b *backupFile) bool {
 		return spared[b.prefix] || b.isForeign || b.readAt.IsZero()
@@ -83,14 +100,9 @@ func (f *Folder) prune(
 			isIntact: b.isIntact(now) || f.hasComparableIndex(b), isNeeded: slices.Contains(f.needed, b.name)}
 	}
 	for _, i := range selectExpired(candidates, plan.Keep) {
-		beforeDelete(prunable[i].name)
-		if failed := f.expire(ctx, prunable[i]); failed != nil {
-			err = cmp.Or(err, failed)
-			continue
-		}
-		f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool { return b == prunable[i] })
+		replaced = append(replaced, prunable[i])
 	}
-	return err
+	return replaced
 }
 
 // expire deletes a backup, or turns it into a leftover if an abandoned branch of continuous backup starts from it.
@@ -135,7 +147,7 @@ func (s *scheduler) cleanUp(ctx context.Context, a attempt) {
 	}
 	if !s.pruneLog(ctx) {
 		s.log.Warn("old backups were not pruned, because their segments could not be checked or pruned")
-	} else if err := s.folder.prune(ctx, s.plan, s.now(), beforeDelete); err != nil {
+	} else if err := s.folder.prune(ctx, s.plan, s.ledger, s.now(), beforeDelete); err != nil {
 		s.lastErr = fmt.Errorf("cannot delete old backups: %w", err)
 		s.log.Error("cannot delete an old backup", "err", err)
 	}
@@ -151,6 +163,7 @@ func (s *scheduler) cleanUp(ctx context.Context, a attempt) {
 	case isChecked:
 		s.lastFileCheck.backupName = latest.name
 		s.lastFileCheck.readAt = latest.readAt
+		s.ledger.setMissingFiles(latest.name, 0)
 	case s.folder.isMetered() && a.isInspection:
 		s.checkAttachments(ctx, sampleForRecheck)
 	case !s.folder.isMetered() && a.isRequested:

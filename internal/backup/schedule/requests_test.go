@@ -49,8 +49,8 @@ func TestRequestedBackupsLeaveTheScheduleAlone(t *testing.T) {
 		regular = append(regular, n.latest())
 		n.has(regular[max(0, len(regular)-3):]...)
 	}
-	if len(n.files()) != 6 {
-		t.Errorf("left are %q, want three of each kind", n.files())
+	if len(n.files()) != 3*6 {
+		t.Errorf("left are %q, want those of three days", n.files())
 	}
 }
 

@@ -27,6 +27,7 @@ type scheduler struct {
 	data      DataDir
 	plan      Plan
 	folder    *Folder
+	ledger    *ledger
 	state     *backupState
 	log       *slog.Logger
 	now       func() time.Time
@@ -43,15 +44,16 @@ type scheduler struct {
 
 	savedPlan Plan  // the plan as last persisted
 	saveErr   error // why the current plan couldn't be persisted
+	ledgerErr error // why the ledger couldn't be saved
 	lastErr   error // from the last attempt, or the pruning after it
 	blockedBy error // why no attempt is possible; nil if one is
 
-	// lostBackup records that the latest backup went missing or became corrupt. It is reported until the next regular
-	// backup, not just until its replacement.
-	lostBackup backupLoss
+	// latestProblem is why the latest backup can't be used. It is empty again once that backup has been replaced.
+	latestProblem string
 
 	lastLogCheck  logCheck
 	segments      segmentChecks
+	spotChecks    spotChecks
 	lastFileCheck attachmentCheck
 	versions      *backupfiles.Versions
 	// copiesReadInHour is the hour, counted from 1970, whose share of the copies on a disk has been read; 0 at first.
@@ -69,12 +71,6 @@ type scheduler struct {
 	retryDelay time.Duration // doubles while attempts fail or their backups disappear
 	retryAt    time.Time
 	nextScanAt time.Time // earliest next listing of a bucket, where requests cost money
-}
-
-// backupLoss records that the latest backup went missing or became corrupt.
-type backupLoss struct {
-	name, why   string
-	wholeFolder bool // the whole folder was missing, or is on a different disk
 }
 
 const (
@@ -98,7 +94,7 @@ const (
 
 func newScheduler(data DataDir, home *realnet.Home, plan Plan, state *backupState, log *slog.Logger) *scheduler {
 	s := &scheduler{data: data, plan: plan, folder: newFolder(plan.Dir, data, home), state: state, log: log,
-		now: time.Now, freeSpace: realnet.FreeSpace, versions: loadVersions(data.Path)}
+		now: time.Now, freeSpace: realnet.FreeSpace, versions: loadVersions(data.Path), ledger: openLedger(data, plan)}
 	s.catchUp = func(context.Context) {}
 	s.settings = chat.DefaultSettings
 	s.isOffSiteExpected = func() bool { return true }
@@ -126,6 +122,9 @@ func (s *scheduler) step(ctx context.Context) {
 	requests := s.state.requests.accept(ctx, s.catchUp)
 	if requests > 0 {
 		s.nextScanAt = time.Time{}
+	}
+	if requests > 0 && !s.folder.isMetered() { // the backup would replace a missing copy without reporting it
+		s.lastFileCheck.retryAt = time.Time{}
 	}
 	s.acceptComplaint()
 	if s.folder.isMetered() {
@@ -201,12 +200,14 @@ func (s *scheduler) latestRegular(now time.Time) *backupFile {
 	return nil
 }
 
-// scanBucketIfDue calls scanFolder, at most once per bucketScanInterval or backup interval unless the last scan failed.
+// scanBucketIfDue calls scanFolder, at most once per bucketScanInterval or backup interval unless the last scan or a
+// spot check has failed.
 func (s *scheduler) scanBucketIfDue(ctx context.Context) {
 	// A longer wait means that the clock was set back.
-	if wait := s.nextScanAt.Sub(s.now()); wait > 0 && wait <= bucketScanInterval {
+	if wait := s.nextScanAt.Sub(s.now()); wait > 0 && wait <= bucketScanInterval && !s.spotCheckFails(ctx) {
 		return
 	}
+	s.spotChecks.at = s.now()
 	s.scanFolder(ctx)
 	pause := bucketScanInterval
 	if s.blockedBy != nil || slices.ContainsFunc(s.folder.files, func(b *backupFile) bool {
@@ -217,9 +218,8 @@ func (s *scheduler) scanBucketIfDue(ctx context.Context) {
 	s.nextScanAt = s.now().Add(min(pause, time.Duration(s.plan.Every)))
 }
 
-// scanFolder lists and verifies the folder's backups, and detects whether the latest one has been lost.
+// scanFolder lists and verifies the folder's backups, and detects whether any have been lost.
 func (s *scheduler) scanFolder(ctx context.Context) {
-	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.isIntact(s.now()) })
 	done := s.warnIfSlow(0, s.plan.Dir+" did not respond")
 	listed := s.folder.list(ctx)
 	done()
@@ -235,11 +235,7 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	s.folder.findLeftovers(ctx, s.recipients != nil)
 	s.sameDisk = localdisk.OnServersDisk(s.plan.Dir, s.data.Path)
 	now := s.now()
-	for _, b := range before {
-		if why := s.folder.find(b.name).fileProblem(now); why != "" && b.name != s.plan.last {
-			s.log.Warn("an earlier backup is missing or corrupt", "file", s.folder.Path(b.name), "why", why)
-		}
-	}
+	s.ledger.adopt(s.folder.files, s.plan)
 	if slices.Contains(s.folder.inherited, s.plan.last) { // it still exists, but predates a recover
 		s.plan.last = ""
 	}
@@ -253,19 +249,21 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	if why := s.folder.find(s.plan.last).fileProblem(now); why == "" {
 		s.plan.lastMountPoint = mount
 		s.plan.lastIndex = cmp.Or(s.folder.find(s.plan.last).head.Index, s.plan.lastIndex)
-		if s.lostBackup.name == s.plan.last { // the lost backup has reappeared
-			s.lostBackup = backupLoss{}
+		if s.latestProblem != "" { // the lost backup has reappeared
+			s.latestProblem = ""
 			s.lastErr = nil
 		}
 	} else {
 		blocked = s.checkFolderUsable(listed, mount)
-		if s.plan.last != "" && s.lostBackup.name != s.plan.last {
-			s.lostBackup = backupLoss{s.plan.last, why,
-				s.lostBackup.wholeFolder || listed != nil || mount != s.plan.lastMountPoint}
+		if s.plan.last != "" && s.latestProblem == "" {
+			s.latestProblem = why
 			s.log.Warn("the latest backup is missing or corrupt", "file", s.folder.Path(s.plan.last), "why", why)
 		}
 	}
 	s.setBlocked(blocked)
+	if blocked == nil { // otherwise the backups may only be out of reach
+		s.findLostBackups()
+	}
 }
 
 // setBlocked records and logs the reason why no backup can be attempted. nil clears it.
@@ -336,7 +334,9 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 // an error if there is no new backup.
 func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 	name := a.name
+	began := time.Now() // the monotonic clock, which s.now need not have
 	replaces := s.plan.last != "" && !s.folder.find(s.plan.last).isIntact(s.now())
+	s.rereadRecentSegments(ctx)
 	a.isInspection = s.isInspectionDue(a.isExtra)
 	if !a.isInspection && !a.isRequested && !a.isRepair && !replaces {
 		a.base = s.plan.last
@@ -374,9 +374,7 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 		s.inspectedAt = time.Time{} // the attempt may have left attachments behind
 		return err
 	}
-	if !replaces {
-		s.lostBackup = backupLoss{}
-	}
+	s.latestProblem = ""
 	if !replaces && !a.isRepair { // recurring damage must not cause one backup after another
 		s.retryDelay = 0
 		s.retryAt = time.Time{}
@@ -388,6 +386,8 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 	s.plan.lastMountPoint = localdisk.MountPoint(s.plan.Dir)
 	s.lastErr = nil
 	s.plan.futureDated = s.folder.futureDatedNames(s.plan)
+	s.ledger.addNew(s.folder.find(name), s.plan, began.Sub(cmp.Or(s.state.lastBegan, began)))
+	s.state.lastBegan = began
 	s.savePlan() // persist the new name before pruning the previous backup
 	s.directShipper()
 	s.cleanUp(ctx, a)
@@ -459,7 +459,9 @@ func (s *scheduler) newFolderFails() bool {
 	return isNewFolder && (s.blockedBy != nil || (s.lastErr != nil && !lacksMajority(s.lastErr)))
 }
 
+// savePlan persists the plan and the ledger, if they have changed.
 func (s *scheduler) savePlan() {
+	s.ledgerErr = s.ledger.save(s.data.Path)
 	plan := s.plan
 	if s.newFolderFails() {
 		plan.fromFlags.dir = plan.formerDir

@@ -23,7 +23,7 @@ func TestBackupDiskIsNotMounted(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = syscall.Unmount(n.dir, syscall.MNT_DETACH) })
 	n.pass(time.Hour)
-	n.shows(0, "Check that this is the right disk", "")
+	n.shows(0, "or the wrong disk", "")
 	n.must(syscall.Unmount(n.dir, syscall.MNT_DETACH))
 	n.start(n.data.Path, remembered.Settings{"backups": n.dir})
 	n.pass(day)

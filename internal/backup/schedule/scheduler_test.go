@@ -156,7 +156,7 @@ func TestLostBackupIsReplaced(t *testing.T) {
 			n.shows(-1, why, "")
 			n.fails = nil
 			n.pass(time.Second)
-			n.shows(0, "", why)
+			n.shows(0, map[bool]string{true: why}[why != "check the clock"], "")
 			if got := strings.Count(n.said.String(), `level=WARN msg="the latest backup is missing or corrupt"`); got != 1 {
 				t.Errorf("%s: %d warnings in\n%s", why, got, n.said.String())
 			}
@@ -199,7 +199,8 @@ func TestBackupFolderIsGone(t *testing.T) {
 	n := newNights(t)
 	n.must(os.RemoveAll(n.dir))
 	n.pass(time.Second, time.Hour)
-	n.shows(time.Hour, "the earlier backups in "+n.dir+" have disappeared", "")
+	n.shows(time.Hour, "it no longer exists", "")
+	n.acknowledge(t)
 	n.pass(day)
 	n.shows(0, "", "")
 
@@ -234,8 +235,9 @@ func TestPruningKeepsGoodBackups(t *testing.T) {
 	}
 	n.pass(time.Minute)
 	n.has(append(others, first, n.latest())...)
-	n.pass(day, day)
+	n.pass(day, day, day)
 	n.has(others...)
+	n.acknowledge(t)
 	if len(n.files()) != len(others)+3 {
 		t.Errorf("left are %q", n.files())
 	}

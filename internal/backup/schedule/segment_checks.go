@@ -14,11 +14,11 @@ import (
 
 // "At most 15 seconds" is a claim about the backup location, so the scheduler keeps comparing the location with what the
 // shipper has uploaded. Damage after the latest full backup is a problem until another full backup makes the object
-// unnecessary. Earlier damage can't be repaired, and only removes some points in time.
+// unnecessary. Earlier damage can't be repaired, and removes some points in time. Both are also losses: see losses.go.
 //
 //	                 bucket                  disk
 //	recent objects   listed hourly           listed every minute, and segments are read hourly
-//	all objects      listed every six hours  listed every six hours
+//	all objects      listed every six hours  listed every minute for each subfolder, and at least every six hours
 //	                 a sample is read daily  everything is read daily
 
 // The progress of the daily reading is remembered, so that a server makes up for the time during which it was stopped.
@@ -48,6 +48,9 @@ type segmentChecks struct {
 	recentAt  time.Time // when the recent objects were last checked
 	err       error     // of that check
 	logged    string    // the last problem that was logged
+
+	isSurveyed bool // the checker has listed all objects
+	subfolders int  // how many the last survey found
 }
 
 func (s *scheduler) checker() *backuplog.Checker {
@@ -112,6 +115,10 @@ func (s *scheduler) surveyAndCheck(ctx context.Context, head backuplog.Head) (*b
 	if err == nil {
 		s.saveProgress(segmentsReadKey, s.segments.day)
 		s.segments.reread = backuplog.RereadNothing
+		s.segments.isSurveyed = true
+		s.segments.subfolders = len(survey.Subfolders)
+	}
+	if err == nil && s.folder.isMetered() { // on a disk, checkRecentSegments also has the hourly reading to do
 		s.segments.recentAt = s.now()
 		s.segments.err = nil
 	}
@@ -151,6 +158,15 @@ func (s *scheduler) checkRecentSegments(ctx context.Context) {
 	}
 	c.recentAt = now
 	c.err = err
+}
+
+// rereadRecentSegments reads the recent segments on a disk once more, before a new backup ends their hourly reading.
+func (s *scheduler) rereadRecentSegments(ctx context.Context) {
+	if !s.folder.isMetered() && s.lastErr == nil {
+		s.segments.recentAt = time.Time{}
+		s.segments.hour = -1
+		s.checkRecentSegments(ctx)
+	}
 }
 
 // doubtInterval is the time between checks while uploads could not be verified.

@@ -6,8 +6,10 @@
 //	folder.go names.go order.go          the full backups in a location
 //	attachments.go continuous.go         their attachments, and the segments of continuous backup
 //	segment_checks.go complaint.go       finding damage in those segments, and what commands have found
+//	ledger.go losses.go spot_check.go    what the server has written, and noticing that some of it is gone
 //	prune.go former.go leftovers.go      what expires, and what only an operator deletes
 //	provisional.go resume.go             keeping test restores and copies out of the live cluster's location
+//	commands.go findings.go              what the commands show and delete
 package schedule
 
 import (
@@ -141,6 +143,15 @@ func (s *Service) runPlan(
 	home, unknown := realnet.LoadHome(data.Path)
 	_, badKey := ParseRecipients(plan.recipient)
 	err = errors.Join(err, unknown, badKey, s.checkCopy(plan))
+	if err == nil {
+		if allowed := openLedger(data, plan).UnencryptedBucket; plan.needsKey() && plan.Dir != allowed {
+			catchUp(ctx) // a joining server doesn't know the key yet
+			err = fmt.Errorf("no backups are sent to %s, because they would not be encrypted. %s", plan.Dir, plan.keyRemedy(data))
+		}
+	}
+	if ctx.Err() != nil {
+		return
+	}
 	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
 		if err := saveFormerFolder(data, before.Dir); err != nil {
 			log.Error("cannot record the former backup location, so its backups will not expire", "folder", before.Dir, "err", err)

@@ -25,6 +25,9 @@ type backupState struct {
 
 	requests backupRequests
 	shipper  atomic.Pointer[backuplog.Shipper] // nil if the server takes no backups
+
+	// lastBegan is when this process began its latest good backup, or zero. Only the current scheduler uses it.
+	lastBegan time.Time
 }
 
 type backupReport struct {
@@ -38,6 +41,7 @@ type backupReport struct {
 	location string
 	// problems make parleyd status exit with 1, and set the parley_backup_failed metric.
 	problems []string
+	losses   string   // a problem that must come last: see health.BackupsLost
 	notes    []string // informational only
 }
 
@@ -75,6 +79,9 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 				FileLagMs: status.FileLag.Milliseconds(), MissingFiles: status.MissingFiles}
 		}
 	}
+	if r.losses != "" {
+		problems = slices.Concat(problems, []string{r.losses})
+	}
 	b := &wire.BackupStatus{EveryMs: time.Duration(r.every).Milliseconds(), AgeMs: -1, Location: r.location,
 		Error: textformat.OneLine(strings.Join(problems, "; ")), Continuous: continuous}
 	if !r.newest.IsZero() {
@@ -102,10 +109,9 @@ func (s *scheduler) location() string {
 }
 
 // publishStatus persists the backup plan and publishes the backup status.
-//
-// A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
-// corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.
 func (s *scheduler) publishStatus() {
+	s.findLostSegments()
+	s.ledger.dropAcknowledged(s.data.Path)
 	s.savePlan()
 	now := s.now()
 	r := &backupReport{every: s.plan.Every, location: s.location(), notes: s.folder.statusNotes(now)}
@@ -128,17 +134,8 @@ func (s *scheduler) publishStatus() {
 				" from an earlier start. To reset it, pass --backups default or --backups off")
 		}
 	}
-	switch lost := s.folder.Path(s.lostBackup.name) + " cannot be used: " + s.lostBackup.why; {
-	case s.lostBackup.name == "":
-	case !last.isIntact(now):
-		r.problems = append(r.problems, lost)
-	case s.lostBackup.wholeFolder:
-		r.problems = append(r.problems,
-			"the earlier backups in "+s.plan.Dir+
-				" have disappeared, and a new one was created. Check that this is the right disk. "+
-				"This warning clears after the next backup or restart")
-	case s.folder.find(s.lostBackup.name) == nil: // otherwise statusNotes already covers it
-		r.notes = append(r.notes, lost+". It has been replaced")
+	if s.latestProblem != "" && !last.isIntact(now) {
+		r.problems = append(r.problems, s.folder.Path(s.plan.last)+" cannot be used: "+s.latestProblem)
 	}
 	// This also happens after a server is replaced or restored, because both forget --backups.
 	if s.sameDisk && s.plan.FlagDir() == "" {
@@ -146,9 +143,12 @@ func (s *scheduler) publishStatus() {
 	} else if s.sameDisk {
 		r.notes = append(r.notes,
 			"stored on the same disk as the data. Pass --backups to use another disk or a bucket")
+	} else if s.plan.needsKey() {
+		r.problems = append(r.problems, "they are not encrypted, so anyone with access to the bucket can read all messages. "+
+			s.plan.keyRemedy(s.data))
 	} else if s.folder.directory() == "" && s.recipients == nil {
 		r.notes = append(r.notes,
-			"not encrypted, so anyone with access to the bucket can read all messages. To encrypt them: parleyd set backup-recipient KEY")
+			"not encrypted, so anyone with access to the bucket can read all messages. To encrypt them, run parleyd backup setup")
 	}
 	if s.lastFileCheck.problem != "" {
 		r.problems = append(r.problems, s.lastFileCheck.problem)
@@ -163,9 +163,10 @@ func (s *scheduler) publishStatus() {
 	if s.sweepNote != "" {
 		r.notes = append(r.notes, s.sweepNote)
 	}
-	if s.saveErr != nil {
-		r.problems = append(r.problems, "cannot save the backup schedule: "+s.saveErr.Error())
+	if err := cmp.Or(s.saveErr, s.ledgerErr); err != nil {
+		r.problems = append(r.problems, "cannot save the backup schedule: "+err.Error())
 	}
+	r.losses = s.describeLosses()
 	r.dir = s.plan.Dir
 	for _, b := range s.folder.files {
 		if b.prefix == s.folder.prefix && b.isGood(now) && !s.plan.isExtra(b.name) {

@@ -26,6 +26,7 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
+	"parley/internal/server/health"
 	"parley/internal/server/remembered"
 	"parley/internal/sys/disk"
 	"parley/internal/testing/platter"
@@ -153,6 +154,12 @@ func (m *team) pass(d, tick time.Duration) {
 
 func (m *team) problem() string { return m.state.Status().GetError() }
 
+// unrepaired is problem without the losses, which only an operator ends.
+func (m *team) unrepaired() string {
+	others, _, _ := strings.Cut(m.problem(), health.BackupsLost)
+	return others
+}
+
 // faultyStore is a bucket or a directory in memory, whose objects a test can damage.
 type faultyStore struct {
 	isMetered bool
@@ -163,6 +170,7 @@ type faultyStore struct {
 	refusesReads   bool
 	writesAndLists int
 	reads          int
+	heads          int
 }
 
 type object struct {
@@ -204,6 +212,16 @@ func (s *faultyStore) Get(_ context.Context, name string) (io.ReadCloser, error)
 	default:
 		return io.NopCloser(bytes.NewReader(o.data)), nil
 	}
+}
+
+func (s *faultyStore) Size(_ context.Context, name string) (int64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heads++
+	if o := s.objects[name]; o != nil {
+		return int64(len(o.data)), nil
+	}
+	return 0, fs.ErrNotExist
 }
 
 func (s *faultyStore) List(_ context.Context, folder string) ([]objstore.Entry, error) {
@@ -254,5 +272,5 @@ func (s *faultyStore) named(suffix string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.objects)), func(n string) bool { return !strings.HasSuffix(n, suffix) })
 }
 
-// cost returns the price of the requests so far in millionths of a dollar, at Amazon's prices for S3 Standard.
+// cost returns the price of the requests so far, except for heads, in millionths of a dollar, at Amazon's prices for S3 Standard.
 func (s *faultyStore) cost() float64 { return 5*float64(s.writesAndLists) + 0.4*float64(s.reads) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/internal/text/textformat"
 	"parley/realnet/wire"
 )
 
@@ -23,6 +24,13 @@ const (
 	BackupsOnThisMachine = "this-machine" // in a bucket at a loopback address
 	BackupsOnOtherDisk   = "other-disk"   // on another file system, which may or may not be remote
 	BackupsInBucket      = "bucket"
+)
+
+const (
+	// BackupsLost begins the last problem in wire.BackupStatus.Error, if backups have disappeared or decayed.
+	BackupsLost = "backups were lost or damaged"
+	// BackupsLostTopic follows a server's name in the topic of the administrators' warning about that problem.
+	BackupsLostTopic = "lost backups"
 )
 
 // Loss is how much acknowledged data would be lost with a machine.
@@ -41,7 +49,7 @@ const (
 type MachineLoss struct {
 	Loss    Loss
 	Servers []raft.ID // the servers on that machine; empty if nothing would be lost
-	Text    string    // complete sentences
+	Text    string    // one sentence
 	Next    string    // a sentence on how to reduce the loss; empty if the setup is a recommended one
 }
 
@@ -55,7 +63,7 @@ func (rs Reports) WorstMachineLoss() MachineLoss {
 			loss, what, next := rs.lossWith(machine)
 			subject := fmt.Sprintf("Losing %v's machine", id)
 			if len(machine) > 1 {
-				subject = JoinIDs(machine) + " run on the same machine. Losing it"
+				subject = "Losing the machine that runs " + JoinIDs(machine)
 			}
 			return MachineLoss{loss, machine, subject + " would lose " + what + ".", next}
 		}
@@ -69,7 +77,7 @@ func (rs Reports) WorstMachineLoss() MachineLoss {
 
 // lossWith decides what would be lost with a machine that runs a majority of the voters, from the best copy elsewhere.
 func (rs Reports) lossWith(machine []raft.ID) (loss Loss, what, next string) {
-	const backUpElsewhere = "To keep a copy elsewhere, see docs/operating/backups.md."
+	const backUpElsewhere = "To keep a copy elsewhere, run parleyd backup setup."
 	standby := rs.bestCopyOutside(machine)
 	backup, hasLocalBackup := rs.newestBackupOutside(machine)
 	switch {
@@ -82,27 +90,29 @@ func (rs Reports) lossWith(machine []raft.ID) (loss Loss, what, next string) {
 		return LosesSinceBackup, "everything since the latest backup in S3, " + ageText(backup.GetAgeMs()), ""
 	case backup != nil:
 		return LosesSinceBackup, "everything since the latest backup, " + ageText(backup.GetAgeMs()) +
-			", and the backups too unless they are stored on another machine", ""
+			ifDiskSurvives, ""
 	case standby != 0:
 		return LosesUnreplicated, fmt.Sprintf("everything that has not reached %v, which is not responding", standby),
 			fmt.Sprintf("Bring %v back, or replace it.", standby)
 	case hasLocalBackup:
 		return LosesEverything, "everything, because the backups are on that machine too", backUpElsewhere
 	}
-	return LosesEverything, "everything, because there is no automatic backup", backUpElsewhere
+	return LosesEverything, "everything, because there is no usable automatic backup", backUpElsewhere
 }
+
+const ifDiskSurvives = ", if the backup disk survives"
 
 func unshippedText(b *wire.BackupStatus) string {
 	const usualLag = 15 * time.Second
-	text := "at most the last 15 seconds, which continuous backup has not copied yet"
+	text := "at most the last 15 seconds"
 	if lag := time.Duration(exposureMs(b)) * time.Millisecond; lag > usualLag {
 		text = fmt.Sprintf("the last %v, because continuous backup is behind", lag.Round(time.Second))
 	}
 	if n := b.GetContinuous().GetWaitingFiles(); n > 0 {
-		text += fmt.Sprintf(", as well as attachments that are still being copied (%d)", n)
+		text += fmt.Sprintf(", and %s not copied yet", textformat.Files(n))
 	}
 	if b.GetLocation() != BackupsInBucket {
-		text += ", and the backups too unless they are stored on another machine"
+		text += ifDiskSurvives
 	}
 	return text
 }

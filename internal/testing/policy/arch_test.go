@@ -388,24 +388,24 @@ var rooms = []room{
 		"internal/terminal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
-	{name: "cmd/parleyd/internal/status", ours: "internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
+	{name: "cmd/parleyd/internal/status", ours: "internal/backup/backupcrypt internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
 		"internal/terminal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
 		"realnet realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: "internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable internal/terminal/shell core/chat " +
+	{name: "cmd/parleyd/internal/setup", ours: "internal/backup/localdisk internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable internal/terminal/shell core/chat " +
 		"internal/terminal/overview internal/auth/openid realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/server/mailconfig " +
 		"internal/server/exposure internal/auth/secretscope " +
 		"internal/text/settingtext internal/backup/backupcrypt internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat core/raft core/replica linearizability " +
-		"internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
+		"internal/backup/objstore/bucket internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "internal/sys/process internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
 		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
-		"internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/backup " +
+		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/backup " +
 		"realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},

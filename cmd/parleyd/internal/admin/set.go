@@ -23,6 +23,7 @@ import (
 type setFlags struct {
 	data, record string
 	json         bool
+	sameDisk     bool
 }
 
 // SetCommand returns the parleyd set command.
@@ -55,6 +56,7 @@ Deleted text and files then remain in the encrypted backups until those are prun
 
 backup-location is the bucket or directory for every server's backups. We recommend setting it with
 parleyd backup setup, which tests it. Set it to default to return to each server's own folder.
+A bucket needs backup-recipient, unless its URL has the option unencrypted=yes.
 
 Set push to off to prevent the servers from contacting any push service. push-hosts is a
 comma-separated list of the push services allowed in addition to the browser vendors' own. A new
@@ -75,6 +77,7 @@ value replaces the whole list, and none clears it. Removing a host cancels its s
 	}
 	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
 	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	cmd.Flags().BoolVar(&f.sameDisk, "same-disk", false, "with backup-location: "+setup.SameDiskUsage)
 	cli.JSONFlag(cmd.Flags(), &f.json)
 	return cmd
 }
@@ -102,6 +105,9 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 		return f.usageError(err)
 	}
 	if err := f.checkContinuousBackup(ctx, set); err != nil {
+		return err
+	}
+	if err := f.checkBackupSafety(ctx, set); err != nil {
 		return err
 	}
 	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
@@ -142,6 +148,10 @@ func (f *setFlags) printEffects(ctx context.Context, io cli.Stdio, set chat.Set)
 		fmt.Fprintf(io.Err, "A server's backup flags override this setting. To see the schedule in effect: %s\n",
 			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
+	if set.Name == "backup-every" || set.Name == "backup-keep" {
+		fmt.Fprintf(io.Err, "Existing backups stay for the period that applied when they were taken. To delete them sooner: %s\n",
+			cli.DirOf(f.data).Command("parleyd backup delete --beyond-keep"))
+	}
 	f.warnIfLimitInactive(ctx, io, set)
 }
 
@@ -170,7 +180,7 @@ func (f *setFlags) checkContinuousBackup(ctx context.Context, set chat.Set) erro
 	}
 	if turnsOn && is(backupcrypt.Setting, setup.Off) {
 		return cli.Fail(cli.ExitNo, errors.New("continuous backup must be encrypted, but backup-recipient is off"),
-			"create a key with age-keygen -pq=false, and run  parleyd set backup-recipient KEY")
+			"create a key with age-keygen, and run  parleyd set backup-recipient KEY")
 	} else if !turnsOn && is(chat.ContinuousBackupName, "on") {
 		return cli.Fail(cli.ExitNo, errors.New("backup-recipient cannot be off while continuous backup is on"),
 			"turn that off first:  parleyd set backup-continuous off")
@@ -198,7 +208,7 @@ func (f *setFlags) effectiveValue(ctx context.Context, set chat.Set) string {
 			return list[i].Value
 		}
 	}
-	return set.Value
+	return backupcrypt.Abbreviate(set.Value)
 }
 
 // warnIfLimitInactive warns if a limit that was just set has no effect because send-rate is 0. The change has already
@@ -242,8 +252,7 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tVALUE\tALLOWED\tMEANING")
 	for _, s := range list {
-
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, s.Value, s.Allowed, s.Meaning)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, backupcrypt.Abbreviate(s.Value), s.Allowed, s.Meaning)
 	}
 	return t.Flush()
 }

@@ -6,6 +6,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore/bucket"
 )
 
@@ -26,4 +27,17 @@ func ParseBackupLocation(text string) (location string, err error) {
 		return "", cli.Usage("%v", err)
 	}
 	return location, nil
+}
+
+// SameDiskUsage describes the flag that makes CheckBackupDisk unnecessary.
+const SameDiskUsage = "accept a backup directory on the data disk, which never counts as off-site"
+
+// CheckBackupDisk rejects a directory on the disk of the server in data, which is often the mount point of a disk that
+// isn't mounted. flag is the command's flag that accepts it.
+func CheckBackupDisk(location, data, flag string) error {
+	if bucket.IsURL(location) || !localdisk.OnServersDisk(location, data) {
+		return nil
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("%s is on the same disk as the data, so the backups would be lost with it", location),
+		"mount the backup disk first, or use a bucket. To use this directory anyway, add "+flag)
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/internal/backup/backupcrypt"
+	"parley/internal/server/health"
 	"parley/realnet/wire"
 )
 
@@ -61,19 +64,26 @@ func (c *continuousView) String() string {
 	return text
 }
 
-func (m *MemberView) backupProblems() []string {
+// backupProblems calls add with the topic and the text of each problem.
+func (m *MemberView) backupProblems(add func(topic, text string)) {
 	switch b := m.Backups; {
 	case b == nil:
 	case b.Error != "":
-		return []string{"backups of " + m.ID + ": " + b.Error}
+		others, losses, isLost := strings.Cut(b.Error, health.BackupsLost)
+		if others != "" {
+			add("backups", "backups of "+m.ID+": "+strings.TrimSuffix(others, "; "))
+		}
+		if isLost {
+			add(health.BackupsLostTopic, m.ID+"'s "+health.BackupsLost+losses)
+		}
 	case min(b.AgeMs, m.UptimeMs) > 2*b.EveryMs+BackupTimeout.Milliseconds():
 		// This is the same threshold as in the ParleyBackupMissing alert.
-		return []string{"the backup of " + m.ID + " is overdue; check whether its disk is responding"}
+		add("backups", "the backup of "+m.ID+" is overdue; check whether its disk is responding")
 	}
-	return nil
 }
 
 const lostOffSiteBackup = "the cluster had an off-site backup, but no server writes one now. " +
+	"A directory on a server's data disk doesn't count. " +
 	"After a restore or recovery that is not a test, first run parleyd confirm-restore. " +
 	"Choose a bucket or another disk with parleyd backup setup, or go without one: parleyd set " + chat.OffSiteBackupName + " off"
 
@@ -150,4 +160,16 @@ func (m *MemberView) printBackup(w io.Writer) {
 	for _, note := range m.backupNotes() {
 		fmt.Fprintf(w, "Backups of %s: %s\n", m.ID, note)
 	}
+}
+
+// CheckBackupKeys explains why the cluster of the server in data would reject post-quantum keys, or returns nil.
+func CheckBackupKeys(ctx context.Context, data, keys string) error {
+	if !backupcrypt.IsPostQuantum(keys) {
+		return nil
+	}
+	if level := AskLocal(ctx, data).GetLevel(); level == 0 || level >= uint32(chat.Level14) {
+		return nil
+	}
+	return cli.Fail(cli.ExitNo, fmt.Errorf("post-quantum keys need feature level %d", chat.Level14),
+		"upgrade all servers and run parleyd upgrade, or create another key with age-keygen -pq=false")
 }

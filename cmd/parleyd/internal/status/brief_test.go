@@ -72,7 +72,7 @@ func TestMachineLossIsShown(t *testing.T) {
 		t.Errorf("status exits with %v, and a pipe gets:\n%s", v.verdict(), pipe)
 	}
 	screen, _ := printed(v, true)
-	if !strings.Contains(screen, "Losing it would lose everything") || screenRows(screen) > 22 {
+	if !strings.Contains(screen, "and n5 would lose everything") || screenRows(screen) > 22 {
 		t.Errorf("a terminal gets:\n%s", screen)
 	}
 }

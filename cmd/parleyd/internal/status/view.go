@@ -399,9 +399,7 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 			add(m.warningTopics[i], text)
 		}
 	}
-	for _, text := range m.backupProblems() {
-		add("backups", text)
-	}
+	m.backupProblems(add)
 	if text := m.upgradeProblem(); text != "" {
 		add("upgrade", text)
 	}

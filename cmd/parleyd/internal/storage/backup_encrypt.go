@@ -93,7 +93,7 @@ func (c *creation) useClusterKeys(b *backup.Backup) (err error) {
 // reportEncryption names the keys of a manual backup.
 func (c *creation) reportEncryption(w io.Writer) {
 	if !c.scheduled && c.recipients != nil {
-		fmt.Fprintf(w, "encrypted for %v\n%s\n", c.recipients, backupcrypt.LostKeyWarning)
+		fmt.Fprintf(w, "encrypted for %s\n%s\n", backupcrypt.Abbreviate(c.recipients.String()), backupcrypt.LostKeyWarning)
 	}
 }
 

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,10 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
-	"time"
-
-	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
@@ -39,7 +34,8 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 		return nil, cli.Misconfigured(err, "specify the server's data directory with --data DIR")
 	}
 	remembered, unread := setup.Recall(data)
-	dirs := []string{remembered["backups"], remembered["last-backup-folder"], DataDir(data).DefaultFolder}
+	flag, _ := bucket.CutUnencrypted(remembered["backups"])
+	dirs := []string{flag, remembered["last-backup-folder"], DataDir(data).DefaultFolder}
 	dirs = append(dirs, schedule.FormerLocations(data)...)
 	var found []schedule.ListedBackup
 	for i, dir := range dirs {
@@ -105,60 +101,6 @@ func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (
 	}
 	return schedule.ListedBackup{}, cli.Fail(cli.ExitNo, fmt.Errorf("there is no scheduled backup %q", name),
 		"to see the names, run parleyd backup list")
-}
-
-// backupView is one line of parleyd backup list.
-type backupView struct {
-	Name  string    `json:"name"`
-	Path  string    `json:"path"`
-	Taken time.Time `json:"taken"`
-	Index uint64    `json:"index,omitempty"`
-	Size  int64     `json:"size"` // excluding attachments
-}
-
-func newBackupList(std cli.Stdio) *cobra.Command {
-	var data string
-	var asJSON bool
-	cmd := &cobra.Command{
-		Use:   "list --data DIR",
-		Short: "List a server's scheduled backups, newest first",
-		Long: `List the scheduled backups in this server's backup directories and buckets, newest first. This works
-even if the server is stopped or its data is corrupt. SIZE does not include attachments.
-
-The backups are not checked. To check them, run parleyd backup schedule.`,
-		Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := scheduledBackups(cmd.Context(), std.Err, data)
-			if err != nil {
-				return err
-			}
-			return printBackups(std, list, asJSON)
-		},
-	}
-	cli.DataFlag(cmd.Flags(), &data, cli.ThisServer)
-	cli.JSONFlag(cmd.Flags(), &asJSON)
-	return cmd
-}
-
-func printBackups(std cli.Stdio, list []schedule.ListedBackup, asJSON bool) error {
-	views := []backupView{}
-	for _, b := range list {
-		views = append(views, backupView{b.Name, b.Path(), b.Taken, b.Index, b.Size})
-	}
-	if asJSON {
-		return json.NewEncoder(std.Out).Encode(map[string]any{"v": 1, "backups": views})
-	}
-	if len(views) == 0 {
-		_, err := fmt.Fprintln(std.Out, "there are no scheduled backups")
-		return err
-	}
-	t := tabwriter.NewWriter(std.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NAME\tTAKEN\tSIZE\tFOLDER")
-	for i, v := range views {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", v.Name, v.Taken.Format(time.RFC3339), cli.Size(v.Size).Rounded(),
-			cli.OneLine(list[i].Store.Path("")))
-	}
-	return t.Flush()
 }
 
 // newestBackups returns a hint that lists a folder's newest backups, for a user who passed the folder instead of a

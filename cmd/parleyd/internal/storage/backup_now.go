@@ -23,8 +23,8 @@ func newBackupNow(io cli.Stdio) *cobra.Command {
 and wait until the backup is verified. It contains every write that the cluster acknowledged before
 the command started, so one server is enough. If a backup is already running, the new one follows it.
 
-An extra backup neither moves the schedule nor displaces a regular backup. The server keeps up to
-backup-keep extra backups, and deletes each no later than the regular backup before it.
+An extra backup neither moves the schedule nor displaces a regular backup. It stays as long as a
+regular one: backup-keep × backup-every, which is a week by default.
 
 The server must be running and able to reach a majority. Otherwise the exit code is 69, and you can
 use parleyd backup create. The exit code is 78 if the server's backups are off, and 1 if the backup

@@ -14,6 +14,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
+	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/realnet"
@@ -33,7 +34,7 @@ func (s *ScheduleFlags) AddFlags(cmd *cobra.Command) {
 			"them, or default to use the cluster settings (remembered)")
 	cmd.Flags().Var(&s.flagValues.Every, "backup-every", "time between this server's backups, such as 6h (remembered)")
 	cmd.Flags().IntVar(&s.flagValues.Keep, "backup-keep", s.flagValues.Keep,
-		"keep the newest `N` scheduled backups (remembered)")
+		"keep the newest `N` scheduled backups, and each for at least N intervals (remembered)")
 }
 
 // Check validates and records the flags that were passed. Each flag overrides only its own part of the plan.
@@ -143,13 +144,13 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 				"To enable them there, start it with --backups DIR. To enable them on all servers: parleyd set backup-every 1d")))
 		return nil
 	}
-	fmt.Fprintf(io.Out, "%s creates a backup every %v in %s and keeps the latest %d.\n",
+	fmt.Fprintf(io.Out, "%s creates a backup every %v in %s and keeps at least the latest %d.\n",
 		realnet.NodeName(home.ID), strings.TrimPrefix(cli.FormatDuration(time.Duration(plan.Every)), "1 "), plan.Dir, plan.Keep)
 	recipients, err := plan.Recipients()
 	if err != nil {
 		return err
 	} else if recipients != nil {
-		fmt.Fprintf(io.Out, "Backups are encrypted for %v.\n", recipients)
+		fmt.Fprintf(io.Out, "Backups are encrypted for %s.\n", backupcrypt.Abbreviate(recipients.String()))
 	}
 	list, hasGood, err := schedule.Check(ctx, DataDir(data), home, plan)
 	if err != nil {

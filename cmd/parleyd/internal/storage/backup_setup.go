@@ -28,7 +28,7 @@ import (
 // work, so each change is recorded with its inverse, and a later failure undoes them all.
 
 func newBackupSetup(io cli.Stdio) *cobra.Command {
-	s := &backupSetup{io: io}
+	s := &backupSetup{io: io, sameDiskFlag: "--same-disk"}
 	cmd := &cobra.Command{
 		Use:   "setup [LOCATION] --data DIR",
 		Short: "Set up encrypted, continuous backup to a bucket or directory",
@@ -60,6 +60,7 @@ the setting.`,
 	cmd.Flags().StringVar(&s.credentialsFile, "credentials", "",
 		"read the bucket's access key from `FILE`, or from standard input with -")
 	cmd.Flags().StringVar(&s.recipient, "recipient", "", "encrypt for these age public `KEYS` instead of generating a key")
+	cmd.Flags().BoolVar(&s.allowsSameDisk, "same-disk", false, setup.SameDiskUsage)
 	IdentityFlag(cmd, io)
 	cmd.Flag("identity").Usage = "use the secret key in `FILE` for the test restore, and for encryption if the cluster has " +
 		"no key; pass - for standard input"
@@ -71,6 +72,9 @@ the setting.`,
 type backupSetup struct {
 	io                                        cli.Stdio
 	data, credentialsFile, recipient, scratch string
+
+	allowsSameDisk bool
+	sameDiskFlag   string // the flag that sets allowsSameDisk
 
 	location    string
 	wasEmpty    bool                // the location contained nothing at the start
@@ -123,9 +127,9 @@ func (s *backupSetup) readCluster(ctx context.Context, location string) (outside
 	for _, setting := range list {
 		s.settings[setting.Name] = setting.Value
 	}
-	s.location = cmp.Or(s.location, s.settings[chat.BackupLocationName])
+	s.location, _ = bucket.CutUnencrypted(cmp.Or(s.location, s.settings[chat.BackupLocationName]))
 	_, outside, err = readExternalConfig(ctx, s.data)
-	switch flag := s.plan.FlagDir(); {
+	switch flag, _ := bucket.CutUnencrypted(s.plan.FlagDir()); {
 	case err != nil:
 		return outside, err
 	case s.location == setup.Default:

@@ -30,6 +30,8 @@ func (i *InitialSetup) AddFlags(flags *pflag.FlagSet) {
 		"with --backup-setup: read the bucket's access key from `FILE`")
 	flags.StringVar(&i.setup.recipient, "backup-recipient", "",
 		"with --backup-setup: encrypt for these age public `KEYS` instead of generating a key")
+	i.setup.sameDiskFlag = "--backup-same-disk"
+	flags.BoolVar(&i.setup.allowsSameDisk, "backup-same-disk", false, "with --backup-setup: "+setup.SameDiskUsage)
 }
 
 // IsRequested reports whether --backup-setup was passed.
@@ -68,8 +70,8 @@ func (i *InitialSetup) Around(ctx context.Context, io cli.Stdio, data string, cr
 func (i *InitialSetup) check() error {
 	changed := i.flags.Changed
 	switch {
-	case !i.IsRequested() && (changed("backup-credentials") || changed("backup-recipient")):
-		return cli.Usage("--backup-credentials and --backup-recipient need --backup-setup")
+	case !i.IsRequested() && (changed("backup-credentials") || changed("backup-recipient") || changed("backup-same-disk")):
+		return cli.Usage("--backup-credentials, --backup-recipient and --backup-same-disk need --backup-setup")
 	case !i.IsRequested():
 		return nil
 	case changed("backups"):
@@ -78,7 +80,7 @@ func (i *InitialSetup) check() error {
 		return cli.Usage("--backup-setup is for the first server. On this one, run parleyd backup setup once it is running")
 	case i.setup.recipient == "" && (changed("serve") || changed("token-file")):
 		return cli.Usage("with --serve or --token-file, a new secret key would end up in a log. " +
-			"Create a key with age-keygen -pq=false, and pass its public key as --backup-recipient")
+			"Create a key with age-keygen, and pass its public key as --backup-recipient")
 	}
 	return nil
 }

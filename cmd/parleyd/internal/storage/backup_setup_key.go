@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/schedule"
@@ -37,12 +38,22 @@ func (s *backupSetup) chooseKey(ctx context.Context) error {
 	if err != nil {
 		return cli.Usage("the public key cannot be used: %v", err)
 	}
+	if err := s.checkKeyLevel(ctx); err != nil {
+		return err
+	}
 	if len(s.identities) > 0 && !s.identities.Match(keys) {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("--identity has no secret key for %s", s.recipient),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("--identity has no secret key for %s", backupcrypt.Abbreviate(s.recipient)),
 			"to replace the cluster's key, pass the new public key as --recipient")
 	}
-	fmt.Fprintf(s.io.Err, "Backups are encrypted for %s.\n", s.recipient)
+	fmt.Fprintf(s.io.Err, "Backups are encrypted for %s.\n", backupcrypt.Abbreviate(s.recipient))
 	return nil
+}
+
+func (s *backupSetup) checkKeyLevel(ctx context.Context) error {
+	if s.home == nil { // a new cluster starts at the newest level
+		return nil
+	}
+	return status.CheckBackupKeys(ctx, s.data, s.recipient)
 }
 
 // generateKey hands the secret key to the operator before any backup depends on it.

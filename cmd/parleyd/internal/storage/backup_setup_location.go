@@ -27,6 +27,9 @@ import (
 // checkLocation obtains the credentials or creates the directory, and tests the location. inUse has the URLs of the
 // buckets that the server's saved credentials may be meant for.
 func (s *backupSetup) checkLocation(ctx context.Context, inUse ...string) error {
+	if err := setup.CheckBackupDisk(s.location, s.data, s.sameDiskFlag); err != nil && !s.allowsSameDisk {
+		return err
+	}
 	store, err := s.openLocation(ctx, inUse)
 	if err != nil {
 		return err

@@ -59,7 +59,7 @@ func PointInTimeFlags(cmd *cobra.Command) {
 // a data directory. That is how backups are read after the loss of a machine.
 func WorksWithoutServer(cmd *cobra.Command, args []string) bool {
 	switch cmd.Parent().Name() + " " + cmd.Name() {
-	case "backup verify", "backup history":
+	case "backup verify", "backup history", "backup list":
 		return len(args) > 0
 	case "backup cat":
 		return len(args) > 0 && cmd.Flags().Changed("at")

@@ -19,6 +19,7 @@ type Location struct {
 	region               string // if empty, it is queried from the service
 	style                string // addressing style: "path", "host", or empty for the service's default
 	allowPlainHTTP       bool   // allow HTTP to hosts other than loopback
+	allowUnencrypted     bool   // allow backups without encryption
 }
 
 const urlSyntax = "https://HOST/BUCKET[/PREFIX][?region=REGION]"
@@ -65,8 +66,8 @@ func Parse(text string) (Location, error) {
 }
 
 func (l *Location) setOptions(query string) error {
-	wrong := errors.New("a bucket's URL takes only these options, each once: region=REGION, style=path or style=host, and plain-http=yes. " +
-		"Credentials go into the file " + CredentialsFile)
+	wrong := errors.New("a bucket's URL takes only these options, each once: region=REGION, style=path or style=host, plain-http=yes " +
+		"and " + UnencryptedOption + ". Credentials go into the file " + CredentialsFile)
 	options, err := url.ParseQuery(query)
 	if err != nil {
 		return wrong
@@ -81,6 +82,8 @@ func (l *Location) setOptions(query string) error {
 			l.style = value
 		case name == "plain-http" && value == "yes":
 			l.allowPlainHTTP = true
+		case name == "unencrypted" && value == "yes":
+			l.allowUnencrypted = true
 		default:
 			return wrong
 		}
@@ -143,9 +146,32 @@ func (l Location) String() string {
 	if l.allowPlainHTTP {
 		options.Set("plain-http", "yes")
 	}
+	if l.allowUnencrypted {
+		options.Set("unencrypted", "yes")
+	}
 	u := url.URL{Scheme: l.scheme, Host: l.host, Path: strings.TrimSuffix("/"+l.bucket+"/"+l.prefix, "/"),
 		RawQuery: options.Encode()}
 	return u.String()
+}
+
+// UnencryptedOption is the option in a bucket's URL with which an operator allows unencrypted backups there.
+const UnencryptedOption = "unencrypted=yes"
+
+// CutUnencrypted returns a backup location without UnencryptedOption, and reports whether it had that option.
+func CutUnencrypted(location string) (rest string, found bool) {
+	l, err := Parse(location)
+	if err != nil || !l.allowUnencrypted {
+		return location, false
+	}
+	l.allowUnencrypted = false
+	return l.String(), true
+}
+
+// WithUnencrypted adds UnencryptedOption to a valid URL.
+func WithUnencrypted(location string) string {
+	l, _ := Parse(location) // the caller has validated it
+	l.allowUnencrypted = true
+	return l.String()
 }
 
 // Join returns the location of name under this prefix.

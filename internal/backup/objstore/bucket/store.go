@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/minio/minio-go/v7"
+
 	"parley/internal/backup/objstore"
 	"parley/internal/sys/junkfiles"
 )
@@ -25,7 +27,11 @@ func (b *Bucket) Store() objstore.Store { return store{b} }
 
 type store struct{ *Bucket }
 
-func (s store) Path(name string) string { return s.location.Join(name).String() }
+func (s store) Path(name string) string {
+	l := s.location.Join(name)
+	l.allowUnencrypted = false // it says nothing about how to reach an object
+	return l.String()
+}
 
 func (s store) Traits() objstore.Traits {
 	return objstore.Traits{IsMetered: true, IsLoopback: s.location.IsLoopback(), KeepsDeleted: s.KeepsDeleted()}
@@ -40,6 +46,16 @@ func (s store) Rename(ctx context.Context, from objstore.Entry, to string) error
 
 func (s store) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	return s.entries(ctx, folder, false)
+}
+
+// Size implements objstore.Sizer, with one HEAD request.
+func (s store) Size(ctx context.Context, name string) (int64, error) {
+	var info minio.ObjectInfo
+	err := s.request(ctx, func(c *minio.Core) (err error) {
+		info, err = c.StatObject(ctx, s.location.bucket, s.location.key(name), minio.StatObjectOptions{})
+		return err
+	})
+	return info.Size, s.wrap("read from", s.confirmMissing(ctx, name, err))
 }
 
 // ListTree implements objstore.TreeLister, with one request per thousand objects.

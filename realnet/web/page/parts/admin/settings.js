@@ -123,11 +123,11 @@ const WORDS = {
   'Backups': {
     'backup-every': [
       'Time between backups',
-      'How often each server creates a backup. A server’s own schedule overrides this setting.',
+      'How often each server creates a backup. A server’s own schedule overrides this setting. Only an operator can change this.',
     ],
     'backup-keep': [
       'Backups to keep',
-      'How many backups each server keeps. Older backups are deleted. Only an operator can change this.',
+      'How many backups each server keeps. Older backups are deleted once their period has passed. Only an operator can change this.',
     ],
     'backup-continuous': [
       'Continuous backup',
@@ -309,7 +309,7 @@ function describe({ name, value, allowed, meaning }, unlimited) {
         ? `${text} Off while “Messages per second” is 0.`
         : text,
     choices: /^(\w+, )*\w+ or \w+$/.test(allowed) ? allowed.split(/, | or /) : null,
-    fixed: meaning.endsWith('; fixed') || meaning.endsWith('only operators set it'),
+    fixed: /(; fixed|only operators set it|operators only)$/.test(meaning),
     shown:
       CHOICES[`${name}=${value}`] ??
       (IN_BYTES.includes(name)

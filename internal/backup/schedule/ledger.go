@@ -1,0 +1,178 @@
+package schedule
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"parley/internal/sys/bounded"
+	"parley/internal/sys/durable"
+)
+
+// A listing shows neither how long a backup must stay nor that one is gone, so a server keeps a ledger of its backups
+// in the data directory. Only the server writes it. losses.go compares it with the location.
+//
+// A backup's period is backup-keep × backup-every at the time it was taken. Periods are measured on the ledger's own
+// clock, which advances only with a new backup, and by no more than one interval or the time for which the process has
+// run since the previous backup. Neither an outage nor a jump of the machine's clock can therefore use up a period.
+
+// ledger is the contents of ledgerFile.
+type ledger struct {
+	Backups map[string]*ledgerEntry `json:"backups"` // by name
+	Clock   time.Duration           `json:"clock_ns"`
+	ClockAt time.Time               `json:"clock_at,omitzero"` // the time in the name of the backup that last set Clock
+
+	// The backups up to UpgradedAfter predate the ledger, and have the period that applied when it was created.
+	UpgradedAfter time.Time     `json:"upgraded_after,omitzero"`
+	UpgradePeriod time.Duration `json:"upgrade_period_ns,omitzero"`
+	// UnencryptedBucket is the bucket that was receiving unencrypted backups when the ledger was created.
+	UnencryptedBucket string `json:"unencrypted_bucket,omitzero"`
+
+	Location  string    `json:"location"` // Plan.Dir, to which the following fields refer
+	CheckedAt time.Time `json:"checked_at,omitzero"`
+	// These have the log indexes of the objects of continuous backup whose damage was reported, in ascending order.
+	DamagedSegments    []uint64 `json:"damaged_segments,omitempty"`
+	DamagedAttachments []uint64 `json:"damaged_attachments,omitempty"`
+
+	Losses []Loss `json:"losses,omitempty"` // oldest first, until an operator acknowledges them
+
+	isEdited bool // it must be saved
+}
+
+// ledgerEntry describes one full backup.
+type ledgerEntry struct {
+	Period    time.Duration `json:"period_ns"`
+	ExpiresAt time.Duration `json:"expires_at_ns"` // on the ledger's clock
+
+	IsWatched bool   `json:"watched,omitzero"` // it is expected to be in the current location
+	Damage    string `json:"damage,omitzero"`  // what was reported about the file
+	// MissingFiles is how many of its attachments were missing at the last check. It is nil before the first one.
+	MissingFiles *int64 `json:"missing_files,omitzero"`
+}
+
+const ledgerFile = "backup-ledger.json"
+
+// loadLedger returns an empty ledger if there is none or it is corrupt.
+func loadLedger(data string) (l *ledger, exists bool) {
+	l = new(ledger)
+	if loadJSON(data, ledgerFile, l) != nil || l.Backups == nil {
+		return &ledger{Backups: map[string]*ledgerEntry{}}, false
+	}
+	for name, e := range l.Backups {
+		if e == nil {
+			delete(l.Backups, name)
+		}
+	}
+	return l, true
+}
+
+// openLedger loads or creates the ledger for a plan that has not been saved yet.
+func openLedger(data DataDir, plan Plan) *ledger {
+	l, exists := loadLedger(data.Path)
+	if before, err := LoadPlan(data, nil); !exists && err == nil && before.last != "" {
+		l.UpgradedAfter = before.LastTaken()
+		l.UpgradePeriod = before.retention()
+		if before.needsKey() {
+			l.UnencryptedBucket = before.Dir
+		}
+		l.isEdited = true
+	}
+	if plan.allowsUnencrypted && l.UnencryptedBucket != "" {
+		l.UnencryptedBucket = ""
+		l.isEdited = true
+	}
+	if l.Location != plan.Dir {
+		l.Location = plan.Dir
+		l.CheckedAt = time.Time{}
+		l.DamagedSegments = nil
+		l.DamagedAttachments = nil
+		for name, e := range l.Backups {
+			l.Backups[name] = &ledgerEntry{Period: e.Period, ExpiresAt: e.ExpiresAt}
+		}
+		l.isEdited = true
+	}
+	_ = l.save(data.Path) // the scheduler tries again, and reports the error
+	return l
+}
+
+func (l *ledger) save(data string) error {
+	if !l.isEdited {
+		return nil
+	}
+	err := saveJSON(data, ledgerFile, l)
+	l.isEdited = err != nil
+	return err
+}
+
+// addNew records a backup that was just taken. running is how long the process has run since it took the previous one.
+func (l *ledger) addNew(b *backupFile, plan Plan, running time.Duration) {
+	l.advance(b.nameTime, max(time.Duration(plan.Every), running))
+	l.add(b.name, plan.retention())
+	l.Backups[b.name].IsWatched = true
+}
+
+// adopt records the backups that the ledger doesn't know, as after an upgrade, a crash or a rollback. files is sorted
+// newest first.
+func (l *ledger) adopt(files []*backupFile, plan Plan) {
+	for _, b := range slices.Backward(files) {
+		if l.Backups[b.name] != nil || b.isForeign {
+			continue
+		}
+		if b.nameTime.After(l.ClockAt) {
+			l.advance(b.nameTime, time.Duration(plan.Every))
+		}
+		period := plan.retention()
+		if !b.nameTime.After(l.UpgradedAfter) {
+			period = max(period, l.UpgradePeriod)
+		}
+		l.add(b.name, period)
+	}
+}
+
+func (l *ledger) advance(to time.Time, limit time.Duration) {
+	l.Clock += min(max(to.Sub(l.ClockAt), 0), limit)
+	l.ClockAt = to
+}
+
+func (l *ledger) add(name string, period time.Duration) {
+	l.Backups[name] = &ledgerEntry{Period: period, ExpiresAt: l.Clock + period}
+	l.isEdited = true
+}
+
+// remaining returns how much of a backup's period was left at ClockAt. The result is positive until it has passed.
+func (l *ledger) remaining(name string) time.Duration {
+	if e := l.Backups[name]; e != nil {
+		return e.ExpiresAt - l.Clock
+	} else if taken := TimeInName(name); !taken.After(l.UpgradedAfter) { // it is in a location from before the upgrade
+		return l.UpgradePeriod - l.ClockAt.Sub(taken)
+	}
+	return 0
+}
+
+// longestPeriod returns the longest period of the backups that have not expired.
+func (l *ledger) longestPeriod() (longest time.Duration) {
+	for _, e := range l.Backups {
+		if e.ExpiresAt > l.Clock {
+			longest = max(longest, e.Period)
+		}
+	}
+	return longest
+}
+
+func loadJSON(data, name string, into any) error {
+	text, err := bounded.ReadFile(filepath.Join(data, name), bounded.Journal)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+// saveJSON leaves the file readable by the server, even if a command calls it as root.
+func saveJSON(data, name string, value any) error {
+	return durable.Replace(filepath.Join(data, name), func(draft *os.File) error {
+		return errors.Join(json.NewEncoder(draft).Encode(value), durable.ChownToDirOwner(data, draft))
+	})
+}

@@ -1,0 +1,213 @@
+package schedule
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/internal/backup/backupfiles"
+	"parley/internal/backup/backuplog"
+	"parley/internal/server/health"
+	"parley/internal/text/textformat"
+)
+
+// A new backup makes the latest point restorable again, but brings back no earlier one, and whatever deleted or damaged
+// the backups may do so again. The ledger therefore keeps each loss, and status fails, until an operator acknowledges
+// it. Only the return of the same backup withdraws a loss, as when a disk is mounted again.
+
+// Loss is something that a server wrote to its backup location, and later found to be missing or damaged.
+type Loss struct {
+	Path string    `json:"path"` // or URL
+	Why  string    `json:"problem"`
+	At   time.Time `json:"noticed"`
+}
+
+func (l Loss) String() string { return l.Path + ": " + l.Why }
+
+func (l Loss) id() string { return fmt.Sprint(l.At.UnixNano(), " ", l.Path) }
+
+// operatorChoices is the contents of choicesFile, through which commands talk to a server that may be stopped.
+type operatorChoices struct {
+	Deleted      []string `json:"deleted,omitempty"`      // names of backups
+	Acknowledged []string `json:"acknowledged,omitempty"` // see Loss.id
+}
+
+const choicesFile = "backup-choices.json"
+
+func loadChoices(data string) (c operatorChoices) {
+	_ = loadJSON(data, choicesFile, &c) // most servers have no such file
+	return c
+}
+
+// Acknowledge tells the server in a data directory that an operator has seen these losses.
+func Acknowledge(data string, losses []Loss) error {
+	c := loadChoices(data)
+	l, _ := loadLedger(data)
+	acknowledged := slices.DeleteFunc(l.Losses, func(loss Loss) bool { return !slices.Contains(c.Acknowledged, loss.id()) })
+	c.Acknowledged = nil
+	for _, loss := range slices.Concat(acknowledged, losses) {
+		c.Acknowledged = append(c.Acknowledged, loss.id())
+	}
+	return saveJSON(data, choicesFile, c)
+}
+
+// announceDeletion tells the server that an operator is about to delete these leftovers, so that they are no loss.
+func announceDeletion(data string, leftovers []Leftover) error {
+	c := loadChoices(data)
+	l, _ := loadLedger(data)
+	c.Deleted = slices.DeleteFunc(c.Deleted, func(name string) bool { return l.Backups[name] == nil })
+	for _, leftover := range leftovers {
+		c.Deleted = append(c.Deleted, strings.Replace(leftover.Name, PreRollbackSuffix, ".backup", 1))
+	}
+	return saveJSON(data, choicesFile, c)
+}
+
+func (l *ledger) dropAcknowledged(data string) {
+	if len(l.Losses) > 0 {
+		acknowledged := loadChoices(data).Acknowledged
+		l.dropLosses(func(loss Loss) bool { return slices.Contains(acknowledged, loss.id()) })
+	}
+}
+
+func (l *ledger) dropLosses(isChosen func(Loss) bool) {
+	before := len(l.Losses)
+	l.Losses = slices.DeleteFunc(l.Losses, isChosen)
+	l.isEdited = l.isEdited || len(l.Losses) < before
+}
+
+func (s *scheduler) addLoss(name, why string) {
+	loss := Loss{s.folder.Path(name), why, s.now().UTC()}
+	s.log.Warn("a backup was lost or damaged", "file", loss.Path, "why", why)
+	s.ledger.Losses = append(s.ledger.Losses, loss)
+	s.ledger.isEdited = true
+}
+
+// describeLosses returns the status problem for the losses, or "" if there are none.
+func (s *scheduler) describeLosses() string {
+	losses := s.ledger.Losses
+	if len(losses) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s: %v%s. Find the cause, such as a lifecycle rule, a clean-up job or the wrong disk, and then run "+
+		"on that server:  %s", health.BackupsLost, losses[0], textformat.AndMore(len(losses)-1),
+		s.data.Command("parleyd backup list --acknowledge"))
+}
+
+// findLostBackups compares the ledger with a new listing of the location.
+func (s *scheduler) findLostBackups() {
+	l := s.ledger
+	listed := map[string]*backupFile{}
+	for _, b := range s.folder.files {
+		listed[b.name] = b
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.Backups)) {
+		e := l.Backups[name]
+		before := *e
+		b := listed[name]
+		isOwn := strings.HasPrefix(name, s.folder.prefix)
+		switch {
+		case b == nil && e.IsWatched && isOwn && !s.isAccountedFor(name):
+			s.recordDamage(name, "it no longer exists")
+		case b == nil || b.readAt.IsZero() || !isOwn:
+		case b.readErr != nil:
+			s.recordDamage(name, b.readErr.Error())
+		case e.Damage != "":
+			e.Damage = ""
+			l.dropLosses(func(loss Loss) bool { return loss.Path == s.folder.Path(name) })
+		}
+		e.IsWatched = b != nil && isOwn
+		l.isEdited = l.isEdited || *e != before
+		if b == nil && l.remaining(name) <= 0 {
+			delete(l.Backups, name)
+			l.isEdited = true
+		}
+	}
+	// A directory is listed every second, which is too often to save.
+	if now := s.now(); now.Sub(l.CheckedAt).Abs() >= bucketScanInterval || l.isEdited {
+		l.CheckedAt = now.UTC()
+		l.isEdited = true
+	}
+}
+
+func (s *scheduler) recordDamage(name, why string) {
+	e := s.ledger.Backups[name]
+	if e.Damage == "" && !slices.Contains(loadChoices(s.data.Path).Deleted, name) {
+		e.Damage = why
+		s.addLoss(name, why)
+	}
+}
+
+// isAccountedFor reports whether the server itself may have renamed or pruned a backup that is gone. The ledger doesn't
+// show that after a crash or a rollback.
+func (s *scheduler) isAccountedFor(name string) bool {
+	if slices.Contains(s.folder.inherited, strings.TrimSuffix(name, ".backup")+PreRollbackSuffix) {
+		return true
+	}
+	newer := 0
+	for _, b := range s.folder.files {
+		if b.prefix == s.folder.prefix && b.name > name && b.readErr == nil && !s.plan.isExtra(b.name) {
+			newer++
+		}
+	}
+	return newer >= s.plan.Keep && s.ledger.remaining(name) <= 0
+}
+
+// findLostAttachments must be called after a check of these backups' attachments. What a backup has lacked from the start
+// is no loss. isCorrupt is true if the check has found a copy to be corrupt for the first time.
+func (s *scheduler) findLostAttachments(backups []*backupFile, isCorrupt bool) {
+	var worst backupfiles.MissingSummary
+	for _, b := range backups {
+		if !b.isIntact(s.now()) {
+			continue
+		}
+		isWorse := s.ledger.setMissingFiles(b.name, b.missingFiles.Files-b.missingFiles.Unverified)
+		if (isWorse || isCorrupt) && b.missingFiles.Files > worst.Files {
+			worst = b.missingFiles
+		}
+	}
+	if worst.Files > 0 {
+		s.addLoss(backupfiles.FolderName, worst.Example+textformat.AndMore(int(worst.Files)-1))
+	}
+}
+
+// setMissingFiles records how many attachments a backup lacks, and reports whether that is more than at the last check.
+func (l *ledger) setMissingFiles(name string, count int64) (isWorse bool) {
+	e := l.Backups[name]
+	if e == nil || (e.MissingFiles != nil && *e.MissingFiles == count) {
+		return false
+	}
+	isWorse = e.MissingFiles != nil && count > *e.MissingFiles
+	e.MissingFiles = &count
+	l.isEdited = true
+	return isWorse
+}
+
+// findLostSegments records new damage to the objects of continuous backup that any full backup needs.
+func (s *scheduler) findLostSegments() {
+	if !s.segments.isSurveyed {
+		return
+	}
+	l := s.ledger
+	reported := map[bool][]uint64{true: l.DamagedSegments, false: l.DamagedAttachments} // by IsSegment
+	current := map[bool][]uint64{}
+	oldest := s.oldestIndex()
+	var found []backuplog.DamagedObject
+	for _, d := range s.segments.checker.DamagedObjects(0) {
+		_, isReported := slices.BinarySearch(reported[d.IsSegment], d.Index)
+		isNew := !isReported && d.Index > oldest && !d.WasNeverCopied
+		if isNew {
+			found = append(found, d)
+		}
+		if isNew || isReported {
+			current[d.IsSegment] = append(current[d.IsSegment], d.Index)
+		}
+	}
+	if len(found) > 0 {
+		s.addLoss(found[0].Path, "it "+found[0].Why+textformat.AndMore(len(found)-1))
+	}
+	l.isEdited = l.isEdited || len(current[true]) != len(l.DamagedSegments) || len(current[false]) != len(l.DamagedAttachments)
+	l.DamagedSegments = current[true]
+	l.DamagedAttachments = current[false]
+}
