@@ -19,6 +19,13 @@ func TestBackupClaimsHold(t *testing.T) {
 	report(t, runVirtual(t, 1, storm.BackupDamagePlan(1, rounds)), true)
 }
 
+// Every point that backup list offers survives the changes of settings, or its loss is reported.
+func TestBackupOffersHold(t *testing.T) {
+	tier.Slow(t)
+	const rounds = "administrator|shorter-schedule|no-key|delete-earlier-full-backup|flip-earlier-segment|delete-everything-wait"
+	report(t, runVirtual(t, 2, storm.BackupDamagePlan(2, rounds)), true)
+}
+
 // A cluster is restored from an encrypted, scheduled backup in a bucket. None of storm.FixedSeeds does that.
 func TestRestoreFromBucket(t *testing.T) {
 	tier.Slow(t)

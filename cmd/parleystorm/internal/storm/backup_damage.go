@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -22,7 +21,7 @@ import (
 
 // Some seeds also run a single server whose backup location is damaged and fails, and which crashes in a loop. The full
 // backups are daily, so that only the server's own checks can repair anything. The rounds only cause trouble, and
-// backup_oracle.go judges the result.
+// backup_oracle.go and backup_offers.go judge the result.
 
 // backupDamage selects those runs in -faults.
 const backupDamage = "backup-damage"
@@ -30,6 +29,9 @@ const backupDamage = "backup-damage"
 const (
 	// noticedWithin is the interval that docs/reference/backup-storage.md states for recent objects, and time for the check.
 	noticedWithin = time.Hour + 2*time.Minute
+	// These are the same for a bucket that was emptied, and for an earlier full backup.
+	emptiedNoticedWithin = 2 * time.Minute
+	earlierNoticedWithin = 11 * time.Minute
 	// repairedWithin allows for the longest pause between two attempts at a backup.
 	repairedWithin  = 15 * time.Minute
 	drawnRounds     = 6
@@ -45,6 +47,7 @@ type backupRun struct {
 	location damageableLocation
 	s3       *damageableBucket // nil if the location is a directory
 
+	offerState
 	restores, suspensions int
 }
 
@@ -63,6 +66,9 @@ var backupRounds = []backupRound{
 	{"restore-by-name", false, (*backupRun).restoreByName},
 	{"restore-before-suspension", false, (*backupRun).restoreBeforeSuspension},
 	{"slow-completion", true, (*backupRun).slowCompletion},
+	{"administrator", false, (*backupRun).tryAsAdministrator},
+	{"shorter-schedule", false, (*backupRun).shortenSchedule},
+	{"no-key", true, (*backupRun).removeKey},
 }
 
 // hasBackupDamage chooses one seed in ten, or every seed if -faults names backupDamage.
@@ -116,12 +122,13 @@ func (b *backupRun) run(inBucket bool, rounds []backupRound) error {
 		// The first attachment precedes the setup, so that only the full backups have it.
 		if b.x, err = b.startCorrespondence(b.server); err != nil {
 			return err
-		} else if err := b.setUpBackups(); err != nil {
+		} else if err := inOrder(b.setUpBackups, func() error { return b.withAdministrator(func(*outsider) {}) }); err != nil {
 			return err
 		}
 		for _, r := range rounds {
 			b.logStep("%s", r.name)
-			if err := inOrder(b.prepareRound, func() error { return r.play(b) }, b.awaitHealthy, b.checkStatus); err != nil {
+			play := func() error { return r.play(b) }
+			if err := inOrder(b.prepareRound, b.checkOffers, play, b.checkOffers, b.checkStatus); err != nil {
 				return err
 			}
 		}
@@ -147,14 +154,6 @@ func (b *backupRun) startServer(inBucket bool) error {
 	return nil
 }
 
-// setUpBackups follows docs/operating/backups.md.
-func (b *backupRun) setUpBackups() error {
-	key, err := b.operate(b.server, "", "backup", "setup", b.location.path())
-	file := filepath.Join(b.dir, "backup.key")
-	b.identityFlags = []string{"--identity=" + file}
-	return errors.Join(err, os.WriteFile(file, []byte(key), 0o600))
-}
-
 // prepareRound ensures that the latest point needs every kind of object: a full backup, its attachments, and several
 // segments and attachments that follow it.
 func (b *backupRun) prepareRound() error {
@@ -169,13 +168,13 @@ func (b *backupRun) prepareRound() error {
 	return b.checkClaim(claimAll(fmt.Sprintf("the location is healthy and the last message is %v old", shippedWithin)))
 }
 
-// awaitHealthy waits until status makes a claim.
+// awaitHealthy waits until status makes a claim. The operator does nothing but acknowledge losses.
 func (b *backupRun) awaitHealthy() error {
 	for began := time.Now(); b.claimOfStatus() == nil; {
 		if time.Since(began) > repairedWithin {
 			return checkError{backupRecovers, fmt.Errorf("status still fails after %v: %w", repairedWithin, b.statusOn(b.server))}
 		}
-		if err := b.pause(statusPollEvery); err != nil {
+		if err := inOrder(b.attendToLoss, func() error { return b.pause(statusPollEvery) }); err != nil {
 			return err
 		}
 	}
@@ -191,6 +190,10 @@ func damageRounds() (rounds []backupRound) {
 					func(b *backupRun) error { return b.damage(how, what, next) }})
 			}
 		}
+		for _, what := range []string{"full-backup", "segment"} {
+			rounds = append(rounds, backupRound{how + "-earlier-" + what, how == "archive",
+				func(b *backupRun) error { return b.damageEarlier(how, what) }})
+		}
 	}
 	return rounds
 }
@@ -199,7 +202,8 @@ func damageRounds() (rounds []backupRound) {
 func (b *backupRun) damage(how, what, next string) error {
 	names, err := b.targets(what)
 	for _, name := range names {
-		err = errors.Join(err, b.damageObject(how, name))
+		// Only the recent segments are reread more often than daily, which would take too long to wait for.
+		err = errors.Join(err, b.damageObject(how, name, strings.HasSuffix(what, "segment")))
 	}
 	if err != nil || len(names) == 0 {
 		return notRunError{fmt.Errorf("damage %q: %w", names, err)}
@@ -208,8 +212,12 @@ func (b *backupRun) damage(how, what, next string) error {
 		b.s3.change(func(f *bucketFailures) { f.backupTime = 2 * statusPollEvery })
 		defer b.s3.change(func(f *bucketFailures) { f.backupTime = 0 })
 	}
+	b.noteDamage(noticedWithin)
 	began := time.Now()
 	deadline := began.Add(noticedWithin)
+	if how == "delete" && what == "everything" {
+		deadline = began.Add(emptiedNoticedWithin)
+	}
 	if next != "wait" {
 		args := map[string][]string{"now": {"backup", "now"}, "verify": b.withKeys("backup", "verify", "--at", "latest")}[next]
 		_, failure := b.parleydAt(b.server, "", append(args, "--data", b.server.dir)...)
@@ -219,21 +227,44 @@ func (b *backupRun) damage(how, what, next string) error {
 		}
 		deadline = time.Now().Add(time.Minute) // a failed command updates the verdict
 	}
-	return b.awaitRepair(began, deadline)
+	return b.awaitRepair(began, deadline, next == "wait")
+}
+
+// damageEarlier damages an object after a new full backup has made it unnecessary for the latest point. A server lists
+// the earlier segments in a bucket only every six hours, or after a full backup, so the operator takes another one.
+func (b *backupRun) damageEarlier(how, what string) error {
+	names, err := b.targets(what)
+	if err != nil || len(names) == 0 {
+		return notRunError{fmt.Errorf("damage %q: %w", names, err)}
+	}
+	backUp := b.command(b.server, "backup", "now")
+	if err := inOrder(backUp, b.checkOffers); err != nil {
+		return err
+	} else if err := b.damageObject(how, names[0], false); err != nil {
+		return notRunError{err}
+	}
+	b.noteDamage(earlierNoticedWithin)
+	if what == "segment" && b.s3 != nil {
+		return backUp()
+	}
+	return nil
 }
 
 // awaitRepair logs how long the server takes to report and to repair damage. It restores only when something has changed.
-func (b *backupRun) awaitRepair(began, deadline time.Time) error {
+// If isUnattended is set, nobody has seen the damage, so a failing status must outlast the repair.
+func (b *backupRun) awaitRepair(began, deadline time.Time, isUnattended bool) error {
+	acknowledged := b.acknowledged
 	var seen []string
 	reported := "no failing status was seen"
 	for first := true; ; first = false {
 		isDue := !time.Now().Before(deadline)
-		status, _ := b.statusOf(b.server) // claimOfStatus fails too
-		if problem := status.GetBackups().GetError(); problem != "" {
+		if problem := b.backupProblem(); problem != "" {
 			b.logStep("  status reports: %s", problem)
 			reported = fmt.Sprint("status failed after ", time.Since(began).Round(time.Second))
 			if err := b.awaitHealthy(); err != nil {
 				return err
+			} else if isUnattended && b.acknowledged == acknowledged {
+				return checkError{lossIsTold, errors.New("status exits with 0 after the repair, although nobody has seen the damage")}
 			}
 			isDue = true
 		}
@@ -285,7 +316,7 @@ func (b *backupRun) targets(what string) ([]string, error) {
 
 var sharedAttachmentName = regexp.MustCompile(`^parley-files/.*\d+-[0-9a-f]{32,}`)
 
-func (b *backupRun) damageObject(how, name string) error {
+func (b *backupRun) damageObject(how, name string, isSilent bool) error {
 	switch how {
 	case "delete":
 		return b.location.remove(name)
@@ -293,7 +324,7 @@ func (b *backupRun) damageObject(how, name string) error {
 		b.s3.archive(name)
 		return nil
 	}
-	return b.location.edit(name, func(content []byte) []byte {
+	return b.location.edit(name, isSilent, func(content []byte) []byte {
 		if len(content) == 0 {
 			return content
 		}

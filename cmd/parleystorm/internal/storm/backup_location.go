@@ -28,13 +28,12 @@ import (
 type damageableLocation interface {
 	path() string // as an operator passes it
 	names() ([]string, error)
-	// edit replaces an object's contents.
-	edit(name string, change func([]byte) []byte) error
+	// edit replaces an object's contents. If isSilent is set, it avoids changing a listing where that is possible.
+	edit(name string, isSilent bool, change func([]byte) []byte) error
 	remove(name string) error
 }
 
-// damageableDirectory keeps the modification time of a segment that it edits, as a decaying disk would. Other files are
-// reread only daily, which would take too long to wait for.
+// damageableDirectory can keep the modification time of a file that it edits, as a decaying disk would.
 type damageableDirectory string
 
 func (d damageableDirectory) path() string { return string(d) }
@@ -49,14 +48,14 @@ func (d damageableDirectory) names() (names []string, err error) {
 	return names, err
 }
 
-func (d damageableDirectory) edit(name string, change func([]byte) []byte) error {
+func (d damageableDirectory) edit(name string, isSilent bool, change func([]byte) []byte) error {
 	path := filepath.Join(d.path(), name)
 	info, statErr := os.Stat(path)
 	content, readErr := bounded.ReadFile(path, bounded.Journal)
 	if err := errors.Join(statErr, readErr); err != nil {
 		return err
 	}
-	if err := os.WriteFile(path, change(content), 0o600); err != nil || !strings.HasSuffix(name, ".segment") {
+	if err := os.WriteFile(path, change(content), 0o600); err != nil || !isSilent {
 		return err
 	}
 	return os.Chtimes(path, time.Time{}, info.ModTime())
@@ -68,6 +67,8 @@ func (d damageableDirectory) remove(name string) error {
 
 // auditorKey is the access key of the test's own restores, which don't suffer from the server's outages.
 const auditorKey = "auditor"
+
+const auditorCredentials = "AWS_ACCESS_KEY_ID=" + auditorKey + "\nAWS_SECRET_ACCESS_KEY=not-checked\n"
 
 // damageableBucket adds storage classes and failures to the fake S3 service.
 type damageableBucket struct {
@@ -104,7 +105,7 @@ func (b *damageableBucket) names() (names []string, err error) {
 	return names, nil
 }
 
-func (b *damageableBucket) edit(name string, change func([]byte) []byte) error {
+func (b *damageableBucket) edit(name string, _ bool, change func([]byte) []byte) error {
 	object, err := b.s3.GetObject(backupsBucket, bucketPrefix+name, nil)
 	if err != nil {
 		return err

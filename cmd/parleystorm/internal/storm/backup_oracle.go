@@ -114,10 +114,9 @@ func (b *backupRun) restore(args ...string) (*snapshot, error) {
 	}
 	defer os.RemoveAll(scratch)
 	data := filepath.Join(scratch, "data")
-	const credentials = "AWS_ACCESS_KEY_ID=" + auditorKey + "\nAWS_SECRET_ACCESS_KEY=not-checked\n"
 	identity, err := age.GenerateX25519Identity()
 	if err := errors.Join(err, os.Mkdir(data, 0o700),
-		os.WriteFile(filepath.Join(data, "bucket-credentials"), []byte(credentials), 0o600)); err != nil {
+		os.WriteFile(filepath.Join(data, "bucket-credentials"), []byte(auditorCredentials), 0o600)); err != nil {
 		return nil, notRunError{err}
 	}
 	if _, err := b.runElsewhere(b.withKeys(slices.Concat([]string{"backup", "restore"}, args,

@@ -34,13 +34,15 @@ type backupPlan struct{ inBucket, encrypted, continuous bool }
 
 // backupFlags returns the flags of serve for the plan's schedule. All servers share one location.
 func (c *machines) backupFlags() []string {
-	switch b := c.plan.backups; {
-	case b == nil:
+	if c.plan.backups == nil {
 		return nil
-	case b.inBucket:
-		return []string{"--backups", bucketURL(backupsBucket)}
 	}
-	return []string{"--backups", filepath.Join(c.dir, "scheduled")}
+	location := filepath.Join(c.dir, "scheduled")
+	if c.plan.backups.inBucket {
+		location = bucketURL(backupsBucket) + "&unencrypted=yes" // a key can only be set once the cluster runs
+	}
+	// With the settings alone, a server's first backup would have the default period, and outlast the run.
+	return []string{"--backups", location, "--backup-every", backupEvery.String(), "--backup-keep", fmt.Sprint(backupsKept)}
 }
 
 // runSelf is a server's host.Host.RunSelf. The child shares the server's sockets, so it dies with the server.
@@ -142,12 +144,24 @@ func (c *machines) awaitBackup(v *server, after time.Time) (own []listedBackup, 
 		}
 		owner := list.Backups[i].owner()
 		own = slices.DeleteFunc(list.Backups, func(b listedBackup) bool { return b.owner() != owner })
-		if len(own) > backupsKept {
-			return fmt.Errorf("it keeps %d, and backup-keep is %d", len(own), backupsKept)
+		if overdue := overdueBackups(own); len(overdue) > 0 {
+			return fmt.Errorf("it keeps %v, whose period has passed, and backup-keep is %d", overdue, backupsKept)
 		}
 		return nil
 	})
 	return own, err
+}
+
+// overdueBackups returns those of a server's backups, which are sorted newest first, that it should have pruned.
+func overdueBackups(own []listedBackup) (overdue []listedBackup) {
+	var age time.Duration // without the time during which the server took no backups
+	for i := 1; i < len(own); i++ {
+		age += min(own[i-1].Taken.Sub(own[i].Taken), backupEvery)
+		if i >= backupsKept && age >= backupsKept*backupEvery {
+			overdue = append(overdue, own[i])
+		}
+	}
+	return overdue
 }
 
 var goodBackup = regexp.MustCompile(`(?m)\.backup +good`)
