@@ -28,7 +28,7 @@ type ledger struct {
 	// The backups up to UpgradedAfter predate the ledger, and have the period that applied when it was created.
 	UpgradedAfter time.Time     `json:"upgraded_after,omitzero"`
 	UpgradePeriod time.Duration `json:"upgrade_period_ns,omitzero"`
-	// UnencryptedBucket is the bucket that was receiving unencrypted backups when the ledger was created.
+	// UnencryptedBucket is the bucket that was meant to receive unencrypted backups when the ledger was created.
 	UnencryptedBucket string `json:"unencrypted_bucket,omitzero"`
 
 	Location  string    `json:"location"` // Plan.Dir, to which the following fields refer
@@ -69,10 +69,11 @@ func loadLedger(data string) (l *ledger, exists bool) {
 	return l, true
 }
 
-// openLedger loads or creates the ledger for a plan that has not been saved yet.
+// openLedger loads or creates the ledger for a plan that has not been saved yet. A saved plan without a ledger is
+// therefore from an earlier version.
 func openLedger(data DataDir, plan Plan) *ledger {
 	l, exists := loadLedger(data.Path)
-	if before, err := LoadPlan(data, nil); !exists && err == nil && before.last != "" {
+	if before, err := LoadPlan(data, nil); !exists && err == nil && before.Dir != "" {
 		l.UpgradedAfter = before.LastTaken()
 		l.UpgradePeriod = before.retention()
 		if before.needsKey() {

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -138,5 +139,23 @@ func TestUnencryptedBucketNeedsAChoice(t *testing.T) {
 	n.shows(time.Hour, "", "not encrypted")
 	if n.plan.last != latest || n.plan.isLastAdopted {
 		t.Error("the opt-out counts as a change of location")
+	}
+}
+
+// Only a bucket that an earlier version has remembered may be used without a key, even if no backup was recorded yet.
+func TestNewServerInheritsNoUnencryptedBucket(t *testing.T) {
+	t.Parallel()
+	for _, isUpgrade := range []bool{false, true} {
+		data := DataDir{Path: t.TempDir()}
+		plan, err := LoadPlan(data, remembered.Settings{"backups": "https://s3.invalid/chat"})
+		if isUpgrade {
+			err = errors.Join(err, plan.Save(data.Path))
+		}
+		if err := errors.Join(err, plan.SaveInitial(data)); err != nil {
+			t.Fatal(err)
+		}
+		if got := openLedger(data, plan).UnencryptedBucket; (got != "") != isUpgrade {
+			t.Errorf("upgrade %t: the server may use %q without a key", isUpgrade, got)
+		}
 	}
 }

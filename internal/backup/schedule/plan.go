@@ -151,6 +151,14 @@ func (p Plan) Save(data string) error {
 	})
 }
 
+// SaveInitial is Save for a command that prepares a server's first start.
+func (p Plan) SaveInitial(data DataDir) error {
+	if err := openLedger(data, p).save(data.Path); err != nil {
+		return err
+	}
+	return p.Save(data.Path)
+}
+
 // origin explains where the plan comes from and how to change it.
 func (p Plan) origin() string {
 	switch {

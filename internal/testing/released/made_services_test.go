@@ -53,6 +53,8 @@ func TestReleasedBuckets(t *testing.T) {
 		contains(t, ada.parley(download...), "before the upgrade")
 		s3.receiveFile(ada, "after the upgrade")
 		contains(t, s.operate(today, "backup", "schedule"), s3.url+"/backups")
+		s.operate(today, "backup", "now") // without a key, as before
+		contains(t, proctest.Run(t, today.command(t, "parleyd", "status", "--data", s.Dirs[0])).Stderr, "unencrypted=yes")
 	})
 }
 

@@ -94,7 +94,7 @@ func (s *ScheduleFlags) Remember(data string) error {
 	if err != nil {
 		return err
 	}
-	return cli.ExplainDataError(data, plan.Save(data))
+	return cli.ExplainDataError(data, plan.SaveInitial(DataDir(data)))
 }
 
 func newBackupSchedule(io cli.Stdio) *cobra.Command {
