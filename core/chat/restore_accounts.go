@@ -105,12 +105,13 @@ func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
 func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
 	f := b.factors()
 	isNew := f.app.id > c.shared || slices.ContainsFunc(f.passkeys, func(k *storedPasskey) bool { return k.id > c.shared })
+	usesSSO := c.later.isLinked(b) || c.backup.State.isLinked(c.backup.State.byUID(a.uid))
 	switch {
 	case b.hasFactors() && !a.hasFactors() && (isNew || !c.hasDiverged):
 		return "2FA was added"
 	case c.losesMandatorySSO(a, b):
 		return "the account must use SSO"
-	case b.hash == noPassword && c.hasNewCredential(a, b):
+	case usesSSO, b.hash == noPassword && c.hasNewCredential(a, b):
 		return "the password was removed or replaced by SSO"
 	}
 	return ""
@@ -121,8 +122,9 @@ func (c *historyComparison) comparePassword(a, b *account) {
 	remove := RestrictRestore{Op: restrictPassword, Account: a.uid}
 	before, isLinked := findRow(c.restored.links, rowKey{uint64(a.uid)})
 	after, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
+	isReplaced := b.version > c.shared && (after.subject != before.subject || after.issuer != before.issuer)
 	switch why := c.whyPasswordIsTooWeak(a, b); {
-	case isLinked && b.version > c.shared && after.subject != before.subject:
+	case isLinked && isReplaced:
 		c.note(revokedAccess(a.name+": unlinked from SSO", reset), remove)
 	case isLinked && after.subject == before.subject && !c.hasDiverged:
 		c.compareLink(before, after)
@@ -164,7 +166,8 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 	}
 	claim, isClaimable := findRow(c.restored.addresses, rowKey{uint64(a.uid)})
 	kept, _ := findRow(c.later.addresses, rowKey{uint64(a.uid)})
-	hasClaimed := after.FromSSO && fold(after.Address) == claim.address
+	link, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
+	hasClaimed := after.FromSSO && fold(after.Address) == claim.address && link.issuer == c.restored.provider.Issuer
 	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
 	if isClaimable && !isKept && !mayBeNewer {
 		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",

@@ -26,10 +26,8 @@ func (c *historyComparison) compareRoom(r, after *room) {
 	if after.options[OwnersOnly] && !r.options[OwnersOnly] {
 		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only", r.name, "off"))
 	}
-	// Other rooms are archived when their members leave, which compareMembers repeats.
-	isAbandoned := after.private && len(after.members) == 0 && !after.isDeleted()
-	wasChosen := !r.isGroup() && r.key != WarningRoom && !isAbandoned
-	if last, _ := accessTo(c.later, after, 0); last.isArchived && wasChosen && !r.archived {
+	canBeReopened := !r.isGroup() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
+	if last, _ := accessTo(c.later, after, 0); last.isArchived && canBeReopened && !r.archived {
 		restrict(restrictToArchive, "archived", byOwner("parley room unarchive", r.name))
 	}
 }

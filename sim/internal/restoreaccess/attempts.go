@@ -1,6 +1,7 @@
 package restoreaccess
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -256,13 +257,16 @@ func (l *attemptList) roomRights(id chat.ConversationID, p *person) {
 	uid := l.live.uid(p.name)
 	subject := fmt.Sprint(p.name, " in room ", id)
 	isDeleted := l.deletionOf(id) != nil
+	if isDeleted && l.deletionOf(id).state.IsGuest(uid) && !l.live.state.IsGuest(uid) { // promoted after the deletion
+		return
+	}
 	// A guest may have been added to a public room that needed no membership in the backup.
 	defer l.excuse(len(l.list), l.live.state.IsGuest(uid) && (isDeleted || !l.backup.reads(uid, id).Member))
 	for _, seq := range []uint64{1, l.backup.reads(uid, id).Last} {
 		l.add("read a room's history", fmt.Sprint(subject, ", message ", seq), func(c *cluster) bool {
 			sum := c.reads(uid, id)
 			return sum.ID != 0 && sum.First <= seq
-		})
+		}).mayFail = !l.backup.reads(uid, id).SharedHistory && cmp.Or(l.deletionOf(id), l.live).reads(uid, id).SharedHistory
 	}
 	l.add("read a room's new messages", subject, func(c *cluster) bool { return c.reads(uid, id).ID != 0 })
 	l.add("own a room", subject, func(c *cluster) bool { return c.reads(uid, id).Owner })

@@ -58,3 +58,21 @@ func TestIntersection(t *testing.T) {
 		}
 	}
 }
+
+// Seeds that reach what hardly any other does pass, too.
+func TestRareRuns(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{
+		79,   // a device has just authenticated with a password when mandatory SSO is lost
+		1133, // a webhook is resumed after its holder was deleted
+		3062, // the only members of a room with a webhook are deleted
+		3664, // an account is linked again, to the same subject at another issuer
+		3767, // a former issuer comes back, so that an account with a reset link uses SSO
+		4198, // an imported account is claimed with its address at another issuer
+		5104, // an account with a reset link uses SSO in the backup, and the restore turns SSO off
+	} {
+		for _, f := range Run(seed).Findings {
+			t.Errorf("seed %d: %v", seed, f)
+		}
+	}
+}
