@@ -38,6 +38,9 @@ type Options struct {
 	// Confirm, if set, is called with any warnings before the cluster is changed. An error aborts the import.
 	Confirm          func(Question) error
 	WithDeletedRooms bool // reimport rooms that were deleted in Parley
+	// MakesPrivate, if set, decides about each public room whose channel is missing from the export, before the cluster
+	// is changed. An error aborts the import.
+	MakesPrivate func(room string) (bool, error)
 }
 
 // Question is a warning that the operator confirms before the import begins.
@@ -57,10 +60,11 @@ type importRun struct {
 	cluster Cluster // nil in a dry run for a new cluster
 	mode    mode
 
-	storeMayLag         bool              // the server's store may be behind the site; see awaitStore
-	updateID, stepCount uint64            // see chat.LateImport
-	downloadFailures    map[uint64]string // reasons for failed downloads, by importFile.key
-	changeErr           error             // first error from applyChange or saveNoteIfOK
+	storeMayLag         bool                  // the server's store may be behind the site; see awaitStore
+	updateID, stepCount uint64                // see chat.LateImport
+	downloadFailures    map[uint64]string     // reasons for failed downloads, by importFile.key
+	toMakePrivate       []chat.ConversationID // see decideAbsentChannels
+	changeErr           error                 // first error from applyChange or saveNoteIfOK
 }
 
 type mode uint8
@@ -75,8 +79,8 @@ const (
 // result back. It can be interrupted at any point, and the next call resumes from there.
 func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &importRun{Options: o, ctx: ctx, cluster: to, mode: importing}
-	return r.runSteps(x, r.checkDownloadToken, r.reportUnknownReaders, r.confirmWarnings, r.recordImport, r.createAccounts,
-		r.syncAccess, r.importMessagesWithRetry, r.addLateMembers, r.finishAll, r.enableAutoJoin,
+	return r.runSteps(x, r.checkDownloadToken, r.reportUnknownReaders, r.confirmWarnings, r.decideAbsentChannels,
+		r.recordImport, r.createAccounts, r.syncAccess, r.importMessagesWithRetry, r.addLateMembers, r.finishAll, r.enableAutoJoin,
 		r.importUserGroups, r.importEmoji, r.verifyImport)
 }
 
@@ -84,8 +88,8 @@ func (x *Export) Import(ctx context.Context, to Cluster, o Options) (*Report, er
 // succeeds.
 func (x *Export) DryRun(ctx context.Context, to Cluster, o Options) (*Report, error) {
 	r := &importRun{Options: o, ctx: ctx, cluster: to, mode: planning}
-	return r.runSteps(x, r.checkDownloadToken, r.reportUnknownReaders, r.confirmWarnings, r.createAccounts, r.syncAccess,
-		r.importMessagesWithRetry, r.addLateMembers, r.enableAutoJoin,
+	return r.runSteps(x, r.checkDownloadToken, r.reportUnknownReaders, r.confirmWarnings, r.decideAbsentChannels,
+		r.createAccounts, r.syncAccess, r.importMessagesWithRetry, r.addLateMembers, r.enableAutoJoin,
 		r.importUserGroups, r.importEmoji)
 }
 

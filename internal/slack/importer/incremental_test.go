@@ -174,7 +174,7 @@ func TestOlderExportInvitesNobodyAfterAKill(t *testing.T) {
 	}
 }
 
-// An export of public channels lacks one that has become private. The report says that its room is still public.
+// An export of public channels lacks one that has become private. The operator decides about its room.
 func TestAbsentChannelIsNamed(t *testing.T) {
 	later := team(record(2, "U1", "b"))
 	trial := team(record(1, "U1", "a")).with("channels.json", `{"id":"C1","name":"ops","members":["U1"]}`,
@@ -183,6 +183,15 @@ func TestAbsentChannelIsNamed(t *testing.T) {
 		report := c.imports(later, asAda).shown()
 		wantAll(t, report, "#pay is not in this export, and stays public")
 		wantNone(t, report, "#ops is not in this export")
+
+		before := c.index
+		_, err := c.try(later, Options{MakesPrivate: func(room string) (bool, error) { return false, errors.New(room) }})
+		if fmt.Sprint(err) != "#pay" || c.index != before {
+			t.Errorf("an unanswered question: got %v and %d entries, want #pay and none", err, c.index-before)
+		}
+		private := Options{MakesPrivate: func(string) (bool, error) { return true, nil }}
+		wantAll(t, c.imports(later, private).shown(), "#pay is not in this export, and becomes private")
+		wantNone(t, c.imports(later, private).shown(), "is not in this export")
 	})
 }
 

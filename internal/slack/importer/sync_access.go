@@ -63,15 +63,15 @@ func (r *importRun) syncAccess() error {
 			r.syncRoom(t)
 		}
 	}
-	r.reportAbsentChannels()
+	r.syncAbsentChannels()
 	r.names = r.mentionNames()
 	r.saveNoteIfOK(r.workspaceKey(), workspaceNote{r.latestTime, max(r.latestTime, 1), r.workspaceState.Unnoted})
 	return r.changeErr
 }
 
-// reportAbsentChannels reports imported public rooms whose channels are missing from this export. Most exports contain
+// absentChannels returns the imported public rooms whose channels are missing from this export. Most exports contain
 // only public channels, so absence is the only sign that a channel has become private.
-func (r *importRun) reportAbsentChannels() {
+func (r *importRun) absentChannels() (absent []chat.ImportedConversation) {
 	listed := map[string]bool{}
 	for _, c := range r.conversations {
 		listed[r.people.sourceKey(c.id)] = true
@@ -80,6 +80,38 @@ func (r *importRun) reportAbsentChannels() {
 		channel, _, _ := strings.Cut(c.Source, "+")
 		isListed := listed[c.Source] || listed[channel]
 		if c.Done && c.Public && strings.HasPrefix(c.Source, r.people.sourceKey("")) && !isListed {
+			absent = append(absent, c)
+		}
+	}
+	return absent
+}
+
+// decideAbsentChannels asks which of the absent channels' rooms become private.
+func (r *importRun) decideAbsentChannels() error {
+	if r.isOlderExport || r.MakesPrivate == nil {
+		return nil
+	}
+	for _, c := range r.absentChannels() {
+		if strings.EqualFold(c.Name, chat.General) { // it is always public
+			continue
+		}
+		isPrivate, err := r.MakesPrivate(c.Name)
+		if err != nil {
+			return err
+		}
+		if isPrivate {
+			r.toMakePrivate = append(r.toMakePrivate, c.ID)
+		}
+	}
+	return nil
+}
+
+func (r *importRun) syncAbsentChannels() {
+	for _, c := range r.absentChannels() {
+		if slices.Contains(r.toMakePrivate, c.ID) {
+			r.applyChange(chat.AdjustImport{Op: chat.AdjustMakePrivate, Room: c.ID},
+				"%s is not in this export, and becomes private", c.Name)
+		} else {
 			r.report.addAdaptation("access",
 				"%s is not in this export, and stays public. In Slack it may be private or deleted by now", c.Name)
 		}

@@ -31,6 +31,7 @@ import (
 )
 
 type importFlags struct {
+	absent                            string
 	io                                cli.Stdio
 	data, match, scratch              string
 	dryRun, json, download, noInvites bool
@@ -90,6 +91,8 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 	}
 	cli.DataFlag(from.PersistentFlags(), &f.data, cli.RunningServer)
 	flags := slack.Flags()
+	flags.StringVar(&f.absent, "absent-channels", "",
+		"`WHAT` rooms become if their channels are missing from a later export: private or public")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "show what would be imported without making changes")
 	cli.JSONFlag(flags, &f.json)
 	flags.StringVar(&f.match, "match", "",
@@ -158,6 +161,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		}
 		return confirm(ctx, f.io, q.Text, f.yes)
 	}
+	options.MakesPrivate = func(room string) (bool, error) { return f.makesPrivate(ctx, room) }
 	archive, done, err := f.openExport(ctx, path)
 	if err != nil {
 		return err
@@ -248,7 +252,30 @@ func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error 
 	return err
 }
 
+// makesPrivate decides about a public room whose channel is missing from a later export.
+func (f *importFlags) makesPrivate(ctx context.Context, room string) (bool, error) {
+	if f.absent != "" || f.dryRun {
+		return f.absent == "private", nil
+	}
+	problem := "the channel of the public room " + room + " is not in this export, so it may be private in Slack by now"
+	if _, terminal := cli.TerminalOf(f.io); !terminal {
+		return false, cli.Fail(cli.ExitUsage, errors.New(problem+"; nothing was changed"),
+			"add --absent-channels private to make such rooms private, or --absent-channels public to leave them")
+	}
+	fmt.Fprintln(f.io.Err, "warning:", problem)
+	for {
+		answer, err := cli.PromptLine(ctx, f.io, "Type private or public. Making the room private cannot be undone: ", false)
+		answer = strings.ToLower(strings.TrimSpace(answer))
+		if err != nil || answer == "private" || answer == "public" {
+			return answer == "private", err
+		}
+	}
+}
+
 func (f *importFlags) options(ctx context.Context, export string) (o importer.Options, err error) {
+	if f.absent != "" && f.absent != "private" && f.absent != "public" {
+		return o, cli.Usage("--absent-channels must be private or public, not %q", f.absent)
+	}
 	o.Erased = f.allErased
 	o.WithDeletedRooms = f.withDeleted
 	if f.download {
