@@ -28,7 +28,7 @@
 // The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
 //
 //	server.go loop.go fatal_error.go gathered.go commit_notices.go loop_keepalive.go loop_notes.go loop_waits.go
-//	settings.go exposure.go safe_defaults.go
+//	settings.go exposure.go safe_defaults.go published_trial.go
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //
@@ -89,5 +89,5 @@
 //
 //	admin.go operator.go operator_reads.go operator_reports.go import.go sso_admin.go domain_revoke.go
 //	status.go tasks.go backup_now.go warnings.go send_times.go save_times.go delivery_times.go
-//	link_quality.go crashes.go disk_failure.go scheduled_status.go
+//	link_quality.go crashes.go disk_failure.go scheduled_status.go paused_status.go
 package realnet

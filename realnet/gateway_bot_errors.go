@@ -30,6 +30,10 @@ type refusalQueue struct {
 // and doesn't wait for replication.
 func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string) {
 	isKnown := func(state *chat.State) bool {
+		if state.IsPausedToken(hash) { // clients see an ordinary authentication error
+			word = chat.PausedRefusal
+			return true
+		}
 		r, _ := state.FindPost(hash, chat.PostKey{})
 		return r.Code == chat.OK
 	}

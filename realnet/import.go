@@ -157,7 +157,8 @@ func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (ch
 	if err != nil {
 		return chat.Result{}, socketError(ctx, im.dir, err, ErrOutcomeUnknown)
 	}
-	return resultOf(answer)
+	r, err := replyOf(answer)
+	return r.Result, err
 }
 
 // Upload stores an attachment for an imported message, reading body once. Repeating it with the same key, name and

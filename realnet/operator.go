@@ -29,48 +29,56 @@ func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 // Operate submits an operator command (see chat.IsOperatorCommand) to the server running in dir, which need not be the
 // leader, and waits until that server has applied it.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
+	r, err := ChangeAccess(ctx, dir, cmd)
+	return r.Result, err
+}
+
+// ChangeAccess is like Operate, but returns the whole response, which lists what the command has stopped.
+func ChangeAccess(ctx context.Context, dir string, cmd chat.Command) (replica.Reply, error) {
 	return operate(ctx, dir, cmd, "")
 }
 
 // ResetPassword sets an account's password as an operator. The server computes the hash.
 func ResetPassword(ctx context.Context, dir, name, password string) error {
-	return ResetPasswordWith(ctx, dir, chat.ResetPassword{Name: name}, password)
-}
-
-// ResetPasswordWith is like ResetPassword, but takes the whole command, which can keep what the account has created.
-func ResetPasswordWith(ctx context.Context, dir string, cmd chat.ResetPassword, password string) error {
-	// Reject a password that a sign-in request couldn't carry.
-	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil {
-		return fmt.Errorf("%w: %w", ErrBadPassword, err)
-	}
-	_, err := operate(ctx, dir, cmd, password)
+	_, err := ResetPasswordWith(ctx, dir, chat.ResetPassword{Name: name}, password)
 	return err
 }
 
-func operate(ctx context.Context, dir string, cmd chat.Command, password string) (chat.Result, error) {
+// ResetPasswordWith is like ResetPassword, but takes the whole command, which can keep what the account has created. It
+// returns what has stopped.
+func ResetPasswordWith(ctx context.Context, dir string, cmd chat.ResetPassword, password string) (*chat.StopList, error) {
+	// Reject a password that a sign-in request couldn't carry.
+	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadPassword, err)
+	}
+	r, err := operate(ctx, dir, cmd, password)
+	return r.Stopped, err
+}
+
+func operate(ctx context.Context, dir string, cmd chat.Command, password string) (replica.Reply, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
-		return chat.Result{}, err
+		return replica.Reply{}, err
 	}
 	defer cc.Close()
 	answer, err := wire.NewAdminClient(cc).Operate(ctx,
 		&wire.OperatorCommand{Command: chat.EncodeCommand(cmd), NewPassword: password})
 	if _, reset := cmd.(chat.ResetPassword); reset && status.Code(err) == codes.InvalidArgument {
-		return chat.Result{}, fmt.Errorf("%w: %s", ErrBadPassword, status.Convert(err).Message())
+		return replica.Reply{}, fmt.Errorf("%w: %s", ErrBadPassword, status.Convert(err).Message())
 	}
 	if err != nil {
-		return chat.Result{}, adminError(err, ErrOutcomeUnknown)
+		return replica.Reply{}, adminError(err, ErrOutcomeUnknown)
 	}
-	return resultOf(answer)
+	return replyOf(answer)
 }
 
-// resultOf decodes the reply to an operator's command. A rejection becomes a *RefusedError.
-func resultOf(answer *wire.Reply) (chat.Result, error) {
+// replyOf decodes the reply to an operator's command. A rejection becomes a *RefusedError.
+func replyOf(answer *wire.Reply) (replica.Reply, error) {
 	r, _, err := wire.DecodeReply(answer)
 	if err == nil && r.Code != "" {
 		err = &RefusedError{chat.Code(r.Code)}
 	}
-	return r.Result, err
+	return r, err
 }
 
 // CreateInvite asks the server running in dir to create an invite, and returns its code.

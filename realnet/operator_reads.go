@@ -162,11 +162,8 @@ func ReadHandover(ctx context.Context, dir, name, to string) (*chat.Belongings, 
 
 // Belongings implements wire.AdminServer.
 func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.Reply, error) {
-	return readChat(ctx, a.server, func(s *chat.State) *wire.Reply {
-		b, code := a.server.machine.Belongings(w.GetName())
-		if code == chat.OK {
-			s.CheckHandover(b, 0, w.GetTo())
-		}
+	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
+		b, code := a.server.machine.Belongings(replica.ListBelongings{Name: w.GetName(), To: w.GetTo()})
 		return wire.EncodeReply(&replica.Reply{Code: string(code), Belongings: b}, "")
 	})
 }

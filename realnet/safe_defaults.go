@@ -40,7 +40,10 @@ type choices struct {
 }
 
 // unsafeDefaults says which settings have an unsafe value that nobody chose.
-type unsafeDefaults struct{ openRegistration, noBackups bool }
+type unsafeDefaults struct {
+	openRegistration, noBackups bool
+	isTrial, shortPasswords     bool // see trialSettings
+}
 
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
 func (s *Server) loadChoices() {
@@ -61,13 +64,17 @@ func (s *Server) findUnchosen(state *chat.State) unsafeDefaults {
 	if set.OpenAuth {
 		return unsafeDefaults{}
 	}
-	isChosen := func(name string) bool {
-		return state.IsExplicitlySet(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(s.choices.local, name)
-	}
+	trial := s.trialSettings(state)
 	return unsafeDefaults{
-		openRegistration: exposure.AdmitsAnyone(set) && !isChosen(exposure.Registration),
-		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !isChosen(exposure.Backups),
+		openRegistration: exposure.AdmitsAnyone(set) && !s.isChosen(state, exposure.Registration),
+		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !s.isChosen(state, exposure.Backups),
+		isTrial:          len(trial) > 0,
+		shortPasswords:   slices.ContainsFunc(trial, func(team chat.Set) bool { return team.Name == exposure.MinPassword }),
 	}
+}
+
+func (s *Server) isChosen(state *chat.State, name string) bool {
+	return state.IsExplicitlySet(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(s.choices.local, name)
 }
 
 // noteChoices publishes the current result of findUnchosen to other goroutines. The loop calls it.

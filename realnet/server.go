@@ -425,6 +425,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.watchContact(dialing) })
 	helpers.Go(func() { s.watchAbsent(dialing) })
 	helpers.Go(func() { s.serveAutoRaise(dialing) })
+	helpers.Go(func() { s.adoptTeamSettings(dialing) })
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { s.files.Run(dialing) })
 	helpers.Go(func() { s.files.WatchBucket(dialing) })

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"parley/core/chat"
+	"parley/internal/server/exposure"
 	"parley/internal/sys/bounded"
 	"parley/realnet/internal/mailworker"
 )
@@ -89,6 +90,9 @@ func (l *loop) noteLiveSettings() {
 // minPassword returns the minimum length of a new password in characters. The server's own configuration overrides the
 // cluster's setting.
 func (s *Server) minPassword() int {
+	if s.cfg.Password == 0 && s.choices.unchosen.Load().shortPasswords && s.isOnNetwork() {
+		return exposure.TeamPasswordLength
+	}
 	return max(0, cmp.Or(s.cfg.Password, s.settings.Load().MinPassword))
 }
 

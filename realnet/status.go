@@ -62,6 +62,7 @@ func (l *loop) status() *wire.StatusReply {
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()
 		reply.NoAdministrator = l.machine.Chat().LacksAdministrator()
+		describePaused(reply, l.machine.Chat())
 	}
 	l.files.Describe(reply, &st.Files, l.machine.Settings().ClusterFileQuota)
 	st.Erasure.Files += l.files.HeldBack()

@@ -13,7 +13,6 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -225,7 +224,7 @@ func unmet(met map[string]int) []string {
 		wanted = append(wanted, string(mark))
 	}
 	for _, mark := range slices.Concat(coverage.SignInMarks(), coverage.UserGroupMarks(), coverage.AudienceMarks(),
-		coverage.SafeDefaultMarks(), check.RevocationMarks()) {
+		coverage.SafeDefaultMarks()) {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

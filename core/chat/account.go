@@ -223,6 +223,7 @@ func (s *State) remove(d *device, out *Outcome) {
 	a.devices = slices.Delete(a.devices, i, i+1)
 	s.changed.devices = append(s.changed.devices, d.id)
 	out.Closed = append(out.Closed, d.id)
+	s.credentials().deviceEnded(d)
 	s.trim(a, out)
 }
 
@@ -260,8 +261,7 @@ func (Passwd) decode(r *reader) Command { return Passwd{CloseOthers: r.flag(), K
 func (c Passwd) apply(s *State, x execution) {
 	s.passwd(x.at, x.device, c, x.evidence, x.out)
 	if x.out.Result.Code == OK {
-		s.revokeCreated(x, x.caller(), c.Keep)
-		s.revokeForeignPasskeys(x, x.caller(), c.Keep)
+		s.credentials().revoke(x, distrustOthers(OnNewPassword, x.caller(), x.device, c.Keep))
 	}
 }
 
@@ -279,7 +279,12 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 		return
 	}
 	s.endOtherProofs(d)
-	s.setPassword(at, a, ev.Hash)
+	if s.level < Level14 {
+		s.setPassword(at, a, ev.Hash)
+	} else { // the links that only this device knows stay
+		s.setCredential(at, a, ev.Hash)
+		s.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
+	}
 	if c.CloseOthers {
 		s.closeAll(a, d, DeviceClosed, out)
 	}

@@ -34,14 +34,15 @@ func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {
 	if out.Result.Code = s.refuseHolder(at, d, ev); out.Result.Code != OK {
 		return
 	}
-	s.endAccount(at, a, out)
+	s.endAccount(at, revocation{event: OnDeparture, account: a, sparesOthersInvites: true}, out)
 }
 
 // endAccount has each table forget an account, and keeps of it what is shown.
-func (s *State) endAccount(at Stamp, a *account, out *Outcome) {
+func (s *State) endAccount(at Stamp, departure revocation, out *Outcome) {
+	a := departure.account
 	out.Result.Discarded = a.queued()
 	out.Name = a.name
-	s.endHeldTokens(execution{at: at, out: out}, a)
+	s.credentials().revoke(execution{at: at, out: out}, departure)
 	s.forgetAccount(at, a, out)
 }
 

@@ -58,7 +58,8 @@ func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
 }
 
 // EndDevices signs out one device of an account, or all except the caller. Result.Discarded counts the unfenced devices
-// among them. An unknown device is not an error, so the command is idempotent. A device signs itself out with Logout.
+// among them, and from feature level 14 on those that were signed in from them. An unknown device is not an error,
+// so the command is idempotent. A device signs itself out with Logout.
 type EndDevices struct {
 	// Name is empty for the caller's own account. Only administrators and operators may name another account.
 	Name   string
@@ -90,6 +91,7 @@ func (c EndDevices) apply(s *State, x execution) {
 		return
 	}
 	x.out.Result.UID = a.uid
+	r := s.credentials().planIfNeeded(c.revocation(s, a, x.device)) // while the devices' records still exist
 	for _, d := range slices.Clone(a.devices) {
 		if d != x.device && (c.All || d.id == c.Device) {
 			x.out.Result.Discarded += bit(!s.fenced(d))
@@ -103,8 +105,17 @@ func (c EndDevices) apply(s *State, x execution) {
 	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.
 	if c.All || len(x.out.Closed) > 0 {
 		s.endGrants(a)
-		s.revokeCreated(x, a, c.Keep)
+		s.credentials().carryOut(x, r)
 	}
+}
+
+// revocation returns what the command distrusts. A bot's devices all act with the same token.
+func (c EndDevices) revocation(s *State, a *account, caller *device) revocation {
+	r := distrustOthers(OnSignOut, a, caller, c.Keep)
+	if d := s.devices[c.Device]; !c.All && !a.program && d != nil && d.owner == a {
+		r.devices = []DeviceID{c.Device}
+	}
+	return r
 }
 
 func (c EndDevices) audit(out *Outcome) string {

@@ -69,10 +69,11 @@
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
 //	offboard.go invite_shared.go invite_rooms.go invite_arrival.go stored_text.go quote.go role_signals.go
 //
-// Revocation ends what an account created once its access has ended. It may use accounts, authentication,
-// administration, bots, email and scheduling, and the commands that end access call it.
+// Revocation stops the credentials that someone knows once their access has ended. It may use accounts,
+// authentication, administration, bots, email and scheduling, and the commands that end access call it.
 //
-//	revoke.go program_pause.go credential_device.go
+//	revocation_table.go revoke.go credentials.go knowers.go program_pause.go pause_reasons.go watched_bots.go
+//	provider_doubt.go stops.go stop_notices.go revoke_level13.go credential_device.go
 //
 // Messages and feeds cover sending, editing, mentions, keywords and read positions. They may use accounts and rooms, and
 // they keep activities, files, notifications and erasure up to date.

@@ -134,6 +134,13 @@ func (s *State) makePrivate(r *room) {
 			s.dropReadAlerts(m.account.uid, id)
 		}
 	}
+	for _, c := range s.credentials().transferable() {
+		if c.kind == HookCredential && r.hasHook(s.program(UID(c.id))) {
+			for _, k := range s.credentials().knowersOf(c) {
+				s.credentials().noteRoomLoss(execution{}, s.byUID(k.account), r, false)
+			}
+		}
+	}
 	if len(r.members) == 0 && !r.archived { // nobody could join it
 		s.archive(r)
 	}

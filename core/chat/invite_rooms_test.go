@@ -109,7 +109,7 @@ func TestInviteRoomsChange(t *testing.T) {
 	}
 }
 
-// A removal from a private room drops that room from the invites that the removed member may know, and from no others.
+// Losing access to a room drops that room from the invites that the removed member may know, and from no others.
 func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
 	board := Where{Name: "#board"}
 	removal := func(room Where, name string) func(*world) {
@@ -121,8 +121,8 @@ func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
 		want   string
 	}{
 		"guest":  {removal(board, "gus"), "guests: #ops; members: #board; single: #board"},
-		"member": {removal(board, "bob"), "guests: #ops; members: ; single: #board"},
-		"public": {removal(Where{Name: "#ops"}, "gus"), unchanged},
+		"member": {removal(board, "bob"), "guests: #ops; members: ; single: "},
+		"public": {removal(Where{Name: "#ops"}, "gus"), "guests: #board; members: #board; single: #board"},
 		"left":   {func(w *world) { w.inRoom("bob", "#board", LeaveRoom) }, unchanged},
 		"after a restore": {func(w *world) {
 			w.operated(AmendRestore{Op: amendMember, Account: w.uid("gus"), Conversation: w.s.room(board).thread.id}, OK)
@@ -137,7 +137,7 @@ func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
 		open := w.s.Invites(w.at.Time)
 		equal(t, name, fmt.Sprintf("guests: %s; members: %s; single: %s", open[0].Rooms, open[1].Rooms, open[2].Rooms), c.want)
 		equal(t, name+": sign-up", w.join("hal", roomInvite), OK)
-		equal(t, name+": rejoined", strings.Contains(w.roomsOf("hal"), "#board"), c.want == unchanged)
+		equal(t, name+": rejoined", strings.Contains(w.roomsOf("hal"), "#board"), c.want == unchanged || name == "public")
 	}
 }
 

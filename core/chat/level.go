@@ -45,7 +45,8 @@ const (
 	// Level13 makes a revocation end what the revoked access created (revoke.go), closes several leaks, and adds
 	// buttons, slash commands and reaction events for bots.
 	Level13 uint8 = 13
-	// Level14 is open. It keeps who had access to a deleted room.
+	// Level14 is open. It records who knows each credential, decides revocation from revocationTable, and keeps who had
+	// access to a deleted room.
 	Level14 uint8 = 14
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored
@@ -93,13 +94,17 @@ func (c Raise) apply(s *State, x execution) {
 	if before < Level10 && c.Level >= Level10 {
 		s.botOptions.storeLegacy(s, c)
 	}
-	s.raise(x.at, c.Level)
+	s.raise(x.at, min(c.Level, Level13))
 	// Administrators who were demoted below level 9 may still be members of WarningRoom.
 	if before < Level9 {
 		s.dismissFromWarningRooms(x)
 	}
 	if before < Level13 && c.Level >= Level13 {
 		s.pauseAbandoned(x)
+	}
+	s.raise(x.at, c.Level)
+	if before < Level14 && c.Level >= Level14 {
+		s.credentials().recordEarlier()
 	}
 }
 

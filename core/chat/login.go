@@ -36,6 +36,8 @@ func (c Login) apply(s *State, x execution) {
 	if x.out.Result = s.refuseLogin(x, a, c); x.out.Result.Code == OK {
 		s.enter(x, a, c.Label)
 		recordFirstSocket(s, x.at, a, c.Label)
+	} else if x.out.Result.Code == Paused {
+		s.credentials().noteRefused(x.at, a, "login")
 	}
 }
 

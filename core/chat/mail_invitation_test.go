@@ -102,7 +102,7 @@ func TestEndedInvitationIsErased(t *testing.T) {
 			"creator suspended":  operating(Suspend{"ada"}),
 			"creator offboarded": func(w *world) { w.operateAll(Offboard{Name: "ada", UID: w.uid("ada")}) },
 			"creator erased":     func(w *world) { w.operateAll(EraseUser{"ada", w.uid("ada")}) },
-			"creator's password": doing("ada", Passwd{}),
+			"creator's password": operating(SetPassword{Name: "ada", Hash: "new"}),
 		}
 		if imported != "" {
 			ends["replaced"] = operating(CreateReset{"cy", resetCode, dayNs})

@@ -40,6 +40,10 @@ type Outcome struct {
 
 	MailQueued bool // an email is ready to be sent
 
+	// Stopped lists what has stopped or resumed because someone's access has changed. Overdue lists the webhooks that
+	// were paused before the command ran, because unconfirmed-max has passed.
+	Stopped, Overdue []Stop
+
 	said Message // what Message or Edited points at
 }
 

@@ -73,7 +73,8 @@ func (w *staff) wantTold(when string, warnings, offers int) {
 	all := strings.Join(w.told, "\n")
 	equal(w.t, when+": warnings", strings.Count(all, "Warning: "), warnings)
 	equal(w.t, when+": offers to offboard", strings.Count(all, "user offboard"), offers)
-	equal(w.t, when+": invites", len(w.s.invites), len(w.claims)-offers)
+	// A departure revokes all invites, because the user may know them.
+	equal(w.t, when+": invites", len(w.s.invites), len(w.claims)*(1-min(offers, 1)))
 	shown := w.s.Accounts("p", 100)
 	equal(w.t, when+": shown as removed",
 		len(slices.DeleteFunc(shown, func(a Account) bool { return !a.Removed })), offers)

@@ -1,6 +1,7 @@
 package chat
 
-// Access says whose device it is, and whether it may read: Fenced if it is fenced, or not open.
+// Access says whose device it is, and whether it may read: Fenced if it is fenced or not open, and Paused if
+// its bot is paused.
 func (s *State) Access(dev DeviceID) (UID, Code) {
 	d := s.devices[dev]
 	switch {
@@ -8,6 +9,8 @@ func (s *State) Access(dev DeviceID) (UID, Code) {
 		return 0, Fenced
 	case s.fenced(d):
 		return d.owner.uid, Fenced
+	case s.isPaused(d.owner):
+		return d.owner.uid, Paused
 	}
 	return d.owner.uid, OK
 }
@@ -34,13 +37,12 @@ func (s *State) Whoami(dev DeviceID) Identity {
 	}
 }
 
-// Attach tells a feed where a device continues. It is refused as Fenced for a device that is fenced,
-// or not open.
+// Attach tells a feed where a device continues. It refuses the same devices as Access.
 func (s *State) Attach(dev DeviceID) (Attachment, Code) {
-	d := s.devices[dev]
-	if d == nil || s.fenced(d) {
-		return Attachment{}, Fenced
+	if _, code := s.Access(dev); code != OK {
+		return Attachment{}, code
 	}
+	d := s.devices[dev]
 	a := d.owner
 	return Attachment{
 		UID: a.uid, Epoch: d.epoch, Cursor: s.cursor(d), Length: a.length, Floor: a.floor,

@@ -59,7 +59,9 @@ func (c CreateReset) apply(s *State, x execution) {
 	case s.isLinked(a):
 		x.out.Result = Result{Code: CompanySignIn}
 	default:
-		s.replaceReset(&resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash})
+		link := &resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
+		s.replaceReset(link)
+		s.credentials().recordCreator(x, link.credential())
 	}
 }
 
@@ -126,15 +128,18 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	address := s.Mail().invitedAddress(x.evidence.Invite)
-	if s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time) {
-		s.recordCredentialDevice(x, a, addressCredential)
-	} else {
+	r := revocation{event: OnReset, account: a, kinds: kindsOf(AddressCredential)}
+	wasEmailed := s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time)
+	if !wasEmailed {
 		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)
 	s.endAllDevices(x.at, a, "a password reset", x.out)
-	s.revokeForeignPasskeys(x, a, 0)
+	s.credentials().revoke(x, r)
 	s.enter(x, a, c.Label)
+	if wasEmailed {
+		s.credentials().recordUse(x, a, addressID)
+	}
 	s.Mail().offerAddress(x.at, a, address)
 }
 
@@ -181,7 +186,20 @@ func (s *State) replaceReset(l *resetLink) {
 // endResets revokes the password reset links that an account created for others. If own is set, it also revokes the
 // link for the account itself.
 func (s *State) endResets(a *account, own bool) {
-	s.deleteResets(func(l *resetLink) bool { return l.by == a.uid || (own && l.account == a.uid) })
+	s.revokeResets(func(l *resetLink) bool { return l.by == a.uid })
+	if own {
+		s.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
+	}
+}
+
+// revokeResets is deleteResets for links that stop because their creator's access has ended.
+func (s *State) revokeResets(matches func(*resetLink) bool) {
+	for _, l := range s.resets {
+		if matches(l) && s.access.now < l.expires {
+			s.credentials().note(s.credentials().describe(step{credential: l.credential(), verdict: revoked}, nil))
+		}
+	}
+	s.deleteResets(matches)
 }
 
 func (s *State) deleteResets(matches func(*resetLink) bool) {
@@ -190,6 +208,7 @@ func (s *State) deleteResets(matches func(*resetLink) bool) {
 		if ends {
 			s.Mail().eraseInvitation(l.hash, l.account)
 			s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
+			s.credentials().forget(l.credential())
 		}
 		return ends
 	})

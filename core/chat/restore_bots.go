@@ -63,6 +63,17 @@ func (c *historyComparison) notePause(p *program, cause PauseReason, change Post
 	}
 }
 
+func (c *historyComparison) compareWatchedBots() {
+	for _, w := range c.later.access.watched {
+		bot := c.restored.program(w.bot)
+		_, isWatched := findRow(c.restored.access.watched, w.key())
+		isSameToken := bot != nil && bot.hash == c.later.program(w.bot).hash
+		if isSameToken && !isWatched && c.restored.level >= Level14 {
+			c.note(PostBackupChange{Kind: PostBackupUnlisted}, RestrictRestore{Op: restrictWatch, Account: w.knower, ID: uint64(w.bot)})
+		}
+	}
+}
+
 func (c *historyComparison) compareSlashCommands() {
 	for _, r := range c.restored.slashCommands {
 		after, _ := c.later.SlashCommands().find(r.name)

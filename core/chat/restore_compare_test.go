@@ -182,7 +182,8 @@ func TestRestoreCanUndoErasures(t *testing.T) {
 	bob := w.uid("bob")
 	w.operateAll(DeleteRoom{w.board.ID, "#board"}, EraseUser{"bob", bob})
 	changes := restored.compareWith(w.world, restored.at.Index)
-	equal(t, "changes", describeChanges(changes), "bob: suspended, because the account was deleted; room #board; erasure bob")
+	equal(t, "changes", describeChanges(changes),
+		"the invite 04000000 is revoked; bob: suspended, because the account was deleted; room #board; erasure bob")
 	restored.repeat(changes, func(k PostBackupKind) bool { return !k.IsErasure() })
 	equal(t, "bob is erased", restored.s.IsErased(bob), false)
 	equal(t, "bob is suspended", restored.s.byUID(bob).suspended, true)

@@ -9,7 +9,7 @@ import (
 // operator's command would have. It does nothing if its target doesn't exist.
 //
 // No running server proposes it, and the restore applies it before any server starts, so it needs no raise to its
-// feature level. It writes only rows that are valid at FloorLevel.
+// feature level. It writes only rows that are valid at the state's level.
 type RestrictRestore struct {
 	Op        RestrictOp
 	Account   UID
@@ -44,6 +44,7 @@ const (
 	restrictAddress    // remove its email address
 	restrictSender     // block the account ID
 	restrictSchedule   // hold its scheduled item ID. Value is 1 for a review
+	restrictWatch      // watch the bot ID, whose token it knows
 
 	// These apply to the room ID.
 	restrictToPrivate
@@ -111,6 +112,10 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 
 func (c RestrictRestore) pause(s *State, x execution, p *program) {
 	cause := PauseReason(min(c.Value, uint64(PausedByDeparture)))
+	if s.level >= Level14 {
+		s.credentials().restorePause(x, p, cause)
+		return
+	}
 	if s.pauseOf(c.Account) == 0 {
 		s.announcePause(p, cause)
 	}
@@ -162,6 +167,10 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 			s.addBlock(a, other)
 			s.changed.blocks = append(s.changed.blocks, [2]UID{a.uid, other.uid})
 		}
+	case restrictWatch:
+		if s.level >= Level14 && s.HasToken(UID(c.ID)) {
+			putRow(s, &s.access.watched, watchedBot{UID(c.ID), a.uid})
+		}
 	case restrictSchedule:
 		c.holdScheduled(s.Schedules(), a, x.out)
 	default:
@@ -180,6 +189,7 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 	case c.Op == restrictRejected && isLinked:
 		if c.Value == 0 {
 			s.setSignOutState(s.ruleStatusOf(link), unexplained)
+			s.credentials().startDoubt(a, x.at.Time)
 		}
 		link.removed = true
 		putRow(s, &s.links, link)

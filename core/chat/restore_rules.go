@@ -27,6 +27,7 @@ const (
 	restoresInvites
 	restoresRooms
 	restoresMembers
+	restoresWatches
 	restoresBlocks
 	restoresGroups
 	restoresCommands
@@ -72,6 +73,8 @@ var restoreRules = []struct {
 		forRooms((*historyComparison).compareRoom)},
 	{restoresMembers, "Members and owners", "An owner, a member of a private room, and a guest or bot in any room must be " +
 		"one in both. Members read only the history that they can read in both.", forRooms((*historyComparison).compareMembers)},
+	{restoresWatches, "Bots of former administrators", "Paused once they can read more than that user, if that applies in either.",
+		(*historyComparison).compareWatchedBots},
 	{restoresBlocks, "Blocked users", "Blocked if blocked in either.", forLivingAccounts((*historyComparison).compareBlocks)},
 	{restoresGroups, "User groups", "Only the members and managers that both have.", (*historyComparison).compareUserGroups},
 	{restoresCommands, "Slash commands", "Only those that both have.", (*historyComparison).compareSlashCommands},

@@ -1,20 +1,18 @@
 package chat
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
-	"strings"
 )
 
-// Revoking access ends what that access created. Signing out a thief is not enough, because the thief may have
-// scheduled a message, created a webhook, an invite or a bot, or added an email address. The same is true of a
-// colleague who leaves.
+// Signing out a thief is not enough, because the thief may have scheduled a message, created a webhook, an invite or a
+// bot, or added an email address. The same is true of a colleague who leaves.
 //
-// The state does not record which device created what, so from feature level 13 on, a revocation covers the
-// whole account. It prefers steps that can be undone: scheduled messages are held (scheduled_hold.go), and bots and
-// webhooks are paused (program_pause.go). Whoever knows that a change is routine opts out with Keep.
+// A command that ends access therefore describes whom it distrusts in a revocation. This file finds what that party
+// knows (knowers.go), and stops it as revocationTable says. Whatever was created with a stopped bot token stops with it.
+// Whoever knows that a change is routine opts out with Keep.
 //
-// These rules depend on the state's level instead of the entry's. An entry from before the raise can be applied after
+// These rules depend on the state's level instead of the entry's. An entry from before a raise can be applied after
 // it, and what that entry failed to revoke would never be revoked.
 
 // Keep is the set of things that a revocation leaves in place. A non-empty set requires feature level 13.
@@ -51,53 +49,296 @@ func (k Keep) auditSuffix() string {
 	return ", keeping what the account created"
 }
 
-// revokeCreated stops what a thief may have created with an account whose password, token or devices are being revoked.
-func (s *State) revokeCreated(x execution, a *account, keep Keep) {
-	if s.level < Level13 {
-		return
+// kinds returns the kinds of credential that the set keeps.
+func (k Keep) kinds() (set kindSet) {
+	if k&KeepCreated != 0 {
+		set = allKinds &^ kindsOf(AddressCredential)
 	}
-	if keep&KeepCreated == 0 {
-		s.Schedules().holdAndAnnounce(x, a)
-		s.pauseHeldBy(x, a, PausedByRevocation)
-		s.endInvitesOf(a)
-		s.endResets(a, false)
+	if k&KeepAddress != 0 {
+		set |= kindsOf(AddressCredential)
 	}
-	if keep&KeepAddress == 0 {
-		s.Mail().revokeForeignAddress(x, a)
-	}
+	return set
 }
 
-// maxNamedPrograms bounds how many bots or webhooks the notices about one departure name.
-const maxNamedPrograms = 20
+// revocation describes one end of access.
+type revocation struct {
+	event   RevocationEvent
+	account *account
+	room    *room // for OnRoomLoss
 
-// endHeldTokens stops the bots and webhooks of a user who was deleted or removed by the identity provider. The bots
-// lose their tokens. The webhooks are paused, so that someone can take them over.
-func (s *State) endHeldTokens(x execution, a *account) {
-	if s.level < Level13 {
-		return
+	// devices lists the distrusted devices. If it is nil, all that the account has ever had are distrusted, except
+	// trusted.
+	devices []DeviceID
+	trusted DeviceID
+	// sparesOthersInvites is set if the account has given up its access itself, or may not have lost it at all.
+	sparesOthersInvites bool
+
+	keep  Keep
+	kinds kindSet // further kinds to keep
+
+	steps []step // set by plan
+}
+
+// step is the verdict on one credential.
+type step struct {
+	credential
+	verdict verdict
+	// root is the bot whose stop causes this step, or 0 if the distrusted party knows the credential directly.
+	root UID
+}
+
+// distrustOthers returns a revocation that distrusts all of an account's devices except the caller.
+func distrustOthers(event RevocationEvent, a *account, caller *device, keep Keep) revocation {
+	r := revocation{event: event, account: a, keep: keep}
+	if caller != nil && caller.owner == a && !a.program {
+		r.trusted = caller.id
 	}
-	var bots []string
-	for _, p := range s.programs.all {
-		if p.isHeldBy(a) && !p.isHook() {
-			s.revokeLeaversToken(x, p)
-			s.Schedules().holdForReview(p.account, x.out)
-			bots = append(bots, p.account.name)
+	return r
+}
+
+// revoke plans a revocation and carries it out.
+func (cs credentials) revoke(x execution, r revocation) { cs.carryOut(x, cs.planIfNeeded(r)) }
+
+func (cs credentials) planIfNeeded(r revocation) revocation {
+	if cs.s.level >= Level14 {
+		cs.plan(&r)
+	}
+	return r
+}
+
+// plan decides what a revocation does, and changes nothing.
+func (cs credentials) plan(r *revocation) {
+	p := planner{credentials: cs, revocation: r, rule: &revocationTable[r.event], shared: cs.transferable()}
+	if r.devices != nil {
+		p.followDevices()
+	}
+	for _, c := range append(cs.partsOf(r.account), p.shared...) {
+		if p.isKnown(c) {
+			p.decide(c, 0)
 		}
 	}
-	s.pauseHeldBy(x, a, PausedByDeparture)
-	if len(bots) == 0 {
-		return
-	}
-	if more := len(bots) - s.sizes.NamedPrograms; more > 0 {
-		bots = append(bots[:s.sizes.NamedPrograms], fmt.Sprintf("and %d more", more))
-	}
-	admins := slices.DeleteFunc(s.successorOrAdmins(nil), func(admin *account) bool { return admin == a })
-	s.Schedules().queueNotice(admins, fmt.Sprintf("These bots have stopped, because the holder of their tokens has left: %s. "+
-		"To start one again, issue a new token with `parley bot token NAME`.", strings.Join(bots, ", ")))
 }
 
-// revokeLeaversToken revokes a bot's token because its holder has left, and pauses what was created with it.
-func (s *State) revokeLeaversToken(x execution, bot *program) {
-	s.replaceToken(x, bot, InviteHash{})
-	s.pauseHeldBy(x, bot.account, PausedByDeparture)
+type planner struct {
+	credentials
+	*revocation
+	rule   *revocationRule
+	shared []credential // the result of transferable
+	bots   []step       // the bots that have been visited. Tokens from before level 14 can form a cycle
+}
+
+func (p *planner) keeps(kind CredentialKind) bool {
+	return (p.rule.keepable & (p.keep.kinds() | p.kinds)).has(kind)
+}
+
+// followDevices extends the distrust of a device to those that were signed in from it. It also adds the ended devices
+// that approved them, in case an intruder has moved from one to the next.
+func (p *planner) followDevices() {
+	for i := 0; i < len(p.devices) && !p.keeps(DeviceCredential); i++ {
+		isBehind := func(k knower) bool { return k.device == p.devices[i] }
+		for _, d := range p.account.devices {
+			c := p.ofDevice(d)
+			if d.id != p.trusted && !slices.Contains(p.devices, d.id) && slices.ContainsFunc(p.knowersOf(c), isBehind) {
+				p.devices = append(p.devices, d.id)
+				p.steps = append(p.steps, step{credential: c, verdict: p.rule.verdicts[DeviceCredential]})
+			}
+		}
+	}
+	for _, id := range slices.Clone(p.devices) {
+		for _, k := range p.knowersOf(p.ofDevice(p.s.devices[id])) {
+			if k.isApprover && !p.isCurrent(k) {
+				p.devices = append(p.devices, k.device)
+			}
+		}
+	}
+}
+
+// isKnown reports whether the distrusted party knows a credential.
+func (p *planner) isKnown(c credential) bool {
+	knowers := p.knowersOf(c)
+	switch {
+	case c.holder == p.account.uid && (knowers == nil || p.rule.isAccountWide):
+		return true
+	case c.kind == InviteCredential && p.rule.isAccountWide && !p.sparesOthersInvites:
+		if p.s.mayKnow(p.account, p.inviteOf(c)) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(knowers, p.distrusts)
+}
+
+func (r *revocation) distrusts(k knower) bool {
+	switch {
+	case k.account != r.account.uid:
+		return false
+	case r.devices != nil:
+		return slices.Contains(r.devices, k.device)
+	}
+	return k.device != r.trusted || k.device == DeviceID{}
+}
+
+func (cs credentials) inviteOf(c credential) *invite { return &cs.s.invites[cs.s.findInvite(c.hash)] }
+
+// wasCreatedWith reports whether a bot's current token knows a credential.
+func (cs credentials) wasCreatedWith(bot *program, c credential) bool {
+	knowers := cs.knowersOf(c)
+	return slices.Contains(knowers, bot.asKnower()) || (knowers == nil && c.holder == bot.account.uid)
+}
+
+// decide adds the steps for a credential that the distrusted party knows, directly or through a bot.
+func (p *planner) decide(c credential, root UID) {
+	st := step{c, p.verdictOn(c, root), root}
+	if c.kind == BotCredential && slices.Contains(p.bots, st) {
+		return
+	}
+	p.steps = append(p.steps, st)
+	if c.kind != BotCredential || st.verdict == optedOut {
+		return
+	}
+	p.bots = append(p.bots, st)
+	if root == 0 && (st.verdict == paused || st.verdict == revoked) {
+		root = UID(c.id)
+	}
+	for _, other := range p.shared {
+		if p.wasCreatedWith(p.s.program(UID(c.id)), other) {
+			p.decide(other, root)
+		}
+	}
+}
+
+func (p *planner) verdictOn(c credential, root UID) verdict {
+	switch own := p.rule.verdicts[c.kind]; {
+	case own == listed:
+		return listed
+	case root != 0:
+		return revocationTable[onBotStop].verdicts[c.kind]
+	case p.keeps(c.kind):
+		return optedOut
+	case !p.givesLostRight(c):
+		return continues
+	default:
+		return own
+	}
+}
+
+// givesLostRight reports whether a credential would give the account what it has lost.
+func (p *planner) givesLostRight(c credential) bool {
+	s := p.s
+	switch {
+	case p.event == OnRoomLoss && c.kind == HookCredential:
+		return p.room.hasHook(s.program(UID(c.id)))
+	case p.event == OnRoomLoss && c.kind == BotCredential: // an administrator can obtain any bot's token anyway
+		return !p.account.admin && p.room.readableBy(s.byUID(UID(c.id)))
+	case p.event == OnRoomLoss && c.kind == InviteCredential:
+		// An invite never leads to a private room that its creator has left, so that needs no step.
+		isNamed := slices.Contains(s.inviteRoomIDs(p.inviteOf(c)), uint64(p.room.thread.id))
+		return isNamed && !p.room.archived && !p.sparesOthersInvites
+	case p.event == OnDemotion && c.kind == BotCredential:
+		return readsMore(s.byUID(UID(c.id)), p.account)
+	case p.event == OnDemotion && c.kind == InviteCredential:
+		return c.holder == p.account.uid || s.adminUses(p.inviteOf(c), s.level) > 0
+	}
+	return true
+}
+
+// carryOut takes the steps of a planned revocation.
+func (cs credentials) carryOut(x execution, r revocation) {
+	if cs.s.level == Level13 {
+		cs.s.revokeAtLevel13(x, r)
+	}
+	if cs.s.level < Level14 {
+		return
+	}
+	// A pending confirmation or emailed reset link is short-lived, and isn't tied to a device.
+	if revocationTable[r.event].verdicts[AddressCredential] == revoked && r.keep&KeepAddress == 0 {
+		cs.s.Mail().cancelLinks(r.account)
+	}
+	isHolding := false
+	for _, st := range r.steps {
+		switch {
+		case !cs.exists(st.credential):
+		case st.verdict == optedOut && x.by() == r.account.uid:
+			cs.addCaller(x, st.credential) // an intruder could otherwise keep what another stolen device knew
+		case st.verdict == optedOut && r.event == OnSuspension && cs.s.pauseOf(UID(st.id)) != 0:
+			cs.noteProgram(cs.s.program(UID(st.id)), StopPaused, true) // a retry names it again
+		case st.verdict == listed:
+			cs.note(cs.describe(st, &r))
+		case st.verdict == continues && st.kind == BotCredential && r.event == OnDemotion:
+			putRow(cs.s, &cs.s.access.watched, watchedBot{UID(st.id), r.account.uid})
+		case st.verdict == paused, st.verdict == revoked, st.verdict == narrowed:
+			isHolding = cs.stop(x, &r, st) || isHolding
+		}
+	}
+	if isHolding {
+		cs.s.Schedules().announceBotsHold(x, r.account)
+	}
+}
+
+// exists reports whether a credential is still there. The command or an earlier step may have removed it.
+func (cs credentials) exists(c credential) bool {
+	switch s := cs.s; c.kind {
+	case DeviceCredential:
+		return s.devices[c.device] != nil
+	case BotCredential, HookCredential:
+		return s.HasToken(UID(c.id))
+	case InviteCredential:
+		return s.findInvite(c.hash) >= 0
+	case ResetCredential:
+		return lookup(s.resets, UID(c.id), compareReset) != nil
+	}
+	return true
+}
+
+// stop pauses, revokes or narrows one credential. It reports whether that has held a scheduled item.
+func (cs credentials) stop(x execution, r *revocation, st step) bool {
+	s := cs.s
+	switch a := r.account; {
+	case st.kind == DeviceCredential:
+		cs.note(cs.describe(st, r))
+		x.out.Result.Discarded += bit(!s.fenced(s.devices[st.device]))
+		s.endDevice(x.at, s.devices[st.device], x.signOutActor(a), x.out)
+	case st.kind == PasskeyCredential:
+		cs.revokePasskey(a, a.factors().passkey(st.id))
+	case st.kind == AddressCredential:
+		s.Mail().revokeAddress(x, a)
+	case st.kind == BotCredential && st.verdict == revoked:
+		cs.revokeToken(x, s.program(UID(st.id)))
+		s.Schedules().holdForReview(s.byUID(UID(st.id)), x.out)
+	case st.kind == BotCredential, st.kind == HookCredential:
+		cs.pause(x, s.program(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
+	case st.verdict == narrowed:
+		s.dropInviteRoom(cs.inviteOf(st.credential), r.room)
+	case st.kind == InviteCredential:
+		s.revokeInvite(s.findInvite(st.hash))
+	case st.kind == ResetCredential:
+		s.revokeResets(func(l *resetLink) bool { return l.account == UID(st.id) })
+	case st.kind == ScheduledCredential:
+		it := s.Schedules().find(a.uid, ScheduledID(st.id))
+		s.Schedules().holdItemForReview(a, it, x.out)
+		return it.Due != 0
+	}
+	return false
+}
+
+func (cs credentials) revokePasskey(a *account, k *storedPasskey) {
+	cs.note(Stop{Kind: PasskeyCredential, State: StopRevoked, ID: k.id, Account: a.uid, Name: k.Name})
+	cs.s.dropPasskey(a, k)
+}
+
+// revokeToken revokes a bot's token because someone who knows it has left.
+func (cs credentials) revokeToken(x execution, bot *program) {
+	cs.noteProgram(bot, StopRevoked, false)
+	cs.s.replaceToken(x, bot, InviteHash{})
+}
+
+// noteRoomLoss is called when an account may have lost access to a room. isForced is false if it has left the room
+// itself.
+func (cs credentials) noteRoomLoss(x execution, a *account, room *room, isForced bool) {
+	r := revocation{event: OnRoomLoss, account: a, room: room, sparesOthersInvites: !isForced}
+	switch {
+	case cs.s.level < Level14:
+		cs.carryOut(x, r)
+	case room.key != WarningRoom && (room.private || a.isGuest()): // only the administrator role gives access to WarningRoom
+		cs.s.access.roomLosses = append(cs.s.access.roomLosses, r)
+	}
 }

@@ -55,7 +55,8 @@ func TestRevocationEndsWhatWasCreated(t *testing.T) {
 		cmd        Command
 		working    string
 	}{
-		{"own password", "lea", Passwd{CloseOthers: true}, "address"},
+		{"own password", "lea", Passwd{CloseOthers: true}, "webhook bot scheduled invite address"},
+		{"own sign-out of a device that knows nothing", "lea", EndDevices{Device: dev("phone")}, "webhook bot scheduled invite address"},
 		{"own password, on another device", "phone", Passwd{CloseOthers: true}, ""},
 		{"own password, keeping the address", "phone", Passwd{Keep: KeepAddress}, "address"},
 		{"own password, routine", "phone", Passwd{Keep: KeepCreated}, "webhook bot scheduled"},
@@ -74,14 +75,13 @@ func TestRevocationEndsWhatWasCreated(t *testing.T) {
 	}
 }
 
-// A pause is announced with the commands that end it, and only a person who manages the bot or webhook can end it.
+// A pause is announced to those who can end it, and only a person who manages the bot or webhook can end it.
 func TestPauseIsAnnouncedAndCanBeEnded(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	digest := w.uid("digest")
 	w.operated(SetPassword{Name: "lea", Hash: "new"}, OK)
-	w.wantNotices("alerts: is paused, because someone else", "`parley hook resume board alerts`",
-		"cy: The bot digest is paused", "`parley bot resume digest`", "is held for review")
-	w.refused(dev("again"), Login{Name: "digest"}, Paused)
+	w.wantNotices("The webhook alerts in #board is paused", "cy: The bot digest is paused", "is held for review")
+	equal(t, "a new sign-in", w.do(dev("again"), Login{Name: "digest"}).Code, Paused)
 	w.refused(dev("bob"), ResumeProgram{digest}, NotAdmin)
 	w.refused(dev("bob"), ResumeProgram{w.hook}, NoSuchHook)
 	w.must(dev("cy"), ResumeProgram{digest})
@@ -149,7 +149,7 @@ func TestSuccessorGetsANewURL(t *testing.T) {
 	b, _ := w.s.Belongings(0, "lea", w.at.Time)
 	equal(t, "proposed successor", b.Successor, "bob")
 	w.operated(Offboard{Name: "lea", UID: w.lea, To: "bob"}, OK)
-	w.wantNotices("bob: You have taken over the webhook alerts", "`parley hook take board alerts --new-url`")
+	w.wantNotices("bob: The webhook alerts in #board is paused")
 	w.must(dev("bob"), TakeHook{w.hook, InviteHash{30}})
 	equal(t, "the old URL posts", w.posts(hookHash), false)
 	equal(t, "the new URL posts", w.posts(InviteHash{30}), true)
@@ -165,10 +165,10 @@ func TestLeavingAPrivateRoomPausesWebhooks(t *testing.T) {
 	w.must(dev("lea"), ChangeRoom{Op: SetMemberRole, Room: w.board, User: "bob", Owner: true})
 	w.must(dev("bob"), ChangeRoom{Op: RemoveMember, Room: w.board, User: "lea"})
 	equal(t, "working", w.working(), "bot scheduled invite address")
-	w.wantNotices("alerts: is paused, because the holder of its token has left")
+	w.wantNotices("bob: The webhook alerts in #board is paused, because someone who knows its secret has left")
 }
 
-// Losing access revokes the invites for several people, even with one use left, but not someone else's own invite.
+// Losing access revokes the invites that were passed on by hand, however many uses they have.
 func TestSharedInvitesEndWithAccess(t *testing.T) {
 	shared := InviteHash{40}
 	single := InviteHash{41}
@@ -184,7 +184,7 @@ func TestSharedInvitesEndWithAccess(t *testing.T) {
 		w.s = w.reload()
 		w.operated(end(w.uid("new")), OK)
 		equal(t, "shared invite", w.join("again", shared), NoSuchInvite)
-		equal(t, "single invite", w.join("hired", single), OK)
+		equal(t, "single invite", w.join("hired", single), NoSuchInvite)
 	}
 }
 
@@ -289,7 +289,7 @@ func TestLosingAnSSOGroupStopsBots(t *testing.T) {
 	equal(t, "the bot", code, Paused)
 	w.renew(1)
 	told := w.deliverNotices()
-	equal(t, told, strings.Contains(told, "The invites for several people were revoked"), true)
+	equal(t, told, strings.Contains(told, "The invite 28000000 for 2 members was revoked"), true)
 }
 
 // Signing out an account without devices still revokes what it created, so it is audited.

@@ -421,8 +421,8 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	r := m.room
 	a := m.account
 	s.endMembership(at, m, out)
-	if r.private {
-		s.pauseWhere(execution{at: at, out: out}, PausedByDeparture, func(p *program) bool { return r.hasHook(p) && p.isHeldBy(a) })
+	if r.private || a.isGuest() {
+		s.credentials().noteRoomLoss(execution{at: at, out: out}, a, r, false)
 	}
 	s.archiveIfAbandoned(r)
 }

@@ -206,6 +206,9 @@ func (c Schedule) apply(s *State, x execution) {
 	}
 	l.retainFiles(&it, "", x.out)
 	l.put(it, x.out)
+	if it.sends() {
+		s.credentials().recordCreator(x, it.credential())
+	}
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
 
@@ -478,5 +481,6 @@ func (l Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
 	it.unreported = 0
 	l.put(it, x.out)
+	l.s.credentials().addCaller(x, it.credential())
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }

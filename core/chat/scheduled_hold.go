@@ -46,11 +46,17 @@ func (c HoldScheduled) apply(s *State, x execution) {
 // holdAndAnnounce is holdForReview, and also tells the holder of a bot's token, unless that is the caller.
 func (l Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
 	held = l.holdForReview(a, x.out)
-	if held > 0 && a.program {
+	if held > 0 {
+		l.announceBotsHold(x, a)
+	}
+	return held
+}
+
+func (l Schedules) announceBotsHold(x execution, a *account) {
+	if a.program {
 		others := slices.DeleteFunc(l.s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.by() })
 		l.announceHold(x.at, others, a, "someone else may have had access to the bot")
 	}
-	return held
 }
 
 func (HoldScheduled) audit(out *Outcome) string {
@@ -64,13 +70,20 @@ func (HoldScheduled) audit(out *Outcome) string {
 // invalidates any Fire in flight. It skips a status expiry, because that sends nothing.
 func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	for _, waiting := range slices.Clone(l.agenda(a.uid).due) {
-		if waiting.Kind == StatusExpiry {
-			continue
+		if waiting.sends() {
+			l.holdItemForReview(a, waiting, out)
+			held++
 		}
-		l.hold(*waiting, ReviewLabel, out)
-		held++
 	}
 	return held
+}
+
+// holdItemForReview withholds one item for review, unless it is already held.
+func (l Schedules) holdItemForReview(a *account, it *scheduledItem, out *Outcome) {
+	l.s.credentials().note(describeItem(a, it, StopPaused))
+	if it.Due != 0 {
+		l.hold(*it, ReviewLabel, out)
+	}
 }
 
 func (l Schedules) hold(it scheduledItem, label string, out *Outcome) {

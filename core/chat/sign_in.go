@@ -177,9 +177,10 @@ func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 	if a != nil {
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
+		s.credentials().revoke(x, revocation{event: OnReset, account: a})
 		x.out.Name = "claimed the account with company sign-in"
-		if who.invited {
-			s.useInvite(x, s.findInvite(x.evidence.Invite), a)
+		if i := s.findInvite(x.evidence.Invite); who.invited && i >= 0 {
+			s.useInvite(x, i, a)
 		}
 	} else {
 		a = s.newAccount(x.at, s.pickAccountName(x.at.Level, c.Name, claims), noPassword)

@@ -97,6 +97,7 @@ type State struct {
 	credentialDevices rowSet[credentialDevice]
 	singleInvites     rowSet[inviteRef]
 	chosen            rowSet[chosenSetting]
+	access            credentialState // see credentials
 
 	inviteRooms   rowSet[inviteRooms]
 	guestInviters rowSet[guestInviter]
@@ -148,9 +149,15 @@ func (s *State) Len() int { return len(s.byKey) }
 // The session table has seen to the rest. It appends to out, which the caller has reset.
 func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Outcome) {
 	s.expireInvites(at)
+	s.credentials().beginEntry(at, out)
 	d, info := s.devices[dev], InfoOf(cmd)
 	if !s.admits(d, &info) {
 		out.Result = Result{Code: Fenced}
+		return
+	}
+	if _, isLogout := cmd.(Logout); d != nil && s.isPaused(d.owner) && !isLogout {
+		out.Result = Result{Code: Paused}
+		s.credentials().noteRefused(at, d.owner, info.Name)
 		return
 	}
 	switch {
@@ -163,6 +170,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 		} else {
 			cmd.apply(s, x)
 		}
+		s.credentials().finishEntry(x)
 		s.updateAlerts(out)
 		s.Mail().requestPurge(at)
 		s.finish(x, cmd)
@@ -201,8 +209,10 @@ func (s *State) admits(d *device, info *Info) bool {
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 	s.expireInvites(at)
 	s.expireUnsent(at)
+	s.credentials().beginEntry(at, out)
 	if InfoOf(cmd).From.Any(FromLeader) {
 		cmd.apply(s, execution{at: at, out: out})
+		s.credentials().finishEntry(execution{at: at, out: out})
 		s.updateAlerts(out)
 		s.Mail().requestPurge(at)
 	}

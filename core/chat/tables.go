@@ -53,6 +53,7 @@ var tables = []*table{
 	addedMemberState,
 	inviteRoomsState, guestInviterState, arrivalState, keywordState, profileZoneState,
 	deletedRoomAccessState,
+	knowledgeState, pauseReasonsState, watchedBotState, ssoDoubtState,
 }
 
 // Tables lists the row kinds of the chat.

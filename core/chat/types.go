@@ -280,4 +280,5 @@ const (
 	TakenOver
 	AccountDeleted
 	DeviceClosed
+	BotPaused // the device stays signed in, and can attach again once its bot is resumed
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A webhook is a token that can post to one room. It is paused when the access of the user who is responsible for it
+// A webhook is a token that can post to one room. It is paused when the access of someone who knows its URL
 // ends (see program_pause.go).
 
 // The errors for webhooks.
@@ -60,6 +60,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	p.responsible = caller.uid
 	p.date = x.at.Date
 	s.setToken(p, c.Hash)
+	s.credentials().recordCreator(x, p.credential())
 	s.postToRoom(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
 	x.out.Result.UID = p.account.uid
 	if !r.ownedBy(caller) {
@@ -156,10 +157,9 @@ func (s *State) managesHook(a *account, hook *program) bool {
 	return a.admin || r.ownedBy(a) || isHolder
 }
 
-// TakeHook makes the caller responsible for a webhook, so that it no longer depends on the user who was responsible
-// before. The caller must be allowed to revoke it and must not be a guest. A new token lets the caller post to the
-// room, so replacing the token in a private room requires membership. The command ends a pause, and posts no
-// notice.
+// TakeHook makes the caller the holder of a webhook. With a new token, the webhook no longer depends on those who knew
+// the old one. The caller must be allowed to revoke it and must not be a guest. A new token lets the caller post to the
+// room, so replacing the token in a private room requires membership. The command ends a pause.
 type TakeHook struct {
 	ID   UID
 	Hash InviteHash // hash of a new token; zero keeps the current token
@@ -190,16 +190,28 @@ func (c TakeHook) apply(s *State, x execution) {
 	case p.responsible != caller.uid && s.reachedHookLimit(caller):
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
-		s.setResponsibleUser(p, caller.uid)
-		s.endPause(p)
-		if renews {
-			s.setToken(p, c.Hash)
-		}
+		s.credentials().takeOver(x, p, c.Hash)
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
 		if r := s.roomByID(p.room); !r.ownedBy(caller) {
 			x.out.Name = p.account.name + " of " + r.name
 		}
 	}
+}
+
+// takeOver makes the caller the holder of a webhook and ends its pause. Unless hash is new, everyone who knew the URL
+// still knows it.
+func (cs credentials) takeOver(x execution, p *program, hash InviteHash) {
+	knowers := cs.knowersOf(p.credential())
+	if knowers == nil {
+		knowers = cs.devicesSoFar(cs.s.byUID(p.responsible))
+	}
+	cs.s.setResponsibleUser(p, x.by())
+	cs.resume(x, p)
+	if hash != (InviteHash{}) && hash != p.hash {
+		cs.s.setToken(p, hash)
+		knowers = nil
+	}
+	cs.setKnowers(p.credential(), append(knowers, cs.callerAs(x, x.by())...)...)
 }
 
 // audit returns the audit log text if the caller could take over the webhook only as an administrator, and otherwise
@@ -263,6 +275,7 @@ func (c SetHookOption) audit(out *Outcome) string {
 func (s *State) endHooks(ends func(*program) bool) {
 	for _, p := range s.programs.all {
 		if p.isHook() && ends(p) {
+			s.credentials().noteProgram(p, StopRevoked, false)
 			s.retireProgram(p.account)
 		}
 	}

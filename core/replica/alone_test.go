@@ -290,6 +290,9 @@ func TestT11EveryCommandAskedAgainIsAnsweredTheSame(t *testing.T) {
 		if !again.Replayed || again.Pos != first.Pos || again.Code != first.Code || again.Result != first.Result {
 			t.Errorf("%T was answered %+v, then %+v", cmd, first, again)
 		}
+		if again.Stopped != first.Stopped || (first.Stopped != nil) != chat.ReportsStops(cmd) {
+			t.Errorf("%T listed the stops %+v, then %+v", cmd, first.Stopped, again.Stopped)
+		}
 		if a.m.Status().Applied != applied {
 			t.Errorf("%T asked again made an entry", cmd)
 		}

@@ -43,6 +43,7 @@
 //   - thread_indexer.go: the duty that indexes unread threads after an upgrade.
 //   - rooms.go, user_directory.go, preferences.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
 //     account_belongings.go: queries that are served from memory.
+//   - stop_lists.go: what a command that ends access has stopped, for its response.
 //
 // # Feeds
 //

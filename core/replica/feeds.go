@@ -84,6 +84,11 @@ func (m *Machine) tryAttach(now time.Duration, in Attach, out *Output) bool {
 		return true
 	}
 	a, code := m.chat.Attach(chat.DeviceID(in.Device))
+	if code == chat.Paused {
+		m.decline(in, Resume, out)
+		out.Closings[len(out.Closings)-1].By = botPaused
+		return true
+	}
 	if code != chat.OK {
 		m.decline(in, Fenced, out)
 		return true

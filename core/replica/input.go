@@ -302,6 +302,8 @@ type Reply struct {
 	MailFailures *MailFailureList // ListMailFailures
 
 	SlashCommands *SlashCommandList // ListSlashCommands
+
+	Stopped *chat.StopList // the commands of chat.ReportsStops. A replayed response may lack it
 }
 
 // Page is a page of names in key order.

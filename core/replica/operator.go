@@ -142,6 +142,7 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 			Pos: m.pos(m.applied)}
 		if bytes.Equal(chat.EncodeCommand(o.command.Command), chat.EncodeCommand(cmd.Command)) {
 			r.setResult(m.outcome.Result)
+			r.Stopped = m.reportStops(0, cmd.Command)
 		}
 		m.deliver(r, out)
 		return true

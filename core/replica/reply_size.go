@@ -41,7 +41,9 @@ func (r *Reply) listItems() int {
 	case r.Belongings != nil:
 		b := r.Belongings
 		return len(b.Rooms) + len(b.Hooks) + len(b.Bots) + len(b.OtherBots) + len(b.Invites) + len(b.Devices) +
-			len(b.Reminders)
+			len(b.Reminders) + len(b.AtRisk)
+	case r.Stopped != nil:
+		return len(r.Stopped.Stops)
 	case r.Settings != nil:
 		return len(r.Settings.Settings)
 	case r.Actions != nil:

@@ -112,8 +112,9 @@ func Start(t testing.TB, o Options) *Cluster {
 	if c.Birth, err = realnet.NewBirth("test", members, settings); err != nil {
 		t.Fatal(err)
 	}
-	c.Birth.Chosen = []string{"registration"} // open also for clients behind a proxy or on a simulated network
-	if o.Older != nil {                       // such a cluster was founded by an older version
+	// The settings also apply to clients behind a proxy or on a simulated network.
+	c.Birth.Chosen = []string{"registration", "login-policy", "min-password", "hide-names", "guest-daily-files"}
+	if o.Older != nil { // such a cluster was founded by an older version
 		c.Birth.Level, c.Birth.TLS = 0, false
 		c.Birth.Chosen = nil
 	}

@@ -195,6 +195,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetBelongings(); v != nil {
 		b = append(appendBelongingsJSON(append(b, `"belongings":`...), v), ',')
 	}
+	if v := m.GetStopped(); v != nil {
+		b = append(appendStopListJSON(append(b, `"stopped":`...), v), ',')
+	}
 	if v := m.GetScheduled(); v != nil {
 		b = append(appendScheduledListJSON(append(b, `"scheduled":`...), v), ',')
 	}
@@ -790,6 +793,22 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 	b = append(closeJSON(b, ']'), ',')
 	b = append(strconv.AppendUint(append(b, `"otherRooms":`...), uint64(m.GetOtherRooms()), 10), ',')
 	b = append(strconv.AppendUint(append(b, `"passkeys":`...), uint64(m.GetPasskeys()), 10), ',')
+	b = append(b, `"atRisk":[`...)
+	for _, v := range m.GetAtRisk() {
+		b = append(appendStopJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
+func appendStopListJSON(b []byte, m *wire.StopList) []byte {
+	b = append(b, '{')
+	b = append(b, `"stops":[`...)
+	for _, v := range m.GetStops() {
+		b = append(appendStopJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(strconv.AppendUint(append(b, `"more":`...), m.GetMore(), 10), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1172,6 +1191,26 @@ func appendBotItemsJSON(b []byte, m *wire.BotItems) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"bot":`...), m.GetBot()), ',')
 	b = append(strconv.AppendUint(append(b, `"items":`...), m.GetItems(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendStopJSON(b []byte, m *wire.Stop) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"kind":`...), uint64(m.GetKind()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"state":`...), uint64(m.GetState()), 10), ',')
+	b = append(strconv.AppendBool(append(b, `"again":`...), m.GetAgain()), ',')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"account":`...), m.GetAccount(), 10), ',')
+	b = append(appendBase64(append(b, `"device":`...), m.GetDevice()), ',')
+	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
+	b = append(appendText(append(b, `"room":`...), m.GetRoom()), ',')
+	b = append(strconv.AppendUint(append(b, `"roomId":`...), m.GetRoomId(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"reason":`...), uint64(m.GetReason()), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"count":`...), m.GetCount(), 10), ',')
+	if v := m.GetInvite(); v != nil {
+		b = append(appendOpenInviteJSON(append(b, `"invite":`...), v), ',')
+	}
+	b = append(strconv.AppendBool(append(b, `"needsMember":`...), m.GetNeedsMember()), ',')
 	return closeJSON(b, '}')
 }
 

@@ -743,6 +743,8 @@ declare namespace Sent {
   type ListBelongings = {
     name?: string;
     to?: string;
+    event?: number;
+    device?: Base64;
   };
 
   type Schedule = {
@@ -1263,6 +1265,7 @@ declare namespace Received {
     actions?: ActionList;
     hooks?: HookList;
     belongings?: Belongings;
+    stopped?: StopList;
     scheduled?: ScheduledList;
     userGroups?: UserGroupList;
     emoji?: EmojiList;
@@ -1674,6 +1677,7 @@ declare namespace Received {
     memberOf: Array<string>;
     otherRooms: number;
     passkeys: number;
+    atRisk: Array<Stop>;
   };
 
   type LeftReminder = {
@@ -1684,6 +1688,27 @@ declare namespace Received {
   type BotItems = {
     bot: string;
     items: number;
+  };
+
+  type Stop = {
+    kind: number;
+    state: number;
+    again: boolean;
+    id: number;
+    account: number;
+    device: Base64 | null;
+    name: string;
+    room: string;
+    roomId: number;
+    reason: number;
+    count: number;
+    invite?: OpenInvite;
+    needsMember: boolean;
+  };
+
+  type StopList = {
+    stops: Array<Stop>;
+    more: number;
   };
 
   type ScheduledList = {

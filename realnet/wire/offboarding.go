@@ -49,10 +49,15 @@ var offboardingCodecs = []*callCodec{
 	),
 	call(
 		func(q replica.ListBelongings) *Call_ListBelongings {
-			return &Call_ListBelongings{&ListBelongings{Name: q.Name, To: q.To}}
+			return &Call_ListBelongings{&ListBelongings{
+				Name: q.Name, To: q.To, Event: uint32(q.Event), Device: short(chat.Chain(q.Device)),
+			}}
 		},
 		func(w *Call) (replica.ListBelongings, error) {
-			return replica.ListBelongings{Name: w.GetListBelongings().GetName(), To: w.GetListBelongings().GetTo()}, nil
+			m := w.GetListBelongings()
+			q := replica.ListBelongings{Name: m.GetName(), To: m.GetTo(), Event: chat.RevocationEvent(enumByte(m.GetEvent()))}
+			err := fill("device", q.Device[:], m.GetDevice())
+			return q, err
 		},
 		func(q replica.ListBelongings) error { return errors.Join(text("name", q.Name), text("name", q.To)) },
 	),
@@ -77,7 +82,7 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		PausedBots: clone(b.PausedBots), SharedInvites: EncodeInvites(b.SharedInvites).Open,
 		Address: b.Address, AddressDevice: short(chat.Chain(b.AddressDevice)),
 		Successor: b.Successor, MemberOf: clone(b.MemberOf), OtherRooms: uint32(b.OtherRooms),
-		Passkeys: uint32(b.Passkeys),
+		Passkeys: uint32(b.Passkeys), AtRisk: encodeStops(b.AtRisk),
 	}
 }
 
@@ -89,6 +94,7 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	reminders, badReminders := decodeEach("reminders", w.GetReminders(), decodeLeftReminder)
 	botItems, badBotItems := decodeEach("items of bots", w.GetBotItems(), decodeBotItems)
 	shared, badShared := DecodeInvites(&InviteList{Open: w.GetSharedInvites()})
+	atRisk, badStops := decodeEach("stops", w.GetAtRisk(), decodeStop)
 	var addressDevice chat.DeviceID
 	badAddress := errors.Join(longText("address", w.GetAddress()), fill("device", addressDevice[:], w.GetAddressDevice()))
 	badNames := errors.Join(texts("bots", w.GetPausedBots()), text("name", w.GetSuccessor()), texts("rooms", w.GetMemberOf()),
@@ -105,9 +111,9 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 		Scheduled: w.GetScheduled(), HeldItems: w.GetHeldItems(), PausedBots: clone(w.GetPausedBots()),
 		SharedInvites: shared, Address: w.GetAddress(), AddressDevice: addressDevice,
 		Successor: w.GetSuccessor(), MemberOf: clone(w.GetMemberOf()), OtherRooms: limit(w.GetOtherRooms()),
-		Passkeys: limit(w.GetPasskeys()),
+		Passkeys: limit(w.GetPasskeys()), AtRisk: atRisk,
 	}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
-		texts("bots", w.GetOtherBots()), badShared, badAddress)
+		texts("bots", w.GetOtherBots()), badShared, badAddress, badStops)
 }
 
 func encodeBotItems(list []chat.BotItems) (w []*BotItems) {

@@ -13140,6 +13140,7 @@ type Reply struct {
 	Actions       *ActionList            `protobuf:"bytes,273,opt,name=actions,proto3" json:"actions,omitempty"`                                   // ListActions
 	Hooks         *HookList              `protobuf:"bytes,290,opt,name=hooks,proto3" json:"hooks,omitempty"`                                       // ListHooks
 	Belongings    *Belongings            `protobuf:"bytes,300,opt,name=belongings,proto3" json:"belongings,omitempty"`                             // ListBelongings
+	Stopped       *StopList              `protobuf:"bytes,301,opt,name=stopped,proto3" json:"stopped,omitempty"`                                   // commands that end or restore access. A replayed reply may lack it
 	Scheduled     *ScheduledList         `protobuf:"bytes,910,opt,name=scheduled,proto3" json:"scheduled,omitempty"`                               // ListScheduled, ListRoomReminders
 	UserGroups    *UserGroupList         `protobuf:"bytes,930,opt,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"`           // ListUserGroups
 	Emoji         *EmojiList             `protobuf:"bytes,950,opt,name=emoji,proto3" json:"emoji,omitempty"`                                       // ListEmoji
@@ -13415,6 +13416,13 @@ func (x *Reply) GetHooks() *HookList {
 func (x *Reply) GetBelongings() *Belongings {
 	if x != nil {
 		return x.Belongings
+	}
+	return nil
+}
+
+func (x *Reply) GetStopped() *StopList {
+	if x != nil {
+		return x.Stopped
 	}
 	return nil
 }
@@ -22914,9 +22922,13 @@ func (x *ResumeProgram) GetId() uint64 {
 }
 
 type ListBelongings struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // one's own, or for administrators anybody's
-	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`     // who is to take over; may be empty
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // one's own, or for administrators anybody's
+	To    string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`     // who is to take over; may be empty
+	// What Belongings.at_risk previews: 0 a departure, 1 a sign-out, 2 a new password, 5 a demotion, 6 the guest role,
+	// 7 a suspension.
+	Event         uint32 `protobuf:"varint,3,opt,name=event,proto3" json:"event,omitempty"`
+	Device        []byte `protobuf:"bytes,4,opt,name=device,proto3" json:"device,omitempty"` // to sign out; none: all but the caller
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -22965,6 +22977,20 @@ func (x *ListBelongings) GetTo() string {
 	return ""
 }
 
+func (x *ListBelongings) GetEvent() uint32 {
+	if x != nil {
+		return x.Event
+	}
+	return 0
+}
+
+func (x *ListBelongings) GetDevice() []byte {
+	if x != nil {
+		return x.Device
+	}
+	return nil
+}
+
 // Belongings is what an account would leave behind.
 type Belongings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -23000,6 +23026,7 @@ type Belongings struct {
 	MemberOf      []string               `protobuf:"bytes,27,rep,name=member_of,json=memberOf,proto3" json:"member_of,omitempty"`
 	OtherRooms    uint32                 `protobuf:"varint,28,opt,name=other_rooms,json=otherRooms,proto3" json:"other_rooms,omitempty"` // private rooms that are not in member_of, because the caller is not a member
 	Passkeys      uint32                 `protobuf:"varint,29,opt,name=passkeys,proto3" json:"passkeys,omitempty"`
+	AtRisk        []*Stop                `protobuf:"bytes,30,rep,name=at_risk,json=atRisk,proto3" json:"at_risk,omitempty"` // what ListBelongings.event would stop
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -23258,6 +23285,209 @@ func (x *Belongings) GetPasskeys() uint32 {
 	return 0
 }
 
+func (x *Belongings) GetAtRisk() []*Stop {
+	if x != nil {
+		return x.AtRisk
+	}
+	return nil
+}
+
+// StopList is what a command has stopped or resumed because someone's access has changed.
+type StopList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Stops         []*Stop                `protobuf:"bytes,1,rep,name=stops,proto3" json:"stops,omitempty"`
+	More          uint64                 `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"` // the number of further stops
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StopList) Reset() {
+	*x = StopList{}
+	mi := &file_parley_proto_msgTypes[260]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StopList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StopList) ProtoMessage() {}
+
+func (x *StopList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[260]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StopList.ProtoReflect.Descriptor instead.
+func (*StopList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{260}
+}
+
+func (x *StopList) GetStops() []*Stop {
+	if x != nil {
+		return x.Stops
+	}
+	return nil
+}
+
+func (x *StopList) GetMore() uint64 {
+	if x != nil {
+		return x.More
+	}
+	return 0
+}
+
+// Stop is what has happened to one credential.
+type Stop struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 device, 1 passkey, 2 email address, 3 bot token, 4 webhook, 5 invite, 6 reset link, 7 scheduled items.
+	Kind uint32 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// 1 paused or held, 2 revoked, 3 resumed, 4 no longer leads to room, 5 keeps working although it may be known.
+	State         uint32      `protobuf:"varint,2,opt,name=state,proto3" json:"state,omitempty"`
+	Again         bool        `protobuf:"varint,3,opt,name=again,proto3" json:"again,omitempty"`     // it was already in this state
+	Id            uint64      `protobuf:"varint,4,opt,name=id,proto3" json:"id,omitempty"`           // of a bot, webhook or passkey
+	Account       uint64      `protobuf:"varint,5,opt,name=account,proto3" json:"account,omitempty"` // that it is part of, or an invite's creator
+	Device        []byte      `protobuf:"bytes,6,opt,name=device,proto3" json:"device,omitempty"`
+	Name          string      `protobuf:"bytes,7,opt,name=name,proto3" json:"name,omitempty"` // for a reset link or scheduled items, the account's
+	Room          string      `protobuf:"bytes,8,opt,name=room,proto3" json:"room,omitempty"` // a webhook's, or the one that an invite has lost
+	RoomId        uint64      `protobuf:"varint,9,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	Reason        uint32      `protobuf:"varint,10,opt,name=reason,proto3" json:"reason,omitempty"`                              // as Hook.paused
+	Count         uint64      `protobuf:"varint,11,opt,name=count,proto3" json:"count,omitempty"`                                // of scheduled items
+	Invite        *OpenInvite `protobuf:"bytes,12,opt,name=invite,proto3" json:"invite,omitempty"`                               // as it was before
+	NeedsMember   bool        `protobuf:"varint,13,opt,name=needs_member,json=needsMember,proto3" json:"needs_member,omitempty"` // only a member of a private room can replace it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stop) Reset() {
+	*x = Stop{}
+	mi := &file_parley_proto_msgTypes[261]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stop) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stop) ProtoMessage() {}
+
+func (x *Stop) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[261]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stop.ProtoReflect.Descriptor instead.
+func (*Stop) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{261}
+}
+
+func (x *Stop) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *Stop) GetState() uint32 {
+	if x != nil {
+		return x.State
+	}
+	return 0
+}
+
+func (x *Stop) GetAgain() bool {
+	if x != nil {
+		return x.Again
+	}
+	return false
+}
+
+func (x *Stop) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Stop) GetAccount() uint64 {
+	if x != nil {
+		return x.Account
+	}
+	return 0
+}
+
+func (x *Stop) GetDevice() []byte {
+	if x != nil {
+		return x.Device
+	}
+	return nil
+}
+
+func (x *Stop) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Stop) GetRoom() string {
+	if x != nil {
+		return x.Room
+	}
+	return ""
+}
+
+func (x *Stop) GetRoomId() uint64 {
+	if x != nil {
+		return x.RoomId
+	}
+	return 0
+}
+
+func (x *Stop) GetReason() uint32 {
+	if x != nil {
+		return x.Reason
+	}
+	return 0
+}
+
+func (x *Stop) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Stop) GetInvite() *OpenInvite {
+	if x != nil {
+		return x.Invite
+	}
+	return nil
+}
+
+func (x *Stop) GetNeedsMember() bool {
+	if x != nil {
+		return x.NeedsMember
+	}
+	return false
+}
+
 // BotItems counts a bot's scheduled messages and reminders that have a due time.
 type BotItems struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -23269,7 +23499,7 @@ type BotItems struct {
 
 func (x *BotItems) Reset() {
 	*x = BotItems{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23281,7 +23511,7 @@ func (x *BotItems) String() string {
 func (*BotItems) ProtoMessage() {}
 
 func (x *BotItems) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23294,7 +23524,7 @@ func (x *BotItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotItems.ProtoReflect.Descriptor instead.
 func (*BotItems) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *BotItems) GetBot() string {
@@ -23322,7 +23552,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23334,7 +23564,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23347,7 +23577,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -23375,7 +23605,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23387,7 +23617,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23400,7 +23630,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *CreateBot) GetName() string {
@@ -23428,7 +23658,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23440,7 +23670,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23453,7 +23683,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -23488,7 +23718,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23500,7 +23730,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23513,7 +23743,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -23549,7 +23779,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23561,7 +23791,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23574,7 +23804,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -23619,7 +23849,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23631,7 +23861,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23644,7 +23874,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -23693,7 +23923,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23705,7 +23935,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23718,7 +23948,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -23743,7 +23973,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23755,7 +23985,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23768,7 +23998,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 type ImportSiteReply struct {
@@ -23780,7 +24010,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23792,7 +24022,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23805,7 +24035,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -23825,7 +24055,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[272]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23837,7 +24067,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[272]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23850,7 +24080,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{272}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -23876,7 +24106,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[273]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23888,7 +24118,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[273]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23901,7 +24131,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{271}
+	return file_parley_proto_rawDescGZIP(), []int{273}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -23920,7 +24150,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[274]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23932,7 +24162,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[274]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23945,7 +24175,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{272}
+	return file_parley_proto_rawDescGZIP(), []int{274}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -23968,7 +24198,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[275]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23980,7 +24210,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[275]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23993,7 +24223,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{273}
+	return file_parley_proto_rawDescGZIP(), []int{275}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -24039,7 +24269,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[276]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24051,7 +24281,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[276]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24064,7 +24294,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{274}
+	return file_parley_proto_rawDescGZIP(), []int{276}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -24129,7 +24359,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[275]
+	mi := &file_parley_proto_msgTypes[277]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24141,7 +24371,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[275]
+	mi := &file_parley_proto_msgTypes[277]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24154,7 +24384,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{275}
+	return file_parley_proto_rawDescGZIP(), []int{277}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -24205,7 +24435,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[276]
+	mi := &file_parley_proto_msgTypes[278]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24217,7 +24447,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[276]
+	mi := &file_parley_proto_msgTypes[278]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24230,7 +24460,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{276}
+	return file_parley_proto_rawDescGZIP(), []int{278}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -24271,7 +24501,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[277]
+	mi := &file_parley_proto_msgTypes[279]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24283,7 +24513,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[277]
+	mi := &file_parley_proto_msgTypes[279]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24296,7 +24526,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{277}
+	return file_parley_proto_rawDescGZIP(), []int{279}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -24316,7 +24546,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[278]
+	mi := &file_parley_proto_msgTypes[280]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24328,7 +24558,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[278]
+	mi := &file_parley_proto_msgTypes[280]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24341,7 +24571,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{278}
+	return file_parley_proto_rawDescGZIP(), []int{280}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -24361,7 +24591,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[279]
+	mi := &file_parley_proto_msgTypes[281]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24373,7 +24603,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[279]
+	mi := &file_parley_proto_msgTypes[281]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24386,7 +24616,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{279}
+	return file_parley_proto_rawDescGZIP(), []int{281}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -24406,7 +24636,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[280]
+	mi := &file_parley_proto_msgTypes[282]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24418,7 +24648,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[280]
+	mi := &file_parley_proto_msgTypes[282]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24431,7 +24661,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{280}
+	return file_parley_proto_rawDescGZIP(), []int{282}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -24457,7 +24687,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[281]
+	mi := &file_parley_proto_msgTypes[283]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24469,7 +24699,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[281]
+	mi := &file_parley_proto_msgTypes[283]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24482,7 +24712,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{281}
+	return file_parley_proto_rawDescGZIP(), []int{283}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -24546,7 +24776,7 @@ type ResendInvite struct {
 
 func (x *ResendInvite) Reset() {
 	*x = ResendInvite{}
-	mi := &file_parley_proto_msgTypes[282]
+	mi := &file_parley_proto_msgTypes[284]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24558,7 +24788,7 @@ func (x *ResendInvite) String() string {
 func (*ResendInvite) ProtoMessage() {}
 
 func (x *ResendInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[282]
+	mi := &file_parley_proto_msgTypes[284]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24571,7 +24801,7 @@ func (x *ResendInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResendInvite.ProtoReflect.Descriptor instead.
 func (*ResendInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{282}
+	return file_parley_proto_rawDescGZIP(), []int{284}
 }
 
 func (x *ResendInvite) GetHash() []byte {
@@ -24598,7 +24828,7 @@ type AnswerEmailOffer struct {
 
 func (x *AnswerEmailOffer) Reset() {
 	*x = AnswerEmailOffer{}
-	mi := &file_parley_proto_msgTypes[283]
+	mi := &file_parley_proto_msgTypes[285]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24610,7 +24840,7 @@ func (x *AnswerEmailOffer) String() string {
 func (*AnswerEmailOffer) ProtoMessage() {}
 
 func (x *AnswerEmailOffer) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[283]
+	mi := &file_parley_proto_msgTypes[285]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24623,7 +24853,7 @@ func (x *AnswerEmailOffer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerEmailOffer.ProtoReflect.Descriptor instead.
 func (*AnswerEmailOffer) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{283}
+	return file_parley_proto_rawDescGZIP(), []int{285}
 }
 
 func (x *AnswerEmailOffer) GetAccept() bool {
@@ -24642,7 +24872,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[284]
+	mi := &file_parley_proto_msgTypes[286]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24654,7 +24884,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[284]
+	mi := &file_parley_proto_msgTypes[286]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24667,7 +24897,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{284}
+	return file_parley_proto_rawDescGZIP(), []int{286}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -24687,7 +24917,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[285]
+	mi := &file_parley_proto_msgTypes[287]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24699,7 +24929,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[285]
+	mi := &file_parley_proto_msgTypes[287]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24712,7 +24942,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{285}
+	return file_parley_proto_rawDescGZIP(), []int{287}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -24780,7 +25010,7 @@ type ListMailFailures struct {
 
 func (x *ListMailFailures) Reset() {
 	*x = ListMailFailures{}
-	mi := &file_parley_proto_msgTypes[286]
+	mi := &file_parley_proto_msgTypes[288]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24792,7 +25022,7 @@ func (x *ListMailFailures) String() string {
 func (*ListMailFailures) ProtoMessage() {}
 
 func (x *ListMailFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[286]
+	mi := &file_parley_proto_msgTypes[288]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24805,7 +25035,7 @@ func (x *ListMailFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMailFailures.ProtoReflect.Descriptor instead.
 func (*ListMailFailures) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{286}
+	return file_parley_proto_rawDescGZIP(), []int{288}
 }
 
 type MailFailureList struct {
@@ -24819,7 +25049,7 @@ type MailFailureList struct {
 
 func (x *MailFailureList) Reset() {
 	*x = MailFailureList{}
-	mi := &file_parley_proto_msgTypes[287]
+	mi := &file_parley_proto_msgTypes[289]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24831,7 +25061,7 @@ func (x *MailFailureList) String() string {
 func (*MailFailureList) ProtoMessage() {}
 
 func (x *MailFailureList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[287]
+	mi := &file_parley_proto_msgTypes[289]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24844,7 +25074,7 @@ func (x *MailFailureList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailFailureList.ProtoReflect.Descriptor instead.
 func (*MailFailureList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{287}
+	return file_parley_proto_rawDescGZIP(), []int{289}
 }
 
 func (x *MailFailureList) GetList() []*MailFailure {
@@ -24884,7 +25114,7 @@ type MailFailure struct {
 
 func (x *MailFailure) Reset() {
 	*x = MailFailure{}
-	mi := &file_parley_proto_msgTypes[288]
+	mi := &file_parley_proto_msgTypes[290]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24896,7 +25126,7 @@ func (x *MailFailure) String() string {
 func (*MailFailure) ProtoMessage() {}
 
 func (x *MailFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[288]
+	mi := &file_parley_proto_msgTypes[290]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -24909,7 +25139,7 @@ func (x *MailFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailFailure.ProtoReflect.Descriptor instead.
 func (*MailFailure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{288}
+	return file_parley_proto_rawDescGZIP(), []int{290}
 }
 
 func (x *MailFailure) GetKind() uint32 {
@@ -24977,7 +25207,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[289]
+	mi := &file_parley_proto_msgTypes[291]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -24989,7 +25219,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[289]
+	mi := &file_parley_proto_msgTypes[291]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25002,7 +25232,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{289}
+	return file_parley_proto_rawDescGZIP(), []int{291}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -25065,7 +25295,7 @@ type Blocks struct {
 
 func (x *Blocks) Reset() {
 	*x = Blocks{}
-	mi := &file_parley_proto_msgTypes[290]
+	mi := &file_parley_proto_msgTypes[292]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25077,7 +25307,7 @@ func (x *Blocks) String() string {
 func (*Blocks) ProtoMessage() {}
 
 func (x *Blocks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[290]
+	mi := &file_parley_proto_msgTypes[292]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25090,7 +25320,7 @@ func (x *Blocks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blocks.ProtoReflect.Descriptor instead.
 func (*Blocks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{290}
+	return file_parley_proto_rawDescGZIP(), []int{292}
 }
 
 func (x *Blocks) GetJson() string {
@@ -25126,7 +25356,7 @@ type Button struct {
 
 func (x *Button) Reset() {
 	*x = Button{}
-	mi := &file_parley_proto_msgTypes[291]
+	mi := &file_parley_proto_msgTypes[293]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25138,7 +25368,7 @@ func (x *Button) String() string {
 func (*Button) ProtoMessage() {}
 
 func (x *Button) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[291]
+	mi := &file_parley_proto_msgTypes[293]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25151,7 +25381,7 @@ func (x *Button) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Button.ProtoReflect.Descriptor instead.
 func (*Button) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{291}
+	return file_parley_proto_rawDescGZIP(), []int{293}
 }
 
 func (x *Button) GetBlockId() string {
@@ -25240,7 +25470,7 @@ type Interact struct {
 
 func (x *Interact) Reset() {
 	*x = Interact{}
-	mi := &file_parley_proto_msgTypes[292]
+	mi := &file_parley_proto_msgTypes[294]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25252,7 +25482,7 @@ func (x *Interact) String() string {
 func (*Interact) ProtoMessage() {}
 
 func (x *Interact) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[292]
+	mi := &file_parley_proto_msgTypes[294]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25265,7 +25495,7 @@ func (x *Interact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Interact.ProtoReflect.Descriptor instead.
 func (*Interact) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{292}
+	return file_parley_proto_rawDescGZIP(), []int{294}
 }
 
 func (x *Interact) GetIn() *Where {
@@ -25327,7 +25557,7 @@ type HandleInteraction struct {
 
 func (x *HandleInteraction) Reset() {
 	*x = HandleInteraction{}
-	mi := &file_parley_proto_msgTypes[293]
+	mi := &file_parley_proto_msgTypes[295]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25339,7 +25569,7 @@ func (x *HandleInteraction) String() string {
 func (*HandleInteraction) ProtoMessage() {}
 
 func (x *HandleInteraction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[293]
+	mi := &file_parley_proto_msgTypes[295]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25352,7 +25582,7 @@ func (x *HandleInteraction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandleInteraction.ProtoReflect.Descriptor instead.
 func (*HandleInteraction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{293}
+	return file_parley_proto_rawDescGZIP(), []int{295}
 }
 
 func (x *HandleInteraction) GetId() uint64 {
@@ -25389,7 +25619,7 @@ type Interaction struct {
 
 func (x *Interaction) Reset() {
 	*x = Interaction{}
-	mi := &file_parley_proto_msgTypes[294]
+	mi := &file_parley_proto_msgTypes[296]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25401,7 +25631,7 @@ func (x *Interaction) String() string {
 func (*Interaction) ProtoMessage() {}
 
 func (x *Interaction) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[294]
+	mi := &file_parley_proto_msgTypes[296]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25414,7 +25644,7 @@ func (x *Interaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Interaction.ProtoReflect.Descriptor instead.
 func (*Interaction) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{294}
+	return file_parley_proto_rawDescGZIP(), []int{296}
 }
 
 func (x *Interaction) GetId() uint64 {
@@ -25506,7 +25736,7 @@ type SlashCommand struct {
 
 func (x *SlashCommand) Reset() {
 	*x = SlashCommand{}
-	mi := &file_parley_proto_msgTypes[295]
+	mi := &file_parley_proto_msgTypes[297]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25518,7 +25748,7 @@ func (x *SlashCommand) String() string {
 func (*SlashCommand) ProtoMessage() {}
 
 func (x *SlashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[295]
+	mi := &file_parley_proto_msgTypes[297]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25531,7 +25761,7 @@ func (x *SlashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlashCommand.ProtoReflect.Descriptor instead.
 func (*SlashCommand) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{295}
+	return file_parley_proto_rawDescGZIP(), []int{297}
 }
 
 func (x *SlashCommand) GetName() string {
@@ -25573,7 +25803,7 @@ type SetSlashCommand struct {
 
 func (x *SetSlashCommand) Reset() {
 	*x = SetSlashCommand{}
-	mi := &file_parley_proto_msgTypes[296]
+	mi := &file_parley_proto_msgTypes[298]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25585,7 +25815,7 @@ func (x *SetSlashCommand) String() string {
 func (*SetSlashCommand) ProtoMessage() {}
 
 func (x *SetSlashCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[296]
+	mi := &file_parley_proto_msgTypes[298]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25598,7 +25828,7 @@ func (x *SetSlashCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSlashCommand.ProtoReflect.Descriptor instead.
 func (*SetSlashCommand) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{296}
+	return file_parley_proto_rawDescGZIP(), []int{298}
 }
 
 func (x *SetSlashCommand) GetCommand() *SlashCommand {
@@ -25623,7 +25853,7 @@ type ListSlashCommands struct {
 
 func (x *ListSlashCommands) Reset() {
 	*x = ListSlashCommands{}
-	mi := &file_parley_proto_msgTypes[297]
+	mi := &file_parley_proto_msgTypes[299]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25635,7 +25865,7 @@ func (x *ListSlashCommands) String() string {
 func (*ListSlashCommands) ProtoMessage() {}
 
 func (x *ListSlashCommands) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[297]
+	mi := &file_parley_proto_msgTypes[299]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25648,7 +25878,7 @@ func (x *ListSlashCommands) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSlashCommands.ProtoReflect.Descriptor instead.
 func (*ListSlashCommands) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{297}
+	return file_parley_proto_rawDescGZIP(), []int{299}
 }
 
 type SlashCommandList struct {
@@ -25660,7 +25890,7 @@ type SlashCommandList struct {
 
 func (x *SlashCommandList) Reset() {
 	*x = SlashCommandList{}
-	mi := &file_parley_proto_msgTypes[298]
+	mi := &file_parley_proto_msgTypes[300]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -25672,7 +25902,7 @@ func (x *SlashCommandList) String() string {
 func (*SlashCommandList) ProtoMessage() {}
 
 func (x *SlashCommandList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[298]
+	mi := &file_parley_proto_msgTypes[300]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -25685,7 +25915,7 @@ func (x *SlashCommandList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlashCommandList.ProtoReflect.Descriptor instead.
 func (*SlashCommandList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{298}
+	return file_parley_proto_rawDescGZIP(), []int{300}
 }
 
 func (x *SlashCommandList) GetCommands() []*SlashCommand {
@@ -26620,7 +26850,7 @@ const file_parley_proto_rawDesc = "" +
 	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\x12\x13\n" +
 	"\x04mail\x18\xe2\t \x01(\bR\x04mail\x12 \n" +
 	"\vmail_resets\x18\xe3\t \x01(\bR\n" +
-	"mailResets\"\xb1\r\n" +
+	"mailResets\"\xe1\r\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -26658,7 +26888,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05hooks\x18\xa2\x02 \x01(\v2\x13.parley.v1.HookListR\x05hooks\x126\n" +
 	"\n" +
 	"belongings\x18\xac\x02 \x01(\v2\x15.parley.v1.BelongingsR\n" +
-	"belongings\x127\n" +
+	"belongings\x12.\n" +
+	"\astopped\x18\xad\x02 \x01(\v2\x13.parley.v1.StopListR\astopped\x127\n" +
 	"\tscheduled\x18\x8e\a \x01(\v2\x18.parley.v1.ScheduledListR\tscheduled\x12:\n" +
 	"\vuser_groups\x18\xa2\a \x01(\v2\x18.parley.v1.UserGroupListR\n" +
 	"userGroups\x12+\n" +
@@ -27497,10 +27728,12 @@ const file_parley_proto_rawDesc = "" +
 	"\n" +
 	"keep_hooks\x18\b \x01(\bR\tkeepHooks\"\x1f\n" +
 	"\rResumeProgram\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"4\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"b\n" +
 	"\x0eListBelongings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xae\b\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12\x14\n" +
+	"\x05event\x18\x03 \x01(\rR\x05event\x12\x16\n" +
+	"\x06device\x18\x04 \x01(\fR\x06device\"\xd8\b\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -27543,7 +27776,26 @@ const file_parley_proto_rawDesc = "" +
 	"\tmember_of\x18\x1b \x03(\tR\bmemberOf\x12\x1f\n" +
 	"\vother_rooms\x18\x1c \x01(\rR\n" +
 	"otherRooms\x12\x1a\n" +
-	"\bpasskeys\x18\x1d \x01(\rR\bpasskeys\"2\n" +
+	"\bpasskeys\x18\x1d \x01(\rR\bpasskeys\x12(\n" +
+	"\aat_risk\x18\x1e \x03(\v2\x0f.parley.v1.StopR\x06atRisk\"E\n" +
+	"\bStopList\x12%\n" +
+	"\x05stops\x18\x01 \x03(\v2\x0f.parley.v1.StopR\x05stops\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\x04R\x04more\"\xc9\x02\n" +
+	"\x04Stop\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\rR\x05state\x12\x14\n" +
+	"\x05again\x18\x03 \x01(\bR\x05again\x12\x0e\n" +
+	"\x02id\x18\x04 \x01(\x04R\x02id\x12\x18\n" +
+	"\aaccount\x18\x05 \x01(\x04R\aaccount\x12\x16\n" +
+	"\x06device\x18\x06 \x01(\fR\x06device\x12\x12\n" +
+	"\x04name\x18\a \x01(\tR\x04name\x12\x12\n" +
+	"\x04room\x18\b \x01(\tR\x04room\x12\x17\n" +
+	"\aroom_id\x18\t \x01(\x04R\x06roomId\x12\x16\n" +
+	"\x06reason\x18\n" +
+	" \x01(\rR\x06reason\x12\x14\n" +
+	"\x05count\x18\v \x01(\x04R\x05count\x12-\n" +
+	"\x06invite\x18\f \x01(\v2\x15.parley.v1.OpenInviteR\x06invite\x12!\n" +
+	"\fneeds_member\x18\r \x01(\bR\vneedsMember\"2\n" +
 	"\bBotItems\x12\x10\n" +
 	"\x03bot\x18\x01 \x01(\tR\x03bot\x12\x14\n" +
 	"\x05items\x18\x02 \x01(\x04R\x05items\"2\n" +
@@ -27938,7 +28190,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 21)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 299)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 301)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                  // 0: parley.v1.RaftKind
 	(Way)(0),                       // 1: parley.v1.Way
@@ -28221,45 +28473,47 @@ var file_parley_proto_goTypes = []any{
 	(*ResumeProgram)(nil),          // 278: parley.v1.ResumeProgram
 	(*ListBelongings)(nil),         // 279: parley.v1.ListBelongings
 	(*Belongings)(nil),             // 280: parley.v1.Belongings
-	(*BotItems)(nil),               // 281: parley.v1.BotItems
-	(*LeftReminder)(nil),           // 282: parley.v1.LeftReminder
-	(*CreateBot)(nil),              // 283: parley.v1.CreateBot
-	(*SetBotToken)(nil),            // 284: parley.v1.SetBotToken
-	(*SetBotOption)(nil),           // 285: parley.v1.SetBotOption
-	(*BotRefusal)(nil),             // 286: parley.v1.BotRefusal
-	(*GivenUp)(nil),                // 287: parley.v1.GivenUp
-	(*Relay)(nil),                  // 288: parley.v1.Relay
-	(*ImportSiteRequest)(nil),      // 289: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),        // 290: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),    // 291: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),      // 292: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),            // 293: parley.v1.ImportBatch
-	(*PostCounts)(nil),             // 294: parley.v1.PostCounts
-	(*MailRequest)(nil),            // 295: parley.v1.MailRequest
-	(*MailReply)(nil),              // 296: parley.v1.MailReply
-	(*MailTrial)(nil),              // 297: parley.v1.MailTrial
-	(*SetEmail)(nil),               // 298: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),           // 299: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),            // 300: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),         // 301: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),             // 302: parley.v1.MailInvite
-	(*ResendInvite)(nil),           // 303: parley.v1.ResendInvite
-	(*AnswerEmailOffer)(nil),       // 304: parley.v1.AnswerEmailOffer
-	(*ShowEmail)(nil),              // 305: parley.v1.ShowEmail
-	(*EmailState)(nil),             // 306: parley.v1.EmailState
-	(*ListMailFailures)(nil),       // 307: parley.v1.ListMailFailures
-	(*MailFailureList)(nil),        // 308: parley.v1.MailFailureList
-	(*MailFailure)(nil),            // 309: parley.v1.MailFailure
-	(*MailStatus)(nil),             // 310: parley.v1.MailStatus
-	(*Blocks)(nil),                 // 311: parley.v1.Blocks
-	(*Button)(nil),                 // 312: parley.v1.Button
-	(*Interact)(nil),               // 313: parley.v1.Interact
-	(*HandleInteraction)(nil),      // 314: parley.v1.HandleInteraction
-	(*Interaction)(nil),            // 315: parley.v1.Interaction
-	(*SlashCommand)(nil),           // 316: parley.v1.SlashCommand
-	(*SetSlashCommand)(nil),        // 317: parley.v1.SetSlashCommand
-	(*ListSlashCommands)(nil),      // 318: parley.v1.ListSlashCommands
-	(*SlashCommandList)(nil),       // 319: parley.v1.SlashCommandList
+	(*StopList)(nil),               // 281: parley.v1.StopList
+	(*Stop)(nil),                   // 282: parley.v1.Stop
+	(*BotItems)(nil),               // 283: parley.v1.BotItems
+	(*LeftReminder)(nil),           // 284: parley.v1.LeftReminder
+	(*CreateBot)(nil),              // 285: parley.v1.CreateBot
+	(*SetBotToken)(nil),            // 286: parley.v1.SetBotToken
+	(*SetBotOption)(nil),           // 287: parley.v1.SetBotOption
+	(*BotRefusal)(nil),             // 288: parley.v1.BotRefusal
+	(*GivenUp)(nil),                // 289: parley.v1.GivenUp
+	(*Relay)(nil),                  // 290: parley.v1.Relay
+	(*ImportSiteRequest)(nil),      // 291: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),        // 292: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),    // 293: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),      // 294: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),            // 295: parley.v1.ImportBatch
+	(*PostCounts)(nil),             // 296: parley.v1.PostCounts
+	(*MailRequest)(nil),            // 297: parley.v1.MailRequest
+	(*MailReply)(nil),              // 298: parley.v1.MailReply
+	(*MailTrial)(nil),              // 299: parley.v1.MailTrial
+	(*SetEmail)(nil),               // 300: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),           // 301: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),            // 302: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),         // 303: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),             // 304: parley.v1.MailInvite
+	(*ResendInvite)(nil),           // 305: parley.v1.ResendInvite
+	(*AnswerEmailOffer)(nil),       // 306: parley.v1.AnswerEmailOffer
+	(*ShowEmail)(nil),              // 307: parley.v1.ShowEmail
+	(*EmailState)(nil),             // 308: parley.v1.EmailState
+	(*ListMailFailures)(nil),       // 309: parley.v1.ListMailFailures
+	(*MailFailureList)(nil),        // 310: parley.v1.MailFailureList
+	(*MailFailure)(nil),            // 311: parley.v1.MailFailure
+	(*MailStatus)(nil),             // 312: parley.v1.MailStatus
+	(*Blocks)(nil),                 // 313: parley.v1.Blocks
+	(*Button)(nil),                 // 314: parley.v1.Button
+	(*Interact)(nil),               // 315: parley.v1.Interact
+	(*HandleInteraction)(nil),      // 316: parley.v1.HandleInteraction
+	(*Interaction)(nil),            // 317: parley.v1.Interaction
+	(*SlashCommand)(nil),           // 318: parley.v1.SlashCommand
+	(*SetSlashCommand)(nil),        // 319: parley.v1.SetSlashCommand
+	(*ListSlashCommands)(nil),      // 320: parley.v1.ListSlashCommands
+	(*SlashCommandList)(nil),       // 321: parley.v1.SlashCommandList
 }
 var file_parley_proto_depIdxs = []int32{
 	26,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -28288,15 +28542,15 @@ var file_parley_proto_depIdxs = []int32{
 	32,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	147, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
 	222, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	288, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	290, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	207, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
 	203, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
 	206, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	37,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
 	41,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	44,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	286, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	287, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	288, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	289, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	48,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 36: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	53,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -28399,9 +28653,9 @@ var file_parley_proto_depIdxs = []int32{
 	270, // 134: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
 	271, // 135: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
 	272, // 136: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	283, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	284, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	285, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	285, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	286, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	287, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
 	275, // 140: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
 	277, // 141: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
 	276, // 142: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
@@ -28416,19 +28670,19 @@ var file_parley_proto_depIdxs = []int32{
 	196, // 151: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
 	130, // 152: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
 	131, // 153: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	298, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	299, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	300, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	301, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	302, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	305, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
-	303, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
-	304, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
-	307, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
-	313, // 163: parley.v1.Call.interact:type_name -> parley.v1.Interact
-	314, // 164: parley.v1.Call.handle_interaction:type_name -> parley.v1.HandleInteraction
-	317, // 165: parley.v1.Call.set_slash_command:type_name -> parley.v1.SetSlashCommand
-	318, // 166: parley.v1.Call.list_slash_commands:type_name -> parley.v1.ListSlashCommands
+	300, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	301, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	302, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	303, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	304, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	307, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	305, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
+	306, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
+	309, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
+	315, // 163: parley.v1.Call.interact:type_name -> parley.v1.Interact
+	316, // 164: parley.v1.Call.handle_interaction:type_name -> parley.v1.HandleInteraction
+	319, // 165: parley.v1.Call.set_slash_command:type_name -> parley.v1.SetSlashCommand
+	320, // 166: parley.v1.Call.list_slash_commands:type_name -> parley.v1.ListSlashCommands
 	74,  // 167: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 168: parley.v1.Send.placement:type_name -> parley.v1.Placement
 	89,  // 169: parley.v1.Found.hits:type_name -> parley.v1.Hit
@@ -28499,204 +28753,208 @@ var file_parley_proto_depIdxs = []int32{
 	266, // 234: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
 	273, // 235: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
 	280, // 236: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	200, // 237: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	132, // 238: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	211, // 239: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	306, // 240: parley.v1.Reply.email:type_name -> parley.v1.EmailState
-	308, // 241: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
-	319, // 242: parley.v1.Reply.slash_commands:type_name -> parley.v1.SlashCommandList
-	164, // 243: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 244: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	148, // 245: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	191, // 246: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 247: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	311, // 248: parley.v1.Message.blocks:type_name -> parley.v1.Blocks
-	11,  // 249: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	165, // 250: parley.v1.Push.event:type_name -> parley.v1.Event
-	164, // 251: parley.v1.Push.message:type_name -> parley.v1.Message
-	121, // 252: parley.v1.Push.read:type_name -> parley.v1.Summary
-	150, // 253: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	147, // 254: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	315, // 255: parley.v1.Push.interaction:type_name -> parley.v1.Interaction
-	12,  // 256: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 257: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	179, // 258: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	158, // 259: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	180, // 260: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	185, // 261: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
-	178, // 262: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	172, // 263: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	177, // 264: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	224, // 265: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	247, // 266: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	310, // 267: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	202, // 268: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	268, // 269: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	88,  // 270: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	294, // 271: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	171, // 272: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
-	176, // 273: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	173, // 274: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	181, // 275: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
-	185, // 276: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
-	184, // 277: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
-	190, // 278: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	51,  // 279: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 280: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	192, // 281: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 282: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	113, // 283: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	192, // 284: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 285: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 286: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	113, // 287: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	201, // 288: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 289: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 290: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	192, // 291: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 292: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	191, // 293: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	113, // 294: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	51,  // 295: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	51,  // 296: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	204, // 297: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
-	205, // 298: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
-	51,  // 299: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
-	204, // 300: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
-	212, // 301: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	191, // 302: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	215, // 303: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	159, // 304: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	191, // 305: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	159, // 306: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	191, // 307: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	223, // 308: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	223, // 309: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	223, // 310: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	223, // 311: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	223, // 312: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	223, // 313: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	223, // 314: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	226, // 315: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	191, // 316: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	236, // 317: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	236, // 318: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	237, // 319: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	113, // 320: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 321: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	237, // 322: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	246, // 323: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 324: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	248, // 325: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	113, // 326: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	113, // 327: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	113, // 328: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	259, // 329: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 330: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	223, // 331: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	264, // 332: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	89,  // 333: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	267, // 334: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	269, // 335: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
-	113, // 336: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	113, // 337: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	274, // 338: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	286, // 339: parley.v1.Hook.refusal:type_name -> parley.v1.BotRefusal
-	112, // 340: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	274, // 341: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	103, // 342: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	106, // 343: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	282, // 344: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	281, // 345: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
-	103, // 346: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
-	297, // 347: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	308, // 348: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
-	309, // 349: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
-	312, // 350: parley.v1.Blocks.buttons:type_name -> parley.v1.Button
-	20,  // 351: parley.v1.Button.style:type_name -> parley.v1.ButtonStyle
-	113, // 352: parley.v1.Interact.in:type_name -> parley.v1.Where
-	312, // 353: parley.v1.Interaction.button:type_name -> parley.v1.Button
-	316, // 354: parley.v1.SetSlashCommand.command:type_name -> parley.v1.SlashCommand
-	316, // 355: parley.v1.SlashCommandList.commands:type_name -> parley.v1.SlashCommand
-	24,  // 356: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	29,  // 357: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	220, // 358: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	21,  // 359: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	295, // 360: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	22,  // 361: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	57,  // 362: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	169, // 363: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	216, // 364: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	218, // 365: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	182, // 366: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	182, // 367: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
-	185, // 368: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	39,  // 369: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	318, // 370: parley.v1.Admin.SlashCommands:input_type -> parley.v1.ListSlashCommands
-	42,  // 371: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	101, // 372: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	104, // 373: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	279, // 374: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	110, // 375: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	187, // 376: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	38,  // 377: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	31,  // 378: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	227, // 379: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	228, // 380: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	230, // 381: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	232, // 382: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	174, // 383: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	234, // 384: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	295, // 385: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	260, // 386: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	262, // 387: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
-	289, // 388: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	293, // 389: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	291, // 390: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	216, // 391: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	218, // 392: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	24,  // 393: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	30,  // 394: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	221, // 395: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	21,  // 396: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	297, // 397: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	23,  // 398: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	154, // 399: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	170, // 400: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	217, // 401: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	219, // 402: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	189, // 403: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	183, // 404: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
-	186, // 405: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	40,  // 406: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	319, // 407: parley.v1.Admin.SlashCommands:output_type -> parley.v1.SlashCommandList
-	43,  // 408: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	102, // 409: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	159, // 410: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	159, // 411: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	111, // 412: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	188, // 413: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	159, // 414: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	28,  // 415: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	225, // 416: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	229, // 417: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	231, // 418: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	233, // 419: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	175, // 420: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	235, // 421: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	296, // 422: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	159, // 423: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	159, // 424: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
-	290, // 425: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	159, // 426: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	292, // 427: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	217, // 428: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	219, // 429: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	393, // [393:430] is the sub-list for method output_type
-	356, // [356:393] is the sub-list for method input_type
-	356, // [356:356] is the sub-list for extension type_name
-	356, // [356:356] is the sub-list for extension extendee
-	0,   // [0:356] is the sub-list for field type_name
+	281, // 237: parley.v1.Reply.stopped:type_name -> parley.v1.StopList
+	200, // 238: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	132, // 239: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	211, // 240: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	308, // 241: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	310, // 242: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
+	321, // 243: parley.v1.Reply.slash_commands:type_name -> parley.v1.SlashCommandList
+	164, // 244: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 245: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	148, // 246: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	191, // 247: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 248: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	313, // 249: parley.v1.Message.blocks:type_name -> parley.v1.Blocks
+	11,  // 250: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	165, // 251: parley.v1.Push.event:type_name -> parley.v1.Event
+	164, // 252: parley.v1.Push.message:type_name -> parley.v1.Message
+	121, // 253: parley.v1.Push.read:type_name -> parley.v1.Summary
+	150, // 254: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	147, // 255: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	317, // 256: parley.v1.Push.interaction:type_name -> parley.v1.Interaction
+	12,  // 257: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 258: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	179, // 259: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	158, // 260: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	180, // 261: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	185, // 262: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	178, // 263: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	172, // 264: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	177, // 265: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	224, // 266: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	247, // 267: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	312, // 268: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	202, // 269: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	268, // 270: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	88,  // 271: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	296, // 272: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	171, // 273: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
+	176, // 274: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	173, // 275: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	181, // 276: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
+	185, // 277: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
+	184, // 278: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
+	190, // 279: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	51,  // 280: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 281: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	192, // 282: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 283: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	113, // 284: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	192, // 285: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 286: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 287: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	113, // 288: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	201, // 289: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 290: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 291: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	192, // 292: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 293: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	191, // 294: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	113, // 295: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	51,  // 296: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	51,  // 297: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	204, // 298: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
+	205, // 299: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
+	51,  // 300: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
+	204, // 301: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
+	212, // 302: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	191, // 303: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	215, // 304: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	159, // 305: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	191, // 306: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	159, // 307: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	191, // 308: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	223, // 309: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	223, // 310: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	223, // 311: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	223, // 312: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	223, // 313: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	223, // 314: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	223, // 315: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	226, // 316: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	191, // 317: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	236, // 318: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	236, // 319: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	237, // 320: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	113, // 321: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 322: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	237, // 323: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	246, // 324: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 325: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	248, // 326: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	113, // 327: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	113, // 328: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	113, // 329: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	259, // 330: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 331: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	223, // 332: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	264, // 333: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	89,  // 334: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	267, // 335: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	269, // 336: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
+	113, // 337: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	113, // 338: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	274, // 339: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	288, // 340: parley.v1.Hook.refusal:type_name -> parley.v1.BotRefusal
+	112, // 341: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	274, // 342: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	103, // 343: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	106, // 344: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	284, // 345: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	283, // 346: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	103, // 347: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
+	282, // 348: parley.v1.Belongings.at_risk:type_name -> parley.v1.Stop
+	282, // 349: parley.v1.StopList.stops:type_name -> parley.v1.Stop
+	103, // 350: parley.v1.Stop.invite:type_name -> parley.v1.OpenInvite
+	299, // 351: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	310, // 352: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
+	311, // 353: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
+	314, // 354: parley.v1.Blocks.buttons:type_name -> parley.v1.Button
+	20,  // 355: parley.v1.Button.style:type_name -> parley.v1.ButtonStyle
+	113, // 356: parley.v1.Interact.in:type_name -> parley.v1.Where
+	314, // 357: parley.v1.Interaction.button:type_name -> parley.v1.Button
+	318, // 358: parley.v1.SetSlashCommand.command:type_name -> parley.v1.SlashCommand
+	318, // 359: parley.v1.SlashCommandList.commands:type_name -> parley.v1.SlashCommand
+	24,  // 360: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	29,  // 361: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	220, // 362: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	21,  // 363: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	297, // 364: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	22,  // 365: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	57,  // 366: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	169, // 367: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	216, // 368: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	218, // 369: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	182, // 370: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	182, // 371: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
+	185, // 372: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	39,  // 373: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	320, // 374: parley.v1.Admin.SlashCommands:input_type -> parley.v1.ListSlashCommands
+	42,  // 375: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	101, // 376: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	104, // 377: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	279, // 378: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	110, // 379: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	187, // 380: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	38,  // 381: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	31,  // 382: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	227, // 383: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	228, // 384: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	230, // 385: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	232, // 386: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	174, // 387: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	234, // 388: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	297, // 389: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	260, // 390: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	262, // 391: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
+	291, // 392: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	295, // 393: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	293, // 394: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	216, // 395: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	218, // 396: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	24,  // 397: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	30,  // 398: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	221, // 399: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	21,  // 400: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	299, // 401: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	23,  // 402: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	154, // 403: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	170, // 404: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	217, // 405: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	219, // 406: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	189, // 407: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	183, // 408: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
+	186, // 409: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	40,  // 410: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	321, // 411: parley.v1.Admin.SlashCommands:output_type -> parley.v1.SlashCommandList
+	43,  // 412: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	102, // 413: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	159, // 414: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	159, // 415: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	111, // 416: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	188, // 417: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	159, // 418: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	28,  // 419: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	225, // 420: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	229, // 421: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	231, // 422: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	233, // 423: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	175, // 424: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	235, // 425: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	298, // 426: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	159, // 427: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	159, // 428: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
+	292, // 429: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	159, // 430: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	294, // 431: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	217, // 432: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	219, // 433: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	397, // [397:434] is the sub-list for method output_type
+	360, // [360:397] is the sub-list for method input_type
+	360, // [360:360] is the sub-list for extension type_name
+	360, // [360:360] is the sub-list for extension extendee
+	0,   // [0:360] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -28851,7 +29109,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      21,
-			NumMessages:   299,
+			NumMessages:   301,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -149,6 +149,8 @@ func (r *reader) reply() *Reply {
 			m.Hooks = once(&in, m.Hooks, &HookList{})
 		case 300<<3 | block:
 			m.Belongings = once(&in, m.Belongings, &Belongings{})
+		case 301<<3 | block:
+			m.Stopped = once(&in, m.Stopped, &StopList{})
 		case 910<<3 | block:
 			m.Scheduled = once(&in, m.Scheduled, &ScheduledList{})
 		case 930<<3 | block:

@@ -46,6 +46,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.UserGroups = encodeUserGroups(r.UserGroups)
 	w.Hooks = encodeHooks(r.Hooks)
 	w.Belongings = encodeBelongings(r.Belongings)
+	w.Stopped = encodeStopList(r.Stopped)
 	w.Scheduled = encodeScheduledList(r.Scheduled)
 	if r.Thread != nil {
 		w.Thread = encodeThread(r.Thread)
@@ -95,6 +96,9 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	}
 	if err == nil {
 		err = decodeLists(w, &r)
+	}
+	if err == nil && w.Stopped != nil {
+		r.Stopped, err = decodeStopList(w.Stopped)
 	}
 	if err == nil && w.Notify != nil {
 		r.Notify, err = decodeNotifyState(w.Notify)

@@ -353,7 +353,11 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 30, Belongings: &chat.Belongings{UID: 1, Name: "lea", Admin: true, LastAdmin: true, Suspended: true, Deleted: true, More: true,
 			Rooms: []chat.RoomOverview{{ID: 2}}, Hooks: []chat.Hook{{MakerSuspended: true}, {RoomArchived: true}}, Bots: []string{"a"}, OtherBots: []string{"b"},
 			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6,
-			UserGroups: []string{"oncall"}, BotItems: []chat.BotItems{{Bot: "a", Items: 7}}}},
+			UserGroups: []string{"oncall"}, BotItems: []chat.BotItems{{Bot: "a", Items: 7}}, AtRisk: []chat.Stop{{Name: "d"}}}},
+		{ID: 31, Stopped: &chat.StopList{}},
+		{ID: 32, Stopped: &chat.StopList{More: 1, Stops: []chat.Stop{{}, {
+			Kind: chat.HookCredential, State: chat.StopPaused, Again: true, ID: 2, Account: 3, Device: chat.DeviceID{4}, Name: "a",
+			Room: "#b", RoomID: 5, Reason: chat.PausedByDeparture, Count: 6, Invite: chat.OpenInvite{Uses: 7}, NeedsMember: true}}}},
 		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {
 			ID: 1, Name: "oncall", Description: "a",
 			Members: []chat.UserGroupMember{{UID: 2, Name: "b", Suspended: true}}, Managers: []chat.UserGroupMember{{UID: 3, Name: "c"}},

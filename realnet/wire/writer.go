@@ -147,6 +147,9 @@ func (w *writer) reply(m *Reply) {
 	if m.Belongings != nil {
 		w.rare(300, m.Belongings)
 	}
+	if m.Stopped != nil {
+		w.rare(301, m.Stopped)
+	}
 	if m.Scheduled != nil {
 		w.rare(910, m.Scheduled)
 	}

@@ -22,7 +22,7 @@ func TestGuestsAndLastReadersAreAskedAbout(t *testing.T) {
 	ada := func(args ...string) *sitter { return sit(t, filepath.Join(r.dir, "ada"), nil, args...) }
 	for _, args := range [][]string{{"room", "invite", "board", "gil"}, {"room", "leave", "board"}} {
 		s := ada(args...)
-		s.see("[y]")
+		s.see("[y/N]")
 		s.press("n\n")
 		r.ends(s, exit.No)
 	}

@@ -46,7 +46,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 	} {
 		s := ada(strings.Fields(line)...)
 		s.see(warning)
-		s.see("(y/n)")
+		s.see("[y/N]")
 		s.press("n\n")
 		r.ends(s, exit.No)
 	}
@@ -54,7 +54,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 	s.see("logged in as ada")
 	for _, line := range []string{"@kim secret", `\send kim secret`, `\invite #board kim`} {
 		s.press(line + "\r")
-		s.see("the new account? [y]")
+		s.see("the new account? [y/N]")
 		s.press("typed ahead\r")
 		s.see("treated as no")
 	}
@@ -69,7 +69,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 	// Yes is meant for the account that was asked about.
 	for _, line := range []string{"send kim secret", "room invite board kim"} {
 		s := ada(strings.Fields(line)...)
-		s.see("(y/n)")
+		s.see("[y/N]")
 		replace(holder + "2")
 		s.press("y\n")
 		r.ends(s, exit.NoSuch)
@@ -84,7 +84,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 	s = ada()
 	s.see("logged in as ada")
 	s.press("@kim who are you?\r")
-	s.see("the new account? [y]")
+	s.see("the new account? [y/N]")
 	s.press("y\r")
 	s.see("S[kim] who are you?")
 	s.press("\x04")

@@ -76,12 +76,14 @@ func TestOffboardingClosesWaysBack(t *testing.T) {
 	p := newInProcess(t)
 	p.operator(chat.SetRole{Name: "bob", Admin: true})
 	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xab}, Uses: 50, LifeNs: chat.MaxInviteLifeNs})
-	p.operator(chat.CreateInvite{Hash: chat.InviteHash{0xcd}, Uses: 1, LifeNs: chat.MaxInviteLifeNs})
+	p.operator(chat.SetMailRelay{Epoch: 1, Relay: chat.MailRelay{
+		Server: "127.0.0.1:1", From: "chat@example.org", PublicURL: "https://chat.example.org", DelayNs: 1e9}})
+	p.operator(chat.MailInvite{Address: "cy@example.org", LifeNs: 3600e9})
 	p.as("ada", 0, "room create plans")
 	p.prints("bob", 0, "user offboard ada --dry-run --json", `"rooms_without_to":\[[^]]*#plans`)
 	p.as("bob", 0, "room join plans")
-	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +will be transferred to bob\n.*ab000000 +will be revoked.*cd000000.*--end-invites`)
-	p.prints("bob", 0, "user suspend ada", `(?s)cd000000.*Registration is open.*ab000000: parley invite --uses 50`)
+	p.prints("bob", exit.Usage, "user offboard ada", `(?s)#plans +will be transferred to bob\n.*ab000000 +will be revoked.*may know 1 open invite.*--end-invites`)
+	p.prints("bob", 0, "user suspend ada", `(?s)may know 1 open invite.*Registration is open.*ab000000: parley invite --uses 50`)
 	p.prints("bob", exit.Usage, "user offboard ada --yes --refuse-address ada", "not an address")
 	p.prints("bob", 0, "user offboard ada --yes --end-invites --refuse-address a@example.com",
 		"This revokes 1 open invite")

@@ -340,11 +340,11 @@ func TestTerminalPaste(t *testing.T) {
 	r := newRoom(t, true)
 	r.enter()
 	r.ada.press("\x1b[200~one\rtwo\rthree\r\x1b[201~\r")
-	r.ada.see("Send these 3 lines as one message? [y]: ")
+	r.ada.see("Send these 3 lines as one message? [y/N]: ")
 	r.ada.press("y\r")
 	r.ada.see("S[bob] one\r\n      two\r\n      three\r\n")
 	r.ada.press("\x1b[200~not\rthis\x1b[201~\r")
-	r.ada.see("Send these 2 lines as one message? [y]: ")
+	r.ada.see("Send these 2 lines as one message? [y/N]: ")
 	r.ada.press("no\r")
 	r.ada.see("-- not sent\r\n")
 	if got, want := r.bob("read"), "R[ada] one\n    two\n    three\n"; got != want {

@@ -17,12 +17,14 @@ func (s *sitter) changePassword() {
 	s.answer("New password", "secret")
 }
 
-// At a terminal, users see what a password change would stop, and only y keeps it.
+// At a terminal, users see what a password change would stop of what other devices created, and only y keeps it.
 func TestPasswordChangeAsksWhatToKeep(t *testing.T) {
 	tier.Slow(t)
 	r := newSignInRoom(t)
 	r.script("desk", exit.OK, "send ada --at 2h --zone UTC invoice", "")
-	s := r.sit("desk", "passwd")
+	r.operate(chat.Set{Name: "login-policy", Value: "multi"})
+	r.script("laptop", exit.OK, "login ada --password-stdin", "")
+	s := r.sit("laptop", "passwd --keep-devices")
 	s.changePassword()
 	s.see("invoice")
 	s.answer("Keep them?", "y")
@@ -36,7 +38,7 @@ func TestPasswordChangeAsksWhatToKeep(t *testing.T) {
 	s.see("held 1 scheduled item")
 }
 
-// A reset link stops nothing, unless the user asks for that.
+// A reset link holds no scheduled messages, unless the user asks for that.
 func TestResetLinkOffersToStop(t *testing.T) {
 	tier.Slow(t)
 	r := newSignInRoom(t)

@@ -65,7 +65,7 @@ func TestLargeRoomAsksAtTerminal(t *testing.T) {
 		p.as(name, 0, "signup "+name)
 	}
 	ada := p.sit("ada", "send", "#general", "@channel", "oops")
-	ada.see("This may notify all 21 members of #general. Send it? (y/n) ")
+	ada.see("This may notify all 21 members of #general. Send it? [y/N] ")
 	ada.press("n\r")
 	ada.see("nothing was sent")
 	p.play([]step{{"ada", 0, "send #general @channel lunch --json", `"seq":1,`}})

@@ -40,7 +40,7 @@ func TestOperatorOffboards(t *testing.T) {
 	o.sees("bot list", cli.ExitOK, "digest member offline yes 0 0 lea")
 	o.sees("user suspend lea", cli.ExitOK, "The only administrator is lea")
 	o.sees("user suspend lea", cli.ExitOK, "paused the webhook alerts in #ops")
-	o.sees("user role lea member", cli.ExitOK, "paused the bot digest")
+	o.sees("user role lea member", cli.ExitOK, "is now a member")
 	o.sees("user delete lea", cli.ExitUsage, "permanently revoked with the account: alerts in #ops")
 	o.sees("user offboard lea --yes", cli.ExitUsage, "--end-hooks")
 	o.sees("user offboard lea --to digest --yes", cli.ExitNo, "cannot take over")

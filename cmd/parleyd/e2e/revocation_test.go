@@ -3,6 +3,8 @@ package e2e
 import (
 	"crypto/sha256"
 	"fmt"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/trust"
+	"parley/realnet/web"
 )
 
 // startWithLea starts a cluster in which the administrator lea has a scheduled message, a webhook in #ops and the token
@@ -66,6 +70,39 @@ func TestOperatorRevocationsNameWhatStops(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Status fails from the first post that a paused webhook loses until the webhook is resumed.
+func TestRefusedWebhookFailsStatus(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	site, err := web.New(web.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Web: site.Serve}).Upgraded()
+	o := operator{t: t, dir: c.Dir(0)}
+	lea := signUp(t, "lea", c.Addresses())
+	lea.changes(chat.CreateRoom, "#ops")
+	token, hash := trust.NewToken()
+	lea.does(chat.CreateHook{Room: chat.Where{Name: "#ops"}, Name: "ci", Hash: hash})
+	const warning = "the webhook ci in #ops is paused, and its posts are being rejected"
+	warns := func() bool { return strings.Contains(fmt.Sprint(c.Status(0).GetWarnings()), warning) }
+	o.sees("user suspend lea", cli.ExitOK, "paused the webhook ci")
+	o.sees("status", cli.ExitOK, "")
+
+	c.Until("the web app", func() bool { return c.Status(0).GetPage() != "" })
+	url := strings.TrimSuffix(c.Status(0).GetPage(), "/") + "/hooks/" + token
+	post, _ := http.NewRequestWithContext(patient(t), http.MethodPost, url, strings.NewReader(`{"text": "disk full"}`))
+	response, err := http.DefaultClient.Do(post)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	c.Until("the warning", warns)
+	o.sees("status", cli.ExitNo, warning)
+	o.sees("user resume lea", cli.ExitOK, "resumed the webhook ci in #ops")
+	o.sees("status", cli.ExitOK, "")
 }
 
 // A paused bot is listed as such until the operator resumes it or replaces its token.

@@ -123,7 +123,7 @@ func TestRemoteSignUpNeedsAChoice(t *testing.T) {
 }
 
 // A loopback cluster that is published later requires invites over gRPC and takes backups, and status names the
-// commands that choose otherwise. A choice applies to every server.
+// commands that choose otherwise. It also gets the other team settings. A choice applies to every server.
 func TestPublishedClusterGetsSafeDefaults(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -169,6 +169,11 @@ func TestPublishedClusterGetsSafeDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	signsUp("ada", 1, code, chat.OK)
+	realnettest.Until(t, "the other team settings", func() bool {
+		settings, _ := cli.ReadSettings(patient(t), s.Dirs[0])
+		want := map[string]string{"login-policy": "multi", "min-password": "10", "hide-names": "on", "guest-daily-files": "250MiB"}
+		return len(slices.DeleteFunc(settings, func(set chat.Setting) bool { return want[set.Name] != set.Value || set.Value == "" })) == len(want)
+	})
 
 	s.on(0, "set", "registration", "open")
 	signsUp("eve", 2, nil, chat.OK)

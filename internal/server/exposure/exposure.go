@@ -5,6 +5,7 @@ package exposure
 import (
 	"net/netip"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"parley/core/chat"
@@ -40,7 +41,23 @@ func AdmitsAnyone(s chat.Settings) bool {
 const (
 	Registration = "registration"
 	Backups      = "backup-every"
+	MinPassword  = "min-password"
 )
+
+// TeamPasswordLength is the minimum length of a password in a cluster on a network.
+const TeamPasswordLength = 10
+
+// TeamSettings returns the defaults of a cluster on a network.
+func TeamSettings() []chat.Set {
+	return []chat.Set{
+		{Name: Registration, Value: "invite"},
+		{Name: "login-policy", Value: "multi"},
+		{Name: MinPassword, Value: strconv.Itoa(TeamPasswordLength)},
+		{Name: Backups, Value: "1d"},
+		{Name: "hide-names", Value: "on"},
+		{Name: "guest-daily-files", Value: "250MiB"},
+	}
+}
 
 // SafeDefault explains what a server does because nobody has chosen the value of a setting, and names the commands that
 // choose one.

@@ -267,7 +267,7 @@ func awaitAnswer(ctx context.Context, question string, read func() (string, erro
 
 // Confirm asks a yes/no question and returns an error unless the user answers yes.
 func (a *App) Confirm(ctx context.Context, question string) error {
-	answer, err := a.Prompt(ctx, question+" (y/n) ")
+	answer, err := a.Prompt(ctx, question+" [y/N] ")
 	if answer = strings.ToLower(answer); err == nil && answer != "y" && answer != "yes" {
 		return &problem.Error{Exit: exit.No, Text: "cancelled; nothing was sent"}
 	}

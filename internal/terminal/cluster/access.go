@@ -8,15 +8,15 @@ import (
 	"parley/internal/terminal/departure"
 )
 
-// Access returns the connection that package departure uses to report a change to an account's access.
-func (s *Session) Access() departure.Cluster {
-	return departure.Cluster{Belongings: s.Belongings, Command: func(words string) string { return "parley " + words }}
-}
-
 // Belongings returns what an account owns, such as rooms and webhooks, or nil if the server is slow.
 func (s *Session) Belongings(ctx context.Context, name string) *chat.Belongings {
+	return s.PreviewRevocation(ctx, replica.ListBelongings{Name: name})
+}
+
+// PreviewRevocation is like Belongings, but takes the whole query, which says what AtRisk lists.
+func (s *Session) PreviewRevocation(ctx context.Context, q replica.ListBelongings) *chat.Belongings {
 	ctx, cancel := context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(departure.QueryTimeout)))
 	defer cancel()
-	reply, _ := s.Link.Ask(ctx, replica.ListBelongings{Name: name}, false)
+	reply, _ := s.Link.Ask(ctx, q, false)
 	return reply.Belongings
 }

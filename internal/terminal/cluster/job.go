@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/render"
@@ -19,6 +20,9 @@ type JobResult struct {
 
 	// UnreadFrom is the first message that the job marked as unread, or zero if there is none.
 	UnreadFrom event.MessageID
+
+	// Stopped is what the committed command has stopped or resumed, if its response says so.
+	Stopped *chat.StopList
 
 	// Failed is the error of a job that only partly succeeded. It is reported after Lines.
 	Failed error
@@ -44,5 +48,5 @@ func (r *JobResult) AddMessages(p render.Painter, list []event.Event) {
 
 // CommittedResult returns the result for a command that the cluster has applied.
 func CommittedResult(reply replica.Reply, object any, text string) JobResult {
-	return JobResult{Lines: []JobLine{{object, text}}, Pos: uint64(reply.Pos.Index)}
+	return JobResult{Lines: []JobLine{{object, text}}, Pos: uint64(reply.Pos.Index), Stopped: reply.Stopped}
 }

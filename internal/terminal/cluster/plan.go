@@ -87,7 +87,7 @@ func (p Plan) Prompt() string {
 	if p.Name != "" {
 		return "Type " + safe.Text(p.Name) + " to confirm: "
 	}
-	return p.Question + " [y]: "
+	return p.Question + " [y/N]: "
 }
 
 // Answer returns an error unless line confirms the plan.

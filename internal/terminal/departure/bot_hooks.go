@@ -41,7 +41,7 @@ func (h BotHooks) Notes(name string, command CommandFormatter) (lines []string) 
 	if len(h.hooks) > 0 {
 		names := each(h.hooks, func(hook chat.Hook) string { return hookName(hook) + " (of " + hook.Maker + ")" })
 		lines = append(lines,
-			fmt.Sprintf("These webhooks belong to bots and stay active, but %s may know their URLs: %s. To replace a URL: parley hook take ROOM NAME --new-url",
+			fmt.Sprintf("These webhooks belong to bots, but %s may know their URLs: %s. To replace a URL: parley hook take ROOM NAME --new-url",
 				name, list(names)))
 	}
 	if len(h.unchecked) > 0 {

@@ -30,12 +30,11 @@ type CommandFormatter func(words string) string
 
 // Consequences returns one line for each kind of thing that a change stops, revokes or leaves accessible. b is what the
 // account owned before the change, and may be nil. Webhooks and bots are mentioned only for a deletion, which can't be
-// undone. A ChangeTracker reports them after any change.
-func (c Cluster) Consequences(b *chat.Belongings, change AccessChange) (lines []string) {
+// undone. Effects reports them after any change.
+func Consequences(b *chat.Belongings, change AccessChange, command CommandFormatter) (lines []string) {
 	if b == nil {
 		return nil
 	}
-	command := c.Command
 	say := func(due bool, format string, args ...any) {
 		if due {
 			lines = append(lines, fmt.Sprintf(format, args...))

@@ -26,16 +26,16 @@ confirmation, and then makes all these changes atomically:
             No one is added to a room.
   webhooks  Webhooks are paused, because NAME knows their URLs. They are
             transferred to the --to user, who is told how to get new URLs.
-  invites   Other people's shared invites are revoked, because NAME could use
-            them to rejoin. The command shows how to replace each of them.
+  invites   Other people's invites are revoked if NAME could use them to rejoin.
+            The command shows how to replace each of them.
   bots      Bot tokens that were issued to NAME are revoked, and those bots'
             scheduled messages are held for review.
   reminders NAME's recurring reminders in rooms stop. Room owners and
             administrators can keep them with parley later take ID.
 
-Emailed and single-use invites stay valid unless you pass --end-invites. With
-SSO, NAME's confirmed email address can no longer sign in. Use --refuse-address
-to block other addresses of a user whose account is not linked.
+Invites that were emailed to others stay valid unless you pass --end-invites.
+With SSO, NAME's confirmed email address can no longer sign in. Use
+--refuse-address to block other addresses of a user whose account is not linked.
 
 Messages are kept, and NAME can already be suspended or deleted. You can safely
 run the command again, for example after a failover or with a different --to for
@@ -58,7 +58,7 @@ func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.BoolVar(&o.choices.KeepTokens, "keep-tokens", false,
 		"keep bot tokens valid, even though NAME can still use them")
 	fl.BoolVar(&o.choices.ArchiveRooms, "archive-rooms", false, "archive rooms that would be left without an owner")
-	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke emailed and single-use invites from other people")
+	fl.BoolVar(&o.EndInvites, "end-invites", false, "also revoke the invites that were emailed to other people")
 	fl.StringSliceVar(&o.addresses, "refuse-address", nil,
 		"block SSO for `ADDRESS` until NAME is resumed or deleted (repeatable)")
 	fl.BoolVar(&o.DryRun, "dry-run", false, "show what would happen without changing anything")
@@ -87,6 +87,24 @@ func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 	return c, nil
 }
 
+// RefuseOwnAddress adds the account's address to those that an offboarding refuses. With SSO, the user could otherwise
+// sign in there and get a new account.
+func RefuseOwnAddress(b *chat.Belongings, cmd chat.Offboard, hasSSO bool) chat.Offboard {
+	isListed := slices.ContainsFunc(strings.Split(cmd.Refuse, ","), func(address string) bool {
+		return strings.EqualFold(address, b.Address)
+	})
+	mayRefuse := hasSSO && !b.Deleted
+	if !mayRefuse || b.Address == "" || isListed {
+		return cmd
+	}
+	refusing := cmd
+	refusing.Refuse = strings.TrimPrefix(cmd.Refuse+","+b.Address, ",")
+	if refusing.CheckAddresses() != nil { // the plan shows which addresses are refused
+		return cmd
+	}
+	return refusing
+}
+
 // Plan returns one line for each thing that the account owns, saying what the command will do to it.
 func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	var rows [][]string
@@ -96,11 +114,15 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 		add(either(r.Private, "private room", "room"), r.Name, roomOutcome(b, r, c))
 	}
 	for _, h := range b.Hooks {
-		add("webhook", hookName(h), hookOutcome(c))
+		add("webhook", hookName(h), hookOutcome(c)+strandedSuffix(b, h, c))
 	}
 	for _, name := range b.Bots {
 		add("bot", name, either(c.KeepTokens, "keeps the token that was issued to "+b.Name,
 			"will lose its token, and needs a new one to keep working"))
+	}
+	for _, stop := range knownElsewhere(b, c) {
+		add(either(stop.Kind == chat.BotCredential, "bot", "webhook"), subject(stop),
+			either(stop.State == chat.StopRevoked, "will lose its token", "will be paused")+", because "+b.Name+" may know it")
 	}
 	for _, name := range b.OtherBots {
 		add("bot", name, "keeps its token, whose holder is unknown")
@@ -130,6 +152,27 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 		add("more", "", "further items are not listed, but are handled in the same way")
 	}
 	return overview.Table(rows)
+}
+
+// knownElsewhere returns the bots and webhooks that the offboarding stops although the account doesn't hold them.
+func knownElsewhere(b *chat.Belongings, c chat.Offboard) []chat.Stop {
+	return slices.DeleteFunc(slices.Clone(b.AtRisk), func(stop chat.Stop) bool {
+		switch stop.Kind {
+		case chat.BotCredential:
+			return c.KeepTokens || slices.Contains(b.Bots, stop.Name)
+		case chat.HookCredential:
+			return c.KeepHooks || slices.ContainsFunc(b.Hooks, func(h chat.Hook) bool { return uint64(h.ID) == stop.ID })
+		}
+		return true
+	})
+}
+
+// strandedSuffix warns that a webhook's next holder won't be able to replace its URL.
+func strandedSuffix(b *chat.Belongings, h chat.Hook, c chat.Offboard) string {
+	if c.EndHooks || c.KeepHooks || !slices.Contains(b.WithoutTo, h.RoomName) {
+		return ""
+	}
+	return ", who is not a member of " + h.RoomName
 }
 
 func hookOutcome(c chat.Offboard) string {

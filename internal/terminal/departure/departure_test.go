@@ -60,11 +60,10 @@ func TestWebhooksOfBotsAreNamed(t *testing.T) {
 // Whoever suspends, offboards or deletes somebody learns which user groups lose them.
 func TestUserGroupsAreNamed(t *testing.T) {
 	b := &chat.Belongings{Name: "lea", UserGroups: []string{"oncall"}}
-	c := Cluster{Command: strings.Clone}
 	for want, lines := range map[string][]string{
 		"will no longer include lea":                    Plan(b, chat.Offboard{}),
-		"who is not notified of their mentions: oncall": c.Consequences(b, Suspension),
-		"removes lea from these user groups: oncall":    c.Consequences(b, Erasure),
+		"who is not notified of their mentions: oncall": Consequences(b, Suspension, strings.Clone),
+		"removes lea from these user groups: oncall":    Consequences(b, Erasure, strings.Clone),
 	} {
 		if got := strings.Join(lines, "\n"); !strings.Contains(got, want) {
 			t.Errorf("%q is missing from:\n%s", want, got)

@@ -1,7 +1,7 @@
 package departure
 
 import (
-	"slices"
+	"fmt"
 
 	"github.com/spf13/pflag"
 
@@ -10,14 +10,11 @@ import (
 )
 
 // RevocationHelp is the paragraph that the help of every command with KeepFlags includes.
-const RevocationHelp = `An intruder may have created things that outlive their access. The account's
-scheduled messages are therefore held for review, its webhooks and the bots whose
-tokens it received are paused, and its invites are revoked. The command lists
-them, and says how to restore each. For a routine change, pass --keep-created.`
-
-// PasskeyHelp is the additional sentence for the commands that set a password.
-const PasskeyHelp = `Passkeys work without the password, so they are removed too, unless you pass
---keep-created.`
+const RevocationHelp = `An intruder may have created things that outlive their access. Whatever the
+distrusted devices created or received therefore stops too: scheduled messages
+are held for review, webhooks and bots are paused, and passkeys and invites are
+removed. The command lists them, and says how to restore each. For a routine
+change, pass --keep-created.`
 
 // The names of the flags.
 const (
@@ -30,7 +27,7 @@ type KeepFlags struct{ Created, Email bool }
 
 // Add adds the flags to fl. withEmail is false for a command that can't keep an email address.
 func (k *KeepFlags) Add(fl *pflag.FlagSet, withEmail bool) {
-	fl.BoolVar(&k.Created, KeepCreatedFlag, false, "keep the account's scheduled messages, webhooks and bots running")
+	fl.BoolVar(&k.Created, KeepCreatedFlag, false, "keep the account's scheduled messages, webhooks, bots and passkeys")
 	if withEmail {
 		fl.BoolVar(&k.Email, KeepEmailFlag, false, "keep the account's email address, whichever device added it")
 	}
@@ -47,22 +44,26 @@ func (k KeepFlags) Keep() (keep chat.Keep) {
 	return keep
 }
 
-// RevocableLines lists what a revocation would stop, one line each.
-func RevocableLines(b *chat.Belongings) (lines []string) {
-	if b == nil {
-		return nil
-	}
-	if b.Scheduled > 0 {
-		lines = append(lines, overview.Count(int(b.Scheduled), "scheduled item"))
-	}
-	for _, h := range b.Hooks {
-		if h.Paused == 0 {
-			lines = append(lines, "the webhook "+hookName(h))
-		}
-	}
-	for _, bot := range b.Bots {
-		if !slices.Contains(b.PausedBots, bot) {
-			lines = append(lines, "the token of the bot "+bot)
+// RevocableLines lists those of the stops that --keep-created prevents, one line each. keepsLinks is false for a command
+// that always revokes invites and reset links.
+func RevocableLines(atRisk []chat.Stop, keepsLinks bool) (lines []string) {
+	for _, stop := range atRisk {
+		switch kind := stop.Kind; {
+		case stop.Again:
+		case kind == chat.DeviceCredential:
+			lines = append(lines, fmt.Sprintf("the device %q, which was signed in from that device", stop.Name))
+		case kind == chat.PasskeyCredential:
+			lines = append(lines, fmt.Sprintf("the passkey %q", stop.Name))
+		case kind == chat.BotCredential:
+			lines = append(lines, "the token of the bot "+stop.Name)
+		case kind == chat.HookCredential:
+			lines = append(lines, "the webhook "+subject(stop))
+		case kind == chat.InviteCredential && keepsLinks:
+			lines = append(lines, "the invite "+stop.Invite.Hash.ID()+" ("+overview.Count(stop.Invite.Uses, "use")+" left)")
+		case kind == chat.ResetCredential && keepsLinks:
+			lines = append(lines, "the reset link for "+stop.Name)
+		case kind == chat.ScheduledCredential:
+			lines = append(lines, overview.Count(stop.Count, "scheduled item"))
 		}
 	}
 	return lines

@@ -256,7 +256,7 @@ func OutboxLine(line client.PendingLine) string {
 
 // Line mode and the one-shot commands share these strings.
 const (
-	AskDelete      = "Are you sure you want to delete your account? [y]: "
+	AskDelete      = "Are you sure you want to delete your account? [y/N]: "
 	SignupDone     = "Signup successful!"
 	LoginDone      = "Login successful!"
 	ResetDone      = "Your password is set. You are signed in here and signed out everywhere else."

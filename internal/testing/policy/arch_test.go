@@ -152,7 +152,7 @@ var rooms = []room{
 	{name: "sim/internal/valuereuse", ours: "core/chat", std: simStd + " reflect"},
 	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs valuereuse"), std: simStd + " reflect"},
 	{name: "sim/internal/accesssearch", ours: "core/chat", std: simStd},
-	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs") + judge,
+	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs accesssearch") + judge,
 		std: simStd + " reflect", tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restoreaccess", ours: ofSim(""), std: simStd},

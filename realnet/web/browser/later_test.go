@@ -350,14 +350,14 @@ func backUpBeforeDue(c *cluster, p *tab) (restore func()) {
 	}
 }
 
-// A password change holds what is scheduled, and its writer then resumes it.
+// A password change holds what another device has scheduled, and its writer then resumes it.
 func TestHoldScheduledWithNewPassword(t *testing.T) {
 	tier.Nightly(t, "page")
-	c := startCluster(t, 1)
-	ada := open(t, c.url).signUp("ada")
-	ada.write("textarea", "our bank account has changed")
-	ada.click("Schedule for later")
-	ada.submit("when", "tomorrow 9:00")
+	c, ada := startTeam(t, 1)
+	thief := open(t, c.url).signIn("ada", password)
+	thief.write("textarea", "our bank account has changed")
+	thief.click("Schedule for later")
+	thief.submit("when", "tomorrow 9:00")
 	ada.sees(".scheduled", "1 message scheduled")
 	ada.clicks("Settings", "Change password")
 	ada.sees(".consequences", "1 scheduled item will be held")

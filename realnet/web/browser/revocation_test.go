@@ -100,7 +100,6 @@ func TestSuccessorGetsTheNewURL(t *testing.T) {
 	postTo(t, hook, alert, http.StatusForbidden)
 
 	bob.openConversation("#ops")
-	bob.sees(".notice code", "parley hook resume")
 	bob.clicks("Details", "Manage webhooks")
 	bob.sees(".stopped", "Paused")
 	bob.sees(".hook", "Owned by bob")
@@ -135,6 +134,27 @@ func TestSetPasswordPausesBots(t *testing.T) {
 	ada.clicks("Resume digest", "Resume")
 	ada.sees("#toast", "Resumed digest")
 	postTo(t, hook, payload, http.StatusOK)
+}
+
+// Removing a member takes a private room out of an invite, and the dialog offers an equivalent replacement.
+func TestRemovalOffersAReplacementInvite(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	c.person(chat.Signup{Name: "bob"})
+	owner := c.person(chat.Login{Name: "ada"})
+	c.addHook(owner, true, "bob")
+	owner.do(chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 5, LifeNs: 3600e9, Rooms: "#ops"})
+
+	ada.openConversation("#ops")
+	ada.click("Details")
+	ada.click("Remove")
+	ada.click("Remove")
+	ada.sees(".hook", "no longer leads to #ops")
+	ada.look("invite-narrowed")
+	ada.click("Create a replacement")
+	ada.sees("label", "New invite for 5 members")
+	open(t, value[string](ada, "all('[name=link]')[0].value")).signUp("max").sees("#rooms", "ops")
 }
 
 // A member who becomes a guest keeps only the rooms that the administrator selects.

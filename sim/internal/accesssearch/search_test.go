@@ -40,9 +40,6 @@ func TestRevocationRule(t *testing.T) {
 	tier.Again(t, "sweeps")
 	count := *seeds
 	if count == 0 {
-		t.Skip("the rules of level 13 break this rule, so pass -seeds to list how")
-	}
-	if count == 0 {
 		count = tier.Sample(t, 10, tier.Size[uint64](200, 5000))
 	}
 	found, refused := findings(uint8(*level), count)

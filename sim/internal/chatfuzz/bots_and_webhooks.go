@@ -116,7 +116,7 @@ func (c *fuzzer) configureBot(name, bot string) {
 		Value:  pick[uint64](c, 0, 1, 3601)})
 	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotOption(1 + c.upTo(9)), Value: uint64(c.upTo(2))})
 	c.commitAsOperator(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
-		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived"), Method: "m", Date: int64(c.next())}})
+		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived", chat.PausedRefusal), Method: "m", Date: int64(c.next())}})
 	for range 3 {
 		for range 2 {
 			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.next(), int64(1+c.upTo(4))*1000)

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// This file plays a thief for the "revocation" checker. The thief signs in as a user and creates everything that could
+// This file plays a thief. The thief signs in as a user and creates everything that could
 // outlast that access. The access then ends in one of many ways, and the thief tries all of it again.
 
 // theft is what a thief has obtained from one account.

@@ -206,7 +206,12 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 		return refusal(code)
 	}
 	d.Account.endProofs(d)
-	m.recordPasswordChange(d.Account)
+	if m.followsStops() { // the links that only this device knows stay
+		m.setCredential(d.Account, true)
+		d.Account.reset.set(m.at.Index, resetLink{})
+	} else {
+		m.recordPasswordChange(d.Account)
+	}
 	if c.CloseOthers {
 		m.closeDevices(d.Account, d, chat.DeviceClosed)
 	}

@@ -124,6 +124,12 @@ func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Re
 		}
 	}
 	if c.All || len(m.want.closed) > 0 {
+		for _, stop := range m.want.stops {
+			if d := m.Device(stop.Device); stop.Kind == chat.DeviceCredential && d != nil {
+				r.Discarded += when(!d.fenced.now(), uint64(1))
+				m.endDevice(d, ender)
+			}
+		}
 		a.endGrants()
 		m.revoke(a, c.Keep)
 	}
@@ -192,9 +198,9 @@ func (m *Model) reclaimRoom(v *Conversation, owner *Account) chat.Result {
 	return chat.Result{}
 }
 
-// signedInDevices returns the account's devices that may read at a log position, most recent login first.
+// signedInDevices returns the account's unfenced devices at a log position, most recent login first.
 func (m *Model) signedInDevices(a *Account, pos uint64) []*Device {
-	list := filter(a.allDevices, func(d *Device) bool { return d.MayRead(pos) })
+	list := filter(a.allDevices, func(d *Device) bool { return d.has(pos) && !d.fenced.at(pos) })
 	slices.SortFunc(list, func(x, y *Device) int {
 		return cmp.Or(cmp.Compare(y.login.at(pos).date, x.login.at(pos).date), bytes.Compare(x.ID[:], y.ID[:]))
 	})

@@ -57,6 +57,10 @@ func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 	case c.Refusal.Error == "":
 		return refusal(chat.BadText)
 	}
+	isFirstLoss := c.Refusal.Error == chat.PausedRefusal && p.refusal.now().Error != chat.PausedRefusal
+	if isFirstLoss && p.Room != nil && p.pausedAt(Now) != 0 && m.followsStops() {
+		m.expectNoticeAbout(m.stewardsOf(p), p.Account, p.Account.Name, "its posts are being rejected")
+	}
 	p.refusal.set(m.at.Index, c.Refusal)
 	return chat.Result{}
 }

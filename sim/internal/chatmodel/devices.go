@@ -66,7 +66,12 @@ func (d *Device) MayRead(pos uint64) bool {
 		p := d.Account.program
 		return p.token.at(pos) == d.token && !d.Account.suspended.at(pos) && p.pausedAt(pos) == 0
 	}
-	return d != nil && d.has(pos) && !d.fenced.at(pos)
+	return d != nil && d.has(pos) && !d.fenced.at(pos) && d.Account.program.pausedAt(pos) == 0
+}
+
+// refusalAt returns the error for an open device that may not read.
+func (d *Device) refusalAt(pos uint64) string {
+	return string(cmp.Or(when(!d.fenced.at(pos) && d.Account.program.pausedAt(pos) != 0, chat.Paused), chat.Fenced))
 }
 
 // cursorOf returns the last event that a device has acknowledged. Under the "exclusive" login policy, all devices share
@@ -91,7 +96,7 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 		m.observer.RecordMark(coverage.LoginSuspended)
 		return refusal(chat.Suspended)
 	case a.program.pausedAt(Now) != 0:
-		return refusal(chat.Paused)
+		return m.refusePaused(a.program, "login")
 	}
 	return m.signInWithProof(e, d, a, c)
 }

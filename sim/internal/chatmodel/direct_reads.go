@@ -97,6 +97,13 @@ func (r directReads) compareProgram(p *Integration) {
 	r.expect("UploaderOf", a.Name, []any{uid, code == chat.OK}, []any{when(mayUpload, a.UID), mayUpload})
 
 	last := p.refusal.now()
+	isPaused := p.pausedAt(Now) != 0
+	r.expect("IsPausedToken", a.Name, r.state.IsPausedToken(token), isPaused)
+	if r.state.Level() >= chat.Level14 {
+		isListed := slices.ContainsFunc(r.state.RefusedPrograms(), func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
+		isInUse := last.Error == chat.PausedRefusal && (p.Room == nil || p.Room.Active(Now))
+		r.expect("RefusedPrograms", a.Name, isListed, isPaused && isInUse)
+	}
 	ageMs := oneOf[int64](r, 1, 9_999, 10_000, 59_999, 60_000)
 	next := last
 	next.Error = oneOf(r, cmp.Or(last.Error, "no_text"), "another_error")

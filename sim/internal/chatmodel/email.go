@@ -221,6 +221,9 @@ func (m *Model) notifyOldAddress(a *Account) {
 func (m *Model) removeEmail(a *Account) {
 	m.changeEmail(a, func(e *chat.Email) { *e = chat.Email{Off: e.Off || e.FromSSO} })
 	m.cancelEmailedLinks(a)
+	for _, alert := range a.mail.missed { // even if the same entry adds an address from SSO
+		alert.until = cmp.Or(alert.until, m.at.Index)
+	}
 }
 
 func (m *Model) cancelEmailedLinks(a *Account) {

@@ -461,7 +461,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 			want.result = cmp.Or(m.checkUploadLimits(uploader, q.Size, pos), daily)
 		}
 	case replica.Upload:
-		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == string(chat.Fenced)) {
+		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == d.refusalAt(pos)) {
 			return false
 		}
 		u := chat.Upload{Owner: uploader.uid(), Key: q.Key, Size: q.Size, Sum: q.Sum,

@@ -42,15 +42,18 @@ func (v *invite) namedAt(pos uint64) []*Conversation {
 
 // dropFromSharedInvites takes a private room out of the invites that a user who was removed from it could know.
 func (m *Model) dropFromSharedInvites(room *Conversation, removed *Account) {
-	for _, v := range when(room.Private, m.invites) {
-		if !removed.couldKnow(v, Now) || !slices.Contains(v.namedAt(Now), room) {
-			continue
+	for _, v := range when(room.Private && !m.followsStops(), m.invites) {
+		if removed.couldKnow(v, Now) && slices.Contains(v.namedAt(Now), room) {
+			m.dropRoom(v, room)
 		}
-		if v.dropped == nil {
-			v.dropped = map[*Conversation]uint64{}
-		}
-		v.dropped[room] = m.at.Index
 	}
+}
+
+func (m *Model) dropRoom(v *invite, room *Conversation) {
+	if v.dropped == nil {
+		v.dropped = map[*Conversation]uint64{}
+	}
+	v.dropped[room] = m.at.Index
 }
 
 // roomsAt returns the rooms to which the invite can add users at a log position.

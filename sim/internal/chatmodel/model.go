@@ -171,7 +171,8 @@ type outcome struct {
 	checker string // overrides the checker name for a wrong outcome
 	silent  bool   // the entry's message is not announced to anyone
 
-	removedByProvider []*Account
+	got   *chat.Outcome
+	stops []chat.Stop // those of got that followStops has not applied yet
 }
 
 // Apply applies the next entry to the model, and compares the result with core's outcome.
@@ -182,8 +183,11 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	m.at = e.Stamp
 	m.evidence = &e.Evidence
 	*w = outcome{entry: given, events: w.events[:0], endings: w.endings[:0], closed: w.closed[:0], lapsed: w.lapsed[:0],
-		files: w.files[:0]}
+		files: w.files[:0], got: got, stops: got.Overdue}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
+	m.followStops()
+	m.expectStopNotices(got.Overdue)
+	w.stops = got.Stopped
 	open := m.warnings
 	warned := filter(when(len(open) > 0, m.accounts), (*Account).getsWarnings)
 	if e.Numbered {
@@ -191,6 +195,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	} else {
 		w.result = m.execute(e, nil, e.Command, got)
 	}
+	m.followStops()
 	m.repeatWarnings(open, warned)
 	m.updateAlerts(e.Command)
 	for i := range w.events {
@@ -204,6 +209,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		a.inDoubt.set(e.Index, a.LastRefreshFailed())
 		a.ownsNothing.set(e.Index, a.Suspended)
 	}
+	m.expectStopNotices(got.Stopped)
 	m.updateEmails(e.Command)
 	m.compareOutcome(got)
 	m.compareMentions(got)
@@ -234,6 +240,8 @@ func (m *Model) runDeviceCommand(e *Entry, got *chat.Outcome) (r chat.Result) {
 		return refusal(chat.NotAllowed)
 	case d != nil && d.fenced.now() && !passesFence:
 		return refusal(chat.Fenced)
+	case d != nil && d.Account.program.pausedAt(Now) != 0 && !logout:
+		return m.refusePaused(d.Account.program, chat.InfoOf(e.Command).Name)
 	case e.hasWrongMethod():
 		r = refusal(chat.BadProof)
 	case requiresAdministrator(e.Command) && !d.Account.Admin():

@@ -133,7 +133,7 @@ func (m *Model) handOverHook(p *Integration, to *Account, keep bool, nth int) {
 		return
 	}
 	m.pause(p, chat.PausedByDeparture)
-	if to != nil && nth <= m.sizes.NamedPrograms {
+	if to != nil && !m.followsStops() && nth <= m.sizes.NamedPrograms {
 		command := when(p.Room.readableBy(to, Now), p.Account.Name+" --new-url")
 		m.expectNoticeAbout([]*Account{to}, p.Account, "the webhook "+p.Account.Name, command)
 	}
@@ -154,6 +154,7 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 	case renews:
 		m.setToken(p, c.Hash)
 	}
+	m.followStops()
 	p.maker.set(m.at.Index, by)
 	p.paused.set(m.at.Index, 0)
 	m.want.action = when(!p.Room.ownedBy(by, Now), "took over the webhook "+p.Account.Name)
@@ -258,7 +259,7 @@ func (m *Model) addRevocable(b *chat.Belongings, a, by *Account, pos uint64) {
 	}
 	b.Passkeys = when(a.has(pos), len(a.factorsAt(pos).Passkeys))
 	b.Address = a.ownAddress(pos)
-	b.AddressDevice = a.addressDevice(pos)
+	b.AddressDevice = a.addressDevice(pos, m.level.at(pos))
 	for _, v := range filter(m.rooms, func(v *Conversation) bool {
 		return v.Active(pos) && !v.IsGroup() && v.Member(a, pos) != nil
 	}) {
@@ -275,6 +276,7 @@ func belongingsDifference(got, want *chat.Belongings) *difference {
 	is.Invites = nil
 	is.SharedInvites = nil
 	is.Successor = ""
+	is.AtRisk = nil
 	is.ResetLinks = 0
 	is.Devices = nil
 	for _, d := range got.Devices {

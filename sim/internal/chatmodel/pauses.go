@@ -33,7 +33,7 @@ func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
 // pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
 // caused, so any other cause replaces that one. holders are the bots that this pause has come through.
 func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integration) {
-	if slices.Contains(holders, p) {
+	if m.followsStops() || slices.Contains(holders, p) {
 		return
 	}
 	was := p.pausedAt(Now)
@@ -63,7 +63,7 @@ func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integr
 // endSuspensionPauses resumes what was paused only because an account was suspended, unless that account is a bot that
 // is still stopped.
 func (m *Model) endSuspensionPauses(a *Account) {
-	if a.Suspended || a.program.pausedAt(Now) != 0 {
+	if m.followsStops() || a.Suspended || a.program.pausedAt(Now) != 0 {
 		return
 	}
 	for held := m.tokensHeldBy(a, Now); len(held) > 0; held = held[1:] {
@@ -76,7 +76,7 @@ func (m *Model) endSuspensionPauses(a *Account) {
 }
 
 func (m *Model) endSuspensionPause(p *Integration) {
-	if p.pausedAt(Now) == chat.PausedBySuspension {
+	if p.pausedAt(Now) == chat.PausedBySuspension && !m.followsStops() {
 		m.endPause(p)
 	}
 }

@@ -133,7 +133,7 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 		return
 	}
 	if !d.MayRead(pos) {
-		if r.Code != string(chat.Fenced) || d == nil || !d.has(pos) {
+		if d == nil || !d.has(pos) || r.Code != d.refusalAt(pos) {
 			wrong("served a device that is closed or fenced",
 				textDifference(cmp.Or(r.Code, "an answer"),
 					"an error for the closed or fenced device"))

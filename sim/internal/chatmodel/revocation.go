@@ -9,11 +9,20 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models what else ends with an account's access. pauses.go models the
-// paused bots and webhooks. The "revocation" checker verifies the purpose of these rules without relying on them.
+// This file models what else ends with an account's access at feature level 13, and pauses.go models the paused bots and
+// webhooks. From level 14 on, stops.go takes over.
 
 // revoke stops whatever a thief could have created with the account's password, token or devices.
 func (m *Model) revoke(a *Account, keep chat.Keep) {
+	if m.followsStops() {
+		if keep&chat.KeepAddress == 0 {
+			m.cancelEmailedLinks(a)
+		}
+		if m.followStops() {
+			m.announceBotsHold(a)
+		}
+		return
+	}
 	if keep&chat.KeepCreated == 0 {
 		m.holdForReview(a, coverage.ItemHeldByRevocation)
 		m.pauseAllHeldBy(a, chat.PausedByRevocation)
@@ -34,6 +43,10 @@ func (m *Model) revokePassword(a *Account, keep chat.Keep) {
 // revokePasskeys removes the passkeys, which sign in without the password, except those that the calling device was the
 // last to use.
 func (m *Model) revokePasskeys(a *Account, keep chat.Keep) {
+	if m.followsStops() {
+		m.revoke(a, keep|chat.KeepAddress)
+		return
+	}
 	f := a.Factors()
 	had := len(f.Passkeys)
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return !m.isCallingDevice(key.lastDevice) })
@@ -51,7 +64,7 @@ func (m *Model) isCallingDevice(id chat.DeviceID) bool {
 // revokeAddress removes the account's address, unless it comes from SSO or the calling device confirmed it.
 func (m *Model) revokeAddress(a *Account) {
 	m.cancelEmailedLinks(a)
-	if a.ownAddress(Now) != "" && !m.isCallingDevice(a.addressDevice(Now)) {
+	if a.ownAddress(Now) != "" && !m.isCallingDevice(a.addressDevice(Now, m.Level())) {
 		m.observer.RecordMark(coverage.AddressRevoked)
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
@@ -64,8 +77,8 @@ func (a *Account) ownAddress(pos uint64) string {
 }
 
 // addressDevice returns the device that confirmed the account's address, or zero if that is unknown.
-func (a *Account) addressDevice(pos uint64) chat.DeviceID {
-	return when(a.ownAddress(pos) != "", a.mail.confirmedBy.at(pos))
+func (a *Account) addressDevice(pos uint64, level uint8) chat.DeviceID {
+	return when(a.ownAddress(pos) != "" && level < chat.Level14, a.mail.confirmedBy.at(pos))
 }
 
 // recordAddressDevice attributes the account's address to the device that sent the entry.
@@ -76,7 +89,7 @@ func (m *Model) recordAddressDevice(a *Account) {
 // depart stops the bots and webhooks of an account that is deleted, or that the SSO provider has removed.
 func (m *Model) depart(a *Account) {
 	var bots []*Integration
-	for _, p := range m.tokensHeldBy(a, Now) {
+	for _, p := range when(!m.followsStops(), m.tokensHeldBy(a, Now)) {
 		if p.Room != nil {
 			m.pause(p, chat.PausedByDeparture)
 			continue
@@ -110,7 +123,7 @@ func (a *Account) couldKnow(v *invite, pos uint64) bool {
 // counts.
 func (m *Model) endSharedInvites(a *Account) {
 	m.endInvites(func(v *invite) bool {
-		ends := a.couldKnow(v, m.at.Index-1)
+		ends := !m.followsStops() && a.couldKnow(v, m.at.Index-1)
 		m.markIf(ends && v.open(Now, m.at.Time), coverage.SharedInviteEnded)
 		return ends
 	})
@@ -189,23 +202,4 @@ func (m *Model) signOutOthers(a *Account, by string) {
 			m.endDevice(d, by)
 		}
 	}
-}
-
-// RemovedByProvider returns the accounts that the last entry found to be removed at the SSO provider.
-func (m *Model) RemovedByProvider() []*Account { return m.want.removedByProvider }
-
-// HasSSOLink reports whether the account is linked to an identity at any SSO provider at a log position.
-func (a *Account) HasSSOLink(pos uint64) bool { return a.ssoIdentity.at(pos).issuer != "" }
-
-// IsFirstSSOSignIn reports whether the last entry linked the account to an SSO identity.
-func (m *Model) IsFirstSSOSignIn(a *Account) bool {
-	return m.isLinked(a, Now) && !m.isLinked(a, m.at.Index-1)
-}
-
-// TokenAt returns the hash of a bot's or webhook's token at a log position, or zero.
-func (a *Account) TokenAt(pos uint64) chat.InviteHash {
-	if !a.IsIntegration() {
-		return chat.InviteHash{}
-	}
-	return a.program.token.at(pos)
 }

@@ -165,9 +165,15 @@ func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 // holdForReview is like holdItems. If the account is a bot, its holder is told, unless they are the caller.
 func (m *Model) holdForReview(a *Account, why plan.Mark) uint64 {
 	held := m.holdItems(a, why)
-	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != m.want.caller })
-	m.expectHoldNotice(when(held > 0 && a.IsIntegration(), others), a, coverage.BotHoldAnnounced)
+	if held > 0 {
+		m.announceBotsHold(a)
+	}
 	return held
+}
+
+func (m *Model) announceBotsHold(a *Account) {
+	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != m.want.caller })
+	m.expectHoldNotice(when(a.IsIntegration(), others), a, coverage.BotHoldAnnounced)
 }
 
 // expectHoldNotice requires that the given users are told how many of a bot's items are held for review, if any are.
@@ -183,8 +189,10 @@ func (m *Model) expectHoldNotice(to []*Account, bot *Account, why plan.Mark) {
 
 // holdItems suspends, pending review, every scheduled message and reminder that an account would still send, and
 // returns their number.
-func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
-	for _, it := range m.itemsOf(a, Now) {
+func (m *Model) holdItems(a *Account, why plan.Mark) uint64 { return m.holdAll(m.itemsOf(a, Now), why) }
+
+func (m *Model) holdAll(items []*ScheduledItem, why plan.Mark) (held uint64) {
+	for _, it := range items {
 		if before := it.At(Now); before.Due != 0 && it.Kind != chat.StatusExpiry {
 			m.observer.RecordMark(why)
 			t := before.pendingAt(0)
@@ -224,7 +232,7 @@ func (it *ScheduledItem) queueNotice(what itemStatus) {
 // error is transient.
 func (m *Model) recordFailure(it *ScheduledItem, t ScheduledFields, r chat.Result) {
 	m.observer.RecordMark(coverage.ItemFailed)
-	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
+	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit || (r.Label == "paused" && m.followsStops())
 	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
 		it.queueNotice(wasNotSent)
 		m.expectNotice(when(it.Writer.IsIntegration(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))

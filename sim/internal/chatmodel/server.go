@@ -237,7 +237,8 @@ func (s *Server) checkClosing(c *replica.Closing) {
 		}
 	default:
 		reasons := [...]replica.Why{chat.LoggedOut: replica.LoggedOut, chat.TakenOver: replica.TakenOver,
-			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed}
+			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed,
+			chat.BotPaused: replica.Resume}
 		if at, end := f.ending(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
 			s.reportFeedViolation(f, "closed a feed with the wrong reason",
 				pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),

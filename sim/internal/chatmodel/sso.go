@@ -202,6 +202,9 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 			coverage.ClaimedByAddress))
 		m.recordPasswordChange(a)
 		m.endAllDevices(a, byProvider)
+		if m.followsStops() {
+			m.revoke(a, 0)
+		}
 		m.want.action = "claimed the account"
 	}
 	m.welcome(v, a)

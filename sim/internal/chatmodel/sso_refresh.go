@@ -166,7 +166,7 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 			"and does not renew the sign-in%[2]s. "+
 			"That can follow a new password, a new policy or the end of a session, so %[1]s may only need to sign in again. "+
 			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.",
-			a.Name, reason), c.Date)
+			a.Name, reason)+m.describeSparedHooks(), c.Date)
 	default:
 		m.markIf(!c.Final, coverage.UnconfirmedMaxExceeded)
 		m.dropToken(a, false)
@@ -191,11 +191,10 @@ func (m *Model) markRemoved(a *Account) {
 	m.markRejected(a)
 	m.depart(a)
 	isShared := func(v *invite) bool { return v.open(Now, m.at.Time) && a.couldKnow(v, m.at.Index-1) }
-	if first(m.invites, isShared) != nil {
+	if first(m.invites, isShared) != nil && !m.followsStops() {
 		m.expectNoticeAbout(m.notifiedAdministrators(), a, "The invites for several people were revoked", "parley invite")
 	}
 	m.endSharedInvites(a)
-	m.want.removedByProvider = append(m.want.removedByProvider, a)
 }
 
 func (m *Model) removeByProvider(a *Account, why string, date int64) chat.Result {

@@ -52,6 +52,7 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 		w.Checks.Settled()
 		w.Checks.TryCorruptInput(w.Roll("corrupt input", 0).UpTo)
 		w.Checks.TryShellPolicies(w.Roll("shell policies", 0).UpTo)
+		w.Checks.TryRevocations(w.Roll("revocations", 0).UpTo)
 		w.compareDirectReads()
 	}
 }

@@ -270,11 +270,11 @@ func (d *Dialogue) prompt() (text string, secret bool) {
 	case atConfirm:
 		return render.AskDelete, false
 	case atQuestion:
-		return d.question.text + " [y]: ", false
+		return d.question.text + " [y/N]: ", false
 	case atPlan:
 		return d.confirming.plan.Prompt(), false
 	case atPaste:
-		return d.pasted() + fmt.Sprintf("Send these %d lines as one message? [y]: ", 1+strings.Count(d.draft, "\n")), false
+		return d.pasted() + fmt.Sprintf("Send these %d lines as one message? [y/N]: ", 1+strings.Count(d.draft, "\n")), false
 	}
 	switch {
 	case d.thread.root != 0:

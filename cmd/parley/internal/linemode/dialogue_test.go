@@ -187,7 +187,7 @@ func TestDialogueCommands(t *testing.T) {
 
 // Several lines at once were pasted: they are asked about, and go as one.
 func TestDialoguePaste(t *testing.T) {
-	ask := "Send these 2 lines as one message? [y]: "
+	ask := "Send these 2 lines as one message? [y/N]: "
 	play(t, &Dialogue{mode: atWork, me: "ada", to: "bob"}, []exchange{
 		{typed{"one\ntwo"}, "", ask},
 		{typed{"y"}, `<send bob "one\ntwo">`, "[@bob] "},

@@ -115,7 +115,7 @@ func TestPlainWordsNeverGoAstray(t *testing.T) {
 		{met{name: "ivan", uid: 7}, "", askDoor},
 	})
 	play(t, d, []exchange{
-		{typed{"one\ntwo"}, "", "one \u2424 two  Send these 2 lines as one message? [y]: "},
+		{typed{"one\ntwo"}, "", "one \u2424 two  Send these 2 lines as one message? [y/N]: "},
 		{typed{"n"}, "-- not sent", "[@ivan] "},
 		{feedOver{why: "taken over by \"phone\"", name: "ada"}, over[1:], askDoor},
 	})

@@ -52,7 +52,7 @@ func TestTextThatStartsWithHash(t *testing.T) {
 
 // Several names address their group DM after a confirmation, and never only the first user.
 func TestSeveralNames(t *testing.T) {
-	const ask = "Write to the group DM with bob, cy? [y]: "
+	const ask = "Write to the group DM with bob, cy? [y/N]: "
 	d := atTerminal()
 	d.to = "#ops"
 	play(t, d, []exchange{

@@ -46,9 +46,9 @@ func TestLargeRoomAsks(t *testing.T) {
 	d.to = "#ops"
 	l := d.step(typed{"hi @channel"})[0].(countMembers).letter
 	play(t, d, []exchange{
-		{membersCounted{l, ask, nil}, "", ask + " [y]: "},
+		{membersCounted{l, ask, nil}, "", ask + " [y/N]: "},
 		{typed{""}, "-- not sent to #ops: hi @channel", "[#ops] "},
-		{membersCounted{l, ask, nil}, "", ask + " [y]: "},
+		{membersCounted{l, ask, nil}, "", ask + " [y/N]: "},
 		{typed{"y"}, `<send #ops "hi @channel">`, "[#ops] "},
 		{membersCounted{l, "", nil}, `<send #ops "hi @channel">`, "[#ops] "},
 	})

@@ -80,7 +80,7 @@ func (m *model) showVerbPrompt(p linemode.CommandOutput) {
 		d.note = d.title
 		d.title = ""
 	}
-	if question, wantsY := strings.CutSuffix(p.Prompt, " [y]: "); wantsY {
+	if question, wantsY := strings.CutSuffix(p.Prompt, " [y/N]: "); wantsY {
 		// Require Enter instead of a single key, because this prompt can appear while the user is typing.
 		d.title = ""
 		d.note = question + "\nType y and press Enter to confirm. Anything else cancels."

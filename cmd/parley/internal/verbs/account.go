@@ -144,7 +144,7 @@ func logIn(ctx context.Context, a *app.App, c cluster.Login, pw *passwords) erro
 		answerEmailOffer(ctx, s, c.OwnEmail)
 	}
 	if c.Reset && !c.Claims {
-		return reviewAfterReset(ctx, s)
+		return reviewAfterReset(ctx, s, reply.Stopped)
 	}
 	return nil
 }

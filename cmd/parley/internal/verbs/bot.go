@@ -186,6 +186,7 @@ func issueToken(name, state string, command func(chat.InviteHash) chat.Command) 
 		// The result's log position stays zero, because --quiet suppresses results that have one and the token must be
 		// printed.
 		r.Add(made, token)
+		r.Stopped = reply.Stopped
 		return r, nil
 	}
 }
@@ -214,6 +215,9 @@ func resumeBot(name string) cluster.Job {
 		}
 		reply, err := administer(ctx, s, chat.ResumeProgram{ID: page.List[0].UID}, d)
 		resumed := botJSON{V: 1, T: "bot", State: "resumed", Name: name, UID: page.List[0].UID, Pos: uint64(reply.Pos.Index)}
-		return cluster.CommittedResult(reply, resumed, "Resumed the bot "+name+" with its old token."), err
+		if err != nil {
+			return r, err
+		}
+		return withStopped(s, cluster.CommittedResult(reply, resumed, "Resumed the bot "+name+" with its old token."), name), nil
 	}
 }

@@ -54,9 +54,10 @@ parley device list, or "others" for every device except this one.
 Anyone who knows your password can sign in again. To change it, run
 parley passwd.
 
-An email address that another device added is removed. At a terminal, you are
+An email address that those devices added is removed. At a terminal, you are
 shown everything that would stop, and are asked whether to keep it.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
+			v.device = list[0]
 			return runSingle(cmd.Context(), a, v.ownJob(endDevices("", list[0])))
 		},
 	}, true)
@@ -77,8 +78,8 @@ func userLogoutCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.RangeArgs(1, 2)),
 		Long: `Sign NAME out on all devices, or on one device if you pass an ID from
 parley user devices NAME. The password does not change. If NAME is your own
-account, this device stays signed in. The user's email address is removed, because
-it could reset the password.`,
+account, this device stays signed in. An email address that those devices added
+is removed, because it could reset the password.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runSingle(cmd.Context(), a, logOutUser(&v, list))
 		},
@@ -97,6 +98,7 @@ func handleDevicesLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action 
 
 func handleEndDeviceLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if words, v := cutKeepFlags(c.Rest); len(words) == 1 {
+		v.device = words[0]
 		return v.askInLineMode(d, func(d *linemode.Dialogue) []linemode.Action {
 			return d.Run(v.job("", endDevices("", words[0])))
 		})

@@ -297,7 +297,6 @@ func hasUnerasedNamesake(ctx context.Context, s *cluster.Session, p chat.Preview
 
 func eraseUser(p chat.Preview) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		watch := s.Access().TrackChange(ctx, p.Name)
 		reply, err := s.SubmitAndWait(ctx, chat.EraseUser{Name: p.Name, UID: p.UID}, problem.Details{Name: p.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
@@ -311,7 +310,7 @@ func eraseUser(p chat.Preview) cluster.Job {
 		if policy, _ := s.Policy(ctx); policy.InviteOnly || policy.ClosedRegistration {
 			r.Notes = []string{overview.NameReservedNote(safe.Text(p.Name), parleyCommandLine)}
 		}
-		return withStopped(s, r, watch.FinishDeparture(ctx)), nil
+		return withStopped(s, r, p.Name), nil
 	}
 }
 

@@ -9,8 +9,6 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
-	"parley/internal/terminal/departure"
-	"parley/internal/terminal/format"
 	"parley/internal/terminal/problem"
 	"parley/internal/terminal/safe"
 )
@@ -37,33 +35,4 @@ func resumeHook(room chat.Where, which string) cluster.Job {
 		return cluster.CommittedResult(reply, resumed,
 			safe.Text(fmt.Sprintf("Resumed the webhook %s in %s with its old URL.", h.Name, h.RoomName))), err
 	}
-}
-
-// hooksOfLeaver returns the webhooks that a room change will pause: those of a member who leaves a private room. Call
-// it before the change, because a user who has left can no longer list them.
-func hooksOfLeaver(ctx context.Context, s *cluster.Session, c chat.ChangeRoom) (stopped departure.RevocationEffects) {
-	if c.Op != chat.LeaveRoom && c.Op != chat.RemoveMember {
-		return stopped
-	}
-	leaver := c.User
-	if c.Op == chat.LeaveRoom {
-		leaver = s.Profile.Device.Account
-	}
-	brief, cancel := s.Briefly(ctx)
-	defer cancel()
-	all, _ := queryHooks(brief, s, c.Room) // fails if the user has no webhooks to manage
-	var theirs []chat.Hook
-	for _, h := range all {
-		if format.SameName(h.Maker, leaver) {
-			theirs = append(theirs, h)
-		}
-	}
-	if len(theirs) == 0 {
-		return stopped
-	}
-	room, err := s.Summary(ctx, theirs[0].RoomName)
-	if err == nil && !room.Private {
-		return stopped
-	}
-	return departure.LeavingRoom(theirs)
 }

@@ -156,12 +156,10 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 	before := f.belongings
 	cmd := f.cmd
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		watch := s.Access().TrackChange(ctx, cmd.Name)
 		reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{Name: cmd.Name})
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		stopped := watch.FinishOffboarding(ctx, cmd)
 		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
 		r := cluster.CommittedResult(reply, offboardedJSON{account, reply.Result.Discarded}, "Offboarded "+safe.Text(cmd.Name)+".")
 		if endInvites {
@@ -175,7 +173,7 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 			notes = append(notes, departure.HeldNote(held))
 		}
 		r.Notes = safeLines(append(departure.ManualSteps(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
-		return withStopped(s, r, stopped), nil
+		return withStopped(s, r, cmd.Name), nil
 	}
 }
 
@@ -207,7 +205,7 @@ func consequences(ctx context.Context, s *cluster.Session, name string, change d
 }
 
 func consequencesFor(ctx context.Context, s *cluster.Session, b *chat.Belongings, change departure.AccessChange) []string {
-	notes := s.Access().Consequences(b, change)
+	notes := departure.Consequences(b, change, parleyCommandLine)
 	if b != nil && change != departure.Demotion && b.UID != s.Profile.Device.UID {
 		notes = append(notes, findReentryRoutes(ctx, s, b).Notes(b.Name, false, parleyCommandLine)...)
 	}

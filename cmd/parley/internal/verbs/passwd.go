@@ -9,7 +9,6 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/cluster"
-	"parley/internal/terminal/departure"
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/problem"
@@ -33,9 +32,7 @@ If your account uses 2FA, you may also need a code.
 
 An email address that another device added is removed, because it could reset
 the new password. At a terminal, you are shown the address and everything else
-that would stop, and are asked whether to keep them.
-
-` + departure.PasskeyHelp,
+that would stop, and are asked whether to keep them.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return runSingle(cmd.Context(), a, func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, err error) {
 				current, next, err := readPasswordChange(ctx, s, pw)
@@ -104,17 +101,17 @@ func (o passwordChange) change(current, next string) cluster.Job {
 func (o passwordChange) submit(current, next string) revoker {
 	return func(keep chat.Keep) cluster.Job {
 		return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-			inviteNotes := s.WatchInvites(ctx, s.Profile.Device.Account)
 			others := countOtherDevices(ctx, s)
 			cmd := chat.Passwd{CloseOthers: !o.keepDevices, Keep: keep}
-			if _, err := s.SubmitAndWait(ctx, cmd, problem.Details{}, current, next); err != nil {
+			reply, err := s.SubmitAndWait(ctx, cmd, problem.Details{}, current, next)
+			if err != nil {
 				return r, err
 			}
+			r.Stopped = reply.Stopped
 			r.Add(s.AccountObject("password changed", 0), "Password changed.")
 			if others > 0 && cmd.CloseOthers {
 				r.Notes = []string{"signed out " + format.Count(others, "other device") + "; sign in there with the new password"}
 			}
-			r.Notes = append(r.Notes, inviteNotes()...)
 			return r, nil
 		}
 	}

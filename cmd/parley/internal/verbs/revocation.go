@@ -22,7 +22,8 @@ import (
 // revocation holds the opt-outs of one command that revokes access.
 type revocation struct {
 	flags        departure.KeepFlags
-	setsPassword bool // the command also removes passkeys
+	setsPassword bool
+	device       string // as the user typed it, if the command signs out devices
 }
 
 // revoker returns the job that revokes access. keep is the value for the command's Keep field.
@@ -48,32 +49,34 @@ func cutKeepFlags(line string) ([]string, *revocation) {
 func (v *revocation) job(name string, revoke revoker) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		keep := v.flags.Keep()
-		watch := s.Access().TrackChange(ctx, cmp.Or(name, s.Profile.Device.Account))
 		r, err := revoke(keep)(ctx, s)
 		switch {
 		case isOutcomeUnknown(err):
-			return cluster.JobResult{Failed: err, Notes: unconfirmedNotes(watch.Before, keep)}, nil
+			return cluster.JobResult{Failed: err, Notes: unconfirmedNotes(keep)}, nil
 		case err != nil:
 			return r, err
 		case r.Failed != nil:
-			r.Notes = append(r.Notes, unconfirmedNotes(watch.Before, keep)...)
+			r.Notes = append(r.Notes, unconfirmedNotes(keep)...)
 			return r, nil
 		}
-		return withStopped(s, r, watch.FinishRevocation(ctx)), nil
+		return withStopped(s, r, cmp.Or(name, s.Profile.Device.Account)), nil
 	}
 }
 
 // unconfirmedNotes says what will happen if a revocation whose outcome is unknown takes effect.
-func unconfirmedNotes(b *chat.Belongings, keep chat.Keep) []string {
-	created := departure.RevocableLines(b)
-	if keep&chat.KeepCreated != 0 || len(created) == 0 {
+func unconfirmedNotes(keep chat.Keep) []string {
+	if keep&chat.KeepCreated != 0 {
 		return nil
 	}
-	return safeLines([]string{"once this change is confirmed, it also stops " + strings.Join(created, ", ")})
+	return []string{"once this change is confirmed, it may also pause webhooks and bots. Their owners are told"}
 }
 
-// withStopped adds what has stopped to a result.
-func withStopped(s *cluster.Session, r cluster.JobResult, stopped departure.RevocationEffects) cluster.JobResult {
+// withStopped adds to a result what its command has stopped or resumed for the named account.
+func withStopped(s *cluster.Session, r cluster.JobResult, name string) cluster.JobResult {
+	return withEffects(s, r, departure.Effects(r.Stopped, name, parleyCommandLine))
+}
+
+func withEffects(s *cluster.Session, r cluster.JobResult, stopped departure.RevocationEffects) cluster.JobResult {
 	if stopped.IsZero() {
 		return r
 	}

@@ -9,9 +9,11 @@ import (
 
 	"parley/cmd/parley/internal/linemode"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/departure"
 	"parley/internal/terminal/format"
+	"parley/internal/terminal/overview"
 	"parley/internal/terminal/render"
 	"parley/internal/terminal/safe"
 )
@@ -26,43 +28,56 @@ type keepQuestion struct {
 	flag  *bool
 }
 
+// atRisk returns what the revocation would stop for the user's own account.
+func (v *revocation) atRisk(ctx context.Context, s *cluster.Session) []chat.Stop {
+	q := replica.ListBelongings{Name: s.Profile.Device.Account, Event: chat.OnSignOut}
+	if v.setsPassword {
+		q.Event = chat.OnNewPassword
+	} else if v.device != allOtherDevices {
+		list, err := queryDevices(ctx, s, "")
+		if err != nil {
+			return nil
+		}
+		d, err := overview.FindDevice(list.Devices, v.device)
+		if err != nil || d.Current { // the command reports the error
+			return nil
+		}
+		q.Device = d.ID
+	}
+	if b := s.PreviewRevocation(ctx, q); b != nil {
+		return b.AtRisk
+	}
+	return nil
+}
+
 // questions returns the questions that the flags haven't answered yet.
 func (v *revocation) questions(ctx context.Context, s *cluster.Session) (list []keepQuestion) {
-	b := s.Belongings(ctx, s.Profile.Device.Account)
-	if b == nil {
-		return nil
-	}
-	if lines := describeCreated(ctx, s, b, v.setsPassword); len(lines) > 0 && !v.flags.Created {
+	atRisk := v.atRisk(ctx, s)
+	if lines := describeCreated(ctx, s, atRisk, !v.setsPassword); len(lines) > 0 && !v.flags.Created {
 		list = append(list, keepQuestion{lines,
 			"Keep them? Answer y only if no one else had access, or they will be stopped.", &v.flags.Created})
 	}
-	isFromHere := b.AddressDevice == chat.DeviceID(s.Profile.Device.ID)
-	if b.Address != "" && !isFromHere && !v.flags.Email {
-		lines := []string{"The email address " + safe.Text(b.Address) +
-			" can reset your password, and another device may have added it. It will be removed."}
-		list = append(list, keepQuestion{lines, "Keep this address? Answer y only if it is yours.", &v.flags.Email})
+	for _, stop := range atRisk {
+		if stop.Kind == chat.AddressCredential && !v.flags.Email {
+			lines := []string{"The email address " + safe.Text(stop.Name) +
+				" can reset your password, and another device may have added it. It will be removed."}
+			list = append(list, keepQuestion{lines, "Keep this address? Answer y only if it is yours.", &v.flags.Email})
+		}
 	}
 	return list
 }
 
 // describeCreated returns a heading and the list of what a revocation would stop, or nil if that is nothing.
-func describeCreated(ctx context.Context, s *cluster.Session, b *chat.Belongings, withPasskeys bool) []string {
+func describeCreated(ctx context.Context, s *cluster.Session, atRisk []chat.Stop, keepsLinks bool) []string {
 	var lines []string
-	items, err := s.Scheduled(ctx)
-	for _, one := range items {
-		if one.Due != 0 && one.Kind != chat.StatusExpiry {
-			item := render.ScheduledItem{Scheduled: one, Zone: format.Now().Location()}
-			lines = append(lines, s.Painter().ScheduledLine(item, item.StateWord()))
+	i := slices.IndexFunc(atRisk, func(stop chat.Stop) bool { return stop.Kind == chat.ScheduledCredential && !stop.Again })
+	if i >= 0 {
+		if items := describeScheduled(ctx, s); uint64(len(items)) == atRisk[i].Count { // all of them are at risk
+			lines = items
+			atRisk = slices.Delete(slices.Clone(atRisk), i, i+1)
 		}
 	}
-	others := *b
-	if err == nil {
-		others.Scheduled = 0
-	}
-	lines = append(lines, safeLines(departure.RevocableLines(&others))...)
-	if withPasskeys && b.Passkeys > 0 {
-		lines = append(lines, describePasskeys(ctx, s, b.Passkeys)...)
-	}
+	lines = append(lines, safeLines(departure.RevocableLines(atRisk, keepsLinks))...)
 	if len(lines) == 0 {
 		return nil
 	}
@@ -72,14 +87,12 @@ func describeCreated(ctx context.Context, s *cluster.Session, b *chat.Belongings
 	return slices.Insert(lines, 0, "Anyone with access to your account could have created or copied these:")
 }
 
-func describePasskeys(ctx context.Context, s *cluster.Session, count int) (lines []string) {
-	factors, err := queryFactors(ctx, s)
-	if err != nil {
-		return []string{format.Count(count, "passkey")}
-	}
-	for _, f := range factors.List {
-		if f.Passkey {
-			lines = append(lines, safe.Text(fmt.Sprintf("the passkey %q, added %s", f.Name, format.Day(f.Added))))
+func describeScheduled(ctx context.Context, s *cluster.Session) (lines []string) {
+	items, _ := s.Scheduled(ctx) // the caller falls back to their number
+	for _, one := range items {
+		if one.Due != 0 && one.Kind != chat.StatusExpiry {
+			item := render.ScheduledItem{Scheduled: one, Zone: format.Now().Location()}
+			lines = append(lines, s.Painter().ScheduledLine(item, item.StateWord()))
 		}
 	}
 	return lines
@@ -141,29 +154,26 @@ func (v *revocation) askInLineMode(d *linemode.Dialogue, proceed linemode.Step) 
 	}, next)
 }
 
-// reviewAfterReset shows what the account has after its owner has used a reset link. Most users have only forgotten
-// their password, so nothing stops unless they say so.
-func reviewAfterReset(ctx context.Context, s *cluster.Session) error {
-	const command = "parley device end others --keep-email"
-	b := s.Belongings(ctx, s.Profile.Device.Account)
-	if b == nil {
-		s.Note("if someone else had access to your account, run " + command)
-		return nil // the reset has succeeded
+// reviewAfterReset tells the user what their reset link has stopped, and what keeps working. Most users have only
+// forgotten their password, so nothing else stops unless they say so.
+func reviewAfterReset(ctx context.Context, s *cluster.Session, stopped *chat.StopList) error {
+	if stopped != nil {
+		noteAll(s, safeLines(departure.Effects(stopped, s.Profile.Device.Account, parleyCommandLine).Notes()))
 	}
-	lines := describeCreated(ctx, s, b, false)
+	v := revocation{flags: departure.KeepFlags{Email: true}, device: allOtherDevices}
+	lines := describeCreated(ctx, s, v.atRisk(ctx, s), false)
 	if len(lines) == 0 {
 		return nil
 	}
 	if !s.CanAsk() {
 		noteAll(s, lines)
-		s.Note("if someone else had access, stop them with " + command)
+		s.Note("if someone else had access, stop them with parley device end others --keep-email")
 		return nil
 	}
 	stop, err := askYesOrNo(ctx, s, lines, "Stop them? Answer y if someone else may have had access.")
 	if !stop {
 		return err
 	}
-	v := revocation{flags: departure.KeepFlags{Email: true}}
 	r, err := v.job("", endDevices("", allOtherDevices))(ctx, s)
 	noteAll(s, r.Notes)
 	return cmp.Or(err, r.Failed)

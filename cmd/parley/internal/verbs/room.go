@@ -262,7 +262,6 @@ func checkTopic(topic string) error {
 func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
 		d := problem.Details{Room: c.Room.Name, Name: c.User}
-		stopped := hooksOfLeaver(ctx, s, c)
 		reply, namesake, err := decideChange(ctx, s, c, meant, d)
 		if err != nil {
 			return cluster.JobResult{}, explainRoomRefusal(ctx, s, c, err)
@@ -287,7 +286,10 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
-		return withStopped(s, result, stopped), nil
+		if result.Stopped == nil { // most changes end nobody's access
+			return result, nil
+		}
+		return withStopped(s, result, c.User), nil
 	}
 }
 

@@ -213,9 +213,11 @@ func resetFactors(p *reauthenticator, name string, keep chat.Keep) cluster.Job {
 		if problem.HasCode(err, string(chat.Yourself)) {
 			problem.From(err).Hint = "parley factor add replaces your own app, and takes a recovery code; or ask another administrator"
 		}
-		if err == nil {
-			_, err = s.SubmitAndWait(ctx, chat.EndDevices{Name: name, All: true, Keep: keep}, problem.Details{Name: name})
+		if err != nil {
+			return r, err
 		}
+		reply, err := s.SubmitAndWait(ctx, chat.EndDevices{Name: name, All: true, Keep: keep}, problem.Details{Name: name})
+		r.Stopped = reply.Stopped
 		return r, err
 	}
 }
@@ -229,11 +231,10 @@ func unlinkCommand(a *app.App) *cobra.Command { return reauthUserCommand(a, unli
 
 func unlink(p *reauthenticator, name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		watch := s.Access().TrackChange(ctx, name)
 		r, err := p.administer(ctx, s, chat.Unlink{Name: name}, name, "unlinked", "Unlinked "+name+" from SSO.")
 		if err != nil {
 			return r, err
 		}
-		return withStopped(s, r, watch.FinishRevocation(ctx)), nil
+		return withStopped(s, r, name), nil
 	}
 }

@@ -47,14 +47,13 @@ For someone who is leaving the team, use parley user offboard.`,
 
 func suspendUser(name string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		watch := s.Access().TrackChange(ctx, name)
-		notes := consequencesFor(ctx, s, watch.Before, departure.Suspension)
+		notes := consequences(ctx, s, name, departure.Suspension)
 		r, err := changeUser(ctx, s, chat.Suspend{Name: name}, render.AccountJSON{Name: name, State: "suspended"}, "%s is suspended.")
 		if err != nil {
 			return r, err
 		}
 		r.Notes = notes
-		return withStopped(s, r, watch.FinishDeparture(ctx)), nil
+		return withStopped(s, r, name), nil
 	}
 }
 
@@ -66,8 +65,12 @@ work again.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runForUser(cmd.Context(), a, list[0], func(name string) cluster.Job {
 				return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-					return changeUser(ctx, s, chat.Resume{Name: name}, render.AccountJSON{Name: name, State: "resumed"},
+					r, err := changeUser(ctx, s, chat.Resume{Name: name}, render.AccountJSON{Name: name, State: "resumed"},
 						"%s can sign in again.")
+					if err != nil {
+						return r, err
+					}
+					return withStopped(s, r, name), nil
 				}
 			})
 		},
@@ -110,9 +113,7 @@ and email address. You are prompted for the password unless you pass
 refers to your own password.
 
 To let the user choose a password that only they know, use
-parley user reset NAME.
-
-` + departure.PasskeyHelp,
+parley user reset NAME.`,
 		RunE: func(cmd *cobra.Command, list []string) error {
 			return runForUser(cmd.Context(), a, list[0], func(name string) cluster.Job {
 				return resetPassword(&v, name, pw)
@@ -138,14 +139,9 @@ func resetPassword(v *revocation, name string, pw *passwords) cluster.Job {
 		}
 		return v.job(name, func(keep chat.Keep) cluster.Job {
 			return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-				inviteNotes := s.WatchInvites(ctx, name)
-				r, err := changeUser(ctx, s, chat.ResetPassword{Name: name, Keep: keep},
+				return changeUser(ctx, s, chat.ResetPassword{Name: name, Keep: keep},
 					render.AccountJSON{Name: name, State: "password reset"},
 					"Changed %s's password and signed them out everywhere.", "", password)
-				if err == nil {
-					r.Notes = inviteNotes()
-				}
-				return r, err
 			}
 		})(ctx, s)
 	}
@@ -173,6 +169,7 @@ func changeUser(
 	out.T = "account"
 	out.UID = uint64(reply.Result.UID)
 	r.Add(out, fmt.Sprintf(text, out.Name))
+	r.Stopped = reply.Stopped
 	return r, err
 }
 

@@ -79,15 +79,15 @@ type demotion struct {
 }
 
 func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-	watch := s.Access().TrackChange(ctx, o.name)
+	before := s.Belongings(ctx, o.name)
 	becomesGuest, err := o.makesNewGuest(ctx, s)
 	if err == nil && becomesGuest {
-		o.rooms, err = o.chooseRooms(ctx, s, watch.Before)
+		o.rooms, err = o.chooseRooms(ctx, s, before)
 	}
 	if err != nil {
 		return r, err
 	}
-	notes := consequencesFor(ctx, s, watch.Before, departure.Demotion)
+	notes := consequencesFor(ctx, s, before, departure.Demotion)
 	r, err = changeUser(ctx, s, chat.SetRole{Name: o.name, Guest: o.role == "guest", Rooms: strings.Join(o.rooms, ",")},
 		render.AccountJSON{Name: o.name, State: "role set", Role: o.role}, "%s is now a "+o.role+".")
 	if problem.HasCode(err, string(chat.NoSuchRoom)) {
@@ -99,10 +99,11 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 		return r, err
 	}
 	r.Notes = notes
-	if !becomesGuest {
-		return withStopped(s, r, watch.FinishChange(ctx)), nil
+	stopped := departure.Effects(r.Stopped, o.name, parleyCommandLine)
+	if becomesGuest {
+		stopped.AddLeftRooms(before, s.Belongings(ctx, o.name))
 	}
-	return withStopped(s, r, watch.FinishDeparture(ctx)), nil
+	return withEffects(s, r, stopped), nil
 }
 
 func (o demotion) makesNewGuest(ctx context.Context, s *cluster.Session) (bool, error) {

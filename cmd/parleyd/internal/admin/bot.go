@@ -97,13 +97,11 @@ func (f *botFlags) revoke(ctx context.Context, name string) error {
 
 // replaceToken is like submit, and also names what has stopped with the old token.
 func (f *botFlags) replaceToken(ctx context.Context, cmd chat.SetBotToken, token, done string) error {
-	change := beginAccessChange(ctx, f.data, cmd.Name)
 	cmd.Keep = f.keep.Keep()
-	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
+	did, stopped, err := changeAccess(ctx, f.data, cmd.Name, cmd)
 	if err != nil {
 		return explainBotError(err, did, cmd.Name)
 	}
-	stopped := change.watch.FinishRevocation(ctx)
 	defer printStopped(f.io, stopped)
 	return f.print(botResult{1, cmd.Name, did.UID, token, stopped}, done)
 }
@@ -120,13 +118,12 @@ func (f *botFlags) resume(ctx context.Context, name string) error {
 	case !bot.HasToken:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s has no token", bot.Name), "to issue one, run parleyd bot token "+bot.Name)
 	}
-	change := beginAccessChange(ctx, f.data, bot.Name)
-	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.ResumeProgram{ID: bot.UID}); err != nil {
+	_, effects, err := changeAccess(ctx, f.data, bot.Name, chat.ResumeProgram{ID: bot.UID})
+	if err != nil {
 		return err
 	}
-	stillStopped := change.watch.FinishChange(ctx)
-	defer printStopped(f.io, stillStopped)
-	return f.print(botResult{1, bot.Name, bot.UID, "", stillStopped}, bot.Name+" is no longer paused.")
+	defer printStopped(f.io, effects)
+	return f.print(botResult{1, bot.Name, bot.UID, "", effects}, bot.Name+" is no longer paused.")
 }
 
 func (f *botFlags) set(cmd *cobra.Command, args []string) error {

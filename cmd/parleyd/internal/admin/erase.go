@@ -103,9 +103,8 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 			f.warnOfReusedName(p.Name, account.Recreated)
 		}
 	}
-	change := beginAccessChange(ctx, f.data, p.Name)
 	if !f.deleted {
-		f.printNotes(f.consequenceNotes(ctx, change, departure.Erasure))
+		f.printNotes(f.consequenceNotes(ctx, f.tryBelongings(ctx, p.Name), departure.Erasure))
 	}
 	hasNamesake, err := f.hasDeletedNamesake(ctx, p)
 	if err != nil {
@@ -121,7 +120,12 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if err := confirmName(ctx, f.io, overview.AccountWarning(p), confirmation, f.confirmed, isName); err != nil {
 		return err
 	}
-	if _, err := submitErasure(ctx, f.data, f.record, chat.EraseUser{Name: p.Name, UID: p.UID}); err != nil {
+	cmd := chat.EraseUser{Name: p.Name, UID: p.UID}
+	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+		return err
+	}
+	_, stopped, err := changeAccess(ctx, f.data, p.Name, cmd)
+	if err != nil {
 		return err
 	}
 	printPurgeNote(f.io, f.data)
@@ -129,7 +133,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if p.Deleted {
 		return f.printChange(p.Name, state, departure.RevocationEffects{})
 	}
-	return f.finishDeletion(ctx, change, p.Name, state)
+	return f.finishDeletion(ctx, stopped, p.Name, state)
 }
 
 // hasDeletedNamesake reports whether p is a current account that shares its name with a deleted one that has not been

@@ -32,8 +32,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return err
 	}
 	cmd = departure.RefuseOwnAddress(before, cmd, provider.Issuer != "")
-	change := beginAccessChange(ctx, f.data, before.Name)
-	ofBots := departure.FindBotHooks(ctx, before, change.Belongings)
+	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
 	notes := append(ofBots.Notes(cmd.Name, f.commandHint), departure.SuccessorNotes(before, cmd)...)
 	back := f.remainingAccess(ctx, before)
 	listed := departure.Describe(before, cmd, ofBots, back)
@@ -59,7 +58,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if err := confirmYes(ctx, f.io, f.offboardOptions.Yes, "offboarding", "Offboarding"); err != nil {
 		return err
 	}
-	err = f.submitOffboarding(ctx, change, before, cmd, listed)
+	err = f.submitOffboarding(ctx, before, cmd, listed)
 	if err == nil && f.offboardOptions.EndInvites {
 		return f.revokeInvites(ctx, back.Invites)
 	}
@@ -67,12 +66,12 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 }
 
 func (f *userFlags) submitOffboarding(
-	ctx context.Context, change accessChange, before *chat.Belongings, cmd chat.Offboard, listed departure.BelongingsJSON,
+	ctx context.Context, before *chat.Belongings, cmd chat.Offboard, listed departure.BelongingsJSON,
 ) error {
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
-	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
+	did, stopped, err := changeAccess(ctx, f.data, cmd.Name, cmd)
 	if did.Code == chat.BadHandover {
 		return badHandover(cmd.To)
 	} else if err != nil {
@@ -80,7 +79,6 @@ func (f *userFlags) submitOffboarding(
 	}
 	// The error is ignored, because the offboarding has already succeeded.
 	after, _ := f.readBelongings(ctx, cmd.Name)
-	stopped := change.watch.FinishOffboarding(ctx, cmd)
 	err = f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+".")
 	f.printNotes(departure.ManualSteps(before, after, cmd, f.commandHint))
 	printStopped(f.io, stopped)
@@ -159,12 +157,11 @@ func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belo
 
 // consequenceNotes describes the side effects of a change, and must be called before the change is made. It returns nil
 // if the query fails, because the change must not depend on it.
-func (f *userFlags) consequenceNotes(ctx context.Context, c accessChange, change departure.AccessChange) []string {
-	b := c.watch.Before
+func (f *userFlags) consequenceNotes(ctx context.Context, b *chat.Belongings, change departure.AccessChange) []string {
 	if b == nil {
 		return nil
 	}
-	notes := c.Consequences(b, change)
+	notes := departure.Consequences(b, change, f.commandHint)
 	if change == departure.Demotion {
 		return notes
 	}

@@ -212,7 +212,7 @@ func (f *ssoFlags) askYesNo(ctx context.Context, question string) bool {
 	if _, typed := cli.TerminalOf(f.io); !typed {
 		return false
 	}
-	answer, _ := cli.PromptLine(ctx, f.io, question+" (y/n) ", false)
+	answer, _ := cli.PromptLine(ctx, f.io, question+" [y/N] ", false)
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes"
 }

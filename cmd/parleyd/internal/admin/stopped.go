@@ -6,31 +6,36 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
+	"parley/core/replica"
 	"parley/internal/terminal/departure"
 	"parley/realnet"
 )
 
-// Revoking access also pauses, holds or revokes what the account has created. This file connects package departure,
-// which finds out what has stopped, to the server in a data directory.
+// Revoking access also pauses, holds or revokes what the distrusted party knows. The response lists it.
 
-// accessChange is a change to an account's access that is about to be submitted.
-type accessChange struct {
-	departure.Cluster
-	watch *departure.ChangeTracker
+// changeAccess submits a command that changes the named account's access, and returns what has stopped or resumed.
+func changeAccess(ctx context.Context, data, name string, cmd chat.Command) (chat.Result, departure.RevocationEffects, error) {
+	var reply replica.Reply
+	err := cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
+		reply, err = realnet.ChangeAccess(ctx, data, cmd)
+		return err
+	})
+	if err != nil {
+		return reply.Result, departure.RevocationEffects{}, err
+	}
+	return reply.Result, effectsOf(reply.Stopped, data, name), nil
 }
 
-// beginAccessChange records what an account owns. A failed query doesn't prevent the change, which may be urgent.
-func beginAccessChange(ctx context.Context, data, name string) accessChange {
-	c := departure.Cluster{
-		Belongings: func(ctx context.Context, name string) *chat.Belongings {
-			ctx, stop := context.WithTimeout(ctx, departure.QueryTimeout)
-			defer stop()
-			b, _ := realnet.ReadBelongings(ctx, data, strings.ToValidUTF8(name, "?"))
-			return b
-		},
-		Command: func(words string) string { return cli.DirOf(data).Command("parleyd " + words) },
-	}
-	return accessChange{c, c.TrackChange(ctx, name)}
+func effectsOf(list *chat.StopList, data, name string) departure.RevocationEffects {
+	return departure.Effects(list, name, func(words string) string { return cli.DirOf(data).Command("parleyd " + words) })
+}
+
+// tryBelongings returns what an account owns, or nil. A failed query must not prevent a change, which may be urgent.
+func (f *userFlags) tryBelongings(ctx context.Context, name string) *chat.Belongings {
+	ctx, stop := context.WithTimeout(ctx, departure.QueryTimeout)
+	defer stop()
+	b, _ := realnet.ReadBelongings(ctx, f.data, strings.ToValidUTF8(name, "?"))
+	return b
 }
 
 // printStopped names what has stopped, with the commands that restore it.

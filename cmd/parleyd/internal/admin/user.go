@@ -106,7 +106,6 @@ parley user --help).`,
 		cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + departure.RevocationHelp
 		f.keep.Add(cmd.Flags(), cmd != passwd)
 	}
-	passwd.Long += "\n\n" + departure.PasskeyHelp
 	role := add("role NAME admin|member|guest",
 		"ada admin", "Make a user an administrator, a member or a guest", f.role)
 	role.Flags().StringVar(&f.record, "record", "", recordUsage)
@@ -229,33 +228,35 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	change := beginAccessChange(ctx, f.data, account.Name)
+	var stopped *chat.StopList
 	reset := chat.ResetPassword{Name: args[0], Keep: f.keep.Keep()}
-	if err := cli.AskServer(ctx, f.data, func(ctx context.Context) error {
-		return realnet.ResetPasswordWith(ctx, f.data, reset, password)
-	}); err != nil {
+	err = cli.AskServer(ctx, f.data, func(ctx context.Context) (err error) {
+		stopped, err = realnet.ResetPasswordWith(ctx, f.data, reset, password)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	return f.printChange(args[0], "has a new password and has been signed out everywhere.", change.watch.FinishRevocation(ctx))
+	return f.printChange(args[0], "has a new password and has been signed out everywhere.", effectsOf(stopped, f.data, account.Name))
 }
 
 func (f *userFlags) suspend(ctx context.Context, args []string) error {
-	change := beginAccessChange(ctx, f.data, args[0])
-	notes := f.consequenceNotes(ctx, change, departure.Suspension)
-	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.Suspend{Name: args[0]}); err != nil {
+	notes := f.consequenceNotes(ctx, f.tryBelongings(ctx, args[0]), departure.Suspension)
+	_, stopped, err := changeAccess(ctx, f.data, args[0], chat.Suspend{Name: args[0]})
+	if err != nil {
 		return err
 	}
 	defer f.printNotes(notes)
-	return f.printChange(args[0], "is suspended and has been signed out everywhere.", change.watch.FinishDeparture(ctx))
+	return f.printChange(args[0], "is suspended and has been signed out everywhere.", stopped)
 }
 
 // resume ends a suspension, and names whatever stays paused for another reason.
 func (f *userFlags) resume(ctx context.Context, args []string) error {
-	change := beginAccessChange(ctx, f.data, args[0])
-	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.Resume{Name: args[0]}); err != nil {
+	_, stopped, err := changeAccess(ctx, f.data, args[0], chat.Resume{Name: args[0]})
+	if err != nil {
 		return err
 	}
-	return f.printChange(args[0], "can sign in again.", change.watch.FinishChange(ctx))
+	return f.printChange(args[0], "can sign in again.", stopped)
 }
 
 func (f *userFlags) release(ctx context.Context, args []string) error {
@@ -288,9 +289,8 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	change := beginAccessChange(ctx, f.data, args[0])
 	if account.UID != 0 {
-		f.printNotes(f.consequenceNotes(ctx, change, departure.Deletion))
+		f.printNotes(f.consequenceNotes(ctx, f.tryBelongings(ctx, args[0]), departure.Deletion))
 	}
 	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])
@@ -298,15 +298,16 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}); err != nil {
+	_, stopped, err := changeAccess(ctx, f.data, args[0], chat.DeleteUser{Name: args[0], UID: account.UID})
+	if err != nil {
 		return err
 	}
-	return f.finishDeletion(ctx, change, args[0], "has been deleted.")
+	return f.finishDeletion(ctx, stopped, args[0], "has been deleted.")
 }
 
 // finishDeletion reports the deletion of an account, and says if its name stays reserved.
-func (f *userFlags) finishDeletion(ctx context.Context, change accessChange, name, state string) error {
-	err := f.printChange(name, state, change.watch.FinishDeparture(ctx))
+func (f *userFlags) finishDeletion(ctx context.Context, stopped departure.RevocationEffects, name, state string) error {
+	err := f.printChange(name, state, stopped)
 	settings, _ := cli.ReadSettings(ctx, f.data) // optional: used only for a note
 	if slices.ContainsFunc(settings, func(s chat.Setting) bool { return s.Name == "registration" && s.Value != "open" }) {
 		f.printNotes([]string{overview.NameReservedNote(name, f.commandHint)})

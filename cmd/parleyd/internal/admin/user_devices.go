@@ -70,16 +70,11 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 
 // endDevices submits a forced sign-out, and returns what has stopped with it.
 func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.RevocationEffects, error) {
-	change := beginAccessChange(ctx, f.data, cmd.Name)
 	cmd.Keep = f.keep.Keep()
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
 		return chat.Result{}, departure.RevocationEffects{}, err
 	}
-	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
-	if err != nil {
-		return did, departure.RevocationEffects{}, err
-	}
-	return did, change.watch.FinishRevocation(ctx), nil
+	return changeAccess(ctx, f.data, cmd.Name, cmd)
 }
 
 func (f *userFlags) reset(ctx context.Context, args []string) error {

@@ -11,7 +11,6 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
-	"parley/internal/terminal/departure"
 	"parley/realnet"
 	"parley/realnet/trust"
 )
@@ -93,17 +92,9 @@ func linkFormatter(ctx context.Context, data, fallback string) (func(name string
 }
 
 func (f *userFlags) unlink(ctx context.Context, args []string) error {
-	account, err := f.find(ctx, args[0])
+	_, stopped, err := changeAccess(ctx, f.data, args[0], chat.Unlink{Name: args[0]})
 	if err != nil {
 		return err
-	}
-	change := beginAccessChange(ctx, f.data, args[0])
-	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.Unlink{Name: args[0]}); err != nil {
-		return err
-	}
-	var stopped departure.RevocationEffects
-	if account.Linked { // otherwise no access was revoked
-		stopped = change.watch.FinishRevocation(ctx)
 	}
 	state := "is no longer linked to an SSO identity. To let them link one or choose a password: " +
 		f.commandHint("user reset "+args[0])

@@ -32,23 +32,24 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	if f.rooms != nil && !becomesGuest {
 		f.printNotes([]string{account.Name + " is already a guest, so --rooms changes nothing"})
 	}
-	change := beginAccessChange(ctx, f.data, set.Name)
+	before := f.tryBelongings(ctx, set.Name)
 	if becomesGuest {
-		kept, err := f.roomsToKeep(ctx, change.watch.Before)
+		kept, err := f.roomsToKeep(ctx, before)
 		if err != nil {
 			return err
 		}
 		set.Rooms = strings.Join(kept, ",")
 	}
-	notes := f.consequenceNotes(ctx, change, departure.Demotion)
-	if err := f.submitRole(ctx, set); err != nil {
+	notes := f.consequenceNotes(ctx, before, departure.Demotion)
+	stopped, err := f.submitRole(ctx, set)
+	if err != nil {
 		return err
 	}
 	defer f.printNotes(notes)
-	if !becomesGuest {
-		return f.printChange(set.Name, "is now a "+args[1]+".", change.watch.FinishChange(ctx))
+	if becomesGuest {
+		stopped.AddLeftRooms(before, f.tryBelongings(ctx, set.Name))
 	}
-	return f.printChange(set.Name, "is now a guest.", change.watch.FinishDeparture(ctx))
+	return f.printChange(set.Name, "is now a "+args[1]+".", stopped)
 }
 
 // roomsToKeep returns the rooms in which a new guest stays. Without --rooms, it asks if there is a terminal.
@@ -62,15 +63,15 @@ func (f *userFlags) roomsToKeep(ctx context.Context, b *chat.Belongings) ([]stri
 	return departure.RoomList([]string{answer}), err
 }
 
-func (f *userFlags) submitRole(ctx context.Context, set chat.SetRole) error {
+func (f *userFlags) submitRole(ctx context.Context, set chat.SetRole) (stopped departure.RevocationEffects, _ error) {
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
-		return err
+		return stopped, err
 	}
-	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, set)
+	did, stopped, err := changeAccess(ctx, f.data, set.Name, set)
 	if did.Code == chat.NoSuchRoom {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("no room named %.40q exists; nothing was changed", did.Label), listRoomsRemedy)
+		return stopped, cli.Fail(cli.ExitNo, fmt.Errorf("no room named %.40q exists; nothing was changed", did.Label), listRoomsRemedy)
 	}
-	return err
+	return stopped, err
 }
 
 // promoteToAdmin makes a user an administrator.
@@ -78,10 +79,10 @@ func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error 
 	if err := f.confirmReusedName(ctx, set.Name); err != nil {
 		return err
 	}
-	if err := f.submitRole(ctx, set); err != nil {
+	_, err := f.submitRole(ctx, set)
+	if err != nil {
 		return err
 	}
-
 	return f.printChange(set.Name, "is now an administrator.", departure.RevocationEffects{})
 }
 
@@ -96,7 +97,7 @@ func (f *userFlags) confirmReusedName(ctx context.Context, name string) error {
 	if _, typed := cli.TerminalOf(f.io); !typed || !cli.OnScreen(f.io) {
 		return nil
 	}
-	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? (y/n) ", false)
+	answer, err := cli.PromptLine(ctx, f.io, "Make the new account an administrator? [y/N] ", false)
 	if answer = strings.ToLower(strings.TrimSpace(answer)); err != nil || (answer != "y" && answer != "yes") {
 		return cmp.Or(err, errors.New("not confirmed; nothing was changed"))
 	}

@@ -29,16 +29,6 @@ type policyFlags struct {
 var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password",
 	"backup-every", "backup-keep", "hide-names", "guest-daily-files"}
 
-// teamSettings lists the defaults of a cluster on a network. --team applies them on loopback too.
-var teamSettings = []chat.Set{
-	{Name: "registration", Value: "invite"},
-	{Name: "login-policy", Value: "multi"},
-	{Name: "min-password", Value: "10"},
-	{Name: "backup-every", Value: "1d"},
-	{Name: "hide-names", Value: "on"},
-	{Name: "guest-daily-files", Value: "250MiB"},
-}
-
 func (p *policyFlags) add(cmd *cobra.Command) {
 	d := chat.DefaultSettings()
 	f := cmd.Flags()
@@ -81,6 +71,11 @@ func (p *policyFlags) chosen() (names []string) {
 	every, _ := p.flags.GetString(exposure.Backups)
 	if every == setup.Off && (p.flags.Changed(exposure.Backups) || p.hasNoBackups()) {
 		names = append(names, exposure.Backups)
+	}
+	for _, team := range exposure.TeamSettings() {
+		if team.Name != exposure.Registration && team.Name != exposure.Backups && p.flags.Changed(team.Name) {
+			names = append(names, team.Name)
+		}
 	}
 	return names
 }
@@ -127,7 +122,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 // flag overrides, and the flags that take their values in that form.
 func (p *policyFlags) namedSettings() (list []chat.Set) {
 	noBackups := p.hasNoBackups()
-	for _, set := range teamSettings {
+	for _, set := range exposure.TeamSettings() {
 		if p.team && !p.flags.Changed(set.Name) && !(set.Name == "backup-every" && noBackups) {
 			list = append(list, set)
 		}

@@ -216,8 +216,9 @@ async function manageAccount(name, uid) {
  */
 async function change(name, uid, command, passwords) {
   await checkSame(name, uid);
-  await runNow(command, passwords);
+  const reply = await runNow(command, passwords);
   askAbout([name]).catch(() => {}); // on failure, the next refresh updates the profile
+  return reply;
 }
 
 /**
@@ -226,7 +227,7 @@ async function change(name, uid, command, passwords) {
  * @param {Account} a
  * @param {Awaited<ReturnType<typeof directory>>} rows
  */
-function renderActions(name, uid, a, { dangerZone, setting }) {
+function renderActions(name, uid, a, { dangerZone, findStopped, setting, showStopped }) {
   /** @param {Command} command @param {string} done */
   const give = (command, done) => () => change(name, uid, command).then(() => toast(`${name} ${done}.`));
   /**
@@ -291,7 +292,8 @@ function renderActions(name, uid, a, { dangerZone, setting }) {
   const reactivate = offer(
     'Reactivate',
     `${name} will be able to sign in again. Webhooks and bots that the suspension paused will resume.`,
-    give({ resume: { name } }, 'can sign in again'),
+    async () =>
+      showStopped(`${name} can sign in again.`, await findStopped(name, await change(name, uid, { resume: { name } }))),
     '.primary',
   );
   const hasPassword = !state.hello.policy.openAuth && !a.bot && !a.unclaimed && !a.linked;
@@ -367,7 +369,7 @@ function offerReset(name, uid) {
     });
   };
   const text =
-    `Create a link that lets ${name} choose a new password. Using it signs out their other devices, removes their passkeys and revokes their invites. ` +
+    `Create a link that lets ${name} choose a new password. Using it signs out their other devices, removes their passkeys${state.hello.policy.mail ? ' and email address' : ''}, revokes their invites and pauses any bots whose tokens they have. ` +
     `The link can be used once, expires in ${RESET_HOURS} hours and replaces any previous link.`;
   // An account whose last passkey was removed still needs a recovery code, but is listed without any 2FA method.
   const reset2FA = async () => (await signingIn()).helpWithLostPhone(name, uid);

@@ -22,6 +22,7 @@ export { showAccount } from './accounts.js';
 export { deleteRoom } from './erasure.js';
 export { guideFirstRun } from './first_run.js';
 export { showInvite } from './invites.js';
+export { renderReplacements } from './replacements.js';
 export { chooseRetention } from './retention.js';
 
 /**

@@ -32,7 +32,6 @@ export async function waysBack({ name, sharedInvites: shared }) {
   ].filter(Boolean);
   const matters = hints.length > 0 && !bot;
   return {
-    shared,
     node: matters ? el('section.belongings', el('h3', 'Ways to rejoin'), el('p.hint', hints.join(' ')), boxes) : '',
     async close() {
       const chosen = others.filter((_, i) => boxes[i].querySelector('input')?.checked);

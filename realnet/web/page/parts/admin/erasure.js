@@ -8,7 +8,6 @@ import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { directory, oneLine, titleOf } from '../../chat/people.js';
-import { renderReplacements } from './replacements.js';
 
 export const FINAL = 'This cannot be undone. Existing backups keep their copies until they are deleted.';
 
@@ -88,14 +87,8 @@ export async function eraseAccount(name, uid) {
     'Erase account',
     async (typed) => {
       if (typed.toLowerCase() !== preview.name.toLowerCase()) throw new Refusal('E_NOT_CONFIRMED');
-      await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
-      const before = preview.deleted ? undefined : belongings;
-      const stopped = await findStopped(name, before);
-      if (before?.bots.length)
-        stopped.notes.push(`These bots have stopped: ${before.bots.join(', ')}. Give each a new token under Accounts.`);
-      showStopped(`${preview.name} was erased.`, stopped, {
-        more: renderReplacements(before?.sharedInvites ?? [], name),
-      });
+      const erased = await runNow({ eraseUser: { name: preview.name, uid: preview.uid } }, null, aboutMessage(reply));
+      showStopped(`${preview.name} was erased.`, await findStopped(name, erased));
     },
     renderConsequences(belongings, 'erase'),
   );

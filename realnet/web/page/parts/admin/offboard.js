@@ -13,7 +13,9 @@ import { grant } from '../../chat/namesake.js';
 import { askAbout, directory, everybody, headingOf, labelOf } from '../../chat/people.js';
 import { addressField, renderMembership, waysBack } from './departure.js';
 import { askForDeleted } from './erasure.js';
-import { renderReplacements } from './replacements.js';
+
+// These must match chat.CredentialKind and chat.StopState on the server.
+const [BOT, REVOKED] = [3, 2];
 
 addRefusals({
   E_BAD_HANDOVER:
@@ -51,6 +53,12 @@ const renderRoom = (r, none) => [
 
 /** @param {Received.Hook} hook */
 const renderHook = (hook) => [hook.name, el('small', ' in ', headingOf({ name: hook.roomName }))];
+
+/**
+ * botsAmong returns the names of the bots whose tokens are revoked.
+ * @param {Received.Stop[]} stops
+ */
+const botsAmong = (stops) => stops.filter((s) => s.kind === BOT && s.state === REVOKED).map((s) => s.name);
 
 /** @param {Received.LeftReminder} reminder */
 const renderReminder = ({ id, room }) => [
@@ -182,7 +190,7 @@ function renderPlan(b, botHooks) {
     part('Webhooks', b.hooks.map(renderHook), `${b.name} may know their URLs.`, hookChoice(b.name)),
     part(
       'Bots',
-      b.bots,
+      [...new Set([...b.bots, ...botsAmong(b.atRisk)])],
       `${b.name} received these bots’ tokens, so the tokens will be revoked. Each bot stops until it gets a new token. Its scheduled messages will be held for review.`,
       checkbox('Keep the tokens instead', 'keepTokens'),
     ),
@@ -209,13 +217,17 @@ function openLater() {
  * showDone shows the result of the offboarding and the remaining manual steps.
  * @param {Received.Belongings} b what the user owned before the offboarding
  * @param {Sent.Offboard} did
- * @param {Child} replacements the revoked invites
+ * @param {import('../directory/stopped.js').Stopped} stopped
  */
-async function showDone(b, did, replacements) {
-  const { findStopped, renderPaused, stepsElsewhere, tryBelongings } = await directory();
+async function showDone(b, did, stopped) {
+  const { refreshStopped, renderPaused, stepsElsewhere, tryBelongings } = await directory();
   // An administrator who takes over the webhooks can restore them right here.
   const takesOver = did.to === state.me.name && !did.endHooks && !did.keepHooks;
-  const stopped = await findStopped(b.name, takesOver ? b : undefined);
+  const isHeld = (/** @type {{id: number}} */ { id }) => b.hooks.some((hook) => hook.id === id);
+  const isStranded = (/** @type {{id: number}} */ { id }) => stopped.stops.some((s) => s.id === id && s.needsMember);
+  const hooks = stopped.hooks.filter((hook) => !isHeld(hook) || (takesOver && !isStranded(hook)));
+  const showAgain = async (/** @type {string | undefined} */ bot) =>
+    showDone(b, did, await refreshStopped(stopped, bot));
   const after = await tryBelongings(b.name);
   // Fetch the bots' webhooks again, because the bots' tokens could still create more while the confirmation dialog was
   // open.
@@ -231,24 +243,21 @@ async function showDone(b, did, replacements) {
         ? 'You can assign the missing owners under Rooms.'
         : 'These have other owners.',
     ),
-    takesOver
-      ? stopped.hooks.length > 0 &&
-          el(
-            'section.belongings',
-            renderPaused(stopped, () => showDone(b, did, replacements)),
-          )
-      : part('Webhooks', b.hooks.map(renderHook), describeHooks(b, did)),
-    replacements,
+    !takesOver && part('Webhooks', b.hooks.filter((hook) => !isStranded(hook)).map(renderHook), describeHooks(b, did)),
+    part(
+      'Webhooks that need a member',
+      stopped.hooks.filter((hook) => isHeld(hook) && isStranded(hook)).map(renderHook),
+      `These are paused, and ${did.to} cannot get new URLs, because only a member of a private room can. An owner of the room can take them over in its Details. If it has no owner, first appoint one of its members under Rooms.`,
+    ),
+    hooks.length + stopped.bots.length > 0 && el('section.belongings', renderPaused({ ...stopped, hooks }, showAgain)),
+    stopped.invites,
     part(
       'Bots',
-      b.bots,
+      did.keepTokens ? b.bots : botsAmong(stopped.stops),
       `${did.keepTokens ? `${b.name} can still use them` : 'These bots are stopped'}. Give each a new token under Accounts.`,
     ),
     !did.keepTokens &&
-      renderHolds(
-        b,
-        'These are held for review. To resume them, sign in with the bot’s new token and run parley later.',
-      ),
+      renderHolds(b, 'These are held for review. Whoever signs in with the bot’s new token can resume them.'),
     botHooks,
     part(
       'Rooms owned only by these bots',
@@ -305,12 +314,12 @@ export async function offboard(name, uid) {
         if (b.hooks.length > 0 && !to && !command.endHooks)
           throw Object.assign(new Error('Choose who takes over the webhooks, or revoke them.'), { field: 'to' });
         const give = async () => {
-          await runNow({ offboard: command }, null, aboutMessage(reply));
+          const done = await runNow({ offboard: command }, null, aboutMessage(reply));
           await back.close();
           // Refresh the user's profile and the conversation list. A failure is ignored, because the next refresh
           // updates them.
           Promise.all([askAbout([name]), loadConversations()]).catch(() => {});
-          await showDone(b, command, renderReplacements(back.shared, b.name));
+          await showDone(b, command, await (await directory()).findStopped(b.name, done));
         };
         return to ? grant(to, 'Offboard', give) : give();
       },

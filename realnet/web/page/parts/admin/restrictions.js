@@ -6,7 +6,6 @@ import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 import { directory, titleOf } from '../../chat/people.js';
 import { waysBack } from './departure.js';
-import { renderReplacements } from './replacements.js';
 
 /**
  * @typedef {object} Restriction
@@ -14,7 +13,7 @@ import { renderReplacements } from './replacements.js';
  * @property {string} label
  * @property {string} text
  * @property {string} done the sentence that reports success
- * @property {(rooms: {rooms?: string}) => Promise<unknown>} give sends the command. rooms is meant for setRole
+ * @property {(rooms: {rooms?: string}) => Promise<Received.Reply>} give sends the command. rooms is meant for setRole
  */
 
 /**
@@ -70,12 +69,13 @@ export async function confirmRestriction(name, { kind, label, text, done, give }
   const tokens = tokenChoice(name, b);
   const fields = [el('p', text), rooms?.node, renderConsequences(b, kind), tokens.node, back?.node];
   async function restrict() {
-    await give(rooms?.fields() ?? {});
+    const reply = await give(rooms?.fields() ?? {});
     await back?.close();
     const notes = await tokens.finish();
-    const stopped = await findStopped(name, b);
+    const stopped = await findStopped(name, reply);
+    if (notes.length > 0) stopped.bots = stopped.bots.filter((bot) => !b?.bots.includes(bot));
     stopped.notes.push(...notes);
-    showStopped(done, stopped, { more: renderReplacements(back?.shared ?? [], name) });
+    showStopped(done, stopped);
   }
   formDialog(`${label}?`, fields, label, restrict, '.danger');
   offerCancel();

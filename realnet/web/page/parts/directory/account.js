@@ -21,7 +21,6 @@ import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { PROVED, newPasswordField } from '../../chat/signin.js';
 import { nameAfterDeletion, renderConsequences, tryBelongings } from './belongings.js';
 import { editProfile } from './card.js';
-import { endedInvites } from './consequences.js';
 import { showDevices } from './devices.js';
 import { byShownName } from './list.js';
 import { Revocation } from './revocation.js';
@@ -35,7 +34,7 @@ const ended = new Promise((resolve) => on('ended', resolve));
  * the returned field. Any other user reauthenticates first.
  * @param {import('../signin/provider.js').Task} [task]
  * @returns {Promise<{field: import('../../lib/dom.js').Child, run: (command: Command, passwords?:
- *   import('../../net/sender.js').Passwords) => Promise<unknown>}>}
+ *   import('../../net/sender.js').Passwords) => Promise<Received.Reply>}>}
  */
 async function askForProof(task) {
   if (!state.me.linked && !state.me.noPassword && !localStorage.getItem(PROVED)) {
@@ -176,7 +175,6 @@ async function changePassword() {
     newPasswordField('newPassword'),
     checkbox('Sign out my other devices', 'others', { checked: true }),
     revocation.element,
-    endedInvites(state.me.name),
   ];
   formDialog('Change password', fields, 'Change password', async ({ others, password, newPassword }) => {
     const stopped = await revocation.run((keep) =>

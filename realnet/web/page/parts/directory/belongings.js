@@ -13,7 +13,7 @@ const MOST_NAMES = 20;
 export const nameList = (names) =>
   names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
 
-/** @param {Received.Hook[]} hooks */
+/** @param {{name: string, roomName: string}[]} hooks */
 export const hookNames = (hooks) =>
   nameList(hooks.map((hook) => `${hook.name} in ${titleOf({ name: hook.roomName })}`));
 
@@ -32,11 +32,12 @@ export function nameAfterDeletion(subject) {
  * tryBelongings fetches the rooms, webhooks, bots and invites that an account owns. It returns undefined if the
  * request fails, so no change may depend on its result.
  * @param {string} name
+ * @param {Sent.ListBelongings} [preview] selects the revocation whose effect atRisk lists
  */
-export async function tryBelongings(name) {
+export async function tryBelongings(name, preview) {
   // Also refresh the cluster's policy, because stepsElsewhere reads the SSO provider and support contact from it.
   const [reply] = await Promise.all([
-    askNow({ listBelongings: { name } }).catch(() => undefined),
+    askNow({ listBelongings: { name, ...preview } }).catch(() => undefined),
     state.online && !personOf(name)?.bot && refreshPolicy(),
   ]);
   return reply?.belongings;
@@ -85,7 +86,7 @@ function describeBots(b, change, who) {
   if (b.bots.length === 0) return '';
   const [lead, bots] = [`${who} received these bots’ tokens`, nameList(b.bots)];
   return {
-    demote: `${lead}: ${bots}. Those that are administrators will be paused.`,
+    demote: `${lead}: ${bots}. Those that can read more than ${b.name} will be paused.`,
     guest: `${lead}, so the bots will be paused: ${bots}.`,
     suspend: `${lead}, so the bots will be paused until ${b.name} is reactivated or you resume them: ${bots}.`,
     delete: `${lead}, so the bots will stop until an administrator gives them new tokens: ${bots}.`,

@@ -62,16 +62,3 @@ export const stoppedHooks = (room) =>
       ? ` This stops ${count(names.length, 'webhook')}, whose posts will be rejected: ${listed(names)}.`
       : '';
   });
-
-/** @param {string} name the account whose password is about to change */
-export const endedInvites = (name) =>
-  state.me.admin &&
-  el(
-    'p',
-    later(async () => {
-      const { length } = (await askNow({ listInvites: {} })).invites.open.filter((invite) => invite.by === name);
-      return length
-        ? `Changing the password revokes ${count(length, 'active invite')} created by ${name}. Anyone who has not joined yet will need a new link.`
-        : '';
-    }),
-  );

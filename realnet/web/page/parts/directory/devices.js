@@ -44,6 +44,7 @@ export async function listDevices(name, uid, showAgain) {
         title: 'Sign out?',
         text: ['This will sign out ', what, '. Anyone with the account’s credentials can sign in again.'],
         label: 'Sign out',
+        device: which.device,
       },
       async (revocation) => {
         const isShown = thisDialog();

@@ -19,5 +19,5 @@ export { Revocation, confirmRevocation } from './revocation.js';
 export { dangerZone, renderErasure, renderRoomSettings, setting } from './room_settings.js';
 export { browseRooms, createRoom } from './rooms.js';
 export { setStatus } from './status_presets.js';
-export { findStopped, renderPaused, showStopped } from './stopped.js';
+export { findStopped, refreshStopped, renderPaused, showStopped } from './stopped.js';
 export { editUserGroup, showUserGroup, showUserGroups } from './usergroup_dialogs.js';

@@ -14,6 +14,7 @@ import { addPeople } from './adding.js';
 import { showCard } from './card.js';
 import { pausedHooks } from './consequences.js';
 import { byShownName } from './list.js';
+import { findStopped, showStopped } from './stopped.js';
 
 // The maximum number of uncached member profiles to fetch for a room, which takes three queries.
 const MAX_UNKNOWN = 90;
@@ -115,8 +116,11 @@ function renderActions(listing, m, showAgain) {
   /** @param {'ROLE' | 'REMOVE'} op @param {boolean} [owner] */
   const change = (op, owner) => async () => {
     const isShown = thisDialog();
-    await changeRoom(op, c, { user, owner });
-    if (isShown()) await showAgain();
+    const reply = await changeRoom(op, c, { user, owner });
+    const next = isShown() ? showAgain : undefined;
+    if (reply.stopped?.stops.length)
+      await showStopped(`${user} was removed.`, await findStopped(user, reply), { next });
+    else await next?.();
   };
   const afterRemoval =
     c.private && !c.sharedHistory

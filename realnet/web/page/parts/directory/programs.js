@@ -43,8 +43,8 @@ addRefusals({
 // The reason for each value of chat.PauseReason.
 const PAUSES = [
   '',
-  'its owner’s password, device or token was revoked',
-  'its owner is suspended',
+  'a device, password or token that knew its secret was revoked',
+  'its owner is suspended or cannot sign in',
   'someone who knows its secret has left or lost access',
 ];
 

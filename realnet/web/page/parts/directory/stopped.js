@@ -1,65 +1,145 @@
-// Tells the user what a change to an account has paused or held, and how to restore it, so that no alert stops
-// unnoticed.
+// Tells the user what a change to an account has stopped, and how to restore it, so that no alert stops unnoticed.
+// The server decides what stops, and lists it in the response.
 
 /** @import { Child } from '../../lib/dom.js' */
-import { $, button, closeDialog, dialog, el, thisDialog, toast } from '../../lib/dom.js';
+import { $, button, closeDialog, dialog, el, isolated, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { showLater } from '../../chat/activity_lists.js';
+import { administration } from '../../chat/on_demand.js';
 import { personOf } from '../../chat/people.js';
-import { hookNames, nameList, tryBelongings } from './belongings.js';
+import { hookNames, nameList } from './belongings.js';
 import { renderHook, renderPausedBot } from './programs.js';
+
+// The values of Stop.kind and Stop.state. They must match chat.CredentialKind and chat.StopState on the server.
+export const KIND = { device: 0, passkey: 1, address: 2, bot: 3, hook: 4, invite: 5, reset: 6, scheduled: 7 };
+export const [PAUSED, REVOKED, RESUMED] = [1, 2, 3];
 
 /**
  * @typedef {object} Stopped
  * @property {string} name the account that was changed
- * @property {Received.Belongings} [before] what it had before the change. It is unset if everything was kept
- * @property {Received.Hook[]} hooks its paused webhooks, and those of its bots
- * @property {string[]} bots its paused bots
- * @property {number} held the number of scheduled items that are held for review
- * @property {number} [lostPasskeys]
+ * @property {Received.Stop[]} stops what the server has reported
+ * @property {Received.Hook[]} hooks the paused webhooks that the user can manage
+ * @property {Received.Stop[]} otherHooks the other paused webhooks
+ * @property {string[]} bots the paused bots
  * @property {{index: number}} at the log position at which the webhooks were listed
+ * @property {Child} [invites] the revoked or narrowed invites, with the buttons that replace them
  * @property {string[]} notes any other sentences for the user
  */
 
 const UNKNOWN = 'Scheduled messages, webhooks or bots may have been stopped, but they could not be listed.';
 
 /**
- * findStopped fetches what is paused or held after a change to an account. It never throws.
- * @param {string} name
- * @param {Received.Belongings | undefined} before
- * @returns {Promise<Stopped>}
+ * select returns the stops of one kind, and optionally in one state.
+ * @param {Received.Stop[]} stops
+ * @param {number} kind
+ * @param {number} [status]
  */
-export async function findStopped(name, before) {
-  /** @type {Stopped} */
-  const stopped = { name, before, hooks: [], bots: [], held: 0, at: { index: state.index }, notes: [] };
-  if (!before) return stopped;
-  const [after, all] = await Promise.all([
-    tryBelongings(name),
-    state.me.admin && askNow({ listHooks: {} }).catch(() => undefined),
-  ]);
-  const isTheirs = (/** @type {Received.Hook} */ hook) =>
-    before.hooks.some(({ id }) => id === hook.id) || [name, ...before.bots].includes(hook.maker);
+export const select = (stops, kind, status) => stops.filter((s) => s.kind === kind && (!status || s.state === status));
+
+/** @param {Received.Stop[]} stops */
+export const namesOf = (stops) =>
+  stops[0]?.kind === KIND.hook
+    ? hookNames(stops.map(({ name, room }) => ({ name, roomName: room })))
+    : nameList(stops.map((s) => (s.kind === KIND.bot ? s.name : isolated(s.name))));
+
+/**
+ * findHooks fetches the webhooks among the stops that are still paused.
+ * @param {Received.Stop[]} stops
+ */
+async function findHooks(stops) {
+  const paused = select(stops, KIND.hook, PAUSED);
+  const rooms = [...new Set(paused.map((s) => (state.me.admin ? 0 : s.roomId)))];
+  const replies = await Promise.all(
+    rooms.map((id) => askNow({ listHooks: id ? { room: { id } } : {} }).catch(() => undefined)),
+  );
+  const listed = replies.flatMap((reply) => reply?.hooks.hooks ?? []);
   return {
-    ...stopped,
-    hooks: (all ? all.hooks.hooks : (after?.hooks ?? [])).filter((hook) => hook.paused && isTheirs(hook)),
-    bots: after?.pausedBots ?? [],
-    held: after && after.heldItems > before.heldItems ? after.heldItems : 0,
+    hooks: listed.filter((hook) => hook.paused && paused.some(({ id }) => id === hook.id)),
+    otherHooks: paused.filter((s) => !replies[state.me.admin ? 0 : rooms.indexOf(s.roomId)]),
     at: { index: state.index },
-    lostPasskeys: before.passkeys - (after ?? before).passkeys,
-    notes: after || all ? [] : [UNKNOWN],
   };
 }
 
+/**
+ * findStopped collects what the commands with these responses have stopped for an account. It never throws.
+ * @param {string} name
+ * @param {Received.Reply[]} replies
+ * @returns {Promise<Stopped>}
+ */
+export async function findStopped(name, ...replies) {
+  const stops = replies.flatMap((reply) => reply.stopped?.stops ?? []);
+  const invites = select(stops, KIND.invite);
+  const admin = state.me.admin && invites.length > 0 && (await administration().catch(() => undefined));
+  const isComplete = replies.every((reply) => reply.stopped && !reply.stopped.more);
+  return {
+    name,
+    stops,
+    ...(await findHooks(stops)),
+    bots: [...new Set(select(stops, KIND.bot, PAUSED).map((s) => s.name))],
+    invites: admin ? admin.renderReplacements(invites) : undefined,
+    notes: [
+      !isComplete && UNKNOWN,
+      !admin && invites.length > 0 && `${count(invites.length, 'invite needs', 'invites need')} to be replaced.`,
+    ].filter((note) => typeof note === 'string'),
+  };
+}
+
+/**
+ * refreshStopped updates the paused webhooks, after the user has resumed or replaced something.
+ * @param {Stopped} stopped
+ * @param {string} [resumedBot]
+ * @returns {Promise<Stopped>}
+ */
+export const refreshStopped = async (stopped, resumedBot) => ({
+  ...stopped,
+  ...(await findHooks(stopped.stops)),
+  bots: stopped.bots.filter((bot) => bot !== resumedBot),
+});
+
 /** @param {Stopped} stopped */
-function describeHeld({ name, held }) {
+const countHeld = ({ name, stops }) =>
+  Math.max(0, ...select(stops, KIND.scheduled, PAUSED).map((s) => (s.name === name && !s.again ? s.count : 0)));
+
+/** @param {Stopped} stopped */
+function describeHeld(stopped) {
+  const [{ name }, held] = [stopped, countHeld(stopped)];
   if (!held) return '';
   const lead = `${count(held, 'scheduled item is', 'scheduled items are')} held for review.`;
   if (name === state.me.name) return `${lead} Resume or delete them in Later.`;
-  return personOf(name)?.bot
-    ? `${lead} To resume them, sign in with the bot’s token and run parley later.`
-    : `${lead} ${name} can resume them in Later.`;
+  return `${lead} ${personOf(name)?.bot ? 'Whoever signs in as the bot' : name} can resume them in Later.`;
+}
+
+/**
+ * describeLosses returns a sentence for each kind of thing that has no button of its own.
+ * @param {Stopped} stopped
+ */
+function describeLosses(stopped) {
+  const { name, stops } = stopped;
+  const isOwn = name === state.me.name;
+  /** @type {(kind: number, text: (names: string) => string) => string} */
+  const say = (kind, text) => {
+    const revoked = select(stops, kind, REVOKED);
+    return revoked.length > 0 ? text(namesOf(revoked)) : '';
+  };
+  const passkeyRemedy = isOwn
+    ? 'You can add them again in Settings > Sign-in methods.'
+    : `If ${name} has no authenticator app or recovery code, also reset their 2FA under Reset password.`;
+  return [
+    describeHeld(stopped),
+    say(KIND.device, (names) => `These devices were signed in from that device, and were signed out too: ${names}.`),
+    say(KIND.passkey, (names) => `These passkeys were removed: ${names}. ${passkeyRemedy}`),
+    say(KIND.address, (address) =>
+      isOwn
+        ? `${address} was removed from your account. If it is yours, add it again in Settings > Email.`
+        : `${address} was removed from the account. ${name} can add it again in Settings > Email.`,
+    ),
+    say(KIND.bot, (names) => `These bots have stopped: ${names}. Give each a new token under Accounts.`),
+    say(KIND.hook, (names) => `These webhooks were revoked: ${names}. A room’s owners can create new ones.`),
+    say(KIND.reset, (names) => `The reset links for these people were revoked: ${names}.`),
+    ...stopped.notes,
+  ].filter(Boolean);
 }
 
 /**
@@ -68,26 +148,28 @@ function describeHeld({ name, held }) {
  */
 export const describeStopped = (stopped) =>
   [
-    describeHeld(stopped),
-    stopped.hooks.length > 0 &&
-      `These webhooks are paused: ${hookNames(stopped.hooks)}. Resume them or replace their URLs under Webhooks.`,
+    stopped.hooks.length + stopped.otherHooks.length > 0 &&
+      `These webhooks are paused: ${namesOf(select(stopped.stops, KIND.hook, PAUSED))}. Resume them or replace their URLs under Webhooks.`,
     stopped.bots.length > 0 && `These bots are paused: ${nameList(stopped.bots)}. Resume them under Accounts.`,
-    ...stopped.notes,
-  ].filter((line) => typeof line === 'string' && line);
+    stopped.invites && 'Invites were revoked. You can create new ones under Invites.',
+    ...describeLosses(stopped),
+  ].filter((line) => typeof line === 'string');
 
 /**
  * renderPaused lists paused webhooks and bots, with the buttons that restore them.
  * @param {Stopped} stopped
- * @param {() => unknown} showAgain
+ * @param {(resumedBot?: string) => unknown} showAgain
  * @returns {Child}
  */
-export const renderPaused = ({ hooks, bots, at }, showAgain) => [
+export const renderPaused = ({ hooks, otherHooks, bots, at }, showAgain) => [
+  otherHooks.length > 0 &&
+    el('p', `These webhooks are paused until an owner of their room restores them: ${namesOf(otherHooks)}.`),
   hooks.length > 0 && [
     el('h3', 'Paused webhooks'),
     el('p.hint', 'Their posts are rejected. Get a new URL, or resume a webhook if no one else knows its current one.'),
     el(
       'ul.hooks',
-      hooks.map((hook) => renderHook(hook, at, showAgain, true)),
+      hooks.map((hook) => renderHook(hook, at, () => showAgain(), true)),
     ),
   ],
   bots.length > 0 && [
@@ -98,7 +180,7 @@ export const renderPaused = ({ hooks, bots, at }, showAgain) => [
     ),
     el(
       'ul.hooks',
-      bots.map((bot) => renderPausedBot(bot, showAgain)),
+      bots.map((bot) => renderPausedBot(bot, () => showAgain(bot))),
     ),
   ],
 ];
@@ -113,31 +195,33 @@ function openLater() {
  * previous one, and otherwise a toast.
  * @param {string} done a sentence that names the change
  * @param {Stopped} stopped
- * @param {{more?: Child, next?: () => unknown}} [options] next shows the following dialog, if any
+ * @param {{next?: () => unknown}} [options] next shows the following dialog, if any
  */
-export function showStopped(done, stopped, { more, next } = {}) {
+export function showStopped(done, stopped, { next } = {}) {
   if (!$('app').isConnected) return undefined; // the browser was signed out meanwhile
-  if (describeStopped(stopped).length === 0 && !more) {
-    toast(done);
+  if (describeStopped(stopped).length === 0) {
+    const resumed = stopped.stops.filter((s) => s.state === RESUMED).map((s) => s.name);
+    toast(resumed.length > 0 ? `${done} These work again: ${nameList(resumed)}.` : done);
     return next?.();
   }
-  async function showAgain() {
+  /** @param {string} [resumedBot] */
+  async function showAgain(resumedBot) {
     const isShown = thisDialog();
-    const { hooks, bots, at } = await findStopped(stopped.name, stopped.before);
-    if (isShown()) await showStopped(done, { ...stopped, hooks, bots, at }, { more, next });
+    const now = await refreshStopped(stopped, resumedBot);
+    if (isShown()) await showStopped(done, now, { next });
   }
   dialog(
     done.replace(/\.$/, ''),
     el(
       'div.parts',
-      [describeHeld(stopped), ...stopped.notes].map((text) => text && el('p', text)),
+      describeLosses(stopped).map((text) => el('p', text)),
       renderPaused(stopped, showAgain),
-      more,
+      stopped.invites,
     ),
     el(
       'div.buttons',
       button('Done', next ?? closeDialog, '.primary'),
-      stopped.held > 0 && stopped.name === state.me.name && button('Open Later', openLater),
+      countHeld(stopped) > 0 && stopped.name === state.me.name && button('Open Later', openLater),
     ),
   );
   return undefined;

@@ -134,16 +134,16 @@ export async function helpWithLostPhone(name, uid) {
   ];
   const { confirmRevocation, showStopped } = await directory();
   confirmRevocation(
-    { name, title: `Reset 2FA for ${name}?`, text, label: 'Sign out and reset' },
+    { name, title: `Reset 2FA for ${name}?`, text, label: 'Sign out and reset', resetsFactors: true },
     async (revocation) => {
       await checkSame(name, uid);
       const stopped = await revocation.run(async (keep) => {
         const signOut = () => runNow({ endDevices: { name, all: true, ...keep } });
         // Sign out all devices before the reset, so that the lost phone can't add a new second factor.
-        await signOut();
+        const first = await signOut();
         await runFresh({ resetFactors: { name } }, null, task);
         // Sign out again, because the lost phone's passkey could still sign in until the reset.
-        await signOut();
+        return [first, await signOut()];
       });
       showStopped(`${name} was signed out, and their 2FA was reset.`, stopped);
     },
@@ -157,11 +157,10 @@ export function confirmUnlink(name, uid, offerReset) {
     `${name} will be signed out and will need a reset link to set a password or link another SSO account. Their scheduled messages will be held, and their webhooks and bots will be paused.`,
     'Unlink',
     async () => {
-      const { findStopped, showStopped, tryBelongings } = await directory();
-      const before = await tryBelongings(name);
+      const { findStopped, showStopped } = await directory();
       await checkSame(name, uid);
-      await runFresh({ unlink: { name } }, null, { name: 'unlink', account: name, uid });
-      showStopped(`${name} was unlinked and needs a reset link.`, await findStopped(name, before), {
+      const reply = await runFresh({ unlink: { name } }, null, { name: 'unlink', account: name, uid });
+      showStopped(`${name} was unlinked and needs a reset link.`, await findStopped(name, reply), {
         next: offerReset,
       });
     },

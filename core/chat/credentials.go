@@ -1,0 +1,129 @@
+package chat
+
+import "parley/core/checksum"
+
+// credentials has the methods that track and revoke everything that lets someone in or acts for them.
+type credentials struct{ s *State }
+
+func (s *State) credentials() credentials { return credentials{s} }
+
+// credentialState is the part of State that belongs to credentials.
+type credentialState struct {
+	knowledge rowSet[knowledge]
+	reasons   rowSet[pauseReasons]
+	watched   rowSet[watchedBot]
+	doubts    rowSet[ssoDoubt]
+
+	// These describe the entry that is being applied. stops and roomLosses are empty between entries.
+	now        int64 // cluster time
+	stops      []Stop
+	roomLosses []revocation
+}
+
+// credential identifies one credential, of any kind.
+type credential struct {
+	kind CredentialKind
+	// account is the account that the credential is part of. It is 0 for a bot, webhook, invite or reset link, which
+	// other accounts may know.
+	account UID
+	// id is the UID of a bot, a webhook or a reset link's account, or the ID of a passkey or scheduled item. For a
+	// device or an invite, it only completes the key.
+	id     uint64
+	holder UID // the responsible account; 0 for an operator
+
+	device DeviceID   // of a device
+	hash   InviteHash // of an invite
+}
+
+func knowledgePrefix(account UID, kind CredentialKind) uint64 {
+	return uint64(account)<<4 | uint64(kind)
+}
+
+func (c credential) key() rowKey { return rowKey{knowledgePrefix(c.account, c.kind), c.id} }
+
+func (a *account) credential(kind CredentialKind, id uint64) credential {
+	return credential{kind: kind, account: a.uid, id: id, holder: a.uid}
+}
+
+func (p *program) credential() credential {
+	c := credential{kind: BotCredential, id: uint64(p.account.uid), holder: p.responsible}
+	if p.room != 0 {
+		c.kind = HookCredential
+	}
+	if c.holder == p.account.uid {
+		c.holder = 0
+	}
+	return c
+}
+
+func (v *invite) credential() credential {
+	return credential{kind: InviteCredential, id: checksum.Of(v.hash[:])[0] >> 1, holder: v.by, hash: v.hash}
+}
+
+func (l *resetLink) credential() credential {
+	return credential{kind: ResetCredential, id: uint64(l.account), holder: l.by}
+}
+
+func (it *scheduledItem) credential() credential {
+	return credential{kind: ScheduledCredential, account: it.account, id: uint64(it.ID), holder: it.account}
+}
+
+// partsOf lists the credentials that are part of an account, except its devices.
+func (cs credentials) partsOf(a *account) (list []credential) {
+	for _, k := range a.factors().passkeys {
+		list = append(list, a.credential(PasskeyCredential, k.id))
+	}
+	if cs.s.Mail().addedAddress(a) != "" {
+		list = append(list, a.credential(AddressCredential, addressID))
+	}
+	for _, it := range cs.s.Schedules().agenda(a.uid).items {
+		if it.sends() && (it.Due != 0 || it.isInReview()) {
+			list = append(list, it.credential())
+		}
+	}
+	return list
+}
+
+// transferable lists the credentials that any account may know.
+func (cs credentials) transferable() (list []credential) {
+	for _, p := range cs.s.programs.all {
+		if p.hasToken() {
+			list = append(list, p.credential())
+		}
+	}
+	for i := range cs.s.invites {
+		list = append(list, cs.s.invites[i].credential())
+	}
+	for _, l := range cs.s.resets {
+		list = append(list, l.credential())
+	}
+	return list
+}
+
+// beginEntry runs before each entry's command.
+func (cs credentials) beginEntry(at Stamp, out *Outcome) {
+	cs.s.access.now = at.Time
+	if len(cs.s.access.doubts) > 0 {
+		x := execution{at: at, out: out}
+		cs.expireDoubts(x)
+		out.Overdue = cs.takeStops(x)
+	}
+}
+
+// finishEntry runs after each entry's command. Decisions that depend on membership wait until here, so that they don't
+// depend on the order in which a command adds and removes members.
+func (cs credentials) finishEntry(x execution) {
+	state := &cs.s.access
+	for _, r := range state.roomLosses {
+		if r.account.isLiving() && !r.room.isDeleted() && !r.room.readableBy(r.account) {
+			cs.revoke(x, r)
+		}
+	}
+	state.roomLosses = nil
+	if len(state.watched) > 0 {
+		cs.checkWatchedBots(x)
+	}
+	if len(state.stops) > 0 {
+		x.out.Stopped = cs.takeStops(x)
+	}
+}

@@ -1,0 +1,263 @@
+package chat
+
+import (
+	"slices"
+	"strings"
+)
+
+// Whatever stops or resumes because someone's access has changed is noted in one list, at every feature level. The
+// response to the command carries the list, and every client renders it. The list is not replicated state.
+
+// StopState says what has happened to a credential.
+type StopState uint8
+
+// The states. Clients refer to them by number, so only append.
+const (
+	StopPaused StopState = iota + 1 // a scheduled item is held for review
+	StopRevoked
+	StopResumed
+	StopNarrowed  // an invite no longer leads to Stop.Room
+	StopContinues // the distrusted party knows it, but it keeps working
+)
+
+// Stop describes what a change of access has done to one credential.
+type Stop struct {
+	Kind  CredentialKind
+	State StopState
+	Again bool // it was already in this state
+
+	// ID is the UID of a bot or webhook, or the ID of a passkey or scheduled item.
+	ID uint64
+	// Account is the account of a device, passkey, address, reset link or scheduled item, or an invite's creator.
+	Account UID
+	Device  DeviceID
+	// Name is a device's label, an address, the name of a passkey, bot or webhook, or the name of the account of a reset
+	// link or scheduled item.
+	Name string
+	// Room and RoomID identify a webhook's room, or the room that an invite has lost.
+	Room   string
+	RoomID ConversationID
+
+	Reason PauseReason // of a paused bot or webhook
+	Count  uint64      // of scheduled items. A StopList has one Stop for all of an account's
+	Invite OpenInvite  // as it was before, so that an equivalent one can replace it
+	// NeedsMember is set if only a member of a private room can replace the credential, and the webhook's holder or the
+	// reader of an invite's Stop is not one.
+	NeedsMember bool
+}
+
+// StopList is what a command has stopped or resumed, as its caller may see it.
+type StopList struct {
+	Stops []Stop
+	More  uint64 // the number of further stops
+}
+
+// MaxListedStops is the maximum length of a StopList.
+const MaxListedStops = 500
+
+// note adds to the current entry's list. A credential appears once, with its latest state.
+func (cs credentials) note(stop Stop) {
+	list := cs.s.access.stops
+	for i := len(list) - 1; i >= 0 && (stop.Kind != ScheduledCredential || stop.Again); i-- {
+		old := list[i]
+		isSameSecret := old.Device == stop.Device && old.Invite.Hash == stop.Invite.Hash
+		isSame := old.Kind == stop.Kind && old.ID == stop.ID && old.Account == stop.Account && isSameSecret
+		if isSame && old.State != StopNarrowed {
+			stop.Again = stop.Again && old.Again
+			list[i] = stop
+			return
+		}
+	}
+	cs.s.access.stops = append(list, stop)
+}
+
+func (cs credentials) noteProgram(p *program, state StopState, again bool) {
+	stop := cs.describeProgram(p, state)
+	stop.Again = again
+	cs.note(stop)
+}
+
+// takeStops announces the stops that have been noted, and returns them.
+func (cs credentials) takeStops(x execution) []Stop {
+	list := cs.s.access.stops
+	cs.s.access.stops = nil
+	if cs.s.level >= Level14 {
+		cs.announce(x, list)
+	}
+	return list
+}
+
+func (cs credentials) describeProgram(p *program, state StopState) Stop {
+	stop := Stop{Kind: p.credential().kind, State: state, ID: uint64(p.account.uid), Name: p.account.name}
+	if r := cs.s.roomByID(p.room); r != nil {
+		stop.Room = r.name
+		stop.RoomID = p.room
+	}
+	if state == StopPaused {
+		stop.Reason = cs.s.pauseOf(p.account.uid)
+	}
+	return stop
+}
+
+// describeInvite describes an invite that is about to be revoked, or to lose a room if lost is not nil.
+func (cs credentials) describeInvite(v *invite, lost *room) Stop {
+	stop := Stop{Kind: InviteCredential, State: StopRevoked, Account: v.by, Invite: cs.s.openInvite(v, cs.s.access.now)}
+	if lost == nil {
+		return stop
+	}
+	stop.State = StopNarrowed
+	stop.Room = lost.name
+	stop.RoomID = lost.thread.id
+	if !mayInviteTo(cs.s.byUID(v.by), lost) { // the inviter is the one who has lost it
+		stop.Invite.Rooms = strings.TrimPrefix(stop.Invite.Rooms+","+lost.name, ",")
+	}
+	return stop
+}
+
+func describeItem(a *account, it *scheduledItem, state StopState) Stop {
+	return Stop{Kind: ScheduledCredential, State: state, Again: it.Due == 0, ID: uint64(it.ID), Account: a.uid, Name: a.name,
+		Count: 1}
+}
+
+// describe returns the Stop of a step that has not been taken yet.
+func (cs credentials) describe(st step, r *revocation) Stop {
+	s := cs.s
+	state := [...]StopState{listed: StopContinues, paused: StopPaused, revoked: StopRevoked, narrowed: StopNarrowed}[st.verdict]
+	stop := Stop{Kind: st.kind, State: state, Account: st.account}
+	switch st.kind {
+	case DeviceCredential:
+		stop.Device = st.device
+		stop.Name = s.devices[st.device].label
+	case PasskeyCredential:
+		stop.ID = st.id
+		stop.Name = r.account.factors().passkey(st.id).Name
+	case AddressCredential:
+		stop.Name = s.Mail().addedAddress(r.account)
+	case BotCredential, HookCredential:
+		cause := s.pauseOf(UID(st.id))
+		if cause != 0 && state == StopContinues {
+			state = StopPaused
+		}
+		stop = cs.describeProgram(s.program(UID(st.id)), state)
+		stop.Again = cause != 0 && state == StopPaused
+	case InviteCredential:
+		stop = cs.describeInvite(cs.inviteOf(st.credential), nil)
+	case ResetCredential:
+		stop.Account = UID(st.id)
+		stop.Name = s.byUID(stop.Account).name
+	case ScheduledCredential:
+		it := s.Schedules().find(st.account, ScheduledID(st.id))
+		if it.isInReview() {
+			state = StopPaused
+		}
+		stop = describeItem(r.account, it, state)
+	}
+	return stop
+}
+
+// ReportsStops reports whether the response to a command has a StopList.
+func ReportsStops(cmd Command) bool {
+	switch c := cmd.(type) {
+	case EndDevices, Passwd, ResetPassword, SetPassword, UseReset, Unlink, SetBotToken, SetRole, Suspend, Resume,
+		Offboard, DeleteUser, EraseUser, ResumeProgram:
+		return true
+	case ChangeRoom:
+		return c.Op == LeaveRoom || c.Op == RemoveMember
+	}
+	return false
+}
+
+// ReportStops returns the list of the entry that was just applied, for its caller, who is 0 for an operator.
+func (s *State) ReportStops(caller UID, cmd Command, out *Outcome) *StopList {
+	viewer := s.byUID(caller)
+	stops := slices.Clone(out.Stopped)
+	// Any other command of someone who isn't an administrator stops only what that person knows.
+	if c, _ := cmd.(ChangeRoom); c.Op == RemoveMember && !viewer.admin {
+		stops = slices.DeleteFunc(stops, func(stop Stop) bool {
+			return stop.Kind != BotCredential && (stop.Kind != HookCredential || !s.roomByID(stop.RoomID).readableBy(viewer))
+		})
+	}
+	return s.credentials().summarise(viewer, stops)
+}
+
+// summarise counts the scheduled items of each account, completes the stops, and limits their number.
+func (cs credentials) summarise(viewer *account, stops []Stop) *StopList {
+	s := cs.s
+	list := &StopList{}
+	for _, stop := range stops {
+		switch stop.Kind {
+		case ScheduledCredential:
+			stop.ID = 0
+			if i := slices.IndexFunc(list.Stops, stop.isCountedWith); i >= 0 {
+				list.Stops[i].Count++
+				continue
+			}
+		case HookCredential:
+			holder := s.byUID(s.program(UID(stop.ID)).responsible)
+			stop.NeedsMember = stop.State == StopPaused && !s.roomByID(stop.RoomID).readableBy(holder)
+		case InviteCredential:
+			_, refusal := s.resolveInviteRooms(viewer, stop.Invite.Rooms)
+			stop.NeedsMember = refusal.Code != OK
+		}
+		if len(list.Stops) < MaxListedStops {
+			list.Stops = append(list.Stops, stop)
+		} else {
+			list.More++
+		}
+	}
+	return list
+}
+
+func (stop Stop) isCountedWith(other Stop) bool {
+	other.Count = stop.Count
+	return other == stop
+}
+
+// PreviewStops sets b.AtRisk to what an event would stop at cluster time now, unless the caller kept it. asker is the
+// requesting device, or nil for an operator. For OnSignOut, lost is the device to sign out, or zero for all others.
+func (s *State) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEvent, lost DeviceID, now int64) {
+	var caller *device
+	var viewer *account
+	if asker != nil {
+		caller = s.devices[*asker]
+		viewer = caller.owner
+	}
+	if event == OnRoomLoss || event > OnSuspension {
+		return
+	}
+	r := revocation{event: event, account: s.byUID(b.UID)}
+	if !revocationTable[event].isAccountWide {
+		r = EndDevices{Device: lost, All: event != OnSignOut || lost == DeviceID{}}.revocation(s, r.account, caller)
+		r.event = event
+	}
+	r.sparesOthersInvites = viewer == r.account
+	cs := s.credentials()
+	cs.plan(&r)
+	var stops []Stop
+	for _, st := range r.steps {
+		changes := st.verdict == paused || st.verdict == revoked
+		if !changes || (s.level < Level14 && !r.isTakenAtLevel13(s, st)) || cs.hasExpired(st.credential, now) {
+			continue
+		}
+		stop := cs.describe(st, &r)
+		if stop.Kind == InviteCredential {
+			stop.Invite = s.openInvite(cs.inviteOf(st.credential), now)
+		}
+		if stop.Kind == ScheduledCredential || !slices.Contains(stops, stop) {
+			stops = append(stops, stop)
+		}
+	}
+	list := cs.summarise(viewer, stops)
+	b.AtRisk = list.Stops
+	b.More = b.More || list.More > 0
+}
+
+func (cs credentials) hasExpired(c credential, now int64) bool {
+	switch c.kind {
+	case InviteCredential:
+		return cs.inviteOf(c).expires <= now
+	case ResetCredential:
+		return lookup(cs.s.resets, UID(c.id), compareReset).expires <= now
+	}
+	return false
+}

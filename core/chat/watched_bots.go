@@ -1,0 +1,75 @@
+package chat
+
+import (
+	"slices"
+
+	"parley/core/row"
+)
+
+// Only administrators receive bot tokens, and they may read whatever a bot reads. Someone who loses that role still
+// knows the tokens, but must never read more through a bot than they could themselves. A bot that reads nothing more
+// keeps working, and is watched: the entry that gives it more to read pauses it. Resuming it ends the watch.
+
+// watchedBot is a bot whose token is known to an account that is not an administrator.
+type watchedBot struct{ bot, knower UID }
+
+// readsMore reports whether a bot can read or do something that an account can't.
+func readsMore(bot, a *account) bool {
+	isHidden := func(m *membership) bool {
+		own := m.room.member(a)
+		return !m.room.readableBy(a) || (m.room.private && m.first() < own.first())
+	}
+	isWithOthers := func(c *conversation) bool { return c.partner(bot) != a && c.partner(bot) != bot }
+	hasHigherRole := bot.admin || (a.isGuest() && !bot.isGuest())
+	return hasHigherRole || slices.ContainsFunc(bot.rooms, isHidden) || slices.ContainsFunc(bot.conversations, isWithOthers)
+}
+
+func (cs credentials) checkWatchedBots(x execution) {
+	s := cs.s
+	for _, w := range slices.Clone(s.access.watched) {
+		bot := s.program(w.bot)
+		a := s.byUID(w.knower)
+		if a.isLiving() && !a.admin && !readsMore(bot.account, a) {
+			continue
+		}
+		removeRow(s, &s.access.watched, w.key())
+		if a.isLiving() && !a.admin {
+			p := planner{credentials: cs, revocation: &revocation{event: OnDemotion, account: a},
+				rule: &revocationTable[OnDemotion], shared: cs.transferable()}
+			p.decide(bot.credential(), 0)
+			cs.carryOut(x, *p.revocation)
+		}
+	}
+}
+
+func (cs credentials) unwatch(p *program) { removeRowsOf(cs.s, &cs.s.access.watched, p.account) }
+
+// watchEarlier runs when feature level 14 is enabled. That must stop nothing, so the administrators are only told about
+// a bot that already reads more than its holder.
+func (cs credentials) watchEarlier(p *program) {
+	holder := cs.s.byUID(p.responsible)
+	isWorkingBot := p.hasToken() && !p.isHook() && !cs.s.isPaused(p.account)
+	switch {
+	case !isWorkingBot || !holder.isLiving() || holder.admin || holder.program:
+	case readsMore(p.account, holder):
+		cs.noteProgram(p, StopContinues, false)
+	default:
+		putRow(cs.s, &cs.s.access.watched, watchedBot{p.account.uid, holder.uid})
+	}
+}
+
+func (v *watchedBot) columns(c *columnVisitor) {
+	numberColumn(c, "bot", &v.bot)
+	numberColumn(c, "knower", &v.knower)
+}
+
+func (v watchedBot) key() rowKey  { return rowKey{uint64(v.bot), uint64(v.knower)} }
+func (v watchedBot) row() row.Row { return rowOf(watchedBotTable, &v) }
+
+var watchedBotTable = &row.Table{Name: "watched_bot", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(watchedBot))}
+
+// The entry that deletes a knower deletes its rows, in checkWatchedBots.
+var watchedBotState = rowSetTableSince(watchedBotTable, Level14,
+	func(s *State) *rowSet[watchedBot] { return &s.access.watched },
+	validatingDecoder(func(s *State, v watchedBot) bool { return s.HasToken(v.bot) && s.byUID(v.knower) != nil }),
+).onRestore(restoresWatches)
