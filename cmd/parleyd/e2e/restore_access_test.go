@@ -38,6 +38,9 @@ func TestRestoreWaitsForABackupKey(t *testing.T) {
 	a.until(0, "waiting for an operator", "status")
 	says(t, cli.ExitNo, "waiting for an operator", "status", "--data", data)
 	says(t, cli.ExitNo, "waiting for an operator", "backup", "now", "--data", data)
+	wantOutput(t, cli.ExitOK, []string{"confirm-restore", "--yes", "--data", data},
+		"backups wait until you choose", "with a new key, run:  parleyd backup setup LOCATION --data")
+	says(t, cli.ExitNo, "waiting for an operator", "backup", "now", "--data", data)
 	remedies := regexp.MustCompile(`(?m):  parleyd ((?:set|user) [a-z0-9 -]*) --data .*$`).FindAllStringSubmatch(said, -1)
 	if len(remedies) != 6 {
 		t.Fatalf("the restore has printed the commands %q", remedies)

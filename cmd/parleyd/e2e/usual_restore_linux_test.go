@@ -212,6 +212,27 @@ func TestUsualRestoreFromAMovedDirectory(t *testing.T) {
 	c.serveAndConfirm(next)
 }
 
+// A copy of the backups on the new data disk doesn't replace an off-site location. The confirmation says so beforehand, and
+// the status keeps failing.
+func TestResumedBackupsOnTheDataDiskAreNotOffSite(t *testing.T) {
+	tier.Slow(t)
+	a := newAlbum(t, 1)
+	c, _ := setUpBackups(a, t.TempDir(), "--same-disk")
+	says(t, cli.ExitOK, "", "set", "backup-off-site", "on", "--data", a.s.Dirs[0]) // as if it were on another disk
+	next := c.loseEverything()
+	data := next.Dirs[0]
+	copied := filepath.Join(t.TempDir(), "copy")
+	c.must(os.Rename(c.location, copied))
+	says(t, cli.ExitOK, "", "backup", "restore", copied, "--identity", c.key, "--advertise", next.Addresses[0], "--data", data)
+	next.start(0)
+	c.moveTo(next)
+	says(t, cli.ExitUsage, "doesn't count as off-site", "confirm-restore", "--data", data)
+	wantOutput(t, cli.ExitOK, []string{"confirm-restore", "--yes", "--data", data},
+		"Backups have resumed in "+copied, "parleyd backup setup LOCATION")
+	c.until(0, "no server writes one now", "status")
+	says(t, cli.ExitNo, "no server writes one now", "status", "--data", data)
+}
+
 // Unencrypted daily backups need no key. A location with several clusters stops the restore, even if the key opens only
 // one of them, and the error says how to choose.
 func TestUsualRestoreStopsAtSeveralClusters(t *testing.T) {

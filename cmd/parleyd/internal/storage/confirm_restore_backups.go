@@ -105,8 +105,18 @@ func (r *backupResumption) describe() string {
 	if r.location == "" {
 		return ""
 	}
-	return "  - writes and prunes its backups in " + r.location +
-		cli.Either(r.missing == "", "", ", because "+r.missing+" doesn't exist on this machine") + "\n"
+	text := "  - writes and prunes its backups in " + r.location
+	if r.missing != "" {
+		text += ", because " + r.missing + " doesn't exist on this machine"
+	}
+	if r.isOnDataDisk() {
+		text += ". That directory is on the data disk, so it doesn't count as off-site"
+	}
+	return text + "\n"
+}
+
+func (r *backupResumption) isOnDataDisk() bool {
+	return !bucket.IsURL(r.location) && localdisk.OnServersDisk(r.location, r.data)
 }
 
 // prepare runs before the confirmation, which still holds the location back, so that an interrupted command can be
@@ -130,7 +140,7 @@ func (r *backupResumption) prepare(ctx context.Context, mayAsk bool) error {
 func (r *backupResumption) finish(ctx context.Context) {
 	if r.isWaiting {
 		fmt.Fprintf(r.io.Err, "warning: backups wait until you choose their key and location, as the restore explained. "+
-			"To choose them, run:  %s\n", DataDir(r.data).Command("parleyd backup setup LOCATION --identity FILE"))
+			"To resume them with a new key, run:  %s\n", DataDir(r.data).Command("parleyd backup setup LOCATION"))
 		return
 	} else if r.location == "" {
 		if known, _ := remembered.Load(r.data); known[schedule.WithheldKey] != "" && known["backups"] == "" {
@@ -153,12 +163,13 @@ func (r *backupResumption) finish(ctx context.Context) {
 			r.location, cli.OneLine(problem), DataDir(r.data).Command("parleyd backup setup"))
 		return
 	}
-	isOffSite := bucket.IsURL(r.location) || !localdisk.OnServersDisk(r.location, r.data)
+	isOffSite := !r.isOnDataDisk()
 	r.awaitStatus(ctx, isOffSite)
 	fmt.Fprintf(r.io.Out, "Backups have resumed in %s. Created and verified %s (%s, %s).\n", r.location, result.GetName(),
 		cli.Size(result.GetBytes()).Rounded(), cli.Either(result.GetEncrypted(), "encrypted", "not encrypted"))
 	if !isOffSite {
-		fmt.Fprintln(r.io.Err, "warning: that directory is on the server's own disk, so the backups would be lost with it")
+		fmt.Fprintf(r.io.Err, "warning: that directory is on the server's own disk, so the backups would be lost with it. "+
+			"To use another disk or a bucket, run:  %s\n", DataDir(r.data).Command("parleyd backup setup LOCATION"))
 	}
 	for _, problem := range result.GetProblems() {
 		fmt.Fprintln(r.io.Err, "warning:", cli.OneLine(problem))
