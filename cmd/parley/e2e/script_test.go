@@ -28,6 +28,7 @@ import (
 //	as NAME CODE ARGS…  run parley ARGS with NAME's own directories, and require the exit code CODE
 //	server stop|start   stop or restart the server
 //	admin NAME          make NAME an administrator
+//	setting NAME VALUE  change a setting as an operator
 //	buttons BOT TOKEN ROOM SEQ TEXT
 //	                    as a bot, post a message with buttons, or edit message SEQ if that is not 0
 //	keep REGEX          set $KEPT to the first match in the last standard output
@@ -44,6 +45,7 @@ func TestScripts(t *testing.T) {
 			"as":      scriptCommand(2, runAs),
 			"server":  scriptCommand(1, controlServer),
 			"admin":   scriptCommand(1, makeAdmin),
+			"setting": scriptCommand(2, setAsOperator),
 			"buttons": scriptCommand(5, postButtons),
 			"keep":    scriptCommand(1, keepMatch),
 			"write":   scriptCommand(2, writeLine),
@@ -121,6 +123,12 @@ func controlServer(ts *testscript.TestScript, args []string) {
 func makeAdmin(ts *testscript.TestScript, args []string) {
 	s := ts.Value(scriptServers{}).(*servers)
 	_, err := realnet.Operate(context.Background(), s.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
+	ts.Check(err)
+}
+
+func setAsOperator(ts *testscript.TestScript, args []string) {
+	s := ts.Value(scriptServers{}).(*servers)
+	_, err := realnet.Operate(context.Background(), s.nodes[0].home, chat.Set{Name: args[0], Value: args[1]})
 	ts.Check(err)
 }
 

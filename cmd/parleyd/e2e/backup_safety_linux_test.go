@@ -118,3 +118,23 @@ func TestPostQuantumKeyRestores(t *testing.T) {
 	c.wantMessages(chat.General, "say hello")
 	c.compare()
 }
+
+// On any server, backup list says which other server has found a loss, and what to run there. A location may be spelled
+// in another way.
+func TestBackupListNamesTheServerWithALoss(t *testing.T) {
+	tier.Slow(t)
+	a := newAlbum(t, 3)
+	c, _ := setUpBackups(a, t.TempDir(), "--same-disk")
+	a.until(1, c.location, "backup", "now")
+	ofSecond, err := filepath.Glob(filepath.Join(c.location, "*-n2-*.backup"))
+	a.must(err)
+	a.must(os.Remove(ofSecond[0]))
+	const advice = "run on n2:  parleyd backup list --acknowledge"
+	a.until(0, advice, "status")
+	wantOutput(t, cli.ExitOK, []string{"backup", "list", "--acknowledge", "--data", a.s.Dirs[0]},
+		"Nothing was acknowledged", advice)
+	link := filepath.Join(t.TempDir(), "link")
+	a.must(os.Symlink(c.location, link))
+	says(t, cli.ExitOK, "Acknowledged.", "backup", "list", link, "--acknowledge", "--data", a.s.Dirs[1])
+	a.untilWell()
+}

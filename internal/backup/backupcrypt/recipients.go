@@ -79,12 +79,7 @@ func parseRecipient(key string) (age.Recipient, error) {
 // IsPostQuantum reports whether a public key, or the first one in a list, is a post-quantum key.
 func IsPostQuantum(key string) bool { return strings.HasPrefix(key, "age1pq1") }
 
-// Abbreviate shortens the post-quantum keys in a text, which have 1,959 characters, for display.
-func Abbreviate(text string) string { return longKey.ReplaceAllString(text, "$1…$2") }
-
 var (
-	longKey = regexp.MustCompile(`(age1pq1\w{16})\w{100,}(\w{8})`)
-
 	commentPattern = regexp.MustCompile(`(^|[\s,])#[^\r\n]*`)
 	separators     = strings.NewReplacer(",", " ", ";", " ", `"`, " ", "'", " ")
 

@@ -21,6 +21,7 @@ type CheckResult struct {
 	Problem      string // empty if the backup is good
 	Recipients   string // their fingerprint; empty if the backup is not encrypted
 	MissingFiles []chat.FileID
+	IsNewDamage  bool // the server believes that the backup is in a better state
 }
 
 // Check verifies the server's backups in the plan's location, newest first. hasGood is true if the current cluster has
@@ -31,8 +32,9 @@ func Check(ctx context.Context, data DataDir, home *realnet.Home, plan Plan) (li
 		return nil, false, err
 	}
 	now := time.Now()
+	l, _ := loadLedger(data.Path)
 	for _, b := range f.files {
-		list = append(list, CheckResult{b.name, b.problem(now), b.recipients, b.missingFiles.IDs})
+		list = append(list, CheckResult{b.name, b.problem(now), b.recipients, b.missingFiles.IDs, l.isUnaware(b)})
 	}
 	return list, f.newestGood(now) != nil, nil
 }

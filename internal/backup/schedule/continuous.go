@@ -129,7 +129,7 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 		return true
 	}
 	s.scheduleRereading()
-	inputs := fmt.Sprint(head.Series, head.Losses, f.inherited, hasSegments)
+	inputs := fmt.Sprint(head.Series, head.Losses, f.inherited, hasSegments, s.ledger.awaitsReturn(f))
 	for _, b := range f.files {
 		inputs += fmt.Sprint(b.name, b.head.Index, b.readErr == nil)
 	}
@@ -183,7 +183,11 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 			return unknownStart, errSeriesChanged
 		}
 	}
-	plan := backuplog.PlanPruning(survey, head, f.logBases(ctx))
+	bases := f.logBases(ctx)
+	if s.ledger.awaitsReturn(f) {
+		bases = append(bases, backuplog.BaseBackup{IsKept: true}) // its index is unknown, which prevents all pruning
+	}
+	plan := backuplog.PlanPruning(survey, head, bases)
 	f.pinned = plan.Pinned
 	f.needed = plan.Needed
 	last := f.find(s.plan.last)

@@ -301,11 +301,13 @@ func (b *backupFile) problem(now time.Time) string {
 		b.missingFiles.Example)
 }
 
+const noLongerExists = "it no longer exists"
+
 // fileProblem is like problem, but ignores attachments.
 func (b *backupFile) fileProblem(now time.Time) string {
 	switch {
 	case b == nil:
-		return "it no longer exists"
+		return noLongerExists
 	case b.readErr != nil:
 		return b.readErr.Error()
 	case b.nameTime.After(now):

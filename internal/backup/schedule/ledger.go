@@ -28,7 +28,8 @@ type ledger struct {
 	// The backups up to UpgradedAfter predate the ledger, and have the period that applied when it was created.
 	UpgradedAfter time.Time     `json:"upgraded_after,omitzero"`
 	UpgradePeriod time.Duration `json:"upgrade_period_ns,omitzero"`
-	// UnencryptedBucket is the bucket that was meant to receive unencrypted backups when the ledger was created.
+	// UnencryptedBucket is the bucket that was meant to receive unencrypted backups when the ledger was created. It is
+	// cleared once an operator has chosen a key or opted out.
 	UnencryptedBucket string `json:"unencrypted_bucket,omitzero"`
 
 	Location  string    `json:"location"` // Plan.Dir, to which the following fields refer
@@ -36,6 +37,8 @@ type ledger struct {
 	// These have the log indexes of the objects of continuous backup whose damage was reported, in ascending order.
 	DamagedSegments    []uint64 `json:"damaged_segments,omitempty"`
 	DamagedAttachments []uint64 `json:"damaged_attachments,omitempty"`
+	// OfRemovedServers names the backups of removed servers that this server watches.
+	OfRemovedServers []string `json:"of_removed_servers,omitempty"`
 
 	Losses []Loss `json:"losses,omitempty"` // oldest first, until an operator acknowledges them
 
@@ -90,6 +93,7 @@ func openLedger(data DataDir, plan Plan) *ledger {
 		l.CheckedAt = time.Time{}
 		l.DamagedSegments = nil
 		l.DamagedAttachments = nil
+		l.OfRemovedServers = nil
 		for name, e := range l.Backups {
 			l.Backups[name] = &ledgerEntry{Period: e.Period, ExpiresAt: e.ExpiresAt}
 		}
@@ -113,6 +117,9 @@ func (l *ledger) addNew(b *backupFile, plan Plan, running time.Duration) {
 	l.advance(b.nameTime, max(time.Duration(plan.Every), running))
 	l.add(b.name, plan.retention())
 	l.Backups[b.name].IsWatched = true
+	if b.recipients != "" {
+		l.UnencryptedBucket = ""
+	}
 }
 
 // adopt records the backups that the ledger doesn't know, as after an upgrade, a crash or a rollback. files is sorted

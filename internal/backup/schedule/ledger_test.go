@@ -159,3 +159,15 @@ func TestNewServerInheritsNoUnencryptedBucket(t *testing.T) {
 		}
 	}
 }
+
+// Once a server has encrypted a backup, it no longer has the exemption for a bucket from before the upgrade.
+func TestEncryptionEndsTheExemptionForABucket(t *testing.T) {
+	t.Parallel()
+	n := newBucketNights(t)
+	n.must(remembered.Update(n.data.Path, remembered.Settings{"backups": n.plan.Dir}))
+	n.must(os.Remove(filepath.Join(n.data.Path, ledgerFile)))
+	n.encrypt(20)
+	if l, _ := loadLedger(n.data.Path); l.UnencryptedBucket != "" {
+		t.Errorf("the server may still use %s without a key", l.UnencryptedBucket)
+	}
+}

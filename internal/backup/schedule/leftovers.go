@@ -108,7 +108,11 @@ func (f *Folder) leftoverNotes() (notes []string) {
 			continue
 		}
 		names := f.Path(list[0].Name) + textformat.AndMore(len(list)-1)
-		text := fmt.Sprintf("%s are not pruned automatically, so they keep erased data: %s", kind.Description, names)
+		text := kind.Description + " are not pruned automatically, so they keep erased data"
+		if kind == LeftoverRemovedServer && !f.watchesRemovedServers() {
+			text += ", and no server checks them"
+		}
+		text += ": " + names
 		if kind == LeftoverUnencrypted {
 			text = "unencrypted backups remain until they are pruned: " + names
 		} else if plain := slices.DeleteFunc(list, func(l Leftover) bool { return !l.IsUnencrypted }); len(plain) > 0 {

@@ -11,6 +11,7 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/server/health"
 	"parley/internal/text/textformat"
+	"parley/realnet"
 )
 
 // A new backup makes the latest point restorable again, but brings back no earlier one, and whatever deleted or damaged
@@ -57,7 +58,9 @@ func Acknowledge(data string, losses []Loss) error {
 func announceDeletion(data string, leftovers []Leftover) error {
 	c := loadChoices(data)
 	l, _ := loadLedger(data)
-	c.Deleted = slices.DeleteFunc(c.Deleted, func(name string) bool { return l.Backups[name] == nil })
+	c.Deleted = slices.DeleteFunc(c.Deleted, func(name string) bool {
+		return l.Backups[name] == nil && !slices.Contains(l.OfRemovedServers, name)
+	})
 	for _, leftover := range leftovers {
 		c.Deleted = append(c.Deleted, strings.Replace(leftover.Name, PreRollbackSuffix, ".backup", 1))
 	}
@@ -91,7 +94,7 @@ func (s *scheduler) describeLosses() string {
 		return ""
 	}
 	return fmt.Sprintf("%s: %v%s. Find the cause, such as a lifecycle rule, a clean-up job or the wrong disk, and then run "+
-		"on that server:  %s", health.BackupsLost, losses[0], textformat.AndMore(len(losses)-1),
+		"on %s:  %s", health.BackupsLost, losses[0], textformat.AndMore(len(losses)-1), realnet.NodeName(s.folder.home.ID),
 		s.data.Command("parleyd backup list --acknowledge"))
 }
 
@@ -109,7 +112,7 @@ func (s *scheduler) findLostBackups() {
 		isOwn := strings.HasPrefix(name, s.folder.prefix)
 		switch {
 		case b == nil && e.IsWatched && isOwn && !s.isAccountedFor(name):
-			s.recordDamage(name, "it no longer exists")
+			s.recordDamage(name, noLongerExists)
 		case b == nil || b.readAt.IsZero() || !isOwn:
 		case b.readErr != nil:
 			s.recordDamage(name, b.readErr.Error())
@@ -124,11 +127,61 @@ func (s *scheduler) findLostBackups() {
 			l.isEdited = true
 		}
 	}
+	s.findLostOfRemovedServers()
 	// A directory is listed every second, which is too often to save.
 	if now := s.now(); now.Sub(l.CheckedAt).Abs() >= bucketScanInterval || l.isEdited {
 		l.CheckedAt = now.UTC()
 		l.isEdited = true
 	}
+}
+
+// findLostOfRemovedServers notices that a removed server's full backup is gone. After a move to a new machine, only those
+// backups cover the past.
+func (s *scheduler) findLostOfRemovedServers() {
+	l := s.ledger
+	var watched []string
+	for _, leftover := range s.folder.Leftovers {
+		if leftover.Kind == LeftoverRemovedServer && IsBackupName(leftover.Name) {
+			watched = append(watched, leftover.Name)
+		}
+	}
+	if len(watched) == 0 && len(l.OfRemovedServers) == 0 {
+		return
+	}
+	if s.folder.watchesRemovedServers() {
+		l.dropLosses(func(loss Loss) bool {
+			return slices.ContainsFunc(watched, func(name string) bool { return loss.Path == s.folder.Path(name) })
+		})
+		for _, name := range l.OfRemovedServers {
+			if !slices.Contains(s.folder.names, name) && !slices.Contains(loadChoices(s.data.Path).Deleted, name) {
+				s.addLoss(name, noLongerExists)
+			}
+		}
+	} else {
+		watched = nil
+	}
+	l.isEdited = l.isEdited || !slices.Equal(watched, l.OfRemovedServers)
+	l.OfRemovedServers = watched
+}
+
+// watchesRemovedServers reports whether this is the cluster's only server. Otherwise it couldn't tell a loss from a
+// parleyd backup delete on another server.
+func (f *Folder) watchesRemovedServers() bool {
+	home, err := realnet.LoadHome(f.data.Path) // f.home has the membership from when the server started
+	return err == nil && len(home.Servers()) == 1 && !f.isFormer
+}
+
+// awaitsReturn reports whether one of the folder's backups is missing, and no operator has seen that yet. It may only have
+// been moved, so its manifest, segments and attachments must stay.
+func (l *ledger) awaitsReturn(f *Folder) bool {
+	for name, e := range l.Backups {
+		isPending := func(loss Loss) bool { return loss.Path == f.Path(name) }
+		isExpected := e.IsWatched || (e.Damage != "" && slices.ContainsFunc(l.Losses, isPending))
+		if isExpected && !slices.Contains(f.names, name) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *scheduler) recordDamage(name, why string) {
@@ -137,6 +190,15 @@ func (s *scheduler) recordDamage(name, why string) {
 		e.Damage = why
 		s.addLoss(name, why)
 	}
+}
+
+// isUnaware reports whether a command has found damage to a watched backup that the ledger doesn't have.
+func (l *ledger) isUnaware(b *backupFile) bool {
+	e := l.Backups[b.name]
+	if e == nil || !e.IsWatched || e.Damage != "" || b.readAt.IsZero() {
+		return false
+	}
+	return b.readErr != nil || (e.MissingFiles != nil && b.missingFiles.Files-b.missingFiles.Unverified > *e.MissingFiles)
 }
 
 // isAccountedFor reports whether the server itself may have renamed or pruned a backup that is gone. The ledger doesn't

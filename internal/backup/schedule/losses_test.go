@@ -10,8 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parley/core/chat"
 	"parley/internal/server/health"
+	"parley/internal/server/remembered"
 	"parley/internal/testing/tier"
+	"parley/realnet"
 )
 
 // acknowledge does what parleyd backup list --acknowledge does.
@@ -200,5 +203,91 @@ func TestEmptiedBucketIsNoticedQuickly(t *testing.T) {
 			})
 		}
 		t.Logf("%s: reported after at most %v", name, slowest)
+	}
+}
+
+// What only a missing backup needs stays until an operator has seen the loss, so that the backup is complete if it returns.
+func TestLostBackupKeepsWhatItNeeds(t *testing.T) {
+	tier.Slow(t)
+	for _, returns := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newTeam(t, true, true)
+			lost := m.plan.last
+			m.attach()
+			m.pass(time.Minute, time.Second)
+			needed := append(m.store.named(".age"), slices.Max(m.store.named(".segment")), lost+".manifest")
+			m.files = nil // they were erased
+			m.commit()
+			m.pass(time.Minute, time.Second)
+			m.request()
+			object := m.store.objects[lost]
+			delete(m.store.objects, lost)
+			m.pass(day+time.Hour, 10*time.Minute)
+			if returns {
+				m.store.objects[lost] = object
+			} else {
+				m.acknowledge(t)
+			}
+			m.pass(day, 10*time.Minute)
+			for _, name := range needed {
+				if (m.store.objects[name] != nil) != returns {
+					t.Errorf("the backup returns: %t, but %s exists: %t", returns, name, !returns)
+				}
+			}
+			if m.problem() != "" {
+				t.Errorf("the backup returns: %t, and status says %q", returns, m.problem())
+			}
+		})
+	}
+}
+
+// After a move to a new machine, only the removed server's backups cover the past, so the new server watches them. If
+// there are several servers, status says that none does.
+func TestBackupsOfARemovedServerAreWatched(t *testing.T) {
+	t.Parallel()
+	for _, isAlone := range []bool{true, false} {
+		n := newNights(t)
+		members := []realnet.Member{{ID: 3, Address: "127.0.0.1:3"}}
+		if !isAlone {
+			members = append(members, realnet.Member{ID: 4, Address: "127.0.0.1:4"})
+		}
+		birth, err := realnet.NewBirth("home", members, chat.DefaultSettings())
+		n.must(err)
+		data := t.TempDir()
+		n.must(realnet.CreateHome(data, realnet.Home{Birth: birth, ID: 3}, func(string, *realnet.Home) error { return nil }))
+		second := n.put(homeOf(1, 1), n.clock.Add(-day), 1)
+		n.home = homeOf(1, 3)
+		n.start(data, remembered.Settings{"backups": n.dir})
+		n.pass(0)
+		n.must(os.Remove(second))
+		n.start(data, nil)
+		n.pass(time.Second)
+		if !isAlone {
+			n.shows(time.Second, "", "no server checks them")
+			continue
+		}
+		n.shows(time.Second, health.BackupsLost+": "+second, "")
+		n.acknowledge(t)
+		n.must(n.folder.DeleteLeftovers(t.Context(), func(string) {}))
+		n.pass(time.Second)
+		n.leftoversAre("")
+		n.shows(2*time.Second, "", "")
+	}
+}
+
+// A server doesn't reread a bucket's full backups, so it relies on a command to tell it about decay of any of them, once.
+func TestCheckFindsDecayThatTheServerHasMissed(t *testing.T) {
+	t.Parallel()
+	n := newNights(t)
+	first := n.latest()
+	n.pass(day)
+	n.flip(first)
+	for _, wantsReport := range []bool{true, false} {
+		list, _, err := Check(t.Context(), n.data, n.home, n.plan)
+		n.must(err)
+		if list[0].IsNewDamage || list[1].IsNewDamage != wantsReport {
+			t.Errorf("want a report: %t, but the results are %+v", wantsReport, list)
+		}
+		n.pass(time.Minute)
 	}
 }

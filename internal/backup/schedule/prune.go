@@ -72,7 +72,9 @@ func (f *Folder) prune(
 	if err := f.renamePreRollback(ctx, plan); err != nil {
 		return err
 	}
-	f.removeOrphanedManifests(ctx)
+	if !l.awaitsReturn(f) {
+		f.removeOrphanedManifests(ctx)
+	}
 	for _, b := range f.beyondKeep(plan, now) {
 		e := l.Backups[b.name]
 		if e == nil || l.remaining(b.name) > 0 {
@@ -156,7 +158,7 @@ func (s *scheduler) cleanUp(ctx context.Context, a attempt) {
 	if a.isInspection && s.folder.directory() == "" {
 		s.folder.probe(ctx)
 	}
-	if mustSweep {
+	if mustSweep && !s.ledger.awaitsReturn(s.folder) {
 		s.sweepFiles(ctx)
 	}
 	switch {

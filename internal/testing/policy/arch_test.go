@@ -407,7 +407,7 @@ var rooms = []room{
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
 		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/backup " +
-		"realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
+		"internal/text/settingtext realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +

@@ -192,6 +192,20 @@ func TestFixedSettingShowsItsValue(t *testing.T) {
 	ada.look("parts-setting")
 }
 
+// The settings and the audit log abbreviate a post-quantum key.
+func TestPostQuantumKeyIsAbbreviated(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	c.give(chat.Set{Name: "backup-recipient", Value: "age1pq1" + strings.Repeat("q", 1952)})
+	const short = "age1pq1qqqqqqqqqqqqqqqq…qqqqqqqq"
+	ada.visit("#/admin/settings")
+	ada.clickAmong(".settings nav button", "Backups")
+	ada.sees(".settings .value", short)
+	ada.clicks("Audit log")
+	ada.sees(".record li", short)
+}
+
 // No link, token or typed password stays in a closed dialog.
 func TestClosedDialogKeepsNoSecret(t *testing.T) {
 	tier.Nightly(t, "page")

@@ -183,7 +183,7 @@ func settingsJob(words []string) cluster.Job {
 			for _, v := range list.Settings {
 				v.Meaning = settingtext.Description(v.Name, v.Meaning)
 				r.Add(settingJSON{1, "setting", v},
-					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, v.Value, v.Meaning, v.Allowed)))
+					safe.Text(fmt.Sprintf("%-20s  %-10s  %s (%s)", v.Name, settingtext.AbbreviateKeys(v.Value), v.Meaning, v.Allowed)))
 			}
 			return r, nil
 		}

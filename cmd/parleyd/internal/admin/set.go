@@ -208,7 +208,7 @@ func (f *setFlags) effectiveValue(ctx context.Context, set chat.Set) string {
 			return list[i].Value
 		}
 	}
-	return backupcrypt.Abbreviate(set.Value)
+	return settingtext.AbbreviateKeys(set.Value)
 }
 
 // warnIfLimitInactive warns if a limit that was just set has no effect because send-rate is 0. The change has already
@@ -252,7 +252,7 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 	t := tabwriter.NewWriter(io.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tVALUE\tALLOWED\tMEANING")
 	for _, s := range list {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, backupcrypt.Abbreviate(s.Value), s.Allowed, s.Meaning)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.Name, settingtext.AbbreviateKeys(s.Value), s.Allowed, s.Meaning)
 	}
 	return t.Flush()
 }

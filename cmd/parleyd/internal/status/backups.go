@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/server/health"
+	"parley/realnet"
 	"parley/realnet/wire"
 )
 
@@ -80,6 +81,26 @@ func (m *MemberView) backupProblems(add func(topic, text string)) {
 		// This is the same threshold as in the ParleyBackupMissing alert.
 		add("backups", "the backup of "+m.ID+" is overdue; check whether its disk is responding")
 	}
+}
+
+// LossesOfOtherServers returns what the peers of the running server in data report about lost backups. Each server knows
+// only its own.
+func LossesOfOtherServers(ctx context.Context, data string) (texts []string) {
+	if data == "" || !realnet.IsServerRunning(data) {
+		return nil
+	}
+	home, err := realnet.LoadHome(data)
+	if err != nil || len(home.Servers()) == 1 {
+		return nil
+	}
+	for _, m := range AskCluster(ctx, data, home).Members {
+		m.backupProblems(func(topic, text string) {
+			if topic == health.BackupsLostTopic && m.ID != realnet.NodeName(home.ID) {
+				texts = append(texts, text)
+			}
+		})
+	}
+	return texts
 }
 
 const lostOffSiteBackup = "the cluster had an off-site backup, but no server writes one now. " +

@@ -15,6 +15,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
+	"parley/internal/text/settingtext"
 	"parley/realnet/backup"
 )
 
@@ -93,7 +94,7 @@ func (c *creation) useClusterKeys(b *backup.Backup) (err error) {
 // reportEncryption names the keys of a manual backup.
 func (c *creation) reportEncryption(w io.Writer) {
 	if !c.scheduled && c.recipients != nil {
-		fmt.Fprintf(w, "encrypted for %s\n%s\n", backupcrypt.Abbreviate(c.recipients.String()), backupcrypt.LostKeyWarning)
+		fmt.Fprintf(w, "encrypted for %s\n%s\n", settingtext.AbbreviateKeys(c.recipients.String()), backupcrypt.LostKeyWarning)
 	}
 }
 

@@ -113,7 +113,13 @@ func (f *listFlags) run(ctx context.Context, std cli.Stdio, location string) err
 	if err != nil {
 		return err
 	}
-	return f.handleLosses(ctx, std.Err, o.Losses)
+	if err := f.handleLosses(ctx, std.Err, o.Losses); err != nil {
+		return err
+	}
+	for _, text := range status.LossesOfOtherServers(ctx, f.data) {
+		fmt.Fprintln(std.Err, "warning:", cli.OneLine(text))
+	}
+	return nil
 }
 
 // find returns the backups in a location, or the server's if it is empty, and what the server knows about them.
@@ -128,12 +134,14 @@ func (f *listFlags) find(
 	if location, err = setup.ParseBackupLocation(location); err != nil {
 		return nil, findings, err
 	}
-	location, _ = bucket.CutUnencrypted(location)
-	if location != findings.Location {
+	credentialsDir := cli.Either(bucket.HasEnvCredentials(), "", f.data)
+	store := bucket.OpenStore(location, credentialsDir)
+	if (schedule.Plan{Dir: findings.Location}).IsLocation(location) {
+		findings.Location = store.Path("") // it may be spelled differently
+	} else {
 		findings = schedule.LoadFindings("")
 	}
-	credentialsDir := cli.Either(bucket.HasEnvCredentials(), "", f.data)
-	if list, err = schedule.List(ctx, bucket.OpenStore(location, credentialsDir)); err != nil {
+	if list, err = schedule.List(ctx, store); err != nil {
 		return nil, findings, explainNoCredentials(cli.Fail(cli.ExitNo, err, ""), credentialsDir)
 	}
 	schedule.SortNewestFirst(list)
@@ -189,6 +197,9 @@ const acknowledgeTimeout = 15 * time.Second
 // handleLosses acknowledges the losses that were shown, or says how to do that.
 func (f *listFlags) handleLosses(ctx context.Context, w io.Writer, losses []schedule.Loss) error {
 	if len(losses) == 0 {
+		if f.acknowledge {
+			fmt.Fprintln(w, "Nothing was acknowledged, because this server has found no loss in these backups.")
+		}
 		return nil
 	} else if !f.acknowledge {
 		fmt.Fprintf(w, "parleyd status exits with 1 until you run:  %s\n", cli.DirOf(f.data).Command("parleyd backup list --acknowledge"))

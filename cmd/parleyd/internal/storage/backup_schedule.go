@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -14,9 +15,9 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
-	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
+	"parley/internal/text/settingtext"
 	"parley/realnet"
 )
 
@@ -150,7 +151,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	if err != nil {
 		return err
 	} else if recipients != nil {
-		fmt.Fprintf(io.Out, "Backups are encrypted for %s.\n", backupcrypt.Abbreviate(recipients.String()))
+		fmt.Fprintf(io.Out, "Backups are encrypted for %s.\n", settingtext.AbbreviateKeys(recipients.String()))
 	}
 	list, hasGood, err := schedule.Check(ctx, DataDir(data), home, plan)
 	if err != nil {
@@ -171,9 +172,12 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
 		return err
 	}
-	if len(list) > 0 && list[0].Problem != "" && realnet.IsServerRunning(data) {
+	bad := slices.IndexFunc(list, func(b schedule.CheckResult) bool {
+		return b.IsNewDamage || (b.Problem != "" && b.Name == list[0].Name)
+	})
+	if bad >= 0 && realnet.IsServerRunning(data) {
 		backupProducer{data: data, home: home, plan: plan}.complain(io, schedule.ProblemReport{Command: "parleyd backup schedule",
-			Reason: list[0].Name + ": " + list[0].Problem, Files: list[0].MissingFiles})
+			Reason: list[bad].Name + ": " + list[bad].Problem, Files: list[bad].MissingFiles})
 	}
 	if !hasGood {
 		return cli.Fail(cli.ExitNo, errors.New("this server has no valid backup yet"), remedy)

@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/schedule"
+	"parley/internal/text/settingtext"
 )
 
 // keyFileName is the name under which operators are told to save the secret key.
@@ -42,10 +43,10 @@ func (s *backupSetup) chooseKey(ctx context.Context) error {
 		return err
 	}
 	if len(s.identities) > 0 && !s.identities.Match(keys) {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("--identity has no secret key for %s", backupcrypt.Abbreviate(s.recipient)),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("--identity has no secret key for %s", settingtext.AbbreviateKeys(s.recipient)),
 			"to replace the cluster's key, pass the new public key as --recipient")
 	}
-	fmt.Fprintf(s.io.Err, "Backups are encrypted for %s.\n", backupcrypt.Abbreviate(s.recipient))
+	fmt.Fprintf(s.io.Err, "Backups are encrypted for %s.\n", settingtext.AbbreviateKeys(s.recipient))
 	return nil
 }
 

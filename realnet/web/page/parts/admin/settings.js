@@ -275,10 +275,16 @@ export function describeSettingChange(text) {
   if (!group) return undefined;
   const title = `“${WORDS[group][name]?.[0]}”`;
   if (!value) return `cleared ${title}`;
-  if (FREE_TEXT.includes(name)) return `set ${title} to ${value}`;
+  if (FREE_TEXT.includes(name)) return `set ${title} to ${abbreviateKeys(value)}`;
   const amount = IN_BYTES.includes(name) && /^\d+$/.test(value) ? size(Number(value)) : inWords(value);
   return `set ${title} to ${CHOICES[`${name}=${value}`] ?? amount}`;
 }
+
+/**
+ * abbreviateKeys shortens post-quantum keys, which have 1,959 characters, in the same way as the commands.
+ * @param {string} text
+ */
+const abbreviateKeys = (text) => text.replace(/(age1pq1\w{16})\w{100,}(\w{8})/g, '$1…$2');
 
 /**
  * @param {Received.Setting} setting
@@ -316,7 +322,7 @@ function describe({ name, value, allowed, meaning }, unlimited) {
         ? size(Number(value))
         : range
           ? grouped(value)
-          : written.replace(/^off$/, group === 'Files' ? 'No limit' : 'Off') || 'Not set'),
+          : abbreviateKeys(written).replace(/^off$/, group === 'Files' ? 'No limit' : 'Off') || 'Not set'),
   };
 }
 
