@@ -128,6 +128,7 @@ func (b *bots) compareNotices(since time.Time) error {
 	for _, m := range notices {
 		dropped += strings.Count(m.Body, "will not run")
 		unanswered += strings.Count(m.Body, "did not answer")
+		unanswered += strings.Count(m.Body, "won't get it again") // it was pending in a restored backup
 	}
 	if dropped > 0 {
 		b.count("click-dropped")
