@@ -240,7 +240,7 @@ func (g *generator) nextOfImport() Command {
 		if i := slices.IndexFunc(g.s.rooms.all, (*room).isDeleted); i >= 0 && g.draw(2) == 0 {
 			origin := ImportOrigin{Source: "T/C", Messages: to.messages / 2}
 			return FinishRestore{finish, g.s.rooms.all[i].thread.id, 1,
-				[]uint64{1, 1 + to.messages/2, 1 + to.messages}, origin}
+				[]uint64{1, 1 + to.messages/2, 1 + to.messages}, origin, g.at.Level >= Level14 && to.messages%2 == 0}
 		}
 		return finish
 	}

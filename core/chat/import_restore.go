@@ -25,6 +25,8 @@ type FinishRestore struct {
 	// Origin describes the import that the deleted room came from. If it has a Source, later exports can update the
 	// restored room, unless another room now has that source.
 	Origin ImportOrigin
+	// OwnersOnly turns on that room option before anyone can post. It requires feature level 14.
+	OwnersOnly bool
 }
 
 // ImportOrigin identifies the messages of a room that came from an export, as opposed to being written in Parley.
@@ -43,14 +45,19 @@ type RestoredRoom struct {
 	Backup     uint64
 }
 
-func (FinishRestore) info() Info {
-	return Info{Kind: 194, Name: "finishrestore", Level: Level9, From: FromOperators, Rate: Unlimited}
+func (c FinishRestore) info() Info {
+	info := Info{Kind: 194, Name: "finishrestore", Level: Level9, From: FromOperators, Rate: Unlimited}
+	if c.OwnersOnly {
+		info.Level = Level14
+	}
+	return info
 }
 
 func (c FinishRestore) appendTo(b []byte) []byte {
 	b = appendSeqs(appendNumber(appendNumber(c.Finish.appendTo(b), uint64(c.Former)), c.Backup), c.First)
 	b = appendNumber(appendText(appendText(b, c.Origin.Source), c.Origin.Mark), c.Origin.Messages)
-	return appendNumber(appendSeqs(b, c.Origin.Late), zigzag(c.Origin.Newest))
+	b = appendNumber(appendSeqs(b, c.Origin.Late), zigzag(c.Origin.Newest))
+	return appendLater(b, byte(bit(c.OwnersOnly)))
 }
 
 func appendSeqs(b []byte, list []uint64) []byte {
@@ -64,7 +71,7 @@ func appendSeqs(b []byte, list []uint64) []byte {
 func (FinishRestore) decode(r *reader) Command {
 	return FinishRestore{
 		FinishImport{}.decode(r).(FinishImport), ConversationID(r.number()), r.number(), readList(r, 1, r.number),
-		ImportOrigin{r.text(), r.text(), r.number(), readList(r, 1, r.number), unzigzag(r.number())},
+		ImportOrigin{r.text(), r.text(), r.number(), readList(r, 1, r.number), unzigzag(r.number())}, r.later(1) != 0,
 	}
 }
 
@@ -87,6 +94,9 @@ func (c FinishRestore) apply(s *State, x execution) {
 	s.touchRow(restoredRoomTable, rowKey{uint64(id)})
 	if len(c.First) > 0 {
 		s.restrictHistory(r, c.Finish.Members, c.First)
+	}
+	if c.OwnersOnly {
+		s.putRoomOption(r, OwnersOnly, true)
 	}
 	if c.Origin.Source != "" && s.imports.conversationBySource[c.Origin.Source] == nil {
 		s.adoptImportOrigin(s.imported(id), c.Origin)
@@ -162,9 +172,9 @@ func (s *State) ImportedThrough(id ConversationID, seq uint64) uint64 {
 	return cmp.Or(s.imported(id), &imported{}).countThrough(seq)
 }
 
-// RoomAccess describes who may read a room. A deleted room keeps Private and Shared.
+// RoomAccess describes who may read a room and post in it. A deleted room keeps Private, Shared and OwnersOnly.
 type RoomAccess struct {
-	Private, Shared bool
+	Private, Shared, OwnersOnly bool
 	// First maps each member to the first message that the member may read, unless the history is shared. It is never
 	// iterated, so map order cannot affect determinism.
 	First map[UID]uint64
@@ -176,7 +186,7 @@ func (s *State) RoomAccess(id ConversationID) RoomAccess {
 	if r == nil {
 		return RoomAccess{}
 	}
-	access := RoomAccess{r.private, r.sharesHistory, map[UID]uint64{}}
+	access := RoomAccess{r.private, r.sharesHistory, r.options[OwnersOnly], map[UID]uint64{}}
 	for _, m := range r.members {
 		access.First[m.account.uid] = m.firstUnread() - m.restoredHistory
 	}

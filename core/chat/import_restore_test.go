@@ -61,3 +61,17 @@ func TestOldIDsLeadToTheCopy(t *testing.T) {
 	equal(t, "without two messages", fmt.Sprint(w.s.ImportOrigin(ids[3], 2)),
 		fmt.Sprint(ImportOrigin{Source: "T1/C1", Late: []uint64{1, 1}}))
 }
+
+// In a room that is restored as owners-only, other members can't post. That needs feature level 14.
+func TestRestoredRoomCanBeOwnersOnly(t *testing.T) {
+	w := withRobo(t)
+	former := w.must(dev("ada"), ChangeRoom{Op: CreateRoom, Room: Where{Name: "#plans"}}).Conversation
+	cmd := w.copyOf(former, false)
+	cmd.Finish.Owners = []UID{w.uid("ada")}
+	cmd.OwnersOnly = true
+	equal(t, "level", LevelOf(cmd), Level14)
+	w.operated(cmd, OK)
+	w.s = w.reload()
+	w.send("ada", "#plans", "news")
+	w.refused(dev("bob"), Send{To: "#plans", Body: "hello"}, NotAllowed)
+}

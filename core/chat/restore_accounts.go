@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // This file has the restore rules for accounts and their credentials. In each, a is the account as it would be
@@ -19,8 +20,13 @@ func (c *historyComparison) compareAccount(a, b *account) {
 		return
 	}
 	before, _ := findRow(c.restored.refused, rowKey{uint64(a.uid)})
-	if refused, _ := findRow(c.later.refused, rowKey{uint64(a.uid)}); refused != before {
-		suspend.Text = refused.list
+	after, _ := findRow(c.later.refused, rowKey{uint64(a.uid)})
+	blocked := strings.FieldsFunc(before.list, func(r rune) bool { return r == ',' })
+	for address := range strings.SplitSeq(after.list, ",") {
+		if address != "" && !slices.Contains(blocked, address) {
+			blocked = append(blocked, address)
+			suspend.Text = strings.Join(blocked[max(len(blocked)-maxRefusedAddresses, 0):], ",")
+		}
 	}
 	if (b.suspended && !a.suspended) || suspend.Text != "" {
 		c.note(revokedAccess(a.name+": suspended", resume), suspend)

@@ -1,5 +1,7 @@
 package chat
 
+import "slices"
+
 // This file has the restore rules for bots and webhooks.
 
 func (c *historyComparison) compareTokens() {
@@ -14,6 +16,40 @@ func (c *historyComparison) compareTokens() {
 		}
 	}
 }
+
+// findStopped lists the bots and webhooks that work only in the later state. They need no restriction, but whatever
+// uses them stops, and its owner may not notice.
+func (c *historyComparison) findStopped() {
+	works := func(s *State, uid UID) bool { return s.HasToken(uid) && s.pauseOf(uid) == 0 }
+	for _, q := range c.later.programs.all {
+		name := q.account.name
+		isOld := uint64(q.account.uid) <= c.shared && c.backup.State.IsProgram(q.account.uid)
+		if !works(c.later, q.account.uid) || (isOld && works(c.backup.State, q.account.uid)) {
+			continue
+		}
+		room := c.later.RoomName(q.room)
+		if isOld {
+			room = c.backup.State.RoomName(q.room)
+		}
+		var change PostBackupChange
+		switch hook := "the webhook " + name + " of " + room; {
+		case q.isHook() && isOld:
+			change = revokedAccess(hook, remedy("For a new URL", "parley hook take", room, name, "--new-url"))
+		case q.isHook():
+			change = revokedAccess(hook, remedy("For a new one", "parley hook create", room, name))
+		case isOld:
+			change = revokedAccess("the bot "+name, remedy("For a new token", "parleyd bot token", name))
+		default:
+			change = revokedAccess("the bot "+name, remedy("For a new one", "parleyd bot create", name))
+		}
+		if !slices.ContainsFunc(c.stopped, func(known PostBackupChange) bool { return known.Text == change.Text }) {
+			c.stopped = append(c.stopped, change)
+		}
+	}
+}
+
+// Stopped returns the bots and webhooks that were created or resumed after the backup, and don't work after a restore.
+func (d *HistoryDiff) Stopped() []PostBackupChange { return d.stopped }
 
 func (c *historyComparison) compareBot(p, q *program) {
 	name := p.account.name

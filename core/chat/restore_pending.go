@@ -15,7 +15,8 @@ type pendingWork struct{ s *State }
 func (w pendingWork) exists(now int64) bool {
 	s := w.s
 	hasInteractions := slices.ContainsFunc(s.interactions, func(r interactionRecord) bool { return r.mayHaveRun(now) })
-	return hasInteractions || s.alertCount > 0 || s.mail.unsent > 0 || slices.ContainsFunc(s.programs.all, w.hasEnvelopes)
+	hasEmails := s.mail.unsent > 0 || slices.ContainsFunc(s.mail.queue, queuedLetter.reportsChange)
+	return hasInteractions || hasEmails || s.alertCount > 0 || slices.ContainsFunc(s.programs.all, w.hasEnvelopes)
 }
 
 func (w pendingWork) drop(at Stamp) {
@@ -37,6 +38,24 @@ func (w pendingWork) drop(at Stamp) {
 	for _, a := range s.subscribers {
 		s.dropAlerts(a, everyAlert)
 	}
+	w.dropEmails()
+}
+
+// reportsChange reports whether an email tells a former address that it was replaced or removed. The other queued emails
+// contain links, which only the cluster that queued them can create.
+func (l queuedLetter) reportsChange() bool { return l.kind == ChangedMail }
+
+func (w pendingWork) dropEmails() {
+	s := w.s
+	for _, l := range s.mail.queue {
+		if l.reportsChange() { // it may be the only sign of a stolen account
+			s.Mail().clearFailure(LetterID{l.entry, l.account})
+			s.Schedules().queueNotice(s.successorOrAdmins(nil), fmt.Sprintf("The servers were restored from a backup in which "+
+				"an email to the former address of %s was still pending. It may have been sent, so it won't be sent again. "+
+				"Check that the user knows that the address was changed or removed.", s.ShownName(l.account)))
+		}
+	}
+	s.Mail().dropLetters(func(l *queuedLetter) bool { return l.reportsChange() })
 	for _, e := range s.mail.accounts {
 		s.Mail().dropMissed(e, everyAlert)
 		if e.batch != 0 {

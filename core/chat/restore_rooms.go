@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -46,8 +47,9 @@ func (c *historyComparison) compareMembers(r, after *room) {
 
 func (c *historyComparison) compareMember(m *membership, b *account, after *room) {
 	r := m.room
-	restrict := func(op RestrictOp, text string, how Remedy) {
-		c.note(revokedAccess(b.name+": "+text+" "+r.name, how).in(r), RestrictRestore{Op: op, Account: b.uid, ID: uint64(r.thread.id)})
+	restrict := func(op RestrictOp, text string, how ...Remedy) {
+		c.note(revokedAccess(b.name+": "+text+" "+r.name, how...).in(r),
+			RestrictRestore{Op: op, Account: b.uid, ID: uint64(r.thread.id)})
 	}
 	last, isKnown := accessTo(c.later, after, b.uid)
 	isNewGuest := b.isGuest() && !c.backup.State.IsGuest(b.uid)
@@ -58,7 +60,7 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 		return
 	}
 	if !last.isMember && (r.private || b.isGuest() || b.program) {
-		restrict(restrictMembership, "not in", remedy("A member can undo that with", "parley room invite", r.name, b.name))
+		restrict(restrictMembership, "not in", c.howToReturn(m, after)...)
 		return
 	}
 	if first := m.firstUnread() - m.restoredHistory; r.private && last.first > first && first <= r.thread.last {
@@ -67,6 +69,27 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 	if m.owner && !last.isOwner {
 		restrict(restrictOwner, "not an owner of", byOwner("parley room role", r.name, b.name, "owner"))
 	}
+}
+
+// howToReturn returns the remedies for a membership that ends. Nobody can be invited to a group DM, or to a private room
+// that has no members left.
+func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
+	r := m.room
+	stays := func(other *membership) bool {
+		last, _ := accessTo(c.later, after, other.account.uid)
+		return last.isMember
+	}
+	switch {
+	case r.isGroup():
+		return []Remedy{remedy("To start a new group DM", "parley send", r.name, "TEXT")}
+	case r.private && !slices.ContainsFunc(r.members, stays):
+		archived := fmt.Sprint(r.name, ":", r.thread.id) // the name alone doesn't identify an archived room
+		return []Remedy{
+			remedy("No member is left. To get the room back, first run", "parleyd room delete", archived, "--confirm", r.name),
+			remedy("Then restore it from this backup", "parleyd room restore", r.name, "--owner", m.account.name, "--from", "BACKUP"),
+		}
+	}
+	return []Remedy{remedy("A member can undo that with", "parley room invite", r.name, m.account.name)}
 }
 
 // compareUserGroups ignores a deleted group, which is content that the restore brings back.

@@ -46,8 +46,8 @@ var restoreRules = []struct {
 	subject, effect string                   // for the manual
 	compare         func(*historyComparison) // nil if later data makes no difference to access
 }{
-	{restoresSSO, "SSO", "Only the domains and groups that both allow. SSO is off if the provider was replaced or " +
-		"turned off, or if the rules have nothing in common.", (*historyComparison).compareProvider},
+	{restoresSSO, "SSO", "Only the domains and groups that both allow. SSO is off if the provider or client ID was " +
+		"replaced or turned off, or if the rules have nothing in common.", (*historyComparison).compareProvider},
 	{restoresRelay, "Email relay", "Email is off if the relay or public URL was replaced or turned off. " +
 		"Password resets by email are off if either has them off.", (*historyComparison).compareRelay},
 	{restoresAccounts, "Accounts", "The lower role, and any suspension. An account whose deletion you undo is suspended.",

@@ -173,3 +173,55 @@ func TestRestoreComparesADeletedRoom(t *testing.T) {
 		equal(t, "her rows", len(rowsWithPrefix(w.s.deletedRoomAccess, uint64(w.lea))), 0)
 	}
 }
+
+// A later client ID turns SSO off, because the provider may admit other users to the earlier client.
+func TestRestoreDistrustsAReplacedSSOClient(t *testing.T) {
+	w := withProvider(t)
+	restored := w.backUp()
+	next := acme
+	next.ClientID = "another"
+	w.operateAll(SetProvider{next})
+	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
+	equal(t, "issuer", restored.s.Provider().Issuer, "")
+}
+
+// An address that either state blocks from SSO stays blocked.
+func TestRestoreBlocksTheAddressesOfBothStates(t *testing.T) {
+	w := withProvider(t)
+	w.signup("lea")
+	lea := w.uid("lea")
+	w.operateAll(Offboard{Name: "lea", UID: lea, Refuse: "old@example.org"})
+	restored := w.backUp()
+	w.operateAll(Resume{"lea"}, Offboard{Name: "lea", UID: lea, Refuse: "new@example.org"})
+	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
+	for _, address := range []string{"old@example.org", "new@example.org"} {
+		equal(t, address+" is blocked", restored.s.leaverWithAddress(Claims{Address: address}) != nil, true)
+	}
+}
+
+// An email about a changed address may have been sent after the backup. It isn't repeated, and the administrators are told.
+func TestRestoreDropsAnEmailAboutAChangedAddress(t *testing.T) {
+	w := withLeaver(t, Level13)
+	w.addEmail("lea", "thief@example.org")
+	equal(t, "queued in the backup", slices.ContainsFunc(w.s.mail.queue, queuedLetter.reportsChange), true)
+	w.repeat(nil, everyKind)
+	equal(t, "queued after the restore", slices.ContainsFunc(w.s.mail.queue, queuedLetter.reportsChange), false)
+	equal(t, "told", strings.Contains(w.deliverNotices(), "the former address of lea"), true)
+}
+
+// A restore lists the bots and webhooks that work only in the later state, once each.
+func TestRestoreListsWhatStops(t *testing.T) {
+	w := withLeaver(t, NewestLevel)
+	w.operateAll(SetBotToken{Name: "digest"})
+	restored := w.backUp()
+	w.operateAll(SetBotToken{Name: "digest", Hash: InviteHash{9}}, CreateBot{"deploy", InviteHash{10}})
+	w.must(dev("lea"), CreateHook{w.board, "pager", InviteHash{11}})
+	w.must(dev("lea"), RevokeHook{w.must(dev("lea"), CreateHook{w.board, "unused", InviteHash{12}}).UID})
+	diff := NewHistoryDiff(restored.history())
+	for range 2 {
+		if _, err := diff.Add(w.history(), restored.at.Index, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	equal(t, "stopped", describeChanges(diff.Stopped()), "the bot digest; the bot deploy; the webhook pager of #board")
+}

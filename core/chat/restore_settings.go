@@ -125,6 +125,9 @@ func (c *historyComparison) requiresSSO() bool {
 	return requires(c.backup.State) || requires(c.later)
 }
 
+// withOtherOptions is the purpose of a command that is incomplete, because only servers can interpret the stored options.
+const withOtherOptions = "To undo, add your secret and any other options to"
+
 func (c *historyComparison) compareProvider() {
 	was := c.restored.provider
 	later := c.later.provider
@@ -153,8 +156,9 @@ func (c *historyComparison) compareProvider() {
 	// Without rules, everyone who has an account can sign in, which is more than any rule allows.
 	limits := func(p Provider) bool { return !p.Everybody && len(p.allRules()) > 0 }
 	switch {
-	case later.Issuer != was.Issuer, (limits(was) || limits(later)) && !limits(next):
-		c.note(saferSetting("SSO is off, because its provider or rules were replaced", undo), SetProvider{})
+	case later.Issuer != was.Issuer, later.ClientID != was.ClientID, (limits(was) || limits(later)) && !limits(next):
+		undo.Purpose = withOtherOptions
+		c.note(saferSetting("SSO is off, because its provider, client or rules were replaced", undo), SetProvider{})
 	case next.Everybody != was.Everybody || len(next.allRules()) != len(was.allRules()):
 		c.note(saferSetting("SSO allows only: "+cmp.Or(strings.Join(next.allRules(), ", "), "invited users"), undo),
 			SetProvider{next})
@@ -168,7 +172,7 @@ func (c *historyComparison) compareRelay() {
 	case !was.IsOn() || c.hasDiverged:
 	case later.Server != was.Server || later.PublicURL != was.PublicURL:
 		c.note(saferSetting("email is off, because its relay or public URL was replaced",
-			toUndo("parleyd mail set --relay", was.Server, "--from", was.From, "--url", was.PublicURL)),
+			remedy(withOtherOptions, "parleyd mail set --relay", was.Server, "--from", was.From, "--url", was.PublicURL)),
 			SetMailRelay{Relay: MailRelay{NoResets: was.NoResets || later.NoResets}})
 	case later.NoResets && !was.NoResets:
 		was.NoResets = true

@@ -71,6 +71,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.Edit]():                 {3, 3, 3, 3, 3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.Message]():              {9, 9, 11, 11, 17, 17, 17, 19, 19, 19},
 	reflect.TypeFor[chat.Send]():                 {4, 4, 4, 4, 6, 6, 6, 6, 6, 6},
+	reflect.TypeFor[chat.FinishRestore]():        {5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5},
 	reflect.TypeFor[chat.MarkThread]():           {3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.CleanRooms]():           {2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.Post]():                 {6, 6, 6, 6, 6, 8, 9, 9, 9, 9},

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
+	"parley/realnet"
 )
 
 // After a restore that has found a later backup key, backups wait and the status fails. Every parleyd command that the
@@ -98,5 +100,66 @@ func TestUndoneRoomKeepsEarlierErasures(t *testing.T) {
 		"Erased again:\n  the earlier text of 1 deleted or edited message")
 	if strings.Contains(said, "may reappear") {
 		t.Errorf("the restore doesn't know the room's last state:\n%s", said)
+	}
+}
+
+// A restored room is owners-only and archived if it became so before its deletion, until an owner undoes that.
+func TestRestoredRoomKeepsWhoCanPost(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	s := newExportSite(t, 1)
+	file := filepath.Join(t.TempDir(), "monday.backup")
+	news := chat.Where{Name: "#news"}
+	ada := s.newMember("ada")
+	bob := s.newMember("bob")
+	newestRoom := func() chat.RoomOverview {
+		rooms, err := realnet.ReadRooms(patient(t), s.o.dir)
+		s.must(err)
+		return rooms[len(rooms)-1]
+	}
+	ada.changes(chat.CreateRoom, news.Name)
+	bob.does(chat.ChangeRoom{Op: chat.JoinRoom, Room: news})
+	s.o.sees("backup create "+file, cli.ExitOK, "")
+	ada.does(chat.SetRoomOption{Room: news, Option: chat.OwnersOnly, On: true})
+	ada.does(chat.ChangeRoom{Op: chat.ArchiveRoom, Room: news})
+	s.o.sees(fmt.Sprintf("room delete news:%d --confirm news", newestRoom().ID), cli.ExitOK, "")
+	s.o.sees("room restore news --with-members --yes --from "+file, cli.ExitOK, "Only owners can post")
+	restored := newestRoom()
+	if !restored.Archived {
+		t.Errorf("the restored room is %+v", restored)
+	}
+	ada.does(chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: restored.ID}})
+	if r, err := bob.Command(patient(t), chat.Send{To: "#news", Body: "hello"}); r.Code != string(chat.NotAllowed) {
+		t.Errorf("bob's message gets %q, %v", r.Code, err)
+	}
+}
+
+// The commands that a restore prints bring back a private room that all members were removed from. The restore also
+// lists a bot that was created later.
+func TestRestoreSaysHowToGetAnEmptiedRoomBack(t *testing.T) {
+	tier.Slow(t)
+	c := newContinuousSite(t, 1, t.TempDir())
+	data := c.s.Dirs[0]
+	board := chat.Where{Name: "#board"}
+	c.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: board, Private: true})
+	file := filepath.Join(t.TempDir(), "chat.backup")
+	says(t, cli.ExitOK, "", "backup", "create", file, "--data", data)
+	c.do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: board})
+	says(t, cli.ExitOK, "", "bot", "create", "pager", "--data", data)
+	c.s.Stop(0, syscall.SIGTERM)
+	said := wantOutput(t, cli.ExitOK, []string{"recover", "--from", file, "--accept-loss", "--identity", c.key, "--data", data},
+		"No member is left", "after the backup:\n  the bot pager")
+	c.s.start(0)
+	c.until(0, "#board", "room", "list")
+	remedies := regexp.MustCompile(`(?m):  parleyd (room .*) --data .*$`).FindAllStringSubmatch(said, -1)
+	if len(remedies) != 2 {
+		t.Fatalf("the restore has printed the commands %q", remedies)
+	}
+	words := strings.NewReplacer("'", "", "BACKUP", file+" --yes --identity "+c.key)
+	for _, remedy := range remedies {
+		said = wantOutput(t, cli.ExitOK, append(strings.Fields(words.Replace(remedy[1])), "--data", data))
+	}
+	if !strings.Contains(said, "Restored #board") {
+		t.Errorf("the last command has printed %q", said)
 	}
 }

@@ -105,7 +105,7 @@ func storedEmailLinks(t *testing.T, s *servers, dir string) {
 }
 
 // A cluster restored from a release's backup has the email queue, and reports it as unconfirmed. It drops the missed
-// messages, which may have been emailed since.
+// messages and the email about a changed address, which may have been sent since.
 func TestReleasedEmailQueueAfterRestore(t *testing.T) {
 	tier.Nightly(t, "promises")
 	eachRelease(t, chat.Level11, func(t *testing.T, r release) {
@@ -114,7 +114,7 @@ func TestReleasedEmailQueueAfterRestore(t *testing.T) {
 		r.promisedData(t)
 		restore := fmt.Sprintf("backup restore %s/backup.age --identity %[1]s/backup.key", dir)
 		s := found(t, today, 1, restore).serve(today)
-		contains(t, s.rowCounts(today), " mail_queue 4,", " missed_message 0,")
+		contains(t, s.rowCounts(today), " mail_queue 3,", " missed_message 0,")
 		sameObjects(t, today.operate(t, "mail", "--json", "--data", s.Dirs[0]), `{"unconfirmed":true}`)
 	})
 }

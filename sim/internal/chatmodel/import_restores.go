@@ -24,6 +24,9 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 	if len(c.First) > 0 {
 		m.limitHistory(v, c.Finish.Members, c.First)
 	}
+	if c.OwnersOnly {
+		v.ownersOnly.set(m.at.Index, true)
+	}
 	if holder := m.Imported(c.Origin.Source); c.Origin.Source != "" && (holder == nil || holder.Deleted(Now)) {
 		v.restoredOrigin = c.Origin
 		for run := range slices.Chunk(c.Origin.Late, 2) {

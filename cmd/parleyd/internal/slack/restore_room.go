@@ -244,8 +244,9 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 		forWhom = strings.Join(append([]string{"its members, as a " + r.access.kind() + " room"}, r.owners...),
 			", and ")
 	}
+	details := c.planContinuation(&site) + r.describeHooks(begin.Name) + r.access.describePosting(begin.Name)
 	warning := fmt.Sprintf("This restores %s as it was on %s.\n%s%s.\n%s%s", r.room.Name, taken, r.describeText(),
-		r.describeRetention(begin.Name), c.planContinuation(&site)+r.describeHooks(begin.Name), whoReads)
+		r.describeRetention(begin.Name), details, whoReads)
 	if err := confirm(ctx, r.io, warning, r.yes); err != nil {
 		return err
 	}
@@ -314,7 +315,7 @@ func (c *roomCopy) report(name string) error {
 	fmt.Fprintf(r.io.Out, "Restored %s with %s, as a %s room %s.\n",
 		name, overview.Count(r.room.Last-c.skipped, "message"), r.access.kind(), whose)
 	fmt.Fprintln(r.io.Out, r.describeRetention(name))
-	fmt.Fprint(r.io.Out, r.describeHooks(name))
+	fmt.Fprint(r.io.Out, r.describeHooks(name), r.access.describePosting(name))
 	if n := c.skipped + 1 - r.room.First; n > 0 {
 		fmt.Fprintf(r.io.Out, "Skipped %s older than the retention period.\n", overview.Count(n, "message"))
 	}

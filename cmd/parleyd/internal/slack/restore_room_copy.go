@@ -72,7 +72,7 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 	id := c.room.ID
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.dest.ID, Name: name, Topic: c.room.Topic},
 		Former: id, Backup: c.backupIndex}
-	c.access.addMembersTo(&cmd, c.skipped)
+	c.access.addTo(&cmd, c.skipped)
 
 	if c.continuesImport {
 		cmd.Origin = then.ImportOrigin(id, c.skipped)

@@ -9,12 +9,16 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/terminal/overview"
+	"parley/internal/terminal/shell"
 )
 
-// restoredAccess specifies who can read a restored room.
+// restoredAccess specifies who can read a restored room and post in it.
 type restoredAccess struct {
 	public          bool
 	historyFromJoin bool // private room whose members read only from when they joined
+	archived        bool
+	ownersOnly      bool
+	losesOwnersOnly bool // the room was owners-only, which the cluster's feature level can't restore
 	members         []restoredMember
 	excluded        []string // names of omitted members, with the reasons
 }
@@ -30,7 +34,10 @@ type restoredMember struct {
 func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (restoredAccess, error) {
 	var who restoredAccess
 	then := r.backupRows.state.RoomAccess(r.room.ID)
+	who.ownersOnly = then.OwnersOnly && r.liveRows.state.Level() >= chat.Level14
+	who.losesOwnersOnly = then.OwnersOnly && !who.ownersOnly
 	if r.withMembers {
+		who.archived = r.room.Archived
 		who.public = !then.Private
 		who.historyFromJoin = then.Private && !then.Shared
 	}
@@ -99,12 +106,28 @@ func (who *restoredAccess) describe(room *chat.ExportedConversation, restriction
 	if len(restrictions) > 0 {
 		lines = append(lines, "Changed after the backup: "+strings.Join(restrictions, "; ")+".")
 	}
-	return strings.Join(append(lines,
-		"Room options are reset: the room is not archived, and all members can post. To skip a member, pass --without NAME"), "\n")
+	return strings.Join(append(lines, "To skip a member, pass --without NAME"), "\n")
 }
 
-// addMembersTo adds the members to cmd. skipped is the number of oldest messages that the copy omits.
-func (who *restoredAccess) addMembersTo(cmd *chat.FinishRestore, skipped uint64) {
+// describePosting returns the lines about who can post, with the commands that change that.
+func (who *restoredAccess) describePosting(room string) (lines string) {
+	room = shell.Word(room)
+	if who.archived {
+		lines = "The room is archived. An owner can undo that with:  parley room unarchive " + room + "\n"
+	}
+	if who.ownersOnly {
+		lines += "Only owners can post. An owner can undo that with:  parley room owners-only " + room + " off\n"
+	} else if who.losesOwnersOnly {
+		lines += "warning: only owners could post, but restoring that needs feature level 14. " +
+			"An owner can turn it on again with:  parley room owners-only " + room + " on\n"
+	}
+	return lines
+}
+
+// addTo adds the members and restrictions to cmd. skipped is the number of oldest messages that the copy omits.
+func (who *restoredAccess) addTo(cmd *chat.FinishRestore, skipped uint64) {
+	cmd.Finish.Archived = who.archived
+	cmd.OwnersOnly = who.ownersOnly
 	for _, m := range who.members {
 		cmd.Finish.Members = append(cmd.Finish.Members, m.UID)
 		if m.owner {

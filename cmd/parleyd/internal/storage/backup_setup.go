@@ -182,7 +182,7 @@ func (s *backupSetup) changeSettings(ctx context.Context) error {
 // resetSetting gives a setting the value that it had at the start.
 func (s *backupSetup) resetSetting(ctx context.Context, name string) error {
 	old := chat.Set{Name: name, Value: s.settings[name]}
-	if old.Value == chat.UnconfirmedRecipient { // only a salvage can set that
+	if old.Value == chat.UnconfirmedRecipient { // only a salvage or a restore can set that
 		return errors.New("backups now use the new encryption key")
 	}
 	now, err := cli.ReadSettings(ctx, s.data)

@@ -251,6 +251,7 @@ func (r *review) report(w io.Writer, dir string) {
 	}
 	text += r.listChanges("\nAccess that was revoked after the backup stays revoked:", r.revocations(), describe)
 	text += r.listChanges("\nSettings that became safer after the backup stay that way:", r.settings(), describe)
+	text += r.listChanges("\nThese don't work, because they were created or resumed after the backup:", r.diff.Stopped(), describe)
 	text += r.listChanges("\nErased again:", r.keptErasures(), describeErasure)
 	text += r.listChanges("\nBrought back, although it was erased after the backup:", r.undoneErasures(), describeErasure)
 	text += r.listChanges("\nwarning: these could not be repeated, so repeat them once the server is running:", r.failed, describe)
