@@ -153,6 +153,7 @@ func (s *search) replaceToken() *action {
 	for _, x := range s.secretsOf(scheduled, bot) {
 		x.holders = x.holders[:1]
 		x.parent = nil
+		x.takenBy = append(x.takenBy, s.sessions[len(s.sessions)-1].token)
 		x.mayKnow = append(x.mayKnow, s.sessions[len(s.sessions)-1].device.holders...)
 	}
 	return a
@@ -162,9 +163,14 @@ func (s *search) replaceToken() *action {
 func (s *search) currentSecret(fits func(*secret) bool) *secret {
 	return pick(s, filter(s.secrets, func(x *secret) bool {
 		isProgram := x.kind == webhook || x.kind == botToken
-		found, _ := s.state.FindPost(x.hash, chat.PostKey{})
-		return isProgram && found.Code == chat.OK && fits(x)
+		return isProgram && s.isCurrent(x) && fits(x)
 	}))
+}
+
+// isCurrent reports whether a token has been neither replaced nor revoked.
+func (s *search) isCurrent(token *secret) bool {
+	found, _ := s.state.FindPost(token.hash, chat.PostKey{})
+	return found.Code == chat.OK
 }
 
 func (s *search) takeHook() *action {
@@ -183,6 +189,9 @@ func (s *search) takeHook() *action {
 	}
 	x.mayKnow = append(x.mayKnow, by.device.holders...)
 	x.mayKnow = append(x.mayKnow, by.device.mayKnow...)
+	if by.token != nil {
+		x.takenBy = append(x.takenBy, by.token)
+	}
 	return &action{name: "a handover", by: by, what: x, resumes: x}
 }
 
@@ -313,7 +322,7 @@ func (s *search) depart() *action {
 // forgetKept records that a leaver is allowed to keep some webhooks.
 func (s *search) forgetKept(a *action) {
 	for _, x := range s.secretsOf(webhook, nil) {
-		if a.keeps != nil && a.keeps(x) && x.parent == nil {
+		if a.keeps != nil && a.keeps(x) && (x.parent == nil || !s.isCurrent(x.parent)) {
 			x.mayKnow = append(x.mayKnow, x.holders...)
 			x.holders = filter(x.holders, func(c *session) bool { return c.user != a.leaver })
 			x.bans = nil

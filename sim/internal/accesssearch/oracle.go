@@ -181,6 +181,9 @@ func (x *secret) isVouchedFor() bool {
 // isSuspect reports whether an action gives the state a reason to stop a secret.
 func (x *secret) isSuspect(a *action, losses []loss) bool {
 	known := slices.Concat(x.holders, x.mayKnow)
+	for _, token := range x.takenBy {
+		known = append(known, token.mayKnow...)
+	}
 	distrusted := slices.Concat(a.distrusted, a.suspected)
 	// A code that is passed around or short-lived can't be tied to one of its account's sessions.
 	isAccountWide := (x.kind == invite && !x.isEmailed) || x.kind == resetLink || x.kind == singlePassword

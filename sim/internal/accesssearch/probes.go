@@ -57,7 +57,9 @@ type secret struct {
 
 	holders []*session // the sessions that certainly have the secret
 	mayKnow []*session // further sessions that the state has a reason to suspect
-	parent  *secret    // the bot token with which it was created
+	// takenBy lists the bot tokens that have taken it over. It depends on whoever may know those, even later.
+	takenBy []*secret
+	parent  *secret // the bot token with which it was created
 
 	power     rights // what it could do when it last worked
 	works     bool

@@ -157,6 +157,9 @@ func (s *search) setUp(level uint8) {
 			s.do(s.bystander, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: u.name})
 		}
 	}
+	if s.oneIn(3) {
+		s.operate(chat.SetRole{Name: "cyd", Guest: true, Rooms: "#public,#one"})
+	}
 	s.play(func() *action { return &action{name: "setup"} })
 }
 
