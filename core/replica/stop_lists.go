@@ -28,9 +28,13 @@ func (m *Machine) reportStops(caller chat.UID, cmd chat.Command) *chat.StopList 
 		return nil
 	}
 	list := m.chat.ReportStops(caller, cmd, &m.outcome)
-	kept := m.stopLists[max(0, len(m.stopLists)+1-maxRecentStopLists):]
-	m.stopLists = append(slices.Clip(kept), entryStopList{m.applied, list})
+	m.stopLists = m.stopLists.with(m.applied, list)
 	return list
+}
+
+func (lists recentStopLists) with(index raft.Index, list *chat.StopList) recentStopLists {
+	kept := lists[max(0, len(lists)+1-maxRecentStopLists):]
+	return append(slices.Clip(kept), entryStopList{index, list})
 }
 
 func (lists recentStopLists) find(index raft.Index) *chat.StopList {

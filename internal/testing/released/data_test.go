@@ -1,6 +1,7 @@
 package released
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -304,10 +305,11 @@ func TestReleasedBackup(t *testing.T) {
 	eachRelease(t, chat.FirstLevel, func(t *testing.T, r release) {
 		r.NightlyUnlessLatest(t)
 		r.promisedData(t)
-		whole := func(what, file string, mayHaveNotices bool) {
+		whole := func(what, file string, changed map[string]string, mayHaveNotices bool) {
 			t.Helper()
 			out := " " + strings.Join(rowCounts(readBackupFile(t, file)), ", ") + ","
 			for _, want := range r.backupRows {
+				want = cmp.Or(changed[want], want)
 				hasNotices := mayHaveNotices && messageRows(" "+want) > 0 && messageRows(out) > messageRows(" "+want)
 				if !strings.Contains(out, " "+want+",") && !hasNotices {
 					t.Errorf("%s: want %q in\n%s", what, want, out)
@@ -316,10 +318,10 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		backup := filepath.Join(r.Data(t, "backup.parley"), "backup.parley")
 		contains(t, today.operate(t, "backup", "verify", backup), "Verified")
-		whole("the backup", backup, false)
+		whole("the backup", backup, nil, false)
 		s := found(t, today, 3, "backup restore "+backup)
 		today.operate(t, "backup", "create", backup+".restored", "--unencrypted", "--data", s.Dirs[0])
-		whole("the restored server", backup+".restored", false)
+		whole("the restored server", backup+".restored", r.restoredRows, false)
 		s.startAll(today)
 		s.level(today, 3)
 		if s.accounts() != r.accounts {
@@ -330,7 +332,7 @@ func TestReleasedBackup(t *testing.T) {
 		}
 		// Scheduled items follow the real date. The cluster holds those that are due, and sends their authors a notice.
 		today.operate(t, "backup", "create", backup+".again", "--unencrypted", "--data", s.Dirs[0])
-		whole("the new cluster's backup", backup+".again", r.Level >= chat.Level10)
+		whole("the new cluster's backup", backup+".again", r.restoredRows, r.Level >= chat.Level10)
 	})
 }
 

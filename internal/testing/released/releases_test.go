@@ -20,6 +20,8 @@ type release struct {
 	logs       []int    // how many inputs each input log of n1 has
 	people     func(t *testing.T, s *servers, dir string, who func(home string) person)
 
+	restoredRows map[string]string // the backupRows that a restore changes, because it drops pending emails
+
 	warning string // part of a problem that parleyd status reports for the stored servers
 
 	scheduledFiles int    // in the scheduled backup
@@ -112,8 +114,9 @@ func named(name string) (r release) {
 				"subscription 2", "paused_program 5", "credential_device 6", "single_invite 5", "chosen_setting 2",
 				"released_name 1", "report_text 2", "message_blocks 1", "message_blocks_key 1", "slash_command 1",
 				"bot_backlog 10", "added_member 3", "invite_rooms 1", "guest_inviter 3", "keywords 2", "profile_zone 1"},
-			logs:   []int{4480, 10186, 16331},
-			people: peopleOf09, warning: "yan, zoe",
+			restoredRows: map[string]string{"mail_failure 6": "mail_failure 5"},
+			logs:         []int{4480, 10186, 16331},
+			people:       peopleOf09, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":175,"imported":175,"files":{"imported":8},"user_groups":3,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")

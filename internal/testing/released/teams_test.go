@@ -128,12 +128,12 @@ func storedTokens(t *testing.T, dir string, who func(home string) person) {
 // invite expires, and the wording of an action.
 func (p person) printsExpected(t *testing.T, dir, name string, args ...string) {
 	t.Helper()
-	varying := []string{"online", "expires_in_ms"}
+	varying := []string{"online", "expires_in_ms", "why"}
 	switch name {
 	case "actions":
 		varying = []string{"text"}
 	case "bots":
-		varying = []string{"state"}
+		varying = []string{"state", "why"}
 	case "unread": // the count no longer includes deleted messages and replies, but the read marks must be the same
 		varying = []string{"unread"}
 	}

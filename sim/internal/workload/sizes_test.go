@@ -41,7 +41,9 @@ var constantLimits = map[string]string{
 		chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords chat.MaxKeywordLength`,
 	"they are part of a stored format or of the protocol": `
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block replica.SnapshotPiece replica.pieceBody
-		replica.maxStretchOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions`,
+		replica.maxStretchOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions chat.firstDeviceRecord`,
+	"they only limit what a response lists, and unit tests cover both sides": `
+		chat.MaxListedStops replica.maxRecentStopLists`,
 	"they are the defaults of settings that runs lower": `
 		chat.MaxMembers chat.MaxMemberships chat.MaxRooms chat.MaxRoomsPerAccount chat.maxBlocked feed.Page
 		replica.maxEmojiPage`,

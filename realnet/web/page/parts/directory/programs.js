@@ -43,9 +43,9 @@ addRefusals({
 // The reason for each value of chat.PauseReason.
 const PAUSES = [
   '',
-  'a device, password or token that knew its secret was revoked',
-  'its owner is suspended or cannot sign in',
-  'someone who knows its secret has left or lost access',
+  'a device or token that knew its secret was signed out or replaced',
+  'someone who knows its secret is suspended or was signed out by the identity provider',
+  'someone who knows its secret has left, or has lost a room or a role',
 ];
 
 /**
