@@ -213,7 +213,10 @@ var fates = []struct {
 	{"+++- ++- ---- --", "email", "her address is stored", func(w *leaver) bool {
 		return w.stores(emailTable, "address", row.S("lea@example.org"))
 	}},
-	{"+++- ++- ---- --", "credential_device", "account", nil},
+	{"+++- ++- ---- --", "knower", "her address has knowers", func(w *leaver) bool {
+		return len(w.s.credentials().recordsOf(w.lea, AddressCredential)) > 0
+	}},
+	{"++++ ++- ---- --", "provider_doubt", "account", nil},
 	{"+++- ++- ---- --", "missed_message", "account", nil},
 	{"++++ +++ ---- --", "mail_queue", "account", nil},
 	{"++++ +++ ---- --", "mail_failure", "account", nil},
@@ -224,8 +227,15 @@ var fates = []struct {
 		return len(list) == 1 && list[0].Paused == 0
 	}},
 	{"+-+- -+- ---- --", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
-	{"+-+- --- ---- --", "device", "it is signed in", func(w *leaver) bool {
-		return w.s.devices[dev("digest")] != nil
+	{"+-+- -+- ---- --", "device", "it gets its feed", func(w *leaver) bool {
+		_, code := w.s.Attach(dev("digest"))
+		return code == OK
+	}},
+	{"+-+- -+- ---- --", "pause_reason", "her webhook has none", func(w *leaver) bool {
+		return !w.stores(pauseReasonsTable, "account", row.I(int64(w.hook)))
+	}},
+	{"--++ +++ ++++ ++", "watched_bot", "she has no token to watch", func(w *leaver) bool {
+		return !w.stores(watchedBotTable, "knower", row.I(int64(w.lea)))
 	}},
 	{"++++ ++- ---- --", "program", "administrators are told that she has its token", func(w *leaver) bool {
 		b, _ := w.s.Belongings(w.uid("cy"), "lea", w.at.Time)
@@ -274,9 +284,15 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 			}
 		}
 	}
-	check(withLeaver(t, NewestLevel), "before any change", func(string) bool { return true })
-	for column, change := range accountChanges {
+	withDoubtedLeaver := func() *leaver {
 		w := withLeaver(t, NewestLevel)
+		w.s.credentials().startDoubt(w.s.byUID(w.lea), w.at.Time)
+		w.send("bob", "cy", "this entry stores the doubt")
+		return w
+	}
+	check(withDoubtedLeaver(), "before any change", func(string) bool { return true })
+	for column, change := range accountChanges {
+		w := withDoubtedLeaver()
 		for _, cmd := range change.commands(w.lea) {
 			if IsOperatorCommand(cmd) {
 				w.operated(cmd, OK)
@@ -315,6 +331,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "arrival")
 	delete(byName, "mail_invitation") // see TestEndedInvitationIsErased
 
+	delete(byName, "credential_device")   // see TestDeletionForgetsCredentialDevices
 	delete(byName, "deleted_room_access") // see TestRestoreComparesADeletedRoom
 	for name, table := range byName {
 		namesAccount := slices.ContainsFunc(table.Columns, func(c row.Column) bool {
@@ -325,4 +342,13 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 				"If others depend on it, add it to Belongings and Offboard. If no account owns its rows, list it in impersonalTables", name)
 		}
 	}
+}
+
+// Below level 14, credential_device records which device confirmed an address. Deleting the account removes the row.
+func TestDeletionForgetsCredentialDevices(t *testing.T) {
+	w := withLeaver(t, Level13)
+	isStored := func() bool { return w.stores(credentialDeviceTable, "account", row.I(int64(w.lea))) }
+	equal(t, "before", isStored(), true)
+	w.operated(DeleteUser{Name: "lea", UID: w.lea}, OK)
+	equal(t, "after", isStored(), false)
 }

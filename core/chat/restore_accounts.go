@@ -10,7 +10,7 @@ import (
 // restored, and b is its later self.
 
 func (c *historyComparison) compareAccount(a, b *account) {
-	resume := toUndo("parleyd user resume", a.name)
+	resume := toUndo("parleyd user resume %s", a.name)
 	suspend := RestrictRestore{Op: restrictSuspension, Account: a.uid}
 	if !b.isLiving() {
 		if !a.suspended {
@@ -31,7 +31,7 @@ func (c *historyComparison) compareAccount(a, b *account) {
 	if (b.suspended && !a.suspended) || suspend.Text != "" {
 		c.note(revokedAccess(a.name+": suspended", resume), suspend)
 	}
-	undoRole := toUndo("parleyd user role", a.name, roleName(a.admin, false))
+	undoRole := toUndo("parleyd user role %s %s", a.name, roleName(a.admin, false))
 	if b.isGuest() && !a.isGuest() {
 		c.note(revokedAccess(a.name+": a guest", undoRole), RestrictRestore{Op: restrictToGuest, Account: a.uid})
 	} else if a.admin && !b.admin {
@@ -55,7 +55,7 @@ func (c *historyComparison) compareDevices(a, b *account) {
 		}
 	}
 	c.note(revokedAccess(a.name+": signed out on "+countOf(int64(len(signOuts)), "device"),
-		remedy("To sign in again", "parley login", b.name)), signOuts...)
+		remedy("To sign in again", "parley login %s", b.name)), signOuts...)
 	c.note(PostBackupChange{Kind: PostBackupUnlisted}, stale...)
 }
 
@@ -91,7 +91,7 @@ func (c *historyComparison) compareFactors(a, b *account) {
 		revoked = append(revoked, AmendRestore{Op: amendRecoveryCodes, Account: a.uid, Body: unused})
 	}
 	c.note(revokedAccess(a.name+": 2FA methods and recovery codes that were removed or used don't work",
-		remedy("If none is left", "parleyd user reset-factors", a.name)), revoked...)
+		remedy("If none is left", "parleyd user reset-factors %s", a.name)), revoked...)
 	c.note(PostBackupChange{Kind: PostBackupUnlisted}, used...)
 }
 
@@ -124,7 +124,7 @@ func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
 }
 
 func (c *historyComparison) comparePassword(a, b *account) {
-	reset := remedy("For a reset link", "parleyd user reset", a.name)
+	reset := remedy("For a reset link", "parleyd user reset %s", a.name)
 	remove := RestrictRestore{Op: restrictPassword, Account: a.uid}
 	before, isLinked := findRow(c.restored.links, rowKey{uint64(a.uid)})
 	after, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
@@ -164,7 +164,7 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 	case before.Address == "" || mayBeNewer:
 	case before.Address != after.Address && !before.FromSSO:
 		c.note(revokedAccess(a.name+": the email address is removed",
-			remedy("The user can add it again with", "parley email set", before.Address)),
+			remedy("The user can add it again with", "parley email set %s", before.Address)),
 			RestrictRestore{Op: restrictAddress, Account: a.uid})
 	case after.Off && !before.Off:
 		c.note(revokedAccess(a.name+": gets no emails about missed messages",
@@ -177,7 +177,7 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
 	if isClaimable && !isKept && !mayBeNewer {
 		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",
-			remedy("For a personal invite", "parleyd user reset", a.name)), SetClaimAddress{Account: a.uid})
+			remedy("For a personal invite", "parleyd user reset %s", a.name)), SetClaimAddress{Account: a.uid})
 	}
 }
 
@@ -192,7 +192,7 @@ func (c *historyComparison) compareLinks(a, b *account) {
 		}
 	}
 	c.note(revokedAccess(a.name+": "+countOf(int64(len(commands)), "sign-in or reset link")+" revoked",
-		remedy("For a new one", "parleyd user reset", a.name)), commands...)
+		remedy("For a new one", "parleyd user reset %s", a.name)), commands...)
 }
 
 // signInLinks lists the single-use links and codes that lead into an account at a cluster time.

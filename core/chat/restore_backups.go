@@ -22,7 +22,7 @@ func (c *historyComparison) compareBackups() {
 	}
 	change := saferSetting("backups wait for an operator, because their key or location was changed after the backup")
 	choose := func(purpose, name, value string) {
-		change.Remedies = append(change.Remedies, remedy(purpose, "parleyd set", name, value))
+		change.Remedies = append(change.Remedies, remedy(purpose, "parleyd set %s %s", name, value))
 	}
 	if hasMoved {
 		choose("If the later location is yours, first run", BackupLocationName, cmp.Or(later.backupLocation, defaultBackupLocation))

@@ -34,13 +34,13 @@ func (c *historyComparison) findStopped() {
 		var change PostBackupChange
 		switch hook := "the webhook " + name + " of " + room; {
 		case q.isHook() && isOld:
-			change = revokedAccess(hook, remedy("For a new URL", "parley hook take", room, name, "--new-url"))
+			change = revokedAccess(hook, remedy("For a new URL", "parley hook take %s %s --new-url", room, name))
 		case q.isHook():
-			change = revokedAccess(hook, remedy("For a new one", "parley hook create", room, name))
+			change = revokedAccess(hook, remedy("For a new one", "parley hook create %s %s", room, name))
 		case isOld:
-			change = revokedAccess("the bot "+name, remedy("For a new token", "parleyd bot token", name))
+			change = revokedAccess("the bot "+name, remedy("For a new token", "parleyd bot token %s", name))
 		default:
-			change = revokedAccess("the bot "+name, remedy("For a new one", "parleyd bot create", name))
+			change = revokedAccess("the bot "+name, remedy("For a new one", "parleyd bot create %s", name))
 		}
 		if !slices.ContainsFunc(c.stopped, func(known PostBackupChange) bool { return known.Text == change.Text }) {
 			c.stopped = append(c.stopped, change)
@@ -54,11 +54,11 @@ func (d *HistoryDiff) Stopped() []PostBackupChange { return d.stopped }
 func (c *historyComparison) compareBot(p, q *program) {
 	name := p.account.name
 	if p.hash != q.hash {
-		c.note(revokedAccess("the bot "+name+": its token is revoked", remedy("For a new one", "parleyd bot token", name)),
+		c.note(revokedAccess("the bot "+name+": its token is revoked", remedy("For a new one", "parleyd bot token %s", name)),
 			SetBotToken{Name: name, Keep: KeepAll})
 		return
 	}
-	c.notePause(p, c.later.pauseOf(p.account.uid), revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume", name)))
+	c.notePause(p, c.later.pauseOf(p.account.uid), revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume %s", name)))
 }
 
 func (c *historyComparison) compareHook(p, q *program) {
@@ -70,7 +70,7 @@ func (c *historyComparison) compareHook(p, q *program) {
 	}
 	r := c.restored.roomByID(p.room)
 	c.notePause(p, cause, revokedAccess("the webhook "+p.account.name+" of "+r.name+": paused",
-		remedy("For a new URL", "parley hook take", r.name, p.account.name, "--new-url")).in(r))
+		remedy("For a new URL", "parley hook take %s %s --new-url", r.name, p.account.name)).in(r))
 }
 
 // pauseInDeletedRoom returns the reason why a webhook must be paused if the deletion of its room is undone, or 0. That
@@ -115,7 +115,7 @@ func (c *historyComparison) compareSlashCommands() {
 		after, _ := c.later.SlashCommands().find(r.name)
 		if r.id <= c.shared && after.bot != r.bot && c.later.byUID(r.bot).isLiving() {
 			c.note(revokedAccess("the command "+r.name+" is removed",
-				toUndo("parleyd bot command add", c.restored.ShownName(r.bot), r.name)),
+				toUndo("parleyd bot command add %s %s", c.restored.ShownName(r.bot), r.name)),
 				SetSlashCommand{Command: SlashCommand{Name: r.name}, Remove: true})
 		}
 	}

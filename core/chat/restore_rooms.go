@@ -19,17 +19,17 @@ func (c *historyComparison) compareRoom(r, after *room) {
 		c.note(revokedAccess(r.name+": "+text, how).in(r), RestrictRestore{Op: op, ID: uint64(r.thread.id)})
 	}
 	if after.private && !r.private {
-		restrict(restrictToPrivate, "private", remedy("To let someone in", "parley room invite", r.name, "NAME"))
+		restrict(restrictToPrivate, "private", remedy("To let someone in", "parley room invite %s NAME", r.name))
 	}
 	if after.private && !after.sharesHistory && (r.sharesHistory || !r.private) {
-		restrict(restrictHistory, "the history is hidden from new members", byOwner("parley room share", r.name))
+		restrict(restrictHistory, "the history is hidden from new members", byOwner("parley room share %s", r.name))
 	}
 	if after.options[OwnersOnly] && !r.options[OwnersOnly] {
-		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only", r.name, "off"))
+		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only %s off", r.name))
 	}
 	canBeReopened := !r.isGroup() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
 	if last, _ := accessTo(c.later, after, 0); last.isArchived && canBeReopened && !r.archived {
-		restrict(restrictToArchive, "archived", byOwner("parley room unarchive", r.name))
+		restrict(restrictToArchive, "archived", byOwner("parley room unarchive %s", r.name))
 	}
 }
 
@@ -64,10 +64,10 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 		return
 	}
 	if first := m.firstUnread() - m.restoredHistory; r.private && last.first > first && first <= r.thread.last {
-		restrict(restrictToNewMessages, "left and returned, so reads only new messages in", byOwner("parley room share", r.name))
+		restrict(restrictToNewMessages, "left and returned, so reads only new messages in", byOwner("parley room share %s", r.name))
 	}
 	if m.owner && !last.isOwner {
-		restrict(restrictOwner, "not an owner of", byOwner("parley room role", r.name, b.name, "owner"))
+		restrict(restrictOwner, "not an owner of", byOwner("parley room role %s %s owner", r.name, b.name))
 	}
 }
 
@@ -81,15 +81,15 @@ func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
 	}
 	switch {
 	case r.isGroup():
-		return []Remedy{remedy("To start a new group DM", "parley send", r.name, "TEXT")}
+		return []Remedy{remedy("To start a new group DM", "parley send %s TEXT", r.name)}
 	case r.private && !slices.ContainsFunc(r.members, stays):
 		archived := fmt.Sprint(r.name, ":", r.thread.id) // the name alone doesn't identify an archived room
 		return []Remedy{
-			remedy("No member is left. To get the room back, first run", "parleyd room delete", archived, "--confirm", r.name),
-			remedy("Then restore it from this backup", "parleyd room restore", r.name, "--owner", m.account.name, "--from", "BACKUP"),
+			remedy("No member is left. To get the room back, first run", "parleyd room delete %s --confirm %s", archived, r.name),
+			remedy("Then restore it from this backup", "parleyd room restore %s --owner %s --from BACKUP", r.name, m.account.name),
 		}
 	}
-	return []Remedy{remedy("A member can undo that with", "parley room invite", r.name, m.account.name)}
+	return []Remedy{remedy("A member can undo that with", "parley room invite %s %s", r.name, m.account.name)}
 }
 
 // compareUserGroups ignores a deleted group, which is content that the restore brings back.
@@ -104,20 +104,21 @@ func (c *historyComparison) compareUserGroups() {
 		}
 		if _, removed := c.splitByLaterSet(g.members, after.members); len(removed) > 0 {
 			c.note(revokedAccess("the user group "+g.name+": without "+strings.Join(removed, ", "),
-				toUndo("parley usergroup add "+g.name, removed...)),
+				toUndo("parley usergroup add %s %s", append([]string{g.name}, removed...)...)),
 				ChangeUserGroup{Op: RemoveFromUserGroup, ID: g.id, People: strings.Join(removed, ",")})
 		}
 		kept, removed := c.splitByLaterSet(g.managers, after.managers)
 		if len(removed) == 0 && (after.membersManage || !g.membersManage) {
 			continue
 		}
-		undo := toUndo("parley usergroup managers "+g.name, slices.Concat(kept, removed)...)
+		// Without managers, the only change can be that the members have stopped managing the group.
+		command := "parley usergroup managers %s"
 		if len(kept)+len(removed) == 0 {
-			undo.Command = append(undo.Command, "--nobody")
+			command = "parley usergroup managers %s --nobody --members"
+		} else if g.membersManage {
+			command = "parley usergroup managers %s --members"
 		}
-		if g.membersManage {
-			undo.Command = append(undo.Command, "--members")
-		}
+		undo := toUndo(command, slices.Concat([]string{g.name}, kept, removed)...)
 		// The command rejects guests, who can't change a group anyway.
 		kept = slices.DeleteFunc(kept, func(name string) bool { return c.restored.recipient(name).isGuest() })
 		c.note(revokedAccess("the user group "+g.name+": fewer people can change it", undo),

@@ -104,11 +104,11 @@ func (c *historyComparison) compareSettings() {
 			value = "closed" // nothing else would stop sign-ups with a password
 		}
 		if value != was.Value {
-			c.note(saferSetting(was.Name+" is "+value, toUndo("parleyd set", was.Name, was.Value)), Set{was.Name, value})
+			c.note(saferSetting(was.Name+" is "+value, toUndo("parleyd set %s %s", was.Name, was.Value)), Set{was.Name, value})
 		}
 	}
 	if c.requiresSSO() && c.restored.provider.isOn() && !c.restored.settings.RequireProvider {
-		c.note(saferSetting(requireProviderName+" is required", toUndo("parleyd set", requireProviderName, "optional")),
+		c.note(saferSetting(requireProviderName+" is required", toUndo("parleyd set %s optional", requireProviderName)),
 			RestrictRestore{Op: restrictToSSO})
 	}
 }
@@ -145,13 +145,15 @@ func (c *historyComparison) compareProvider() {
 		next.Domains = common(was.Domains, later.Domains)
 		next.Groups = common(was.Groups, later.Groups)
 	}
-	undo := toUndo("parleyd sso set --issuer", was.Issuer, "--client-id", was.ClientID)
+	undo := toUndo("parleyd sso set --issuer %s --client-id %s", was.Issuer, was.ClientID)
 	if was.Everybody {
 		undo.Command = append(undo.Command, "--allow-everybody")
 	}
-	for _, rule := range was.allRules() {
-		kind, value, _ := strings.Cut(rule, " ")
-		undo.Command = append(undo.Command, "--allow-"+kind, value)
+	for _, domain := range was.Domains {
+		undo.Command = append(undo.Command, "--allow-domain", fold(domain))
+	}
+	for _, group := range was.Groups {
+		undo.Command = append(undo.Command, "--allow-group", group)
 	}
 	// Without rules, everyone who has an account can sign in, which is more than any rule allows.
 	limits := func(p Provider) bool { return !p.Everybody && len(p.allRules()) > 0 }
@@ -172,11 +174,11 @@ func (c *historyComparison) compareRelay() {
 	case !was.IsOn() || c.hasDiverged:
 	case later.Server != was.Server || later.PublicURL != was.PublicURL:
 		c.note(saferSetting("email is off, because its relay or public URL was replaced",
-			remedy(withOtherOptions, "parleyd mail set --relay", was.Server, "--from", was.From, "--url", was.PublicURL)),
+			remedy(withOtherOptions, "parleyd mail set --relay %s --from %s --url %s", was.Server, was.From, was.PublicURL)),
 			SetMailRelay{Relay: MailRelay{NoResets: was.NoResets || later.NoResets}})
 	case later.NoResets && !was.NoResets:
 		was.NoResets = true
-		c.note(saferSetting("password resets by email are off", toUndo("parleyd mail set --password-resets on")),
+		c.note(saferSetting("password resets by email are off", toUndo("parleyd mail set --password-resets=on")),
 			SetMailRelay{Relay: was})
 	}
 }
@@ -186,13 +188,13 @@ func (c *historyComparison) compareRetention() {
 	laterCluster := c.later.erasure.retention
 	isLonger := func(was, later int64) bool { return was > 0 && (later <= 0 || later > was) }
 	if isLonger(cluster, laterCluster) {
-		c.note(saferSetting("the cluster has the longer retention", toUndo("parleyd retention", retentionDays(cluster))),
+		c.note(saferSetting("the cluster has the longer retention", toUndo("parleyd retention %s", retentionDays(cluster))),
 			SetRetention{Cluster: true, Seconds: laterCluster})
 	}
 	forRooms(func(c *historyComparison, r, after *room) {
 		last, isKnown := accessTo(c.later, after, 0)
 		if isKnown && last.retention != r.retention && isLonger(cmp.Or(r.retention, cluster), cmp.Or(last.retention, laterCluster)) {
-			c.note(saferSetting(r.name+" has the longer retention", toUndo("parleyd retention", r.name, retentionDays(r.retention))).in(r),
+			c.note(saferSetting(r.name+" has the longer retention", toUndo("parleyd retention %s %s", r.name, retentionDays(r.retention))).in(r),
 				SetRetention{Room: r.thread.id, Seconds: last.retention})
 		}
 	})(c)

@@ -11,20 +11,27 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// A sign-out holds scheduled messages unless they are kept, and resuming one restores its time.
+// A sign-out holds the messages that the device has scheduled unless they are kept, and resuming one restores its time.
 func TestHoldScheduledAndResume(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	p.as("bob", 0, "send ada --at 2h --zone UTC pay")
-	before, _ := p.as("bob", 0, "later")
-	resume := "later resume " + strings.Fields(before)[0]
+	p.operator(chat.Set{Name: "login-policy", Value: "multi"})
+	scheduleFrom := func(device string) (list, id string) {
+		p.as(device, 0, "login bob")
+		p.as(device, 0, "send ada --at 2h --zone UTC pay")
+		list, _ = p.as("bob", 0, "later")
+		return list, strings.Fields(list)[0]
+	}
+	_, kept := scheduleFrom("phone")
 	p.as("bob", 0, "device end others --keep-created")
-	p.prints("bob", exit.Data, resume, "not held for review")
+	p.prints("bob", exit.Data, "later resume "+kept, "not held for review")
 	p.prints("ada", exit.Refused, "later hold bob", "administrator")
+	p.as("bob", 0, "later cancel "+kept)
 
+	before, id := scheduleFrom("tablet")
 	p.prints("bob", 0, "device end others", "held 1 scheduled item")
 	p.prints("bob", 0, "later", "held .*someone else may have had access")
-	p.as("bob", 0, resume)
+	p.as("bob", 0, "later resume "+id)
 	if after, _ := p.as("bob", 0, "later"); after != before {
 		t.Errorf("got %q, want %q", after, before)
 	}
