@@ -63,22 +63,30 @@ func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
 	if fork == 0 {
 		return false, nil
 	}
+	isConfirmed, err := s.hasAction(ctx, fork, func(action chat.Action) bool {
+		return action.Kind == chat.InfoOf(chat.ConfirmRestore{}).Name
+	})
+	return !isConfirmed, err
+}
+
+// hasAction reports whether the audit log has a matching record after a log index.
+func (s *Server) hasAction(ctx context.Context, after uint64, matches func(chat.Action) bool) (bool, error) {
 	if err := s.awaitStored(ctx); err != nil {
-		return true, err
+		return false, err
 	}
-	for before := uint64(math.MaxInt64); before > fork; {
+	for before := uint64(math.MaxInt64); before > after; {
 		page, err := s.store.Rows([]row.Range{chat.ActionRange(before, 500)})
 		if err != nil {
-			return true, status.Errorf(codes.Internal, "read the audit log: %v", err)
+			return false, status.Errorf(codes.Internal, "read the audit log: %v", err)
 		}
 		before = 0
 		for _, r := range page.Sets[0] {
 			action := chat.ActionOf(r)
-			if action.Index > fork && action.Kind == chat.InfoOf(chat.ConfirmRestore{}).Name {
-				return false, nil
+			if action.Index > after && matches(action) {
+				return true, nil
 			}
 			before = action.Index
 		}
 	}
-	return true, nil
+	return false, nil
 }

@@ -3,6 +3,7 @@ package realnet
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -14,7 +15,12 @@ import (
 // A trial that is later published on a network must not keep a trial's settings. safe_defaults.go overrides registration
 // and backups. The other team settings are part of chat.State.Apply, so the leader sets them, as an operator would. That
 // needs feature level 14, which records whether someone has chosen them. Until then, each server requires a team's
-// password length by itself.
+// password length by itself. A choice from before that level is found in the audit log, and is set again to record it.
+
+// trialValues has the values that trialSettings replaces.
+var trialValues = map[string]string{
+	"login-policy": "exclusive", exposure.MinPassword: "0", "hide-names": "off", "guest-daily-files": "off",
+}
 
 // trialSettings returns the team settings that still have a trial's value although nobody has chosen it.
 func (s *Server) trialSettings(state *chat.State) (list []chat.Set) {
@@ -54,9 +60,25 @@ func (s *Server) adoptTeamSettings(ctx context.Context) {
 			return true
 		})
 		for _, set := range list {
-			s.log.Warn("applying a team default, because the cluster is on a network and nobody has chosen this setting. To change it, use parleyd set",
-				"setting", set.Name, "value", set.Value)
-			_, _ = s.askUntilDecided(ctx, replica.Operate{Command: set}) // the next check tries again
+			s.adoptSetting(ctx, set)
 		}
 	}
+}
+
+// adoptSetting sets one team setting, unless someone has chosen the trial's value. After an error, the next check tries
+// again.
+func (s *Server) adoptSetting(ctx context.Context, team chat.Set) {
+	wasChosen, err := s.hasAction(ctx, 0, func(action chat.Action) bool {
+		return action.Kind == chat.InfoOf(team).Name && strings.HasPrefix(action.Text, "set "+team.Name+" to ")
+	})
+	switch {
+	case err != nil:
+		return
+	case wasChosen:
+		team.Value = trialValues[team.Name]
+	default:
+		s.log.Warn("applying a team default, because the cluster is on a network and nobody has chosen this setting. To change it, use parleyd set",
+			"setting", team.Name, "value", team.Value)
+	}
+	_, _ = s.askUntilDecided(ctx, replica.Operate{Command: team})
 }

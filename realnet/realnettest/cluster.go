@@ -51,6 +51,8 @@ type Options struct {
 
 	NoSearch bool
 
+	Published bool // the servers behave as if their web app had a public address
+
 	WallDate func() int64 // of every server, in Unix milliseconds; nil: the operating system's
 
 	OpenBucket func(url string) (realnet.Bucket, error)
@@ -162,6 +164,7 @@ func (c *Cluster) Restart(i int) {
 	if c.options.Diary != nil {
 		cfg.Diary = c.options.Diary(i)
 	}
+	cfg.PublicWeb = c.options.Published
 	if c.options.Older != nil && c.options.Older(i) {
 		cfg.Tuning.Older = 1
 	}

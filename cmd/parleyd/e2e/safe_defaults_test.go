@@ -180,3 +180,29 @@ func TestPublishedClusterGetsSafeDefaults(t *testing.T) {
 	s.on(1, "set", "backup-every", "off")
 	awaitDefaults()
 }
+
+// The raise to level 14 gives a published trial the team settings, except one that an operator had chosen before.
+func TestRaiseKeepsAChosenTrialSetting(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	isOlder := true
+	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Published: true, Older: func(int) bool { return isOlder }})
+	o := operator{t: t, dir: c.Dir(0)}
+	c.Until("level 13", func() bool { return c.Status(0).GetLevel() == uint32(chat.Level13) })
+	o.sees("set login-policy exclusive", cli.ExitOK, "")
+	c.Stop(0)
+	isOlder = false
+	c.Restart(0)
+	o.sees("upgrade", cli.ExitOK, "")
+	values := map[string]string{}
+	c.Until("the last team setting", func() bool {
+		settings, _ := cli.ReadSettings(patient(t), c.Dir(0))
+		for _, set := range settings {
+			values[set.Name] = set.Value
+		}
+		return values["guest-daily-files"] == "250MiB"
+	})
+	if values["login-policy"] != "exclusive" || values["min-password"] != "10" {
+		t.Errorf("login-policy is %s and min-password is %s, want exclusive and 10", values["login-policy"], values["min-password"])
+	}
+}
