@@ -23,11 +23,11 @@ type credentialState struct {
 // credential identifies one credential, of any kind.
 type credential struct {
 	kind CredentialKind
-	// account is the account that the credential is part of. It is 0 for a bot, webhook, invite or reset link, which
-	// other accounts may know.
+	// account is the account that the credential is part of. It is 0 for a bot, webhook, invite, reset link or
+	// AccountCredential, which other accounts may know.
 	account UID
-	// id is the UID of a bot, a webhook or a reset link's account, or the ID of a passkey or scheduled item. For a
-	// device or an invite, it only completes the key.
+	// id is the UID of a bot, a webhook or the account that a reset link or AccountCredential is for, or the ID of a
+	// passkey or scheduled item. For a device or an invite, it only completes the key.
 	id     uint64
 	holder UID // the responsible account; 0 for an operator
 

@@ -73,7 +73,7 @@
 // authentication, administration, bots, email and scheduling, and the commands that end access call it.
 //
 //	revocation_table.go revoke.go credentials.go knowers.go program_pause.go pause_reasons.go watched_bots.go
-//	provider_doubt.go stops.go stop_notices.go revoke_level13.go credential_device.go
+//	provider_doubt.go admitted_accounts.go stops.go stop_notices.go revoke_level13.go credential_device.go
 //
 // Messages and feeds cover sending, editing, mentions, keywords and read positions. They may use accounts and rooms, and
 // they keep activities, files, notifications and erasure up to date.

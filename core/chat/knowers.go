@@ -13,8 +13,8 @@ import (
 // approval or a passkey is therefore itself known to the devices behind it, and those inherit what it knew when it ends.
 // A bot's token counts as the bot's only device, and is inherited in the same way.
 //
-// A credential without a record counts as known to all of its holder's devices. That covers invites for several
-// people, which get passed around, and records that a salvage has lost.
+// A credential without a record, for example after a salvage, counts as known to all of its holder's devices. So does an
+// invite for several people, which gets passed around.
 
 // knower is a device or a bot token that knows a credential.
 type knower struct {
@@ -103,7 +103,8 @@ func (cs credentials) store(v knowledge, list []knower) {
 			kept = append(kept, k)
 		}
 	}
-	if v.knowers = encodeKnowers(kept); len(kept) > 0 {
+	v.knowers = encodeKnowers(kept)
+	if len(kept) > 0 {
 		putRow(cs.s, &cs.s.access.knowledge, v)
 	} else {
 		removeRow(cs.s, &cs.s.access.knowledge, v.key())
@@ -228,8 +229,7 @@ func (cs credentials) recordEarlier() {
 		all = append(all, cs.partsOf(a)...)
 	}
 	for _, c := range all {
-		isPassedAround := c.kind == InviteCredential && s.isForSeveral(&s.invites[s.findInvite(c.hash)])
-		if holder := s.byUID(c.holder); holder != nil && !isPassedAround {
+		if holder := s.byUID(c.holder); holder != nil {
 			cs.setKnowers(c, cs.devicesSoFar(holder)...)
 		}
 	}
@@ -282,6 +282,7 @@ var knowledgeState = func() *table {
 			return max(v.prefix, v.id) <= maxKey && isWellFormed && !slices.ContainsFunc(list, isUnknown)
 		}))
 	t.forget = func(s *State, d deletion) {
+		s.credentials().forget(d.account.asCredential())
 		for kind := range credentialKinds {
 			for _, v := range slices.Clone(s.credentials().recordsOf(d.account.uid, kind)) {
 				removeRow(s, &s.access.knowledge, v.key())

@@ -30,6 +30,12 @@ func (v pauseReasons) list() (list []pause) {
 	return list
 }
 
+func (v pauseReasons) isWellFormed() bool {
+	list := v.list()
+	isInvalid := func(why pause) bool { return why.event >= onBotStop }
+	return list != nil && encodePauses(list) == v.reasons && !slices.ContainsFunc(list, isInvalid)
+}
+
 func encodePauses(list []pause) string {
 	var b []byte
 	for _, why := range list {
@@ -201,7 +207,5 @@ var pauseReasonsTable = &row.Table{
 var pauseReasonsState = unownedRowSetTable(pauseReasonsTable, Level14,
 	func(s *State) *rowSet[pauseReasons] { return &s.access.reasons },
 	validatingDecoder(func(s *State, v pauseReasons) bool {
-		list := v.list()
-		isInvalid := func(why pause) bool { return why.event >= onBotStop }
-		return s.pauseOf(v.program) != 0 && list != nil && encodePauses(list) == v.reasons && !slices.ContainsFunc(list, isInvalid)
+		return s.pauseOf(v.program) != 0 && v.isWellFormed()
 	})).onRestore(restoresTokens)

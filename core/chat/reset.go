@@ -128,6 +128,7 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	address := s.Mail().invitedAddress(x.evidence.Invite)
+	s.credentials().recordResetUse(a, x.evidence.Invite)
 	r := revocation{event: OnReset, account: a, kinds: kindsOf(AddressCredential)}
 	wasEmailed := s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time)
 	if !wasEmailed {

@@ -74,29 +74,70 @@ func (c *historyComparison) compareHook(p, q *program) {
 }
 
 // pauseInDeletedRoom returns the reason why a webhook must be paused if the deletion of its room is undone, or 0. That
-// deletion has revoked the webhook, so nothing has paused it when its holder lost access afterwards.
+// deletion has revoked the webhook, so nothing has paused it when someone who knows its URL lost access afterwards.
 func (c *historyComparison) pauseInDeletedRoom(hook *program, deleted *room) PauseReason {
-	last, isKnown := accessTo(c.later, deleted, hook.account.uid)
-	holder := c.later.byUID(hook.responsible)
-	switch {
-	case isKnown && last.token != tokenFingerprint(hook):
+	if last, isKnown := accessTo(c.later, deleted, hook.account.uid); isKnown && last.token != tokenFingerprint(hook) {
 		return PausedByRevocation
-	case !holder.isLiving(), holder.isGuest() && !c.backup.State.IsGuest(holder.uid):
+	}
+	for _, k := range c.restored.credentials().knowersOf(hook.credential()) {
+		if k.account != hook.responsible && c.lossSince(deleted, k.account) != 0 {
+			return PausedByDeparture
+		}
+	}
+	return c.lossSince(deleted, hook.responsible)
+}
+
+// lossSince returns the pause that an account's later state would have caused in a deleted room, or 0.
+func (c *historyComparison) lossSince(deleted *room, uid UID) PauseReason {
+	switch a := c.later.byUID(uid); {
+	case !a.isLiving(), a.isGuest() && !c.backup.State.IsGuest(uid):
 		return PausedByDeparture
-	case holder.version > deleted.thread.erasedPart().changed:
+	case a.version > deleted.thread.erasedPart().changed:
 		return PausedByRevocation
-	case holder.suspended:
+	case a.suspended:
 		return PausedBySuspension
 	}
 	return 0
 }
 
-// notePause pauses a bot or webhook if cause is not 0, unless it is paused for at least as long.
+// notePause pauses a bot or webhook if cause is not 0, unless it is paused for at least as long. If the later state
+// lists the reasons, each is carried over, so that ending one of them doesn't end the others.
 func (c *historyComparison) notePause(p *program, cause PauseReason, change PostBackupChange) {
-	was := c.restored.pauseOf(p.account.uid)
-	if cause != 0 && cause != was && (was == 0 || was == PausedBySuspension) {
-		c.note(change, RestrictRestore{Op: restrictPause, Account: p.account.uid, Value: uint64(cause)})
+	uid := p.account.uid
+	reasons := c.laterReasons(p)
+	if reasons != nil && c.restored.level >= Level14 {
+		known := c.restored.credentials().reasonsOf(p)
+		missing := slices.DeleteFunc(reasons, func(why pause) bool { return slices.Contains(known, why) })
+		if len(missing) > 0 {
+			c.note(change, RestrictRestore{Op: restrictPause, Account: uid, Value: uint64(cause), Text: encodePauses(missing)})
+		}
+		return
 	}
+	// Level 13 ends this kind of pause as soon as the holder is resumed or signs in.
+	isOnlyHolders := len(reasons) == 0 || (len(reasons) == 1 && reasons[0].account == p.responsible)
+	if cause == PausedBySuspension && !isOnlyHolders {
+		cause = PausedByDeparture
+	}
+	was := c.restored.pauseOf(uid)
+	if cause != 0 && cause != was && (was == 0 || was == PausedBySuspension) {
+		c.note(change, RestrictRestore{Op: restrictPause, Account: uid, Value: uint64(cause)})
+	}
+}
+
+// laterReasons returns the reasons for which the later state has paused the same token, if it lists them. One that names
+// a newer account becomes a reason that only a person can end, because the restored cluster may reuse that UID.
+func (c *historyComparison) laterReasons(p *program) []pause {
+	v, _ := findRow(c.later.access.reasons, rowKey{uint64(p.account.uid)})
+	if c.later.program(p.account.uid).hash != p.hash {
+		return nil
+	}
+	list := v.list()
+	for i, why := range list {
+		if uint64(max(why.account, why.root)) > c.shared {
+			list[i] = pause{event: OnDeparture, root: p.account.uid}
+		}
+	}
+	return list
 }
 
 func (c *historyComparison) compareWatchedBots() {

@@ -24,7 +24,7 @@ const (
 	restrictPending RestrictOp = iota + 1 // drop the pending work
 	restrictBackups                       // make backups wait, and send Text to the administrators
 	restrictToSSO                         // require SSO, even if no administrator is linked
-	restrictPause                         // pause the bot or webhook Account for the reason Value
+	restrictPause                         // pause the bot or webhook Account for the reasons in Text, or else the cause Value
 
 	// These apply to the invite with the hash Text.
 	restrictInviteUses // leave at most ID uses, and at most Value for administrators
@@ -113,7 +113,14 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 func (c RestrictRestore) pause(s *State, x execution, p *program) {
 	cause := PauseReason(min(c.Value, uint64(PausedByDeparture)))
 	if s.level >= Level14 {
-		s.credentials().restorePause(x, p, cause)
+		reasons := pauseReasons{reasons: c.Text}
+		if !reasons.isWellFormed() {
+			s.credentials().restorePause(x, p, cause)
+			return
+		}
+		for _, why := range reasons.list() {
+			s.credentials().pause(x, p, why)
+		}
 		return
 	}
 	if s.pauseOf(c.Account) == 0 {

@@ -17,6 +17,7 @@ const (
 	InviteCredential
 	ResetCredential
 	ScheduledCredential
+	AccountCredential // the password of another account, see admitted_accounts.go
 
 	credentialKinds
 )
@@ -85,20 +86,20 @@ type revocationRule struct {
 type verdicts = [credentialKinds]verdict
 
 var revocationTable = [revocationEvents]revocationRule{
-	//                       device   passkey  address  bot     webhook invite   reset    scheduled
-	OnSignOut:     {verdicts{revoked, revoked, revoked, paused, paused, revoked, revoked, paused}, PausedByRevocation, allKinds, false},
-	OnNewPassword: {verdicts{revoked, revoked, revoked, paused, paused, revoked, revoked, paused}, PausedByRevocation, allKinds &^ linkKinds, false},
-	OnReset:       {verdicts{revoked, revoked, revoked, paused, listed, revoked, revoked, listed}, PausedByRevocation, 1 << AddressCredential, false},
+	//                       device   passkey  address  bot     webhook invite   reset    scheduled account
+	OnSignOut:     {verdicts{revoked, revoked, revoked, paused, paused, revoked, revoked, paused, listed}, PausedByRevocation, allKinds, false},
+	OnNewPassword: {verdicts{revoked, revoked, revoked, paused, paused, revoked, revoked, paused, listed}, PausedByRevocation, allKinds &^ linkKinds, false},
+	OnReset:       {verdicts{revoked, revoked, revoked, paused, listed, revoked, revoked, listed, listed}, PausedByRevocation, 1 << AddressCredential, false},
 
-	OnRoomLoss: {verdicts{continues, continues, continues, paused, paused, narrowed, continues, continues}, PausedByDeparture, 0, true},
-	OnDemotion: {verdicts{continues, continues, continues, paused, continues, revoked, revoked, continues}, PausedByDeparture, 0, true},
+	OnRoomLoss: {verdicts{continues, continues, continues, paused, paused, narrowed, continues, continues, continues}, PausedByDeparture, 0, true},
+	OnDemotion: {verdicts{continues, continues, continues, paused, paused, revoked, revoked, continues, continues}, PausedByDeparture, 0, true},
 
-	OnGuestRole:  {verdicts{continues, continues, continues, paused, paused, revoked, revoked, continues}, PausedByDeparture, 0, true},
-	OnSuspension: {verdicts{revoked, blocked, blocked, paused, paused, revoked, revoked, blocked}, PausedBySuspension, programKinds, true},
-	OnDeparture:  {verdicts{revoked, blocked, blocked, revoked, paused, revoked, revoked, blocked}, PausedByDeparture, programKinds, true},
+	OnGuestRole:  {verdicts{continues, continues, continues, paused, paused, revoked, revoked, continues, continues}, PausedByDeparture, 0, true},
+	OnSuspension: {verdicts{revoked, blocked, blocked, paused, paused, revoked, revoked, blocked, listed}, PausedBySuspension, programKinds, true},
+	OnDeparture:  {verdicts{revoked, blocked, blocked, revoked, paused, revoked, revoked, blocked, listed}, PausedByDeparture, programKinds, true},
 
-	OnSSODoubt:   {verdicts{revoked, continues, continues, paused, listed, revoked, revoked, blocked}, PausedBySuspension, 1 << InviteCredential, true},
-	OnSSOOverdue: {verdicts{continues, continues, continues, continues, paused, continues, continues, blocked}, PausedBySuspension, 0, true},
+	OnSSODoubt:   {verdicts{revoked, continues, continues, paused, listed, revoked, revoked, blocked, continues}, PausedBySuspension, 1 << InviteCredential, true},
+	OnSSOOverdue: {verdicts{continues, continues, continues, continues, paused, continues, continues, blocked, continues}, PausedBySuspension, 0, true},
 
-	onBotStop: {verdicts{blocked, continues, continues, paused, paused, revoked, revoked, blocked}, 0, 0, false},
+	onBotStop: {verdicts{blocked, continues, continues, paused, paused, revoked, revoked, blocked, listed}, 0, 0, false},
 }

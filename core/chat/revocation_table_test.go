@@ -50,6 +50,7 @@ func TestRevocationReference(t *testing.T) {
 	header := [credentialKinds]string{
 		DeviceCredential: "Devices", PasskeyCredential: "Passkeys", AddressCredential: "Email address", BotCredential: "Bots",
 		HookCredential: "Webhooks", InviteCredential: "Invites", ResetCredential: "Reset links", ScheduledCredential: "Scheduled messages",
+		AccountCredential: "Accounts they let in",
 	}
 	events := [onBotStop]string{
 		OnSignOut: "Device signed out", OnNewPassword: "New password or token", OnReset: "Reset link used",

@@ -117,6 +117,7 @@ func (cs credentials) plan(r *revocation) {
 			p.decide(c, 0)
 		}
 	}
+	p.listAccounts()
 }
 
 type planner struct {
@@ -155,16 +156,21 @@ func (p *planner) followDevices() {
 
 // isKnown reports whether the distrusted party knows a credential.
 func (p *planner) isKnown(c credential) bool {
-	knowers := p.knowersOf(c)
 	switch {
-	case c.holder == p.account.uid && (knowers == nil || p.rule.isAccountWide):
+	case c.holder == p.account.uid && (p.rule.isAccountWide || p.isKnownToAllDevices(c)):
 		return true
 	case c.kind == InviteCredential && p.rule.isAccountWide && !p.sparesOthersInvites:
 		if p.s.mayKnow(p.account, p.inviteOf(c)) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(knowers, p.distrusts)
+	return slices.ContainsFunc(p.knowersOf(c), p.distrusts)
+}
+
+// isKnownToAllDevices reports whether a credential counts as known to all of its holder's devices, because it has no
+// record or gets passed around.
+func (cs credentials) isKnownToAllDevices(c credential) bool {
+	return cs.knowersOf(c) == nil || (c.kind == InviteCredential && cs.s.isForSeveral(cs.inviteOf(c)))
 }
 
 func (r *revocation) distrusts(k knower) bool {
@@ -181,8 +187,7 @@ func (cs credentials) inviteOf(c credential) *invite { return &cs.s.invites[cs.s
 
 // wasCreatedWith reports whether a bot's current token knows a credential.
 func (cs credentials) wasCreatedWith(bot *program, c credential) bool {
-	knowers := cs.knowersOf(c)
-	return slices.Contains(knowers, bot.asKnower()) || (knowers == nil && c.holder == bot.account.uid)
+	return slices.Contains(cs.knowersOf(c), bot.asKnower()) || (c.holder == bot.account.uid && cs.isKnownToAllDevices(c))
 }
 
 // decide adds the steps for a credential that the distrusted party knows, directly or through a bot.
@@ -235,6 +240,9 @@ func (p *planner) givesLostRight(c credential) bool {
 		return isNamed && !p.room.archived && !p.sparesOthersInvites
 	case p.event == OnDemotion && c.kind == BotCredential:
 		return readsMore(s.byUID(UID(c.id)), p.account)
+	case p.event == OnDemotion && c.kind == HookCredential:
+		r := s.roomByID(s.program(UID(c.id)).room)
+		return r.key == WarningRoom && r.private
 	case p.event == OnDemotion && c.kind == InviteCredential:
 		return c.holder == p.account.uid || s.adminUses(p.inviteOf(c), s.level) > 0
 	}
@@ -338,7 +346,7 @@ func (cs credentials) noteRoomLoss(x execution, a *account, room *room, isForced
 	switch {
 	case cs.s.level < Level14:
 		cs.carryOut(x, r)
-	case room.key != WarningRoom && (room.private || a.isGuest()): // only the administrator role gives access to WarningRoom
+	case room.key != WarningRoom && (room.private || a.isGuest()): // access to WarningRoom ends with a demotion
 		cs.s.access.roomLosses = append(cs.s.access.roomLosses, r)
 	}
 }

@@ -175,6 +175,7 @@ func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 	a := who.account
 	claims := x.evidence.Proof.Claims
 	if a != nil {
+		s.credentials().recordResetUse(a, x.evidence.Invite)
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
 		s.credentials().revoke(x, revocation{event: OnReset, account: a})

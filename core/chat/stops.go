@@ -28,11 +28,12 @@ type Stop struct {
 
 	// ID is the UID of a bot or webhook, or the ID of a passkey or scheduled item.
 	ID uint64
-	// Account is the account of a device, passkey, address, reset link or scheduled item, or an invite's creator.
+	// Account is the account of a device, passkey, address, reset link or scheduled item, an invite's creator, or the
+	// account that an AccountCredential is for.
 	Account UID
 	Device  DeviceID
 	// Name is a device's label, an address, the name of a passkey, bot or webhook, or the name of the account of a reset
-	// link or scheduled item.
+	// link, scheduled item or AccountCredential.
 	Name string
 	// Room and RoomID identify a webhook's room, or the room that an invite has lost.
 	Room   string
@@ -142,7 +143,7 @@ func (cs credentials) describe(st step, r *revocation) Stop {
 		stop.Again = cause != 0 && state == StopPaused
 	case InviteCredential:
 		stop = cs.describeInvite(cs.inviteOf(st.credential), nil)
-	case ResetCredential:
+	case ResetCredential, AccountCredential:
 		stop.Account = UID(st.id)
 		stop.Name = s.byUID(stop.Account).name
 	case ScheduledCredential:
@@ -198,6 +199,10 @@ func (cs credentials) summarise(viewer *account, stops []Stop) *StopList {
 		case InviteCredential:
 			_, refusal := s.resolveInviteRooms(viewer, stop.Invite.Rooms)
 			stop.NeedsMember = refusal.Code != OK
+		case AccountCredential:
+			if viewer != nil && !viewer.admin { // nobody else can suspend it
+				continue
+			}
 		}
 		if len(list.Stops) < MaxListedStops {
 			list.Stops = append(list.Stops, stop)

@@ -16,8 +16,7 @@ type watchedBot struct{ bot, knower UID }
 // readsMore reports whether a bot can read or do something that an account can't.
 func readsMore(bot, a *account) bool {
 	isHidden := func(m *membership) bool {
-		own := m.room.member(a)
-		return !m.room.readableBy(a) || (m.room.private && m.first() < own.first())
+		return !m.room.readableBy(a) || (m.room.private && m.first() < m.room.member(a).first())
 	}
 	isWithOthers := func(c *conversation) bool { return c.partner(bot) != a && c.partner(bot) != bot }
 	hasHigherRole := bot.admin || (a.isGuest() && !bot.isGuest())
@@ -45,16 +44,18 @@ func (cs credentials) checkWatchedBots(x execution) {
 func (cs credentials) unwatch(p *program) { removeRowsOf(cs.s, &cs.s.access.watched, p.account) }
 
 // watchEarlier runs when feature level 14 is enabled. That must stop nothing, so the administrators are only told about
-// a bot that already reads more than its holder.
+// a working bot that already reads more than its holder. A paused one must not start again when its holder is resumed.
 func (cs credentials) watchEarlier(p *program) {
 	holder := cs.s.byUID(p.responsible)
-	isWorkingBot := p.hasToken() && !p.isHook() && !cs.s.isPaused(p.account)
+	isBot := p.hasToken() && !p.isHook()
 	switch {
-	case !isWorkingBot || !holder.isLiving() || holder.admin || holder.program:
-	case readsMore(p.account, holder):
-		cs.noteProgram(p, StopContinues, false)
-	default:
+	case !isBot || !holder.isLiving() || holder.admin || holder.program:
+	case !readsMore(p.account, holder):
 		putRow(cs.s, &cs.s.access.watched, watchedBot{p.account.uid, holder.uid})
+	case cs.s.isPaused(p.account):
+		cs.pause(execution{}, p, pause{OnDemotion, holder.uid, p.account.uid})
+	default:
+		cs.noteProgram(p, StopContinues, false)
 	}
 }
 

@@ -23348,7 +23348,8 @@ func (x *StopList) GetMore() uint64 {
 // Stop is what has happened to one credential.
 type Stop struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 0 device, 1 passkey, 2 email address, 3 bot token, 4 webhook, 5 invite, 6 reset link, 7 scheduled items.
+	// 0 device, 1 passkey, 2 email address, 3 bot token, 4 webhook, 5 invite, 6 reset link, 7 scheduled items,
+	// 8 an account that the distrusted party has let in.
 	Kind uint32 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// 1 paused or held, 2 revoked, 3 resumed, 4 no longer leads to room, 5 keeps working although it may be known.
 	State         uint32      `protobuf:"varint,2,opt,name=state,proto3" json:"state,omitempty"`

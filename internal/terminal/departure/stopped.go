@@ -28,6 +28,7 @@ type RevocationEffects struct {
 	EndedDevices    []string             `json:"ended_devices,omitempty"` // signed in from the device that was signed out
 	RemovedEmail    string               `json:"removed_email,omitempty"`
 	RemovedPasskeys int                  `json:"removed_passkeys,omitempty"`
+	Admitted        []string             `json:"admitted_accounts,omitempty"` // they keep working
 	LeftRooms       []string             `json:"left_rooms,omitempty"`
 	LeftOtherRooms  int                  `json:"left_other_rooms,omitempty"` // private rooms that the asker can't see
 	More            uint64               `json:"more,omitempty"`             // further items that are not listed
@@ -56,6 +57,10 @@ func Effects(list *chat.StopList, name string, command CommandFormatter) Revocat
 			overview.Count(s.RemovedPasskeys, "passkey"), strings.Join(s.passkeys, ", "), name,
 			command("user reset-factors "+name))
 	}
+	if len(s.Admitted) > 0 {
+		s.say("these accounts still work, and joined or got their password through the revoked access: %s. If one may be an intruder's: %s",
+			strings.Join(s.Admitted, ", "), command("user suspend NAME"))
+	}
 	if s.More = list.More; s.More > 0 {
 		s.say("%d more are not listed. To see what is paused: parley hook list and %s", s.More, command("bot list"))
 	}
@@ -67,10 +72,12 @@ func (s *RevocationEffects) say(format string, args ...any) {
 }
 
 func (s *RevocationEffects) add(stop chat.Stop) {
-	if stop.State == chat.StopContinues {
+	if stop.State == chat.StopContinues && stop.Kind != chat.AccountCredential {
 		return
 	}
 	switch stop.Kind {
+	case chat.AccountCredential:
+		s.Admitted = append(s.Admitted, stop.Name)
 	case chat.DeviceCredential:
 		s.EndedDevices = append(s.EndedDevices, stop.Name)
 		s.say("also signed out the device %q, which was signed in with that device's approval or passkey", stop.Name)

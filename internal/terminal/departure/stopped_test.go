@@ -44,11 +44,13 @@ func TestRevocationNamesWhatStopped(t *testing.T) {
 		{Kind: chat.DeviceCredential, State: chat.StopRevoked, Name: "tablet"},
 		{Kind: chat.PasskeyCredential, State: chat.StopRevoked, Name: "Phone"},
 		{Kind: chat.ScheduledCredential, State: chat.StopPaused, Name: "lea", Count: 3},
+		{Kind: chat.AccountCredential, State: chat.StopContinues, Name: "mallory"},
+		{Kind: chat.AccountCredential, State: chat.StopContinues, Name: "bob"},
 	}}, "lea", parleyd)
 	wantNotes(t, s, "parley later resume", "parley hook resume '#ops' alerts", "in that room can run: parley hook take '#hr'",
 		"parleyd bot resume digest", "resumed the bot deploy", "parleyd invite --guest --rooms '#ops,#sales' --uses 5 --expires 3d",
 		"no longer leads to #ops", "parley email set thief@example.net", "parleyd user reset bob", `device "tablet"`,
-		`1 passkey ("Phone")`, "2 more")
+		`1 passkey ("Phone")`, "mallory, bob. If one may be an intruder's: parleyd user suspend NAME", "2 more")
 }
 
 // With SSO, offboarding refuses the account's own address once.
@@ -66,9 +68,31 @@ func TestOffboardingRefusesTheAddress(t *testing.T) {
 	}
 }
 
-// If the response has no list, the user is told where to look.
+// If the response has no list, the user is told what is paused now, or else where to look.
 func TestUncheckedRevocation(t *testing.T) {
-	wantNotes(t, Effects(nil, "lea", parleyd), "cannot list what was paused")
+	b := lea(chat.PausedByRevocation)
+	b.HeldItems = 2
+	wantNotes(t, CurrentEffects(b, "lea", parleyd), "parley later resume", "parley hook resume '#ops' alerts", "did not say")
+	wantNotes(t, CurrentEffects(nil, "lea", parleyd), "cannot list what was paused")
+}
+
+// Without a preview from the server, the user is still asked about everything that works.
+func TestAtRiskWithoutAPreview(t *testing.T) {
+	b := lea(0)
+	b.PausedBots = b.Bots
+	b.Scheduled = 2
+	b.Address = "lea@example.net"
+	b.AddressDevice = chat.DeviceID{1}
+	got := strings.Join(RevocableLines(AtRiskAtLevel13(b, chat.DeviceID{1}), true), ", ")
+	if want := "the webhook alerts in #ops, 2 scheduled items"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	for caller, want := range map[chat.DeviceID]bool{{1}: false, {2}: true} {
+		list := AtRiskAtLevel13(b, caller)
+		if got := list[len(list)-1].Kind == chat.AddressCredential; got != want {
+			t.Errorf("for the device %v, the address is at risk: %t", caller, got)
+		}
+	}
 }
 
 // The warning before a deletion says what happens to the webhooks and bots.

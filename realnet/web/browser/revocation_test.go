@@ -58,7 +58,24 @@ func TestPasswordChangeRevokesByDefault(t *testing.T) {
 	postTo(t, hook, alert, http.StatusOK)
 }
 
-// A reset link pauses nothing, but shows the account's webhooks and asks until the user has answered.
+// A password change names the account that another device has let in with a reset link.
+func TestPasswordChangeNamesAdmittedAccounts(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.awaitLevel()
+	c.person(chat.Signup{Name: "bob"})
+	code, hash := newLinkCode()
+	c.person(chat.Login{Name: "ada"}).do(chat.CreateReset{Name: "bob", Hash: hash, LifeNs: 3600e9})
+	thief := open(t, strings.TrimSuffix(c.pageOf(1), "/")+"/reset#bob."+code)
+	thief.submit("password", "a new password")
+	thief.say("hello")
+
+	ada.clicks("Settings", "Change password")
+	ada.submit("password", password, "newPassword", "after a theft")
+	ada.sees(".parts", "through the revoked access: bob.")
+}
+
+// A reset link pauses no webhook, but shows the account's webhooks and asks until the user has answered.
 func TestResetLinkAsksAboutWebhooks(t *testing.T) {
 	tier.Nightly(t, "page")
 	c := startCluster(t, 1)

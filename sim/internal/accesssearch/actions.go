@@ -308,7 +308,8 @@ func (s *search) depart() *action {
 		cmd = c
 		a = &action{name: "an offboarding", by: s.authority(), leaver: u, keeps: func(x *secret) bool {
 			isByKeptBot := c.KeepTokens && x.parent != nil
-			return includes(x.holders, u) && (isByKeptBot || (x.kind == webhook && c.KeepHooks) || (x.kind == botToken && c.KeepTokens))
+			isKeptKind := (x.kind == webhook && c.KeepHooks) || (x.kind == botToken && c.KeepTokens)
+			return includes(x.holders, u) && (isByKeptBot || isKeptKind)
 		}}
 	}
 	if !s.do(a.by, cmd) {

@@ -218,6 +218,6 @@ func resumeBot(name string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		return withStopped(s, cluster.CommittedResult(reply, resumed, "Resumed the bot "+name+" with its old token."), name), nil
+		return withListed(s, cluster.CommittedResult(reply, resumed, "Resumed the bot "+name+" with its old token."), name), nil
 	}
 }

@@ -310,7 +310,7 @@ func eraseUser(p chat.Preview) cluster.Job {
 		if policy, _ := s.Policy(ctx); policy.InviteOnly || policy.ClosedRegistration {
 			r.Notes = []string{overview.NameReservedNote(safe.Text(p.Name), parleyCommandLine)}
 		}
-		return withStopped(s, r, p.Name), nil
+		return withStopped(ctx, s, r, p.Name), nil
 	}
 }
 

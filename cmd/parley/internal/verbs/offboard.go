@@ -173,7 +173,7 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 			notes = append(notes, departure.HeldNote(held))
 		}
 		r.Notes = safeLines(append(departure.ManualSteps(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
-		return withStopped(s, r, cmd.Name), nil
+		return withStopped(ctx, s, r, cmd.Name), nil
 	}
 }
 

@@ -59,7 +59,7 @@ func (v *revocation) job(name string, revoke revoker) cluster.Job {
 			r.Notes = append(r.Notes, unconfirmedNotes(keep)...)
 			return r, nil
 		}
-		return withStopped(s, r, cmp.Or(name, s.Profile.Device.Account)), nil
+		return withStopped(ctx, s, r, cmp.Or(name, s.Profile.Device.Account)), nil
 	}
 }
 
@@ -72,8 +72,23 @@ func unconfirmedNotes(keep chat.Keep) []string {
 }
 
 // withStopped adds to a result what its command has stopped or resumed for the named account.
-func withStopped(s *cluster.Session, r cluster.JobResult, name string) cluster.JobResult {
+func withStopped(ctx context.Context, s *cluster.Session, r cluster.JobResult, name string) cluster.JobResult {
+	return withEffects(s, r, effectsOf(ctx, s, r.Stopped, name))
+}
+
+// withListed is withStopped for a command that usually stops nothing, so that a response without a list needs no note.
+func withListed(s *cluster.Session, r cluster.JobResult, name string) cluster.JobResult {
+	if r.Stopped == nil {
+		return r
+	}
 	return withEffects(s, r, departure.Effects(r.Stopped, name, parleyCommandLine))
+}
+
+func effectsOf(ctx context.Context, s *cluster.Session, list *chat.StopList, name string) departure.RevocationEffects {
+	if list == nil {
+		return departure.CurrentEffects(s.Belongings(ctx, name), name, parleyCommandLine)
+	}
+	return departure.Effects(list, name, parleyCommandLine)
 }
 
 func withEffects(s *cluster.Session, r cluster.JobResult, stopped departure.RevocationEffects) cluster.JobResult {

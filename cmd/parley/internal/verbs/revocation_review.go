@@ -44,10 +44,34 @@ func (v *revocation) atRisk(ctx context.Context, s *cluster.Session) []chat.Stop
 		}
 		q.Device = d.ID
 	}
-	if b := s.PreviewRevocation(ctx, q); b != nil {
+	b := s.PreviewRevocation(ctx, q)
+	if b == nil {
+		return nil
+	} else if len(b.AtRisk) > 0 {
 		return b.AtRisk
 	}
-	return nil
+	return v.atRiskAtLevel13(ctx, s, b)
+}
+
+// atRiskAtLevel13 completes an empty preview, which is all that a server of release 0.9 sends.
+func (v *revocation) atRiskAtLevel13(ctx context.Context, s *cluster.Session, b *chat.Belongings) []chat.Stop {
+	if server, err := s.AnyServerOf(ctx, s.Link); err != nil || server.Level >= chat.Level14 {
+		return nil
+	}
+	list := departure.AtRiskAtLevel13(b, chat.DeviceID(s.Profile.Device.ID))
+	if !v.setsPassword || b.Passkeys == 0 {
+		return list
+	}
+	factors, err := queryFactors(ctx, s)
+	if err != nil {
+		return list
+	}
+	for _, f := range factors.List {
+		if f.Passkey {
+			list = append(list, chat.Stop{Kind: chat.PasskeyCredential, State: chat.StopRevoked, Name: f.Name})
+		}
+	}
+	return list
 }
 
 // questions returns the questions that the flags haven't answered yet.

@@ -286,10 +286,7 @@ func (v roomVerb) change(c chat.ChangeRoom, meant cluster.Person) cluster.Job {
 		if !s.Settings.JSON {
 			result.Notes = slices.Concat(notes, roomNotes(ctx, s, c, reply.Result.Conversation))
 		}
-		if result.Stopped == nil { // most changes end nobody's access
-			return result, nil
-		}
-		return withStopped(s, result, c.User), nil
+		return withListed(s, result, c.User), nil
 	}
 }
 

@@ -235,6 +235,6 @@ func unlink(p *reauthenticator, name string) cluster.Job {
 		if err != nil {
 			return r, err
 		}
-		return withStopped(s, r, name), nil
+		return withStopped(ctx, s, r, name), nil
 	}
 }

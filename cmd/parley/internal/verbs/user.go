@@ -53,7 +53,7 @@ func suspendUser(name string) cluster.Job {
 			return r, err
 		}
 		r.Notes = notes
-		return withStopped(s, r, name), nil
+		return withStopped(ctx, s, r, name), nil
 	}
 }
 
@@ -70,7 +70,7 @@ work again.`,
 					if err != nil {
 						return r, err
 					}
-					return withStopped(s, r, name), nil
+					return withListed(s, r, name), nil
 				}
 			})
 		},

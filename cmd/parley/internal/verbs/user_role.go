@@ -99,7 +99,7 @@ func (o demotion) job(ctx context.Context, s *cluster.Session) (r cluster.JobRes
 		return r, err
 	}
 	r.Notes = notes
-	stopped := departure.Effects(r.Stopped, o.name, parleyCommandLine)
+	stopped := effectsOf(ctx, s, r.Stopped, o.name)
 	if becomesGuest {
 		stopped.AddLeftRooms(before, s.Belongings(ctx, o.name))
 	}

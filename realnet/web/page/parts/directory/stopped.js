@@ -13,7 +13,17 @@ import { hookNames, nameList } from './belongings.js';
 import { renderHook, renderPausedBot } from './programs.js';
 
 // The values of Stop.kind and Stop.state. They must match chat.CredentialKind and chat.StopState on the server.
-export const KIND = { device: 0, passkey: 1, address: 2, bot: 3, hook: 4, invite: 5, reset: 6, scheduled: 7 };
+export const KIND = {
+  device: 0,
+  passkey: 1,
+  address: 2,
+  bot: 3,
+  hook: 4,
+  invite: 5,
+  reset: 6,
+  scheduled: 7,
+  account: 8,
+};
 export const [PAUSED, REVOKED, RESUMED] = [1, 2, 3];
 
 /**
@@ -123,6 +133,7 @@ function describeLosses(stopped) {
     const revoked = select(stops, kind, REVOKED);
     return revoked.length > 0 ? text(namesOf(revoked)) : '';
   };
+  const admitted = select(stops, KIND.account);
   const passkeyRemedy = isOwn
     ? 'You can add them again in Settings > Sign-in methods.'
     : `If ${name} has no authenticator app or recovery code, also reset their 2FA under Reset password.`;
@@ -138,6 +149,9 @@ function describeLosses(stopped) {
     say(KIND.bot, (names) => `These bots have stopped: ${names}. Give each a new token under Accounts.`),
     say(KIND.hook, (names) => `These webhooks were revoked: ${names}. A room’s owners can create new ones.`),
     say(KIND.reset, (names) => `The reset links for these people were revoked: ${names}.`),
+    admitted.length > 0
+      ? `These accounts still work, and joined or got their password through the revoked access: ${admitted.map((s) => s.name).join(', ')}. If one may be an intruder’s, suspend it under Accounts.`
+      : '',
     ...stopped.notes,
   ].filter(Boolean);
 }
