@@ -12,6 +12,6 @@ func TestLongStopListCountsTheRest(t *testing.T) {
 		stops := slices.Repeat([]Stop{{Kind: PasskeyCredential, State: StopRevoked}}, MaxListedStops+more)
 		list := w.s.credentials().summarise(nil, stops)
 		equal(t, "listed", len(list.Stops), MaxListedStops)
-		equal(t, "counted", list.More, more)
+		equal(t, "counted", list.More, uint64(more))
 	}
 }
