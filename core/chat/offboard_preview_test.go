@@ -226,17 +226,18 @@ var fates = []struct {
 		list, _ := w.s.Hooks(w.uid("cy"), w.board)
 		return len(list) == 1 && list[0].Paused == 0
 	}},
-	{"+-+- -+- ---- --", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
 	{"+-+- -+- ---- --", "device", "it gets its feed", func(w *leaver) bool {
 		_, code := w.s.Attach(dev("digest"))
 		return code == OK
 	}},
-	{"+-+- -+- ---- --", "pause_reason", "her webhook has none", func(w *leaver) bool {
+	{"+-+- -+- --+- --", "pause_reason", "her webhook has none", func(w *leaver) bool {
 		return !w.stores(pauseReasonsTable, "account", row.I(int64(w.hook)))
 	}},
-	{"--++ +++ ++++ ++", "watched_bot", "she has no token to watch", func(w *leaver) bool {
+	{"-+++ +++ ++++ ++", "watched_bot", "she has no token to watch", func(w *leaver) bool {
 		return !w.stores(watchedBotTable, "knower", row.I(int64(w.lea)))
 	}},
+	// This comes after the facts above, because its DM lets the bot read more than a demoted holder, which pauses it.
+	{"+-+- -+- ---- --", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
 	{"++++ ++- ---- --", "program", "administrators are told that she has its token", func(w *leaver) bool {
 		b, _ := w.s.Belongings(w.uid("cy"), "lea", w.at.Time)
 		return slices.Equal(b.Bots, []string{"digest"}) &&

@@ -43,7 +43,7 @@ var constantLimits = map[string]string{
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block replica.SnapshotPiece replica.pieceBody
 		replica.maxStretchOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions chat.firstDeviceRecord`,
 	"they only limit what a response lists, and unit tests cover both sides": `
-		chat.MaxListedStops replica.maxRecentStopLists`,
+		chat.MaxListedStops chat.maxListedAccounts replica.maxRecentStopLists`,
 	"they are the defaults of settings that runs lower": `
 		chat.MaxMembers chat.MaxMemberships chat.MaxRooms chat.MaxRoomsPerAccount chat.maxBlocked feed.Page
 		replica.maxEmojiPage`,
