@@ -98,6 +98,16 @@ func (s *State) LogSummaryExcludes(index, sum uint64) bool {
 	return entry != index || have != sum
 }
 
+// LogSummaryMayReach reports whether an entry that has yet to be applied can extend the stretch with this checksum over
+// index. term is that of the last applied entry.
+func (s *State) LogSummaryMayReach(index, sum, term uint64) bool {
+	if len(s.stretches) == 0 {
+		return false
+	}
+	newest := s.stretches[len(s.stretches)-1]
+	return index > newest.last && sum == newest.sum && term == newest.term
+}
+
 func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
 
 var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,

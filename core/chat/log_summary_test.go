@@ -43,3 +43,15 @@ func TestStretches(t *testing.T) {
 	equal(t, "lacks one of a dropped stretch", w.s.LogSummaryExcludes(first, first), false)
 	equal(t, "stretches", len(w.s.stretches), maxStretches)
 }
+
+// A checksum for an entry after the newest stretch proves no rollback while a later entry can still extend that stretch.
+func TestLaggingLogSummaryMayReachAnEntry(t *testing.T) {
+	w := withLeaver(t, NewestLevel)
+	const term, sum = 7, 42
+	w.s.RecordInLogSummary(w.next(), term, sum)
+	last := w.at.Index
+	equal(t, "in the same term", w.s.LogSummaryMayReach(last+1, sum, term), true)
+	equal(t, "after an election", w.s.LogSummaryMayReach(last+1, sum, term+1), false)
+	equal(t, "with another checksum", w.s.LogSummaryMayReach(last+1, sum+1, term), false)
+	equal(t, "already covered", w.s.LogSummaryMayReach(last, sum, term), false)
+}

@@ -122,11 +122,20 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 		return anchorAhead
 	case inLog && c.entry != 0:
 		return anchorLost
+	case m.summaryMayReach(a.Index-c.stretchOffset, c.stretch):
+		return anchorHolds
 	}
 	if c.stretch != 0 && m.chat.LogSummaryExcludes(a.Index-c.stretchOffset, c.stretch) {
 		return anchorLost
 	}
 	return anchorHolds
+}
+
+// summaryMayReach reports whether this replica's log summary may only lag behind the one from which a checksum came. A
+// query's response can have an older position than the state of its server, whose stretch has grown since.
+func (m *Machine) summaryMayReach(index, sum uint64) bool {
+	applied, isKnown := m.markAt(m.applied)
+	return isKnown && m.chat.LogSummaryMayReach(index, sum, uint64(applied.Term))
 }
 
 // ahead reports whether a client has seen a log position beyond this replica's applied index. It returns false for a
