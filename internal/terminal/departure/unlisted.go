@@ -48,8 +48,28 @@ func CurrentEffects(b *chat.Belongings, name string, command CommandFormatter) R
 		return Effects(nil, name, command)
 	}
 	paused := slices.DeleteFunc(heldBy(b), func(stop chat.Stop) bool { return !stop.Again })
-	s := Effects(&chat.StopList{Stops: paused}, name, command)
+	return derivedEffects(paused, name, command)
+}
+
+func derivedEffects(stops []chat.Stop, name string, command CommandFormatter) RevocationEffects {
+	s := Effects(&chat.StopList{Stops: stops}, name, command)
 	s.Unchecked = true
 	s.say("the server did not say whether it has also revoked invites, passkeys or an email address")
 	return s
+}
+
+// OffboardingEffects is CurrentEffects for an offboarding, after which the account holds nothing. b is from before it.
+func OffboardingEffects(b *chat.Belongings, cmd chat.Offboard, command CommandFormatter) RevocationEffects {
+	var list []chat.Stop
+	for _, stop := range heldBy(b) {
+		isHook := stop.Kind == chat.HookCredential
+		switch {
+		case isHook && cmd.EndHooks, stop.Kind == chat.BotCredential && !cmd.KeepTokens:
+			stop.State = chat.StopRevoked
+		case !isHook || cmd.KeepHooks:
+			continue
+		}
+		list = append(list, stop)
+	}
+	return derivedEffects(list, cmd.Name, command)
 }

@@ -97,8 +97,9 @@ func named(name string) (r release) {
 				"message_layout_key 5", "mentioned_key 4", "unread_thread 3", "scheduled_interval 6",
 				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
 				"mail_relay 1", "email 11", "mail_invitation 6", "mail_failure 7"},
-			logs:   []int{3450, 28248},
-			people: peopleOf08, warning: "yan, zoe",
+			restoredRows: map[string]string{"mail_failure 7": "mail_failure 6"},
+			logs:         []int{3450, 28248},
+			people:       peopleOf08, warning: "yan, zoe",
 			scheduledFiles: 13, exported: `{"read":110,"imported":110,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	case "0.9":
 		r = release{port: 26240, servers: []int{1, 2, 4}, accounts: 114,

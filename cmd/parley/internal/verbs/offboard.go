@@ -173,6 +173,9 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 			notes = append(notes, departure.HeldNote(held))
 		}
 		r.Notes = safeLines(append(departure.ManualSteps(before, s.Belongings(ctx, cmd.Name), cmd, parleyCommandLine), notes...))
+		if r.Stopped == nil {
+			return withEffects(s, r, departure.OffboardingEffects(before, cmd, parleyCommandLine)), nil
+		}
 		return withStopped(ctx, s, r, cmd.Name), nil
 	}
 }
