@@ -47,7 +47,8 @@ func TestStretches(t *testing.T) {
 // A checksum for an entry after the newest stretch proves no rollback while a later entry can still extend that stretch.
 func TestLaggingLogSummaryMayReachAnEntry(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
-	const term, sum = 7, 42
+	const term = 7
+	const sum = 42
 	w.s.RecordInLogSummary(w.next(), term, sum)
 	last := w.at.Index
 	equal(t, "in the same term", w.s.LogSummaryMayReach(last+1, sum, term), true)
