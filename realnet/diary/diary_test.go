@@ -164,21 +164,31 @@ func TestAllIsKnown(t *testing.T) {
 		}
 		for _, d := range parsed.Decls {
 			if f, ok := d.(*ast.FuncDecl); ok && f.Name.Name == "isInput" && f.Recv != nil {
-				names = append(names, "replica."+f.Recv.List[0].Type.(*ast.Ident).Name)
+				names = append(names, f.Recv.List[0].Type.(*ast.Ident).Name)
 			}
 		}
 	}
-	for _, name := range names {
-		if known[name] == nil {
-			t.Errorf("%s is not in the list of closed", name)
+	var listed []string
+	for _, typ := range framesAndInputs {
+		if typ.Implements(reflect.TypeFor[replica.Input]()) {
+			listed = append(listed, typ.Name())
 		}
 	}
-	if inputs := len(closed) - 3 - len(chat.Commands()) - len(replica.Queries()); len(names) != inputs {
-		t.Errorf("%d inputs in the core, %d in the list", len(names), inputs)
+	for _, name := range names {
+		if !slices.Contains(listed, name) {
+			t.Errorf("the input %s is not in framesAndInputs", name)
+		}
+	}
+	if len(names) != len(listed) {
+		t.Errorf("%d inputs in the core, %d in the list", len(names), len(listed))
+	}
+	if want := len(framesAndInputs) + len(chat.Commands()) + len(replica.Queries()); len(storedNames) != want {
+		t.Errorf("%d stored names for %d types", len(storedNames), want)
 	}
 	seen := map[reflect.Type]bool{}
-	for _, v := range append(slices.Clone(closed), replica.Output{}) {
-		plain(t, reflect.TypeOf(v), seen, nil)
+	plain(t, reflect.TypeFor[replica.Output](), seen, nil)
+	for _, typ := range known {
+		plain(t, typ, seen, nil)
 	}
 }
 
@@ -199,6 +209,12 @@ func plain(t *testing.T, typ reflect.Type, seen map[reflect.Type]bool, path []st
 		}
 	case reflect.Slice, reflect.Array, reflect.Pointer:
 		plain(t, typ.Elem(), seen, path)
+	case reflect.Interface:
+		switch typ {
+		case reflect.TypeFor[replica.Input](), reflect.TypeFor[replica.Query](), reflect.TypeFor[chat.Command]():
+		default:
+			t.Errorf("%s is an interface whose types have no stored names", strings.Join(path, ", "))
+		}
 	case reflect.Map, reflect.Func, reflect.Chan, reflect.Float32, reflect.Float64, reflect.UnsafePointer:
 		t.Errorf("%s is no plain data", strings.Join(path, ", "))
 	}

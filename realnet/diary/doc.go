@@ -16,10 +16,8 @@ package diary
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
 )
@@ -43,29 +41,6 @@ type told struct {
 
 // did is the sum over an output.
 type did struct{ Sum [8]byte }
-
-// closed are the values that stand behind interfaces; each set is closed, and TestAllIsKnown holds this list
-// to it.
-var closed = slices.Concat(anys(chat.Commands()), anys(replica.Queries()), []any{
-	begin{}, told{}, did{},
-
-	replica.Tick{}, replica.Peer{}, replica.PeerDown{}, replica.Stored{}, replica.Fetched{}, replica.Exported{},
-	replica.Calls{}, replica.Verified{}, replica.Hashed{}, replica.Attach{}, replica.Ack{}, replica.Detach{},
-	replica.Hangup{}, replica.Resign{}, replica.Disk{}, replica.Loaded{}, replica.Staged{}, replica.Scrubbed{},
-	replica.Knows{}, replica.Taken{}, replica.Matched{},
-	replica.FilesFound{}, replica.FileDone{}, replica.FileDamaged{}, replica.FilesDisk{},
-	replica.SpareKey{}, replica.NotificationDone{}, replica.ClockRead{}, replica.Purged{},
-	replica.MailDone{}, replica.RetainLog{},
-	replica.ProofChecked{}, replica.RefreshDone{}, replica.Drain{}, replica.Dialed{}, replica.AbsentStored{},
-	replica.BackedUp{},
-})
-
-func anys[T any](values []T) (list []any) {
-	for _, v := range values {
-		list = append(list, v)
-	}
-	return list
-}
 
 // tables are compared by pointer, so a diary holds their names.
 var tables = func() map[string]*row.Table {

@@ -16,16 +16,7 @@ import (
 // Numbers are varints, texts and lists have their length before them, and what stands behind an interface has
 // the name of its type.
 
-var (
-	tableType = reflect.TypeFor[*row.Table]()
-	known     = func() map[string]reflect.Type {
-		byName := map[string]reflect.Type{}
-		for _, v := range closed {
-			byName[reflect.TypeOf(v).String()] = reflect.TypeOf(v)
-		}
-		return byName
-	}()
-)
+var tableType = reflect.TypeFor[*row.Table]()
 
 // format is the number in a diary's title. Formats differ in which fields a type has: later ones come last.
 type format int
@@ -162,7 +153,7 @@ func encode(b []byte, v reflect.Value, alike bool) []byte {
 		if v.IsNil() {
 			return append(b, 0)
 		}
-		b = encode(b, reflect.ValueOf(v.Elem().Type().String()), alike)
+		b = encode(b, reflect.ValueOf(storedName(v.Elem().Type())), alike)
 		return encode(b, v.Elem(), alike)
 	}
 	panic(fmt.Sprintf("diary: a %v is no plain data", v.Type()))
