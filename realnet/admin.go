@@ -20,6 +20,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/sys/adminsocket"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/transport"
@@ -69,13 +70,13 @@ func (a *admin) Backup(_ *wire.BackupRequest, stream grpc.ServerStreamingServer[
 	return errors.Join(sendBackup(spool, stream), spool.Close())
 }
 
-func sendBackup(spool replica.Spool, stream grpc.ServerStreamingServer[wire.BackupPart]) error {
+func sendBackup(spool store.Spool, stream grpc.ServerStreamingServer[wire.BackupPart]) error {
 	snap := spool.Snapshot()
 	if err := stream.Send(&wire.BackupPart{Head: wire.EncodeBackupHead(&snap)}); err != nil {
 		return err
 	}
 	for at := uint64(0); at < snap.Size; {
-		data, err := spool.Load(at, int(min(snap.Size-at, replica.SnapshotPiece)))
+		data, err := spool.Load(at, int(min(snap.Size-at, store.SnapshotPiece)))
 		if err != nil {
 			return status.Errorf(codes.Internal, "read the snapshot: %v", err)
 		}
@@ -114,7 +115,7 @@ func (s *Server) awaitStored(ctx context.Context) error {
 }
 
 // snapshot is of the rows at or after everything that was acknowledged when it was asked for.
-func (s *Server) snapshot(ctx context.Context) (replica.Spool, error) {
+func (s *Server) snapshot(ctx context.Context) (store.Spool, error) {
 	if err := s.awaitStored(ctx); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
@@ -54,7 +55,7 @@ const backupFailureLife = 15 * time.Minute
 
 // recallTenure configures the replica with the waiting period and the part of it that has passed, and records this
 // start. It must be called after openLives.
-func (s *Server) recallTenure(cfg *replica.Config, rec *replica.Recovered) {
+func (s *Server) recallTenure(cfg *replica.Config, rec *store.Recovered) {
 	if chat.StoredLevel(rec.Hot) >= s.knows() {
 		cfg.RaiseAfter = 0
 		return

@@ -11,6 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 )
 
 // A commit notice waits only while commands arrive back to back, and only for commitNoticeDelay. No other
@@ -103,7 +104,7 @@ func TestLoopWakesForCommitNotice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}, Seed: 1, Chain: raft.Chain{1}}
 		store, err := storagetest.NewMemory(storagetest.Birth{Node: 1, Chain: cfg.Chain,
-			Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()}).Open([16]byte{}, 1)
+			Genesis: store.Genesis(chat.DefaultSettings()), Tables: store.Catalogue()}).Open([16]byte{}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/sqlite"
 )
@@ -31,9 +31,9 @@ type haltingStore struct {
 	id  uint64
 }
 
-func (f *erasureFaults) openStore(dir string, h *realnet.Home) (replica.Store, error) {
+func (f *erasureFaults) openStore(dir string, h *realnet.Home) (store.Store, error) {
 	id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain()}
-	s, err := sqlite.Open(dir, id, replica.Catalogue())
+	s, err := sqlite.Open(dir, id, store.Catalogue())
 	if err != nil {
 		return nil, err
 	}
@@ -41,16 +41,16 @@ func (f *erasureFaults) openStore(dir string, h *realnet.Home) (replica.Store, e
 }
 
 // Stage takes only the first half of a snapshot.
-func (s *haltingStore) Stage(snap replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+func (s *haltingStore) Stage(snap store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 	if s.inStage.Load() == s.id && offset > snap.Size/2 {
 		s.halted.Store(true)
-		return 0, &replica.BadStage{Err: errors.New("halted by the test")}
+		return 0, &store.BadStage{Err: errors.New("halted by the test")}
 	}
 	return s.Store.Stage(snap, offset, piece)
 }
 
 // Save holds up the other servers once a step of a sweep is stored, so that no further one is committed.
-func (s *haltingStore) Save(save replica.Save) (replica.Saved, error) {
+func (s *haltingStore) Save(save store.Save) (store.Saved, error) {
 	if victim := s.inSweep.Load(); victim != 0 {
 		if slices.ContainsFunc(save.Effects, func(e row.Effect) bool {
 			return e.Op == row.Delete && e.Row.Table.Name == "message"

@@ -9,25 +9,24 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/chat"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/realnettest"
-
-	"parley/core/chat"
 )
 
 // failing is a store whose disk fails from the n-th save on, or whose rows cannot be read.
 type failing struct {
-	replica.Store
+	store.Store
 	saves atomic.Int64
 }
 
 var errDisk = errors.New("the disk is on fire")
 
-func (f *failing) Save(s replica.Save) (replica.Saved, error) {
+func (f *failing) Save(s store.Save) (store.Saved, error) {
 	if f.saves.Add(-1) < 0 {
-		return replica.Saved{}, errDisk
+		return store.Saved{}, errDisk
 	}
 	return f.Store.Save(s)
 }
@@ -45,7 +44,7 @@ func TestDiskFails(t *testing.T) {
 		err = realnet.CreateHome(dir, realnet.Home{Birth: birth, ID: 1, Listen: members[0].Address},
 			func(_ string, h *realnet.Home) error {
 				site = storagetest.NewMemory(storagetest.Birth{
-					Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: chat.Genesis(h.Settings), Tables: replica.Catalogue(),
+					Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: chat.Genesis(h.Settings), Tables: store.Catalogue(),
 				})
 				return nil
 			})
@@ -54,7 +53,7 @@ func TestDiskFails(t *testing.T) {
 		}
 		server, err := realnet.OpenServer(realnet.ServerConfig{
 			Dir: dir, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Argon: realnettest.CheapArgon,
-			OpenStore: func(_ string, h *realnet.Home) (replica.Store, error) {
+			OpenStore: func(_ string, h *realnet.Home) (store.Store, error) {
 				store, err := site.Open(h.Cluster, h.ID)
 				f := &failing{Store: store}
 				f.saves.Store(int64(n))

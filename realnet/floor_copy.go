@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/internal/sys/durable"
@@ -31,11 +31,11 @@ const (
 )
 
 // needsCopyBeforeFloor reports whether the store holds intact data that an older version has served.
-func (s *Server) needsCopyBeforeFloor(rec *replica.Recovered) bool {
+func (s *Server) needsCopyBeforeFloor(rec *store.Recovered) bool {
 	if _, isSQLite := s.store.(*sqlite.Store); !isSQLite || s.cfg.Disk != nil {
 		return false
 	}
-	if rec.Verdict != replica.Clean || rec.Condemned {
+	if rec.Verdict != store.Clean || rec.Condemned {
 		return false
 	}
 	level := chat.StoredLevel(rec.Hot)

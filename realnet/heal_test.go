@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -28,7 +28,7 @@ func TestADamagedServerHealsItself(t *testing.T) {
 	c.Level()
 	c.Stop(sick)
 
-	look := func(*realnet.Home, *sqlite.Store, replica.Recovered) error { return nil }
+	look := func(*realnet.Home, *sqlite.Store, store.Recovered) error { return nil }
 	if err := realnet.LookInto(c.Dir(sick), look); err != nil { // that copies the WAL into the database
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 )
 
@@ -43,7 +43,7 @@ func TestHungDiskWithAPeer(t *testing.T) {
 		cfg := ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)}
 		if i == 0 {
 			cfg.Tuning.StallAfter = stallSoon
-			cfg.OpenStore = func(dir string, home *Home) (s replica.Store, err error) {
+			cfg.OpenStore = func(dir string, home *Home) (s store.Store, err error) {
 				h.Store, err = storeOpener(disk.System{}, nil)(dir, home)
 				return h, err
 			}

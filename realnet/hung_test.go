@@ -13,6 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 	"parley/internal/testing/tier"
 	"parley/realnet/wire"
@@ -22,7 +23,7 @@ const stallSoon = 100 * time.Millisecond
 
 // hanging is a store whose disk does not answer.
 type hanging struct {
-	replica.Store
+	store.Store
 	asked, well chan struct{}
 	closed      chan error
 }
@@ -33,7 +34,7 @@ func (h *hanging) Close() error {
 	return err
 }
 
-func (h *hanging) Save(s replica.Save) (replica.Saved, error) {
+func (h *hanging) Save(s store.Save) (store.Saved, error) {
 	h.asked <- struct{}{}
 	<-h.well
 	return h.Store.Save(s)
@@ -106,8 +107,8 @@ func TestHangAfterAnIOErrorIsFinal(t *testing.T) {
 	<-h.asked
 	server.fail("read rows", syscall.EIO)
 	err := Judged(<-ended)
-	if replica.EndingOf(err) != replica.StayOff || !errors.Is(err, ErrHung) || !strings.Contains(err.Error(), "read rows") {
-		t.Errorf("it ended with %v, ending %d", err, replica.EndingOf(err))
+	if store.EndingOf(err) != store.StayOff || !errors.Is(err, ErrHung) || !strings.Contains(err.Error(), "read rows") {
+		t.Errorf("it ended with %v, ending %d", err, store.EndingOf(err))
 	}
 	h.comeBack(t)
 }
@@ -139,7 +140,7 @@ func openHanging(t *testing.T, log io.Writer) (*Server, *hanging) {
 	}
 	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan error, 1)}
 	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: replica.Config{StallAfter: stallSoon},
-		OpenStore: func(dir string, home *Home) (s replica.Store, err error) {
+		OpenStore: func(dir string, home *Home) (s store.Store, err error) {
 			h.Store, err = storeOpener(disk.System{}, nil)(dir, home)
 			return h, err
 		}})

@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/wire"
 )
 
@@ -26,5 +26,5 @@ func (b *Birth) Genesis() []row.Row {
 	if code := b.FirstInvite(); code != nil {
 		return chat.GenesisWithInvite(b.Settings, wire.HashInvite(code))
 	}
-	return replica.Genesis(b.Settings)
+	return store.Genesis(b.Settings)
 }

@@ -9,6 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
@@ -107,7 +108,7 @@ func TestInviteOnlyCluster(t *testing.T) {
 // The first rows of an invite-only cluster name feature level 4, as they do for founders that run 0.8. Otherwise the
 // founders' digests would differ.
 func TestInviteOnlyGenesisHasItsLevel(t *testing.T) {
-	genesis := replica.Genesis(*byInvite(realnettest.Options{}).Settings)
+	genesis := store.Genesis(*byInvite(realnettest.Options{}).Settings)
 	if level := chat.StoredLevel(genesis); level != chat.Administrators {
 		t.Errorf("the first rows are at level %d", level)
 	}

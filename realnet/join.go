@@ -21,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/filelock"
@@ -94,7 +95,7 @@ func CreateFirst(dir string, h Home) (JoinToken, error) {
 	first := h.firstConfiguration()
 	first.Tickets = []raft.Ticket{newTicket(h.firstJoinCode(), 2, 0)}
 	err := CreateHome(dir, h, func(dir string, h *Home) error {
-		return sqlite.Init(dir, h.identity().WithMembers(first), h.Genesis(), replica.Catalogue())
+		return sqlite.Init(dir, h.identity().WithMembers(first), h.Genesis(), store.Catalogue())
 	})
 	if err != nil {
 		return JoinToken{}, err

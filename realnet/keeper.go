@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 )
 
 // storeKeeper is the one goroutine that writes to the store.
 type storeKeeper struct {
 	server *Server
-	saves  chan replica.Save // cap 1, and never more than one is out
+	saves  chan store.Save // cap 1, and never more than one is out
 	done   sync.WaitGroup
 }
 
 func newStoreKeeper(s *Server) *storeKeeper {
-	k := &storeKeeper{server: s, saves: make(chan replica.Save, 1)}
+	k := &storeKeeper{server: s, saves: make(chan store.Save, 1)}
 	k.done.Go(k.run)
 	return k
 }

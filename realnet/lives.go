@@ -14,6 +14,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/sqlite"
@@ -41,7 +42,7 @@ const (
 )
 
 // openLives draws the life that begins, and keeps it before anybody can hear of it.
-func openLives(d disk.Disk, dir string, rec *replica.Recovered) (*lives, error) {
+func openLives(d disk.Disk, dir string, rec *store.Recovered) (*lives, error) {
 	l := &lives{disk: d, path: filepath.Join(dir, livesName), since: rec.Boot, kept: replica.KeptBy(rec)}
 	rand.Read(l.life[:]) // never fails
 	f, err := d.Open(l.path, os.O_RDWR|os.O_CREATE)
@@ -115,7 +116,7 @@ func (l *lives) previous() (life replica.Life, err error) {
 }
 
 // saved is told of each Save before the machine is.
-func (l *lives) saved(s *replica.Save) {
+func (l *lives) saved(s *store.Save) {
 	l.mu.Lock()
 	l.kept.Saved(s)
 	l.mu.Unlock()

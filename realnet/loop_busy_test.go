@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -14,8 +15,8 @@ import (
 // slowRound is a Diary that makes one round of the loop last longer than the election timeout, as a burst does.
 type slowRound struct{ pending atomic.Bool }
 
-func (*slowRound) Begin(replica.Config, replica.Recovered, time.Duration) error { return nil }
-func (*slowRound) Did(*replica.Output) error                                    { return nil }
+func (*slowRound) Begin(replica.Config, store.Recovered, time.Duration) error { return nil }
+func (*slowRound) Did(*replica.Output) error                                  { return nil }
 
 func (s *slowRound) Told(time.Duration, replica.Input) {
 	if s.pending.Load() {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
@@ -21,10 +21,10 @@ import (
 // server's own store would be a decision that the other servers haven't agreed to.
 type Whole struct {
 	Home      *Home
-	Store     *sqlite.Store     // the temporary copy
-	Found     replica.Recovered // the recovered state, with all entries applied
-	Rows      raft.Index        // last entry applied in the server's own store
-	Committed raft.Index        // last entry that the server knew to be committed
+	Store     *sqlite.Store   // the temporary copy
+	Found     store.Recovered // the recovered state, with all entries applied
+	Rows      raft.Index      // last entry applied in the server's own store
+	Committed raft.Index      // last entry that the server knew to be committed
 }
 
 var errNoDataYet = errors.New(
@@ -60,7 +60,7 @@ func readWhole(
 	if err := copyStore(ctx, datadir.StorePath(dir), path); err != nil {
 		return err
 	}
-	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), replica.Catalogue())
+	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), store.Catalogue())
 	// The error names the temporary copy, so replace that path with the original's.
 	if err != nil {
 		return fmt.Errorf("open a copy of store %q: %w", datadir.StorePath(dir), errors.Unwrap(err))
@@ -89,7 +89,7 @@ func (w *Whole) applyLog(ctx context.Context) (err error) {
 	}
 	hard := r.Hard
 	hard.Commit = last
-	if _, err := w.Store.Save(replica.Save{Seq: w.Found.Seq + 1, Hard: &hard}); err != nil {
+	if _, err := w.Store.Save(store.Save{Seq: w.Found.Seq + 1, Hard: &hard}); err != nil {
 		return err
 	}
 	w.Found.Seq++
@@ -106,7 +106,7 @@ func (w *Whole) Retrace(ctx context.Context, from Origin) (row.Digest, error) {
 }
 
 // LogEnd returns the position of the last entry in a recovered log.
-func LogEnd(rec replica.Recovered) raft.Mark {
+func LogEnd(rec store.Recovered) raft.Mark {
 	r := &rec.Raft
 	if len(r.Entries) == 0 {
 		return r.Compact

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -41,11 +42,11 @@ func TestProbeFindsServerCutOff(t *testing.T) {
 
 // hungReads is a store whose reads hang from when hung ends until well does.
 type hungReads struct {
-	replica.Store
+	store.Store
 	hung, well context.Context
 }
 
-func (s hungReads) Rows(ranges []row.Range) (replica.Rows, error) {
+func (s hungReads) Rows(ranges []row.Range) (store.Rows, error) {
 	if s.hung.Err() != nil {
 		<-s.well.Done()
 	}
@@ -63,7 +64,7 @@ func TestFeedLeavesHungDisk(t *testing.T) {
 	if open == nil {
 		tier.Lacks(t, "the stores in memory: leave out -disk")
 	}
-	o.OpenStore = func(dir string, h *realnet.Home) (replica.Store, error) {
+	o.OpenStore = func(dir string, h *realnet.Home) (store.Store, error) {
 		s, err := open(dir, h)
 		if h.ID == 1 {
 			s = hungReads{s, hung, t.Context()}

@@ -19,7 +19,7 @@ type purger struct {
 	lastError string // empty if the last purge succeeded; used only by the worker
 }
 
-// purgeable is a store that can physically remove erased data. The method isn't part of replica.Store, because adding
+// purgeable is a store that can physically remove erased data. The method isn't part of store.Store, because adding
 // it would break third-party stores.
 type purgeable interface {
 	Purge(ctx context.Context, through raft.Index) error

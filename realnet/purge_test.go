@@ -14,6 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/diary"
@@ -22,7 +23,7 @@ import (
 
 // scriptedPurge is a store whose purges fail, succeed or hang, as a test says.
 type scriptedPurge struct {
-	replica.Store
+	store.Store
 	fails, hangs, hung atomic.Bool
 	failures           atomic.Int64
 }
@@ -45,9 +46,9 @@ func (s *scriptedPurge) Purge(ctx context.Context, _ raft.Index) error {
 func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder // read when the server has ended
-	store := new(scriptedPurge)
+	st := new(scriptedPurge)
 	inputs := t.TempDir()
-	store.fails.Store(true)
+	st.fails.Store(true)
 	o := memory(realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		Tuning: replica.Config{PurgeAfter: 8 * time.Millisecond, EffectDelay: 1}, Diary: func(int) realnet.Diary {
 			return diary.New(inputs)
@@ -56,9 +57,9 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	if open == nil {
 		tier.Lacks(t, "the stores in memory: leave out -disk")
 	}
-	o.OpenStore = func(dir string, h *realnet.Home) (_ replica.Store, err error) {
-		store.Store, err = open(dir, h)
-		return store, err
+	o.OpenStore = func(dir string, h *realnet.Home) (_ store.Store, err error) {
+		st.Store, err = open(dir, h)
+		return st, err
 	}
 	c := realnettest.Start(t, o)
 	ada := signUpWith(t, c, "ada", nil, chat.OK)
@@ -68,16 +69,16 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	}
 	takeBack(1)
 	c.Until("three failures, and their reason", func() bool {
-		return store.failures.Load() >= 3 && c.Status(0).GetErasure().GetWhy() == "no room"
+		return st.failures.Load() >= 3 && c.Status(0).GetErasure().GetWhy() == "no room"
 	})
 	if e := c.Status(0).GetErasure(); e.GetPurged() >= e.GetLast() || !e.GetInputLog() {
 		t.Errorf("after three failures: %v", e)
 	}
-	store.fails.Store(false)
+	st.fails.Store(false)
 	c.Until("the purge", func() bool { e := c.Status(0).GetErasure(); return e != nil && e.Purged == e.Last })
-	store.hangs.Store(true)
+	st.hangs.Store(true)
 	takeBack(2)
-	c.Until("the next purge", store.hung.Load)
+	c.Until("the next purge", st.hung.Load)
 	c.Stop(0)
 	if text := log.String(); strings.Count(text, "no room") != 1 ||
 		strings.Count(text, "purged erased data") != 1 || strings.Contains(text, "secret") {

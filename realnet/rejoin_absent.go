@@ -11,6 +11,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
@@ -23,13 +24,13 @@ const absentName = "absent.json"
 
 // recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
 // behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
-func (s *Server) recallAbsent(cfg *replica.Config, rec *replica.Recovered) {
+func (s *Server) recallAbsent(cfg *replica.Config, rec *store.Recovered) {
 	cfg.StartDate = s.cfg.WallDate()
 	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}
-	isNew := rec.Verdict == replica.Clean && uint64(LogEnd(*rec).Index) <= s.home.restoredThrough()
+	isNew := rec.Verdict == store.Clean && uint64(LogEnd(*rec).Index) <= s.home.restoredThrough()
 	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
 		"have responded, for at most ten seconds"
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {

@@ -13,6 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -37,7 +38,7 @@ type pledgeWatcher struct {
 	holdsPledge, wasRefused atomic.Bool
 }
 
-func (*pledgeWatcher) Begin(replica.Config, replica.Recovered, time.Duration) error { return nil }
+func (*pledgeWatcher) Begin(replica.Config, store.Recovered, time.Duration) error { return nil }
 
 func (*pledgeWatcher) Did(*replica.Output) error { return nil }
 

@@ -9,6 +9,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -17,7 +18,7 @@ import (
 // startWatcher is an input log that keeps only the configuration of the latest start.
 type startWatcher struct{ cfg replica.Config }
 
-func (w *startWatcher) Begin(cfg replica.Config, _ replica.Recovered, _ time.Duration) error {
+func (w *startWatcher) Begin(cfg replica.Config, _ store.Recovered, _ time.Duration) error {
 	w.cfg = cfg
 	return nil
 }

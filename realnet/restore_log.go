@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/lastcontact"
@@ -19,7 +20,7 @@ import (
 // AmendStore commits and applies the commands of a chat.RestorePlan in a store that RestoreStore has just created. The
 // restored cluster's epoch is their date.
 func AmendStore(dir string, h *Home, commands []chat.Command) (err error) {
-	s, err := sqlite.Open(dir, h.identity(), replica.Catalogue())
+	s, err := sqlite.Open(dir, h.identity(), store.Catalogue())
 	if err != nil {
 		return err
 	}
@@ -34,7 +35,7 @@ func AmendStore(dir string, h *Home, commands []chat.Command) (err error) {
 	rec.Seq++
 	rec.Raft.Hard = raft.Hard{Term: last.Term, Commit: last.Index}
 	rec.Raft.Entries = entries
-	if _, err := s.Save(replica.Save{Seq: rec.Seq, Hard: &rec.Raft.Hard, Append: entries}); err != nil {
+	if _, err := s.Save(store.Save{Seq: rec.Seq, Hard: &rec.Raft.Hard, Append: entries}); err != nil {
 		return err
 	}
 	_, err = follow(context.Background(), h, &rowWriter{s}, rec)
@@ -42,10 +43,10 @@ func AmendStore(dir string, h *Home, commands []chat.Command) (err error) {
 }
 
 // rowWriter saves only a replica's rows. It keeps the imaginary configuration of follow out of a real server's store.
-type rowWriter struct{ replica.Store }
+type rowWriter struct{ store.Store }
 
-func (w *rowWriter) Save(save replica.Save) (replica.Saved, error) {
-	return w.Store.Save(replica.Save{Seq: save.Seq, Applied: save.Applied, Effects: save.Effects})
+func (w *rowWriter) Save(save store.Save) (store.Saved, error) {
+	return w.Store.Save(store.Save{Seq: save.Seq, Applied: save.Applied, Effects: save.Effects})
 }
 
 // restoredThrough returns the last log index that a restored cluster's founders begin with, or 0 if it wasn't restored.

@@ -11,14 +11,15 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"
 )
 
 // Origin is a state that a log goes on from. Without Load it is that of a cluster in which nothing has happened.
 type Origin struct {
-	Snapshot replica.Snapshot
-	Load     replica.Pieces
+	Snapshot store.Snapshot
+	Load     store.Pieces
 	Anew     bool   // the cluster began with it: its log has a chain of its own from there on
 	Scratch  string // where a store is made for a while; empty: where temporary files are
 }
@@ -30,11 +31,11 @@ func (n *NoLog) Error() string { return n.Why }
 
 // Retrace says what a server's rows must come to: a replica applies to the origin all that rec has applied. It is made
 // in a scratch directory. So whose rows are right can be told without the others, where the log is there.
-func Retrace(h *Home, rec replica.Recovered, from Origin) (digest row.Digest, err error) {
+func Retrace(h *Home, rec store.Recovered, from Origin) (digest row.Digest, err error) {
 	return retrace(context.Background(), h, rec, from)
 }
 
-func retrace(ctx context.Context, h *Home, rec replica.Recovered, from Origin) (digest row.Digest, err error) {
+func retrace(ctx context.Context, h *Home, rec store.Recovered, from Origin) (digest row.Digest, err error) {
 	mark := from.Snapshot.Mark
 	if from.Load == nil || from.Anew {
 		mark.Chain = h.Chain()
@@ -57,7 +58,7 @@ func retrace(ctx context.Context, h *Home, rec replica.Recovered, from Origin) (
 		return begun.Digest, nil
 	}
 	hard := raft.Hard{Term: entries[len(entries)-1].Term, Commit: rec.Raft.Applied}
-	if _, err := s.Save(replica.Save{Seq: begun.Seq + 1, Hard: &hard, Append: entries}); err != nil {
+	if _, err := s.Save(store.Save{Seq: begun.Seq + 1, Hard: &hard, Append: entries}); err != nil {
 		return digest, err
 	}
 	begun.Seq, begun.Raft.Hard, begun.Raft.Entries = begun.Seq+1, hard, entries
@@ -65,7 +66,7 @@ func retrace(ctx context.Context, h *Home, rec replica.Recovered, from Origin) (
 }
 
 // behind gives the applied entries behind the one that from marks.
-func behind(rec replica.Recovered, from raft.Mark) ([]raft.Entry, error) {
+func behind(rec store.Recovered, from raft.Mark) ([]raft.Entry, error) {
 	r := &rec.Raft
 	switch {
 	case from.Index < r.Compact.Index:
@@ -84,19 +85,19 @@ func behind(rec replica.Recovered, from raft.Mark) ([]raft.Entry, error) {
 }
 
 // origin makes a store that begins with from, and goes on with chain.
-func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, replica.Recovered, error) {
-	id, tables := h.identity(), replica.Catalogue()
+func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, store.Recovered, error) {
+	id, tables := h.identity(), store.Catalogue()
 	id.Chain = chain
 	make := func() error { return sqlite.Init(dir, id, h.Genesis(), tables) }
 	if from.Load != nil {
 		make = func() error { return sqlite.Restore(dir, id, from.Snapshot, from.Load, tables) }
 	}
 	if err := make(); err != nil {
-		return nil, replica.Recovered{}, err
+		return nil, store.Recovered{}, err
 	}
 	s, err := sqlite.Open(dir, id, tables)
 	if err != nil {
-		return nil, replica.Recovered{}, err
+		return nil, store.Recovered{}, err
 	}
 	rec, err := s.Recover()
 	if err != nil {
@@ -106,7 +107,7 @@ func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, 
 }
 
 // follow has a replica that hears from nobody apply what is committed in its log, and says what its rows come to.
-func follow(ctx context.Context, h *Home, s replica.Store, rec replica.Recovered) (row.Digest, error) {
+func follow(ctx context.Context, h *Home, s store.Store, rec store.Recovered) (row.Digest, error) {
 	// It is no member of any configuration: one that is alone would lead, and write entries of its own.
 	const nobody = 1 << 40
 	cfg := replica.Config{Epoch: h.Epoch, Raft: raft.Config{ID: nobody, Voters: []raft.ID{1, 2, nobody}, Chain: h.Chain()}}

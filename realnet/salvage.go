@@ -13,6 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/sqlite"
 )
@@ -28,7 +29,7 @@ func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	if err != nil {
 		return err
 	}
-	left, err := sqlite.ReadRemains(datadir.StorePath(dir), replica.Catalogue())
+	left, err := sqlite.ReadRemains(datadir.StorePath(dir), store.Catalogue())
 	if err != nil {
 		return err
 	}
@@ -117,7 +118,7 @@ func (w *Whole) allRows() (at raft.Mark, rows []row.Row, _ error) {
 		return at, nil, err
 	}
 	snap := spool.Snapshot()
-	err = replica.ReadSnapshot(snap, spool.Load, replica.Catalogue(), func(r row.Row) error {
+	err = store.ReadSnapshot(snap, spool.Load, store.Catalogue(), func(r row.Row) error {
 		rows = append(rows, r)
 		return nil
 	})
@@ -175,13 +176,13 @@ func describeMissing(left *sqlite.Remains, lost []chat.LostData, at raft.Index, 
 // writeSnapshot writes rows to a snapshot file at path. load reads from the file and done closes it.
 func writeSnapshot(
 	path string, at raft.Mark, rows []row.Row,
-) (snap replica.Snapshot, load replica.Pieces, done func(), err error) {
+) (snap store.Snapshot, load store.Pieces, done func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return snap, nil, nil, err
 	}
-	w := replica.NewSnapshotWriter(at, func(piece []byte) error { _, err := f.Write(piece); return err })
-	for _, t := range replica.Catalogue() {
+	w := store.NewSnapshotWriter(at, func(piece []byte) error { _, err := f.Write(piece); return err })
+	for _, t := range store.Catalogue() {
 		w.Table(t)
 		for len(rows) > 0 && rows[0].Table == t && err == nil {
 			err = w.Row(rows[0])
@@ -213,7 +214,7 @@ func rebuildStore(ctx context.Context, h *Home, path string, from Origin, log []
 		return w, nil
 	}
 	hard := raft.Hard{Term: log[len(log)-1].Term, Commit: rec.Raft.Applied}
-	if _, err = s.Save(replica.Save{Seq: rec.Seq + 1, Hard: &hard, Append: log}); err == nil {
+	if _, err = s.Save(store.Save{Seq: rec.Seq + 1, Hard: &hard, Append: log}); err == nil {
 		w.Found.Seq = rec.Seq + 1
 		w.Found.Raft.Hard = hard
 		w.Found.Raft.Entries = log

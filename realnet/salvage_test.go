@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/realnettest"
 )
@@ -65,7 +65,7 @@ func stateOf(t *testing.T, w *realnet.Whole) *chat.State {
 	}
 	defer spool.Close()
 	var hot []row.Row
-	err = replica.ReadSnapshot(spool.Snapshot(), spool.Load, replica.Catalogue(), func(r row.Row) error {
+	err = store.ReadSnapshot(spool.Snapshot(), spool.Load, store.Catalogue(), func(r row.Row) error {
 		if r.Table.Hot && slices.Contains(chat.Tables(), r.Table) {
 			hot = append(hot, r)
 		}

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet/search"
 	"parley/realnet/wire"
 )
 
 const searchName = "search"
 
-func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
+func (s *Server) newIndex(rec *store.Recovered) *search.Index {
 	return search.New(search.Config{
 		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()),
 		Rows: s.store.Rows, Log: s.log,

@@ -21,6 +21,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/logtap"
 	"parley/internal/server/latency"
 	"parley/internal/server/longtask"
@@ -67,7 +68,7 @@ type ServerConfig struct {
 	Diary Diary // is told all that the replica is; nil: nobody is
 
 	// OpenStore opens the store in the given directory; nil: the one that CreateHome makes.
-	OpenStore func(dir string, h *Home) (replica.Store, error)
+	OpenStore func(dir string, h *Home) (store.Store, error)
 
 	Advertise string // host:port at which others reach this server from now on; empty: as before
 	Peer      string // host:port of a member to ask for the others, if all have moved; empty: none
@@ -130,7 +131,7 @@ type ServerConfig struct {
 // Diary is told what a replica is made of, then every input before it is taken, and what came of them before
 // it is carried out. Package realnet/diary has one.
 type Diary interface {
-	Begin(cfg replica.Config, rec replica.Recovered, now time.Duration) error
+	Begin(cfg replica.Config, rec store.Recovered, now time.Duration) error
 	Told(now time.Duration, in replica.Input)
 	Did(out *replica.Output) error // after an error it is told nothing more
 }
@@ -143,7 +144,7 @@ type Server struct {
 	cfg      ServerConfig
 	home     *Home
 	log      *slog.Logger
-	store    replica.Store
+	store    store.Store
 	machine  *replica.Machine              // the loop's
 	settings atomic.Pointer[chat.Settings] // see noteSettings
 	texts    atomic.Pointer[textSettings]  // the same

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -30,11 +30,11 @@ func memory(o realnettest.Options) realnettest.Options {
 		mu.Lock()
 		defer mu.Unlock()
 		sites[key(h)] = storagetest.NewMemory(storagetest.Birth{
-			Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: h.Genesis(), Tables: replica.Catalogue(),
+			Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: h.Genesis(), Tables: store.Catalogue(),
 		})
 		return nil
 	}
-	o.OpenStore = func(_ string, h *realnet.Home) (replica.Store, error) {
+	o.OpenStore = func(_ string, h *realnet.Home) (store.Store, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if s := sites[key(h)]; s != nil {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/fdlimit"
 	"parley/realnet/internal/worker"
@@ -17,21 +17,21 @@ import (
 )
 
 // This file classifies the errors that stop a server or prevent it from starting. Some are transient, such as a disk
-// error or an exhausted resource, and are worth a restart. core/replica/store_failure.go decides what happens for each
+// error or an exhausted resource, and are worth a restart. core/store/failure.go decides what happens for each
 // class. Stores classify their own errors, and this file classifies all others.
 
-// Judged wraps a transient error in a *replica.Failure that says when to restart. It returns other errors, and those
+// Judged wraps a transient error in a *store.Failure that says when to restart. It returns other errors, and those
 // that are already classified, unchanged.
 func Judged(err error) error {
-	if err == nil || errors.As(err, new(*replica.Failure)) || errors.As(err, new(*sqlite.Refused)) {
+	if err == nil || errors.As(err, new(*store.Failure)) || errors.As(err, new(*sqlite.Refused)) {
 		return err
 	}
 	what, _ := Shortage(err)
 	switch {
 	case what != "":
-		return &replica.Failure{Ending: replica.AwaitRoom, Err: err}
+		return &store.Failure{Ending: store.AwaitRoom, Err: err}
 	case errors.Is(err, syscall.EIO) || sqlite.Failed(err):
-		return &replica.Failure{Ending: replica.TryAgain, Err: err}
+		return &store.Failure{Ending: store.TryAgain, Err: err}
 	}
 	return err
 }
@@ -50,7 +50,7 @@ func Shortage(err error) (what, remedy string) {
 		return "memory", "stop other programs, or give the server more memory"
 	case errors.Is(err, syscall.EDQUOT):
 		return "disk quota", "raise the quota, or remove other files of that user"
-	case errors.Is(err, syscall.ENOSPC) || sqlite.Full(err) || replica.EndingOf(err) == replica.AwaitRoom:
+	case errors.Is(err, syscall.ENOSPC) || sqlite.Full(err) || store.EndingOf(err) == store.AwaitRoom:
 		return "disk space", "free some space"
 	}
 	return "", ""

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet/sqlite"
 )
 
@@ -16,26 +16,26 @@ import (
 func TestJudged(t *testing.T) {
 	for _, c := range []struct {
 		err    error
-		ending replica.Ending
+		ending store.Ending
 		what   string
 		full   bool
 	}{
-		{nil, replica.StayOff, "", false},
-		{errors.New("no"), replica.StayOff, "", false},
-		{sqlite.RolledBack("older"), replica.StayOff, "", false},
-		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EACCES}, replica.StayOff, "", false},
-		{fmt.Errorf("save: %w", syscall.EIO), replica.TryAgain, "", false},
-		{&FatalError{"save", &os.PathError{Op: "write", Path: "marker", Err: syscall.ENOSPC}}, replica.AwaitRoom,
+		{nil, store.StayOff, "", false},
+		{errors.New("no"), store.StayOff, "", false},
+		{sqlite.RolledBack("older"), store.StayOff, "", false},
+		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EACCES}, store.StayOff, "", false},
+		{fmt.Errorf("save: %w", syscall.EIO), store.TryAgain, "", false},
+		{&FatalError{"save", &os.PathError{Op: "write", Path: "marker", Err: syscall.ENOSPC}}, store.AwaitRoom,
 			"disk space", true},
-		{&FatalError{"save", syscall.EDQUOT}, replica.AwaitRoom, "quota", true},
-		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EMFILE}, replica.AwaitRoom,
+		{&FatalError{"save", syscall.EDQUOT}, store.AwaitRoom, "quota", true},
+		{&os.PathError{Op: "open", Path: "lives", Err: syscall.EMFILE}, store.AwaitRoom,
 			"file descriptors (this process is limited to ", false},
-		{syscall.ENOMEM, replica.AwaitRoom, "memory", false},
-		{&replica.Failure{Ending: replica.AwaitRoom, Err: errors.New("the store says so")}, replica.AwaitRoom,
+		{syscall.ENOMEM, store.AwaitRoom, "memory", false},
+		{&store.Failure{Ending: store.AwaitRoom, Err: errors.New("the store says so")}, store.AwaitRoom,
 			"disk space", true},
 	} {
 		what, _ := Shortage(c.err)
-		if got := replica.EndingOf(Judged(c.err)); got != c.ending || !strings.Contains(what, c.what) ||
+		if got := store.EndingOf(Judged(c.err)); got != c.ending || !strings.Contains(what, c.what) ||
 			(c.what == "") != (what == "") || DiskFull(c.err) != c.full {
 			t.Errorf("%v: ending %d, run out of %q, disk full: %t", c.err, got, what, DiskFull(c.err))
 		}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"parley/core/replica"
+	"parley/core/store"
 )
 
 // porter is what carries snapshots between the machine and the store: one goroutine writes those that this
@@ -17,12 +18,12 @@ type porter struct {
 	scrubbers *storeWorkers
 
 	mu     sync.Mutex // of spools: the loop drops what the goroutines made
-	spools map[uint64]replica.Spool
+	spools map[uint64]store.Spool
 }
 
 func newPorter(s *Server) *porter {
 	return &porter{server: s, makers: newStoreWorkers(s, 1), movers: newStoreWorkers(s, 1), scrubbers: newStoreWorkers(s, 1),
-		spools: map[uint64]replica.Spool{}}
+		spools: map[uint64]store.Spool{}}
 }
 
 // handOut begins what a step asks for.
@@ -81,7 +82,7 @@ func (p *porter) drop(id uint64) *replica.Stop {
 
 // complain tells an operator of what is tried again by itself.
 func (p *porter) complain(what string, err error) {
-	if errors.As(err, new(*replica.BadStage)) {
+	if errors.As(err, new(*store.BadStage)) {
 		p.server.log.Warn(what, "why", err)
 	}
 }
@@ -104,7 +105,7 @@ func (p *porter) closed() {
 
 // spoolReader reads a spool from its beginning to its end.
 type spoolReader struct {
-	spool replica.Spool
+	spool store.Spool
 	at    uint64
 }
 

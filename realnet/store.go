@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
@@ -21,19 +21,19 @@ func (h *Home) identity() sqlite.Identity {
 
 func createStore(dir string, h *Home) error {
 	if h.joined != nil { // it takes a snapshot
-		return sqlite.Init(dir, h.identity(), nil, replica.Catalogue())
+		return sqlite.Init(dir, h.identity(), nil, store.Catalogue())
 	}
 	if h.Backup != "" { // an empty founder could help others like it to outvote those that remember
 		return errors.New("this cluster was restored from a backup, so each of its first servers must be too: parleyd backup restore FILE --name NAME --cluster -")
 	}
-	return sqlite.Init(dir, h.identity(), h.Genesis(), replica.Catalogue())
+	return sqlite.Init(dir, h.identity(), h.Genesis(), store.Catalogue())
 }
 
 // storeOpener returns the default of ServerConfig.OpenStore.
-func storeOpener(d disk.Disk, tasks *longtask.Board) func(dir string, h *Home) (replica.Store, error) {
-	return func(dir string, h *Home) (replica.Store, error) {
+func storeOpener(d disk.Disk, tasks *longtask.Board) func(dir string, h *Home) (store.Store, error) {
+	return func(dir string, h *Home) (store.Store, error) {
 		mend := !h.Alone() // else nobody has what is missing
-		s, err := sqlite.OpenTracked(d, dir, h.identity(), replica.Catalogue(), mend, tasks)
+		s, err := sqlite.OpenTracked(d, dir, h.identity(), store.Catalogue(), mend, tasks)
 		if err != nil {
 			return nil, err
 		}
@@ -42,8 +42,8 @@ func storeOpener(d disk.Disk, tasks *longtask.Board) func(dir string, h *Home) (
 }
 
 // RestoreStore makes a founder's store that begins with a snapshot, which from reads.
-func RestoreStore(dir string, h *Home, s replica.Snapshot, from replica.Pieces) error {
-	return sqlite.Restore(dir, h.identity(), s, from, replica.Catalogue())
+func RestoreStore(dir string, h *Home, s store.Snapshot, from store.Pieces) error {
+	return sqlite.Restore(dir, h.identity(), s, from, store.Catalogue())
 }
 
 // ReadStore takes a snapshot of all that a server holds that does not run, its whole log applied, and gives it to take.
@@ -53,16 +53,16 @@ func ReadStore(dir string, take TakeSnapshot) error {
 }
 
 // TakeSnapshot is given a snapshot, and a reader of all its bytes.
-type TakeSnapshot func(replica.Snapshot, io.Reader) error
+type TakeSnapshot func(store.Snapshot, io.Reader) error
 
 // Recover gives what a server that does not run will find when it starts: rows that may be behind its log, and that log.
-func Recover(dir string) (h *Home, rec replica.Recovered, err error) {
+func Recover(dir string) (h *Home, rec store.Recovered, err error) {
 	return RecoverWithProgress(context.Background(), dir)
 }
 
 // RecoverWithProgress is Recover, shown on the context's progress line.
-func RecoverWithProgress(ctx context.Context, dir string) (h *Home, rec replica.Recovered, err error) {
-	err = lookInto(ctx, dir, func(home *Home, _ *sqlite.Store, found replica.Recovered) error {
+func RecoverWithProgress(ctx context.Context, dir string) (h *Home, rec store.Recovered, err error) {
+	err = lookInto(ctx, dir, func(home *Home, _ *sqlite.Store, found store.Recovered) error {
 		h, rec = home, found
 		return nil
 	})
@@ -71,16 +71,16 @@ func RecoverWithProgress(ctx context.Context, dir string) (h *Home, rec replica.
 
 // LookInto opens the store of a server that does not run, as the server would, has it looked at, and
 // closes it. Its rows may be behind its log: ReadWhole applies that.
-func LookInto(dir string, look func(*Home, *sqlite.Store, replica.Recovered) error) error {
+func LookInto(dir string, look func(*Home, *sqlite.Store, store.Recovered) error) error {
 	return lookInto(context.Background(), dir, look)
 }
 
-func lookInto(ctx context.Context, dir string, look func(*Home, *sqlite.Store, replica.Recovered) error) error {
+func lookInto(ctx context.Context, dir string, look func(*Home, *sqlite.Store, store.Recovered) error) error {
 	h, err := LoadHome(dir)
 	if err != nil {
 		return err
 	}
-	s, err := sqlite.OpenWithProgress(ctx, datadir.StorePath(dir), h.identity(), replica.Catalogue())
+	s, err := sqlite.OpenWithProgress(ctx, datadir.StorePath(dir), h.identity(), store.Catalogue())
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/pushtest"
 	"parley/internal/testing/tier"
 	"parley/realnet"
@@ -427,7 +428,7 @@ func TestPushAfterARestore(t *testing.T) {
 // restore replaces the cluster's only server with that of a new cluster, which begins with a backup of it.
 func (c *pushCluster) restore() (epoch uint64) {
 	var file bytes.Buffer
-	if err := realnet.TakeBackup(c.ctx, c.Dir(0), func(s replica.Snapshot, from io.Reader) error {
+	if err := realnet.TakeBackup(c.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}); err != nil {
 		c.t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 )
 
@@ -70,7 +71,7 @@ func TestLives(t *testing.T) {
 	var l *lives
 	for _, boot := range []uint64{3, 4, 6} { // the fifth time somebody only looked at the store
 		var err error
-		if l, err = openLives(disk.System{}, dir, &replica.Recovered{Boot: boot}); err != nil {
+		if l, err = openLives(disk.System{}, dir, &store.Recovered{Boot: boot}); err != nil {
 			t.Fatal(err)
 		}
 		drawn[boot] = l.life
@@ -90,7 +91,7 @@ func TestLives(t *testing.T) {
 	check(2, replica.Life{1}, false)
 	check(5, replica.Life{1}, true)
 	check(7, replica.Life{1}, true)
-	if _, err := openLives(disk.System{}, dir, &replica.Recovered{Boot: 5}); err == nil || !strings.Contains(err.Error(), "older copy") {
+	if _, err := openLives(disk.System{}, dir, &store.Recovered{Boot: 5}); err == nil || !strings.Contains(err.Error(), "older copy") {
 		t.Errorf("a store older than its directory: %v", err)
 	}
 	path := filepath.Join(dir, livesName)

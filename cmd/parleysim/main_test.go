@@ -13,6 +13,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet/diary"
 	"parley/sim"
@@ -294,7 +295,7 @@ func TestADiaryIsReplayed(t *testing.T) {
 	dir := t.TempDir()
 	d := diary.New(dir)
 	cfg := replica.Config{Epoch: 1, Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Seed: 1}}
-	rec := replica.Recovered{Boot: 3, Hot: replica.Genesis(chat.DefaultSettings())}
+	rec := store.Recovered{Boot: 3, Hot: store.Genesis(chat.DefaultSettings())}
 	m, err := replica.New(cfg, rec, 0)
 	if err == nil {
 		err = d.Begin(cfg, rec, 0)

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // The replay of an input log shows no key, whichever input or output carries it. It still says what happened.
@@ -16,7 +17,7 @@ func TestReplayShowsNoKeys(t *testing.T) {
 	const key = "PRIVATE"
 	order := chat.ByOperator{Seq: 7, Command: chat.UpdateOrder{Name: "chat.example.com", Key: key}}
 	entries := []raft.Entry{{Index: 3, Data: []byte(key)}}
-	table := replica.Catalogue()[0]
+	table := store.Catalogue()[0]
 	for want, value := range map[string]any{
 		`chat.UpdateOrder {Name:"chat.example.com" Key:(7 bytes)}`: replica.Calls{
 			List: []replica.Call{{Command: order}},
@@ -31,7 +32,7 @@ func TestReplayShowsNoKeys(t *testing.T) {
 		},
 		"Data:(7 bytes)": replica.Loaded{Data: []byte(key)},
 		"Table:" + table.Name: replica.Fetched{
-			Rows: replica.Rows{Sets: [][]row.Row{{{Table: table, Values: []row.Value{{Str: key}}}}}},
+			Rows: store.Rows{Sets: [][]row.Row{{{Table: table, Values: []row.Value{{Str: key}}}}}},
 		},
 		"Private:(7 bytes)": replica.Output{
 			Mails:         []replica.Mail{{Letter: chat.Letter{To: key}}},

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -20,7 +21,7 @@ type alone struct {
 	t       *testing.T
 	birth   storagetest.Birth
 	site    *storagetest.Memory
-	store   replica.Store
+	store   store.Store
 	m       *replica.Machine
 	now     time.Duration
 	voters  []raft.ID
@@ -50,8 +51,8 @@ type alone struct {
 	slowDisk   bool          // like slowRows, for every save
 	restores   uint64        // how often the cluster was restored from a backup
 
-	slowRows bool          // a save with rows is not done for now …
-	unsaved  *replica.Save // … but kept
+	slowRows bool        // a save with rows is not done for now …
+	unsaved  *store.Save // … but kept
 
 	attached []replica.Attached
 	acked    []ackTo
@@ -71,7 +72,7 @@ func start(t *testing.T, alter func(*chat.Settings), voters ...raft.ID) *alone {
 	if len(voters) == 0 {
 		a.voters = []raft.ID{1}
 	}
-	a.birth = storagetest.Birth{Node: 1, Chain: raft.Chain{1}, Genesis: replica.Genesis(set), Tables: replica.Catalogue()}
+	a.birth = storagetest.Birth{Node: 1, Chain: raft.Chain{1}, Genesis: store.Genesis(set), Tables: store.Catalogue()}
 	a.site = storagetest.NewMemory(a.birth)
 	a.open()
 	return a

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // arriving is a snapshot that comes from another replica, and is put together in the store's stage.
 type arriving struct {
-	snap    Snapshot
+	snap    store.Snapshot
 	members *raft.Members
 	from    raft.ID
 	next    uint64        // staged without a gap
@@ -84,7 +85,7 @@ func (c *courier) moving(now time.Duration) bool {
 }
 
 // tellArriving answers to, unless that is 0, and now and then tells all but the sender what is arriving.
-func (m *Machine) tellArriving(now time.Duration, to raft.ID, s Snapshot, a ChunkAck, out *Output) {
+func (m *Machine) tellArriving(now time.Duration, to raft.ID, s store.Snapshot, a ChunkAck, out *Output) {
 	if to != 0 {
 		m.answerChunk(to, s, a, out)
 	}
@@ -94,7 +95,7 @@ func (m *Machine) tellArriving(now time.Duration, to raft.ID, s Snapshot, a Chun
 	}
 }
 
-func (m *Machine) tellOthers(s Snapshot, a ChunkAck, out *Output) {
+func (m *Machine) tellOthers(s store.Snapshot, a ChunkAck, out *Output) {
 	for _, id := range m.servers() {
 		if id != m.cfg.Raft.ID && id != a.By {
 			m.answerChunk(id, s, a, out)
@@ -103,7 +104,7 @@ func (m *Machine) tellOthers(s Snapshot, a ChunkAck, out *Output) {
 }
 
 // endArriving says how it ended with a snapshot.
-func (m *Machine) endArriving(s Snapshot, a ChunkAck, out *Output) {
+func (m *Machine) endArriving(s store.Snapshot, a ChunkAck, out *Output) {
 	m.answerChunk(a.By, s, a, out)
 	m.tellOthers(s, a, out)
 	m.courier.tellAt = 0
@@ -167,7 +168,7 @@ func (m *Machine) staged(now time.Duration, in Staged, out *Output) {
 	c.stage(out)
 }
 
-func (m *Machine) answerChunk(to raft.ID, s Snapshot, a ChunkAck, out *Output) {
+func (m *Machine) answerChunk(to raft.ID, s store.Snapshot, a ChunkAck, out *Output) {
 	a.Mark, a.Whole = s.Mark, s.Whole
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, ChunkAck: &a})
 }
@@ -184,12 +185,12 @@ func (m *Machine) dropUnwanted(out *Output) {
 }
 
 // toInstall gives the snapshot that raft wants installed.
-func (c *courier) toInstall(mark raft.Mark) *Snapshot {
+func (c *courier) toInstall(mark raft.Mark) *store.Snapshot {
 	invariant(c.complete != nil && c.complete.Mark == mark, "install %v without its snapshot", mark)
 	return c.complete
 }
 
-func (m *Machine) installedSnapshot(snap *Snapshot, out *Output) {
+func (m *Machine) installedSnapshot(snap *store.Snapshot, out *Output) {
 	c := &m.courier
 	m.endArriving(*snap, ChunkAck{Next: snap.Size, Done: true, By: c.from}, out)
 	c.complete, c.arriving = nil, nil

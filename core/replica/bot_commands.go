@@ -5,6 +5,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // This file handles posts that carry a bot's command, such as an edit or a reaction.
@@ -142,10 +143,10 @@ func (*relays) entryOf(m *Machine, w *waiting) []byte {
 	if w.evidence != (chat.Evidence{}) {
 		post.Evidence = string(chat.AppendEvidence(nil, w.evidence))
 	}
-	e := entry{level: m.chat.Level(), date: m.date, command: chat.EncodeCommand(post)}
+	e := store.Entry{Level: m.chat.Level(), Date: m.date, Command: chat.EncodeCommand(post)}
 	// No replica could decode an oversized command. Omit the evidence, so that Apply rejects the command.
-	if len(e.command) > chat.MaxCommand {
-		e.command = chat.EncodeCommand(*w.post)
+	if len(e.Command) > chat.MaxCommand {
+		e.Command = chat.EncodeCommand(*w.post)
 	}
-	return e.encode()
+	return e.Encode()
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // courier moves snapshots: the leader's side, for peers that need entries which are compacted away,
@@ -31,28 +32,28 @@ type courier struct {
 	repairs []sentRepair // large responses that may still be in transit
 
 	arriving *arriving
-	staging  bool          // a Stage is out
-	complete *Snapshot     // staged whole, read and found good; raft decides
-	from     raft.ID       // who sent it …
-	members  *raft.Members // … with which configuration …
-	term     raft.Term     // … in which term, at most
-	tellAt   time.Duration // when others than the sender hear of it again
+	staging  bool            // a Stage is out
+	complete *store.Snapshot // staged whole, read and found good; raft decides
+	from     raft.ID         // who sent it …
+	members  *raft.Members   // … with which configuration …
+	term     raft.Term       // … in which term, at most
+	tellAt   time.Duration   // when others than the sender hear of it again
 
 	rejection rejection // see snapshot_backoff.go
 }
 
 type spool struct {
 	id      uint64
-	snap    Snapshot
+	snap    store.Snapshot
 	loads   int  // that are out
 	refused bool // somebody did not take it, or its rows are wrong: nobody else gets it
 }
 
 type transfer struct {
 	peer    raft.ID
-	spool   uint64   // 0: waiting for the export, or for what others bring
-	snap    Snapshot // what it is
-	acked   uint64   // bytes that have arrived
+	spool   uint64         // 0: waiting for the export, or for what others bring
+	snap    store.Snapshot // what it is
+	acked   uint64         // bytes that have arrived
 	sent    uint64
 	loading bool          // a Load is out
 	heardAt time.Duration // last word of the peer …

@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 )
 
 // acks gives a replica a chunk, has its store do what is asked, and tells what it says to that to the sender.
@@ -32,7 +33,7 @@ func (a *alone) told(id raft.ID) (acks []replica.ChunkAck) {
 }
 
 func chunkAt(index raft.Index, data []byte, size int) replica.Chunk {
-	s := replica.Snapshot{Mark: raft.Mark{Index: index, Term: 1}, Whole: [32]byte{byte(index)}, Size: uint64(size)}
+	s := store.Snapshot{Mark: raft.Mark{Index: index, Term: 1}, Whole: [32]byte{byte(index)}, Size: uint64(size)}
 	return replica.Chunk{Snapshot: s, Data: data}
 }
 
@@ -100,8 +101,27 @@ func TestABadSnapshotIsSaidToBeOne(t *testing.T) {
 }
 
 // genesisAt is a good snapshot.
-func genesisAt(t *testing.T, index raft.Index) *replica.Held {
-	return holdRows(t, raft.Mark{Index: index, Term: 1, Chain: raft.Chain{9}}, replica.Genesis(chat.DefaultSettings()), replica.Catalogue()...)
+func genesisAt(t *testing.T, index raft.Index) *store.Held {
+	rows := store.Genesis(chat.DefaultSettings())
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(raft.Mark{Index: index, Term: 1, Chain: raft.Chain{9}}, put)
+		for _, table := range store.Catalogue() {
+			w.Table(table)
+			for _, r := range rows {
+				if r.Table != table {
+					continue
+				}
+				if err := w.Row(r); err != nil {
+					return store.Snapshot{}, err
+				}
+			}
+		}
+		return w.Finish()
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return held
 }
 
 // A good snapshot that does not say in which term it was committed is not taken before its sender is known to

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // This file detects a stalled disk and takes the replica out of service until the disk responds.
@@ -46,7 +47,7 @@ func (m *Machine) stallCheckInterval() time.Duration { return m.cfg.StallAfter /
 func (m *Machine) isStalled() bool { return m.watch.stalled }
 
 // watchSave starts timing a Save that has just been issued. A Save that installs a snapshot gets a longer limit.
-func (m *Machine) watchSave(now time.Duration, save *Save) {
+func (m *Machine) watchSave(now time.Duration, save *store.Save) {
 	if m.cfg.StallAfter != 0 {
 		m.watch = diskWatch{stallThreshold: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.extraTimeForNextSave,
 			checkedAt: now}

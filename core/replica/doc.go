@@ -7,7 +7,7 @@
 // Output concurrently and in any order, because the machine withholds everything that depends on a Save until it has
 // received the corresponding Stored.
 //
-// The rest of this comment is a guide to the source. Package storagetest contains the tests that every store must pass.
+// The rest of this comment is a guide to the source. Package core/store defines the store's contract and encodings.
 //
 // # The state machine
 //
@@ -16,7 +16,7 @@
 //   - limits.go: the limits on memory and work, and the current usage.
 //   - duties.go: the background work at the end of each Step, and its deadlines.
 //   - consensus.go, cluster_time.go: Raft's outputs, messages from peers and log compaction.
-//   - entry.go, apply.go: encoding log entries and applying them to the state.
+//   - apply.go: applying log entries to the state.
 //   - status.go, check.go: status for shells and invariants for checkers.
 //
 // # Commands
@@ -58,10 +58,9 @@
 // they are batched for up to 4,096 entries or half a second. In the meantime an in-memory overlay serves the unsaved
 // cold rows, so a read never waits for a sync.
 //
-//   - storage.go, catalogue.go: the store's contract and tables.
 //   - save.go, overlay.go: writing to the store.
 //   - store_read.go: reading rows while the state keeps changing. All reads must use this file.
-//   - space.go, space_reserve.go, disk_stall.go, stop.go, store_failure.go: handling a full, stalled or failed disk.
+//   - space.go, space_reserve.go, disk_stall.go, stop.go: handling a full, stalled or failed disk.
 //   - retain_log.go: keeping entries for continuous backup.
 //   - adaptive_timeout.go: extending request timeouts in a slow cluster.
 //
@@ -69,7 +68,6 @@
 //
 // A snapshot is streamed from one store to another in chunks, so the state machine never holds all of it in memory.
 //
-//   - snapshot.go, held.go: the snapshot format.
 //   - restore_log.go: the entries that follow the snapshot with which a restored cluster begins.
 //   - courier.go, snapshot_flow_control.go, snapshot_backoff.go, arriving.go: sending and receiving snapshots.
 //

@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // door is where calls come in. A command passes it in stages: leader? device known? password right?
@@ -264,7 +265,7 @@ func (m *Machine) propose(now time.Duration, out *Output) {
 func (m *Machine) entries(batch []waiting) [][]byte {
 	size := 0
 	for i := range batch {
-		size += entryHead + batch[i].size + len(batch[i].evidence.Hash) + len(batch[i].evidence.Activity)
+		size += store.EntryHead + batch[i].size + len(batch[i].evidence.Hash) + len(batch[i].evidence.Activity)
 	}
 	data, block := make([][]byte, len(batch)), make([]byte, 0, size)
 	for i := range batch {
@@ -278,13 +279,13 @@ func (m *Machine) entries(batch []waiting) [][]byte {
 			continue
 		}
 		m.command = chat.AppendCommand(m.command[:0], w.call.Command)
-		e := entry{level: m.chat.Level(), date: m.date, numbered: true, request: m.request(w), command: m.command}
+		e := store.Entry{Level: m.chat.Level(), Date: m.date, Numbered: true, Request: m.request(w), Command: m.command}
 		w.evidence.Invite = w.call.Invite
 		if w.evidence != (chat.Evidence{}) {
-			e.evidence = chat.AppendEvidence(nil, w.evidence)
+			e.Evidence = chat.AppendEvidence(nil, w.evidence)
 		}
 		at := len(block)
-		block = e.appendTo(block)
+		block = e.AppendTo(block)
 		data[i] = block[at:len(block):len(block)]
 	}
 	return data

@@ -11,6 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // A feed that is read late shows the present text, but none that was written after a block. Taking back always shows.
@@ -90,7 +91,7 @@ func TestRowsOfASnapshotThatIsNotToldYet(t *testing.T) {
 	a.step(replica.Calls{
 		List: []replica.Call{{Conn: 1, ID: 99, Device: ada.dev, Token: ada.tok, Query: replica.History{With: "bob"}}},
 	})
-	rows := replica.Rows{Index: a.m.Status().Applied + 10, Sets: make([][]row.Row, len(held[0].Ranges))}
+	rows := store.Rows{Index: a.m.Status().Applied + 10, Sets: make([][]row.Row, len(held[0].Ranges))}
 	a.step(replica.Fetched{ID: held[0].ID, Rows: rows})
 	want(t, "replies", len(a.replies), 0)
 }

@@ -12,6 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // withAdmin is inRoom at the newest level. Ada owns the room, and Cat is an administrator who is not in it.
@@ -37,7 +38,7 @@ func (a *alone) storedRows() string {
 		a.t.Fatal(err)
 	}
 	var all strings.Builder
-	if err := replica.ReadSnapshot(spool.Snapshot(), spool.Load, replica.Catalogue(), func(r row.Row) error {
+	if err := store.ReadSnapshot(spool.Snapshot(), spool.Load, store.Catalogue(), func(r row.Row) error {
 		_, err := fmt.Fprintf(&all, "\n%s %v", r.Table.Name, r.Values)
 		return err
 	}); err != nil {

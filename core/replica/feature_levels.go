@@ -9,6 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // This file raises the cluster's feature level, which determines what the log may contain (see core/chat/level.go).
@@ -81,7 +82,7 @@ func (m *Machine) knows() uint8 { return chat.NewestLevel - m.cfg.Older }
 func (m *Machine) isBelowFloor() bool { return !m.unfit() && m.chat.Level() < chat.FloorLevel }
 
 // mayOpen returns an error if the recovered data needs a newer version. It must be called before the data is used.
-func (m *Machine) mayOpen(rec *Recovered) error {
+func (m *Machine) mayOpen(rec *store.Recovered) error {
 	level := chat.StoredLevel(rec.Hot)
 	for i := range rec.Raft.Entries {
 		if e := &rec.Raft.Entries[i]; e.Kind != raft.Noop && len(e.Data) > 0 {

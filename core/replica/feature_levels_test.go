@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -86,7 +87,7 @@ func TestALevelNeedsTheWordOfAll(t *testing.T) {
 				t.Errorf("n%d has level %d in force, %v behind", i+1, st.Level, st.Behind)
 			}
 			for _, e := range c.log(i) {
-				req, err := replica.DecodeRequest(e.Data)
+				req, err := store.DecodeRequest(e.Data)
 				if want := e.Index > first; err != nil || want != (req.Level == chat.NewestLevel) {
 					t.Errorf("n%d: entry %d has level %d, %v; the first of the newest level comes after %d",
 						i+1, e.Index, req.Level, err, first)

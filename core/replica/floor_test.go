@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // A majority raises a cluster to the floor without any report of the members' versions, and a late server follows.
@@ -86,14 +87,14 @@ func (a *alone) upgradeFrom(level uint8) {
 		e.Chain = chain
 	}
 	a.site = storagetest.NewMemory(a.birth)
-	store, err := a.site.Open([16]byte{}, 1)
+	st, err := a.site.Open([16]byte{}, 1)
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	rec, err := store.Recover()
+	rec, err := st.Recover()
 	if err == nil {
 		hard := raft.Hard{Term: entries[len(entries)-1].Term}
-		_, err = store.Save(replica.Save{Seq: rec.Seq + 1, Hard: &hard, Append: entries})
+		_, err = st.Save(store.Save{Seq: rec.Seq + 1, Hard: &hard, Append: entries})
 	}
 	if err != nil {
 		a.t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // Everything that can happen to a replica, and everything it can ask for. Read this file first.
@@ -34,18 +35,18 @@ type (
 
 	// Stored is the store's answer to the Save that is out. A store's error never comes in here: it
 	// ends the life.
-	Stored struct{ Saved Saved }
+	Stored struct{ Saved store.Saved }
 
 	// Fetched answers a Fetch.
 	Fetched struct {
 		ID   uint64
-		Rows Rows
+		Rows store.Rows
 	}
 
 	// Exported answers an Export. Failed: the store could not write it.
 	Exported struct {
 		ID       uint64
-		Snapshot Snapshot
+		Snapshot store.Snapshot
 		Failed   bool
 	}
 
@@ -56,7 +57,7 @@ type (
 		Failed bool
 	}
 	Staged struct {
-		Snapshot Snapshot
+		Snapshot store.Snapshot
 		Next     uint64 // so much is there without a gap; if it is all, it is good …
 		Bad      bool   // … and else it is bad, or the stage is, and it was deleted
 	}
@@ -451,7 +452,7 @@ type Refill struct {
 
 // Chunk is a piece of a snapshot. Without Data it asks how much of it has arrived.
 type Chunk struct {
-	Snapshot
+	store.Snapshot
 	Offset uint64
 	Data   []byte    // immutable
 	Term   raft.Term // the sender's
@@ -487,7 +488,7 @@ type Load struct {
 
 // Stage asks the store to put a piece of a snapshot to what it has of it.
 type Stage struct {
-	Snapshot Snapshot
+	Snapshot store.Snapshot
 	Offset   uint64
 	Data     []byte
 }
@@ -555,7 +556,7 @@ const (
 // within a connection Attacheds go before Pushes, Pushes before Replies, Replies before Closings.
 type Output struct {
 	Sends    []PeerMessage
-	Save     *Save // at most one is out at a time
+	Save     *store.Save // at most one is out at a time
 	Fetches  []Fetch
 	Exports  []uint64 // ids
 	Loads    []Load

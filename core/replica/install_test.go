@@ -8,6 +8,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // installing is a follower of n2 whose store is about to install a snapshot; finish has it do so.
@@ -53,7 +54,7 @@ func (a *alone) fit(when string) {
 	}
 }
 
-var rotten = replica.Scrubbed{Verdict: replica.StateDamaged, Why: "a bit flipped"}
+var rotten = replica.Scrubbed{Verdict: store.StateDamaged, Why: "a bit flipped"}
 
 // Rows are found damaged while a snapshot is about to replace them: it is not they who are condemned then.
 func TestRowsCondemnedDuringAnInstall(t *testing.T) {

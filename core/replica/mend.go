@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // A log with damaged entries. Term, vote and the log's end are intact, so nothing is forgotten, only
@@ -31,7 +32,7 @@ import (
 // snapshot that covers the first missing entry and is not older than its own rows. If the others have only older ones, it asks
 // for the entry that it has applied last, and begins its log there.
 type mending struct {
-	rec     Recovered
+	rec     store.Recovered
 	members *raft.Members // the newest that can be read and is committed
 	log     []raft.Entry  // as far as it chains
 	first   raft.Index    // of the entries that are to be saved again
@@ -43,11 +44,11 @@ type mending struct {
 
 	backoff int // doublings of askMissing
 
-	drop   raft.Index    // the log begins behind this entry, and those up to it are to go; 0: as in the store
-	anchor []raft.Entry  // the entry at drop, if it was damaged: the store needs it to begin there
-	snap   *Snapshot     // staged and good: the log begins behind it
-	source raft.ID       // who is to send one, alone …
-	until  time.Duration // … unless nothing has come of it by then
+	drop   raft.Index      // the log begins behind this entry, and those up to it are to go; 0: as in the store
+	anchor []raft.Entry    // the entry at drop, if it was damaged: the store needs it to begin there
+	snap   *store.Snapshot // staged and good: the log begins behind it
+	source raft.ID         // who is to send one, alone …
+	until  time.Duration   // … unless nothing has come of it by then
 }
 
 // Missing asks for the entries from From on; Entries answers. Gone: they are compacted away.
@@ -75,7 +76,7 @@ func continues(prev raft.Mark, e *raft.Entry) bool {
 
 // shortened lets the log begin behind its damage if all before is applied, and says where; 0: that does
 // not help.
-func (r *Recovered) shortened() raft.Index {
+func shortened(r *store.Recovered) raft.Index {
 	list, at := r.Raft.Entries, len(r.Raft.Entries)
 	begin := r.End // it is known, even if the entry is damaged
 	if at > 0 && markOf(&list[at-1]) == r.End {
@@ -92,12 +93,12 @@ func (r *Recovered) shortened() raft.Index {
 }
 
 // mend makes rec whole, if that needs nobody else. If it does, it begins to ask.
-func (m *Machine) mend(rec *Recovered, now time.Duration) error {
+func (m *Machine) mend(rec *store.Recovered, now time.Duration) error {
 	d := &mending{rec: *rec, askAt: now, members: m.storedMembers(rec, rec.Raft.Hard.Commit)}
 	d.begin()
 	switch {
 	case d.last() == rec.End:
-	case !rec.Condemned && rec.shortened() != 0:
+	case !rec.Condemned && shortened(rec) != 0:
 		m.store.drop = rec.Raft.Compact.Index
 	case len(d.members.Servers) == 1 && m.storedAlone(rec):
 		return fmt.Errorf("%s; there is no other server to fetch it from", rec.Why)
@@ -334,7 +335,7 @@ func (m *Machine) mendingChunk(now time.Duration, from raft.ID, ch *Chunk, out *
 }
 
 // beginBehind has the log begin behind a snapshot that has come.
-func (m *Machine) beginBehind(now time.Duration, snap *Snapshot, out *Output) {
+func (m *Machine) beginBehind(now time.Duration, snap *store.Snapshot, out *Output) {
 	d := m.mending
 	if m.store.out {
 		return // it is whole without
@@ -363,7 +364,7 @@ func (m *Machine) saveMended(now time.Duration, out *Output) {
 	r := &d.rec.Raft
 	term := d.term()
 	m.store.seq, m.store.out = d.rec.Seq+1, true
-	save := &Save{Seq: m.store.seq}
+	save := &store.Save{Seq: m.store.seq}
 	switch {
 	case d.snap == nil && d.anchor != nil:
 		save.Compact, save.Mend = d.drop, slices.Concat(d.anchor, d.log)
@@ -393,7 +394,7 @@ func (m *Machine) saveMended(now time.Duration, out *Output) {
 }
 
 // mended begins the replica's real life.
-func (m *Machine) mended(now time.Duration, saved Saved, out *Output) {
+func (m *Machine) mended(now time.Duration, saved store.Saved, out *Output) {
 	d := m.mending
 	rec := d.rec
 	rec.Seq, rec.Raft.Entries = saved.Seq, d.log

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -25,27 +26,27 @@ type survivors struct {
 	name     string
 	now      time.Duration
 	machines []*replica.Machine
-	stores   []replica.Store
-	spools   map[[2]uint64]replica.Spool
+	stores   []store.Store
+	spools   map[[2]uint64]store.Spool
 }
 
 func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
-	c := &survivors{t: t, name: fmt.Sprintf("%+v", all), spools: map[[2]uint64]replica.Spool{}}
+	c := &survivors{t: t, name: fmt.Sprintf("%+v", all), spools: map[[2]uint64]store.Spool{}}
 	voters := []raft.ID{1, 2, 3, 4, 5}[:2*len(all)-1]
 	for i, s := range all {
 		id := raft.ID(i + 1)
 		chain := raft.Chain{1}
 		site := storagetest.NewMemory(storagetest.Birth{Node: id, Chain: chain,
-			Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()})
-		store, err := site.Open([16]byte{}, id)
+			Genesis: store.Genesis(chat.DefaultSettings()), Tables: store.Catalogue()})
+		st, err := site.Open([16]byte{}, id)
 		c.must(err)
-		_, err = store.Save(replica.Save{Seq: 1, Hard: &raft.Hard{Term: 1, Commit: s.commit}, Append: log[:s.last],
+		_, err = st.Save(store.Save{Seq: 1, Hard: &raft.Hard{Term: 1, Commit: s.commit}, Append: log[:s.last],
 			Applied: s.applied, Compact: s.compact})
 		c.must(err)
-		rec, err := store.Recover()
+		rec, err := st.Recover()
 		c.must(err)
 		if s.holeFrom != 0 {
-			rec.Verdict = replica.EntryDamaged
+			rec.Verdict = store.EntryDamaged
 			rec.End = markOf(log[s.last-1])
 			rec.Why = "entries are damaged"
 			rec.Raft.Entries = slices.DeleteFunc(rec.Raft.Entries, func(e raft.Entry) bool {
@@ -56,7 +57,7 @@ func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
 			Epoch: 1}, rec, 0)
 		c.must(err)
 		c.machines = append(c.machines, m)
-		c.stores = append(c.stores, store)
+		c.stores = append(c.stores, st)
 	}
 	return c
 }

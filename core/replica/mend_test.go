@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 )
 
 // logOf is a log with an entry of each of these terms.
@@ -57,7 +58,7 @@ func (p *pair) mended(in replica.Input) {
 	}
 	if out.Save != nil {
 		p.kept.Saved(out.Save)
-		p.mended(replica.Stored{Saved: replica.Saved{Seq: out.Save.Seq}})
+		p.mended(replica.Stored{Saved: store.Saved{Seq: out.Save.Seq}})
 	}
 	for _, m := range out.Sends {
 		if m.To == 1 && m.Raft != nil {
@@ -67,19 +68,19 @@ func (p *pair) mended(in replica.Input) {
 }
 
 // damaged is n3 of three, in whose log only some entries can be read.
-func damaged(t *testing.T, now time.Duration, hard raft.Hard, log []raft.Entry, readable ...raft.Entry) (*replica.Machine, replica.Recovered) {
+func damaged(t *testing.T, now time.Duration, hard raft.Hard, log []raft.Entry, readable ...raft.Entry) (*replica.Machine, store.Recovered) {
 	t.Helper()
 	chain := raft.Chain{1}
-	site := storagetest.NewMemory(storagetest.Birth{Node: 3, Chain: chain, Genesis: replica.Genesis(chat.DefaultSettings()), Tables: replica.Catalogue()})
-	store, err := site.Open([16]byte{}, 3)
+	site := storagetest.NewMemory(storagetest.Birth{Node: 3, Chain: chain, Genesis: store.Genesis(chat.DefaultSettings()), Tables: store.Catalogue()})
+	st, err := site.Open([16]byte{}, 3)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec, err := store.Recover()
+	rec, err := st.Recover()
 	if err != nil {
 		t.Fatal(err)
 	}
-	rec.Verdict, rec.End = replica.EntryDamaged, markOf(log[len(log)-1])
+	rec.Verdict, rec.End = store.EntryDamaged, markOf(log[len(log)-1])
 	rec.Raft.Hard, rec.Raft.Entries = hard, readable
 	cfg := raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Seed: 1, Chain: chain}
 	m, err := replica.New(replica.Config{Raft: cfg, Epoch: 1}, rec, now)
@@ -111,7 +112,7 @@ func TestWhatIsMendedOtherwiseWasNotAcknowledgedInThisTerm(t *testing.T) {
 		t.Fatalf("n1 is %+v", s)
 	}
 
-	var rec replica.Recovered
+	var rec store.Recovered
 	p.n3, rec = damaged(t, p.now, raft.Hard{Term: 5, Vote: 1}, ours, ours[0], ours[2], ours[3])
 	p.kept = replica.KeptBy(&rec)
 	p.mended(replica.Peer{Message: &replica.PeerMessage{From: 2, To: 3, Entries: &replica.Entries{From: 2, List: other[1:]}}})
@@ -144,7 +145,7 @@ func TestAnotherLogAsLongIsNotTheEnd(t *testing.T) {
 		var out replica.Output
 		n3.Step(now, in, &out)
 		if out.Save != nil {
-			step(now, replica.Stored{Saved: replica.Saved{Seq: out.Save.Seq}})
+			step(now, replica.Stored{Saved: store.Saved{Seq: out.Save.Seq}})
 		}
 		for _, ask := range out.Sends {
 			log := map[raft.ID][]raft.Entry{1: ours, 2: other}[ask.To]
@@ -195,7 +196,7 @@ func TestALogIsKeptWhileTheRowsAreCondemned(t *testing.T) {
 		}
 		saved := out.Save.Seq
 		out = replica.Output{}
-		m.Step(0, replica.Stored{Saved: replica.Saved{Seq: saved}}, &out)
+		m.Step(0, replica.Stored{Saved: store.Saved{Seq: saved}}, &out)
 		if s := m.Status(); s.Mending != "" || s.Quarantine == "" || s.Raft.Last != markOf(log[4]) {
 			t.Errorf("%s: then it is %+v", c.name, s)
 		}
@@ -210,7 +211,7 @@ func TestAReplicaThatCannotOpenItsMendedLogStillHasAStatus(t *testing.T) {
 	m, _ := damaged(t, 0, raft.Hard{Term: 1}, log, log[0])
 	var out replica.Output
 	m.Step(0, replica.Peer{Message: &replica.PeerMessage{From: 1, To: 3, Entries: &replica.Entries{From: 2, List: log[1:]}}}, &out)
-	m.Step(0, replica.Stored{Saved: replica.Saved{Seq: out.Save.Seq}}, &out)
+	m.Step(0, replica.Stored{Saved: store.Saved{Seq: out.Save.Seq}}, &out)
 	if !strings.HasSuffix(out.Fatal, "upgrade it") {
 		t.Errorf("it stops with %q, want the hint to upgrade", out.Fatal)
 	}

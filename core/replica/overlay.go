@@ -6,6 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // overlay holds the cold rows that are applied but perhaps not stored yet, so that a read never
@@ -97,7 +98,7 @@ func (o *overlay) merge(r row.Range, at raft.Index, rows []row.Row) []row.Row {
 
 // shortenedAt gives the last entry that deletes from a range which the store has answered only up to its limit, or 0 if there is none.
 // merge cannot fill such a range up again, so its result looks as if no more rows followed.
-func (o *overlay) shortenedAt(ranges []row.Range, answer Rows) (last raft.Index) {
+func (o *overlay) shortenedAt(ranges []row.Range, answer store.Rows) (last raft.Index) {
 	for i, r := range ranges {
 		if r.Limit == 0 || len(answer.Sets[i]) < r.Limit {
 			continue

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 	"time"
@@ -11,44 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
-	"parley/core/session"
 )
-
-// What an entry says survives its bytes.
-func TestEntriesRoundTrip(t *testing.T) {
-	for _, e := range []entry{
-		{date: -5, command: []byte{1, 2, 3}},
-		{date: 1 << 40, numbered: true, request: session.Request{Device: session.DeviceID{9}, DSeq: 300, Through: 299}, command: []byte{3}, evidence: []byte("e")},
-	} {
-		got, err := decodeEntry(e.encode(), chat.NewestLevel)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if e.numbered {
-			e.request.Fingerprint = chat.Fingerprint(e.command)
-		}
-		if got.date != e.date || got.request != e.request || !bytes.Equal(got.command, e.command) || !bytes.Equal(got.evidence, e.evidence) {
-			t.Errorf("%+v came back as %+v", e, got)
-		}
-	}
-}
-
-// No bytes make the decoder panic, and what it reads it writes back the same.
-func FuzzDecodeEntry(f *testing.F) {
-	f.Add((&entry{date: 7, command: []byte{3}}).encode())
-	f.Add((&entry{numbered: true, request: session.Request{DSeq: 1}, command: chat.EncodeCommand(chat.Void{})}).encode())
-	f.Add([]byte{1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 255})
-	f.Fuzz(func(t *testing.T, b []byte) {
-		e, err := decodeEntry(b, chat.NewestLevel)
-		if err != nil {
-			return
-		}
-		again, err := decodeEntry(e.encode(), chat.NewestLevel)
-		if err != nil || again.request != e.request || !bytes.Equal(again.command, e.command) {
-			t.Errorf("%x reads as %+v, written and read again as %+v, %v", b, e, again, err)
-		}
-	})
-}
 
 // A view of any age, merged with the overlay, shows the present.
 func TestTheOverlayBringsAnyViewUpToDate(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // presence is how acknowledgements reach the log. Every replica tells the leader which devices are
@@ -175,9 +176,9 @@ func heardInOne(items []chat.HeardItem) int {
 }
 
 func (m *Machine) proposeOwn(now time.Duration, cmd chat.Command, out *Output) {
-	e := entry{level: max(m.chat.Level(), chat.LevelOf(cmd)), date: m.date, command: chat.EncodeCommand(cmd)}
-	invariant(len(e.command) <= chat.MaxCommand, "%T of %d bytes", cmd, len(e.command))
-	m.stepRaft(now, raft.Propose{Data: [][]byte{e.encode()}}, out)
+	e := store.Entry{Level: max(m.chat.Level(), chat.LevelOf(cmd)), Date: m.date, Command: chat.EncodeCommand(cmd)}
+	invariant(len(e.Command) <= chat.MaxCommand, "%T of %d bytes", cmd, len(e.Command))
+	m.stepRaft(now, raft.Propose{Data: [][]byte{e.Encode()}}, out)
 }
 
 func (m *Machine) leadDeadline() time.Duration {

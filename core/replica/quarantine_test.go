@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // A quarantined replica cannot cut its log, which is in memory. If no snapshot comes it takes no more entries at some
@@ -39,7 +40,7 @@ func TestTheLogOfAQuarantinedReplicaIsBounded(t *testing.T) {
 		return last - was
 	}
 	send(1)
-	a.step(replica.Scrubbed{Verdict: replica.StateDamaged, Why: "a bit flipped"})
+	a.step(replica.Scrubbed{Verdict: store.StateDamaged, Why: "a bit flipped"})
 	took := send(1000)
 	if st := a.m.Status(); took < 60 || took > 64 || st.Quarantine == "a bit flipped" || st.Full {
 		t.Errorf("it took %d entries of 4 KiB: %q, full: %t", took, st.Quarantine, st.Full)
@@ -55,7 +56,7 @@ func TestASnapshotOfWrongRowsIsGivenUp(t *testing.T) {
 			out = replica.Output{}
 			a.m.Step(a.now, in, &out)
 		}
-		wrong := func() { do(replica.Scrubbed{Verdict: replica.StateDamaged, Why: "a row is gone"}) }
+		wrong := func() { do(replica.Scrubbed{Verdict: store.StateDamaged, Why: "a row is gone"}) }
 		do(replica.Peer{Message: &replica.PeerMessage{From: 2, To: 1, Refill: &replica.Refill{}}})
 		if len(out.Exports) != 1 {
 			t.Fatalf("exports %v, want one", out.Exports)
@@ -88,7 +89,7 @@ func TestWhoHasNoRowsPromisesNone(t *testing.T) {
 	a.acks(2, replica.Chunk{Snapshot: snap.Of, Term: 1, Data: snap.Data})
 	for _, unfit := range []bool{false, true} {
 		if unfit {
-			a.step(replica.Scrubbed{Verdict: replica.StateDamaged, Why: "a row is gone"})
+			a.step(replica.Scrubbed{Verdict: store.StateDamaged, Why: "a row is gone"})
 		}
 		var out replica.Output
 		a.m.Step(a.now, replica.Peer{Message: &replica.PeerMessage{From: 3, To: 1, Missing: &replica.Missing{From: 3}}}, &out)

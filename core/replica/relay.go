@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // Relays carry commands that have no device to the leader: posts from webhooks and bots, and imported messages.
@@ -199,11 +200,11 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	}
 	var data [][]byte
 	for _, cmd := range rs.toPropose(m, r) {
-		e := entry{level: m.chat.Level(), date: m.date, command: chat.EncodeCommand(cmd)}
-		if len(e.command) > chat.MaxCommand {
+		e := store.Entry{Level: m.chat.Level(), Date: m.date, Command: chat.EncodeCommand(cmd)}
+		if len(e.Command) > chat.MaxCommand {
 			return
 		}
-		data = append(data, e.encode())
+		data = append(data, e.Encode())
 	}
 	if len(data) == 0 {
 		return

@@ -7,6 +7,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // What was set aside before a repair goes when a majority has told that it holds the same rows, at an index behind all
@@ -15,7 +16,7 @@ import (
 func TestACopyIsReleasedWhenAMajorityHoldsAll(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		a := start(t, nil, 1, 2, 3)
-		a.step(replica.Scrubbed{Verdict: replica.StateDamaged, Why: "a bit flipped"})
+		a.step(replica.Scrubbed{Verdict: store.StateDamaged, Why: "a bit flipped"})
 		snap := genesisAt(t, 9)
 		a.acks(2, replica.Chunk{Snapshot: snap.Of, Term: 1, Data: snap.Data})
 		if restart {

@@ -3,6 +3,7 @@ package replica
 import (
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // RestoreEntries returns the log entries for the commands of a chat.RestorePlan. They follow the backup's last entry,
@@ -15,10 +16,10 @@ func RestoreEntries(after raft.Mark, level uint8, date int64, commands []chat.Co
 	chain := after.Chain
 	for i, cmd := range commands {
 		level = chat.RestoreEntryLevel(level, cmd)
-		data := entry{level: level, date: date, command: chat.EncodeCommand(cmd)}
+		data := store.Entry{Level: level, Date: date, Command: chat.EncodeCommand(cmd)}
 		e := &entries[i]
 		*e = raft.Entry{Index: after.Index + raft.Index(i+1), Term: after.Term + 1, Kind: raft.Command,
-			Time: after.Time, Data: data.encode()}
+			Time: after.Time, Data: data.Encode()}
 		e.Chain = raft.ChainNext(chain, e)
 		chain = e.Chain
 	}

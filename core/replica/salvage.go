@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // This file salvages what it can from a corrupt store. SalvageRows rebuilds a consistent set of rows from those that are
@@ -30,13 +31,13 @@ func SalvageRows(settings chat.Settings, rows []row.Row, log []raft.Entry, appli
 		}
 	}
 	for i := range log {
-		e, err := decodeEntry(log[i].Data, chat.NewestLevel)
+		e, err := store.DecodeEntry(log[i].Data, chat.NewestLevel)
 		if err != nil || log[i].Index > applied {
 			continue
 		}
-		left.Level = max(left.Level, e.level)
-		if cmd, err := chat.DecodeCommand(e.command); err == nil {
-			if said, ok := chat.LoggedMessageOf(cmd, chat.DeviceID(e.request.Device), int64(log[i].Time), e.date); ok {
+		left.Level = max(left.Level, e.Level)
+		if cmd, err := chat.DecodeCommand(e.Command); err == nil {
+			if said, ok := chat.LoggedMessageOf(cmd, chat.DeviceID(e.Request.Device), int64(log[i].Time), e.Date); ok {
 				left.LoggedMessages[uint64(log[i].Index)] = said
 			}
 		}
@@ -71,7 +72,7 @@ func FailClosed(rows []row.Row, at raft.Mark, gaps chat.SalvageGaps) ([]row.Row,
 
 // withEffects carries out effects on rows that are in Catalogue order. It modifies its argument.
 func withEffects(rows []row.Row, effects []row.Effect) []row.Row {
-	order := Catalogue()
+	order := store.Catalogue()
 	compare := func(a, b row.Row) int {
 		if a.Table != b.Table {
 			return cmp.Compare(slices.Index(order, a.Table), slices.Index(order, b.Table))
@@ -164,20 +165,20 @@ func (l *salvagedLog) fillGap(before raft.Mark, next raft.Index) {
 // voidSkippedNumbers uses up the command numbers that the entry's device appears to have skipped because entries were
 // lost. For each one, it turns a placeholder no-op into a chat.Void command, for as long as placeholders remain.
 func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
-	ent, err := decodeEntry(e.Data, chat.NewestLevel)
-	if err != nil || e.Kind != raft.Command || !ent.numbered {
+	ent, err := store.DecodeEntry(e.Data, chat.NewestLevel)
+	if err != nil || e.Kind != raft.Command || !ent.Numbered {
 		return
 	}
-	dev := ent.request.Device
-	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voidCount < len(l.placeholderIndexes); n++ {
+	dev := ent.Request.Device
+	for n := l.lastDSeq[dev] + 1; n < ent.Request.DSeq && l.voidCount < len(l.placeholderIndexes); n++ {
 		void := ent
-		void.command = chat.EncodeCommand(chat.Void{})
-		void.request.DSeq = n
-		void.evidence = nil
+		void.Command = chat.EncodeCommand(chat.Void{})
+		void.Request.DSeq = n
+		void.Evidence = nil
 		filler := &l.entries[l.placeholderIndexes[l.voidCount]-l.from-1]
 		filler.Kind = raft.Command
-		filler.Data = void.encode()
+		filler.Data = void.Encode()
 		l.voidCount++
 	}
-	l.lastDSeq[dev] = ent.request.DSeq
+	l.lastDSeq[dev] = ent.Request.DSeq
 }

@@ -6,6 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 )
 
 // On a slow disk, sequential writes cost one sync each, and the last rows are still written when the writes stop.
@@ -16,7 +17,7 @@ func TestRowsShareASlowSync(t *testing.T) {
 	p := c.signup(1)
 	c.pass(time.Second)
 	m := c.machines[p.leader]
-	step := func(after time.Duration, in replica.Input) *replica.Save {
+	step := func(after time.Duration, in replica.Input) *store.Save {
 		var out replica.Output
 		c.now += after
 		m.Step(c.now, in, &out)
@@ -29,7 +30,7 @@ func TestRowsShareASlowSync(t *testing.T) {
 		if save == nil || len(save.Append) == 0 {
 			t.Fatalf("write %d waits for another save", i)
 		}
-		step(2*time.Second, replica.Stored{Saved: replica.Saved{Seq: save.Seq}})
+		step(2*time.Second, replica.Stored{Saved: store.Saved{Seq: save.Seq}})
 	}
 	c.pass(2 * time.Second)
 	if applied := m.Status().Applied; len(c.wrote[applied]) == 0 {

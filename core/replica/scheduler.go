@@ -9,6 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica/internal/wallclock"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // The scheduler runs on the leader and proposes scheduled messages, reminders and status expiries when they are due.
@@ -249,15 +250,15 @@ func (s *scheduler) enqueue(m *Machine, uid chat.UID, w waiting, weight int) pen
 // entryOf encodes the log entry for a scheduler command, including the stored data that the leader has read for Apply
 // (the evidence).
 func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
-	e := entry{level: m.chat.Level(), date: w.own.date, command: chat.EncodeCommand(w.own.Command)}
+	e := store.Entry{Level: m.chat.Level(), Date: w.own.date, Command: chat.EncodeCommand(w.own.Command)}
 	if c, fires := w.own.Command.(chat.Fire); fires && w.evidence != (chat.Evidence{}) {
 		c.Evidence = string(chat.AppendEvidence(nil, w.evidence))
 		if len(chat.EncodeCommand(c)) > chat.MaxCommand {
 			c.Evidence = chat.EvidenceTooLarge
 		}
-		e.command = chat.EncodeCommand(c)
+		e.Command = chat.EncodeCommand(c)
 	}
-	return e.encode()
+	return e.Encode()
 }
 
 // applied makes the scheduler check for due work again if the applied entry may have changed a scheduled message or

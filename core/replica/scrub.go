@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // Rot is found when it is read, and most of what a store holds nobody reads for years. So the machine has
@@ -17,12 +18,8 @@ type scrubbing struct {
 	rotten   raft.Index // entries up to here are damaged on the disk; 0: none
 }
 
-// Scrubbed is what a store found in a piece of what it holds.
-type Scrubbed struct {
-	Verdict Verdict
-	Why     string
-	Entry   raft.Index // EntryDamaged: the damage lies at or below
-}
+// Scrubbed is the response to Output.Scrub.
+type Scrubbed store.Scrubbed
 
 func (m *Machine) scrub(now time.Duration, out *Output) {
 	s := &m.scrubbing
@@ -46,9 +43,9 @@ func (m *Machine) scrubbed(now time.Duration, in Scrubbed, out *Output) {
 	s.out, s.outdated, s.at = false, false, now+m.cfg.ScrubEvery
 	switch {
 	case outdated: // the next round finds what is still true
-	case in.Verdict == StateDamaged && !m.unfit():
+	case in.Verdict == store.StateDamaged && !m.unfit():
 		m.quarantine(now, m.store.durable, in.Why, out)
-	case in.Verdict == EntryDamaged:
+	case in.Verdict == store.EntryDamaged:
 		s.rotten = max(s.rotten, in.Entry)
 		out.Notes = append(out.Notes, Note{Kind: EntriesRotten, Index: in.Entry, Name: in.Why})
 	}

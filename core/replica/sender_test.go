@@ -9,6 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // sender is the leader's side of the courier, alone: what it asks for is written down.
@@ -20,12 +21,12 @@ type sender struct {
 
 func newSender(t *testing.T) *sender {
 	var hot []row.Row
-	for _, r := range Genesis(chat.DefaultSettings()) {
+	for _, r := range store.Genesis(chat.DefaultSettings()) {
 		if r.Table.Hot {
 			hot = append(hot, r)
 		}
 	}
-	m, err := New(Config{Chunk: 100, Raft: raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}}}, Recovered{Hot: hot}, 0)
+	m, err := New(Config{Chunk: 100, Raft: raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}}}, store.Recovered{Hot: hot}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func (s *sender) acked(a ChunkAck, want string) {
 
 func (s *sender) exported(id uint64, want string) {
 	s.t.Helper()
-	in := Exported{ID: id, Snapshot: Snapshot{Mark: raft.Mark{Index: 5}, Size: 550, Whole: [32]byte{7}}}
+	in := Exported{ID: id, Snapshot: store.Snapshot{Mark: raft.Mark{Index: 5}, Size: 550, Whole: [32]byte{7}}}
 	s.want("exported", func(*Output) { s.m.exported(s.now, in) }, want)
 }
 

@@ -1,6 +1,9 @@
 package replica
 
-import "parley/core/raft"
+import (
+	"parley/core/raft"
+	"parley/core/store"
+)
 
 // A sender waits longer after each snapshot that fails (courier.putOff). The usual cause is a full disk, so
 // the backoff starts over when the sender or the receiver gains space.
@@ -24,7 +27,7 @@ func (m *Machine) noteRejection(a *arriving) {
 func (m *Machine) announceSpace(out *Output) {
 	if r := m.courier.rejection; r.sender != 0 && m.room.free >= r.retryFree {
 		m.courier.rejection = rejection{}
-		m.answerChunk(r.sender, Snapshot{}, ChunkAck{}, out)
+		m.answerChunk(r.sender, store.Snapshot{}, ChunkAck{}, out)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // rejectSnapshot makes n2 reject a snapshot, and returns the pause before the next export.
@@ -13,7 +14,7 @@ func (s *sender) rejectSnapshot() time.Duration {
 	s.now = max(s.now, m.courier.retryAt)
 	m.courier.want([]raft.ID{2})
 	m.moveSnapshots(s.now, &Output{})
-	snap := Snapshot{Mark: raft.Mark{Index: 5}, Size: 550, Whole: [32]byte{7}}
+	snap := store.Snapshot{Mark: raft.Mark{Index: 5}, Size: 550, Whole: [32]byte{7}}
 	m.exported(s.now, Exported{ID: m.courier.exporting, Snapshot: snap})
 	m.moveSnapshots(s.now, &Output{})
 	m.chunkAck(s.now, 2, &ChunkAck{Whole: snap.Whole, Refused: true}, &Output{})
@@ -55,7 +56,7 @@ func TestSnapshotIsRetriedWhenSpaceReturns(t *testing.T) {
 		for range 8 {
 			s.rejectSnapshot()
 		}
-		snap := Snapshot{Size: size, Whole: [32]byte{7}}
+		snap := store.Snapshot{Size: size, Whole: [32]byte{7}}
 		receiver.courier.arriving = &arriving{snap: snap, from: 3}
 		receiver.staged(0, Staged{Snapshot: snap, Bad: true}, &Output{})
 

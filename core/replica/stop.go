@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"parley/core/store"
 )
 
 // Stop ends a life. A shell that gets one does nothing more: no retry, no last message. After a
@@ -26,7 +28,7 @@ func InstallLimit(size uint64) time.Duration {
 }
 
 // LimitOf is how long this save may take.
-func LimitOf(save *Save) time.Duration {
+func LimitOf(save *store.Save) time.Duration {
 	if save.Install != nil {
 		return InstallLimit(save.Install.Size)
 	}
@@ -35,7 +37,7 @@ func LimitOf(save *Save) time.Duration {
 
 // SaveAnswer is what a store's answer to a Save comes to: an Input, or the end of this life. Like
 // the other answers it is the only way from a store to the machine, for every shell.
-func SaveAnswer(save *Save, saved Saved, err error) (Input, *Stop) {
+func SaveAnswer(save *store.Save, saved store.Saved, err error) (Input, *Stop) {
 	switch {
 	case err != nil:
 		return nil, &Stop{"save", err}
@@ -46,7 +48,7 @@ func SaveAnswer(save *Save, saved Saved, err error) (Input, *Stop) {
 }
 
 // SaveOverdue is what a Save comes to that is not answered within its limit, for a shell that does not set Config.StallAfter.
-func SaveOverdue(save *Save) *Stop {
+func SaveOverdue(save *store.Save) *Stop {
 	return &Stop{"save", fmt.Errorf("save %d: the disk has not responded for %v", save.Seq, LimitOf(save))}
 }
 
@@ -56,7 +58,7 @@ func CloseOverdue() *Stop {
 }
 
 // FetchAnswer is what a store's answer to a Fetch comes to.
-func FetchAnswer(f *Fetch, rows Rows, err error) (Input, *Stop) {
+func FetchAnswer(f *Fetch, rows store.Rows, err error) (Input, *Stop) {
 	switch {
 	case err != nil:
 		return nil, &Stop{"read rows", err}
@@ -68,15 +70,15 @@ func FetchAnswer(f *Fetch, rows Rows, err error) (Input, *Stop) {
 }
 
 // ScrubAnswer is what a store's answer to a Scrub comes to.
-func ScrubAnswer(found Scrubbed, err error) (Input, *Stop) {
+func ScrubAnswer(found store.Scrubbed, err error) (Input, *Stop) {
 	if err != nil {
 		return nil, &Stop{"read the store again", err}
 	}
-	return found, nil
+	return Scrubbed(found), nil
 }
 
 // ExportAnswer is what a store's answer to an Export comes to.
-func ExportAnswer(id uint64, spool Spool, err error) (Input, *Stop) {
+func ExportAnswer(id uint64, spool store.Spool, err error) (Input, *Stop) {
 	if err == nil {
 		return Exported{ID: id, Snapshot: spool.Snapshot()}, nil
 	}
@@ -101,7 +103,7 @@ func StageAnswer(s *Stage, next uint64, err error) (Input, *Stop) {
 
 // unlessLost tells the loss of a snapshot, which harms nobody, from that of the store.
 func unlessLost(failed Input, doing string, err error) (Input, *Stop) {
-	if errors.As(err, new(*BadStage)) {
+	if errors.As(err, new(*store.BadStage)) {
 		return failed, nil
 	}
 	return nil, &Stop{doing, err}

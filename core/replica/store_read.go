@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // This file is the only path by which the replica reads rows from the store.
@@ -171,14 +172,14 @@ func (m *Machine) dropOverlay() {
 // only until the reader's take method returns.
 type view struct {
 	ranges []row.Range
-	rows   Rows
+	rows   store.Rows
 	// overlay holds the row changes that the store's result may be missing. It is nil if the reader wants the rows as
 	// stored.
 	overlay *overlay
 }
 
 // viewOf wraps rows that were found in memory without reading the store.
-func viewOf(rows []row.Row) view { return view{rows: Rows{Sets: [][]row.Row{rows}}} }
+func viewOf(rows []row.Row) view { return view{rows: store.Rows{Sets: [][]row.Row{rows}}} }
 
 // isValidFor reports whether the rows still meet a reader's conditions. If they don't and after is not 0, retrying is
 // pointless until the store has saved the entry at that index.
@@ -195,7 +196,7 @@ func (v view) isValidFor(m *Machine, n need) (after raft.Index, ok bool) {
 // splitOffRanges removes the first count ranges from the view, validates them separately and returns them. It is for
 // reads of unrelated messages, where one may have been erased while the others are still valid.
 func (v *view) splitOffRanges(m *Machine, count int, n need) (first view, ok bool) {
-	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
+	first = view{v.ranges[:count], store.Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]
 	v.rows.Sets = v.rows.Sets[count:]
 	_, ok = first.isValidFor(m, n)

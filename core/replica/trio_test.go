@@ -12,6 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -32,7 +33,7 @@ type trio struct {
 	wrote map[raft.Index][]time.Duration  // when stores were given what had been applied up to an index
 	loses func(*replica.PeerMessage) bool // nil: nothing is lost
 
-	stores [3]replica.Store
+	stores [3]store.Store
 	stored bool // saves and fetches go to the stores
 	pushes [3][]replica.Push
 	files  folders
@@ -52,7 +53,7 @@ func newTrio(b testing.TB, keepEntries int, alter ...func(*replica.Config)) *tri
 	set.OpenAuth, set.SendPerSec, set.MaxQueue = true, 0, 1_000_000
 	for i := range c.machines {
 		id := raft.ID(i + 1)
-		site := storagetest.NewMemory(storagetest.Birth{Node: id, Chain: raft.Chain{1}, Genesis: replica.Genesis(set), Tables: replica.Catalogue()})
+		site := storagetest.NewMemory(storagetest.Birth{Node: id, Chain: raft.Chain{1}, Genesis: store.Genesis(set), Tables: store.Catalogue()})
 		store, err := site.Open([16]byte{}, id)
 		if err != nil {
 			b.Fatal(err)
@@ -142,9 +143,9 @@ func (c *trio) step(at int, in replica.Input) {
 	}
 }
 
-func (c *trio) save(at int, s *replica.Save) replica.Saved {
+func (c *trio) save(at int, s *store.Save) store.Saved {
 	if !c.stored {
-		return replica.Saved{Seq: s.Seq}
+		return store.Saved{Seq: s.Seq}
 	}
 	saved, err := c.stores[at].Save(*s)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parley/core/raft"
+	"parley/core/store"
 )
 
 // A store that was put back from a copy, or runs twice, is whole and opens, and has forgotten what it
@@ -58,7 +59,7 @@ type Kept struct {
 }
 
 // KeptBy says how much a store holds that was opened just now.
-func KeptBy(rec *Recovered) Kept {
+func KeptBy(rec *store.Recovered) Kept {
 	k := Kept{Boot: rec.Boot, Hard: rec.Raft.Hard, Last: max(rec.Raft.Compact.Index, rec.End.Index)}
 	if n := len(rec.Raft.Entries); n > 0 {
 		k.Last = max(k.Last, rec.Raft.Entries[n-1].Index)
@@ -68,7 +69,7 @@ func KeptBy(rec *Recovered) Kept {
 
 // Saved adds a Save that is durable. The machine may only hear of it afterwards: then no peer sees
 // anything that is not in here.
-func (k *Kept) Saved(s *Save) {
+func (k *Kept) Saved(s *store.Save) {
 	if s.Hard != nil {
 		k.Hard = *s.Hard
 	}

@@ -10,7 +10,7 @@ import (
 	"log/slog"
 	"time"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/schedule"
 	"parley/internal/sys/host"
 	"parley/realnet"
@@ -34,7 +34,7 @@ type Config struct {
 
 // Run runs the server until ctx is done, or until it stops with an error that a restart won't fix.
 func Run(ctx context.Context, c Config) error {
-	var restarts replica.RestartBackoff
+	var restarts store.RestartBackoff
 	releasePort := func() {}
 	defer func() { releasePort() }()
 	for starts := 1; ; starts++ {
@@ -52,7 +52,7 @@ func Run(ctx context.Context, c Config) error {
 		}
 		pause, again := restarts.Next(err, time.Since(begin))
 		if !again {
-			if replica.EndingOf(err) == replica.TryAgain {
+			if store.EndingOf(err) == store.TryAgain {
 				err = fmt.Errorf("the disk still did not respond after %d starts: %w", starts, err)
 			}
 			return err

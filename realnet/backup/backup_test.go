@@ -8,27 +8,27 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
 
 // newborn is the snapshot of a cluster in which nothing has happened but the passage of an index.
-func newborn(t testing.TB) (*realnet.Home, *replica.Held) {
+func newborn(t testing.TB) (*realnet.Home, *store.Held) {
 	t.Helper()
 	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
-	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(raft.Mark{Index: 7, Term: 3, Chain: raft.Chain{1}, Time: 99}, put)
-		rows := replica.Genesis(birth.Settings)
-		for _, table := range replica.Catalogue() {
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(raft.Mark{Index: 7, Term: 3, Chain: raft.Chain{1}, Time: 99}, put)
+		rows := store.Genesis(birth.Settings)
+		for _, table := range store.Catalogue() {
 			w.Table(table)
 			for _, r := range rows {
 				if r.Table == table {
 					if err := w.Row(r); err != nil {
-						return replica.Snapshot{}, err
+						return store.Snapshot{}, err
 					}
 				}
 			}
@@ -41,7 +41,7 @@ func newborn(t testing.TB) (*realnet.Home, *replica.Held) {
 	return &realnet.Home{Birth: birth, ID: 1}, held
 }
 
-func file(t testing.TB, h *realnet.Home, s *replica.Held) []byte {
+func file(t testing.TB, h *realnet.Home, s *store.Held) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	if err := backup.Write(&out, h, s.Of, bytes.NewReader(s.Data), time.Unix(1_700_000_000, 0)); err != nil {
@@ -104,10 +104,10 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 
 // A backup whose head promises another state than its rows are does not verify.
 func TestAHeadThatLies(t *testing.T) {
-	for what, lie := range map[string]func(*replica.Snapshot){
-		"digest": func(s *replica.Snapshot) { s.Digest[0]++ },
-		"index":  func(s *replica.Snapshot) { s.Mark.Index++ },
-		"sum":    func(s *replica.Snapshot) { s.Whole[0]++ },
+	for what, lie := range map[string]func(*store.Snapshot){
+		"digest": func(s *store.Snapshot) { s.Digest[0]++ },
+		"index":  func(s *store.Snapshot) { s.Mark.Index++ },
+		"sum":    func(s *store.Snapshot) { s.Whole[0]++ },
 	} {
 		h, s := newborn(t)
 		lie(&s.Of)

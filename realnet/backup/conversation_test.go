@@ -14,6 +14,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
@@ -113,7 +114,7 @@ func TestRestoreKeepsConversations(t *testing.T) {
 	compare("a restart")
 
 	var text bytes.Buffer
-	if err := realnet.TakeBackup(ctx, c.Dir(0), func(s replica.Snapshot, from io.Reader) error {
+	if err := realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&text, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}); err != nil {
 		t.Fatal(err)

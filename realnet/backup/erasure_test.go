@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
@@ -24,7 +25,7 @@ type heldReads struct {
 	until *atomic.Pointer[context.Context]
 }
 
-func (s heldReads) Rows(ranges []row.Range) (replica.Rows, error) {
+func (s heldReads) Rows(ranges []row.Range) (store.Rows, error) {
 	if until := s.until.Load(); until != nil && len(ranges) > 0 {
 		<-(*until).Done()
 	}
@@ -39,10 +40,10 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 	defer cancel()
 	var hold atomic.Pointer[context.Context]
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Tuning: replica.Config{EffectDelay: 1},
-		OpenStore: func(dir string, h *realnet.Home) (replica.Store, error) {
+		OpenStore: func(dir string, h *realnet.Home) (store.Store, error) {
 			id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID),
 				Chain: h.Chain()}
-			s, err := sqlite.Open(dir, id, replica.Catalogue())
+			s, err := sqlite.Open(dir, id, store.Catalogue())
 			return heldReads{s, &hold}, err
 		}})
 	ada := realnettest.NewPerson("ada", "a password", c.Addresses())
@@ -72,7 +73,7 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 	take := func(want ...string) *backup.Backup {
 		t.Helper()
 		var text bytes.Buffer
-		err := realnet.TakeBackup(ctx, c.Dir(0), func(s replica.Snapshot, from io.Reader) error {
+		err := realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 			return backup.Write(&text, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 		})
 		b, bad := read(text.Bytes())

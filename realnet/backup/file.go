@@ -15,8 +15,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 )
 
@@ -51,7 +51,7 @@ type fileHead struct {
 // Backup is a file that was read and found good. Its rows stay there.
 type Backup struct {
 	Head     Head
-	Snapshot replica.Snapshot
+	Snapshot store.Snapshot
 	Sum      string // the SHA-256 of the file up to the end of its rows: it names the backup
 	Rows     []int  // of each table, in the catalogue's order
 
@@ -90,7 +90,7 @@ var (
 )
 
 // headOf is the head of a backup of a snapshot that a server of h gave.
-func headOf(h *realnet.Home, s replica.Snapshot, taken time.Time) Head {
+func headOf(h *realnet.Home, s store.Snapshot, taken time.Time) Head {
 	return Head{
 		Cluster: hex.EncodeToString(h.Cluster[:]), Name: h.Name, Epoch: h.Epoch, Node: realnet.NodeName(h.ID),
 		Taken: taken.UTC().Truncate(time.Second), Version: realnet.BuildVersion(), Settings: h.Settings,
@@ -101,7 +101,7 @@ func headOf(h *realnet.Home, s replica.Snapshot, taken time.Time) Head {
 }
 
 // Write writes a backup of a snapshot that a server of h gives, while it is read. It has rows only: see Backup.WriteWithFiles.
-func Write(w io.Writer, h *realnet.Home, s replica.Snapshot, from io.Reader, taken time.Time) error {
+func Write(w io.Writer, h *realnet.Home, s store.Snapshot, from io.Reader, taken time.Time) error {
 	if _, err := write(w, fileHead{Head: headOf(h, s, taken), Ancestors: h.Ancestors, Chosen: h.ChosenSettings()}, nil, from); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}
@@ -124,7 +124,7 @@ func write(w io.Writer, h fileHead, list []byte, from io.Reader) (string, error)
 	if _, err := both.Write(append(start, list...)); err != nil {
 		return "", err
 	}
-	switch n, err := io.CopyBuffer(both, from, make([]byte, replica.SnapshotPiece)); {
+	switch n, err := io.CopyBuffer(both, from, make([]byte, store.SnapshotPiece)); {
 	case err != nil:
 		return "", err
 	case uint64(n) != h.Size:
@@ -279,11 +279,11 @@ func (b *Backup) check() error {
 			return fmt.Errorf("its head: ancestor %q", a.Cluster)
 		}
 	}
-	tables := replica.Catalogue()
+	tables := store.Catalogue()
 	b.Rows = make([]int, len(tables))
 	at := 0
 	var settings chat.Settings
-	err := replica.ScanSnapshot(*s, b.pieces(), tables, nil, func(r row.Row) error {
+	err := store.ScanSnapshot(*s, b.pieces(), tables, nil, func(r row.Row) error {
 		for tables[at] != r.Table {
 			at++
 		}
@@ -307,7 +307,7 @@ func (b *Backup) check() error {
 }
 
 // pieces is Load with one reused buffer.
-func (b *Backup) pieces() replica.Pieces {
+func (b *Backup) pieces() store.Pieces {
 	var buf []byte
 	return func(offset uint64, n int) ([]byte, error) {
 		buf = slices.Grow(buf[:0], n)

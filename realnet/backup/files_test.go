@@ -12,8 +12,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
 )
@@ -39,10 +39,10 @@ func fileRow(t *row.Table, id int) row.Row {
 func rowsWithFiles(t testing.TB) *backup.Backup {
 	t.Helper()
 	h, _ := newborn(t)
-	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(raft.Mark{Index: 7, Term: 3}, put)
-		rows := replica.Genesis(h.Settings)
-		for _, table := range replica.Catalogue() {
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(raft.Mark{Index: 7, Term: 3}, put)
+		rows := store.Genesis(h.Settings)
+		for _, table := range store.Catalogue() {
 			for id := 1; table.Name == "file" && id < len(contents); id++ {
 				rows = append(rows, fileRow(table, id))
 			}
@@ -50,7 +50,7 @@ func rowsWithFiles(t testing.TB) *backup.Backup {
 			for _, r := range rows {
 				if r.Table == table {
 					if err := w.Row(r); err != nil {
-						return replica.Snapshot{}, err
+						return store.Snapshot{}, err
 					}
 				}
 			}

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 )
 
@@ -17,7 +17,7 @@ import (
 func (b *Backup) History() (chat.History, error) {
 	var hot []row.Row
 	tables := chat.Tables()
-	err := replica.ScanSnapshot(b.Snapshot, b.pieces(), replica.Catalogue(), nil, func(r row.Row) error {
+	err := store.ScanSnapshot(b.Snapshot, b.pieces(), store.Catalogue(), nil, func(r row.Row) error {
 		if r.Table.Hot && slices.Contains(tables, r.Table) {
 			hot = append(hot, row.Row{Table: r.Table, Values: slices.Clone(r.Values)})
 		}
@@ -35,7 +35,7 @@ func (b *Backup) History() (chat.History, error) {
 
 func (b *Backup) scanRows(visit func(row.Row) error) error {
 	text := func(b []byte) string { return string(b) }
-	return replica.ScanSnapshot(b.Snapshot, b.pieces(), replica.Catalogue(), text, visit)
+	return store.ScanSnapshot(b.Snapshot, b.pieces(), store.Catalogue(), text, visit)
 }
 
 // Amend makes a restore apply the commands of a chat.RestorePlan to the backup.

@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
@@ -45,7 +46,7 @@ func TestRestoreDuringAnImport(t *testing.T) {
 		before, err := im.Site(ctx)
 		check(err)
 		var text bytes.Buffer
-		check(realnet.TakeBackup(ctx, c.Dir(0), func(s replica.Snapshot, from io.Reader) error {
+		check(realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 			h, err := realnet.LoadHome(c.Dir(0))
 			check(err)
 			return backup.Write(&text, h, s, from, time.Now())

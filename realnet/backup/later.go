@@ -6,13 +6,13 @@ import (
 	"io"
 	"time"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 )
 
 // WriteSnapshot writes a backup of a later snapshot of b's cluster, such as the result of applying log entries to b. Like
 // Write, it includes only rows.
-func (b *Backup) WriteSnapshot(w io.Writer, s replica.Snapshot, from replica.Pieces, taken time.Time) error {
+func (b *Backup) WriteSnapshot(w io.Writer, s store.Snapshot, from store.Pieces, taken time.Time) error {
 	h := b.Head
 	h.Taken = taken.UTC().Truncate(time.Second)
 	h.Version = realnet.BuildVersion()
@@ -32,7 +32,7 @@ func (b *Backup) WriteSnapshot(w io.Writer, s replica.Snapshot, from replica.Pie
 
 // pieceReader reads a snapshot as a stream.
 type pieceReader struct {
-	from         replica.Pieces
+	from         store.Pieces
 	offset, size uint64
 	rest         []byte // of the current piece
 }
@@ -42,7 +42,7 @@ func (r *pieceReader) Read(p []byte) (n int, err error) {
 		if r.offset == r.size {
 			return 0, io.EOF
 		}
-		if r.rest, err = r.from(r.offset, int(min(r.size-r.offset, replica.SnapshotPiece))); err != nil {
+		if r.rest, err = r.from(r.offset, int(min(r.size-r.offset, store.SnapshotPiece))); err != nil {
 			return 0, err
 		}
 		r.offset += uint64(len(r.rest))

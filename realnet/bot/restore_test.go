@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -75,7 +76,7 @@ func (w *team) awaitCursor(b *Bot) {
 func (w *team) backUp() (putBack func()) {
 	var file bytes.Buffer
 	c := w.cluster
-	w.must(realnet.TakeBackup(w.ctx, c.Dir(0), func(s replica.Snapshot, from io.Reader) error {
+	w.must(realnet.TakeBackup(w.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}))
 	return func() {

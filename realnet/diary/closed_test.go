@@ -11,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/core/store"
 )
 
 // The newest format that a release writes, and that release's feature level.
@@ -60,7 +61,7 @@ func (f format) compareWithGolden(t *testing.T) (added []string) {
 func (f format) describe() map[string]bool {
 	lines := map[string]bool{}
 	seen := map[reflect.Type]bool{tableType: true}
-	for _, table := range replica.Catalogue() {
+	for _, table := range store.Catalogue() {
 		for i, c := range table.Columns {
 			lines[fmt.Sprintf("column %s %d %s, kind %d", table.Name, i, c.Name, c.Kind)] = true
 		}

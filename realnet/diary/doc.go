@@ -20,6 +20,7 @@ import (
 
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // title is the first line of a diary. When a type that goes into one gets another field, formerly says how many it
@@ -29,7 +30,7 @@ func (f format) title() string { return fmt.Sprintf("parley diary %d\n", f) }
 // begin is the first frame.
 type begin struct {
 	Config    replica.Config
-	Recovered replica.Recovered
+	Recovered store.Recovered
 	Now       time.Duration
 }
 
@@ -45,7 +46,7 @@ type did struct{ Sum [8]byte }
 // tables are compared by pointer, so a diary holds their names.
 var tables = func() map[string]*row.Table {
 	byName := map[string]*row.Table{}
-	for _, t := range replica.Catalogue() {
+	for _, t := range store.Catalogue() {
 		byName[t.Name] = t
 	}
 	return byName

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // Values of the core as bytes, by their types: what is added to an input is in the diary without a line here.
@@ -26,12 +27,12 @@ const newest format = 12
 // formerly is how many fields a type has in format 1, 2 and so on, as far as it has more now. That includes the
 // fields in removed.
 var formerly = map[reflect.Type][]int{
-	reflect.TypeFor[replica.Save]():              {11, 12},
+	reflect.TypeFor[store.Save]():                {11, 12},
 	reflect.TypeFor[replica.Disk]():              {1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.Chunk]():             {4, 4},
 	reflect.TypeFor[raft.Config]():               {10, 10, 12, 12, 13, 15, 15, 15},
 	reflect.TypeFor[raft.Recovered]():            {5, 5},
-	reflect.TypeFor[replica.Recovered]():         {10},
+	reflect.TypeFor[store.Recovered]():           {10},
 	reflect.TypeFor[replica.Presence]():          {1, 3, 3, 3, 3, 3},
 	reflect.TypeFor[replica.Ack]():               {4},
 	reflect.TypeFor[replica.Call]():              {13, 14, 15, 15, 16, 19, 19},

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -29,7 +30,7 @@ type Writer struct {
 func New(dir string) *Writer { return &Writer{dir: dir} }
 
 // Begin begins the diary with what the replica is made of.
-func (w *Writer) Begin(cfg replica.Config, rec replica.Recovered, now time.Duration) error {
+func (w *Writer) Begin(cfg replica.Config, rec store.Recovered, now time.Duration) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
@@ -42,7 +43,7 @@ type Options struct {
 	Older    func(i int) bool          // whether its next life has the version before; nil: none has
 
 	// OpenStore and MakeStore replace the store.
-	OpenStore func(dir string, h *realnet.Home) (replica.Store, error)
+	OpenStore func(dir string, h *realnet.Home) (store.Store, error)
 	MakeStore func(dir string, h *realnet.Home) error
 
 	Web func(context.Context, *realnet.Gateway) // of each server; nil: none

@@ -7,12 +7,12 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
-// Rows reads ranges of rows from a server's store. See replica.Store.
-type Rows func([]row.Range) (replica.Rows, error)
+// Rows reads ranges of rows from a server's store. See store.Store.
+type Rows func([]row.Range) (store.Rows, error)
 
 // document holds the fields of a message that the search index needs.
 type document struct {

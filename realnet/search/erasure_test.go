@@ -16,8 +16,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 var seeds = flag.Int("seeds", 2, "how many histories TestPurgeLeavesNoByte tries")
@@ -448,7 +448,7 @@ func TestPurgeWithoutIndex(t *testing.T) {
 	h.send()
 	h.follow()
 	h.close()
-	h.cfg.Rows = func([]row.Range) (replica.Rows, error) { return replica.Rows{}, os.ErrClosed }
+	h.cfg.Rows = func([]row.Range) (store.Rows, error) { return store.Rows{}, os.ErrClosed }
 	if _, err := h.indexNextBatch(); err == nil || h.Purge(t.Context(), 1) == nil {
 		t.Error("a purge succeeds although the store cannot be read")
 	}

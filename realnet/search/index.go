@@ -20,6 +20,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/searchtext"
 )
@@ -106,7 +107,7 @@ var (
 )
 
 // New returns an Index without accessing any files. condemned says that the store's rows are invalid and are being
-// fetched again, as reported by replica.Recovered.Condemned.
+// fetched again, as reported by store.Recovered.Condemned.
 func New(cfg Config, condemned bool) *Index {
 	x := &Index{
 		cfg: cfg, wake: make(chan struct{}, 1), discardRequests: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
@@ -117,12 +118,12 @@ func New(cfg Config, condemned bool) *Index {
 		first.unavailable = errOff
 	}
 	x.progress.Store(first)
-	x.Saved(&replica.Save{Condemn: condemned})
+	x.Saved(&store.Save{Condemn: condemned})
 	return x
 }
 
 // Saved notifies the index of a save that the store has completed. It never blocks.
-func (x *Index) Saved(s *replica.Save) {
+func (x *Index) Saved(s *store.Save) {
 	if s.Condemn || s.Install != nil {
 		x.condemned.Store(s.Install == nil)
 	}

@@ -15,6 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/internal/searchtext"
 )
 
@@ -92,8 +93,8 @@ func (f *fixture) say(who, to, body string) *chat.Message {
 	return f.do(who, chat.Send{To: to, Body: body}, nil)
 }
 
-func (f *fixture) rows(ranges []row.Range) (replica.Rows, error) {
-	view := replica.Rows{Index: raft.Index(f.at.Index), Sets: make([][]row.Row, len(ranges))}
+func (f *fixture) rows(ranges []row.Range) (store.Rows, error) {
+	view := store.Rows{Index: raft.Index(f.at.Index), Sets: make([][]row.Row, len(ranges))}
 	for i, r := range ranges {
 		inOrder := slices.All(f.tables[r.Table])
 		if r.Desc {
@@ -394,8 +395,8 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 		"other epoch":    func(f *fixture) { f.close(); f.cfg.History = "other" },
 		"store put back": func(f *fixture) { f.publish(logPosition{1000, 1000}, nil) },
 		"wrong rows": func(f *fixture) {
-			f.Saved(&replica.Save{Condemn: true})
-			f.Saved(&replica.Save{Install: new(replica.Snapshot)})
+			f.Saved(&store.Save{Condemn: true})
+			f.Saved(&store.Save{Install: new(store.Snapshot)})
 		},
 		"damaged parts": func(f *fixture) { overwrite(f, 2*4096) },
 		"a search meets damage": func(f *fixture) {

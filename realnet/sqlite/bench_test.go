@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 var storedMessages = flag.Int("messages", 50_000, "BenchmarkOpen opens a store of so many")
@@ -56,7 +56,7 @@ func benchmarkSave(b *testing.B, entries, every int) {
 	defer s.Close()
 	var held []row.Effect
 	var applied = l.applied
-	saves := make([]replica.Save, 64) // made ahead, so that making them is not measured
+	saves := make([]store.Save, 64) // made ahead, so that making them is not measured
 	refill := func() {
 		b.StopTimer()
 		defer b.StartTimer()
@@ -205,16 +205,16 @@ func BenchmarkBesideASnapshot(b *testing.B) {
 				took[what] = append(took[what], time.Since(begin))
 			}
 		}
-		if err := storagetest.Stage(to, held, replica.SnapshotPiece); err != nil {
+		if err := storagetest.Stage(to, held, store.SnapshotPiece); err != nil {
 			b.Fatal(err)
 		}
 		beside("install", func() error {
 			at := held.Of.Mark
-			_, err := to.Save(replica.Save{Seq: 1, Install: &held.Of, CutFrom: at.Index + 1, Hard: &raft.Hard{Term: at.Term, Commit: at.Index}})
+			_, err := to.Save(store.Save{Seq: 1, Install: &held.Of, CutFrom: at.Index + 1, Hard: &raft.Hard{Term: at.Term, Commit: at.Index}})
 			return err
 		})
 		beside("copy", func() error {
-			_, err := to.Save(replica.Save{Seq: 2})
+			_, err := to.Save(store.Save{Seq: 2})
 			return errors.Join(err, to.Close())
 		})
 		if err := small.Close(); err != nil {

@@ -1,8 +1,8 @@
 package sqlite
 
 import (
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 )
 
@@ -13,7 +13,7 @@ func (s *Store) BothWays() (fromPages bool, bySQLite error) {
 		return false, err
 	}
 	_, unsound := s.readPages(roots)
-	return unsound == nil, s.verifyRows(&replica.Recovered{})
+	return unsound == nil, s.verifyRows(&store.Recovered{})
 }
 
 // RemainsOn is ReadRemains on a platter.

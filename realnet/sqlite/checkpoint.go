@@ -9,8 +9,8 @@ import (
 	"runtime"
 	"time"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 const (
@@ -33,7 +33,7 @@ func (s *Store) openCopier() (err error) {
 
 // checkpointIfDue has the WAL copied into the database if it has become large: most of it beside the next saves, and
 // what they add at the end, beside the machine's work. A Save waits for the latter only, and has the error of both.
-func (s *Store) checkpointIfDue(v replica.Save) {
+func (s *Store) checkpointIfDue(v store.Save) {
 	if s.copying != nil {
 		select {
 		case err := <-s.copying:
@@ -262,7 +262,7 @@ func WALSize(dir string) int64 {
 }
 
 // sizeOf is roughly what v writes.
-func sizeOf(v replica.Save) int {
+func sizeOf(v store.Save) int {
 	n := usualPage // the head's
 	for i := range v.Append {
 		n += perEntry + len(v.Append[i].Data)

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 )
 
@@ -14,7 +14,7 @@ import (
 // themselves, and power fails. What was acknowledged is there.
 func TestFailedSyncThenClose(t *testing.T) {
 	t.Parallel()
-	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
+	tr := truthOf(t, 14, func(step int, l *life) store.Save { return l.next(1+step%3, 300) })
 	base := newPlatter(t)
 	healthy := base.Copy()
 	defer healthy.Kill()

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"parley/core/replica"
+	"parley/core/store"
 )
 
 // lookTwice checks the whole store, and checks it again before acting on apparent corruption. SQLite reports a failing
@@ -16,29 +16,29 @@ import (
 // repair.
 func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 	var damage error // the corruption that the previous check found
-	seen, err := replica.ConfirmCorruption(func() replica.Look {
+	seen, err := store.ConfirmCorruption(func() store.Look {
 		if damage != nil {
 			if err := errors.Join(s.leaveDatabase(), s.leaveMarker(), s.reread()); err != nil {
-				return replica.Look{Failed: ending(err)}
+				return store.Look{Failed: ending(err)}
 			}
 		}
 		found := s.inspect(want)
 		if !isDamage(found) {
-			return replica.Look{Failed: ending(found)}
+			return store.Look{Failed: ending(found)}
 		}
 		before := u
 		again := damage != nil
 		damage = found
 		if mend {
 			if u, err = s.assess(found); err != nil && !isDamage(err) {
-				return replica.Look{Failed: ending(err)}
+				return store.Look{Failed: ending(err)}
 			}
 		}
 		failed := s.confirmCorruption(found)
 		if failed == nil && again && u != before {
 			failed = fmt.Errorf("two reads of the store differ: %+v, then %+v", before, u)
 		}
-		return replica.Look{Verdict: verdictOf(found), Why: found.Error(), Failed: failed}
+		return store.Look{Verdict: verdictOf(found), Why: found.Error(), Failed: failed}
 	})
 	if err == nil && seen.Verdict != Clean && (!mend || seen.Verdict == LostTail) {
 		err = damage

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -14,7 +14,7 @@ import (
 // follows from it: the store opens whole, or says that the disk does not answer, and opens whole when it does.
 func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 	tier.Slow(t)
-	tr := truthOf(t, 7, func(_ int, l *life) replica.Save { return l.next(2, 20) })
+	tr := truthOf(t, 7, func(_ int, l *life) store.Save { return l.next(2, 20) })
 	want := tr.states[len(tr.states)-1]
 	base := rotting(t, tr, true)
 	healthy := base.Copy()
@@ -33,7 +33,7 @@ func TestReadErrorsAtStartAreNoDamage(t *testing.T) {
 			err := asItWas(p, want)
 			if err != nil {
 				failed++
-				if replica.EndingOf(err) != replica.TryAgain && !errors.As(err, new(*replica.BadStage)) {
+				if store.EndingOf(err) != store.TryAgain && !errors.As(err, new(*store.BadStage)) {
 					t.Errorf("%+v: %v", f, err)
 				}
 				p.Kill()

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/sqlite"
 )
 
@@ -116,7 +116,7 @@ func TestSecondWriter(t *testing.T) {
 	if err := db(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.Save(replica.Save{Seq: l.seq}); err == nil {
+	if _, err := s.Save(store.Save{Seq: l.seq}); err == nil {
 		t.Error("saved after an error")
 	}
 }

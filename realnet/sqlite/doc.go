@@ -9,7 +9,7 @@
 //	  before-repair/   the database as it was before damage in it was repaired (repair_backup.go)
 //	  SUSPECT          left by a store that failed (suspect.go)
 //
-// It implements replica.Store (core/replica/storage.go); core/replica/storagetest says what that
+// It implements store.Store (core/store/store.go); core/replica/storagetest says what that
 // means. How it does:
 //
 //   - A Save is one transaction and one sync: WAL, synchronous=FULL. Statements are

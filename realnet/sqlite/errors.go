@@ -8,10 +8,10 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"parley/core/replica"
+	"parley/core/store"
 )
 
-// This file classifies storage errors. Each error is assigned a replica.Ending, which tells the server whether to
+// This file classifies storage errors. Each error is assigned a store.Ending, which tells the server whether to
 // restart, wait for free resources or stay down.
 
 // fault is an error returned by SQLite. It unwraps to the underlying system error.
@@ -38,36 +38,36 @@ func telling(code int32) bool {
 	return code&0xff == lib.SQLITE_IOERR || code&0xff == lib.SQLITE_CANTOPEN
 }
 
-// ending wraps err in a replica.Failure that tells the server how to react, unless err is nil or already wrapped.
+// ending wraps err in a store.Failure that tells the server how to react, unless err is nil or already wrapped.
 func ending(err error) error {
-	if err == nil || errors.As(err, new(*replica.Failure)) {
+	if err == nil || errors.As(err, new(*store.Failure)) {
 		return err
 	}
-	return &replica.Failure{Ending: classifyError(err), Err: err}
+	return &store.Failure{Ending: classifyError(err), Err: err}
 }
 
 // endingInUse is like ending, but for a store that is already open. Corruption then only restarts the server, because
 // the next start checks all data and either repairs it or refuses to open it.
 func endingInUse(err error) error {
 	if isDamage(err) {
-		return &replica.Failure{Ending: replica.TryAgain, Err: err}
+		return &store.Failure{Ending: store.TryAgain, Err: err}
 	}
 	return ending(err)
 }
 
-func classifyError(err error) replica.Ending {
+func classifyError(err error) store.Ending {
 	var theirs *fault
 	switch {
 	case errors.As(err, new(*Refused)):
-		return replica.StayOff
+		return store.StayOff
 	case isResourceExhausted(err):
-		return replica.AwaitRoom
+		return store.AwaitRoom
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrNotExist):
-		return replica.StayOff
+		return store.StayOff
 	case errors.As(err, &theirs) && slices.Contains(transientCodes, theirs.code&0xff), errors.As(err, new(syscall.Errno)):
-		return replica.TryAgain
+		return store.TryAgain
 	}
-	return replica.StayOff // any other error is a bug in Parley
+	return store.StayOff // any other error is a bug in Parley
 }
 
 // transientCodes are SQLite's result codes for disk errors and lock conflicts that may not recur on a retry.

@@ -9,8 +9,8 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 	"parley/internal/testing/platter"
 )
@@ -87,7 +87,7 @@ func (s *Store) ReadingElsewhere(fn func()) error {
 func (s *Store) Wiped() bool { return s.wiped }
 
 // Abandon makes it long ago that a snapshot was last read.
-func Abandon(p replica.Spool) { p.(*spool).used.Store(new(time.Now().Add(-abandoned))) }
+func Abandon(p store.Spool) { p.(*spool).used.Store(new(time.Now().Add(-abandoned))) }
 
 // WaitsForReaders says that the writer wants a quiet moment, and readers are still inside.
 func (s *Store) WaitsForReaders() bool {

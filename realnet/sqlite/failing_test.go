@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -22,7 +22,7 @@ import (
 func TestFailingDisk(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()
-	tr := truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1+step%3, 300) })
+	tr := truthOf(t, 14, func(step int, l *life) store.Save { return l.next(1+step%3, 300) })
 	base := platter.New()
 	t.Cleanup(base.Kill)
 	used := used{t: t, tr: tr}
@@ -59,7 +59,7 @@ func TestFailingDisk(t *testing.T) {
 func TestFailingSyncDuringInstall(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	used := used{t: t, tr: truthOf(t, 14, func(step int, l *life) replica.Save {
+	used := used{t: t, tr: truthOf(t, 14, func(step int, l *life) store.Save {
 		if step == 5 {
 			return l.install(t, birth)
 		}
@@ -85,7 +85,7 @@ func TestFailingDiskDuringPurge(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	used := used{t: t, purges: true, tr: truthOf(t, 14, func(step int, l *life) replica.Save { return l.next(1, 3000) })}
+	used := used{t: t, purges: true, tr: truthOf(t, 14, func(step int, l *life) store.Save { return l.next(1, 3000) })}
 	base := platter.New()
 	t.Cleanup(base.Kill)
 	used.first(base)
@@ -216,8 +216,8 @@ func (u *used) failing(p *platter.Platter, f platter.Failure) bool {
 	u.note = platter.Note{Made: true, Acked: 5, Begun: 5, Boot: 1}
 	p.Fail(f)
 	_, err := u.run(p, 12, true)
-	if want := endingOf(f); err != nil && replica.EndingOf(err) != want {
-		u.t.Errorf("%+v: ending %d, want %d: %v", f, replica.EndingOf(err), want, err)
+	if want := endingOf(f); err != nil && store.EndingOf(err) != want {
+		u.t.Errorf("%+v: ending %d, want %d: %v", f, store.EndingOf(err), want, err)
 	}
 	p.Kill()
 	p.Fail(platter.Failure{})
@@ -236,11 +236,11 @@ func (u *used) failing(p *platter.Platter, f platter.Failure) bool {
 }
 
 // endingOf is what a server must do after a failure that its store noticed.
-func endingOf(f platter.Failure) replica.Ending {
+func endingOf(f platter.Failure) store.Ending {
 	if f.Errno == 0 {
-		return replica.TryAgain
+		return store.TryAgain
 	}
-	return replica.AwaitRoom
+	return store.AwaitRoom
 }
 
 // look opens what is left and compares it with what may be there.

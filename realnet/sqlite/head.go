@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // head is the one row that is rewritten by every Save: where everything stands.
@@ -128,4 +128,4 @@ func (h *head) setHard(to *raft.Hard) error {
 	return nil
 }
 
-func (h *head) saved() replica.Saved { return replica.Saved{Seq: h.seq, Digest: h.digest} }
+func (h *head) saved() store.Saved { return store.Saved{Seq: h.seq, Digest: h.digest} }

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 )
 
@@ -23,9 +23,9 @@ func Init(dir string, id Identity, genesis []row.Row, tables []*row.Table) error
 // Restore makes a store in dir, like Init, that begins with the rows of a snapshot, which from reads, at its
 // index and term. Its log's chain begins anew, with the identity's: nothing of the cluster that the snapshot was
 // taken from continues it.
-func Restore(dir string, id Identity, s replica.Snapshot, from replica.Pieces, tables []*row.Table) error {
+func Restore(dir string, id Identity, s store.Snapshot, from store.Pieces, tables []*row.Table) error {
 	return made(dir, create(disk.System{}, dir, id, tables, func(c *conn) (head, error) {
-		log := replica.Restored(s, id.Chain)
+		log := store.Restored(s, id.Chain)
 		h := head{compact: log.Compact, last: log.Compact, applied: log.Applied, digest: s.Digest, hard: log.Hard}
 		fill := func() error { return c.fill(tables, s, from) }
 		if s.Size > largestWithoutWAL {

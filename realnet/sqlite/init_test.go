@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet/sqlite"
 )
 
@@ -56,7 +56,7 @@ func TestTwoMakeOneStore(t *testing.T) {
 	dir := filepath.Join(scratch(t), "data")
 	var second, between error
 	broken := errors.New("no snapshot comes")
-	first := sqlite.Restore(dir, identity, replica.Snapshot{Size: 1 << 20}, func(uint64, int) ([]byte, error) {
+	first := sqlite.Restore(dir, identity, store.Snapshot{Size: 1 << 20}, func(uint64, int) ([]byte, error) {
 		second = sqlite.Init(dir, identity, birth.Genesis, tables)
 		_, between = os.Stat(filepath.Join(dir, "node.db.new"))
 		return nil, broken

@@ -10,8 +10,8 @@ import (
 	"runtime/debug"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -46,7 +46,7 @@ func saveForever(dir string) error {
 
 func killEntries(l *life) int { return 1 + int(l.seq*l.seq%13) }
 
-func tryOpen(dir string) (replica.Store, *life, error) {
+func tryOpen(dir string) (store.Store, *life, error) {
 	f := site{birth: birth, dir: dir}
 	s, err := f.Open(birth.Cluster, birth.Node)
 	if err != nil {
@@ -127,7 +127,7 @@ func killAfter(t *testing.T, dir string, lines int) (seq uint64, digest string) 
 	return seq, digest
 }
 
-func sameStores(t *testing.T, a, b replica.Store) {
+func sameStores(t *testing.T, a, b store.Store) {
 	t.Helper()
 	x, err := storagetest.Export(a)
 	if err != nil {

@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -53,7 +53,7 @@ type knownLife struct {
 	most  int
 	s     *Store
 	mark  raft.Mark
-	early *replica.Held
+	early *store.Held
 }
 
 func (k *knownLife) open() {
@@ -74,7 +74,7 @@ func (k *knownLife) pick(n int) int { return rapid.IntRange(0, n-1).Draw(k.T, "p
 func (k *knownLife) step() {
 	e := raft.Entry{Index: k.mark.Index + 1, Term: 1}
 	e.Chain = raft.ChainNext(k.mark.Chain, &e)
-	v := replica.Save{Hard: &raft.Hard{Term: 1, Commit: e.Index}, Append: []raft.Entry{e}, Applied: e.Index}
+	v := store.Save{Hard: &raft.Hard{Term: 1, Commit: e.Index}, Append: []raft.Entry{e}, Applied: e.Index}
 	k.mark = raft.Mark{Index: e.Index, Term: e.Term, Chain: e.Chain}
 	switch what := k.pick(6); {
 	case what == 0:
@@ -83,18 +83,18 @@ func (k *knownLife) step() {
 		}
 		k.open()
 	case what == 1 && k.early != nil: // rows of long ago, as if they were of now
-		now, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-			w := replica.NewSnapshotWriter(k.mark, put)
+		now, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+			w := store.NewSnapshotWriter(k.mark, put)
 			for _, t := range hotTables {
 				w.Table(t)
-				err := replica.ReadSnapshot(k.early.Of, k.early.Load, hotTables, func(r row.Row) error {
+				err := store.ReadSnapshot(k.early.Of, k.early.Load, hotTables, func(r row.Row) error {
 					if r.Table != t {
 						return nil
 					}
 					return w.Row(r)
 				})
 				if err != nil {
-					return replica.Snapshot{}, err
+					return store.Snapshot{}, err
 				}
 			}
 			return w.Finish()
@@ -105,7 +105,7 @@ func (k *knownLife) step() {
 		if err != nil {
 			k.Fatal(err)
 		}
-		v = replica.Save{Hard: v.Hard, Install: &now.Of}
+		v = store.Save{Hard: v.Hard, Install: &now.Of}
 	}
 	if v.Install == nil {
 		v.Effects = k.effects()

@@ -11,8 +11,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // chatStore is a chat whose rows go into a store. Its log is empty entries, compacted at once.
@@ -30,8 +30,8 @@ func newChatStore(t testing.TB, accounts int) *chatStore {
 	set := chat.DefaultSettings()
 	c := &chatStore{t: t, dir: t.TempDir(), chat: chat.New(set), at: chat.Stamp{Level: chat.Rooms}}
 	c.must(Init(c.dir, Identity{Cluster: [16]byte{1}, Node: 1, Store: [16]byte{2}, Chain: raft.Chain{3}},
-		chat.Genesis(set), replica.Catalogue()))
-	c.open(replica.Catalogue())
+		chat.Genesis(set), store.Catalogue()))
+	c.open(store.Catalogue())
 	t.Cleanup(func() { c.must(c.store.Close()) })
 	for i := range accounts {
 		c.do(i, chat.Signup{Name: fmt.Sprint("u", i)})
@@ -48,7 +48,7 @@ func (c *chatStore) must(err error) {
 }
 
 // open opens the store, or opens it again.
-func (c *chatStore) open(tables []*row.Table) replica.Recovered {
+func (c *chatStore) open(tables []*row.Table) store.Recovered {
 	if c.store != nil {
 		c.must(c.store.Close())
 	}
@@ -86,7 +86,7 @@ func (c *chatStore) save() {
 	h := c.store.head
 	e := raft.Entry{Index: h.last.Index + 1, Term: 1, Kind: raft.Noop}
 	e.Chain = raft.ChainNext(h.last.Chain, &e)
-	_, err := c.store.Save(replica.Save{Seq: h.seq + 1, Hard: &raft.Hard{Term: 1, Commit: e.Index},
+	_, err := c.store.Save(store.Save{Seq: h.seq + 1, Hard: &raft.Hard{Term: 1, Commit: e.Index},
 		Append:  []raft.Entry{e},
 		Applied: e.Index, Effects: c.chat.Flush(c.effects), Compact: e.Index})
 	c.must(err)
@@ -95,7 +95,7 @@ func (c *chatStore) save() {
 
 // size is that of the database, with all of its WAL in it.
 func (c *chatStore) size() float64 {
-	c.open(replica.Catalogue())
+	c.open(store.Catalogue())
 	info, err := os.Stat(c.store.path)
 	c.must(err)
 	return float64(info.Size())
@@ -105,14 +105,14 @@ func (c *chatStore) size() float64 {
 // the scrubber and snapshots have it.
 func TestLaterTablesComeWithTheirFirstRow(t *testing.T) {
 	c := newChatStore(t, 2)
-	c.open(slices.DeleteFunc(replica.Catalogue(), func(t *row.Table) bool { return t.Later }))
-	c.open(replica.Catalogue())
+	c.open(slices.DeleteFunc(store.Catalogue(), func(t *row.Table) bool { return t.Later }))
+	c.open(store.Catalogue())
 	for _, want := range []int{0, 2} {
 		for range readers {
 			spool, err := c.store.Export()
 			c.must(err)
 			got := 0
-			c.must(replica.ReadSnapshot(spool.Snapshot(), spool.Load, replica.Catalogue(), func(r row.Row) error {
+			c.must(store.ReadSnapshot(spool.Snapshot(), spool.Load, store.Catalogue(), func(r row.Row) error {
 				got += strings.Count(r.Table.Name, "membership")
 				return nil
 			}))
@@ -121,7 +121,7 @@ func TestLaterTablesComeWithTheirFirstRow(t *testing.T) {
 				t.Errorf("a snapshot has %d memberships, want %d", got, want)
 			}
 		}
-		for range len(replica.Catalogue()) + 2 {
+		for range len(store.Catalogue()) + 2 {
 			if found, err := c.store.Scrub(100); err != nil || found.Verdict != Clean {
 				t.Fatalf("scrub: %+v, %v", found, err)
 			}
@@ -130,7 +130,7 @@ func TestLaterTablesComeWithTheirFirstRow(t *testing.T) {
 		c.save()
 	}
 	loaded := chat.New(chat.Settings{})
-	if err := loaded.Load(c.open(replica.Catalogue()).Hot); err != nil || loaded.Hash() != c.chat.Hash() {
+	if err := loaded.Load(c.open(store.Catalogue()).Hot); err != nil || loaded.Hash() != c.chat.Hash() {
 		t.Errorf("another state after a restart: %v", err)
 	}
 }
@@ -187,7 +187,7 @@ func BenchmarkMillionMemberships(b *testing.B) {
 	}
 	disk := c.size() - before
 	for b.Loop() {
-		c.must(c.chat.Load(c.open(replica.Catalogue()).Hot))
+		c.must(c.chat.Load(c.open(store.Catalogue()).Hot))
 	}
 	b.ReportMetric(disk/1e6, "disk-MB")
 }

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
@@ -148,11 +148,11 @@ type life struct {
 	seq     uint64
 	hard    raft.Hard
 	applied raft.Index
-	marks   []raft.Mark   // of the committed end, and of what is behind it
-	held    *replica.Held // the snapshot that was installed last
+	marks   []raft.Mark // of the committed end, and of what is behind it
+	held    *store.Held // the snapshot that was installed last
 }
 
-func lifeOf(rec replica.Recovered) *life {
+func lifeOf(rec store.Recovered) *life {
 	l := &life{seq: rec.Seq, hard: rec.Raft.Hard, applied: rec.Raft.Applied}
 	if rec.Raft.Compact.Index == l.hard.Commit {
 		l.marks = append(l.marks, rec.Raft.Compact)
@@ -167,9 +167,9 @@ func lifeOf(rec replica.Recovered) *life {
 
 // next is the save that follows: it appends, sometimes cuts first, commits all but the last entry,
 // applies what is committed, and sometimes compacts.
-func (l *life) next(entries, bodyBytes int) replica.Save {
+func (l *life) next(entries, bodyBytes int) store.Save {
 	l.seq++
-	v := replica.Save{Seq: l.seq}
+	v := store.Save{Seq: l.seq}
 	if l.seq%5 == 0 {
 		v.CutFrom = l.hard.Commit + 1
 		l.marks = l.marks[:1]
@@ -222,7 +222,7 @@ func reopened(t testing.TB, dir string) (*sqlite.Store, *life) {
 	return s, lifeOf(rec)
 }
 
-func save(t testing.TB, s replica.Store, v replica.Save) replica.Saved {
+func save(t testing.TB, s store.Store, v store.Save) store.Saved {
 	t.Helper()
 	saved, err := s.Save(v)
 	if err != nil {

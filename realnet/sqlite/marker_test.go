@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
@@ -65,7 +65,7 @@ func TestMarkerMayBeMissing(t *testing.T) {
 			t.Fatal(err)
 		}
 		s, l := reopened(t, dir)
-		save(t, s, replica.Save{Seq: l.seq + 1})
+		save(t, s, store.Save{Seq: l.seq + 1})
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}

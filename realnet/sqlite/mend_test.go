@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -111,7 +111,7 @@ func TestASnapshotReplacesADamagedLog(t *testing.T) {
 				t.Fatal(err)
 			}
 			at := want.snap.Of.Mark
-			if _, err = s.Save(replica.Save{Seq: rec.Seq + 1, Install: &want.snap.Of, CutFrom: at.Index + 1}); err != nil {
+			if _, err = s.Save(store.Save{Seq: rec.Seq + 1, Install: &want.snap.Of, CutFrom: at.Index + 1}); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Close(); err != nil {
@@ -141,7 +141,7 @@ func looked(t *testing.T, dir string) content {
 }
 
 // heal gives a store what it misses of want, after a look at what it has.
-func heal(s replica.Store, rec replica.Recovered, want content) error {
+func heal(s store.Store, rec store.Recovered, want content) error {
 	whole, end := want.rec.Raft, want.rec.Raft.Compact
 	if n := len(whole.Entries); n > 0 {
 		end = markOf(whole.Entries[n-1])
@@ -163,7 +163,7 @@ func heal(s replica.Store, rec replica.Recovered, want content) error {
 	seq := rec.Seq
 	if rec.Verdict == sqlite.EntryDamaged && gap < len(whole.Entries) {
 		seq++
-		if _, err := s.Save(replica.Save{Seq: seq, Mend: whole.Entries[gap:]}); err != nil {
+		if _, err := s.Save(store.Save{Seq: seq, Mend: whole.Entries[gap:]}); err != nil {
 			return err
 		}
 	}
@@ -173,7 +173,7 @@ func heal(s replica.Store, rec replica.Recovered, want content) error {
 	if err := storagetest.Stage(s, want.snap, 3000); err != nil {
 		return err
 	}
-	_, err := s.Save(replica.Save{Seq: seq + 1, Install: &want.snap.Of})
+	_, err := s.Save(store.Save{Seq: seq + 1, Install: &want.snap.Of})
 	return err
 }
 
@@ -218,7 +218,7 @@ func mended(p *platter.Platter, want content) error {
 func TestAReadErrorIsNoDamage(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
+	tr := truthOf(t, 7, func(_ int, l *life) (v store.Save) { return l.next(2, 20) })
 	want := tr.states[len(tr.states)-1]
 	p := rotting(t, tr, true)
 	missing := func(q *platter.Platter) (entries int, condemned bool, err error) {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -28,13 +28,13 @@ var (
 
 // truth is what a store must hold after each of its saves, found out by the reference.
 type truth struct {
-	saves  []replica.Save // saves[i] makes states[i+1]
+	saves  []store.Save // saves[i] makes states[i+1]
 	states []content
-	held   *replica.Held // what the one that installs a snapshot does
+	held   *store.Held // what the one that installs a snapshot does
 }
 
 // save stages the snapshot first, if v installs one.
-func (tr *truth) save(s replica.Store, v replica.Save) error {
+func (tr *truth) save(s store.Store, v store.Save) error {
 	if v.Install != nil {
 		if err := storagetest.Stage(s, tr.held, 3000); err != nil {
 			return fmt.Errorf("stage: %w", err)
@@ -46,11 +46,11 @@ func (tr *truth) save(s replica.Store, v replica.Save) error {
 
 // content is all that can be seen of a store, but for its boot number.
 type content struct {
-	rec  replica.Recovered
-	snap *replica.Held
+	rec  store.Recovered
+	snap *store.Held
 }
 
-func contentOf(s replica.Store) (c content, err error) {
+func contentOf(s store.Store) (c content, err error) {
 	if c.rec, err = s.Recover(); err == nil {
 		c.snap, err = storagetest.Export(s)
 	}
@@ -82,7 +82,7 @@ func sameEntry(a, b raft.Entry) bool {
 }
 
 // truthOf carries saves out on the reference, each made from what was there before.
-func truthOf(t testing.TB, steps int, next func(step int, l *life) replica.Save) *truth {
+func truthOf(t testing.TB, steps int, next func(step int, l *life) store.Save) *truth {
 	t.Helper()
 	site := storagetest.NewMemory(birth)
 	tr := &truth{}
@@ -115,11 +115,11 @@ func truthOf(t testing.TB, steps int, next func(step int, l *life) replica.Save)
 // someTruth has saves of all kinds: small and larger ones, cuts, compaction, votes, one of nothing,
 // and a snapshot installed over it all.
 func someTruth(t testing.TB) *truth {
-	return truthOf(t, 26, func(step int, l *life) replica.Save {
+	return truthOf(t, 26, func(step int, l *life) store.Save {
 		switch step {
 		case 9:
 			l.seq++
-			return replica.Save{Seq: l.seq}
+			return store.Save{Seq: l.seq}
 		case 17:
 			return l.install(t, birth)
 		}
@@ -128,7 +128,7 @@ func someTruth(t testing.TB) *truth {
 }
 
 // install is a save that installs the snapshot of a replica that is ahead.
-func (l *life) install(t testing.TB, b storagetest.Birth) replica.Save {
+func (l *life) install(t testing.TB, b storagetest.Birth) store.Save {
 	t.Helper()
 	ahead, err := storagetest.NewMemory(b).Open(b.Cluster, b.Node)
 	if err != nil {
@@ -151,7 +151,7 @@ func (l *life) install(t testing.TB, b storagetest.Birth) replica.Save {
 	l.hard.Term = max(l.hard.Term, other.hard.Term) + 1
 	l.hard.Vote, l.hard.Commit, l.applied, l.marks = 0, snap.Mark.Index, snap.Mark.Index, []raft.Mark{snap.Mark}
 	hard := l.hard
-	return replica.Save{Seq: l.seq, Hard: &hard, Install: &snap}
+	return store.Save{Seq: l.seq, Hard: &hard, Install: &snap}
 }
 
 // recorded is a run of the truth on a platter: made, filled, closed, killed, with checkpoints and

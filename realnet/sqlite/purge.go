@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 )
 
 const (
@@ -118,7 +118,7 @@ func (s *Store) releaseFreePages(ctx context.Context) error {
 				return nil // nothing was written, so don't start a checkpoint
 			}
 			s.unseen = 0
-			s.checkpointIfDue(replica.Save{})
+			s.checkpointIfDue(store.Save{})
 			return nil
 		})
 		if err == nil {

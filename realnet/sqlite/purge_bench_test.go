@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet/sqlite"
 )
 
@@ -64,7 +64,7 @@ func BenchmarkPurge(b *testing.B) {
 	}
 }
 
-func timeSave(b *testing.B, s replica.Store, v replica.Save) time.Duration {
+func timeSave(b *testing.B, s store.Store, v store.Save) time.Duration {
 	begun := time.Now()
 	save(b, s, v)
 	return time.Since(begun)

@@ -17,9 +17,9 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -36,7 +36,7 @@ type churn struct {
 	random *rand.Rand
 	disk   *platter.Platter
 	store  *sqlite.Store
-	twin   replica.Store // the reference, which gets the same saves
+	twin   store.Store // the reference, which gets the same saves
 
 	seq     uint64
 	log     []raft.Mark // the compacted mark, and the entries behind it
@@ -84,9 +84,9 @@ func (c *churn) text() (mark int, text string) {
 }
 
 // next makes a save of so many effects, of which so many in a hundred delete.
-func (c *churn) next(effects, deletes int) replica.Save {
+func (c *churn) next(effects, deletes int) store.Save {
 	c.seq++
-	v := replica.Save{Seq: c.seq}
+	v := store.Save{Seq: c.seq}
 	if last := c.log[len(c.log)-1].Index; last > c.applied && c.random.IntN(4) == 0 {
 		v.CutFrom = last
 		c.log = c.log[:len(c.log)-1]
@@ -157,17 +157,17 @@ func (c *churn) install(saves, deletes int) {
 	}
 	held, err := storagetest.Export(c.twin)
 	c.must(err)
-	c.must(storagetest.Stage(c.store, held, replica.SnapshotPiece))
+	c.must(storagetest.Stage(c.store, held, store.SnapshotPiece))
 	c.compact(len(c.log) - 2)
 	c.log = c.log[:1]
-	v := replica.Save{Seq: seq, Hard: &raft.Hard{Term: raft.Term(c.seq), Commit: c.applied}, Install: &held.Of}
+	v := store.Save{Seq: seq, Hard: &raft.Hard{Term: raft.Term(c.seq), Commit: c.applied}, Install: &held.Of}
 	save(c.t, c.store, v)
 	for ; seq < c.seq; seq++ { // so that both count alike again
-		save(c.t, c.store, replica.Save{Seq: seq + 1})
+		save(c.t, c.store, store.Save{Seq: seq + 1})
 	}
 	c.seq++
-	save(c.t, c.store, replica.Save{Seq: c.seq})
-	save(c.t, c.twin, replica.Save{Seq: c.seq, CutFrom: c.applied + 1})
+	save(c.t, c.store, store.Save{Seq: c.seq})
+	save(c.t, c.twin, store.Save{Seq: c.seq, CutFrom: c.applied + 1})
 }
 
 // reopen cuts the power, and opens what was synced. Its rows must be those of the reference.
@@ -575,8 +575,8 @@ func TestPurgeKeepsWhatRepairNeeds(t *testing.T) {
 	c := newChurn(t, 5)
 	c.saves(2, 0)
 	c.seq++
-	save(t, c.store, replica.Save{Seq: c.seq, Condemn: true})
-	save(t, c.twin, replica.Save{Seq: c.seq})
+	save(t, c.store, store.Save{Seq: c.seq, Condemn: true})
+	save(t, c.twin, store.Save{Seq: c.seq})
 	if err := c.store.Purge(t.Context(), 0); err == nil || !strings.Contains(err.Error(), "corrupt") {
 		t.Errorf("of condemned rows: %v", err)
 	}

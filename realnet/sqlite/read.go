@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // readers is how many answers are worked on at the same time. On few cores more would only wait for
@@ -59,9 +59,9 @@ func (s *Store) renewReaders() (err error) {
 	return err
 }
 
-// Rows implements replica.Store.
-func (s *Store) Rows(ranges []row.Range) (replica.Rows, error) {
-	answer := replica.Rows{Sets: make([][]row.Row, len(ranges))}
+// Rows implements store.Store.
+func (s *Store) Rows(ranges []row.Range) (store.Rows, error) {
+	answer := store.Rows{Sets: make([][]row.Row, len(ranges))}
 	err := s.view(false, func(c *conn, h head) (err error) {
 		answer.Index = h.applied
 		for i := 0; i < len(ranges) && err == nil; {
@@ -76,7 +76,7 @@ func (s *Store) Rows(ranges []row.Range) (replica.Rows, error) {
 		return err
 	})
 	if err != nil {
-		return replica.Rows{}, fmt.Errorf("read rows: %w", err)
+		return store.Rows{}, fmt.Errorf("read rows: %w", err)
 	}
 	return answer, nil
 }

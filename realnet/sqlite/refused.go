@@ -6,7 +6,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"parley/core/replica"
+	"parley/core/store"
 )
 
 // Reason is why a directory was refused; programs branch on it.
@@ -24,15 +24,15 @@ const (
 )
 
 // Verdict is how bad the damage is: what a replica may have forgotten.
-type Verdict = replica.Verdict
+type Verdict = store.Verdict
 
 // The verdicts.
 const (
-	Clean        = replica.Clean
-	LostTail     = replica.LostTail
-	EntryDamaged = replica.EntryDamaged
-	StateDamaged = replica.StateDamaged
-	Rollback     = replica.Rollback
+	Clean        = store.Clean
+	LostTail     = store.LostTail
+	EntryDamaged = store.EntryDamaged
+	StateDamaged = store.StateDamaged
+	Rollback     = store.Rollback
 )
 
 // Refused is the error of Init and Open when a person has to do something.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"parley/core/replica"
+	"parley/core/store"
 )
 
 // A repair can delete the only copy of some data, because all servers may be corrupt at the same time. The database and
@@ -141,7 +141,7 @@ func (s *Store) releaseAside() error {
 // keepDamaged copies the database before a snapshot replaces rows that are corrupt or were condemned (found to
 // differ from the other servers'). Nothing else that a Save deletes needs a copy: log entries are deleted only once
 // intact rows contain their effects.
-func (s *Store) keepDamaged(v *replica.Save) error {
+func (s *Store) keepDamaged(v *store.Save) error {
 	if v.Condemn {
 		why := "its data was marked for replacement, because it differs from the other servers'"
 		s.rotten.CompareAndSwap(nil, &why)

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -50,7 +50,7 @@ func TestADamagedStoreIsSetAside(t *testing.T) {
 			if !rec.Aside || !bytes.Equal(read(t, copied), kept) {
 				t.Error("another copy took the place of the first")
 			}
-			if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Release: true}); err != nil {
+			if _, err := s.Save(store.Save{Seq: rec.Seq + 1, Release: true}); err != nil {
 				t.Fatal(err)
 			}
 			if err := s.Close(); err != nil {
@@ -75,7 +75,7 @@ func read(t *testing.T, path string) []byte {
 	return b
 }
 
-func mending(t *testing.T, dir string) (*sqlite.Store, replica.Recovered) {
+func mending(t *testing.T, dir string) (*sqlite.Store, store.Recovered) {
 	t.Helper()
 	s, err := sqlite.Mend(dir, identity, tables)
 	if err != nil {
@@ -95,7 +95,7 @@ func TestDamageInUseIsSetAside(t *testing.T) {
 	want := looked(t, dir)
 	s, rec := mending(t, dir)
 	raw(t, dir, "delete from message where id = 5 << 16")
-	for found := (replica.Scrubbed{}); found.Verdict == sqlite.Clean; {
+	for found := (store.Scrubbed{}); found.Verdict == sqlite.Clean; {
 		var err error
 		if found, err = s.Scrub(10_000); err != nil {
 			t.Fatal(err)
@@ -107,7 +107,7 @@ func TestDamageInUseIsSetAside(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, sqlite.Aside)); err == nil {
 		t.Fatal("it was set aside before anything was to be changed")
 	}
-	if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Install: &want.snap.Of}); err != nil {
+	if _, err := s.Save(store.Save{Seq: rec.Seq + 1, Install: &want.snap.Of}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, sqlite.Aside, "node.db")); err != nil {
@@ -118,7 +118,7 @@ func TestDamageInUseIsSetAside(t *testing.T) {
 // Where the copy does not go, nothing is repaired, and what was written of it is gone again.
 func TestNoRepairWithoutACopy(t *testing.T) {
 	tier.Slow(t)
-	tr := truthOf(t, 7, func(_ int, l *life) replica.Save { return l.next(2, 20) })
+	tr := truthOf(t, 7, func(_ int, l *life) store.Save { return l.next(2, 20) })
 	base := rotting(t, tr, false)
 	var p *platter.Platter
 	for bit := 0; p == nil; bit += 67 {
@@ -168,7 +168,7 @@ func TestNoRepairWithoutACopy(t *testing.T) {
 	q := p.Copy()
 	defer q.Kill()
 	s, err = sqlite.MendOn(littleSpace{q.Process(sqlite.PlatterDir)}, sqlite.PlatterDir, identity, tables)
-	if replica.EndingOf(err) != replica.AwaitRoom {
+	if store.EndingOf(err) != store.AwaitRoom {
 		t.Errorf("there is no room for a copy: %v", err)
 		if err == nil {
 			s.Close()
@@ -192,12 +192,12 @@ func TestNoSnapshotWithoutRoomForACopy(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		s, rec := mending(t, dir)
 		if !restart {
-			if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Condemn: true}); err != nil {
+			if _, err := s.Save(store.Save{Seq: rec.Seq + 1, Condemn: true}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		s.Room(2*int64(want.snap.Of.Size)+int64(len(read(t, filepath.Join(dir, "node.db")))), 0)
-		if err := storagetest.Stage(s, want.snap, 3000); !errors.As(err, new(*replica.BadStage)) {
+		if err := storagetest.Stage(s, want.snap, 3000); !errors.As(err, new(*store.BadStage)) {
 			t.Errorf("restarted: %t; without room for a copy the snapshot is taken: %v", restart, err)
 		}
 		if restart {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -22,7 +22,7 @@ var rotStride = flag.Int("rot", tier.Size(397, 199), "TestRot flips every so man
 // says that it is damaged and what to do. It is never another one.
 func TestRot(t *testing.T) {
 	tier.Nightly(t, "sweeps")
-	tr := truthOf(t, 7, func(_ int, l *life) (v replica.Save) { return l.next(2, 20) })
+	tr := truthOf(t, 7, func(_ int, l *life) (v store.Save) { return l.next(2, 20) })
 	for _, end := range []string{"database", "WAL"} {
 		t.Run(end, func(t *testing.T) {
 			t.Parallel()
@@ -59,9 +59,9 @@ var mustSpeak = map[string][]string{
 func rotting(t *testing.T, tr *truth, started bool) *platter.Platter {
 	t.Helper()
 	p := newPlatter(t)
-	lives := [][]replica.Save{tr.saves[:4], tr.saves[4:]}
+	lives := [][]store.Save{tr.saves[:4], tr.saves[4:]}
 	if started {
-		lives = [][]replica.Save{tr.saves, nil}
+		lives = [][]store.Save{tr.saves, nil}
 	}
 	for _, saves := range lives {
 		s, err := openOn(p)
@@ -144,7 +144,7 @@ func verdictOn(t *testing.T, where string, err error) string {
 // but the last transactions; in those it is as if they had never been, which the store cannot know.
 func TestRotWithoutMarker(t *testing.T) {
 	t.Parallel()
-	tr := truthOf(t, 9, func(_ int, l *life) replica.Save { return l.next(2, 20) })
+	tr := truthOf(t, 9, func(_ int, l *life) store.Save { return l.next(2, 20) })
 	p, s, _ := onPlatter(t)
 	var ends []int // of the saves in the WAL
 	for _, v := range tr.saves {

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/sys/disk"
 )
 
@@ -22,7 +22,7 @@ import (
 type Remains struct {
 	Rows    []row.Row    // replicated rows, sorted by table and key
 	Entries []raft.Entry // sorted by index, possibly with gaps
-	Recover replica.Recovered
+	Recover store.Recovered
 	// Known is true if the Raft state was salvaged. Otherwise Recover is invalid and the log position is unknown.
 	Known  bool
 	Damage []string // descriptions of unreadable pages and checksum mismatches
@@ -338,7 +338,7 @@ func (g *rowSalvager) buildRemains(tables []*row.Table) *Remains {
 		case hardTable:
 			h, err := headOf(r)
 			left.Known = err == nil
-			left.Recover = replica.Recovered{Seq: h.seq, Digest: h.digest, End: h.last,
+			left.Recover = store.Recovered{Seq: h.seq, Digest: h.digest, End: h.last,
 				Raft: raft.Recovered{Hard: h.hard, Compact: h.compact, Applied: h.applied}}
 		case identTable:
 		default:

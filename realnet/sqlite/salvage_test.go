@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
@@ -21,11 +21,11 @@ func TestWhatIsLeftOfADamagedStore(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	tier.Again(t, "race")
 	t.Parallel()
-	tr := truthOf(t, 12, func(_ int, l *life) replica.Save { return l.next(3, 2000) })
+	tr := truthOf(t, 12, func(_ int, l *life) store.Save { return l.next(3, 2000) })
 	want := map[string]bool{}
 	stored := map[*row.Table]int{}
 	last := tr.states[7]
-	err := replica.ReadSnapshot(last.snap.Of, last.snap.Load, tables, func(r row.Row) error {
+	err := store.ReadSnapshot(last.snap.Of, last.snap.Load, tables, func(r row.Row) error {
 		want[string(r.Append([]byte(r.Table.Name)))] = true
 		stored[r.Table]++
 		return nil

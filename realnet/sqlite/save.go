@@ -4,20 +4,20 @@ import (
 	"fmt"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
-// Save implements replica.Store: one transaction, one sync. Whatever goes wrong, the store is
+// Save implements store.Store: one transaction, one sync. Whatever goes wrong, the store is
 // poisoned; what was written may or may not be there after a restart.
-func (s *Store) Save(v replica.Save) (replica.Saved, error) {
+func (s *Store) Save(v store.Save) (store.Saved, error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if err := s.ready(); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	if err := s.settle(); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	save := s.save
 	if v.Install != nil {
@@ -25,7 +25,7 @@ func (s *Store) Save(v replica.Save) (replica.Saved, error) {
 	}
 	saved, err := s.zeroingIfRoom(v, save)
 	if err != nil {
-		return replica.Saved{}, s.poison(fmt.Errorf("save %d: %w", v.Seq, err))
+		return store.Saved{}, s.poison(fmt.Errorf("save %d: %w", v.Seq, err))
 	}
 	if s.changes != nil {
 		s.changes.note(v.Effects, v.ReplacesFrom(), v.Install != nil)
@@ -39,7 +39,7 @@ func (s *Store) Save(v replica.Save) (replica.Saved, error) {
 }
 
 // saveSteadily is for a save that may write the whole database to the WAL.
-func (s *Store) saveSteadily(v replica.Save) (saved replica.Saved, err error) {
+func (s *Store) saveSteadily(v store.Save) (saved store.Saved, err error) {
 	s.installing = s.tasks.Start("installing the snapshot", 0, int64(v.Install.Size))
 	defer s.installing.End()
 	syncWAL := func() error { return s.disk.Sync(s.path + walSuffix) }
@@ -50,12 +50,12 @@ func (s *Store) saveSteadily(v replica.Save) (saved replica.Saved, err error) {
 	return saved, err
 }
 
-func (s *Store) save(v replica.Save) (replica.Saved, error) {
+func (s *Store) save(v store.Save) (store.Saved, error) {
 	if err := s.keepDamaged(&v); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	if err := s.w.run("BEGIN IMMEDIATE"); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	h, err := s.carryOut(v)
 	if err == nil {
@@ -70,23 +70,23 @@ func (s *Store) save(v replica.Save) (replica.Saved, error) {
 	}
 	if err != nil {
 		s.w.exec("ROLLBACK") // to let go of the file, if that did not happen; there is nobody left to tell if it fails
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	if err := s.w.commit(); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	s.head = h
 	s.outdated(v.Install != nil)
 	if v.Release {
 		if err := s.releaseAside(); err != nil {
-			return replica.Saved{}, err
+			return store.Saved{}, err
 		}
 	}
 	return saved, s.marker.write(s.mark())
 }
 
 // carryOut does the parts of v in their order, within the transaction that is open.
-func (s *Store) carryOut(v replica.Save) (head, error) {
+func (s *Store) carryOut(v store.Save) (head, error) {
 	h := s.head
 	if h.seq++; v.Seq != h.seq {
 		return h, fmt.Errorf("want seq %d", h.seq)
@@ -99,7 +99,7 @@ func (s *Store) carryOut(v replica.Save) (head, error) {
 	}
 	h.copied = h.copied && !v.Proven
 	if v.Install != nil {
-		err := s.staged(v.Install, func(from replica.Pieces) error {
+		err := s.staged(v.Install, func(from store.Pieces) error {
 			return s.w.install(s.tables, &h, v.Install, from, v.ReplacesFrom())
 		})
 		if err != nil {
@@ -130,7 +130,7 @@ func (s *Store) carryOut(v replica.Save) (head, error) {
 
 // install replaces the rows by those of a snapshot. Entries behind it are kept if they continue it
 // or are about to be cut.
-func (c *conn) install(tables []*row.Table, h *head, s *replica.Snapshot, from replica.Pieces, cutFrom raft.Index) error {
+func (c *conn) install(tables []*row.Table, h *head, s *store.Snapshot, from store.Pieces, cutFrom raft.Index) error {
 	at := s.Mark.Index
 	if at < h.applied {
 		return fmt.Errorf("snapshot at %d is older than what is applied, %d", at, h.applied)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // scrubbing is where Scrub goes on: in which table, the log being the first, and behind which key. Behind the last
@@ -16,10 +16,10 @@ type scrubbing struct {
 	after []row.Value
 }
 
-// Scrub implements replica.Store: sums of rows, and of the log also the chain within a piece. While it goes from
+// Scrub implements store.Store: sums of rows, and of the log also the chain within a piece. While it goes from
 // piece to piece rows come and change, so whether all are there is looked at once a round, in one view. What seems
 // damaged is looked at twice, as at a start (confirm_corruption.go).
-func (s *Store) Scrub(n int) (found replica.Scrubbed, err error) {
+func (s *Store) Scrub(n int) (found store.Scrubbed, err error) {
 	was := s.scrubbing
 	found, err = s.scrub(n)
 	if err != nil || found.Verdict == Clean {
@@ -32,7 +32,7 @@ func (s *Store) Scrub(n int) (found replica.Scrubbed, err error) {
 	}
 	s.gate.leave(true)
 	if err != nil {
-		return replica.Scrubbed{}, ending(fmt.Errorf("recheck the suspected corruption: %w", err))
+		return store.Scrubbed{}, ending(fmt.Errorf("recheck the suspected corruption: %w", err))
 	}
 	s.scrubbing = was
 	if found, err = s.scrub(n); found.Verdict == StateDamaged {
@@ -41,7 +41,7 @@ func (s *Store) Scrub(n int) (found replica.Scrubbed, err error) {
 	return found, err
 }
 
-func (s *Store) scrub(n int) (found replica.Scrubbed, err error) {
+func (s *Store) scrub(n int) (found store.Scrubbed, err error) {
 	at := &s.scrubbing
 	tables := append([]*row.Table{logTable}, s.tables...)
 	if at.table == len(tables) {
@@ -87,7 +87,7 @@ func (c *conn) reread(t *row.Table, h *head, after []row.Value, n int) (last []r
 
 // count compares what is there with the digest, and the log with its ends. It is as much work as a snapshot, and rests
 // like one while there are saves.
-func (s *Store) count() (found replica.Scrubbed, err error) {
+func (s *Store) count() (found store.Scrubbed, err error) {
 	verdict, last := EntryDamaged, raft.Index(0)
 	err = s.view(true, func(c *conn, h head) error {
 		last = h.last.Index
@@ -138,12 +138,12 @@ func (s *Store) countRows(c *conn, want row.Digest) error {
 const restEvery = 1024
 
 // scrubbed tells damage, which gets a verdict and lies in the log at an entry or below, from a disk that cannot be read.
-func scrubbed(verdict Verdict, at raft.Index, err error) (replica.Scrubbed, error) {
+func scrubbed(verdict Verdict, at raft.Index, err error) (store.Scrubbed, error) {
 	var refused *Refused
 	if err = judged(verdict, err); errors.As(err, &refused) {
-		return replica.Scrubbed{Verdict: verdict, Why: refused.Error(), Entry: at}, nil
+		return store.Scrubbed{Verdict: verdict, Why: refused.Error(), Entry: at}, nil
 	}
-	return replica.Scrubbed{}, err
+	return store.Scrubbed{}, err
 }
 
 // piece gives fn n rows of t at most, those behind a key.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
@@ -91,7 +91,7 @@ func TestDamageBehindACutLog(t *testing.T) {
 		t.Fatal(found, err)
 	}
 	to := rec.Raft.Entries[len(rec.Raft.Entries)/2].Index
-	if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Compact: to}); err != nil {
+	if _, err := s.Save(store.Save{Seq: rec.Seq + 1, Compact: to}); err != nil {
 		t.Fatal(err)
 	}
 	raw(t, dir, fmt.Sprintf("UPDATE log SET data = x'00' WHERE idx = %d", to+1))
@@ -100,7 +100,7 @@ func TestDamageBehindACutLog(t *testing.T) {
 	}
 }
 
-func openedAgain(t *testing.T, dir string) (*sqlite.Store, replica.Recovered) {
+func openedAgain(t *testing.T, dir string) (*sqlite.Store, store.Recovered) {
 	t.Helper()
 	s, err := sqlite.Open(dir, identity, tables)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // An export decodes rows directly from the database's pages, as the check at startup does (pages.go). It gets the pages
@@ -15,7 +15,7 @@ import (
 
 // exportPages writes all rows to w. If it returns errUnsound, the caller must use exportRows to identify the
 // corruption.
-func (s *Store) exportPages(c *conn, w *replica.SnapshotWriter) error {
+func (s *Store) exportPages(c *conn, w *store.SnapshotWriter) error {
 	roots, err := c.roots()
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (s *Store) exportPages(c *conn, w *replica.SnapshotWriter) error {
 }
 
 // exportRows writes all rows to w using SQL, which is slower but names a corrupt row.
-func (s *Store) exportRows(c *conn, w *replica.SnapshotWriter) error {
+func (s *Store) exportRows(c *conn, w *store.SnapshotWriter) error {
 	for _, t := range s.tables {
 		w.Table(t)
 		if err := c.rows(t, allSQL(t), w.Row); err != nil {

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 	"parley/internal/testing/tier"
@@ -29,20 +29,20 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func holdSnapshot(index raft.Index, write func(*replica.SnapshotWriter) error) (*replica.Held, error) {
-	return replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(raft.Mark{Index: index, Term: 1}, put)
+func holdSnapshot(index raft.Index, write func(*store.SnapshotWriter) error) (*store.Held, error) {
+	return store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(raft.Mark{Index: index, Term: 1}, put)
 		if err := write(w); err != nil {
-			return replica.Snapshot{}, err
+			return store.Snapshot{}, err
 		}
 		return w.Finish()
 	})
 }
 
 // largeSnapshot exceeds the writer's page cache, and has rows from empty to several pages long.
-func largeSnapshot(t *testing.T, index raft.Index) *replica.Held {
+func largeSnapshot(t *testing.T, index raft.Index) *store.Held {
 	random := rand.New(rand.NewPCG(uint64(index), 1))
-	held, err := holdSnapshot(index, func(w *replica.SnapshotWriter) (err error) {
+	held, err := holdSnapshot(index, func(w *store.SnapshotWriter) (err error) {
 		for _, table := range scanTables {
 			w.Table(table)
 			for i := range int64(1500) {
@@ -60,7 +60,7 @@ func largeSnapshot(t *testing.T, index raft.Index) *replica.Held {
 	return held
 }
 
-func restoredStore(t *testing.T, from *replica.Held) *Store {
+func restoredStore(t *testing.T, from *store.Held) *Store {
 	dir := filepath.Join(t.TempDir(), "store")
 	id := Identity{Cluster: [16]byte{1}, Node: 1, Store: FounderStore([16]byte{1}, 1), Chain: raft.Chain{1}}
 	noError(t, Restore(dir, id, from.Of, from.Load, scanTables))
@@ -73,21 +73,21 @@ func restoredStore(t *testing.T, from *replica.Held) *Store {
 }
 
 // wantExports checks both ways of exporting, because Export would hide a failure of the first.
-func wantExports(t *testing.T, s *Store, c *conn, want *replica.Held) {
+func wantExports(t *testing.T, s *Store, c *conn, want *store.Held) {
 	t.Helper()
-	for i, export := range []func(*conn, *replica.SnapshotWriter) error{s.exportPages, s.exportRows} {
-		got, err := holdSnapshot(want.Of.Mark.Index, func(w *replica.SnapshotWriter) error { return export(c, w) })
+	for i, export := range []func(*conn, *store.SnapshotWriter) error{s.exportPages, s.exportRows} {
+		got, err := holdSnapshot(want.Of.Mark.Index, func(w *store.SnapshotWriter) error { return export(c, w) })
 		if err != nil || !bytes.Equal(got.Data, want.Data) {
 			t.Errorf("export %d differs from the snapshot: %v", i, err)
 		}
 	}
 }
 
-func installSnapshot(t *testing.T, s *Store, snap *replica.Held) {
+func installSnapshot(t *testing.T, s *Store, snap *store.Held) {
 	t.Helper()
 	_, err := s.Stage(snap.Of, 0, snap.Data)
 	noError(t, err)
-	_, err = s.Save(replica.Save{Seq: 1, Install: &snap.Of, Hard: &raft.Hard{Term: 1, Commit: snap.Of.Mark.Index}})
+	_, err = s.Save(store.Save{Seq: 1, Install: &snap.Of, Hard: &raft.Hard{Term: 1, Commit: snap.Of.Mark.Index}})
 	noError(t, err)
 }
 

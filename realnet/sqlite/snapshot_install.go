@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"time"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // fill inserts all rows of a snapshot, in batches of as many rows as one statement accepts.
-func (c *conn) fill(tables []*row.Table, s replica.Snapshot, from replica.Pieces) error {
+func (c *conn) fill(tables []*row.Table, s store.Snapshot, from store.Pieces) error {
 	b := rowBatch{conn: c}
-	if err := replica.ScanSnapshot(s, from, tables, stringOf, b.add); err != nil {
+	if err := store.ScanSnapshot(s, from, tables, stringOf, b.add); err != nil {
 		return err
 	}
 	return b.flush()

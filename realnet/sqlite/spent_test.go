@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
@@ -59,7 +59,7 @@ func TestDamagedHeadOfAWAL(t *testing.T) {
 // However power fails while a WAL is begun anew over one that was copied, no save is lost, and nothing looks like damage.
 func TestPowerLossInANewHead(t *testing.T) {
 	t.Parallel()
-	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(2, 20) })
+	tr := truthOf(t, 6, func(_ int, l *life) store.Save { return l.next(2, 20) })
 	p := newPlatter(t)
 	s, err := openOn(p)
 	if err != nil {

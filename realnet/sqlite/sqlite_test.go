@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet/sqlite"
 )
@@ -33,7 +33,7 @@ func factory(t testing.TB, b storagetest.Birth) storagetest.Site {
 	return s
 }
 
-func (s *site) Open(cluster [16]byte, node raft.ID) (replica.Store, error) {
+func (s *site) Open(cluster [16]byte, node raft.ID) (store.Store, error) {
 	store, err := sqlite.Mend(s.dir, sqlite.Identity{Cluster: cluster, Node: node}, s.birth.Tables)
 	if err != nil {
 		return nil, err

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 )
@@ -21,7 +21,7 @@ import (
 // The stage is a directory for snapshots: those that this store makes, to be given out piece by piece,
 // and one that comes from another, to be installed. Nothing in it is ever needed: what is damaged, old or
 // of an earlier life is deleted, and asked for again. So nothing is synced here, and what fails here is
-// a replica.BadStage, which harms nothing else. Only a Save brings a snapshot into the database.
+// a store.BadStage, which harms nothing else. Only a Save brings a snapshot into the database.
 
 const (
 	StageName = "stage" // in the store's directory; while no server runs it may be removed
@@ -40,7 +40,7 @@ type stage struct {
 	spent atomic.Int64 // bytes written since somebody said how much room there is
 
 	mu    disk.Mutex // of what follows: one goroutine stages, another installs
-	snap  replica.Snapshot
+	snap  store.Snapshot
 	path  string
 	f     disk.File // nil: nothing is staged
 	next  uint64    // so much is there without a gap
@@ -50,10 +50,10 @@ type stage struct {
 }
 
 func badStage(err error) error {
-	if err == nil || errors.As(err, new(*replica.BadStage)) {
+	if err == nil || errors.As(err, new(*store.BadStage)) {
 		return err
 	}
-	return &replica.BadStage{Err: err}
+	return &store.BadStage{Err: err}
 }
 
 // ErrNoRoomForSnapshot means that writing a snapshot would leave too little disk space.
@@ -88,7 +88,7 @@ type spool struct {
 	store *Store
 	path  string
 	f     disk.File
-	snap  replica.Snapshot
+	snap  store.Snapshot
 
 	index atomic.Uint64             // of the snapshot, for a purge; 0: not known yet
 	used  atomic.Pointer[time.Time] // when it was last written or read
@@ -147,7 +147,7 @@ func (p *spool) put(piece []byte) error {
 	return badStage(err)
 }
 
-func (p *spool) Snapshot() replica.Snapshot { return p.snap }
+func (p *spool) Snapshot() store.Snapshot { return p.snap }
 
 func (p *spool) Load(offset uint64, n int) ([]byte, error) {
 	p.touch()
@@ -180,9 +180,9 @@ func load(f disk.File, offset uint64, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// Export implements replica.Store. It checks the rows against the digest: a missing or stale row is
+// Export implements store.Store. It checks the rows against the digest: a missing or stale row is
 // an error, not a snapshot.
-func (s *Store) Export() (replica.Spool, error) {
+func (s *Store) Export() (store.Spool, error) {
 	if err := s.ready(); err != nil {
 		return nil, err
 	}
@@ -215,10 +215,10 @@ func (s *Store) Export() (replica.Spool, error) {
 }
 
 // write fills the spool from its beginning with the rows that export reads from c.
-func (p *spool) write(c *conn, mark raft.Mark, export func(*conn, *replica.SnapshotWriter) error) (err error) {
-	p.snap = replica.Snapshot{}
+func (p *spool) write(c *conn, mark raft.Mark, export func(*conn, *store.SnapshotWriter) error) (err error) {
+	p.snap = store.Snapshot{}
 	pace := p.store.pace()
-	w := replica.NewSnapshotWriter(mark, func(piece []byte) error {
+	w := store.NewSnapshotWriter(mark, func(piece []byte) error {
 		if err := pace.rest(); err != nil {
 			return err
 		}
@@ -234,8 +234,8 @@ func (p *spool) write(c *conn, mark raft.Mark, export func(*conn, *replica.Snaps
 	return err
 }
 
-// Stage implements replica.Store.
-func (s *Store) Stage(snap replica.Snapshot, offset uint64, piece []byte) (next uint64, err error) {
+// Stage implements store.Store.
+func (s *Store) Stage(snap store.Snapshot, offset uint64, piece []byte) (next uint64, err error) {
 	if err := s.ready(); err != nil {
 		return 0, err
 	}
@@ -256,7 +256,7 @@ func (s *Store) Stage(snap replica.Snapshot, offset uint64, piece []byte) (next 
 		g.receiving.End()
 		task := s.tasks.Start("verifying the snapshot", 0, int64(snap.Size))
 		defer task.End()
-		err = replica.ScanSnapshot(snap, g.pieces(task), s.tables, nil, func(row.Row) error { return nil })
+		err = store.ScanSnapshot(snap, g.pieces(task), s.tables, nil, func(row.Row) error { return nil })
 		g.whole = err == nil
 	}
 	if err != nil {
@@ -266,7 +266,7 @@ func (s *Store) Stage(snap replica.Snapshot, offset uint64, piece []byte) (next 
 }
 
 // pieces reads what is staged into one reused buffer, and counts it as the progress of task.
-func (g *stage) pieces(task *longtask.Task) replica.Pieces {
+func (g *stage) pieces(task *longtask.Task) store.Pieces {
 	var buf []byte
 	return func(offset uint64, n int) ([]byte, error) {
 		task.Add(int64(n))
@@ -277,7 +277,7 @@ func (g *stage) pieces(task *longtask.Task) replica.Pieces {
 
 // toInstall is the room that it takes to stage snap from an offset on, and to install it: as much again in the WAL, and
 // in the database what that has to grow, or in the WAL the zeros for what it shrinks. Damaged rows are set aside before.
-func (s *Store) toInstall(snap *replica.Snapshot, from uint64) int64 {
+func (s *Store) toInstall(snap *store.Snapshot, from uint64) int64 {
 	has, _ := s.disk.Size(s.path) // not known: nothing
 	size := int64(snap.Size)
 	need := size - int64(from) + size + max(0, size-has)
@@ -293,7 +293,7 @@ func (s *Store) toInstall(snap *replica.Snapshot, from uint64) int64 {
 
 // begin opens the file for snap, which an earlier life may have begun, in place of any other. It is good
 // up to the first piece that is not as it was written: after a power cut anything may be behind.
-func (s *Store) begin(snap replica.Snapshot) error {
+func (s *Store) begin(snap store.Snapshot) error {
 	g := &s.stage
 	if err := s.unstage(); err != nil {
 		return err
@@ -319,9 +319,9 @@ func (s *Store) begin(snap replica.Snapshot) error {
 	g.snap, g.path, g.f = snap, path, f
 	from := g.pieces(nil)
 	for g.next < snap.Size {
-		size := min(snap.Size-g.next, replica.SnapshotPiece)
+		size := min(snap.Size-g.next, store.SnapshotPiece)
 		piece, err := from(g.next, int(size))
-		if err != nil || replica.CheckPiece(g.next/replica.SnapshotPiece, piece) != nil {
+		if err != nil || store.CheckPiece(g.next/store.SnapshotPiece, piece) != nil {
 			break // it comes again
 		}
 		g.next += size
@@ -335,7 +335,7 @@ func (s *Store) unstage() error {
 	g := &s.stage
 	g.receiving.End()
 	f, path := g.f, g.path
-	g.snap, g.path, g.f, g.next, g.whole = replica.Snapshot{}, "", nil, 0, false
+	g.snap, g.path, g.f, g.next, g.whole = store.Snapshot{}, "", nil, 0, false
 	if f == nil {
 		return nil
 	}
@@ -343,7 +343,7 @@ func (s *Store) unstage() error {
 }
 
 // staged runs do with the snapshot that a Save installs, and forgets it once that has succeeded.
-func (s *Store) staged(snap *replica.Snapshot, do func(replica.Pieces) error) error {
+func (s *Store) staged(snap *store.Snapshot, do func(store.Pieces) error) error {
 	g := &s.stage
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
@@ -104,7 +104,7 @@ func TestAFailingStageHarmsNothing(t *testing.T) {
 			},
 		} {
 			p.Fail(platter.Failure{Kind: kind, Nth: 1})
-			if err := try(); !errors.As(err, new(*replica.BadStage)) {
+			if err := try(); !errors.As(err, new(*store.BadStage)) {
 				t.Errorf("%s, while %s fails: %v, want a bad stage", what, kind, err)
 			}
 			p.Fail(platter.Failure{})
@@ -152,7 +152,7 @@ func TestASnapshotLeavesRoom(t *testing.T) {
 		}{{c.little, 0, false}, {c.much, c.much - c.little, false}, {c.much + 5, 5, true}} {
 			s.Room(wal+room.free, room.others)
 			err := c.try()
-			if room.enough && err != nil || !room.enough && !errors.As(err, new(*replica.BadStage)) {
+			if room.enough && err != nil || !room.enough && !errors.As(err, new(*store.BadStage)) {
 				t.Errorf("%s with room for %+v: %v", c.what, room, err)
 			}
 			if names, err := os.ReadDir(filepath.Join(dir, "stage")); err != nil || !room.enough && len(names) > 0 {

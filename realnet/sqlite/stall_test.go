@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
@@ -79,7 +79,7 @@ func TestStalledDiskInVirtualTime(t *testing.T) {
 		start("purge of the stage", purge)
 		start("export behind a purge", export)
 		start("stage behind a purge", func() error {
-			_, err := s.Stage(replica.Snapshot{Size: 1 << 20}, 0, nil)
+			_, err := s.Stage(store.Snapshot{Size: 1 << 20}, 0, nil)
 			return err
 		})
 		all.Wait()
@@ -98,7 +98,7 @@ func TestStalledDiskInVirtualTime(t *testing.T) {
 // A process is killed while its save stalls. The next one opens the store at once and has all acknowledged saves. The
 // killed one then wakes up, and neither succeeds in anything nor changes a byte.
 func TestKillDuringStalledSave(t *testing.T) {
-	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(2, 300) })
+	tr := truthOf(t, 6, func(_ int, l *life) store.Save { return l.next(2, 300) })
 	for seed := range uint64(16) {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPlatter(t)
@@ -170,7 +170,7 @@ func mendAndRecover(t *testing.T, d *platter.Process, dir string, tr *truth) (*s
 
 // A real store goes on on a platter, fails when that is full or gives EIO, and is a real store again afterwards.
 func TestStoreMovesToAPlatterAndBack(t *testing.T) {
-	tr := truthOf(t, 4, func(_ int, l *life) replica.Save { return l.next(2, 300) })
+	tr := truthOf(t, 4, func(_ int, l *life) store.Save { return l.next(2, 300) })
 	dir := filepath.Join(t.TempDir(), "data")
 	if err := sqlite.Init(dir, identity, birth.Genesis, tables); err != nil {
 		t.Fatal(err)
@@ -182,17 +182,17 @@ func TestStoreMovesToAPlatterAndBack(t *testing.T) {
 	defer p.Kill()
 	for _, fault := range []struct {
 		begin func()
-		want  replica.Ending
+		want  store.Ending
 	}{
-		{func() { p.SetFree(0) }, replica.AwaitRoom},
-		{func() { p.SetHook(func(platter.Kind) error { return syscall.EIO }) }, replica.TryAgain},
+		{func() { p.SetFree(0) }, store.AwaitRoom},
+		{func() { p.SetHook(func(platter.Kind) error { return syscall.EIO }) }, store.TryAgain},
 	} {
 		s, seq := mendAndRecover(t, p.Process(dir), dir, tr)
 		save(t, s, tr.saves[seq])
 		fault.begin()
 		_, err := s.Save(tr.saves[seq+1])
-		if replica.EndingOf(err) != fault.want {
-			t.Errorf("ending %d, want %d: %v", replica.EndingOf(err), fault.want, err)
+		if store.EndingOf(err) != fault.want {
+			t.Errorf("ending %d, want %d: %v", store.EndingOf(err), fault.want, err)
 		}
 		p.Kill()
 		_ = s.Close() // it reports the failed save

@@ -6,13 +6,13 @@ import (
 	"io"
 	"sync/atomic"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/server/longtask"
 	"parley/internal/sys/disk"
 )
 
-// Store is an open directory. It implements replica.Store.
+// Store is an open directory. It implements store.Store.
 type Store struct {
 	disk   disk.Disk
 	dir    string
@@ -32,7 +32,7 @@ type Store struct {
 	kept       walHead   // the WAL's head, as it is kept on the disk
 	pages      disk.File // the database, to be read and synced beside SQLite
 	head       head
-	found      replica.Recovered // until Recover hands it over
+	found      store.Recovered // until Recover hands it over
 	recovered  bool
 	marker     *marker
 	walLimit   int64 // above this the WAL is checkpointed
@@ -59,7 +59,7 @@ type Store struct {
 	broken atomic.Pointer[error] // why nothing works any more
 }
 
-var _ replica.Store = (*Store)(nil)
+var _ store.Store = (*Store)(nil)
 
 // Identity is what this store is for ever.
 func (s *Store) Identity() Identity { return s.id }
@@ -87,23 +87,23 @@ func (s *Store) ready() error {
 	return s.usable()
 }
 
-// Recover implements replica.Store. What it returns is on the disk: Open has emptied the WAL. And it is
+// Recover implements store.Store. What it returns is on the disk: Open has emptied the WAL. And it is
 // what was written: Open has read all of it.
-func (s *Store) Recover() (replica.Recovered, error) {
+func (s *Store) Recover() (store.Recovered, error) {
 	if err := s.usable(); err != nil {
-		return replica.Recovered{}, err
+		return store.Recovered{}, err
 	}
 	if s.recovered {
-		return replica.Recovered{}, fmt.Errorf("store %s: Recover comes once", s.dir)
+		return store.Recovered{}, fmt.Errorf("store %s: Recover comes once", s.dir)
 	}
 	found := s.found
-	s.found, s.recovered = replica.Recovered{}, true
+	s.found, s.recovered = store.Recovered{}, true
 	return found, nil
 }
 
 var errClosed = errors.New("it is closed")
 
-// Close implements replica.Store. It leaves the data as a crash would, and says if anything went wrong since the store
+// Close implements store.Store. It leaves the data as a crash would, and says if anything went wrong since the store
 // was opened.
 func (s *Store) Close() error {
 	s.writing.Lock()

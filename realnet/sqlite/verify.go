@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // verify reads the whole database before anything is believed of it, and gives what it holds. Each row
@@ -14,7 +14,7 @@ import (
 // read from the pages, beside the log. If anything is wrong SQLite reads them all, and says what.
 func (s *Store) verify() error {
 	h, rec := &s.head, &s.found
-	*rec = replica.Recovered{
+	*rec = store.Recovered{
 		Raft: raft.Recovered{Hard: h.hard, Compact: h.compact, Applied: h.applied},
 		Seq:  h.seq, Boot: s.boot, Digest: h.digest, Copy: h.copied,
 	}
@@ -46,7 +46,7 @@ func (s *Store) verify() error {
 }
 
 // verifyRows reads all replicated rows, and gives rec the hot ones.
-func (s *Store) verifyRows(rec *replica.Recovered) error {
+func (s *Store) verifyRows(rec *store.Recovered) error {
 	if s.head.digest == condemned {
 		return damaged("its data was marked for replacement, because it differs from the other servers'")
 	}

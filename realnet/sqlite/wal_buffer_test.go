@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/platter"
 	"parley/realnet/sqlite"
 )
@@ -12,7 +12,7 @@ import (
 // A commit writes its frames with few calls. If its pages do not fit SQLite's cache, some are written twice, and SQLite
 // reads the frames back to mend their checksums. Either way all is there after a crash.
 func TestCommitJoinsWrites(t *testing.T) {
-	tr := truthOf(t, 6, func(_ int, l *life) replica.Save { return l.next(40, 900) })
+	tr := truthOf(t, 6, func(_ int, l *life) store.Save { return l.next(40, 900) })
 	const roomy = 1000
 	for _, pages := range []int{roomy, 5, 10, 20, 30} {
 		p := platter.New()

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 )
 
@@ -101,7 +101,7 @@ func TestWALIsShortOnASmallDisk(t *testing.T) {
 	}
 }
 
-func readUntil(t *testing.T, s replica.Store, done chan struct{}) {
+func readUntil(t *testing.T, s store.Store, done chan struct{}) {
 	for {
 		if _, err := s.Rows([]row.Range{{Table: messages, From: 0, To: 1 << 40, Limit: 200}}); err != nil {
 			t.Error(err)

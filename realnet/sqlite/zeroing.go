@@ -3,8 +3,8 @@ package sqlite
 import (
 	"errors"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // A Save overwrites the pages that it frees with zeros, which pass through the WAL. But deleting data is how a full
@@ -16,23 +16,23 @@ import (
 const deletedRowEstimate = 16 << 10
 
 // zeroingIfRoom calls save, disabling secure_delete if zeroing the freed pages would need too much disk space.
-func (s *Store) zeroingIfRoom(v replica.Save, save func(replica.Save) (replica.Saved, error)) (replica.Saved, error) {
+func (s *Store) zeroingIfRoom(v store.Save, save func(store.Save) (store.Saved, error)) (store.Saved, error) {
 	skip, err := s.shouldSkipZeroing(&v)
 	if err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	if !skip {
 		return save(v)
 	}
 	s.wiped = false
 	if err := s.w.exec("PRAGMA secure_delete=0"); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	saved, err := save(v)
 	return saved, errors.Join(err, s.w.exec("PRAGMA secure_delete=1"))
 }
 
-func (s *Store) shouldSkipZeroing(v *replica.Save) (bool, error) {
+func (s *Store) shouldSkipZeroing(v *store.Save) (bool, error) {
 	if v.Install != nil {
 		has, _ := s.disk.Size(s.path) // an unknown size counts as 0
 		return s.dwarfs(has, v.Install), nil
@@ -59,6 +59,6 @@ func (s *Store) shouldSkipZeroing(v *replica.Save) (bool, error) {
 
 // dwarfs reports whether the database, whose size in bytes is the first argument, is far larger than the
 // snapshot that replaces its rows. In that case, a rewrite is also cheaper than zeroing and releasing its pages.
-func (s *Store) dwarfs(has int64, snap *replica.Snapshot) bool {
+func (s *Store) dwarfs(has int64, snap *store.Snapshot) bool {
 	return has > 2*int64(snap.Size)+8*s.walLimit
 }

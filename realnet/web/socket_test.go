@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -69,8 +70,8 @@ func TestPageThatDoesNotRead(t *testing.T) {
 // freezer is an input log that can stop its server's loop. The server's connections stay open.
 type freezer struct{ sync.Mutex }
 
-func (*freezer) Begin(replica.Config, replica.Recovered, time.Duration) error { return nil }
-func (*freezer) Did(*replica.Output) error                                    { return nil }
+func (*freezer) Begin(replica.Config, store.Recovered, time.Duration) error { return nil }
+func (*freezer) Did(*replica.Output) error                                  { return nil }
 
 func (f *freezer) Told(time.Duration, replica.Input) {
 	f.Lock()

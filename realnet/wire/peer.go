@@ -12,6 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // Prove is the proof that a server knows the cluster's secret: an HMAC over what the link is and
@@ -377,7 +378,7 @@ type snapshotParts interface {
 	GetSize() uint64
 }
 
-func decodeSnapshot(w snapshotParts) (s replica.Snapshot, err error) {
+func decodeSnapshot(w snapshotParts) (s store.Snapshot, err error) {
 	s.Size = w.GetSize()
 	if err := fillDigest("snapshot", &s.Digest, w.GetDigest()); err != nil {
 		return s, err

@@ -13,6 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // over sends a message through its bytes, as the network would.
@@ -53,7 +54,7 @@ var peerMessages = []replica.PeerMessage{
 		{Device: chat.DeviceID{2}},
 	}}},
 	{From: 1, To: 2, Presence: &replica.Presence{Items: []chat.HeardItem{}, Lost: []raft.ID{3, 5}}},
-	{From: 1, To: 2, Chunk: &replica.Chunk{Snapshot: replica.Snapshot{Mark: aMark, Digest: row.Digest{1, 1 << 63}, Whole: hash, Size: 10}, Offset: 6, Data: []byte("tail"), Term: 9}},
+	{From: 1, To: 2, Chunk: &replica.Chunk{Snapshot: store.Snapshot{Mark: aMark, Digest: row.Digest{1, 1 << 63}, Whole: hash, Size: 10}, Offset: 6, Data: []byte("tail"), Term: 9}},
 	{From: 2, To: 1, ChunkAck: &replica.ChunkAck{Mark: aMark, Whole: hash, Next: 10, Done: true, By: 3}},
 	{From: 2, To: 3, Digests: &replica.Digests{Index: 1024, Answer: true, Of: []replica.VoterDigest{
 		{Voter: 1, Copy: true, Digest: row.Digest{1, 1 << 63}}, {Voter: 2},
@@ -547,7 +548,7 @@ func FuzzServerFrame(f *testing.F) {
 
 // The head of a backup comes back as it went, and a bad one is refused.
 func TestBackupHead(t *testing.T) {
-	s := replica.Snapshot{Mark: raft.Mark{Index: 9, Term: 3, Chain: raft.Chain{7}, Time: 5}, Digest: row.Digest{1: 11}, Size: 4, Whole: [32]byte{8}}
+	s := store.Snapshot{Mark: raft.Mark{Index: 9, Term: 3, Chain: raft.Chain{7}, Time: 5}, Digest: row.Digest{1: 11}, Size: 4, Whole: [32]byte{8}}
 	if got, err := DecodeBackupHead(EncodeBackupHead(&s)); err != nil || got != s {
 		t.Errorf("%+v came back as %+v: %v", s, got, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
 	"parley/realnet"
@@ -33,7 +33,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 	dir := s.nodes[0].home
 	home, err := realnet.LoadHome(dir)
 	must(err)
-	must(realnet.TakeBackup(t.Context(), dir, func(s replica.Snapshot, from io.Reader) error {
+	must(realnet.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, home, s, from, time.Now())
 	}))
 	b, err := backup.Read(bytes.NewReader(file.Bytes()), int64(file.Len()))

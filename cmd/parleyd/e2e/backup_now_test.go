@@ -14,8 +14,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/testing/tier"
 	"parley/realnet"
@@ -79,7 +79,7 @@ func withNextLevel(t *testing.T, text []byte, home *realnet.Home) []byte {
 		t.Fatal(err)
 	}
 	rows := map[*row.Table][]row.Row{}
-	err = replica.ScanSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(s []byte) string { return string(s) },
+	err = store.ScanSnapshot(b.Snapshot, b.Load, store.Catalogue(), func(s []byte) string { return string(s) },
 		func(r row.Row) error {
 			r.Values = append([]row.Value{}, r.Values...)
 			if chat.StoredLevel([]row.Row{r}) > chat.FirstLevel {
@@ -88,9 +88,9 @@ func withNextLevel(t *testing.T, text []byte, home *realnet.Home) []byte {
 			rows[r.Table] = append(rows[r.Table], r)
 			return nil
 		})
-	held, failed := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(b.Snapshot.Mark, put)
-		for _, table := range replica.Catalogue() {
+	held, failed := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(b.Snapshot.Mark, put)
+		for _, table := range store.Catalogue() {
 			w.Table(table)
 			for _, r := range rows[table] {
 				err = errors.Join(err, w.Row(r))

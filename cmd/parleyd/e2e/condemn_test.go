@@ -9,8 +9,8 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
@@ -66,7 +66,7 @@ func (s *servers) killWhenLevel() {
 		}
 		ends := map[raft.Index]bool{}
 		for _, dir := range s.Dirs {
-			err := realnet.LookInto(dir, func(_ *realnet.Home, _ *sqlite.Store, rec replica.Recovered) error {
+			err := realnet.LookInto(dir, func(_ *realnet.Home, _ *sqlite.Store, rec store.Recovered) error {
 				ends[rec.Raft.Applied], ends[rec.Raft.Entries[len(rec.Raft.Entries)-1].Index] = true, true
 				return nil
 			})
@@ -89,7 +89,7 @@ func astray(n uint64) row.Row {
 // goAstray adds an entry that says nothing to a server's log, the same on all, and has its store make a row of it.
 func goAstray(t *testing.T, dir string, n uint64) {
 	t.Helper()
-	err := realnet.LookInto(dir, func(_ *realnet.Home, s *sqlite.Store, rec replica.Recovered) error {
+	err := realnet.LookInto(dir, func(_ *realnet.Home, s *sqlite.Store, rec store.Recovered) error {
 		last := rec.Raft.Entries[len(rec.Raft.Entries)-1]
 		if last.Index != rec.Raft.Applied {
 			t.Fatalf("%d of %d entries are rows", rec.Raft.Applied, last.Index)
@@ -98,7 +98,7 @@ func goAstray(t *testing.T, dir string, n uint64) {
 		e.Chain = raft.ChainNext(last.Chain, &e)
 		hard := rec.Raft.Hard
 		hard.Commit = e.Index
-		_, err := s.Save(replica.Save{Seq: rec.Seq + 1, Hard: &hard, Append: []raft.Entry{e}, Applied: e.Index,
+		_, err := s.Save(store.Save{Seq: rec.Seq + 1, Hard: &hard, Append: []raft.Entry{e}, Applied: e.Index,
 			Effects: []row.Effect{{Op: row.Insert, Row: astray(n)}}})
 		return err
 	})
@@ -109,7 +109,7 @@ func goAstray(t *testing.T, dir string, n uint64) {
 
 func holdsAstray(t *testing.T, dir string, n uint64) (holds bool) {
 	t.Helper()
-	err := realnet.LookInto(dir, func(_ *realnet.Home, s *sqlite.Store, _ replica.Recovered) error {
+	err := realnet.LookInto(dir, func(_ *realnet.Home, s *sqlite.Store, _ store.Recovered) error {
 		r := astray(n)
 		key := r.Key()[0].Int
 		found, err := s.Rows([]row.Range{{Table: r.Table, From: key, To: key}})

@@ -14,8 +14,8 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
@@ -26,13 +26,13 @@ import (
 
 // gatedStore lets a test stop a sweep between two steps: while it is shut, each read waits for the test.
 type gatedStore struct {
-	replica.Store
+	store.Store
 	shut  atomic.Bool
 	reads chan chan struct{}
 	over  <-chan struct{}
 }
 
-func (g *gatedStore) Rows(ranges []row.Range) (replica.Rows, error) {
+func (g *gatedStore) Rows(ranges []row.Range) (store.Rows, error) {
 	if pass := make(chan struct{}); g.shut.Load() && len(ranges) > 0 { // a backup asks for none
 		select {
 		case g.reads <- pass:
@@ -54,10 +54,10 @@ func TestToolsDuringSweeps(t *testing.T) {
 	gate := &gatedStore{reads: make(chan chan struct{}), over: t.Context().Done()}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, OpenStore: func(
 		dir string, h *realnet.Home,
-	) (_ replica.Store, err error) {
+	) (_ store.Store, err error) {
 		id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID),
 			Chain: h.Chain()}
-		gate.Store, err = sqlite.Open(dir, id, replica.Catalogue())
+		gate.Store, err = sqlite.Open(dir, id, store.Catalogue())
 		return gate, err
 	}})
 	c.Upgraded()

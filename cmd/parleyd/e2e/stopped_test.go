@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
@@ -113,7 +113,7 @@ func rowsIn(t *testing.T, file, table string) int {
 		t.Fatal(err)
 	}
 	rows := 0
-	err = replica.ScanSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(s []byte) string { return string(s) },
+	err = store.ScanSnapshot(b.Snapshot, b.Load, store.Catalogue(), func(s []byte) string { return string(s) },
 		func(r row.Row) error {
 			if r.Table.Name == table {
 				rows++

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // Differ drives a store made by f and the reference through the same random life, of so many steps:
@@ -38,10 +38,10 @@ func Differ(t testing.TB, f Factory, steps int, pick func(n int) int) (err error
 type pair struct {
 	*world
 	twin *Memory
-	ref  replica.Store
+	ref  store.Store
 	pick func(n int) int
 
-	saved []*replica.Held // made on the way
+	saved []*store.Held // made on the way
 }
 
 func (d *pair) step() error {
@@ -95,7 +95,7 @@ func (d *pair) restart() (err error) {
 }
 
 // saveBoth saves, or demands that both refuse, and goes on with what was there before.
-func (d *pair) saveBoth(v replica.Save) error {
+func (d *pair) saveBoth(v store.Save) error {
 	got, err := d.store.Save(v)
 	want, refused := d.ref.Save(v)
 	switch {
@@ -160,9 +160,9 @@ func (d *pair) exportBoth() error {
 }
 
 // someSave is mostly possible.
-func (d *pair) someSave() replica.Save {
+func (d *pair) someSave() store.Save {
 	m := d.twin.image.Load()
-	v := replica.Save{Seq: m.seq + 1}
+	v := store.Save{Seq: m.seq + 1}
 	h := m.hard
 	if d.pick(3) == 0 {
 		h.Term, h.Vote = h.Term+raft.Term(d.pick(2)), raft.ID(d.pick(3))
@@ -206,7 +206,7 @@ func (d *pair) installBoth() error {
 	h.Commit = max(h.Commit, snap.Of.Mark.Index)
 	whole := snap
 	if d.pick(4) == 0 {
-		snap = &replica.Held{Of: snap.Of, Data: bytes.Clone(snap.Data)}
+		snap = &store.Held{Of: snap.Of, Data: bytes.Clone(snap.Data)}
 		snap.Data[d.pick(len(snap.Data))] ^= 1 << d.pick(8)
 	}
 	size := 1 + d.pick(2*len(snap.Data))
@@ -215,10 +215,10 @@ func (d *pair) installBoth() error {
 		// The reference still had it from before, and did not look at what came. Nobody has to keep it so long.
 		got, want = Stage(d.store, whole, size), Stage(d.ref, whole, size)
 	}
-	if (got == nil) != (want == nil) || got != nil && !errors.As(got, new(*replica.BadStage)) {
+	if (got == nil) != (want == nil) || got != nil && !errors.As(got, new(*store.BadStage)) {
 		return fmt.Errorf("staged in pieces of %d: store says %v, reference %v", size, got, want)
 	}
-	return d.saveBoth(replica.Save{Seq: m.seq + 1, Hard: &h, Install: &snap.Of})
+	return d.saveBoth(store.Save{Seq: m.seq + 1, Hard: &h, Install: &snap.Of})
 }
 
 // someEffects use few keys, so that they meet. An Insert mostly knows that it may.

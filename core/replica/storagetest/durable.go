@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 func tests() []test {
@@ -18,7 +18,7 @@ func filled(t testing.TB, f Factory) (*world, []raft.Entry) {
 	t.Helper()
 	w := start(t, f, born(device("g", 1, "genesis")))
 	log := grow(w.seed(), 1, 1, 2, 2, 3, 3)
-	w.save(replica.Save{
+	w.save(store.Save{
 		Hard: hard(3, 2, 4), Append: log,
 		Applied: 3, Effects: insert(line(1, 1, 1, "one"), line(2, 1, 2, "two"), place(1, 1, 1), name(1, "a", 1)),
 		Compact: 1,
@@ -50,7 +50,7 @@ var durableTests = []test{
 			commit := raft.Index(4 + i)
 			more := grow(markOf(log[len(log)-1]), 3)
 			log = append(log, more...)
-			w.save(replica.Save{
+			w.save(store.Save{
 				Hard: hard(raft.Term(4+i), raft.ID(i%3), commit), Append: more,
 				Applied: commit, Effects: put(counter(1, int64(i)), counter(int64(i), 5)),
 			})
@@ -72,8 +72,8 @@ var durableTests = []test{
 	}},
 	{"D2 a save of nothing counts", func(t testing.TB, f Factory) {
 		w := start(t, f, born())
-		w.save(replica.Save{})
-		w.save(replica.Save{})
+		w.save(store.Save{})
+		w.save(store.Save{})
 		w.crash()
 		if w.rec.Seq != 2 {
 			t.Errorf("seq %d, want 2", w.rec.Seq)
@@ -100,7 +100,7 @@ var durableTests = []test{
 			case 1:
 				w.reopen()
 			case 2:
-				w.save(replica.Save{})
+				w.save(store.Save{})
 				w.crash()
 			}
 			if w.rec.Boot != boot {
@@ -128,7 +128,7 @@ var durableTests = []test{
 	}},
 	{"hot rows come table by table, by key", func(t testing.TB, f Factory) {
 		w := start(t, f, born(name(2, "a", 1), device("b", 1, "")))
-		w.save(replica.Save{Append: grow(w.seed(), 1), Hard: hard(1, 0, 1), Applied: 1, Effects: put(
+		w.save(store.Save{Append: grow(w.seed(), 1), Hard: hard(1, 0, 1), Applied: 1, Effects: put(
 			name(1, "b", 2), device("", 2, ""), name(1, "B", 3), device("\xff", 3, ""), device("ba", 4, ""),
 			name(-1, "z", 4), line(1, 1, 1, "cold"), place(1, 1, 1),
 		)})
@@ -144,7 +144,7 @@ var durableTests = []test{
 	{"after closing nothing works", func(t testing.TB, f Factory) {
 		w, _ := filled(t, f)
 		w.close()
-		if _, err := w.store.Save(replica.Save{Seq: w.seq + 1}); err == nil {
+		if _, err := w.store.Save(store.Save{Seq: w.seq + 1}); err == nil {
 			t.Error("saved")
 		}
 		if _, err := w.store.Rows(nil); err == nil {

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // change applies effects as the next entry and demands these counters afterwards.
@@ -23,7 +23,7 @@ func runChanges(t testing.TB, f Factory, genesis []row.Row, changes []change) {
 	for _, c := range changes {
 		e := grow(prev, 1)
 		prev = markOf(e[0])
-		saved := w.save(replica.Save{
+		saved := w.save(store.Save{
 			Hard: hard(1, 0, prev.Index), Append: e, Applied: prev.Index, Effects: c.effects,
 		})
 		w.wantRows(c.name, c.want...)
@@ -86,7 +86,7 @@ var effectTests = []test{
 			effects = append(effects, put(counter(key, i))...)
 			effects = append(effects, insert(place(key%5, i, i), line(1000-i, key, i, fmt.Sprint(i)))...)
 		}
-		w.save(replica.Save{Hard: hard(1, 0, 40), Append: log, Applied: 40, Effects: effects})
+		w.save(store.Save{Hard: hard(1, 0, 40), Append: log, Applied: 40, Effects: effects})
 		var rows []row.Row
 		for key, value := range want {
 			rows = append(rows, counter(key, value))
@@ -102,7 +102,7 @@ var effectTests = []test{
 		w := start(t, f, born())
 		r := counter(1, 1)
 		log := grow(w.seed(), 1)
-		w.save(replica.Save{Hard: hard(1, 0, 1), Append: log, Applied: 1, Effects: put(r)})
+		w.save(store.Save{Hard: hard(1, 0, 1), Append: log, Applied: 1, Effects: put(r)})
 		r.Values[1] = row.I(2)
 		log[0].Term = 9
 		w.wantRows("changed by its maker", counter(1, 1))

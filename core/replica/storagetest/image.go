@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // image is all a Memory holds. Once it is in place nothing in it changes.
@@ -55,7 +55,7 @@ func (m *image) mark(i raft.Index) raft.Mark {
 }
 
 // after is the image once v is carried out, part by part, in order.
-func (m *image) after(v replica.Save, stage *replica.Held, tables []*row.Table) (*image, error) {
+func (m *image) after(v store.Save, stage *store.Held, tables []*row.Table) (*image, error) {
 	if v.Seq != m.seq+1 {
 		return nil, fmt.Errorf("seq %d, want %d", v.Seq, m.seq+1)
 	}
@@ -96,7 +96,7 @@ func (m *image) setHard(h *raft.Hard) error {
 	return nil
 }
 
-func (m *image) install(s *replica.Snapshot, stage *replica.Held, cutFrom raft.Index, tables []*row.Table) error {
+func (m *image) install(s *store.Snapshot, stage *store.Held, cutFrom raft.Index, tables []*row.Table) error {
 	if s == nil {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (m *image) install(s *replica.Snapshot, stage *replica.Held, cutFrom raft.I
 		m.rows[t], m.own[t] = nil, true
 	}
 	m.compact, m.entries, m.applied = s.Mark, kept, at
-	return replica.ReadSnapshot(*s, stage.Load, tables, func(r row.Row) error {
+	return store.ReadSnapshot(*s, stage.Load, tables, func(r row.Row) error {
 		m.rows[r.Table] = append(m.rows[r.Table], r)
 		m.digest.Add(r)
 		return nil

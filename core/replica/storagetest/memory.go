@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // Memory is the reference: a Site whose store keeps an image of everything and replaces it whole.
@@ -15,7 +15,7 @@ type Memory struct {
 	birth Birth
 	image atomic.Pointer[image] // immutable; readers may look while a Save makes the next
 	open  *memoryStore          // nil: none
-	stage replica.Held          // used by one goroutine at a time: the machine sees to it
+	stage store.Held            // used by one goroutine at a time: the machine sees to it
 }
 
 // NewMemory makes a site with a store as b says. It panics if the genesis rows are impossible.
@@ -35,7 +35,7 @@ func NewMemory(b Birth) *Memory {
 }
 
 // Open implements Site.
-func (m *Memory) Open(cluster [16]byte, node raft.ID) (replica.Store, error) {
+func (m *Memory) Open(cluster [16]byte, node raft.ID) (store.Store, error) {
 	switch {
 	case cluster != m.birth.Cluster:
 		return nil, fmt.Errorf("cluster %x, not %x", m.birth.Cluster, cluster)
@@ -74,16 +74,16 @@ func (s *memoryStore) usable() error {
 	return nil
 }
 
-// Recover implements replica.Store.
-func (s *memoryStore) Recover() (replica.Recovered, error) {
+// Recover implements store.Store.
+func (s *memoryStore) Recover() (store.Recovered, error) {
 	if err := s.usable(); err != nil {
-		return replica.Recovered{}, err
+		return store.Recovered{}, err
 	}
 	m := s.site.image.Load()
 	if err := m.checkLog(); err != nil {
-		return replica.Recovered{}, err
+		return store.Recovered{}, err
 	}
-	rec := replica.Recovered{
+	rec := store.Recovered{
 		Raft: raft.Recovered{
 			Hard: m.hard, Compact: m.compact, Applied: m.applied, Members: m.members,
 			Entries: append([]raft.Entry(nil), m.entries...),
@@ -91,7 +91,7 @@ func (s *memoryStore) Recover() (replica.Recovered, error) {
 		Seq: m.seq, Boot: m.boot, Aside: m.aside,
 	}
 	if m.broken {
-		rec.Verdict, rec.Condemned, rec.Why = replica.StateDamaged, true, "its rows were condemned"
+		rec.Verdict, rec.Condemned, rec.Why = store.StateDamaged, true, "its rows were condemned"
 		rec.End = m.mark(m.last())
 		return rec, nil
 	}
@@ -99,59 +99,59 @@ func (s *memoryStore) Recover() (replica.Recovered, error) {
 	return rec, nil
 }
 
-// Save implements replica.Store.
-func (s *memoryStore) Save(v replica.Save) (replica.Saved, error) {
+// Save implements store.Store.
+func (s *memoryStore) Save(v store.Save) (store.Saved, error) {
 	if err := s.usable(); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	next, err := s.site.image.Load().after(v, &s.site.stage, s.site.birth.Tables)
 	if err != nil {
 		err = fmt.Errorf("save %d: %w", v.Seq, err)
 		s.poison(err)
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	s.site.image.Store(next)
-	saved := replica.Saved{Seq: v.Seq, Digest: next.digest}
+	saved := store.Saved{Seq: v.Seq, Digest: next.digest}
 	if v.Install != nil {
 		saved.Hot = next.hot(s.site.birth.Tables)
-		s.site.stage = replica.Held{}
+		s.site.stage = store.Held{}
 	}
 	return saved, nil
 }
 
-// Rows implements replica.Store.
-func (s *memoryStore) Rows(ranges []row.Range) (replica.Rows, error) {
+// Rows implements store.Store.
+func (s *memoryStore) Rows(ranges []row.Range) (store.Rows, error) {
 	if err := s.usable(); err != nil {
-		return replica.Rows{}, err
+		return store.Rows{}, err
 	}
 	m := s.site.image.Load()
-	answer := replica.Rows{Index: m.applied}
+	answer := store.Rows{Index: m.applied}
 	for _, r := range ranges {
 		set, err := m.find(r)
 		if err != nil {
-			return replica.Rows{}, err
+			return store.Rows{}, err
 		}
 		answer.Sets = append(answer.Sets, set)
 	}
 	return answer, nil
 }
 
-// Export implements replica.Store.
-func (s *memoryStore) Export() (replica.Spool, error) {
+// Export implements store.Store.
+func (s *memoryStore) Export() (store.Spool, error) {
 	if err := s.usable(); err != nil {
 		return nil, err
 	}
 	m := s.site.image.Load()
 	if m.broken {
-		return nil, &replica.BadStage{Err: errors.New("the rows are condemned")}
+		return nil, &store.BadStage{Err: errors.New("the rows are condemned")}
 	}
-	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(m.mark(m.applied), put)
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(m.mark(m.applied), put)
 		for _, t := range s.site.birth.Tables {
 			w.Table(t)
 			for _, r := range m.rows[t] {
 				if err := w.Row(r); err != nil {
-					return replica.Snapshot{}, err
+					return store.Snapshot{}, err
 				}
 			}
 		}
@@ -163,18 +163,18 @@ func (s *memoryStore) Export() (replica.Spool, error) {
 	return held, nil
 }
 
-// Stage implements replica.Store.
-func (s *memoryStore) Stage(snap replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+// Stage implements store.Store.
+func (s *memoryStore) Stage(snap store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 	if err := s.usable(); err != nil {
 		return 0, err
 	}
 	return s.site.stage.Stage(snap, offset, piece, s.site.birth.Tables)
 }
 
-// Scrub implements replica.Store. Memory does not rot.
-func (s *memoryStore) Scrub(int) (replica.Scrubbed, error) { return replica.Scrubbed{}, s.usable() }
+// Scrub implements store.Store. Memory does not rot.
+func (s *memoryStore) Scrub(int) (store.Scrubbed, error) { return store.Scrubbed{}, s.usable() }
 
-// Close implements replica.Store.
+// Close implements store.Store.
 func (s *memoryStore) Close() error {
 	err := s.usable()
 	if s.site.open == s {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 const (
@@ -94,7 +94,7 @@ var rangeTests = []test{
 	}},
 	{"an answer names the applied index it comes from", func(t testing.TB, f Factory) {
 		w, _ := filled(t, f)
-		ask := func() replica.Rows {
+		ask := func() store.Rows {
 			answer, err := w.store.Rows([]row.Range{{Table: counters, From: 0, To: 9}})
 			if err != nil {
 				t.Fatal(err)
@@ -104,7 +104,7 @@ var rangeTests = []test{
 		if got := ask(); got.Index != 3 || len(got.Sets) != 1 || len(got.Sets[0]) != 0 {
 			t.Errorf("got %v, want one empty set at 3", got)
 		}
-		w.save(replica.Save{Applied: 4, Effects: put(counter(4, 4))})
+		w.save(store.Save{Applied: 4, Effects: put(counter(4, 4))})
 		if got := ask(); got.Index != 4 || differentRows(got.Sets[0], []row.Row{counter(4, 4)}) != "" {
 			t.Errorf("got %v, want counter 4 at 4", got)
 		}

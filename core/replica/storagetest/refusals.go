@@ -7,18 +7,18 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // refusals are saves that must fail on a filled store, whole: parts that would do come before the
 // one that does not.
-func refusals(log []raft.Entry) map[string]replica.Save {
+func refusals(log []raft.Entry) map[string]store.Save {
 	last := markOf(log[5])
 	gap := grow(raft.Mark{Index: 7, Term: 3}, 3)
 	twice := append(grow(last, 3), grow(last, 3)...)
 	stranger := &row.Table{Name: "stranger", Columns: counters.Columns, Key: 1}
-	return map[string]replica.Save{
+	return map[string]store.Save{
 		"term goes back":              {Hard: hard(2, 2, 4)},
 		"commit goes back":            {Hard: hard(3, 2, 3)},
 		"second vote in a term":       {Hard: hard(3, 1, 4)},
@@ -47,7 +47,7 @@ func refusals(log []raft.Entry) map[string]replica.Save {
 }
 
 // refuseAll demands that each is refused. Their Seq is set here.
-func (w *world) refuseAll(saves map[string]replica.Save) {
+func (w *world) refuseAll(saves map[string]store.Save) {
 	w.t.Helper()
 	for _, what := range slices.Sorted(maps.Keys(saves)) {
 		v := saves[what]
@@ -63,12 +63,12 @@ var refusalTests = []test{
 	}},
 	{"seq is the one before plus one", func(t testing.TB, f Factory) {
 		w, _ := filled(t, f)
-		w.save(replica.Save{})
+		w.save(store.Save{})
 		for _, seq := range []uint64{0, w.seq, w.seq - 1, w.seq + 2} {
-			w.refused(fmt.Sprintf("seq %d behind %d", seq, w.seq), replica.Save{Seq: seq, Hard: hard(9, 9, 4)})
+			w.refused(fmt.Sprintf("seq %d behind %d", seq, w.seq), store.Save{Seq: seq, Hard: hard(9, 9, 4)})
 		}
 		w.reopen()
-		w.save(replica.Save{Hard: hard(9, 9, 4)})
+		w.save(store.Save{Hard: hard(9, 9, 4)})
 	}},
 	{"D4 a bad question does not poison", func(t testing.TB, f Factory) {
 		w, _ := filled(t, f)
@@ -82,7 +82,7 @@ var refusalTests = []test{
 				t.Errorf("range %v over %s was answered", r, r.Table.Name)
 			}
 		}
-		w.save(replica.Save{})
+		w.save(store.Save{})
 		w.wantRows("after bad questions", filledRows()...)
 	}},
 }

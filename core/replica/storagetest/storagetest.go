@@ -1,9 +1,9 @@
-// Package storagetest is the contract of replica.Store as tests, with a reference store that is slow
+// Package storagetest is the contract of store.Store as tests, with a reference store that is slow
 // and obvious. Every store passes Run: Memory here, the simulated disk, and SQLite.
 //
 // # What a Save must fulfil
 //
-// core/replica/storage.go says what a store does. It refuses, with an error that poisons it, what
+// core/store/store.go says what a store does. It refuses, with an error that poisons it, what
 // would break rule D8; a machine that asks for such has a bug. Refused are
 //
 //   - a Seq other than the last one plus one;
@@ -25,8 +25,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // Birth is how a store begins, and what it is asked to be when it is opened.
@@ -41,7 +41,7 @@ type Birth struct {
 // Site is where one store lives: its directory, so to speak. One store at a time is open there.
 type Site interface {
 	// Open opens the store, or refuses if it is not that node's of that cluster, or in use.
-	Open(cluster [16]byte, node raft.ID) (replica.Store, error)
+	Open(cluster [16]byte, node raft.ID) (store.Store, error)
 	// Crash ends the store that is open, if any, as a kill or a power cut would: nothing more is
 	// written, nothing is tidied up.
 	Crash()

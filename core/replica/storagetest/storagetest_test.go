@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 func memory(_ testing.TB, b Birth) Site { return NewMemory(b) }
@@ -34,27 +34,27 @@ type planted struct {
 	Site
 	birth Birth
 
-	save    func(v *replica.Save)
-	saved   func(s *replica.Saved)
-	recover func(r *replica.Recovered)
-	rows    func(s replica.Store, ranges []row.Range) (replica.Rows, error)
-	export  func(s *replica.Held)
-	stage   func(m *Memory, s replica.Snapshot, offset uint64, piece []byte) (uint64, error)
+	save    func(v *store.Save)
+	saved   func(s *store.Saved)
+	recover func(r *store.Recovered)
+	rows    func(s store.Store, ranges []row.Range) (store.Rows, error)
+	export  func(s *store.Held)
+	stage   func(m *Memory, s store.Snapshot, offset uint64, piece []byte) (uint64, error)
 	crash   func(p *planted)
-	open    func(p *planted, cluster [16]byte, node raft.ID) (replica.Store, error)
-	failed  func(p *planted, err error) (replica.Store, error)
+	open    func(p *planted, cluster [16]byte, node raft.ID) (store.Store, error)
+	failed  func(p *planted, err error) (store.Store, error)
 	extra   uint64 // saves below that are not counted above
 }
 
 type plantedStore struct {
-	replica.Store
+	store.Store
 	site *planted
 }
 
-func (p *planted) Open(cluster [16]byte, node raft.ID) (replica.Store, error) {
+func (p *planted) Open(cluster [16]byte, node raft.ID) (store.Store, error) {
 	open := p.Site.Open
 	if p.open != nil {
-		open = func(c [16]byte, n raft.ID) (replica.Store, error) { return p.open(p, c, n) }
+		open = func(c [16]byte, n raft.ID) (store.Store, error) { return p.open(p, c, n) }
 	}
 	s, err := open(cluster, node)
 	if err != nil {
@@ -70,7 +70,7 @@ func (p *planted) Crash() {
 	}
 }
 
-func (s *plantedStore) Recover() (replica.Recovered, error) {
+func (s *plantedStore) Recover() (store.Recovered, error) {
 	r, err := s.Store.Recover()
 	r.Seq -= s.site.extra
 	if s.site.recover != nil {
@@ -79,7 +79,7 @@ func (s *plantedStore) Recover() (replica.Recovered, error) {
 	return r, err
 }
 
-func (s *plantedStore) Save(v replica.Save) (replica.Saved, error) {
+func (s *plantedStore) Save(v store.Save) (store.Saved, error) {
 	if s.site.save != nil {
 		s.site.save(&v)
 	}
@@ -93,24 +93,24 @@ func (s *plantedStore) Save(v replica.Save) (replica.Saved, error) {
 	return saved, err
 }
 
-func (s *plantedStore) Rows(ranges []row.Range) (replica.Rows, error) {
+func (s *plantedStore) Rows(ranges []row.Range) (store.Rows, error) {
 	if s.site.rows != nil {
 		return s.site.rows(s.Store, ranges)
 	}
 	return s.Store.Rows(ranges)
 }
 
-func (s *plantedStore) Export() (replica.Spool, error) {
+func (s *plantedStore) Export() (store.Spool, error) {
 	spool, err := s.Store.Export()
 	if s.site.export != nil && err == nil {
-		c := *spool.(*replica.Held)
+		c := *spool.(*store.Held)
 		s.site.export(&c)
 		return &c, nil
 	}
 	return spool, err
 }
 
-func (s *plantedStore) Stage(snap replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+func (s *plantedStore) Stage(snap store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 	if s.site.stage != nil {
 		return s.site.stage(memoryOf(s.site), snap, offset, piece)
 	}
@@ -118,7 +118,7 @@ func (s *plantedStore) Stage(snap replica.Snapshot, offset uint64, piece []byte)
 }
 
 // reopened goes on with the store as it was before the error: it is not poisoned.
-func reopened(p *planted, err error) (replica.Store, error) {
+func reopened(p *planted, err error) (store.Store, error) {
 	p.Site.Crash()
 	s, openErr := p.Site.Open(p.birth.Cluster, p.birth.Node)
 	return s, errors.Join(err, openErr)
@@ -127,64 +127,64 @@ func reopened(p *planted, err error) (replica.Store, error) {
 func memoryOf(p *planted) *Memory { return p.Site.(*Memory) }
 
 var bugs = map[string]func(p *planted){
-	"drops effects":     func(p *planted) { p.save = func(v *replica.Save) { v.Effects = nil } },
-	"drops deletes":     func(p *planted) { p.save = func(v *replica.Save) { v.Effects = without(v.Effects, row.Delete) } },
-	"inserts like puts": func(p *planted) { p.save = func(v *replica.Save) { v.Effects = opAs(v.Effects, row.Insert, row.Put) } },
-	"reorders effects":  func(p *planted) { p.save = func(v *replica.Save) { v.Effects = reversed(v.Effects) } },
+	"drops effects":     func(p *planted) { p.save = func(v *store.Save) { v.Effects = nil } },
+	"drops deletes":     func(p *planted) { p.save = func(v *store.Save) { v.Effects = without(v.Effects, row.Delete) } },
+	"inserts like puts": func(p *planted) { p.save = func(v *store.Save) { v.Effects = opAs(v.Effects, row.Insert, row.Put) } },
+	"reorders effects":  func(p *planted) { p.save = func(v *store.Save) { v.Effects = reversed(v.Effects) } },
 	"forgets votes": func(p *planted) {
-		p.save = func(v *replica.Save) { v.Hard = withHard(v.Hard, func(h *raft.Hard) { h.Vote = 0 }) }
+		p.save = func(v *store.Save) { v.Hard = withHard(v.Hard, func(h *raft.Hard) { h.Vote = 0 }) }
 	},
 	"forgets terms": func(p *planted) {
-		p.save = func(v *replica.Save) { v.Hard = withHard(v.Hard, func(h *raft.Hard) { h.Term = 1 }) }
+		p.save = func(v *store.Save) { v.Hard = withHard(v.Hard, func(h *raft.Hard) { h.Term = 1 }) }
 	},
-	"ignores cuts":          func(p *planted) { p.save = func(v *replica.Save) { v.CutFrom = 0 } },
-	"cuts one entry less":   func(p *planted) { p.save = func(v *replica.Save) { v.CutFrom += min(v.CutFrom, 1) } },
-	"drops the last entry":  func(p *planted) { p.save = func(v *replica.Save) { v.Append = v.Append[:max(len(v.Append)-1, 0)] } },
-	"does not compact":      func(p *planted) { p.save = func(v *replica.Save) { v.Compact = 0 } },
-	"ignores installations": func(p *planted) { p.save = func(v *replica.Save) { v.Install = nil } },
+	"ignores cuts":          func(p *planted) { p.save = func(v *store.Save) { v.CutFrom = 0 } },
+	"cuts one entry less":   func(p *planted) { p.save = func(v *store.Save) { v.CutFrom += min(v.CutFrom, 1) } },
+	"drops the last entry":  func(p *planted) { p.save = func(v *store.Save) { v.Append = v.Append[:max(len(v.Append)-1, 0)] } },
+	"does not compact":      func(p *planted) { p.save = func(v *store.Save) { v.Compact = 0 } },
+	"ignores installations": func(p *planted) { p.save = func(v *store.Save) { v.Install = nil } },
 	"ignores an applied index without effects": func(p *planted) {
-		p.save = func(v *replica.Save) {
+		p.save = func(v *store.Save) {
 			if len(v.Effects) == 0 {
 				v.Applied = 0
 			}
 		}
 	},
-	"takes any seq":              func(p *planted) { p.save = func(v *replica.Save) { v.Seq = memoryOf(p).image.Load().seq + 1 } },
-	"wrong digest":               func(p *planted) { p.saved = func(s *replica.Saved) { s.Digest[1]++ } },
-	"wrong seq":                  func(p *planted) { p.saved = func(s *replica.Saved) { s.Seq++ } },
-	"no hot rows":                func(p *planted) { p.saved = func(s *replica.Saved) { s.Hot = nil } },
-	"hot rows backwards":         func(p *planted) { p.recover = func(r *replica.Recovered) { slices.Reverse(r.Hot) } },
-	"forgets what was set aside": func(p *planted) { p.recover = func(r *replica.Recovered) { r.Aside = false } },
-	"never releases":             func(p *planted) { p.save = func(v *replica.Save) { v.Release = false } },
-	"same boot for ever":         func(p *planted) { p.recover = func(r *replica.Recovered) { r.Boot = 1 } },
+	"takes any seq":              func(p *planted) { p.save = func(v *store.Save) { v.Seq = memoryOf(p).image.Load().seq + 1 } },
+	"wrong digest":               func(p *planted) { p.saved = func(s *store.Saved) { s.Digest[1]++ } },
+	"wrong seq":                  func(p *planted) { p.saved = func(s *store.Saved) { s.Seq++ } },
+	"no hot rows":                func(p *planted) { p.saved = func(s *store.Saved) { s.Hot = nil } },
+	"hot rows backwards":         func(p *planted) { p.recover = func(r *store.Recovered) { slices.Reverse(r.Hot) } },
+	"forgets what was set aside": func(p *planted) { p.recover = func(r *store.Recovered) { r.Aside = false } },
+	"never releases":             func(p *planted) { p.save = func(v *store.Save) { v.Release = false } },
+	"same boot for ever":         func(p *planted) { p.recover = func(r *store.Recovered) { r.Boot = 1 } },
 	"recovers less log": func(p *planted) {
-		p.recover = func(r *replica.Recovered) { r.Raft.Entries = r.Raft.Entries[:max(len(r.Raft.Entries)-1, 0)] }
+		p.recover = func(r *store.Recovered) { r.Raft.Entries = r.Raft.Entries[:max(len(r.Raft.Entries)-1, 0)] }
 	},
-	"forgets times":       func(p *planted) { p.recover = func(r *replica.Recovered) { r.Raft.Compact.Time = 0 } },
+	"forgets times":       func(p *planted) { p.recover = func(r *store.Recovered) { r.Raft.Compact.Time = 0 } },
 	"is not poisoned":     func(p *planted) { p.failed = reopened },
 	"ignores desc":        func(p *planted) { p.rows = eachRange(func(r *row.Range) { r.Desc = false }) },
 	"ignores limits":      func(p *planted) { p.rows = eachRange(func(r *row.Range) { r.Limit = 0 }) },
 	"one range too far":   func(p *planted) { p.rows = eachRange(func(r *row.Range) { r.To++ }) },
 	"one view per range":  func(p *planted) { p.rows = oneByOne },
-	"snapshot of another": func(p *planted) { p.export = func(s *replica.Held) { s.Of.Mark.Chain[0]++ } },
+	"snapshot of another": func(p *planted) { p.export = func(s *store.Held) { s.Of.Mark.Chain[0]++ } },
 	"one snapshot for all": func(p *planted) {
-		var first *replica.Held
-		p.export = func(s *replica.Held) {
+		var first *store.Held
+		p.export = func(s *store.Held) {
 			if first == nil {
-				first = &replica.Held{Of: s.Of, Data: s.Data}
+				first = &store.Held{Of: s.Of, Data: s.Data}
 			}
 			*s = *first
 		}
 	},
 	"stages whatever comes": func(p *planted) {
-		p.stage = func(m *Memory, s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+		p.stage = func(m *Memory, s store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 			m.stage.Of = s
 			m.stage.Data = append(m.stage.Data[:min(offset, uint64(len(m.stage.Data)))], piece...)
 			return uint64(len(m.stage.Data)), nil
 		}
 	},
 	"takes a bad stage for an empty one": func(p *planted) {
-		p.stage = func(m *Memory, s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+		p.stage = func(m *Memory, s store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 			next, err := m.stage.Stage(s, offset, piece, suite)
 			if err != nil {
 				return 0, nil
@@ -193,25 +193,25 @@ var bugs = map[string]func(p *planted){
 		}
 	},
 	"mixes two snapshots": func(p *planted) {
-		p.stage = func(m *Memory, s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+		p.stage = func(m *Memory, s store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 			m.stage.Of = s
 			return m.stage.Stage(s, offset, piece, suite)
 		}
 	},
 	"opens for anybody": func(p *planted) {
-		p.open = func(p *planted, _ [16]byte, _ raft.ID) (replica.Store, error) {
+		p.open = func(p *planted, _ [16]byte, _ raft.ID) (store.Store, error) {
 			return p.Site.Open(p.birth.Cluster, p.birth.Node)
 		}
 	},
 	"opens twice": func(p *planted) {
-		p.open = func(p *planted, c [16]byte, n raft.ID) (replica.Store, error) {
+		p.open = func(p *planted, c [16]byte, n raft.ID) (store.Store, error) {
 			memoryOf(p).open = nil
 			return p.Site.Open(c, n)
 		}
 	},
 	"loses the last save in a crash": func(p *planted) {
 		var before *image
-		p.save = func(*replica.Save) { before = memoryOf(p).image.Load() }
+		p.save = func(*store.Save) { before = memoryOf(p).image.Load() }
 		p.crash = func(p *planted) {
 			if before != nil {
 				memoryOf(p).image.Store(before)
@@ -219,17 +219,17 @@ var bugs = map[string]func(p *planted){
 		}
 	},
 	"splits a save": func(p *planted) {
-		p.save = func(v *replica.Save) {
+		p.save = func(v *store.Save) {
 			v.Seq += p.extra
 			now := memoryOf(p).image.Load()
-			first := replica.Save{Seq: v.Seq, Hard: v.Hard}
+			first := store.Save{Seq: v.Seq, Hard: v.Hard}
 			if next, err := now.after(first, nil, suite); v.Hard != nil && err == nil {
 				memoryOf(p).image.Store(next)
 				p.extra++
 				v.Seq, v.Hard = v.Seq+1, nil
 			}
 		}
-		p.saved = func(s *replica.Saved) { s.Seq -= p.extra }
+		p.saved = func(s *store.Saved) { s.Seq -= p.extra }
 	},
 }
 
@@ -262,8 +262,8 @@ func reversed(list []row.Effect) []row.Effect {
 	return list
 }
 
-func eachRange(alter func(*row.Range)) func(replica.Store, []row.Range) (replica.Rows, error) {
-	return func(s replica.Store, ranges []row.Range) (replica.Rows, error) {
+func eachRange(alter func(*row.Range)) func(store.Store, []row.Range) (store.Rows, error) {
+	return func(s store.Store, ranges []row.Range) (store.Rows, error) {
 		ranges = slices.Clone(ranges)
 		for i := range ranges {
 			alter(&ranges[i])
@@ -272,7 +272,7 @@ func eachRange(alter func(*row.Range)) func(replica.Store, []row.Range) (replica
 	}
 }
 
-func oneByOne(s replica.Store, ranges []row.Range) (all replica.Rows, err error) {
+func oneByOne(s store.Store, ranges []row.Range) (all store.Rows, err error) {
 	for _, r := range ranges {
 		one, err := s.Rows([]row.Range{r})
 		if err != nil {

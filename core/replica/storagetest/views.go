@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 const viewSaves = 120
@@ -25,7 +25,7 @@ var viewTests = []test{
 		for i := range raft.Index(viewSaves) {
 			e := grow(prev, 1)
 			prev = markOf(e[0])
-			w.save(replica.Save{
+			w.save(store.Save{
 				Hard: hard(1, 0, i+1), Append: e, Applied: i + 1, Compact: i,
 				Effects: append(put(counter(1, int64(i+1)), place(1, 1, int64(i+1))), insert(line(int64(i+1), 1, int64(i), "x"))...),
 			})
@@ -71,7 +71,7 @@ func (w *world) lookExport() error {
 	}
 	var a, b int64
 	n := 0
-	err = replica.ReadSnapshot(snap.Of, snap.Load, w.birth.Tables, func(r row.Row) error {
+	err = store.ReadSnapshot(snap.Of, snap.Load, w.birth.Tables, func(r row.Row) error {
 		switch r.Table {
 		case counters:
 			a = r.Values[1].Int

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // world is one store under test.
@@ -17,9 +17,9 @@ type world struct {
 	t     testing.TB
 	birth Birth
 	site  Site
-	store replica.Store
-	rec   replica.Recovered // as it was opened last
-	seq   uint64            // of the last Save
+	store store.Store
+	rec   store.Recovered // as it was opened last
+	seq   uint64          // of the last Save
 }
 
 func start(t testing.TB, f Factory, b Birth) *world {
@@ -53,7 +53,7 @@ func (w *world) reopen() { w.t.Helper(); w.close(); w.open() }
 func (w *world) crash()  { w.t.Helper(); w.site.Crash(); w.open() }
 
 // save must succeed, and answer for the rows as they really are.
-func (w *world) save(v replica.Save) replica.Saved {
+func (w *world) save(v store.Save) store.Saved {
 	w.t.Helper()
 	w.seq++
 	v.Seq = w.seq
@@ -68,13 +68,13 @@ func (w *world) save(v replica.Save) replica.Saved {
 }
 
 // refused must fail, poison the store and leave nothing behind.
-func (w *world) refused(what string, v replica.Save) {
+func (w *world) refused(what string, v store.Save) {
 	w.t.Helper()
 	w.refusedFrom(w.look(), what, v)
 }
 
 // refusedFrom is refused for a store that held before; a snapshot may be staged in it.
-func (w *world) refusedFrom(before state, what string, v replica.Save) {
+func (w *world) refusedFrom(before state, what string, v store.Save) {
 	w.t.Helper()
 	if _, err := w.store.Save(v); err == nil {
 		w.t.Fatalf("%s: saved, want an error", what)
@@ -90,7 +90,7 @@ func (w *world) refusedFrom(before state, what string, v replica.Save) {
 // poisoned demands that the store does nothing any more.
 func (w *world) poisoned(what string) {
 	w.t.Helper()
-	if _, err := w.store.Save(replica.Save{Seq: w.seq + 1}); err == nil {
+	if _, err := w.store.Save(store.Save{Seq: w.seq + 1}); err == nil {
 		w.t.Errorf("%s: the next save succeeded", what)
 	}
 	if _, err := w.store.Rows(nil); err == nil {
@@ -99,7 +99,7 @@ func (w *world) poisoned(what string) {
 	if _, err := w.store.Export(); err == nil {
 		w.t.Errorf("%s: a snapshot was made afterwards", what)
 	}
-	if _, err := w.store.Stage(replica.Snapshot{Size: 9}, 0, []byte("x")); err == nil {
+	if _, err := w.store.Stage(store.Snapshot{Size: 9}, 0, []byte("x")); err == nil {
 		w.t.Errorf("%s: a snapshot was staged afterwards", what)
 	}
 	if err := w.store.Close(); err == nil {
@@ -109,9 +109,9 @@ func (w *world) poisoned(what string) {
 
 // state is all that can be seen of a store, but for its boot number.
 type state struct {
-	rec  replica.Recovered
+	rec  store.Recovered
 	rows []row.Row
-	snap *replica.Held
+	snap *store.Held
 }
 
 // look restarts the store, so that what it holds in memory does not count.
@@ -131,7 +131,7 @@ func (w *world) look() state {
 	return s
 }
 
-func (w *world) export() *replica.Held {
+func (w *world) export() *store.Held {
 	w.t.Helper()
 	held, err := Export(w.store)
 	if err != nil {
@@ -141,14 +141,14 @@ func (w *world) export() *replica.Held {
 }
 
 // Export has a store make a snapshot, and reads it.
-func Export(s replica.Store) (*replica.Held, error) {
+func Export(s store.Store) (*store.Held, error) {
 	spool, err := s.Export()
 	if err != nil {
 		return nil, err
 	}
-	held := &replica.Held{Of: spool.Snapshot()}
+	held := &store.Held{Of: spool.Snapshot()}
 	for left := held.Of.Size; left > 0; {
-		n := min(left, replica.SnapshotPiece)
+		n := min(left, store.SnapshotPiece)
 		piece, err := spool.Load(uint64(len(held.Data)), int(n))
 		if err != nil {
 			return nil, errors.Join(err, spool.Close())
@@ -160,7 +160,7 @@ func Export(s replica.Store) (*replica.Held, error) {
 }
 
 // Stage gives a store all of a snapshot in pieces of so many bytes, from where it says that they are missing.
-func Stage(s replica.Store, h *replica.Held, size int) error {
+func Stage(s store.Store, h *store.Held, size int) error {
 	next := uint64(0)
 	for {
 		end := min(next+uint64(size), uint64(len(h.Data)))
@@ -177,17 +177,17 @@ func Stage(s replica.Store, h *replica.Held, size int) error {
 	}
 }
 
-func (w *world) stage(h *replica.Held) {
+func (w *world) stage(h *store.Held) {
 	w.t.Helper()
 	if err := Stage(w.store, h, 300); err != nil {
 		w.t.Fatalf("stage: %v", err)
 	}
 }
 
-func (w *world) read(snap *replica.Held) []row.Row {
+func (w *world) read(snap *store.Held) []row.Row {
 	w.t.Helper()
 	var rows []row.Row
-	err := replica.ReadSnapshot(snap.Of, snap.Load, w.birth.Tables, func(r row.Row) error { rows = append(rows, r); return nil })
+	err := store.ReadSnapshot(snap.Of, snap.Load, w.birth.Tables, func(r row.Row) error { rows = append(rows, r); return nil })
 	if err != nil {
 		w.t.Fatal(err)
 	}

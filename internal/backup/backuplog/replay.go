@@ -11,6 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/backup/logtap"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
@@ -102,10 +103,10 @@ func newReplayer(base *backup.Backup, dir string) (*replayer, error) {
 	mark := base.Snapshot.Mark
 	id := sqlite.Identity{Cluster: [16]byte{1}, Node: 1, Chain: mark.Chain}
 	id.Store = sqlite.FounderStore(id.Cluster, id.Node)
-	if err := sqlite.Restore(dir, id, base.Snapshot, base.Load, replica.Catalogue()); err != nil {
+	if err := sqlite.Restore(dir, id, base.Snapshot, base.Load, store.Catalogue()); err != nil {
 		return nil, err
 	}
-	store, err := sqlite.Open(dir, id, replica.Catalogue())
+	store, err := sqlite.Open(dir, id, store.Catalogue())
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +228,7 @@ func (r *replayer) apply(entries []logtap.Entry) error {
 
 // noteErasure records an entry that has succeeded, if it deleted a room or erased an account.
 func (r *replayer) noteErasure(e *logtap.Entry, n replica.Note) {
-	request, _ := replica.DecodeRequest(e.Data) // the replica has just decoded it
+	request, _ := store.DecodeRequest(e.Data) // the replica has just decoded it
 	command := request.Command
 	if wrapper, is := command.(chat.ByOperator); is {
 		command = wrapper.Command

@@ -17,6 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/logtap"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -128,7 +129,7 @@ func takeBackup(t testing.TB, dir string) *backup.Backup {
 	home, err := realnet.LoadHome(dir)
 	must(t, err)
 	var file bytes.Buffer
-	must(t, realnet.TakeBackup(t.Context(), dir, func(s replica.Snapshot, from io.Reader) error {
+	must(t, realnet.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, home, s, from, time.Now())
 	}))
 	b, err := backup.Read(bytes.NewReader(file.Bytes()), int64(file.Len()))

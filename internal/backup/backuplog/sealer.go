@@ -9,7 +9,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/logtap"
 )
@@ -79,7 +79,7 @@ func isRenewal(e *raft.Entry) bool {
 	if e.Kind != raft.Command {
 		return false
 	}
-	request, _ := replica.DecodeRequest(e.Data) // on error, the entry is not a renewal
+	request, _ := store.DecodeRequest(e.Data) // on error, the entry is not a renewal
 	_, is := request.Command.(chat.Heard)
 	return is
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/server/remembered"
@@ -41,7 +41,7 @@ func (n *bucketNights) startIn(data string) {
 		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		var b bytes.Buffer
-		n.must(backup.Write(&b, n.home, replica.Snapshot{Mark: raft.Mark{Index: n.index}, Size: 100},
+		n.must(backup.Write(&b, n.home, store.Snapshot{Mark: raft.Mark{Index: n.index}, Size: 100},
 			bytes.NewReader(make([]byte, 100)), n.clock))
 		_, name := at.Split()
 		return n.storage().Put(ctx, name, int64(b.Len()), &b)

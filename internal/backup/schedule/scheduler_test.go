@@ -15,7 +15,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/localdisk"
 	"parley/internal/server/remembered"
 	"parley/internal/testing/proctest"
@@ -75,7 +75,7 @@ func (n *nights) must(err error) {
 
 func (n *nights) write(file string, h *realnet.Home, at time.Time, index raft.Index) {
 	var b bytes.Buffer
-	n.must(backup.Write(&b, h, replica.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
+	n.must(backup.Write(&b, h, store.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
 		bytes.NewReader(make([]byte, 100)), at))
 	n.must(errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, b.Bytes(), 0o600)))
 }

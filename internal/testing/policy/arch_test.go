@@ -20,7 +20,7 @@ const (
 		slices sort strconv strings time unicode/utf8`
 	simStd = coreStd + ` bufio embed encoding/json io`
 
-	machines   = `core/chat core/feed core/raft core/replica core/row core/session`
+	machines   = `core/chat core/feed core/raft core/replica core/row core/session core/store`
 	judge      = `linearizability linearizability/transcribe`
 	examples   = `core/chat/texttest`
 	anyTest    = `internal/testing/tier internal/testing/proctest internal/testing/encodingtest internal/testing/geotagtest internal/testing/oidctest internal/testing/mailtest` // what every test may import
@@ -125,16 +125,16 @@ var rooms = []room{
 	{name: "core/replica/internal/notify", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/refresh", ours: "core/chat core/replica/internal/part", std: coreStd},
 	{name: "core/replica/internal/wallclock", ours: "core/raft core/replica/internal/part", std: coreStd},
-	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session core/replica/internal/logsurvey " +
+	{name: "core/replica", ours: "core/chat core/feed core/raft core/row core/session core/store core/replica/internal/logsurvey " +
 		"core/replica/internal/part core/replica/internal/files core/replica/internal/notify core/replica/internal/autoraise " +
 		"core/replica/internal/mailer core/replica/internal/refresh core/replica/internal/wallclock",
-		std:   coreStd + " crypto/sha256", // of whole snapshots
-		tests: "core/replica/storagetest " + rapid},
+		std: coreStd, tests: "core/replica/storagetest " + rapid},
+	{name: "core/store", ours: "core/chat core/raft core/row core/session", std: coreStd + " crypto/sha256"},
 	{name: "core/watch", ours: machines, std: coreStd},
 	{name: "internal/server/bootstrap", std: coreStd},
 	{name: "core/successor", ours: "core/raft core/replica", std: coreStd},
 	// A contract for stores, run by their tests: it needs testing, and goroutines to test with.
-	{name: "core/replica/storagetest", ours: "core/raft core/replica core/row",
+	{name: "core/replica/storagetest", ours: "core/raft core/row core/store",
 		std: coreStd + " math sync sync/atomic testing", tests: rapid},
 
 	// Each package of the simulator imports only those that stand above it here. Checkers cannot reach the world.
@@ -192,7 +192,7 @@ var rooms = []room{
 		tests: goCmp},
 	// It stands between SQLite and its files, as does internal/testing/platter. That takes SQLite's own interface, and
 	// thus its C types.
-	{name: "realnet/sqlite", ours: "core/raft core/replica core/row internal/sys/disk internal/server/longtask realnet/internal/shmguard realnet/progress",
+	{name: "realnet/sqlite", ours: "core/raft core/store core/row internal/sys/disk internal/server/longtask realnet/internal/shmguard realnet/progress",
 		modules: "modernc.org/sqlite modernc.org/libc",
 		tests:   "core/chat core/replica/storagetest internal/testing/platter " + rapid},
 	{name: "realnet/search", ours: "internal/sys/disk " + machines + " internal/text/markup " + inRealnet("shmguard searchtext"),
@@ -255,7 +255,7 @@ var rooms = []room{
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport") + "internal/testing/pushtest internal/testing/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
-	{name: "realnet/bot", ours: "core/chat core/replica core/session internal/sys/host realnet/client " +
+	{name: "realnet/bot", ours: "core/chat core/replica core/store core/session internal/sys/host realnet/client " +
 		"realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
 		tests: "realnet realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
@@ -266,13 +266,13 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "realnet/web/internal/hookformat core/chat core/replica core/session " +
 		"internal/slack/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/session " +
+	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/store core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/client realnet/realnettest " + goja},
-	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/row", tests: "realnet/trust realnet realnet/realnettest"},
-	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
+	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/store core/row", tests: "realnet/trust realnet realnet/realnettest"},
+	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/store core/row realnet", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/client realnet/loopback realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc"},
 
@@ -280,7 +280,7 @@ var rooms = []room{
 	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/client internal/testing/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/server/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/testing/refpage"},
-	{name: "internal/testing/released", tests: "core/chat core/replica core/session sim/plan internal/auth/totp internal/auth/openid internal/testing/passkeytest " +
+	{name: "internal/testing/released", tests: "core/chat core/replica core/store core/session sim/plan internal/auth/totp internal/auth/openid internal/testing/passkeytest " +
 		"core/raft core/replica/storagetest core/row realnet/client " +
 		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary internal/testing/pushtest " +
 		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
@@ -304,18 +304,18 @@ var rooms = []room{
 	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/sys/disk realnet/backup " +
 		"realnet/progress",
 		tests: "filippo.io/age"},
-	{name: "internal/backup/backuplog", ours: "core/chat core/raft core/replica core/row internal/backup/backupcrypt internal/backup/backupfiles " +
+	{name: "internal/backup/backuplog", ours: "core/chat core/raft core/replica core/store core/row internal/backup/backupcrypt internal/backup/backupfiles " +
 		"internal/backup/logtap internal/backup/objstore internal/sys/disk internal/sys/durable realnet/backup " +
 		"realnet/progress realnet/sqlite",
 		tests: "internal/testing/platter realnet realnet/realnettest filippo.io/age pgregory.net/rapid"},
 	{name: "internal/server/remembered", ours: "internal/sys/durable"},
 	{name: "internal/text/textformat"},
-	{name: "internal/daemon", ours: "core/chat core/replica internal/backup/schedule internal/server/health internal/sys/host realnet"},
+	{name: "internal/daemon", ours: "core/chat core/store internal/backup/schedule internal/server/health internal/sys/host realnet"},
 	{name: "internal/backup/schedule", ours: "internal/text/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/sys/durable internal/server/health internal/sys/host internal/server/remembered " +
 		"internal/text/textformat realnet realnet/backup realnet/trust realnet/wire",
-		tests: "core/raft core/replica internal/backup/objstore/bucket/buckettest internal/sys/disk " +
+		tests: "core/raft core/store internal/backup/objstore/bucket/buckettest internal/sys/disk " +
 			"internal/testing/platter pgregory.net/rapid"},
 	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/server/remembered realnet/sqlite"},
 	{name: "internal/backup/objstore/bucket/buckettest", ours: "internal/backup/objstore/bucket",
@@ -380,13 +380,13 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
 		tests: inTerminal("app cluster exit format profile render") + inParley("verbs demo") + testscript + " " + mcpSDK + " " +
-			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
+			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/store core/session linearizability realnet realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
 	{name: "cmd/parleyd/internal/cli", ours: "internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/text/textio " +
-		"internal/terminal/overview core/chat core/raft core/replica realnet realnet/sqlite realnet/trust realnet/wire",
+		"internal/terminal/overview core/chat core/raft core/replica core/store realnet realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: "internal/backup/backupcrypt internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
@@ -402,7 +402,7 @@ var rooms = []room{
 		"internal/backup/objstore/bucket internal/auth/openid linearizability/transcribe realnet realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "internal/sys/process internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
-		"cmd/parleyd/internal/status core/chat core/raft core/replica core/row internal/sys/adminsocket " +
+		"cmd/parleyd/internal/status core/chat core/raft core/replica core/store core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
@@ -412,7 +412,7 @@ var rooms = []room{
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"internal/terminal/overview internal/terminal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
-		"core/replica core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
+		"core/replica core/store core/row core/session realnet realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "internal/server/sample", ours: "core/chat realnet realnet/client realnet/progress"},
@@ -420,7 +420,7 @@ var rooms = []room{
 		"internal/server/bootstrap core/raft internal/sys/durable realnet realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/terminal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
 		"internal/server/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
-		"cmd/parleyd/internal/storage core/chat core/raft core/replica internal/sys/adminsocket " +
+		"cmd/parleyd/internal/storage core/chat core/raft core/replica core/store internal/sys/adminsocket " +
 		"internal/backup/schedule internal/daemon internal/server/exposure internal/server/health internal/sys/host " +
 		"internal/server/latency internal/text/textfile realnet realnet/client realnet/diary realnet/monitor " +
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
@@ -437,12 +437,12 @@ var rooms = []room{
 			"internal/sys/durable realnet realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest internal/terminal/invites " +
-			"internal/slack/exporter internal/testing/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/row core/session internal/testing/refpage linearizability " +
+			"internal/slack/exporter internal/testing/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/store core/row core/session internal/testing/refpage linearizability " +
 			"internal/auth/totp internal/auth/openid internal/testing/passkeytest realnet/client realnet/monitor realnet/realnettest realnet/recording realnet/sqlite realnet/trust realnet/wire"},
 
 	{name: "cmd/parleysim/internal/challenge"},
 	{name: "cmd/parleysim/internal/player", ours: "sim"},
-	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability core/chat core/raft core/replica core/row realnet/diary " +
+	{name: "cmd/parleysim", ours: "cmd/internal/suggest linearizability core/chat core/raft core/replica core/store core/row realnet/diary " +
 		"realnet/wire sim sim/explore sim/plan realnet/progress cmd/parleysim/internal/challenge internal/sys/revision internal/testing/simnames internal/testing/watchdog",
 		modules: "github.com/spf13 google.golang.org/protobuf",
 		tests:   "cmd/internal/hinttest core/chat core/raft " + chromedp},

@@ -15,6 +15,7 @@ import (
 	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/proctest"
 )
 
@@ -100,7 +101,7 @@ func readRecordedLog(t *testing.T, path string) (log recordedLog) {
 // replay returns an error for the first checkpoint that differs. It restarts the replica at each checkpoint, so the
 // rows of every level are also loaded.
 func (l recordedLog) replay(t *testing.T) error {
-	birth := storagetest.Birth{Node: 1, Chain: l.Chain, Genesis: l.genesis(t), Tables: replica.Catalogue()}
+	birth := storagetest.Birth{Node: 1, Chain: l.Chain, Genesis: l.genesis(t), Tables: store.Catalogue()}
 	site := storagetest.NewMemory(birth)
 	entries := l.chainedEntries()
 	var applied uint64
@@ -116,7 +117,7 @@ func (l recordedLog) replay(t *testing.T) error {
 }
 
 func (l recordedLog) genesis(t *testing.T) (rows []row.Row) {
-	tables := replica.Catalogue()
+	tables := store.Catalogue()
 	for _, r := range l.Genesis {
 		i := slices.IndexFunc(tables, func(table *row.Table) bool { return table.Name == r.Table })
 		decoded, _, err := row.Decode(tables[i], r.Encoded)
@@ -140,16 +141,16 @@ func (l recordedLog) chainedEntries() (entries []raft.Entry) {
 
 // apply stores entries as committed, and starts a replica that applies them.
 func (l recordedLog) apply(t *testing.T, site *storagetest.Memory, entries []raft.Entry) checkpoint {
-	store, err := site.Open([16]byte{}, 1)
+	st, err := site.Open([16]byte{}, 1)
 	check(t, err)
 	defer site.Crash()
-	stored, err := store.Recover()
+	stored, err := st.Recover()
 	check(t, err)
 	last := entries[len(entries)-1]
 	stored.Seq++
 	stored.Raft.Hard = raft.Hard{Term: last.Term, Commit: last.Index}
 	stored.Raft.Entries = slices.Concat(stored.Raft.Entries, entries)
-	_, err = store.Save(replica.Save{Seq: stored.Seq, Hard: &stored.Raft.Hard, Append: entries})
+	_, err = st.Save(store.Save{Seq: stored.Seq, Hard: &stored.Raft.Hard, Append: entries})
 	check(t, err)
 
 	const outsider = 1 << 40 // a member could become the leader and write entries of its own
@@ -160,7 +161,7 @@ func (l recordedLog) apply(t *testing.T, site *storagetest.Memory, entries []raf
 	for now := time.Duration(0); m.Status().Durable < last.Index; now = max(now, m.Deadline()) {
 		m.Step(now, replica.Tick{}, &out)
 		for out.Save != nil && out.Fatal == "" {
-			saved, err := store.Save(*out.Save)
+			saved, err := st.Save(*out.Save)
 			check(t, err)
 			out.Reset()
 			m.Step(now, replica.Stored{Saved: saved}, &out)

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/oidctest"
 	"parley/internal/testing/tier"
 	"parley/realnet/realnettest"
@@ -77,7 +77,7 @@ func (s site) derivedKeySums() (sums []string) {
 	dir := s.t.TempDir()
 	s.operate(today, "backup", "create", filepath.Join(dir, "backup.parley"))
 	b := readBackup(s.t, dir)
-	check(s.t, replica.ReadSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(r row.Row) error {
+	check(s.t, store.ReadSnapshot(b.Snapshot, b.Load, store.Catalogue(), func(r row.Row) error {
 		if r.Table.Name == "post" {
 			sums = append(sums, fmt.Sprintf("%.6x", r.Values[len(r.Values)-1].Str))
 		}

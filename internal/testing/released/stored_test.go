@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/linearizability"
@@ -99,7 +99,7 @@ func TestReleasedBackupOpens(t *testing.T) {
 // rowCounts returns each table's name with its number of rows, such as "message 49".
 func rowCounts(b *backup.Backup) (rows []string) {
 	for i, n := range b.Rows {
-		rows = append(rows, fmt.Sprint(replica.Catalogue()[i].Name, " ", n))
+		rows = append(rows, fmt.Sprint(store.Catalogue()[i].Name, " ", n))
 	}
 	return rows
 }

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 )
@@ -58,7 +59,7 @@ func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
 
 // checkAuthorization verifies that a command which has just succeeded carried the current password, and records any
 // password that it sets.
-func (k *Checks) checkAuthorization(d *Device, req *replica.Request, at raft.Index) {
+func (k *Checks) checkAuthorization(d *Device, req *store.Request, at raft.Index) {
 	l := &k.Ledger
 	if !k.w.Plan().Password || !NeedsSecret(req.Command) || l.outcome.Result.Code != chat.OK {
 		return

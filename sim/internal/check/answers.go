@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
@@ -62,7 +63,7 @@ type commandID struct {
 	fingerprint uint64
 }
 
-func commandOf(req *replica.Request) commandID {
+func commandOf(req *store.Request) commandID {
 	return commandID{numbered{req.Device, req.DSeq}, req.Fingerprint}
 }
 
@@ -184,7 +185,7 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 
 // checkHasAttempt fails the run if a command takes effect although the leader that appended it responded "not applied"
 // to every attempt. checkNotApplied covers the case in which the response comes last.
-func (k *Checks) checkHasAttempt(e *raft.Entry, req *replica.Request) {
+func (k *Checks) checkHasAttempt(e *raft.Entry, req *store.Request) {
 	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejectedByServer[by] == 0 {
 		k.fail(ofAnswers,
 			"n%d reported command %d of device %s as not applied, but appended it as entry %d, which has now been applied",

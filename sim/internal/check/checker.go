@@ -16,6 +16,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -43,8 +44,8 @@ type Hooks struct {
 	// Replying is called last, before the step's output is carried out. It is also called while the replica is
 	// repairing its log, but not if the replica stops in this step.
 	Replying  func(view.Step)
-	Saved     func(*view.Server, replica.Saved) // a disk has finished a save
-	Committed func(*raft.Entry)                 // called once per entry, before the ledger is updated
+	Saved     func(*view.Server, store.Saved) // a disk has finished a save
+	Committed func(*raft.Entry)               // called once per entry, before the ledger is updated
 	// Applied is called once for each committed command that is executed, after the ledger (the checkers' expected
 	// state) is updated.
 	Applied  func(AppliedCommand)
@@ -83,7 +84,7 @@ type hookLists struct {
 	stepped   []func(view.Step)
 	writing   []func(*view.Server, row.Row)
 	replying  []func(view.Step)
-	saved     []func(*view.Server, replica.Saved)
+	saved     []func(*view.Server, store.Saved)
 	committed []func(*raft.Entry)
 	applied   []func(AppliedCommand)
 	answered  []func(Response)

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/proofs"
 	"parley/sim/internal/view"
@@ -158,7 +159,7 @@ func (k *Checks) Replying(step view.Step) {
 }
 
 // Saved is called when a disk has finished a save.
-func (k *Checks) Saved(s *view.Server, saved replica.Saved) {
+func (k *Checks) Saved(s *view.Server, saved store.Saved) {
 	for _, look := range k.hooks.saved {
 		look(s, saved)
 	}

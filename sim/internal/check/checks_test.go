@@ -15,6 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -46,7 +47,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.ordered(k.server(1), &raft.Status{Role: raft.Role{Term: was.term}, Commit: was.commit})
 		}},
 		{"a snapshot is older than what is there", "order", "installed a snapshot of only 0", func(k *Checks) {
-			k.replacing(k.w.Leader(), new(replica.Snapshot))
+			k.replacing(k.w.Leader(), new(store.Snapshot))
 		}},
 		{"a disk goes back", "order", "the disk of n1 moved backwards", func(k *Checks) {
 			k.order.seen[0].kept += 100
@@ -160,12 +161,12 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s.Disk.Aside = new(s.Disk.Copy())
 			k.repair.durableApplied = [plan.MaxMachines + 1]raft.Index{}
 			k.repair.durableApplied[s.ID] = 1 << 40
-			k.checkRepairSave(s, &replica.Save{Release: true})
+			k.checkRepairSave(s, &store.Save{Release: true})
 		}},
 		{"a replica without rows cuts its log", "repair", "has no state, but compacted its log", func(k *Checks) {
 			s := aFollower(k)
 			s.Status.Quarantine = "a row is gone"
-			k.checkRepairSave(s, &replica.Save{Compact: s.Disk.Compact.Index + 1})
+			k.checkRepairSave(s, &store.Save{Compact: s.Disk.Compact.Index + 1})
 		}},
 		{"a vote is not on the disk", "durable-ack", "voted for", func(k *Checks) {
 			s := k.w.Leader()
@@ -219,7 +220,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			k.Calling(s, replica.Calls{List: []replica.Call{call}})
 			open := k.Calls[s.ID][len(k.Calls[s.ID])-1]
 			k.checkResponse(s, open, &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
-			var req replica.Request
+			var req store.Request
 			req.Device = d.ID
 			req.DSeq = call.DSeq
 			req.Fingerprint = open.command.fingerprint

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 )
 
@@ -84,11 +84,11 @@ func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int)
 
 // decodeCorruptEntry decodes a changed copy of an entry's data, and of the command in it.
 func (k *Checks) decodeCorruptEntry(data []byte, upTo func(n int) int) {
-	req, err := replica.DecodeRequest(data)
+	req, err := store.DecodeRequest(data)
 	if err != nil || req.Command == nil {
 		return
 	}
-	_, _ = replica.EvidenceOf(corrupt(data, upTo)) // any result is allowed, but no panic
+	_, _ = store.EvidenceOf(corrupt(data, upTo)) // any result is allowed, but no panic
 	changed := corrupt(chat.EncodeCommand(req.Command), upTo)
 	if cmd, err := chat.DecodeCommand(changed); err == nil && !bytes.Equal(chat.EncodeCommand(cmd), changed) {
 		k.fail(ofDigest, "a corrupt command was neither rejected nor decoded as it is\nbytes: %x\ndecoded: %s",

@@ -9,9 +9,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/view"
 )
 
@@ -147,15 +147,15 @@ func (k *Checks) recoverCorruptLog(cfg raft.Config, upTo func(n int) int) {
 
 // readCorruptSnapshot changes a snapshot of one row, and corrects the checksum of its piece.
 func (k *Checks) readCorruptSnapshot(r row.Row, upTo func(n int) int) {
-	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(raft.Mark{Index: 1, Term: 1}, put)
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(raft.Mark{Index: 1, Term: 1}, put)
 		w.Table(r.Table)
 		if err := w.Row(r); err != nil {
-			return replica.Snapshot{}, err
+			return store.Snapshot{}, err
 		}
 		return w.Finish()
 	})
-	if err != nil || replica.CheckPiece(0, held.Data) != nil { // a large row takes several pieces
+	if err != nil || store.CheckPiece(0, held.Data) != nil { // a large row takes several pieces
 		return
 	}
 	body := corrupt(held.Data[:len(held.Data)-crc32.Size], upTo)
@@ -163,7 +163,7 @@ func (k *Checks) readCorruptSnapshot(r row.Row, upTo func(n int) int) {
 	piece := binary.BigEndian.AppendUint32(body, crc32.Checksum(numbered, crc32.MakeTable(crc32.Castagnoli)))
 	held.Of.Size = uint64(len(piece))
 	from := func(offset uint64, n int) ([]byte, error) { return piece[offset:][:n], nil }
-	err = replica.ReadSnapshot(held.Of, from, []*row.Table{r.Table}, func(row.Row) error { return nil })
+	err = store.ReadSnapshot(held.Of, from, []*row.Table{r.Table}, func(row.Row) error { return nil })
 	if (err == nil) != bytes.Equal(piece, held.Data) {
 		k.fail(ofDigest, "a snapshot must be accepted exactly if it is unchanged\nit was: %x\nit is:  %x\nerror: %v",
 			held.Data, piece, err)

@@ -6,6 +6,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -84,7 +85,7 @@ func stateOf(m *replica.Machine) stateHashes {
 }
 
 // checkSavedDigest verifies that replicas with the same applied index have saved the same database rows.
-func (k *Checks) checkSavedDigest(s *view.Server, saved replica.Saved) {
+func (k *Checks) checkSavedDigest(s *view.Server, saved store.Saved) {
 	k.Looked(ofDigest)
 	if s.Disk.RowDamage() != "" {
 		return // a fault has corrupted the rows on this disk

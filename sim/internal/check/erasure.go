@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
@@ -219,7 +220,7 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	}
 	for i, entries := range [][]raft.Entry{d.Log, d.Freed.Entries} {
 		for _, e := range entries {
-			req, err := replica.DecodeRequest(e.Data)
+			req, err := store.DecodeRequest(e.Data)
 			// An uncommitted copy of a post or an imported message may contain the text, and textCounts doesn't count
 			// it.
 			lateCopy := !req.Numbered && (int(e.Index) > len(k.Log) || k.Log[e.Index-1].Term != e.Term)

@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
@@ -38,7 +39,7 @@ type serverFacts struct {
 	keepsPreRepairData bool
 
 	// pendingSave is the disk write that the server is waiting for, or nil.
-	pendingSave *replica.Save
+	pendingSave *store.Save
 	// busySince is the time, on the server's own clock, since which it has always had a disk write in progress.
 	busySince time.Duration
 	// scrubbing is true while the server waits for the result of a scrub, which checks its disk for corruption.
@@ -193,10 +194,10 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 			f.diskFull = in.Free < k.w.Config(s).HardSpace || (f.diskFull && f.diskLow)
 		}
 	case replica.Scrubbed:
-		if in.Verdict == replica.StateDamaged && !f.scrubStale {
+		if in.Verdict == store.StateDamaged && !f.scrubStale {
 			k.recordStateInvalid(s)
 		}
-		if in.Verdict == replica.EntryDamaged && !f.scrubStale {
+		if in.Verdict == store.EntryDamaged && !f.scrubStale {
 			f.corruptUpTo = max(f.corruptUpTo, in.Entry)
 		}
 		f.scrubbing = false
@@ -295,7 +296,7 @@ func (k *Checks) checkRepairInProgress(s *view.Server) {
 
 // checkRepairedLog verifies that a repaired log contains every entry that its server may have acknowledged
 // (core/replica/mend.go).
-func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
+func (k *Checks) checkRepairedLog(s *view.Server, save *store.Save) {
 	k.Looked(ofRepair)
 	was := k.facts[s.ID].initialDisk
 	is := summarizeDisk(s.Disk)

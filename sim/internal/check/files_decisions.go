@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/disk"
@@ -205,7 +206,7 @@ func (k *Checks) checkFileProposals(step view.Step) {
 				k.checkNewVotersHaveFiles(s, voters)
 			}
 		case raft.Command:
-			req, _ := replica.DecodeRequest(e.Data)
+			req, _ := store.DecodeRequest(e.Data)
 			k.checkFileCommand(s, req.Command, voters, i)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	lin "parley/linearizability"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
@@ -135,7 +136,7 @@ func (l *scheduledCheck) stepped(step view.Step) {
 		if len(list) == 0 || list[0].Kind != raft.Command || list[0].Term != s.Leads() {
 			continue
 		}
-		req, _ := replica.DecodeRequest(list[0].Data)
+		req, _ := store.DecodeRequest(list[0].Data)
 		switch c := req.Command.(type) {
 		case chat.Fire:
 			l.checkProposal(s, c, stampOf(&list[0]).Date)

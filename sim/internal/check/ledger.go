@@ -5,8 +5,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/plan"
 )
@@ -123,7 +123,7 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		l.recordExecuted(e.Index, &req)
 		k.applied(AppliedCommand{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executingDevice(&req); d != nil {
-		evidence, _ := replica.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
+		evidence, _ := store.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
 		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
 			Evidence: evidence})
 		l.recordDecision(d, &req, e.Index)
@@ -165,7 +165,7 @@ func (k *Checks) countSuccess(cmd chat.Command, result chat.Result) {
 
 // executingDevice returns the request's device if the request has that device's next command number, or nil if the
 // request must not run. It creates the device for a first sign-in.
-func (l *Ledger) executingDevice(req *replica.Request) *Device {
+func (l *Ledger) executingDevice(req *store.Request) *Device {
 	d := l.Devices[req.Device]
 	if d == nil && req.DSeq == 1 && IsLogin(req.Command) {
 		d = &Device{ID: req.Device}
@@ -190,7 +190,7 @@ func (l *Ledger) executingDevice(req *replica.Request) *Device {
 }
 
 // recordDecision stores the outcome of a device's command that has just run, and updates the device's state.
-func (l *Ledger) recordDecision(d *Device, req *replica.Request, at raft.Index) {
+func (l *Ledger) recordDecision(d *Device, req *store.Request, at raft.Index) {
 	result := &l.outcome.Result
 	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})
 	d.confirmedThrough = max(d.confirmedThrough, min(req.Through, req.DSeq-1))
@@ -207,10 +207,10 @@ func (l *Ledger) recordDecision(d *Device, req *replica.Request, at raft.Index) 
 }
 
 // RequestAt returns the request in the committed entry i. It returns false if that entry is not a committed command.
-func (k *Checks) RequestAt(i raft.Index) (replica.Request, bool) {
+func (k *Checks) RequestAt(i raft.Index) (store.Request, bool) {
 	if i == 0 || int(i) > len(k.Log) || k.Log[i-1].Kind != raft.Command {
-		return replica.Request{}, false
+		return store.Request{}, false
 	}
-	req, err := replica.DecodeRequest(k.Log[i-1].Data)
+	req, err := store.DecodeRequest(k.Log[i-1].Data)
 	return req, err == nil
 }

@@ -5,8 +5,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // ExecutedCommand is a command from the log that has run, with the result that core produced.
@@ -20,7 +20,7 @@ type ExecutedCommand struct {
 }
 
 // recordExecuted records the command that has just run.
-func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
+func (l *Ledger) recordExecuted(at raft.Index, req *store.Request) {
 	e := ExecutedCommand{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
 		Closed: slices.Clone(l.outcome.Closed)}
 	if by, ok := e.Command.(chat.ByOperator); ok {

@@ -3,7 +3,7 @@ package check
 import (
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -101,7 +101,7 @@ func (k *Checks) trackLevel(e *raft.Entry) {
 	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
 		return
 	}
-	req, err := replica.DecodeRequest(e.Data)
+	req, err := store.DecodeRequest(e.Data)
 	if up, ok := req.Command.(chat.Raise); err == nil && ok {
 		if _, asked := k.attempts[upgradeRequestKey()]; up.Level > chat.FloorLevel && !asked {
 			k.fail(ofLevels, "entry %d activated feature level %d, although no operator requested it",

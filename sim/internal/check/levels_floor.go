@@ -3,8 +3,8 @@ package check
 import (
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -44,7 +44,7 @@ func (k *Checks) checkFloorComesFirst(e *raft.Entry) {
 	if e.Kind == raft.Noop || k.levels.at(e.Index) >= chat.FloorLevel {
 		return
 	}
-	req, _ := replica.DecodeRequest(e.Data) // any other entry fails the check
+	req, _ := store.DecodeRequest(e.Data) // any other entry fails the check
 	if raise, _ := req.Command.(chat.Raise); raise.Level < chat.FloorLevel {
 		k.fail(ofLevels, "entry %d was committed before the cluster had raised its feature level to the floor", e.Index)
 	}

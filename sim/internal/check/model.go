@@ -67,7 +67,7 @@ func (k *Checks) PendingWork(s *view.Server) string {
 }
 
 // stampOf returns an entry's index, time, feature level and date. It decodes the date itself, using the layout in
-// core/replica/entry.go.
+// core/store/entry.go.
 func stampOf(e *raft.Entry) chat.Stamp {
 	at := chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: e.Data[0]}
 	if e.Kind == raft.Command {

@@ -2,7 +2,7 @@ package check
 
 import (
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
@@ -26,7 +26,7 @@ func orderChecker() Checker {
 						k.replacing(s, s.Out.Save.Install)
 					}
 				},
-				Saved: func(s *view.Server, _ replica.Saved) { k.durable(s) },
+				Saved: func(s *view.Server, _ store.Saved) { k.durable(s) },
 			}
 		},
 	}
@@ -134,7 +134,7 @@ func (k *Checks) DiskPutBack(s *view.Server) {
 }
 
 // replacing: a snapshot takes nobody back.
-func (k *Checks) replacing(s *view.Server, snap *replica.Snapshot) {
+func (k *Checks) replacing(s *view.Server, snap *store.Snapshot) {
 	if snap == nil {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
@@ -349,7 +350,7 @@ func (k *Checks) checkWritesStopped(s *view.Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
 	for i := k.facts[s.ID].last + 1; s.Leads() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
-		req, err := replica.DecodeRequest(list[0].Data)
+		req, err := store.DecodeRequest(list[0].Data)
 		if list[0].Kind != raft.Command || err != nil || req.DSeq == 0 {
 			continue
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/view"
@@ -22,7 +22,7 @@ func repairChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Output: func(step view.Step) { k.checkRepairSave(step.Server, step.Server.Out.Save) },
-				Saved:  func(s *view.Server, _ replica.Saved) { k.recordDurableRows(s) },
+				Saved:  func(s *view.Server, _ store.Saved) { k.recordDurableRows(s) },
 			}
 		},
 	}
@@ -50,10 +50,10 @@ type repairCheck struct {
 }
 
 // Opened checks a store's verdict on its own integrity when it is opened.
-func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
+func (k *Checks) Opened(s *view.Server, rec *store.Recovered, damaged bool) {
 	k.Looked(ofRepair)
 	k.repair.startedWithoutState[s.ID] = rec.Condemned
-	if rec.Verdict != replica.Clean && !damaged {
+	if rec.Verdict != store.Clean && !damaged {
 		k.fail(ofRepair, "n%d was reported as corrupt, although its disk contains exactly what was saved: %s",
 			s.ID, rec.Why)
 	}
@@ -68,7 +68,7 @@ func (k *Checks) recordDurableRows(s *view.Server) {
 }
 
 // checkRepairSave checks a Save that discards data. save may be nil.
-func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
+func (k *Checks) checkRepairSave(s *view.Server, save *store.Save) {
 	for i := range s.Out.Sends {
 		if e := s.Out.Sends[i].Entries; e != nil && e.Gone && e.From <= s.Disk.Durable().Applied {
 			k.repair.reportedCompacted[s.ID] = max(k.repair.reportedCompacted[s.ID], e.From)

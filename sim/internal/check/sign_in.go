@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/proofs"
@@ -119,7 +120,7 @@ func (k *Checks) RecordedProof(c *replica.Call, way chat.Way) *proofs.Proof {
 
 // authMethodAt returns the authentication method that the command in a committed entry has used.
 func (k *Checks) authMethodAt(i raft.Index) chat.Way {
-	if evidence, _ := replica.EvidenceOf(k.Log[i-1].Data); evidence.Proof != nil {
+	if evidence, _ := store.EvidenceOf(k.Log[i-1].Data); evidence.Proof != nil {
 		return evidence.Proof.Way
 	}
 	return chat.ByPassword

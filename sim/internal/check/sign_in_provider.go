@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/proofs"
 	"parley/sim/internal/view"
 )
@@ -79,7 +80,7 @@ func (s *signInCheck) checkFirstSSOSignIn(uid chat.UID, g *proofs.Grant) {
 	m := s.k.Ledger.Model
 	c := s.credentialsOf(uid)
 	at := uint64(s.entry.Index)
-	evidence, _ := replica.EvidenceOf(s.entry.Data)
+	evidence, _ := store.EvidenceOf(s.entry.Data)
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
 		s.require(evidence.Invite != chat.InviteHash{} || s.rulesAdmit(g.SentClaims[0]),

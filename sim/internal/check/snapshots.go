@@ -6,6 +6,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/view"
 )
@@ -27,7 +28,7 @@ func snapshotsChecker() Checker {
 const exportEvery = 16
 
 // Exported checks a snapshot that a disk has just created, which is the nth of this run.
-func (k *Checks) Exported(s *view.Server, snap *replica.Held, nth uint64) {
+func (k *Checks) Exported(s *view.Server, snap *store.Held, nth uint64) {
 	if nth%exportEvery != 1 || k.w.Damaged(s) {
 		return
 	}
@@ -44,7 +45,7 @@ func (k *Checks) ExportFailed(s *view.Server, err error) {
 }
 
 // SaveFailed fails the run if a save failed because the replica tried to install an invalid snapshot.
-func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
+func (k *Checks) SaveFailed(s *view.Server, save *store.Save, err error) {
 	if save.Install == nil || disk.IsTrouble(err) || disk.IsCorruption(err) {
 		return
 	}
@@ -52,12 +53,12 @@ func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
 	k.fail(ofSnapshots, "n%d installed an invalid snapshot: %v", s.ID, err)
 }
 
-func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *replica.Held) error {
+func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *store.Held) error {
 	d := &disk.Disk{Tables: s.Disk.Tables, Staged: *snap}
 	d.Compact.Chain = k.w.Config(s).Raft.Chain
 	mark := snap.Of.Mark
 	if err := d.Apply(
-		&replica.Save{Seq: 1, Hard: &raft.Hard{Term: mark.Term, Commit: mark.Index}, Install: &snap.Of}, nil,
+		&store.Save{Seq: 1, Hard: &raft.Hard{Term: mark.Term, Commit: mark.Index}, Install: &snap.Of}, nil,
 	); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package coverage
 import (
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/view"
 	"parley/sim/plan"
 )
@@ -85,7 +86,7 @@ func (w *Watcher) watchCommit(s *view.Server, was *raft.Status) {
 	}
 }
 
-func (w *Watcher) watchSave(s *view.Server, save *replica.Save) {
+func (w *Watcher) watchSave(s *view.Server, save *store.Save) {
 	switch {
 	case save.CutFrom != 0 && len(save.Append) > 0:
 		w.mark(SaveCutAppend, s.Name)

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // Command describes a command. A command without a specific description is shown with its fields.
@@ -448,7 +449,7 @@ func Entry(e raft.Entry) string {
 	if e.Kind != raft.Command {
 		return e.Kind.String()
 	}
-	req, err := replica.DecodeRequest(e.Data)
+	req, err := store.DecodeRequest(e.Data)
 	switch {
 	case err != nil:
 		return "what cannot be read"

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // Input describes a replica's input. It returns "" for ticks and peer messages.
@@ -101,7 +102,7 @@ func Input(in replica.Input) string {
 }
 
 // DiskWrite describes what a save writes, for reports.
-func DiskWrite(s *replica.Save) string {
+func DiskWrite(s *store.Save) string {
 	var parts []string
 	say := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
 	if h := s.Hard; h != nil {

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/plan"
 )
 
@@ -25,20 +26,20 @@ import (
 // Stored data may become corrupt or disappear (corruption.go). A read detects what a real store's checksums would
 // detect. While the disk is unreadable, a read fails as it would in SQLite (trouble.go).
 
-// Disk is one replica's store. It implements replica.Store, and also lets a Save be split into Begin and Finish.
+// Disk is one replica's store. It implements store.Store, and also lets a Save be split into Begin and Finish.
 type Disk struct {
 	Tables []*row.Table
 	Boot   uint64         // how often the store has been opened
 	Lives  []replica.Life // the random incarnation ID of each opening
 	Image                 // the visible contents
 
-	InFlight *replica.Save
+	InFlight *store.Save
 	poison   error          // the failure after which the store rejects all operations
 	Unsynced *UnsyncedState // nil if all visible data is durable
 	Torn     bool           // the last save is half written
 	Wiped    bool           // the directory is empty
 	Foreign  raft.ID        // if not 0, the directory is a copy of that server's
-	Staged   replica.Held   // the snapshot that is being received
+	Staged   store.Held     // the snapshot that is being received
 	Trouble  Troubles
 	Freed    FreedData // deleted data that has not been purged
 
@@ -79,7 +80,7 @@ func (d *Disk) Durable() *Image {
 
 // New returns the disk of a server that has never run, with the cluster's initial rows.
 func New(chain raft.Chain, genesis []row.Row) *Disk {
-	d := &Disk{Tables: replica.Catalogue()}
+	d := &Disk{Tables: store.Catalogue()}
 	d.rows = map[*row.Table]*rows{}
 	d.Compact.Chain = chain
 	for _, r := range genesis {
@@ -89,13 +90,13 @@ func New(chain raft.Chain, genesis []row.Row) *Disk {
 }
 
 // FromBackup returns the disk of a server whose cluster is restored from a backup.
-func FromBackup(backup *replica.Held, chain raft.Chain) (*Disk, error) {
+func FromBackup(backup *store.Held, chain raft.Chain) (*Disk, error) {
 	d := New(chain, nil)
-	begin := replica.Restored(backup.Of, chain)
+	begin := store.Restored(backup.Of, chain)
 	d.Hard = begin.Hard
 	d.Compact = begin.Compact
 	d.Applied = begin.Applied
-	return d, replica.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error {
+	return d, store.ReadSnapshot(backup.Of, backup.Load, d.Tables, func(r row.Row) error {
 		d.Put(r, nil)
 		return nil
 	})
@@ -121,16 +122,16 @@ func (d *Disk) Reopen() error {
 	if err := d.check(); err != nil {
 		return err
 	}
-	found, err := replica.ConfirmCorruption(func() replica.Look { return d.Trouble.look(d.inspect()) })
+	found, err := store.ConfirmCorruption(func() store.Look { return d.Trouble.look(d.inspect()) })
 	if err != nil {
 		return err
 	}
 	if err := errors.Join(d.checkRowChecksums(), d.HeadIntact()); err != nil {
 		return err
 	}
-	if found.Verdict != replica.Clean {
+	if found.Verdict != store.Clean {
 		d.setAside()
-		d.Condemned = d.Condemned || (found.Verdict == replica.StateDamaged && d.RowDamage() == "")
+		d.Condemned = d.Condemned || (found.Verdict == store.StateDamaged && d.RowDamage() == "")
 	}
 	d.Torn = false
 	if !d.OpensWithoutSync {
@@ -141,15 +142,15 @@ func (d *Disk) Reopen() error {
 }
 
 // inspect returns the verdict of a store that reads all of its data.
-func (d *Disk) inspect() replica.Look {
+func (d *Disk) inspect() store.Look {
 	switch why := d.RowDamage(); {
 	case !d.LogIsReadable():
-		return replica.Look{Verdict: replica.EntryDamaged,
+		return store.Look{Verdict: store.EntryDamaged,
 			Why: "entries do not have the sums that they were written with"}
 	case why != "":
-		return replica.Look{Verdict: replica.StateDamaged, Why: why}
+		return store.Look{Verdict: store.StateDamaged, Why: why}
 	}
-	return replica.Look{}
+	return store.Look{}
 }
 
 // setAside keeps a copy of the current contents, unless a copy is already kept.
@@ -162,8 +163,8 @@ func (d *Disk) setAside() {
 
 // Recover returns the disk's contents, and the verdict of a real store that reads all of them. The caller must verify
 // the log's chain.
-func (d *Disk) Recover() (replica.Recovered, error) {
-	rec := replica.Recovered{
+func (d *Disk) Recover() (store.Recovered, error) {
+	rec := store.Recovered{
 		Raft: raft.Recovered{Hard: d.Hard, Compact: d.Compact, Entries: d.Readable(), Applied: d.Applied,
 			Members: d.members},
 		Seq: d.Seq, Boot: d.Boot, End: d.MarkAt(d.Last()), Aside: d.Aside != nil,
@@ -211,15 +212,15 @@ func (d *Disk) hot() ([]row.Row, error) {
 }
 
 // Save calls Begin and then Finish. The store contract tests use it.
-func (d *Disk) Save(s replica.Save) (replica.Saved, error) {
+func (d *Disk) Save(s store.Save) (store.Saved, error) {
 	if err := d.Begin(&s); err != nil {
-		return replica.Saved{}, err
+		return store.Saved{}, err
 	}
 	return d.Finish()
 }
 
 // Begin starts a save.
-func (d *Disk) Begin(s *replica.Save) error {
+func (d *Disk) Begin(s *store.Save) error {
 	switch {
 	case d.poison != nil:
 		return d.poison
@@ -231,32 +232,32 @@ func (d *Disk) Begin(s *replica.Save) error {
 }
 
 // Finish atomically makes the save in flight durable.
-func (d *Disk) Finish() (replica.Saved, error) {
+func (d *Disk) Finish() (store.Saved, error) {
 	s := d.InFlight
 	d.InFlight = nil
 	if d.DropsSaves {
 		d.Seq = s.Seq
-		return replica.Saved{Seq: s.Seq, Digest: d.Digest}, nil
+		return store.Saved{Seq: s.Seq, Digest: d.Digest}, nil
 	}
 	err := d.Trouble.save(s)
 	if err == nil {
 		err = d.applySave(s, false)
 	}
-	saved := replica.Saved{Seq: s.Seq, Digest: d.Digest}
+	saved := store.Saved{Seq: s.Seq, Digest: d.Digest}
 	if err == nil && s.Install != nil {
-		d.Staged = replica.Held{}
+		d.Staged = store.Held{}
 		saved.Hot, err = d.hot()
 	}
 	if err != nil {
 		d.poison = fmt.Errorf("save %d: %w", s.Seq, err)
-		return replica.Saved{}, d.poison
+		return store.Saved{}, d.poison
 	}
 	return saved, nil
 }
 
 // applySave applies a save atomically. If visible is true, the save is not synced, so it and all later saves are
 // visible but not durable.
-func (d *Disk) applySave(s *replica.Save, visible bool) error {
+func (d *Disk) applySave(s *store.Save, visible bool) error {
 	was := d.Image
 	var undo undo
 	if err := d.Apply(s, &undo); err != nil {
@@ -341,21 +342,21 @@ func (i *Image) Entry(at raft.Index) (raft.Entry, bool) {
 }
 
 // Rows returns the stored rows in each of the ranges.
-func (d *Disk) Rows(ranges []row.Range) (replica.Rows, error) {
+func (d *Disk) Rows(ranges []row.Range) (store.Rows, error) {
 	if err := d.readError(); err != nil {
-		return replica.Rows{}, err
+		return store.Rows{}, err
 	}
-	out := replica.Rows{Index: d.Applied, Sets: make([][]row.Row, len(ranges))}
+	out := store.Rows{Index: d.Applied, Sets: make([][]row.Row, len(ranges))}
 	for i, r := range ranges {
 		err := checkRangeKey(r.Table)
 		if err == nil && !slices.Contains(d.Tables, r.Table) {
 			err = fmt.Errorf("range scan of %s, which is not a table in this store", r.Table.Name)
 		}
 		if err != nil {
-			return replica.Rows{}, err
+			return store.Rows{}, err
 		}
 		if out.Sets[i], err = d.Scan(r); err != nil {
-			return replica.Rows{}, err
+			return store.Rows{}, err
 		}
 	}
 	return out, nil
@@ -426,19 +427,19 @@ func (d *Disk) readError() error {
 
 // Scrub verifies the whole disk in one call, because it is small. Like Reopen, it confirms corruption with a second
 // read.
-func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
+func (d *Disk) Scrub(int) (found store.Scrubbed, err error) {
 	if d.poison != nil {
 		return found, d.poison
 	}
-	seen, err := replica.ConfirmCorruption(func() replica.Look { return d.Trouble.look(d.inspect()) })
-	if err = errors.Join(err, d.checkRowChecksums()); err != nil || seen.Verdict == replica.Clean {
+	seen, err := store.ConfirmCorruption(func() store.Look { return d.Trouble.look(d.inspect()) })
+	if err = errors.Join(err, d.checkRowChecksums()); err != nil || seen.Verdict == store.Clean {
 		return found, err
 	}
 	if d.RowDamage() != "" {
-		seen.Verdict = replica.StateDamaged
+		seen.Verdict = store.StateDamaged
 		seen.Why = d.RowDamage()
 	}
-	return replica.Scrubbed{Verdict: seen.Verdict, Why: seen.Why, Entry: d.Hole()}, nil
+	return store.Scrubbed{Verdict: seen.Verdict, Why: seen.Why, Entry: d.Hole()}, nil
 }
 
 // Close writes nothing, so a graceful shutdown leaves the same data as a crash.

@@ -8,9 +8,9 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/replica/storagetest"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/plan"
 )
 
@@ -40,7 +40,7 @@ func diskFactory(_ testing.TB, b storagetest.Birth) storagetest.Site {
 	return &shelf{Birth: b, disk: d}
 }
 
-func (s *shelf) Open(cluster [16]byte, node raft.ID) (replica.Store, error) {
+func (s *shelf) Open(cluster [16]byte, node raft.ID) (store.Store, error) {
 	switch {
 	case s.open != nil && !s.open.gone:
 		return nil, errors.New("open: the disk is in use")
@@ -62,25 +62,25 @@ func (s *shelf) Crash() {
 
 var errGone = errors.New("the disk is closed")
 
-func (o *opened) Save(s replica.Save) (replica.Saved, error) {
+func (o *opened) Save(s store.Save) (store.Saved, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.gone {
-		return replica.Saved{}, errGone
+		return store.Saved{}, errGone
 	}
 	return o.Disk.Save(s)
 }
 
-func (o *opened) Rows(ranges []row.Range) (replica.Rows, error) {
+func (o *opened) Rows(ranges []row.Range) (store.Rows, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.gone {
-		return replica.Rows{}, errGone
+		return store.Rows{}, errGone
 	}
 	return o.Disk.Rows(ranges)
 }
 
-func (o *opened) Export() (replica.Spool, error) {
+func (o *opened) Export() (store.Spool, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.gone {
@@ -89,7 +89,7 @@ func (o *opened) Export() (replica.Spool, error) {
 	return o.Disk.Export()
 }
 
-func (o *opened) Stage(s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+func (o *opened) Stage(s store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.gone {
@@ -122,12 +122,12 @@ func TestWhatIsVisibleNeedNotBeDurable(t *testing.T) {
 		d.OpensWithoutSync = c.hasty
 		seq := uint64(0)
 		last := raft.Mark{Chain: chain}
-		next := func() replica.Save {
+		next := func() store.Save {
 			e := raft.Entry{Index: last.Index + 1, Term: 1}
 			e.Chain = raft.ChainNext(last.Chain, &e)
 			last = markOf(e)
 			seq++
-			return replica.Save{Seq: seq, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}
+			return store.Save{Seq: seq, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}
 		}
 		if _, err := d.Save(next()); err != nil {
 			t.Fatal(err)
@@ -157,10 +157,10 @@ func TestWhatIsVisibleNeedNotBeDurable(t *testing.T) {
 func TestDamageOutlastsAPowerCut(t *testing.T) {
 	chain := raft.Chain{'t'}
 	for _, harm := range []func(*Disk, *plan.Roll) bool{LoseRow, Rots()[3].Spoil} {
-		d := New(chain, replica.Genesis(chat.DefaultSettings()))
+		d := New(chain, store.Genesis(chat.DefaultSettings()))
 		e := raft.Entry{Index: 1, Term: 1}
 		e.Chain = raft.ChainNext(chain, &e)
-		if err := d.Begin(&replica.Save{Seq: 1, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}); err != nil {
+		if err := d.Begin(&store.Save{Seq: 1, Hard: &raft.Hard{Term: 1}, Append: []raft.Entry{e}}); err != nil {
 			t.Fatal(err)
 		}
 		_ = d.FailSync(true)
@@ -168,7 +168,7 @@ func TestDamageOutlastsAPowerCut(t *testing.T) {
 			t.Fatal("there is nothing to damage")
 		}
 		d.LosePower()
-		if rec, err := d.Recover(); rec.Verdict == replica.Clean {
+		if rec, err := d.Recover(); rec.Verdict == store.Clean {
 			t.Errorf("it is found clean: %v", err)
 		}
 	}
@@ -177,7 +177,7 @@ func TestDamageOutlastsAPowerCut(t *testing.T) {
 // Of two rows that hold one key, only one may be damaged. Rows of other messages and other tables are not spared.
 func TestCopyIsDamaged(t *testing.T) {
 	rowOf := func(table string, seq int64) row.Row {
-		tables := replica.Catalogue()
+		tables := store.Catalogue()
 		i := slices.IndexFunc(tables, func(t *row.Table) bool { return t.Name == table })
 		return row.Row{Table: tables[i], Values: []row.Value{{Int: 4}, {Int: seq}}}
 	}

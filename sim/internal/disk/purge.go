@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 // FreedData holds the data that a store has deleted or overwritten. Like data in SQLite's free pages and WAL, it remains
@@ -46,7 +46,7 @@ func (d *Disk) BeginPurge(through raft.Index) (end func() error, err error) {
 		d.Freed.Rows = slices.Clone(d.Freed.Rows[rows:])
 		d.Freed.Entries = slices.Clone(d.Freed.Entries[entries:])
 		if d.Staged.Of.Mark.Index < through {
-			d.Staged = replica.Held{}
+			d.Staged = store.Held{}
 		}
 		return nil
 	}, nil

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 )
 
@@ -22,7 +22,7 @@ func (u undo) run() {
 
 // Apply carries out the parts of a Save in their order. What a correct machine never asks for is
 // refused: storagetest lists it.
-func (d *Disk) Apply(s *replica.Save, u *undo) error {
+func (d *Disk) Apply(s *store.Save, u *undo) error {
 	if s.Seq != d.Seq+1 {
 		return fmt.Errorf("out of sequence: the previous save was %d", d.Seq)
 	}
@@ -119,7 +119,7 @@ func (d *Disk) mend(entries []raft.Entry) error {
 	return d.append(entries)
 }
 
-func (d *Disk) effects(s *replica.Save, u *undo) error {
+func (d *Disk) effects(s *store.Save, u *undo) error {
 	if s.Applied == 0 || s.Applied == d.Applied {
 		if len(s.Effects) > 0 {
 			return fmt.Errorf("has %d row changes, but the applied index stays at %d", len(s.Effects), d.Applied)
@@ -178,7 +178,7 @@ func (d *Disk) compactTo(to raft.Index) error {
 
 // install replaces the rows. Entries behind the snapshot are kept, so they must continue it or be
 // cut in the same step.
-func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
+func (d *Disk) install(s *store.Snapshot, cutFrom raft.Index, u *undo) error {
 	at := s.Mark.Index
 	if at < d.Applied || at > d.Hard.Commit {
 		return fmt.Errorf("installs a snapshot at entry %d, which does not fit applied %d and commit %d",
@@ -200,7 +200,7 @@ func (d *Disk) install(s *replica.Snapshot, cutFrom raft.Index, u *undo) error {
 	if !d.Staged.Whole(*s) {
 		return fmt.Errorf("installs a snapshot at entry %d that is not staged", at)
 	}
-	err := replica.ReadSnapshot(*s, d.Staged.Load, d.Tables, func(r row.Row) error {
+	err := store.ReadSnapshot(*s, d.Staged.Load, d.Tables, func(r row.Row) error {
 		tableIn(rows, r.Table).insert(r)
 		return nil
 	})

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/plan"
 )
 
@@ -13,7 +13,7 @@ import (
 
 // Export creates a snapshot of the stored rows. It verifies them against the digest, so a missing or stale row causes
 // an error.
-func (d *Disk) Export() (replica.Spool, error) {
+func (d *Disk) Export() (store.Spool, error) {
 	held, err := d.Snapshot()
 	if err != nil {
 		return nil, err
@@ -22,12 +22,12 @@ func (d *Disk) Export() (replica.Spool, error) {
 }
 
 // Snapshot is like Export, but returns the in-memory snapshot.
-func (d *Disk) Snapshot() (*replica.Held, error) {
+func (d *Disk) Snapshot() (*store.Held, error) {
 	if err := d.readError(); err != nil {
 		return nil, err
 	}
 	if d.Condemned {
-		return nil, &replica.BadStage{Err: errors.New("the rows were discarded as corrupt")}
+		return nil, &store.BadStage{Err: errors.New("the rows were discarded as corrupt")}
 	}
 	if err := d.intact(d.Applied); err != nil {
 		return nil, err
@@ -36,8 +36,8 @@ func (d *Disk) Snapshot() (*replica.Held, error) {
 	if e, ok := d.Entry(d.Applied); ok {
 		mark = markOf(e)
 	}
-	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(mark, put)
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(mark, put)
 		for _, t := range d.Tables {
 			w.Table(t)
 			for r := range d.table(t).all() {
@@ -46,7 +46,7 @@ func (d *Disk) Snapshot() (*replica.Held, error) {
 					err = w.Row(r)
 				}
 				if err != nil {
-					return replica.Snapshot{}, fmt.Errorf("export at %d: %w", mark.Index, err)
+					return store.Snapshot{}, fmt.Errorf("export at %d: %w", mark.Index, err)
 				}
 			}
 		}
@@ -59,14 +59,14 @@ func (d *Disk) Snapshot() (*replica.Held, error) {
 		return nil, corruptionError{fmt.Sprintf("the rows have digest %v, %v was saved", held.Of.Digest, d.Digest)}
 	}
 	if err := d.Trouble.write(len(held.Data)); err != nil {
-		return nil, &replica.BadStage{Err: err}
+		return nil, &store.BadStage{Err: err}
 	}
 	d.Trouble.spoil(held.Data)
 	return held, nil
 }
 
-// Stage implements replica.Store.
-func (d *Disk) Stage(s replica.Snapshot, offset uint64, piece []byte) (uint64, error) {
+// Stage implements store.Store.
+func (d *Disk) Stage(s store.Snapshot, offset uint64, piece []byte) (uint64, error) {
 	if d.poison != nil {
 		return 0, d.poison
 	}
@@ -75,8 +75,8 @@ func (d *Disk) Stage(s replica.Snapshot, offset uint64, piece []byte) (uint64, e
 		err = d.Trouble.write(len(piece))
 	}
 	if err != nil {
-		d.Staged = replica.Held{}
-		return 0, &replica.BadStage{Err: err}
+		d.Staged = store.Held{}
+		return 0, &store.BadStage{Err: err}
 	}
 	return d.Staged.Stage(s, offset, piece, d.Tables)
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"math/bits"
 
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/plan"
 )
 
@@ -42,11 +42,11 @@ func (t Trouble) Error() string { return t.text }
 
 // failure gives a trouble the ending that a real store gives it.
 func (t Trouble) failure() error {
-	ending := replica.TryAgain
+	ending := store.TryAgain
 	if t.Kind == plan.NoSpace || t.Kind == plan.NoFiles {
-		ending = replica.AwaitRoom
+		ending = store.AwaitRoom
 	}
-	return &replica.Failure{Ending: ending, Err: t}
+	return &store.Failure{Ending: ending, Err: t}
 }
 
 // IsTrouble says that an error is that of an intact disk: see Troubles.
@@ -67,7 +67,7 @@ func (t *Troubles) open() error {
 
 // look makes of what is true what a store finds when it reads everything. A fault has four answers, two bits each, which
 // come in turn.
-func (t *Troubles) look(truth replica.Look) replica.Look {
+func (t *Troubles) look(truth store.Look) store.Look {
 	if t.Failing == 0 {
 		return truth
 	}
@@ -77,12 +77,12 @@ func (t *Troubles) look(truth replica.Look) replica.Look {
 		a = looksBroken // a read that fails each time does so for whoever asks the system
 	}
 	t.last = a
-	broken := replica.Look{Verdict: replica.StateDamaged, Why: "database disk image is malformed"}
+	broken := store.Look{Verdict: store.StateDamaged, Why: "database disk image is malformed"}
 	switch a {
 	case readsWell:
 		return truth
 	case readError:
-		return replica.Look{Failed: t.Read()}
+		return store.Look{Failed: t.Read()}
 	case looksBroken:
 		broken.Failed = t.Read()
 	}
@@ -98,7 +98,7 @@ func (t *Troubles) Read() error {
 }
 
 // save takes room, as long as there is some.
-func (t *Troubles) save(s *replica.Save) error { return t.write(bytesOf(s)) }
+func (t *Troubles) save(s *store.Save) error { return t.write(bytesOf(s)) }
 
 func (t *Troubles) write(n int) error {
 	if t.Full == 0 {
@@ -111,7 +111,7 @@ func (t *Troubles) write(n int) error {
 }
 
 // bytesOf is about what a save takes on a disk.
-func bytesOf(s *replica.Save) int {
+func bytesOf(s *store.Save) int {
 	n := 128
 	for i := range s.Append {
 		n += 64 + len(s.Append[i].Data)

@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/check"
 	"parley/sim/plan"
 )
@@ -219,7 +220,7 @@ func (k *checker) checkUrgentAck(p *process, reader *browserTab) {
 }
 
 // checkRowBacklog verifies that unsaved rows don't pile up while every commit depends on this server's disk.
-func (k *checker) checkRowBacklog(p *process, s *replica.Save) {
+func (k *checker) checkRowBacklog(p *process, s *store.Save) {
 	if len(s.Effects) == 0 || k.countHealthy() != k.quorum() || k.countHealthy() == len(k.servers) || p.fault != nil {
 		return
 	}

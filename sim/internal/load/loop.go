@@ -6,6 +6,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/tape"
 )
 
@@ -145,7 +146,7 @@ func (p *process) noteEntries(entries []raft.Entry) {
 		if e.Kind != raft.Command {
 			continue
 		}
-		request, err := replica.DecodeRequest(e.Data)
+		request, err := store.DecodeRequest(e.Data)
 		p.must(err)
 		if send, ok := request.Command.(chat.Send); ok {
 			p.log[e.Index-1].events = len(p.roomNamed(send.To).members)

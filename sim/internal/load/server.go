@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -45,7 +46,7 @@ func newServer(c *Cluster, id raft.ID) *server {
 	settings := chat.DefaultSettings()
 	settings.OpenAuth = true
 	settings.SendPerSec = 0
-	store := disk.New(raft.Chain{}, replica.Genesis(settings))
+	store := disk.New(raft.Chain{}, store.Genesis(settings))
 	return &server{Cluster: c, id: id, disk: store, random: c.roll(forServers, int(id))}
 }
 
@@ -172,7 +173,7 @@ func (p *process) peerDown(peer raft.ID) {
 }
 
 // save occupies a processor, and then waits for the disk's sync.
-func (p *process) save(s *replica.Save) {
+func (p *process) save(s *store.Save) {
 	p.host.Stats.Saves++
 	if p.role.Kind == raft.Leader {
 		p.noteEntries(s.Append)

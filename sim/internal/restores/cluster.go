@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 )
 
@@ -32,7 +33,7 @@ type server struct {
 	clockOffset time.Duration // how far its clock is behind the scenario's time
 	tickAt      time.Duration
 	lag         time.Duration // delay of messages to this server
-	spools      map[uint64]replica.Spool
+	spools      map[uint64]store.Spool
 	conns       map[replica.Conn]*connection
 	open        map[callID]openRequest
 }
@@ -40,7 +41,7 @@ type server struct {
 // machineRecording holds a replica's initial state and all of its inputs. Replaying them reproduces its memory.
 type machineRecording struct {
 	config    replica.Config
-	recovered replica.Recovered
+	recovered store.Recovered
 	inputs    []timedInput
 }
 
@@ -66,7 +67,7 @@ func (s *scenario) createFirstCluster() {
 	settings.SendPerSec = 0
 	var disks []*disk.Disk
 	for range s.voters {
-		disks = append(disks, disk.New(h.chain, replica.Genesis(settings)))
+		disks = append(disks, disk.New(h.chain, store.Genesis(settings)))
 	}
 	s.histories = append(s.histories, h)
 	s.startCluster(h, 0, disks, nil)
@@ -76,7 +77,7 @@ func (s *scenario) createFirstCluster() {
 	}
 }
 
-func (s *scenario) restoredDisks(h *history, backup *replica.Held) (disks []*disk.Disk) {
+func (s *scenario) restoredDisks(h *history, backup *store.Held) (disks []*disk.Disk) {
 	for range s.voters {
 		d, err := disk.FromBackup(backup, h.chain)
 		s.must(err)
@@ -112,7 +113,7 @@ func (s *scenario) startCluster(h *history, site int, disks []*disk.Disk, old *m
 		voters = append(voters, raft.ID(i+1))
 		c.servers = append(c.servers, &server{cluster: c, id: raft.ID(i + 1), disk: d, tickAt: -1,
 			lag:    s.roll.Between(time.Millisecond, 4*time.Millisecond),
-			spools: map[uint64]replica.Spool{}, conns: map[replica.Conn]*connection{}, open: map[callID]openRequest{}})
+			spools: map[uint64]store.Spool{}, conns: map[replica.Conn]*connection{}, open: map[callID]openRequest{}})
 	}
 	if len(disks) > 1 && s.oneIn(2) {
 		c.servers[len(disks)-1].lag = s.roll.Between(20*time.Millisecond, 80*time.Millisecond)
@@ -153,7 +154,7 @@ func (v *server) resume(m machineRecording) {
 }
 
 // cloneRecovered returns r with a copy of its log, which a replica may keep.
-func cloneRecovered(r replica.Recovered) replica.Recovered {
+func cloneRecovered(r store.Recovered) store.Recovered {
 	r.Raft.Entries = slices.Clone(r.Raft.Entries)
 	return r
 }
@@ -261,7 +262,7 @@ func (v *server) learnCommitted() {
 		}
 		added := entry{chain: e.Chain}
 		if e.Kind == raft.Command {
-			request, err := replica.DecodeRequest(e.Data)
+			request, err := store.DecodeRequest(e.Data)
 			v.s.must(err)
 			added.request = request
 		}

@@ -5,8 +5,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 )
 
 // history is the committed log of one cluster, including the entries that it has inherited. Each history is forked from
@@ -25,7 +25,7 @@ type history struct {
 
 type entry struct {
 	chain   raft.Chain
-	request replica.Request // zero unless the entry is a command
+	request store.Request // zero unless the entry is a command
 }
 
 func newHistory(number int) *history {

@@ -19,6 +19,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/callers"
 	"parley/sim/plan"
 )
@@ -65,7 +66,7 @@ type scenario struct {
 	newest      *cluster
 	histories   []*history
 	trueEpoch   uint64 // the highest epoch that did not come from a wrong clock
-	backups     []*replica.Held
+	backups     []*store.Held
 	devices     []*device
 	accounts    []string // one for each device that has ever existed
 	conns       replica.Conn
@@ -206,7 +207,7 @@ func (s *scenario) runToLoss() {
 }
 
 // restore creates a new cluster from a backup, at the old addresses or at different ones.
-func (s *scenario) restore(backup *replica.Held) {
+func (s *scenario) restore(backup *store.Held) {
 	old := s.newest
 	site := s.roll.UpTo(sites)
 	h := s.fork(backup.Of.Mark.Index)
@@ -278,7 +279,7 @@ func (s *scenario) rollBack(m clusterImage) {
 func (s *scenario) fork(at raft.Index) *history {
 	h := s.newest.fork(at, len(s.histories))
 	s.histories = append(s.histories, h)
-	s.backups = slices.DeleteFunc(s.backups, func(b *replica.Held) bool { return b.Of.Mark.Index > at })
+	s.backups = slices.DeleteFunc(s.backups, func(b *store.Held) bool { return b.Of.Mark.Index > at })
 	return h
 }
 

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 )
 
@@ -103,7 +104,7 @@ func (all *serverCache) newCluster() *server {
 	settings := chat.DefaultSettings()
 	settings.OpenAuth = true
 	settings.SendPerSec = 0
-	v := &server{historyOrigin: historyOrigin{epoch: 1}, disk: disk.New(foundingChain(1), replica.Genesis(settings))}
+	v := &server{historyOrigin: historyOrigin{epoch: 1}, disk: disk.New(foundingChain(1), store.Genesis(settings))}
 	v.start(all.scope.compact)
 	return all.findOrAdd(v)
 }

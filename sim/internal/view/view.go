@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 	"parley/sim/plan"
 )
@@ -44,7 +45,7 @@ type World interface {
 	WrongRows() []row.Row // rows that faults have injected
 
 	TimeSkipped() time.Duration       // the total time by which faults and scenarios have advanced monotonic clocks
-	Exports(*Server) []*replica.Held  // the snapshots that a server still holds; nil for a failed export
+	Exports(*Server) []*store.Held    // the snapshots that a server still holds; nil for a failed export
 	Bucket(place string) *disk.Folder // the objects at a chat.Bucket.FolderURL
 
 	Config(*Server) replica.Config              // the configuration of the server's replica

@@ -37,10 +37,10 @@ var constantLimits = map[string]string{
 		chat.maxReminder chat.maxRules chat.maxSectionName chat.maxSlashHelpBytes chat.maxSlashNameBytes
 		chat.maxSource chat.maxZone chat.MaxOpenEnvelopes notify.maxNotifiedText raft.MaxAddress raft.MaxServers
 		raft.MaxTickets raft.MaxVoters replica.MaxImportBytes replica.MaxImportMessages replica.maxBotCommandBytes
-		replica.maxExcluded replica.maxPostRecipientBytes replica.maxRow replica.maxSnapshot
+		replica.maxExcluded replica.maxPostRecipientBytes store.maxRow replica.maxSnapshot
 		chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords chat.MaxKeywordLength`,
 	"they are part of a stored format or of the protocol": `
-		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block replica.SnapshotPiece replica.pieceBody
+		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block store.SnapshotPiece store.pieceBody
 		replica.maxStretchOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions chat.firstDeviceRecord`,
 	"they only limit what a response lists, and unit tests cover both sides": `
 		chat.MaxListedStops chat.maxListedAccounts replica.maxRecentStopLists`,
@@ -64,7 +64,7 @@ var constantLimits = map[string]string{
 		chat.minLossesForRuleChange files.maxRecheckDoublings mailer.MaxInFlight mailer.maxEagerResets
 		mailer.maxStrikes mailer.suspectWeight notify.maxSeparateConversations refresh.maxFailedWitnesses
 		refresh.minWitnesses replica.chunkDoublings replica.chunksAhead replica.maxRepairBackoff replica.maxRepeats
-		replica.maxRestarts replica.mostYields replica.nearby replica.pushTestBurst replica.typingBurst
+		store.maxRestarts replica.mostYields replica.nearby replica.pushTestBurst replica.typingBurst
 		session.maxDoublings session.maxOpen session.maxSlowReads watch.maxAttachDoublings`,
 	"most logs are longer": `
 		raft.chunkLen`,

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	lin "parley/linearizability"
 	"parley/sim/internal/disk"
@@ -32,7 +33,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			w.Checks.ExportFailed(&w.leader().Server, errors.New("the rows have another digest"))
 		}},
 		{"what is installed is no snapshot", "snapshots", "invalid snapshot", func(w *World) {
-			w.Checks.SaveFailed(&w.leader().Server, &replica.Save{Install: new(replica.Snapshot)},
+			w.Checks.SaveFailed(&w.leader().Server, &store.Save{Install: new(store.Snapshot)},
 				errors.New("its trailer does not match"))
 		}},
 		{"a machine breaks down, and what it committed has gone back", "order", "n1 moved backwards", func(w *World) {
@@ -56,7 +57,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			follower(w).exitOnDiskError(&replica.Stop{Doing: "read rows", Err: (&disk.Disk{Wiped: true}).Reopen()})
 		}},
 		{"an intact store is found damaged", "repair", "contains exactly what was saved", func(w *World) {
-			w.Checks.Opened(w.views[0], &replica.Recovered{Verdict: replica.StateDamaged}, false)
+			w.Checks.Opened(w.views[0], &store.Recovered{Verdict: store.StateDamaged}, false)
 		}},
 		{"an orderly end does more than a crash", "repair", "but a crash would have left", func(w *World) {
 			s := follower(w)

@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/timing"
@@ -211,6 +212,6 @@ func isVoid(e raft.Entry) bool {
 	if e.Kind != raft.Command {
 		return false
 	}
-	req, err := replica.DecodeRequest(e.Data)
+	req, err := store.DecodeRequest(e.Data)
 	return err == nil && req.Command == chat.Void{}
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/disk"
@@ -93,11 +93,11 @@ func (w *World) restore() {
 // restoredDisk returns a founder's disk, initialised from the backup.
 func (w *World) restoredDisk() *disk.Disk {
 	d := disk.New(w.chain, nil)
-	begin := replica.Restored(w.backup.Of, w.chain)
+	begin := store.Restored(w.backup.Of, w.chain)
 	d.Hard = begin.Hard
 	d.Compact = begin.Compact
 	d.Applied = begin.Applied
-	if err := replica.ReadSnapshot(
+	if err := store.ReadSnapshot(
 		w.backup.Of, w.backup.Load, d.Tables, func(r row.Row) error { d.Put(r, nil); return nil },
 	); err != nil {
 		w.fail("restore", "the backup cannot be read: %v", err)

@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/plan"
@@ -53,7 +54,7 @@ func (s *Server) restoreImage(m machineImage) {
 	d.Boot = m.boot
 	d.Lives = m.lives
 	d.Unsynced = nil
-	d.Staged = replica.Held{}
+	d.Staged = store.Held{}
 	s.known = m.known
 	s.Files = m.files
 }

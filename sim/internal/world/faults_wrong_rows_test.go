@@ -7,8 +7,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
@@ -272,7 +272,7 @@ func TestAPersonSettlesADraw(t *testing.T) {
 		}
 		for _, s := range wrong {
 			s.crash()
-			if err := s.Disk.Apply(&replica.Save{Seq: s.Disk.Seq + 1, Condemn: true}, nil); err != nil {
+			if err := s.Disk.Apply(&store.Save{Seq: s.Disk.Seq + 1, Condemn: true}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -298,7 +298,7 @@ func TestAPersonSettlesADraw(t *testing.T) {
 func commands(w *World) int {
 	n := 0
 	for i := range w.Checks.Log {
-		if r, err := replica.DecodeRequest(w.Checks.Log[i].Data); err == nil && r.Numbered {
+		if r, err := store.DecodeRequest(w.Checks.Log[i].Data); err == nil && r.Numbered {
 			n++
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
 )
@@ -43,7 +44,7 @@ func (w *World) name(m *replica.PeerMessage) tape.PacketID {
 
 // saveID returns the ID by which a scripted plan refers to a disk write: its server, term and first entry. It returns
 // zero unless the run is recorded or scripted.
-func (w *World) saveID(s *Server, save *replica.Save) tape.PacketID {
+func (w *World) saveID(s *Server, save *store.Save) tape.PacketID {
 	if w.tape.Tape == nil && !w.Plan.Still {
 		return tape.PacketID{}
 	}

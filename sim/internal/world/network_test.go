@@ -8,6 +8,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/testing/tier"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
@@ -269,7 +270,7 @@ func TestWhatCrossesALinkIsACopy(t *testing.T) {
 	w := start(calm(1))
 	for _, msg := range []*replica.PeerMessage{
 		{From: 1, To: 2, Raft: &raft.Message{Term: 3, Entries: []raft.Entry{{Index: 1, Data: []byte("a")}}, Order: []raft.ID{1, 2}}},
-		{From: 1, To: 2, Chunk: &replica.Chunk{Snapshot: replica.Snapshot{Size: 3}, Data: []byte("abc")}},
+		{From: 1, To: 2, Chunk: &replica.Chunk{Snapshot: store.Snapshot{Size: 3}, Data: []byte("abc")}},
 		{From: 1, To: 2, ChunkAck: &replica.ChunkAck{Next: 4}},
 	} {
 		c := w.copy(msg)

@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/timing"
@@ -42,7 +43,7 @@ func (w *World) awaitNotifications(limit time.Duration, except, since string) {
 // second, so each of them can delay the others by that long.
 func timeForScheduled(entries []raft.Entry) (extra time.Duration) {
 	for i := range entries {
-		request, _ := replica.DecodeRequest(entries[i].Data) // other kinds of entries have no command
+		request, _ := store.DecodeRequest(entries[i].Data) // other kinds of entries have no command
 		switch request.Command.(type) {
 		case chat.Fire, chat.TellWriter:
 			extra += time.Second

@@ -5,6 +5,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -108,7 +109,7 @@ func (o *outliner) callIn(e *raft.Entry) *tape.Call {
 	if e.Kind != raft.Command {
 		return nil
 	}
-	req, err := replica.DecodeRequest(e.Data)
+	req, err := store.DecodeRequest(e.Data)
 	if _, void := req.Command.(chat.Void); void || err != nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -68,7 +69,7 @@ func entryText(e *raft.Entry, previous raft.Term) string {
 	case e.Kind == raft.Noop:
 		return "an empty entry"
 	}
-	req, err := replica.DecodeRequest(e.Data)
+	req, err := store.DecodeRequest(e.Data)
 	if err != nil {
 		return "a command that cannot be read"
 	}

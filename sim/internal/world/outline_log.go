@@ -5,6 +5,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/tape"
 )
 
@@ -33,7 +34,7 @@ func hasArrived(call *tape.Call, on tape.Who, entry tape.Position) bool {
 	return false
 }
 
-func (o *outliner) saveBegun(s *Server, save *replica.Save) {
+func (o *outliner) saveBegun(s *Server, save *store.Save) {
 	on := tape.Node(s.ID)
 	for i := save.CutFrom; i > 0 && i <= s.Disk.Last(); i++ {
 		e, ok := s.Disk.Entry(i)

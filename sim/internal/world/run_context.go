@@ -7,7 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	lin "parley/linearizability"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
@@ -122,7 +122,7 @@ func (w *World) valuesOf(e raft.Entry) (values []string) {
 	if !ok {
 		return nil
 	}
-	evidence, _ := replica.EvidenceOf(e.Data) // on error, the evidence is empty
+	evidence, _ := store.EvidenceOf(e.Data) // on error, the evidence is empty
 	// An all-zero hash means that the field is unset.
 	isNonZero := func(b byte) bool { return b != 0 }
 	describe.Walk([]any{req.Command, evidence.Invite, evidence.Proof}, func(field any) {

@@ -9,6 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/check"
 	"parley/sim/internal/coverage"
@@ -48,7 +49,7 @@ type Server struct {
 	slowDiskFaults int         // the number of active slow-disk faults
 	stalledDiskOps []func()    // disk operations that are waiting for a stall to end
 	armedFaults    armedDiskFaults
-	restarts       replica.RestartBackoff
+	restarts       store.RestartBackoff
 	// releasedBallast is how many bytes of its reserved disk space the server has freed since the disk began to fill.
 	releasedBallast int64
 	monitorsSpace   bool          // the server is polling its free disk space
@@ -72,9 +73,9 @@ type Server struct {
 	shellDraws             uint64        // counts the random draws for I/O delays
 	conns                  []*stream
 	passwords              map[call]passwords
-	spools                 map[uint64]*replica.Held // snapshots exported by this incarnation
-	transfers              transfers                // this incarnation's uploads, downloads, imports and posts
-	lastStagingIncarnation int                      // the last incarnation that staged a snapshot chunk
+	spools                 map[uint64]*store.Held // snapshots exported by this incarnation
+	transfers              transfers              // this incarnation's uploads, downloads, imports and posts
+	lastStagingIncarnation int                    // the last incarnation that staged a snapshot chunk
 
 	fetchesBlockedUntil time.Duration // file fetches from peers are delayed until this time
 	unmountedUntil      time.Duration // the attachment volume is unmounted until this time
@@ -129,7 +130,7 @@ func (s *Server) start() {
 		return
 	}
 	w.MarkIf(rec.Condemned, coverage.StartedDamaged, s.Name)
-	w.MarkIf(rec.Verdict == replica.EntryDamaged, coverage.StartedWithCorruptEntries, s.Name)
+	w.MarkIf(rec.Verdict == store.EntryDamaged, coverage.StartedWithCorruptEntries, s.Name)
 	w.MarkIf(machine.Status().Mending != "", coverage.EntriesMissed, s.Name)
 	s.Machine = machine
 	s.Up = true
@@ -139,7 +140,7 @@ func (s *Server) start() {
 	s.inbox = nil
 	s.conns = nil
 	s.passwords = map[call]passwords{}
-	s.spools = map[uint64]*replica.Held{}
+	s.spools = map[uint64]*store.Held{}
 	s.exports = exportPause{}
 	s.startedAt = w.now
 	s.dials = dialResults{}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/tape"
@@ -21,10 +22,10 @@ type armedDiskFaults struct {
 	tear []plan.Fault // the server crashes in the middle of the next save
 }
 
-func (s *Server) save(save *replica.Save) {
+func (s *Server) save(save *store.Save) {
 	w := s.w
 	if err := s.Disk.Begin(save); err != nil {
-		s.later(0, "saved", func() { s.handleSaveResult(save, replica.Saved{}, err, 0) })
+		s.later(0, "saved", func() { s.handleSaveResult(save, store.Saved{}, err, 0) })
 		return
 	}
 	s.saves++
@@ -63,7 +64,7 @@ func (s *Server) save(save *replica.Save) {
 }
 
 // exitIfSaveOverdue stops the server if a save is still in flight, as versions without StallAfter do.
-func (s *Server) exitIfSaveOverdue(save *replica.Save) {
+func (s *Server) exitIfSaveOverdue(save *store.Save) {
 	if s.Disk.InFlight == save {
 		s.w.Mark(coverage.SaveOverdue, s.Name)
 		s.exitOnDiskError(replica.SaveOverdue(save))
@@ -72,7 +73,7 @@ func (s *Server) exitIfSaveOverdue(save *replica.Save) {
 
 // finishSave completes or fails the disk write that is in progress. The replica learns the result after the given
 // delay.
-func (s *Server) finishSave(save *replica.Save, ear time.Duration) {
+func (s *Server) finishSave(save *store.Save, ear time.Duration) {
 	if n := len(s.armedFaults.sync); n > 0 {
 		f := s.armedFaults.sync[0]
 		s.armedFaults.sync = s.armedFaults.sync[1:]
@@ -83,7 +84,7 @@ func (s *Server) finishSave(save *replica.Save, ear time.Duration) {
 	s.handleSaveResult(save, saved, err, ear)
 }
 
-func (s *Server) handleSaveResult(save *replica.Save, saved replica.Saved, err error, ear time.Duration) {
+func (s *Server) handleSaveResult(save *store.Save, saved store.Saved, err error, ear time.Duration) {
 	if err != nil {
 		var t disk.Trouble
 		s.w.Mark(coverage.SaveFailed, s.Name)
@@ -128,7 +129,7 @@ func (s *Server) fetch(f replica.Fetch) {
 func (s *Server) scrub(n int) {
 	s.whenDiskReady(func() {
 		found, err := s.Disk.Scrub(n)
-		s.w.MarkIf(found.Verdict != replica.Clean, coverage.RotScrubbed, s.Name)
+		s.w.MarkIf(found.Verdict != store.Clean, coverage.RotScrubbed, s.Name)
 		s.releaseAfterScrub()
 		in, stop := replica.ScrubAnswer(found, err)
 		s.deliverDiskResult(in, stop, s.readDelay(), "scrubbed")
@@ -191,9 +192,9 @@ func (s *Server) endStall() {
 
 // failSync fails the in-flight save's fsync, which stops the server. f.Arg selects what survives: nothing (0), the
 // written data (1 or 2), or the written data until a power failure before the next start (3).
-func (s *Server) failSync(save *replica.Save, f plan.Fault) {
+func (s *Server) failSync(save *store.Save, f plan.Fault) {
 	err := s.Disk.FailSync(f.Arg%4 != 0)
-	s.handleSaveResult(save, replica.Saved{}, err, 0)
+	s.handleSaveResult(save, store.Saved{}, err, 0)
 	if f.Arg%4 == 3 && !s.Up {
 		s.losePower()
 	}
@@ -226,7 +227,7 @@ func (s *Server) exitOnDiskError(stop *replica.Stop) {
 		w.fail("repair", "n%d repaired its log with a save that needs data which it knew to be corrupt: %v", s.ID, stop)
 	case disk.IsCorruption(stop):
 		s.stopForCorruption(stop.Error())
-	case replica.EndingOf(stop) != replica.StayOff:
+	case store.EndingOf(stop) != store.StayOff:
 		w.kill(s, s.restartDelay(stop, w.now-s.startedAt))
 	case s.Stalled > 0:
 		w.kill(s, w.dice.Roll(lifePurpose, uint64(s.ID)<<16|uint64(s.Life)).Between(20*time.Millisecond, time.Second))
@@ -237,14 +238,14 @@ func (s *Server) exitOnDiskError(stop *replica.Stop) {
 
 // openStore opens and recovers the store, and reports whether it succeeded. On failure, it halts the server or schedules a
 // retry.
-func (s *Server) openStore() (replica.Recovered, bool) {
+func (s *Server) openStore() (store.Recovered, bool) {
 	w := s.w
 	d := s.Disk
 	torn := d.Torn
 	hidden := d.Unsynced != nil
 	damaged := d.Condemned || len(d.Scars) > 0
 	err := d.Reopen()
-	var rec replica.Recovered
+	var rec store.Recovered
 	if err == nil {
 		rec, err = d.Recover()
 	}
@@ -260,7 +261,7 @@ func (s *Server) openStore() (replica.Recovered, bool) {
 	case disk.IsCorruption(err):
 		w.Mark(coverage.RefusedDamaged, s.Name)
 		s.halt(err.Error())
-	case replica.EndingOf(err) != replica.StayOff:
+	case store.EndingOf(err) != store.StayOff:
 		known := errors.As(err, &t)
 		w.MarkIf(t.Kind == plan.NoSpace, coverage.RefusedForSpace, s.Name)
 		w.MarkIf(t.Kind == plan.ReadError, coverage.RefusedUnreadable, s.Name)
@@ -286,7 +287,7 @@ func (s *Server) restartDelay(err error, took time.Duration) time.Duration {
 	if !again {
 		s.w.Mark(coverage.OperatorInspectedDisk, s.Name)
 		pause = operatorRestartDelay
-		s.restarts = replica.RestartBackoff{}
+		s.restarts = store.RestartBackoff{}
 	}
 	return pause
 }
@@ -330,7 +331,7 @@ func (s *Server) clearDiskFaults() {
 	s.Disk.Trouble = disk.Troubles{}
 	s.armedFaults = armedDiskFaults{}
 	s.slowDiskFaults = 0
-	s.restarts = replica.RestartBackoff{}
+	s.restarts = store.RestartBackoff{}
 	if s.Stalled > 0 {
 		s.Stalled = 1
 		s.endStall()

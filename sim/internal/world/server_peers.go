@@ -7,6 +7,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/coverage"
 )
 
@@ -117,7 +118,7 @@ func (s *Server) meets(from *Server, life int, o opening) bool {
 	k.refused = append(k.refused, life)
 	s.w.Mark(coverage.PeerNotBelieved, s.Name)
 	if why != "" {
-		from.halt(replica.Rollback.String() + ": " + why)
+		from.halt(store.Rollback.String() + ": " + why)
 	}
 	return false
 }

@@ -5,6 +5,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
@@ -62,7 +63,7 @@ func (s *Server) load(l replica.Load) {
 		var data []byte
 		err := s.Disk.Trouble.Read()
 		if err != nil {
-			err = &replica.BadStage{Err: err}
+			err = &store.BadStage{Err: err}
 		} else {
 			data, err = held.Load(l.Offset, l.Size)
 		}

@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -68,7 +69,7 @@ func (t tapeRecorder) arrived(m *replica.PeerMessage, id tape.PacketID, which ta
 	t.Tell(f)
 }
 
-func (t tapeRecorder) begun(s *Server, save *replica.Save, d time.Duration) {
+func (t tapeRecorder) begun(s *Server, save *store.Save, d time.Duration) {
 	if t.Tape == nil {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/sim/plan"
 )
 
@@ -124,7 +125,7 @@ func (t *trace) message(p *replica.PeerMessage) {
 func (t *trace) chain(c raft.Chain) { t.add(binary.BigEndian.Uint64(c[:8])) }
 
 // save goes without the rows: what they come to is in what the disk says of the save.
-func (t *trace) save(s *replica.Save) {
+func (t *trace) save(s *store.Save) {
 	t.add(s.Seq, uint64(s.CutFrom), uint64(len(s.Append)), uint64(s.Applied), uint64(len(s.Effects)), uint64(s.Compact), uint64(len(s.Mend)),
 		bit(s.Condemn), bit(s.Proven))
 	if s.Hard != nil {
@@ -138,7 +139,7 @@ func (t *trace) save(s *replica.Save) {
 	}
 }
 
-func (t *trace) saved(s *replica.Saved) { t.add(s.Seq, s.Digest[0], uint64(len(s.Hot))) }
+func (t *trace) saved(s *store.Saved) { t.add(s.Seq, s.Digest[0], uint64(len(s.Hot))) }
 
 func (t *trace) toClients(o *replica.Output) {
 	for i := range o.Attached {

@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/view"
@@ -39,7 +40,7 @@ func (o checkerView) TimeSkipped() time.Duration { return o.w.totalClockLeaps }
 func (o checkerView) Fork() uint64               { return o.w.forkIndex() }
 func (o checkerView) Date(s *view.Server) int64  { return o.server(s).date() }
 
-func (o checkerView) Exports(s *view.Server) (list []*replica.Held) {
+func (o checkerView) Exports(s *view.Server) (list []*store.Held) {
 	spools := o.server(s).spools
 	for _, id := range slices.Sorted(maps.Keys(spools)) {
 		list = append(list, spools[id])
@@ -85,7 +86,7 @@ func (o checkerView) FirstDisk() *disk.Disk {
 	if o.w.epoch > 1 {
 		return o.w.restoredDisk()
 	}
-	return disk.New(o.w.chain, replica.Genesis(o.w.Plan.Settings()))
+	return disk.New(o.w.chain, store.Genesis(o.w.Plan.Settings()))
 }
 
 func (o checkerView) Password(s *view.Server, c *replica.Call) string {

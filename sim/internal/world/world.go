@@ -43,6 +43,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	lin "parley/linearizability"
 	"parley/sim/internal/callers"
 	"parley/sim/internal/check"
@@ -154,7 +155,7 @@ type World struct {
 	olderInstalled  bool          // an older version was installed during the run
 	wentBack        bool          // the whole cluster was rolled back
 	epoch           uint64        // the cluster's epoch, which a restore increments
-	backup          *replica.Held // the latest backup, or nil
+	backup          *store.Held   // the latest backup, or nil
 	daysPassed      time.Duration // the total time added by DaysPass faults
 	totalClockLeaps time.Duration // the sum of all jumps of monotonic clocks
 	skippedMs       int64         // how far long outages have advanced all wall clocks
@@ -277,7 +278,7 @@ func (w *World) createParticipants() {
 // initDisk gives a server the initial disk of a founder or a spare.
 func (s *Server) initDisk() {
 	if w := s.w; int(s.ID) <= w.Plan.Voters {
-		s.Disk = disk.New(w.chain, replica.Genesis(w.Plan.Settings()))
+		s.Disk = disk.New(w.chain, store.Genesis(w.Plan.Settings()))
 		s.Self = machineIdentity(int(s.ID))
 		s.knownMembers = w.Checks.Members()
 	} else {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/sqlite"
@@ -149,7 +150,7 @@ func openError(err error, alone bool) error {
 	case what != "":
 		return &Error{ExitDisk, err, fmt.Sprintf("the machine has run out of %s. No acknowledged data is lost; %s, then try again",
 			what, more)}
-	case replica.EndingOf(err) == replica.TryAgain, errors.As(err, new(*realnet.FatalError)):
+	case store.EndingOf(err) == store.TryAgain, errors.As(err, new(*realnet.FatalError)):
 		return &Error{ExitDisk, err, diskRemedy.of(alone)}
 	}
 	return Misconfigured(err, "")

@@ -6,7 +6,7 @@ import (
 	"syscall"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/sqlite"
 )
@@ -19,7 +19,7 @@ import (
 func isTransient(err error) bool {
 	refused, isRefused := errors.AsType[*sqlite.Refused](err)
 	inUse := (isRefused && refused.Reason == sqlite.InUse) || errors.Is(err, syscall.EADDRINUSE)
-	return inUse || errors.Is(err, syscall.EROFS) || replica.EndingOf(err) == replica.TryAgain
+	return inUse || errors.Is(err, syscall.EROFS) || store.EndingOf(err) == store.TryAgain
 }
 
 // exitFor adds an exit code and a hint to the error that stopped the server. With --supervised, a transient error gets
@@ -52,6 +52,6 @@ func isTransientSetupError(err error) bool {
 	_, noName := errors.AsType[*net.DNSError](err)
 	_, noAddress := errors.AsType[*realnet.MissingAddressError](err)
 	noNetwork := noName || noAddress || errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, errNoRoute)
-	ending := replica.EndingOf(realnet.Judged(err))
-	return noNetwork || ending == replica.TryAgain || ending == replica.AwaitRoom
+	ending := store.EndingOf(realnet.Judged(err))
+	return noNetwork || ending == store.TryAgain || ending == store.AwaitRoom
 }

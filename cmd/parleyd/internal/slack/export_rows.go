@@ -14,9 +14,9 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/session"
+	"parley/core/store"
 	"parley/internal/slack/exporter"
 	"parley/realnet"
 	"parley/realnet/progress"
@@ -60,7 +60,7 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 
 // loadRows builds a store in dir from a snapshot, and loads its chat state.
 func loadRows(
-	ctx context.Context, dir string, home *realnet.Home, snapshot replica.Snapshot, from replica.Pieces,
+	ctx context.Context, dir string, home *realnet.Home, snapshot store.Snapshot, from store.Pieces,
 ) (*exportRows, error) {
 	end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
 	err := realnet.RestoreStore(dir, home, snapshot, from)
@@ -89,7 +89,7 @@ func (r *exportRows) amend(ctx context.Context, commands []chat.Command) error {
 
 func (r *exportRows) open(ctx context.Context) (err error) {
 	r.state = chat.New(chat.Settings{})
-	if r.store, err = sqlite.OpenWithProgress(ctx, r.dir, sqlite.Identity{}, replica.Catalogue()); err != nil {
+	if r.store, err = sqlite.OpenWithProgress(ctx, r.dir, sqlite.Identity{}, store.Catalogue()); err != nil {
 		return err
 	}
 	found, err := r.store.Recover()
@@ -106,11 +106,11 @@ func (r *exportRows) open(ctx context.Context) (err error) {
 }
 
 // receiveSnapshot copies a snapshot from the server without processing it, so that the server can release it quickly.
-func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot replica.Snapshot, _ error) {
+func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot store.Snapshot, _ error) {
 	defer storage.ShowSnapshotProgress(ctx, data, filepath.Join(data, "store"))()
 	ctx, cancel := context.WithTimeout(ctx, status.BackupTimeout)
 	defer cancel()
-	err := realnet.TakeBackup(ctx, data, func(s replica.Snapshot, from io.Reader) error {
+	err := realnet.TakeBackup(ctx, data, func(s store.Snapshot, from io.Reader) error {
 		snapshot = s
 		_, err := io.Copy(to, from)
 		return err

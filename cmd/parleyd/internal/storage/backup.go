@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
@@ -277,7 +277,7 @@ func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch 
 		return "", err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	take := func(s replica.Snapshot, from io.Reader) error {
+	take := func(s store.Snapshot, from io.Reader) error {
 		if c.scheduled {
 			if err := c.mustFollowSetting(ctx); err != nil {
 				return err

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket/buckettest"
@@ -41,7 +41,7 @@ func homeOf(cluster byte, id raft.ID) *realnet.Home {
 // writeBackup writes a backup with a real head and sum, and no rows.
 func writeBackup(t *testing.T, file string, h *realnet.Home, at time.Time, index raft.Index) {
 	var b bytes.Buffer
-	must(t, backup.Write(&b, h, replica.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
+	must(t, backup.Write(&b, h, store.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
 		bytes.NewReader(make([]byte, 100)), at))
 	must(t, os.WriteFile(file, b.Bytes(), 0o600))
 }
@@ -91,7 +91,7 @@ func TestRestoreWarnsThatEncryptionIsOff(t *testing.T) {
 	t.Parallel()
 	var said strings.Builder
 	b := new(backup.Backup)
-	b.Rows = make([]int, len(replica.Catalogue()))
+	b.Rows = make([]int, len(store.Catalogue()))
 	reportNextEncryption(t.Context(), &said, "http://127.0.0.1:1/chat/old.backup", b)
 	if !strings.Contains(said.String(), "won't be encrypted") {
 		t.Error(said.String())

@@ -17,8 +17,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/terminal/shell"
@@ -349,5 +349,5 @@ func hasLocation(b *backup.Backup) bool { return hasRows(b, "backup_location") }
 func hasDomain(b *backup.Backup) bool { return hasRows(b, "domain") }
 
 func hasRows(b *backup.Backup, table string) bool {
-	return b.Rows[slices.IndexFunc(replica.Catalogue(), func(t *row.Table) bool { return t.Name == table })] > 0
+	return b.Rows[slices.IndexFunc(store.Catalogue(), func(t *row.Table) bool { return t.Name == table })] > 0
 }

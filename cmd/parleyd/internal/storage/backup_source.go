@@ -12,7 +12,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/sys/adminsocket"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
@@ -90,7 +90,7 @@ func (c *creation) requestSnapshot(ctx context.Context, home *realnet.Home, take
 	defer cancel()
 	var arriving atomic.Bool
 	watcher.Go(func() { giveUp(c.watchServer(ctx, home, &arriving)) })
-	err := realnet.TakeBackup(ctx, c.data, func(s replica.Snapshot, from io.Reader) error {
+	err := realnet.TakeBackup(ctx, c.data, func(s store.Snapshot, from io.Reader) error {
 		arriving.Store(true)
 		return take(s, from)
 	})

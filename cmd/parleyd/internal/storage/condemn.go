@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/sqlite"
 )
@@ -50,7 +50,7 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 	if err := realnet.MayServe(data); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("no data was discarded, because this server must not run again: %w", err))
 	}
-	err := realnet.LookInto(data, func(h *realnet.Home, s *sqlite.Store, rec replica.Recovered) error {
+	err := realnet.LookInto(data, func(h *realnet.Home, s *sqlite.Store, rec store.Recovered) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
 		// runs that is not, the one that was seen running last remains, whoever condemns whom at the same time.
 		if h.Alone() {
@@ -61,7 +61,7 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 		if err != nil {
 			return err
 		}
-		if _, err := s.Save(replica.Save{Seq: rec.Seq + 1, Condemn: true}); err != nil {
+		if _, err := s.Save(store.Save{Seq: rec.Seq + 1, Condemn: true}); err != nil {
 			return err
 		}
 		fmt.Fprintf(io.Out,

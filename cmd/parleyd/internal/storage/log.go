@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet"
 )
 
@@ -88,7 +88,7 @@ func whoHasMore(h *realnet.Home) string {
 }
 
 // checkLog follows the chain from the compacted entry to the last.
-func checkLog(rec replica.Recovered) error {
+func checkLog(rec store.Recovered) error {
 	last := rec.Raft.Compact
 	for i := range rec.Raft.Entries {
 		e := &rec.Raft.Entries[i]
@@ -106,7 +106,7 @@ func checkLog(rec replica.Recovered) error {
 	return nil
 }
 
-func listLog(w io.Writer, rec replica.Recovered, from raft.Index, limit int) {
+func listLog(w io.Writer, rec store.Recovered, from raft.Index, limit int) {
 	entries := rec.Raft.Entries
 	switch {
 	case from == 0 && limit > 0 && limit < len(entries):
@@ -136,7 +136,7 @@ func describeEntry(e *raft.Entry) (device, number, what string) {
 	if e.Kind != raft.Command {
 		return "-", "-", "the leader's first"
 	}
-	req, err := replica.DecodeRequest(e.Data)
+	req, err := store.DecodeRequest(e.Data)
 	if err != nil {
 		return "-", "-", fmt.Sprintf("unreadable: %v", err)
 	}

@@ -21,6 +21,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/schedule"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/host"
@@ -277,7 +278,7 @@ func (r *recovery) checkServer(old *realnet.Home, address string) error {
 }
 
 func exportBackup(w *realnet.Whole, old *realnet.Home, file string) error {
-	return w.Export(func(s replica.Snapshot, from io.Reader) error {
+	return w.Export(func(s store.Snapshot, from io.Reader) error {
 		f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err

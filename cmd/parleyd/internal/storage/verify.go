@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/backup"
@@ -92,7 +92,7 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	return nil
 }
 
-func describeStore(io cli.Stdio, h *realnet.Home, rec replica.Recovered) error {
+func describeStore(io cli.Stdio, h *realnet.Home, rec store.Recovered) error {
 	if err := checkLog(rec); err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (v *verification) rows(ctx context.Context, io cli.Stdio, s *sqlite.Store, 
 }
 
 // readRows gives take each row of s, a copy in scratch of the store in data.
-func readRows(ctx context.Context, data string, s *sqlite.Store, scratch string, take func(row.Row) error) (snap replica.Snapshot, err error) {
+func readRows(ctx context.Context, data string, s *sqlite.Store, scratch string, take func(row.Row) error) (snap store.Snapshot, err error) {
 	end := ShowSnapshotProgress(ctx, data, scratch)
 	spool, err := s.Export()
 	end()
@@ -148,7 +148,7 @@ func readRows(ctx context.Context, data string, s *sqlite.Store, scratch string,
 		return spool.Load(offset, n)
 	}
 	defer line.Start("checking the rows", int64(snap.Size), progress.Bytes)()
-	return snap, errors.Join(replica.ReadSnapshot(snap, load, replica.Catalogue(), take), spool.Close())
+	return snap, errors.Join(store.ReadSnapshot(snap, load, store.Catalogue(), take), spool.Close())
 }
 
 // history says whether the rows are what the log makes of an empty cluster, or of a backup.

@@ -8,7 +8,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
@@ -19,7 +19,7 @@ import (
 
 // fileRowsOf returns the attachment rows of a stopped server, whose store was recovered as rec. After a crash, the
 // newest rows are only in the log, which is then applied to a temporary copy of the store.
-func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered) (files backup.FileRows, err error) {
+func fileRowsOf(ctx context.Context, data, scratch string, rec store.Recovered) (files backup.FileRows, err error) {
 	if realnet.LogEnd(rec).Index == rec.Raft.Applied || !cli.Exists(data, "files") {
 		for _, r := range rec.Hot {
 			if err := files.Take(r); err != nil {

@@ -10,8 +10,8 @@ import (
 	"syscall"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/realnet"
 )
 
@@ -79,7 +79,7 @@ func (s *storm) readStores() (list []storeContents, err error) {
 				return err
 			}
 			c.end = realnet.LogEnd(w.Found)
-			err = replica.ReadSnapshot(spool.Snapshot(), spool.Load, replica.Catalogue(), func(r row.Row) error {
+			err = store.ReadSnapshot(spool.Snapshot(), spool.Load, store.Catalogue(), func(r row.Row) error {
 				c.rows = append(c.rows, row.Row{Table: r.Table, Values: slices.Clone(r.Values)})
 				return nil
 			})

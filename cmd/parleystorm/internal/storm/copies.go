@@ -25,8 +25,8 @@ import (
 	"parley/cmd/internal/exitcode"
 	"parley/cmd/parleyd/parleydtest"
 	"parley/core/chat"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/realnet/backup"
 )
@@ -227,7 +227,7 @@ func readBackup(content []byte, _ string) (*snapshot, error) {
 		listedFiles: b.Files}
 	sent := map[messageKey]string{}
 	edits := map[messageKey]chat.Revision{}
-	err = replica.ReadSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(r row.Row) error {
+	err = store.ReadSnapshot(b.Snapshot, b.Load, store.Catalogue(), func(r row.Row) error {
 		if r.Table.Name == "setting" && strings.HasPrefix(r.Values[0].Str, "suspended:") && r.Values[1].Int == 1 {
 			s.suspended++
 		}

@@ -1,8 +1,10 @@
-package replica
+package store
 
 import (
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/row"
+	"parley/core/session"
 )
 
 // Save is one atomic step of the store; its parts take effect in the order of the fields.
@@ -48,7 +50,7 @@ const (
 	LostTail                    // saves are missing, or term, vote or identity: it may have forgotten promises
 	EntryDamaged                // entries of the log are missing or altered; term and vote are intact
 	StateDamaged                // replicated rows are missing or altered; log, term and vote are intact
-	Rollback                    // all is as it was at some earlier time; no store finds that by itself: see witness.go
+	Rollback                    // all is as it was at some earlier time; no store finds that by itself: see core/replica/witness.go
 )
 
 func (v Verdict) String() string {
@@ -105,6 +107,13 @@ type Rows struct {
 	Sets  [][]row.Row
 }
 
+// Scrubbed is what a store found in a piece of what it holds.
+type Scrubbed struct {
+	Verdict Verdict
+	Why     string
+	Entry   raft.Index // EntryDamaged: the damage lies at or below
+}
+
 // Store keeps one replica's directory. core/replica/storagetest says what is expected, rule by rule.
 //
 // Repair deletes nothing that may be the only copy. Before a store repairs what it found damaged when it was opened, and before a
@@ -134,3 +143,12 @@ type Store interface {
 	Scrub(n int) (Scrubbed, error)
 	Close() error
 }
+
+// Catalogue lists the tables of all replicated rows, in the order in which stores, snapshots and
+// digests walk them. Adding one is a change to what replicas agree on.
+func Catalogue() []*row.Table {
+	return append(chat.Tables(), session.Tables()...)
+}
+
+// Genesis is the rows of a cluster at birth, index 0: equal on all founders.
+func Genesis(s chat.Settings) []row.Row { return chat.Genesis(s) }

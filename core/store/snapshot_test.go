@@ -1,4 +1,4 @@
-package replica_test
+package store_test
 
 import (
 	"bytes"
@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"parley/core/raft"
-	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 )
 
 var updateSnapshot = flag.Bool("update-snapshot", false, "rewrite testdata/snapshot.golden")
@@ -50,16 +50,16 @@ func snapshotRows() []row.Row {
 
 var snapshotMark = raft.Mark{Index: 4711, Term: 3, Chain: raft.Chain{1, 2, 3, 15: 16}, Time: 1e15}
 
-func writeSnapshot(t testing.TB, rows []row.Row, tables ...*row.Table) *replica.Held {
+func writeSnapshot(t testing.TB, rows []row.Row, tables ...*row.Table) *store.Held {
 	t.Helper()
 	return holdRows(t, snapshotMark, rows, tables...)
 }
 
 // holdRows makes a snapshot of rows, which come by key.
-func holdRows(t testing.TB, mark raft.Mark, rows []row.Row, tables ...*row.Table) *replica.Held {
+func holdRows(t testing.TB, mark raft.Mark, rows []row.Row, tables ...*row.Table) *store.Held {
 	t.Helper()
-	held, err := replica.Hold(func(put func([]byte) error) (replica.Snapshot, error) {
-		w := replica.NewSnapshotWriter(mark, put)
+	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
+		w := store.NewSnapshotWriter(mark, put)
 		for _, table := range tables {
 			w.Table(table)
 			for _, r := range rows {
@@ -67,7 +67,7 @@ func holdRows(t testing.TB, mark raft.Mark, rows []row.Row, tables ...*row.Table
 					continue
 				}
 				if err := w.Row(r); err != nil {
-					return replica.Snapshot{}, err
+					return store.Snapshot{}, err
 				}
 			}
 		}
@@ -89,7 +89,7 @@ func sameRows(a, b []row.Row) bool {
 func TestSnapshotRoundTrip(t *testing.T) {
 	s := writeSnapshot(t, snapshotRows(), snapshotTables...)
 	var got []row.Row
-	err := replica.ReadSnapshot(s.Of, s.Load, snapshotTables, func(r row.Row) error { got = append(got, r); return nil })
+	err := store.ReadSnapshot(s.Of, s.Load, snapshotTables, func(r row.Row) error { got = append(got, r); return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,8 +111,8 @@ func TestALaterTableIsLeftOutWhileItIsEmpty(t *testing.T) {
 	later := &row.Table{Name: "later", Columns: []row.Column{{Name: "id", Kind: row.Int}}, Key: 1, Later: true}
 	for at := range len(snapshotTables) + 1 {
 		tables := slices.Insert(slices.Clone(snapshotTables), at, later)
-		read := func(s *replica.Held, tables []*row.Table) (got []row.Row, err error) {
-			return got, replica.ReadSnapshot(s.Of, s.Load, tables, func(r row.Row) error { got = append(got, r); return nil })
+		read := func(s *store.Held, tables []*row.Table) (got []row.Row, err error) {
+			return got, store.ReadSnapshot(s.Of, s.Load, tables, func(r row.Row) error { got = append(got, r); return nil })
 		}
 		old, empty := writeSnapshot(t, snapshotRows(), snapshotTables...), writeSnapshot(t, snapshotRows(), tables...)
 		if !bytes.Equal(old.Data, empty.Data) {
@@ -158,14 +158,14 @@ func TestSnapshotInPieces(t *testing.T) {
 		rows = append(rows, row.Row{Table: snapshotPairs, Values: []row.Value{row.I(1), row.I(int64(i)), row.S(strings.Repeat("x", size))}})
 	}
 	s := writeSnapshot(t, rows, snapshotTables...)
-	for n := 0; n*replica.SnapshotPiece < len(s.Data); n++ {
-		piece := s.Data[n*replica.SnapshotPiece : min(len(s.Data), (n+1)*replica.SnapshotPiece)]
-		if replica.CheckPiece(uint64(n), piece) != nil || replica.CheckPiece(uint64(n+1), piece) == nil || replica.CheckPiece(uint64(n), piece[1:]) == nil {
+	for n := 0; n*store.SnapshotPiece < len(s.Data); n++ {
+		piece := s.Data[n*store.SnapshotPiece : min(len(s.Data), (n+1)*store.SnapshotPiece)]
+		if store.CheckPiece(uint64(n), piece) != nil || store.CheckPiece(uint64(n+1), piece) == nil || store.CheckPiece(uint64(n), piece[1:]) == nil {
 			t.Errorf("piece %d is not known by its sum", n)
 		}
 	}
 	var got []row.Row
-	if err := replica.ReadSnapshot(s.Of, s.Load, snapshotTables, func(r row.Row) error { got = append(got, r); return nil }); err != nil {
+	if err := store.ReadSnapshot(s.Of, s.Load, snapshotTables, func(r row.Row) error { got = append(got, r); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if !sameRows(got, rows) {
@@ -178,12 +178,12 @@ func TestSnapshotDamage(t *testing.T) {
 	whole := writeSnapshot(t, snapshotRows(), snapshotTables...)
 	refused := func(what string, i int, data []byte, resealed bool) {
 		t.Helper()
-		s := replica.Held{Of: whole.Of, Data: data}
+		s := store.Held{Of: whole.Of, Data: data}
 		if resealed {
 			seal(&s)
 		}
 		s.Of.Size = uint64(len(s.Data))
-		if replica.ReadSnapshot(s.Of, s.Load, snapshotTables, func(row.Row) error { return nil }) == nil {
+		if store.ReadSnapshot(s.Of, s.Load, snapshotTables, func(row.Row) error { return nil }) == nil {
 			t.Errorf("%s %d: accepted", what, i)
 		}
 	}
@@ -202,7 +202,7 @@ func TestSnapshotDamage(t *testing.T) {
 	refused("longer under right sums", 0, append(bytes.Clone(body), 0), true)
 	short := whole.Of
 	short.Size++
-	if replica.ReadSnapshot(short, whole.Load, snapshotTables, func(row.Row) error { return nil }) == nil {
+	if store.ReadSnapshot(short, whole.Load, snapshotTables, func(row.Row) error { return nil }) == nil {
 		t.Error("shorter than it says: accepted")
 	}
 }
@@ -211,7 +211,7 @@ func TestSnapshotDamage(t *testing.T) {
 const sealSize = sha256.Size + 4
 
 // seal gives a body the sums that it would have.
-func seal(s *replica.Held) {
+func seal(s *store.Held) {
 	s.Of.Whole = sha256.Sum256(s.Data)
 	s.Data = append(bytes.Clone(s.Data), s.Of.Whole[:]...)
 	table := crc32.MakeTable(crc32.Castagnoli)
@@ -226,24 +226,24 @@ func TestSnapshotMismatch(t *testing.T) {
 	wider.Columns = append(slices.Clone(wider.Columns), row.Column{Name: "more", Kind: row.Int})
 	cases := []struct {
 		name   string
-		alter  func(*replica.Snapshot)
+		alter  func(*store.Snapshot)
 		tables []*row.Table
 	}{
-		{"index", func(s *replica.Snapshot) { s.Mark.Index++ }, snapshotTables},
-		{"term", func(s *replica.Snapshot) { s.Mark.Term++ }, snapshotTables},
-		{"chain", func(s *replica.Snapshot) { s.Mark.Chain[3]++ }, snapshotTables},
-		{"time", func(s *replica.Snapshot) { s.Mark.Time++ }, snapshotTables},
-		{"digest", func(s *replica.Snapshot) { s.Digest[1]++ }, snapshotTables},
-		{"sum", func(s *replica.Snapshot) { s.Whole[2]++ }, snapshotTables},
-		{"fewer tables", func(*replica.Snapshot) {}, snapshotTables[:2]},
-		{"more tables", func(*replica.Snapshot) {}, append(slices.Clone(snapshotTables), snapshotEmpty)},
-		{"other order", func(*replica.Snapshot) {}, []*row.Table{snapshotEmpty, snapshotWords, snapshotPairs}},
-		{"other columns", func(*replica.Snapshot) {}, []*row.Table{snapshotWords, &wider, snapshotPairs}},
+		{"index", func(s *store.Snapshot) { s.Mark.Index++ }, snapshotTables},
+		{"term", func(s *store.Snapshot) { s.Mark.Term++ }, snapshotTables},
+		{"chain", func(s *store.Snapshot) { s.Mark.Chain[3]++ }, snapshotTables},
+		{"time", func(s *store.Snapshot) { s.Mark.Time++ }, snapshotTables},
+		{"digest", func(s *store.Snapshot) { s.Digest[1]++ }, snapshotTables},
+		{"sum", func(s *store.Snapshot) { s.Whole[2]++ }, snapshotTables},
+		{"fewer tables", func(*store.Snapshot) {}, snapshotTables[:2]},
+		{"more tables", func(*store.Snapshot) {}, append(slices.Clone(snapshotTables), snapshotEmpty)},
+		{"other order", func(*store.Snapshot) {}, []*row.Table{snapshotEmpty, snapshotWords, snapshotPairs}},
+		{"other columns", func(*store.Snapshot) {}, []*row.Table{snapshotWords, &wider, snapshotPairs}},
 	}
 	for _, c := range cases {
 		s := whole.Of
 		c.alter(&s)
-		if err := replica.ReadSnapshot(s, whole.Load, c.tables, func(row.Row) error { return nil }); err == nil {
+		if err := store.ReadSnapshot(s, whole.Load, c.tables, func(row.Row) error { return nil }); err == nil {
 			t.Errorf("%s: accepted", c.name)
 		}
 	}
@@ -258,7 +258,7 @@ func TestSnapshotWriterRefuses(t *testing.T) {
 		"another table": {rows[1], rows[3]},
 		"too few":       {rows[1], {Table: snapshotWords, Values: rows[2].Values[:1]}},
 	} {
-		w := replica.NewSnapshotWriter(snapshotMark, func([]byte) error { return nil })
+		w := store.NewSnapshotWriter(snapshotMark, func([]byte) error { return nil })
 		w.Table(snapshotWords)
 		if err := w.Row(pair[0]); err != nil {
 			t.Fatal(err)
@@ -272,7 +272,7 @@ func TestSnapshotWriterRefuses(t *testing.T) {
 // A writer whose pieces are not taken says so, at the latest at its end.
 func TestSnapshotWriterFails(t *testing.T) {
 	full := errors.New("full")
-	w := replica.NewSnapshotWriter(snapshotMark, func([]byte) error { return full })
+	w := store.NewSnapshotWriter(snapshotMark, func([]byte) error { return full })
 	w.Table(snapshotWords)
 	if err := w.Row(snapshotRows()[0]); err != nil {
 		t.Errorf("a row that waits for its piece: %v", err)
@@ -290,10 +290,10 @@ func FuzzReadSnapshot(f *testing.F) {
 	}
 	f.Add([]byte(nil))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if len(body)+sealSize > replica.SnapshotPiece {
+		if len(body)+sealSize > store.SnapshotPiece {
 			return
 		}
-		s := replica.Held{Of: replica.Snapshot{Mark: snapshotMark}, Data: body}
+		s := store.Held{Of: store.Snapshot{Mark: snapshotMark}, Data: body}
 		seal(&s)
 		if n := len(body); n >= 32 {
 			for i := range s.Of.Digest {
@@ -301,7 +301,7 @@ func FuzzReadSnapshot(f *testing.F) {
 			}
 		}
 		var rows []row.Row
-		err := replica.ReadSnapshot(s.Of, s.Load, snapshotTables, func(r row.Row) error { rows = append(rows, r); return nil })
+		err := store.ReadSnapshot(s.Of, s.Load, snapshotTables, func(r row.Row) error { rows = append(rows, r); return nil })
 		if err != nil {
 			return
 		}
