@@ -31,7 +31,7 @@ func onlyJob(kind int) Plan {
 func TestCommandsMeetEveryJob(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	for kind := range chatfuzz.Jobs() {
+	for kind := range chatfuzz.JobKindCount() {
 		r := Run(onlyJob(kind))
 		held := r.Stats.Marks["commands meet a stage of a job"]
 		t.Logf("job %d: %d stages held, %d events", kind, held, r.Stats.Events)

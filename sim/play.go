@@ -79,7 +79,7 @@ func Play(request []byte, without ...string) ([]byte, error) {
 		c = runPlayed(p, events, without)
 	} else {
 		c = runChallenge(p, events, r.Patch)
-		draw = report.ChallengePicture
+		draw = report.ChallengeJSON
 	}
 	if c.Result.Stats.Events > events {
 		return nil, tooLargeToPlay("it takes more than %d events", events)

@@ -45,7 +45,7 @@ func (e *playgroundEdit) apply(p Plan) (Plan, error) {
 	if err := change(&p); err != nil {
 		return p, err
 	}
-	p.Note = report.ChangedNote(p.Note)
+	p.Note = report.NoteForEditedPlan(p.Note)
 	return p, p.Check()
 }
 

@@ -27,15 +27,15 @@ func (o Options) AskPorcupine(c *Case) {
 	f := c.Result.Failure
 	switch {
 	case f == nil || c.Result.History == nil || c.Result.Plan.Load != nil:
-	case slices.Contains([]string{check.Audits, check.Porcupine, "invariant", "crash", "budget"}, f.Checker):
+	case slices.Contains([]string{check.AuditChecker, check.Porcupine, "invariant", "crash", "budget"}, f.Checker):
 		// A rerun would stop at the same point.
-		report.SetUnchecked(c, c)
+		report.AttachUncheckedRun(c, c)
 	default:
 		o.Without = checkersExcept(check.Porcupine)
 		o.Checks = nil
 		o.Events = f.Event + maxEventsAfterFailure
 		o.Tape = &Tape{}
-		report.SetUnchecked(c, &Case{Tape: o.Tape, Result: RunWith(c.Result.Plan, o)})
+		report.AttachUncheckedRun(c, &Case{Tape: o.Tape, Result: RunWith(c.Result.Plan, o)})
 	}
 }
 

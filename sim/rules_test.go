@@ -224,7 +224,7 @@ func unmet(met map[string]int) []string {
 		wanted = append(wanted, string(mark))
 	}
 	for _, mark := range slices.Concat(coverage.SignInMarks(), coverage.UserGroupMarks(), coverage.AudienceMarks(),
-		coverage.SafeDefaultMarks()) {
+		coverage.RevocationMarks()) {
 		wanted = append(wanted, string(mark))
 	}
 	return slices.DeleteFunc(wanted, func(what string) bool { return met[what] > 0 })

@@ -43,7 +43,7 @@ func TestSignInUnderFaults(t *testing.T) {
 }
 
 var wantedSignInMarks = []Mark{coverage.FactorUsed, coverage.AuthMethodTooWeak, coverage.RemovedAtProvider,
-	coverage.RefusalWithdrawn,
+	coverage.RejectedTokenRenewed,
 	"authorization code comes again after its exchange", "refresh token rotated", "request to the provider times out"}
 
 // A lone leader sees the provider refuse everybody, and then recover for one person after another. Nobody loses a
@@ -57,9 +57,9 @@ func TestProviderRecoversUnevenly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := Run(p); r.Failure != nil || r.Stats.Marks[coverage.RefusalWithdrawn] == 0 {
+		if r := Run(p); r.Failure != nil || r.Stats.Marks[coverage.RejectedTokenRenewed] == 0 {
 			t.Errorf("seed %d: %d refused tokens work again; %v",
-				seed, r.Stats.Marks[coverage.RefusalWithdrawn], r.Failure)
+				seed, r.Stats.Marks[coverage.RejectedTokenRenewed], r.Failure)
 		}
 	}
 }

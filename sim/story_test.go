@@ -180,7 +180,7 @@ func TestCardSaysHowFarPorcupineHasSeen(t *testing.T) {
 		300: "clients  Porcupine finds", 350: "continues past this failure, Porcupine finds",
 	} {
 		again := Options{Events: events}.Case(p)
-		report.SetUnchecked(&c, &again)
+		report.AttachUncheckedRun(&c, &again)
 		wantAll(t, Card(&c), want, fmt.Sprint("until the run stopped at event ", events+1))
 	}
 }

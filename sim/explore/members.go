@@ -2,10 +2,10 @@ package explore
 
 import "parley/core/raft"
 
-// group is a set of nodes, represented as a bitmask of their IDs.
-type group uint8
+// nodeSet is a set of nodes, represented as a bitmask of their IDs.
+type nodeSet uint8
 
-func (k *look) those(holds func(*node) bool) (g group) {
+func (k *look) those(holds func(*node) bool) (g nodeSet) {
 	for i, n := range k.all {
 		if holds(k.x.nodes[n]) {
 			g |= 2 << i
@@ -16,7 +16,7 @@ func (k *look) those(holds func(*node) bool) (g group) {
 
 // short finds a voter set of c, new or old, in which g has no majority. It returns how many of those voters are in g,
 // and the size of the set. Both are 0 if g is a quorum.
-func (g group) short(c *raft.Members) (has, of int) {
+func (g nodeSet) short(c *raft.Members) (has, of int) {
 	for _, half := range [...][]raft.ID{c.Voters, c.Old} {
 		has = 0
 		for _, id := range half {
@@ -31,7 +31,7 @@ func (g group) short(c *raft.Members) (has, of int) {
 
 // possibleSupporters returns the nodes that could elect n now, judging by their logs, or acknowledge its entries as
 // leader, judging by their terms.
-func (k *look) possibleSupporters(n *node) group {
+func (k *look) possibleSupporters(n *node) nodeSet {
 	st := &n.status
 	return k.those(func(o *node) bool {
 		end, _ := o.disk.mark(raft.Index(len(o.disk.entries)))

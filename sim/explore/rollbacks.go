@@ -17,7 +17,7 @@ func RunRollbacks(name string, states int, report func(Result)) error {
 		found := rollbacks.Run(s, cmp.Or(states, defaultStates))
 		r := Result{Scope: Scope{Name: s.Name}, Exhausted: found.Exhausted, Failure: (*Failure)(found.Failure),
 			States:      found.States,
-			Transitions: found.Transitions, Depth: found.Depth, Widest: found.Widest, Nodes: found.Servers,
+			Transitions: found.Transitions, Depth: found.Depth, Widest: found.MaxStatesPerDepth, Nodes: found.Servers,
 			Messages: found.Requests, Steps: found.ServerSteps}
 		if !r.Exhausted && r.Failure == nil {
 			r.Stopped = "at the bound on states"

@@ -10,52 +10,52 @@ import (
 	"github.com/dop251/goja"
 )
 
-// askForBeats has the socket's server send them for as long as the page stays.
-func (p *page) askForBeats() {
+// requestHeartbeats has the socket's server send them for as long as the page stays.
+func (p *browserTab) requestHeartbeats() {
 	socket := p.socket
-	everyMs := p.due("wantBeats", p.watch, p.visible, 0)
+	everyMs := p.callInt("wantBeats", p.watch, p.visible, 0)
 	var send func()
 	send = func() {
-		if p.socket != socket || !p.beats {
+		if p.socket != socket || !p.sendsHeartbeats {
 			return
 		}
 		beat := map[string]any{"current": p.outageOf(p.server) != noMajority, "lost": []any{}, "returnMs": 0}
-		p.frame(p.trips(1)/2, func() { p.call("beatHeard", p.watch, p.now, beat, p.busySince != never) })
+		p.deliverFrame(p.roundTrips(1)/2, func() { p.call("beatHeard", p.watch, p.now, beat, p.busySince != never) })
 		p.after(everyMs, send)
 	}
 	send()
 }
 
-// inquire asks a standby, which confirms the loss of a frozen server.
-func (p *page) inquire() {
-	p.inquiries++
+// askStandby asks a standby, which confirms the loss of a frozen server.
+func (p *browserTab) askStandby() {
+	p.standbyChecks++
 	socket := p.socket
-	address := p.call("standby", p.memory, ownNames[p.server], p.random.Float64())
+	address := p.call("standby", p.memory, serverAddresses[p.server], p.random.Float64())
 	if goja.IsUndefined(address) || p.cookies[address.String()] != "ada" {
 		p.noStandby = true
 		return
 	}
-	p.after(p.trips(4), func() {
+	p.after(p.roundTrips(4), func() {
 		if p.socket == socket && p.outageOf(p.server) == frozen {
-			p.current = address.String()
+			p.currentAddress = address.String()
 			p.connectIn(0, p.field(p.watch, "tripMs"))
 		}
 	})
 }
 
-// judgeBeats has the stricter demands on a page whose servers send beats.
-func (p *page) judgeBeats(tookMs int) error {
-	within := 5500 + 15*p.tripMs
+// checkWithHeartbeats has the stricter demands on a page whose servers send beats.
+func (p *browserTab) checkWithHeartbeats(tookMs int) error {
+	within := 5500 + 15*p.roundTripMs
 	if p.visible {
-		within = 1300 + 15*p.tripMs
+		within = 1300 + 15*p.roundTripMs
 	}
 	if p.noStandby { // it searches after all
 		within += 1200 + 1600
 	}
 	switch {
-	case !p.beats:
-	case p.outage == nothing && p.inquiries+max(0, p.probes-3) > 0:
-		return fmt.Errorf("needless doubt: %d probes and %d inquiries", p.probes, p.inquiries)
+	case !p.sendsHeartbeats:
+	case p.outage == noOutage && p.standbyChecks+max(0, p.probes-3) > 0:
+		return fmt.Errorf("needless doubt: %d probes and %d inquiries", p.probes, p.standbyChecks)
 	case p.outage == frozen && tookMs > within:
 		return fmt.Errorf("too slow with beats: %d ms, want %d", tookMs, within)
 	}
@@ -64,21 +64,21 @@ func (p *page) judgeBeats(tookMs int) error {
 
 // A page that leaves a crowded server gives the next one more time, until that says that all is well.
 func TestPatienceInARush(t *testing.T) {
-	p := newPage(compile(failoverSource()), 0)
+	p := newBrowserTab(compile(failoverSource()), 0)
 	calm := map[string]any{"current": true, "lost": []any{}, "returnMs": 1000}
 	first := p.call("newWatch", 0, 0, nil)
 	p.call("beatHeard", first, 0, calm, false)
 	next := p.call("newWatch", 0, 0, first)
-	during := p.due("watchDue", next, map[string]any{})
+	during := p.callInt("watchDue", next, map[string]any{})
 	p.call("beatHeard", next, 0, calm, false)
-	if after := p.due("watchDue", next, map[string]any{}); during != 5200 || after != 1200 {
+	if after := p.callInt("watchDue", next, map[string]any{}); during != 5200 || after != 1200 {
 		t.Errorf("the page waits %d ms, and later %d", during, after)
 	}
 }
 
 // A crowd does not leave at the first refusal, and a server that has lost its pages does not make it less patient.
 func TestCrowdBearsRefusals(t *testing.T) {
-	p := newPage(compile(failoverSource()), 0)
+	p := newBrowserTab(compile(failoverSource()), 0)
 	watch := p.call("newWatch", 0, 0, nil)
 	p.call("beatHeard", watch, 0, map[string]any{"current": true, "lost": []any{}, "returnMs": 1000}, false)
 	p.call("beatHeard", watch, 0, map[string]any{"current": false, "lost": []any{}, "returnMs": 100}, false)
@@ -93,12 +93,12 @@ func TestCrowdBearsRefusals(t *testing.T) {
 
 // Hidden pages return within the time that their server has named, and after the visible ones.
 func TestReturnDelayFollowsTheBeat(t *testing.T) {
-	p := newPage(compile(failoverSource()), 0)
+	p := newBrowserTab(compile(failoverSource()), 0)
 	watch := p.call("newWatch", 0, 0, nil)
-	got := []int{p.due("returnDelay", watch, false, 1)}
+	got := []int{p.callInt("returnDelay", watch, false, 1)}
 	p.call("beatHeard", watch, 0, map[string]any{"lost": []any{}, "returnMs": 1000}, false)
 	for _, visible := range []bool{true, false} {
-		got = append(got, p.due("returnDelay", watch, visible, 0), p.due("returnDelay", watch, visible, 1))
+		got = append(got, p.callInt("returnDelay", watch, visible, 0), p.callInt("returnDelay", watch, visible, 1))
 	}
 	if want := []int{4050, 50, 150, 250, 1050}; !slices.Equal(got, want) {
 		t.Errorf("delays are %v, want %v", got, want)

@@ -38,61 +38,61 @@ func connectionSource() (script string) {
 	return strings.ReplaceAll(script, `\p{Surrogate}`, `\0`) // goja does not know that class
 }
 
-// rounding is how far the page's floating-point times may be from the model's.
-const rounding = time.Microsecond
+// roundingTolerance is how far the page's floating-point times may be from the model's.
+const roundingTolerance = time.Microsecond
 
-// twins gives the real page and its model the same random events, and compares what they do.
-type twins struct {
-	vm     *goja.Runtime
-	model  *webfailover.Tab
-	random *rand.Rand
-	now    time.Duration
-	deaf   bool // sockets seldom open, so the page reaches its greatest patience
+// modelComparison gives the real page and its model the same random events, and compares what they do.
+type modelComparison struct {
+	vm             *goja.Runtime
+	model          *webfailover.Tab
+	random         *rand.Rand
+	now            time.Duration
+	rarelyConnects bool // sockets seldom open, so the page reaches its greatest patience
 
 	// Of browser.js. They are used too often to compile a script each time.
 	runTimer func(byMs float64) bool
 	state    *goja.Object
 
-	pageDid, modelDid []string // at this moment
+	scriptActions, modelActions []string // at this moment
 
-	sockets         int         // ever made
-	socket, inquiry *twinSocket // nil: there is none
-	lastCall        int
-	requests        []webfailover.Request // ever made
-	unanswered      []int                 // their places
-	skewsMs         []float64             // of the page's clock at each request, from rounding
+	sockets               int         // ever made
+	socket, standbySocket *fakeSocket // nil: there is none
+	lastCall              int
+	requests              []webfailover.Request // ever made
+	unanswered            []int                 // their places
+	skewsMs               []float64             // of the page's clock at each request, from rounding
 }
 
-type twinSocket struct {
+type fakeSocket struct {
 	number       int
 	open, probed bool
 	whoami       int // the first call
-	calls        []twinCall
+	calls        []pendingCall
 }
 
-type twinCall struct {
+type pendingCall struct {
 	id    int
 	since time.Duration
 }
 
-var browser = compile(string(must(os.ReadFile("testdata/browser.js"))))
+var browserStubs = compile(string(must(os.ReadFile("testdata/browser.js"))))
 
-func newTwins(script *goja.Program, seed uint64) *twins {
+func newModelComparison(script *goja.Program, seed uint64) *modelComparison {
 	cfg := webfailover.Config{Servers: []int{3, 3, 5, 1, 2}[seed%5], Visible: seed%2 == 0, Seed: seed}
-	w := &twins{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), deaf: seed%8 == 7}
+	w := &modelComparison{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), rarelyConnects: seed%8 == 7}
 	cfg.Home = w.random.IntN(cfg.Servers)
 	w.model = webfailover.New(cfg)
 	w.vm.SetRandSource(func() float64 { return float64(webfailover.Random(seed, w.now)) / webfailover.RandomRange })
 	must(0, w.vm.Set("did", func(what string, atMs float64) {
-		if at := time.Duration(atMs * 1e6); at < w.now-rounding {
+		if at := time.Duration(atMs * 1e6); at < w.now-roundingTolerance {
 			what += fmt.Sprint(" at ", at)
 		}
 		if strings.HasPrefix(what, "ask") {
 			w.skewsMs = append(w.skewsMs, atMs-float64(w.now)/1e6)
 		}
-		w.pageDid = append(w.pageDid, what)
+		w.scriptActions = append(w.scriptActions, what)
 	}))
-	must(w.vm.RunProgram(browser))
+	must(w.vm.RunProgram(browserStubs))
 	w.run("setUp(%d, %d, %t)", cfg.Servers, cfg.Home, cfg.Visible)
 	must(w.vm.RunProgram(script))
 	must(0, w.vm.ExportTo(w.vm.Get("runTimer"), &w.runTimer))
@@ -100,21 +100,21 @@ func newTwins(script *goja.Program, seed uint64) *twins {
 	return w
 }
 
-func (w *twins) run(format string, args ...any) goja.Value {
+func (w *modelComparison) run(format string, args ...any) goja.Value {
 	return must(w.vm.RunString(fmt.Sprintf(format, args...)))
 }
 
-func (w *twins) expect(format string, args ...any) {
-	w.modelDid = append(w.modelDid, fmt.Sprintf(format, args...))
+func (w *modelComparison) expect(format string, args ...any) {
+	w.modelActions = append(w.modelActions, fmt.Sprintf(format, args...))
 }
 
 // step is the model's shell.
-func (w *twins) step(in webfailover.Input) {
+func (w *modelComparison) step(in webfailover.Input) {
 	var out webfailover.Output
 	w.model.Step(w.now, in, &out)
 	if out.EndInquiry {
-		w.expect("close %d", w.inquiry.number)
-		w.inquiry = nil
+		w.expect("close %d", w.standbySocket.number)
+		w.standbySocket = nil
 	}
 	if out.Close {
 		w.expect("close %d", w.socket.number)
@@ -124,10 +124,10 @@ func (w *twins) step(in webfailover.Input) {
 	case out.Dial:
 		w.socket = w.dial(w.model.Server())
 	case out.Inquire:
-		w.inquiry = w.dial(w.model.Standby())
+		w.standbySocket = w.dial(w.model.Standby())
 	case out.Adopt:
-		w.socket = w.inquiry
-		w.inquiry = nil
+		w.socket = w.standbySocket
+		w.standbySocket = nil
 		w.socket.whoami = w.call()
 	}
 	if out.HeartbeatInterval > 0 {
@@ -144,31 +144,31 @@ func (w *twins) step(in webfailover.Input) {
 	}
 }
 
-func (w *twins) dial(server int) *twinSocket {
+func (w *modelComparison) dial(server int) *fakeSocket {
 	w.expect("dial %d", server)
 	w.sockets++
-	return &twinSocket{number: w.sockets - 1}
+	return &fakeSocket{number: w.sockets - 1}
 }
 
-func (w *twins) call() (id int) {
+func (w *modelComparison) call() (id int) {
 	w.expect("call")
 	w.lastCall++
-	w.socket.calls = append(w.socket.calls, twinCall{w.lastCall, w.now})
+	w.socket.calls = append(w.socket.calls, pendingCall{w.lastCall, w.now})
 	w.step(webfailover.PendingCalls{Since: w.socket.calls[0].since})
 	return w.lastCall
 }
 
 // advance runs the timers of both up to a time.
-func (w *twins) advance(to time.Duration) error {
+func (w *modelComparison) advance(to time.Duration) error {
 	for {
 		for w.model.Deadline() <= w.now {
 			w.step(webfailover.Tick{})
 		}
-		if next := w.model.Deadline(); next <= w.now+rounding { // the page would run that timer now
+		if next := w.model.Deadline(); next <= w.now+roundingTolerance { // the page would run that timer now
 			w.now = next
 			continue
 		}
-		for w.runTimer(float64(w.now+rounding) / 1e6) {
+		for w.runTimer(float64(w.now+roundingTolerance) / 1e6) {
 		}
 		if err := w.compare(); err != nil || w.now >= to {
 			return err
@@ -177,34 +177,34 @@ func (w *twins) advance(to time.Duration) error {
 	}
 }
 
-func (w *twins) compare() error {
+func (w *modelComparison) compare() error {
 	if w.state.Get("online").ToBoolean() {
-		w.pageDid = append(w.pageDid, "be online")
+		w.scriptActions = append(w.scriptActions, "be online")
 	}
 	if w.model.Online() {
 		w.expect("be online")
 	}
-	slices.Sort(w.pageDid)
-	slices.Sort(w.modelDid)
-	if !slices.Equal(w.pageDid, w.modelDid) {
-		return fmt.Errorf("at %v the page does %q, and the model %q", w.now, w.pageDid, w.modelDid)
+	slices.Sort(w.scriptActions)
+	slices.Sort(w.modelActions)
+	if !slices.Equal(w.scriptActions, w.modelActions) {
+		return fmt.Errorf("at %v the page does %q, and the model %q", w.now, w.scriptActions, w.modelActions)
 	}
-	w.pageDid = nil
-	w.modelDid = nil
+	w.scriptActions = nil
+	w.modelActions = nil
 	return nil
 }
 
-func (w *twins) oneIn(n int) bool { return w.random.IntN(n) == 0 }
+func (w *modelComparison) oneIn(n int) bool { return w.random.IntN(n) == 0 }
 
-// happen draws one of the events that are possible now.
-func (w *twins) happen() {
+// injectRandomEvent draws one of the events that are possible now.
+func (w *modelComparison) injectRandomEvent() {
 	w.run("clock = %d / 1e6", w.now)
 	switch s := w.socket; {
-	case w.inquiry != nil && !w.oneIn(4):
-		w.answerInquiry()
+	case w.standbySocket != nil && !w.oneIn(4):
+		w.respondOnStandby()
 	case len(w.unanswered) > 0 && (s == nil || w.oneIn(5)):
-		w.answerRequest()
-	case s == nil, w.deaf && !s.open && !w.oneIn(50):
+		w.respondToSearch()
+	case s == nil, w.rarelyConnects && !s.open && !w.oneIn(50):
 	case w.oneIn(20):
 		w.run("sockets[%d].onclose()", s.number)
 		w.step(webfailover.Closed{})
@@ -222,8 +222,8 @@ func (w *twins) happen() {
 	}
 }
 
-// answerRequest takes one of the last few, which may be of a search that is over.
-func (w *twins) answerRequest() {
+// respondToSearch takes one of the last few, which may be of a search that is over.
+func (w *modelComparison) respondToSearch() {
 	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
 	request := w.unanswered[i]
 	verdict := min(webfailover.Readiness(w.random.IntN(4)), webfailover.Ready)
@@ -233,8 +233,8 @@ func (w *twins) answerRequest() {
 	w.step(webfailover.SearchResponse{Request: w.requests[request], Readiness: verdict})
 }
 
-func (w *twins) answerInquiry() {
-	s := w.inquiry
+func (w *modelComparison) respondOnStandby() {
+	s := w.standbySocket
 	lost := w.model.Server() + w.random.IntN(2)
 	if !s.open {
 		s.open = true
@@ -247,7 +247,7 @@ func (w *twins) answerInquiry() {
 	}
 }
 
-func (w *twins) deliverFrame(s *twinSocket) {
+func (w *modelComparison) deliverFrame(s *fakeSocket) {
 	var f webfailover.Frame
 	var fields string
 	if w.oneIn(2) {
@@ -285,7 +285,7 @@ func (w *twins) deliverFrame(s *twinSocket) {
 	w.step(f)
 }
 
-func (w *twins) finishCall(s *twinSocket) (id int) {
+func (w *modelComparison) finishCall(s *fakeSocket) (id int) {
 	id = s.calls[0].id
 	s.calls = s.calls[1:]
 	busy := webfailover.PendingCalls{Since: webfailover.Never}
@@ -296,11 +296,11 @@ func (w *twins) finishCall(s *twinSocket) (id int) {
 	return id
 }
 
-// firstDrift runs so many worlds, and gives the first difference.
-func firstDrift(source string, worlds uint64) error {
+// firstModelMismatch runs so many worlds, and gives the first difference.
+func firstModelMismatch(source string, worlds uint64) error {
 	script := compile(source)
 	for seed := range worlds {
-		w := newTwins(script, seed)
+		w := newModelComparison(script, seed)
 		w.run("modules.connect()")
 		w.step(webfailover.Connect{})
 		for range 200 {
@@ -310,7 +310,7 @@ func firstDrift(source string, worlds uint64) error {
 			if err := w.advance(w.now + pause); err != nil {
 				return fmt.Errorf("seed %d: %w", seed, err)
 			}
-			w.happen()
+			w.injectRandomEvent()
 		}
 	}
 	return nil
@@ -320,7 +320,7 @@ func firstDrift(source string, worlds uint64) error {
 func TestModelFollowsThePage(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
-	if err := firstDrift(connectionSource(), max(*seeds/12, 1)); err != nil {
+	if err := firstModelMismatch(connectionSource(), max(*seeds/12, 1)); err != nil {
 		t.Errorf("%v\nChange internal/testing/webfailover together with the page, or benchmarks and worlds run other rules.", err)
 	}
 }
@@ -345,7 +345,7 @@ func TestDriftIsNoticed(t *testing.T) {
 		source := connectionSource()
 		if n := strings.Count(source, right); n != 1 {
 			t.Errorf("the page has %q %d times", right, n)
-		} else if firstDrift(strings.Replace(source, right, wrong, 1), 32) == nil {
+		} else if firstModelMismatch(strings.Replace(source, right, wrong, 1), 32) == nil {
 			t.Errorf("%q instead of %q is not noticed", wrong, right)
 		}
 	}

@@ -24,50 +24,50 @@ func failoverSource() string {
 type outage int
 
 const (
-	nothing    outage = iota
-	killed            // connections are refused
-	frozen            // nothing is answered; dropped packets look the same
-	noMajority        // it says so within a second, and does not hear of new members
-	longFrame         // an answer takes 12 s on the line, and holds up what follows it
-	outages
+	noOutage     outage = iota
+	killed              // connections are refused
+	frozen              // nothing is answered; dropped packets look the same
+	noMajority          // it says so within a second, and does not hear of new members
+	slowResponse        // an answer takes 12 s on the line, and holds up what follows it
+	outageKinds
 )
 
 const (
-	sharedName = "https://chat"
-	never      = math.MaxInt32
-	failsAtMs  = 6000
+	sharedAddress = "https://chat"
+	never         = math.MaxInt32
+	failsAtMs     = 6000
 )
 
-// page does with failover.js what connection.js and servers.js do. Times are milliseconds.
-type page struct {
+// browserTab does with failover.js what connection.js and servers.js do. Times are milliseconds.
+type browserTab struct {
 	vm     *goja.Runtime
 	random *rand.Rand
 	now    int
 	events []event
 
 	outage          outage
-	tripMs          int
+	roundTripMs     int
 	writes, visible bool
-	proxy           bool              // sharedName is the only address, and leads to any server; else it leads to n1
+	proxy           bool              // sharedAddress is the only address, and leads to any server; else it leads to n1
 	cookies         map[string]string // the device of each address
-	beats           bool              // servers send them
+	sendsHeartbeats bool              // servers send them
 	noStandby       bool              // an inquiry has found none that knows the device
 	failed          bool              // the outage has hit n1
 
 	memory, watch, search goja.Value // search is nil while there is none
-	current               string
+	currentAddress        string
 	leaving, standby      bool // standby: a working socket has just been closed
 	socket                int  // its number; 0: there is none
 	server                int  // of the socket
 	open                  bool
-	lineFreeAt            int // frames on the socket arrive in order
+	linkFreeAt            int // frames on the socket arrive in order
 	busySince             int
 	retryAt               int
 
 	sockets, probes int
-	inquiries       int
-	workedAt        int // when a server first answered a call that was made after the outage began
-	wrong           error
+	standbyChecks   int
+	recoveredAt     int // when a server first answered a call that was made after the outage began
+	violation       error
 }
 
 type event struct {
@@ -75,24 +75,24 @@ type event struct {
 	do func()
 }
 
-var ownNames = []string{"https://n1.chat", "https://n2.chat", "https://n3.chat"}
+var serverAddresses = []string{"https://n1.chat", "https://n2.chat", "https://n3.chat"}
 
-// newPage has every combination of outage, line and use in each 60 seeds. Every other 60 have beats.
-func newPage(script *goja.Program, seed uint64) *page {
-	p := &page{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), current: sharedName,
-		busySince: never, workedAt: never,
-		outage: outage(seed % uint64(outages)), tripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0,
+// newBrowserTab has every combination of outage, line and use in each 60 seeds. Every other 60 have beats.
+func newBrowserTab(script *goja.Program, seed uint64) *browserTab {
+	p := &browserTab{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), currentAddress: sharedAddress,
+		busySince: never, recoveredAt: never,
+		outage: outage(seed % uint64(outageKinds)), roundTripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0,
 		visible: seed/10%3 != 2,
 		proxy:   seed/30%2 == 1,
-		cookies: map[string]string{sharedName: "ada", ownNames[0]: "ada", ownNames[1]: "ada", ownNames[2]: "ada"}}
-	p.beats = seed/60%2 == 1
+		cookies: map[string]string{sharedAddress: "ada", serverAddresses[0]: "ada", serverAddresses[1]: "ada", serverAddresses[2]: "ada"}}
+	p.sendsHeartbeats = seed/60%2 == 1
 	must(p.vm.RunProgram(script))
 	p.watch = goja.Null()
 	p.memory = must(p.vm.RunString("({servers: [], device: '', outdated: []})"))
 	return p
 }
 
-func (p *page) call(name string, args ...any) goja.Value {
+func (p *browserTab) call(name string, args ...any) goja.Value {
 	f, _ := goja.AssertFunction(p.vm.Get(name))
 	values := make([]goja.Value, len(args))
 	for i, a := range args {
@@ -101,30 +101,32 @@ func (p *page) call(name string, args ...any) goja.Value {
 	return must(f(nil, values...))
 }
 
-func (p *page) field(v goja.Value, name string) goja.Value { return v.ToObject(p.vm).Get(name) }
-func (p *page) after(ms int, do func())                    { p.events = append(p.events, event{p.now + ms, do}) }
+func (p *browserTab) field(v goja.Value, name string) goja.Value { return v.ToObject(p.vm).Get(name) }
+func (p *browserTab) after(ms int, do func())                    { p.events = append(p.events, event{p.now + ms, do}) }
 
-// trips is the time of n round trips, each up to half longer than the usual one.
-func (p *page) trips(n int) int { return n * (p.tripMs + p.random.IntN(p.tripMs/2)) }
-
-func (p *page) serverAt(address string) int {
-	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 { // its health check has not noticed yet
-		return 0
-	} else if p.proxy && p.failed && p.outage != longFrame {
-		return 1
-	}
-	return max(0, slices.Index(ownNames, address))
+// roundTrips is the time of n round trips, each up to half longer than the usual one.
+func (p *browserTab) roundTrips(n int) int {
+	return n * (p.roundTripMs + p.random.IntN(p.roundTripMs/2))
 }
 
-func (p *page) outageOf(server int) outage {
+func (p *browserTab) serverAt(address string) int {
+	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 { // its health check has not noticed yet
+		return 0
+	} else if p.proxy && p.failed && p.outage != slowResponse {
+		return 1
+	}
+	return max(0, slices.Index(serverAddresses, address))
+}
+
+func (p *browserTab) outageOf(server int) outage {
 	if server == 0 && p.failed {
 		return p.outage
 	}
-	return nothing
+	return noOutage
 }
 
-func (p *page) runUntil(end int) {
-	for p.wrong == nil {
+func (p *browserTab) runUntil(end int) {
+	for p.violation == nil {
 		next := event{end, nil}
 		consider := func(at int, do func()) {
 			if at < next.at {
@@ -135,15 +137,15 @@ func (p *page) runUntil(end int) {
 			consider(e.at, func() { p.events = slices.Delete(p.events, i, i+1); e.do() })
 		}
 		if p.socket != 0 {
-			consider(p.due("watchDue", p.watch, map[string]any{"busySince": p.busySince, "visible": p.visible}),
+			consider(p.callInt("watchDue", p.watch, map[string]any{"busySince": p.busySince, "visible": p.visible}),
 				p.checkSocket)
 		} else if p.search == nil && p.standby {
-			consider(p.retryAt, p.takeStandby)
+			consider(p.retryAt, p.connectToStandby)
 		} else if p.search == nil {
 			consider(p.retryAt, p.reconnect)
 		}
 		if p.search != nil {
-			consider(p.due("searchDue", p.search), p.stepSearch)
+			consider(p.callInt("searchDue", p.search), p.stepSearch)
 		}
 		p.now = max(p.now, next.at)
 		if next.do == nil {
@@ -153,28 +155,30 @@ func (p *page) runUntil(end int) {
 	}
 }
 
-func (p *page) due(name string, args ...any) int { return int(p.call(name, args...).ToInteger()) }
+func (p *browserTab) callInt(name string, args ...any) int {
+	return int(p.call(name, args...).ToInteger())
+}
 
-func (p *page) reconnect() {
+func (p *browserTab) reconnect() {
 	if p.search == nil {
-		p.search = p.call("newSearch", p.memory, sharedName, p.current, p.leaving || p.socket != 0, p.now)
+		p.search = p.call("newSearch", p.memory, sharedAddress, p.currentAddress, p.leaving || p.socket != 0, p.now)
 	}
 }
 
-func (p *page) stepSearch() {
+func (p *browserTab) stepSearch() {
 	search := p.search
 	asked := p.now
-	if p.now >= p.due("searchEnd", search) {
+	if p.now >= p.callInt("searchEnd", search) {
 		p.search = nil
-		p.take(p.field(search, "best"))
+		p.useSearchResult(p.field(search, "best"))
 		return
 	}
 	for _, a := range p.call("toAsk", search, p.now).Export().([]any) {
 		address := a.(string)
 		var answer any
-		ms := p.trips(1 + p.random.IntN(3)) // the connection may be a new one
+		ms := p.roundTrips(1 + p.random.IntN(3)) // the connection may be a new one
 		said := map[string]any{"code": "", "ready": true, "device": p.cookies[address],
-			"servers": p.vm.NewArray(ownNames[0], ownNames[1], ownNames[2])}
+			"servers": p.vm.NewArray(serverAddresses[0], serverAddresses[1], serverAddresses[2])}
 		if p.proxy {
 			said["servers"] = p.vm.NewArray()
 		}
@@ -186,92 +190,92 @@ func (p *page) stepSearch() {
 			continue
 		case noMajority:
 			said["ready"] = false
-			said["servers"] = p.vm.NewArray(ownNames[0])
+			said["servers"] = p.vm.NewArray(serverAddresses[0])
 			answer = said
 			ms = ms + 1000*p.random.IntN(2)
-		case nothing, longFrame:
+		case noOutage, slowResponse:
 			answer = said
 		}
 		p.after(ms, func() { p.call("answered", search, address, answer, asked, p.now) })
 	}
 }
 
-func (p *page) take(found goja.Value) {
+func (p *browserTab) useSearchResult(found goja.Value) {
 	if goja.IsNull(found) {
 		p.retryAt = p.now + 100
 		return
 	}
-	p.current = p.field(found, "address").String()
+	p.currentAddress = p.field(found, "address").String()
 	if !p.proxy && !p.field(found, "ready").ToBoolean() {
-		p.wrong = fmt.Errorf("the page settles for %s, which has no majority", p.current)
+		p.violation = fmt.Errorf("the page settles for %s, which has no majority", p.currentAddress)
 	}
-	p.call("learn", p.memory, sharedName, found)
-	p.drop()
+	p.call("learn", p.memory, sharedAddress, found)
+	p.closeSocket()
 	if !p.field(found, "ready").ToBoolean() || !p.field(found, "trusted").ToBoolean() {
 		return
 	}
-	if device := p.cookies[p.current]; device != "ada" {
-		p.wrong = fmt.Errorf("the page takes the cookie %q of %s", device, p.current)
+	if device := p.cookies[p.currentAddress]; device != "ada" {
+		p.violation = fmt.Errorf("the page takes the cookie %q of %s", device, p.currentAddress)
 	}
 	p.connect(p.field(found, "tripMs"))
 }
 
-// takeStandby follows a socket to n1, which has told the page its own name.
-func (p *page) takeStandby() {
+// connectToStandby follows a socket to n1, which has told the page its own name.
+func (p *browserTab) connectToStandby() {
 	p.standby = false
-	address := p.call("standby", p.memory, ownNames[0], p.random.Float64())
+	address := p.call("standby", p.memory, serverAddresses[0], p.random.Float64())
 	if goja.IsUndefined(address) {
 		return
 	}
-	if p.current = address.String(); p.serverAt(p.current) == 0 {
-		p.wrong = fmt.Errorf("the standby is %s, which has failed", p.current)
+	if p.currentAddress = address.String(); p.serverAt(p.currentAddress) == 0 {
+		p.violation = fmt.Errorf("the standby is %s, which has failed", p.currentAddress)
 	}
 	p.connect(p.field(p.watch, "tripMs"))
 }
 
-func (p *page) connect(tripMs goja.Value) { p.connectIn(p.trips(3), tripMs) }
+func (p *browserTab) connect(tripMs goja.Value) { p.connectIn(p.roundTrips(3), tripMs) }
 
 // connectIn takes a socket that is open after ms.
-func (p *page) connectIn(ms int, tripMs goja.Value) {
+func (p *browserTab) connectIn(ms int, tripMs goja.Value) {
 	p.sockets++
 	p.socket = p.sockets
-	p.server = p.serverAt(p.current)
+	p.server = p.serverAt(p.currentAddress)
 	p.leaving = true
-	p.lineFreeAt = 0
+	p.linkFreeAt = 0
 	p.watch = p.call("newWatch", p.now, tripMs, p.watch)
-	p.arrive(ms, func() {
-		if p.cookies[p.current] != "ada" { // the server refuses the socket
-			p.drop()
+	p.deliver(ms, func() {
+		if p.cookies[p.currentAddress] != "ada" { // the server refuses the socket
+			p.closeSocket()
 			return
 		}
 		p.call("opened", p.watch, p.now)
 		p.open = true
 		p.search = nil
 		p.leaving = false
-		p.ask()
-		p.askForBeats()
+		p.sendCall()
+		p.requestHeartbeats()
 	})
 }
 
-func (p *page) drop() {
+func (p *browserTab) closeSocket() {
 	p.socket = 0
 	p.open = false
 	p.busySince = never
 	p.retryAt = p.now + 100
 }
 
-// arrive delivers something on the socket, unless that or its server has failed by then.
-func (p *page) arrive(ms int, do func()) {
+// deliver delivers something on the socket, unless that or its server has failed by then.
+func (p *browserTab) deliver(ms int, do func()) {
 	socket := p.socket
-	p.lineFreeAt = max(p.lineFreeAt, p.now+ms)
-	p.after(p.lineFreeAt-p.now, func() {
+	p.linkFreeAt = max(p.linkFreeAt, p.now+ms)
+	p.after(p.linkFreeAt-p.now, func() {
 		if p.socket != socket {
 			return
 		}
 		switch p.outageOf(p.server) {
 		case killed:
 			p.standby = p.open
-			p.drop()
+			p.closeSocket()
 		case frozen:
 		default:
 			do()
@@ -279,111 +283,111 @@ func (p *page) arrive(ms int, do func()) {
 	})
 }
 
-func (p *page) frame(ms int, do func()) {
-	p.arrive(ms, func() {
+func (p *browserTab) deliverFrame(ms int, do func()) {
+	p.deliver(ms, func() {
 		p.call("heard", p.watch, p.now)
 		p.search = nil
 		do()
 	})
 }
 
-// ask makes a call. A server without a majority leaves it open.
-func (p *page) ask() {
-	ms := p.trips(1)
+// sendCall makes a call. A server without a majority leaves it open.
+func (p *browserTab) sendCall() {
+	ms := p.roundTrips(1)
 	late := p.failed
 	p.busySince = p.now
-	if late && p.outage == longFrame {
+	if late && p.outage == slowResponse {
 		ms += 12000
 	}
 	if p.outageOf(p.server) != noMajority {
-		p.frame(ms, func() {
+		p.deliverFrame(ms, func() {
 			p.busySince = never
 			if late {
-				p.workedAt = min(p.workedAt, p.now)
+				p.recoveredAt = min(p.recoveredAt, p.now)
 			}
 		})
 	}
 }
 
-func (p *page) checkSocket() {
+func (p *browserTab) checkSocket() {
 	switch p.call("watchStep", p.watch, p.now).String() {
 	case "ask":
-		p.inquire()
+		p.askStandby()
 	case "search":
 		p.reconnect()
 	case "leave":
 		p.leaving = true
-		p.drop()
+		p.closeSocket()
 	case "probe":
 		p.probes++
 		code := "E_NO_SESSION"
-		ms := p.trips(1)
+		ms := p.roundTrips(1)
 		if p.outageOf(p.server) == noMajority {
 			code = "E_UNAVAILABLE"
 			ms = ms + 1000
 		}
-		p.frame(ms, func() {
+		p.deliverFrame(ms, func() {
 			if !p.call("probeAnswered", p.watch, p.now, code, p.busySince != never).ToBoolean() {
 				p.leaving = true
-				p.drop()
+				p.closeSocket()
 			}
 		})
 	}
 }
 
-// survive gives what is wrong with how the page gets through its outage.
-func (p *page) survive() error {
+// runOutage gives what is wrong with how the page gets through its outage.
+func (p *browserTab) runOutage() error {
 	p.runUntil(failsAtMs + p.random.IntN(2000))
 	for !p.open || p.busySince != never {
 		p.runUntil(p.now + 1000)
-		if p.now > 2*failsAtMs || p.wrong != nil {
-			return fmt.Errorf("the page never connects: %v", p.wrong)
+		if p.now > 2*failsAtMs || p.violation != nil {
+			return fmt.Errorf("the page never connects: %v", p.violation)
 		}
 	}
 	if !p.proxy { // n2 was away when Ada signed in, or when somebody else signed out
-		p.cookies[ownNames[1]] = []string{"ada", "", "eve"}[p.random.IntN(3)]
+		p.cookies[serverAddresses[1]] = []string{"ada", "", "eve"}[p.random.IntN(3)]
 	}
 	began := p.now
 	p.failed = true
 	if p.outage == killed {
-		p.arrive(p.trips(1), nil)
+		p.deliver(p.roundTrips(1), nil)
 	}
-	if p.writes || p.outage == longFrame {
-		p.ask()
+	if p.writes || p.outage == slowResponse {
+		p.sendCall()
 	}
-	hasTimeLeft := func() bool { return p.now < began+90_000 && (p.outage != nothing || p.now < began+20_000) }
-	for p.workedAt == never && p.wrong == nil && hasTimeLeft() {
+	hasTimeLeft := func() bool { return p.now < began+90_000 && (p.outage != noOutage || p.now < began+20_000) }
+	for p.recoveredAt == never && p.violation == nil && hasTimeLeft() {
 		p.runUntil(p.now + 5000)
 	}
-	return p.judge(p.workedAt - began)
+	return p.checkRecovery(p.recoveredAt - began)
 }
 
-func (p *page) judge(tookMs int) error {
+func (p *browserTab) checkRecovery(tookMs int) error {
 	within := 32_000
 	if p.writes {
 		within = 2000
 	} else if p.visible {
 		within = 3600
 	}
-	within += 15 * p.tripMs
+	within += 15 * p.roundTripMs
 	if p.proxy {
 		within += 1600
 	}
 	switch servers := p.field(p.memory, "servers").Export().([]any); {
-	case p.wrong != nil:
-		return p.wrong
+	case p.violation != nil:
+		return p.violation
 	case !p.proxy && len(servers) != 3:
 		return fmt.Errorf("the page has forgotten servers: %v", servers)
-	case p.outage == nothing && p.sockets > 1:
+	case p.outage == noOutage && p.sockets > 1:
 		return fmt.Errorf("the page flaps: %d sockets", p.sockets)
-	case p.outage == nothing && !p.visible && p.probes > 3:
+	case p.outage == noOutage && !p.visible && p.probes > 3:
 		return fmt.Errorf("a hidden page has sent %d probes", p.probes)
-	case p.outage != nothing && p.workedAt == never:
+	case p.outage != noOutage && p.recoveredAt == never:
 		return fmt.Errorf("the page never works again, after %d sockets", p.sockets)
-	case p.outage != nothing && p.outage != longFrame && tookMs > within:
+	case p.outage != noOutage && p.outage != slowResponse && tookMs > within:
 		return fmt.Errorf("too slow: %d ms, want %d", tookMs, within)
 	}
-	return p.judgeBeats(tookMs)
+	return p.checkWithHeartbeats(tookMs)
 }
 
 // A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an
@@ -393,24 +397,24 @@ func TestPageFollowsTheCluster(t *testing.T) {
 	t.Parallel()
 	script := compile(failoverSource())
 	for seed := range *seeds {
-		p := newPage(script, seed)
-		if err := p.survive(); err != nil {
-			t.Fatalf("seed %d, outage %d, round trip %d ms, proxy %t: %v", seed, p.outage, p.tripMs, p.proxy, err)
+		p := newBrowserTab(script, seed)
+		if err := p.runOutage(); err != nil {
+			t.Fatalf("seed %d, outage %d, round trip %d ms, proxy %t: %v", seed, p.outage, p.roundTripMs, p.proxy, err)
 		}
 	}
 }
 
 // The shared name was away while Ada signed in elsewhere. Its cookie is still Eve's, and the page does not take it.
-func (p *page) signInElsewhere() error {
+func (p *browserTab) signInElsewhere() error {
 	p.runUntil(failsAtMs)
-	p.call("setDevice", p.memory, sharedName, ownNames[1], "ada")
-	p.cookies[sharedName] = "eve"
-	p.drop()
+	p.call("setDevice", p.memory, sharedAddress, serverAddresses[1], "ada")
+	p.cookies[sharedAddress] = "eve"
+	p.closeSocket()
 	p.runUntil(2 * failsAtMs)
-	if p.wrong == nil && !p.open {
+	if p.violation == nil && !p.open {
 		return fmt.Errorf("the page never connects")
 	}
-	return p.wrong
+	return p.violation
 }
 
 func TestOutdatedCookieAtTheSharedName(t *testing.T) {
@@ -418,7 +422,7 @@ func TestOutdatedCookieAtTheSharedName(t *testing.T) {
 	for text, fails := range map[string]bool{
 		right: false, strings.Replace(right, " && !memory.outdated.includes(hostOf(home))", "", 1): true,
 	} {
-		if err := newPage(compile(text), 0).signInElsewhere(); (err != nil) != fails {
+		if err := newBrowserTab(compile(text), 0).signInElsewhere(); (err != nil) != fails {
 			t.Errorf("with the bug %t: %v", fails, err)
 		}
 	}
@@ -455,7 +459,7 @@ func TestFailoverPlantedBugs(t *testing.T) {
 		script := compile(strings.Replace(failoverSource(), bug.right, bug.wrong, 1))
 		found := false
 		for n := uint64(0); n < 50 && !found; n++ {
-			if err := newPage(script, 60*n+bug.seed).survive(); err != nil &&
+			if err := newBrowserTab(script, 60*n+bug.seed).runOutage(); err != nil &&
 				strings.Contains(err.Error(), bug.noticed) {
 				t.Logf("%s: world %d: %v", bug.name, n+1, err)
 				found = true

@@ -37,7 +37,7 @@ func TestQuestionWaitsOnlyDuringAFailover(t *testing.T) {
 		{"it refuses", `state.online = true; fate('E_NOT_ADMIN')`, "E_NOT_ADMIN"},
 	} {
 		vm := goja.New()
-		must(vm.RunProgram(browser))
+		must(vm.RunProgram(browserStubs))
 		must(vm.RunProgram(script))
 		if got := must(vm.RunString(prelude + c.script)).String(); got != c.want {
 			t.Errorf("%s: the question %s, want %s", c.name, got, c.want)

@@ -18,29 +18,29 @@ import (
 var seeds = flag.Uint64("seeds", tier.Size[uint64](128, 1000),
 	"how many worlds to run; 64 in a row cover all combinations of faults")
 
-func source() string { return string(must(os.ReadFile("../../realnet/web/page/net/outbox.js"))) }
+func outboxSource() string { return string(must(os.ReadFile("../../realnet/web/page/net/outbox.js"))) }
 
 func compile(text string) *goja.Program { return goja.MustCompile("outbox.js", text, true) }
 
-func run(script *goja.Program, seed uint64) *world {
-	return newWorld(script, seed).run()
+func run(script *goja.Program, seed uint64) *simulation {
+	return newSimulation(script, seed).run()
 }
 
-func (w *world) run() *world {
+func (w *simulation) run() *simulation {
 	for range 300 {
 		w.step()
 	}
-	w.calm()
+	w.drain()
 	return w
 }
 
 // check compares what users were told with what the cluster has done.
-func (w *world) check() error {
-	if w.sentWithdrawn != "" {
-		return fmt.Errorf("%s was sent after it was withdrawn", w.sentWithdrawn)
+func (w *simulation) check() error {
+	if w.sentAfterCancel != "" {
+		return fmt.Errorf("%s was sent after it was withdrawn", w.sentAfterCancel)
 	}
 	last := map[goja.Value]int{}
-	for _, l := range w.lines {
+	for _, l := range w.commands {
 		at := -1
 		for i, a := range w.cluster.log {
 			switch {
@@ -51,25 +51,25 @@ func (w *world) check() error {
 				return fmt.Errorf("%s was sent by another device", l.id)
 			case a.Call.Send.Body != l.text:
 				return fmt.Errorf("%s was applied as %q, and its writer last saw %q", l.id, a.Call.Send.Body, l.text)
-			case i < last[l.box] && !slices.Contains(w.endings(l), "E_UNKNOWN"):
+			case i < last[l.box] && !slices.Contains(w.reportedOutcomes(l), "E_UNKNOWN"):
 				return fmt.Errorf("%s was applied out of order", l.id)
 			default:
 				at = i
 			}
 		}
-		if at >= 0 && slices.Contains(l.told, "") {
+		if at >= 0 && slices.Contains(l.reportedCodes, "") {
 			last[l.box] = at
 		}
-		if err := w.checkTold(l, at >= 0); err != nil {
+		if err := w.checkReportedOutcome(l, at >= 0); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// endings are the codes that a user has seen for a line: as its answer, or among the failed texts.
-func (w *world) endings(l *line) []string {
-	codes := slices.Clone(l.told)
+// reportedOutcomes are the codes that a user has seen for a line: as its answer, or among the failed texts.
+func (w *simulation) reportedOutcomes(l *userCommand) []string {
+	codes := slices.Clone(l.reportedCodes)
 	for _, f := range w.list(l.box, "failed") {
 		if f.Id == l.id {
 			codes = append(codes, f.Code)
@@ -78,9 +78,9 @@ func (w *world) endings(l *line) []string {
 	return codes
 }
 
-func (w *world) checkTold(l *line, done bool) error {
-	codes := w.endings(l)
-	stored := slices.Contains(w.boxes[:], l.box)
+func (w *simulation) checkReportedOutcome(l *userCommand, done bool) error {
+	codes := w.reportedOutcomes(l)
+	stored := slices.Contains(w.outboxes[:], l.box)
 	if len(codes) == 0 {
 		if stored {
 			return fmt.Errorf("%s never got an answer", l.id)
@@ -88,12 +88,12 @@ func (w *world) checkTold(l *line, done bool) error {
 		return nil
 	}
 	receiptsAreGone := (w.restore || w.rollback) && !stored // see docs/internals/simulator/exemptions.md
-	restoreHidesRollback := w.oldAnchors == assumedKept && w.rollback && w.present.Epoch > 1
+	restoreHidesRollback := w.oldAnchors == assumedKept && w.rollback && w.currentSession.Epoch > 1
 	switch code := codes[len(codes)-1]; {
 	case code == "" && !done && restoreHidesRollback:
-	case code == "E_WENT_BACK" && w.oldAnchors == assumedLost && w.present.Epoch > 1:
+	case code == "E_WENT_BACK" && w.oldAnchors == assumedLost && w.currentSession.Epoch > 1:
 	case code == "E_UNKNOWN":
-		if !w.twoBoxes && !w.endDevices && !w.giveUp && !w.loseStorage {
+		if !w.twoOutboxes && !w.closeDevices && !w.cancelCommands && !w.loseStorage {
 			return fmt.Errorf("%s is in doubt without a reason", l.id)
 		}
 	case code == "" && !done && !receiptsAreGone:
@@ -110,7 +110,7 @@ func (w *world) checkTold(l *line, done bool) error {
 // that answer is true.
 func TestPageExactlyOnce(t *testing.T) {
 	tier.Again(t, "sweeps")
-	script := compile(source())
+	script := compile(outboxSource())
 	met := map[string]int{}
 	corrections := map[bool]int{}
 	for seed := range *seeds {
@@ -118,11 +118,11 @@ func TestPageExactlyOnce(t *testing.T) {
 		if err := w.check(); err != nil {
 			t.Fatalf("seed %d, %+v: %v", seed, w.faults, err)
 		}
-		for isDone, n := range w.corrections {
+		for isDone, n := range w.edits {
 			corrections[isDone] += n
 		}
-		for _, l := range w.lines {
-			for _, code := range slices.Compact(w.endings(l)) {
+		for _, l := range w.commands {
+			for _, code := range slices.Compact(w.reportedOutcomes(l)) {
 				met[code]++
 			}
 		}
@@ -143,9 +143,9 @@ func TestPageExactlyOnce(t *testing.T) {
 // If a restored cluster can't verify earlier positions, each command still takes effect at most once and gets a result.
 func TestUnverifiablePositions(t *testing.T) {
 	tier.Again(t, "sweeps")
-	script := compile(source())
+	script := compile(outboxSource())
 	for seed := range *seeds {
-		w := newWorld(script, seed)
+		w := newSimulation(script, seed)
 		if !w.restore {
 			continue
 		}
@@ -158,8 +158,8 @@ func TestUnverifiablePositions(t *testing.T) {
 
 // The same text from two boxes of one device is two messages, though both get the same number at first.
 func TestSameTextFromTwoBoxes(t *testing.T) {
-	w := newWorld(compile(source()), 2)
-	w.calm()
+	w := newSimulation(compile(outboxSource()), 2)
+	w.drain()
 	for _, tab := range w.tabs[:2] {
 		w.write(tab, "ok", false)
 		w.send(tab)
@@ -174,14 +174,14 @@ func TestSameTextFromTwoBoxes(t *testing.T) {
 
 // A device that was fenced after the backup sends again once that is restored.
 func TestRestoreBringsADeviceBack(t *testing.T) {
-	w := newWorld(compile(source()), 0)
-	w.cluster.fenced = []string{w.present.Device}
+	w := newSimulation(compile(outboxSource()), 0)
+	w.cluster.fenced = []string{w.currentSession.Device}
 	w.write(w.tabs[0], "fenced", false)
-	w.calm()
+	w.drain()
 	w.restoreBackup()
-	w.calm()
+	w.drain()
 	w.write(w.tabs[0], "back", false)
-	w.calm()
+	w.drain()
 	if len(w.cluster.log) != 1 || w.cluster.log[0].Call.Send.Body != "back" {
 		t.Errorf("applied: %+v", w.cluster.log)
 	}
@@ -191,35 +191,35 @@ func TestRestoreBringsADeviceBack(t *testing.T) {
 func TestRollbackScripts(t *testing.T) {
 	for _, c := range []struct {
 		name, right, wrong string
-		script             func(w *world)
+		script             func(w *simulation)
 	}{
-		{"a tab that sends nothing more notices", " && !box.checked.includes(session.connection)", " && false", func(w *world) {
+		{"a tab that sends nothing more notices", " && !box.checked.includes(session.connection)", " && false", func(w *simulation) {
 			w.write(w.tabs[0], "lost", false)
-			w.calm()
+			w.drain()
 			w.rollBack(50)
 		}},
 		{"a tab that marks a message as read before the probe notices", "if (!unchecked(box, session)) anchorAt",
-			"if (true) anchorAt", func(w *world) {
+			"if (true) anchorAt", func(w *simulation) {
 				w.write(w.tabs[0], "lost", false)
-				w.calm()
+				w.drain()
 				w.rollBack(50)
 				seen := w.tabs[0].session
 				seen.Index = 50
-				seen.Check = w.checkAt(50)
-				w.call("rely", w.boxes[w.tabs[0].box], seen)
+				seen.Check = w.checksumAt(50)
+				w.call("rely", w.outboxes[w.tabs[0].outboxIndex], seen)
 			}},
-		{"a restore does not hide an earlier rollback", "newest ? anchorIn(box.epoch, newest) : null", "null", func(w *world) {
+		{"a restore does not hide an earlier rollback", "newest ? anchorIn(box.epoch, newest) : null", "null", func(w *simulation) {
 			w.write(w.tabs[0], "kept", false)
-			w.calm()
+			w.drain()
 			w.makeBackup()
 			w.write(w.tabs[0], "lost", false)
 			w.write(w.tabs[0], "also lost", false)
-			w.calm()
+			w.drain()
 			w.rollBack(50)
 			w.makeBackup()
 			w.restoreBackup()
 		}},
-		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *world) {
+		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *simulation) {
 			w.cluster.log = append(w.cluster.log, make([]attempt, 50)...)
 			w.write(w.tabs[0], "once", false)
 			w.send(w.tabs[0])
@@ -235,12 +235,12 @@ func TestRollbackScripts(t *testing.T) {
 		}},
 	} {
 		for text, fails := range map[string]bool{
-			source(): false, strings.Replace(source(), c.right, c.wrong, 1): true,
+			outboxSource(): false, strings.Replace(outboxSource(), c.right, c.wrong, 1): true,
 		} {
-			w := newWorld(compile(text), 32)
-			w.calm()
+			w := newSimulation(compile(text), 32)
+			w.drain()
 			c.script(w)
-			w.calm()
+			w.drain()
 			if err := w.check(); (err != nil) != fails {
 				t.Errorf("%s: with the bug %t: %v", c.name, fails, err)
 			}
@@ -282,10 +282,10 @@ func TestPagePlantedBugs(t *testing.T) {
 		{"a reload forgets a withdrawal", "let settled = [];",
 			"let settled = []; for (const l of box.lines) l.givenUp = '';", "withdrawn", 16},
 	} {
-		if strings.Count(source(), bug.right) != 1 {
+		if strings.Count(outboxSource(), bug.right) != 1 {
 			t.Fatalf("%s: outbox.js does not have %q once", bug.name, bug.right)
 		}
-		script := compile(strings.Replace(source(), bug.right, bug.wrong, 1))
+		script := compile(strings.Replace(outboxSource(), bug.right, bug.wrong, 1))
 		found := false
 		for n := uint64(0); n < 200 && !found; n++ {
 			if err := run(script, n<<6|bug.faults).check(); err != nil && strings.Contains(err.Error(), bug.noticed) {
@@ -302,7 +302,7 @@ func TestPagePlantedBugs(t *testing.T) {
 // A room's new name goes into its waiting and its failed texts, but not into one that the cluster may have applied.
 func TestRenameSparesCommandsInFlight(t *testing.T) {
 	vm := goja.New()
-	must(vm.RunProgram(compile(source())))
+	must(vm.RunProgram(compile(outboxSource())))
 	got := must(vm.RunString(`const box = Outbox.empty(), session = { device: 'd', epoch: 1, index: 1, connection: 'c', ancestors: [] };
 		const line = (id) => ({ id, text: id, to: '#old', command: { send: { to: '#old', body: id } } });
 		Outbox.connected(box, session, 0);
@@ -344,7 +344,7 @@ func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 		{"a text that has left", `add('lines', { text: 'old', tries: 1, command: send('old') })`, "false|old||old|"},
 	} {
 		vm := goja.New()
-		must(vm.RunProgram(compile(source())))
+		must(vm.RunProgram(compile(outboxSource())))
 		if got := must(vm.RunString(prelude + c.script + describe)).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
@@ -373,7 +373,7 @@ func TestDeletedTextStaysDeleted(t *testing.T) {
 			Outbox.resend(box, 'b', 'c', 0); const settled = reject(attempt(), 'E_NOT_MEMBER')`, "E_NOT_MEMBER, c a b"},
 	} {
 		vm := goja.New()
-		must(vm.RunProgram(compile(source())))
+		must(vm.RunProgram(compile(outboxSource())))
 		if got := must(vm.RunString(prelude + c.script + describe)).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
@@ -410,7 +410,7 @@ func TestMessageWithFilesIsHeld(t *testing.T) {
 			`release(); answer('E_NOT_MEMBER'); Outbox.resend(box, 'photo', 'again', 0)`, "held again #old"},
 	} {
 		vm := goja.New()
-		must(vm.RunProgram(compile(source())))
+		must(vm.RunProgram(compile(outboxSource())))
 		if got := must(vm.RunString(prelude + c.script + describe)).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
@@ -419,7 +419,7 @@ func TestMessageWithFilesIsHeld(t *testing.T) {
 
 // On a full disk a text waits, until a dialog waits behind it. That dialog may be the one that erases.
 func TestFullDiskHoldsUpNoDialog(t *testing.T) {
-	got, err := goja.New().RunString(source() + `;
+	got, err := goja.New().RunString(outboxSource() + `;
 		const box = { device: 'd', epoch: 1, next: 1, rollbacks: 0, lines: [] };
 		const refuse = (now) => {
 			const line = Object.assign(box.lines[0], { dseq: 1, tries: box.lines[0].tries + 1 });

@@ -16,8 +16,8 @@ import (
 
 // What outbox.js takes and gives. goja lowers the first letters.
 type (
-	object  = map[string]any
-	binding struct {
+	object      = map[string]any
+	sessionInfo struct {
 		Device     string
 		Epoch      int
 		Ancestors  []ancestor
@@ -53,14 +53,14 @@ const (
 
 // cluster is the session table, and what its commands have done.
 type cluster struct {
-	table  *session.Table
-	log    []attempt
-	fenced []string
-	checks []uint64 // of the log up to each entry; no two entries have the same
+	table     *session.Table
+	log       []attempt
+	fenced    []string
+	checksums []uint64 // of the log up to each entry; no two entries have the same
 }
 
 func (c cluster) clone() cluster {
-	return cluster{c.table.Clone(), slices.Clone(c.log), slices.Clone(c.fenced), slices.Clone(c.checks)}
+	return cluster{c.table.Clone(), slices.Clone(c.log), slices.Clone(c.fenced), slices.Clone(c.checksums)}
 }
 
 func deviceID(name string) (id session.DeviceID) {
@@ -95,28 +95,28 @@ func (c *cluster) apply(a attempt) reply {
 	return answer
 }
 
-// checkAt gives the check of the log up to an entry, or 0 if there is none.
-func (w *world) checkAt(index int) uint64 {
+// checksumAt gives the check of the log up to an entry, or 0 if there is none.
+func (w *simulation) checksumAt(index int) uint64 {
 	c := &w.cluster
-	for len(c.checks) < len(c.log) {
-		w.entries++
-		c.checks = append(c.checks, w.entries)
+	for len(c.checksums) < len(c.log) {
+		w.checksumsIssued++
+		c.checksums = append(c.checksums, w.checksumsIssued)
 	}
-	if index < 1 || index > len(c.checks) {
+	if index < 1 || index > len(c.checksums) {
 		return 0
 	}
-	return c.checks[index-1]<<entryBits | uint64(w.present.Epoch)
+	return c.checksums[index-1]<<entryBits | uint64(w.currentSession.Epoch)
 }
 
 // entryBits is the size of the part of a check that a restore invalidates: see core/replica/rollback.go.
 const entryBits = 20
 
-// accepts reports whether an anchor belongs to the log. Its check may omit the entry part.
-func (w *world) accepts(index int, check uint64) bool {
+// acceptsAnchor reports whether an anchor belongs to the log. Its check may omit the entry part.
+func (w *simulation) acceptsAnchor(index int, check uint64) bool {
 	if w.oldAnchors != verified && check%(1<<entryBits) == 0 {
 		return w.oldAnchors == assumedKept && index <= len(w.cluster.log)
 	}
-	want := w.checkAt(index)
+	want := w.checksumAt(index)
 	return check == want || check == want>>entryBits<<entryBits
 }
 
@@ -130,9 +130,9 @@ const (
 )
 
 type tab struct {
-	box       int
-	session   binding
-	passwords []string
+	outboxIndex int
+	session     sessionInfo
+	passwords   []string
 }
 
 // packet is a call on its way, or its reply.
@@ -142,38 +142,38 @@ type packet struct {
 	reply *reply
 }
 
-// line is what a user has typed, and was told.
-type line struct {
-	id, device string
-	text       string // as it was last corrected
-	box        goja.Value
-	told       []string // codes
+// userCommand is what a user has typed, and was told.
+type userCommand struct {
+	id, device    string
+	text          string // as it was last corrected
+	box           goja.Value
+	reportedCodes []string // codes
 }
 
 // faults are what a world has beside dying tabs and a bad network.
-type faults struct{ loseStorage, twoBoxes, endDevices, restore, giveUp, rollback bool }
+type faults struct{ loseStorage, twoOutboxes, closeDevices, restore, cancelCommands, rollback bool }
 
-type world struct {
+type simulation struct {
 	faults
-	rand    *rand.Rand
-	vm      *goja.Runtime
-	outbox  *goja.Object
-	now     int64
-	present binding
-	cluster cluster
-	backup  cluster
-	boxes   [2]goja.Value
-	tabs    [3]*tab
-	network []packet
-	lines   []*line
-	entries uint64 // that ever got a check
-	sockets int
+	rand            *rand.Rand
+	vm              *goja.Runtime
+	outbox          *goja.Object
+	now             int64
+	currentSession  sessionInfo
+	cluster         cluster
+	backup          cluster
+	outboxes        [2]goja.Value
+	tabs            [3]*tab
+	network         []packet
+	commands        []*userCommand
+	checksumsIssued uint64 // that ever got a check
+	sockets         int
 
-	oldAnchors  anchorPolicy
-	corrections map[bool]int // by whether the box took them
+	oldAnchors anchorPolicy
+	edits      map[bool]int // by whether the box took them
 
-	withdrawn     []string // the IDs of cancelled lines
-	sentWithdrawn string   // one of them that a tab sent afterwards
+	cancelled       []string // the IDs of cancelled lines
+	sentAfterCancel string   // one of them that a tab sent afterwards
 }
 
 func must[T any](v T, err error) T {
@@ -183,15 +183,15 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-func newWorld(script *goja.Program, seed uint64) *world {
-	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()},
-		present: binding{Epoch: 1}}
+func newSimulation(script *goja.Program, seed uint64) *simulation {
+	w := &simulation{rand: rand.New(rand.NewPCG(seed, 0)), vm: goja.New(), cluster: cluster{table: session.NewTable()},
+		currentSession: sessionInfo{Epoch: 1}}
 	w.faults = faults{seed&1 != 0, seed&2 != 0, seed&4 != 0, seed&8 != 0, seed&16 != 0, seed&32 != 0}
-	w.corrections = map[bool]int{}
+	w.edits = map[bool]int{}
 	w.vm.SetFieldNameMapper(goja.UncapFieldNameMapper())
 	must(w.vm.RunProgram(script))
 	w.outbox = must(w.vm.RunString("Outbox")).ToObject(w.vm)
-	w.boxes = [2]goja.Value{w.call("empty"), w.call("empty")}
+	w.outboxes = [2]goja.Value{w.call("empty"), w.call("empty")}
 	w.signIn()
 	for i := range w.tabs {
 		w.openTab(i)
@@ -200,7 +200,7 @@ func newWorld(script *goja.Program, seed uint64) *world {
 }
 
 // call is one committed transaction. One that is aborted changes nothing and sends nothing, so it needs no step.
-func (w *world) call(name string, args ...any) goja.Value {
+func (w *simulation) call(name string, args ...any) goja.Value {
 	values := make([]goja.Value, len(args))
 	for i, a := range args {
 		values[i] = w.vm.ToValue(a)
@@ -209,144 +209,144 @@ func (w *world) call(name string, args ...any) goja.Value {
 	return must(f(nil, values...))
 }
 
-func export[T any](w *world, v goja.Value) (to T) {
+func export[T any](w *simulation, v goja.Value) (to T) {
 	must(0, w.vm.ExportTo(v, &to))
 	return to
 }
 
 // list reads the lines or the failed texts of a box.
-func (w *world) list(box goja.Value, name string) []outcome {
+func (w *simulation) list(box goja.Value, name string) []outcome {
 	return export[[]outcome](w, box.ToObject(w.vm).Get(name))
 }
 
-func (w *world) tell(settled goja.Value) {
+func (w *simulation) recordOutcomes(settled goja.Value) {
 	for _, o := range export[[]outcome](w, settled) {
-		l := w.line(o.Id)
-		l.told = append(l.told, o.Code)
+		l := w.commandByID(o.Id)
+		l.reportedCodes = append(l.reportedCodes, o.Code)
 	}
 }
 
-func (w *world) signIn() {
-	w.present.Device = fmt.Sprint("d", w.rand.Uint32())
-	w.cluster.table.Open(session.Request{Device: deviceID(w.present.Device), DSeq: 1, Fingerprint: 1},
+func (w *simulation) signIn() {
+	w.currentSession.Device = fmt.Sprint("d", w.rand.Uint32())
+	w.cluster.table.Open(session.Request{Device: deviceID(w.currentSession.Device), DSeq: 1, Fingerprint: 1},
 		session.Token{}, nil, 1)
 	w.makeBackup()
 }
 
-func (w *world) makeBackup() {
-	w.checkAt(0)
+func (w *simulation) makeBackup() {
+	w.checksumAt(0)
 	w.backup = w.cluster.clone()
 }
 
 // openTab replaces a tab. Calls of the old one still arrive, replies to it do not.
-func (w *world) openTab(i int) {
+func (w *simulation) openTab(i int) {
 	w.sockets++
-	w.present.Connection = fmt.Sprint(w.sockets)
-	w.tabs[i] = &tab{session: w.present, passwords: []string{}}
-	if w.twoBoxes && i == 0 {
-		w.tabs[i].box = 1
+	w.currentSession.Connection = fmt.Sprint(w.sockets)
+	w.tabs[i] = &tab{session: w.currentSession, passwords: []string{}}
+	if w.twoOutboxes && i == 0 {
+		w.tabs[i].outboxIndex = 1
 	}
-	w.tell(w.call("connected", w.boxes[w.tabs[i].box], w.present, w.now))
+	w.recordOutcomes(w.call("connected", w.outboxes[w.tabs[i].outboxIndex], w.currentSession, w.now))
 }
 
-func (w *world) write(t *tab, text string, secret bool) {
-	box := w.boxes[t.box]
-	l := &line{id: fmt.Sprint("line ", len(w.lines)), device: box.ToObject(w.vm).Get("device").String(), box: box}
-	w.lines = append(w.lines, l)
+func (w *simulation) write(t *tab, text string, secret bool) {
+	box := w.outboxes[t.outboxIndex]
+	l := &userCommand{id: fmt.Sprint("line ", len(w.commands)), device: box.ToObject(w.vm).Get("device").String(), box: box}
+	w.commands = append(w.commands, l)
 	t.passwords = append(t.passwords, l.id)
 	text = cmp.Or(text, l.id)
 	l.text = text
 	command := object{"send": object{"body": text}}
-	w.tell(w.call("add", box, object{"id": l.id, "command": command, "text": text, "secret": secret}, w.now))
+	w.recordOutcomes(w.call("add", box, object{"id": l.id, "command": command, "text": text, "secret": secret}, w.now))
 }
 
-// correct tries to change one of the first lines of a box, or the last one that was written. The tab may have shown
+// editCommand tries to change one of the first lines of a box, or the last one that was written. The tab may have shown
 // Edit long ago.
-func (w *world) correct(t *tab) {
-	id := fmt.Sprint("line ", len(w.lines)-1)
-	if open := w.list(w.boxes[t.box], "lines"); len(open) > 0 {
+func (w *simulation) editCommand(t *tab) {
+	id := fmt.Sprint("line ", len(w.commands)-1)
+	if open := w.list(w.outboxes[t.outboxIndex], "lines"); len(open) > 0 {
 		id = open[w.rand.IntN(min(2, len(open)))].Id
 	}
 	text := fmt.Sprint(id, ", corrected at ", w.now)
-	isDone := w.call("correct", w.boxes[t.box], id, text).ToBoolean()
-	w.corrections[isDone]++
+	isDone := w.call("correct", w.outboxes[t.outboxIndex], id, text).ToBoolean()
+	w.edits[isDone]++
 	if isDone {
-		w.line(id).text = text
+		w.commandByID(id).text = text
 	}
 }
 
-func (w *world) line(id string) *line {
-	return w.lines[slices.IndexFunc(w.lines, func(l *line) bool { return l.id == id })]
+func (w *simulation) commandByID(id string) *userCommand {
+	return w.commands[slices.IndexFunc(w.commands, func(l *userCommand) bool { return l.id == id })]
 }
 
-func (w *world) send(t *tab) {
-	if t.session.Epoch == w.present.Epoch {
+func (w *simulation) send(t *tab) {
+	if t.session.Epoch == w.currentSession.Epoch {
 		t.session.Index = len(w.cluster.log) // its feed has told it
-		t.session.Check = w.checkAt(len(w.cluster.log))
+		t.session.Check = w.checksumAt(len(w.cluster.log))
 	}
-	if sent := w.call("attempt", w.boxes[t.box], t.session, w.now, t.passwords); !goja.IsNull(sent) {
-		if id := sent.ToObject(w.vm).Get("id").String(); slices.Contains(w.withdrawn, id) &&
+	if sent := w.call("attempt", w.outboxes[t.outboxIndex], t.session, w.now, t.passwords); !goja.IsNull(sent) {
+		if id := sent.ToObject(w.vm).Get("id").String(); slices.Contains(w.cancelled, id) &&
 			export[attempt](w, sent).Call.Send.Body != "" {
-			w.sentWithdrawn = id
+			w.sentAfterCancel = id
 		}
 		w.network = append(w.network, packet{from: t, sent: sent})
 	}
 }
 
 // deliver moves a packet on. A call with a refusal does not reach the table.
-func (w *world) deliver(i int, refusal string) {
+func (w *simulation) deliver(i int, refusal string) {
 	p := w.network[i]
 	w.network = slices.Delete(w.network, i, i+1)
 	if p.reply != nil {
 		if slices.Contains(w.tabs[:], p.from) {
-			w.tell(w.call("answer", w.boxes[p.from.box], p.sent, p.reply, w.now))
+			w.recordOutcomes(w.call("answer", w.outboxes[p.from.outboxIndex], p.sent, p.reply, w.now))
 			w.send(p.from)
 		}
 		return
 	}
 	a := export[attempt](w, p.sent)
 	a.Device = p.from.session.Device
-	if (a.Call.Epoch != 0 && a.Call.Epoch != w.present.Epoch) ||
-		(a.Call.Anchor != 0 && !w.accepts(a.Call.Anchor, a.Call.Check)) {
+	if (a.Call.Epoch != 0 && a.Call.Epoch != w.currentSession.Epoch) ||
+		(a.Call.Anchor != 0 && !w.acceptsAnchor(a.Call.Anchor, a.Call.Check)) {
 		refusal = "E_OTHER_HISTORY"
 	}
 	p.reply = (&reply{Class: notApplied, Code: refusal})
 	if refusal == "" {
 		*p.reply = w.cluster.apply(a)
 	}
-	p.reply.Epoch = w.present.Epoch
-	p.reply.Check = w.checkAt(int(p.reply.Index))
+	p.reply.Epoch = w.currentSession.Epoch
+	p.reply.Check = w.checksumAt(int(p.reply.Index))
 	w.network = append(w.network, p)
 }
 
-func (w *world) step() {
+func (w *simulation) step() {
 	i := w.rand.IntN(len(w.tabs))
 	switch t, dice := w.tabs[i], w.rand.IntN(100); {
 	case dice < 10:
 		w.cluster.log = append(w.cluster.log, make([]attempt, dice/3)...) // other people's commands
-		w.write(t, "", w.giveUp && dice == 0)
+		w.write(t, "", w.cancelCommands && dice == 0)
 	case dice < 35:
 		w.now += w.rand.Int64N(4000)
 		w.send(t)
 	case dice < 42:
 		w.openTab(i)
 	case dice < 49:
-		w.fault(t)
+		w.injectFault(t)
 	case dice < 53:
-		w.correct(t)
+		w.editCommand(t)
 	case len(w.network) > 0:
 		w.movePacket()
 	}
 }
 
-func (w *world) movePacket() {
+func (w *simulation) movePacket() {
 	i := max(w.rand.IntN(len(w.network)), w.rand.IntN(len(w.network))) // old ones may stay for long
 	switch dice := w.rand.IntN(20); {
 	case dice < 2:
 		w.network = slices.Delete(w.network, i, i+1)
 	case dice < 4:
 		w.deliver(i, "E_UNAVAILABLE")
-	case dice < 6 && w.giveUp:
+	case dice < 6 && w.cancelCommands:
 		w.deliver(i, "E_OLDER_SERVER")
 	case dice == 6 && w.network[i].reply != nil: // the gateway has lost the leader
 		*w.network[i].reply = reply{Class: "CLASS_UNKNOWN", Code: "E_UNAVAILABLE"}
@@ -358,15 +358,15 @@ func (w *world) movePacket() {
 	}
 }
 
-func (w *world) fault(t *tab) {
+func (w *simulation) injectFault(t *tab) {
 	switch dice := w.rand.IntN(10); {
 	case dice == 0 && w.loseStorage:
-		w.boxes[t.box] = w.call("empty")
-	case dice == 1 && w.endDevices:
-		w.cluster.fenced = append(w.cluster.fenced, w.present.Device)
-	case dice == 2 && w.endDevices:
-		w.cluster.table.Close(deviceID(w.present.Device), 1)
-	case dice <= 4 && w.endDevices:
+		w.outboxes[t.outboxIndex] = w.call("empty")
+	case dice == 1 && w.closeDevices:
+		w.cluster.fenced = append(w.cluster.fenced, w.currentSession.Device)
+	case dice == 2 && w.closeDevices:
+		w.cluster.table.Close(deviceID(w.currentSession.Device), 1)
+	case dice <= 4 && w.closeDevices:
 		w.signIn()
 	case dice == 5:
 		w.makeBackup()
@@ -376,24 +376,24 @@ func (w *world) fault(t *tab) {
 		w.restoreBackup()
 	case dice == 7:
 		w.now -= 3600_000
-	case dice >= 8 && w.giveUp:
-		if open := w.list(w.boxes[t.box], "lines"); len(open) > 0 {
+	case dice >= 8 && w.cancelCommands:
+		if open := w.list(w.outboxes[t.outboxIndex], "lines"); len(open) > 0 {
 			id := open[w.rand.IntN(min(2, len(open)))].Id
-			w.withdrawn = append(w.withdrawn, id)
-			w.tell(w.call("cancel", w.boxes[t.box], id))
+			w.cancelled = append(w.cancelled, id)
+			w.recordOutcomes(w.call("cancel", w.outboxes[t.outboxIndex], id))
 		}
 	}
 }
 
-func (w *world) restoreBackup() {
+func (w *simulation) restoreBackup() {
 	w.cluster = w.backup.clone()
-	w.present.Ancestors = append(w.present.Ancestors, ancestor{w.present.Epoch, len(w.cluster.log)})
-	w.present.Epoch++
+	w.currentSession.Ancestors = append(w.currentSession.Ancestors, ancestor{w.currentSession.Epoch, len(w.cluster.log)})
+	w.currentSession.Epoch++
 }
 
 // rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many
 // entries at once.
-func (w *world) rollBack(entries int) {
+func (w *simulation) rollBack(entries int) {
 	w.cluster = w.backup.clone()
 	w.cluster.log = append(w.cluster.log, make([]attempt, entries)...)
 	w.network = nil
@@ -402,8 +402,8 @@ func (w *world) rollBack(entries int) {
 	}
 }
 
-// calm delivers everything, until the tabs have nothing more to send.
-func (w *world) calm() {
+// drain delivers everything, until the tabs have nothing more to send.
+func (w *simulation) drain() {
 	for i := range w.tabs {
 		w.openTab(i)
 	}

@@ -11,34 +11,34 @@ import (
 type rights uint16
 
 const (
-	mayEnter rights = 1 << iota // anything at all
+	maySignIn rights = 1 << iota // anything at all
 	isMember
 	isAdmin
-	readsBystandersDMs
-	firstRoom // each room has a bit
+	readsNeutralAdminDMs
+	firstRoomBit // each room has a bit
 
 	allRights = ^rights(0)
 )
 
-// kind is a kind of secret, as a finding names it.
-type kind string
+// secretKind is a kind of secret, as a finding names it.
+type secretKind string
 
 const (
-	device         kind = "a device"
-	botDevice      kind = "a bot's device"
-	singlePassword kind = "a single-use password"
-	passkey        kind = "a passkey"
-	address        kind = "an email address"
-	botToken       kind = "a bot token"
-	webhook        kind = "a webhook"
-	invite         kind = "an invite"
-	resetLink      kind = "a reset link"
-	scheduled      kind = "a scheduled message"
+	device         secretKind = "a device"
+	botDevice      secretKind = "a bot's device"
+	singlePassword secretKind = "a single-use password"
+	passkey        secretKind = "a passkey"
+	address        secretKind = "an email address"
+	botToken       secretKind = "a bot token"
+	webhook        secretKind = "a webhook"
+	invite         secretKind = "an invite"
+	resetLink      secretKind = "a reset link"
+	scheduled      secretKind = "a scheduled message"
 )
 
-// Kinds returns the kinds of secret that Result.Refused can list.
-func Kinds() (names []string) {
-	for _, k := range []kind{device, botDevice, singlePassword, passkey, address, botToken, webhook, invite, resetLink, scheduled} {
+// SecretKinds returns the kinds of secret that Result.Refused can list.
+func SecretKinds() (names []string) {
+	for _, k := range []secretKind{device, botDevice, singlePassword, passkey, address, botToken, webhook, invite, resetLink, scheduled} {
 		names = append(names, string(k))
 	}
 	return names
@@ -46,7 +46,7 @@ func Kinds() (names []string) {
 
 // secret is anything that lets someone in or acts for them.
 type secret struct {
-	kind kind
+	kind secretKind
 	hash chat.InviteHash
 	id   uint64 // of a passkey, webhook or scheduled message
 	due  int64
@@ -55,20 +55,20 @@ type secret struct {
 	user      *user
 	isEmailed bool // an invite that only its recipient has received
 
-	holders []*session // the sessions that certainly have the secret
-	mayKnow []*session // further sessions that the state has a reason to suspect
-	// takenBy lists the bot tokens that have taken it over. It depends on whoever may know those, even later.
-	takenBy []*secret
-	parent  *secret // the bot token with which it was created
+	holders         []*session // the sessions that certainly have the secret
+	possibleHolders []*session // further sessions that the state has a reason to suspect
+	// takenOverBy lists the bot tokens that have taken it over. It depends on whoever may know those, even later.
+	takenOverBy []*secret
+	parent      *secret // the bot token with which it was created
 
-	power     rights // what it could do when it last worked
-	works     bool
-	bans      []ban
-	isTrusted bool // someone has chosen to keep this bot token, knowing who has it
+	grantedRights rights // what it could do when it last worked
+	works         bool
+	restrictions  []restriction
+	isTrusted     bool // someone has chosen to keep this bot token, knowing who has it
 
-	stoppedAt  int   // the step at which it last stopped
-	stoppedFor *user // whose temporary loss of access stopped it
-	isTainted  bool  // it has been suspected again since it stopped
+	stoppedAt        int   // the step at which it last stopped
+	stoppedByUser    *user // whose temporary loss of access stopped it
+	isSuspectedAgain bool  // it has been suspected again since it stopped
 }
 
 func (x *secret) String() string {
@@ -81,7 +81,7 @@ func (x *secret) descendsFrom(token *secret) bool {
 	return x.parent != nil && (x.parent == token || x.parent.descendsFrom(token))
 }
 
-// rightsOf returns the rights of an account. A suspension takes away only mayEnter.
+// rightsOf returns the rights of an account. A suspension takes away only maySignIn.
 func (s *search) rightsOf(state *chat.State, u *user) (r rights) {
 	list := state.Accounts(u.name, 1)
 	if len(list) == 0 || list[0].UID != u.uid {
@@ -92,27 +92,27 @@ func (s *search) rightsOf(state *chat.State, u *user) (r rights) {
 			r |= right
 		}
 	}
-	add(mayEnter, !list[0].Suspended && !u.isRejected)
+	add(maySignIn, !list[0].Suspended && !u.isRejected)
 	add(isMember, !list[0].Guest)
 	add(isAdmin, list[0].Admin)
-	_, _, hasDM := state.Conversation(u.uid, s.bystander.user.uid)
-	add(readsBystandersDMs, hasDM && u.isBot)
+	_, _, hasDM := state.Conversation(u.uid, s.neutralAdmin.user.uid)
+	add(readsNeutralAdminDMs, hasDM && u.isBot)
 	for i, room := range s.rooms {
 		_, code := state.Describe(u.uid, room)
-		add(firstRoom<<i, code == chat.OK)
+		add(firstRoomBit<<i, code == chat.OK)
 	}
 	return r
 }
 
-// prober tries secrets on a copy of the state.
-type prober struct {
+// secretProber tries secrets on a copy of the state.
+type secretProber struct {
 	*search
 	copy  *chat.State
 	stamp chat.Stamp
 }
 
 // apply applies a command of the leader, or of a new device if it has evidence.
-func (p *prober) apply(cmd chat.Command, ev *chat.Evidence) *chat.Outcome {
+func (p *secretProber) apply(cmd chat.Command, ev *chat.Evidence) *chat.Outcome {
 	out := new(chat.Outcome)
 	p.stamp.Index++
 	if ev == nil {
@@ -124,7 +124,7 @@ func (p *prober) apply(cmd chat.Command, ev *chat.Evidence) *chat.Outcome {
 }
 
 // try uses a secret. It returns what the secret can do, and whether it works.
-func (p *prober) try(x *secret) (rights, bool) {
+func (p *secretProber) try(x *secret) (rights, bool) {
 	state := p.copy
 	switch x.kind {
 	case device, botDevice:
@@ -132,30 +132,30 @@ func (p *prober) try(x *secret) (rights, bool) {
 		if x.kind == botDevice {
 			return p.rightsOf(state, x.user), code == chat.OK
 		}
-		return mayEnter, code == chat.OK
+		return maySignIn, code == chat.OK
 	case singlePassword:
 		credential, _, _ := state.SinglePassword(x.user.name, p.stamp.Time)
-		return mayEnter, credential == chat.TokenCredential(x.hash)
+		return maySignIn, credential == chat.TokenCredential(x.hash)
 	case passkey:
 		proof := &chat.Proof{Way: chat.ByPasskey, Account: x.user.uid, Version: x.id, Challenge: p.stamp.Index}
-		return mayEnter, p.apply(chat.SignIn{Takeover: true}, &chat.Evidence{Proof: proof}).Opened
+		return maySignIn, p.apply(chat.SignIn{Takeover: true}, &chat.Evidence{Proof: proof}).Opened
 	case address:
-		return mayEnter, len(state.Mail().ResetRequests(addressOf(x.hash))) > 0
+		return maySignIn, len(state.Mail().ResetRequests(addressOf(x.hash))) > 0
 	case botToken:
 		_, code := state.BotOf(x.hash)
 		return p.rightsOf(state, x.user), code == chat.OK
 	case webhook:
-		return mayEnter | firstRoom<<x.room, p.apply(chat.Post{Hash: x.hash, Body: "alert"}, nil).Message != nil
+		return maySignIn | firstRoomBit<<x.room, p.apply(chat.Post{Hash: x.hash, Body: "alert"}, nil).Message != nil
 	case invite:
 		newcomer := &user{name: fmt.Sprint("new", p.stamp.Index)}
 		newcomer.uid = p.apply(chat.Signup{Name: newcomer.name}, &chat.Evidence{Hash: "any", Invite: x.hash}).Result.UID
 		return p.rightsOf(state, newcomer), newcomer.uid != 0
 	case resetLink:
-		return mayEnter | isAdmin, state.HasReset(x.user.name, x.hash, p.stamp.Time)
+		return maySignIn | isAdmin, state.HasReset(x.user.name, x.hash, p.stamp.Time)
 	case scheduled:
 		p.stamp.Date = x.due
 		fire := chat.Fire{Account: x.user.uid, ID: chat.ScheduledID(x.id), Version: x.id, Due: x.due}
-		return mayEnter, p.apply(fire, nil).Message != nil
+		return maySignIn, p.apply(fire, nil).Message != nil
 	}
 	panic("accesssearch: no probe for " + x.kind)
 }
@@ -166,7 +166,7 @@ func addressOf(hash chat.InviteHash) string { return fmt.Sprintf("a%x@example.ne
 func (s *search) deliverNotices() []chat.UID {
 	told := slices.Clone(s.state.Schedules().Untold())
 	for len(s.state.Schedules().Untold()) > 0 {
-		s.internal(chat.TellWriter{Account: s.state.Schedules().Untold()[0]})
+		s.applyAsLeader(chat.TellWriter{Account: s.state.Schedules().Untold()[0]})
 	}
 	return told
 }

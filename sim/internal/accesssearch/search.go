@@ -31,8 +31,8 @@ type Finding struct {
 // Result is what one sequence has found and covered.
 type Result struct {
 	Findings []Finding
-	// Refused lists the kinds of secret that were refused after their holder's access had ended, with repetitions.
-	Refused []string
+	// RejectedKinds lists the kinds of secret that were refused after their holder's access had ended, with repetitions.
+	RejectedKinds []string
 }
 
 // user is a person or a bot.
@@ -43,77 +43,77 @@ type user struct {
 	usesSSO bool
 	rights  rights // after the previous action
 
-	ssoToken   uint64 // the version of the SSO refresh token
-	isRejected bool   // by the identity provider, and not signed in since
-	isInDoubt  bool   // the rejection had no clear reason, and is recent
+	ssoToken      uint64 // the version of the SSO refresh token
+	isRejected    bool   // by the identity provider, and not signed in since
+	isUnconfirmed bool   // the rejection had no clear reason, and is recent
 }
 
 // session is one sign-in. Its secret is the device.
 type session struct {
-	id     chat.DeviceID
-	user   *user
-	device *secret
-	token  *secret    // with which a bot signed in
-	from   []*session // the sessions that could have started this one without a password
+	id              chat.DeviceID
+	user            *user
+	device          *secret
+	token           *secret    // with which a bot signed in
+	possibleOrigins []*session // the sessions that could have started this one without a password
 
-	hand   int // shared by sessions that approved each other, which the same person therefore operates
-	family int // shared by sessions that an approval or a passkey connects
+	personID int // shared by sessions that approved each other, which the same person therefore operates
+	groupID  int // shared by sessions that an approval or a passkey connects
 }
 
 type search struct {
 	Result
-	upTo  func(n int) int
-	state *chat.State
-	at    chat.Stamp
-	out   chat.Outcome
-	trace []string
+	randIntn func(n int) int
+	state    *chat.State
+	stamp    chat.Stamp
+	out      chat.Outcome
+	trace    []string
 
-	// bystander is an administrator who owns every room, and whom no action affects.
-	bystander *session
-	users     []*user
-	sessions  []*session
-	secrets   []*secret
-	rooms     []chat.Where
-	step      int
-	serial    uint64
+	// neutralAdmin is an administrator who owns every room, and whom no action affects.
+	neutralAdmin *session
+	users        []*user
+	sessions     []*session
+	secrets      []*secret
+	rooms        []chat.Where
+	step         int
+	serial       uint64
 }
 
 const (
 	day = int64(24 * time.Hour)
 	// unconfirmedMax is shorter than the lifetimes of invites and links, so that waiting for it expires neither.
 	unconfirmedMax = time.Hour
-	stepsBefore    = 12 // the number of actions that only create secrets
+	setupSteps     = 12 // the number of actions that only create secrets
 )
 
-// Run plays one sequence. upTo returns a random number below n.
+// Run plays one sequence. randIntn returns a random number below n.
 func Run(upTo func(n int) int, o Options) Result {
-	s := &search{upTo: upTo, at: chat.Stamp{Time: day, Date: 1_700_000_000_000}}
+	s := &search{randIntn: upTo, stamp: chat.Stamp{Time: day, Date: 1_700_000_000_000}}
 	if o.Upgrade {
 		s.setUp(o.Level - 1)
 	} else {
 		s.setUp(o.Level)
 	}
-	for range stepsBefore {
-		s.play(pick(s, s.creations()))
+	for range setupSteps {
+		s.runAction(pick(s, s.creatingActions()))
 	}
 	if o.Upgrade {
-		s.play(func() *action { return s.upgrade(o.Level) })
+		s.runAction(func() *action { return s.upgrade(o.Level) })
 	}
 	// Each sequence favours a few kinds of action, so that they meet each other.
-	all := append(s.creations(), s.changes()...)
+	all := append(s.creatingActions(), s.revokingActions()...)
 	for range 4 {
-		favourite := pick(s, s.changes())
+		favourite := pick(s, s.revokingActions())
 		all = append(all, favourite, favourite, favourite)
 	}
 	for range o.Steps {
-		s.play(pick(s, all))
+		s.runAction(pick(s, all))
 	}
 	return s.Result
 }
 
 func pick[T any](s *search, list []T) (item T) {
 	if len(list) > 0 {
-		item = list[s.upTo(len(list))]
+		item = list[s.randIntn(len(list))]
 	}
 	return item
 }
@@ -127,7 +127,7 @@ func filter[T any](list []T, keep func(T) bool) (kept []T) {
 	return kept
 }
 
-func (s *search) oneIn(n int) bool { return s.upTo(n) == 0 }
+func (s *search) oneIn(n int) bool { return s.randIntn(n) == 0 }
 
 func (s *search) setUp(level uint8) {
 	settings := chat.DefaultSettings()
@@ -135,68 +135,68 @@ func (s *search) setUp(level uint8) {
 	settings.SendPerSec = 0
 	settings.UnconfirmedMaxSec = int(unconfirmedMax / time.Second)
 	s.state = chat.New(settings)
-	s.raise(level)
-	s.operate(chat.SetMailRelay{Epoch: 1, Relay: chat.MailRelay{Server: "relay.example.org:587", From: "chat@example.org",
+	s.raiseLevel(level)
+	s.applyAsOperator(chat.SetMailRelay{Epoch: 1, Relay: chat.MailRelay{Server: "relay.example.org:587", From: "chat@example.org",
 		PublicURL: "https://chat.example.org", DelayNs: int64(time.Second)}})
-	s.operate(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example.org", ClientID: "parley",
+	s.applyAsOperator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example.org", ClientID: "parley",
 		Domains: []string{"example.org"}, Epoch: 1}})
-	s.bystander = s.signUp("zed", false)
+	s.neutralAdmin = s.signUp("zed", false)
 	for _, name := range []string{"ada", "bob", "cyd", "sue"} {
 		first := s.signUp(name, name == "sue")
 		s.users = append(s.users, first.user)
 		s.addSession(first)
 	}
 	for _, name := range []string{"zed", "ada", "bob", "sue"} {
-		s.operate(chat.SetRole{Name: name, Admin: true})
+		s.applyAsOperator(chat.SetRole{Name: name, Admin: true})
 	}
 	for _, name := range []string{"#public", "#one", "#two"} {
 		room := chat.Where{Name: name}
 		s.rooms = append(s.rooms, room)
-		s.do(s.bystander, chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: name != "#public"})
+		s.applyAs(s.neutralAdmin, chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: name != "#public"})
 		for _, u := range s.users {
-			s.do(s.bystander, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: u.name})
+			s.applyAs(s.neutralAdmin, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: u.name})
 		}
 	}
 	if s.oneIn(3) {
-		s.operate(chat.SetRole{Name: "cyd", Guest: true, Rooms: "#public,#one"})
+		s.applyAsOperator(chat.SetRole{Name: "cyd", Guest: true, Rooms: "#public,#one"})
 	}
-	s.play(func() *action { return &action{name: "setup"} })
+	s.runAction(func() *action { return &action{name: "setup"} })
 }
 
-func (s *search) raise(level uint8) {
-	s.at.Level = level
-	s.internal(chat.Raise{Level: level})
+func (s *search) raiseLevel(level uint8) {
+	s.stamp.Level = level
+	s.applyAsLeader(chat.Raise{Level: level})
 }
 
 func (s *search) nextStamp() chat.Stamp {
-	s.at.Index++
-	s.at.Time += int64(time.Second)
-	s.at.Date += 1000
+	s.stamp.Index++
+	s.stamp.Time += int64(time.Second)
+	s.stamp.Date += 1000
 	s.out.Reset()
-	return s.at
+	return s.stamp
 }
 
-func (s *search) internal(cmd chat.Command) bool {
+func (s *search) applyAsLeader(cmd chat.Command) bool {
 	s.state.ApplyInternal(s.nextStamp(), cmd, &s.out)
 	return s.out.Result.Code == chat.OK
 }
 
-func (s *search) operate(cmd chat.Command) bool {
-	return s.internal(chat.ByOperator{Seq: s.state.OperatorSeq() + 1, Command: cmd})
+func (s *search) applyAsOperator(cmd chat.Command) bool {
+	return s.applyAsLeader(chat.ByOperator{Seq: s.state.OperatorSeq() + 1, Command: cmd})
 }
 
-// do applies a session's command and reports whether it succeeded. A nil session stands for an operator.
-func (s *search) do(by *session, cmd chat.Command) bool {
+// applyAs applies a session's command and reports whether it succeeded. A nil session stands for an operator.
+func (s *search) applyAs(by *session, cmd chat.Command) bool {
 	if by == nil {
-		return s.operate(cmd)
+		return s.applyAsOperator(cmd)
 	}
-	return s.doWith(by, cmd, chat.Evidence{})
+	return s.applyWithEvidence(by, cmd, chat.Evidence{})
 }
 
-// doWith is like do, but adds evidence that says that the session has the right password.
-func (s *search) doWith(by *session, cmd chat.Command, ev chat.Evidence) bool {
+// applyWithEvidence is like do, but adds evidence that says that the session has the right password.
+func (s *search) applyWithEvidence(by *session, cmd chat.Command, ev chat.Evidence) bool {
 	_, _, ev.Version, _ = s.state.Credential(by.user.name)
-	ev.Hash = fmt.Sprint("password ", s.at.Index)
+	ev.Hash = fmt.Sprint("password ", s.stamp.Index)
 	s.state.Apply(s.nextStamp(), by.id, cmd, ev, &s.out)
 	return s.out.Result.Code == chat.OK
 }
@@ -209,7 +209,7 @@ func (s *search) newHash() (hash chat.InviteHash) {
 
 func (s *search) newSession(u *user) *session {
 	hash := s.newHash()
-	return &session{id: chat.DeviceID(hash[:16]), user: u, hand: int(s.serial), family: int(s.serial)}
+	return &session{id: chat.DeviceID(hash[:16]), user: u, personID: int(s.serial), groupID: int(s.serial)}
 }
 
 func (c *session) String() string {
@@ -223,10 +223,10 @@ func (c *session) String() string {
 func (s *search) signUp(name string, usesSSO bool) *session {
 	c := s.newSession(&user{name: name, usesSSO: usesSSO})
 	if usesSSO {
-		s.doWith(c, chat.SignIn{Name: name}, s.proofOf(c.user))
+		s.applyWithEvidence(c, chat.SignIn{Name: name}, s.proofOf(c.user))
 	} else {
 		app := chat.NewFactor{Seed: "a seed of 16 bytes", Recovery: string(make([]byte, 32*chat.RecoveryCodes))}
-		s.doWith(c, chat.Signup{Name: name}, chat.Evidence{Proof: &chat.Proof{Way: chat.ByNewFactor, Factor: app}})
+		s.applyWithEvidence(c, chat.Signup{Name: name}, chat.Evidence{Proof: &chat.Proof{Way: chat.ByNewFactor, Factor: app}})
 	}
 	c.user.uid = s.out.Result.UID
 	return c
@@ -235,10 +235,10 @@ func (s *search) signUp(name string, usesSSO bool) *session {
 // proofOf returns the evidence with which a person authenticates in the next entry.
 func (s *search) proofOf(u *user) chat.Evidence {
 	if u.usesSSO {
-		u.ssoToken = s.at.Index + 1
+		u.ssoToken = s.stamp.Index + 1
 		claims := chat.Claims{Subject: u.name, Domain: "example.org", Session: "one", RefreshToken: "token"}
 		return chat.Evidence{Proof: &chat.Proof{Way: chat.ByProvider, Version: s.state.Provider().Version, Claims: claims}}
 	}
 	_, app := s.state.TOTPSecret(u.uid)
-	return chat.Evidence{Proof: &chat.Proof{Way: chat.ByCode, Version: app, Counter: s.at.Index}}
+	return chat.Evidence{Proof: &chat.Proof{Way: chat.ByCode, Version: app, Counter: s.stamp.Index}}
 }

@@ -24,7 +24,7 @@ func findings(level uint8, seeds uint64) (shortest map[string][]string, refused 
 	for seed := range seeds {
 		upgrade := level > chat.FloorLevel && seed%4 == 3
 		r := Run(rand.New(rand.NewPCG(seed, 0)).IntN, Options{Level: level, Upgrade: upgrade, Steps: 40})
-		refused = append(refused, r.Refused...)
+		refused = append(refused, r.RejectedKinds...)
 		for _, f := range r.Findings {
 			if old := shortest[f.Class]; old == nil || len(f.Trace) < len(old) {
 				shortest[f.Class] = f.Trace
@@ -46,7 +46,7 @@ func TestRevocationRule(t *testing.T) {
 	for _, class := range slices.Sorted(maps.Keys(found)) {
 		t.Errorf("%s\n%s", class, strings.Join(found[class], "\n"))
 	}
-	for _, kind := range Kinds() {
+	for _, kind := range SecretKinds() {
 		if count >= 200 && !slices.Contains(refused, kind) {
 			t.Errorf("no sequence has ended the access behind %s", kind)
 		}

@@ -28,15 +28,15 @@ type Scope struct {
 
 // parentLink records how a state was first reached.
 type parentLink struct {
-	from  *parentLink
-	move  string
-	place int
+	from    *parentLink
+	move    string
+	founder int
 }
 
 func (a *parentLink) String() string {
 	var lines []string
 	for ; a != nil; a = a.from {
-		lines = append(lines, fmt.Sprintf("founder %d: %s", a.place, a.move))
+		lines = append(lines, fmt.Sprintf("founder %d: %s", a.founder, a.move))
 	}
 	slices.Reverse(lines)
 	return strings.Join(lines, "\n")
@@ -69,41 +69,41 @@ func Search(scope Scope) (states int, err error) {
 // check describes a violated rule, or returns "". It works on a copy of the state.
 func (w searchState) check(scope Scope) string {
 	w.cluster()
-	if w.broken == "" && w.left.Losses == scope.Losses {
+	if w.violation == "" && w.remaining.Losses == scope.Losses {
 		w.checkCompletes()
 	}
-	return w.broken
+	return w.violation
 }
 
-// tryMove applies a change to a copy of the state.
-type tryMove func(place int, move string, change func(*searchState))
+// moveFunc applies a change to a copy of the state.
+type moveFunc func(place int, move string, change func(*searchState))
 
-func (w *searchState) moves(try tryMove) {
+func (w *searchState) moves(try moveFunc) {
 	w.withCrashes(try, 0, "goes on", func(w *searchState, c crashPoint) { w.advance(0, c) })
-	for k, r := range w.places[0].round.open {
+	for k, r := range w.founders[0].round.pending {
 		if r.Round != 0 {
 			w.requestMoves(try, k, r)
 		}
 	}
-	if r := w.late; r.Round != 0 {
+	if r := w.delayedRequest; r.Round != 0 {
 		w.withCrashes(try, r.Place, "gets the late request", func(w *searchState, c crashPoint) {
-			w.late = bootstrap.Request{}
+			w.delayedRequest = bootstrap.Request{}
 			w.step(r.Place, r, c)
 		})
 	}
-	hasServer := slices.ContainsFunc(w.places[:], func(p founderSlot) bool { return p.server != "" })
-	for i := range w.left.Founders {
-		empty := w.places[i].server == ""
-		if w.left.Crashes > 0 && empty {
+	hasServer := slices.ContainsFunc(w.founders[:], func(p founderSlot) bool { return p.server != "" })
+	for i := range w.remaining.Founders {
+		empty := w.founders[i].server == ""
+		if w.remaining.Crashes > 0 && empty {
 			try(i, "crashes", func(w *searchState) { w.kill(i) })
 		}
-		if w.left.Losses > 0 {
+		if w.remaining.Losses > 0 {
 			try(i, "loses its volume", func(w *searchState) { w.loseVolume(i) })
 		}
 		// Operators don't replace a first founder that is still distributing the cluster's configuration.
-		if w.left.Joins > 0 && empty && hasServer && w.places[i].disk.Cluster == "" {
+		if w.remaining.Joins > 0 && empty && hasServer && w.founders[i].disk.Cluster == "" {
 			try(i, "joins as a new member", func(w *searchState) {
-				w.left.Joins--
+				w.remaining.Joins--
 				w.becomeServer(i, w.cluster())
 			})
 		}
@@ -111,7 +111,7 @@ func (w *searchState) moves(try tryMove) {
 }
 
 // requestMoves tries each possible outcome of the first founder's request k.
-func (w *searchState) requestMoves(try tryMove, k int, r bootstrap.Request) {
+func (w *searchState) requestMoves(try moveFunc, k int, r bootstrap.Request) {
 	var silence bootstrap.Response
 	w.withCrashes(try, r.Place, "is asked", func(w *searchState, c crashPoint) { w.completeRequest(0, k, w.step(r.Place, r, c)) })
 	try(r.Place, "cannot be reached", func(w *searchState) { w.completeRequest(0, k, silence) })
@@ -119,26 +119,26 @@ func (w *searchState) requestMoves(try tryMove, k int, r bootstrap.Request) {
 		w.step(r.Place, r, noCrash)
 		w.completeRequest(0, k, silence)
 	})
-	if w.left.Delays > 0 && r.Round != bootstrap.Discover {
+	if w.remaining.Delays > 0 && r.Round != bootstrap.Discover {
 		try(r.Place, "will get its request late", func(w *searchState) {
-			w.left.Delays--
-			w.late = r
+			w.remaining.Delays--
+			w.delayedRequest = r
 			w.completeRequest(0, k, silence)
 		})
 	}
-	for other := range w.left.Founders {
-		if w.left.Misdirects > 0 && other != r.Place && w.places[other].server == "" {
+	for other := range w.remaining.Founders {
+		if w.remaining.Misdirects > 0 && other != r.Place && w.founders[other].server == "" {
 			try(other, "gets another founder's request", func(w *searchState) {
-				w.left.Misdirects--
+				w.remaining.Misdirects--
 				w.completeRequest(0, k, w.step(other, r, noCrash))
 			})
 		}
 	}
 }
 
-func (w *searchState) withCrashes(try tryMove, place int, move string, change func(*searchState, crashPoint)) {
+func (w *searchState) withCrashes(try moveFunc, place int, move string, change func(*searchState, crashPoint)) {
 	try(place, move, func(w *searchState) { change(w, noCrash) })
-	if w.left.Crashes > 0 {
+	if w.remaining.Crashes > 0 {
 		try(place, move+", and crashes before it writes", func(w *searchState) { change(w, beforeWrite) })
 		try(place, move+", and crashes after it writes", func(w *searchState) { change(w, afterWrite) })
 	}

@@ -8,26 +8,26 @@ import (
 
 // searchState is one state of the search. It is a comparable value, so it can be used as a map key.
 type searchState struct {
-	left   Scope
-	places [maxFounders]founderSlot
-	late   bootstrap.Request // a request that its sender has given up, and that is still in flight
-	broken string            // the rule that the last move violated
+	remaining      Scope
+	founders       [maxFounders]founderSlot
+	delayedRequest bootstrap.Request // a request that its sender has given up, and that is still in flight
+	violation      string            // the rule that the last move violated
 }
 
 // founderSlot is a founder's address, with the volume and the process that are currently there.
 type founderSlot struct {
-	disk    bootstrap.State
-	server  string // the cluster of the server on the volume; empty if it has no server
-	founded string // the last cluster that any volume at this address has founded
-	machine bootstrap.Machine
-	round   requestRound
+	disk           bootstrap.State
+	server         string // the cluster of the server on the volume; empty if it has no server
+	foundedCluster string // the last cluster that any volume at this address has founded
+	machine        bootstrap.Machine
+	round          requestRound
 }
 
 // requestRound is a shell's state until all of its requests have a response or have timed out.
 type requestRound struct {
-	size    int
-	open    [maxFounders - 1]bootstrap.Request
-	answers [maxFounders - 1]bootstrap.Response
+	size      int
+	pending   [maxFounders - 1]bootstrap.Request
+	responses [maxFounders - 1]bootstrap.Response
 }
 
 // crashPoint specifies whether a process crashes at its next write to its volume.
@@ -40,9 +40,9 @@ const (
 )
 
 func initialState(scope Scope) searchState {
-	w := searchState{left: scope}
+	w := searchState{remaining: scope}
 	for i := range scope.Founders {
-		w.places[i].disk.Volume = bootstrap.Volume(100 * (i + 1))
+		w.founders[i].disk.Volume = bootstrap.Volume(100 * (i + 1))
 		w.start(i)
 	}
 	return w
@@ -50,23 +50,23 @@ func initialState(scope Scope) searchState {
 
 // start starts a new process. Each process of the first founder proposes a different cluster ID.
 func (w *searchState) start(i int) {
-	p := &w.places[i]
-	cfg := bootstrap.Config{Place: i, Founders: w.left.Founders, Cluster: fmt.Sprint(p.disk.Volume)}
+	p := &w.founders[i]
+	cfg := bootstrap.Config{Place: i, Founders: w.remaining.Founders, Cluster: fmt.Sprint(p.disk.Volume)}
 	if i == 0 {
-		cfg.Cluster += fmt.Sprint(".", w.left.Crashes)
+		cfg.Cluster += fmt.Sprint(".", w.remaining.Crashes)
 	}
 	p.machine = bootstrap.New(cfg, p.disk)
 	p.round = requestRound{}
 }
 
 func (w *searchState) kill(i int) {
-	w.left.Crashes--
+	w.remaining.Crashes--
 	w.start(i)
 }
 
 func (w *searchState) loseVolume(i int) {
-	w.left.Losses--
-	p := &w.places[i]
+	w.remaining.Losses--
+	p := &w.founders[i]
 	p.disk = bootstrap.State{Volume: p.disk.Volume + 1}
 	p.server = ""
 	w.start(i)
@@ -74,7 +74,7 @@ func (w *searchState) loseVolume(i int) {
 
 // step acts as the shell. It passes an input to a founder's state machine and carries out the output.
 func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Response {
-	p := &w.places[i]
+	p := &w.founders[i]
 	if p.server != "" {
 		return bootstrap.Response{Server: true}
 	}
@@ -85,7 +85,7 @@ func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Re
 		p.machine.Step(0, in, &out) // only the order of events matters
 	}
 	if len(out.Requests) > 0 {
-		p.round.size = copy(p.round.open[:], out.Requests)
+		p.round.size = copy(p.round.pending[:], out.Requests)
 	}
 	switch {
 	case out.Save == nil && out.Create == "":
@@ -104,44 +104,44 @@ func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Re
 }
 
 func (w *searchState) create(i int, cluster string) {
-	if w.places[i].founded == cluster {
-		w.broken = fmt.Sprintf("an empty volume became founder %d of cluster %s, although that founder already existed", i, cluster)
+	if w.founders[i].foundedCluster == cluster {
+		w.violation = fmt.Sprintf("an empty volume became founder %d of cluster %s, although that founder already existed", i, cluster)
 	}
-	w.places[i].founded = cluster
+	w.founders[i].foundedCluster = cluster
 	w.becomeServer(i, cluster)
 }
 
 func (w *searchState) becomeServer(i int, cluster string) {
-	p := &w.places[i]
-	*p = founderSlot{disk: bootstrap.State{Volume: p.disk.Volume}, server: cluster, founded: p.founded}
+	p := &w.founders[i]
+	*p = founderSlot{disk: bootstrap.State{Volume: p.disk.Volume}, server: cluster, foundedCluster: p.foundedCluster}
 }
 
 // completeRequest records the response to request k of founder i.
 func (w *searchState) completeRequest(i, k int, a bootstrap.Response) {
-	r := &w.places[i].round
-	r.open[k] = bootstrap.Request{}
-	r.answers[k] = a
+	r := &w.founders[i].round
+	r.pending[k] = bootstrap.Request{}
+	r.responses[k] = a
 }
 
 // advance starts founder i's next round, or ends its current round if all requests have completed.
 func (w *searchState) advance(i int, c crashPoint) {
-	switch r := w.places[i].round; {
+	switch r := w.founders[i].round; {
 	case r.size == 0:
 		w.step(i, bootstrap.Tick{}, c)
-	case r.open == requestRound{}.open:
-		w.places[i].round = requestRound{}
-		w.step(i, bootstrap.Responses(r.answers[:r.size]), c)
+	case r.pending == requestRound{}.pending:
+		w.founders[i].round = requestRound{}
+		w.step(i, bootstrap.Responses(r.responses[:r.size]), c)
 	}
 }
 
 // cluster returns the cluster that the volumes know of, and records a violation if they know of two.
 func (w *searchState) cluster() (only string) {
-	for i := range w.places {
-		switch known := w.places[i].server + w.places[i].disk.Cluster; {
+	for i := range w.founders {
+		switch known := w.founders[i].server + w.founders[i].disk.Cluster; {
 		case only == "":
 			only = known
 		case known != "" && known != only:
-			w.broken = fmt.Sprintf("two clusters were created, %s and %s, expected one", only, known)
+			w.violation = fmt.Sprintf("two clusters were created, %s and %s, expected one", only, known)
 		}
 	}
 	return only
@@ -151,8 +151,8 @@ func (w *searchState) cluster() (only string) {
 func (w *searchState) checkCompletes() {
 	const enoughRounds = 12
 	for range enoughRounds {
-		for i := w.left.Founders - 1; i >= 0; i-- {
-			for k, r := range w.places[i].round.open {
+		for i := w.remaining.Founders - 1; i >= 0; i-- {
+			for k, r := range w.founders[i].round.pending {
 				if r.Round != 0 {
 					w.completeRequest(i, k, w.step(r.Place, r, noCrash))
 				}
@@ -160,9 +160,9 @@ func (w *searchState) checkCompletes() {
 			w.advance(i, noCrash)
 		}
 	}
-	for i := range w.left.Founders {
-		if w.places[i].server == "" {
-			w.broken = fmt.Sprintf("founder %d never became a server, although no volume was lost", i)
+	for i := range w.remaining.Founders {
+		if w.founders[i].server == "" {
+			w.violation = fmt.Sprintf("founder %d never became a server, although no volume was lost", i)
 		}
 	}
 	w.cluster()

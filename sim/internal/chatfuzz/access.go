@@ -7,17 +7,17 @@ import (
 	"parley/core/replica"
 )
 
-// signInOften signs in until it reaches the device limit, and then tries an unknown name with hide-names on.
-func (c *fuzzer) signInOften(name string) {
-	c.set("max-devices", "2")
+// signInToDeviceLimit signs in until it reaches the device limit, and then tries an unknown name with hide-names on.
+func (c *fuzzer) signInToDeviceLimit(name string) {
+	c.changeSettings("max-devices", "2")
 	for range 3 {
 		c.login(name, !c.oneIn(3))
-		c.do(name, chat.Void{})
-		c.commit()
+		c.sendAs(name, chat.Void{})
+		c.commitRound()
 	}
-	c.set("hide-names", "on")
-	c.login(fmt.Sprint("nobody", c.next()), false)
-	c.commit()
+	c.changeSettings("hide-names", "on")
+	c.login(fmt.Sprint("nobody", c.nextSerial()), false)
+	c.commitRound()
 	// Turn the setting off again, because simulated clients sign up only when told that their name is unknown.
 	c.commitAsOperator(chat.Set{Name: "hide-names", Value: "off"})
 }
@@ -34,11 +34,11 @@ func (c *fuzzer) addGuest(name string) {
 	}
 	in := chat.Where{ID: v.ID}
 	c.reopenFeed(name)
-	c.do(inviter, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: guest})
-	c.commit()
+	c.sendAs(inviter, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: guest})
+	c.commitRound()
 	for _, by := range []string{name, inviter} {
-		c.ask(by, replica.ListMembers{Room: in})
-		c.do(by, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: guest})
-		c.commit()
+		c.queryAs(by, replica.ListMembers{Room: in})
+		c.sendAs(by, chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: guest})
+		c.commitRound()
 	}
 }

@@ -13,7 +13,7 @@ func (c *fuzzer) newToken() chat.InviteHash {
 	if c.oneIn(4) {
 		return pick(c, c.recentToken(), c.recentToken(), chat.InviteHash{})
 	}
-	return chatmodel.HashOf(c.next())
+	return chatmodel.HashOf(c.nextSerial())
 }
 
 func (c *fuzzer) recentToken() chat.InviteHash {
@@ -26,152 +26,152 @@ func (c *fuzzer) recentToken() chat.InviteHash {
 // postTwice commits the round with two posts. They use few idempotency keys, so some count as retries.
 func (c *fuzzer) postTwice(token chat.InviteHash) {
 	for range 2 {
-		c.order(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
+		c.addCommand(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.randIntn(8))},
 			To:   pick(c, c.anyName(), chat.General, c.roomName()),
-			Body: pick(c, c.text(), c.text(), c.text(), ""), AttachmentsLine: 2}})
+			Body: pick(c, c.uniqueText(), c.uniqueText(), c.uniqueText(), ""), AttachmentsLine: 2}})
 	}
-	c.commit()
+	c.commitRound()
 }
 
-// useHook creates a webhook, which posts before and after a change to it, its room or its creator.
-func (c *fuzzer) useHook(name string) {
-	v := c.conversation(name, c.oneIn(12))
+// useWebhook creates a webhook, which posts before and after a change to it, its room or its creator.
+func (c *fuzzer) useWebhook(name string) {
+	v := c.pickConversation(name, c.oneIn(12))
 	token := c.newToken()
 	if c.oneIn(2) {
-		v = c.newRoom(name, c.oneIn(2), c.somebody())
+		v = c.newRoom(name, c.oneIn(2), c.anyUserName())
 	}
-	in := c.where(name, v)
+	in := c.referTo(name, v)
 	for range 2 {
-		c.do(name, chat.CreateHook{Room: in, Name: pick(c, "alerts", c.somebody(), c.oddName("")), Hash: token})
+		c.sendAs(name, chat.CreateHook{Room: in, Name: pick(c, "alerts", c.anyUserName(), c.borderlineName("")), Hash: token})
 	}
-	c.commit()
+	c.commitRound()
 	c.postTwice(token)
-	c.readByToken(name, token)
-	c.configureHook(name, token)
-	c.ask(pick(c, name, c.somebody()), replica.ListHooks{Room: in}, replica.ListHooks{})
+	c.readAsBot(name, token)
+	c.configureWebhook(name, token)
+	c.queryAs(pick(c, name, c.anyUserName()), replica.ListHooks{Room: in}, replica.ListHooks{})
 	switch hook, maker := c.model.TokenOwner(token, chatmodel.Now), c.account(name); {
 	case hook == nil || maker == nil:
-		c.do(name, chat.RevokeHook{ID: c.anyAccount().UID})
+		c.sendAs(name, chat.RevokeHook{ID: c.anyAccount().UID})
 	case c.oneIn(2):
-		c.do(c.somebody(), chat.RevokeHook{ID: hook.Account.UID})
-		c.do(name, chat.RevokeHook{ID: hook.Account.UID})
+		c.sendAs(c.anyUserName(), chat.RevokeHook{ID: hook.Account.UID})
+		c.sendAs(name, chat.RevokeHook{ID: hook.Account.UID})
 	case c.oneIn(2):
-		c.do(name, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
+		c.sendAs(name, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 	default:
 		c.commitAsOperator(chat.Suspend{Name: name})
 		c.postTwice(token)
 		c.commitAsOperator(pick[chat.Command](c, chat.Resume{Name: name},
-			chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.next())}))
+			chat.DeleteUser{Name: name, UID: maker.UID, Date: int64(c.nextSerial())}))
 	}
 	c.postTwice(token)
 }
 
-func (c *fuzzer) configureHook(maker string, token chat.InviteHash) {
+func (c *fuzzer) configureWebhook(maker string, token chat.InviteHash) {
 	hook := c.model.TokenOwner(token, chatmodel.Now)
 	if hook == nil {
 		return
 	}
-	for _, name := range []string{maker, c.somebody()} {
+	for _, name := range []string{maker, c.anyUserName()} {
 		option := pick(c, chat.BotLegacyMentions, chat.BotLegacyMentions, chat.BotLegacyRetries)
-		c.do(name, chat.SetHookOption{ID: hook.Account.UID, Option: option, Value: pick[uint64](c, 0, 1, 1, 2)})
+		c.sendAs(name, chat.SetHookOption{ID: hook.Account.UID, Option: option, Value: pick[uint64](c, 0, 1, 1, 2)})
 	}
-	c.commit()
+	c.commitRound()
 }
 
 // useBot creates a bot, which posts and sends the same commands as users. Then its token changes.
 func (c *fuzzer) useBot(name string) {
 	bot := pick(c, "robo", "robo", "tin")
-	c.administer(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.oddName("")), Hash: c.newToken()})
-	c.commit()
+	c.sendAdminCommand(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.borderlineName("")), Hash: c.newToken()})
+	c.commitRound()
 	c.login(bot, true)
-	c.commit()
-	if c.device(bot) != nil {
-		c.do(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
-		c.randomMove(bot)
-		c.commit()
-		c.commandByToken(bot)
+	c.commitRound()
+	if c.pickDevice(bot) != nil {
+		c.sendAs(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
+		c.addRandomCommand(bot)
+		c.commitRound()
+		c.sendBotCommands(bot)
 	}
 	c.postTwice(c.recentToken())
 	token := c.model.TokenOf(c.account(bot))
 	c.configureBot(name, bot)
-	c.readByToken(name, token)
+	c.readAsBot(name, token)
 	if c.oneIn(3) {
 		c.commitAsOperator(chat.Suspend{Name: bot})
-		c.readByToken(name, token)
+		c.readAsBot(name, token)
 		c.commitAsOperator(chat.Resume{Name: bot})
 	}
-	c.administer(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.somebody(), "nobody"),
+	c.sendAdminCommand(name, chat.SetBotToken{Name: pick(c, bot, bot, bot, c.anyUserName(), "nobody"),
 		Hash: pick(c, c.newToken(), c.recentToken())})
 	c.postTwice(c.recentToken())
-	c.readByToken(name, token)
+	c.readAsBot(name, token)
 }
 
 // configureBot changes a bot's settings, and has it post with derived keys. Some posts fall within its deduplication
 // window.
 func (c *fuzzer) configureBot(name, bot string) {
 	token := c.model.TokenOf(c.account(bot))
-	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.upTo(3))})
-	c.administer(name, chat.SetBotOption{Name: pick(c, bot, bot, c.somebody(), "nobody"),
-		Option: chat.BotOption(1 + c.upTo(9)),
+	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotRepeatWindow, Value: uint64(c.randIntn(3))})
+	c.sendAdminCommand(name, chat.SetBotOption{Name: pick(c, bot, bot, c.anyUserName(), "nobody"),
+		Option: chat.BotOption(1 + c.randIntn(9)),
 		Value:  pick[uint64](c, 0, 1, 3601)})
-	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotOption(1 + c.upTo(9)), Value: uint64(c.upTo(2))})
+	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotOption(1 + c.randIntn(9)), Value: uint64(c.randIntn(2))})
 	c.commitAsOperator(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
-		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived", chat.PausedRefusal), Method: "m", Date: int64(c.next())}})
+		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived", chat.PausedRefusal), Method: "m", Date: int64(c.nextSerial())}})
 	for range 3 {
 		for range 2 {
-			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.next(), int64(1+c.upTo(4))*1000)
-			c.order(Request{Query: replica.Post{Hash: token, Key: key, To: name, Body: c.text()}})
+			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.nextSerial(), int64(1+c.randIntn(4))*1000)
+			c.addCommand(Request{Query: replica.Post{Hash: token, Key: key, To: name, Body: c.uniqueText()}})
 		}
-		c.commit()
+		c.commitRound()
 	}
-	c.noteDeliveries(name, bot)
-	c.ask(name, replica.ListAccounts{})
+	c.recordBotDeliveries(name, bot)
+	c.queryAs(name, replica.ListAccounts{})
 }
 
-// noteDeliveries records which events a bot has not yet acknowledged, as several independent socket connections would.
-func (c *fuzzer) noteDeliveries(name, bot string) {
+// recordBotDeliveries records which events a bot has not yet acknowledged, as several independent socket connections would.
+func (c *fuzzer) recordBotDeliveries(name, bot string) {
 	for range 4 {
-		c.do(name, chat.Send{To: bot, Body: c.text()})
-		c.commit()
-		if d := c.device(pick(c, bot, bot, bot, bot, name)); d != nil {
-			c.commitAsOperator(chatmodel.DrawDelivery(d, c.next()))
+		c.sendAs(name, chat.Send{To: bot, Body: c.uniqueText()})
+		c.commitRound()
+		if d := c.pickDevice(pick(c, bot, bot, bot, bot, name)); d != nil {
+			c.commitAsOperator(chatmodel.DrawDelivery(d, c.nextSerial()))
 		}
 	}
 }
 
-// readByToken sends a user's queries with a bot or webhook token, which often lacks permission for them.
-func (c *fuzzer) readByToken(person string, token chat.InviteHash) {
+// readAsBot sends a user's queries with a bot or webhook token, which often lacks permission for them.
+func (c *fuzzer) readAsBot(person string, token chat.InviteHash) {
 	if token == (chat.InviteHash{}) {
 		return
 	}
-	for _, q := range []replica.Query{c.queryOf(person, c.conversation(person, c.oneIn(4))),
+	for _, q := range []replica.Query{c.randomQueryAbout(person, c.pickConversation(person, c.oneIn(4))),
 		replica.History{With: chat.General, Latest: true},
 		pick[replica.Query](c, replica.ListConversations{}, replica.ListRooms{}, replica.ListPeople{},
 			replica.ListAccounts{})} {
-		c.queries = append(c.queries, Request{Bot: token, Query: q})
+		c.pendingQueries = append(c.pendingQueries, Request{Bot: token, Query: q})
 	}
 }
 
-// commandByToken has a bot send commands with its token instead of its device. They use few idempotency keys, so some
+// sendBotCommands has a bot send commands with its token instead of its device. They use few idempotency keys, so some
 // count as retries.
-func (c *fuzzer) commandByToken(bot string) {
-	for i := 0; i < 6 && c.device(bot) != nil; i++ {
-		v := c.conversation(bot, c.oneIn(8))
-		in := c.where(bot, v)
+func (c *fuzzer) sendBotCommands(bot string) {
+	for i := 0; i < 6 && c.pickDevice(bot) != nil; i++ {
+		v := c.pickConversation(bot, c.oneIn(8))
+		in := c.referTo(bot, v)
 		own := c.ownSeq(bot, v)
-		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
-			c.activityCommand(bot, v, c.anySeq(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in),
-			c.roomChangeOfBot(in))
-		c.order(Request{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
-			Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,
-			AttachmentsLine: uint64(c.upTo(4))}})
-		c.commit()
+		cmd := pick[chat.Command](c, c.randomSend(bot, v), c.randomSend(bot, v), c.randomEdit(in, own), chat.Unsend{In: in, Seq: own},
+			c.activityCommand(bot, v, c.anySeq(bot, v)), chat.Pin{In: in, Seq: own}, c.randomBotRoomChange(in),
+			c.randomBotRoomChange(in))
+		c.addCommand(Request{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
+			Key: chat.PostKey{byte(c.randIntn(16)), 0, 1}, Command: cmd,
+			AttachmentsLine: uint64(c.randIntn(4))}})
+		c.commitRound()
 		c.findAttachments(bot, v, own)
 	}
 }
 
-// roomChangeOfBot returns a random room change, including the two that a post must not carry.
-func (c *fuzzer) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
+// randomBotRoomChange returns a random room change, including the two that a post must not carry.
+func (c *fuzzer) randomBotRoomChange(in chat.Where) chat.ChangeRoom {
 	op := pick(c, chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.JoinRoom, chat.LeaveRoom, chat.InviteMember,
 		chat.RemoveMember, chat.SetMemberRole)
 	switch op {
@@ -180,7 +180,7 @@ func (c *fuzzer) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
 	case chat.SetTopic:
 		return chat.ChangeRoom{Op: op, Room: in, Topic: c.anyText(512)}
 	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
-		return chat.ChangeRoom{Op: op, Room: in, User: c.somebody()}
+		return chat.ChangeRoom{Op: op, Room: in, User: c.anyUserName()}
 	}
 	return chat.ChangeRoom{Op: op, Room: in}
 }
@@ -195,7 +195,7 @@ func (c *fuzzer) findAttachments(bot string, v *chatmodel.Conversation, seq uint
 	for _, msg := range v.Messages {
 		if msg.Seq == seq || msg.Seq == v.Last() {
 			first := replica.FindAttachments{Conversation: v.ID, Seq: msg.Seq, Written: msg.Index}
-			c.queries = append(c.queries, Request{Bot: token, Query: msg.AttachmentsQuery()},
+			c.pendingQueries = append(c.pendingQueries, Request{Bot: token, Query: msg.AttachmentsQuery()},
 				Request{Bot: token, Query: first})
 		}
 	}

@@ -12,34 +12,34 @@ import (
 
 // This file generates the individual commands and queries of docs/internals/rules/conversations.md.
 
-// threadMove adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
+// addThreadCommand adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
 // round.
-func (c *fuzzer) threadMove(name string) {
-	v := c.conversation(name, c.oneIn(4))
-	root := c.pickRoot(name, v)
-	switch n := c.upTo(20); {
+func (c *fuzzer) addThreadCommand(name string) {
+	v := c.pickConversation(name, c.oneIn(4))
+	root := c.pickThreadRoot(name, v)
+	switch n := c.randIntn(20); {
 	case n < 12:
-		c.do(name, c.activityCommand(name, v, root))
+		c.sendAs(name, c.activityCommand(name, v, root))
 	case n < 15:
-		c.do(name, c.randomRoomConfiguration(name, c.conversation(name, c.oneIn(30))))
+		c.sendAs(name, c.randomRoomConfiguration(name, c.pickConversation(name, c.oneIn(30))))
 	case n < 17:
-		c.do(name, chat.Send{To: c.groupName(c.names[:2+c.upTo(len(c.names)-1)]...), Body: c.anyText(600),
+		c.sendAs(name, chat.Send{To: c.groupDMName(c.names[:2+c.randIntn(len(c.names)-1)]...), Body: c.anyText(600),
 			ReplyTo: pick[uint64](c, 0, 0, 0, 1)})
 	case n < 19:
-		c.do(name, chat.SetProfile{Parts: chat.ProfileParts(c.upTo(8)), DisplayName: c.profileLine(80), Title: c.profileLine(80),
-			Status: c.profileLine(140)})
+		c.sendAs(name, chat.SetProfile{Parts: chat.ProfileParts(c.randIntn(8)), DisplayName: c.randomProfileValue(80), Title: c.randomProfileValue(80),
+			Status: c.randomProfileValue(140)})
 	default:
-		c.do(c.names[0], chat.SetRole{Name: c.anyName(), Admin: c.oneIn(6), Guest: true})
+		c.sendAs(c.names[0], chat.SetRole{Name: c.anyName(), Admin: c.oneIn(6), Guest: true})
 	}
 	if c.oneIn(2) {
-		reader := c.memberOf(v)
-		c.ask(reader, c.threadQuery(reader, v, root))
+		reader := c.pickMemberName(v)
+		c.queryAs(reader, c.threadQuery(reader, v, root))
 	}
 }
 
-// pickRoot returns a message's sequence number, usually of a message that already has a reaction, pin, reply or
+// pickThreadRoot returns a message's sequence number, usually of a message that already has a reaction, pin, reply or
 // follower.
-func (c *fuzzer) pickRoot(name string, v *chatmodel.Conversation) uint64 {
+func (c *fuzzer) pickThreadRoot(name string, v *chatmodel.Conversation) uint64 {
 	if v != nil && !c.oneIn(3) {
 		for _, msg := range slices.Backward(v.Messages) {
 			if msg.HasActivity() && !c.oneIn(3) {
@@ -57,9 +57,9 @@ func (c *fuzzer) markThread(in chat.Where, root, seq uint64) chat.MarkThread {
 
 // activityCommand returns a random command that may change a message's reactions, pin or thread.
 func (c *fuzzer) activityCommand(name string, v *chatmodel.Conversation, seq uint64) chat.Command {
-	switch n, in := c.upTo(12), c.where(name, v); {
+	switch n, in := c.randIntn(12), c.referTo(name, v); {
 	case n < 4:
-		return chat.React{In: in, Seq: seq, Emoji: c.emoji(), Remove: c.oneIn(3)}
+		return chat.React{In: in, Seq: seq, Emoji: c.randomEmoji(), Remove: c.oneIn(3)}
 	case n < 6:
 		return chat.Pin{In: in, Seq: seq, Remove: c.oneIn(3)}
 	case n < 7:
@@ -67,7 +67,7 @@ func (c *fuzzer) activityCommand(name string, v *chatmodel.Conversation, seq uin
 	case n < 8:
 		return c.markThread(in, seq, c.anySeq(name, v))
 	}
-	cmd := c.reply(c.conversationAddress(name, v), seq)
+	cmd := c.randomReply(c.conversationAddress(name, v), seq)
 	if c.oneIn(8) {
 		cmd.Body = c.anyText(600)
 		cmd.ToUID = pick[chat.UID](c, 0, 1)
@@ -75,33 +75,33 @@ func (c *fuzzer) activityCommand(name string, v *chatmodel.Conversation, seq uin
 	return cmd
 }
 
-func (c *fuzzer) reply(to string, root uint64) chat.Send {
-	return chat.Send{To: to, Body: c.text(), ReplyTo: root,
+func (c *fuzzer) randomReply(to string, root uint64) chat.Send {
+	return chat.Send{To: to, Body: c.uniqueText(), ReplyTo: root,
 		Placement: pick(c, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)}
 }
 
-// emoji returns a random emoji, which is occasionally invalid.
-func (c *fuzzer) emoji() string {
+// randomEmoji returns a random emoji, which is occasionally invalid.
+func (c *fuzzer) randomEmoji() string {
 	if c.oneIn(12) {
 		return pick(c, "", "x", ":tada:", "👍👍", "1", "\ufe0f", "👍\xff", strings.Repeat("👩\u200d", 9)+"💻")
 	}
 	return pick(c, chatmodel.Emoji()[:pick(c, 2, 4, len(chatmodel.Emoji()))]...)
 }
 
-// profileLine returns a random value for a profile field. Occasionally it is at the length limit or invalid.
-func (c *fuzzer) profileLine(limit int) string {
+// randomProfileValue returns a random value for a profile field. Occasionally it is at the length limit or invalid.
+func (c *fuzzer) randomProfileValue(limit int) string {
 	if c.oneIn(6) {
 		return pick(c, strings.Repeat("ü", limit), strings.Repeat("ü", limit+1), " x", "\u200dx", "x\ny",
 			"x\u202ey", "x\x1b", "x\xff")
 	}
-	return pick(c, "", "Zoë Müller", "李", "👩\u200d💻 busy", fmt.Sprint("p", c.next()))
+	return pick(c, "", "Zoë Müller", "李", "👩\u200d💻 busy", fmt.Sprint("p", c.nextSerial()))
 }
 
-// groupName joins names in random order and case, occasionally adding a duplicate or unknown name.
-func (c *fuzzer) groupName(names ...string) string {
+// groupDMName joins names in random order and case, occasionally adding a duplicate or unknown name.
+func (c *fuzzer) groupDMName(names ...string) string {
 	var list []string
 	for _, name := range names {
-		list = slices.Insert(list, c.upTo(len(list)+1), c.varyCase(name))
+		list = slices.Insert(list, c.randIntn(len(list)+1), c.varyCase(name))
 	}
 	if c.oneIn(10) {
 		list = append(list, pick(c, c.anyName(), list[0], ""))
@@ -118,7 +118,7 @@ func (c *fuzzer) conversationAddress(name string, v *chatmodel.Conversation) str
 	case v.IsDirect():
 		return c.varyCase(v.Partner(c.account(name)).Name)
 	case v.IsGroup() && !c.oneIn(3):
-		return c.groupName(slices.DeleteFunc(strings.Split(v.Name, ","), func(other string) bool {
+		return c.groupDMName(slices.DeleteFunc(strings.Split(v.Name, ","), func(other string) bool {
 			return chat.Key(other) == chat.Key(name)
 		})...)
 	}
@@ -130,38 +130,38 @@ func (c *fuzzer) conversationAddress(name string, v *chatmodel.Conversation) str
 
 // randomRoomConfiguration returns a random command that renames or unarchives a room, frees a name or changes history sharing.
 func (c *fuzzer) randomRoomConfiguration(name string, v *chatmodel.Conversation) chat.ConfigureRoom {
-	cmd := chat.ConfigureRoom{Room: c.where(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName,
+	cmd := chat.ConfigureRoom{Room: c.referTo(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName,
 		chat.UnarchiveRoom, chat.ShareHistory, chat.HideHistory)}
 	switch {
 	case v != nil && !v.IsDirect() && !v.Active(chatmodel.Now) && !c.oneIn(4):
 		cmd.Op = chat.UnarchiveRoom
 	case cmd.Op == chat.FreeRoomName:
-		cmd.Name = c.conversationAddress(name, pick(c, v, v, c.conversation(name, false)))
+		cmd.Name = c.conversationAddress(name, pick(c, v, v, c.pickConversation(name, false)))
 	case cmd.Op == chat.RenameRoom:
-		cmd.Name = pick(c, c.roomName(), c.roomName(), c.conversationAddress(name, v), c.oddName("#"), c.unicodeName())
+		cmd.Name = pick(c, c.roomName(), c.roomName(), c.conversationAddress(name, v), c.borderlineName("#"), c.unicodeName())
 	}
 	return cmd
 }
 
 // unicodeName returns a room name at the boundary of what is valid.
 func (c *fuzzer) unicodeName() string {
-	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.next())
+	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.nextSerial())
 	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c",
 		long, long[len("ä"):])
 }
 
 // threadQuery returns a random query: a history or thread page, a message list, a typing indicator or a list of users.
 func (c *fuzzer) threadQuery(name string, v *chatmodel.Conversation, root uint64) replica.Query {
-	in := c.where(name, v)
+	in := c.referTo(name, v)
 	page := replica.History{With: in.Name, Conversation: in.ID, Limit: pick(c, 0, 1, 2, 3, 6)}
-	switch c.upTo(12) {
+	switch c.randIntn(12) {
 	case 0, 1, 2:
 		return c.listQuery(pick(c, replica.Mentions, replica.FollowedThreads, replica.Pins), in, v)
 	case 3:
 		return replica.Typing{In: in, Root: pick(c, 0, root)}
 	case 4:
 		return pick[replica.Query](c, replica.ListConversations{Groups: true},
-			replica.ListPeople{Only: c.groupName(c.names...), Limit: pick(c, 0, 2)},
+			replica.ListPeople{Only: c.groupDMName(c.names...), Limit: pick(c, 0, 2)},
 			replica.ListPeople{After: pick(c, "", c.anyName()), Limit: pick(c, 0, 1, 2)})
 	case 5, 6, 7:
 		page.Root = root
@@ -169,11 +169,11 @@ func (c *fuzzer) threadQuery(name string, v *chatmodel.Conversation, root uint64
 	case 8, 9, 10:
 		page.WithoutReplies = true
 	}
-	switch c.upTo(4) {
+	switch c.randIntn(4) {
 	case 0:
 		page.Latest = true
 	case 1:
-		page.After = c.anySeq(name, v) / uint64(1+c.upTo(2))
+		page.After = c.anySeq(name, v) / uint64(1+c.randIntn(2))
 	case 2:
 		page.Before = c.anySeq(name, v)
 	}
@@ -199,7 +199,7 @@ func (c *fuzzer) withFilters(q replica.Search) replica.Search {
 	if c.oneIn(2) {
 		q.From = c.anyName()
 	}
-	if v := c.conversation(c.somebody(), false); v != nil && v.Last() > 0 {
+	if v := c.pickConversation(c.anyUserName(), false); v != nil && v.Last() > 0 {
 		q.Since = pick(c, 0, 0, pick(c, v.Messages...).Date)
 		q.Until = pick(c, 0, 0, pick(c, v.Messages...).Date)
 	}

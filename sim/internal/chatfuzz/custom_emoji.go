@@ -12,15 +12,15 @@ import (
 // rest.
 func (c *fuzzer) tryCustomEmoji(name string) {
 	c.commitAsOperator(chat.Set{Name: "add-emoji", Value: pick(c, "members", "members", "admins")})
-	emoji := pick(c, "e1", "é", "", "E1", "a b", strings.Repeat("e", 100+c.upTo(2)))
-	c.do(name, chat.AddEmoji{Name: emoji, File: 1}, chat.AddEmoji{Name: "e1", File: 1}, chat.RemoveEmoji{Name: emoji})
-	c.ask(pick(c, name, c.somebody()), replica.ListEmoji{Only: pick(c, "", emoji)})
-	c.commit()
+	emoji := pick(c, "e1", "é", "", "E1", "a b", strings.Repeat("e", 100+c.randIntn(2)))
+	c.sendAs(name, chat.AddEmoji{Name: emoji, File: 1}, chat.AddEmoji{Name: "e1", File: 1}, chat.RemoveEmoji{Name: emoji})
+	c.queryAs(pick(c, name, c.anyUserName()), replica.ListEmoji{Only: pick(c, "", emoji)})
+	c.commitRound()
 }
 
-// useFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, and the given command
+// commandUsingFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, and the given command
 // if not.
-func useFile(file chat.File, otherwise chat.Command) chat.Command {
+func commandUsingFile(file chat.File, otherwise chat.Command) chat.Command {
 	if strings.HasSuffix(file.Type, chatmodel.ForEmoji) {
 		return chat.AddEmoji{Name: file.Name, File: file.ID}
 	}

@@ -43,39 +43,39 @@ func (c *fuzzer) useEmail(name string) {
 	}
 	c.setMailRelay()
 	if !c.oneIn(5) {
-		c.do(name, chat.Prove{})
-		c.commit()
+		c.sendAs(name, chat.Prove{})
+		c.commitRound()
 	}
-	link := MailLink(c.next())
-	c.do(name, chat.SetEmail{Address: c.someAddress(), Link: link})
-	c.do(pick(c, name, name, c.somebody()), chat.ConfirmEmail{Hash: link.Hash})
-	c.sendTexts(c.somebody(), name, 1)
+	link := MailLink(c.nextSerial())
+	c.sendAs(name, chat.SetEmail{Address: c.someAddress(), Link: link})
+	c.sendAs(pick(c, name, name, c.anyUserName()), chat.ConfirmEmail{Hash: link.Hash})
+	c.sendTexts(c.anyUserName(), name, 1)
 	code := c.requestReset(a)
-	switch c.upTo(6) {
+	switch c.randIntn(6) {
 	case 0:
-		c.do(pick(c, c.somebody(), c.administrator()), chat.RemoveEmail{Name: pick(c, "", name, c.anyName())})
+		c.sendAs(pick(c, c.anyUserName(), c.administrator()), chat.RemoveEmail{Name: pick(c, "", name, c.anyName())})
 	case 1:
-		c.do(name, chat.SetEmailNotify{On: c.oneIn(2)}, chat.Passwd{})
+		c.sendAs(name, chat.SetEmailNotify{On: c.oneIn(2)}, chat.Passwd{})
 	case 2:
-		c.commitAsOperator(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version + uint64(c.upTo(2))})
+		c.commitAsOperator(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version + uint64(c.randIntn(2))})
 	case 3:
-		c.ask(name, replica.ListMailFailures{})
-		c.ask(c.administrator(), replica.ListMailFailures{})
+		c.queryAs(name, replica.ListMailFailures{})
+		c.queryAs(c.administrator(), replica.ListMailFailures{})
 		c.commitAsOperator(chat.ResumeMail{})
 	}
-	c.administer(name, chat.MailInvite{Address: c.someAddress(), Name: pick(c, "", c.anyAccount().Name),
-		LifeNs: int64(time.Hour), Guest: c.oneIn(3), KeepOpen: c.oneIn(2), Link: MailLink(c.next())})
-	c.ask(name, replica.ShowEmail{})
-	c.commit()
-	for range c.upTo(3) {
+	c.sendAdminCommand(name, chat.MailInvite{Address: c.someAddress(), Name: pick(c, "", c.anyAccount().Name),
+		LifeNs: int64(time.Hour), Guest: c.oneIn(3), KeepOpen: c.oneIn(2), Link: MailLink(c.nextSerial())})
+	c.queryAs(name, replica.ShowEmail{})
+	c.commitRound()
+	for range c.randIntn(3) {
 		id := c.newDeviceID()
-		c.order(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: code})
+		c.addCommand(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.newDeviceLabel()}, Invite: code})
 	}
 	c.useInvitation(name)
 }
 
 func (c *fuzzer) requestReset(a *chatmodel.Account) chat.InviteHash {
-	link := MailLink(c.next())
+	link := MailLink(c.nextSerial())
 	c.commitAsOperator(chat.RequestReset{Account: a.UID, Address: a.Email(chatmodel.Now).Address, Link: link})
 	return link.Hash
 }
@@ -84,17 +84,17 @@ func (c *fuzzer) requestReset(a *chatmodel.Account) chat.InviteHash {
 func (c *signInFuzzer) resetByEmail(name string) {
 	a := c.account(name)
 	c.setMailRelay()
-	link := MailLink(c.next())
+	link := MailLink(c.nextSerial())
 	c.sendWithProof(name, chat.SetEmail{Address: c.someAddress(), Link: link}, chat.ByPassword)
-	c.do(name, chat.ConfirmEmail{Hash: link.Hash})
-	c.ask(name, replica.ShowEmail{})
-	c.commit()
+	c.sendAs(name, chat.ConfirmEmail{Hash: link.Hash})
+	c.queryAs(name, replica.ShowEmail{})
+	c.commitRound()
 	c.tryResetCode(name, c.requestReset(a))
-	link = MailLink(c.next())
+	link = MailLink(c.nextSerial())
 	c.commitAsOperator(chat.MailInvite{Address: c.someAddress(), LifeNs: int64(time.Hour), Link: link})
-	o := c.signInOrder(name, c.newDeviceID(), c.newcomer(c.anyName()).Proof)
+	o := c.signInRequest(name, c.newDeviceID(), c.unknownUserSignIn(c.anyName()).Proof)
 	o.Invite = link.Hash
-	c.run(o)
+	c.commitRequests(o)
 }
 
 // signInByAddress creates two accounts, which may ask for the same address. Before and after each confirms its address,
@@ -107,21 +107,21 @@ func (c *signInFuzzer) signInByAddress() {
 	}
 	address := ""
 	for range 2 {
-		name := fmt.Sprint("e", c.next())
+		name := fmt.Sprint("e", c.nextSerial())
 		id := c.newDeviceID()
-		c.run(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id)}, Proof: &proofs.Proof{}})
+		c.commitRequests(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id)}, Proof: &proofs.Proof{}})
 		if address == "" || c.oneIn(2) {
 			address = name + "@example.org"
 		}
-		link := MailLink(c.next())
+		link := MailLink(c.nextSerial())
 		c.sendWithProof(name, chat.SetEmail{Address: address, Link: link}, chat.ByPassword)
 		c.signInWith(address, &proofs.Proof{})
-		c.do(name, chat.ConfirmEmail{Hash: link.Hash})
-		c.commit()
+		c.sendAs(name, chat.ConfirmEmail{Hash: link.Hash})
+		c.commitRound()
 		if c.oneIn(3) {
 			c.commitAsOperator(chat.Suspend{Name: name})
 		}
-		c.sim.Interrupt([]Request{c.signInOrder(c.varyCase(address), c.newDeviceID(), &proofs.Proof{})}, nil)
+		c.sim.Interrupt([]Request{c.signInRequest(c.varyCase(address), c.newDeviceID(), &proofs.Proof{})}, nil)
 		c.signInWith(address, &proofs.Proof{})
 	}
 }

@@ -14,16 +14,16 @@ import (
 func (c *fuzzer) useInvitation(name string) {
 	c.emailInvitation(name)
 	c.changeInvitation(name)
-	c.ask(c.administrator(), replica.ListInvites{})
+	c.queryAs(c.administrator(), replica.ListInvites{})
 	c.joinWithInvitation(name)
 }
 
 // emailInvitation invites a new user or an imported account.
 func (c *fuzzer) emailInvitation(name string) {
 	invite := chat.MailInvite{Address: c.someAddress(), LifeNs: int64(pick(c, time.Second, time.Minute, time.Hour)),
-		Link: MailLink(c.next())}
+		Link: MailLink(c.nextSerial())}
 	if c.oneIn(3) {
-		invite.Name = fmt.Sprint("invited", c.upTo(2))
+		invite.Name = fmt.Sprint("invited", c.randIntn(2))
 		c.commitAsOperator(chat.ImportAccount{Source: invite.Name, Name: invite.Name, Role: chat.AsMember})
 	} else { // all roles are equally likely
 		invite.Guest = c.oneIn(3)
@@ -32,39 +32,39 @@ func (c *fuzzer) emailInvitation(name string) {
 	if c.oneIn(2) {
 		invite.Rooms = c.inviteRooms()
 	}
-	c.administer(name, invite)
-	c.commit()
+	c.sendAdminCommand(name, invite)
+	c.commitRound()
 }
 
 // changeInvitation resends or revokes a recent invitation. It sends one first, because most runs have none that is open.
 func (c *fuzzer) changeInvitation(name string) {
 	c.emailInvitation(name)
-	switch l := c.model.RecentInvitation(c.upTo); {
+	switch l := c.model.RecentInvitation(c.randIntn); {
 	case c.oneIn(4):
-		c.administer(name, chat.RevokeInvite{Hash: l.Link.Hash})
+		c.sendAdminCommand(name, chat.RevokeInvite{Hash: l.Link.Hash})
 	default:
-		c.administer(name,
-			chat.ResendInvite{Hash: l.Link.Hash, Address: pick(c, l.To, l.To, l.To, c.someAddress()), Link: MailLink(c.next())})
+		c.sendAdminCommand(name,
+			chat.ResendInvite{Hash: l.Link.Hash, Address: pick(c, l.To, l.To, l.To, c.someAddress()), Link: MailLink(c.nextSerial())})
 	}
-	c.commit()
+	c.commitRound()
 }
 
 // joinWithInvitation uses a recent invitation, and usually answers the offer of its address. The user with this name
 // sometimes answers too, without an offer.
 func (c *fuzzer) joinWithInvitation(name string) {
-	l := c.model.RecentInvitation(c.upTo)
+	l := c.model.RecentInvitation(c.randIntn)
 	id := c.newDeviceID()
-	var join chat.Command = chat.Signup{Name: fmt.Sprint("joiner", c.upTo(4)), Token: TokenOf(id), Label: c.label()}
+	var join chat.Command = chat.Signup{Name: fmt.Sprint("joiner", c.randIntn(4)), Token: TokenOf(id), Label: c.newDeviceLabel()}
 	if l.Account != nil {
-		join = chat.UseReset{Name: l.Account.Name, Token: TokenOf(id), Label: c.label()}
+		join = chat.UseReset{Name: l.Account.Name, Token: TokenOf(id), Label: c.newDeviceLabel()}
 	}
-	c.order(Request{Device: id, Command: join, Invite: l.Link.Hash})
-	c.commit()
+	c.addCommand(Request{Device: id, Command: join, Invite: l.Link.Hash})
+	c.commitRound()
 	if c.oneIn(3) {
-		c.do(name, chat.AnswerEmailOffer{Accept: true})
+		c.sendAs(name, chat.AnswerEmailOffer{Accept: true})
 	}
 	if c.model.Device(id) != nil && !c.oneIn(4) {
-		c.order(Request{Device: id, Command: chat.AnswerEmailOffer{Accept: c.oneIn(2)}})
+		c.addCommand(Request{Device: id, Command: chat.AnswerEmailOffer{Accept: c.oneIn(2)}})
 	}
-	c.commit()
+	c.commitRound()
 }

@@ -31,24 +31,24 @@ const (
 // An episode centres on one user, their room and their message. The other user is also in that room.
 type episode struct {
 	*fuzzer
-	person, other string
-	// place is the conversation that contains the episode's message: either the room or the two users' direct
+	user, otherUser string
+	// conversation is the conversation that contains the episode's message: either the room or the two users' direct
 	// conversation.
-	room, place   *chatmodel.Conversation
-	firstRoomName string
-	seq           uint64
-	secrets       [2]chat.InviteHash // shared by all invites, links and tokens
-	delayed       []Request          // commands that were generated but not yet sent
+	room, conversation *chatmodel.Conversation
+	originalRoomName   string
+	messageSeq         uint64
+	secrets            [2]chat.InviteHash // shared by all invites, links and tokens
+	delayedCommands    []Request          // commands that were generated but not yet sent
 }
 
 // RunFocused runs episodes for approximately the given number of commands.
 func RunFocused(
 	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
 ) {
-	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, serial: 1 << 40,
-		names:          []string{"Fay", "gus", "hal"},
-		conversational: true, erasing: erasing, awaitsLevel: true, feeds: map[string]*feed{}}
-	c.turn("episode", 0)
+	c := &fuzzer{cluster: cluster, model: model, randIntn: upTo, commandsLeft: commands, serial: 1 << 40,
+		names:         []string{"Fay", "gus", "hal"},
+		fuzzesThreads: true, fuzzesErasure: erasing, awaitsLevel: true, feeds: map[string]*feed{}}
+	c.beginSegment("episode", 0)
 	c.requireLevel(pick(c, chat.FloorLevel, chat.NewestLevel, chat.NewestLevel))
 	for _, set := range []chat.Set{
 		{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"},
@@ -57,39 +57,39 @@ func RunFocused(
 	}
 	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
-		if c.turn("episode", n) {
-			c.playEpisode(focus, n)
+		if c.beginSegment("episode", n) {
+			c.runEpisode(focus, n)
 		}
 	}
-	c.turn("end of episodes", 0)
+	c.beginSegment("end of episodes", 0)
 	cluster.Settle()
 	c.restartAndRead()
 }
 
-func (c *fuzzer) playEpisode(focus Focus, n int) {
+func (c *fuzzer) runEpisode(focus Focus, n int) {
 	e := c.newEpisode(focus)
 	if e == nil {
 		return
 	}
 	if !c.oneIn(3) {
-		e.populate(focus)
+		e.createInitialState(focus)
 	}
 	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
 	// The first move may be of any kind, so it can affect what the object belongs to or contains.
 	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)}
-	for range 2 + c.upTo(6) {
+	for range 2 + c.randIntn(6) {
 		moves = append(moves, pick(c, all[focus]...))
 	}
 	for i := 0; i < episodeSteps && !c.cluster.Failed(); i++ {
-		if c.turn("step", n*episodeSteps+i) {
+		if c.beginSegment("step", n*episodeSteps+i) {
 			e.step(pick(c, moves...))
 		}
 	}
-	c.turn("end of episode", n)
-	c.orders = append(c.orders, e.delayed...)
-	c.commit()
-	c.ask(c.administrator(), e.adminQueries()...)
-	c.readAll(e.either(), e.in())
+	c.beginSegment("end of episode", n)
+	c.pendingCommands = append(c.pendingCommands, e.delayedCommands...)
+	c.commitRound()
+	c.queryAs(c.administrator(), e.adminQueries()...)
+	c.readEveryWay(e.eitherUser(), e.messageLocation())
 	c.drainFeeds(c.names...)
 }
 
@@ -97,21 +97,21 @@ func (c *fuzzer) playEpisode(focus Focus, n int) {
 // returns nil if creating the room was rejected.
 func (c *fuzzer) newEpisode(focus Focus) *episode {
 	c.signInAll()
-	e := &episode{fuzzer: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.next()), chatmodel.HashOf(c.next())}}
-	e.person, e.other = c.twoUsers()
+	e := &episode{fuzzer: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.nextSerial()), chatmodel.HashOf(c.nextSerial())}}
+	e.user, e.otherUser = c.twoUsers()
 	c.administrator() // otherwise the list queries are rejected
-	e.room = c.newRoom(e.person, c.oneIn(2), e.other)
+	e.room = c.newRoom(e.user, c.oneIn(2), e.otherUser)
 	if e.room == nil {
 		return nil
 	}
-	e.firstRoomName = e.room.Name
+	e.originalRoomName = e.room.Name
 	to := e.room.Name
 	if focus != OneRoom && c.oneIn(3) {
-		to = e.other
+		to = e.otherUser
 	}
-	e.seq = c.sendTexts(e.person, to, 1)
-	place, _ := c.model.Find(c.account(e.person), chat.Where{Name: to}, chatmodel.Now)
-	e.place = cmp.Or(place, e.room)
+	e.messageSeq = c.sendTexts(e.user, to, 1)
+	place, _ := c.model.Find(c.account(e.user), chat.Where{Name: to}, chatmodel.Now)
+	e.conversation = cmp.Or(place, e.room)
 	return e
 }
 
@@ -119,9 +119,9 @@ func (c *fuzzer) newEpisode(focus Focus) *episode {
 // and servers restart.
 func (e *episode) step(move func()) {
 	move()
-	switch n := e.upTo(64); {
+	switch n := e.randIntn(64); {
 	case n < 8:
-		e.orders, e.delayed = e.delayed, e.orders
+		e.pendingCommands, e.delayedCommands = e.delayedCommands, e.pendingCommands
 	case n < 16:
 		return
 	case n < 24:
@@ -129,12 +129,12 @@ func (e *episode) step(move func()) {
 	case n == 24:
 		e.restartAndRead()
 	}
-	e.commit()
-	reader := e.either()
-	e.ask(reader, pick(e.fuzzer, e.queryOf(reader, e.place), e.threadQuery(reader, e.place, e.seq),
-		e.threadQuery(reader, e.place, e.seq)))
-	e.ask(e.names[0], pick(e.fuzzer, e.adminQueries()...))
-	if e.device(e.person) == nil && e.oneIn(2) {
+	e.commitRound()
+	reader := e.eitherUser()
+	e.queryAs(reader, pick(e.fuzzer, e.randomQueryAbout(reader, e.conversation), e.threadQuery(reader, e.conversation, e.messageSeq),
+		e.threadQuery(reader, e.conversation, e.messageSeq)))
+	e.queryAs(e.names[0], pick(e.fuzzer, e.adminQueries()...))
+	if e.pickDevice(e.user) == nil && e.oneIn(2) {
 		e.signInAll()
 	}
 }
@@ -143,21 +143,21 @@ func (e *episode) step(move func()) {
 // revoking an invite.
 func (e *episode) adminQueries() []replica.Query {
 	return []replica.Query{replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListHooks{},
-		replica.ListReports{}, replica.ListDevices{Name: e.person}, replica.ListBelongings{Name: e.person}}
+		replica.ListReports{}, replica.ListDevices{Name: e.user}, replica.ListBelongings{Name: e.user}}
 }
 
-func (e *episode) either() string { return pick(e.fuzzer, e.person, e.other) }
-func (e *episode) in() chat.Where { return chat.Where{ID: e.place.ID} }
-func (e *episode) secret() chat.InviteHash {
+func (e *episode) eitherUser() string          { return pick(e.fuzzer, e.user, e.otherUser) }
+func (e *episode) messageLocation() chat.Where { return chat.Where{ID: e.conversation.ID} }
+func (e *episode) pickSecret() chat.InviteHash {
 	return pick(e.fuzzer, e.secrets[0], e.secrets[0], e.secrets[1])
 }
 
-// oneOf has the named user send one of the commands, chosen at random.
-func (e *episode) oneOf(name string, commands ...chat.Command) {
-	e.do(name, pick(e.fuzzer, commands...))
+// sendOneOf has the named user send one of the commands, chosen at random.
+func (e *episode) sendOneOf(name string, commands ...chat.Command) {
+	e.sendAs(name, pick(e.fuzzer, commands...))
 }
 
-// byAdmin sends one of the commands, usually as an administrator or operator.
-func (e *episode) byAdmin(commands ...chat.Command) {
-	e.administer(e.other, pick(e.fuzzer, commands...))
+// sendWithAdminRights sends one of the commands, usually as an administrator or operator.
+func (e *episode) sendWithAdminRights(commands ...chat.Command) {
+	e.sendAdminCommand(e.otherUser, pick(e.fuzzer, commands...))
 }

@@ -14,38 +14,38 @@ import (
 
 // This file has the commands, queries and stories for docs/internals/rules/erasure.md.
 
-// erasureMove adds a random moderation, erasure or retention command to the round, with related queries.
-func (c *fuzzer) erasureMove(name string) {
-	v := c.conversation(name, c.oneIn(4))
+// addErasureCommand adds a random moderation, erasure or retention command to the round, with related queries.
+func (c *fuzzer) addErasureCommand(name string) {
+	v := c.pickConversation(name, c.oneIn(4))
 	admin := pick(c, name, c.names[0], c.names[0], c.names[0])
-	in := c.where(name, v)
-	seq := c.pickRoot(name, v)
-	if reported := c.model.Reported(); len(reported) > 0 && c.oneIn(2) {
+	in := c.referTo(name, v)
+	seq := c.pickThreadRoot(name, v)
+	if reported := c.model.ReportedMessages(); len(reported) > 0 && c.oneIn(2) {
 		msg := pick(c, reported...)
 		in = chat.Where{ID: msg.Conversation}
 		seq = msg.Seq
 	}
-	switch n := c.upTo(20); {
+	switch n := c.randIntn(20); {
 	case n < 6:
-		c.do(name, chat.ReportMessage{In: in, Seq: seq,
-			Reason: pick(c, "", c.profileLine(250), strings.Repeat("r", 500+c.upTo(2)))})
+		c.sendAs(name, chat.ReportMessage{In: in, Seq: seq,
+			Reason: pick(c, "", c.randomProfileValue(250), strings.Repeat("r", 500+c.randIntn(2)))})
 	case n < 12:
-		c.do(pick(c, name, admin), chat.RemoveMessage{In: in, Seq: seq})
+		c.sendAs(pick(c, name, admin), chat.RemoveMessage{In: in, Seq: seq})
 	case n < 14:
-		c.do(admin, chat.DismissReport{In: in, Seq: seq})
+		c.sendAs(admin, chat.DismissReport{In: in, Seq: seq})
 	case n < 16 && v != nil:
-		c.do(admin, chat.DeleteRoom{Room: v.ID, Name: pick(c, c.varyCase(cmp.Or(v.Name, "#")), c.roomName())})
+		c.sendAs(admin, chat.DeleteRoom{Room: v.ID, Name: pick(c, c.varyCase(cmp.Or(v.Name, "#")), c.roomName())})
 	case n < 17:
 		a := pick(c, c.model.Accounts()...)
-		c.do(admin, pick[chat.Command](c, chat.EraseUser{Name: pick(c, c.varyCase(a.Name), c.anyName()), UID: a.UID},
+		c.sendAs(admin, pick[chat.Command](c, chat.EraseUser{Name: pick(c, c.varyCase(a.Name), c.anyName()), UID: a.UID},
 			chat.DeleteAccount{Erase: true}))
 	case n < 19 && v != nil:
-		c.do(admin, chat.SetRetention{Cluster: c.oneIn(3), Room: pick(c, 0, v.ID, v.ID), Seconds: c.anyRetention()})
+		c.sendAs(admin, chat.SetRetention{Cluster: c.oneIn(3), Room: pick(c, 0, v.ID, v.ID), Seconds: c.anyRetention()})
 	default:
-		c.do(admin, chat.Set{Name: "take-back", Value: "always"})
+		c.sendAs(admin, chat.Set{Name: "take-back", Value: "always"})
 	}
-	c.ask(admin, c.erasureQuery(v))
-	c.ask(c.memberOf(v), c.queryOf(name, v))
+	c.queryAs(admin, c.erasureQuery(v))
+	c.queryAs(c.pickMemberName(v), c.randomQueryAbout(name, v))
 }
 
 // anyRetention returns a random retention period in seconds, which is occasionally invalid.
@@ -68,24 +68,24 @@ func (c *fuzzer) erasureQuery(v *chatmodel.Conversation) replica.Query {
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: c.anyName(), Deleted: c.oneIn(2)})
 }
 
-func (c *fuzzer) runErasureStory() {
-	c.runOneOf(&c.unrunErasure, c.erasureStories()...)
+func (c *fuzzer) runErasureScenario() {
+	c.runOneOf(&c.unusedErasureScenarios, c.erasureScenarios()...)
 }
 
-func (c *fuzzer) erasureStories() []func() {
-	return []func(){c.expiringRoom, c.expiringRoom, c.erasedAuthor, c.racingSweep, c.racingSweep,
-		c.lateUnsend, c.steadyErasure}
+func (c *fuzzer) erasureScenarios() []func() {
+	return []func(){c.expiringRoomScenario, c.expiringRoomScenario, c.erasedAuthorScenario, c.raceErasureSweep, c.raceErasureSweep,
+		c.editAndDeleteLate, c.catchUpDuringErasure}
 }
 
-// busyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was rejected.
-func (c *fuzzer) busyRoom(a, b string, messages int) *chatmodel.Conversation {
-	v := c.newRoom(a, c.oneIn(2), b, c.somebody())
+// createBusyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was rejected.
+func (c *fuzzer) createBusyRoom(a, b string, messages int) *chatmodel.Conversation {
+	v := c.newRoom(a, c.oneIn(2), b, c.anyUserName())
 	if v != nil {
 		c.sendTexts(a, v.Name, messages)
 		for range 3 {
 			c.addActivity(v, a, b, b)
-			c.do(a, c.edit(chat.Where{ID: v.ID}, c.ownSeq(a, v)))
-			c.commit()
+			c.sendAs(a, c.randomEdit(chat.Where{ID: v.ID}, c.ownSeq(a, v)))
+			c.commitRound()
 		}
 	}
 	return v
@@ -94,16 +94,16 @@ func (c *fuzzer) busyRoom(a, b string, messages int) *chatmodel.Conversation {
 // addActivity has users react to, pin or reply to a conversation's messages, and read it.
 func (c *fuzzer) addActivity(v *chatmodel.Conversation, names ...string) {
 	for _, name := range names {
-		root := c.pickRoot(name, v)
-		c.do(name, c.activityCommand(name, v, root))
-		c.ask(name, c.threadQuery(name, v, root), c.queryOf(name, v))
+		root := c.pickThreadRoot(name, v)
+		c.sendAs(name, c.activityCommand(name, v, root))
+		c.queryAs(name, c.threadQuery(name, v, root), c.randomQueryAbout(name, v))
 	}
 }
 
-// expiringRoom expires a room's oldest messages, or deletes the room, while it is in use.
-func (c *fuzzer) expiringRoom() {
+// expiringRoomScenario expires a room's oldest messages, or deletes the room, while it is in use.
+func (c *fuzzer) expiringRoomScenario() {
 	a, b := c.twoUsers()
-	v := c.busyRoom(a, b, pick(c, 3, 3, 70))
+	v := c.createBusyRoom(a, b, pick(c, 3, 3, 70))
 	if v == nil {
 		return
 	}
@@ -111,86 +111,86 @@ func (c *fuzzer) expiringRoom() {
 	c.signInAll()
 	admin := c.administrator()
 	c.addActivity(v, a, b, b)
-	c.ask(admin, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: v.Name, Seconds: 2, Pins: true})
-	c.do(admin, pick[chat.Command](c, chat.SetRetention{Room: v.ID, Seconds: 2},
+	c.queryAs(admin, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: v.Name, Seconds: 2, Pins: true})
+	c.sendAs(admin, pick[chat.Command](c, chat.SetRetention{Room: v.ID, Seconds: 2},
 		chat.SetRetention{Cluster: true, Seconds: 2}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
 	if c.oneIn(3) {
-		c.commit()
-		c.do(admin, chat.SetRetention{Room: v.ID, Seconds: 3600})
+		c.commitRound()
+		c.sendAs(admin, chat.SetRetention{Room: v.ID, Seconds: 3600})
 	}
 	for range 4 {
 		c.addActivity(v, a, b)
-		c.do(b, chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: c.anySeq(b, v), Back: true})
-		c.commit()
+		c.sendAs(b, chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: c.anySeq(b, v), Back: true})
+		c.commitRound()
 	}
-	c.readAll(b, chat.Where{ID: v.ID})
-	c.do(admin, chat.SetRetention{Cluster: true})
+	c.readEveryWay(b, chat.Where{ID: v.ID})
+	c.sendAs(admin, chat.SetRetention{Cluster: true})
 }
 
-// erasedAuthor erases one of the users in a busy room.
-func (c *fuzzer) erasedAuthor() {
+// erasedAuthorScenario erases one of the users in a busy room.
+func (c *fuzzer) erasedAuthorScenario() {
 	a, b := c.twoUsers()
-	v := c.busyRoom(a, b, 2)
+	v := c.createBusyRoom(a, b, 2)
 	gone := c.account(pick(c, a, b))
 	if v == nil || gone == nil {
 		return
 	}
-	c.order(Request{Query: replica.Operate{Command: chat.EraseUser{Name: gone.Name, UID: gone.UID}}})
+	c.addCommand(Request{Query: replica.Operate{Command: chat.EraseUser{Name: gone.Name, UID: gone.UID}}})
 	for range 4 {
 		c.addActivity(v, a, b)
-		c.commit()
+		c.commitRound()
 	}
-	c.readAll(c.memberOf(v), chat.Where{ID: v.ID})
+	c.readEveryWay(c.pickMemberName(v), chat.Where{ID: v.ID})
 }
 
-// racingSweep races new reactions against the erasure sweep, which is reading the same messages' reactions. Only the
+// raceErasureSweep races new reactions against the erasure sweep, which is reading the same messages' reactions. Only the
 // first command on a message after the erasure leaves the sweep anything to rewrite, so each reaction goes to a
 // different message. The scenario uses #general because the sweep starts with the oldest room.
-func (c *fuzzer) racingSweep() {
+func (c *fuzzer) raceErasureSweep() {
 	const messages = 12
 	a, b := c.twoUsers()
 	in := chat.Where{Name: chat.General}
 	gone := c.account(b)
-	c.do(a, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
-	c.do(b, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+	c.sendAs(a, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+	c.sendAs(b, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
 	last := c.sendTexts(a, in.Name, messages)
 	if gone == nil || last < messages {
 		return
 	}
 	for i := range uint64(messages) {
-		c.do(b, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[2]})
+		c.sendAs(b, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[2]})
 	}
-	c.commit()
+	c.commitRound()
 	c.commitAsOperator(chat.EraseUser{Name: gone.Name, UID: gone.UID})
 	for i := range uint64(messages) {
-		c.do(a, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[4]})
-		c.commit()
+		c.sendAs(a, chat.React{In: in, Seq: last - i, Emoji: chatmodel.Emoji()[4]})
+		c.commitRound()
 	}
-	c.readAll(a, in)
+	c.readEveryWay(a, in)
 }
 
-// lateUnsend edits and deletes messages before and after the 24-hour window, with either value of the take-back
+// editAndDeleteLate edits and deletes messages before and after the 24-hour window, with either value of the take-back
 // setting.
-func (c *fuzzer) lateUnsend() {
+func (c *fuzzer) editAndDeleteLate() {
 	a, b := c.twoUsers()
 	in := chat.Where{Name: b}
 	seq := c.sendTexts(a, b, 2)
 	c.commitAsOperator(chat.Set{Name: "take-back", Value: pick(c, "always", "always", "day")})
-	c.do(a, chat.Unsend{In: in, Seq: seq - 1})
-	c.commit()
+	c.sendAs(a, chat.Unsend{In: in, Seq: seq - 1})
+	c.commitRound()
 	c.cluster.AdvanceTime(25 * time.Hour)
 	c.signInAll()
-	c.do(a, c.edit(in, seq), chat.Unsend{In: in, Seq: seq}, chat.Unsend{In: in, Seq: seq - 1},
+	c.sendAs(a, c.randomEdit(in, seq), chat.Unsend{In: in, Seq: seq}, chat.Unsend{In: in, Seq: seq - 1},
 		chat.Pin{In: in, Seq: seq - 1})
-	c.readAll(b, chat.Where{Name: a})
+	c.readEveryWay(b, chat.Where{Name: a})
 }
 
-// steadyErasure has a server catch up while a message is edited continuously.
-func (c *fuzzer) steadyErasure() {
+// catchUpDuringErasure has a server catch up while a message is edited continuously.
+func (c *fuzzer) catchUpDuringErasure() {
 	a, b := c.twoUsers()
 	seq := c.sendTexts(a, b, 1)
 	c.cluster.CatchUp(func() {
-		c.do(a, c.edit(chat.Where{Name: b}, seq))
-		c.commit()
+		c.sendAs(a, c.randomEdit(chat.Where{Name: b}, seq))
+		c.commitRound()
 	})
 }

@@ -24,7 +24,7 @@ import (
 // Cluster is the fuzzer's interface to a simulation run. A server argument can be any number, which selects one of the
 // running servers.
 type Cluster interface {
-	segmenter
+	segmentFilter
 	// Commit concurrently sends commands to the leader and queries to a server, and waits for the commands' results.
 	Commit(orders []Request, server int, queries []Request)
 	// Attach requests a device's feed from a server, and returns a function that sends further inputs for that feed.
@@ -71,28 +71,28 @@ func TokenOf(id chat.DeviceID) chat.Token { return chat.Token(append(id[:], id[:
 
 // fuzzer generates rounds of commands and queries for a few users.
 type fuzzer struct {
-	cluster Cluster
-	model   *chatmodel.Model
-	upTo    func(n int) int // returns a random number in [0, n)
+	cluster  Cluster
+	model    *chatmodel.Model
+	randIntn func(n int) int // returns a random number in [0, n)
 
-	names        []string
-	feeds        map[string]*feed // by user name; never iterated, to keep runs deterministic
-	unrunStories []int            // indexes of the stories that have not run yet
-	orders       []Request        // commands for the next round
-	queries      []Request
-	serial       uint64 // counter that makes texts, devices and feeds unique
-	commandsLeft int    // number of commands left to send
-	history      callHistory
+	names           []string
+	feeds           map[string]*feed // by user name; never iterated, to keep runs deterministic
+	unusedScenarios []int            // indexes of the stories that have not run yet
+	pendingCommands []Request        // commands for the next round
+	pendingQueries  []Request
+	serial          uint64 // counter that makes texts, devices and feeds unique
+	commandsLeft    int    // number of commands left to send
+	history         callHistory
 
-	conversational    bool // also fuzz threads, reactions, group DMs and guests
-	unrunConversation []int
-	erasing           bool // also fuzz erasure
-	unrunErasure      []int
+	fuzzesThreads               bool // also fuzz threads, reactions, group DMs and guests
+	unusedConversationScenarios []int
+	fuzzesErasure               bool // also fuzz erasure
+	unusedErasureScenarios      []int
 
 	awaitsLevel bool // wait until the cluster has a feature level that was requested
 
-	variation    variation
-	enumerations []any // the values that varied commands have had in such fields
+	mutation       commandMutation
+	seenEnumValues []any // the values that varied commands have had in such fields
 }
 
 // RuleSets selects the rules on which the fuzzer spends most of its commands.
@@ -101,50 +101,50 @@ type RuleSets struct {
 	Conversation bool
 	// Erasure selects retention, moderation and the erasure of rooms and accounts (docs/internals/rules/erasure.md).
 	Erasure bool
-	// Later selects scheduled messages and reminders (docs/internals/rules/later.md).
-	Later bool
+	// Scheduled selects scheduled messages and reminders (docs/internals/rules/later.md).
+	Scheduled bool
 	// All selects the conversation rules too, and first requests a feature level.
 	All bool
 }
 
 // Run runs the fuzzer for approximately the given number of commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in RuleSets) {
-	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, conversational: in.Conversation ||
-		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
-	c.turn("chat", 0)
+	c := &fuzzer{cluster: cluster, model: model, randIntn: upTo, commandsLeft: commands, fuzzesThreads: in.Conversation ||
+		in.Erasure || in.All, fuzzesErasure: in.Erasure, feeds: map[string]*feed{}}
+	c.beginSegment("chat", 0)
 	c.awaitsLevel = in.All
 	if in.All {
 		c.requireLevel(pick(c, chat.FloorLevel, chat.FloorLevel, chat.NewestLevel))
 	}
 	c.setUp()
-	upgradeAt := commands - c.upTo(400)
+	upgradeAt := commands - c.randIntn(400)
 	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
-		if c.turn("logins", n) {
+		if c.beginSegment("logins", n) {
 			c.signInAll()
 		}
 		switch {
-		case !c.turn("chat", n):
+		case !c.beginSegment("chat", n):
 		case c.commandsLeft < upgradeAt && model.Level() < chat.NewestLevel:
-			c.cleanUp()
-		case in.Later && c.oneIn(4):
-			c.useScheduling(c.somebody())
-		case c.erasing && c.oneIn(3):
-			c.runErasureStory()
-		case c.conversational && c.oneIn(2):
-			c.runConversationStory()
+			c.roomCleanupScenario()
+		case in.Scheduled && c.oneIn(4):
+			c.useScheduling(c.anyUserName())
+		case c.fuzzesErasure && c.oneIn(3):
+			c.runErasureScenario()
+		case c.fuzzesThreads && c.oneIn(2):
+			c.runConversationScenario()
 		case c.oneIn(2):
-			c.runStory()
+			c.runScenario()
 		default:
-			c.randomRound(5 + c.upTo(10))
+			c.randomRound(5 + c.randIntn(10))
 		}
-		if cluster.ReusesValues() && c.turn("old values", n) {
+		if cluster.ReusesValues() && c.beginSegment("old values", n) {
 			c.replayOldCall()
 			c.replayOldCall()
 		}
 	}
-	c.turn("end of chat", 0)
-	c.commit()
+	c.beginSegment("end of chat", 0)
+	c.commitRound()
 	for _, name := range slices.Concat(c.names, c.names) {
 		c.acknowledge(name)
 	}
@@ -157,30 +157,30 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 // all its commands on rejections.
 func (c *fuzzer) requireLevel(level uint8) {
 	require := Request{Query: replica.Require{Level: level}}
-	c.order(require)
-	c.commit()
+	c.addCommand(require)
+	c.commitRound()
 	for waits := 1; c.awaitsLevel && c.model.Level() < level && waits <= 100; waits++ {
 		c.cluster.Wait(func() bool { return c.model.Level() >= level })
 		if waits%5 == 0 { // the leader rejects the request until all members have reported their levels
-			c.orders = append(c.orders, require)
-			c.commit()
+			c.pendingCommands = append(c.pendingCommands, require)
+			c.commitRound()
 		}
 	}
 }
 
 // commitAsOperator adds an operator's command to the round, and commits the round.
 func (c *fuzzer) commitAsOperator(cmd chat.Command) {
-	c.order(Request{Query: replica.Operate{Command: cmd}})
-	c.commit()
+	c.addCommand(Request{Query: replica.Operate{Command: cmd}})
+	c.commitRound()
 }
 
 // setUp signs up the users, some with easily confused names, and chooses random settings. One account may already exist
 // from earlier in the run.
 func (c *fuzzer) setUp() {
-	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.upTo(3)]
+	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.randIntn(3)]
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	c.signInAll()
-	c.set("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices",
+	c.changeSettings("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices",
 		pick(c, "2", "3", "16"),
 		"max-queue", pick(c, "9", "20", "41", "10000", "10000"), "page-messages", pick(c, "4", "500"), "page-accounts",
 		pick(c, "3", "1000"))
@@ -191,21 +191,23 @@ func (c *fuzzer) setUp() {
 	}
 }
 
-func (c *fuzzer) oneIn(n int) bool { return c.upTo(n) == 0 }
+func (c *fuzzer) oneIn(n int) bool { return c.randIntn(n) == 0 }
 
-func pick[T any](c *fuzzer, list ...T) T { return list[c.upTo(len(list))] }
+func pick[T any](c *fuzzer, list ...T) T { return list[c.randIntn(len(list))] }
 
-func (c *fuzzer) next() uint64 { c.serial++; return c.serial }
+func (c *fuzzer) nextSerial() uint64 { c.serial++; return c.serial }
 
-func (c *fuzzer) account(name string) *chatmodel.Account { return c.model.Named(name, chatmodel.Now) }
+func (c *fuzzer) account(name string) *chatmodel.Account {
+	return c.model.AccountNamed(name, chatmodel.Now)
+}
 
-// device returns a random device with which the user may read, or nil.
-func (c *fuzzer) device(name string) *chatmodel.Device {
+// pickDevice returns a random device with which the user may read, or nil.
+func (c *fuzzer) pickDevice(name string) *chatmodel.Device {
 	a := c.account(name)
 	if a == nil || len(a.Devices) == 0 {
 		return nil
 	}
-	start := c.upTo(len(a.Devices))
+	start := c.randIntn(len(a.Devices))
 	for i := range a.Devices {
 		if d := a.Devices[(start+i)%len(a.Devices)]; d.MayRead(chatmodel.Now) {
 			return d
@@ -216,12 +218,12 @@ func (c *fuzzer) device(name string) *chatmodel.Device {
 
 // newDeviceID returns a device ID that no server knows.
 func (c *fuzzer) newDeviceID() (id chat.DeviceID) {
-	binary.BigEndian.PutUint64(id[:], c.next())
-	id[0] = byte(c.upTo(256))
+	binary.BigEndian.PutUint64(id[:], c.nextSerial())
+	id[0] = byte(c.randIntn(256))
 	return id
 }
 
-func (c *fuzzer) label() string { return fmt.Sprint("crowd.", c.next()) }
+func (c *fuzzer) newDeviceLabel() string { return fmt.Sprint("crowd.", c.nextSerial()) }
 
 // signInAll tries to give every user an account and a device. It sometimes resumes suspended users and promotes guests,
 // so that neither state lasts long.
@@ -234,16 +236,16 @@ func (c *fuzzer) signInAll() {
 			c.commitAsOperator(chat.Resume{Name: name})
 		case a.Guest() && c.oneIn(3):
 			c.commitAsOperator(chat.SetRole{Name: name})
-		case c.device(name) == nil:
+		case c.pickDevice(name) == nil:
 			c.login(name, true)
 		}
 	}
-	c.commit()
+	c.commitRound()
 }
 
 func (c *fuzzer) signup(name string, invite chat.InviteHash) {
 	id := c.newDeviceID()
-	c.order(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: invite})
+	c.addCommand(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.newDeviceLabel()}, Invite: invite})
 }
 
 // login adds a Login to the round, on a new device or on one that the account already has.
@@ -252,21 +254,21 @@ func (c *fuzzer) login(name string, takeover bool) {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
 		id = pick(c, a.Devices...).ID
 	}
-	c.order(Request{
-		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover},
+	c.addCommand(Request{
+		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.newDeviceLabel(), Takeover: takeover},
 	})
 }
 
-func (c *fuzzer) order(o Request) {
-	c.orders = append(c.orders, c.vary(o))
+func (c *fuzzer) addCommand(o Request) {
+	c.pendingCommands = append(c.pendingCommands, c.mutateRequest(o))
 	c.commandsLeft--
 }
 
-// do adds a user's commands to the next round. It does nothing if the user has no usable device.
-func (c *fuzzer) do(name string, commands ...chat.Command) {
-	if d := c.device(name); d != nil {
+// sendAs adds a user's commands to the next round. It does nothing if the user has no usable device.
+func (c *fuzzer) sendAs(name string, commands ...chat.Command) {
+	if d := c.pickDevice(name); d != nil {
 		for _, cmd := range commands {
-			c.order(Request{Device: d.ID, Command: cmd})
+			c.addCommand(Request{Device: d.ID, Command: cmd})
 		}
 	}
 }
@@ -276,27 +278,27 @@ func (c *fuzzer) pickReadingDevice(name string) *chatmodel.Device {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(16) {
 		return pick(c, a.Devices...)
 	}
-	return c.device(name)
+	return c.pickDevice(name)
 }
 
-// ask adds a user's queries to the next round.
-func (c *fuzzer) ask(name string, queries ...replica.Query) {
+// queryAs adds a user's queries to the next round.
+func (c *fuzzer) queryAs(name string, queries ...replica.Query) {
 	d := c.pickReadingDevice(name)
 	for _, q := range queries {
 		if d != nil {
-			c.queries = append(c.queries, Request{Device: d.ID, Query: q})
+			c.pendingQueries = append(c.pendingQueries, Request{Device: d.ID, Query: q})
 		}
 	}
 }
 
-// commit sends the round's commands and queries, and starts a new round.
-func (c *fuzzer) commit() {
-	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Failed() {
-		c.remember(c.orders, c.queries)
-		c.cluster.Commit(c.orders, c.upTo(12), c.queries)
+// commitRound sends the round's commands and queries, and starts a new round.
+func (c *fuzzer) commitRound() {
+	if len(c.pendingCommands)+len(c.pendingQueries) > 0 && !c.cluster.Failed() {
+		c.recordCalls(c.pendingCommands, c.pendingQueries)
+		c.cluster.Commit(c.pendingCommands, c.randIntn(12), c.pendingQueries)
 	}
-	c.orders = nil
-	c.queries = nil
+	c.pendingCommands = nil
+	c.pendingQueries = nil
 }
 
 // administrator returns the first user's name, after making that user an administrator if necessary.
@@ -307,12 +309,12 @@ func (c *fuzzer) administrator() string {
 	return c.names[0]
 }
 
-// set changes settings as the administrator. Its arguments alternate between names and values.
-func (c *fuzzer) set(pairs ...string) {
+// changeSettings changes settings as the administrator. Its arguments alternate between names and values.
+func (c *fuzzer) changeSettings(pairs ...string) {
 	for i := 0; i < len(pairs); i += 2 {
-		c.do(c.administrator(), chat.Set{Name: pairs[i], Value: pairs[i+1]})
+		c.sendAs(c.administrator(), chat.Set{Name: pairs[i], Value: pairs[i+1]})
 	}
-	c.commit()
+	c.commitRound()
 }
 
 // feed is a user's most recently opened feed.
@@ -324,9 +326,9 @@ type feed struct {
 
 // reopenFeed reopens a user's event feed, starting a few events before its end. A quarter of the feeds act as old
 // clients that don't support rooms.
-func (c *fuzzer) reopenFeed(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
+func (c *fuzzer) reopenFeed(name string) { c.reopenFeedFrom(name, uint64(8+c.randIntn(16))) }
 
-func (c *fuzzer) attachBack(name string, events uint64) {
+func (c *fuzzer) reopenFeedFrom(name string, events uint64) {
 	d := c.pickReadingDevice(name)
 	if d == nil {
 		return
@@ -335,7 +337,7 @@ func (c *fuzzer) attachBack(name string, events uint64) {
 		old.send(replica.Detach{Sub: old.sub})
 	}
 	length := d.Account.Length(chatmodel.Now)
-	in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), After: length - min(length, events)}
+	in := replica.Attach{Sub: c.nextSerial(), Device: [16]byte(d.ID), After: length - min(length, events)}
 	// Events that a feed skips count as acknowledged.
 	if waiting := d.Account.Waiting(); waiting < 30 {
 		in.After = min(in.After, length-waiting)
@@ -345,11 +347,11 @@ func (c *fuzzer) attachBack(name string, events uint64) {
 		in.Level = chat.NewestLevel
 		in.Reads = !c.oneIn(4)
 	}
-	if c.conversational {
+	if c.fuzzesThreads {
 		in.Level = min(in.Level, pick(c, chat.Rooms, chat.Teams, chat.Teams, chat.Teams))
 		in.Live = !c.oneIn(4)
 	}
-	c.feeds[name] = &feed{c.cluster.Attach(c.upTo(12), in), in.Sub, d}
+	c.feeds[name] = &feed{c.cluster.Attach(c.randIntn(12), in), in.Sub, d}
 }
 
 // acknowledge acknowledges all or part of a user's feed, and some direct messages.
@@ -362,11 +364,11 @@ func (c *fuzzer) acknowledge(name string) {
 	a := f.device.Account
 	in := replica.Ack{Sub: f.sub, N: a.Length(chatmodel.Now), Now: true}
 	if c.oneIn(3) {
-		in.N -= uint64(c.upTo(int(a.Waiting()) + 1))
+		in.N -= uint64(c.randIntn(int(a.Waiting()) + 1))
 	}
 	for range 2 {
-		if v := c.conversation(name, !c.oneIn(8)); v != nil {
-			in.Marks = append(in.Marks, chat.Mark{Conversation: v.ID, Seq: uint64(c.upTo(int(v.Last()) + 3))})
+		if v := c.pickConversation(name, !c.oneIn(8)); v != nil {
+			in.Marks = append(in.Marks, chat.Mark{Conversation: v.ID, Seq: uint64(c.randIntn(int(v.Last()) + 3))})
 		}
 	}
 	f.send(in)

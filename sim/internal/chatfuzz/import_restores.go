@@ -23,17 +23,17 @@ func (c *fuzzer) restoreRoom(name string) {
 	if !c.oneIn(8) {
 		c.commitAsOperator(chat.DeleteRoom{Room: former.ID, Name: former.Name})
 	}
-	begin := chat.BeginImport{Source: fmt.Sprint("backup ", c.next()), Name: former.Name, Private: !c.oneIn(4)}
+	begin := chat.BeginImport{Source: fmt.Sprint("backup ", c.nextSerial()), Name: former.Name, Private: !c.oneIn(4)}
 	c.commitAsOperator(begin)
-	v := c.model.Imported(begin.Source)
+	v := c.model.ImportedConversation(begin.Source)
 	if v == nil {
 		return
 	}
 	for range 5 {
 		c.importMessage(v, begin.Pair)
 	}
-	cmd := c.restoreOf(v, former)
-	away := c.somebody()
+	cmd := c.finishRestoreCommand(v, former)
+	away := c.anyUserName()
 	if c.oneIn(3) {
 		c.commitAsOperator(chat.Suspend{Name: away})
 		c.commitAsOperator(cmd)
@@ -41,16 +41,16 @@ func (c *fuzzer) restoreRoom(name string) {
 	}
 	c.commitAsOperator(cmd)
 	in := chat.Where{ID: v.ID}
-	c.readAll(c.memberOf(v), in)
-	leaver := c.memberOf(v)
-	c.do(leaver, pick[chat.Command](c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
+	c.readEveryWay(c.pickMemberName(v), in)
+	leaver := c.pickMemberName(v)
+	c.sendAs(leaver, pick[chat.Command](c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
 		chat.MarkRead{In: in, Back: true}))
-	c.do(c.memberOf(v), chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: leaver})
+	c.sendAs(c.pickMemberName(v), chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: leaver})
 	c.continueImport(name, v)
-	c.readAll(leaver, in)
+	c.readEveryWay(leaver, in)
 }
 
-func (c *fuzzer) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore {
+func (c *fuzzer) finishRestoreCommand(v, former *chatmodel.Conversation) chat.FinishRestore {
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: v.ID, Name: v.Name}, Former: former.ID, Backup: 1}
 	cmd.OwnersOnly = c.model.Level() >= chat.Level14 && v.Last()%2 == 0
 	limited := v.Private != c.oneIn(6)
@@ -62,11 +62,11 @@ func (c *fuzzer) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore
 		cmd.Finish.Members = append(cmd.Finish.Members, a.UID)
 		cmd.Finish.Owners = []chat.UID{a.UID}
 		if limited {
-			cmd.First = append(cmd.First, uint64(1+c.upTo(int(v.Last())+1)))
+			cmd.First = append(cmd.First, uint64(1+c.randIntn(int(v.Last())+1)))
 		}
 	}
 	if last := v.Last(); last > 1 {
-		cmd.Origin = chat.ImportOrigin{Source: c.source(), Mark: "m", Messages: uint64(c.upTo(int(last))),
+		cmd.Origin = chat.ImportOrigin{Source: c.exportID(), Mark: "m", Messages: uint64(c.randIntn(int(last))),
 			Late: []uint64{last, last}}
 	}
 	return cmd

@@ -16,12 +16,12 @@ const buttonBot = "approver"
 func (s *swarm) interactionTopic() topic {
 	return topic{
 		name: "buttons and slash commands",
-		moves: []func(){s.click, s.click, s.clickDuringEdit, s.clickAfterLeaving, s.runSlashCommand, s.claim, s.claim,
-			s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit, s.outlastInteraction,
+		moves: []func(){s.click, s.click, s.clickDuringEdit, s.clickAfterLeaving, s.runSlashCommand, s.claimInteraction, s.claimInteraction,
+			s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit, s.skipToInteractionDeadline,
 			s.openSocket, s.postFile},
-		prepare: s.inviteButtonBot,
-		stories: append(anyUser(s.openSocket, s.postFile, s.reactForBot, s.mentionBotByEdit, s.postAtRateLimit), s.approve),
-		reads: func() []replica.Query {
+		prepare:   s.inviteButtonBot,
+		scenarios: append(ignoringUser(s.openSocket, s.postFile, s.reactForBot, s.mentionBotByEdit, s.postAtRateLimit), s.approvalScenario),
+		stateQueries: func() []replica.Query {
 			return []replica.Query{replica.ListSlashCommands{}, replica.ListAccounts{},
 				replica.History{Conversation: s.room.ID, Latest: true, Limit: 8}}
 		},
@@ -31,36 +31,36 @@ func (s *swarm) interactionTopic() topic {
 // inviteButtonBot adds a bot with a device and a slash command to the episode's room, where it posts buttons.
 func (s *swarm) inviteButtonBot() {
 	if bot := s.account(buttonBot); bot == nil {
-		s.commitAsOperator(chat.CreateBot{Name: buttonBot, Hash: chatmodel.HashOf(s.next())})
+		s.commitAsOperator(chat.CreateBot{Name: buttonBot, Hash: chatmodel.HashOf(s.nextSerial())})
 	} else if !bot.HasToken(chatmodel.Now) {
-		s.commitAsOperator(chat.SetBotToken{Name: buttonBot, Hash: chatmodel.HashOf(s.next())})
+		s.commitAsOperator(chat.SetBotToken{Name: buttonBot, Hash: chatmodel.HashOf(s.nextSerial())})
 	}
-	if s.device(buttonBot) == nil {
+	if s.pickDevice(buttonBot) == nil {
 		s.login(buttonBot, true)
 	}
-	s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: buttonBot})
+	s.sendAs(s.user, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: buttonBot})
 	s.commitAsOperator(chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: buttonBot}})
 	s.drainFeeds(buttonBot)
 	s.postButtons()
 }
 
-// byButtonBot sends a command from the bot's device or, as the Web API does, with its token.
-func (s *swarm) byButtonBot(cmd chat.Command) {
+// sendAsButtonBot sends a command from the bot's device or, as the Web API does, with its token.
+func (s *swarm) sendAsButtonBot(cmd chat.Command) {
 	token := s.model.TokenOf(s.account(buttonBot))
 	if s.oneIn(3) || token == (chat.InviteHash{}) {
-		s.do(buttonBot, cmd)
+		s.sendAs(buttonBot, cmd)
 		return
 	}
-	s.order(Request{Query: replica.Post{Hash: token, Key: chat.DerivedKey(s.next(), 0, 0), Command: cmd}})
+	s.addCommand(Request{Query: replica.Post{Hash: token, Key: chat.DerivedKey(s.nextSerial(), 0, 0), Command: cmd}})
 }
 
 // openSocket signs the bot in twice as Socket Mode does. Only the first sign-in starts its backlog.
 func (s *swarm) openSocket() {
 	for range 2 {
 		id := s.newDeviceID()
-		s.order(Request{Device: id,
+		s.addCommand(Request{Device: id,
 			Command: chat.Login{Name: buttonBot, Token: TokenOf(id), Label: chat.SocketModeLabel, Takeover: true}})
-		s.commit()
+		s.commitRound()
 	}
 }
 
@@ -69,11 +69,11 @@ func (s *swarm) postFile() {
 	s.uploadAs(buttonBot)
 	bot := s.account(buttonBot)
 	token := s.model.TokenOf(bot)
-	for _, f := range s.jobs.files(func(f *chatmodel.File) bool { return f.Owner == bot && f.IsPending(chatmodel.Now) }) {
+	for _, f := range s.jobs.filesWhere(func(f *chatmodel.File) bool { return f.Owner == bot && f.IsPending(chatmodel.Now) }) {
 		file := f.At(chatmodel.Now)
 		for _, hash := range []chat.InviteHash{pick(s.fuzzer, token, s.recentToken()), token} {
-			s.order(Request{Query: replica.Post{Hash: hash, Key: chat.DerivedKey(s.next(), 0, 0), To: s.room.Name,
-				Body: chat.WithFiles(s.text(), file.Name), Files: chat.FileIDsOf(file.ID)}})
+			s.addCommand(Request{Query: replica.Post{Hash: hash, Key: chat.DerivedKey(s.nextSerial(), 0, 0), To: s.room.Name,
+				Body: chat.WithFiles(s.uniqueText(), file.Name), Files: chat.FileIDsOf(file.ID)}})
 		}
 	}
 }
@@ -87,8 +87,8 @@ func (s *swarm) postAtRateLimit() {
 }
 
 func (s *swarm) postButtons() {
-	text := s.text()
-	s.byButtonBot(chat.Send{To: s.room.Name, Body: text, Blocks: chatmodel.Buttons(text)})
+	text := s.uniqueText()
+	s.sendAsButtonBot(chat.Send{To: s.room.Name, Body: text, Blocks: chatmodel.SampleButtons(text)})
 }
 
 // buttonMessage returns the bot's last message in the episode's room, or else the episode's own message.
@@ -98,15 +98,15 @@ func (s *swarm) buttonMessage() chat.Message {
 			return msg.At(chatmodel.Now)
 		}
 	}
-	return chat.Message{Conversation: s.place.ID, Seq: max(s.seq, 1)}
+	return chat.Message{Conversation: s.conversation.ID, Seq: max(s.messageSeq, 1)}
 }
 
 func (s *swarm) changeButtons() {
 	msg := s.buttonMessage()
 	in := chat.Where{ID: msg.Conversation}
-	edit := s.edit(in, msg.Seq)
-	edit.Blocks = chatmodel.Buttons(edit.Body)
-	s.byButtonBot(pick[chat.Command](s.fuzzer, edit, edit, edit, s.edit(in, msg.Seq), chat.Unsend{In: in, Seq: msg.Seq}))
+	edit := s.randomEdit(in, msg.Seq)
+	edit.Blocks = chatmodel.SampleButtons(edit.Body)
+	s.sendAsButtonBot(pick[chat.Command](s.fuzzer, edit, edit, edit, s.randomEdit(in, msg.Seq), chat.Unsend{In: in, Seq: msg.Seq}))
 }
 
 // interactionDate usually returns the current date, and otherwise one near the limits of what is accepted.
@@ -117,7 +117,7 @@ func (s *swarm) interactionDate() int64 {
 	return s.cluster.Date()
 }
 
-func (s *swarm) clickOn(msg chat.Message) chat.Interact {
+func (s *swarm) clickCommand(msg chat.Message) chat.Interact {
 	return chat.Interact{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Version: msg.Version(),
 		Button: pick[uint64](s.fuzzer, 0, 0, 0, 1, 1, 1, 2, 3), Date: s.interactionDate()}
 }
@@ -128,28 +128,28 @@ func (s *swarm) click() {
 	if s.oneIn(4) {
 		msg.Edited = 0
 	}
-	name := pick(s.fuzzer, s.person, s.person, s.other, s.somebody(), s.somebody())
-	c := s.clickOn(msg)
-	for range 1 + s.upTo(2) {
-		s.do(name, c)
+	name := pick(s.fuzzer, s.user, s.user, s.otherUser, s.anyUserName(), s.anyUserName())
+	c := s.clickCommand(msg)
+	for range 1 + s.randIntn(2) {
+		s.sendAs(name, c)
 	}
 }
 
 // clickDuringEdit sends a click in the same round as an edit, so that the leader may read the button before the edit.
 func (s *swarm) clickDuringEdit() {
 	s.changeButtons()
-	s.do(s.either(), s.clickOn(s.buttonMessage()))
+	s.sendAs(s.eitherUser(), s.clickCommand(s.buttonMessage()))
 }
 
 func (s *swarm) runSlashCommand() {
-	in := pick(s.fuzzer, s.in(), chat.Where{ID: s.room.ID}, chat.Where{Name: buttonBot}, chat.Where{Name: chat.General})
-	s.do(pick(s.fuzzer, s.person, s.somebody(), s.either(), s.either(), buttonBot), chat.Interact{In: in,
-		Command: pick(s.fuzzer, "/deploy", "/deploy", "/status"), Text: s.text(), Date: s.interactionDate()})
+	in := pick(s.fuzzer, s.messageLocation(), chat.Where{ID: s.room.ID}, chat.Where{Name: buttonBot}, chat.Where{Name: chat.General})
+	s.sendAs(pick(s.fuzzer, s.user, s.anyUserName(), s.eitherUser(), s.eitherUser(), buttonBot), chat.Interact{In: in,
+		Command: pick(s.fuzzer, "/deploy", "/deploy", "/status"), Text: s.uniqueText(), Date: s.interactionDate()})
 }
 
-// claim has the bot's sockets race for a recent interaction. They usually acknowledge it.
-func (s *swarm) claim() {
-	s.commit()
+// claimInteraction has the bot's sockets race for a recent interaction. They usually acknowledge it.
+func (s *swarm) claimInteraction() {
+	s.commitRound()
 	list := s.model.Interactions()
 	if len(list) == 0 {
 		s.click()
@@ -157,18 +157,18 @@ func (s *swarm) claim() {
 	}
 	s.watchBotFeed()
 	id := pick(s.fuzzer, list[len(list)-1], pick(s.fuzzer, list...)).ID()
-	for range 1 + s.upTo(2) {
-		s.byButtonBot(chat.HandleInteraction{ID: id, Step: chat.ClaimInteraction})
+	for range 1 + s.randIntn(2) {
+		s.sendAsButtonBot(chat.HandleInteraction{ID: id, Step: chat.ClaimInteraction})
 	}
 	if !s.oneIn(3) {
-		s.commit()
-		s.byButtonBot(chat.HandleInteraction{ID: id, Step: chat.AcknowledgeInteraction})
+		s.commitRound()
+		s.sendAsButtonBot(chat.HandleInteraction{ID: id, Step: chat.AcknowledgeInteraction})
 	}
 }
 
 // watchBotFeed reopens the bot's feed, usually as a client that knows all events.
 func (s *swarm) watchBotFeed() {
-	d := s.device(buttonBot)
+	d := s.pickDevice(buttonBot)
 	if d == nil || s.oneIn(4) {
 		s.reopenFeed(buttonBot)
 		return
@@ -176,31 +176,31 @@ func (s *swarm) watchBotFeed() {
 	if old := s.feeds[buttonBot]; old != nil && old.device.MayRead(chatmodel.Now) {
 		old.send(replica.Detach{Sub: old.sub})
 	}
-	in := replica.Attach{Sub: s.next(), Device: [16]byte(d.ID), FromCursor: true, Level: chat.NewestLevel}
-	s.feeds[buttonBot] = &feed{s.cluster.Attach(s.upTo(12), in), in.Sub, d}
+	in := replica.Attach{Sub: s.nextSerial(), Device: [16]byte(d.ID), FromCursor: true, Level: chat.NewestLevel}
+	s.feeds[buttonBot] = &feed{s.cluster.Attach(s.randIntn(12), in), in.Sub, d}
 }
 
-// outlastInteraction skips to either side of an interaction's deadline and then tries to claim it. It may then skip until
+// skipToInteractionDeadline skips to either side of an interaction's deadline and then tries to claim it. It may then skip until
 // the user must be told.
-func (s *swarm) outlastInteraction() {
-	s.commit()
-	s.do(s.person, chat.Interact{In: chat.Where{ID: s.room.ID}, Command: "/deploy", Date: s.cluster.Date()})
-	s.commit()
+func (s *swarm) skipToInteractionDeadline() {
+	s.commitRound()
+	s.sendAs(s.user, chat.Interact{In: chat.Where{ID: s.room.ID}, Command: "/deploy", Date: s.cluster.Date()})
+	s.commitRound()
 	s.cluster.AdvanceTime(pick[time.Duration](s.fuzzer, 58, 61, 61) * time.Second)
-	s.claim()
-	s.commit()
+	s.claimInteraction()
+	s.commitRound()
 	if !s.oneIn(3) {
-		s.cluster.AdvanceTime(chatmodel.InteractionKept)
-		s.do(s.person, chat.Void{})
-		s.commit()
+		s.cluster.AdvanceTime(chatmodel.InteractionNoticeDelay)
+		s.sendAs(s.user, chat.Void{})
+		s.commitRound()
 		s.sim.Await(10*time.Second, func() bool { return len(s.model.Interactions()) == 0 })
 	}
 }
 
 func (s *swarm) registerCommand() {
 	command := chat.SlashCommand{Name: pick(s.fuzzer, "/deploy", "/status", "/status", "/undo", "undo"),
-		Hint: pick(s.fuzzer, "", "NAME"), Bot: pick(s.fuzzer, buttonBot, buttonBot, buttonBot, s.jobs.bot(), s.person)}
-	s.administer(s.person, chat.SetSlashCommand{Command: command, Remove: s.oneIn(4)})
+		Hint: pick(s.fuzzer, "", "NAME"), Bot: pick(s.fuzzer, buttonBot, buttonBot, buttonBot, s.jobs.botName(), s.user)}
+	s.sendAdminCommand(s.user, chat.SetSlashCommand{Command: command, Remove: s.oneIn(4)})
 }
 
 // reactForBot changes which reactions the bot subscribes to, and adds and removes one.
@@ -211,19 +211,19 @@ func (s *swarm) reactForBot() {
 	s.watchBotFeed()
 	msg := s.buttonMessage()
 	for range 3 {
-		s.do(pick(s.fuzzer, s.person, s.person, s.other, buttonBot),
+		s.sendAs(pick(s.fuzzer, s.user, s.user, s.otherUser, buttonBot),
 			chat.React{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Emoji: "👍", Remove: s.oneIn(3)})
 	}
 }
 
 // mentionBotByEdit adds a mention of the bot to a message and keeps it. A socket then reports some skipped events.
 func (s *swarm) mentionBotByEdit() {
-	seq := s.sendTexts(s.person, s.room.Name, 1)
+	seq := s.sendTexts(s.user, s.room.Name, 1)
 	for range 2 {
-		s.do(s.person, chat.Edit{In: chat.Where{ID: s.room.ID}, Seq: seq, Body: s.text() + " @" + buttonBot})
+		s.sendAs(s.user, chat.Edit{In: chat.Where{ID: s.room.ID}, Seq: seq, Body: s.uniqueText() + " @" + buttonBot})
 	}
 	if bot := s.account(buttonBot); bot != nil {
-		last := bot.Length(chatmodel.Now) + uint64(s.upTo(4)/3)
+		last := bot.Length(chatmodel.Now) + uint64(s.randIntn(4)/3)
 		s.commitAsOperator(chat.NoteSkipped{Hash: s.model.TokenOf(bot), First: last - min(last, 1), Last: last, Count: 2})
 	}
 }
@@ -231,34 +231,34 @@ func (s *swarm) mentionBotByEdit() {
 // clickAfterLeaving has a former member click, and return afterwards.
 func (s *swarm) clickAfterLeaving() {
 	in := chat.Where{ID: s.room.ID}
-	s.do(s.other, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, s.clickOn(s.buttonMessage()))
-	s.commit()
-	s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.other})
+	s.sendAs(s.otherUser, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, s.clickCommand(s.buttonMessage()))
+	s.commitRound()
+	s.sendAs(s.user, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.otherUser})
 }
 
-// approve plays an approval. Its double click is followed by two claims and the bot's edit, and by clicks that are too
+// approvalScenario plays an approval. Its double click is followed by two claims and the bot's edit, and by clicks that are too
 // old, for an old version or from a former member.
-func (s *swarm) approve(name string) {
-	s.commit()
+func (s *swarm) approvalScenario(name string) {
+	s.commitRound()
 	msg := s.buttonMessage()
 	c := chat.Interact{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq, Version: msg.Version(), Date: s.cluster.Date()}
 	old := c
 	old.Date -= 61_000
-	s.do(name, old, c, c)
-	s.claim()
-	s.claim()
+	s.sendAs(name, old, c, c)
+	s.claimInteraction()
+	s.claimInteraction()
 	s.clickDuringEdit()
-	s.commit()
-	s.do(s.other, c)
+	s.commitRound()
+	s.sendAs(s.otherUser, c)
 	s.clickAfterLeaving()
-	s.outlastInteraction()
+	s.skipToInteractionDeadline()
 }
 
-// playApproval ends a third of the swarms, because the topic alone rarely gets as far as an interaction's deadline.
-func (s *swarm) playApproval() {
-	if c := s.jobs.fuzzer; c.turn("swarm approval", 0) && c.oneIn(3) && s.chooseSubject() {
+// maybeRunApproval ends a third of the swarms, because the topic alone rarely gets as far as an interaction's deadline.
+func (s *swarm) maybeRunApproval() {
+	if c := s.jobs.fuzzer; c.beginSegment("swarm approval", 0) && c.oneIn(3) && s.createEpisodeTarget() {
 		s.inviteButtonBot()
 		pick(c, s.reactForBot, s.mentionBotByEdit, s.openSocket, s.postFile)()
-		s.approve(s.person)
+		s.approvalScenario(s.user)
 	}
 }

@@ -14,11 +14,11 @@ import (
 func (s *swarm) inviteRoomsTopic() topic {
 	return topic{
 		name: "invites that name rooms",
-		moves: append(s.byUser(s.inviteToPrivateRoom, s.inviteToPrivateRoom), s.inviteToRooms, s.inviteToRooms,
+		moves: append(s.asEpisodeUser(s.inviteToPrivateRoom, s.inviteToPrivateRoom), s.inviteToRooms, s.inviteToRooms,
 			s.joinAndGreet, s.joinAndGreet, s.joinAndGreet, s.toggleMembership, s.renameRoom, s.archiveOrReopen, s.lowerLimit),
-		prepare: s.inviteToRooms,
-		stories: []func(string){s.inviteToPrivateRoom, s.inviteToPrivateRoom, s.inviteToTooManyRooms},
-		reads:   queries(replica.ListInvites{}, replica.ListPeople{}, replica.ListConversations{}),
+		prepare:      s.inviteToRooms,
+		scenarios:    []func(string){s.inviteToPrivateRoom, s.inviteToPrivateRoom, s.inviteToTooManyRooms},
+		stateQueries: fixedQueries(replica.ListInvites{}, replica.ListPeople{}, replica.ListConversations{}),
 	}
 }
 
@@ -31,30 +31,30 @@ func (c *fuzzer) inviteRooms() string {
 	return strings.Join(names, ",")
 }
 
-func (c *fuzzer) inviteFor(rooms string) chat.CreateInvite {
-	return chat.CreateInvite{Hash: chatmodel.HashOf(c.next()), Uses: 3, LifeNs: int64(time.Hour), Guest: !c.oneIn(3),
+func (c *fuzzer) inviteCommandFor(rooms string) chat.CreateInvite {
+	return chat.CreateInvite{Hash: chatmodel.HashOf(c.nextSerial()), Uses: 3, LifeNs: int64(time.Hour), Guest: !c.oneIn(3),
 		Rooms: rooms}
 }
 
 func (s *swarm) inviteToRooms() {
-	s.byAdmin(s.inviteFor(pick(s.fuzzer, s.room.Name, s.room.Name+","+chat.General, s.inviteRooms())))
-	s.commit()
+	s.sendWithAdminRights(s.inviteCommandFor(pick(s.fuzzer, s.room.Name, s.room.Name+","+chat.General, s.inviteRooms())))
+	s.commitRound()
 }
 
 // joinAndGreet signs up with a recent invite. The new user then looks around, and writes to a possible inviter.
 func (s *swarm) joinAndGreet() {
-	name := fmt.Sprint("g", s.next())
-	hash, _ := s.model.RecentInvite(s.upTo)
+	name := fmt.Sprint("g", s.nextSerial())
+	hash, _ := s.model.RecentInvite(s.randIntn)
 	s.signup(name, hash)
-	s.commit()
-	s.ask(name, replica.ListPeople{})
-	s.ask(name, replica.ListConversations{})
-	s.do(name, chat.Send{To: pick(s.fuzzer, s.names[0], s.other), Body: s.text()})
+	s.commitRound()
+	s.queryAs(name, replica.ListPeople{})
+	s.queryAs(name, replica.ListConversations{})
+	s.sendAs(name, chat.Send{To: pick(s.fuzzer, s.names[0], s.otherUser), Body: s.uniqueText()})
 	if s.oneIn(3) {
-		s.do(name, pick[chat.Command](s.fuzzer, chat.DeleteAccount{},
+		s.sendAs(name, pick[chat.Command](s.fuzzer, chat.DeleteAccount{},
 			chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: s.room.ID}}))
 	}
-	s.commit()
+	s.commitRound()
 }
 
 // inviteToPrivateRoom uses an invite to a private room before and after its creator has left the room or has removed
@@ -65,30 +65,30 @@ func (s *swarm) inviteToPrivateRoom(string) {
 	if v == nil {
 		return
 	}
-	invite := s.inviteFor(v.Name)
-	s.do(admin, invite)
-	s.commit()
+	invite := s.inviteCommandFor(v.Name)
+	s.sendAs(admin, invite)
+	s.commitRound()
 	for range 2 {
-		name := fmt.Sprint("g", s.next())
+		name := fmt.Sprint("g", s.nextSerial())
 		s.signup(name, invite.Hash)
-		s.commit()
-		s.readAll(name, chat.Where{ID: v.ID})
-		s.do(name, chat.Send{To: admin, Body: s.text()})
-		s.do(admin, pick(s.fuzzer, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}},
+		s.commitRound()
+		s.readEveryWay(name, chat.Where{ID: v.ID})
+		s.sendAs(name, chat.Send{To: admin, Body: s.uniqueText()})
+		s.sendAs(admin, pick(s.fuzzer, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}},
 			chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{ID: v.ID}, User: name}))
-		s.commit()
+		s.commitRound()
 	}
-	s.ask(admin, replica.ListInvites{})
+	s.queryAs(admin, replica.ListInvites{})
 }
 
 // inviteToTooManyRooms names one room more than an invite may have.
 func (s *swarm) inviteToTooManyRooms(string) {
 	var names []string
 	for range chat.MaxInviteRooms + 1 {
-		names = append(names, fmt.Sprint("#r", s.next()))
-		s.do(s.administrator(), chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: names[len(names)-1]}})
-		s.commit()
+		names = append(names, fmt.Sprint("#r", s.nextSerial()))
+		s.sendAs(s.administrator(), chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: names[len(names)-1]}})
+		s.commitRound()
 	}
-	s.commitAsOperator(s.inviteFor(strings.Join(names, ",")))
+	s.commitAsOperator(s.inviteCommandFor(strings.Join(names, ",")))
 	s.commitAsOperator(chat.CleanRooms{Name: s.administrator()})
 }

@@ -13,18 +13,18 @@ import (
 // millisecond, so a command rarely arrives during one by chance. The simulator therefore pauses a stage while the
 // fuzzer interferes. jobs_list.go lists the jobs.
 
-// StageSet is a bit set of stage kinds.
-type StageSet uint8
+// JobStageSet is a bit set of stage kinds.
+type JobStageSet uint8
 
 // The kinds of stages.
 const (
-	Reads     StageSet = 1 << iota // reads of the store and the search index
-	Purges                         // disk purges
-	Copies                         // file copies, and the reports about them
-	Pushes                         // requests to push services, and wall clock reads
-	Snapshots                      // snapshot transfers, from export to installation
-	Passwords                      // password checks and hashing
-	Forwards                       // requests that a follower forwards to the leader
+	Reads     JobStageSet = 1 << iota // reads of the store and the search index
+	Purges                            // disk purges
+	Copies                            // file copies, and the reports about them
+	Pushes                            // requests to push services, and wall clock reads
+	Snapshots                         // snapshot transfers, from export to installation
+	Passwords                         // password checks and hashing
+	Forwards                          // requests that a follower forwards to the leader
 )
 
 // JobCluster is the interface through which the fuzzer interferes with a simulation run's jobs.
@@ -34,7 +34,7 @@ type JobCluster interface {
 	// Begin starts the named job, and returns its source of random numbers.
 	Begin(name string) (upTo func(n int) int)
 	// Watch resumes the paused stage, if any, and arranges to pause a later stage of one of these kinds.
-	Watch(StageSet)
+	Watch(JobStageSet)
 	// Held waits until a stage is paused, and reports whether that happened in time.
 	Held(within time.Duration) bool
 	// Propose is like Commit, but waits only until the leader has appended an entry.
@@ -66,27 +66,27 @@ type JobCluster interface {
 	LeaveBehind(meanwhile func())
 }
 
-// job describes how to start one kind of job, and which moves can interfere with it.
-type job struct {
+// jobSpec describes how to start one kind of job, and which moves can interfere with it.
+type jobSpec struct {
 	name         string
-	work         StageSet
-	prepare      move   // creates data for the job; may be nil
-	start        move   // also repeated mid-job, for the same or another target
-	settingMoves []move // moves that change the job's settings
-	dataMoves    []move // moves that change the job's data
+	stages       JobStageSet
+	prepare      jobMove   // creates data for the job; may be nil
+	start        jobMove   // also repeated mid-job, for the same or another target
+	settingMoves []jobMove // moves that change the job's settings
+	dataMoves    []jobMove // moves that change the job's data
 	// racingMove changes the data on which the job's next log entry depends. It may be nil.
-	racingMove move
-	pause      time.Duration // the longest gap between two stages, if it is significant
+	racingMove  jobMove
+	maxStageGap time.Duration // the longest gap between two stages, if it is significant
 }
 
-// target is the user and room that a job works on. The room is never nil.
-type target struct {
-	person string
-	room   *chatmodel.Conversation
+// jobTarget is the user and room that a job works on. The room is never nil.
+type jobTarget struct {
+	user string
+	room *chatmodel.Conversation
 }
 
-// move adds commands about a target to the round.
-type move func(*jobFuzzer, target)
+// jobMove adds commands about a target to the round.
+type jobMove func(*jobFuzzer, jobTarget)
 
 // jobFuzzer is a fuzzer that interferes with background jobs.
 type jobFuzzer struct {
@@ -97,21 +97,21 @@ type jobFuzzer struct {
 	lastFilledJob int                        // jobIndex+1 when fillRooms last made a room long
 }
 
-// Jobs returns how many kinds of jobs there are.
-func Jobs() int { return len(jobs()) }
+// JobKindCount returns how many kinds of jobs there are.
+func JobKindCount() int { return len(jobs()) }
 
 // RunJobs runs jobs of the given kinds on a new cluster, one after another.
 func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 	c := &jobFuzzer{cluster: cluster, fuzzer: &fuzzer{cluster: cluster, model: model,
-		names: []string{"u0", "u1", "u2", "u3"}, conversational: true, erasing: true, feeds: map[string]*feed{}}}
+		names: []string{"u0", "u1", "u2", "u3"}, fuzzesThreads: true, fuzzesErasure: true, feeds: map[string]*feed{}}}
 	for ; c.jobIndex < len(kinds) && !cluster.Failed(); c.jobIndex++ {
 		j := jobs()[kinds[c.jobIndex]]
 		level := chat.NewestLevel
 		if j.name == upgradeJob {
 			level = chat.NewestLevel - 1
 		}
-		c.upTo = cluster.Begin(j.name)
-		c.turn(j.name, 0)
+		c.randIntn = cluster.Begin(j.name)
+		c.beginSegment(j.name, 0)
 		if model.Level() < level {
 			c.requireLevel(level)
 			cluster.Wait(func() bool { return model.Level() == level })
@@ -120,40 +120,40 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 	}
 }
 
-// interferences is the number of times that the fuzzer tries to interfere with each job.
-const interferences = 16
+// interferencesPerJob is the number of times that the fuzzer tries to interfere with each job.
+const interferencesPerJob = 16
 
-func (c *jobFuzzer) run(j *job) {
+func (c *jobFuzzer) run(j *jobSpec) {
 	c.resetSettings()
 	c.rooms = [2]*chatmodel.Conversation{}
 	t, ok := c.start(j)
 	if ok && j.racingMove != nil {
 		c.raceWithJob(j, t)
 	}
-	for i := 0; ok && i < interferences && !c.cluster.Failed(); i++ {
-		if !c.turn(j.name, 1+i) {
+	for i := 0; ok && i < interferencesPerJob && !c.cluster.Failed(); i++ {
+		if !c.beginSegment(j.name, 1+i) {
 			continue
 		}
 		// The job may be waiting for a timer.
-		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.fuzzer, 1, 1, 4))) || c.oneIn(3) {
+		if c.cluster.Held(cmp.Or(j.maxStageGap, 100*time.Millisecond)/time.Duration(pick(c.fuzzer, 1, 1, 4))) || c.oneIn(3) {
 			c.interfere(j, t)
 		} else {
 			t, ok = c.start(j)
 		}
 	}
-	c.turn(j.name, 1+interferences)
+	c.beginSegment(j.name, 1+interferencesPerJob)
 	c.cluster.Watch(0)
 	// Load could mask a missed wake-up, so half of the jobs finish without it.
-	if ok && (c.oneIn(2) || j.work&Snapshots != 0) {
+	if ok && (c.oneIn(2) || j.stages&Snapshots != 0) {
 		c.cluster.Finish(func() { c.addLoad(j, t) })
 	} else {
 		c.cluster.Finish(nil)
 	}
-	c.endRetentions()
+	c.clearRetentions()
 }
 
 // start starts a job for a new target. It returns false if the settings don't allow creating the rooms.
-func (c *jobFuzzer) start(j *job) (t target, ok bool) {
+func (c *jobFuzzer) start(j *jobSpec) (t jobTarget, ok bool) {
 	c.cluster.Watch(0)
 	if c.oneIn(2) {
 		c.resetSettings()
@@ -170,27 +170,27 @@ func (c *jobFuzzer) start(j *job) (t target, ok bool) {
 	t = c.someTarget()
 	if j.prepare != nil {
 		j.prepare(c, t)
-		c.commit()
+		c.commitRound()
 	}
-	c.cluster.Watch(j.work)
+	c.cluster.Watch(j.stages)
 	j.start(c, t)
 	c.propose()
 	return t, true
 }
 
-func (c *jobFuzzer) someTarget() target {
-	return target{pick(c.fuzzer, c.names[1:]...), pick(c.fuzzer, c.rooms[:]...)}
+func (c *jobFuzzer) someTarget() jobTarget {
+	return jobTarget{pick(c.fuzzer, c.names[1:]...), pick(c.fuzzer, c.rooms[:]...)}
 }
 
 func (c *jobFuzzer) propose() {
-	c.cluster.Propose(c.orders, c.upTo(12), c.queries)
-	c.orders = nil
-	c.queries = nil
+	c.cluster.Propose(c.pendingCommands, c.randIntn(12), c.pendingQueries)
+	c.pendingCommands = nil
+	c.pendingQueries = nil
 }
 
 // interfere makes a few moves, and then resumes the paused stage. The last move is either applied first, or its entry
 // lands just before or just after the job's next proposal.
-func (c *jobFuzzer) interfere(j *job, t target) {
+func (c *jobFuzzer) interfere(j *jobSpec, t jobTarget) {
 	if c.oneIn(4) {
 		c.cluster.Disrupt(func() {
 			c.someMove(j, t)
@@ -199,52 +199,52 @@ func (c *jobFuzzer) interfere(j *job, t target) {
 	}
 	for range pick(c.fuzzer, 0, 0, 1, 2) {
 		c.someMove(j, t)
-		c.commit()
+		c.commitRound()
 	}
 	c.someMove(j, t)
-	switch c.upTo(6) {
+	switch c.randIntn(6) {
 	case 0:
 	case 1, 2:
 		pick(c.fuzzer, j.dataMoves...)(c, t)
 		c.propose()
 		if !c.oneIn(4) {
-			c.cluster.DelayCommits(cmp.Or(j.pause, 20*time.Millisecond))
+			c.cluster.DelayCommits(cmp.Or(j.maxStageGap, 20*time.Millisecond))
 		}
 	case 3, 4:
 		// Let the jobs that these moves started make progress.
-		c.commit()
+		c.commitRound()
 		c.cluster.Wait(func() bool { return false })
 	default:
-		c.commit()
+		c.commitRound()
 	}
-	c.cluster.Watch(j.work)
-	c.commit()
+	c.cluster.Watch(j.stages)
+	c.commitRound()
 }
 
 // raceWithJob keeps conflicting commands uncommitted during the first steps of a background job. The leader therefore
 // decides each step without seeing them, but the step's entry is applied after them.
-func (c *jobFuzzer) raceWithJob(j *job, t target) {
-	pause := cmp.Or(j.pause, 20*time.Millisecond)
+func (c *jobFuzzer) raceWithJob(j *jobSpec, t jobTarget) {
+	pause := cmp.Or(j.maxStageGap, 20*time.Millisecond)
 	for range pick(c.fuzzer, 0, 4, 8) {
 		if !c.cluster.Held(pause) {
 			j.start(c, c.someTarget())
-			c.commit()
+			c.commitRound()
 		}
 		j.racingMove(c, t)
 		c.propose()
 		c.cluster.DelayCommits(pause)
-		c.cluster.Watch(j.work)
-		c.commit()
+		c.cluster.Watch(j.stages)
+		c.commitRound()
 	}
 }
 
 // someMove usually makes one of the job's own moves. Occasionally it makes any move, in case the job's lists omit one
 // that matters.
-func (c *jobFuzzer) someMove(j *job, t target) {
+func (c *jobFuzzer) someMove(j *jobSpec, t jobTarget) {
 	if c.oneIn(12) {
 		j = new(pick(c.fuzzer, jobs()...))
 	}
-	switch n := c.upTo(20); {
+	switch n := c.randIntn(20); {
 	case n < 3:
 		j.start(c, t)
 	case n < 6:
@@ -256,32 +256,32 @@ func (c *jobFuzzer) someMove(j *job, t target) {
 	case n < 19:
 		pick(c.fuzzer, j.dataMoves...)(c, t)
 	default:
-		pick(c.fuzzer, c.randomMove, c.threadMove, c.erasureMove)(t.person)
+		pick(c.fuzzer, c.addRandomCommand, c.addThreadCommand, c.addErasureCommand)(t.user)
 	}
 }
 
 // fillLog commits more entries than a leader with the shortest log retention keeps for a follower.
-func (c *jobFuzzer) fillLog(target) {
+func (c *jobFuzzer) fillLog(jobTarget) {
 	for range 2 {
 		for _, name := range c.names {
-			c.do(name, chat.Void{})
+			c.sendAs(name, chat.Void{})
 		}
 	}
-	c.commit()
+	c.commitRound()
 }
 
 // addLoad commits one round of commands that give a job more work.
-func (c *jobFuzzer) addLoad(j *job, t target) {
-	c.write(t)
-	c.revise(t)
-	if j.work&Copies != 0 && c.oneIn(2) {
+func (c *jobFuzzer) addLoad(j *jobSpec, t jobTarget) {
+	c.sendMessage(t)
+	c.editOrDelete(t)
+	if j.stages&Copies != 0 && c.oneIn(2) {
 		c.upload(t)
 	}
-	if j.work&Pushes != 0 {
-		c.alert(t)
+	if j.stages&Pushes != 0 {
+		c.sendNotifyingMessages(t)
 	}
-	if j.work&Snapshots != 0 {
+	if j.stages&Snapshots != 0 {
 		c.fillLog(t)
 	}
-	c.commit()
+	c.commitRound()
 }

@@ -13,60 +13,60 @@ import (
 const upgradeJob = "an upgrade"
 
 // jobs returns all kinds of jobs. Plans refer to them by index, so add new ones at the end.
-func jobs() []job {
+func jobs() []jobSpec {
 	type c = *jobFuzzer
 	var (
-		erasing = []move{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.revise, c.revise, c.react, c.reactToAll,
-			c.reactToAll, c.write, c.read, c.alterRoom}
-		keeping = []move{c.setRetention, c.setRetention, c.setRetention, set("take-back")}
-		sharing = []move{c.upload, c.usePendingFiles, c.usePendingFiles, c.unshare, c.unshare,
+		erasing = []jobMove{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.editOrDelete, c.editOrDelete, c.react, c.reactToAll,
+			c.reactToAll, c.sendMessage, c.readFromStore, c.changeRoomOrRemove}
+		keeping = []jobMove{c.setRetention, c.setRetention, c.setRetention, changeSettingMove("take-back")}
+		sharing = []jobMove{c.upload, c.usePendingFiles, c.usePendingFiles, c.removeAttachment, c.removeAttachment,
 			c.download, c.download, c.eraseAccount,
-			c.deleteRoom, c.lockOut, c.alterRoom}
-		storing   = []move{c.setBucket, c.setBucket, c.setBucket, set("max-file", "file-quota", "file-quota-cluster")}
-		notifying = []move{set("push"), set("push-delay"), set("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
-		writing   = []move{set("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
+			c.deleteRoom, c.revokeUserAccess, c.changeRoomOrRemove}
+		storing   = []jobMove{c.setBucket, c.setBucket, c.setBucket, changeSettingMove("max-file", "file-quota", "file-quota-cluster")}
+		notifying = []jobMove{changeSettingMove("push"), changeSettingMove("push-delay"), changeSettingMove("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
+		writing   = []jobMove{changeSettingMove("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
 		anything  = slices.Concat(keeping, storing, notifying, writing)
 	)
-	return []job{
-		{name: upgradeJob, work: Reads | Purges, prepare: c.fillRooms, start: c.upgrade,
+	return []jobSpec{
+		{name: upgradeJob, stages: Reads | Purges, prepare: c.fillRooms, start: c.upgrade,
 			settingMoves: keeping, dataMoves: erasing},
-		{name: "the erasure of an account", work: Reads, prepare: c.fillRooms, start: c.eraseAccount,
+		{name: "the erasure of an account", stages: Reads, prepare: c.fillRooms, start: c.eraseAccount,
 			racingMove: c.reactToAll, settingMoves: keeping, dataMoves: erasing},
-		{name: "the deletion of a room", work: Reads, prepare: c.fillRooms, start: c.deleteRoom,
+		{name: "the deletion of a room", stages: Reads, prepare: c.fillRooms, start: c.deleteRoom,
 			settingMoves: keeping, dataMoves: erasing},
-		{name: "the expiry of messages", work: Reads, prepare: c.ageRooms, start: c.shortenRetention,
+		{name: "the expiry of messages", stages: Reads, prepare: c.createOldMessages, start: c.shortenRetention,
 			racingMove: c.setRetention, settingMoves: keeping, dataMoves: erasing},
-		{name: "a purge", work: Purges, prepare: c.writeAll, start: c.revise, settingMoves: keeping, dataMoves: erasing,
-			pause: 400 * time.Millisecond},
-		{name: "an upload", work: Copies | Forwards, prepare: c.setBucket, start: c.upload, racingMove: c.setBucket,
+		{name: "a purge", stages: Purges, prepare: c.sendFromAllUsers, start: c.editOrDelete, settingMoves: keeping, dataMoves: erasing,
+			maxStageGap: 400 * time.Millisecond},
+		{name: "an upload", stages: Copies | Forwards, prepare: c.setBucket, start: c.upload, racingMove: c.setBucket,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "a move of files", work: Copies, prepare: c.storeFiles, start: c.setBucket, racingMove: c.unshare,
+		{name: "a move of files", stages: Copies, prepare: c.storeFiles, start: c.setBucket, racingMove: c.removeAttachment,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "the removal of files", work: Copies, prepare: c.storeFiles, start: c.unshare, settingMoves: storing,
-			dataMoves: sharing, pause: time.Second},
-		{name: "a download", work: Copies, prepare: c.storeFiles, start: c.download,
+		{name: "the removal of files", stages: Copies, prepare: c.storeFiles, start: c.removeAttachment, settingMoves: storing,
+			dataMoves: sharing, maxStageGap: time.Second},
+		{name: "a download", stages: Copies, prepare: c.storeFiles, start: c.download,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settingMoves: notifying,
-			pause:      1500 * time.Millisecond,
-			racingMove: c.renewEndpoints, dataMoves: []move{c.subscribe, c.subscribe, c.subscribe, c.changeAlert,
-				c.changeAlert, c.changeAlert, c.deleteRoom, c.lockOut, c.alterRoom}},
-		{name: "an import", work: Forwards | Copies, start: c.importWorkspace,
-			dataMoves:    []move{c.disturbImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
-			settingMoves: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
-		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settingMoves: writing,
-			dataMoves: []move{c.changeToken, c.changeToken, c.addPrograms, c.alterRoom, c.deleteRoom, c.lockOut}},
-		{name: "a login", work: Passwords, start: c.signIn, dataMoves: []move{c.lockOut, c.lockOut, c.issueCode},
-			prepare: c.issueCode, settingMoves: []move{set("registration", "login-policy", "max-devices", "lease")}},
-		{name: "a read", work: Reads, prepare: c.writeAll, start: c.read,
-			dataMoves:    append([]move{c.lockOut, c.alterRoom}, erasing...),
-			settingMoves: []move{set("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
-		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settingMoves: anything,
-			dataMoves: slices.Concat(erasing, sharing),
-			pause:     time.Second},
-		{name: "the replacement of a server", work: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer,
+		{name: "a notification", stages: Pushes | Reads, prepare: c.subscribeAll, start: c.sendNotifyingMessages, settingMoves: notifying,
+			maxStageGap: 1500 * time.Millisecond,
+			racingMove:  c.renewEndpoints, dataMoves: []jobMove{c.subscribe, c.subscribe, c.subscribe, c.changeNotifiedMessage,
+				c.changeNotifiedMessage, c.changeNotifiedMessage, c.deleteRoom, c.revokeUserAccess, c.changeRoomOrRemove}},
+		{name: "an import", stages: Forwards | Copies, start: c.importWorkspace,
+			dataMoves:    []jobMove{c.interfereWithImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.revokeUserAccess},
+			settingMoves: []jobMove{changeSettingMove("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
+		{name: "a post", stages: Forwards, prepare: c.addIntegrations, start: c.postTwiceWithKeys, settingMoves: writing,
+			dataMoves: []jobMove{c.changeToken, c.changeToken, c.addIntegrations, c.changeRoomOrRemove, c.deleteRoom, c.revokeUserAccess}},
+		{name: "a login", stages: Passwords, start: c.signIn, dataMoves: []jobMove{c.revokeUserAccess, c.revokeUserAccess, c.createInviteAndResetLink},
+			prepare: c.createInviteAndResetLink, settingMoves: []jobMove{changeSettingMove("registration", "login-policy", "max-devices", "lease")}},
+		{name: "a read", stages: Reads, prepare: c.sendFromAllUsers, start: c.readFromStore,
+			dataMoves:    append([]jobMove{c.revokeUserAccess, c.changeRoomOrRemove}, erasing...),
+			settingMoves: []jobMove{changeSettingMove("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
+		{name: "a catch-up", stages: Snapshots, prepare: c.makeFollowerLag, start: c.fillLog, settingMoves: anything,
+			dataMoves:   slices.Concat(erasing, sharing),
+			maxStageGap: time.Second},
+		{name: "the replacement of a server", stages: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "an order of a certificate", work: Forwards, start: c.orderCertificate, settingMoves: []move{c.setDomain},
-			dataMoves: []move{c.orderCertificate}},
+		{name: "an order of a certificate", stages: Forwards, start: c.orderCertificate, settingMoves: []jobMove{c.setDomain},
+			dataMoves: []jobMove{c.orderCertificate}},
 	}
 }
 
@@ -83,9 +83,9 @@ var settingValues = [][]string{
 	{"push-hosts", "push.example.org,*.example.net", "none", "*.example.org"},
 }
 
-// set returns a move that changes one of the named settings to a different value.
-func set(names ...string) move {
-	return func(c *jobFuzzer, _ target) {
+// changeSettingMove returns a move that changes one of the named settings to a different value.
+func changeSettingMove(names ...string) jobMove {
+	return func(c *jobFuzzer, _ jobTarget) {
 		name := pick(c.fuzzer, names...)
 		row := settingValues[slices.IndexFunc(settingValues, func(row []string) bool { return row[0] == name })]
 		others := slices.DeleteFunc(slices.Clone(row[1:]), func(value string) bool {
@@ -104,10 +104,10 @@ func (c *jobFuzzer) resetSettings() {
 }
 
 func (c *jobFuzzer) asOperator(cmd chat.Command) {
-	c.order(Request{Query: replica.Operate{Command: cmd}})
+	c.addCommand(Request{Query: replica.Operate{Command: cmd}})
 }
 
-func (t target) in() chat.Where { return chat.Where{ID: t.room.ID} }
+func (t jobTarget) where() chat.Where { return chat.Where{ID: t.room.ID} }
 
 // pooledSecretHash returns the hash of a token, invite or reset link. All three kinds share one pool.
 func (c *jobFuzzer) pooledSecretHash() chat.InviteHash {
@@ -116,116 +116,116 @@ func (c *jobFuzzer) pooledSecretHash() chat.InviteHash {
 
 // ---- Messages and erasure.
 
-func (c *jobFuzzer) write(t target) {
-	if a := c.account(t.person); a != nil && t.room.Member(a, chatmodel.Now) == nil {
-		c.do(c.names[0], chat.ChangeRoom{Op: chat.InviteMember, Room: t.in(), User: t.person})
+func (c *jobFuzzer) sendMessage(t jobTarget) {
+	if a := c.account(t.user); a != nil && t.room.Member(a, chatmodel.Now) == nil {
+		c.sendAs(c.names[0], chat.ChangeRoom{Op: chat.InviteMember, Room: t.where(), User: t.user})
 	}
-	c.do(t.person, chat.Send{To: t.room.Name, Body: c.longText()})
+	c.sendAs(t.user, chat.Send{To: t.room.Name, Body: c.longText()})
 }
 
 // longText returns a text that is long enough for the "erasure" checker to search for, and that no later text contains.
-func (c *jobFuzzer) longText() string { return "text " + c.text() + ";" }
+func (c *jobFuzzer) longText() string { return "text " + c.uniqueText() + ";" }
 
-// writeAll has every user write in both rooms and send a direct message, and then change a message.
-func (c *jobFuzzer) writeAll(t target) {
+// sendFromAllUsers has every user write in both rooms and send a direct message, and then change a message.
+func (c *jobFuzzer) sendFromAllUsers(t jobTarget) {
 	for _, name := range c.names {
-		c.write(target{name, c.rooms[0]})
-		c.write(target{name, c.rooms[1]})
-		c.do(name, chat.Send{To: c.somebody(), Body: c.longText()})
+		c.sendMessage(jobTarget{name, c.rooms[0]})
+		c.sendMessage(jobTarget{name, c.rooms[1]})
+		c.sendAs(name, chat.Send{To: c.anyUserName(), Body: c.longText()})
 	}
-	c.commit()
+	c.commitRound()
 	for _, name := range c.names {
-		c.do(name, chat.React{In: t.in(), Seq: t.room.Last(), Emoji: c.emoji()})
-		pick(c.fuzzer, c.react, c.revise)(target{name, pick(c.fuzzer, c.rooms[:]...)})
+		c.sendAs(name, chat.React{In: t.where(), Seq: t.room.Last(), Emoji: c.randomEmoji()})
+		pick(c.fuzzer, c.react, c.editOrDelete)(jobTarget{name, pick(c.fuzzer, c.rooms[:]...)})
 	}
 }
 
 // fillRooms makes a room longer than one sweep step, on its first call in a job. It then replaces the leader, because a
 // new leader starts with short steps.
-func (c *jobFuzzer) fillRooms(t target) {
+func (c *jobFuzzer) fillRooms(t jobTarget) {
 	const firstStep = 64
 	if c.lastFilledJob != c.jobIndex+1 {
 		c.lastFilledJob = c.jobIndex + 1
-		c.writeAll(t)
+		c.sendFromAllUsers(t)
 		for i := range firstStep * pick(c.fuzzer, 1, 1, 1, 3) {
-			c.write(target{c.somebody(), t.room})
+			c.sendMessage(jobTarget{c.anyUserName(), t.room})
 			if i%firstStep == 0 {
-				c.commit()
+				c.commitRound()
 			}
 		}
-		c.commit()
+		c.commitRound()
 		c.cluster.ReplaceLeader()
 	}
-	c.writeAll(t)
+	c.sendFromAllUsers(t)
 }
 
-// ageRooms creates messages that are too old for a short retention period, followed by one that is not.
-func (c *jobFuzzer) ageRooms(t target) {
-	c.endRetentions()
+// createOldMessages creates messages that are too old for a short retention period, followed by one that is not.
+func (c *jobFuzzer) createOldMessages(t jobTarget) {
+	c.clearRetentions()
 	c.fillRooms(t)
-	c.commit()
+	c.commitRound()
 	c.cluster.AdvanceTime(2 * time.Second)
-	c.write(t)
+	c.sendMessage(t)
 }
 
-func (c *jobFuzzer) react(t target) {
-	seq := c.pickRoot(t.person, t.room)
-	c.do(t.person, pick[chat.Command](c.fuzzer, chat.React{In: t.in(), Seq: seq, Emoji: c.emoji()},
-		c.activityCommand(t.person, t.room, seq)))
-	c.do(c.somebody(), c.activityCommand(t.person, t.room, seq))
+func (c *jobFuzzer) react(t jobTarget) {
+	seq := c.pickThreadRoot(t.user, t.room)
+	c.sendAs(t.user, pick[chat.Command](c.fuzzer, chat.React{In: t.where(), Seq: seq, Emoji: c.randomEmoji()},
+		c.activityCommand(t.user, t.room, seq)))
+	c.sendAs(c.anyUserName(), c.activityCommand(t.user, t.room, seq))
 }
 
 // reactToAll changes the last few messages with reactions or replies in each room, so that the background job is likely
 // to be working on one of them.
-func (c *jobFuzzer) reactToAll(target) {
+func (c *jobFuzzer) reactToAll(jobTarget) {
 	for _, v := range c.rooms {
 		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {
 			return !msg.HasActivity()
 		})
 		for _, msg := range active[max(0, len(active)-3):] {
-			c.do(c.names[0], chat.React{In: chat.Where{ID: v.ID}, Seq: msg.Seq, Emoji: c.emoji()})
+			c.sendAs(c.names[0], chat.React{In: chat.Where{ID: v.ID}, Seq: msg.Seq, Emoji: c.randomEmoji()})
 		}
 	}
 }
 
-func (c *jobFuzzer) revise(t target) {
-	seq := c.ownSeq(t.person, t.room)
-	edit := chat.Edit{In: t.in(), Seq: seq, Body: c.longText()}
-	c.do(t.person, pick[chat.Command](c.fuzzer, edit, edit, edit, chat.Unsend{In: t.in(), Seq: seq}))
+func (c *jobFuzzer) editOrDelete(t jobTarget) {
+	seq := c.ownSeq(t.user, t.room)
+	edit := chat.Edit{In: t.where(), Seq: seq, Body: c.longText()}
+	c.sendAs(t.user, pick[chat.Command](c.fuzzer, edit, edit, edit, chat.Unsend{In: t.where(), Seq: seq}))
 }
 
-// read makes a request for which a server reads its store: a history page, a search, a preview, a feed, or a command on
+// readFromStore makes a request for which a server reads its store: a history page, a search, a preview, a feed, or a command on
 // an old message.
-func (c *jobFuzzer) read(t target) {
-	switch c.upTo(6) {
+func (c *jobFuzzer) readFromStore(t jobTarget) {
+	switch c.randIntn(6) {
 	case 0:
-		c.reopenFeed(t.person)
+		c.reopenFeed(t.user)
 	case 1:
-		pick(c.fuzzer, c.react, c.revise)(t)
+		pick(c.fuzzer, c.react, c.editOrDelete)(t)
 	case 2:
-		c.ask(c.administrator(), c.erasureQuery(t.room),
+		c.queryAs(c.administrator(), c.erasureQuery(t.room),
 			replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1, Pins: true})
 	default:
-		c.ask(t.person, pick[replica.Query](c.fuzzer, replica.History{Conversation: t.room.ID}, c.search(""),
-			c.threadQuery(t.person, t.room, c.pickRoot(t.person, t.room))))
+		c.queryAs(t.user, pick[replica.Query](c.fuzzer, replica.History{Conversation: t.room.ID}, c.randomSearch(""),
+			c.threadQuery(t.user, t.room, c.pickThreadRoot(t.user, t.room))))
 	}
 }
 
-func (c *jobFuzzer) alterRoom(t target) {
-	c.do(c.names[0], pick[chat.Command](c.fuzzer, c.randomRoomConfiguration(c.names[0], t.room),
-		chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.in()},
-		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.in(), User: t.person},
-		chat.RemoveMessage{In: t.in(), Seq: c.anySeq(t.person, t.room)}))
+func (c *jobFuzzer) changeRoomOrRemove(t jobTarget) {
+	c.sendAs(c.names[0], pick[chat.Command](c.fuzzer, c.randomRoomConfiguration(c.names[0], t.room),
+		chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.where()},
+		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.where(), User: t.user},
+		chat.RemoveMessage{In: t.where(), Seq: c.anySeq(t.user, t.room)}))
 }
 
 // eraseAccount erases the most recent account with the target's name, which may already be erased.
-func (c *jobFuzzer) eraseAccount(t target) {
-	if c.device(t.person) != nil && c.oneIn(4) {
-		c.do(t.person, chat.DeleteAccount{Erase: true})
+func (c *jobFuzzer) eraseAccount(t jobTarget) {
+	if c.pickDevice(t.user) != nil && c.oneIn(4) {
+		c.sendAs(t.user, chat.DeleteAccount{Erase: true})
 		return
 	}
 	for _, a := range slices.Backward(c.model.Accounts()) {
-		if a.Name == t.person || a == c.account(t.person) {
+		if a.Name == t.user || a == c.account(t.user) {
 			c.asOperator(chat.EraseUser{Name: a.Name, UID: a.UID})
 			return
 		}
@@ -233,21 +233,21 @@ func (c *jobFuzzer) eraseAccount(t target) {
 }
 
 // deleteRoom deletes the target room. If it is already deleted, a new room may take its name.
-func (c *jobFuzzer) deleteRoom(t target) {
+func (c *jobFuzzer) deleteRoom(t jobTarget) {
 	c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name})
 	if t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
-		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}},
+		c.sendAs(t.user, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}},
 			chat.Send{To: t.room.Name, Body: c.longText()})
 	}
 }
 
-func (c *jobFuzzer) shortenRetention(t target) { c.retain(t, pick[int64](c.fuzzer, 1, 2)) }
+func (c *jobFuzzer) shortenRetention(t jobTarget) { c.setRetentionTo(t, pick[int64](c.fuzzer, 1, 2)) }
 
-func (c *jobFuzzer) setRetention(t target) {
-	c.retain(t, pick(c.fuzzer, 0, 0, 1, 3, 3600, 3600, chat.KeepForever))
+func (c *jobFuzzer) setRetention(t jobTarget) {
+	c.setRetentionTo(t, pick(c.fuzzer, 0, 0, 1, 3, 3600, 3600, chat.KeepForever))
 }
 
-func (c *jobFuzzer) retain(t target, seconds int64) {
+func (c *jobFuzzer) setRetentionTo(t jobTarget, seconds int64) {
 	if c.oneIn(3) {
 		c.asOperator(chat.SetRetention{Cluster: true, Seconds: max(seconds, 0)})
 	} else {
@@ -255,7 +255,7 @@ func (c *jobFuzzer) retain(t target, seconds int64) {
 	}
 }
 
-func (c *jobFuzzer) endRetentions() {
+func (c *jobFuzzer) clearRetentions() {
 	c.commitAsOperator(chat.SetRetention{Cluster: true})
 	for _, v := range c.model.Conversations() {
 		if c.model.Retention(v, chatmodel.Now) != 0 && !v.Deleted(chatmodel.Now) {
@@ -266,13 +266,13 @@ func (c *jobFuzzer) endRetentions() {
 
 // ---- Files.
 
-func (c *jobFuzzer) upload(t target) {
-	if d := c.device(t.person); d != nil {
+func (c *jobFuzzer) upload(t jobTarget) {
+	if d := c.pickDevice(t.user); d != nil {
 		c.cluster.Upload(d.ID)
 	}
 }
 
-func (c *jobFuzzer) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
+func (c *jobFuzzer) filesWhere(fits func(*chatmodel.File) bool) []*chatmodel.File {
 	return slices.DeleteFunc(slices.Clone(c.model.Files()), func(f *chatmodel.File) bool {
 		return f.State(chatmodel.Now) == 0 || f.Owner == nil || !fits(f)
 	})
@@ -280,17 +280,17 @@ func (c *jobFuzzer) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
 
 // someFile returns a random file, often the newest, or nil if there is none.
 func (c *jobFuzzer) someFile() *chatmodel.File {
-	if list := c.files(func(*chatmodel.File) bool { return true }); len(list) > 0 {
+	if list := c.filesWhere(func(*chatmodel.File) bool { return true }); len(list) > 0 {
 		return pick(c.fuzzer, list[len(list)-1], pick(c.fuzzer, list...))
 	}
 	return nil
 }
 
 // storeFiles ensures that there are more stored files than a server copies at once.
-func (c *jobFuzzer) storeFiles(t target) {
+func (c *jobFuzzer) storeFiles(t jobTarget) {
 	const enough = 6
 	stored := func() int {
-		return len(c.files(func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == chat.FileStored }))
+		return len(c.filesWhere(func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == chat.FileStored }))
 	}
 	for range enough - stored() {
 		c.upload(c.someTarget())
@@ -300,36 +300,36 @@ func (c *jobFuzzer) storeFiles(t target) {
 }
 
 // usePendingFiles uses most pending files as attachments, photos or emoji.
-func (c *jobFuzzer) usePendingFiles(t target) {
-	for _, f := range c.files(func(f *chatmodel.File) bool { return f.IsPending(chatmodel.Now) && !c.oneIn(4) }) {
+func (c *jobFuzzer) usePendingFiles(t jobTarget) {
+	for _, f := range c.filesWhere(func(f *chatmodel.File) bool { return f.IsPending(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
 		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name),
 			Files: chat.FileIDsOf(file.ID)}
-		c.do(f.Owner.Name, useFile(file, pick[chat.Command](c.fuzzer, send, send, send, chat.SetPhoto{File: file.ID})))
+		c.sendAs(f.Owner.Name, commandUsingFile(file, pick[chat.Command](c.fuzzer, send, send, send, chat.SetPhoto{File: file.ID})))
 	}
 }
 
-func (c *jobFuzzer) unshare(target) {
+func (c *jobFuzzer) removeAttachment(jobTarget) {
 	switch f := c.someFile(); {
 	case f == nil:
 	case c.oneIn(6):
 		c.asOperator(chat.LoseFiles{Files: chat.FileIDsOf(f.Key().ID)})
 	case f.IsEmoji(chatmodel.Now):
-		c.do(pick(c.fuzzer, f.Owner.Name, c.somebody()), chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
+		c.sendAs(pick(c.fuzzer, f.Owner.Name, c.anyUserName()), chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
 	case f.Message != nil:
-		c.do(f.Owner.Name, chat.Unsend{In: chat.Where{ID: f.Message.Conversation}, Seq: f.Message.Seq})
+		c.sendAs(f.Owner.Name, chat.Unsend{In: chat.Where{ID: f.Message.Conversation}, Seq: f.Message.Seq})
 	default:
-		c.do(f.Owner.Name, chat.DropFile{File: f.Key().ID}, chat.SetPhoto{})
+		c.sendAs(f.Owner.Name, chat.DropFile{File: f.Key().ID}, chat.SetPhoto{})
 	}
 }
 
-func (c *jobFuzzer) download(t target) {
-	if d, f := c.device(t.person), c.someFile(); d != nil && f != nil {
+func (c *jobFuzzer) download(t jobTarget) {
+	if d, f := c.pickDevice(t.user), c.someFile(); d != nil && f != nil {
 		c.cluster.Download(d.ID, f.Key().ID)
 	}
 }
 
-func (c *jobFuzzer) setBucket(target) {
+func (c *jobFuzzer) setBucket(jobTarget) {
 	others := slices.DeleteFunc([]string{"", "s3://a", "s3://b"}, func(url string) bool {
 		return url == c.model.Bucket(chatmodel.Now).URL
 	})
@@ -339,82 +339,82 @@ func (c *jobFuzzer) setBucket(target) {
 
 // ---- Notifications.
 
-func (c *jobFuzzer) subscribeAll(t target) {
-	c.do(t.person, chat.AskPushKey{}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyText})
-	c.commit()
-	for _, name := range append(slices.Clone(c.names[1:]), t.person) {
-		c.do(name, c.cluster.Subscription(), chat.SetNotify{Parts: chat.NotifyQuiet, Settings: quietMorning("UTC")})
+func (c *jobFuzzer) subscribeAll(t jobTarget) {
+	c.sendAs(t.user, chat.AskPushKey{}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyText})
+	c.commitRound()
+	for _, name := range append(slices.Clone(c.names[1:]), t.user) {
+		c.sendAs(name, c.cluster.Subscription(), chat.SetNotify{Parts: chat.NotifyQuiet, Settings: kathmanduQuietHours("UTC")})
 	}
 }
 
-func (c *jobFuzzer) subscribe(t target) {
+func (c *jobFuzzer) subscribe(t jobTarget) {
 	if c.oneIn(4) {
-		c.do(t.person, chat.Unsubscribe{})
+		c.sendAs(t.user, chat.Unsubscribe{})
 	}
-	for _, name := range pick(c.fuzzer, []string{t.person}, c.names) {
-		c.do(name, c.cluster.Subscription())
+	for _, name := range pick(c.fuzzer, []string{t.user}, c.names) {
+		c.sendAs(name, c.cluster.Subscription())
 	}
 }
 
 // renewEndpoints gives every user a new, unique push endpoint, and sends a message that notifies them.
-func (c *jobFuzzer) renewEndpoints(t target) {
+func (c *jobFuzzer) renewEndpoints(t jobTarget) {
 	for _, name := range c.names {
 		sub := c.cluster.Subscription()
-		sub.Endpoint += fmt.Sprint("?", c.next())
-		c.do(name, sub)
+		sub.Endpoint += fmt.Sprint("?", c.nextSerial())
+		c.sendAs(name, sub)
 	}
-	c.alert(t)
+	c.sendNotifyingMessages(t)
 }
 
-func (c *jobFuzzer) alert(t target) {
-	c.do(c.names[0], chat.Send{To: t.room.Name, Body: c.longText() + " @channel"})
-	c.do(c.somebody(), chat.Send{To: t.person, Body: c.longText()})
+func (c *jobFuzzer) sendNotifyingMessages(t jobTarget) {
+	c.sendAs(c.names[0], chat.Send{To: t.room.Name, Body: c.longText() + " @channel"})
+	c.sendAs(c.anyUserName(), chat.Send{To: t.user, Body: c.longText()})
 	if c.oneIn(4) {
-		c.ask(t.person, replica.TryNotify{})
+		c.queryAs(t.user, replica.TryNotify{})
 	}
 }
 
-// changeAlert reads, edits, deletes or erases a message that has a pending notification for the target user.
-func (c *jobFuzzer) changeAlert(t target) {
-	a := c.account(t.person)
-	if a == nil || len(a.WaitingAlerts()) == 0 {
+// changeNotifiedMessage reads, edits, deletes or erases a message that has a pending notification for the target user.
+func (c *jobFuzzer) changeNotifiedMessage(t jobTarget) {
+	a := c.account(t.user)
+	if a == nil || len(a.PendingAlerts()) == 0 {
 		return
 	}
-	alert := pick(c.fuzzer, a.WaitingAlerts()...)
+	alert := pick(c.fuzzer, a.PendingAlerts()...)
 	in := chat.Where{ID: alert.Conversation}
 	author := c.model.Account(alert.Author)
-	switch n := c.upTo(6); {
+	switch n := c.randIntn(6); {
 	case n == 0 || author == nil:
-		c.do(t.person, chat.MarkRead{In: in, Seq: alert.Seq})
+		c.sendAs(t.user, chat.MarkRead{In: in, Seq: alert.Seq})
 	case n == 1:
-		pick(c.fuzzer, c.eraseAccount, c.deleteRoom)(target{author.Name, t.room})
+		pick(c.fuzzer, c.eraseAccount, c.deleteRoom)(jobTarget{author.Name, t.room})
 	case n == 2:
-		c.do(author.Name, chat.Unsend{In: in, Seq: alert.Seq})
+		c.sendAs(author.Name, chat.Unsend{In: in, Seq: alert.Seq})
 	default:
-		c.do(author.Name, chat.Edit{In: in, Seq: alert.Seq, Body: c.longText() + " @channel"})
+		c.sendAs(author.Name, chat.Edit{In: in, Seq: alert.Seq, Body: c.longText() + " @channel"})
 	}
 }
 
-// quietMorning returns quiet hours that are active only in Kathmandu, because simulation runs start at midnight UTC.
-func quietMorning(zone string) chat.NotifySettings {
+// kathmanduQuietHours returns quiet hours that are active only in Kathmandu, because simulation runs start at midnight UTC.
+func kathmanduQuietHours(zone string) chat.NotifySettings {
 	return chat.NotifySettings{Zone: zone, QuietFrom: 5 * 60, QuietTo: 8 * 60}
 }
 
-func (c *jobFuzzer) setNotify(t target) {
-	n := quietMorning(pick(c.fuzzer, "Asia/Kathmandu", "America/New_York"))
+func (c *jobFuzzer) setNotify(t jobTarget) {
+	n := kathmanduQuietHours(pick(c.fuzzer, "Asia/Kathmandu", "America/New_York"))
 	n.HideText = c.oneIn(2)
 	n.PausedUntil = pick[int64](c.fuzzer, 0, 0, 1, chat.PausedForEver)
-	c.do(t.person, pick[chat.Command](c.fuzzer, chat.SetNotifyLevel{In: t.in(), Level: chat.NotifyLevel(c.upTo(4))},
+	c.sendAs(t.user, pick[chat.Command](c.fuzzer, chat.SetNotifyLevel{In: t.where(), Level: chat.NotifyLevel(c.randIntn(4))},
 		chat.SetNotify{Parts: chat.NotifyText, Settings: n},
 		chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
 }
 
 // ---- Imports, bots and webhooks.
 
-func (c *jobFuzzer) importWorkspace(target) { c.cluster.Import(c.oneIn(2)) }
+func (c *jobFuzzer) importWorkspace(jobTarget) { c.cluster.Import(c.oneIn(2)) }
 
-// disturbImport deletes an unfinished import's conversation, sets its retention, reads it, or takes its name.
-func (c *jobFuzzer) disturbImport(t target) {
+// interfereWithImport deletes an unfinished import's conversation, sets its retention, reads it, or takes its name.
+func (c *jobFuzzer) interfereWithImport(t jobTarget) {
 	list := slices.DeleteFunc(slices.Clone(c.model.Conversations()), func(v *chatmodel.Conversation) bool {
 		return !v.Importing(chatmodel.Now)
 	})
@@ -423,14 +423,14 @@ func (c *jobFuzzer) disturbImport(t target) {
 	}
 	t.room = pick(c.fuzzer, list...)
 	if c.oneIn(4) {
-		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}})
+		c.sendAs(t.user, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}})
 	} else {
-		pick(c.fuzzer, c.deleteRoom, c.shortenRetention, c.read)(t)
+		pick(c.fuzzer, c.deleteRoom, c.shortenRetention, c.readFromStore)(t)
 	}
 }
 
 // eraseImported erases the last author of each unfinished conversation.
-func (c *jobFuzzer) eraseImported(target) {
+func (c *jobFuzzer) eraseImported(jobTarget) {
 	for _, v := range c.model.Conversations() {
 		if !v.Importing(chatmodel.Now) || len(v.Messages) == 0 {
 			continue
@@ -441,89 +441,89 @@ func (c *jobFuzzer) eraseImported(target) {
 	}
 }
 
-func (c *jobFuzzer) bot() string { return pick(c.fuzzer, "bot", "robot") }
+func (c *jobFuzzer) botName() string { return pick(c.fuzzer, "bot", "robot") }
 
-func (c *jobFuzzer) addPrograms(t target) {
-	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.pooledSecretHash()},
-		chat.CreateBot{Name: c.bot(), Hash: c.pooledSecretHash()},
-		chat.SetBotToken{Name: c.bot(), Hash: c.pooledSecretHash()})
+func (c *jobFuzzer) addIntegrations(t jobTarget) {
+	c.sendAs(c.administrator(), chat.CreateHook{Room: t.where(), Name: c.botName(), Hash: c.pooledSecretHash()},
+		chat.CreateBot{Name: c.botName(), Hash: c.pooledSecretHash()},
+		chat.SetBotToken{Name: c.botName(), Hash: c.pooledSecretHash()})
 }
 
-func (c *jobFuzzer) changeToken(target) {
+func (c *jobFuzzer) changeToken(jobTarget) {
 	if hooks := c.model.Hooks(chatmodel.Now); len(hooks) > 0 && c.oneIn(2) {
-		c.do(c.administrator(), chat.RevokeHook{ID: pick(c.fuzzer, hooks...).Account.UID})
+		c.sendAs(c.administrator(), chat.RevokeHook{ID: pick(c.fuzzer, hooks...).Account.UID})
 	} else {
-		c.asOperator(chat.SetBotToken{Name: c.bot(),
+		c.asOperator(chat.SetBotToken{Name: c.botName(),
 			Hash: pick(c.fuzzer, c.pooledSecretHash(), c.pooledSecretHash(), chat.InviteHash{})})
 	}
 }
 
-// post sends two posts, so that their keys can collide in flight. A stored key gets an immediate response, so the key
+// postTwiceWithKeys sends two posts, so that their keys can collide in flight. A stored key gets an immediate response, so the key
 // pool advances as messages are sent.
-func (c *jobFuzzer) post(t target) {
+func (c *jobFuzzer) postTwiceWithKeys(t jobTarget) {
 	tokens := c.model.Tokens()
 	for range min(2, len(tokens)) {
 		c.cluster.Post(replica.Post{Hash: pick(c.fuzzer, tokens[max(0, len(tokens)-4):]...),
 			Key: chat.PostKey{byte(c.cluster.Identifier()), byte(c.serial / 8)},
-			To:  t.person, Body: pick(c.fuzzer, c.longText(), c.longText(), c.longText(), "")})
+			To:  t.user, Body: pick(c.fuzzer, c.longText(), c.longText(), c.longText(), "")})
 	}
 }
 
 // ---- Accounts and servers.
 
-func (c *jobFuzzer) issueCode(t target) {
+func (c *jobFuzzer) createInviteAndResetLink(t jobTarget) {
 	invite := c.newInvite()
 	invite.Hash = c.pooledSecretHash()
-	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.pooledSecretHash(), LifeNs: int64(time.Minute)},
+	c.sendAs(c.administrator(), invite, chat.CreateReset{Name: t.user, Hash: c.pooledSecretHash(), LifeNs: int64(time.Minute)},
 		chat.RevokeInvite{Hash: c.pooledSecretHash()})
 }
 
 // signIn sends a random command that needs a password. A new device's ID and token come from the shared pool.
-func (c *jobFuzzer) signIn(t target) {
+func (c *jobFuzzer) signIn(t jobTarget) {
 	id := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.jobIndex)}
 	token := chat.Token(c.pooledSecretHash())
 	if c.oneIn(4) {
-		c.do(t.person, pick[chat.Command](c.fuzzer, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
+		c.sendAs(t.user, pick[chat.Command](c.fuzzer, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
 		return
 	}
-	label := c.label()
-	c.order(Request{Device: id, Token: token, Invite: pick(c.fuzzer, c.pooledSecretHash(), c.someInvite()),
+	label := c.newDeviceLabel()
+	c.addCommand(Request{Device: id, Token: token, Invite: pick(c.fuzzer, c.pooledSecretHash(), c.someInvite()),
 		Command: pick[chat.Command](c.fuzzer,
-			chat.Login{Name: t.person, Token: token, Label: label, Takeover: true},
-			chat.UseReset{Name: t.person, Token: token, Label: label},
-			chat.Signup{Name: pick(c.fuzzer, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
+			chat.Login{Name: t.user, Token: token, Label: label, Takeover: true},
+			chat.UseReset{Name: t.user, Token: token, Label: label},
+			chat.Signup{Name: pick(c.fuzzer, t.user, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
 }
 
-// lockOut signs out, suspends, demotes or deletes the target user, or resets their password. A new account may then
+// revokeUserAccess signs out, suspends, demotes or deletes the target user, or resets their password. A new account may then
 // take the name.
-func (c *jobFuzzer) lockOut(t target) {
-	a := c.account(t.person)
-	if a == nil || c.device(t.person) == nil {
+func (c *jobFuzzer) revokeUserAccess(t jobTarget) {
+	a := c.account(t.user)
+	if a == nil || c.pickDevice(t.user) == nil {
 		c.signInAll()
 		return
 	}
 	c.asOperator(pick[chat.Command](c.fuzzer, chat.Suspend{Name: a.Name},
-		chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(c.next())},
-		chat.EndDevices{Name: a.Name, All: true}, chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", c.next())},
+		chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(c.nextSerial())},
+		chat.EndDevices{Name: a.Name, All: true}, chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", c.nextSerial())},
 		chat.SetRole{Name: a.Name, Guest: true}))
 }
 
-func (c *jobFuzzer) upgrade(target) {
-	c.order(Request{Query: replica.Require{Level: chat.NewestLevel}})
+func (c *jobFuzzer) upgrade(jobTarget) {
+	c.addCommand(Request{Query: replica.Require{Level: chat.NewestLevel}})
 }
 
-func (c *jobFuzzer) leaveBehind(t target) {
+func (c *jobFuzzer) makeFollowerLag(t jobTarget) {
 	c.cluster.LeaveBehind(func() {
-		c.writeAll(t)
+		c.sendFromAllUsers(t)
 		c.fillLog(t)
 	})
 }
 
-func (c *jobFuzzer) replaceServer(target) { c.cluster.ReplaceServer() }
+func (c *jobFuzzer) replaceServer(jobTarget) { c.cluster.ReplaceServer() }
 
-func (c *jobFuzzer) orderCertificate(target) { c.cluster.OrderCertificate() }
+func (c *jobFuzzer) orderCertificate(jobTarget) { c.cluster.OrderCertificate() }
 
-func (c *jobFuzzer) setDomain(target) {
+func (c *jobFuzzer) setDomain(jobTarget) {
 	c.asOperator(chat.SetDomain{Name: pick(c.fuzzer, "a.test", "a.test", "b.test"),
 		Directory: pick(c.fuzzer, "", "one", "two"), AccountKey: "key"})
 }

@@ -9,23 +9,23 @@ import (
 
 // keywordTopic changes keywords and time zones, and writes texts that contain a keyword or nearly do.
 func (s *swarm) keywordTopic() topic {
-	write := func() { s.do(s.either(), chat.Send{To: s.room.Name, Body: s.keywordText()}) }
+	write := func() { s.sendAs(s.eitherUser(), chat.Send{To: s.room.Name, Body: s.keywordText()}) }
 	return topic{
 		name: "keywords and time zones",
-		moves: []func(){write, write, write, s.toggleMembership, s.block, s.setZone, s.setZone,
-			func() { s.setKeywords(s.either()) },
-			func() { s.setKeywords(s.either()) },
-			func() { s.do(s.person, chat.Edit{In: s.in(), Seq: s.seq, Body: s.keywordText()}) },
+		moves: []func(){write, write, write, s.toggleMembership, s.toggleBlock, s.setZone, s.setZone,
+			func() { s.setKeywords(s.eitherUser()) },
+			func() { s.setKeywords(s.eitherUser()) },
+			func() { s.sendAs(s.user, chat.Edit{In: s.messageLocation(), Seq: s.messageSeq, Body: s.keywordText()}) },
 			func() {
-				s.do(s.either(), chat.Send{To: s.room.Name, Body: s.keywordText(), ReplyTo: s.seq, Placement: chat.InThread})
+				s.sendAs(s.eitherUser(), chat.Send{To: s.room.Name, Body: s.keywordText(), ReplyTo: s.messageSeq, Placement: chat.InThread})
 			}},
 		prepare: func() {
-			s.setKeywords(s.person)
-			s.setKeywords(s.other)
+			s.setKeywords(s.user)
+			s.setKeywords(s.otherUser)
 			s.setZone()
 		},
-		stories: []func(string){s.watchKeyword},
-		reads: func() []replica.Query {
+		scenarios: []func(string){s.watchKeyword},
+		stateQueries: func() []replica.Query {
 			return []replica.Query{replica.ShowNotify{}, replica.ListPeople{}, replica.ListConversations{},
 				replica.ListMessages{Kind: replica.Mentions}, replica.History{Conversation: s.room.ID, Latest: true, Limit: 8}}
 		},
@@ -41,33 +41,33 @@ func (c *fuzzer) setKeywords(name string) {
 	if c.oneIn(6) {
 		list = pick(c, "on,", strings.Repeat("x", chat.MaxKeywordLength+1), strings.Repeat("on,", chat.MaxKeywords)+"on")
 	}
-	c.do(name, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: list}})
+	c.sendAs(name, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: list}})
 }
 
 func (c *fuzzer) keywordText() string {
-	return c.text() + " " + pick(c, "DEPLOY!", "deploy deploy", "redeploy", "on call", "on caller", "(über)", "überall",
+	return c.uniqueText() + " " + pick(c, "DEPLOY!", "deploy deploy", "redeploy", "on call", "on caller", "(über)", "überall",
 		"大障害です", "v2.1", "v2.10", "https://a.example/deploy")
 }
 
 func (s *swarm) setZone() {
-	s.do(s.either(), chat.SetProfile{Parts: pick(s.fuzzer, chat.ProfileZone, chat.ProfileZone, chat.ProfileTitle),
+	s.sendAs(s.eitherUser(), chat.SetProfile{Parts: pick(s.fuzzer, chat.ProfileZone, chat.ProfileZone, chat.ProfileTitle),
 		Zone: pick(s.fuzzer, "", "UTC", "Asia/Kathmandu", "Atlantis/Capital")})
 }
 
 // watchKeyword checks that a message that had a user's keyword stays a mention after the keyword has been removed.
 func (s *swarm) watchKeyword(name string) {
-	v := s.newRoom(s.other, false, name)
+	v := s.newRoom(s.otherUser, false, name)
 	if v == nil {
 		return
 	}
 	for _, list := range []string{"deploy,on call", ""} {
-		s.do(name, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: list}},
+		s.sendAs(name, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: list}},
 			chat.SetProfile{Parts: chat.ProfileZone, Zone: pick(s.fuzzer, "UTC", "")})
-		s.commit()
-		s.do(s.other, chat.Send{To: v.Name, Body: s.text() + " Deploy"}, chat.Send{To: v.Name, Body: s.keywordText()})
-		s.commit()
-		s.readAll(name, chat.Where{ID: v.ID})
-		s.ask(name, replica.ListMessages{Kind: replica.Mentions})
-		s.ask(s.other, replica.ListPeople{})
+		s.commitRound()
+		s.sendAs(s.otherUser, chat.Send{To: v.Name, Body: s.uniqueText() + " Deploy"}, chat.Send{To: v.Name, Body: s.keywordText()})
+		s.commitRound()
+		s.readEveryWay(name, chat.Where{ID: v.ID})
+		s.queryAs(name, replica.ListMessages{Kind: replica.Mentions})
+		s.queryAs(s.otherUser, replica.ListPeople{})
 	}
 }

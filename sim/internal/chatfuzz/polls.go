@@ -11,7 +11,7 @@ import (
 // ordinary text.
 func (c *fuzzer) pollText(question string) string {
 	if c.oneIn(8) {
-		return c.text()
+		return c.uniqueText()
 	}
 	options := []string{pick(c, "tea", "tea", "milk"), pick(c, "rice", "soup"), "cake"}
 	return chatmodel.PollText(question+pick(c, "", "", "", "?"), options[:pick(c, 2, 3)]...)
@@ -22,20 +22,22 @@ func (c *fuzzer) pollText(question string) string {
 func (c *fuzzer) editPoll() {
 	writer, reader := c.twoUsers()
 	seq := c.sendTexts(writer, reader, 1)
-	question := fmt.Sprint("c", c.next())
-	edit := func() { c.do(writer, chat.Edit{In: chat.Where{Name: reader}, Seq: seq, Body: c.pollText(question)}) }
+	question := fmt.Sprint("c", c.nextSerial())
+	edit := func() {
+		c.sendAs(writer, chat.Edit{In: chat.Where{Name: reader}, Seq: seq, Body: c.pollText(question)})
+	}
 	for range 4 {
 		voter := writer
 		partner := reader
 		if c.oneIn(2) {
 			voter, partner = partner, voter
 		}
-		vote := chat.React{In: chat.Where{Name: partner}, Seq: seq, Emoji: pick(c, chatmodel.Votes()...)}
+		vote := chat.React{In: chat.Where{Name: partner}, Seq: seq, Emoji: pick(c, chatmodel.VoteEmoji()...)}
 		edit()
-		c.do(voter, vote)
+		c.sendAs(voter, vote)
 		edit()
 		vote.Remove = !c.oneIn(3)
-		c.do(voter, vote)
-		c.commit()
+		c.sendAs(voter, vote)
+		c.commitRound()
 	}
 }

@@ -15,12 +15,12 @@ import (
 // another user, or with a value from another call.
 
 type callHistory struct {
-	values  valuereuse.Pool
-	orders  []Request
-	queries []Request
+	values   valuereuse.Pool
+	commands []Request
+	queries  []Request
 }
 
-func (c *fuzzer) remember(orders, queries []Request) {
+func (c *fuzzer) recordCalls(orders, queries []Request) {
 	if !c.cluster.ReusesValues() {
 		return
 	}
@@ -32,8 +32,8 @@ func (c *fuzzer) remember(orders, queries []Request) {
 		operated, _ := o.Query.(replica.Operate)
 		_, post := o.Query.(replica.Post)
 		if post || valuereuse.Repeatable(o.Command) || valuereuse.Repeatable(operated.Command) {
-			c.history.values.Keep(o)
-			c.history.orders = append(c.history.orders, o)
+			c.history.values.Remember(o)
+			c.history.commands = append(c.history.commands, o)
 		}
 	}
 	c.history.queries = append(c.history.queries, queries...)
@@ -42,29 +42,29 @@ func (c *fuzzer) remember(orders, queries []Request) {
 // replayOldCall commits the current round, and then a round with an old command and an old query.
 func (c *fuzzer) replayOldCall() {
 	m := &c.history
-	if len(m.orders) == 0 {
+	if len(m.commands) == 0 {
 		return
 	}
-	c.commit()
-	o := valuereuse.Pick(m.orders, c.upTo)
+	c.commitRound()
+	o := valuereuse.Pick(m.commands, c.randIntn)
 	if _, common := o.Command.(chat.Send); common {
-		o = valuereuse.Pick(m.orders, c.upTo)
+		o = valuereuse.Pick(m.commands, c.randIntn)
 	}
-	c.order(c.varyOrder(o))
+	c.addCommand(c.mutateOldRequest(o))
 	if len(m.queries) > 0 {
-		c.queries = append(c.queries, valuereuse.WithText(valuereuse.Pick(m.queries, c.upTo), fmt.Sprint("w", c.next())))
+		c.pendingQueries = append(c.pendingQueries, valuereuse.WithText(valuereuse.Pick(m.queries, c.randIntn), fmt.Sprint("w", c.nextSerial())))
 	}
-	c.commit()
+	c.commitRound()
 }
 
-// varyOrder returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
+// mutateOldRequest returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
 // and proof.
-func (c *fuzzer) varyOrder(o Request) Request {
-	o = valuereuse.WithText(o, c.text())
+func (c *fuzzer) mutateOldRequest(o Request) Request {
+	o = valuereuse.WithText(o, c.uniqueText())
 	if c.oneIn(3) {
-		o = valuereuse.WithOldValue(&c.history.values, o, c.upTo)
+		o = valuereuse.WithOldValue(&c.history.values, o, c.randIntn)
 	}
-	switch info, d := chat.InfoOf(o.Command), c.device(c.somebody()); {
+	switch info, d := chat.InfoOf(o.Command), c.pickDevice(c.anyUserName()); {
 	case info.FirstContact:
 		o.Device = c.newDeviceID()
 		o.Token = info.Token
@@ -79,10 +79,10 @@ func (c *signInFuzzer) replayProof(name string) {
 	if len(c.sentProofs[name]) == 0 {
 		return
 	}
-	p := c.proofFromEnrolment(valuereuse.Pick(c.sentProofs[name], c.upTo))
+	p := c.proofFromEnrolment(valuereuse.Pick(c.sentProofs[name], c.randIntn))
 	id := c.newDeviceID()
 	if c.oneIn(8) {
-		name = c.somebody()
+		name = c.anyUserName()
 	}
 	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool {
 		return !chat.InfoOf(cmd).Ways.Has(p.Method)
@@ -91,14 +91,14 @@ func (c *signInFuzzer) replayProof(name string) {
 	case chat.Login, chat.SignIn:
 		c.signInWith(name, p)
 	case chat.Signup:
-		c.run(Request{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
+		c.commitRequests(Request{Device: id, Command: chat.Signup{Name: c.newDeviceLabel(), Token: TokenOf(id)}, Proof: p})
 	case chat.UseReset:
-		code := chatmodel.HashOf(c.next())
+		code := chatmodel.HashOf(c.nextSerial())
 		c.commitAsOperator(chat.CreateReset{Name: name, Hash: code, LifeNs: hour})
-		c.run(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
+		c.commitRequests(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code, Proof: p})
 	default:
-		if d := c.device(name); d != nil {
-			c.run(Request{Device: d.ID, Command: cmd, Proof: p})
+		if d := c.pickDevice(name); d != nil {
+			c.commitRequests(Request{Device: d.ID, Command: cmd, Proof: p})
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
 	case p.Seed != "":
 		p.Method = chat.ByCode
 	case c.oneIn(3):
-		p = *proofs.Enrolment(c.next(), true, c.pos())
+		p = *proofs.Enrolment(c.nextSerial(), true, c.logPosition())
 		p.Passkey = old.Passkey
 	default:
 		p.Method = chat.ByPasskey
@@ -125,8 +125,8 @@ func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
 	return &p
 }
 
-// keepProofs records the credentials that were sent with commands, by account name, so that they can be replayed.
-func (c *signInFuzzer) keepProofs(orders []Request) {
+// recordSentProofs records the credentials that were sent with commands, by account name, so that they can be replayed.
+func (c *signInFuzzer) recordSentProofs(orders []Request) {
 	for _, o := range orders {
 		d := c.model.Device(o.Device)
 		if c.sim.ReusesValues() && d != nil && o.Proof != nil && o.Proof.Method != chat.ByPassword {

@@ -8,9 +8,9 @@ import (
 
 // This file exercises whom scheduled items address, and the reminders that belong to a room.
 
-// changeAudience schedules items that mention users and user groups. While the items are pending, groups are renamed,
+// changeMentionedGroups schedules items that mention users and user groups. While the items are pending, groups are renamed,
 // emptied or deleted, and users are removed or offboarded. A webhook and a bot then mention the same groups.
-func (c *fuzzer) changeAudience(third string) {
+func (c *fuzzer) changeMentionedGroups(third string) {
 	writer, reader := c.twoUsers()
 	c.setUserGroup("oncall", reader+pick(c, "", ","+third, ","+writer))
 	c.setUserGroup("dev", c.nameList())
@@ -19,95 +19,95 @@ func (c *fuzzer) changeAudience(third string) {
 		return
 	}
 	calling := func() string {
-		return c.text() + pick(c, " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " `@oncall` @dev", " @channel")
+		return c.uniqueText() + pick(c, " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " `@oncall` @dev", " @channel")
 	}
 	for _, to := range []string{v.Name, v.Name, reader, reader + "," + third, writer} {
 		kind := pick(c, chat.ScheduledMessage, chat.Reminder)
-		c.do(writer, chat.Schedule{Kind: kind, Due: c.cluster.Date() + 3*soonMs, To: to, Body: calling()})
+		c.sendAs(writer, chat.Schedule{Kind: kind, Due: c.cluster.Date() + 3*soonMs, To: to, Body: calling()})
 	}
 	due := c.cluster.Date() + 3*soonMs
-	c.do(writer, chat.SetNotifyLevel{In: chat.Where{ID: v.ID}, Level: pick(c, chat.NotifyDefault, chat.NotifyNothing)})
-	c.commit()
+	c.sendAs(writer, chat.SetNotifyLevel{In: chat.Where{ID: v.ID}, Level: pick(c, chat.NotifyDefault, chat.NotifyNothing)})
+	c.commitRound()
 	c.commitAsOperator(chat.ChangeUserGroup{Op: pick(c, chat.RenameUserGroup, chat.RenameUserGroup, chat.DeleteUserGroup),
 		Name: pick(c, "oncall", "oncall", "dev"), NewName: pick(c, "pager", "pager", "dev.", "ONCALL")})
-	c.loseReader(writer, reader, v)
+	c.maybeRemoveRecipient(writer, reader, v)
 	c.cluster.AwaitDate(due)
 
 	hook := c.newToken()
-	c.do(writer, chat.CreateHook{Room: chat.Where{ID: v.ID}, Name: "alarm", Hash: hook})
+	c.sendAs(writer, chat.CreateHook{Room: chat.Where{ID: v.ID}, Name: "alarm", Hash: hook})
 	c.commitAsOperator(chat.CreateBot{Name: "robo", Hash: c.newToken()})
-	c.do(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: v.ID}, User: "robo"})
-	c.commit()
+	c.sendAs(writer, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: v.ID}, User: "robo"})
+	c.commitRound()
 	for _, token := range []chat.InviteHash{hook, hook, c.model.TokenOf(c.account("robo"))} {
-		c.order(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.next()), 0, 4}, To: v.Name,
+		c.addCommand(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.nextSerial()), 0, 4}, To: v.Name,
 			Body: calling() + " @pager"}})
-		c.commit()
+		c.commitRound()
 	}
-	c.awaitItems()
+	c.awaitScheduledItems()
 	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: "pager"})
 	c.signInAll()
 }
 
-// loseReader may remove a user from the audience of a room's scheduled messages and reminders.
-func (c *fuzzer) loseReader(owner, reader string, v *chatmodel.Conversation) {
+// maybeRemoveRecipient may remove a user from the audience of a room's scheduled messages and reminders.
+func (c *fuzzer) maybeRemoveRecipient(owner, reader string, v *chatmodel.Conversation) {
 	a := c.account(reader)
-	switch kind := c.upTo(7); {
+	switch kind := c.randIntn(7); {
 	case a == nil:
 	case kind == 0:
-		c.do(owner, chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{ID: v.ID}, User: reader})
+		c.sendAs(owner, chat.ChangeRoom{Op: chat.RemoveMember, Room: chat.Where{ID: v.ID}, User: reader})
 	case kind == 1:
 		c.commitAsOperator(chat.Offboard{Name: reader, UID: a.UID, KeepTokens: true})
 	case kind == 2:
 		c.commitAsOperator(pick[chat.Command](c, chat.Suspend{Name: reader},
-			chat.DeleteUser{Name: reader, UID: a.UID, Date: int64(c.next())}))
+			chat.DeleteUser{Name: reader, UID: a.UID, Date: int64(c.nextSerial())}))
 	case kind == 3:
 		c.commitAsOperator(chat.SetRole{Name: owner, Guest: true})
 	}
-	c.commit()
+	c.commitRound()
 }
 
-// shareReminder has all users try to list and manage a room's reminder: before it has posted, after its author has
+// manageRoomReminder has all users try to list and manage a room's reminder: before it has posted, after its author has
 // changed it, and after its author may have left.
-func (c *fuzzer) shareReminder(third string) {
+func (c *fuzzer) manageRoomReminder(third string) {
 	writer, owner := c.twoUsers()
 	v := c.newRoom(owner, c.oneIn(2), writer)
 	if v == nil {
 		return
 	}
-	before := len(c.model.AllItems())
-	c.do(writer, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.upTo), To: v.Name,
-		Body: c.text()})
-	c.commit()
-	if len(c.model.AllItems()) == before {
+	before := len(c.model.AllScheduledItems())
+	c.sendAs(writer, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.randIntn), To: v.Name,
+		Body: c.uniqueText()})
+	c.commitRound()
+	if len(c.model.AllScheduledItems()) == before {
 		return
 	}
-	it := c.model.AllItems()[before]
+	it := c.model.AllScheduledItems()[before]
 	manage := func(name string, op chat.ReminderOp) {
-		c.ask(name, replica.ListRoomReminders{Room: pick(c, chat.Where{}, chat.Where{Name: v.Name}), Limit: c.upTo(3)})
-		c.ask(c.administrator(), replica.ListBelongings{Name: writer}, replica.ListRoomReminders{})
-		c.commit()
+		c.queryAs(name, replica.ListRoomReminders{Room: pick(c, chat.Where{}, chat.Where{Name: v.Name}), Limit: c.randIntn(3)})
+		c.queryAs(c.administrator(), replica.ListBelongings{Name: writer}, replica.ListRoomReminders{})
+		c.commitRound()
 		due := max(it.At(chatmodel.Now).Due, c.nearDueDate()) + pick[int64](c, dayMs, dayMs, 0, 2000*dayMs)
-		c.do(name, chat.ManageReminder{ID: it.ID, Op: op, Room: pick(c, v.Name, v.Name, v.Name, chat.General), Due: due,
-			Body: c.text()})
-		c.commit()
+		c.sendAs(name, chat.ManageReminder{ID: it.ID, Op: op, Room: pick(c, v.Name, v.Name, v.Name, chat.General), Due: due,
+			Body: c.uniqueText()})
+		c.commitRound()
 	}
 	manage(owner, chat.CancelReminder)
-	c.awaitItems()
-	c.do(writer, chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledText, Body: c.text()})
+	c.awaitScheduledItems()
+	c.sendAs(writer, chat.ChangeScheduled{ID: it.ID, Parts: chat.ScheduledText, Body: c.uniqueText()})
 	in := chat.Where{ID: v.ID}
-	c.do(owner, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: third},
+	c.sendAs(owner, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: third},
 		chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: third, Owner: c.oneIn(2)})
 	manage(pick(c, writer, owner), pick(c, chat.SkipReminder, chat.SkipReminder, 0))
-	c.loseReader(owner, writer, v)
+	c.maybeRemoveRecipient(owner, writer, v)
 	if due := it.At(chatmodel.Now).Due; due != 0 && c.oneIn(2) {
 		c.cluster.AwaitDate(due)
 	}
 	for _, name := range []string{third, c.administrator(), owner, owner} {
 		manage(name, pick(c, chat.TakeOverReminder, chat.TakeOverReminder, chat.CancelReminder, chat.SkipReminder))
 	}
-	c.awaitItems()
+	c.awaitScheduledItems()
 	c.signInAll()
 	for _, name := range c.names {
-		c.cancelItems(name)
+		c.cancelScheduledItems(name)
 	}
 }

@@ -13,17 +13,17 @@ import (
 // During the faults, simulated clients send the same moves through their sessions. A move is drawn all at once, as if
 // none of its commands had an effect. That is safe because any step of a move may be rejected anyway.
 
-// Needs is a bit set of what a topic's moves require of a simulation run.
-type Needs uint8
+// Requirements is a bit set of what a topic's moves require of a simulation run.
+type Requirements uint8
 
 // The requirements of topics.
 const (
-	Files         Needs = 1 << iota // servers store attachments
-	Notifications                   // push services exist
-	Erasure                         // the run waits for purges
-	// ownCluster means that no client may send the moves, because they would lock other clients out or interfere with
+	Files         Requirements = 1 << iota // servers store attachments
+	Notifications                          // push services exist
+	Erasure                                // the run waits for purges
+	// needsOwnCluster means that no client may send the moves, because they would lock other clients out or interfere with
 	// the simulated importer or certificate authority.
-	ownCluster
+	needsOwnCluster
 )
 
 // Session is the interface through which a move uses a client, apart from its rounds.
@@ -36,23 +36,23 @@ type Session interface {
 	Download(chat.FileID)
 }
 
-// Subject is what a client's move works on.
-type Subject struct {
-	Names         []string // at least three users, of whom the first is made an administrator when one is needed
-	Person, Other string   // the client's user, and another one
-	Room, Place   *chatmodel.Conversation
-	Seq           uint64 // a message in Place
-	Serial        uint64 // the first of 1,024 numbers that nothing else uses for texts and secrets
-	Has           Needs
+// MoveTarget is what a client's move works on.
+type MoveTarget struct {
+	Names              []string // at least three users, of whom the first is made an administrator when one is needed
+	User, OtherUser    string   // the client's user, and another one
+	Room, Conversation *chatmodel.Conversation
+	Seq                uint64 // a message in Place
+	FirstSerial        uint64 // the first of 1,024 numbers that nothing else uses for texts and secrets
+	Features           Requirements
 }
 
 // Round is a group of requests that are sent concurrently.
-type Round struct{ Orders, Queries []Request }
+type Round struct{ Commands, Queries []Request }
 
 // SessionTopics returns the names of the topics whose moves clients can send in a run that has the given features.
-func SessionTopics(has Needs) (names []string) {
-	for _, t := range newDraft(nil, nil, nil, Subject{Room: &chatmodel.Conversation{}, Place: &chatmodel.Conversation{}}).topics() {
-		if t.needs&^has == 0 {
+func SessionTopics(has Requirements) (names []string) {
+	for _, t := range newRecordingSwarm(nil, nil, nil, MoveTarget{Room: &chatmodel.Conversation{}, Conversation: &chatmodel.Conversation{}}).topics() {
+		if t.requires&^has == 0 {
 			names = append(names, t.name)
 		}
 	}
@@ -60,65 +60,69 @@ func SessionTopics(has Needs) (names []string) {
 }
 
 // DrawMove returns the rounds of a random move from the named topic, followed by one of the topic's reads.
-func DrawMove(session Session, model *chatmodel.Model, upTo func(n int) int, name string, subject Subject) []Round {
-	s := newDraft(session, model, upTo, subject)
+func DrawMove(session Session, model *chatmodel.Model, upTo func(n int) int, name string, subject MoveTarget) []Round {
+	s := newRecordingSwarm(session, model, upTo, subject)
 	all := s.topics()
 	t := all[slices.IndexFunc(all, func(t topic) bool { return t.name == name })]
 	move := pick(s.fuzzer, t.moves...)
 	if t.prepare != nil && s.oneIn(6) {
 		move = t.prepare
 	}
-	s.varied(move, variation{oneIn: 3})()
-	s.ask(s.person, pick(s.fuzzer, t.reads()...))
-	s.commit()
-	return s.cluster.(*draft).rounds
+	s.withMutations(move, commandMutation{oneCommandIn: 3})()
+	s.queryAs(s.user, pick(s.fuzzer, t.stateQueries()...))
+	s.commitRound()
+	return s.cluster.(*recordingCluster).rounds
 }
 
-// newDraft returns a swarm that collects its rounds instead of sending them.
-func newDraft(session Session, model *chatmodel.Model, upTo func(n int) int, on Subject) *swarm {
-	d := &draft{session: session}
-	c := &fuzzer{cluster: d, model: model, upTo: upTo, serial: on.Serial, names: on.Names, conversational: true,
-		erasing: on.Has&Erasure != 0, feeds: map[string]*feed{}}
-	e := &episode{fuzzer: c, person: on.Person, other: on.Other, room: on.Room, place: on.Place, seq: on.Seq,
-		firstRoomName: on.Room.Name, secrets: [2]chat.InviteHash{chatmodel.HashOf(1 << 45), chatmodel.HashOf(1<<45 + 1)}}
-	jobs := &jobFuzzer{fuzzer: c, cluster: draftJobs{draft: d}, rooms: [2]*chatmodel.Conversation{on.Room, on.Room}}
+// newRecordingSwarm returns a swarm that collects its rounds instead of sending them.
+func newRecordingSwarm(session Session, model *chatmodel.Model, upTo func(n int) int, on MoveTarget) *swarm {
+	d := &recordingCluster{session: session}
+	c := &fuzzer{cluster: d, model: model, randIntn: upTo, serial: on.FirstSerial, names: on.Names, fuzzesThreads: true,
+		fuzzesErasure: on.Features&Erasure != 0, feeds: map[string]*feed{}}
+	e := &episode{fuzzer: c, user: on.User, otherUser: on.OtherUser, room: on.Room, conversation: on.Conversation, messageSeq: on.Seq,
+		originalRoomName: on.Room.Name, secrets: [2]chat.InviteHash{chatmodel.HashOf(1 << 45), chatmodel.HashOf(1<<45 + 1)}}
+	jobs := &jobFuzzer{fuzzer: c, cluster: recordingJobCluster{draft: d}, rooms: [2]*chatmodel.Conversation{on.Room, on.Room}}
 	return &swarm{episode: e, sim: d, jobs: jobs, signIns: newSignInFuzzer(c, d)}
 }
 
-// draft is a cluster that collects rounds. It ignores requests to wait, restart servers or change the time, because the
+// recordingCluster is a cluster that collects rounds. It ignores requests to wait, restart servers or change the time, because the
 // run's faults do that.
-type draft struct {
+type recordingCluster struct {
 	SwarmCluster // nil: only the topics that need their own cluster use the remaining methods
 
 	session Session
 	rounds  []Round
 }
 
-func (d *draft) Commit(orders []Request, _ int, queries []Request) {
+func (d *recordingCluster) Commit(orders []Request, _ int, queries []Request) {
 	d.rounds = append(d.rounds, Round{orders, queries})
 }
 
-func (d *draft) Date() int64                               { return d.session.Date() }
-func (d *draft) SubscriptionAt(path string) chat.Subscribe { return d.session.SubscriptionAt(path) }
-
-func (*draft) Attach(int, replica.Attach) func(replica.Input) { return func(replica.Input) {} }
-func (*draft) Wait(func() bool)                               {}
-func (*draft) Await(time.Duration, func() bool)               {}
-func (*draft) AwaitDate(int64)                                {}
-func (*draft) AdvanceTime(time.Duration)                      {}
-func (*draft) VisitFuture(time.Duration)                      {}
-func (*draft) Restart(int)                                    {}
-func (*draft) ReusesValues() bool                             { return false }
-func (*draft) Failed() bool                                   { return false }
-
-// draftJobs is the part of a draft that the moves of background jobs use.
-type draftJobs struct {
-	JobCluster // nil, as in draft
-
-	draft *draft
+func (d *recordingCluster) Date() int64 { return d.session.Date() }
+func (d *recordingCluster) SubscriptionAt(path string) chat.Subscribe {
+	return d.session.SubscriptionAt(path)
 }
 
-func (d draftJobs) Identifier() uint64                       { return d.draft.session.Identifier() }
-func (d draftJobs) Subscription() chat.Subscribe             { return d.draft.session.Subscription() }
-func (d draftJobs) Upload(chat.DeviceID)                     { d.draft.session.Upload() }
-func (d draftJobs) Download(_ chat.DeviceID, id chat.FileID) { d.draft.session.Download(id) }
+func (*recordingCluster) Attach(int, replica.Attach) func(replica.Input) {
+	return func(replica.Input) {}
+}
+func (*recordingCluster) Wait(func() bool)                 {}
+func (*recordingCluster) Await(time.Duration, func() bool) {}
+func (*recordingCluster) AwaitDate(int64)                  {}
+func (*recordingCluster) AdvanceTime(time.Duration)        {}
+func (*recordingCluster) VisitFuture(time.Duration)        {}
+func (*recordingCluster) Restart(int)                      {}
+func (*recordingCluster) ReusesValues() bool               { return false }
+func (*recordingCluster) Failed() bool                     { return false }
+
+// recordingJobCluster is the part of a draft that the moves of background jobs use.
+type recordingJobCluster struct {
+	JobCluster // nil, as in draft
+
+	draft *recordingCluster
+}
+
+func (d recordingJobCluster) Identifier() uint64                       { return d.draft.session.Identifier() }
+func (d recordingJobCluster) Subscription() chat.Subscribe             { return d.draft.session.Subscription() }
+func (d recordingJobCluster) Upload(chat.DeviceID)                     { d.draft.session.Upload() }
+func (d recordingJobCluster) Download(_ chat.DeviceID, id chat.FileID) { d.draft.session.Download(id) }

@@ -34,7 +34,7 @@ var harmlessSettings = [][]string{
 
 func (s *swarm) changeHarmlessSetting() {
 	row := pick(s.fuzzer, harmlessSettings...)
-	s.administer(s.person, chat.Set{Name: row[0], Value: pick(s.fuzzer, row[1:]...)})
+	s.sendAdminCommand(s.user, chat.Set{Name: row[0], Value: pick(s.fuzzer, row[1:]...)})
 }
 
 // changeAllHarmlessSettings gives each of these settings one of its values, and reads them back.
@@ -42,7 +42,7 @@ func (s *swarm) changeAllHarmlessSettings() {
 	for _, row := range harmlessSettings {
 		s.commitAsOperator(chat.Set{Name: row[0], Value: pick(s.fuzzer, row[1:]...)})
 	}
-	s.ask(s.administrator(), replica.ListSettings{})
+	s.queryAs(s.administrator(), replica.ListSettings{})
 }
 
 // switchLoginPolicy makes sign-ins exclusive while the user has several devices, which fences them all.
@@ -56,8 +56,8 @@ func (s *swarm) switchLoginPolicy(name string) {
 func (s *swarm) shortenIdleLimit() {
 	s.commitAsOperator(chat.Set{Name: "session-idle", Value: "1h"})
 	s.cluster.AdvanceTime(pick[time.Duration](s.fuzzer, 59, 61) * time.Minute)
-	s.ask(s.person, replica.ListDevices{})
-	s.relaxSignIn()
+	s.queryAs(s.user, replica.ListDevices{})
+	s.relaxSignInPolicy()
 }
 
 // roomLimits are the limits on creating, joining and filling rooms.
@@ -67,17 +67,17 @@ var roomLimits = []string{"max-rooms", "max-created", "max-joined", "max-added",
 // lowerLimit sets a limit to what the episode's user has used of it, or one more. Most limits apply only with a send
 // rate.
 func (s *swarm) lowerLimit() {
-	s.commit()
+	s.commitRound()
 	limit := pick(s.fuzzer, roomLimits...)
-	if a, b := s.account(s.person), s.account(s.other); a != nil && b != nil {
+	if a, b := s.account(s.user), s.account(s.otherUser); a != nil && b != nil {
 		s.commitAsOperator(chat.Set{Name: "send-rate", Value: "1000"})
-		used := s.model.Usage(limit, a, b, s.room) + s.upTo(2)
+		used := s.model.LimitUsage(limit, a, b, s.room) + s.randIntn(2)
 		s.commitAsOperator(chat.Set{Name: limit, Value: fmt.Sprint(max(1, used))})
 	}
 }
 
-// liftLimits raises the limits that a move or a story has lowered.
-func (s *swarm) liftLimits() {
+// resetLimits raises the limits that a move or a story has lowered.
+func (s *swarm) resetLimits() {
 	for _, limit := range roomLimits {
 		if len(s.model.Setting(limit)) < len("500") {
 			s.commitAsOperator(chat.Set{Name: limit, Value: "1000"})
@@ -85,8 +85,8 @@ func (s *swarm) liftLimits() {
 	}
 }
 
-// warn posts or resolves a warning for the administrators, as a server's health checks do.
-func (s *swarm) warn() {
+// toggleWarning posts or resolves a warning for the administrators, as a server's health checks do.
+func (s *swarm) toggleWarning() {
 	s.commitAsOperator(chat.Warn{Topic: pick(s.fuzzer, "disk", "backup", "clock"),
-		Text: pick(s.fuzzer, "", s.text(), s.text()), Date: int64(s.next())})
+		Text: pick(s.fuzzer, "", s.uniqueText(), s.uniqueText()), Date: int64(s.nextSerial())})
 }

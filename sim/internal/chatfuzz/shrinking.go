@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// segmenter lets a plan skip parts of the fuzzer's work, so that a failure can be shrunk. See plan.Move.
-type segmenter interface {
+// segmentFilter lets a plan skip parts of the fuzzer's work, so that a failure can be shrunk. See plan.Move.
+type segmentFilter interface {
 	// BeginSegment starts a named part, and reports whether it should run. It also returns how many commands were left at this
 	// point when the plan was recorded.
 	BeginSegment(name string, left int) (int, bool)
@@ -14,9 +14,9 @@ type segmenter interface {
 	PickScenario(drawn int) (int, bool)
 }
 
-// turn starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
+// beginSegment starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
 // within a simulation run.
-func (c *fuzzer) turn(name string, number int) bool {
+func (c *fuzzer) beginSegment(name string, number int) bool {
 	left, ok := c.cluster.BeginSegment(fmt.Sprint(name, " ", number), c.commandsLeft)
 	c.commandsLeft = left
 	return ok
@@ -30,7 +30,7 @@ func (c *fuzzer) runOneOf(untold *[]int, stories ...func()) {
 			*untold = append(*untold, i)
 		}
 	}
-	i := c.upTo(len(*untold))
+	i := c.randIntn(len(*untold))
 	story, ok := c.cluster.PickScenario((*untold)[i])
 	*untold = slices.Delete(*untold, i, i+1)
 	if ok && story >= 0 && story < len(stories) {

@@ -9,18 +9,18 @@ import (
 // arrangeSidebar changes a user's sidebar sections, and sometimes refers to another user's sections.
 func (c *fuzzer) arrangeSidebar(name string) {
 	section := func() chat.SectionID {
-		if a := c.account(pick(c, name, name, name, c.somebody())); a != nil {
+		if a := c.account(pick(c, name, name, name, c.anyUserName())); a != nil {
 			return pick(c, a.Sidebar(chatmodel.Now)...).ID
 		}
 		return 0
 	}
 	c.reopenFeed(name)
 	for range 8 {
-		c.do(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.upTo(8))), Section: section(), Name: c.profileLine(80),
-			Before: pick(c, 0, section(), section()), Conversation: chat.ConversationID(c.upTo(4))})
-		c.ask(pick(c, name, name, c.somebody()), replica.ListChoices{})
-		c.commit()
+		c.sendAs(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.randIntn(8))), Section: section(), Name: c.randomProfileValue(80),
+			Before: pick(c, 0, section(), section()), Conversation: chat.ConversationID(c.randIntn(4))})
+		c.queryAs(pick(c, name, name, c.anyUserName()), replica.ListChoices{})
+		c.commitRound()
 	}
-	c.do(name, chat.ChangeSidebar{Op: chat.MoveToSection, Section: section()}) // without a conversation
-	c.set("call-url", pick(c, "", "https://meet.example.com/{id}", "http://meet.example.com/{id}"))
+	c.sendAs(name, chat.ChangeSidebar{Op: chat.MoveToSection, Section: section()}) // without a conversation
+	c.changeSettings("call-url", pick(c, "", "https://meet.example.com/{id}", "http://meet.example.com/{id}"))
 }

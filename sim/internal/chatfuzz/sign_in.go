@@ -60,9 +60,9 @@ type SignInOptions struct {
 
 // RunSignIns runs the sign-in fuzzer for approximately the given number of commands.
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
-	c := newSignInFuzzer(&fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: commands, awaitsLevel: true,
+	c := newSignInFuzzer(&fuzzer{cluster: cluster, model: model, randIntn: upTo, commandsLeft: commands, awaitsLevel: true,
 		serial: 1 << 48, names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster)
-	c.turn("sign-in", 0)
+	c.beginSegment("sign-in", 0)
 	if !o.UpgradesLate {
 		c.requireLevel(chat.NewestLevel)
 	}
@@ -71,83 +71,83 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.commitAsOperator(set)
 	}
 	c.setProvider()
-	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useTwice, c.useTwice, c.addFactor, c.addFactor,
+	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useProofTwice, c.useProofTwice, c.addFactor, c.addFactor,
 		c.removeFactor, c.guessCodes, c.revokePasskey,
-		c.grant, c.grant, c.rescue, c.useResetLink, c.changeAccount, c.changeSetting, c.tightenPolicy,
+		c.createAndUseGrant, c.createAndUseGrant, c.useRescueLink, c.useResetLink, c.changeAccount, c.changeSetting, c.tightenPolicy,
 		c.letTimePass, c.raceProof,
 		c.returnAfterLeaving, c.moveProvider, c.rejectAllTokens, c.endNewestSession, c.resetWithFactor,
-		c.link, c.join, c.claim, c.leaveCompany, c.leaveCompany, c.disruptRefresh, c.logOutAtProvider}
+		c.linkToSSO, c.signUpWithSSO, c.claimImportedAccount, c.removeAtProvider, c.removeAtProvider, c.disruptRefresh, c.logOutAtProvider}
 	if o.AllRules {
 		moves = append(moves, c.resetByEmail, c.resetByEmail)
 	}
 	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n, c.commandsLeft = n+1, c.commandsLeft-1 {
-		if !c.turn("sign-in", n) {
+		if !c.beginSegment("sign-in", n) {
 			continue
 		}
 		if o.UpgradesLate && c.commandsLeft < commands/2 && model.Level() < chat.NewestLevel {
 			c.requireLevel(chat.NewestLevel)
 		}
-		name := c.somebody()
+		name := c.anyUserName()
 		c.ensureSignedIn(name)
-		if c.turn("signed in", n) && c.account(name) != nil {
+		if c.beginSegment("signed in", n) && c.account(name) != nil {
 			pick(c.fuzzer, moves...)(name)
 			c.replayProof(name)
 			if c.sim.ReusesValues() && c.oneIn(2) {
 				c.replayOldCall()
 			}
-			c.ask(name, pick[replica.Query](c.fuzzer, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{},
+			c.queryAs(name, pick[replica.Query](c.fuzzer, replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{},
 				replica.ListInvites{}, replica.ListSettings{}))
 		}
 	}
-	if o.AllRules && !cluster.Failed() && c.turn("end of sign-in", 0) {
+	if o.AllRules && !cluster.Failed() && c.beginSegment("end of sign-in", 0) {
 		c.replaceAdministrator()
 		c.rejectAllTokens(employeeName)
 		c.endNewestSession(employeeName)
-		c.returnAfterLeaving(c.somebody())
+		c.returnAfterLeaving(c.anyUserName())
 	}
-	if !cluster.Failed() && c.turn("sign-in by address", 0) {
+	if !cluster.Failed() && c.beginSegment("sign-in by address", 0) {
 		c.signInByAddress()
 	}
-	if !cluster.Failed() && c.turn("confirmed name", 0) {
+	if !cluster.Failed() && c.beginSegment("confirmed name", 0) {
 		c.confirmName()
 	}
-	if !cluster.Failed() && c.turn("renamed group", 0) {
+	if !cluster.Failed() && c.beginSegment("renamed group", 0) {
 		c.renameGroup()
 	}
-	if o.UnevenOutage && !cluster.Failed() && c.turn("uneven outage", 0) {
-		c.partialOutage()
+	if o.UnevenOutage && !cluster.Failed() && c.beginSegment("uneven outage", 0) {
+		c.partialOutageScenario()
 	}
 	cluster.SettleSignIns()
 	cluster.Settle()
 }
 
-func (c *signInFuzzer) pos() uint64 {
+func (c *signInFuzzer) logPosition() uint64 {
 	_, index := c.sim.Position()
 	return index
 }
 
-// run commits a round with these orders. Occasionally the leader dies before it responds.
-func (c *signInFuzzer) run(orders ...Request) {
+// commitRequests commits a round with these orders. Occasionally the leader dies before it responds.
+func (c *signInFuzzer) commitRequests(orders ...Request) {
 	c.commandsLeft -= len(orders)
-	defer c.keepProofs(orders)
+	defer c.recordSentProofs(orders)
 	if c.oneIn(12) && !c.sim.Failed() {
 		c.sim.Interrupt(orders, nil)
 		return
 	}
-	c.orders = append(c.orders, orders...)
-	c.commit()
+	c.pendingCommands = append(c.pendingCommands, orders...)
+	c.commitRound()
 }
 
-// proof creates a new credential, such as a 2FA code or an SSO grant, for a user. It is valid if the account supports
+// newProof creates a new credential, such as a 2FA code or an SSO grant, for a user. It is valid if the account supports
 // that authentication method.
-func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
-	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.pos(), c.upTo(10))
+func (c *signInFuzzer) newProof(name string, way chat.Way) *proofs.Proof {
+	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.logPosition(), c.randIntn(10))
 	switch way {
 	case chat.ByNewFactor:
-		return proofs.Enrolment(c.next(), c.oneIn(2), c.pos())
+		return proofs.Enrolment(c.nextSerial(), c.oneIn(2), c.logPosition())
 	case chat.ByProvider:
-		p = c.sim.Provider().Authorize(c.person(name), c.model.Provider().Issuer)
-		p.Grant.OldSession = p.Grant.IssuedAt%5 == 0
+		p = c.sim.Provider().Authorize(c.providerIdentity(name), c.model.Provider().Issuer)
+		p.Grant.ReusedSession = p.Grant.IssuedAt%5 == 0
 	}
 	c.createdProofs[name] = append(c.createdProofs[name], p)
 	return p
@@ -155,7 +155,7 @@ func (c *signInFuzzer) proof(name string, way chat.Way) *proofs.Proof {
 
 // validProof creates a credential that the user's account accepts.
 func (c *signInFuzzer) validProof(name string) *proofs.Proof {
-	return c.proof(name, pick(c.fuzzer, c.model.AuthMethods(c.account(name))...))
+	return c.newProof(name, pick(c.fuzzer, c.model.AuthMethods(c.account(name))...))
 }
 
 func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
@@ -163,18 +163,18 @@ func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
 	case c.oneIn(3):
 		return &proofs.Proof{}
 	case c.oneIn(2) && len(used) > 0:
-		return used[len(used)-1-c.upTo(min(len(used), 8))]
+		return used[len(used)-1-c.randIntn(min(len(used), 8))]
 	case c.oneIn(3):
-		return c.validProof(c.somebody())
+		return c.validProof(c.anyUserName())
 	}
-	p := c.proof(name, pick(c.fuzzer, chat.ByNewFactor, chat.Way(c.upTo(int(chat.ByNewFactor)))))
+	p := c.newProof(name, pick(c.fuzzer, chat.ByNewFactor, chat.Way(c.randIntn(int(chat.ByNewFactor)))))
 	p.Mistyped = c.oneIn(5)
 	return p
 }
 
-// signInOrder returns an order that signs in with a proof, usually with the command that accepts that kind of proof.
-func (c *signInFuzzer) signInOrder(name string, id chat.DeviceID, p *proofs.Proof) Request {
-	login := chat.Login{Name: name, Token: c.sim.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
+// signInRequest returns an order that signs in with a proof, usually with the command that accepts that kind of proof.
+func (c *signInFuzzer) signInRequest(name string, id chat.DeviceID, p *proofs.Proof) Request {
+	login := chat.Login{Name: name, Token: c.sim.Token(id), Label: c.newDeviceLabel(), Takeover: !c.oneIn(10)}
 	if alone := p.Method == chat.ByProvider || p.Method == chat.ByPasskey || p.Method == chat.ByApproval ||
 		p.Method == chat.ByRescue; alone != c.oneIn(25) {
 		return Request{Device: id, Command: chat.SignIn(login), Proof: p}
@@ -183,56 +183,56 @@ func (c *signInFuzzer) signInOrder(name string, id chat.DeviceID, p *proofs.Proo
 }
 
 func (c *signInFuzzer) signInWith(name string, p *proofs.Proof) {
-	c.run(c.signInOrder(name, c.newDeviceID(), p))
+	c.commitRequests(c.signInRequest(name, c.newDeviceID(), p))
 }
 
 // ensureSignedIn tries to give a user an account and a device, with an operator's help if necessary.
 func (c *signInFuzzer) ensureSignedIn(name string) {
 	switch a := c.account(name); {
 	case a == nil:
-		c.join(name)
+		c.signUpWithSSO(name)
 	case a.Suspended:
 		c.commitAsOperator(chat.Resume{Name: name})
-	case c.device(name) != nil:
+	case c.pickDevice(name) != nil:
 	case !c.model.HasCredential(a):
 		c.useResetLink(name)
 	default:
-		who := c.person(name)
+		who := c.providerIdentity(name)
 		c.signInWith(name, c.validProof(name))
-		if c.device(name) == nil {
-			who.Outsider = false
+		if c.pickDevice(name) == nil {
+			who.IsOutsideCompany = false
 			who.Unverified = false
-			c.signInWith(name, c.proof(name, chat.ByNewFactor))
+			c.signInWith(name, c.newProof(name, chat.ByNewFactor))
 		}
 	}
 }
 
 // sendWithProof sends a command from one of a user's devices, usually after reauthenticating.
 func (c *signInFuzzer) sendWithProof(name string, cmd chat.Command, way chat.Way) {
-	d := c.device(name)
+	d := c.pickDevice(name)
 	if d == nil {
 		return
 	}
 	if !c.oneIn(5) {
-		c.run(Request{Device: d.ID, Command: chat.Prove{},
+		c.commitRequests(Request{Device: d.ID, Command: chat.Prove{},
 			Proof: pick(c.fuzzer, c.validProof, c.validProof, c.validProof, c.anyProof)(name)})
 	}
 	if c.oneIn(6) {
 		pick(c.fuzzer, c.changeAuthState, c.letTimePass)(name)
 	}
-	p := c.proof(pick(c.fuzzer, name, name, name, c.somebody()), way)
+	p := c.newProof(pick(c.fuzzer, name, name, name, c.anyUserName()), way)
 	if way == chat.ByNewFactor && c.oneIn(3) {
 		p.NewFactor = pick(c.fuzzer, chat.NewFactor{Recovery: p.Recovery},
 			chat.NewFactor{Seed: p.Seed, Passkey: p.Passkey})
 		p.Mistyped = c.oneIn(4)
 	}
-	c.run(Request{Device: d.ID, Command: cmd, Proof: p})
+	c.commitRequests(Request{Device: d.ID, Command: cmd, Proof: p})
 }
 
 // changeAuthState makes a random change, such as adding a second factor or letting time pass, that may invalidate a
 // credential, device approval or reset link before it is used.
 func (c *signInFuzzer) changeAuthState(name string) {
-	pick(c.fuzzer, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider,
+	pick(c.fuzzer, c.addFactor, c.addFactor, c.removeFactor, c.linkToSSO, c.removeAtProvider, c.logOutAtProvider,
 		c.changeAccount, c.changeSetting,
 		c.letTimePass, c.letTimePass)(name)
 }
@@ -240,20 +240,20 @@ func (c *signInFuzzer) changeAuthState(name string) {
 // tryAnyMethod signs in with a random proof, on a new or an open device.
 func (c *signInFuzzer) tryAnyMethod(name string) {
 	id := c.newDeviceID()
-	if a := c.account(pick(c.fuzzer, name, c.somebody())); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
+	if a := c.account(pick(c.fuzzer, name, c.anyUserName())); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
 		id = pick(c.fuzzer, a.Devices...).ID
 	}
-	c.run(c.signInOrder(name, id, c.anyProof(name)))
+	c.commitRequests(c.signInRequest(name, id, c.anyProof(name)))
 }
 
-// useTwice signs in on two devices with the same credential, concurrently or one after the other.
-func (c *signInFuzzer) useTwice(name string) {
+// useProofTwice signs in on two devices with the same credential, concurrently or one after the other.
+func (c *signInFuzzer) useProofTwice(name string) {
 	p := c.validProof(name)
 	if c.oneIn(2) {
-		c.run(c.signInOrder(name, c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
+		c.commitRequests(c.signInRequest(name, c.newDeviceID(), p), c.signInRequest(name, c.newDeviceID(), p))
 		return
 	}
-	c.sim.Interrupt([]Request{c.signInOrder(name, c.newDeviceID(), p)}, nil)
+	c.sim.Interrupt([]Request{c.signInRequest(name, c.newDeviceID(), p)}, nil)
 	c.signInWith(name, p)
 }
 
@@ -265,13 +265,13 @@ func (c *signInFuzzer) raceProof(name string) {
 		change = pick[chat.Command](c.fuzzer, c.someProvider(), c.someProvider(), chat.Unlink{Name: name})
 	}
 	o := Request{Query: replica.Operate{Command: change}}
-	if d := c.device(name); d != nil && p.Method == chat.ByCode {
-		c.run(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.proof(name, chat.ByRecoveryCode)})
-		c.run(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), false, 0)},
-			c.signInOrder(name, c.newDeviceID(), p))
+	if d := c.pickDevice(name); d != nil && p.Method == chat.ByCode {
+		c.commitRequests(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.newProof(name, chat.ByRecoveryCode)})
+		c.commitRequests(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.nextSerial(), false, 0)},
+			c.signInRequest(name, c.newDeviceID(), p))
 		return
 	}
-	c.sim.Interrupt([]Request{c.signInOrder(name, c.newDeviceID(), p)}, func() { c.sim.Send(o) })
+	c.sim.Interrupt([]Request{c.signInRequest(name, c.newDeviceID(), p)}, func() { c.sim.Send(o) })
 }
 
 func (c *signInFuzzer) addFactor(name string) {
@@ -289,7 +289,7 @@ func (c *signInFuzzer) removeFactor(name string) {
 	own := cmp.Or(c.account(name), &chatmodel.Account{}).Factors()
 	old := c.validProof(name)
 	if c.oneIn(3) {
-		c.sendWithProof(pick(c.fuzzer, c.administrator(), c.somebody()), chat.ResetFactors{Name: name}, chat.ByPassword)
+		c.sendWithProof(pick(c.fuzzer, c.administrator(), c.anyUserName()), chat.ResetFactors{Name: name}, chat.ByPassword)
 	} else {
 		c.sendWithProof(name, chat.RemoveFactor{ID: pick(c.fuzzer, append(own.Passkeys, own.App)...).ID}, chat.ByPassword)
 	}
@@ -301,13 +301,13 @@ func (c *signInFuzzer) guessCodes(name string) {
 	if c.account(name).Factors().App.ID == 0 {
 		return
 	}
-	for range 4 + c.upTo(3) {
+	for range 4 + c.randIntn(3) {
 		c.signInWith(name, &proofs.Proof{Method: chat.ByCode, Mistyped: true})
 	}
-	c.signInWith(name, c.proof(name, chat.ByCode))
+	c.signInWith(name, c.newProof(name, chat.ByCode))
 }
 
-func (c *signInFuzzer) grant(name string) {
+func (c *signInFuzzer) createAndUseGrant(name string) {
 	first, second := c.makeGrant(name)
 	c.useGrant(name, first, second)
 }
@@ -316,9 +316,9 @@ func (c *signInFuzzer) grant(name string) {
 // same token.
 func (c *signInFuzzer) makeGrant(name string) (first, second Request) {
 	id := c.newDeviceID()
-	p := &proofs.Proof{Method: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
+	p := &proofs.Proof{Method: chat.BySinglePassword, Secret: chatmodel.HashOf(c.nextSerial())}
 	// An approval for an open device is how a signed-in terminal reauthenticates.
-	if d := c.device(name); d != nil && c.oneIn(5) {
+	if d := c.pickDevice(name); d != nil && c.oneIn(5) {
 		id = d.ID
 	}
 	token := c.sim.Token(id)
@@ -328,7 +328,7 @@ func (c *signInFuzzer) makeGrant(name string) (first, second Request) {
 		p.Method = chat.ByApproval
 	}
 	c.sendWithProof(name, give, chat.ByPassword)
-	first = c.signInOrder(pick(c.fuzzer, name, name, name, c.somebody()), id, p)
+	first = c.signInRequest(pick(c.fuzzer, name, name, name, c.anyUserName()), id, p)
 	second = first
 	second.Device = c.newDeviceID()
 	second.Token = token
@@ -342,25 +342,25 @@ func (c *signInFuzzer) useGrant(name string, first, second Request) {
 		c.changeAuthState(name)
 	}
 	if c.oneIn(2) {
-		c.run(first, second)
+		c.commitRequests(first, second)
 	} else {
-		c.run(first)
-		c.run(second)
+		c.commitRequests(first)
+		c.commitRequests(second)
 	}
 }
 
-func (c *signInFuzzer) rescue(name string) {
-	p := &proofs.Proof{Method: chat.ByRescue, Secret: chatmodel.HashOf(c.next())}
+func (c *signInFuzzer) useRescueLink(name string) {
+	p := &proofs.Proof{Method: chat.ByRescue, Secret: chatmodel.HashOf(c.nextSerial())}
 	c.commitAsOperator(chat.CreateRescue{Name: name, Hash: p.Secret,
 		LifeNs: int64(pick(c.fuzzer, time.Minute, time.Minute, 24*time.Hour, 24*time.Hour+1, 1))})
-	c.useGrant(name, c.signInOrder(c.somebody(), c.newDeviceID(), p), c.signInOrder(name, c.newDeviceID(), p))
+	c.useGrant(name, c.signInRequest(c.anyUserName(), c.newDeviceID(), p), c.signInRequest(name, c.newDeviceID(), p))
 }
 
 // useResetLink tries a reset link on its own, as a personal SSO invite, or with a second factor.
 func (c *signInFuzzer) useResetLink(name string) {
-	code := chatmodel.HashOf(c.next())
-	c.administer(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
-	c.commit()
+	code := chatmodel.HashOf(c.nextSerial())
+	c.sendAdminCommand(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
+	c.commitRound()
 	c.tryResetCode(name, code)
 }
 
@@ -368,32 +368,32 @@ func (c *signInFuzzer) tryResetCode(name string, code chat.InviteHash) {
 	if c.oneIn(4) {
 		c.changeAuthState(pick(c.fuzzer, name, c.names[0]))
 	}
-	for _, p := range []*proofs.Proof{c.proof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)),
-		c.newcomer(name).Proof, c.validProof(name)} {
-		o := c.signInOrder(name, c.newDeviceID(), p)
+	for _, p := range []*proofs.Proof{c.newProof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor, chat.ByProvider)),
+		c.unknownUserSignIn(name).Proof, c.validProof(name)} {
+		o := c.signInRequest(name, c.newDeviceID(), p)
 		o.Invite = code
 		if p.Method != chat.ByProvider {
-			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.label()}
+			o.Command = chat.UseReset{Name: name, Token: TokenOf(o.Device), Label: c.newDeviceLabel()}
 		}
-		c.run(o)
+		c.commitRequests(o)
 	}
 }
 
 // revokePasskey changes the password of an account that has just got a passkey, and then tries that passkey.
 func (c *signInFuzzer) revokePasskey(name string) {
-	d := c.device(name)
+	d := c.pickDevice(name)
 	if d == nil {
 		return
 	}
-	c.run(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.validProof(name)})
-	c.run(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.next(), true, c.pos())})
-	passkey := c.proof(name, chat.ByPasskey)
+	c.commitRequests(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.validProof(name)})
+	c.commitRequests(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.nextSerial(), true, c.logPosition())})
+	passkey := c.newProof(name, chat.ByPasskey)
 	if c.oneIn(2) {
-		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next()), Keep: c.anyKeep()})
+		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.nextSerial()), Keep: c.anyKeepOption()})
 	} else {
-		c.signInWith(name, c.proof(name, chat.ByRecoveryCode))
-		c.do(name, chat.Passwd{CloseOthers: true, Keep: c.anyKeep()})
-		c.commit()
+		c.signInWith(name, c.newProof(name, chat.ByRecoveryCode))
+		c.sendAs(name, chat.Passwd{CloseOthers: true, Keep: c.anyKeepOption()})
+		c.commitRound()
 	}
 	c.signInWith(name, passkey)
 }
@@ -405,12 +405,12 @@ func (c *signInFuzzer) changeAccount(name string) {
 		return
 	}
 	if c.oneIn(6) {
-		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
+		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.nextSerial())})
 	}
-	c.administer(name, pick[chat.Command](c.fuzzer, chat.Unlink{Name: name}, chat.Unlink{Name: name},
+	c.sendAdminCommand(name, pick[chat.Command](c.fuzzer, chat.Unlink{Name: name}, chat.Unlink{Name: name},
 		chat.Unlink{Name: name}, chat.Suspend{Name: name},
 		chat.EndDevices{Name: name, All: true}, chat.SetRole{Name: name, Guest: c.oneIn(2)}))
-	c.commit()
+	c.commitRound()
 }
 
 func (c *signInFuzzer) changeSetting(name string) {
@@ -431,17 +431,17 @@ func (c *signInFuzzer) changeSetting(name string) {
 // tightenPolicy signs up a user with a password, and then requires 2FA or SSO. It usually lifts the requirement
 // afterwards.
 func (c *signInFuzzer) tightenPolicy(string) {
-	name := fmt.Sprint("n", c.next())
+	name := fmt.Sprint("n", c.nextSerial())
 	setting := pick(c.fuzzer, "second-factor", "company-sign-in")
 	c.administrator()
 	c.signup(name, chat.InviteHash{})
-	c.commit()
+	c.commitRound()
 	granted, _ := c.makeGrant(name)
 	c.commitAsOperator(chat.Set{Name: setting, Value: "required"})
-	c.run(granted)
+	c.commitRequests(granted)
 	c.signup(name+"b", chat.InviteHash{})
 	c.signInWith(name, &proofs.Proof{})
-	pick(c.fuzzer, c.grant, c.useResetLink, c.addFactor, c.link)(name)
+	pick(c.fuzzer, c.createAndUseGrant, c.useResetLink, c.addFactor, c.linkToSSO)(name)
 	if !c.oneIn(5) {
 		c.commitAsOperator(chat.Set{Name: setting, Value: "optional"})
 	}

@@ -13,8 +13,8 @@ import (
 // returnAfterLeaving offboards an administrator who is not linked to SSO. Users then sign in through the provider: with
 // the barred address, with another name, and with a reset link.
 func (c *signInFuzzer) returnAfterLeaving(stays string) {
-	name := fmt.Sprint("L", c.next())
-	code := chatmodel.HashOf(c.next())
+	name := fmt.Sprint("L", c.nextSerial())
+	code := chatmodel.HashOf(c.nextSerial())
 	c.commitAsOperator(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
 	a := c.account(name)
 	if a == nil {
@@ -28,20 +28,20 @@ func (c *signInFuzzer) returnAfterLeaving(stays string) {
 	} {
 		c.commitAsOperator(cmd)
 	}
-	c.run(c.newcomer(name + ".berg"))
-	c.run(c.newcomer(name + ".other"))
+	c.commitRequests(c.unknownUserSignIn(name + ".berg"))
+	c.commitRequests(c.unknownUserSignIn(name + ".other"))
 	c.commitAsOperator(chat.Resume{Name: name})
 	c.commitAsOperator(chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
-	back := c.newcomer(name + ".berg")
+	back := c.unknownUserSignIn(name + ".berg")
 	back.Invite = code
-	c.run(back)
+	c.commitRequests(back)
 }
 
 // moveProvider switches the provider to its other issuer. The operator may run the move only after a user has already
 // signed in there.
 func (c *signInFuzzer) moveProvider(name string) {
 	p := c.model.Provider()
-	who := c.person(name)
+	who := c.providerIdentity(name)
 	if p.Issuer == "" {
 		return
 	}
@@ -53,9 +53,9 @@ func (c *signInFuzzer) moveProvider(name string) {
 	p.Epoch, _ = c.sim.Position()
 	if c.oneIn(3) {
 		c.commitAsOperator(chat.SetProvider{Provider: p})
-		c.run(c.signInOrder("", c.newDeviceID(), c.sim.Provider().Authorize(who, p.Issuer)))
+		c.commitRequests(c.signInRequest("", c.newDeviceID(), c.sim.Provider().Authorize(who, p.Issuer)))
 	}
 	c.commitAsOperator(chat.MoveProvider{Provider: p, From: pick(c.fuzzer, from, from, from, from, p.Issuer)})
 	c.signInWith(name, c.validProof(name))
-	c.ask(name, replica.Whoami{})
+	c.queryAs(name, replica.Whoami{})
 }

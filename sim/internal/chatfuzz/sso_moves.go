@@ -13,9 +13,9 @@ import (
 
 // This file has the sign-in fuzzer's moves that involve the identity provider.
 
-// person returns the identity that the named account is linked to, or else the identity with the same name at the
+// providerIdentity returns the identity that the named account is linked to, or else the identity with the same name at the
 // provider.
-func (c *signInFuzzer) person(name string) *proofs.Person {
+func (c *signInFuzzer) providerIdentity(name string) *proofs.Person {
 	return c.sim.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
 }
 
@@ -27,7 +27,7 @@ func (c *signInFuzzer) someProvider() chat.SetProvider {
 	p.ClientID = "crowd"
 	p.RefreshSec = 1
 	p.Epoch, _ = c.sim.Position()
-	switch c.upTo(8) {
+	switch c.randIntn(8) {
 	case 0:
 		p.Issuer = "https://other.example"
 	case 1:
@@ -41,48 +41,48 @@ func (c *signInFuzzer) someProvider() chat.SetProvider {
 // setProvider changes the provider, and then has an unknown user try the new admission rules.
 func (c *signInFuzzer) setProvider() {
 	c.commitAsOperator(c.someProvider())
-	c.run(c.newcomer("stranger"))
+	c.commitRequests(c.unknownUserSignIn("stranger"))
 }
 
-// link links an account to SSO, and then tries its previous authentication method.
-func (c *signInFuzzer) link(name string) {
+// linkToSSO links an account to SSO, and then tries its previous authentication method.
+func (c *signInFuzzer) linkToSSO(name string) {
 	old := c.validProof(name)
-	c.person(name).NoRefreshToken = c.oneIn(3)
+	c.providerIdentity(name).NoRefreshToken = c.oneIn(3)
 	c.sendWithProof(name, chat.LinkProvider{}, chat.ByProvider)
 	c.signInWith(name, old)
 	if c.model.Provider().Issuer == "" {
 		c.setProvider()
-	} else if c.person(name).NoRefreshToken {
+	} else if c.providerIdentity(name).NoRefreshToken {
 		c.sim.AdvanceTime(25 * time.Hour)
 		c.sim.SettleSignIns()
 	}
 }
 
-// newcomer returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
-func (c *signInFuzzer) newcomer(name string) Request {
-	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
+// unknownUserSignIn returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
+func (c *signInFuzzer) unknownUserSignIn(name string) Request {
+	who := c.sim.Provider().Person(fmt.Sprint("n", c.nextSerial()))
 	who.Name = name
-	who.Outsider = c.oneIn(3)
+	who.IsOutsideCompany = c.oneIn(3)
 	who.Unverified = c.oneIn(4)
-	return c.signInOrder(pick(c.fuzzer, name, ""), c.newDeviceID(), c.sim.Provider().Authorize(who, c.model.Provider().Issuer))
+	return c.signInRequest(pick(c.fuzzer, name, ""), c.newDeviceID(), c.sim.Provider().Authorize(who, c.model.Provider().Issuer))
 }
 
-// join requests a new account, with or without an invite. The name may be taken.
-func (c *signInFuzzer) join(name string) {
-	o := c.newcomer(name)
+// signUpWithSSO requests a new account, with or without an invite. The name may be taken.
+func (c *signInFuzzer) signUpWithSSO(name string) {
+	o := c.unknownUserSignIn(name)
 	if (c.account(name) == nil && !c.oneIn(4)) || c.oneIn(3) {
 		if c.account(name) != nil {
-			name = fmt.Sprint("n", c.next())
+			name = fmt.Sprint("n", c.nextSerial())
 		}
-		o.Command = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.label()}
-		o.Proof = c.proof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor))
+		o.Command = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.newDeviceLabel()}
+		o.Proof = c.newProof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor))
 	}
 	if c.oneIn(2) {
-		o.Invite = chatmodel.HashOf(c.next())
+		o.Invite = chatmodel.HashOf(c.nextSerial())
 		c.commitAsOperator(chat.CreateInvite{Hash: o.Invite, Uses: 1,
 			LifeNs: pick(c.fuzzer, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4), Rooms: c.inviteRooms()})
 	}
-	c.run(o)
+	c.commitRequests(o)
 	if c.model.Setting("registration") == "closed" {
 		c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	}
@@ -100,11 +100,11 @@ func (c *signInFuzzer) confirmName() {
 	provider.Groups = nil
 	c.commitAsOperator(chat.SetProvider{Provider: provider})
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
-	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
-	for _, name := range []string{"", c.somebody(), who.Name} {
+	who := c.sim.Provider().Person(fmt.Sprint("n", c.nextSerial()))
+	for _, name := range []string{"", c.anyUserName(), who.Name} {
 		p := c.sim.Provider().Authorize(who, provider.Issuer)
 		p.Grant.ConfirmsName = true
-		c.run(c.signInOrder(name, c.newDeviceID(), p))
+		c.commitRequests(c.signInRequest(name, c.newDeviceID(), p))
 	}
 }
 
@@ -112,8 +112,8 @@ func (c *signInFuzzer) confirmName() {
 // same name then signs in through the provider, first without an invite and then with an administrator invite. Finally
 // the old account is resumed.
 func (c *signInFuzzer) replaceAdministrator() {
-	name := fmt.Sprint("L", c.next())
-	invite := chatmodel.HashOf(c.next())
+	name := fmt.Sprint("L", c.nextSerial())
+	invite := chatmodel.HashOf(c.nextSerial())
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: 1}
 	p.Epoch, _ = c.sim.Position()
 	for _, cmd := range []chat.Command{
@@ -125,48 +125,48 @@ func (c *signInFuzzer) replaceAdministrator() {
 	} {
 		c.commitAsOperator(cmd)
 	}
-	c.run(c.newcomer(name))
-	invited := c.newcomer(name)
+	c.commitRequests(c.unknownUserSignIn(name))
+	invited := c.unknownUserSignIn(name)
 	invited.Invite = invite
-	c.run(invited)
+	c.commitRequests(invited)
 	c.commitAsOperator(chat.Resume{Name: name})
 }
 
-// claim assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
+// claimImportedAccount assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
 // signs in with that address.
-func (c *signInFuzzer) claim(string) {
-	local := fmt.Sprint("i", c.next())
+func (c *signInFuzzer) claimImportedAccount(string) {
+	local := fmt.Sprint("i", c.nextSerial())
 	for range pick(c.fuzzer, 1, 1, 2) {
-		name := fmt.Sprint("i", c.next())
+		name := fmt.Sprint("i", c.nextSerial())
 		c.commitAsOperator(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
-		if a := c.account(pick(c.fuzzer, name, name, name, c.somebody())); a != nil {
+		if a := c.account(pick(c.fuzzer, name, name, name, c.anyUserName())); a != nil {
 			c.commitAsOperator(chat.SetClaimAddress{Account: a.UID, Address: local + "@" + proofs.Domain})
 		}
 		if c.oneIn(4) {
 			c.commitAsOperator(chat.SetPassword{Name: name, Hash: "0$" + name})
 		}
 	}
-	c.run(c.newcomer(local))
-	c.run(c.newcomer(local))
+	c.commitRequests(c.unknownUserSignIn(local))
+	c.commitRequests(c.unknownUserSignIn(local))
 }
 
-// leaveCompany removes a user at the provider, or moves them out of the allowed domain and group. The provider may be
+// removeAtProvider removes a user at the provider, or moves them out of the allowed domain and group. The provider may be
 // unreachable at first, and the user may sign in again while its rejection is in flight.
-func (c *signInFuzzer) leaveCompany(name string) {
-	who := c.person(name)
+func (c *signInFuzzer) removeAtProvider(name string) {
+	who := c.providerIdentity(name)
 	if c.model.Subject(c.account(name)) == "" {
 		return
 	}
-	who.Refusal = pick(c.fuzzer, chat.TokenInvalid, chat.TokenAccountDisabled, chat.TokenRejected,
+	who.RevokedTokenError = pick(c.fuzzer, chat.TokenInvalid, chat.TokenAccountDisabled, chat.TokenRejected,
 		chat.TokenRejected, chat.TokenExpired)
-	who.TokenLifeSec = pick[uint64](c.fuzzer, 0, 0, 2, 600)
+	who.TokenLifetimeSec = pick[uint64](c.fuzzer, 0, 0, 2, 600)
 	c.reopenFeed(name)
-	c.do(name, c.newInvite())
+	c.sendAs(name, c.newInvite())
 	c.signInWith(name, c.validProof(name))
-	if who.Outsider = c.oneIn(3); !who.Outsider {
+	if who.IsOutsideCompany = c.oneIn(3); !who.IsOutsideCompany {
 		c.sim.Provider().Remove(who)
 	}
-	switch c.upTo(5) {
+	switch c.randIntn(5) {
 	case 0:
 		c.sim.Interrupt(nil, nil)
 	case 1:
@@ -180,7 +180,7 @@ func (c *signInFuzzer) leaveCompany(name string) {
 // disruptRefresh makes a token refresh fail, lose its leader, or race with a change of provider. The user keeps
 // working.
 func (c *signInFuzzer) disruptRefresh(name string) {
-	switch c.upTo(4) {
+	switch c.randIntn(4) {
 	case 0:
 		c.sim.Interrupt(nil, nil)
 	case 1:
@@ -189,13 +189,13 @@ func (c *signInFuzzer) disruptRefresh(name string) {
 		c.sim.CutOffProvider(time.Second, c.oneIn(4))
 		c.sim.Interrupt(nil, func() { c.signInWith(name, c.validProof(name)) })
 	}
-	c.do(name, chat.Void{})
-	c.commit()
+	c.sendAs(name, chat.Void{})
+	c.commitRound()
 }
 
 // logOutAtProvider ends one of the user's sessions at the provider, or all sessions up to that one.
 func (c *signInFuzzer) logOutAtProvider(name string) {
-	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.upTo(8)/7)}
+	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.randIntn(8)/7)}
 	for _, p := range c.createdProofs[name] {
 		if g := p.Grant; g != nil && !c.oneIn(3) {
 			cmd.Subject = pick(c.fuzzer, g.Person.Subject, g.Person.Subject, "")

@@ -16,9 +16,9 @@ const (
 	longInterval = 5 * retryPause
 )
 
-// partialOutage has the provider reject some users, and later all of them. It recovers user by user within one refresh
+// partialOutageScenario has the provider reject some users, and later all of them. It recovers user by user within one refresh
 // interval, and nobody may be signed out as a result. Then one user really leaves, which must still be detected (G22).
-func (c *signInFuzzer) partialOutage() {
+func (c *signInFuzzer) partialOutageScenario() {
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true,
 		RefreshSec: int64(longInterval / time.Second)}
 	p.Epoch, _ = c.sim.Position()
@@ -29,14 +29,14 @@ func (c *signInFuzzer) partialOutage() {
 	c.commitAsOperator(chat.Set{Name: "session-max", Value: "off"})
 	c.commitAsOperator(chat.Set{Name: "session-idle", Value: "off"})
 	var colleagues []*proofs.Person
-	for range 4 + c.upTo(3) {
-		who := provider.Person(fmt.Sprint("v", c.next()))
+	for range 4 + c.randIntn(3) {
+		who := provider.Person(fmt.Sprint("v", c.nextSerial()))
 		colleagues = append(colleagues, who)
-		c.run(c.signInOrder("", c.newDeviceID(), provider.Authorize(who, p.Issuer)))
+		c.commitRequests(c.signInRequest("", c.newDeviceID(), provider.Authorize(who, p.Issuer)))
 	}
-	c.refuseSome(colleagues[:1+c.upTo(2)])
-	c.refuseEverybody(colleagues)
-	colleagues[0].Refusal = pick(c.fuzzer, chat.TokenRejected, chat.TokenInvalid)
+	c.rejectSomeTokens(colleagues[:1+c.randIntn(2)])
+	c.rejectEveryUser(colleagues)
+	colleagues[0].RevokedTokenError = pick(c.fuzzer, chat.TokenRejected, chat.TokenInvalid)
 	provider.Remove(colleagues[0])
 	// Shorten the interval, because SettleSignIns waits only a minute, and a token that two leaders have used would
 	// last longer.
@@ -45,61 +45,61 @@ func (c *signInFuzzer) partialOutage() {
 	c.advanceSlowly(retryPause)
 }
 
-// approachRenewals lets all tokens be refreshed, and then advances time to just before they are due again. Its last
+// advanceToNextRefresh lets all tokens be refreshed, and then advances time to just before they are due again. Its last
 // command records that time in the log, from which the checker measures how long rejections last.
-func (c *signInFuzzer) approachRenewals() {
+func (c *signInFuzzer) advanceToNextRefresh() {
 	c.sim.AdvanceTime(longInterval)
 	c.sim.Await(time.Second, func() bool { return false })
 	c.sim.AdvanceTime(longInterval - retryPause/2)
 	c.commitAsOperator(chat.Set{Name: "unconfirmed-max", Value: "3d"})
 }
 
-// refuseSome has the provider return an error for some users, while it refreshes the others' tokens.
-func (c *signInFuzzer) refuseSome(people []*proofs.Person) {
-	c.approachRenewals()
+// rejectSomeTokens has the provider return an error for some users, while it refreshes the others' tokens.
+func (c *signInFuzzer) rejectSomeTokens(people []*proofs.Person) {
+	c.advanceToNextRefresh()
 	for _, who := range people {
-		who.Outage = chat.TokenRejected
+		who.OutageError = chat.TokenRejected
 	}
 	c.advanceSlowly(retryPause)
-	c.recoverInTurn(people)
+	c.recoverGradually(people)
 }
 
-// refuseEverybody has the provider reject all tokens until the leader has checked every account, and then only the
+// rejectEveryUser has the provider reject all tokens until the leader has checked every account, and then only the
 // colleagues' tokens. A leader that has seen the whole outage must not treat their invalid_grant as a departure, even
 // though other tokens work again.
-func (c *signInFuzzer) refuseEverybody(colleagues []*proofs.Person) {
+func (c *signInFuzzer) rejectEveryUser(colleagues []*proofs.Person) {
 	failure := pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRejected)
-	c.approachRenewals()
+	c.advanceToNextRefresh()
 	term := c.sim.Term()
 	c.sim.RefuseAllTokens(time.Hour, failure)
 	c.advanceSlowly(2 * retryPause)
 	for _, who := range colleagues {
-		who.Outage = failure
-		who.OutageSeenIn = term
+		who.OutageError = failure
+		who.OutageSeenInTerm = term
 	}
 	c.sim.RefuseAllTokens(0, 0)
-	c.recoverInTurn(colleagues)
+	c.recoverGradually(colleagues)
 	for _, who := range colleagues {
-		who.OutageSeenIn = 0
+		who.OutageSeenInTerm = 0
 	}
 }
 
-// recoverInTurn ends the outage for most users within one retry delay, and for the first user two delays later. It then
+// recoverGradually ends the outage for most users within one retry delay, and for the first user two delays later. It then
 // waits until all have been retried.
-func (c *signInFuzzer) recoverInTurn(people []*proofs.Person) {
+func (c *signInFuzzer) recoverGradually(people []*proofs.Person) {
 	for range 2 {
 		for _, who := range people[1:] {
 			if c.oneIn(2) {
-				who.Outage = 0
+				who.OutageError = 0
 			}
 		}
 		c.advanceSlowly(retryPause / 2)
 	}
 	for _, who := range people[1:] {
-		who.Outage = 0
+		who.OutageError = 0
 	}
 	c.advanceSlowly(2 * retryPause)
-	people[0].Outage = 0
+	people[0].OutageError = 0
 	c.advanceSlowly(retryPause + retryPause/2)
 }
 

@@ -14,20 +14,20 @@ import (
 // second factor.
 const employeeName = "vic"
 
-// employee signs a user in through SSO, linking the account first if necessary. It returns nil if that yields no
+// signInSSOUser signs a user in through SSO, linking the account first if necessary. It returns nil if that yields no
 // refresh token.
-func (c *signInFuzzer) employee(name string) *chatmodel.Account {
+func (c *signInFuzzer) signInSSOUser(name string) *chatmodel.Account {
 	c.ensureSignedIn(name)
 	if c.account(name) == nil {
 		return nil
 	}
-	who := c.person(name)
+	who := c.providerIdentity(name)
 	who.NoRefreshToken = false
-	who.Outsider = false
+	who.IsOutsideCompany = false
 	if c.model.Subject(c.account(name)) == "" {
 		c.sendWithProof(name, chat.LinkProvider{}, chat.ByProvider)
 	}
-	c.signInWith(name, c.proof(name, chat.ByProvider))
+	c.signInWith(name, c.newProof(name, chat.ByProvider))
 	if a := c.account(name); a != nil && a.HasRefreshToken() {
 		return a
 	}
@@ -38,8 +38,8 @@ func (c *signInFuzzer) employee(name string) *chatmodel.Account {
 // really leave. The leader may change, and the outage may outlast unconfirmed-max.
 func (c *signInFuzzer) rejectAllTokens(string) {
 	const name = employeeName
-	c.run(c.newcomer(fmt.Sprint("w", c.next())))
-	a := c.employee(name)
+	c.commitRequests(c.unknownUserSignIn(fmt.Sprint("w", c.nextSerial())))
+	a := c.signInSSOUser(name)
 	if a == nil {
 		return
 	}
@@ -48,9 +48,9 @@ func (c *signInFuzzer) rejectAllTokens(string) {
 	c.sim.Await(2*time.Second, a.LastRefreshFailed)
 	// When this block is skipped, the outage ends while the leader is still checking other users' tokens.
 	if !c.oneIn(4) {
-		c.do(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.next())})
-		c.ask(c.administrator(), replica.ListAccounts{})
-		c.commit()
+		c.sendAs(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.nextSerial())})
+		c.queryAs(c.administrator(), replica.ListAccounts{})
+		c.commitRound()
 		c.sim.AdvanceTime(pick(c.fuzzer, time.Minute, 3*time.Minute, 3*time.Minute))
 		if c.oneIn(2) {
 			c.sim.Interrupt(nil, nil)
@@ -59,7 +59,7 @@ func (c *signInFuzzer) rejectAllTokens(string) {
 		c.sim.Await(time.Second, func() bool { return !a.LastRefreshFailed() })
 	}
 	if c.oneIn(3) {
-		c.sim.Provider().Remove(c.person(name))
+		c.sim.Provider().Remove(c.providerIdentity(name))
 	}
 	c.sim.RefuseAllTokens(0, 0)
 	c.sim.Await(2*time.Second, func() bool { return !a.LastRefreshFailed() })
@@ -70,10 +70,10 @@ func (c *signInFuzzer) rejectAllTokens(string) {
 // continue.
 func (c *signInFuzzer) endNewestSession(string) {
 	const name = employeeName
-	if c.employee(name) == nil {
+	if c.signInSSOUser(name) == nil {
 		return
 	}
-	p := c.proof(name, chat.ByProvider)
+	p := c.newProof(name, chat.ByProvider)
 	c.signInWith(name, p)
 	p.Grant.Revoked = true
 	if c.oneIn(3) {
@@ -100,16 +100,18 @@ func (c *signInFuzzer) renameGroup() {
 	c.commitAsOperator(chat.SetProvider{Provider: p})
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
 	provider := c.sim.Provider()
-	signIn := func(who *proofs.Person) { c.run(c.signInOrder("", c.newDeviceID(), provider.Authorize(who, p.Issuer))) }
+	signIn := func(who *proofs.Person) {
+		c.commitRequests(c.signInRequest("", c.newDeviceID(), provider.Authorize(who, p.Issuer)))
+	}
 	var colleagues []*proofs.Person
-	for range 2 + c.upTo(3) {
-		colleagues = append(colleagues, provider.Person(fmt.Sprint("g", c.next())))
+	for range 2 + c.randIntn(3) {
+		colleagues = append(colleagues, provider.Person(fmt.Sprint("g", c.nextSerial())))
 		signIn(colleagues[len(colleagues)-1])
 	}
 	if leaver := colleagues[0]; c.oneIn(2) {
-		leaver.Outsider = true
+		leaver.IsOutsideCompany = true
 	} else {
-		leaver.Refusal = chat.TokenAccountDisabled
+		leaver.RevokedTokenError = chat.TokenAccountDisabled
 		provider.Remove(leaver)
 	}
 	c.sim.SettleSignIns()

@@ -24,17 +24,17 @@ type SwarmCluster interface {
 
 // topic is a group of moves that work on the same state.
 type topic struct {
-	name  string
-	needs Needs // what a run must have for its clients to send the moves
+	name     string
+	requires Requirements // what a run must have for its clients to send the moves
 	// moves are small actions, whose arguments usually name objects that exist.
 	moves []func()
-	// stories are longer scripts that take a user's name. One of them may open an episode, and a few follow the
+	// scenarios are longer scripts that take a user's name. One of them may open an episode, and a few follow the
 	// episodes.
-	stories []func(name string)
-	// reads returns the queries that show the topic's state, so that the model sees effects that no result shows.
-	reads func() []replica.Query
+	scenarios []func(name string)
+	// stateQueries returns the queries that show the topic's state, so that the model sees effects that no result shows.
+	stateQueries func() []replica.Query
 	// prepare turns the feature on, and restore undoes settings that would block other topics. Both may be nil.
-	prepare, restore func()
+	prepare, cleanUp func()
 }
 
 // swarm combines the moves of all fuzzers. They share one fuzzer, and therefore their users and their round.
@@ -58,11 +58,11 @@ const commandsPerTheft = 300
 
 // RunSwarm plays episodes on a new cluster.
 func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upTo func(n int) int, o SwarmOptions) {
-	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, commandsLeft: o.Commands, serial: 1 << 44,
-		names: []string{"Vic", "wen", "xia"}, conversational: true, erasing: true, awaitsLevel: true,
+	c := &fuzzer{cluster: cluster, model: model, randIntn: upTo, commandsLeft: o.Commands, serial: 1 << 44,
+		names: []string{"Vic", "wen", "xia"}, fuzzesThreads: true, fuzzesErasure: true, awaitsLevel: true,
 		feeds: map[string]*feed{}}
 	s := &swarm{sim: cluster, jobs: &jobFuzzer{fuzzer: c, cluster: jobs}, signIns: newSignInFuzzer(c, cluster)}
-	c.turn("swarm", 0)
+	c.beginSegment("swarm", 0)
 	if c.oneIn(4) {
 		s.beginAtOldLevel()
 	}
@@ -70,55 +70,55 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	s.jobs.resetSettings()
 	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
-		if c.turn("swarm", n) {
-			s.play(n, o.FirstTopic+uint64(n))
+		if c.beginSegment("swarm", n) {
+			s.runNthEpisode(n, o.FirstTopic+uint64(n))
 		}
 	}
-	stories := max(leastStories, o.Commands/commandsPerStory)
+	stories := max(minScenarios, o.Commands/commandsPerScenario)
 	for n := 0; n < stories && !cluster.Failed(); n++ {
-		if c.turn("swarm story", n) {
-			s.playStory(o.FirstTopic*uint64(stories) + uint64(n))
+		if c.beginSegment("swarm story", n) {
+			s.runTopicScenario(o.FirstTopic*uint64(stories) + uint64(n))
 		}
 	}
 	series := 1 + o.Commands/commandsPerSeries
 	for n := 0; n < series && !cluster.Failed(); n++ {
-		if c.turn("swarm series", n) {
-			s.playSeries(n, o.FirstTopic*uint64(series)+uint64(n))
+		if c.beginSegment("swarm series", n) {
+			s.runFailureSeries(n, o.FirstTopic*uint64(series)+uint64(n))
 		}
 	}
 	for n := 0; n <= o.Commands/commandsPerTheft && !cluster.Failed(); n++ {
-		if c.turn("swarm theft", n) && s.chooseSubject() {
-			c.stealAccount(s.person)
+		if c.beginSegment("swarm theft", n) && s.createEpisodeTarget() {
+			c.stealAccount(s.user)
 		}
 	}
-	s.playApproval()
-	c.turn("end of swarm", 0)
+	s.maybeRunApproval()
+	c.beginSegment("end of swarm", 0)
 	cluster.SettleSignIns()
 	cluster.Settle()
 	c.restartAndRead()
 }
 
-// After its episodes, a swarm plays a story for each commandsPerStory of its commands, but at least leastStories.
+// After its episodes, a swarm plays a story for each commandsPerScenario of its commands, but at least minScenarios.
 const (
-	commandsPerStory = 100
-	leastStories     = 3
+	commandsPerScenario = 100
+	minScenarios        = 3
 )
 
-// playStory plays one of all topics' stories, which are numbered consecutively. An episode picks its story at random, so
+// runTopicScenario plays one of all topics' stories, which are numbered consecutively. An episode picks its story at random, so
 // it would take hundreds of seeds to play them all.
-func (s *swarm) playStory(number uint64) {
-	if s.episode == nil && !s.chooseSubject() {
+func (s *swarm) runTopicScenario(number uint64) {
+	if s.episode == nil && !s.createEpisodeTarget() {
 		return
 	}
 	var stories []func()
 	for _, t := range s.topics() {
-		for _, story := range t.stories {
+		for _, story := range t.scenarios {
 			stories = append(stories, func() {
 				s.signInUsers()
-				s.prepare(t)
-				story(s.person)
-				s.commit()
-				s.restore(t)
+				s.prepareTopic(t)
+				story(s.user)
+				s.commitRound()
+				s.cleanUpTopic(t)
 			})
 		}
 	}
@@ -131,18 +131,18 @@ func (s *swarm) beginAtOldLevel() {
 	c := s.jobs.fuzzer
 	c.requireLevel(chat.NewestLevel - 1)
 	s.jobs.resetSettings()
-	if s.chooseSubject() {
-		s.populate(OneMessage)
-		s.populate(OneAccount)
+	if s.createEpisodeTarget() {
+		s.createInitialState(OneMessage)
+		s.createInitialState(OneAccount)
 	}
 }
 
-// play runs the nth episode.
-func (s *swarm) play(n int, mainTopic uint64) {
-	if !s.chooseSubject() {
+// runNthEpisode runs the nth episode.
+func (s *swarm) runNthEpisode(n int, mainTopic uint64) {
+	if !s.createEpisodeTarget() {
 		return
 	}
-	s.varySubject()
+	s.varyEpisodeTarget()
 	all := s.topics()
 	topics := []topic{all[mainTopic%uint64(len(all))]}
 	for range pick(s.fuzzer, 0, 1, 1, 2) {
@@ -150,39 +150,39 @@ func (s *swarm) play(n int, mainTopic uint64) {
 	}
 	var moves []func()
 	for _, t := range topics {
-		s.open(t)
-		moves = append(moves, s.weigh(t.moves)...)
+		s.beginTopic(t)
+		moves = append(moves, s.chooseWeightedMoves(t.moves)...)
 	}
-	moves = append(moves, s.weigh(s.disturbances())...)
-	variation := variation{oneIn: pick(s.fuzzer, 1, 2, 4)}
+	moves = append(moves, s.chooseWeightedMoves(s.disruptiveMoves())...)
+	variation := commandMutation{oneCommandIn: pick(s.fuzzer, 1, 2, 4)}
 	readEvery := pick(s.fuzzer, 1, 3, episodeSteps)
 	for i := 0; i < episodeSteps && s.commandsLeft > 0 && !s.cluster.Failed(); i++ {
-		if !s.turn("swarm step", n*episodeSteps+i) {
+		if !s.beginSegment("swarm step", n*episodeSteps+i) {
 			continue
 		}
 		// Repeat a move, so that collections grow and shrink by more than one element.
-		move := s.varied(pick(s.fuzzer, moves...), variation)
+		move := s.withMutations(pick(s.fuzzer, moves...), variation)
 		for range pick(s.fuzzer, 0, 0, 0, 0, 0, 1, 1, 3) {
 			move()
 		}
 		s.step(move)
 		if s.oneIn(readEvery) {
-			s.ask(pick(s.fuzzer, s.person, s.either()), pick(s.fuzzer, pick(s.fuzzer, topics...).reads()...))
+			s.queryAs(pick(s.fuzzer, s.user, s.eitherUser()), pick(s.fuzzer, pick(s.fuzzer, topics...).stateQueries()...))
 		}
 	}
-	s.turn("end of swarm episode", n)
-	s.close(topics)
+	s.beginSegment("end of swarm episode", n)
+	s.readBackTopics(topics)
 }
 
-// chooseSubject signs the users in, and creates the episode's room and message. It reports whether that succeeded.
-func (s *swarm) chooseSubject() bool {
+// createEpisodeTarget signs the users in, and creates the episode's room and message. It reports whether that succeeded.
+func (s *swarm) createEpisodeTarget() bool {
 	c := s.jobs.fuzzer
 	s.signInUsers()
 	if s.episode = c.newEpisode(pick(c, OneAccount, OneRoom)); s.episode == nil {
 		return false
 	}
 	s.jobs.rooms = [2]*chatmodel.Conversation{s.room, s.room}
-	s.reopenFeed(s.person)
+	s.reopenFeed(s.user)
 	return true
 }
 
@@ -194,34 +194,34 @@ func (s *swarm) signInUsers() {
 	}
 }
 
-func (s *swarm) prepare(t topic) {
+func (s *swarm) prepareTopic(t topic) {
 	if t.prepare != nil {
 		t.prepare()
-		s.commit()
+		s.commitRound()
 	}
 }
 
-// restore undoes the settings of a topic's moves and stories that would block other topics.
-func (s *swarm) restore(t topic) {
-	if t.restore != nil {
-		t.restore()
+// cleanUpTopic undoes the settings of a topic's moves and stories that would block other topics.
+func (s *swarm) cleanUpTopic(t topic) {
+	if t.cleanUp != nil {
+		t.cleanUp()
 	}
 	s.jobs.resetSettings()
-	s.liftLimits()
+	s.resetLimits()
 }
 
-func (s *swarm) open(t topic) {
-	s.prepare(t)
-	if len(t.stories) > 0 && s.oneIn(4) {
-		pick(s.fuzzer, t.stories...)(s.person)
-		s.commit()
+func (s *swarm) beginTopic(t topic) {
+	s.prepareTopic(t)
+	if len(t.scenarios) > 0 && s.oneIn(4) {
+		pick(s.fuzzer, t.scenarios...)(s.user)
+		s.commitRound()
 		s.signInAll()
 	}
 }
 
-// weigh chooses a few of the moves, and returns a list in which some of them are repeated. With few kinds of moves,
+// chooseWeightedMoves chooses a few of the moves, and returns a list in which some of them are repeated. With few kinds of moves,
 // many of their sequences occur. The list's length varies little, so that a large topic doesn't displace a small one.
-func (s *swarm) weigh(moves []func()) (weighted []func()) {
+func (s *swarm) chooseWeightedMoves(moves []func()) (weighted []func()) {
 	const slots = 12
 	var chosen []func()
 	for range pick(s.fuzzer, 3, 6, slots) {
@@ -233,99 +233,101 @@ func (s *swarm) weigh(moves []func()) (weighted []func()) {
 	return weighted
 }
 
-// disturbances returns one move that lets time pass, or changes something that every topic's state depends on.
-func (s *swarm) disturbances() []func() {
-	name := s.person
-	return []func(){pick(s.fuzzer, s.passTime, s.passTime, s.passTime, s.toggleMembership, s.block, s.endAccount,
-		s.tidyRoom, s.editOrDeleteMessage, s.changeSetting, s.changeSetting,
-		func() { s.byAdmin(chat.Suspend{Name: name}, chat.Resume{Name: name}) },
-		func() { s.byAdmin(chat.SetRole{Name: name, Guest: s.oneIn(2)}) },
-		func() { s.byAdmin(chat.EndDevices{Name: name, All: true}) })}
+// disruptiveMoves returns one move that lets time pass, or changes something that every topic's state depends on.
+func (s *swarm) disruptiveMoves() []func() {
+	name := s.user
+	return []func(){pick(s.fuzzer, s.passTime, s.passTime, s.passTime, s.toggleMembership, s.toggleBlock, s.removeAccount,
+		s.cleanUpRoom, s.editOrDeleteMessage, s.changeSetting, s.changeSetting,
+		func() { s.sendWithAdminRights(chat.Suspend{Name: name}, chat.Resume{Name: name}) },
+		func() { s.sendWithAdminRights(chat.SetRole{Name: name, Guest: s.oneIn(2)}) },
+		func() { s.sendWithAdminRights(chat.EndDevices{Name: name, All: true}) })}
 }
 
 // changeSetting changes a limit or a policy until the end of the episode.
-func (s *swarm) changeSetting() { set(pick(s.fuzzer, settingValues...)[0])(s.jobs, target{}) }
+func (s *swarm) changeSetting() {
+	changeSettingMove(pick(s.fuzzer, settingValues...)[0])(s.jobs, jobTarget{})
+}
 
-// close reads back all the state of an episode's topics, often after a server has had to load it from its disk.
-func (s *swarm) close(topics []topic) {
-	s.orders = append(s.orders, s.delayed...)
-	s.commit()
+// readBackTopics reads back all the state of an episode's topics, often after a server has had to load it from its disk.
+func (s *swarm) readBackTopics(topics []topic) {
+	s.pendingCommands = append(s.pendingCommands, s.delayedCommands...)
+	s.commitRound()
 	if s.oneIn(2) {
 		s.sim.Await(50*time.Millisecond, func() bool { return false }) // long enough to save the rows
-		s.cluster.Restart(s.upTo(12))
+		s.cluster.Restart(s.randIntn(12))
 	}
 	for _, t := range topics {
-		s.ask(s.person, t.reads()...)
-		s.commit()
-		s.restore(t)
+		s.queryAs(s.user, t.stateQueries()...)
+		s.commitRound()
+		s.cleanUpTopic(t)
 	}
-	s.ask(s.names[0], replica.ListActions{Limit: 8}, replica.ListBelongings{Name: s.person})
-	s.readAll(s.either(), s.in())
+	s.queryAs(s.names[0], replica.ListActions{Limit: 8}, replica.ListBelongings{Name: s.user})
+	s.readEveryWay(s.eitherUser(), s.messageLocation())
 	s.drainFeeds(s.names...)
 }
 
-// lifetimes are the periods after which something in the chat expires, such as a lease, a proof of identity, an invite,
+// expiryPeriods are the periods after which something in the chat expires, such as a lease, a proof of identity, an invite,
 // the right to edit or an idle device. TestEveryLongTimeoutIsAccountedFor compares them with core's constants.
-var lifetimes = []time.Duration{10 * time.Second, 30 * time.Second, time.Minute, 90 * time.Second, 5 * time.Minute,
+var expiryPeriods = []time.Duration{10 * time.Second, 30 * time.Second, time.Minute, 90 * time.Second, 5 * time.Minute,
 	10 * time.Minute, 15 * time.Minute, time.Hour, 2 * time.Hour, day, 7 * day, 30 * day, 90*day + time.Hour, 365 * day}
 
 const day = 24 * time.Hour
 
-// aroundLifetime returns a duration just below or just above one of the lifetimes.
-func (c *fuzzer) aroundLifetime() time.Duration {
-	return pick(c, lifetimes...) + pick(c, -2*time.Second, 2*time.Second)
+// nearExpiryPeriod returns a duration just below or just above one of the lifetimes.
+func (c *fuzzer) nearExpiryPeriod() time.Duration {
+	return pick(c, expiryPeriods...) + pick(c, -2*time.Second, 2*time.Second)
 }
 
 // passTime lets the servers' short timers fire, or skips to either side of a lifetime.
 func (s *swarm) passTime() {
-	s.commit()
+	s.commitRound()
 	if s.oneIn(2) {
-		s.cluster.AdvanceTime(s.aroundLifetime())
+		s.cluster.AdvanceTime(s.nearExpiryPeriod())
 	} else {
 		s.sim.Await(pick[time.Duration](s.fuzzer, 900, 1100, 3100)*time.Millisecond, func() bool { return false })
 	}
 }
 
-// byUser turns moves that take a user's name into moves of the episode's user.
-func (s *swarm) byUser(moves ...func(name string)) (list []func()) {
+// asEpisodeUser turns moves that take a user's name into moves of the episode's user.
+func (s *swarm) asEpisodeUser(moves ...func(name string)) (list []func()) {
 	for _, move := range moves {
-		list = append(list, func() { move(s.person) })
+		list = append(list, func() { move(s.user) })
 	}
 	return list
 }
 
-// anyUser turns stories that choose their own users into a topic's stories.
-func anyUser(stories ...func()) (list []func(string)) {
+// ignoringUser turns stories that choose their own users into a topic's stories.
+func ignoringUser(stories ...func()) (list []func(string)) {
 	for _, story := range stories {
 		list = append(list, func(string) { story() })
 	}
 	return list
 }
 
-// bySignedInUser is like byUser, for moves that need the account to exist.
-func (s *swarm) bySignedInUser(moves ...func(name string)) (list []func()) {
+// asSignedInUser is like asEpisodeUser, for moves that need the account to exist.
+func (s *swarm) asSignedInUser(moves ...func(name string)) (list []func()) {
 	for _, move := range moves {
 		list = append(list, func() {
-			s.commit()
-			s.signIns.ensureSignedIn(s.person)
-			if s.account(s.person) != nil {
-				move(s.person)
-				s.signIns.replayProof(s.person)
+			s.commitRound()
+			s.signIns.ensureSignedIn(s.user)
+			if s.account(s.user) != nil {
+				move(s.user)
+				s.signIns.replayProof(s.user)
 			}
 		})
 	}
 	return list
 }
 
-// onSubject turns the moves of background jobs into moves on the episode's user and room.
-func (s *swarm) onSubject(moves ...move) (list []func()) {
+// onEpisodeTarget turns the moves of background jobs into moves on the episode's user and room.
+func (s *swarm) onEpisodeTarget(moves ...jobMove) (list []func()) {
 	for _, move := range moves {
-		list = append(list, func() { move(s.jobs, target{s.person, s.room}) })
+		list = append(list, func() { move(s.jobs, jobTarget{s.user, s.room}) })
 	}
 	return list
 }
 
-// queries returns a topic's reads, if they don't depend on the state.
-func queries(list ...replica.Query) func() []replica.Query {
+// fixedQueries returns a topic's reads, if they don't depend on the state.
+func fixedQueries(list ...replica.Query) func() []replica.Query {
 	return func() []replica.Query { return slices.Clone(list) }
 }

@@ -17,18 +17,18 @@ import (
 
 // createRoom creates a room, and may invite a user, leave the room or archive it.
 func (s *swarm) createRoom() {
-	in := chat.Where{Name: fmt.Sprint("#r", s.next())}
-	s.do(s.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: s.oneIn(3)})
+	in := chat.Where{Name: fmt.Sprint("#r", s.nextSerial())}
+	s.sendAs(s.user, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: s.oneIn(3)})
 	if !s.oneIn(4) {
-		s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.other})
+		s.sendAs(s.user, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.otherUser})
 	}
 	if s.oneIn(2) {
-		s.do(s.person, chat.ChangeRoom{Op: pick(s.fuzzer, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
+		s.sendAs(s.user, chat.ChangeRoom{Op: pick(s.fuzzer, chat.LeaveRoom, chat.LeaveRoom, chat.ArchiveRoom), Room: in})
 	}
 }
 
 func (s *swarm) writeToGroup() {
-	s.do(s.person, chat.Send{To: s.groupName(s.names...), Body: s.mention()})
+	s.sendAs(s.user, chat.Send{To: s.groupDMName(s.names...), Body: s.mentionText()})
 }
 
 // inviteAndRemoveGuest adds a guest to the episode's room and removes it again, as a user who may not manage the room.
@@ -41,10 +41,10 @@ func (s *swarm) inviteAndRemoveGuest() {
 		return
 	}
 	change := chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: pick(s.fuzzer, guests...).Name}
-	by := s.either()
-	s.do(by, change)
+	by := s.eitherUser()
+	s.sendAs(by, change)
 	change.Op = chat.RemoveMember
-	s.do(by, change)
+	s.sendAs(by, change)
 }
 
 // adoptAbandonedRoom has the only member of a private room leave it. An operator then appoints an owner, and retries.
@@ -54,20 +54,20 @@ func (s *swarm) adoptAbandonedRoom(name string) {
 		return
 	}
 	s.sendTexts(name, v.Name, 1)
-	s.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
-	s.commit()
-	for _, owner := range []string{"nobody", s.other, s.other} {
+	s.sendAs(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
+	s.commitRound()
+	for _, owner := range []string{"nobody", s.otherUser, s.otherUser} {
 		s.commitAsOperator(chat.ManageRoom{Room: v.ID, Owner: owner})
 	}
-	s.readAll(s.other, chat.Where{ID: v.ID})
+	s.readEveryWay(s.otherUser, chat.Where{ID: v.ID})
 }
 
 // ---- The sidebar.
 
-// section usually returns one of the user's custom sections.
-func (s *swarm) section() chat.SectionID {
-	s.commit()
-	a := s.account(s.person)
+// pickSidebarSection usually returns one of the user's custom sections.
+func (s *swarm) pickSidebarSection() chat.SectionID {
+	s.commitRound()
+	a := s.account(s.user)
 	if a == nil {
 		return 0
 	}
@@ -80,106 +80,106 @@ func (s *swarm) section() chat.SectionID {
 }
 
 func (s *swarm) createSection() {
-	s.do(s.person, chat.ChangeSidebar{Op: chat.CreateSection, Name: s.label(), Before: pick(s.fuzzer, 0, s.section()),
-		Conversation: chat.ConversationID(s.upTo(6))})
+	s.sendAs(s.user, chat.ChangeSidebar{Op: chat.CreateSection, Name: s.newDeviceLabel(), Before: pick(s.fuzzer, 0, s.pickSidebarSection()),
+		Conversation: chat.ConversationID(s.randIntn(6))})
 }
 
 func (s *swarm) fillSection() {
-	section := s.section()
+	section := s.pickSidebarSection()
 	if section.IsBuiltIn() && !s.oneIn(4) {
 		s.createSection()
 		return
 	}
-	s.do(s.person, chat.ChangeSidebar{Op: chat.MoveToSection, Section: section,
-		Conversation: chat.ConversationID(1 + s.upTo(5))})
+	s.sendAs(s.user, chat.ChangeSidebar{Op: chat.MoveToSection, Section: section,
+		Conversation: chat.ConversationID(1 + s.randIntn(5))})
 }
 
 func (s *swarm) deleteSection() {
-	s.do(s.person, chat.ChangeSidebar{Op: chat.DeleteSection, Section: s.section()})
+	s.sendAs(s.user, chat.ChangeSidebar{Op: chat.DeleteSection, Section: s.pickSidebarSection()})
 }
 
 // changeSection changes one section several times, because one change may wrongly undo another.
 func (s *swarm) changeSection() {
-	section := s.section()
+	section := s.pickSidebarSection()
 	if section.IsBuiltIn() && !s.oneIn(4) {
 		s.createSection()
-		section = s.section()
+		section = s.pickSidebarSection()
 	}
-	for range 2 + s.upTo(4) {
+	for range 2 + s.randIntn(4) {
 		op := pick(s.fuzzer, chat.RenameSection, chat.MoveSection, chat.CollapseSection, chat.CollapseSection,
 			chat.ExpandSection)
-		s.do(s.person, chat.ChangeSidebar{Op: op, Section: section,
-			Name: pick(s.fuzzer, s.label(), s.label(), s.profileLine(80)), Before: s.section()})
+		s.sendAs(s.user, chat.ChangeSidebar{Op: op, Section: section,
+			Name: pick(s.fuzzer, s.newDeviceLabel(), s.newDeviceLabel(), s.randomProfileValue(80)), Before: s.pickSidebarSection()})
 	}
 }
 
 // ---- Scheduled messages, reminders and expiring statuses.
 
-// due returns a date that is usually far enough ahead for items to accumulate, in any order.
-func (s *swarm) due() int64 {
+// futureDueDate returns a date that is usually far enough ahead for items to accumulate, in any order.
+func (s *swarm) futureDueDate() int64 {
 	if s.oneIn(4) {
 		return s.nearDueDate()
 	}
-	return s.cluster.Date() + s.aroundLifetime().Milliseconds()
+	return s.cluster.Date() + s.nearExpiryPeriod().Milliseconds()
 }
 
 func (s *swarm) schedule() {
-	to := pick(s.fuzzer, s.room.Name, s.other)
+	to := pick(s.fuzzer, s.room.Name, s.otherUser)
 	cmd := pick(s.fuzzer,
 		chat.Schedule{Kind: chat.StatusExpiry},
 		chat.Schedule{Kind: chat.ScheduledMessage, To: to},
-		chat.Schedule{Kind: chat.Reminder, About: s.in(), AboutSeq: s.seq, Repeat: s.anyRepeat()},
-		chat.Schedule{Kind: chat.Reminder, To: s.room.Name, Repeat: s.model.DrawRepeat(s.upTo)})
-	cmd.Due = s.due()
-	cmd.Body = s.mention()
-	s.do(s.person, cmd)
+		chat.Schedule{Kind: chat.Reminder, About: s.messageLocation(), AboutSeq: s.messageSeq, Repeat: s.anyRepeat()},
+		chat.Schedule{Kind: chat.Reminder, To: s.room.Name, Repeat: s.model.DrawRepeat(s.randIntn)})
+	cmd.Due = s.futureDueDate()
+	cmd.Body = s.mentionText()
+	s.sendAs(s.user, cmd)
 }
 
-// pendingItem returns one of the items that have not ended, or nil.
-func (s *swarm) pendingItem() *chatmodel.ScheduledItem {
-	s.commit()
-	if items := s.model.Items(); len(items) > 0 {
+// pendingScheduledItem returns one of the items that have not ended, or nil.
+func (s *swarm) pendingScheduledItem() *chatmodel.ScheduledItem {
+	s.commitRound()
+	if items := s.model.ScheduledItems(); len(items) > 0 {
 		return pick(s.fuzzer, items[max(0, len(items)-6):]...)
 	}
 	return nil
 }
 
-func (s *swarm) reviseItem() {
-	if it := s.pendingItem(); it != nil {
-		s.do(pick(s.fuzzer, it.Writer.Name, it.Writer.Name, s.either()), s.anyRevision(it.ID))
+func (s *swarm) changeScheduledItem() {
+	if it := s.pendingScheduledItem(); it != nil {
+		s.sendAs(pick(s.fuzzer, it.Author.Name, it.Author.Name, s.eitherUser()), s.anyScheduleChange(it.ID))
 	}
 }
 
 // remindRoom sets a repeating reminder and lets it post once, after which it belongs to the room.
 func (s *swarm) remindRoom() {
-	s.do(s.person, chat.Schedule{Kind: chat.Reminder, To: s.room.Name, Repeat: s.model.DrawRepeat(s.upTo),
-		Due: s.nearDueDate(), Body: s.text()})
-	s.awaitItems()
+	s.sendAs(s.user, chat.Schedule{Kind: chat.Reminder, To: s.room.Name, Repeat: s.model.DrawRepeat(s.randIntn),
+		Due: s.nearDueDate(), Body: s.uniqueText()})
+	s.awaitScheduledItems()
 }
 
 func (s *swarm) manageReminder() {
-	s.commit()
-	items := slices.DeleteFunc(slices.Clone(s.model.Items()), func(it *chatmodel.ScheduledItem) bool { return it.Room != s.room })
+	s.commitRound()
+	items := slices.DeleteFunc(slices.Clone(s.model.ScheduledItems()), func(it *chatmodel.ScheduledItem) bool { return it.Room != s.room })
 	if len(items) == 0 {
 		s.remindRoom()
 		return
 	}
 	it := pick(s.fuzzer, items[0], pick(s.fuzzer, items...))
-	s.do(pick(s.fuzzer, s.pickOwner(), s.administrator()), chat.ManageReminder{ID: it.ID, Room: s.room.Name,
+	s.sendAs(pick(s.fuzzer, s.pickOwner(), s.administrator()), chat.ManageReminder{ID: it.ID, Room: s.room.Name,
 		Op:  pick(s.fuzzer, chat.TakeOverReminder, chat.CancelReminder, chat.SkipReminder),
-		Due: max(it.At(chatmodel.Now).Due, s.nearDueDate()) + dayMs, Body: s.text()})
+		Due: max(it.At(chatmodel.Now).Due, s.nearDueDate()) + dayMs, Body: s.uniqueText()})
 }
 
-func (s *swarm) visitFuture() {
-	s.commit()
+func (s *swarm) jumpClocksAhead() {
+	s.commitRound()
 	s.sim.VisitFuture(pick[time.Duration](s.fuzzer, 11, 13, 24*40, 24*400) * time.Hour)
 }
 
-func (s *swarm) holdItems() { s.byAdmin(chat.HoldScheduled{Name: s.person}) }
+func (s *swarm) holdScheduledItems() { s.sendWithAdminRights(chat.HoldScheduled{Name: s.user}) }
 
-// awaitItem advances the wall clocks to just before or just after an item is due.
-func (s *swarm) awaitItem() {
-	if it := s.pendingItem(); it != nil {
+// awaitScheduledItem advances the wall clocks to just before or just after an item is due.
+func (s *swarm) awaitScheduledItem() {
+	if it := s.pendingScheduledItem(); it != nil {
 		due := it.At(chatmodel.Now).Due + pick[int64](s.fuzzer, -2000, 0, 0, dayMs)
 		s.cluster.AwaitDate(max(due, s.nearDueDate()))
 	}
@@ -197,16 +197,16 @@ func (s *swarm) addAddress() {
 
 func (s *swarm) requestAddress() {
 	if !s.oneIn(8) {
-		s.do(s.person, chat.Prove{})
-		s.commit()
+		s.sendAs(s.user, chat.Prove{})
+		s.commitRound()
 	}
-	s.do(s.person, chat.SetEmail{Address: s.someAddress(), Link: MailLink(s.next())})
+	s.sendAs(s.user, chat.SetEmail{Address: s.someAddress(), Link: MailLink(s.nextSerial())})
 }
 
 // emailedCodes returns the codes of the last confirmation link and the last reset link that the user was sent.
 func (s *swarm) emailedCodes() (confirm, reset chat.InviteHash) {
-	s.commit()
-	if a := s.account(s.person); a != nil {
+	s.commitRound()
+	if a := s.account(s.user); a != nil {
 		return a.EmailedCodes()
 	}
 	return confirm, reset
@@ -214,11 +214,11 @@ func (s *swarm) emailedCodes() (confirm, reset chat.InviteHash) {
 
 func (s *swarm) confirmAddress() {
 	code, _ := s.emailedCodes()
-	s.do(s.person, chat.ConfirmEmail{Hash: code})
+	s.sendAs(s.user, chat.ConfirmEmail{Hash: code})
 }
 
 func (s *swarm) emailMoves() []func() {
-	name := s.person
+	name := s.user
 	withAccount := func(move func(a *chatmodel.Account)) func() {
 		return func() {
 			if a := s.account(name); a != nil {
@@ -228,9 +228,9 @@ func (s *swarm) emailMoves() []func() {
 	}
 	return []func(){
 		s.requestAddress, s.confirmAddress, s.setMailRelay,
-		func() { s.do(name, chat.SetEmailNotify{On: !s.oneIn(3)}) },
+		func() { s.sendAs(name, chat.SetEmailNotify{On: !s.oneIn(3)}) },
 		func() {
-			s.do(pick(s.fuzzer, name, s.administrator()), chat.RemoveEmail{Name: pick(s.fuzzer, "", name)})
+			s.sendAs(pick(s.fuzzer, name, s.administrator()), chat.RemoveEmail{Name: pick(s.fuzzer, "", name)})
 		},
 		withAccount(func(a *chatmodel.Account) { s.requestReset(a) }),
 		withAccount(func(a *chatmodel.Account) {
@@ -240,11 +240,11 @@ func (s *swarm) emailMoves() []func() {
 		func() {
 			_, code := s.emailedCodes()
 			id := s.newDeviceID()
-			s.order(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: s.label()}, Invite: code})
+			s.addCommand(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: s.newDeviceLabel()}, Invite: code})
 		},
 		func() {
-			s.byAdmin(chat.MailInvite{Address: s.someAddress(), LifeNs: int64(pick(s.fuzzer, time.Minute, time.Hour)),
-				Guest: s.oneIn(3), KeepOpen: s.oneIn(2), Link: MailLink(s.next())})
+			s.sendWithAdminRights(chat.MailInvite{Address: s.someAddress(), LifeNs: int64(pick(s.fuzzer, time.Minute, time.Hour)),
+				Guest: s.oneIn(3), KeepOpen: s.oneIn(2), Link: MailLink(s.nextSerial())})
 		},
 	}
 }
@@ -255,14 +255,14 @@ func (s *swarm) emailMoves() []func() {
 func (s *swarm) addEmoji() {
 	for tries := 0; tries < 8 && len(s.model.CustomEmoji(chatmodel.Now)) == 0; tries++ {
 		s.shareFile()
-		s.commit()
+		s.commitRound()
 	}
 }
 
 // changeEmoji adds a pending file as a custom emoji, or removes an emoji.
 func (s *swarm) changeEmoji() {
-	if emoji := s.jobs.files(func(f *chatmodel.File) bool { return f.IsEmoji(chatmodel.Now) }); len(emoji) > 0 && s.oneIn(2) {
-		s.do(s.either(), chat.RemoveEmoji{Name: pick(s.fuzzer, emoji...).At(chatmodel.Now).Name})
+	if emoji := s.jobs.filesWhere(func(f *chatmodel.File) bool { return f.IsEmoji(chatmodel.Now) }); len(emoji) > 0 && s.oneIn(2) {
+		s.sendAs(s.eitherUser(), chat.RemoveEmoji{Name: pick(s.fuzzer, emoji...).At(chatmodel.Now).Name})
 		return
 	}
 	s.shareFile()
@@ -271,7 +271,7 @@ func (s *swarm) changeEmoji() {
 // removeEmoji has the owner of each custom emoji remove it, which frees its place under the limit.
 func (s *swarm) removeEmoji() {
 	for _, f := range s.model.CustomEmoji(chatmodel.Now) {
-		s.do(f.Owner.Name, chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
+		s.sendAs(f.Owner.Name, chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
 	}
 }
 
@@ -281,7 +281,7 @@ func (s *swarm) reactWithEmoji() {
 	if all := s.model.CustomEmoji(chatmodel.Now); len(all) > 0 && !s.oneIn(8) {
 		name = pick(s.fuzzer, all...).At(chatmodel.Now).Name
 	}
-	s.do(s.either(), chat.React{In: s.in(), Seq: s.seq, Emoji: ":" + name + ":", Remove: s.oneIn(4)})
+	s.sendAs(s.eitherUser(), chat.React{In: s.messageLocation(), Seq: s.messageSeq, Emoji: ":" + name + ":", Remove: s.oneIn(4)})
 }
 
 func (s *swarm) changeEmojiPolicy() {
@@ -292,29 +292,29 @@ func (s *swarm) changeEmojiPolicy() {
 
 // resolveReport reports the episode's message if no report is open. An administrator then resolves an open report.
 func (s *swarm) resolveReport() {
-	if len(s.model.Reported()) == 0 {
-		s.do(s.other, chat.ReportMessage{In: s.in(), Seq: s.ownSeq(s.person, s.place)})
-		s.commit()
+	if len(s.model.ReportedMessages()) == 0 {
+		s.sendAs(s.otherUser, chat.ReportMessage{In: s.messageLocation(), Seq: s.ownSeq(s.user, s.conversation)})
+		s.commitRound()
 	}
-	if reported := s.model.Reported(); len(reported) > 0 {
+	if reported := s.model.ReportedMessages(); len(reported) > 0 {
 		msg := pick(s.fuzzer, reported...)
 		dismiss := chat.DismissReport{In: chat.Where{ID: msg.Conversation}, Seq: msg.Seq}
-		s.oneOf(s.administrator(), dismiss, dismiss, chat.RemoveMessage{In: dismiss.In, Seq: msg.Seq})
+		s.sendOneOf(s.administrator(), dismiss, dismiss, chat.RemoveMessage{In: dismiss.In, Seq: msg.Seq})
 	}
 }
 
 // ---- Bots and webhooks.
 
-func (s *swarm) changeHook() {
-	s.commit()
+func (s *swarm) changeWebhook() {
+	s.commitRound()
 	hooks := s.model.Hooks(chatmodel.Now)
 	if len(hooks) == 0 {
-		s.do(s.pickOwner(), chat.CreateHook{Room: chat.Where{ID: s.room.ID}, Name: "alerts", Hash: s.newToken()})
+		s.sendAs(s.pickOwner(), chat.CreateHook{Room: chat.Where{ID: s.room.ID}, Name: "alerts", Hash: s.newToken()})
 		return
 	}
 	id := pick(s.fuzzer, hooks...).Account.UID
-	option := chat.SetHookOption{ID: id, Option: chat.BotLegacyMentions, Value: uint64(s.upTo(2))}
-	s.oneOf(pick(s.fuzzer, s.pickOwner(), s.administrator()), option, option, chat.RevokeHook{ID: id},
+	option := chat.SetHookOption{ID: id, Option: chat.BotLegacyMentions, Value: uint64(s.randIntn(2))}
+	s.sendOneOf(pick(s.fuzzer, s.pickOwner(), s.administrator()), option, option, chat.RevokeHook{ID: id},
 		chat.TakeHook{ID: id}, chat.TakeHook{ID: id, Hash: s.newToken()})
 }
 
@@ -322,7 +322,7 @@ func (s *swarm) changeHook() {
 const botName = "robo"
 
 func (s *swarm) signInBot() {
-	if s.device(botName) == nil {
+	if s.pickDevice(botName) == nil {
 		s.commitAsOperator(chat.CreateBot{Name: botName, Hash: s.newToken()})
 		s.login(botName, true)
 	}
@@ -336,11 +336,11 @@ func (s *swarm) setAllBotOptions(string) {
 			chat.BotRetryForever} {
 			s.commitAsOperator(chat.SetBotOption{Name: botName, Option: option, Value: value})
 		}
-		s.ask(s.administrator(), replica.ListAccounts{})
+		s.queryAs(s.administrator(), replica.ListAccounts{})
 	}
 }
 
 func (s *swarm) deliverToBot() {
 	s.signInBot()
-	s.noteDeliveries(s.person, botName)
+	s.recordBotDeliveries(s.user, botName)
 }

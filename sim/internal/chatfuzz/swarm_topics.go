@@ -19,122 +19,126 @@ func (s *swarm) topics() []topic {
 func (s *swarm) conversationTopics() []topic {
 	type job = *jobFuzzer
 	conversation := func() []replica.Query {
-		return []replica.Query{replica.ListConversations{}, replica.ListMembers{Room: s.in()},
-			replica.History{Conversation: s.place.ID, Latest: true, Limit: 8}, s.threadQuery(s.person, s.place, s.seq)}
+		return []replica.Query{replica.ListConversations{}, replica.ListMembers{Room: s.messageLocation()},
+			replica.History{Conversation: s.conversation.ID, Latest: true, Limit: 8}, s.threadQuery(s.user, s.conversation, s.messageSeq)}
 	}
 	return []topic{
 		{
 			name:  "rooms",
-			moves: append(s.roomMoves(), s.byUser(s.manageRoom, s.manageRoom, s.manageRoom, s.clean)...),
-			stories: []func(string){s.restrictWriting, s.useAutoJoin, s.addGuest, s.reachLimits, s.cleanUpReaders,
+			moves: append(s.roomMoves(), s.asEpisodeUser(s.manageRoom, s.manageRoom, s.manageRoom, s.cleanUpRooms)...),
+			scenarios: []func(string){s.restrictWriting, s.useAutoJoin, s.addGuest, s.reachLimits, s.cleanUpSilentMembers,
 				s.reclaimRoom, s.adoptAbandonedRoom},
-			reads: conversation,
+			stateQueries: conversation,
 		},
 		{
-			name:  "room names",
-			moves: []func(){s.renameRoom, s.renameRoom, s.renameRoom, s.claimRoomName, s.archiveOrReopen},
-			reads: func() []replica.Query { return append(conversation(), replica.ListRooms{}) },
+			name:         "room names",
+			moves:        []func(){s.renameRoom, s.renameRoom, s.renameRoom, s.claimRoomName, s.archiveOrReopen},
+			stateQueries: func() []replica.Query { return append(conversation(), replica.ListRooms{}) },
 		},
 		{
 			name: "room limits",
-			moves: append(s.byUser(s.clean), s.lowerLimit, s.lowerLimit, s.createRoom, s.createRoom, s.toggleMembership,
-				s.toggleMembership, s.archiveOrReopen, s.writeToGroup, s.liftLimits),
-			prepare: s.lowerLimit,
-			stories: append(anyUser(s.lowLimits, s.dailyLimit, s.cleanUp), s.reachLimits),
-			reads:   conversation,
+			moves: append(s.asEpisodeUser(s.cleanUpRooms), s.lowerLimit, s.lowerLimit, s.createRoom, s.createRoom, s.toggleMembership,
+				s.toggleMembership, s.archiveOrReopen, s.writeToGroup, s.resetLimits),
+			prepare:      s.lowerLimit,
+			scenarios:    append(ignoringUser(s.lowLimitsScenario, s.dailyLimitScenario, s.roomCleanupScenario), s.reachLimits),
+			stateQueries: conversation,
 		},
 		{
 			name: "guests and group DMs",
-			moves: append(s.byUser(s.threadMove, s.threadMove, s.randomMove, s.randomMove), s.writeToGroup, s.writeToGroup,
-				s.inviteAndRemoveGuest, func() { s.makeGuest(s.either()) }),
-			stories: anyUser(s.conversationStories()...),
-			reads: func() []replica.Query {
-				return append(conversation(), s.query(s.person), s.withFilters(s.search("")), replica.ListPeople{},
+			moves: append(s.asEpisodeUser(s.addThreadCommand, s.addThreadCommand, s.addRandomCommand, s.addRandomCommand), s.writeToGroup, s.writeToGroup,
+				s.inviteAndRemoveGuest, func() { s.makeGuest(s.eitherUser()) }),
+			scenarios: ignoringUser(s.conversationScenarios()...),
+			stateQueries: func() []replica.Query {
+				return append(conversation(), s.randomQuery(s.user), s.withFilters(s.randomSearch("")), replica.ListPeople{},
 					replica.ListRooms{}, replica.ListBlocked{}, replica.ListConversations{Groups: true})
 			},
 		},
 		{
-			name:    "messages",
-			moves:   s.messageMoves(),
-			prepare: func() { s.populate(OneMessage) },
-			stories: append(anyUser(append(s.basicStories(), s.editPoll)...), s.editLate),
-			reads:   conversation,
+			name:         "messages",
+			moves:        s.messageMoves(),
+			prepare:      func() { s.createInitialState(OneMessage) },
+			scenarios:    append(ignoringUser(append(s.basicScenarios(), s.editPoll)...), s.editLate),
+			stateQueries: conversation,
 		},
 		{
-			name: "erasure", needs: Erasure,
-			moves: slices.Concat(s.byUser(s.erasureMove, s.erasureMove, s.eraseUser), []func(){s.report, s.resolveReport, s.resolveReport, s.replyInThread},
-				s.onSubject(job.write, job.revise, job.react, job.setRetention)),
-			stories: append(anyUser(s.erasureStories()...), s.moderate, s.reportAdministrator),
-			reads: func() []replica.Query {
+			name: "erasure", requires: Erasure,
+			moves: slices.Concat(s.asEpisodeUser(s.addErasureCommand, s.addErasureCommand, s.eraseUser), []func(){s.reportOrResolve, s.resolveReport, s.resolveReport, s.replyInThread},
+				s.onEpisodeTarget(job.sendMessage, job.editOrDelete, job.react, job.setRetention)),
+			scenarios: append(ignoringUser(s.erasureScenarios()...), s.moderate, s.reportAdministrator),
+			stateQueries: func() []replica.Query {
 				return append(conversation(), replica.ListReports{}, s.erasureQuery(s.room))
 			},
-			restore: s.jobs.endRetentions,
+			cleanUp: s.jobs.clearRetentions,
 		},
 		{
-			name: "files and custom emoji", needs: Files,
-			moves: append(s.onSubject(job.usePendingFiles, job.usePendingFiles, job.unshare, job.download, job.setBucket),
+			name: "files and custom emoji", requires: Files,
+			moves: append(s.onEpisodeTarget(job.usePendingFiles, job.usePendingFiles, job.removeAttachment, job.download, job.setBucket),
 				s.upload, s.upload, s.changeEmoji, s.changeEmoji, s.reactWithEmoji, s.changeEmojiPolicy),
-			prepare: s.addEmoji,
-			restore: func() { s.changeEmoji(); s.removeEmoji() },
-			stories: []func(string){s.tryCustomEmoji},
-			reads:   func() []replica.Query { return append(conversation(), replica.ListEmoji{}, replica.ListPeople{}) },
+			prepare:      s.addEmoji,
+			cleanUp:      func() { s.changeEmoji(); s.removeEmoji() },
+			scenarios:    []func(string){s.tryCustomEmoji},
+			stateQueries: func() []replica.Query { return append(conversation(), replica.ListEmoji{}, replica.ListPeople{}) },
 		},
 		{
 			name: "user groups",
 			moves: []func(){
-				func() { s.administer(s.person, s.groupChange()) },
-				func() { s.do(s.either(), s.groupChange()) },
+				func() { s.sendAdminCommand(s.user, s.randomUserGroupChange()) },
+				func() { s.sendAs(s.eitherUser(), s.randomUserGroupChange()) },
 				func() { s.setUserGroup(s.userGroupName(), s.nameList()) },
-				func() { s.do(s.either(), chat.Send{To: s.room.Name, Body: s.text() + " @" + s.userGroupName()}) },
-				func() { s.do(s.person, chat.Edit{In: s.in(), Seq: s.seq, Body: s.text() + " @" + s.userGroupName()}) },
+				func() {
+					s.sendAs(s.eitherUser(), chat.Send{To: s.room.Name, Body: s.uniqueText() + " @" + s.userGroupName()})
+				},
+				func() {
+					s.sendAs(s.user, chat.Edit{In: s.messageLocation(), Seq: s.messageSeq, Body: s.uniqueText() + " @" + s.userGroupName()})
+				},
 			},
-			stories: []func(string){s.manageUserGroup, s.mentionChangingGroups, s.competeForName, s.leaveUserGroup},
-			reads:   queries(replica.ListUserGroups{}, replica.ListConversations{}),
+			scenarios:    []func(string){s.manageUserGroup, s.mentionChangingGroups, s.requestSameName, s.leaveUserGroup},
+			stateQueries: fixedQueries(replica.ListUserGroups{}, replica.ListConversations{}),
 		},
 	}
 }
 
 func (s *swarm) personalTopics() []topic {
 	type job = *jobFuzzer
-	alerts := slices.Concat(s.onSubject(job.alert, job.changeAlert, job.setNotify), s.byUser(s.actOnAlert),
+	alerts := slices.Concat(s.onEpisodeTarget(job.sendNotifyingMessages, job.changeNotifiedMessage, job.setNotify), s.asEpisodeUser(s.actOnPendingNotification),
 		[]func(){s.passTime})
 	return []topic{
 		{
 			name: "sidebar and preferences",
 			moves: []func(){s.createSection, s.fillSection, s.fillSection, s.deleteSection, s.changeSection,
-				s.changeSection, s.setChoice},
-			stories: append(anyUser(s.changeSection, s.changeSection), s.setPreferences, s.arrangeSidebar),
-			reads:   queries(replica.ListChoices{}),
+				s.changeSection, s.setPreference},
+			scenarios:    append(ignoringUser(s.changeSection, s.changeSection), s.setPreferences, s.arrangeSidebar),
+			stateQueries: fixedQueries(replica.ListChoices{}),
 		},
 		{
 			name: "scheduled items",
-			moves: []func(){s.schedule, s.schedule, s.schedule, s.reviseItem, s.manageReminder, s.manageReminder,
-				s.holdItems, s.awaitItem, s.visitFuture},
-			prepare: s.remindRoom,
-			stories: s.schedulingStories(),
-			reads: queries(replica.ListScheduled{}, replica.ListScheduled{}, replica.ListRoomReminders{},
+			moves: []func(){s.schedule, s.schedule, s.schedule, s.changeScheduledItem, s.manageReminder, s.manageReminder,
+				s.holdScheduledItems, s.awaitScheduledItem, s.jumpClocksAhead},
+			prepare:   s.remindRoom,
+			scenarios: s.schedulingScenarios(),
+			stateQueries: fixedQueries(replica.ListScheduled{}, replica.ListScheduled{}, replica.ListRoomReminders{},
 				replica.ListPeople{}),
 		},
 		{
-			name: "push notifications", needs: Notifications,
-			moves:   slices.Concat(alerts, s.onSubject(job.subscribe), s.byUser(s.chooseNotifications)),
-			prepare: s.onSubject(job.subscribeAll)[0],
-			stories: []func(string){s.changeSubscription},
-			reads:   queries(replica.ShowNotify{}),
+			name: "push notifications", requires: Notifications,
+			moves:        slices.Concat(alerts, s.onEpisodeTarget(job.subscribe), s.asEpisodeUser(s.chooseNotifications)),
+			prepare:      s.onEpisodeTarget(job.subscribeAll)[0],
+			scenarios:    []func(string){s.changeSubscription},
+			stateQueries: fixedQueries(replica.ShowNotify{}),
 		},
 		{
-			name: "email", needs: Notifications,
-			moves:   slices.Concat(s.emailMoves(), s.emailMoves(), alerts),
-			prepare: s.addAddress,
-			stories: []func(string){s.useEmail},
-			reads:   queries(replica.ShowEmail{}, replica.ListInvites{}),
+			name: "email", requires: Notifications,
+			moves:        slices.Concat(s.emailMoves(), s.emailMoves(), alerts),
+			prepare:      s.addAddress,
+			scenarios:    []func(string){s.useEmail},
+			stateQueries: fixedQueries(replica.ShowEmail{}, replica.ListInvites{}),
 		},
 		{
-			name: "emailed invitations", needs: Notifications,
-			moves:   s.byUser(s.emailInvitation, s.emailInvitation, s.changeInvitation, s.joinWithInvitation, s.manageAccount),
-			prepare: s.addAddress,
-			stories: []func(string){s.useInvitation},
-			reads:   queries(replica.ListInvites{}),
+			name: "emailed invitations", requires: Notifications,
+			moves:        s.asEpisodeUser(s.emailInvitation, s.emailInvitation, s.changeInvitation, s.joinWithInvitation, s.manageAccount),
+			prepare:      s.addAddress,
+			scenarios:    []func(string){s.useInvitation},
+			stateQueries: fixedQueries(replica.ListInvites{}),
 		},
 	}
 }
@@ -143,78 +147,78 @@ func (s *swarm) administrationTopics() []topic {
 	type job = *jobFuzzer
 	return []topic{
 		{
-			name:    "accounts",
-			moves:   append(s.accountMoves(), s.byUser(s.manageAccount, s.manageAccount, s.manageAccount, s.endDevices, s.resetPassword)...),
-			prepare: func() { s.populate(OneAccount) },
-			stories: []func(string){s.offboardUser, s.signInOften},
-			reads:   s.adminQueries,
+			name:         "accounts",
+			moves:        append(s.accountMoves(), s.asEpisodeUser(s.manageAccount, s.manageAccount, s.manageAccount, s.signOutDevice, s.resetPassword)...),
+			prepare:      func() { s.createInitialState(OneAccount) },
+			scenarios:    []func(string){s.offboardUser, s.signInToDeviceLimit},
+			stateQueries: s.adminQueries,
 		},
 		{
 			name:  "settings",
-			moves: []func(){s.changeHarmlessSetting, s.changeHarmlessSetting, s.changeSetting, s.warn},
-			stories: append(anyUser(s.changeAllHarmlessSettings, s.changeAllHarmlessSettings, s.shortenIdleLimit),
+			moves: []func(){s.changeHarmlessSetting, s.changeHarmlessSetting, s.changeSetting, s.toggleWarning},
+			scenarios: append(ignoringUser(s.changeAllHarmlessSettings, s.changeAllHarmlessSettings, s.shortenIdleLimit),
 				s.switchLoginPolicy),
-			reads: queries(replica.ListSettings{}),
+			stateQueries: fixedQueries(replica.ListSettings{}),
 		},
 		{
 			name: "bots and webhooks",
-			moves: append(s.onSubject(job.addPrograms, job.changeToken), s.bot, s.hook, s.changeHook, s.changeHook,
-				s.deliverToBot, s.endAccount,
-				func() { s.resumePaused(s.person) },
+			moves: append(s.onEpisodeTarget(job.addIntegrations, job.changeToken), s.createOrUseBot, s.createOrUseWebhook, s.changeWebhook, s.changeWebhook,
+				s.deliverToBot, s.removeAccount,
+				func() { s.resumePaused(s.user) },
 				func() { s.postTwice(s.recentToken()) },
-				func() { s.configureBot(s.person, s.jobs.bot()) }),
-			prepare: s.onSubject(job.addPrograms)[0],
-			stories: []func(string){s.useHook, s.useBot, s.useBot, s.readAsOutsideBot, s.setAllBotOptions},
-			reads:   s.adminQueries,
+				func() { s.configureBot(s.user, s.jobs.botName()) }),
+			prepare:      s.onEpisodeTarget(job.addIntegrations)[0],
+			scenarios:    []func(string){s.useWebhook, s.useBot, s.useBot, s.readAsOutsideBot, s.setAllBotOptions},
+			stateQueries: s.adminQueries,
 		},
 		{
-			name: "revocation and name reuse", needs: ownCluster,
-			moves:   s.byUser(s.stealAccount, s.resumePaused, s.reuseName),
-			prepare: s.byUser(s.reuseName)[0],
-			reads:   s.adminQueries,
+			name: "revocation and name reuse", requires: needsOwnCluster,
+			moves:        s.asEpisodeUser(s.stealAccount, s.resumePaused, s.reuseName),
+			prepare:      s.asEpisodeUser(s.reuseName)[0],
+			stateQueries: s.adminQueries,
 		},
 		{
-			name: "imports", needs: ownCluster,
-			moves: s.byUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation, s.ageImports,
+			name: "imports", requires: needsOwnCluster,
+			moves: s.asEpisodeUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation, s.expireImportedMessages,
 				s.restoreRooms, s.importWithLimitedHistory),
-			prepare: s.byUser(s.importWithLimitedHistory)[0],
-			stories: []func(string){s.importConversation, s.importConversation, s.importConversation, s.restoreRooms},
-			reads:   s.adminQueries,
+			prepare:      s.asEpisodeUser(s.importWithLimitedHistory)[0],
+			scenarios:    []func(string){s.importConversation, s.importConversation, s.importConversation, s.restoreRooms},
+			stateQueries: s.adminQueries,
 		},
 		{
-			name: "certificates", needs: ownCluster,
-			moves: append(s.onSubject(job.orderCertificate, job.orderCertificate, job.orderCertificate, job.setDomain),
+			name: "certificates", requires: needsOwnCluster,
+			moves: append(s.onEpisodeTarget(job.orderCertificate, job.orderCertificate, job.orderCertificate, job.setDomain),
 				func() { s.commitAsOperator(chat.ConfirmRestore{Epoch: 1}) }),
-			prepare: s.onSubject(job.setDomain)[0],
-			reads:   queries(replica.ListSettings{}),
+			prepare:      s.onEpisodeTarget(job.setDomain)[0],
+			stateQueries: fixedQueries(replica.ListSettings{}),
 		},
 	}
 }
 
 func (s *swarm) signInTopics() []topic {
 	c := s.signIns
-	reads := queries(replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListDevices{})
+	reads := fixedQueries(replica.Whoami{}, replica.ListFactors{}, replica.ListAccounts{}, replica.ListDevices{})
 	return []topic{
 		{
-			name: "2FA and device approvals", needs: ownCluster,
-			moves: s.bySignedInUser(c.tryAnyMethod, c.useTwice, c.addFactor, c.addFactor, c.removeFactor, c.removeFactor,
-				c.guessCodes, c.grant, c.grant, c.rescue, c.resetWithFactor, c.resetByEmail, c.changeAccount,
+			name: "2FA and device approvals", requires: needsOwnCluster,
+			moves: s.asSignedInUser(c.tryAnyMethod, c.useProofTwice, c.addFactor, c.addFactor, c.removeFactor, c.removeFactor,
+				c.guessCodes, c.createAndUseGrant, c.createAndUseGrant, c.useRescueLink, c.resetWithFactor, c.resetByEmail, c.changeAccount,
 				c.changeSetting, c.raceProof, c.revokePasskey),
-			reads: reads, restore: s.relaxSignIn,
+			stateQueries: reads, cleanUp: s.relaxSignInPolicy,
 		},
 		{
-			name: "SSO", needs: ownCluster,
-			moves: s.bySignedInUser(c.link, c.link, c.join, c.claim, c.leaveCompany, c.disruptRefresh, c.logOutAtProvider,
+			name: "SSO", requires: needsOwnCluster,
+			moves: s.asSignedInUser(c.linkToSSO, c.linkToSSO, c.signUpWithSSO, c.claimImportedAccount, c.removeAtProvider, c.disruptRefresh, c.logOutAtProvider,
 				c.logOutAtProvider, c.moveProvider, c.returnAfterLeaving, c.changeAccount, c.tightenPolicy, c.tryAnyMethod),
-			prepare: c.setProvider,
-			stories: append(anyUser(c.replaceAdministrator, c.renameGroup), c.rejectAllTokens, c.endNewestSession),
-			reads:   reads, restore: s.relaxSignIn,
+			prepare:      c.setProvider,
+			scenarios:    append(ignoringUser(c.replaceAdministrator, c.renameGroup), c.rejectAllTokens, c.endNewestSession),
+			stateQueries: reads, cleanUp: s.relaxSignInPolicy,
 		},
 	}
 }
 
-// relaxSignIn lifts the requirements that would lock the users out.
-func (s *swarm) relaxSignIn() {
+// relaxSignInPolicy lifts the requirements that would lock the users out.
+func (s *swarm) relaxSignInPolicy() {
 	for _, set := range []chat.Set{{Name: "second-factor", Value: "optional"}, {Name: "company-sign-in", Value: "optional"},
 		{Name: "session-max", Value: "off"}, {Name: "session-idle", Value: "off"}} {
 		if s.model.Setting(set.Name) != set.Value {
@@ -224,11 +228,11 @@ func (s *swarm) relaxSignIn() {
 }
 
 // upload uploads a file and waits until it can be used.
-func (s *swarm) upload() { s.uploadAs(s.person) }
+func (s *swarm) upload() { s.uploadAs(s.user) }
 
 func (s *swarm) uploadAs(name string) {
 	before := len(s.model.Files())
-	s.jobs.upload(target{name, s.room})
+	s.jobs.upload(jobTarget{name, s.room})
 	s.cluster.Wait(func() bool {
 		files := s.model.Files()
 		return len(files) > before && files[before].IsPending(chatmodel.Now)

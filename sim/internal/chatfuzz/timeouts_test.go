@@ -33,16 +33,16 @@ var otherTimeouts = map[string][]string{
 	"Degraded.WriteStall": {"replica.giveUpAfter", "replica.maxAckWithholding"},
 	"Config, which the simulator also sets to shorter values": {
 		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultSurveyWait", "replica.SaveLimit"},
-	"swarm.visitFuture":                            {"chat.clockJumpMs"},
-	"swarm.outlastInteraction and interactionDate": {"chat.interactionKeptNs", "chat.maxClockLeadMs"},
-	"fuzzer.anyDue":                                {"chat.maxAheadMs"},
+	"swarm.jumpClocksAhead":                               {"chat.clockJumpMs"},
+	"swarm.skipToInteractionDeadline and interactionDate": {"chat.interactionKeptNs", "chat.maxClockLeadMs"},
+	"fuzzer.anyDueTime":                                   {"chat.maxAheadMs"},
 	"nothing, because these are units and bounds on values": {
 		"chat.maxDateMs", "chat.maxSkipMs", "chat.minLeaseNs", "part.Never", "raft.Noon", "raft.never", "session.Never",
 		"wallclock.ZonesAfterMs", "wallclock.ZonesBeforeMs", "wallclock.dayMs"},
-	"aroundLifetime, as the same duration in package chat": {"session.TombstoneNs"},
-	"aroundLifetime, which skips 15 minutes or an hour":    {"chat.offerLifeNs"},
-	"aroundLifetime, which skips a day or a week":          {"mailer.maxResumedAge"},
-	"aroundLifetime, because the leader measures these on the clock that the swarm skips": {
+	"nearExpiryPeriod, as the same duration in package chat": {"session.TombstoneNs"},
+	"nearExpiryPeriod, which skips 15 minutes or an hour":    {"chat.offerLifeNs"},
+	"nearExpiryPeriod, which skips a day or a week":          {"mailer.maxResumedAge"},
+	"nearExpiryPeriod, because the leader measures these on the clock that the swarm skips": {
 		"replica.maxSurveyInterval", "replica.pushTestInterval", "wallclock.readingLifetime"},
 	"World.ageCluster, which skips days between the requests of different accounts": {"replica.activeAccountTimeout"},
 	"restores.scenario, whose restored clocks are five minutes or an hour ahead":    {"session.maxClockSkew"},
@@ -84,7 +84,7 @@ func TestEveryLongTimeoutIsAccountedFor(t *testing.T) {
 		case !slices.Contains(leapedPackages, pkg):
 			t.Errorf("nothing is known to outlast %s (%v). Draw durations on both sides of it, for example in "+
 				"sim/plan/degraded.go, and list it in otherTimeouts.", name, d)
-		case !chatfuzz.SkipsAround(d):
+		case !chatfuzz.SkipsClockAround(d):
 			t.Errorf("the swarm never skips to either side of %s. Add %v to lifetimes in swarm.go.", name, d)
 		}
 	}

@@ -17,7 +17,7 @@ func (c *fuzzer) userGroupName() string {
 // nameList returns a comma-separated list of random names, possibly with duplicates.
 func (c *fuzzer) nameList() string {
 	var names []string
-	for range c.upTo(5) {
+	for range c.randIntn(5) {
 		names = append(names, c.anyName())
 	}
 	return strings.Join(names, ",")
@@ -29,15 +29,15 @@ func (c *fuzzer) setUserGroup(group, people string) {
 	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
 }
 
-// groupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
+// randomUserGroupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
 // operations.
-func (c *fuzzer) groupChange() chat.ChangeUserGroup {
-	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.nameList(),
+func (c *fuzzer) randomUserGroupChange() chat.ChangeUserGroup {
+	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.randIntn(8)), Name: c.userGroupName(), People: c.nameList(),
 		MembersManage: c.oneIn(2),
 		NewName:       pick(c, c.userGroupName(), c.userGroupName(), "Here", "channel.", "system", "-x", ""),
-		Description:   pick(c, "", "", "", "wakes up", "wakes up", "a\nb", strings.Repeat("é", 140+c.upTo(2)))}
+		Description:   pick(c, "", "", "", "wakes up", "wakes up", "a\nb", strings.Repeat("é", 140+c.randIntn(2)))}
 	if groups := c.model.UserGroups(chatmodel.Now); len(groups) > 0 && c.oneIn(3) {
-		cmd.ID = pick(c, groups...).ID + chat.UserGroupID(c.upTo(8)/7)
+		cmd.ID = pick(c, groups...).ID + chat.UserGroupID(c.randIntn(8)/7)
 	}
 	return cmd
 }
@@ -45,10 +45,10 @@ func (c *fuzzer) groupChange() chat.ChangeUserGroup {
 // manageUserGroup has administrators, managers, guests, a bot and ordinary users change groups while a live feed is
 // open.
 func (c *fuzzer) manageUserGroup(name string) {
-	if d := c.device(name); d != nil {
-		in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), FromCursor: true,
+	if d := c.pickDevice(name); d != nil {
+		in := replica.Attach{Sub: c.nextSerial(), Device: [16]byte(d.ID), FromCursor: true,
 			Level: chat.NewestLevel, Live: true}
-		send := c.cluster.Attach(c.upTo(12), in)
+		send := c.cluster.Attach(c.randIntn(12), in)
 		defer send(replica.Detach{Sub: in.Sub})
 	}
 	c.commitAsOperator(chat.CreateBot{Name: "robo", Hash: c.newToken()})
@@ -58,22 +58,22 @@ func (c *fuzzer) manageUserGroup(name string) {
 		MembersManage: c.oneIn(2)})
 	c.commitAsOperator(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
 	// Most random changes are invalid, so start with one that a manager may make.
-	valid := chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: "oncall", People: name + "," + c.somebody()}
-	c.do(name, valid)
-	c.order(Request{Query: replica.Post{Hash: token, Command: valid}})
-	c.commit()
+	valid := chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: "oncall", People: name + "," + c.anyUserName()}
+	c.sendAs(name, valid)
+	c.addCommand(Request{Query: replica.Post{Hash: token, Command: valid}})
+	c.commitRound()
 	for range 5 {
-		c.administer(name, c.groupChange())
-		c.do(pick(c, name, c.somebody()), c.groupChange())
-		c.order(Request{
-			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(64)), 0, 2}, Command: c.groupChange()},
+		c.sendAdminCommand(name, c.randomUserGroupChange())
+		c.sendAs(pick(c, name, c.anyUserName()), c.randomUserGroupChange())
+		c.addCommand(Request{
+			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.randIntn(64)), 0, 2}, Command: c.randomUserGroupChange()},
 		})
-		c.ask(c.somebody(),
+		c.queryAs(c.anyUserName(),
 			replica.ListUserGroups{After: pick(c, "", "", "DEV"), Only: pick(c, "", "", c.userGroupName())})
-		c.commit()
+		c.commitRound()
 	}
 	if token != (chat.InviteHash{}) {
-		c.queries = append(c.queries, Request{Bot: token, Query: replica.ListUserGroups{}})
+		c.pendingQueries = append(c.pendingQueries, Request{Bot: token, Query: replica.ListUserGroups{}})
 	}
 }
 
@@ -81,53 +81,53 @@ func (c *fuzzer) manageUserGroup(name string) {
 // edited, replied to and read.
 func (c *fuzzer) mentionChangingGroups(third string) {
 	writer, reader := c.twoUsers()
-	c.setUserGroup("oncall", reader+","+c.somebody()+","+c.somebody())
+	c.setUserGroup("oncall", reader+","+c.anyUserName()+","+c.anyUserName())
 	c.setUserGroup("dev", c.nameList())
 	c.newRoom(writer, c.oneIn(2), reader, third)
-	to := pick(c, reader, reader+","+third, c.conversationAddress(writer, c.conversation(writer, false)),
-		c.conversationAddress(writer, c.conversation(writer, false)))
+	to := pick(c, reader, reader+","+third, c.conversationAddress(writer, c.pickConversation(writer, false)),
+		c.conversationAddress(writer, c.pickConversation(writer, false)))
 	calling := func() string {
-		return c.text() + pick(c, "", " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " @dev",
+		return c.uniqueText() + pick(c, "", " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " @dev",
 			" `@oncall`", " @oncall @here")
 	}
-	c.do(writer, chat.Send{To: to, Body: c.text() + " @oncall"}, chat.Send{To: to, Body: calling()})
-	c.commit()
+	c.sendAs(writer, chat.Send{To: to, Body: c.uniqueText() + " @oncall"}, chat.Send{To: to, Body: calling()})
+	c.commitRound()
 	v, _ := c.model.Find(c.account(writer), chat.Where{Name: to}, chatmodel.Now)
 	if v == nil || v.Last() < 2 {
 		return
 	}
 	in := chat.Where{ID: v.ID}
 	seq := v.Last() - 1
-	c.commitAsOperator(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third},
+	c.commitAsOperator(pick[chat.Command](c, c.randomUserGroupChange(), chat.Suspend{Name: third},
 		chat.SetRole{Name: writer, Guest: true}))
 	c.setUserGroup("oncall", c.nameList())
-	c.do(reader, pick[chat.Command](c, chat.Void{}, chat.Void{}, chat.Block{Name: writer}))
+	c.sendAs(reader, pick[chat.Command](c, chat.Void{}, chat.Void{}, chat.Block{Name: writer}))
 	for range 4 {
-		at := seq + uint64(c.upTo(2))
-		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()},
+		at := seq + uint64(c.randIntn(2))
+		c.sendAs(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()},
 			chat.Edit{In: in, Seq: at, Body: calling()},
-			chat.Send{To: to, Body: calling(), ReplyTo: at, Placement: chat.Placement(c.upTo(3))}))
-		c.ask(reader, c.listQuery(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
+			chat.Send{To: to, Body: calling(), ReplyTo: at, Placement: chat.Placement(c.randIntn(3))}))
+		c.queryAs(reader, c.listQuery(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
 		if c.oneIn(2) {
-			c.commit()
+			c.commitRound()
 		}
 	}
-	c.readAll(reader, in)
-	c.do(reader, chat.Unblock{Name: writer})
+	c.readEveryWay(reader, in)
+	c.sendAs(reader, chat.Unblock{Name: writer})
 }
 
-// competeForName has user groups and all kinds of new accounts request the same name.
-func (c *fuzzer) competeForName(person string) {
+// requestSameName has user groups and all kinds of new accounts request the same name.
+func (c *fuzzer) requestSameName(person string) {
 	const name = "gia"
 	for range 5 {
-		switch c.upTo(7) {
+		switch c.randIntn(7) {
 		case 0:
 			c.signup(c.varyCase(name), c.someInvite())
-			c.commit()
+			c.commitRound()
 		case 1:
 			c.commitAsOperator(chat.CreateBot{Name: c.varyCase(name), Hash: c.newToken()})
 		case 2:
-			c.commitAsOperator(chat.ImportAccount{Source: c.source(), Name: c.varyCase(name),
+			c.commitAsOperator(chat.ImportAccount{Source: c.exportID(), Name: c.varyCase(name),
 				Role: pick(c, chat.AsMember, chat.AsBot, chat.AsLabel)})
 		case 3:
 			c.commitAsOperator(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.varyCase(name)})
@@ -137,7 +137,7 @@ func (c *fuzzer) competeForName(person string) {
 	}
 	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: name})
 	if a := c.account(name); a != nil {
-		c.commitAsOperator(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())})
+		c.commitAsOperator(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.nextSerial())})
 	}
 }
 
@@ -146,7 +146,7 @@ func (c *fuzzer) competeForName(person string) {
 func (c *fuzzer) leaveUserGroup(string) {
 	const leaver = "lea"
 	guest := c.names[2]
-	c.commitAsOperator(chat.ImportAccount{Source: c.source(), Name: leaver, Role: chat.AsGuest})
+	c.commitAsOperator(chat.ImportAccount{Source: c.exportID(), Name: leaver, Role: chat.AsGuest})
 	a := c.account(leaver)
 	if a == nil {
 		return
@@ -155,13 +155,13 @@ func (c *fuzzer) leaveUserGroup(string) {
 	c.setUserGroup("dev", leaver+pick(c, "", ","+guest))
 	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "dev", People: leaver})
 	c.commitAsOperator(chat.SetRole{Name: guest, Guest: true})
-	c.do(guest, chat.Send{To: c.somebody(), Body: c.text() + " @dev"})
-	c.ask(guest, replica.ListUserGroups{}, replica.ListBelongings{Name: guest})
-	c.ask(c.administrator(), replica.ListBelongings{Name: leaver})
-	c.commit()
+	c.sendAs(guest, chat.Send{To: c.anyUserName(), Body: c.uniqueText() + " @dev"})
+	c.queryAs(guest, replica.ListUserGroups{}, replica.ListBelongings{Name: guest})
+	c.queryAs(c.administrator(), replica.ListBelongings{Name: leaver})
+	c.commitRound()
 	c.commitAsOperator(pick[chat.Command](c, chat.Offboard{Name: leaver, UID: a.UID}, chat.Suspend{Name: leaver}))
-	c.ask(c.somebody(), replica.ListUserGroups{})
-	c.commit()
-	c.commitAsOperator(chat.DeleteUser{Name: leaver, UID: a.UID, Date: int64(c.next())})
-	c.ask(c.somebody(), replica.ListUserGroups{})
+	c.queryAs(c.anyUserName(), replica.ListUserGroups{})
+	c.commitRound()
+	c.commitAsOperator(chat.DeleteUser{Name: leaver, UID: a.UID, Date: int64(c.nextSerial())})
+	c.queryAs(c.anyUserName(), replica.ListUserGroups{})
 }

@@ -13,36 +13,36 @@ import (
 // combinations never occur. The swarm therefore redraws parts of any command independently of the move that built it.
 // Fields are recognised by their type and value, so a new command or field needs no code here.
 
-// variation says how the commands of the current move are redrawn. The zero value changes nothing.
-type variation struct {
-	oneIn int // one command in this many is redrawn
+// commandMutation says how the commands of the current move are redrawn. The zero value changes nothing.
+type commandMutation struct {
+	oneCommandIn int // one command in this many is redrawn
 }
 
-// varied returns a move whose commands are redrawn. The commands that prepare and end an episode are not.
-func (c *fuzzer) varied(move func(), v variation) func() {
+// withMutations returns a move whose commands are redrawn. The commands that prepare and end an episode are not.
+func (c *fuzzer) withMutations(move func(), v commandMutation) func() {
 	return func() {
-		c.variation = v
+		c.mutation = v
 		move()
-		c.variation = variation{}
+		c.mutation = commandMutation{}
 	}
 }
 
-// vary may redraw parts of the command in a request.
-func (c *fuzzer) vary(o Request) Request {
-	if c.variation.oneIn == 0 || !c.oneIn(c.variation.oneIn) {
+// mutateRequest may redraw parts of the command in a request.
+func (c *fuzzer) mutateRequest(o Request) Request {
+	if c.mutation.oneCommandIn == 0 || !c.oneIn(c.mutation.oneCommandIn) {
 		return o
 	}
 	switch q := o.Query.(type) {
 	case replica.Operate:
-		q.Command = c.varyCommand(q.Command)
+		q.Command = c.mutateCommand(q.Command)
 		o.Query = q
 	case replica.Post:
-		q.Command = c.varyCommand(q.Command)
+		q.Command = c.mutateCommand(q.Command)
 		o.Query = q
 	case nil:
-		o.Command = c.varyCommand(o.Command)
+		o.Command = c.mutateCommand(o.Command)
 		if !chat.InfoOf(o.Command).FirstContact && c.oneIn(6) {
-			if d := c.device(c.accountOfAnyKind().Name); d != nil {
+			if d := c.pickDevice(c.accountOfAnyKind().Name); d != nil {
 				o.Device = d.ID
 			}
 		}
@@ -50,9 +50,9 @@ func (c *fuzzer) vary(o Request) Request {
 	return o
 }
 
-// varyCommand redraws a command's options and target. It returns cmd, which may be nil, if no client could send the
+// mutateCommand redraws a command's options and target. It returns cmd, which may be nil, if no client could send the
 // result.
-func (c *fuzzer) varyCommand(cmd chat.Command) chat.Command {
+func (c *fuzzer) mutateCommand(cmd chat.Command) chat.Command {
 	if cmd == nil {
 		return nil
 	}
@@ -62,11 +62,11 @@ func (c *fuzzer) varyCommand(cmd chat.Command) chat.Command {
 	for f, field := range v.Fields() {
 		if f.IsExported() {
 			fields = append(fields, field)
-			c.varyOption(field)
+			c.mutateOption(field)
 		}
 	}
 	if len(fields) > 0 {
-		c.varyTarget(pick(c, fields...), fields)
+		c.mutateTarget(pick(c, fields...), fields)
 	}
 	varied, err := chat.DecodeCommand(chat.EncodeCommand(v.Interface().(chat.Command)))
 	if err != nil || chat.InfoOf(varied).Level > c.model.Level() {
@@ -75,30 +75,30 @@ func (c *fuzzer) varyCommand(cmd chat.Command) chat.Command {
 	return varied
 }
 
-// varyOption redraws a flag. It occasionally replaces an enumeration or a bit set with a value that any earlier command
+// mutateOption redraws a flag. It occasionally replaces an enumeration or a bit set with a value that any earlier command
 // had. Other values may be invalid in ways that the model doesn't know.
-func (c *fuzzer) varyOption(field reflect.Value) {
+func (c *fuzzer) mutateOption(field reflect.Value) {
 	switch field.Kind() {
 	case reflect.Bool:
 		if c.oneIn(3) {
 			field.SetBool(!field.Bool())
 		}
 	case reflect.Uint8:
-		if !slices.Contains(c.enumerations, field.Interface()) {
-			c.enumerations = append(c.enumerations, field.Interface())
+		if !slices.Contains(c.seenEnumValues, field.Interface()) {
+			c.seenEnumValues = append(c.seenEnumValues, field.Interface())
 		}
 		if c.oneIn(4) {
-			field.Set(reflect.ValueOf(pick(c, slices.DeleteFunc(slices.Clone(c.enumerations), func(value any) bool {
+			field.Set(reflect.ValueOf(pick(c, slices.DeleteFunc(slices.Clone(c.seenEnumValues), func(value any) bool {
 				return reflect.TypeOf(value) != field.Type()
 			})...)))
 		}
 	}
 }
 
-// varyTarget replaces the account or conversation that field refers to, if any, in all of a command's fields.
-func (c *fuzzer) varyTarget(field reflect.Value, all []reflect.Value) {
+// mutateTarget replaces the account or conversation that field refers to, if any, in all of a command's fields.
+func (c *fuzzer) mutateTarget(field reflect.Value, all []reflect.Value) {
 	var before, after []any
-	switch a, v := c.referredTo(field.Interface()); {
+	switch a, v := c.resolveReference(field.Interface()); {
 	case a != nil:
 		before = referencesToAccount(a)
 		after = referencesToAccount(c.accountOfAnyKind())
@@ -115,8 +115,8 @@ func (c *fuzzer) varyTarget(field reflect.Value, all []reflect.Value) {
 	}
 }
 
-// referredTo returns the account or the conversation that a field's value identifies. Both may be nil.
-func (c *fuzzer) referredTo(value any) (*chatmodel.Account, *chatmodel.Conversation) {
+// resolveReference returns the account or the conversation that a field's value identifies. Both may be nil.
+func (c *fuzzer) resolveReference(value any) (*chatmodel.Account, *chatmodel.Conversation) {
 	switch value := value.(type) {
 	case chat.UID:
 		return c.model.Account(value), nil
@@ -124,9 +124,9 @@ func (c *fuzzer) referredTo(value any) (*chatmodel.Account, *chatmodel.Conversat
 		return nil, c.model.Conversation(value)
 	case chat.Where:
 		if value.ID != 0 {
-			return c.referredTo(value.ID)
+			return c.resolveReference(value.ID)
 		}
-		return c.referredTo(value.Name)
+		return c.resolveReference(value.Name)
 	case string:
 		for _, v := range slices.Backward(c.model.Conversations()) {
 			if value != "" && v.Name == value {
@@ -175,34 +175,34 @@ func pickByKind[T any, Kind comparable](c *fuzzer, list []T, kindOf func(T) Kind
 	return pick(c, newest...)
 }
 
-// varySubject independently draws the kinds of an episode's two accounts, its room and its message's conversation.
-func (s *swarm) varySubject() {
+// varyEpisodeTarget independently draws the kinds of an episode's two accounts, its room and its message's conversation.
+func (s *swarm) varyEpisodeTarget() {
 	in := chat.Where{ID: s.room.ID}
 	for _, changes := range [][]func(){
 		{ // the other account
-			func() { s.makeGuest(s.other) }, s.inviteBot,
-			func() { s.commitAsOperator(chat.SetRole{Name: s.other, Admin: true}) },
+			func() { s.makeGuest(s.otherUser) }, s.inviteBot,
+			func() { s.commitAsOperator(chat.SetRole{Name: s.otherUser, Admin: true}) },
 		},
 		{ // the room
-			func() { s.do(s.person, s.configure(chat.ShareHistory, "")) },
-			func() { s.do(s.person, chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: true}) },
+			func() { s.sendAs(s.user, s.configureCommand(chat.ShareHistory, "")) },
+			func() { s.sendAs(s.user, chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: true}) },
 			func() { s.commitAsOperator(chat.SetRoomOption{Room: in, Option: chat.AutoJoin, On: true}) },
 		},
 		{ // the message's conversation
-			func() { s.moveSubjectTo(chat.General) },
-			func() { s.moveSubjectTo(s.groupName(s.names...)) },
-			func() { s.moveSubjectTo(s.person) },
+			func() { s.moveTargetMessageTo(chat.General) },
+			func() { s.moveTargetMessageTo(s.groupDMName(s.names...)) },
+			func() { s.moveTargetMessageTo(s.user) },
 		},
 		{ // the user
-			func() { s.makeGuest(s.person) },
-			func() { s.commitAsOperator(chat.SetRole{Name: s.person, Admin: true}) },
+			func() { s.makeGuest(s.user) },
+			func() { s.commitAsOperator(chat.SetRole{Name: s.user, Admin: true}) },
 		},
 	} {
 		if s.oneIn(4) {
 			pick(s.fuzzer, changes...)()
 		}
 	}
-	s.commit()
+	s.commitRound()
 }
 
 func (s *swarm) makeGuest(name string) {
@@ -212,15 +212,15 @@ func (s *swarm) makeGuest(name string) {
 // inviteBot makes a bot with a device the episode's other user.
 func (s *swarm) inviteBot() {
 	s.signInBot()
-	s.other = botName
-	s.do(s.person, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: botName})
+	s.otherUser = botName
+	s.sendAs(s.user, chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: s.room.ID}, User: botName})
 }
 
-// moveSubjectTo sends a message to a conversation, and makes it the episode's message.
-func (s *swarm) moveSubjectTo(to string) {
-	seq := s.sendTexts(s.person, to, 1)
-	if v, _ := s.model.Find(s.account(s.person), chat.Where{Name: to}, chatmodel.Now); v != nil {
-		s.place = v
-		s.seq = seq
+// moveTargetMessageTo sends a message to a conversation, and makes it the episode's message.
+func (s *swarm) moveTargetMessageTo(to string) {
+	seq := s.sendTexts(s.user, to, 1)
+	if v, _ := s.model.Find(s.account(s.user), chat.Where{Name: to}, chatmodel.Now); v != nil {
+		s.conversation = v
+		s.messageSeq = seq
 	}
 }

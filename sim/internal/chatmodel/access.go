@@ -30,10 +30,10 @@ func (m *Model) replaceIdlestDevice(a *Account, c chat.Login) bool {
 // rejectUnknownName rejects a login with an unknown name. A leader that has applied hide-names must not append a login
 // without a correct password.
 func (m *Model) rejectUnknownName(e *Entry) chat.Result {
-	if hide := m.settings.texts["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
-		m.want.evidenceAvailableAt = max(1, hide.changed())
+	if hide := m.settings.displayValues["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
+		m.expected.evidenceAvailableAt = max(1, hide.changed())
 	}
-	return refusal(chat.NoSuchUser)
+	return errorResult(chat.NoSuchUser)
 }
 
 func (v *Conversation) countGuests(pos uint64) int {
@@ -43,7 +43,7 @@ func (v *Conversation) countGuests(pos uint64) int {
 }
 
 func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
-	return member.Account.guest.at(pos) && !member.owner.at(pos) && member.inviter() == a && !member.In.IsGroup()
+	return member.Account.guest.at(pos) && !member.owner.at(pos) && member.inviter() == a && !member.Conversation.IsGroup()
 }
 
 // pushGuestCount expects the room's members to get a new summary when a guest joins or leaves without a notice.
@@ -58,7 +58,7 @@ func (m *Model) pushGuestCount(v *Conversation, user *Account) {
 // dailyUploadUsage returns a guest's daily upload usage including one more file, or zero if no limit applies. It parses only
 // plain byte counts, because workloads set the limit below 1,000 bytes.
 func (m *Model) dailyUploadUsage(a *Account, size int64, pos uint64, time int64) (dailyBytes, chat.Result) {
-	text := m.settings.texts["guest-daily-files"].at(pos)
+	text := m.settings.displayValues["guest-daily-files"].at(pos)
 	most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
 	if err != nil || a == nil || !a.guest.at(pos) {
 		return dailyBytes{}, chat.Result{}

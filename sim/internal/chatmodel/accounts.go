@@ -16,33 +16,33 @@ type Account struct {
 	Suspended bool
 	Devices   []*Device // open devices, sorted by ID
 
-	span
-	lowerName   string // the name in lower case
-	admin       versioned[bool]
-	guest       versioned[bool]
-	online      versioned[bool]
-	inviter     versioned[*Account] // of a guest
-	profile     versioned[profile]
-	notify      versioned[chat.NotifySettings]
-	preferences versioned[*[]chat.Choice]
-	sidebar     versioned[*[]chat.Section]
+	logRange
+	lowerName      string // the name in lower case
+	admin          versioned[bool]
+	guest          versioned[bool]
+	online         versioned[bool]
+	inviter        versioned[*Account] // of a guest
+	profile        versioned[profile]
+	notifySettings versioned[chat.NotifySettings]
+	preferences    versioned[*[]chat.Choice]
+	sidebar        versioned[*[]chat.Section]
 	// alerts holds the account's push notification alerts, oldest first, including those that have ended.
 	alerts   []*Alert
-	mentions []*mention // the account's mentions list
+	mentions []*mentionListItem // the account's mentions list
 
-	// sharesMentions is set if a message ever mentioned this account among so many others that the mentions share one
-	// database row (see Conversation.mentionedWithMany).
-	sharesMentions bool
-	reset          versioned[resetLink]
-	allDevices     []*Device
-	blocks         []*block
-	passwordSetAt  uint64 // index of the entry that set the password
-	epoch          uint64
-	erasedAt       uint64 // index of the entry that erased the account's messages
-	deletedOn      int64  // date of deletion
-	// namesakeDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was none.
-	namesakeDeletedOn int64
-	nameReleased      bool // an administrator has allowed a new account to take this deleted account's name
+	// hasSharedMentionRows is set if a message ever mentioned this account among so many others that the mentions share one
+	// database row (see Conversation.sharedMentionAccounts).
+	hasSharedMentionRows bool
+	resetLink            versioned[resetLink]
+	allDevices           []*Device
+	blocks               []*blockRelation
+	passwordSetAt        uint64 // index of the entry that set the password
+	epoch                uint64
+	erasedAt             uint64 // index of the entry that erased the account's messages
+	deletedOn            int64  // date of deletion
+	// previousHolderDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was none.
+	previousHolderDeletedOn int64
+	nameReleased            bool // an administrator has allowed a new account to take this deleted account's name
 
 	feed
 	directConversations []*Conversation // direct conversations, sorted by ID
@@ -50,31 +50,31 @@ type Account struct {
 
 	// suspended is the history of the Suspended field by log position. It is false once the account is deleted.
 	suspended versioned[bool]
-	// ownsNothing is set while the account is suspended, from feature level Upkeep on. It then doesn't count as a room
+	// ownershipSuspended is set while the account is suspended, from feature level Upkeep on. It then doesn't count as a room
 	// owner.
-	ownsNothing versioned[bool]
+	ownershipSuspended versioned[bool]
 
 	dailyUsage, hookUsage dailyBytes
 	uploads               versioned[dailyBytes] // daily upload usage as a guest
-	program               *Integration          // nil unless this is a bot, webhook or imported integration
-	// unclaimed is true for an imported account whose user has not set a password yet.
-	unclaimed versioned[bool]
+	integration           *Integration          // nil unless this is a bot, webhook or imported integration
+	// isUnclaimedImport is true for an imported account whose user has not set a password yet.
+	isUnclaimedImport versioned[bool]
 
 	// noPassword is true for an account that its user has claimed, but that has no password.
-	noPassword  versioned[bool]
-	ssoIdentity versioned[ssoLink]
-	tokens      []*refreshToken // oldest first
-	inDoubt     versioned[bool]
+	noPassword     versioned[bool]
+	ssoIdentity    versioned[ssoLink]
+	tokens         []*refreshToken // oldest first
+	ssoUnconfirmed versioned[bool]
 	// An SSO sign-in with this email address claims the account.
 	claimAddress string
 	factors      versioned[*Factors] // nil without 2FA
-	// grants holds the account's temporary sign-in secrets, such as a single-use password, indexed by authentication
+	// temporaryCredentials holds the account's temporary sign-in secrets, such as a single-use password, indexed by authentication
 	// method.
-	grants [chat.BySinglePassword + 1]grant
+	temporaryCredentials [chat.BySinglePassword + 1]temporaryCredential
 
 	bannedEmails []string // addresses barred from SSO when the user was offboarded
 
-	mail mailbox
+	mail accountEmailState
 }
 
 // Exists reports whether the account has not been deleted.
@@ -83,8 +83,8 @@ func (a *Account) Exists() bool { return a.until == 0 }
 // Admin reports whether the account is an administrator.
 func (a *Account) Admin() bool { return a.admin.now() }
 
-// shownName returns the name that other users see at a log position.
-func (a *Account) shownName(pos uint64) string {
+// displayedName returns the name that other users see at a log position.
+func (a *Account) displayedName(pos uint64) string {
 	if a.IsIntegration() && a.isAuthorOnly() {
 		return a.Name + " (bot)"
 	}
@@ -107,22 +107,22 @@ func (m *Model) Account(uid chat.UID) *Account {
 	return nil
 }
 
-// Named returns the account that has a name at a log position, or nil.
-func (m *Model) Named(name string, pos uint64) *Account {
-	key := lower(name)
-	return first(m.accounts, func(a *Account) bool { return a.has(pos) && a.lowerName == key })
+// AccountNamed returns the account that has a name at a log position, or nil.
+func (m *Model) AccountNamed(name string, pos uint64) *Account {
+	key := lowerASCII(name)
+	return firstMatch(m.accounts, func(a *Account) bool { return a.has(pos) && a.lowerName == key })
 }
 
 // accountsEverNamed returns the accounts that have or had a name, except for author-only accounts.
 func (m *Model) accountsEverNamed(name string) []*Account {
-	key := lower(name)
+	key := lowerASCII(name)
 	return filter(m.accounts, func(a *Account) bool { return a.lowerName == key && !a.isAuthorOnly() })
 }
 
 // Lower is an ASCII-only strings.ToLower, which needs no Unicode tables.
-func Lower(text string) string { return lower(text) }
+func Lower(text string) string { return lowerASCII(text) }
 
-func lower(name string) string {
+func lowerASCII(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {
 			return r - 'A' + 'a'
@@ -136,58 +136,58 @@ const (
 	punctuation  = "._-"
 )
 
-func isName(name string) bool { return isNameUpTo(32, name) }
+func isValidName(name string) bool { return isValidNameUpTo(32, name) }
 
-func isNameUpTo(most int, name string) bool {
+func isValidNameUpTo(most int, name string) bool {
 	if len(name) < 1 || len(name) > most {
 		return false
 	}
 	isWellFormed := strings.Trim(name, alphanumeric+punctuation) == "" && strings.Contains(alphanumeric, name[:1])
-	return isWellFormed && lower(name) != "parley" && lower(name) != "system"
+	return isWellFormed && lowerASCII(name) != "parley" && lowerASCII(name) != "system"
 }
 
 func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	invited := e.Evidence.Invite != chat.InviteHash{}
-	v := m.openInvite(e.Evidence.Invite)
+	v := m.findValidInvite(e.Evidence.Invite)
 	switch {
 	case m.settings.registration == "closed":
-		return refusal(chat.RegistrationClosed)
+		return errorResult(chat.RegistrationClosed)
 	case m.settings.registration == "invite" && !invited:
-		return refusal(chat.InviteNeeded)
+		return errorResult(chat.InviteNeeded)
 	case invited && v == nil:
 		m.observer.RecordMark(coverage.InviteRefused)
-		return refusal(chat.NoSuchInvite)
+		return errorResult(chat.NoSuchInvite)
 	case d != nil:
-		return refusal(chat.DeviceInUse)
+		return errorResult(chat.DeviceInUse)
 	}
-	if r := m.refuseNewName(c.Name, invited); r.Code != chat.OK {
+	if r := m.validateNewName(c.Name, invited); r.Code != chat.OK {
 		return r
 	}
-	if r := m.refuseSignIn(e, &Account{guest: versioned[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
-		return refusal(cmp.Or(when(r.Code == chat.LinkNeeded, chat.CompanySignIn), r.Code))
+	if r := m.validateSignIn(e, &Account{guest: versioned[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
+		return errorResult(cmp.Or(valueIf(r.Code == chat.LinkNeeded, chat.CompanySignIn), r.Code))
 	}
 	a := m.addAccount(c.Name)
 	m.openDevice(a, e.Device, c.Label)
 	m.recordSignIn(e, m.Device(e.Device))
 	if invited {
 		m.observer.RecordMark(coverage.InviteUsed)
-		v.uses.set(m.at.Index, v.uses.now()-1)
-		a.admin.set(m.at.Index, m.takeAdminUse(v))
-		a.guest.set(m.at.Index, v.guest)
+		v.uses.set(m.stamp.Index, v.uses.now()-1)
+		a.admin.set(m.stamp.Index, m.consumeAdminUse(v))
+		a.guest.set(m.stamp.Index, v.guest)
 		if v.guest {
 			m.observer.RecordMark(coverage.GuestSignedUp)
 		}
 	}
-	m.joinAsNewcomer(a)
-	m.welcome(v, a)
-	return chat.Result{UID: a.UID, Recreated: a.namesakeDeletedOn}
+	m.joinDefaultRooms(a)
+	m.joinInviteRooms(v, a)
+	return chat.Result{UID: a.UID, Recreated: a.previousHolderDeletedOn}
 }
 
 func (m *Model) addAccount(name string) *Account {
-	a := &Account{UID: chat.UID(m.at.Index), Name: name, lowerName: lower(name), span: span{since: m.at.Index},
-		passwordSetAt: m.at.Index, epoch: 1}
+	a := &Account{UID: chat.UID(m.stamp.Index), Name: name, lowerName: lowerASCII(name), logRange: logRange{since: m.stamp.Index},
+		passwordSetAt: m.stamp.Index, epoch: 1}
 	for _, earlier := range m.accountsEverNamed(name) {
-		a.namesakeDeletedOn = earlier.deletedOn
+		a.previousHolderDeletedOn = earlier.deletedOn
 	}
 	m.accounts = append(m.accounts, a)
 	return a
@@ -200,15 +200,15 @@ func (m *Model) passwordChanged(e *Entry, a *Account) bool {
 
 func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 	if d.Account.IsIntegration() {
-		return refusal(chat.IsBot)
+		return errorResult(chat.IsBot)
 	}
-	if code := cmp.Or(when(m.isLinked(d.Account, Now), chat.CompanySignIn), m.refuseReauth(e, d)); code != chat.OK {
-		return refusal(code)
+	if code := cmp.Or(valueIf(m.isLinked(d.Account, Now), chat.CompanySignIn), m.validateReauth(e, d)); code != chat.OK {
+		return errorResult(code)
 	}
-	d.Account.endProofs(d)
-	if m.followsStops() { // the links that only this device knows stay
+	d.Account.requireReauthentication(d)
+	if m.usesStopList() { // the links that only this device knows stay
 		m.setCredential(d.Account, true)
-		d.Account.reset.set(m.at.Index, resetLink{})
+		d.Account.resetLink.set(m.stamp.Index, resetLink{})
 	} else {
 		m.recordPasswordChange(d.Account)
 	}
@@ -227,12 +227,12 @@ func (m *Model) recordPasswordChange(a *Account) {
 
 // manageUser runs an administrator's or operator's command on another account. by is nil for an operator.
 func (m *Model) manageUser(by *Account, name string, do func(*Account)) chat.Result {
-	a := m.Named(name, Now)
+	a := m.AccountNamed(name, Now)
 	switch {
 	case a == nil:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case a == by:
-		return refusal(chat.Yourself)
+		return errorResult(chat.Yourself)
 	}
 	do(a)
 	return chat.Result{UID: a.UID}
@@ -240,11 +240,11 @@ func (m *Model) manageUser(by *Account, name string, do func(*Account)) chat.Res
 
 func (m *Model) setRole(a *Account, admin, guest bool) {
 	wasGuest := a.guest.now()
-	a.guest.set(m.at.Index, guest)
+	a.guest.set(m.stamp.Index, guest)
 	if wasGuest && m.mustLink(a, Now) && m.settings.sessionMax == 0 {
 		m.resetSessionAges(func(other *Account) bool { return other == a })
 	}
-	a.admin.set(m.at.Index, admin)
+	a.admin.set(m.stamp.Index, admin)
 	if !admin {
 		m.endInvitesOf(a)
 		m.revokeResetLinks(a, false)
@@ -253,7 +253,7 @@ func (m *Model) setRole(a *Account, admin, guest bool) {
 
 func (m *Model) suspend(a *Account) {
 	a.Suspended = true
-	clear(a.grants[:])
+	clear(a.temporaryCredentials[:])
 	m.dropToken(a, false)
 	m.cancelEmailedLinks(a)
 	m.revokeResetLinks(a, true)
@@ -270,15 +270,15 @@ func (m *Model) resetPassword(a *Account) {
 
 // deleteUser is idempotent, and leaves a newer account with the same name untouched.
 func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	if a == nil || a.UID != c.UID {
-		if first(m.accountsEverNamed(c.Name), func(a *Account) bool { return !a.Exists() }) == nil {
-			return refusal(chat.NoSuchUser)
+		if firstMatch(m.accountsEverNamed(c.Name), func(a *Account) bool { return !a.Exists() }) == nil {
+			return errorResult(chat.NoSuchUser)
 		}
 		return chat.Result{}
 	}
 	m.observer.RecordMark(coverage.DeletedByOperator)
-	m.at.Date = c.Date
+	m.stamp.Date = c.Date
 	m.endSharedInvites(a)
 	r := m.deleteAccount(a)
 	r.UID = a.UID
@@ -288,12 +288,12 @@ func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 func (m *Model) deleteAccount(a *Account) chat.Result {
 	m.setRole(a, false, false)
 	m.closeDevices(a, nil, chat.AccountDeleted)
-	m.setToken(a.program, chat.InviteHash{})
+	m.setToken(a.integration, chat.InviteHash{})
 	m.endHooks(func(p *Integration) bool { return p.TokenIssuer() == a && a.Suspended })
-	m.depart(a)
+	m.stopIntegrationsOf(a)
 	m.leaveUserGroups(a)
-	a.until = m.at.Index
-	a.deletedOn = m.at.Date
+	a.until = m.stamp.Index
+	a.deletedOn = m.stamp.Date
 	for _, v := range a.directConversations {
 		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Exists() && delivered < v.Last() {
 			m.addEvent(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())
@@ -308,14 +308,14 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	return chat.Result{Discarded: a.Waiting()}
 }
 
-// A block records that an account blocks another. It also ends when either account is deleted.
-type block struct {
-	span
+// A blockRelation records that an account blocks another. It also ends when either account is deleted.
+type blockRelation struct {
+	logRange
 	other *Account
 }
 
-func (a *Account) blockOf(other *Account, pos uint64) *block {
-	return first(a.blocks, func(b *block) bool {
+func (a *Account) blockOf(other *Account, pos uint64) *blockRelation {
+	return firstMatch(a.blocks, func(b *blockRelation) bool {
 		return b.other == other && b.has(pos) && other.has(pos) && a.has(pos)
 	})
 }
@@ -327,72 +327,72 @@ func (m *Model) block(by *Account, c chat.Block) chat.Result {
 	other := m.findVisible(by, c.Name, Now)
 	switch {
 	case other == nil:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case other == by:
-		return refusal(chat.Yourself)
+		return errorResult(chat.Yourself)
 	case by.Blocks(other, Now):
-	case m.settings.limitReached("max-blocked", m.Usage("max-blocked", by, nil, nil)):
-		return refusal(chat.TooManyBlocked)
+	case m.settings.limitReached("max-blocked", m.LimitUsage("max-blocked", by, nil, nil)):
+		return errorResult(chat.TooManyBlocked)
 	default:
-		by.blocks = append(by.blocks, &block{span{since: m.at.Index}, other})
+		by.blocks = append(by.blocks, &blockRelation{logRange{since: m.stamp.Index}, other})
 	}
 	return chat.Result{UID: other.UID}
 }
 
 func (m *Model) unblock(by *Account, c chat.Unblock) chat.Result {
-	other := m.Named(c.Name, Now)
+	other := m.AccountNamed(c.Name, Now)
 	switch {
 	case other == nil, !by.Blocks(other, Now) && !m.canSee(by, other, Now):
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case !by.Blocks(other, Now):
-		return refusal(chat.NotBlocked)
+		return errorResult(chat.NotBlocked)
 	}
-	by.blockOf(other, Now).until = m.at.Index
+	by.blockOf(other, Now).until = m.stamp.Index
 	return chat.Result{UID: other.UID}
 }
 
 // invite is an invitation code with which users can sign up.
 type invite struct {
 	hash    chat.InviteHash
-	by      *Account // the creator; nil for an operator
+	creator *Account // the creator; nil for an operator
 	admin   bool
 	guest   bool
 	rooms   []*Conversation   // oldest first
 	expires int64             // cluster time
 	uses    versioned[uint64] // remaining uses; 0 once revoked
-	// personal is set if the invite is known to be meant for one person, so that nobody else has its code.
-	personal bool
-	// dropped has the log position at which each room was taken out of the invite.
-	dropped map[*Conversation]uint64
+	// isPersonal is set if the invite is known to be meant for one person, so that nobody else has its code.
+	isPersonal bool
+	// roomsRemovedAt has the log position at which each room was taken out of the invite.
+	roomsRemovedAt map[*Conversation]uint64
 
-	// awaitsFounder is set on the invite that a new cluster starts with, until that invite has created an account.
-	awaitsFounder versioned[bool]
+	// isUnusedFoundingInvite is set on the invite that a new cluster starts with, until that invite has created an account.
+	isUnusedFoundingInvite versioned[bool]
 }
 
 // AddFoundingInvite adds the invite of chat.GenesisWithInvite. Call it before the first entry.
 func (m *Model) AddFoundingInvite(hash chat.InviteHash) {
 	v := &invite{hash: hash, expires: 7 * day}
 	v.uses.set(0, 10)
-	v.awaitsFounder.set(0, true)
+	v.isUnusedFoundingInvite.set(0, true)
 	m.invites = append(m.invites, v)
 }
 
 // adminUses returns how many of an invite's next uses create an administrator, at a log position and feature level.
 func (m *Model) adminUses(v *invite, pos uint64) uint64 {
-	if !v.awaitsFounder.at(pos) {
-		return when(v.admin, v.uses.at(pos))
+	if !v.isUnusedFoundingInvite.at(pos) {
+		return valueIf(v.admin, v.uses.at(pos))
 	}
 	canSignIn := func(a *Account) bool {
 		factors := a.factors.at(pos)
 		return m.isLinked(a, pos) || !a.noPassword.at(pos) || (factors != nil && len(factors.Passkeys) > 0)
 	}
-	return when[uint64](len(filter(m.administrators(pos), canSignIn)) == 0, 1)
+	return valueIf[uint64](len(filter(m.administrators(pos), canSignIn)) == 0, 1)
 }
 
-// takeAdminUse reports whether the account that the entry creates with an invite is an administrator.
-func (m *Model) takeAdminUse(v *invite) bool {
-	isAdmin := m.adminUses(v, m.at.Index-1) > 0
-	v.awaitsFounder.set(m.at.Index, false)
+// consumeAdminUse reports whether the account that the entry creates with an invite is an administrator.
+func (m *Model) consumeAdminUse(v *invite) bool {
+	isAdmin := m.adminUses(v, m.stamp.Index-1) > 0
+	v.isUnusedFoundingInvite.set(m.stamp.Index, false)
 	return isAdmin
 }
 
@@ -405,7 +405,9 @@ func (m *Model) administrators(pos uint64) []*Account {
 	})
 }
 
-func (v *invite) open(pos uint64, time int64) bool { return v.uses.at(pos) > 0 && time < v.expires }
+func (v *invite) isValidAt(pos uint64, time int64) bool {
+	return v.uses.at(pos) > 0 && time < v.expires
+}
 
 // RecentInvite returns the hash of one of the two newest invites, or false if there are none. upTo returns a random
 // number below n.
@@ -416,41 +418,43 @@ func (m *Model) RecentInvite(upTo func(n int) int) (chat.InviteHash, bool) {
 	return m.invites[len(m.invites)-1-upTo(min(2, len(m.invites)))].hash, true
 }
 
-func (m *Model) openInvite(hash chat.InviteHash) *invite {
-	return first(m.invites, func(v *invite) bool { return v.hash == hash && v.open(Now, m.at.Time) })
+func (m *Model) findValidInvite(hash chat.InviteHash) *invite {
+	return firstMatch(m.invites, func(v *invite) bool { return v.hash == hash && v.isValidAt(Now, m.stamp.Time) })
 }
 
 func (m *Model) createInvite(by *Account, c chat.CreateInvite) chat.Result {
-	same := m.openInvite(c.Hash)
-	own := count(m.invites, func(v *invite) bool { return v.by == by && v.open(Now, m.at.Time) })
+	same := m.findValidInvite(c.Hash)
+	own := count(m.invites, func(v *invite) bool { return v.creator == by && v.isValidAt(Now, m.stamp.Time) })
 	switch {
 	case m.settings.registration == "closed":
-		return refusal(chat.RegistrationClosed)
+		return errorResult(chat.RegistrationClosed)
 	case c.Hash == chat.InviteHash{}, c.Uses < 1, c.Uses > 10_000, c.LifeNs < 1, c.LifeNs > 365*day, c.Admin && c.Guest,
-		same != nil && same.by != by:
-		return refusal(chat.BadInvite)
+		same != nil && same.creator != by:
+		return errorResult(chat.BadInvite)
 	case same != nil:
 	case by != nil && m.settings.limitReached("max-invites", own):
-		return refusal(chat.TooManyOwnInvites)
-	case count(m.invites, func(v *invite) bool { return v.open(Now, m.at.Time) }) >= m.sizes.Invites:
-		return refusal(chat.TooManyInvites)
+		return errorResult(chat.TooManyOwnInvites)
+	case count(m.invites, func(v *invite) bool { return v.isValidAt(Now, m.stamp.Time) }) >= m.sizes.Invites:
+		return errorResult(chat.TooManyInvites)
 	default:
 		rooms, refused := m.resolveInviteRooms(by, c.Rooms)
 		if refused.Code != chat.OK {
 			return refused
 		}
-		v := &invite{hash: c.Hash, by: by, admin: c.Admin, guest: c.Guest, expires: m.at.Time + c.LifeNs,
-			personal: c.Uses == 1, rooms: rooms}
-		v.uses.set(m.at.Index, c.Uses)
+		v := &invite{hash: c.Hash, creator: by, admin: c.Admin, guest: c.Guest, expires: m.stamp.Time + c.LifeNs,
+			isPersonal: c.Uses == 1, rooms: rooms}
+		v.uses.set(m.stamp.Index, c.Uses)
 		m.invites = append(m.invites, v)
 	}
 	return chat.Result{}
 }
 
-func (m *Model) endInvitesOf(a *Account) { m.endInvites(func(v *invite) bool { return v.by == a }) }
+func (m *Model) endInvitesOf(a *Account) {
+	m.endInvites(func(v *invite) bool { return v.creator == a })
+}
 
 func (m *Model) endInvites(ends func(*invite) bool) {
 	for _, v := range filter(m.invites, ends) {
-		v.uses.set(m.at.Index, 0)
+		v.uses.set(m.stamp.Index, 0)
 	}
 }

@@ -65,8 +65,8 @@ func (s *Server) recordAck(in *replica.Ack) {
 	if f == nil {
 		return
 	}
-	s.acks.of(f.device.ID).add(min(in.N, f.pushed), in.Marks)
-	f.acked.add(min(in.N, f.pushed), nil)
+	s.acks.of(f.device.ID).add(min(in.N, f.lastPushed), in.Marks)
+	f.acked.add(min(in.N, f.lastPushed), nil)
 	for _, mark := range in.Marks {
 		if v := s.model.Conversation(mark.Conversation); v.readableBy(f.device.Account, s.appliedBefore) && v.IsDirect() {
 			f.acked.add(0, []chat.Mark{{Conversation: v.ID, Seq: min(mark.Seq, v.lastAt(s.appliedBefore))}})
@@ -89,7 +89,7 @@ func (s *Server) PendingWork() string {
 			return owes("has neither accepted nor rejected a feed")
 		}
 		a := f.device.Account
-		if next := m.Event(a.UID, f.pushed+1); next != nil && f.pushed < max(f.acked.cursor, f.After)+feedWindow {
+		if next := m.Event(a.UID, f.lastPushed+1); next != nil && f.lastPushed < max(f.acked.cursor, f.After)+feedWindow {
 			return owes("has not pushed %s\n  entry:    %s", m.eventText(next), m.entryText(next.Index))
 		}
 		if cursor := m.cursorOf(f.device, Now); cursor < f.acked.cursor {

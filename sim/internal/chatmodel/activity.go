@@ -86,21 +86,21 @@ func (t *activity) lastReply() *Message {
 	return t.replies[len(t.replies)-1]
 }
 
-// activityDraft is a message together with the new version of its reactions, pin and thread that a command is building.
-type activityDraft struct {
+// pendingActivity is a message together with the new version of its reactions, pin and thread that a command is building.
+type pendingActivity struct {
 	in  *Conversation
 	msg *Message
 	activity
 }
 
-// draftActivity finds the message that a member's command refers to, and returns a modifiable copy of its reactions,
+// editActivity finds the message that a member's command refers to, and returns a modifiable copy of its reactions,
 // pin and thread.
-func (m *Model) draftActivity(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
+func (m *Model) editActivity(e *Entry, by *Account, in chat.Where, seq uint64) (*pendingActivity, chat.Code) {
 	msg, code := m.findTargetMessage(e, by, in, seq)
 	if code != chat.OK {
 		return nil, code
 	}
-	return m.draftOf(e, msg), chat.OK
+	return m.copyActivity(e, msg), chat.OK
 }
 
 // findTargetMessage returns the message that a member's command refers to.
@@ -109,43 +109,43 @@ func (m *Model) findTargetMessage(e *Entry, by *Account, in chat.Where, seq uint
 	switch {
 	case code != chat.OK:
 		return nil, code
-	case seq < member.In.FirstFor(by, Now) || seq > member.In.Last():
+	case seq < member.Conversation.FirstReadableSeq(by, Now) || seq > member.Conversation.Last():
 		return nil, chat.NoSuchMessage
 	}
-	msg := member.In.Messages[seq-1]
-	if !m.hasEvidence(e.Evidence.Message, member, msg) {
+	msg := member.Conversation.Messages[seq-1]
+	if !m.hasAttachedMessage(e.Evidence.Message, member, msg) {
 		return nil, chat.Retry
 	}
 	return msg, chat.OK
 }
 
-// draftOf returns a modifiable copy of a message's latest reactions, pin and thread. It also checks that the leader
+// copyActivity returns a modifiable copy of a message's latest reactions, pin and thread. It also checks that the leader
 // attached that version to the log entry.
-func (m *Model) draftOf(e *Entry, msg *Message) *activityDraft {
+func (m *Model) copyActivity(e *Entry, msg *Message) *pendingActivity {
 	if read := e.Evidence.Activity; !slices.Contains(msg.storedActivity, read) && (read != "" || msg.storedActivity != nil) {
 		m.mismatch(ofAccounts,
 			"the leader attached an outdated activity (reactions, pin and replies) to an entry as evidence",
 			textDifference(fmt.Sprintf("%x", e.Evidence.Activity), fmt.Sprintf("%x", msg.storedActivity)),
-			"entry", m.entryText(m.at.Index),
+			"entry", m.entryText(m.stamp.Index),
 			"changed", m.entryText(msg.activity.changed()))
 	}
-	return m.currentDraft(msg)
+	return m.copyCurrentActivity(msg)
 }
 
-// hasEvidence reports whether the leader attached the target message to the log entry, which the state machine needs
+// hasAttachedMessage reports whether the leader attached the target message to the log entry, which the state machine needs
 // because it can't read old messages. If not, it records the log index from which the leader could have done so.
-func (m *Model) hasEvidence(evidence *chat.Message, member *Membership, msg *Message) bool {
+func (m *Model) hasAttachedMessage(evidence *chat.Message, member *Membership, msg *Message) bool {
 	if evidence != nil && evidence.Conversation == msg.Conversation && evidence.Seq == msg.Seq {
 		return true
 	}
-	m.want.evidenceAvailableAt = max(msg.Index, member.since, member.In.configuredAt)
+	m.expected.evidenceAvailableAt = max(msg.Index, member.since, member.Conversation.configuredAt)
 	return false
 }
 
-// draftVisibleChange starts a change to a message's reactions or pin, which other members can see. It rejects archived
+// beginVisibleChange starts a change to a message's reactions or pin, which other members can see. It rejects archived
 // rooms, blocked partners and deleted messages.
-func (m *Model) draftVisibleChange(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
-	s, code := m.draftActivity(e, by, in, seq)
+func (m *Model) beginVisibleChange(e *Entry, by *Account, in chat.Where, seq uint64) (*pendingActivity, chat.Code) {
+	s, code := m.editActivity(e, by, in, seq)
 	switch {
 	case code != chat.OK:
 		return nil, code
@@ -159,52 +159,52 @@ func (m *Model) draftVisibleChange(e *Entry, by *Account, in chat.Where, seq uin
 	return s, chat.OK
 }
 
-// draftThreadChange starts a change to the thread of a root message. It rejects a message that is itself a reply.
-func (m *Model) draftThreadChange(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Result) {
-	s, code := m.draftActivity(e, by, in, seq)
+// beginThreadChange starts a change to the thread of a root message. It rejects a message that is itself a reply.
+func (m *Model) beginThreadChange(e *Entry, by *Account, in chat.Where, seq uint64) (*pendingActivity, chat.Result) {
+	s, code := m.editActivity(e, by, in, seq)
 	if code == chat.OK && s.msg.Placement != chat.InConversation {
 		m.observer.RecordMark(coverage.ThreadOnReply)
 		return nil, chat.Result{Code: chat.IsReply, Seq: s.msg.ReplyTo}
 	}
-	return s, refusal(code)
+	return s, errorResult(code)
 }
 
 // saveActivity stores the draft as the message's activity if it differs. If private is set, only the caller can see the
 // change.
-func (m *Model) saveActivity(s *activityDraft, private bool) {
+func (m *Model) saveActivity(s *pendingActivity, private bool) {
 	old := s.msg.activityAt(Now)
 	if slices.Equal(old.reactions, s.reactions) && old.pinnedBy == s.pinnedBy && len(old.replies) == len(s.replies) &&
 		slices.Equal(old.followers, s.followers) {
 		return
 	}
 	if before := m.entry(old.since); before != nil {
-		if before.term != m.want.term {
+		if before.term != m.expected.term {
 			m.observer.RecordMark(coverage.ActivityAcrossTerms)
-		} else if before.caller != m.want.caller && m.at.Time-before.time < int64(50*time.Millisecond) {
+		} else if before.caller != m.expected.caller && m.stamp.Time-before.time < int64(50*time.Millisecond) {
 			m.observer.RecordMark(coverage.ActivityContended)
 		}
 	}
 	if !s.msg.HasActivity() {
 		m.messagesWithActivity = append(m.messagesWithActivity, s.msg)
-		s.in.firstActivity = cmp.Or(s.in.firstActivity, m.at.Index)
+		s.in.firstActivity = cmp.Or(s.in.firstActivity, m.stamp.Index)
 	}
-	s.since = m.at.Index
-	s.msg.activity.set(m.at.Index, &s.activity)
-	m.want.activityChangedOn = s.msg
-	m.want.private = private
+	s.since = m.stamp.Index
+	s.msg.activity.set(m.stamp.Index, &s.activity)
+	m.expected.activityChangedOn = s.msg
+	m.expected.private = private
 }
 
 func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
-	s, code := m.draftVisibleChange(e, by, c.In, c.Seq)
+	s, code := m.beginVisibleChange(e, by, c.In, c.Seq)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	own := reaction{plainEmoji(c.Emoji), by}
 	used := slices.ContainsFunc(s.reactions, func(r reaction) bool { return r.emoji == own.emoji })
 	m.markIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
 	switch {
-	case !used && !slices.Contains(append(Emoji(), Votes()...), c.Emoji) && !m.isCustomReaction(c.Emoji):
-		return refusal(chat.BadEmoji)
+	case !used && !slices.Contains(append(Emoji(), VoteEmoji()...), c.Emoji) && !m.isCustomReaction(c.Emoji):
+		return errorResult(chat.BadEmoji)
 	case c.Remove:
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })
 		s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })
@@ -222,7 +222,7 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		s.reactions = append(s.reactions, own)
 	}
 	m.saveActivity(s, false)
-	if m.want.activityChangedOn != nil {
+	if m.expected.activityChangedOn != nil {
 		m.addReactionEvents(s.in, by, c)
 	}
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}
@@ -239,18 +239,18 @@ func (t *activity) reactors(emoji string) (list []*Account) {
 }
 
 func (m *Model) pin(e *Entry, by *Account, c chat.Pin) chat.Result {
-	s, code := m.draftVisibleChange(e, by, c.In, c.Seq)
+	s, code := m.beginVisibleChange(e, by, c.In, c.Seq)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
-	s.pinnedBy = when(!c.Remove, cmp.Or(s.pinnedBy, by))
+	s.pinnedBy = valueIf(!c.Remove, cmp.Or(s.pinnedBy, by))
 	m.saveActivity(s, false)
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}
 }
 
 // reply sends a message into a thread.
 func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
-	s, r := m.draftThreadChange(e, by, chat.Where{Name: c.To}, c.ReplyTo)
+	s, r := m.beginThreadChange(e, by, chat.Where{Name: c.To}, c.ReplyTo)
 	if r.Code != chat.OK {
 		return r
 	}
@@ -268,41 +268,41 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 	}
 	s.follow(by, r.Seq)
 	called := append(s.in.membersMentionedIn(by, c.Body),
-		s.in.followersThrough(m.want.message.mentionsAt(m.at.Index).groups, by)...)
-	for _, a := range when(!s.in.IsDirect(), called) {
+		s.in.followersViaGroups(m.expected.message.mentionsAt(m.stamp.Index).groups, by)...)
+	for _, a := range valueIf(!s.in.IsDirect(), called) {
 		s.follow(a, r.Seq-1)
 	}
 	s.followers = slices.DeleteFunc(s.followers, func(f follower) bool {
-		return s.in.Member(f.account, Now) == nil || s.in.FirstFor(f.account, Now) > c.ReplyTo
+		return s.in.Member(f.account, Now) == nil || s.in.FirstReadableSeq(f.account, Now) > c.ReplyTo
 	})
-	s.replies = append(slices.Clip(s.replies), m.want.message)
+	s.replies = append(slices.Clip(s.replies), m.expected.message)
 	m.saveActivity(s, false)
 	return r
 }
 
 // firstFollowers returns the accounts that start following a thread at its first reply.
-func (m *Model) firstFollowers(e *Entry, root *activityDraft) []*Account {
+func (m *Model) firstFollowers(e *Entry, root *pendingActivity) []*Account {
 	if v := root.in; v.IsDirect() {
-		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
+		return []*Account{m.Account(v.memberUIDs()[0]), m.Account(v.memberUIDs()[1])}
 	}
 	author := m.Account(root.msg.Author) // nil for a server warning
-	list := append(when(author != nil, []*Account{author}), m.membersMentionedByRoot(e, root)...)
+	list := append(valueIf(author != nil, []*Account{author}), m.membersMentionedByRoot(e, root)...)
 	if author.Erased(Now) {
 		return list
 	}
-	return append(list, root.in.followersThrough(m.groupsReadByLeader(root.msg, root.msg.versions()), author)...)
+	return append(list, root.in.followersViaGroups(m.groupsReadByLeader(root.msg, root.msg.versions()), author)...)
 }
 
 // membersMentionedByRoot returns the members mentioned by the newest version of the root's text that the leader may have read. If
 // that version has been overwritten, it records the index from which the leader could have known.
-func (m *Model) membersMentionedByRoot(e *Entry, root *activityDraft) []*Account {
+func (m *Model) membersMentionedByRoot(e *Entry, root *pendingActivity) []*Account {
 	author := m.Account(root.msg.Author)
 	versions := root.msg.versions()
 	read := root.in.membersMentionedIn(author, e.Evidence.Named)
-	for i, version := range slices.Backward(when(!author.Erased(Now), versions)) {
+	for i, version := range slices.Backward(valueIf(!author.Erased(Now), versions)) {
 		if slices.Equal(root.in.membersMentionedIn(author, version.Body), read) {
 			if since := m.overwrittenAt(versions[i+1:]); since != Now {
-				m.want.evidenceAvailableAt = since
+				m.expected.evidenceAvailableAt = since
 			}
 			return read
 		}
@@ -322,7 +322,7 @@ func (v *Conversation) membersMentionedIn(author *Account, body string) (list []
 }
 
 func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
-	s, r := m.draftThreadChange(e, by, c.In, c.Seq)
+	s, r := m.beginThreadChange(e, by, c.In, c.Seq)
 	switch {
 	case r.Code != chat.OK:
 		return r
@@ -338,7 +338,7 @@ func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
 }
 
 func (m *Model) markThread(e *Entry, by *Account, c chat.MarkThread) chat.Result {
-	s, r := m.draftThreadChange(e, by, c.In, c.Root)
+	s, r := m.beginThreadChange(e, by, c.In, c.Root)
 	if r.Code != chat.OK {
 		return r
 	}
@@ -366,12 +366,12 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 		all := t.reactors(emoji)
 		r := chat.Reaction{Emoji: emoji, Count: len(all), Mine: slices.Contains(all, a)}
 		for _, by := range all[:min(len(all), m.sizes.ShownReactors)] {
-			r.Names = append(r.Names, by.shownName(pos))
+			r.Names = append(r.Names, by.displayedName(pos))
 		}
 		shown.Reactions = append(shown.Reactions, r)
 	}
 	if t.pinnedBy != nil {
-		shown.PinnedBy = t.pinnedBy.shownName(pos)
+		shown.PinnedBy = t.pinnedBy.displayedName(pos)
 	}
 	shown.Following = shown.Read != 0
 	var repliers []chat.UID
@@ -423,7 +423,7 @@ func sameMessage(a, b chat.Message) bool {
 // compareActivity checks that the real state machine changed the reactions, pin or thread of the same message as the
 // model, and that every current and former member sees the expected result.
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
-	msg := m.want.activityChangedOn
+	msg := m.expected.activityChangedOn
 	change := func(index uint64) string {
 		return cmp.Or(unlessZero("a change to the message of entry %d", index), "no change")
 	}
@@ -438,7 +438,7 @@ func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
 func (m *Model) reportActivityMismatch(checker, reader string, diff *difference) {
 	m.mismatch(checker, "a message's activity (reactions, pin and replies) differs from the chat model",
 		diff,
-		"entry", m.entryText(m.at.Index), "reader", reader)
+		"entry", m.entryText(m.stamp.Index), "reader", reader)
 }
 
 func (m *Model) compareShownActivity(checker string, e *Entry, msg *Message, got *chat.StoredActivity) {

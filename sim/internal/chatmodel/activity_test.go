@@ -38,7 +38,7 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 		{false, true, []string{"n1 pushed an unexpected activity update"}},
 	} {
 		l := inPrivateRoom()
-		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
+		server := l.model.ObserveServer("n1", chatmodel.Acknowledgements{})
 		attached := replica.Output{
 			Attached: []replica.Attached{{UID: 3, Epoch: 1, After: 3, Pos: replica.Pos{Index: 6}}},
 		}
@@ -67,9 +67,9 @@ func TestListMayMissOnlyALostRow(t *testing.T) {
 	}{{"pin", 4, 7, nil}, {"mention", 4, 7, wrong}, {"pin", 1, 7, wrong}, {"pin", 4, 8, wrong}} {
 		l := inPrivateRoom()
 		l.run(ann, chat.Pin{In: ops, Seq: 3}, nil)
-		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
+		server := l.model.ObserveServer("n1", chatmodel.Acknowledgements{})
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
-		server.NoteMissingRow(c.table, c.owner, 6)
+		server.RecordMissingRow(c.table, c.owner, 6)
 		l.run(ann, chat.Void{}, nil)
 		server.Stepped(replica.Calls{}, &replica.Output{}, l.last)
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.ListMessages{Kind: replica.Pins, In: ops}}

@@ -25,9 +25,9 @@ func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
 	case m.isLinked(a, Now):
-		return refusal(chat.CompanySignIn)
+		return errorResult(chat.CompanySignIn)
 	default:
-		a.reset.set(m.at.Index, resetLink{c.Hash, by, m.at.Time + c.LifeNs})
+		a.resetLink.set(m.stamp.Index, resetLink{c.Hash, by, m.stamp.Time + c.LifeNs})
 	}
 	return r
 }
@@ -38,29 +38,29 @@ func (m *Model) validateResetLink(by *Account, c chat.CreateReset, longest int64
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
 	case !m.settings.passwords:
-		return refusal(chat.NoPasswords)
+		return errorResult(chat.NoPasswords)
 	case a.IsIntegration():
-		return refusal(chat.IsBot)
+		return errorResult(chat.IsBot)
 	case c.Hash == chat.InviteHash{}, c.LifeNs < 1, c.LifeNs > longest, c.LifeNs > 7*day && !m.Unclaimed(a, Now):
-		return refusal(chat.BadReset)
+		return errorResult(chat.BadReset)
 	case a.Suspended:
-		return refusal(chat.Suspended)
+		return errorResult(chat.Suspended)
 	default:
-		r.Recreated = a.namesakeDeletedOn
+		r.Recreated = a.previousHolderDeletedOn
 	}
 	return r
 }
 
 func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	switch {
 	case a == nil || !m.hasReset(a, e.Evidence.Invite):
 		m.observer.RecordMark(coverage.ResetLinkRefused)
-		return refusal(chat.NoSuchReset)
+		return errorResult(chat.NoSuchReset)
 	case d != nil:
-		return refusal(chat.DeviceInUse)
+		return errorResult(chat.DeviceInUse)
 	}
-	if r := m.refuseSignIn(e, a); r.Code != chat.OK {
+	if r := m.validateSignIn(e, a); r.Code != chat.OK {
 		return r
 	}
 	m.observer.RecordMark(coverage.ResetLinkUsed)
@@ -80,8 +80,8 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 // revokeResetLinks revokes the reset links that an account created. If own is set, it also revokes the link for that account.
 func (m *Model) revokeResetLinks(of *Account, own bool) {
 	for _, a := range m.accounts {
-		if a.reset.now().by == of || (own && a == of) {
-			a.reset.set(m.at.Index, resetLink{})
+		if a.resetLink.now().by == of || (own && a == of) {
+			a.resetLink.set(m.stamp.Index, resetLink{})
 		}
 	}
 }
@@ -89,13 +89,13 @@ func (m *Model) revokeResetLinks(of *Account, own bool) {
 // targetAccount returns the named account if the caller may list or sign out its devices at a log position. by is nil
 // for an operator.
 func (m *Model) targetAccount(name string, by *Account, pos uint64) (*Account, chat.Code) {
-	switch a := m.Named(name, pos); {
+	switch a := m.AccountNamed(name, pos); {
 	case by != nil && (name == "" || a == by):
 		return by, chat.OK
 	case by != nil && !by.admin.at(pos):
 		return nil, chat.NotAdmin
 	default:
-		return a, when(a == nil, chat.NoSuchUser)
+		return a, valueIf(a == nil, chat.NoSuchUser)
 	}
 }
 
@@ -104,10 +104,10 @@ func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Re
 	ender := "an operator"
 	switch {
 	case code != chat.OK:
-		return refusal(code)
+		return errorResult(code)
 	case from == nil:
 	case !c.All && c.Device == from.ID:
-		return refusal(chat.Yourself)
+		return errorResult(chat.Yourself)
 	case a != by:
 		ender = "the administrator " + by.Name
 	case from.login.now().label == "":
@@ -119,18 +119,18 @@ func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Re
 	for _, d := range a.Devices {
 		if d != from && (c.All || d.ID == c.Device) {
 			m.observer.RecordMark(coverage.DeviceEnded)
-			r.Discarded += when(!d.fenced.now(), uint64(1))
+			r.Discarded += valueIf(!d.fenced.now(), uint64(1))
 			m.endDevice(d, ender)
 		}
 	}
-	if c.All || len(m.want.closed) > 0 {
-		for _, stop := range m.want.stops {
+	if c.All || len(m.expected.closedDevices) > 0 {
+		for _, stop := range m.expected.pendingStops {
 			if d := m.Device(stop.Device); stop.Kind == chat.DeviceCredential && d != nil {
-				r.Discarded += when(!d.fenced.now(), uint64(1))
+				r.Discarded += valueIf(!d.fenced.now(), uint64(1))
 				m.endDevice(d, ender)
 			}
 		}
-		a.endGrants()
+		a.revokeTemporaryCredentials()
 		m.revoke(a, c.Keep)
 	}
 	return r
@@ -146,13 +146,13 @@ func (m *Model) endAllDevices(a *Account, by string) {
 func (m *Model) endDevice(d *Device, by string) {
 	m.endFeed(d, chat.DeviceClosed, by)
 	// Fencing the device keeps closeDevice from ending its event feed a second time.
-	d.fenced.set(m.at.Index, true)
+	d.fenced.set(m.stamp.Index, true)
 	m.closeDevice(d, chat.DeviceClosed)
 }
 
 func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
-	v := when(c.Room != 0, m.findRoom(chat.Where{ID: c.Room}, Now))
-	user := m.Named(c.Owner, Now)
+	v := valueIf(c.Room != 0, m.findRoom(chat.Where{ID: c.Room}, Now))
+	user := m.AccountNamed(c.Owner, Now)
 	appoints := c.Owner != ""
 	mayReclaim := v != nil && appoints && m.mayReclaim(v)
 	switch {
@@ -160,14 +160,14 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 		return m.reclaimRoom(v, user)
 	case mayReclaim && v.ownedBy(user, Now):
 	case v == nil || v.IsGroup() || (appoints && v.archived.now()):
-		return refusal(chat.NoSuchRoom)
+		return errorResult(chat.NoSuchRoom)
 	case appoints && user == nil:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case appoints && v.Member(user, Now) == nil:
-		return refusal(chat.NotMember)
+		return errorResult(chat.NotMember)
 	case v.archived.now(), appoints && v.Member(user, Now).Owner():
-	case len(m.owners(v, Now)) > 0:
-		return refusal(chat.NotAllowed)
+	case len(m.roomOwners(v, Now)) > 0:
+		return errorResult(chat.NotAllowed)
 	case appoints:
 		m.setOwner(v.Member(user, Now), true)
 	default:
@@ -185,16 +185,16 @@ func (m *Model) mayReclaim(v *Conversation) bool {
 // reclaimRoom makes a user the owner of an emptied private room, with all its history. owner may be nil.
 func (m *Model) reclaimRoom(v *Conversation, owner *Account) chat.Result {
 	if owner == nil {
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	}
 	m.observer.RecordMark(coverage.EmptyRoomReclaimed)
 	if notice, _ := m.unarchive(v); notice != "" {
-		v.configuredAt = m.at.Index
+		v.configuredAt = m.stamp.Index
 	}
 	m.addMember(v, owner, nil)
 	member := v.Member(owner, Now)
-	member.owner.set(m.at.Index, true)
-	member.readsFrom = 1
+	member.owner.set(m.stamp.Index, true)
+	member.firstReadableSeq = 1
 	return chat.Result{}
 }
 
@@ -207,13 +207,13 @@ func (m *Model) signedInDevices(a *Account, pos uint64) []*Device {
 	return list
 }
 
-// listRefusal returns the error for a device or administrator list query, or chat.OK.
-func (m *Model) listRefusal(d *Device, query replica.Query, pos uint64) chat.Code {
+// validateListQuery returns the error for a device or administrator list query, or chat.OK.
+func (m *Model) validateListQuery(d *Device, query replica.Query, pos uint64) chat.Code {
 	if q, ok := query.(replica.ListDevices); ok {
 		_, code := m.targetAccount(q.Name, d.Account, pos)
 		return code
 	}
-	return when(!d.Account.admin.at(pos), chat.NotAdmin)
+	return valueIf(!d.Account.admin.at(pos), chat.NotAdmin)
 }
 
 // devicesDifference compares a device list. It ignores idle times and presence, because the model keeps no history of
@@ -232,32 +232,32 @@ func (m *Model) devicesDifference(
 			want[i].Online = got.Devices[i].Online
 		}
 	}
-	return cmp.Or(differ(got.Name, a.Name, fields).inField("Name"),
-		listsDiffer(got.Devices, want, fields))
+	return cmp.Or(valueDifference(got.Name, a.Name, formatFields).inField("Name"),
+		listsDiffer(got.Devices, want, formatFields))
 }
 
 func (m *Model) accountsDifference(q replica.ListAccounts, got *replica.AccountList, pos uint64) *difference {
 	var want []chat.Account
-	names := m.sortedNames(func(a *Account) bool { return a.has(pos) && a.lowerName >= lower(q.From) })
+	names := m.sortedNames(func(a *Account) bool { return a.has(pos) && a.lowerName >= lowerASCII(q.From) })
 	next := ""
 	if most := m.sizes.ListedItems; len(names) > most {
 		next = names[most]
 		names = names[:most]
 	}
 	for _, name := range names {
-		a := m.Named(name, pos)
+		a := m.AccountNamed(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
-			Devices: len(m.signedInDevices(a, pos)), Recreated: a.namesakeDeletedOn,
-			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsIntegration(), HasToken: a.program.hasToken(pos),
+			Devices: len(m.signedInDevices(a, pos)), Recreated: a.previousHolderDeletedOn,
+			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsIntegration(), HasToken: a.integration.hasToken(pos),
 			Unclaimed: m.Unclaimed(a, pos), Email: a.Email(pos).Address,
-			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos), Paused: a.program.pausedAt(pos)})
-		m.showSignIn(&want[len(want)-1], a, pos)
-		m.showBot(&want[len(want)-1], a.program, pos)
+			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos), Paused: a.integration.pausedAt(pos)})
+		m.addSignInDetails(&want[len(want)-1], a, pos)
+		m.addBotDetails(&want[len(want)-1], a.integration, pos)
 		for _, f := range m.files {
-			want[len(want)-1].FileBytes += when(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
+			want[len(want)-1].FileBytes += valueIf(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
 		}
 	}
-	return cmp.Or(listsDiffer(got.Accounts, want, fields), differ(got.Next, next, fields).inField("Next"))
+	return cmp.Or(listsDiffer(got.Accounts, want, formatFields), valueDifference(got.Next, next, formatFields).inField("Next"))
 }
 
 func (m *Model) roomsDifference(q replica.ListAllRooms, got *replica.RoomList, pos uint64) *difference {
@@ -265,21 +265,21 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got *replica.RoomList, p
 	for _, v := range filter(m.conversations, func(v *Conversation) bool {
 		return v.ID > q.After && v.isRoom(pos) && !v.Deleted(pos)
 	}) {
-		want = append(want, m.overview(v, nil, pos))
+		want = append(want, m.roomOverview(v, nil, pos))
 	}
 	more := truncate(&want, m.sizes.ListedItems)
-	same := func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }
-	return cmp.Or(listsDifferBy(same, got.Rooms, want, fields), differ(got.More, more, moreText))
+	same := func(x, y chat.RoomOverview) bool { return formatFields(&x) == formatFields(&y) }
+	return cmp.Or(listsDifferBy(same, got.Rooms, want, formatFields), valueDifference(got.More, more, describeMore))
 }
 
-// overview returns a room's summary for administrators. Its list of owners omits the account but, which may be nil.
-func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
+// roomOverview returns a room's summary for administrators. Its list of owners omits the account but, which may be nil.
+func (m *Model) roomOverview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
 	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool {
 		return v.Member(a, pos) != nil
 	}),
 		Private: v.privateAt(pos) || v.IsDirect(), Archived: !v.Active(pos), RetentionSec: v.retention.at(pos),
 		Importing: v.Importing(pos)}
-	for _, a := range m.owners(v, pos) {
+	for _, a := range m.roomOwners(v, pos) {
 		if a != but && len(r.Owners) < m.sizes.ShownOwners {
 			r.Owners = append(r.Owners, a.Name)
 		}

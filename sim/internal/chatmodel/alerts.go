@@ -20,7 +20,7 @@ type Alert struct {
 	*Message
 	Member *Membership
 
-	span
+	logRange
 	mentioned versioned[bool]
 	followed  bool
 	// maybeSkipped is set if, at some point, the rules forbade sending this notification. A leader that checked at that
@@ -30,13 +30,13 @@ type Alert struct {
 
 // threadRoot returns the sequence number of the thread's root if the message is a thread reply, and otherwise 0.
 func (msg *Message) threadRoot() uint64 {
-	return when(msg.Placement != chat.InConversation, msg.ReplyTo)
+	return valueIf(msg.Placement != chat.InConversation, msg.ReplyTo)
 }
 
-// notifiesOnAll reports whether messages without a mention notify the member at a log position.
-func (member *Membership) notifiesOnAll(pos uint64) bool {
+// notifiesOnAllMessages reports whether messages without a mention notify the member at a log position.
+func (member *Membership) notifiesOnAllMessages(pos uint64) bool {
 	level := member.level.at(pos)
-	v := member.In
+	v := member.Conversation
 	return level == chat.NotifyEverything || (level == chat.NotifyDefault && (v.IsDirect() || v.IsGroup()))
 }
 
@@ -46,13 +46,13 @@ func (m *Model) SuppressionReason(alert *Alert, pos uint64) string {
 	switch {
 	case !alert.has(pos):
 		return "it was cleared by entry " + m.entryText(alert.until)
-	case !member.has(pos) || alert.Seq < member.In.FirstFor(member.Account, pos):
+	case !member.has(pos) || alert.Seq < member.Conversation.FirstReadableSeq(member.Account, pos):
 		return "the account may no longer read it"
 	case member.Account.Blocks(m.Account(alert.Author), pos):
 		return "the account blocks its author"
 	case member.level.at(pos) == chat.NotifyNothing,
 		!alert.mentioned.at(pos) && !alert.followed &&
-			(alert.Placement == chat.InThread || !member.notifiesOnAll(pos)):
+			(alert.Placement == chat.InThread || !member.notifiesOnAllMessages(pos)):
 		return "the conversation's notification level excludes it"
 	}
 	return ""
@@ -68,21 +68,21 @@ func (sub *Subscription) Alerts(pos uint64) []*Alert {
 		})
 		return i
 	}
-	return all[min(behind(sub.through.at(pos)), behind(pos)):behind(pos)]
+	return all[min(behind(sub.notifiedThrough.at(pos)), behind(pos)):behind(pos)]
 }
 
 // IsPending reports whether a notification must still be sent to this push subscription, because no leader can have had a
 // reason to skip it.
 func (sub *Subscription) IsPending(alert *Alert) bool {
-	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.fenced
+	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.fencedAt
 }
 
 func (sub *Subscription) hasPending() bool {
 	return slices.ContainsFunc(sub.Alerts(Now), sub.IsPending)
 }
 
-// WaitingAlerts returns the account's alerts that have not ended and that some subscription has yet to process.
-func (a *Account) WaitingAlerts() (longest []*Alert) {
+// PendingAlerts returns the account's alerts that have not ended and that some subscription has yet to process.
+func (a *Account) PendingAlerts() (longest []*Alert) {
 	for _, d := range a.Devices {
 		if sub := d.Subscription(Now); sub != nil {
 			if alerts := sub.Alerts(Now); len(alerts) > len(longest) {
@@ -103,13 +103,13 @@ func (m *Model) updateAlerts(cmd chat.Command) {
 		m.markIf(sub.Device.until != 0 && sub.hasPending(), coverage.SubscriberEnded)
 		return sub.Device.until != 0
 	})
-	if m.want.result.Code == chat.OK && !m.want.silent {
+	if m.expected.result.Code == chat.OK && !m.expected.silent {
 		m.applyCommandToAlerts(cmd)
 	}
 	for _, sub := range m.push.subscriptions {
 		if sub.Device.fenced.now() {
 			m.markIf(sub.hasPending(), coverage.SubscriberFenced)
-			sub.fenced = m.at.Index
+			sub.fencedAt = m.stamp.Index
 		}
 		m.endAlerts(sub.Device.Account, coverage.AlertUnwanted, func(alert *Alert) bool {
 			return !alert.Member.has(Now)
@@ -125,8 +125,8 @@ func (m *Model) updateAlerts(cmd chat.Command) {
 }
 
 func (m *Model) applyCommandToAlerts(cmd chat.Command) {
-	by := m.want.caller
-	r := m.want.result
+	by := m.expected.caller
+	r := m.expected.result
 	inThread := func(root, upTo uint64) func(*Alert) bool {
 		return func(alert *Alert) bool {
 			return alert.Conversation == r.Conversation && alert.threadRoot() == root && alert.Seq <= upTo
@@ -137,15 +137,15 @@ func (m *Model) applyCommandToAlerts(cmd chat.Command) {
 	}
 	switch c := cmd.(type) {
 	case chat.MarkThread:
-		m.endAlerts(by, coverage.AlertRead, inThread(c.Root, when(!c.Back, c.Seq)))
+		m.endAlerts(by, coverage.AlertRead, inThread(c.Root, valueIf(!c.Back, c.Seq)))
 	case chat.Follow:
-		m.endAlerts(by, coverage.AlertUnwanted, inThread(c.Seq, when[uint64](c.Stop, Now)))
+		m.endAlerts(by, coverage.AlertUnwanted, inThread(c.Seq, valueIf[uint64](c.Stop, Now)))
 	case chat.Edit, chat.Unsend, chat.RemoveMessage:
-		m.reviseAlerts(m.Conversation(r.Conversation), r.Seq)
+		m.updateAlertsAfterEdit(m.Conversation(r.Conversation), r.Seq)
 	}
-	if msg := m.want.message; msg != nil && !msg.Notice && !m.PushOff(Now) {
+	if msg := m.expected.message; msg != nil && !msg.Notice && !m.PushOff(Now) {
 		for _, member := range m.Conversation(msg.Conversation).Members {
-			m.raiseAlert(member, msg)
+			m.addAlert(member, msg)
 		}
 	}
 }
@@ -158,24 +158,24 @@ func (alert *Alert) isRead() bool {
 // isMentioned reports whether the current text of a message mentions the member. A server warning in a room always
 // does.
 func (member *Membership) isMentioned(msg *Message) bool {
-	if member.In.IsDirect() {
+	if member.Conversation.IsDirect() {
 		text := msg.At(Now)
-		isInGroup := reaches(msg.mentionsAt(max(text.Index, text.Edited)).groups, member.Account)
+		isInGroup := groupsReach(msg.mentionsAt(max(text.Index, text.Edited)).groups, member.Account)
 		return isInGroup || slices.Contains(mentionedNames(stripCodeAndLinks(text.Body)), member.Account.lowerName)
 	}
 	return msg.Author == 0 || slices.Contains(member.mentions, msg.Seq)
 }
 
 func (m *Model) newAlert(member *Membership, msg *Message) *Alert {
-	alert := &Alert{Message: msg, Member: member, span: span{since: msg.Index}}
+	alert := &Alert{Message: msg, Member: member, logRange: logRange{since: msg.Index}}
 	alert.mentioned.set(msg.Index, member.isMentioned(msg))
-	alert.followed = msg.threadRoot() != 0 && member.In.Messages[msg.threadRoot()-1].activityAt(Now).readMark(member.Account) != 0
+	alert.followed = msg.threadRoot() != 0 && member.Conversation.Messages[msg.threadRoot()-1].activityAt(Now).readMark(member.Account) != 0
 	return alert
 }
 
-func (m *Model) raiseAlert(member *Membership, msg *Message) {
+func (m *Model) addAlert(member *Membership, msg *Message) {
 	a := member.Account
-	if a.UID == msg.Author || first(a.Devices, func(d *Device) bool { return d.Subscription(Now) != nil }) == nil {
+	if a.UID == msg.Author || firstMatch(a.Devices, func(d *Device) bool { return d.Subscription(Now) != nil }) == nil {
 		return
 	}
 	alert := m.newAlert(member, msg)
@@ -193,7 +193,7 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 // alertToEvict returns the alert to drop to make room for a new one, or nil. It never picks the oldest alert, or the
 // oldest that no device has received.
 func (m *Model) alertToEvict(a *Account, next *Alert) *Alert {
-	waiting := a.WaitingAlerts()
+	waiting := a.PendingAlerts()
 	full := filter(waiting, func(other *Alert) bool {
 		return other.Member == next.Member && other.threadRoot() == next.threadRoot()
 	})
@@ -202,69 +202,69 @@ func (m *Model) alertToEvict(a *Account, next *Alert) *Alert {
 			return nil
 		}
 	}
-	unsent := first(full, func(old *Alert) bool {
-		return first(a.Devices, func(d *Device) bool {
-			return d.Subscription(Now) != nil && d.Subscription(Now).through.now() >= old.Index
+	unsent := firstMatch(full, func(old *Alert) bool {
+		return firstMatch(a.Devices, func(d *Device) bool {
+			return d.Subscription(Now) != nil && d.Subscription(Now).notifiedThrough.now() >= old.Index
 		}) == nil
 	})
 	spare := filter(full[1:], func(old *Alert) bool { return old != unsent })
 	hasNewer := func(old *Alert) bool {
-		return first(full, func(other *Alert) bool {
+		return firstMatch(full, func(other *Alert) bool {
 			return other.Member == old.Member && other.Index > old.Index
 		}) != nil
 	}
-	return cmp.Or(first(spare, hasNewer), spare[0])
+	return cmp.Or(firstMatch(spare, hasNewer), spare[0])
 }
 
-// reviseAlerts updates alerts after an edit or a deletion. An edit can remove an alert's mention but can't add one.
-func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
+// updateAlertsAfterEdit updates alerts after an edit or a deletion. An edit can remove an alert's mention but can't add one.
+func (m *Model) updateAlertsAfterEdit(v *Conversation, seq uint64) {
 	msg := v.Messages[seq-1]
 	for _, member := range v.Members {
 		m.endAlerts(member.Account, coverage.AlertMessageDeleted, func(alert *Alert) bool {
 			return alert.Message == msg && msg.At(Now).Body == ""
 		})
-		if alert := first(
-			member.Account.WaitingAlerts(), func(alert *Alert) bool { return alert.Message == msg },
+		if alert := firstMatch(
+			member.Account.PendingAlerts(), func(alert *Alert) bool { return alert.Message == msg },
 		); alert != nil {
-			alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(msg))
+			alert.mentioned.set(m.stamp.Index, alert.mentioned.now() && member.isMentioned(msg))
 		}
 	}
 }
 
 // endAlerts ends the account's matching alerts. It records the coverage mark for each, unless mark is empty.
 func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
-	for _, alert := range filter(a.WaitingAlerts(), ends) {
-		alert.until = m.at.Index
+	for _, alert := range filter(a.PendingAlerts(), ends) {
+		alert.until = m.stamp.Index
 		m.markIf(mark != "", mark)
 	}
 }
 
-// Content returns the content of an alert's notification at a log position, without the counts. Simulated texts are
+// NotificationContent returns the content of an alert's notification at a log position, without the counts. Simulated texts are
 // never long enough to be truncated.
-func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
+func (m *Model) NotificationContent(alert *Alert, pos uint64) replica.Content {
 	c := replica.Content{Kind: replica.MessageContent, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
-		Root: when(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.In.name.at(pos),
+		Root: valueIf(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.Conversation.name.at(pos),
 		Author: m.authorName(alert.Author, pos)}
-	if alert.Author == 0 && alert.Member.In.IsDirect() {
+	if alert.Author == 0 && alert.Member.Conversation.IsDirect() {
 		c.Author = "Parley"
 	}
 	if author := m.Account(alert.Author); author != nil && author.has(pos) && author.profile.at(pos).displayName != "" {
 		chosen := author.profile.at(pos).displayName
-		c.Author = chosen + when(lower(chosen) != author.lowerName, " (@"+author.Name+")")
+		c.Author = chosen + valueIf(lowerASCII(chosen) != author.lowerName, " (@"+author.Name+")")
 	}
-	if !alert.Member.Account.notify.at(pos).HideText {
+	if !alert.Member.Account.notifySettings.at(pos).HideText {
 		c.Text = alert.At(pos).Body
 		c.Date = alert.Date
 	}
 	return c
 }
 
-// Badge returns the number on an account's app icon at a log position.
-func (m *Model) Badge(a *Account, pos uint64) (n uint64) {
+// BadgeCount returns the number on an account's app icon at a log position.
+func (m *Model) BadgeCount(a *Account, pos uint64) (n uint64) {
 	for _, v := range m.conversations {
 		switch member := v.Member(a, pos); {
 		case member == nil, member.level.at(pos) == chat.NotifyNothing, v.IsDirect() && a.Blocks(v.Partner(a), pos):
-		case member.notifiesOnAll(pos):
+		case member.notifiesOnAllMessages(pos):
 			n += max(member.unread(pos)-m.unreadReplies(member, pos), member.counts.at(pos).mentions)
 		default:
 			n += member.counts.at(pos).mentions

@@ -59,8 +59,8 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 	case replica.ListFactors:
 		return response{factors: a.listFactors(pos)}, true
 	case replica.List:
-		prefix := lower(q.Prefix)
-		after := lower(q.After)
+		prefix := lowerASCII(q.Prefix)
+		after := lowerASCII(q.After)
 		names := m.sortedNames(func(o *Account) bool {
 			return o.has(pos) && strings.HasPrefix(o.lowerName, prefix) && o.lowerName > after && m.canSee(a, o, pos)
 		})
@@ -69,7 +69,7 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 	case replica.ListBlocked:
 		return response{page: &replica.Page{Names: m.sortedNames(func(o *Account) bool { return a.Blocks(o, pos) })}}, true
 	case replica.History:
-		return m.history(a, q, pos, nil), true
+		return m.historyPage(a, q, pos, nil), true
 	case replica.ListPeople:
 		return response{people: m.listPeople(a, q, pos)}, true
 	case replica.ListUserGroups:
@@ -79,13 +79,13 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 	case replica.ListSlashCommands:
 		return response{commands: m.listSlashCommands(a, pos)}, true
 	case replica.ListChoices:
-		return response{choices: &replica.ChoiceList{List: a.choicesAt(pos), Sections: a.listedSections(pos)}}, true
+		return response{choices: &replica.ChoiceList{List: a.preferencesAt(pos), Sections: a.listedSections(pos)}}, true
 	case replica.ListScheduled:
 		return response{scheduled: m.listScheduled(a, q, pos)}, true
 	case replica.ListRoomReminders:
 		return m.listRoomReminders(a, q, pos), true
 	case replica.ListMessages:
-		return response{code: m.listMessagesRefusal(a, q, pos)}, true
+		return response{code: m.validateListMessages(a, q, pos)}, true
 	case replica.Typing:
 		// A typing request is never rejected.
 		return response{}, true
@@ -98,14 +98,14 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 			}), q.Limit, pos), true
 		}
 		list := filter(m.rooms, func(v *Conversation) bool {
-			return v.Active(pos) && !v.IsGroup() && v.readableBy(a, pos) && v.key.at(pos) > lower(q.After)
+			return v.Active(pos) && !v.IsGroup() && v.readableBy(a, pos) && v.key.at(pos) > lowerASCII(q.After)
 		})
 		slices.SortFunc(list, func(x, y *Conversation) int { return strings.Compare(x.key.at(pos), y.key.at(pos)) })
 		return m.conversationListing(a, list, q.Limit, pos), true
 	case replica.ListHooks:
 		return m.listHooks(a, q, pos), true
 	case replica.ListBelongings:
-		return m.belongings(a, q, pos), true
+		return m.expectedBelongings(a, q, pos), true
 	case replica.ListMembers:
 		return m.listMembers(a, q, pos), true
 	}
@@ -136,15 +136,15 @@ func truncate[T any](list *[]T, most int) (more bool) {
 }
 
 func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
-	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos),
+	s := chat.Summary{ID: v.ID, Name: v.name.at(pos), First: v.FirstReadableSeq(a, pos), Last: v.lastAt(pos),
 		Topic: v.topic.at(pos), Private: v.privateAt(pos)}
-	s.Erased = v.Erased(pos)
+	s.Erased = v.ErasedThrough(pos)
 	s.RetentionSec = int64(m.Retention(v, pos) / time.Second)
 	if s.First <= s.Last {
 		s.LastIndex = v.Messages[s.Last-1].Index
 	}
 	if v.IsDirect() {
-		s.Name = v.Partner(a).shownName(pos)
+		s.Name = v.Partner(a).displayedName(pos)
 		s.Partner = v.Partner(a).UID
 	} else {
 		s.Members = count(v.memberships, func(member *Membership) bool { return member.has(pos) })
@@ -153,7 +153,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		s.SharedHistory = v.sharedHistory.at(pos)
 		s.OwnersOnly = v.ownersOnly.at(pos)
 		s.AutoJoin = v.autoJoin.at(pos)
-		s.RepliesOnly = v.repliesOnly(a, pos)
+		s.RepliesOnly = v.allowsOnlyReplies(a, pos)
 		s.Guests = v.countGuests(pos)
 	}
 	if member := v.Member(a, pos); member != nil {
@@ -224,9 +224,9 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) respo
 	return want
 }
 
-// history returns the expected page of messages. It omits Authors, Namesake and activities, which may come from other
+// historyPage returns the expected page of messages. It omits Authors, Namesake and activities, which may come from other
 // log positions. Replies whose entries are in lost are omitted from a thread.
-func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64) response {
+func (m *Model) historyPage(a *Account, q replica.History, pos uint64, lost []uint64) response {
 	if q.Conversation == 0 && !isRoomName(q.With) && !isGroupName(q.With) {
 		return m.directHistory(a, q, pos, lost)
 	}
@@ -239,10 +239,10 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 		// it has left, or if the group DM has no messages yet.
 		return m.fillHistoryPage(&replica.Thread{Conversation: q.Conversation}, nil, q, pos, nil)
 	case v.IsDirect():
-		q.Members = v.pair()
+		q.Members = v.memberUIDs()
 		return m.directHistory(a, q, pos, lost)
 	}
-	t := &replica.Thread{Conversation: v.ID, Room: v.name.at(pos), First: v.FirstFor(a, pos), Last: v.lastAt(pos)}
+	t := &replica.Thread{Conversation: v.ID, Room: v.name.at(pos), First: v.FirstReadableSeq(a, pos), Last: v.lastAt(pos)}
 	if t.First > q.After+1 {
 		m.observer.RecordMark(coverage.RoomPastHidden)
 	}
@@ -273,9 +273,9 @@ func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []
 	var readable []*Message
 	if v := findDirectConversation(a, partner, pos); v != nil {
 		t.Conversation = v.ID
-		t.First = when(v.Erased(pos) > 0, v.Erased(pos)+1)
+		t.First = valueIf(v.ErasedThrough(pos) > 0, v.ErasedThrough(pos)+1)
 		t.Last = v.lastAt(pos)
-		readable = v.Messages[v.Erased(pos):t.Last]
+		readable = v.Messages[v.ErasedThrough(pos):t.Last]
 	}
 	return m.fillHistoryPage(t, readable, q, pos, lost)
 }
@@ -283,7 +283,7 @@ func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []
 func (m *Model) shownNames(pair [2]chat.UID, pos uint64) (names [2]string) {
 	for i, uid := range pair {
 		if a := m.Account(uid); a != nil && a.since <= pos {
-			names[i] = a.shownName(pos)
+			names[i] = a.displayedName(pos)
 		}
 	}
 	return names
@@ -292,7 +292,7 @@ func (m *Model) shownNames(pair [2]chat.UID, pos uint64) (names [2]string) {
 // authorName returns the author's name as shown next to a message.
 func (m *Model) authorName(uid chat.UID, pos uint64) string {
 	if a := m.Account(uid); a != nil {
-		return a.shownName(pos)
+		return a.displayedName(pos)
 	}
 	return "system"
 }
@@ -302,7 +302,7 @@ func (m *Model) fillHistoryPage(t *replica.Thread, readable []*Message, q replic
 	if q.Root > t.Last {
 		return response{code: chat.NoSuchMessage}
 	}
-	root := first(when(q.Root != 0, readable), func(msg *Message) bool { return msg.Seq == q.Root })
+	root := firstMatch(valueIf(q.Root != 0, readable), func(msg *Message) bool { return msg.Seq == q.Root })
 	list := readable
 	if q.Root != 0 {
 		list = filter(list, func(msg *Message) bool {
@@ -340,33 +340,33 @@ func (m *Model) fillHistoryPage(t *replica.Thread, readable []*Message, q replic
 	return response{thread: t}
 }
 
-// isRightNamesake reports whether a response correctly warns the viewer that another account has reused a deleted
+// isCorrectNameReuseWarning reports whether a response correctly warns the viewer that another account has reused a deleted
 // account's name. The warning is the deletion date, or 0 for none. Every older account is warned until it writes to the
 // new one. Servers don't know the authors of imported messages, so either response is accepted then.
-func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) bool {
-	if other == nil || other.namesakeDeletedOn == 0 || !other.has(pos) || viewer.UID >= other.UID {
+func (m *Model) isCorrectNameReuseWarning(date int64, viewer, other *Account, pos uint64) bool {
+	if other == nil || other.previousHolderDeletedOn == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
 	}
 	v := findDirectConversation(viewer, other, pos)
 	switch {
 	case v != nil && v.Source != "":
-		return date == 0 || date == other.namesakeDeletedOn
-	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool {
+		return date == 0 || date == other.previousHolderDeletedOn
+	case v != nil && firstMatch(v.Messages[:v.lastAt(pos)], func(msg *Message) bool {
 		return msg.Author == viewer.UID
 	}) != nil:
 		return date == 0
 	}
-	m.observer.RecordMark(coverage.NamesakeWarned)
-	return date == other.namesakeDeletedOn
+	m.observer.RecordMark(coverage.NameReuseWarned)
+	return date == other.previousHolderDeletedOn
 }
 
 // openInvites returns the valid invites at a log position and cluster time, sorted by expiry.
 func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
-	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
+	for _, v := range filter(m.invites, func(v *invite) bool { return v.isValidAt(pos, time) }) {
 		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: m.adminUses(v, pos),
 			LeftNs: v.expires - time, Guests: v.guest, Rooms: v.roomNamesAt(pos)}
-		if v.by != nil {
-			open.By = v.by.Name
+		if v.creator != nil {
+			open.By = v.creator.Name
 		}
 		if emailed := m.invitationAt(v.hash, "", pos); emailed != nil {
 			open.Address = emailed.To
@@ -403,12 +403,12 @@ func (m *Model) searchScope(
 		v, code := m.findToRead(a, parseWhere(q.In), pos)
 		if code != chat.OK {
 			// A direct conversation with no messages yet is not an error.
-			return false, nil, when(code != chat.NoSuchMessage, code)
+			return false, nil, valueIf(code != chat.NoSuchMessage, code)
 		}
 		list = []*Conversation{v}
 	}
 	for _, v := range list {
-		from := v.FirstFor(a, pos)
+		from := v.FirstReadableSeq(a, pos)
 		if v.IsDirect() && q.In == "" { // the index omits erased messages itself
 			from = 1
 		}
@@ -422,12 +422,12 @@ func (m *Model) searchExclusions(
 	a *Account, q replica.Search, pos uint64,
 ) (authors []chat.UID, places []chat.ConversationID, known bool) {
 	known = true
-	for _, name := range when(q.NotFrom != "", strings.Split(q.NotFrom, "\n")) {
+	for _, name := range valueIf(q.NotFrom != "", strings.Split(q.NotFrom, "\n")) {
 		meant := m.resolveAuthors(a, name, pos)
 		authors = append(authors, meant...)
 		known = known && meant != nil
 	}
-	for _, name := range when(q.NotIn != "", strings.Split(q.NotIn, "\n")) {
+	for _, name := range valueIf(q.NotIn != "", strings.Split(q.NotIn, "\n")) {
 		v, code := m.findToRead(a, parseWhere(name), pos)
 		if code == chat.OK {
 			places = append(places, v.ID)
@@ -440,7 +440,7 @@ func (m *Model) searchExclusions(
 // visibleSearchHits returns the messages from the index's results that an account may see. The index covers the log up
 // to indexed.
 func (m *Model) visibleSearchHits(
-	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at readMoment,
+	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at readPositions,
 ) (hits []replica.Hit) {
 	pos := at.pos
 	for _, index := range entries {
@@ -452,7 +452,7 @@ func (m *Model) visibleSearchHits(
 		switch msg := at.text(v, said); {
 		case !v.readableBy(a, pos) && v.readableBy(nil, pos):
 			m.observer.RecordMark(coverage.GuestSearched)
-		case !v.showsMessagesTo(a, pos), msg.Seq < v.FirstFor(a, pos), msg.Body == "", msg.Edited > indexed:
+		case !v.showsMessagesTo(a, pos), msg.Seq < v.FirstReadableSeq(a, pos), msg.Body == "", msg.Edited > indexed:
 		case q.From != "" && !slices.Contains(authors, msg.Author), q.Since != 0 && msg.Date < q.Since,
 			q.Until != 0 && msg.Date >= q.Until:
 		case q.In == "" && v.IsDirect() && a.Blocks(v.Partner(a), pos):
@@ -460,11 +460,11 @@ func (m *Model) visibleSearchHits(
 			hits = append(hits, m.newSearchHit(a, v, msg, at))
 		}
 	}
-	return slices.DeleteFunc(hits, func(h replica.Hit) bool { return m.hasWrongTraits(q, &h.Message, pos) })
+	return slices.DeleteFunc(hits, func(h replica.Hit) bool { return m.failsSearchFilter(q, &h.Message, pos) })
 }
 
-// hasWrongTraits reports whether a message fails the search's file or thread filter. Only the index filters by links.
-func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) bool {
+// failsSearchFilter reports whether a message fails the search's file or thread filter. Only the index filters by links.
+func (m *Model) failsSearchFilter(q replica.Search, msg *chat.Message, pos uint64) bool {
 	isWrong := func(trait replica.MessageTraits, has bool) bool {
 		return (has && q.Without&trait != 0) || (!has && q.With&trait != 0)
 	}
@@ -474,8 +474,8 @@ func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) 
 	return isWrong(replica.HasFile, hasFile) || isWrong(replica.IsThread, isReply || isRoot)
 }
 
-func (m *Model) newSearchHit(a *Account, v *Conversation, msg chat.Message, at readMoment) replica.Hit {
-	if v.firstActivity <= at.asked {
+func (m *Model) newSearchHit(a *Account, v *Conversation, msg chat.Message, at readPositions) replica.Hit {
+	if v.firstActivity <= at.requestPos {
 		msg = m.withActivity(a, msg, at.pos)
 	}
 	return replica.Hit{Message: msg, In: v.NameFor(a, at.pos), Author: m.authorName(msg.Author, at.pos)}
@@ -493,7 +493,7 @@ func (m *Model) MessageOf(index uint64) *Message {
 	return nil
 }
 
-func (m *Model) entry(index uint64) *entry {
+func (m *Model) entry(index uint64) *appliedEntry {
 	if index-1 < uint64(len(m.entries)) {
 		return m.entries[index-1]
 	}

@@ -18,7 +18,7 @@ func (m *Model) TokenOf(a *Account) chat.InviteHash {
 	if a == nil || !a.IsIntegration() {
 		return chat.InviteHash{}
 	}
-	return a.program.token.now()
+	return a.integration.token.now()
 }
 
 // EmbeddedCommand returns the command embedded in a post, whether or not a bot may run it, or nil if there is none.
@@ -57,14 +57,14 @@ func (m *Model) runBotCommand(e *Entry, p *Integration, c chat.Post, got *chat.O
 	cmd := EmbeddedCommand(c)
 	d := &Device{Account: p.Account}
 	switch {
-	case m.refuseStopped(p) != chat.OK:
-		return refusal(m.refuseStopped(p))
+	case m.checkNotStopped(p) != chat.OK:
+		return errorResult(m.checkNotStopped(p))
 	case p.Room != nil || !allowedInPost(cmd):
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
-	m.want.caller = p.Account
-	m.want.actor = p.Account
+	m.expected.caller = p.Account
+	m.expected.actor = p.Account
 	r := m.withDailyLimit(d, cmd, func() chat.Result { return m.execute(e, d, cmd, got) })
 	if r.Code != chat.OK {
 		return r
@@ -72,8 +72,8 @@ func (m *Model) runBotCommand(e *Entry, p *Integration, c chat.Post, got *chat.O
 	if _, sends := cmd.(chat.Send); sends {
 		r.Label = m.suspendedRecipients(m.Conversation(r.Conversation))
 	}
-	p.posts = append(p.posts, storedPost{c.Key, m.at.Index})
-	p.lastDate.set(m.at.Index, c.Date)
+	p.posts = append(p.posts, storedPost{c.Key, m.stamp.Index})
+	p.lastUsedDate.set(m.stamp.Index, c.Date)
 	m.checkPost(p, got)
 	m.recordAttachmentsLine(c, r)
 	m.observer.RecordMark(coverage.BotCommanded)

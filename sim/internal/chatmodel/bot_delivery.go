@@ -10,67 +10,67 @@ import (
 // doesn't check the format of texts or the length of lists.
 
 type botDeliveryState struct {
-	through chat.EnvelopePlace
-	open    []chat.Envelope
-	givenUp versioned[chat.GivenUp]
+	through        chat.EnvelopePlace
+	unacknowledged []chat.Envelope
+	abandoned      versioned[chat.GivenUp]
 }
 
-func comparePlaces(a, b chat.EnvelopePlace) int {
-	key := func(p chat.EnvelopePlace) []uint64 { return []uint64{p.After, p.Seq, when(p.Mention, uint64(1))} }
+func compareEnvelopePositions(a, b chat.EnvelopePlace) int {
+	key := func(p chat.EnvelopePlace) []uint64 { return []uint64{p.After, p.Seq, valueIf(p.Mention, uint64(1))} }
 	return slices.Compare(key(a), key(b))
 }
 
-func isWellFormed(c chat.NoteDelivery, feedLength uint64) bool {
+func isValidDelivery(c chat.NoteDelivery, feedLength uint64) bool {
 	var open []chat.EnvelopePlace
 	for _, e := range c.Delivery.Open {
 		open = append(open, e.Place)
 	}
 	seen := map[chat.EnvelopePlace]bool{}
 	for _, p := range slices.Concat(open, c.GivenUp) {
-		if seen[p] || p.Seq == 0 || comparePlaces(p, c.Delivery.Through) > 0 {
+		if seen[p] || p.Seq == 0 || compareEnvelopePositions(p, c.Delivery.Through) > 0 {
 			return false
 		}
 		seen[p] = true
 	}
-	areSorted := slices.IsSortedFunc(open, comparePlaces) && slices.IsSortedFunc(c.GivenUp, comparePlaces)
-	return areSorted && comparePlaces(c.Delivery.Through, chat.EnvelopePlace{After: feedLength}) <= 0
+	areSorted := slices.IsSortedFunc(open, compareEnvelopePositions) && slices.IsSortedFunc(c.GivenUp, compareEnvelopePositions)
+	return areSorted && compareEnvelopePositions(c.Delivery.Through, chat.EnvelopePlace{After: feedLength}) <= 0
 }
 
-func (m *Model) noteDelivery(c chat.NoteDelivery) chat.Result {
+func (m *Model) recordBotDelivery(c chat.NoteDelivery) chat.Result {
 	device := m.Device(c.Device)
 	if device == nil || !device.Account.IsIntegration() {
-		return refusal(chat.NotBot)
-	} else if !isWellFormed(c, device.Account.Length(Now)) {
-		return refusal(chat.BadText)
+		return errorResult(chat.NotBot)
+	} else if !isValidDelivery(c, device.Account.Length(Now)) {
+		return errorResult(chat.BadText)
 	}
-	d := &device.Account.program.delivery
+	d := &device.Account.integration.delivery
 	find := func(p chat.EnvelopePlace) int {
-		return slices.IndexFunc(d.open, func(e chat.Envelope) bool { return e.Place == p })
+		return slices.IndexFunc(d.unacknowledged, func(e chat.Envelope) bool { return e.Place == p })
 	}
 	isDone := func(p chat.EnvelopePlace) bool {
-		return find(p) < 0 && (comparePlaces(p, d.through) <= 0 || p.After < m.cursorOf(device, Now))
+		return find(p) < 0 && (compareEnvelopePositions(p, d.through) <= 0 || p.After < m.cursorOf(device, Now))
 	}
 	if n := len(slices.DeleteFunc(slices.Clone(c.GivenUp), isDone)); n > 0 {
 		last := c.GivenUp[len(c.GivenUp)-1]
-		d.givenUp.set(m.at.Index,
-			chat.GivenUp{Count: d.givenUp.now().Count + uint64(n), Event: c.Event, Channel: c.Channel,
+		d.abandoned.set(m.stamp.Index,
+			chat.GivenUp{Count: d.abandoned.now().Count + uint64(n), Event: c.Event, Channel: c.Channel,
 				Seq: last.Seq, Date: c.Date})
 	}
 	var open []chat.Envelope
 	for _, e := range c.Delivery.Open {
 		if i := find(e.Place); i >= 0 {
-			kept := d.open[i]
+			kept := d.unacknowledged[i]
 			kept.Timeouts = max(kept.Timeouts, e.Timeouts)
 			open = append(open, kept)
 		} else if !isDone(e.Place) {
 			open = append(open, e)
 		}
 	}
-	beyond := slices.DeleteFunc(d.open, func(e chat.Envelope) bool {
-		return comparePlaces(e.Place, c.Delivery.Through) <= 0
+	beyond := slices.DeleteFunc(d.unacknowledged, func(e chat.Envelope) bool {
+		return compareEnvelopePositions(e.Place, c.Delivery.Through) <= 0
 	})
-	d.open = append(open, beyond...)
-	if comparePlaces(c.Delivery.Through, d.through) > 0 {
+	d.unacknowledged = append(open, beyond...)
+	if compareEnvelopePositions(c.Delivery.Through, d.through) > 0 {
 		d.through = c.Delivery.Through
 	}
 	return chat.Result{}
@@ -80,7 +80,7 @@ func deliveryDifference(s *chat.State, a *Account) *difference {
 	if !a.IsIntegration() {
 		return nil
 	}
-	want := chat.BotDelivery{Through: a.program.delivery.through, Open: a.program.delivery.open}
+	want := chat.BotDelivery{Through: a.integration.delivery.through, Open: a.integration.delivery.unacknowledged}
 	got := s.BotDelivery(a.UID)
 	return contentsDiffer(&got, &want)
 }

@@ -9,8 +9,8 @@ import (
 
 // This file models the line at which attachments begin in the texts that bots post.
 
-type layout struct {
-	written, line uint64
+type attachmentLayout struct {
+	textIndex, line uint64
 }
 
 // recordAttachmentsLine records, for a successful post, the line of its text at which the attachments begin.
@@ -18,8 +18,8 @@ func (m *Model) recordAttachmentsLine(c chat.Post, r chat.Result) {
 	switch EmbeddedCommand(c).(type) {
 	case nil, chat.Send, chat.Edit:
 		if c.AttachmentsLine != 0 {
-			l := layout{m.at.Index, c.AttachmentsLine}
-			m.Conversation(r.Conversation).messageAt(r.Seq).layout.set(m.at.Index, l)
+			l := attachmentLayout{m.stamp.Index, c.AttachmentsLine}
+			m.Conversation(r.Conversation).messageAt(r.Seq).layout.set(m.stamp.Index, l)
 		}
 	}
 }
@@ -38,16 +38,16 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 	pos := uint64(r.Pos.Index)
 	var want chat.Result
 	v, code := m.findToRead(bot, chat.Where{ID: q.Conversation}, pos)
-	if code == chat.OK && v.FirstFor(bot, pos) <= q.Seq && q.Seq <= v.lastAt(pos) {
+	if code == chat.OK && v.FirstReadableSeq(bot, pos) <= q.Seq && q.Seq <= v.lastAt(pos) {
 		msg := v.messageAt(q.Seq)
 		known := msg.layout.at(pos)
-		lacks := func(table string) bool { return slices.Contains(s.lostDuring(c, table, uint64(v.ID)), msg.Index) }
+		lacks := func(table string) bool { return slices.Contains(s.rowsLostDuring(c, table, uint64(v.ID)), msg.Index) }
 		lostWithoutTrace := lacks("message_layout") && lacks("message_layout_key")
 		switch {
 		case msg.Author != bot.UID, msg.At(pos).Body == "", r.Result == want && lostWithoutTrace:
-		case known.written > q.Written:
+		case known.textIndex > q.Written:
 			want.Code = chat.Retry
-		case known.written == q.Written:
+		case known.textIndex == q.Written:
 			want.Seq = known.line
 		}
 	}
@@ -61,7 +61,7 @@ func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 // UploadKey returns the upload key by which the file's author must still be able to find it, or 0. This applies only to
 // bots.
 func (m *Model) UploadKey(f *File) uint64 {
-	return when(f.upload.Owner != 0 && f.Owner.IsIntegration(), f.upload.Key)
+	return valueIf(f.upload.Owner != 0 && f.Owner.IsIntegration(), f.upload.Key)
 }
 
 // AllFiles returns the files that the message has ever had.

@@ -11,13 +11,13 @@ import (
 // docs/internals/rules/imports.md. The model doesn't check the format of the error's texts.
 
 func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	if a == nil {
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	} else if !a.IsIntegration() {
-		return refusal(chat.NotBot)
+		return errorResult(chat.NotBot)
 	}
-	o := a.program.options.now()
+	o := a.integration.options.now()
 	switch {
 	case c.Option == chat.BotRepeatWindow && c.Value <= 3600:
 		o.RepeatSec = c.Value
@@ -30,62 +30,62 @@ func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 	case c.Option == chat.BotRetryForever && c.Value <= 1:
 		o.RetryForever = c.Value == 1
 	default:
-		return refusal(chat.BadSetting)
+		return errorResult(chat.BadSetting)
 	}
-	m.want.action = when(o != a.program.options.now(), "changed the bot "+a.Name)
-	a.program.options.set(m.at.Index, o)
+	m.expected.auditPrefix = valueIf(o != a.integration.options.now(), "changed the bot "+a.Name)
+	a.integration.options.set(m.stamp.Index, o)
 	return chat.Result{UID: a.UID}
 }
 
 // setHookOption never succeeds, because the only webhook setting has been removed.
 func (m *Model) setHookOption(by *Account, c chat.SetHookOption) chat.Result {
-	p := first(m.Hooks(Now), func(p *Integration) bool { return p.Account.UID == c.ID })
+	p := firstMatch(m.Hooks(Now), func(p *Integration) bool { return p.Account.UID == c.ID })
 	switch {
 	case p == nil || !m.managesHook(by, p, Now):
-		return refusal(chat.NoSuchHook)
+		return errorResult(chat.NoSuchHook)
 	case by.Guest():
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
-	return refusal(chat.BadSetting)
+	return errorResult(chat.BadSetting)
 }
 
 func (m *Model) recordBotError(c chat.NoteRefusal) chat.Result {
 	p := m.TokenOwner(c.Hash, Now)
 	switch {
 	case p == nil:
-		return refusal(chat.NoSuchHook)
+		return errorResult(chat.NoSuchHook)
 	case c.Refusal.Error == "":
-		return refusal(chat.BadText)
+		return errorResult(chat.BadText)
 	}
-	isFirstLoss := c.Refusal.Error == chat.PausedRefusal && p.refusal.now().Error != chat.PausedRefusal
-	if isFirstLoss && p.Room != nil && p.pausedAt(Now) != 0 && m.followsStops() {
-		m.expectNoticeAbout(m.stewardsOf(p), p.Account, p.Account.Name, "its posts are being rejected")
+	isFirstLoss := c.Refusal.Error == chat.PausedRefusal && p.lastRejection.now().Error != chat.PausedRefusal
+	if isFirstLoss && p.Room != nil && p.pausedAt(Now) != 0 && m.usesStopList() {
+		m.expectNoticeAbout(m.webhookNoticeRecipients(p), p.Account, p.Account.Name, "its posts are being rejected")
 	}
-	p.refusal.set(m.at.Index, c.Refusal)
+	p.lastRejection.set(m.stamp.Index, c.Refusal)
 	return chat.Result{}
 }
 
-// noteSkipped counts the events that a socket has skipped, unless an earlier report covers some of them.
-func (m *Model) noteSkipped(c chat.NoteSkipped) chat.Result {
+// recordSkippedEvents counts the events that a socket has skipped, unless an earlier report covers some of them.
+func (m *Model) recordSkippedEvents(c chat.NoteSkipped) chat.Result {
 	switch p := m.TokenOwner(c.Hash, Now); {
 	case p == nil || p.Room != nil:
-		return refusal(chat.NoSuchHook)
+		return errorResult(chat.NoSuchHook)
 	case c.First > c.Last || c.Last > p.Account.Length(Now):
-		return refusal(chat.BadText)
+		return errorResult(chat.BadText)
 	case c.First > p.skippedThrough:
 		p.skippedThrough = c.Last
-		p.skipped.set(m.at.Index, p.skipped.now()+c.Count)
+		p.skippedEvents.set(m.stamp.Index, p.skippedEvents.now()+c.Count)
 	}
 	return chat.Result{}
 }
 
-// showBot adds a bot's settings and last errors to an account listing. p may be nil.
-func (m *Model) showBot(shown *chat.Account, p *Integration, pos uint64) {
+// addBotDetails adds a bot's settings and last errors to an account listing. p may be nil.
+func (m *Model) addBotDetails(shown *chat.Account, p *Integration, pos uint64) {
 	if p != nil {
 		shown.Options = p.options.at(pos)
-		shown.LastRefusal = p.refusal.at(pos)
-		shown.GivenUp = p.delivery.givenUp.at(pos)
-		shown.Skipped = p.skipped.at(pos)
+		shown.LastRefusal = p.lastRejection.at(pos)
+		shown.GivenUp = p.delivery.abandoned.at(pos)
+		shown.Skipped = p.skippedEvents.at(pos)
 	}
 }
 
@@ -116,7 +116,7 @@ func (p *Integration) IsDuplicate(entry uint64, key chat.PostKey, from, to uint6
 // originalPost returns the log index of the earlier post that a new post with this idempotency key would duplicate, or
 // 0 if no such post is remembered.
 func (m *Model) originalPost(p *Integration, key chat.PostKey) uint64 {
-	if last := slices.Max(append(p.Posted(key), 0)); last > m.lastForgottenPost(p) {
+	if last := slices.Max(append(p.PostIndexes(key), 0)); last > m.lastForgottenPost(p) {
 		return last
 	}
 	for _, post := range p.posts {

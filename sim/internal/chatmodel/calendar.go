@@ -16,8 +16,8 @@ const (
 	dayMs    = 24 * hourMs
 )
 
-// patchyZone is known only to servers with odd IDs, as if the others had an older time zone database.
-const patchyZone = "Sim/New"
+// partlyKnownZone is known only to servers with odd IDs, as if the others had an older time zone database.
+const partlyKnownZone = "Sim/New"
 
 // A dstZone alternates between two offsets every few days, so that every simulation run is close to a transition.
 type dstZone struct {
@@ -33,13 +33,13 @@ func dstZones() []dstZone {
 		{"Sim/Lord_Howe", 10*hourMs + 30*minuteMs, 11 * hourMs, 2 * hourMs, 3},
 		{"Sim/Havana", -5 * hourMs, -4 * hourMs, 0, 4},
 		{"Sim/Apia", -10 * hourMs, 14 * hourMs, 0, 9}, // skips one whole day and repeats another
-		{patchyZone, 0, hourMs, 2 * hourMs, 5},
+		{partlyKnownZone, 0, hourMs, 2 * hourMs, 5},
 	}
 }
 
 // KnowsZone reports whether the server with an ID knows a time zone.
 func KnowsZone(server uint64, zone string) bool {
-	return ZoneSpans(zone, 0, 0) != nil && (zone != patchyZone || server%2 == 1)
+	return ZoneSpans(zone, 0, 0) != nil && (zone != partlyKnownZone || server%2 == 1)
 }
 
 // ZoneSpans returns the offsets of a time zone between two dates, or nil if no server knows the zone.
@@ -73,17 +73,17 @@ type Occurrence struct {
 // known.
 func NextOccurrence(r chat.Repeat, after int64) Occurrence {
 	for day := after/dayMs - 2; ; day++ {
-		if !isChosenDay(r, day) {
+		if !isRepeatDay(r, day) {
 			continue
 		}
-		if o := firstReaching(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); o.Date > after {
+		if o := firstTimeAtOrAfter(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); o.Date > after {
 			return o
 		}
 	}
 }
 
-// firstReaching returns the first moment at which a zone's clocks reach a local time.
-func firstReaching(zone string, local int64) (o Occurrence) {
+// firstTimeAtOrAfter returns the first moment at which a zone's clocks reach a local time.
+func firstTimeAtOrAfter(zone string, local int64) (o Occurrence) {
 	spans := ZoneSpans(zone, local-2*dayMs, local+2*dayMs)
 	for i, span := range spans {
 		date := local - 1000*int64(span.Seconds)
@@ -99,8 +99,8 @@ func firstReaching(zone string, local int64) (o Occurrence) {
 	return o
 }
 
-// isChosenDay reports whether the reminder is due on a day, counted from 1 January 1970 (a Thursday).
-func isChosenDay(r chat.Repeat, day int64) bool {
+// isRepeatDay reports whether the reminder is due on a day, counted from 1 January 1970 (a Thursday).
+func isRepeatDay(r chat.Repeat, day int64) bool {
 	isChosen := func(period int64) bool { return r.Interval == 0 || period%int64(r.Interval) == int64(r.Phase) }
 	if r.MonthDay == 0 {
 		return r.Days&(1<<((day+4)%7)) != 0 && isChosen((day+3)/7)

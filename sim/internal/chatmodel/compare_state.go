@@ -16,7 +16,7 @@ func (m *Model) CompareState(s *chat.State) {
 			sectionsDiffer(s.Sections(a.UID), a.listedSections(Now)),
 		); diff != nil {
 			m.mismatch(ofAnswers, "an account's state differs from the chat model", diff,
-				"after", m.entryText(m.at.Index),
+				"after", m.entryText(m.stamp.Index),
 				"account", m.accountText(a.UID))
 			return
 		}
@@ -30,7 +30,7 @@ func (m *Model) summariesDifference(s *chat.State, a *Account) *difference {
 			want = m.summary(v, a, Now)
 		}
 		if got, _ := s.Describe(a.UID, chat.Where{ID: v.ID}); got != want {
-			return differ(got, want, m.summaryText)
+			return valueDifference(got, want, m.summaryText)
 		}
 	}
 	return nil
@@ -41,7 +41,7 @@ func (m *Model) alertsDifference(s *chat.State, a *Account) *difference {
 	for _, alert := range s.Alerts(a.UID) {
 		got = append(got, alert.Message)
 	}
-	for _, alert := range a.WaitingAlerts() {
+	for _, alert := range a.PendingAlerts() {
 		want = append(want, alert.Index)
 	}
 	return listsDiffer(got, want, func(index *uint64) string { return "an alert for entry " + m.entryText(*index) })

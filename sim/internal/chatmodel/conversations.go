@@ -45,36 +45,36 @@ type Conversation struct {
 	sweptThrough uint64            // sequence number of the last message whose rows are deleted
 	deletedAt    uint64            // index of the entry that deleted the room
 
-	origin
+	importState
 
-	// mentionedWithMany holds the accounts that a message here has ever mentioned among so many others that the
+	// sharedMentionAccounts holds the accounts that a message here has ever mentioned among so many others that the
 	// mentions share one database row.
-	mentionedWithMany []*Account
+	sharedMentionAccounts []*Account
 }
 
 // Membership is an account's membership of a conversation, from joining to leaving.
 type Membership struct {
-	Account *Account
-	In      *Conversation
+	Account      *Account
+	Conversation *Conversation
 	// Joined is the sequence number of the conversation's last message when the account joined.
 	Joined uint64
 
-	// readsFrom is the first readable sequence number, if a room restore gave the member only part of the history.
-	readsFrom uint64
+	// firstReadableSeq is the first readable sequence number, if a room restore gave the member only part of the history.
+	firstReadableSeq uint64
 
-	span
+	logRange
 	owner versioned[bool]
 	level versioned[chat.NotifyLevel]
 	// addedBy is the account that added the member, or the member's own account if they joined unaided. It is nil if
 	// that was not recorded, as before feature level Teams.
 	addedBy *Account
-	// keptNew is true while the room stays new for an added member although notices have moved the read mark.
-	keptNew versioned[bool]
+	// staysMarkedNew is true while the room stays new for an added member although notices have moved the read mark.
+	staysMarkedNew versioned[bool]
 
-	// announced is true once the account's event feed has the event for joining, or if it needs none.
-	announced bool
-	// fedThrough is the last sequence number that was added to the member's feed or permanently skipped.
-	fedThrough uint64
+	// hasJoinEvent is true once the account's event feed has the event for joining, or if it needs none.
+	hasJoinEvent bool
+	// lastSeqInFeed is the last sequence number that was added to the member's feed or permanently skipped.
+	lastSeqInFeed uint64
 	// delivered is the last sequence number that the member's devices have received, in a direct conversation.
 	delivered uint64
 	readMark
@@ -88,7 +88,7 @@ type Message struct {
 	files []*File
 	// scheduledItem is the scheduled message or reminder that was delivered as this message, or nil.
 	scheduledItem *ScheduledItem
-	layout        versioned[layout]
+	layout        versioned[attachmentLayout]
 	activity      versioned[*activity]
 	// storedActivity holds the real state machine's encoding of the message's latest reactions, pin and thread,
 	// followed by the versions that erasure sweeps rewrote it to. The leader must attach one of these to the next entry
@@ -104,8 +104,8 @@ type Message struct {
 	// mentionsLost is set if a fault has removed the message's mentions row from some server's disk.
 	mentionsLost bool
 
-	// groupsLackKeyCopy is set if a fault has removed the second copy of the message's user group mentions.
-	groupsLackKeyCopy bool
+	// groupMentionCopyLost is set if a fault has removed the second copy of the message's user group mentions.
+	groupMentionCopyLost bool
 }
 
 // Edit is a new version of a message's text. An empty Body means that the text was deleted.
@@ -130,7 +130,7 @@ func (msg *Message) At(pos uint64) chat.Message {
 			shown.AuthorErased = e.authorErased
 			shown.RemovedBy = ""
 			if e.remover != nil {
-				shown.RemovedBy = e.remover.shownName(pos)
+				shown.RemovedBy = e.remover.displayedName(pos)
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func (msg *Message) At(pos uint64) chat.Message {
 func (msg *Message) removedBy(pos uint64) string {
 	for _, e := range msg.Edits {
 		if e.remover != nil {
-			return e.remover.shownName(pos)
+			return e.remover.displayedName(pos)
 		}
 	}
 	return ""
@@ -178,12 +178,12 @@ func (v *Conversation) lastAt(pos uint64) uint64 {
 
 // Member returns an account's membership at a log position, or nil.
 func (v *Conversation) Member(a *Account, pos uint64) *Membership {
-	return first(v.memberships, func(member *Membership) bool { return member.Account == a && member.has(pos) })
+	return firstMatch(v.memberships, func(member *Membership) bool { return member.Account == a && member.has(pos) })
 }
 
 // WasMember reports whether an account is or ever was a member.
 func (v *Conversation) WasMember(a *Account) bool {
-	return first(v.memberships, func(member *Membership) bool { return member.Account == a }) != nil
+	return firstMatch(v.memberships, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
 // Owner reports whether the member is an owner.
@@ -197,8 +197,8 @@ func (v *Conversation) Partner(a *Account) *Account {
 	return v.Members[0].Account
 }
 
-// pair returns the UIDs of the two members of a direct conversation.
-func (v *Conversation) pair() [2]chat.UID {
+// memberUIDs returns the UIDs of the two members of a direct conversation.
+func (v *Conversation) memberUIDs() [2]chat.UID {
 	return [2]chat.UID{v.Members[0].Account.UID, v.Members[len(v.Members)-1].Account.UID}
 }
 
@@ -228,31 +228,31 @@ func (m *Model) findToRead(reader *Account, w chat.Where, pos uint64) (*Conversa
 	return v, code
 }
 
-// FirstFor returns the first sequence number that an account may read at a log position. A private room hides messages
+// FirstReadableSeq returns the first sequence number that an account may read at a log position. A private room hides messages
 // from before the member last joined, unless its history is shared.
-func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
+func (v *Conversation) FirstReadableSeq(a *Account, pos uint64) uint64 {
 	if v.sharedHistory.at(pos) && v.Member(a, pos) != nil {
-		return v.Erased(pos) + 1
+		return v.ErasedThrough(pos) + 1
 	}
-	if member := v.Member(a, pos); member != nil && member.readsFrom != 0 {
-		return max(member.readsFrom, v.Erased(pos)+1)
+	if member := v.Member(a, pos); member != nil && member.firstReadableSeq != 0 {
+		return max(member.firstReadableSeq, v.ErasedThrough(pos)+1)
 	}
 	return v.firstReadableWithoutSharing(a, pos)
 }
 
 func (v *Conversation) firstReadableWithoutSharing(a *Account, pos uint64) uint64 {
 	if !v.privateAt(pos) {
-		return v.Erased(pos) + 1
+		return v.ErasedThrough(pos) + 1
 	}
 	if member := v.Member(a, pos); member != nil {
-		return max(member.Joined, v.Erased(pos)) + 1
+		return max(member.Joined, v.ErasedThrough(pos)) + 1
 	}
 	return v.lastAt(pos) + 1
 }
 
 // findDirectConversation returns the direct conversation between two accounts, or nil.
 func findDirectConversation(a, b *Account, pos uint64) *Conversation {
-	return first(a.directConversations, func(v *Conversation) bool {
+	return firstMatch(a.directConversations, func(v *Conversation) bool {
 		return v.exists(pos) && !v.Importing(pos) && v.Partner(a) == b
 	})
 }
@@ -262,7 +262,7 @@ func findDirectConversation(a, b *Account, pos uint64) *Conversation {
 func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
 	if w.ID == 0 && isGroupName(w.Name) && reader != nil {
 		_, v, code := m.resolveGroupDM(reader, w.Name, pos)
-		return v, cmp.Or(code, when(v == nil, chat.NoSuchMessage))
+		return v, cmp.Or(code, valueIf(v == nil, chat.NoSuchMessage))
 	}
 	if w.ID == 0 && !isRoomName(w.Name) {
 		if reader == nil {
@@ -273,7 +273,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 			return nil, chat.NoSuchUser
 		}
 		v := findDirectConversation(reader, partner, pos)
-		return v, when(v == nil, chat.NoSuchMessage)
+		return v, valueIf(v == nil, chat.NoSuchMessage)
 	}
 	v := m.Conversation(w.ID)
 	if w.ID == 0 {
@@ -297,12 +297,12 @@ func (m *Model) findOwnMembership(a *Account, w chat.Where) (*Membership, chat.C
 		return nil, code
 	}
 	member := v.Member(a, Now)
-	return member, when(member == nil, chat.NotMember)
+	return member, valueIf(member == nil, chat.NotMember)
 }
 
 func (m *Model) addMembership(v *Conversation, a *Account) *Membership {
-	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index},
-		announced: true, fedThrough: v.Last()}
+	member := &Membership{Account: a, Conversation: v, Joined: v.Last(), logRange: logRange{since: m.stamp.Index},
+		hasJoinEvent: true, lastSeqInFeed: v.Last()}
 	member.read = v.Last()
 	m.updateUnreadCounts(member)
 	v.Members = append(slices.Clip(v.Members), member)
@@ -312,7 +312,7 @@ func (m *Model) addMembership(v *Conversation, a *Account) *Membership {
 		a.directConversations = append(a.directConversations, v)
 	} else {
 		a.rooms = append(a.rooms, member)
-		slices.SortFunc(a.rooms, func(x, y *Membership) int { return cmp.Compare(x.In.ID, y.In.ID) })
+		slices.SortFunc(a.rooms, func(x, y *Membership) int { return cmp.Compare(x.Conversation.ID, y.Conversation.ID) })
 	}
 	return member
 }
@@ -322,19 +322,19 @@ func (m *Model) appendMessage(v *Conversation, by *Account, msg chat.Message) ch
 	if v.Last() > 0 {
 		msg.Chain = v.Messages[v.Last()-1].Chain
 	}
-	msg.Index = m.at.Index
-	msg.Time = m.at.Time
-	msg.Date = m.at.Date
+	msg.Index = m.stamp.Index
+	msg.Time = m.stamp.Time
+	msg.Date = m.stamp.Date
 	msg.Conversation = v.ID
 	msg.Seq = v.Last() + 1
 	msg.Author = by.UID
 	msg.Program = by.IsIntegration()
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
-	m.want.message = &Message{Message: msg,
-		threadOnlyCount: v.threadOnlyUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
-	m.want.message.scheduledItem = m.want.deliveredItem
-	v.Messages = append(v.Messages, m.want.message)
+	m.expected.message = &Message{Message: msg,
+		threadOnlyCount: v.countThreadOnly(v.Last()) + valueIf(msg.Placement == chat.InThread, uint64(1))}
+	m.expected.message.scheduledItem = m.expected.deliveredItem
+	v.Messages = append(v.Messages, m.expected.message)
 	if member := v.Member(by, Now); member != nil {
 		m.recordOwnMessage(member)
 	}
@@ -342,19 +342,19 @@ func (m *Model) appendMessage(v *Conversation, by *Account, msg chat.Message) ch
 	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: msg.Date, Chain: msg.Chain, Sent: true}
 }
 
-// threadOnlyUpTo counts the messages up to seq that are shown only in threads.
-func (v *Conversation) threadOnlyUpTo(seq uint64) uint64 {
+// countThreadOnly counts the messages up to seq that are shown only in threads.
+func (v *Conversation) countThreadOnly(seq uint64) uint64 {
 	if seq == 0 {
 		return 0
 	}
 	return v.Messages[seq-1].threadOnlyCount
 }
 
-func isText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
+func isValidText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
 
-func (m *Model) refuseBody(body string) chat.Code {
-	return cmp.Or(when(body == "", chat.Empty), when(!isText(body), chat.BadText),
-		when(len(body) > m.settings.maxBody, chat.TooLarge))
+func (m *Model) validateBody(body string) chat.Code {
+	return cmp.Or(valueIf(body == "", chat.Empty), valueIf(!isValidText(body), chat.BadText),
+		valueIf(len(body) > m.settings.maxBody, chat.TooLarge))
 }
 
 func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
@@ -367,35 +367,35 @@ func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	return m.sendDirect(by, c)
 }
 
-// refuseDirect checks a direct message for every error except a full queue. to is nil if the sender can't see the
+// validateDirectMessage checks a direct message for every error except a full queue. to is nil if the sender can't see the
 // recipient.
-func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
+func (m *Model) validateDirectMessage(by, to *Account, c chat.Send) chat.Result {
 	switch {
 	case to == nil:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case c.ToUID != 0 && c.ToUID != to.UID:
-		return chat.Result{Code: chat.Recreated, Recreated: to.namesakeDeletedOn}
+		return chat.Result{Code: chat.Recreated, Recreated: to.previousHolderDeletedOn}
 	case by.Blocks(to, Now):
-		return refusal(chat.Blocked)
-	case m.refuseBody(c.Body) != chat.OK:
-		return refusal(m.refuseBody(c.Body))
+		return errorResult(chat.Blocked)
+	case m.validateBody(c.Body) != chat.OK:
+		return errorResult(m.validateBody(c.Body))
 	}
 	v := findDirectConversation(by, to, Now)
-	quotesMissing := c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.Erased(Now))
-	return refusal(when(quotesMissing, chat.NoSuchMessage))
+	quotesMissing := c.ReplyTo != 0 && (v == nil || c.ReplyTo > v.Last() || c.ReplyTo <= v.ErasedThrough(Now))
+	return errorResult(valueIf(quotesMissing, chat.NoSuchMessage))
 }
 
 func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	to := m.findVisible(by, c.To, Now)
-	if r := m.refuseDirect(by, to, c); r.Code != chat.OK {
+	if r := m.validateDirectMessage(by, to, c); r.Code != chat.OK {
 		return r
 	}
 	v := findDirectConversation(by, to, Now)
 	switch {
 	case to.Waiting() >= m.queueLimit(v, to):
-		return refusal(chat.QueueFull)
+		return errorResult(chat.QueueFull)
 	case v == nil:
-		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
+		v = &Conversation{ID: chat.ConversationID(m.stamp.Index)}
 		m.conversations = append(m.conversations, v)
 		for _, a := range slices.Compact([]*Account{by, to}) {
 			m.addMembership(v, a)
@@ -403,11 +403,11 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	}
 	r := m.appendMessage(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	m.addDirectEvents(v, by, to)
-	r.Members = v.pair()
+	r.Members = v.memberUIDs()
 	r.Sent = to.leaseHolder() != nil
-	r.Recreated = when(r.Seq == 1, cmp.Or(to.namesakeDeletedOn, by.namesakeDeletedOn))
-	m.mentionPartner(v, by, m.want.message)
-	return m.withUnreached(r)
+	r.Recreated = valueIf(r.Seq == 1, cmp.Or(to.previousHolderDeletedOn, by.previousHolderDeletedOn))
+	m.mentionPartner(v, by, m.expected.message)
+	return m.withUnreachedMembers(r)
 }
 
 // editMessage edits a message, or deletes it if unsend is set. The leader must have attached the message to the log
@@ -415,42 +415,42 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
 	member, code := m.findOwnMembership(by, c.In)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
-	v := member.In
+	v := member.Conversation
 	switch {
 	case !unsend && v.archived.now():
-		return refusal(chat.NoSuchRoom)
+		return errorResult(chat.NoSuchRoom)
 	case !unsend && v.IsDirect() && by.Blocks(v.Partner(by), Now):
-		return refusal(chat.Blocked)
-	case !unsend && m.refuseBody(c.Body) != chat.OK:
-		return refusal(m.refuseBody(c.Body))
-	case refuseBlocks(by, c.Blocks) != chat.OK:
-		return refusal(refuseBlocks(by, c.Blocks))
-	case c.Seq < v.FirstFor(by, Now) || c.Seq > v.Last():
-		return refusal(chat.NoSuchMessage)
+		return errorResult(chat.Blocked)
+	case !unsend && m.validateBody(c.Body) != chat.OK:
+		return errorResult(m.validateBody(c.Body))
+	case validateBlocks(by, c.Blocks) != chat.OK:
+		return errorResult(validateBlocks(by, c.Blocks))
+	case c.Seq < v.FirstReadableSeq(by, Now) || c.Seq > v.Last():
+		return errorResult(chat.NoSuchMessage)
 	}
 	msg := v.Messages[c.Seq-1]
-	allowedBySetting := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always")
+	allowedBySetting := (unsend && m.mayAlwaysDelete(Now)) || (!unsend && m.Setting("edit") == "always")
 	allowedAtAnyAge := allowedBySetting || by.IsIntegration()
 	switch {
-	case !m.hasEvidence(e.Evidence.Message, member, msg):
-		return refusal(chat.Retry)
+	case !m.hasAttachedMessage(e.Evidence.Message, member, msg):
+		return errorResult(chat.Retry)
 	case msg.Author != by.UID || msg.Notice:
-		return refusal(chat.NotAllowed)
-	case m.at.Time-msg.Time >= day && !allowedAtAnyAge:
+		return errorResult(chat.NotAllowed)
+	case m.stamp.Time-msg.Time >= day && !allowedAtAnyAge:
 		m.observer.RecordMark(coverage.EditTooLate)
-		return refusal(chat.TooLate)
+		return errorResult(chat.TooLate)
 	case msg.At(Now).Body == "":
 		m.observer.RecordMark(coverage.EditOfUnsent)
-		return refusal(chat.Unsent)
+		return errorResult(chat.Unsent)
 	}
 	if !unsend {
-		if code := m.refuseChangedVotes(e, msg, c.Body); code != chat.OK {
-			return refusal(code)
+		if code := m.validatePollEdit(e, msg, c.Body); code != chat.OK {
+			return errorResult(code)
 		}
 	}
-	m.markIf(m.at.Time-msg.Time >= day, coverage.MessageDeletedLate)
+	m.markIf(m.stamp.Time-msg.Time >= day, coverage.MessageDeletedLate)
 	return m.replaceText(e, msg, Edit{Body: c.Body, blocks: c.Blocks})
 }
 
@@ -458,15 +458,15 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 // reactions and the pin.
 func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 	v := m.Conversation(msg.Conversation)
-	by := m.want.actor
+	by := m.expected.actor
 	unsend := edit.Body == ""
-	edit.Index = m.at.Index
+	edit.Index = m.stamp.Index
 	m.invalidateUpdate(v, msg)
 	m.markIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits = append(msg.Edits, edit)
-	v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
+	v.firstEdit = cmp.Or(v.firstEdit, m.stamp.Index)
 	if unsend {
-		s := m.draftOf(e, msg)
+		s := m.copyActivity(e, msg)
 		s.reactions = nil
 		s.emoji = nil
 		s.pinnedBy = nil
@@ -481,5 +481,5 @@ func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 		m.observer.RecordMark(coverage.FileDeletedWithMessage)
 	}
 	m.addEditEvents(v, by, msg)
-	return m.withUnreached(chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.at.Date})
+	return m.withUnreachedMembers(chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.stamp.Date})
 }

@@ -33,7 +33,7 @@ func (m *Model) CustomEmoji(pos uint64) []*File {
 }
 
 func (m *Model) emojiNamed(name string, pos uint64) *File {
-	return first(m.files, func(f *File) bool { return f.IsEmoji(pos) && f.file.Name == name })
+	return firstMatch(m.files, func(f *File) bool { return f.IsEmoji(pos) && f.file.Name == name })
 }
 
 // isCustomReaction reports whether a reaction is the :name: of a custom emoji.
@@ -41,19 +41,19 @@ func (m *Model) isCustomReaction(emoji string) bool {
 	return slices.ContainsFunc(m.CustomEmoji(Now), func(f *File) bool { return ":"+f.file.Name+":" == emoji })
 }
 
-// whyMayNotAddEmoji returns the error label if an account may not add emoji, and otherwise "". a is nil for an
+// emojiDeniedReason returns the error label if an account may not add emoji, and otherwise "". a is nil for an
 // operator.
-func (m *Model) whyMayNotAddEmoji(a *Account, pos uint64) string {
+func (m *Model) emojiDeniedReason(a *Account, pos uint64) string {
 	if a == nil || a.admin.at(pos) {
 		return ""
 	}
-	return cmp.Or(when(a.guest.at(pos), "guest"),
-		when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
+	return cmp.Or(valueIf(a.guest.at(pos), "guest"),
+		valueIf(m.settings.displayValues["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
 }
 
 // MayAddEmoji reports whether an account may add emoji and the cluster is below its limit.
 func (m *Model) MayAddEmoji(a *Account) bool {
-	return m.whyMayNotAddEmoji(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
+	return m.emojiDeniedReason(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
 }
 
 // MayBeRemovedBy reports whether an account may remove the emoji f. a is nil for an operator.
@@ -63,27 +63,27 @@ func (f *File) MayBeRemovedBy(a *Account, pos uint64) bool {
 
 func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	f := m.File(c.File)
-	switch why := m.whyMayNotAddEmoji(by, Now); {
+	switch why := m.emojiDeniedReason(by, Now); {
 	case why != "":
 		m.observer.RecordMark(coverage.EmojiForbidden)
 		return chat.Result{Code: chat.NotAllowed, Label: why}
 	case !isEmojiName(c.Name):
-		return refusal(chat.BadEmojiName)
+		return errorResult(chat.BadEmojiName)
 	case m.emojiNamed(c.Name, Now) != nil:
 		m.observer.RecordMark(coverage.EmojiNameTaken)
-		return refusal(chat.EmojiTaken)
+		return errorResult(chat.EmojiTaken)
 	case !f.UsableBy(by):
-		return refusal(chat.NoSuchFile)
+		return errorResult(chat.NoSuchFile)
 	case f.file.Name != c.Name || !strings.HasSuffix(f.file.Type, ForEmoji) || f.file.Width > 1024:
 		// The 256 KiB limit is not checked, because no simulated file is that large.
-		return refusal(chat.BadFile)
+		return errorResult(chat.BadFile)
 	case len(m.CustomEmoji(Now)) >= m.sizes.CustomEmoji:
 		return chat.Result{Code: chat.Quota, Label: "cluster-emoji=" + strconv.Itoa(m.sizes.CustomEmoji)}
 	}
 	f.emoji = true
-	f.attachedAt = m.at.Index
+	f.attachedAt = m.stamp.Index
 	m.expectFileRowChange(f)
-	m.want.action = "added the emoji :" + c.Name + ":"
+	m.expected.auditPrefix = "added the emoji :" + c.Name + ":"
 	m.observer.RecordMark(coverage.EmojiAdded)
 	return chat.Result{}
 }
@@ -92,13 +92,13 @@ func (m *Model) removeEmoji(by *Account, c chat.RemoveEmoji) chat.Result {
 	f := m.emojiNamed(c.Name, Now)
 	switch {
 	case f == nil:
-		return refusal(chat.NoSuchEmoji)
+		return errorResult(chat.NoSuchEmoji)
 	case !f.MayBeRemovedBy(by, Now):
 		m.observer.RecordMark(coverage.EmojiKept)
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
 	m.removeFiles(func(other *File) bool { return other == f })
-	m.want.action = "removed the emoji :" + c.Name + ":"
+	m.expected.auditPrefix = "removed the emoji :" + c.Name + ":"
 	m.observer.RecordMark(coverage.EmojiRemoved)
 	return chat.Result{}
 }
@@ -111,13 +111,13 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 		}
 	}
 	files, more := pageOf(files, q.Limit, 500, 500)
-	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.whyMayNotAddEmoji(a, pos) == ""}
+	want := &replica.EmojiList{More: more && q.Only == "", MayAdd: m.emojiDeniedReason(a, pos) == ""}
 	for _, f := range files {
 		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.MayBeRemovedBy(a, pos)}
 		e.File.Type = strings.TrimSuffix(e.File.Type, ForEmoji)
 		isErased := f.Owner != nil && f.Owner.erasedAt != 0 && f.Owner.erasedAt <= pos
 		if f.Owner != nil && !isErased && !a.guest.at(pos) {
-			e.By = f.Owner.shownName(pos)
+			e.By = f.Owner.displayedName(pos)
 		}
 		m.markIf(f.Owner != nil && !f.Owner.has(pos), coverage.EmojiOutlivedAdder)
 		want.List = append(want.List, e)
@@ -127,6 +127,6 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 
 func emojiDifference(got, want *replica.EmojiList) *difference {
 	mayAdd := func(may *bool) string { return "it may add emoji: " + strconv.FormatBool(*may) }
-	return cmp.Or(listsDiffer(got.List, want.List, fields), differ(got.More, want.More, moreText),
-		differ(got.MayAdd, want.MayAdd, mayAdd))
+	return cmp.Or(listsDiffer(got.List, want.List, formatFields), valueDifference(got.More, want.More, describeMore),
+		valueDifference(got.MayAdd, want.MayAdd, mayAdd))
 }

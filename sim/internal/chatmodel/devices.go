@@ -21,19 +21,19 @@ type Device struct {
 	ID      chat.DeviceID
 	Account *Account
 
-	span
-	login  versioned[login]
+	logRange
+	login  versioned[loginInfo]
 	fenced versioned[bool]
 	// cursor is the last feed event that this device has acknowledged. It is used only under the "multi" login policy.
-	cursor   versioned[uint64]
-	endings  []version[chat.Ending]
-	lastUsed int64 // cluster time of last use, accurate to an hour
-	leased   bool
-	leaseEnd int64
+	cursor      versioned[uint64]
+	feedEndings []version[chat.Ending]
+	lastUsed    int64 // cluster time of last use, accurate to an hour
+	leased      bool
+	leaseEnd    int64
 
-	proof    proof
-	hasAge   bool // the servers know when the device signed in
-	signedIn int64
+	lastAuth      authentication
+	hasSignInTime bool // the servers know when the device signed in
+	signedIn      int64
 
 	subscription versioned[*Subscription]
 
@@ -41,8 +41,8 @@ type Device struct {
 	token chat.InviteHash
 }
 
-// login holds the device fields that the last login set.
-type login struct {
+// loginInfo holds the device fields that the last login set.
+type loginInfo struct {
 	epoch uint64
 	label string
 	date  int64
@@ -63,46 +63,46 @@ func (m *Model) Device(id chat.DeviceID) *Device {
 // token must be valid and the bot neither suspended nor paused. d may be nil.
 func (d *Device) MayRead(pos uint64) bool {
 	if d != nil && d.token != (chat.InviteHash{}) {
-		p := d.Account.program
+		p := d.Account.integration
 		return p.token.at(pos) == d.token && !d.Account.suspended.at(pos) && p.pausedAt(pos) == 0
 	}
-	return d != nil && d.has(pos) && !d.fenced.at(pos) && d.Account.program.pausedAt(pos) == 0
+	return d != nil && d.has(pos) && !d.fenced.at(pos) && d.Account.integration.pausedAt(pos) == 0
 }
 
-// refusalAt returns the error for an open device that may not read.
-func (d *Device) refusalAt(pos uint64) string {
-	return string(cmp.Or(when(!d.fenced.at(pos) && d.Account.program.pausedAt(pos) != 0, chat.Paused), chat.Fenced))
+// errorCodeAt returns the error for an open device that may not read.
+func (d *Device) errorCodeAt(pos uint64) string {
+	return string(cmp.Or(valueIf(!d.fenced.at(pos) && d.Account.integration.pausedAt(pos) != 0, chat.Paused), chat.Fenced))
 }
 
 // cursorOf returns the last event that a device has acknowledged. Under the "exclusive" login policy, all devices share
 // the account's cursor.
 func (m *Model) cursorOf(d *Device, pos uint64) uint64 {
-	if m.settings.multi.at(pos) {
+	if m.settings.multiLogin.at(pos) {
 		return d.cursor.at(pos)
 	}
 	return d.Account.cursor.at(pos)
 }
 
 func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	switch {
 	case a == nil:
 		return m.rejectUnknownName(e)
 	case d != nil && d.Account != a:
-		return refusal(chat.DeviceInUse)
+		return errorResult(chat.DeviceInUse)
 	case m.passwordChanged(e, a):
-		return refusal(chat.Retry)
+		return errorResult(chat.Retry)
 	case a.Suspended:
 		m.observer.RecordMark(coverage.LoginSuspended)
-		return refusal(chat.Suspended)
-	case a.program.pausedAt(Now) != 0:
-		return m.refusePaused(a.program, "login")
+		return errorResult(chat.Suspended)
+	case a.integration.pausedAt(Now) != 0:
+		return m.checkNotPaused(a.integration, "login")
 	}
 	return m.signInWithProof(e, d, a, c)
 }
 
 func (m *Model) signInWithProof(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
-	if r := m.refuseSignIn(e, a); r.Code != chat.OK {
+	if r := m.validateSignIn(e, a); r.Code != chat.OK {
 		return r
 	}
 	return m.admitDevice(e, d, a, c)
@@ -115,9 +115,9 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 	if full {
 		m.observer.RecordMark(coverage.DeviceLimitMet)
 	}
-	if m.settings.multi.now() {
+	if m.settings.multiLogin.now() {
 		if full && !m.replaceUnusedDevice(a) && !m.replaceIdlestDevice(a, c) {
-			return refusal(chat.TooManyDevices)
+			return errorResult(chat.TooManyDevices)
 		}
 	} else {
 		if holder := a.leaseHolder(); holder != nil && holder != d && !c.Takeover {
@@ -134,8 +134,8 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 	if d == nil {
 		m.openDevice(a, e.Device, c.Label)
 	} else {
-		d.login.set(m.at.Index, login{a.epoch, c.Label, m.at.Date})
-		d.fenced.set(m.at.Index, false)
+		d.login.set(m.stamp.Index, loginInfo{a.epoch, c.Label, m.stamp.Date})
+		d.fenced.set(m.stamp.Index, false)
 	}
 	m.recordSignIn(e, m.Device(e.Device))
 	return chat.Result{UID: a.UID, Epoch: a.epoch, Cursor: a.cursor.now(), Queued: a.Waiting()}
@@ -144,7 +144,7 @@ func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.
 // replaceUnusedDevice closes the least recently used device if it has been idle for 30 days, and reports whether it did.
 func (m *Model) replaceUnusedDevice(a *Account) bool {
 	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.lastUsed, y.lastUsed) })
-	if m.at.Time-d.lastUsed < 30*day {
+	if m.stamp.Time-d.lastUsed < 30*day {
 		return false
 	}
 	m.observer.RecordMark(coverage.UnusedDeviceReplaced)
@@ -153,7 +153,7 @@ func (m *Model) replaceUnusedDevice(a *Account) bool {
 }
 
 func (a *Account) leaseHolder() *Device {
-	return first(a.Devices, func(d *Device) bool { return d.leased })
+	return firstMatch(a.Devices, func(d *Device) bool { return d.leased })
 }
 
 // fenceOtherDevices ends the event feeds and leases of all the account's devices except the one given, which may be
@@ -163,7 +163,7 @@ func (m *Model) fenceOtherDevices(a *Account, but *Device, by string) {
 	for _, d := range a.Devices {
 		if d != but {
 			m.endFeed(d, chat.TakenOver, by)
-			d.fenced.set(m.at.Index, true)
+			d.fenced.set(m.stamp.Index, true)
 			d.leased = false
 		}
 	}
@@ -172,15 +172,15 @@ func (m *Model) fenceOtherDevices(a *Account, but *Device, by string) {
 func (m *Model) endFeed(d *Device, why chat.EndReason, by string) {
 	if !d.fenced.now() {
 		end := chat.Ending{Device: d.ID, Reason: why, By: by}
-		m.want.endings = append(m.want.endings, end)
-		d.endings = append(d.endings, version[chat.Ending]{m.at.Index, end})
+		m.expected.feedEndings = append(m.expected.feedEndings, end)
+		d.feedEndings = append(d.feedEndings, version[chat.Ending]{m.stamp.Index, end})
 	}
 }
 
 func (m *Model) openDevice(a *Account, id chat.DeviceID, label string) {
-	d := &Device{ID: id, Account: a, span: span{since: m.at.Index}, lastUsed: m.at.Time}
-	d.login.set(m.at.Index, login{a.epoch, label, m.at.Date})
-	d.cursor.set(m.at.Index, a.cursor.now())
+	d := &Device{ID: id, Account: a, logRange: logRange{since: m.stamp.Index}, lastUsed: m.stamp.Time}
+	d.login.set(m.stamp.Index, loginInfo{a.epoch, label, m.stamp.Date})
+	d.cursor.set(m.stamp.Index, a.cursor.now())
 	m.devices[id] = d
 	a.Devices = append(a.Devices, d)
 	a.allDevices = append(a.allDevices, d)
@@ -189,10 +189,10 @@ func (m *Model) openDevice(a *Account, id chat.DeviceID, label string) {
 
 func (m *Model) closeDevice(d *Device, why chat.EndReason) {
 	m.endFeed(d, why, "")
-	d.until = m.at.Index
+	d.until = m.stamp.Index
 	d.leased = false
 	d.Account.Devices = filter(d.Account.Devices, func(other *Device) bool { return other != d })
-	m.want.closed = append(m.want.closed, d.ID)
+	m.expected.closedDevices = append(m.expected.closedDevices, d.ID)
 	m.dropAcknowledged(d.Account)
 }
 
@@ -207,27 +207,27 @@ func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 
 // renewLease extends a device's lease and records its use.
 func (m *Model) renewLease(d *Device) {
-	d.leaseEnd = m.at.Time + m.settings.lease
-	if m.at.Time-d.lastUsed >= m.lastUsedInterval() {
-		d.lastUsed = m.at.Time
+	d.leaseEnd = m.stamp.Time + m.settings.lease
+	if m.stamp.Time-d.lastUsed >= m.lastUsedInterval() {
+		d.lastUsed = m.stamp.Time
 	}
 }
 
 func (m *Model) expireLeases(c chat.Expire) {
 	for _, l := range c.Leases {
-		if d := m.Device(l.Device); d != nil && d.login.now().epoch == l.Epoch && d.leased && d.leaseEnd <= m.at.Time {
+		if d := m.Device(l.Device); d != nil && d.login.now().epoch == l.Epoch && d.leased && d.leaseEnd <= m.stamp.Time {
 			d.leased = false
-			m.want.lapsed = append(m.want.lapsed, d.ID)
+			m.expected.expiredLeases = append(m.expected.expiredLeases, d.ID)
 		}
 	}
 }
 
 func (m *Model) closeIdleDevices(c chat.CloseIdle) {
 	for _, id := range c.Devices {
-		if d := m.Device(id); d != nil && m.at.Time-d.lastUsed >= 90*day+hour {
+		if d := m.Device(id); d != nil && m.stamp.Time-d.lastUsed >= 90*day+hour {
 			m.observer.RecordMark(coverage.IdleDeviceClosed)
 			m.closeDevice(d, chat.DeviceClosed)
-		} else if d != nil && m.isTooOld(d, m.at.Time) {
+		} else if d != nil && m.isTooOld(d, m.stamp.Time) {
 			m.observer.RecordMark(coverage.SessionTooOld)
 			m.endDevice(d, "the time limit for sessions")
 		}
@@ -237,10 +237,10 @@ func (m *Model) closeIdleDevices(c chat.CloseIdle) {
 // setLoginPolicy changes the login policy. Switching to "multi" closes fenced devices, so that they can't resume without the
 // password. Switching to "exclusive" fences all devices of an account that has several.
 func (m *Model) setLoginPolicy(multi bool) {
-	if multi == m.settings.multi.now() {
+	if multi == m.settings.multiLogin.now() {
 		return
 	}
-	m.settings.multi.set(m.at.Index, multi)
+	m.settings.multiLogin.set(m.stamp.Index, multi)
 	for _, a := range m.accounts {
 		if !multi && len(a.Devices) > 1 {
 			m.fenceOtherDevices(a, nil, "a change of the login policy")
@@ -249,7 +249,7 @@ func (m *Model) setLoginPolicy(multi bool) {
 			if multi && d.fenced.now() {
 				m.closeDevice(d, 0)
 			} else if multi {
-				d.cursor.set(m.at.Index, a.cursor.now())
+				d.cursor.set(m.stamp.Index, a.cursor.now())
 			}
 		}
 	}

@@ -39,7 +39,7 @@ func (d *difference) inField(name string) *difference {
 // textDifference returns a difference that consists of two descriptions.
 func textDifference(got, want string) *difference { return &difference{got: got, want: want} }
 
-func differ[T comparable](got, want T, text func(*T) string) *difference {
+func valueDifference[T comparable](got, want T, text func(*T) string) *difference {
 	if got == want {
 		return nil
 	}
@@ -52,7 +52,7 @@ func differ[T comparable](got, want T, text func(*T) string) *difference {
 // contentsDiffer returns the difference between two structs, or nil if they are equal. It compares their formatted
 // text, so they may contain slices.
 func contentsDiffer[T any](got, want *T) *difference {
-	if a, b := fields(got), fields(want); a != b {
+	if a, b := formatFields(got), formatFields(want); a != b {
 		return knownDifference(got, want, a, b)
 	}
 	return nil
@@ -87,4 +87,4 @@ func listsDifferBy[T any](same func(a, b T) bool, got, want []T, text func(*T) s
 	return textDifference(item(got), item(want))
 }
 
-func fields[T any](v *T) string { return describe.Value(v) }
+func formatFields[T any](v *T) string { return describe.Value(v) }

@@ -14,17 +14,17 @@ import (
 // instead of sending queries. The simulator doesn't run those parts, so it makes the same calls and compares their
 // results with the model. This file covers bots, files and settings. direct_reads_*.go cover the rest.
 
-// directReads makes such calls on a state at the latest log position.
-type directReads struct {
+// directReadCheck makes such calls on a state at the latest log position.
+type directReadCheck struct {
 	*Model
 	state *chat.State
 	upTo  func(n int) int
 }
 
-// withoutMarks drops coverage marks, because a rule that is only consulted has not been exercised.
-type withoutMarks struct{ Observer }
+// observerWithoutCoverage drops coverage marks, because a rule that is only consulted has not been exercised.
+type observerWithoutCoverage struct{ Observer }
 
-func (withoutMarks) RecordMark(plan.Mark) {}
+func (observerWithoutCoverage) RecordMark(plan.Mark) {}
 
 // CompareLookups checks the lookups that a server makes in a state at the latest position, with random arguments.
 func (m *Model) CompareLookups(s *chat.State, upTo func(n int) int) {
@@ -32,10 +32,10 @@ func (m *Model) CompareLookups(s *chat.State, upTo func(n int) int) {
 		return
 	}
 	quiet := *m
-	quiet.observer = withoutMarks{m.observer}
-	r := directReads{&quiet, s, upTo}
-	for _, p := range m.programs {
-		r.compareProgram(p)
+	quiet.observer = observerWithoutCoverage{m.observer}
+	r := directReadCheck{&quiet, s, upTo}
+	for _, p := range m.integrations {
+		r.compareIntegration(p)
 		r.compareMentionsBy(p)
 	}
 	for _, f := range filter(m.files, func(f *File) bool { return f.State(Now) != 0 }) {
@@ -53,7 +53,7 @@ func (m *Model) CompareLookups(s *chat.State, upTo func(n int) int) {
 	r.compareSettings()
 }
 
-func (r directReads) compareSettings() {
+func (r directReadCheck) compareSettings() {
 	s := r.state
 	r.expect("BackupLocation", nil, cmp.Or(s.BackupLocation(), "default"), r.Setting("backup-location"))
 	r.expect("BackupRecipient", nil, cmp.Or(s.BackupRecipient(), "off"), r.Setting("backup-recipient"))
@@ -68,25 +68,25 @@ func (r directReads) compareSettings() {
 }
 
 // expect compares values by their text, so that nil equals an empty list.
-func (r directReads) expect(function string, argument, got, want any) {
+func (r directReadCheck) expect(function string, argument, got, want any) {
 	if is, should := fmt.Sprintf("%+v", got), fmt.Sprintf("%+v", want); is != should {
 		r.mismatch(ofAnswers, "the result of "+function+" differs from the chat model", textDifference(is, should),
-			"argument", when(argument != nil, fmt.Sprintf("%+v", argument)),
-			"after", r.entryText(r.at.Index))
+			"argument", valueIf(argument != nil, fmt.Sprintf("%+v", argument)),
+			"after", r.entryText(r.stamp.Index))
 	}
 }
 
-func oneOf[T any](r directReads, list ...T) T { return list[r.upTo(len(list))] }
+func oneOf[T any](r directReadCheck, list ...T) T { return list[r.upTo(len(list))] }
 
 // someAccount returns a random account that exists, or nil.
-func (r directReads) someAccount() *Account {
+func (r directReadCheck) someAccount() *Account {
 	if list := filter(r.accounts, (*Account).Exists); len(list) > 0 {
 		return oneOf(r, list...)
 	}
 	return nil
 }
 
-func (r directReads) compareProgram(p *Integration) {
+func (r directReadCheck) compareIntegration(p *Integration) {
 	a := p.Account
 	token := p.token.now()
 	if token == (chat.InviteHash{}) {
@@ -94,9 +94,9 @@ func (r directReads) compareProgram(p *Integration) {
 	}
 	uid, code := r.state.UploaderOf(token)
 	mayUpload := p.pausedAt(Now) == 0 && !a.Suspended
-	r.expect("UploaderOf", a.Name, []any{uid, code == chat.OK}, []any{when(mayUpload, a.UID), mayUpload})
+	r.expect("UploaderOf", a.Name, []any{uid, code == chat.OK}, []any{valueIf(mayUpload, a.UID), mayUpload})
 
-	last := p.refusal.now()
+	last := p.lastRejection.now()
 	isPaused := p.pausedAt(Now) != 0
 	r.expect("IsPausedToken", a.Name, r.state.IsPausedToken(token), isPaused)
 	if r.state.Level() >= chat.Level14 {
@@ -115,12 +115,12 @@ func (r directReads) compareProgram(p *Integration) {
 
 	if _, isCreated := r.commandOf(uint64(a.UID)).(chat.CreateBot); isCreated {
 		isLimited := p.options.now().BacklogSec != 0
-		r.expect("SocketStart", a.Name, r.state.SocketStart(a.UID), when(isLimited, r.firstSocket(a)))
+		r.expect("SocketStart", a.Name, r.state.SocketStart(a.UID), valueIf(isLimited, r.firstSocketSignIn(a)))
 	}
 }
 
 // commandOf returns the command of a log entry, without the wrapper of an operator's command.
-func (r directReads) commandOf(index uint64) chat.Command {
+func (r directReadCheck) commandOf(index uint64) chat.Command {
 	cmd, _ := r.CommandAt(index)
 	if by, ok := cmd.(chat.ByOperator); ok {
 		return by.Command
@@ -128,9 +128,9 @@ func (r directReads) commandOf(index uint64) chat.Command {
 	return cmd
 }
 
-// firstSocket returns the index of the entry with which a bot first signed in for Socket Mode, or 0.
-func (r directReads) firstSocket(bot *Account) uint64 {
-	return uint64(1 + slices.IndexFunc(r.entries, func(e *entry) bool {
+// firstSocketSignIn returns the index of the entry with which a bot first signed in for Socket Mode, or 0.
+func (r directReadCheck) firstSocketSignIn(bot *Account) uint64 {
+	return uint64(1 + slices.IndexFunc(r.entries, func(e *appliedEntry) bool {
 		if e == nil || e.result.Code != chat.OK || e.result.UID != bot.UID {
 			return false
 		}
@@ -139,13 +139,13 @@ func (r directReads) firstSocket(bot *Account) uint64 {
 	}))
 }
 
-func (r directReads) compareFile(f *File) {
+func (r directReadCheck) compareFile(f *File) {
 	id := f.file.ID
 	if a := r.someAccount(); a != nil {
-		isPhotoOrEmoji := !f.IsPending(Now) && f.Message == nil && f.item == nil
+		isPhotoOrEmoji := !f.IsPending(Now) && f.Message == nil && f.scheduledItem == nil
 		visible := !isPhotoOrEmoji && f.State(Now) != chat.FileReserved && r.MayReadFile(a, f, Now)
 		found, _ := r.state.FindFile(a.UID, id)
-		r.expect("FindFile", []any{a.Name, id}, found.File, when(visible, f.At(Now)))
+		r.expect("FindFile", []any{a.Name, id}, found.File, valueIf(visible, f.At(Now)))
 	}
 	isSent := f.Message != nil && r.UploadKey(f) != 0
 	if f.upload.Owner != 0 && (isSent || f.UsableBy(f.Owner)) {
@@ -162,7 +162,7 @@ func (r directReads) compareFile(f *File) {
 	}
 }
 
-func (r directReads) compareSlashCommands() {
+func (r directReadCheck) compareSlashCommands() {
 	var want []chat.SlashCommand
 	for _, c := range r.slashCommandsAt(Now) {
 		want = append(want, c.SlashCommand)
@@ -171,9 +171,9 @@ func (r directReads) compareSlashCommands() {
 	r.expect("SlashCommands.All", nil, r.state.SlashCommands().All(), want)
 }
 
-func (r directReads) compareUserGroups() {
+func (r directReadCheck) compareUserGroups() {
 	a := r.someAccount()
-	for _, g := range when(a != nil, r.UserGroups(Now)) {
+	for _, g := range valueIf(a != nil, r.UserGroups(Now)) {
 		want := cmp.Or(r.shownGroup(a, g, Now), &chat.UserGroup{})
 		id, name := r.state.IdentifyUserGroup(a.UID, g.ID, "")
 		r.expect("IdentifyUserGroup", []any{a.Name, g.ID}, []any{id, name}, []any{want.ID, want.Name})

@@ -12,13 +12,13 @@ import (
 
 // This file checks what importers and the Web API read about earlier imports.
 
-func (r directReads) compareImportLookups() {
+func (r directReadCheck) compareImportLookups() {
 	r.compareExportIDs()
 	held := r.state.ImportSite().HeldNames
 	for _, a := range r.accounts {
-		if !r.isTaken(a.Name) && !isBroadcast(lower(a.Name)) {
+		if !r.isTaken(a.Name) && !isBroadcast(lowerASCII(a.Name)) {
 			r.expect("ImportSite's HeldNames", a.Name, slices.Contains(held, a.lowerName),
-				r.refuseImportedName(a.Name).Code != chat.OK)
+				r.validateImportedName(a.Name).Code != chat.OK)
 		}
 	}
 	for _, v := range r.conversations {
@@ -31,7 +31,7 @@ func (r directReads) compareImportLookups() {
 }
 
 // compareExportIDs looks up all the IDs that accounts and conversations had in their exports.
-func (r directReads) compareExportIDs() {
+func (r directReadCheck) compareExportIDs() {
 	wanted := map[string]bool{}
 	numbers := map[string]uint64{}
 	names := map[string]string{}
@@ -47,39 +47,39 @@ func (r directReads) compareExportIDs() {
 	}
 	for _, link := range r.sourceLinks {
 		a := link.account.now()
-		add(link.source, uint64(a.UID), when(a.Exists(), a.Name))
+		add(link.source, uint64(a.UID), valueIf(a.Exists(), a.Name))
 	}
 	for _, v := range filter(r.conversations, func(v *Conversation) bool { return !v.Deleted(Now) }) {
-		add(v.originAt(Now).Source, uint64(v.ID), when(!v.Private && !v.archived.now(), v.Name))
+		add(v.importOriginAt(Now).Source, uint64(v.ID), valueIf(!v.Private && !v.archived.now(), v.Name))
 	}
 	r.expect("ImportedIDs", nil, r.state.ImportedIDs(wanted), numbers)
 	r.expect("ImportedNames", nil, r.state.ImportedNames(wanted), names)
 }
 
-// originalOf follows a chain of restores back to the room that was deleted first.
-func (r directReads) originalOf(v *Conversation) *Conversation {
+// originalRoomOf follows a chain of restores back to the room that was deleted first.
+func (r directReadCheck) originalRoomOf(v *Conversation) *Conversation {
 	if v.finishedAt != 0 {
 		if restore, ok := r.commandOf(v.finishedAt).(chat.FinishRestore); ok {
-			return r.originalOf(r.Conversation(restore.Former))
+			return r.originalRoomOf(r.Conversation(restore.Former))
 		}
 	}
 	return v
 }
 
-func (r directReads) compareRestoredAs(deleted *Conversation) {
+func (r directReadCheck) compareRestoredAs(deleted *Conversation) {
 	var got, want []chat.ConversationID
 	for _, room := range r.state.RestoredAs(deleted.ID) {
 		got = append(got, room.ID)
 	}
 	for _, v := range r.conversations {
-		if !v.Deleted(Now) && r.originalOf(v) == r.originalOf(deleted) {
+		if !v.Deleted(Now) && r.originalRoomOf(v) == r.originalRoomOf(deleted) {
 			want = append(want, v.ID)
 		}
 	}
 	r.expect("RestoredAs", deleted.ID, got, want)
 }
 
-func (r directReads) compareOutOfOrderRanges(v *Conversation) {
+func (r directReadCheck) compareOutOfOrderRanges(v *Conversation) {
 	var got, want []uint64
 	runs, _ := r.state.OutOfOrderRanges(v.ID)
 	for _, run := range runs {
@@ -88,7 +88,7 @@ func (r directReads) compareOutOfOrderRanges(v *Conversation) {
 		}
 	}
 	unordered := v.lateMessages
-	if strings.HasPrefix(v.originAt(Now).Source, "backup ") {
+	if strings.HasPrefix(v.importOriginAt(Now).Source, "backup ") {
 		unordered = v.ImportedMessages()
 	}
 	for _, msg := range unordered {
@@ -124,8 +124,8 @@ func factsOfImported(m chat.ImportedMessage) importedFacts {
 
 func expectedFacts(ordinal uint64, msg *Message) importedFacts {
 	body := msg.At(Now).Body
-	facts := importedFacts{Ordinal: ordinal, Index: msg.Index, Body: when(!msg.isRevised(), body),
-		Revised: msg.isRevised(), Unsent: body == "", PinnedBy: msg.activityAt(Now).pinnedBy.uid()}
+	facts := importedFacts{Ordinal: ordinal, Index: msg.Index, Body: valueIf(!msg.isEdited(), body),
+		Revised: msg.isEdited(), Unsent: body == "", PinnedBy: msg.activityAt(Now).pinnedBy.uid()}
 	for _, given := range msg.activityAt(Now).reactions {
 		facts.Reactions = append(facts.Reactions, fmt.Sprint(given.emoji, given.by.UID))
 	}
@@ -137,7 +137,7 @@ func expectedFacts(ordinal uint64, msg *Message) importedFacts {
 }
 
 // compareImportedMessages reads most of a conversation's imported messages back, as an importer does before an update.
-func (r directReads) compareImportedMessages(v *Conversation, fetch func([]row.Range) ([][]row.Row, error)) {
+func (r directReadCheck) compareImportedMessages(v *Conversation, fetch func([]row.Range) ([][]row.Row, error)) {
 	var ordinals []uint64
 	var got, want []importedFacts
 	for i, msg := range v.ImportedMessages() {
@@ -145,7 +145,7 @@ func (r directReads) compareImportedMessages(v *Conversation, fetch func([]row.R
 			continue
 		}
 		ordinals = append(ordinals, uint64(i+1))
-		if msg.Seq > v.Erased(Now) {
+		if msg.Seq > v.ErasedThrough(Now) {
 			want = append(want, expectedFacts(uint64(i+1), msg))
 		}
 	}

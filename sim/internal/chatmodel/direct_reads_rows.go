@@ -12,7 +12,7 @@ import (
 // CompareStoredRows checks the reads that need a store. The state and the store must be at the latest position, and
 // scan must not fail.
 func (m *Model) CompareStoredRows(s *chat.State, scan func(row.Range) []row.Row, upTo func(n int) int) {
-	r := directReads{m, s, upTo}
+	r := directReadCheck{m, s, upTo}
 	fetch := func(ranges []row.Range) (sets [][]row.Row, _ error) {
 		for _, part := range ranges {
 			sets = append(sets, scan(part))
@@ -36,7 +36,7 @@ func (m *Model) CompareStoredRows(s *chat.State, scan func(row.Range) []row.Row,
 	r.compareBackedUpRows(s.HotRows())
 }
 
-func (r directReads) compareAudience(v *Conversation, rows []row.Row) {
+func (r directReadCheck) compareAudience(v *Conversation, rows []row.Row) {
 	want := chat.Audience{Public: !v.IsDirect() && !v.Private}
 	if v.IsDirect() {
 		want.Pair = [2]chat.UID{v.Members[0].Account.UID, v.Members[len(v.Members)-1].Account.UID}
@@ -52,7 +52,7 @@ func (r directReads) compareAudience(v *Conversation, rows []row.Row) {
 
 // compareChanges checks that the search index learns of each message and each edited message after a log index. It
 // ignores erased messages, whose rows are deleted gradually.
-func (r directReads) compareChanges(after uint64, messages, edits []row.Row) {
+func (r directReadCheck) compareChanges(after uint64, messages, edits []row.Row) {
 	type change struct {
 		conversation chat.ConversationID
 		seq, index   uint64
@@ -77,7 +77,7 @@ func (r directReads) compareChanges(after uint64, messages, edits []row.Row) {
 	}
 }
 
-func (r directReads) compareErasures(rows []row.Row, last uint64) {
+func (r directReadCheck) compareErasures(rows []row.Row, last uint64) {
 	var want chat.Erasures
 	var latest uint64
 	for _, a := range filter(r.accounts, func(a *Account) bool { return a.Erased(Now) }) {
@@ -87,8 +87,8 @@ func (r directReads) compareErasures(rows []row.Row, last uint64) {
 	for _, v := range r.conversations {
 		if v.Deleted(Now) {
 			want.Rooms = append(want.Rooms, v.ID)
-		} else if v.Erased(Now) > 0 {
-			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.Erased(Now)})
+		} else if v.ErasedThrough(Now) > 0 {
+			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.ErasedThrough(Now)})
 		}
 		latest = max(latest, v.erased.changed())
 	}
@@ -98,7 +98,7 @@ func (r directReads) compareErasures(rows []row.Row, last uint64) {
 }
 
 // compareBackedUpRows checks what a backup learns from the rows without loading them.
-func (r directReads) compareBackedUpRows(rows []row.Row) {
+func (r directReadCheck) compareBackedUpRows(rows []row.Row) {
 	var got, want []chat.File
 	files, err := chat.FilesOf(rows)
 	for _, f := range files {

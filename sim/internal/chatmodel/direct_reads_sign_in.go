@@ -10,7 +10,7 @@ import (
 
 // This file checks the lookups with which a server advises users and operators about signing in.
 
-func (r directReads) compareCredentials() {
+func (r directReadCheck) compareCredentials() {
 	s := r.state
 	hasPasskey := func(a *Account) bool { return a.Exists() && len(a.Factors().Passkeys) > 0 }
 	r.expect("HasPasskeys", nil, s.HasPasskeys(), slices.ContainsFunc(r.accounts, hasPasskey))
@@ -19,7 +19,7 @@ func (r directReads) compareCredentials() {
 		return needsSSO && !a.Suspended && !a.ssoIdentity.now().removed
 	}))
 	host := "elsewhere.example"
-	if a := first(r.accounts, hasPasskey); a != nil {
+	if a := firstMatch(r.accounts, hasPasskey); a != nil {
 		host = oneOf(r, host, a.Factors().Passkeys[0].Passkey.Host)
 	}
 	stranded, _ := s.StrandedPasskeys([]string{host})
@@ -29,7 +29,7 @@ func (r directReads) compareCredentials() {
 	}))
 	hasAdministrator := slices.ContainsFunc(r.accounts, func(a *Account) bool {
 		isRemoved := r.isLinked(a, Now) && a.ssoIdentity.now().removed
-		return a.getsWarnings() && !a.IsIntegration() && !r.Unclaimed(a, Now) && !isRemoved
+		return a.receivesWarnings() && !a.IsIntegration() && !r.Unclaimed(a, Now) && !isRemoved
 	})
 	r.expect("LacksAdministrator", nil, s.LacksAdministrator(), r.someAccount() != nil && !hasAdministrator)
 	code := chat.ApprovalCodeOf(chat.Token(HashOf(uint64(r.upTo(1000)))))
@@ -38,26 +38,26 @@ func (r directReads) compareCredentials() {
 	_, acceptsPart := chat.ParseApprovalCode(typed[1:])
 	r.expect("ParseApprovalCode", typed, []any{parsed, acceptsPart}, []any{code, false})
 	for _, a := range filter(r.accounts, func(a *Account) bool { return a.Exists() && a.Email(Now).Address != "" }) {
-		want := when(r.mayResetByEmail(a), []chat.RequestReset{{Account: a.UID, Address: a.Email(Now).Address}})
+		want := valueIf(r.mayResetByEmail(a), []chat.RequestReset{{Account: a.UID, Address: a.Email(Now).Address}})
 		r.expect("ResetRequests", a.Name, s.Mail().ResetRequests(strings.ToUpper(a.Name)), want) //arch:allow unicode table: names are ASCII
 	}
 }
 
 // compareLinks checks which invites, reset links and rescue links are said to work, also under the wrong kind.
-func (r directReads) compareLinks() {
-	now := r.at.Time
+func (r directReadCheck) compareLinks() {
+	now := r.stamp.Time
 	expectOpen := func(l chat.Link, want bool) {
 		r.expect("Link.IsOpen", l, l.IsOpen(r.state, now), want)
 		r.expect("Link.IsOpen", l, l.IsOpen(r.state, 1<<63-1), false) // it expires without a further entry
 	}
 	for _, v := range r.invites {
-		isOpen := slices.ContainsFunc(r.invites, func(o *invite) bool { return o.hash == v.hash && o.open(Now, now) })
+		isOpen := slices.ContainsFunc(r.invites, func(o *invite) bool { return o.hash == v.hash && o.isValidAt(Now, now) })
 		expectOpen(chat.Link{Kind: chat.InviteLink, Hash: v.hash}, isOpen)
 		expectOpen(chat.Link{Hash: v.hash}, false)
 	}
 	for _, a := range filter(r.accounts, (*Account).Exists) {
 		_, emailed := a.EmailedCodes()
-		for _, hash := range []chat.InviteHash{a.reset.now().hash, emailed, a.Grant(chat.ByRescue)} {
+		for _, hash := range []chat.InviteHash{a.resetLink.now().hash, emailed, a.Grant(chat.ByRescue)} {
 			expectOpen(chat.Link{Kind: chat.ResetLink, Name: a.Name, Hash: hash}, r.hasReset(a, hash))
 			expectOpen(chat.Link{Kind: chat.RescueLink, Name: a.Name, Hash: hash},
 				r.accountWithGrant(a.Name, chat.ByRescue, hash) != nil)
@@ -66,7 +66,7 @@ func (r directReads) compareLinks() {
 }
 
 // compareAddressOwners checks which account each confirmed or pending email address signs in to.
-func (r directReads) compareAddressOwners() {
+func (r directReadCheck) compareAddressOwners() {
 	for _, a := range filter(r.accounts, (*Account).Exists) {
 		address := cmp.Or(a.Email(Now).Address, a.Email(Now).Pending)
 		r.expect("OwnerOf", address, r.state.Mail().OwnerOf(address), r.ownerOfAddress(address))
@@ -74,9 +74,9 @@ func (r directReads) compareAddressOwners() {
 }
 
 // compareSignInPreview checks the predictions for an SSO sign-in whose claims resemble an account.
-func (r directReads) compareSignInPreview() {
+func (r directReadCheck) compareSignInPreview() {
 	p := r.Provider()
-	for _, a := range when(p.Issuer != "", filter(r.accounts, (*Account).Exists)) {
+	for _, a := range valueIf(p.Issuer != "", filter(r.accounts, (*Account).Exists)) {
 		c := chat.Claims{Subject: cmp.Or(r.Subject(a), "a new subject"), Username: oneOf(r, a.Name, ""),
 			Address: oneOf(r, append([]string{a.claimAddress}, a.bannedEmails...)...)}
 		if r.upTo(4) > 0 {
@@ -94,14 +94,14 @@ func (r directReads) compareSignInPreview() {
 	}
 }
 
-func (r directReads) previewOf(c chat.Claims) chat.SignInPreview {
+func (r directReadCheck) previewOf(c chat.Claims) chat.SignInPreview {
 	a := r.linkedTo(c.Subject)
 	isLinked := a != nil
 	var result chat.Result
 	if !isLinked {
-		a, _, result = r.admission(c, chat.InviteHash{})
-	} else if r.refuseIdentity(a, c) != chat.OK {
-		result = r.notAdmitted(c)
+		a, _, result = r.findAccountToLink(c, chat.InviteHash{})
+	} else if r.validateIdentity(a, c) != chat.OK {
+		result = r.notAdmittedResult(c)
 	}
 	switch {
 	case result.Code != chat.OK:
@@ -109,19 +109,19 @@ func (r directReads) previewOf(c chat.Claims) chat.SignInPreview {
 	case a == nil:
 		return chat.SignInPreview{New: true}
 	}
-	return chat.SignInPreview{Code: when(a.Suspended, chat.Suspended), Account: a.Name, Linked: isLinked}
+	return chat.SignInPreview{Code: valueIf(a.Suspended, chat.Suspended), Account: a.Name, Linked: isLinked}
 }
 
 // compareNameToConfirm checks that a new user must confirm any name but the one that they asked for, and that the
 // proposed name is free.
-func (r directReads) compareNameToConfirm(c chat.Claims, wish string, isNew bool) {
+func (r directReadCheck) compareNameToConfirm(c chat.Claims, wish string, isNew bool) {
 	proof := &chat.Proof{Way: chat.ByProvider, Version: r.state.Provider().Version, Claims: c}
-	proposal, needed := r.state.NameToConfirm(chat.SignIn{Name: wish}, chat.Evidence{Proof: proof}, r.at.Time)
+	proposal, needed := r.state.NameToConfirm(chat.SignIn{Name: wish}, chat.Evidence{Proof: proof}, r.stamp.Time)
 	r.expect("NameToConfirm", []any{wish, c}, []bool{needed, r.isTaken(proposal)},
 		[]bool{isNew && (wish == "" || r.isTaken(wish)), false})
 }
 
-func (r directReads) compareNeedsAddress(subject, unverified string, invited bool) {
+func (r directReadCheck) compareNeedsAddress(subject, unverified string, invited bool) {
 	living := filter(r.accounts, (*Account).Exists)
 	mayBeBarred := unverified == "" && slices.ContainsFunc(living, func(a *Account) bool { return len(a.bannedEmails) > 0 })
 	mayClaim := slices.ContainsFunc(living, func(a *Account) bool {

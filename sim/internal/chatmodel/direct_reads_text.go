@@ -11,7 +11,7 @@ import (
 // This file checks how a server prepares text from bots, webhooks and exports before it enters the log.
 
 // drawText joins a few random pieces.
-func (r directReads) drawText(separator string, pieces ...string) string {
+func (r directReadCheck) drawText(separator string, pieces ...string) string {
 	list := make([]string, 1+r.upTo(6))
 	for i := range list {
 		list[i] = oneOf(r, pieces...)
@@ -20,7 +20,7 @@ func (r directReads) drawText(separator string, pieces ...string) string {
 }
 
 // compareMentionEscapes checks that a literal text notifies nobody in a room, and changes no further than necessary.
-func (r directReads) compareMentionEscapes() {
+func (r directReadCheck) compareMentionEscapes() {
 	a := r.someAccount()
 	rooms := filter(r.rooms, func(v *Conversation) bool { return v.Active(Now) })
 	if a == nil || len(rooms) == 0 {
@@ -30,11 +30,11 @@ func (r directReads) compareMentionEscapes() {
 	text := r.drawText(" ", "@"+a.Name, "@"+a.Name+".", "@here", "@nobody", "`@here`", "x@"+a.Name, "żółć",
 		"https://example.org/@here", "[@here](https://example.org)", "[@here](", "``@here`")
 	notifies := func(name string) bool {
-		return v.Member(r.Named(name, Now), Now) != nil || r.userGroup(name) != nil || isBroadcast(lower(name))
+		return v.Member(r.AccountNamed(name, Now), Now) != nil || r.userGroup(name) != nil || isBroadcast(lowerASCII(name))
 	}
 	var literals []int
 	for i := range len(text) {
-		literals = append(literals, when(text[i] == '@', []int{i})...)
+		literals = append(literals, valueIf(text[i] == '@', []int{i})...)
 	}
 	most := oneOf(r, 1000, 1+r.upTo(len(text)+2))
 	escaped := chat.EscapeMentions(text, literals, most, r.state.Mentionable(chat.InviteHash{}, v.Name))
@@ -51,7 +51,7 @@ func (r directReads) compareMentionEscapes() {
 
 	msg := chat.Message{Body: text, Author: oneOf(r, r.accounts...).UID, Mention: chat.MentionUntold}
 	namesReader := slices.ContainsFunc(r.mentionNamesIn(text), func(name string) bool {
-		return lower(name) == a.lowerName || isBroadcast(lower(name))
+		return lowerASCII(name) == a.lowerName || isBroadcast(lowerASCII(name))
 	})
 	r.expect("MentionsReader", []any{text, a.Name}, msg.MentionsReader(a.UID, a.Name, true),
 		namesReader && msg.Author != a.UID)
@@ -59,7 +59,7 @@ func (r directReads) compareMentionEscapes() {
 
 // compareMentionsBy checks whom a bot or webhook would notify in a message that it addresses to one user. A webhook
 // posts in its own room instead, and is never told that a user is not there.
-func (r directReads) compareMentionsBy(p *Integration) {
+func (r directReadCheck) compareMentionsBy(p *Integration) {
 	token := p.token.now()
 	living := filter(r.accounts, (*Account).Exists)
 	if token == (chat.InviteHash{}) || len(living) == 0 || (p.Room != nil && !p.Room.Active(Now)) {
@@ -78,7 +78,7 @@ func (r directReads) compareMentionsBy(p *Integration) {
 }
 
 // compareSanitizers checks that sanitised lines and file names are valid, and which names are.
-func (r directReads) compareSanitizers() {
+func (r directReadCheck) compareSanitizers() {
 	raw := r.drawText("", "a", " ", "\n", "\x01", "\xff", "/", ".", ".txt", string(rightToLeft), strings.Repeat("é", 130))
 	line := chat.SanitizeLine(raw, 80)
 	keepsLetters := strings.Count(line, "a") == strings.Count(raw, "a") || len(raw) > 80
@@ -88,6 +88,6 @@ func (r directReads) compareSanitizers() {
 	r.expect("SanitizeFileName", raw, []any{isValid, chat.SanitizeFileName(name)}, []any{true, name})
 
 	word := r.drawText("", "a", "B7", "-", ".", " ", strings.Repeat("x", 16))
-	r.expect("ValidName", word, chat.ValidName(word), isName(word))
+	r.expect("ValidName", word, chat.ValidName(word), isValidName(word))
 	r.expect("ValidRoomName", word, chat.ValidRoomName("#"+word), r.isValidRoomName("#"+word))
 }

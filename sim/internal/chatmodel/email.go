@@ -11,37 +11,37 @@ import (
 // This file models email addresses and emailed links, as specified in docs/internals/rules/email.md. email_queue.go models
 // the resulting emails.
 
-// mail is the cluster's email state.
-type mail struct {
+// clusterEmailState is the cluster's email state.
+type clusterEmailState struct {
 	relay versioned[chat.MailRelay]
 	// epoch identifies the cluster that may send email. A restore from backup starts a new epoch.
-	epoch   versioned[uint64]
-	letters []*QueuedEmail // including finished emails
+	epoch        versioned[uint64]
+	queuedEmails []*QueuedEmail // including finished emails
 
 	invitations []*invitation // including those that have ended
 	lastErasure uint64        // log index of the last entry that erased an invitation or offer
 }
 
-// mailbox is an account's email state.
-type mailbox struct {
-	status          versioned[chat.Email]
-	confirmedBy     versioned[chat.DeviceID]
-	confirm, reset  *QueuedEmail // the newest email of each kind, or nil
-	invitation      chat.InviteHash
-	offer           versioned[emailOffer]
-	confirms, links leakyBucket
-	missed          []*Alert // missed messages, including ended alerts
-	batch           versioned[uint64]
+// accountEmailState is an account's email state.
+type accountEmailState struct {
+	status                       versioned[chat.Email]
+	confirmedBy                  versioned[chat.DeviceID]
+	confirm, reset               *QueuedEmail // the newest email of each kind, or nil
+	invitation                   chat.InviteHash
+	offeredAddress               versioned[emailOffer]
+	confirmationLimit, linkLimit leakyBucket
+	missedMessages               []*Alert // missed messages, including ended alerts
+	lastBatch                    versioned[uint64]
 }
 
 // leakyBucket rate-limits emails. It drains at one email per hour.
-type leakyBucket struct{ debt, at int64 }
+type leakyBucket struct{ level, at int64 }
 
-func (b leakyBucket) remainingDebt(now int64) int64 { return max(0, b.debt-(now-b.at)) }
+func (b leakyBucket) levelAt(now int64) int64 { return max(0, b.level-(now-b.at)) }
 
-func (b leakyBucket) isExhausted(now, most int64) bool { return b.remainingDebt(now)+hour > most*hour }
+func (b leakyBucket) isExhausted(now, most int64) bool { return b.levelAt(now)+hour > most*hour }
 
-func (b *leakyBucket) spend(now int64) { *b = leakyBucket{b.remainingDebt(now) + hour, now} }
+func (b *leakyBucket) add(now int64) { *b = leakyBucket{b.levelAt(now) + hour, now} }
 
 // MailRelay returns the configuration of the outgoing mail server at a log position.
 func (m *Model) MailRelay(pos uint64) chat.MailRelay { return m.mail.relay.at(pos) }
@@ -55,7 +55,7 @@ func (m *Model) MailUnconfirmed(pos, epoch uint64) bool {
 }
 
 // Email returns the account's address and its status at a position.
-func (a *Account) Email(pos uint64) chat.Email { return when(a.has(pos), a.mail.status.at(pos)) }
+func (a *Account) Email(pos uint64) chat.Email { return valueIf(a.has(pos), a.mail.status.at(pos)) }
 
 // EmailedCodes returns the hashes of the account's newest confirmation link and reset link.
 func (a *Account) EmailedCodes() (confirm, reset chat.InviteHash) {
@@ -65,7 +65,7 @@ func (a *Account) EmailedCodes() (confirm, reset chat.InviteHash) {
 func (m *Model) changeEmail(a *Account, change func(*chat.Email)) {
 	e := a.Email(Now)
 	change(&e)
-	a.mail.status.set(m.at.Index, e)
+	a.mail.status.set(m.stamp.Index, e)
 }
 
 // isEmail validates an address. It detects only the errors that workloads produce.
@@ -75,7 +75,7 @@ func isEmail(address string) bool {
 }
 
 func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
-	by := m.want.caller
+	by := m.expected.caller
 	switch c := cmd.(type) {
 	case chat.SetMailRelay:
 		m.setMailRelay(c)
@@ -86,9 +86,9 @@ func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
 	case chat.RemoveEmail:
 		a, code := m.targetAccount(c.Name, by, Now)
 		if code != chat.OK {
-			return refusal(code)
+			return errorResult(code)
 		}
-		m.want.action = when(a != by && a.Email(Now).Address != "", "removed the email address of "+a.Name)
+		m.expected.auditPrefix = valueIf(a != by && a.Email(Now).Address != "", "removed the email address of "+a.Name)
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
 		r.UID = a.UID
@@ -121,7 +121,7 @@ func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
 		}
 	case chat.Mailed:
 		for _, item := range c.Done {
-			m.applyMailed(item)
+			m.applyEmailResult(item)
 		}
 	}
 	return r
@@ -129,19 +129,19 @@ func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
 
 // setMailRelay assumes a valid configuration, because workloads produce no other.
 func (m *Model) setMailRelay(c chat.SetMailRelay) {
-	m.want.action = cmp.Or(when(c.Relay.Server == "", "turned email off"), "set the mail relay")
+	m.expected.auditPrefix = cmp.Or(valueIf(c.Relay.Server == "", "turned email off"), "set the mail relay")
 	if len(m.mail.relay) == 0 {
-		m.mail.epoch.set(m.at.Index, c.Epoch)
+		m.mail.epoch.set(m.stamp.Index, c.Epoch)
 	}
-	m.mail.relay.set(m.at.Index, c.Relay)
-	if !m.offersResets(Now) {
+	m.mail.relay.set(m.stamp.Index, c.Relay)
+	if !m.allowsEmailResets(Now) {
 		m.cancelEmailedResets()
 	}
 }
 
 func (m *Model) confirmMail(epoch uint64) {
 	if m.mail.epoch.now() != epoch {
-		m.mail.epoch.set(m.at.Index, epoch)
+		m.mail.epoch.set(m.stamp.Index, epoch)
 		m.cancelEmailedResets()
 	}
 }
@@ -153,25 +153,25 @@ func (m *Model) cancelEmailedResets() {
 }
 
 func (m *Model) validateEmailRequest(address string, link chat.MailLink) chat.Code {
-	return cmp.Or(when(!m.hasRelay(Now), chat.MailOff),
-		when(!isEmail(address) || link.Hash == chat.InviteHash{}, chat.BadEmail),
-		when(m.isMailQueueFull(), chat.TooManyEmails))
+	return cmp.Or(valueIf(!m.hasRelay(Now), chat.MailOff),
+		valueIf(!isEmail(address) || link.Hash == chat.InviteHash{}, chat.BadEmail),
+		valueIf(m.isMailQueueFull(), chat.TooManyEmails))
 }
 
 func (m *Model) setEmail(d *Device, c chat.SetEmail) chat.Code {
 	a := d.Account
-	code := cmp.Or(when(a.IsIntegration(), chat.IsBot), m.validateEmailRequest(c.Address, c.Link),
-		when(a.mail.confirms.isExhausted(m.at.Time, 5), chat.TooManyEmails), m.requireRecentAuth(d))
+	code := cmp.Or(valueIf(a.IsIntegration(), chat.IsBot), m.validateEmailRequest(c.Address, c.Link),
+		valueIf(a.mail.confirmationLimit.isExhausted(m.stamp.Time, 5), chat.TooManyEmails), m.requireRecentAuth(d))
 	if code == chat.OK {
-		a.mail.confirms.spend(m.at.Time)
-		a.mail.confirm = m.queueLetter(chat.ConfirmMail, a, c.Address, c.Link, day)
+		a.mail.confirmationLimit.add(m.stamp.Time)
+		a.mail.confirm = m.queueEmail(chat.ConfirmMail, a, c.Address, c.Link, day)
 		m.changeEmail(a, func(e *chat.Email) { e.Pending = c.Address })
 	}
 	return code
 }
 
 func (m *Model) confirmEmail(a *Account, c chat.ConfirmEmail) chat.Code {
-	if !a.mail.confirm.accepts(c.Hash, m.at.Time) {
+	if !a.mail.confirm.accepts(c.Hash, m.stamp.Time) {
 		return chat.NoSuchConfirmation
 	}
 	m.confirmAddress(a, a.mail.confirm.To)
@@ -184,7 +184,7 @@ func (m *Model) confirmAddress(a *Account, address string) {
 		m.notifyOldAddress(a)
 	}
 	hasUnsubscribed := old.Address != "" && old.Off
-	a.mail.status.set(m.at.Index, chat.Email{Address: address, Off: hasUnsubscribed, Version: m.at.Index})
+	a.mail.status.set(m.stamp.Index, chat.Email{Address: address, Off: hasUnsubscribed, Version: m.stamp.Index})
 	m.recordAddressDevice(a)
 	m.cancelEmailedLinks(a)
 }
@@ -192,7 +192,7 @@ func (m *Model) confirmAddress(a *Account, address string) {
 // ownerOfAddress returns the name of the account that has confirmed an address, unless another active account has too.
 func (m *Model) ownerOfAddress(address string) string {
 	owners := filter(m.accounts, func(a *Account) bool {
-		return a.Exists() && address != "" && lower(a.Email(Now).Address) == lower(address)
+		return a.Exists() && address != "" && lowerASCII(a.Email(Now).Address) == lowerASCII(address)
 	})
 	if active := filter(owners, func(a *Account) bool { return !a.Suspended }); len(active) > 0 {
 		owners = active
@@ -203,8 +203,8 @@ func (m *Model) ownerOfAddress(address string) string {
 	return owners[0].Name
 }
 
-// AsLogged returns a command as it would enter the log now: in a sign-in, an email address becomes its owner's name.
-func (m *Model) AsLogged(cmd chat.Command) chat.Command {
+// NormalizeCommand returns a command as it would enter the log now: in a sign-in, an email address becomes its owner's name.
+func (m *Model) NormalizeCommand(cmd chat.Command) chat.Command {
 	if login, ok := cmd.(chat.Login); ok && strings.Contains(login.Name, "@") {
 		login.Name = cmp.Or(m.ownerOfAddress(login.Name), login.Name)
 		return login
@@ -214,20 +214,20 @@ func (m *Model) AsLogged(cmd chat.Command) chat.Command {
 
 func (m *Model) notifyOldAddress(a *Account) {
 	if old := a.Email(Now).Address; old != "" && m.hasRelay(Now) {
-		m.queueLetter(chat.ChangedMail, a, old, chat.MailLink{}, 7*day)
+		m.queueEmail(chat.ChangedMail, a, old, chat.MailLink{}, 7*day)
 	}
 }
 
 func (m *Model) removeEmail(a *Account) {
 	m.changeEmail(a, func(e *chat.Email) { *e = chat.Email{Off: e.Off || e.FromSSO} })
 	m.cancelEmailedLinks(a)
-	for _, alert := range a.mail.missed { // even if the same entry adds an address from SSO
-		alert.until = cmp.Or(alert.until, m.at.Index)
+	for _, alert := range a.mail.missedMessages { // even if the same entry adds an address from SSO
+		alert.until = cmp.Or(alert.until, m.stamp.Index)
 	}
 }
 
 func (m *Model) cancelEmailedLinks(a *Account) {
-	a.mail.offer.set(m.at.Index, emailOffer{})
+	a.mail.offeredAddress.set(m.stamp.Index, emailOffer{})
 	a.mail.confirm.cancel()
 	a.mail.reset.cancel()
 	m.changeEmail(a, func(e *chat.Email) { e.Pending = "" })
@@ -237,66 +237,66 @@ func (m *Model) takeSSOAddress(a *Account, address string) {
 	m.changeEmail(a, func(e *chat.Email) {
 		isConfirmed := e.Address != "" && !e.FromSSO
 		if m.hasRelay(Now) && isEmail(address) && !isConfirmed && address != e.Address {
-			*e = chat.Email{Address: address, Pending: e.Pending, Off: e.Off, FromSSO: true, Version: m.at.Index}
+			*e = chat.Email{Address: address, Pending: e.Pending, Off: e.Off, FromSSO: true, Version: m.stamp.Index}
 		}
 	})
 }
 
-func (m *Model) offersResets(pos uint64) bool {
+func (m *Model) allowsEmailResets(pos uint64) bool {
 	return m.hasRelay(pos) && !m.MailRelay(pos).NoResets && m.settings.passwords
 }
 
 func (m *Model) mayResetByEmail(a *Account) bool {
 	isConfirmed := a.Email(Now).Address != "" && !a.Email(Now).FromSSO
 	usesSSO := m.isLinked(a, Now) || m.mustLink(a, Now) || a.noPassword.now()
-	return m.offersResets(Now) && isConfirmed && !usesSSO && !a.Suspended
+	return m.allowsEmailResets(Now) && isConfirmed && !usesSSO && !a.Suspended
 }
 
 func (m *Model) hasEmailedReset(a *Account, code chat.InviteHash) bool {
-	return m.mayResetByEmail(a) && a.mail.reset.accepts(code, m.at.Time)
+	return m.mayResetByEmail(a) && a.mail.reset.accepts(code, m.stamp.Time)
 }
 
 // hasReset reports whether a code belongs to a valid password reset link for the account, whether the link was emailed
 // or created by an administrator or operator.
 func (m *Model) hasReset(a *Account, code chat.InviteHash) bool {
-	return m.hasEmailedReset(a, code) || (a.reset.now().hash == code && m.at.Time < a.reset.now().expires)
+	return m.hasEmailedReset(a, code) || (a.resetLink.now().hash == code && m.stamp.Time < a.resetLink.now().expires)
 }
 
 func (m *Model) requestReset(a *Account, c chat.RequestReset) bool {
 	if a == nil || !m.mayResetByEmail(a) || c.Address != a.Email(Now).Address {
 		return false
 	}
-	if _, last := a.EmailedCodes(); last == c.Link.Hash || a.mail.links.isExhausted(m.at.Time, 3) {
+	if _, last := a.EmailedCodes(); last == c.Link.Hash || a.mail.linkLimit.isExhausted(m.stamp.Time, 3) {
 		return false
 	}
 	open := count(m.accounts, func(o *Account) bool {
 		_, code := o.EmailedCodes()
-		return o.Exists() && o.mail.reset.accepts(code, m.at.Time)
+		return o.Exists() && o.mail.reset.accepts(code, m.stamp.Time)
 	})
 	if open >= m.sizes.EmailedResets || m.isMailQueueFull() {
 		return false
 	}
-	a.mail.links.spend(m.at.Time)
-	a.mail.reset = m.queueLetter(chat.ResetMail, a, c.Address, c.Link, hour)
+	a.mail.linkLimit.add(m.stamp.Time)
+	a.mail.reset = m.queueEmail(chat.ResetMail, a, c.Address, c.Link, hour)
 	return true
 }
 
 func (m *Model) mailInvite(by *Account, c chat.MailInvite) (r chat.Result) {
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	switch code := m.validateEmailRequest(c.Address, c.Link); {
 	case code != chat.OK:
-		return refusal(code)
+		return errorResult(code)
 	case c.Name != "" && c.Rooms != "":
-		return refusal(chat.NotAllowed)
-	case a == nil && m.openInvite(c.Link.Hash) != nil:
+		return errorResult(chat.NotAllowed)
+	case a == nil && m.findValidInvite(c.Link.Hash) != nil:
 		return r
 	case c.Name == "":
 		r = m.createInvite(by,
 			chat.CreateInvite{Hash: c.Link.Hash, Uses: 1, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest, Rooms: c.Rooms})
 	case a == nil:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case !m.Unclaimed(a, Now):
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	case m.hasReset(a, c.Link.Hash), c.KeepOpen && m.hasReset(a, a.mail.invitation):
 		return r
 	default:
@@ -306,7 +306,7 @@ func (m *Model) mailInvite(by *Account, c chat.MailInvite) (r chat.Result) {
 		return r
 	}
 	m.sendInvitation(a, by, c.Address, c.Link, c.LifeNs)
-	m.want.action = "emailed "
+	m.expected.auditPrefix = "emailed "
 	r.Sent = true
 	return r
 }
@@ -314,7 +314,7 @@ func (m *Model) mailInvite(by *Account, c chat.MailInvite) (r chat.Result) {
 func (m *Model) emailDifference(a *Account, got *replica.EmailState, pos uint64) *difference {
 	e := a.Email(pos)
 	// The offer may have expired since the entry at pos. CompareInvitations finds one that is missing.
-	offered := when(got.Offered != "", a.mail.offer.at(pos).address)
-	return differ(*got, replica.EmailState{Address: e.Address, Pending: e.Pending, FromSSO: e.FromSSO, Off: e.Off,
-		Bounced: e.Bounced, Available: m.hasRelay(pos), Resets: m.offersResets(pos), Offered: offered}, fields)
+	offered := valueIf(got.Offered != "", a.mail.offeredAddress.at(pos).address)
+	return valueDifference(*got, replica.EmailState{Address: e.Address, Pending: e.Pending, FromSSO: e.FromSSO, Off: e.Off,
+		Bounced: e.Bounced, Available: m.hasRelay(pos), Resets: m.allowsEmailResets(pos), Offered: offered}, formatFields)
 }

@@ -27,7 +27,7 @@ func (m *Model) mailFailuresDifference(got *replica.MailFailureList, pos uint64)
 	}
 	var listed, want []string
 	for _, f := range got.List {
-		if f.Name != "" && m.Named(f.Name, pos) == nil {
+		if f.Name != "" && m.AccountNamed(f.Name, pos) == nil {
 			return textDifference("a failed email for "+f.Name, "no account of that name")
 		}
 		if f.State == chat.MailStopped {

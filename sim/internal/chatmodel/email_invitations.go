@@ -13,8 +13,8 @@ import (
 // invitation is an invitation that was emailed.
 type invitation struct {
 	*QueuedEmail
-	by       *Account // nil for an operator
-	life     int64
+	creator  *Account // nil for an operator
+	lifetime int64
 	delivery versioned[chat.Delivery] // 0 once the link has ended
 }
 
@@ -25,15 +25,15 @@ type emailOffer struct {
 }
 
 func (m *Model) sendInvitation(a, by *Account, to string, link chat.MailLink, life int64) {
-	l := m.queueLetter(chat.InviteMail, a, to, link, life)
+	l := m.queueEmail(chat.InviteMail, a, to, link, life)
 	if a != nil {
 		a.mail.invitation = link.Hash
 	}
-	v := &invitation{QueuedEmail: l, by: by, life: life}
-	v.delivery.set(m.at.Index, chat.DeliveryQueued)
+	v := &invitation{QueuedEmail: l, creator: by, lifetime: life}
+	v.delivery.set(m.stamp.Index, chat.DeliveryQueued)
 	m.mail.invitations = append(m.mail.invitations, v)
 	if a == nil {
-		m.openInvite(link.Hash).personal = true
+		m.findValidInvite(link.Hash).isPersonal = true
 	}
 }
 
@@ -47,12 +47,12 @@ func (m *Model) invitationsAt(hash chat.InviteHash, pos uint64) []*invitation {
 
 // invitationAt returns the open invitation with this hash to the named account, or to a new user if name is empty.
 func (m *Model) invitationAt(hash chat.InviteHash, name string, pos uint64) *invitation {
-	return first(m.invitationsAt(hash, pos), func(v *invitation) bool { return cmp.Or(v.Account, &Account{}).Name == name })
+	return firstMatch(m.invitationsAt(hash, pos), func(v *invitation) bool { return cmp.Or(v.Account, &Account{}).Name == name })
 }
 
-// workingInvitation returns the invitation with this hash if its link works during the current entry.
-func (m *Model) workingInvitation(hash chat.InviteHash) *invitation {
-	return first(m.invitationsAt(hash, Now), func(v *invitation) bool { return m.linkWorks(v.QueuedEmail) })
+// validInvitation returns the invitation with this hash if its link works during the current entry.
+func (m *Model) validInvitation(hash chat.InviteHash) *invitation {
+	return firstMatch(m.invitationsAt(hash, Now), func(v *invitation) bool { return m.isLinkValid(v.QueuedEmail) })
 }
 
 // RecentInvitation returns one of the two newest emailed invitations, which may have ended, or an empty letter. upTo
@@ -66,52 +66,52 @@ func (m *Model) RecentInvitation(upTo func(n int) int) *QueuedEmail {
 }
 
 func (m *Model) revokePersonalInvite(hash chat.InviteHash) {
-	if v := m.workingInvitation(hash); v != nil && v.Account != nil {
-		v.Account.reset.set(m.at.Index, resetLink{})
+	if v := m.validInvitation(hash); v != nil && v.Account != nil {
+		v.Account.resetLink.set(m.stamp.Index, resetLink{})
 	}
 }
 
 func (m *Model) resendInvite(c chat.ResendInvite) chat.Result {
-	v := m.workingInvitation(c.Hash)
+	v := m.validInvitation(c.Hash)
 	switch code := m.validateEmailRequest(c.Address, c.Link); {
 	case code != chat.OK:
-		return refusal(code)
-	case m.workingInvitation(c.Link.Hash) != nil, m.openInvite(c.Link.Hash) != nil:
+		return errorResult(code)
+	case m.validInvitation(c.Link.Hash) != nil, m.findValidInvite(c.Link.Hash) != nil:
 		return chat.Result{}
 	case v == nil || v.To != c.Address:
-		return refusal(chat.NoSuchInvite)
+		return errorResult(chat.NoSuchInvite)
 	case v.Account == nil && m.settings.registration == "closed":
-		return refusal(chat.RegistrationClosed)
+		return errorResult(chat.RegistrationClosed)
 	case v.Account == nil:
-		old := m.openInvite(c.Hash)
-		old.uses.set(m.at.Index, 0)
-		renewed := &invite{hash: c.Link.Hash, by: v.by, admin: old.admin, guest: old.guest, expires: m.at.Time + v.life,
+		old := m.findValidInvite(c.Hash)
+		old.uses.set(m.stamp.Index, 0)
+		renewed := &invite{hash: c.Link.Hash, creator: v.creator, admin: old.admin, guest: old.guest, expires: m.stamp.Time + v.lifetime,
 			rooms: old.rooms}
-		renewed.uses.set(m.at.Index, 1)
+		renewed.uses.set(m.stamp.Index, 1)
 		m.invites = append(m.invites, renewed)
 	case !m.Unclaimed(v.Account, Now):
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	default:
-		v.Account.reset.set(m.at.Index, resetLink{c.Link.Hash, v.by, m.at.Time + v.life})
+		v.Account.resetLink.set(m.stamp.Index, resetLink{c.Link.Hash, v.creator, m.stamp.Time + v.lifetime})
 	}
-	m.sendInvitation(v.Account, v.by, v.To, c.Link, v.life)
-	m.want.action = "resent "
+	m.sendInvitation(v.Account, v.creator, v.To, c.Link, v.lifetime)
+	m.expected.auditPrefix = "resent "
 	return chat.Result{Sent: true}
 }
 
 // HasEmailOffer reports whether the account has yet to answer whether its invitation's address is its own.
-func (a *Account) HasEmailOffer() bool { return a.mail.offer.now().address != "" }
+func (a *Account) HasEmailOffer() bool { return a.mail.offeredAddress.now().address != "" }
 
 func (a *Account) offeredAddress(pos uint64, now int64) string {
-	offer := a.mail.offer.at(pos)
-	return when(now < offer.expires, offer.address)
+	offer := a.mail.offeredAddress.at(pos)
+	return valueIf(now < offer.expires, offer.address)
 }
 
 func (m *Model) answerEmailOffer(a *Account, c chat.AnswerEmailOffer) chat.Code {
-	address := a.offeredAddress(Now, m.at.Time)
+	address := a.offeredAddress(Now, m.stamp.Time)
 	switch {
 	case !c.Accept:
-		a.mail.offer.set(m.at.Index, emailOffer{})
+		a.mail.offeredAddress.set(m.stamp.Index, emailOffer{})
 	case address == "":
 		return chat.NoSuchConfirmation
 	default:
@@ -126,31 +126,31 @@ func (m *Model) updateInvitations() {
 	for _, v := range m.mail.invitations {
 		switch {
 		case v.delivery.now() == 0:
-		case !m.linkWorks(v.QueuedEmail):
-			v.delivery.set(m.at.Index, 0)
-			m.mail.lastErasure = m.at.Index
+		case !m.isLinkValid(v.QueuedEmail):
+			v.delivery.set(m.stamp.Index, 0)
+			m.mail.lastErasure = m.stamp.Index
 			m.offerAddress(v)
 		case v.finished:
-			v.delivery.set(m.at.Index, cmp.Or(when(v.undelivered, chat.DeliveryFailed), chat.DeliverySent))
+			v.delivery.set(m.stamp.Index, cmp.Or(valueIf(v.undelivered, chat.DeliveryFailed), chat.DeliverySent))
 		}
 	}
 	for _, a := range m.accounts {
-		if !a.Exists() || m.at.Time >= a.mail.offer.now().expires {
-			a.mail.offer.set(m.at.Index, emailOffer{})
+		if !a.Exists() || m.stamp.Time >= a.mail.offeredAddress.now().expires {
+			a.mail.offeredAddress.set(m.stamp.Index, emailOffer{})
 		}
-		if a.mail.offer.now().address == "" && a.mail.offer.at(m.at.Index-1).address != "" {
-			m.mail.lastErasure = m.at.Index
+		if a.mail.offeredAddress.now().address == "" && a.mail.offeredAddress.at(m.stamp.Index-1).address != "" {
+			m.mail.lastErasure = m.stamp.Index
 		}
 	}
 }
 
 func (m *Model) offerAddress(v *invitation) {
-	a := m.Account(m.want.result.UID)
-	wasUsed := m.want.invite == v.Link.Hash && m.want.result.Code == chat.OK && m.at.Time < v.Expires
-	switch m.want.command.(type) {
+	a := m.Account(m.expected.result.UID)
+	wasUsed := m.expected.invite == v.Link.Hash && m.expected.result.Code == chat.OK && m.stamp.Time < v.Expires
+	switch m.expected.command.(type) {
 	case chat.Signup, chat.SignIn, chat.UseReset:
 		if wasUsed && m.hasRelay(Now) && a.Email(Now).Address != v.To {
-			a.mail.offer.set(m.at.Index, emailOffer{v.To, m.at.Time + hour/2})
+			a.mail.offeredAddress.set(m.stamp.Index, emailOffer{v.To, m.stamp.Time + hour/2})
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (m *Model) offerAddress(v *invitation) {
 func (m *Model) personalInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	for _, v := range m.mail.invitations {
 		if v.Account != nil && v.delivery.at(pos) != 0 && time < v.Expires {
-			list = append(list, chat.OpenInvite{Hash: v.Link.Hash, By: cmp.Or(v.by, &Account{}).Name, Uses: 1,
+			list = append(list, chat.OpenInvite{Hash: v.Link.Hash, By: cmp.Or(v.creator, &Account{}).Name, Uses: 1,
 				LeftNs: v.Expires - time, Address: v.To, Delivery: v.delivery.at(pos), Account: v.Account.Name})
 		}
 	}
@@ -177,7 +177,7 @@ func (m *Model) personalInvitesDifference(got []chat.OpenInvite, pos uint64) *di
 	if v := m.invitationAt(got[0].Hash, got[0].Account, pos); v != nil {
 		want = m.personalInvites(pos, v.Expires-got[0].LeftNs)
 	}
-	return listsDiffer(got, want, fields)
+	return listsDiffer(got, want, formatFields)
 }
 
 // CompareInvitations checks that the real state has the same invitations and offers as the model after the last entry,
@@ -186,18 +186,18 @@ func (m *Model) CompareInvitations(s *chat.State) {
 	if len(m.mail.invitations) == 0 {
 		return
 	}
-	now := m.at.Time
-	diff := cmp.Or(listsDiffer(s.Invites(now), m.openInvites(Now, now), fields),
-		listsDiffer(s.Mail().PersonalInvites(now), m.personalInvites(Now, now), fields))
+	now := m.stamp.Time
+	diff := cmp.Or(listsDiffer(s.Invites(now), m.openInvites(Now, now), formatFields),
+		listsDiffer(s.Mail().PersonalInvites(now), m.personalInvites(Now, now), formatFields))
 	for _, a := range m.accounts {
-		diff = cmp.Or(diff, differ(emailOffer{address: s.Mail().OfferedAddress(a.UID, now)},
+		diff = cmp.Or(diff, valueDifference(emailOffer{address: s.Mail().OfferedAddress(a.UID, now)},
 			emailOffer{address: a.offeredAddress(Now, now)}, func(o *emailOffer) string { return "offer: " + o.address }))
 	}
 	if diff != nil {
 		m.mismatch(ofAccounts, "the emailed invitations after an entry differ from the chat model", diff,
-			"entry", m.entryText(m.at.Index))
+			"entry", m.entryText(m.stamp.Index))
 	} else if s.LastErasure() < m.mail.lastErasure {
 		m.fail(ofErasure, "an entry ended an emailed invitation without requesting a purge of its address",
-			"entry", m.entryText(m.at.Index))
+			"entry", m.entryText(m.stamp.Index))
 	}
 }

@@ -24,18 +24,18 @@ type QueuedEmail struct {
 	wanted      versioned[bool]
 }
 
-func (m *Model) queueLetter(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *QueuedEmail {
-	l := &QueuedEmail{Kind: kind, Entry: m.at.Index, Account: a, To: to, Link: link, Expires: m.at.Time + life}
-	m.mail.letters = append(m.mail.letters, l)
+func (m *Model) queueEmail(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *QueuedEmail {
+	l := &QueuedEmail{Kind: kind, Entry: m.stamp.Index, Account: a, To: to, Link: link, Expires: m.stamp.Time + life}
+	m.mail.queuedEmails = append(m.mail.queuedEmails, l)
 	return l
 }
 
 // isMailQueueFull reports whether commands that email a link are rejected. An obsolete email takes up space until the
 // leader has finished with it, unless its address had to be erased.
 func (m *Model) isMailQueueFull() bool {
-	return count(m.mail.letters, func(l *QueuedEmail) bool {
-		v := first(m.mail.invitations, func(v *invitation) bool { return v.QueuedEmail == l })
-		hasEnded := v != nil && (v.delivery.now() == 0 || m.at.Time >= v.Expires)
+	return count(m.mail.queuedEmails, func(l *QueuedEmail) bool {
+		v := firstMatch(m.mail.invitations, func(v *invitation) bool { return v.QueuedEmail == l })
+		hasEnded := v != nil && (v.delivery.now() == 0 || m.stamp.Time >= v.Expires)
 		return !l.finished && !hasEnded && (l.Account == nil || l.Account.Exists())
 	}) >= m.sizes.QueuedEmails
 }
@@ -62,11 +62,11 @@ func (l *QueuedEmail) accepts(code chat.InviteHash, now int64) bool {
 }
 
 // QueuedEmails returns all letters that were ever queued.
-func (m *Model) QueuedEmails() []*QueuedEmail { return m.mail.letters }
+func (m *Model) QueuedEmails() []*QueuedEmail { return m.mail.queuedEmails }
 
 // QueuedEmail returns the letter that an entry queued, or nil.
 func (m *Model) QueuedEmail(entry uint64) *QueuedEmail {
-	return first(m.mail.letters, func(l *QueuedEmail) bool { return l.Entry == entry })
+	return firstMatch(m.mail.queuedEmails, func(l *QueuedEmail) bool { return l.Entry == entry })
 }
 
 // MayBeSent reports whether the letter may be sent at a position.
@@ -76,39 +76,39 @@ func (l *QueuedEmail) MayBeSent(pos uint64) bool { return l.wanted.at(pos) }
 // at the given cluster time.
 func (l *QueuedEmail) MustBeSent(now int64) bool { return len(l.wanted) == 1 && now < l.Expires }
 
-func (m *Model) linkWorks(l *QueuedEmail) bool {
+func (m *Model) isLinkValid(l *QueuedEmail) bool {
 	switch a := l.Account; {
 	case a == nil:
-		return m.openInvite(l.Link.Hash) != nil
+		return m.findValidInvite(l.Link.Hash) != nil
 	case !a.Exists():
 		return false
 	case l.Kind == chat.ConfirmMail:
-		return a.mail.confirm.accepts(l.Link.Hash, m.at.Time)
+		return a.mail.confirm.accepts(l.Link.Hash, m.stamp.Time)
 	default:
 		return l.Kind == chat.ChangedMail || m.hasReset(a, l.Link.Hash)
 	}
 }
 
-// MissedAt lists the messages that an email to the account may report at a position.
-func (m *Model) MissedAt(a *Account, pos uint64) []*Alert {
-	return filter(a.mail.missed, func(alert *Alert) bool { return alert.has(pos) && m.isMissed(alert, pos) })
+// MissedMessagesAt lists the messages that an email to the account may report at a position.
+func (m *Model) MissedMessagesAt(a *Account, pos uint64) []*Alert {
+	return filter(a.mail.missedMessages, func(alert *Alert) bool { return alert.has(pos) && m.isMissed(alert, pos) })
 }
 
 // PendingMissedMessages lists the messages that an email must report, unless they are too old at a cluster time.
 func (a *Account) PendingMissedMessages(now int64) []*Alert {
-	return filter(a.mail.missed, func(alert *Alert) bool {
+	return filter(a.mail.missedMessages, func(alert *Alert) bool {
 		return alert.until == 0 && !alert.maybeSkipped && now-alert.Time < 7*day
 	})
 }
 
 func (m *Model) isMissed(alert *Alert, pos uint64) bool {
 	a := alert.Member.Account
-	isPersonal := alert.mentioned.at(pos) || alert.Member.In.IsDirect() || alert.Member.In.IsGroup()
+	isPersonal := alert.mentioned.at(pos) || alert.Member.Conversation.IsDirect() || alert.Member.Conversation.IsGroup()
 	hasLeft := a.suspended.at(pos) || a.ssoIdentity.at(pos).removed
 	return isPersonal && !hasLeft && m.SuppressionReason(alert, pos) == ""
 }
 
-func (m *Model) getsEmails(a *Account) bool {
+func (m *Model) receivesEmails(a *Account) bool {
 	e := a.Email(Now)
 	return m.hasRelay(Now) && e.Address != "" && !e.Off && !e.Bounced
 }
@@ -119,20 +119,20 @@ func (m *Model) updateEmails(cmd chat.Command) {
 	if len(m.mail.relay) == 0 {
 		return
 	}
-	for _, l := range m.mail.letters {
+	for _, l := range m.mail.queuedEmails {
 		if !m.hasRelay(Now) {
 			l.finish(true)
 		}
-		l.wanted.set(m.at.Index, !l.finished && m.linkWorks(l))
+		l.wanted.set(m.stamp.Index, !l.finished && m.isLinkValid(l))
 	}
 	m.updateInvitations()
-	if msg := m.want.message; msg != nil && !msg.Notice && !m.want.silent {
+	if msg := m.expected.message; msg != nil && !msg.Notice && !m.expected.silent {
 		for _, member := range m.Conversation(msg.Conversation).Members {
 			m.addMissed(member, msg)
 		}
 	}
 	for _, a := range m.accounts {
-		for _, alert := range a.mail.missed {
+		for _, alert := range a.mail.missedMessages {
 			if alert.until == 0 {
 				m.updateMissed(alert, cmd)
 			}
@@ -143,20 +143,20 @@ func (m *Model) updateEmails(cmd chat.Command) {
 func (m *Model) updateMissed(alert *Alert, cmd chat.Command) {
 	member := alert.Member
 	text := alert.At(Now)
-	if text.Edited == m.at.Index {
-		alert.mentioned.set(m.at.Index, alert.mentioned.now() && member.isMentioned(alert.Message))
+	if text.Edited == m.stamp.Index {
+		alert.mentioned.set(m.stamp.Index, alert.mentioned.now() && member.isMentioned(alert.Message))
 	}
 	isGone := text.Unsent() || m.IsErased(alert.Message, Now) || !member.has(Now)
-	if isGone || alert.isRead() || m.readsThreadOf(alert, cmd) || !m.getsEmails(member.Account) {
-		alert.until = m.at.Index
+	if isGone || alert.isRead() || m.readsThreadOf(alert, cmd) || !m.receivesEmails(member.Account) {
+		alert.until = m.stamp.Index
 	} else if !m.isMissed(alert, Now) {
 		alert.maybeSkipped = true
 	}
 }
 
 func (m *Model) readsThreadOf(alert *Alert, cmd chat.Command) bool {
-	r := m.want.result
-	if r.Code != chat.OK || m.want.caller != alert.Member.Account || r.Conversation != alert.Conversation {
+	r := m.expected.result
+	if r.Code != chat.OK || m.expected.caller != alert.Member.Account || r.Conversation != alert.Conversation {
 		return false
 	}
 	switch c := cmd.(type) {
@@ -170,7 +170,7 @@ func (m *Model) readsThreadOf(alert *Alert, cmd chat.Command) bool {
 
 func (m *Model) addMissed(member *Membership, msg *Message) {
 	a := member.Account
-	if a.UID == msg.Author || !m.getsEmails(a) {
+	if a.UID == msg.Author || !m.receivesEmails(a) {
 		return
 	}
 	alert := m.newAlert(member, msg)
@@ -178,7 +178,7 @@ func (m *Model) addMissed(member *Membership, msg *Message) {
 		return
 	}
 	// The model does not know which unwanted messages core still holds, so it counts all that may take up space.
-	held := filter(a.mail.missed, func(old *Alert) bool { return old.Index > a.mail.batch.now() })
+	held := filter(a.mail.missedMessages, func(old *Alert) bool { return old.Index > a.mail.lastBatch.now() })
 	near := filter(held, func(old *Alert) bool { return old.Member == member && old.threadRoot() == alert.threadRoot() })
 	if len(held) >= m.sizes.Alerts {
 		allowEvictingNewest(held)
@@ -186,7 +186,7 @@ func (m *Model) addMissed(member *Membership, msg *Message) {
 	if len(held) >= m.sizes.Alerts || len(near) >= m.sizes.AlertsInPlace {
 		allowEvictingNewest(near)
 	}
-	a.mail.missed = append(a.mail.missed, alert)
+	a.mail.missedMessages = append(a.mail.missedMessages, alert)
 }
 
 // allowEvictingNewest allows core to evict the newest missed message that must still be reported.
@@ -199,10 +199,10 @@ func allowEvictingNewest(list []*Alert) {
 	}
 }
 
-// LastBatch returns the log indexes that opened and closed the account's last batch of missed messages, which one email
+// LastMissedMailBatch returns the log indexes that opened and closed the account's last batch of missed messages, which one email
 // reports. It considers only batches that were closed by a log position, and returns zeros if there is none.
-func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
-	for _, v := range slices.Backward(a.mail.batch) {
+func (a *Account) LastMissedMailBatch(pos uint64) (opened, closed uint64) {
+	for _, v := range slices.Backward(a.mail.lastBatch) {
 		if v.since <= pos {
 			return v.value, v.since
 		}
@@ -210,22 +210,22 @@ func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 	return 0, 0
 }
 
-// applyMailed records that the leader has finished with an email. It trusts the leader's report, because the "email"
+// applyEmailResult records that the leader has finished with an email. It trusts the leader's report, because the "email"
 // checker has already verified it.
-func (m *Model) applyMailed(item chat.MailedItem) {
+func (m *Model) applyEmailResult(item chat.MailedItem) {
 	entry := item.Letter.Entry
 	if l := m.QueuedEmail(entry); l != nil {
 		l.finish(item.Bounced)
 		return
 	}
 	a := m.Account(item.Letter.Account)
-	if a == nil || entry <= a.mail.batch.now() {
+	if a == nil || entry <= a.mail.lastBatch.now() {
 		return
 	}
-	a.mail.batch.set(m.at.Index, entry)
-	for _, alert := range a.mail.missed {
+	a.mail.lastBatch.set(m.stamp.Index, entry)
+	for _, alert := range a.mail.missedMessages {
 		if alert.until == 0 && alert.Index < entry {
-			alert.until = m.at.Index
+			alert.until = m.stamp.Index
 		}
 	}
 	if e := a.Email(Now); item.Bounced && e.Address != "" && e.Version < entry {

@@ -16,8 +16,8 @@ import (
 // the chat.InviteHash of an invite, link or token, or a topic.
 type entity any
 
-// A topic is a keyword for cluster-wide state, such as one word of a setting's name.
-type topic string
+// A settingKeyword is a keyword for cluster-wide state, such as one word of a setting's name.
+type settingKeyword string
 
 // These weights rank how closely a log entry or a failure relates to an object, such as an account or a room.
 const (
@@ -29,27 +29,27 @@ const (
 )
 
 type weightedEntity struct {
-	thing  entity
+	entity entity
 	weight int
 }
 
-type subjects []weightedEntity
+type weightedEntities []weightedEntity
 
-func (s subjects) weightOf(x entity) int {
-	if i := slices.IndexFunc(s, func(w weightedEntity) bool { return w.thing == x }); i >= 0 {
+func (s weightedEntities) weightOf(x entity) int {
+	if i := slices.IndexFunc(s, func(w weightedEntity) bool { return w.entity == x }); i >= 0 {
 		return s[i].weight
 	}
 	return 0
 }
 
 // add adds things, keeping the highest weight for each. It ignores nil and zero values from failed lookups.
-func (s *subjects) add(weight int, list ...entity) {
+func (s *weightedEntities) add(weight int, list ...entity) {
 	for _, x := range list {
 		switch x {
 		case (*Account)(nil), (*Device)(nil), (*Conversation)(nil), (*Message)(nil), (*File)(nil), chat.InviteHash{}:
 			continue
 		}
-		if i := slices.IndexFunc(*s, func(w weightedEntity) bool { return w.thing == x }); i >= 0 {
+		if i := slices.IndexFunc(*s, func(w weightedEntity) bool { return w.entity == x }); i >= 0 {
 			(*s)[i].weight = max((*s)[i].weight, weight)
 		} else {
 			*s = append(*s, weightedEntity{x, weight})
@@ -58,17 +58,17 @@ func (s *subjects) add(weight int, list ...entity) {
 }
 
 // addTopics adds each word of a text as a topic, without any plural "s".
-func (s *subjects) addTopics(weight int, text string) {
-	for _, word := range strings.FieldsFunc(lower(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
+func (s *weightedEntities) addTopics(weight int, text string) {
+	for _, word := range strings.FieldsFunc(lowerASCII(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
 		if word != "max" {
-			s.add(weight, topic(strings.TrimSuffix(word, "s")))
+			s.add(weight, settingKeyword(strings.TrimSuffix(word, "s")))
 		}
 	}
 }
 
 // subjectsOfEntries returns, for each log index, the things that the command refers to or changes.
-func (m *Model) subjectsOfEntries() []subjects {
-	about := make([]subjects, len(m.entries)+1)
+func (m *Model) subjectsOfEntries() []weightedEntities {
+	about := make([]weightedEntities, len(m.entries)+1)
 	for i, e := range m.entries {
 		if e != nil {
 			about[i+1] = m.subjectsOfCommand(e, uint64(i+1))
@@ -85,13 +85,13 @@ func (m *Model) subjectsOfEntries() []subjects {
 }
 
 // subjectsOfCommand finds subjects by the types of the command's fields, so a new command needs no case here.
-func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
+func (m *Model) subjectsOfCommand(e *appliedEntry, index uint64) (s weightedEntities) {
 	cmd := e.unwrapped()
 	_, sends := cmd.(chat.Send)
 	describe.Walk([]any{e.command, cmd, e.result.UID, e.result.Conversation}, func(field any) {
 		switch x := field.(type) {
 		case chat.UID:
-			s.add(cmp.Or(when(sends, incidental), named), m.Account(x))
+			s.add(cmp.Or(valueIf(sends, incidental), named), m.Account(x))
 		case chat.ConversationID:
 			s.add(named, m.Conversation(x))
 		case chat.FileID:
@@ -104,31 +104,31 @@ func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
 				s.add(incidental, d.Account)
 			}
 		case string:
-			s.add(cmp.Or(when(sends, incidental), named), m.Named(x, index-1))
-			s.add(named, m.conversationsCalled(x, e.caller, index-1)...)
+			s.add(cmp.Or(valueIf(sends, incidental), named), m.AccountNamed(x, index-1))
+			s.add(named, m.conversationsNamed(x, e.caller, index-1)...)
 		}
 	})
 	call := describe.Call(cmd)
 	for _, one := range s {
-		if v, ok := one.thing.(*Conversation); ok {
+		if v, ok := one.entity.(*Conversation); ok {
 			s.add(named, v.messageAt(call.Seq), v.messageAt(call.Root))
 		}
 	}
 	s.addTopics(named, clusterTopics(e))
 	_, void := cmd.(chat.Void)
 	aboutCaller := e.result.Code == chat.OK && len(s) == 0 && !void && !sends
-	s.add(cmp.Or(when(aboutCaller, named), incidental), e.caller, m.devices[e.device])
+	s.add(cmp.Or(valueIf(aboutCaller, named), incidental), e.caller, m.devices[e.device])
 	s.add(changed, e.message, e.activityChangedOn, e.invite)
 	s.add(named, m.objectsReferencedByKey(cmd)...)
 	return s
 }
 
 // clusterTopics returns the topics of a command that changes cluster-wide state.
-func clusterTopics(e *entry) string {
+func clusterTopics(e *appliedEntry) string {
 	switch c := e.unwrapped().(type) {
 	case chat.Set:
-		return c.Name + when(strings.HasPrefix(c.Name, "push"), " notification") +
-			when(c.Name == "login-policy", " device")
+		return c.Name + valueIf(strings.HasPrefix(c.Name, "push"), " notification") +
+			valueIf(c.Name == "login-policy", " device")
 	case chat.SetBucket:
 		return "file bucket"
 	case chat.ConfirmRestore:
@@ -138,7 +138,7 @@ func clusterTopics(e *entry) string {
 	case chat.Raise:
 		return "level"
 	}
-	return when(e.changesErasure, "erasure erased retention")
+	return valueIf(e.changesErasure, "erasure erased retention")
 }
 
 // objectsReferencedByKey returns the files and devices that a command refers to by upload key or by subscription.
@@ -146,11 +146,11 @@ func (m *Model) objectsReferencedByKey(cmd chat.Command) (list []entity) {
 	switch c := cmd.(type) {
 	case chat.ReserveFile:
 		for _, f := range m.files {
-			list = append(list, when(f.upload.Key == c.Key && f.upload.Sum == c.Sum, f))
+			list = append(list, valueIf(f.upload.Key == c.Key && f.upload.Sum == c.Sum, f))
 		}
 	case chat.Notified:
 		for _, item := range c.Items {
-			list = append(list, first(m.allDevices(), func(d *Device) bool {
+			list = append(list, firstMatch(m.allDevices(), func(d *Device) bool {
 				return slices.Contains(d.subscription.entries(), item.Subscription)
 			}))
 		}
@@ -158,14 +158,14 @@ func (m *Model) objectsReferencedByKey(cmd chat.Command) (list []entity) {
 	return list
 }
 
-// conversationsCalled returns the conversations that a name may refer to. If it names a user at a log position, that is
+// conversationsNamed returns the conversations that a name may refer to. If it names a user at a log position, that is
 // the caller's direct conversation with that user. Otherwise it is all rooms that ever had the name.
-func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []entity) {
-	if other := m.Named(name, pos); other != nil && by != nil {
-		return []entity{first(by.directConversations, func(v *Conversation) bool { return v.Partner(by) == other })}
+func (m *Model) conversationsNamed(name string, by *Account, pos uint64) (list []entity) {
+	if other := m.AccountNamed(name, pos); other != nil && by != nil {
+		return []entity{firstMatch(by.directConversations, func(v *Conversation) bool { return v.Partner(by) == other })}
 	}
-	for _, v := range when(chat.IsRoom(name), m.conversations) {
-		if slices.ContainsFunc(v.name, func(had version[string]) bool { return lower(had.value) == lower(name) }) {
+	for _, v := range valueIf(chat.IsRoom(name), m.conversations) {
+		if slices.ContainsFunc(v.name, func(had version[string]) bool { return lowerASCII(had.value) == lowerASCII(name) }) {
 			list = append(list, v)
 		}
 	}
@@ -179,22 +179,22 @@ func (v *Conversation) messageAt(seq uint64) *Message {
 	return v.Messages[seq-1]
 }
 
-func (s span) bounds() []uint64 { return []uint64{s.since, s.until} }
+func (s logRange) bounds() []uint64 { return []uint64{s.since, s.until} }
 
 // forEachChangedObject calls tell for each account, device, conversation, message, file and token, with the indexes of
 // the log entries that changed it.
 func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
-		tell(a, changed, a.span.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
-			a.profile.entries(), a.notify.entries(), a.sidebar.entries(),
-			a.preferences.entries(), a.reset.entries(), a.ssoIdentity.entries(), a.factors.entries(), a.inDoubt.entries(),
+		tell(a, changed, a.logRange.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
+			a.profile.entries(), a.notifySettings.entries(), a.sidebar.entries(),
+			a.preferences.entries(), a.resetLink.entries(), a.ssoIdentity.entries(), a.factors.entries(), a.ssoUnconfirmed.entries(),
 			[]uint64{a.passwordSetAt, a.erasedAt})
 		for _, b := range a.blocks {
 			tell(a, changed, []uint64{b.since, b.until})
 		}
 		for _, d := range a.allDevices {
-			tell(d, changed, d.span.bounds(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
-			tell(a, named, d.span.bounds())
+			tell(d, changed, d.logRange.bounds(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
+			tell(a, named, d.logRange.bounds())
 		}
 	}
 	for _, v := range m.conversations {
@@ -202,8 +202,8 @@ func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...
 			v.erased.entries(),
 			v.topic.entries(), v.ownersOnly.entries(), v.autoJoin.entries(), []uint64{uint64(v.ID), v.deletedAt})
 		for _, member := range v.memberships {
-			tell(v, named, member.span.bounds(), member.owner.entries())
-			tell(member.Account, named, member.span.bounds(), member.owner.entries(), member.level.entries())
+			tell(v, named, member.logRange.bounds(), member.owner.entries())
+			tell(member.Account, named, member.logRange.bounds(), member.owner.entries(), member.level.entries())
 		}
 		for _, msg := range v.Messages {
 			tell(msg, changed, msg.activity.entries(), []uint64{msg.sweptAt})
@@ -215,7 +215,7 @@ func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...
 	for _, f := range m.files {
 		tell(f, changed, f.entries())
 	}
-	for _, p := range m.programs {
+	for _, p := range m.integrations {
 		for _, token := range p.token {
 			tell(token.value, changed, p.token.entries())
 		}
@@ -224,7 +224,7 @@ func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...
 
 // subjectsOfFailure returns the things that a failure's text refers to by ID, name, quotation or log index. It also
 // returns the last entry that can have caused the failure.
-func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s subjects, last uint64) {
+func (m *Model) subjectsOfFailure(checker, text string, about []weightedEntities) (s weightedEntities, last uint64) {
 	last = uint64(len(m.entries))
 	s.addTopics(incidental+1, checker+" "+text)
 	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:(){}[]\n\"", r) })
@@ -238,7 +238,7 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 		case label == "entry" || label == "position" || (label == "after" && strings.Contains(text, "after: ")):
 			isPosition := i >= 2 && (words[i-2] == "at" || words[i-2] == "to")
 			if n < uint64(len(about)) && !isPosition {
-				s.addOfEntry(about[n])
+				s.addEntrySubjects(about[n])
 			}
 		case slices.Contains(strings.Fields(idLabels), label) || strings.Contains(text, " ("+words[i]+")"):
 			s.add(changed, m.Account(chat.UID(n)), m.Conversation(chat.ConversationID(n)), m.File(chat.FileID(n)))
@@ -254,18 +254,18 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 // created the thing.
 const idLabels = "id uid account author owner partner creator maker other conversation conv room file files"
 
-func (s *subjects) addOfEntry(entry subjects) {
+func (s *weightedEntities) addEntrySubjects(entry weightedEntities) {
 	for _, one := range entry {
-		s.add(min(changed, one.weight+2), one.thing)
+		s.add(min(changed, one.weight+2), one.entity)
 	}
 }
 
 // addNamed adds the things whose names appear among words.
-func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
+func (m *Model) addNamed(s *weightedEntities, words []string, about []weightedEntities) {
 	for _, word := range words {
-		s.add(named, m.conversationsCalled(word, nil, Now)...)
-		for _, a := range filter(m.accounts, func(a *Account) bool { return lower(a.Name) == lower(word) }) {
-			s.add(cmp.Or(when(a.Exists(), named), incidental), a)
+		s.add(named, m.conversationsNamed(word, nil, Now)...)
+		for _, a := range filter(m.accounts, func(a *Account) bool { return lowerASCII(a.Name) == lowerASCII(word) }) {
+			s.add(cmp.Or(valueIf(a.Exists(), named), incidental), a)
 		}
 	}
 	for _, d := range m.allDevices() {
@@ -275,18 +275,18 @@ func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
 		}
 	}
 	for _, one := range slices.Concat(about...) {
-		if hash, ok := one.thing.(chat.InviteHash); ok {
+		if hash, ok := one.entity.(chat.InviteHash); ok {
 			whole := fmt.Sprintf("%x", hash[:])
 			begins := func(word string) bool {
 				return len(word) >= 8 && strings.HasPrefix(whole, strings.TrimSuffix(word, "…"))
 			}
-			s.add(changed, when(slices.ContainsFunc(words, begins), hash))
+			s.add(changed, valueIf(slices.ContainsFunc(words, begins), hash))
 		}
 	}
 }
 
 // addQuoted adds, for each quoted string, the messages that ever had that text and the last file with that name.
-func (m *Model) addQuoted(s *subjects, text string) {
+func (m *Model) addQuoted(s *weightedEntities, text string) {
 	for i, quoted := range strings.Split(text, `"`) {
 		body, _ := strconv.Unquote(`"` + quoted + `"`)
 		if i%2 == 0 || body == "" {
@@ -297,7 +297,7 @@ func (m *Model) addQuoted(s *subjects, text string) {
 		}
 		for _, v := range m.conversations {
 			for _, msg := range v.Messages {
-				s.add(changed, when(!msg.Notice && slices.ContainsFunc(msg.versions(), func(e Edit) bool {
+				s.add(changed, valueIf(!msg.Notice && slices.ContainsFunc(msg.versions(), func(e Edit) bool {
 					return e.Body == body
 				}), msg))
 			}
@@ -307,11 +307,11 @@ func (m *Model) addQuoted(s *subjects, text string) {
 
 // addRelated adds the things that the subjects belong to, and the messages with the sequence numbers seqs in their
 // conversations.
-func (m *Model) addRelated(s *subjects, seqs []uint64) {
+func (m *Model) addRelated(s *weightedEntities, seqs []uint64) {
 	for i := 0; i < len(*s); i++ {
-		switch x := (*s)[i].thing.(type) {
+		switch x := (*s)[i].entity.(type) {
 		case *File:
-			s.add(named, x.Message, topic("file"))
+			s.add(named, x.Message, settingKeyword("file"))
 		case *Device:
 			s.add(named, x.Account)
 		case *Message:
@@ -321,16 +321,16 @@ func (m *Model) addRelated(s *subjects, seqs []uint64) {
 				s.add(named, x.messageAt(seq))
 			}
 		case chat.InviteHash:
-			if at := slices.IndexFunc(m.entries, func(e *entry) bool { return e != nil && e.introduces(x) }); at >= 0 {
+			if at := slices.IndexFunc(m.entries, func(e *appliedEntry) bool { return e != nil && e.addsSecret(x) }); at >= 0 {
 				s.add(named, m.entries[at].caller, m.Account(m.entries[at].result.UID))
 			}
 		}
 	}
 }
 
-// introduces reports whether a successful command added a hash to the log. The entry matters because its invite, link
+// addsSecret reports whether a successful command added a hash to the log. The entry matters because its invite, link
 // or token may be revoked when its creator loses rights.
-func (e *entry) introduces(hash chat.InviteHash) (so bool) {
+func (e *appliedEntry) addsSecret(hash chat.InviteHash) (so bool) {
 	describe.Walk(e.command, func(field any) { so = so || field == hash })
 	return so && e.result.Code == chat.OK
 }

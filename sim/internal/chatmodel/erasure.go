@@ -15,11 +15,11 @@ import (
 // docs/internals/rules/erasure.md. The model keeps every text, so that the "erasure" checker can search the disks for texts
 // that must be gone.
 
-// Erased returns the sequence number up to which the conversation's messages are erased at a log position.
-func (v *Conversation) Erased(pos uint64) uint64 { return v.erased.at(pos) }
+// ErasedThrough returns the sequence number up to which the conversation's messages are erased at a log position.
+func (v *Conversation) ErasedThrough(pos uint64) uint64 { return v.erased.at(pos) }
 
-// Swept returns the sequence number up to which the rows of erased messages have been deleted.
-func (v *Conversation) Swept() uint64 { return v.sweptThrough }
+// SweptThrough returns the sequence number up to which the rows of erased messages have been deleted.
+func (v *Conversation) SweptThrough() uint64 { return v.sweptThrough }
 
 // Deleted reports whether the conversation is a deleted room at a log position.
 func (v *Conversation) Deleted(pos uint64) bool { return v.deletedAt != 0 && v.deletedAt <= pos }
@@ -30,7 +30,7 @@ func (a *Account) Erased(pos uint64) bool { return a != nil && a.erasedAt != 0 &
 // IsErased reports whether a message is erased at a log position, either with the start of its conversation or with its
 // author.
 func (m *Model) IsErased(msg *Message, pos uint64) bool {
-	return msg.Seq <= m.Conversation(msg.Conversation).Erased(pos) || m.ownerOf(msg).Erased(pos)
+	return msg.Seq <= m.Conversation(msg.Conversation).ErasedThrough(pos) || m.ownerOf(msg).Erased(pos)
 }
 
 // Retention returns a conversation's effective retention period at a log position, or 0 if it has none.
@@ -44,20 +44,20 @@ func (m *Model) Retention(v *Conversation, pos uint64) time.Duration {
 // retentionTarget returns the room that a SetRetention applies to at a log position, or nil for the whole cluster.
 func (m *Model) retentionTarget(c chat.SetRetention, pos uint64) (*Conversation, chat.Code) {
 	const longest = 36_500 * 24 * 3600
-	if c.Cluster == (c.Room != 0) || c.Seconds > longest || c.Seconds < when[int64](!c.Cluster, -1) {
+	if c.Cluster == (c.Room != 0) || c.Seconds > longest || c.Seconds < valueIf[int64](!c.Cluster, -1) {
 		return nil, chat.BadRetention
 	}
 	if c.Cluster {
 		return nil, chat.OK
 	}
 	v := m.findRoom(chat.Where{ID: c.Room}, pos)
-	return v, when(!v.isRoom(pos), chat.NoSuchRoom)
+	return v, valueIf(!v.isRoom(pos), chat.NoSuchRoom)
 }
 
 func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 	v, code := m.retentionTarget(c, Now)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	own := &m.retention
 	of := "the cluster"
@@ -65,19 +65,19 @@ func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 		own = &v.retention
 		of = v.Name
 	}
-	shortens := func(r *report) bool {
+	shortens := func(r *moderationReport) bool {
 		in := m.Conversation(r.message.Conversation)
 		before := cmp.Or(in.retention.now(), m.retention.now())
-		after := cmp.Or(when(in == v, c.Seconds), when(in != v, in.retention.now()), when(v == nil, c.Seconds), when(v != nil, m.retention.now()))
+		after := cmp.Or(valueIf(in == v, c.Seconds), valueIf(in != v, in.retention.now()), valueIf(v == nil, c.Seconds), valueIf(v != nil, m.retention.now()))
 		return r.isAbout(by) && after > 0 && (before <= 0 || after < before)
 	}
-	if first(m.openReports(Now), shortens) != nil {
+	if firstMatch(m.openReports(Now), shortens) != nil {
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	}
 	if own.now() != c.Seconds {
-		own.set(m.at.Index, c.Seconds)
-		m.want.changesErasure = true
-		m.want.action = "set the retention of " + of + " to "
+		own.set(m.stamp.Index, c.Seconds)
+		m.expected.changesErasure = true
+		m.expected.auditPrefix = "set the retention of " + of + " to "
 	}
 	return chat.Result{Conversation: c.Room}
 }
@@ -87,21 +87,21 @@ func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 func (m *Model) expireMessages(c chat.ExpireMessages) {
 	for _, item := range c.Items {
 		v := m.Conversation(item.Conversation)
-		if v == nil || item.Through <= v.Erased(Now) || item.Through > v.Last() {
+		if v == nil || item.Through <= v.ErasedThrough(Now) || item.Through > v.Last() {
 			continue
 		}
 		said := v.Messages[item.Through-1]
 		keep := m.Retention(v, Now)
 		if item.Time != said.Time {
 			m.fail(ofErasure, "the leader attached the wrong time for a message to an entry",
-				"entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
+				"entry", m.entryText(m.stamp.Index), "message", m.messageText(&said.Message))
 		}
-		if keep == 0 || m.at.Time-said.Time < int64(keep) {
+		if keep == 0 || m.stamp.Time-said.Time < int64(keep) {
 			m.observer.RecordMark(coverage.ExpiryOvertaken)
 			continue
 		}
 		m.observer.RecordMark(coverage.MessagesExpired)
-		m.markIf(first(v.Messages[item.Through:], func(msg *Message) bool {
+		m.markIf(firstMatch(v.Messages[item.Through:], func(msg *Message) bool {
 			return msg.threadRoot() != 0 && msg.threadRoot() <= item.Through
 		}) != nil, coverage.ReplyOutlivesRoot)
 		m.eraseThrough(v, item.Through)
@@ -111,10 +111,10 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 // eraseThrough erases a conversation's messages up to a sequence number, and counts them as read and delivered. A read
 // marker that has counted the member's own older messages moves past all of those too.
 func (m *Model) eraseThrough(v *Conversation, through uint64) {
-	v.erased.set(m.at.Index, through)
+	v.erased.set(m.stamp.Index, through)
 	for _, member := range v.Members {
 		member.delivered = max(member.delivered, through)
-		m.advanceMark(member, through)
+		m.advanceReadMark(member, through)
 	}
 	m.invalidateUpdate(v, nil)
 	m.dropErasedAlertsAndReports(nil)
@@ -124,15 +124,15 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 // It also closes the reports that the given account has filed, except that those about the caller only lose their
 // reasons.
 func (m *Model) dropErasedAlertsAndReports(by *Account) {
-	m.want.changesErasure = true
-	survives := func(r *report) bool { return r.isAbout(m.want.caller) }
-	for _, r := range filter(m.openReports(Now), func(r *report) bool { return r.by == by && survives(r) }) {
-		r.reason.set(m.at.Index, "")
+	m.expected.changesErasure = true
+	survives := func(r *moderationReport) bool { return r.isAbout(m.expected.caller) }
+	for _, r := range filter(m.openReports(Now), func(r *moderationReport) bool { return r.by == by && survives(r) }) {
+		r.reason.set(m.stamp.Index, "")
 	}
 	for _, a := range m.accounts {
 		m.endAlerts(a, coverage.AlertErased, func(alert *Alert) bool { return m.IsErased(alert.Message, Now) })
 	}
-	isErased := func(r *report) bool { return (r.by == by && !survives(r)) || m.IsErased(r.message, Now) }
+	isErased := func(r *moderationReport) bool { return (r.by == by && !survives(r)) || m.IsErased(r.message, Now) }
 	m.markIf(m.closeReports(isErased), coverage.ReportErased)
 }
 
@@ -141,17 +141,17 @@ func validateRoomDeletion(v *Conversation, pos uint64) chat.Code {
 	if !v.isRoom(pos) {
 		return chat.NoSuchRoom
 	}
-	return when(v.key.at(pos) == general && v.Active(pos), chat.NotAllowed)
+	return valueIf(v.key.at(pos) == general && v.Active(pos), chat.NotAllowed)
 }
 
 func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 	v := m.Conversation(c.Room)
-	own := first(m.openReports(Now), func(r *report) bool { return r.message.Conversation == c.Room && r.isAbout(by) })
+	own := firstMatch(m.openReports(Now), func(r *moderationReport) bool { return r.message.Conversation == c.Room && r.isAbout(by) })
 	switch code := validateRoomDeletion(v, Now); {
 	case code != chat.OK:
-		return refusal(code)
-	case lower(c.Name) != v.key.now():
-		return refusal(chat.NotConfirmed)
+		return errorResult(code)
+	case lowerASCII(c.Name) != v.key.now():
+		return errorResult(chat.NotConfirmed)
 	case own != nil:
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	case v.Deleted(Now):
@@ -159,8 +159,8 @@ func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 	}
 	m.observer.RecordMark(coverage.RoomDeleted)
 	m.markIf(v.Importing(Now), coverage.ImportAbandoned)
-	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.Erased(Now)}
-	m.want.action = fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
+	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.ErasedThrough(Now)}
+	m.expected.auditPrefix = fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
 	m.removeRoom(v)
 	return r
 }
@@ -170,7 +170,7 @@ func (m *Model) removeRoom(v *Conversation) {
 	for _, member := range v.Members {
 		m.removeMember(member, true)
 	}
-	v.deletedAt = m.at.Index
+	v.deletedAt = m.stamp.Index
 	m.endHooks(func(p *Integration) bool { return p.Room == v })
 	m.eraseThrough(v, v.Last())
 }
@@ -178,17 +178,17 @@ func (m *Model) removeRoom(v *Conversation) {
 func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 	a := m.Account(c.UID)
 	switch {
-	case a == nil || a.lowerName != lower(c.Name):
-		return refusal(chat.NoSuchUser)
+	case a == nil || a.lowerName != lowerASCII(c.Name):
+		return errorResult(chat.NoSuchUser)
 	case a == by:
-		return refusal(chat.Yourself)
+		return errorResult(chat.Yourself)
 	case a.Exists():
 		m.endSharedInvites(a)
 		r = m.deleteAccount(a)
 	}
 	r.UID = a.UID
 	if !a.Erased(Now) {
-		m.want.action = "erased the account " + a.Name
+		m.expected.auditPrefix = "erased the account " + a.Name
 		m.eraseAccount(a)
 	}
 	return r
@@ -197,13 +197,13 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 // eraseAccount erases the texts and reactions of a deleted account. The affected messages keep the log position at
 // which their reactions, pin or thread last changed.
 func (m *Model) eraseAccount(a *Account) {
-	m.observer.RecordMark(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
-	a.erasedAt = m.at.Index
+	m.observer.RecordMark(cmp.Or(valueIf(a.until == m.stamp.Index, coverage.AccountErased), coverage.DeletedAccountErased))
+	a.erasedAt = m.stamp.Index
 	m.requestSweep()
-	m.setToken(a.program, chat.InviteHash{})
+	m.setToken(a.integration, chat.InviteHash{})
 	for _, v := range m.conversations {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return m.ownerOf(msg) == a }) {
-			msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, authorErased: true})
+			msg.Edits = append(msg.Edits, Edit{Index: m.stamp.Index, authorErased: true})
 		}
 	}
 	for _, msg := range m.messagesWithActivity {
@@ -213,11 +213,11 @@ func (m *Model) eraseAccount(a *Account) {
 		if len(left) < len(t.reactions) || (own && t.pinnedBy != nil) {
 			m.markIf(!own, coverage.ReactionErased)
 			t.reactions = left
-			t.pinnedBy = when(!own, t.pinnedBy)
+			t.pinnedBy = valueIf(!own, t.pinnedBy)
 			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool {
 				return len(t.reactors(emoji)) == 0
 			})
-			msg.activity.set(m.at.Index, &t)
+			msg.activity.set(m.stamp.Index, &t)
 			if len(msg.storedActivity) > 0 {
 				msg.activityBeforeErasure = msg.storedActivity[len(msg.storedActivity)-1]
 			}
@@ -226,10 +226,10 @@ func (m *Model) eraseAccount(a *Account) {
 	m.dropErasedAlertsAndReports(a)
 }
 
-// deleteErased applies a step of the sweep that deletes rows. It affects no response, except through file quotas.
-func (m *Model) deleteErased(c chat.DeleteErased) {
+// applyRowSweep applies a step of the sweep that deletes rows. It affects no response, except through file quotas.
+func (m *Model) applyRowSweep(c chat.DeleteErased) {
 	v := m.Conversation(c.Conversation)
-	if v == nil || c.From != v.sweptThrough+1 || c.To < c.From || c.To > v.Erased(Now) {
+	if v == nil || c.From != v.sweptThrough+1 || c.To < c.From || c.To > v.ErasedThrough(Now) {
 		return
 	}
 	m.observer.RecordMark(coverage.RowsSwept)
@@ -240,7 +240,7 @@ func (m *Model) deleteErased(c chat.DeleteErased) {
 }
 
 func (m *Model) sweepText(msg *Message) {
-	msg.sweptAt = cmp.Or(msg.sweptAt, m.at.Index)
+	msg.sweptAt = cmp.Or(msg.sweptAt, m.stamp.Index)
 	m.markIf(m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0, coverage.FileErased)
 }
 
@@ -250,33 +250,33 @@ func (m *Model) IsSweeping() bool { return m.sweepStart != 0 }
 // requestSweep starts the sweep that blanks erased texts. All requests that arrive during a sweep share one further
 // sweep.
 func (m *Model) requestSweep() {
-	m.sweepAgain = m.IsSweeping()
-	m.sweepStart = cmp.Or(m.sweepStart, m.at.Index)
+	m.needsAnotherSweep = m.IsSweeping()
+	m.sweepStart = cmp.Or(m.sweepStart, m.stamp.Index)
 }
 
-// blankErased applies one step of the background sweep that blanks erased texts in the database. A step that belongs to
+// applyTextSweep applies one step of the background sweep that blanks erased texts in the database. A step that belongs to
 // another sweep has no effect.
-func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
+func (m *Model) applyTextSweep(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	current := m.IsSweeping() && c.Walk == m.sweepStart
 	if got.Swept != current {
 		m.mismatch(ofErasure, "a sweep step must take effect if and only if it belongs to the running sweep",
 			textDifference(fmt.Sprint(got.Swept), fmt.Sprint(current)),
-			"entry", m.entryText(m.at.Index))
+			"entry", m.entryText(m.stamp.Index))
 	}
 	if current && c.Done == (chat.Cursor{}) {
-		m.sweepStart = when(m.sweepAgain, m.at.Index)
-		m.sweepAgain = false
+		m.sweepStart = valueIf(m.needsAnotherSweep, m.stamp.Index)
+		m.needsAnotherSweep = false
 	}
-	for _, b := range when(current, c.Messages) {
+	for _, b := range valueIf(current, c.Messages) {
 		switch msg := m.MessageOf(b.Message.Index); {
-		case !b.Text || msg.Seq <= m.Conversation(msg.Conversation).Erased(Now):
+		case !b.Text || msg.Seq <= m.Conversation(msg.Conversation).ErasedThrough(Now):
 		case m.ownerOf(msg).Erased(Now):
 			m.observer.RecordMark(coverage.TextBlanked)
 			m.sweepText(msg)
 		case len(msg.Edits) == 0 && msg.Edited == 0:
 			// An imported edit also has its own row.
 			m.fail(ofErasure, "the erasure sweep blanked the text of a message that is not erased",
-				"entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
+				"entry", m.entryText(m.stamp.Index), "message", m.messageText(&msg.Message))
 		default:
 			m.observer.RecordMark(coverage.OlderEditBlanked)
 		}
@@ -290,9 +290,9 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	}
 }
 
-// Unblanked returns a message whose rows still contain an erased account's text or reaction and are not about to be
+// FindUnerasedMessage returns a message whose rows still contain an erased account's text or reaction and are not about to be
 // deleted, or nil. It needs the hot rows, because an unfinished import keeps copies of activities there.
-func (m *Model) Unblanked(hot []row.Row) *Message {
+func (m *Model) FindUnerasedMessage(hot []row.Row) *Message {
 	for _, r := range hot {
 		if r.Table.Name != "imported_thread" {
 			continue
@@ -303,7 +303,7 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 		}
 	}
 	for _, v := range m.conversations {
-		for _, msg := range v.Messages[v.Erased(Now):] {
+		for _, msg := range v.Messages[v.ErasedThrough(Now):] {
 			author := m.ownerOf(msg)
 			hasText := author.Erased(Now) && msg.sweptAt == 0 && msg.At(author.erasedAt-1).Body != ""
 			if hasText ||
@@ -339,9 +339,9 @@ func (m *Model) ErasedTexts() (list []ErasedText) {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return !msg.Notice && msg.Author != 0 }) {
 			versions := msg.versions()
 			for i, e := range versions {
-				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.Erased(Now)) {
+				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.ErasedThrough(Now)) {
 					gone := min(m.overwrittenAt(versions[i+1:]), cmp.Or(msg.sweptAt, Now))
-					kept := m.keptUntil(e.Body)
+					kept := m.textRetainedUntil(e.Body)
 					list = append(list, ErasedText{Text: e.Body, Gone: max(gone, kept), Reported: kept == Now})
 				}
 			}

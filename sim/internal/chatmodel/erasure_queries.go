@@ -14,13 +14,13 @@ import (
 // This file checks the responses to erasure queries: what a device must drop, previews, reports and the audit log.
 
 func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.ErasedList, pos uint64) *difference {
-	want := replica.ErasedList{RetentionSec: m.retention.at(pos), UnsendAlways: m.unsendAlways(pos)}
+	want := replica.ErasedList{RetentionSec: m.retention.at(pos), UnsendAlways: m.mayAlwaysDelete(pos)}
 	after := uint64(q.After)
 	for _, v := range m.conversations {
 		if v.Deleted(pos) && !v.Deleted(after) {
 			want.Rooms = append(want.Rooms, v.ID)
-		} else if v.Erased(pos) > v.Erased(after) && v.showsMessagesTo(a, pos) {
-			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.Erased(pos)})
+		} else if v.ErasedThrough(pos) > v.ErasedThrough(after) && v.showsMessagesTo(a, pos) {
+			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.ErasedThrough(pos)})
 		}
 	}
 	for _, other := range filter(m.accounts, func(other *Account) bool {
@@ -32,24 +32,24 @@ func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.
 	return contentsDiffer(got, &want)
 }
 
-func (m *Model) unsendAlways(pos uint64) bool {
-	return m.settings.texts["take-back"].at(pos) == "always"
+func (m *Model) mayAlwaysDelete(pos uint64) bool {
+	return m.settings.displayValues["take-back"].at(pos) == "always"
 }
 
 // checkErasurePushes checks that a feed is notified of each entry in the current step that erases messages in bulk, or
 // changes a retention period or the take-back setting.
-func (s *Server) checkErasurePushes(f *watchedFeed) {
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkErasurePushes(f *observedFeed) {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }
-		if cmp.Or(s.model.entry(pos), &entry{}).changesErasure && !s.hasPush(f, tells) {
+		if cmp.Or(s.model.entry(pos), &appliedEntry{}).changesErasure && !s.hasPush(f, tells) {
 			s.reportFeedViolation(f, "did not notify a device of an erasure", pos, "nothing", "a push")
 		}
 	}
 }
 
-// preview returns the expected preview of what an erasure would remove. The server's scan started at the log position
+// erasurePreview returns the expected preview of what an erasure would remove. The server's scan started at the log position
 // began and the cluster time now, and ended at pos. by is nil for an operator.
-func (m *Model) preview(
+func (m *Model) erasurePreview(
 	by *Account, q replica.PreviewErasure, began uint64, now int64, pos uint64,
 ) (p chat.Preview, code chat.Code) {
 	if by != nil && !by.admin.at(began) {
@@ -74,21 +74,21 @@ func (m *Model) preview(
 		return p, chat.NoSuchRoom
 	}
 	_, code = m.retentionTarget(chat.SetRetention{Cluster: room == nil, Room: p.Room, Seconds: q.Seconds}, began)
-	keep := cmp.Or(q.Seconds, when(room != nil, m.retention.at(began)))
-	today := m.Today(began, now)
+	keep := cmp.Or(q.Seconds, valueIf(room != nil, m.retention.at(began)))
+	today := m.CurrentDate(began, now)
 	p.ByDate = today != 0
-	for _, v := range when(code == chat.OK && keep > 0, m.conversations) {
+	for _, v := range valueIf(code == chat.OK && keep > 0, m.conversations) {
 		if (v == room || (room == nil && v.retention.at(began) == 0)) && !v.Importing(began) {
 			old := count(v.Messages[:v.lastAt(began)], func(msg *Message) bool {
 				return msg.Time <= now-keep*int64(time.Second)
 			})
-			dated := v.OldByDate(cmp.Or(today, q.DateMs), time.Duration(keep)*time.Second, began)
-			through := max(uint64(old), when(p.ByDate, dated))
+			dated := v.CountOlderThan(cmp.Or(today, q.DateMs), time.Duration(keep)*time.Second, began)
+			through := max(uint64(old), valueIf(p.ByDate, dated))
 			m.countErasure(&p, v, through, pos)
-			for _, msg := range when(q.Pins, v.Messages[min(v.Erased(pos), through):through]) {
-				p.Pins += when(msg.activityAt(pos).pinnedBy != nil, uint64(1))
+			for _, msg := range valueIf(q.Pins, v.Messages[min(v.ErasedThrough(pos), through):through]) {
+				p.Pins += valueIf(msg.activityAt(pos).pinnedBy != nil, uint64(1))
 			}
-			p.Imported += dated - min(dated, max(through, v.Erased(pos)))
+			p.Imported += dated - min(dated, max(through, v.ErasedThrough(pos)))
 		}
 	}
 	return p, code
@@ -96,12 +96,12 @@ func (m *Model) preview(
 
 // countErasure adds to a preview what would be lost by erasing a conversation's messages up to through.
 func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint64) {
-	if through <= v.Erased(pos) {
+	if through <= v.ErasedThrough(pos) {
 		return
 	}
-	p.Messages += through - v.Erased(pos)
+	p.Messages += through - v.ErasedThrough(pos)
 	p.Conversations++
-	for _, msg := range v.Messages[v.Erased(pos):through] {
+	for _, msg := range v.Messages[v.ErasedThrough(pos):through] {
 		for _, f := range msg.filesAt(pos) {
 			p.Files.Files++
 			p.Files.Bytes += f.Size
@@ -110,7 +110,7 @@ func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint
 }
 
 func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64) (p chat.Preview, code chat.Code) {
-	list := filter(m.authorsCalled(q.Name), func(a *Account) bool {
+	list := filter(m.authorsNamed(q.Name), func(a *Account) bool {
 		return a.since <= pos && !(q.Deleted && (a.has(pos) || a.Erased(pos)))
 	})
 	if len(list) == 0 || list[len(list)-1].Erased(pos) {
@@ -125,7 +125,7 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 			p.Files.Bytes += f.file.Size
 		}
 	}
-	return p, when(a == by, chat.Yourself)
+	return p, valueIf(a == by, chat.Yourself)
 }
 
 // checkPreview checks a preview. Cluster time advances between entries, so the counts must lie between those for the
@@ -137,10 +137,10 @@ func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *
 	var least, most chat.Preview
 	var code chat.Code
 	for began := min(c.Applied, pos); began <= pos; began++ {
-		least, code = m.preview(by, q, began, c.TimeAt(began), pos)
-		most, _ = m.preview(by, q, began, c.TimeAt(began)+int64(c.Elapsed), pos)
+		least, code = m.erasurePreview(by, q, began, c.TimeAt(began), pos)
+		most, _ = m.erasurePreview(by, q, began, c.TimeAt(began)+int64(c.Elapsed), pos)
 		// Pins are read a few conversations at a time, and those of an erased author count until the sweep.
-		unsure := uint64(count(when(q.Pins, m.messagesWithActivity), func(msg *Message) bool {
+		unsure := uint64(count(valueIf(q.Pins, m.messagesWithActivity), func(msg *Message) bool {
 			return msg.activity.changed() > began || msg.At(pos).AuthorErased
 		}))
 		least.Pins -= min(least.Pins, unsure)
@@ -151,7 +151,7 @@ func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *
 		}
 	}
 	m.mismatch(ofErasure, s.name+" returned an erasure preview that differs from what would be erased",
-		textDifference(cmp.Or(r.Code, fields(&got)), cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
+		textDifference(cmp.Or(r.Code, formatFields(&got)), cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
 		"query", m.queryText(nil, q, pos))
 }
 
@@ -180,9 +180,9 @@ func (s *Server) checkOperatorReports(q replica.ReportsForOperator, r *replica.R
 // reportsDifference compares a page of reports. by is nil for an operator.
 func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *replica.ReportList, pos uint64) *difference {
 	m := s.model
-	open := filter(m.openReports(pos), func(r *report) bool { return !r.isAbout(by) })
+	open := filter(m.openReports(pos), func(r *moderationReport) bool { return !r.isAbout(by) })
 	m.markIf(len(open) < len(m.openReports(pos)), coverage.ReportHiddenFromSubject)
-	page := filter(open, func(r *report) bool { return r.since > q.After })
+	page := filter(open, func(r *moderationReport) bool { return r.since > q.After })
 	more := truncate(&page, m.sizes.ListedReports)
 	next := uint64(0)
 	m.markIf(len(page) > 0, coverage.ReportListed)
@@ -198,24 +198,24 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 	for i := range got.Reports {
 		s.checkFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
 	}
-	texts := s.differenceAtAnyReadMoment(0, func(at readMoment) *difference {
+	texts := s.differenceAtAnyReadPosition(0, func(at readPositions) *difference {
 		var want []replica.Report
 		for _, r := range page {
 			v := m.Conversation(r.message.Conversation)
-			hit := replica.Hit{Message: readMoment{pos, at.asked}.text(v, r.message), In: v.nameForAll(pos),
+			hit := replica.Hit{Message: readPositions{pos, at.requestPos}.text(v, r.message), In: v.neutralName(pos),
 				Author: m.authorName(r.message.Author, pos)}
-			reported := when(r.text != hit.Message.Body, r.text)
+			reported := valueIf(r.text != hit.Message.Body, r.text)
 			m.markIf(reported != "", coverage.ReportedTextShown)
-			want = append(want, replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date,
+			want = append(want, replica.Report{Hit: hit, ID: r.since, By: r.by.displayedName(pos), Date: r.date,
 				Reason: r.reason.at(pos), ReportedText: reported})
 		}
-		return listsDifferBy(same, got.Reports, want, fields)
+		return listsDifferBy(same, got.Reports, want, formatFields)
 	})
-	return cmp.Or(texts, differ([2]uint64{got.Next, uint64(got.Open)}, [2]uint64{next, uint64(len(open))}, fields))
+	return cmp.Or(texts, valueDifference([2]uint64{got.Next, uint64(got.Open)}, [2]uint64{next, uint64(len(open))}, formatFields))
 }
 
-func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList, pos uint64) *difference {
-	list := slices.DeleteFunc(slices.Clone(m.actions), func(a chat.Action) bool {
+func (m *Model) auditLogDifference(q replica.ListActions, got *replica.ActionList, pos uint64) *difference {
+	list := slices.DeleteFunc(slices.Clone(m.auditLog), func(a chat.Action) bool {
 		return a.Index > pos || a.Index >= cmp.Or(q.Before, Now)
 	})
 	slices.Reverse(list)
@@ -225,5 +225,5 @@ func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList
 	if more {
 		next = page[len(page)-1].Index
 	}
-	return cmp.Or(listsDiffer(got.Actions, page, fields), differ(got.Next, next, fields).inField("Next"))
+	return cmp.Or(listsDiffer(got.Actions, page, formatFields), valueDifference(got.Next, next, formatFields).inField("Next"))
 }

@@ -17,7 +17,7 @@ import (
 // fail reports a rule violation. details are pairs of a label and a text, each printed on its own line.
 func (m *Model) fail(checker string, rule string, details ...string) {
 	for pair := range slices.Chunk(details, 2) {
-		rule += when(pair[1] != "", fmt.Sprintf("\n  %-9s %s", pair[0]+":", pair[1]))
+		rule += valueIf(pair[1] != "", fmt.Sprintf("\n  %-9s %s", pair[0]+":", pair[1]))
 	}
 	m.observer.Fail(checker, rule)
 }
@@ -27,7 +27,7 @@ func (m *Model) fail(checker string, rule string, details ...string) {
 func (v *Conversation) NameFor(a *Account, pos uint64) string {
 	switch {
 	case v.IsDirect():
-		return v.Partner(a).shownName(pos)
+		return v.Partner(a).displayedName(pos)
 	case !v.Active(pos):
 		return fmt.Sprintf("%s:%d", v.name.at(pos), v.ID)
 	}
@@ -69,9 +69,9 @@ func (m *Model) conversationText(id chat.ConversationID) string {
 		return fmt.Sprint("conversation ", id)
 	case v.IsDirect():
 		return fmt.Sprintf("the conversation of %s and %s (%d)",
-			m.Account(v.pair()[0]).Name, m.Account(v.pair()[1]).Name, id)
+			m.Account(v.memberUIDs()[0]).Name, m.Account(v.memberUIDs()[1]).Name, id)
 	default:
-		return fmt.Sprintf("%s%s (%d)", when(v.Private, "private "), v.Name, id)
+		return fmt.Sprintf("%s%s (%d)", valueIf(v.Private, "private "), v.Name, id)
 	}
 }
 
@@ -106,7 +106,7 @@ func (m *Model) describeLaterChanges(e *chat.Event, pos uint64) string {
 		for _, edit := range said.Edits {
 			entries = append(entries, edit.Index)
 		}
-		for _, b := range filter(a.blocks, func(b *block) bool { return b.other.UID == said.Author }) {
+		for _, b := range filter(a.blocks, func(b *blockRelation) bool { return b.other.UID == said.Author }) {
 			entries = append(entries, b.since, b.until)
 		}
 		entries = append(entries, cmp.Or(m.Account(said.Author), a).until)
@@ -124,7 +124,7 @@ func (m *Model) describeLaterChanges(e *chat.Event, pos uint64) string {
 }
 
 func (m *Model) queryText(d *Device, q replica.Query, pos uint64) string {
-	text := fmt.Sprintf("%s at entry %d", describe.Typed(q), pos)
+	text := fmt.Sprintf("%s at entry %d", describe.ValueWithType(q), pos)
 	if d != nil && d.token != (chat.InviteHash{}) {
 		text += ", with the token of " + m.accountText(d.Account.UID)
 	} else if d != nil {
@@ -175,7 +175,7 @@ func join(texts ...string) string {
 // unlessZero formats a value, unless it is the zero value.
 func unlessZero[T comparable](format string, value T) string {
 	var zero T
-	return when(value != zero, fmt.Sprintf(format, value))
+	return valueIf(value != zero, fmt.Sprintf(format, value))
 }
 
 func (m *Model) messageText(msg *chat.Message) string {
@@ -183,15 +183,15 @@ func (m *Model) messageText(msg *chat.Message) string {
 		return "no message"
 	}
 	return join(cmp.Or(unlessZero("%q", msg.Body), "no text"), unlessZero("edited by entry %d", msg.Edited),
-		unlessZero("removed by %s", msg.RemovedBy), when(msg.AuthorErased, "erased with its author"),
-		when(msg.Program, "by a bot or webhook"),
-		fmt.Sprintf("%s %d of %s by %s", cmp.Or(when(msg.Notice, "notice"), "message"), msg.Seq,
+		unlessZero("removed by %s", msg.RemovedBy), valueIf(msg.AuthorErased, "erased with its author"),
+		valueIf(msg.Program, "by a bot or webhook"),
+		fmt.Sprintf("%s %d of %s by %s", cmp.Or(valueIf(msg.Notice, "notice"), "message"), msg.Seq,
 			m.conversationText(msg.Conversation), m.accountText(msg.Author)),
-		unlessZero("a reply to %d", msg.ReplyTo), when(msg.Placement != chat.InConversation, "in its thread"),
-		when(msg.Placement == chat.InBoth, "and outside"),
+		unlessZero("a reply to %d", msg.ReplyTo), valueIf(msg.Placement != chat.InConversation, "in its thread"),
+		valueIf(msg.Placement == chat.InBoth, "and outside"),
 		fmt.Sprintf("from entry %d (time %d, date %d, chain %s)",
 			msg.Index, msg.Time, msg.Date, describe.Hex(msg.Chain[:2])),
-		when(msg.Activity != nil, "with "+activityText(msg.Activity)))
+		valueIf(msg.Activity != nil, "with "+activityText(msg.Activity)))
 }
 
 func activityText(a *chat.Activity) string {
@@ -201,16 +201,16 @@ func activityText(a *chat.Activity) string {
 	texts := []string{fmt.Sprint("the activity of entry ", a.Changed)}
 	for _, r := range a.Reactions {
 		texts = append(texts,
-			fmt.Sprintf("%+q from %d %v%s", r.Emoji, r.Count, r.Names, when(r.Mine, " including the reader")))
+			fmt.Sprintf("%+q from %d %v%s", r.Emoji, r.Count, r.Names, valueIf(r.Mine, " including the reader")))
 	}
 	return join(append(texts, unlessZero("pinned by %s", a.PinnedBy),
-		when(a.Replies+a.LastReply > 0, fmt.Sprintf("%d replies up to %d (date %d) by %v",
+		valueIf(a.Replies+a.LastReply > 0, fmt.Sprintf("%d replies up to %d (date %d) by %v",
 			a.Replies, a.LastReply, a.LastReplyDate, a.Repliers)),
-		when(a.Following, "followed"), unlessZero("read up to %d", a.Read), unlessZero("%d unread", a.Unread))...)
+		valueIf(a.Following, "followed"), unlessZero("read up to %d", a.Read), unlessZero("%d unread", a.Unread))...)
 }
 
-func (m *Model) shownText(s *visiblePush) string {
-	return join(m.eventText(&s.event), when(s.message.Index != 0, "with "+m.messageText(&s.message)),
+func (m *Model) describePush(s *visiblePush) string {
+	return join(m.eventText(&s.event), valueIf(s.message.Index != 0, "with "+m.messageText(&s.message)),
 		unlessZero("in room %q", s.room),
 		unlessZero("author %q", s.author), unlessZero("between %d", s.members), unlessZero("called %q", s.names),
 		unlessZero("a warning about a reused name, deleted at %d", s.recreated))
@@ -228,13 +228,13 @@ func (m *Model) summaryText(s *chat.Summary) string {
 	if *s == (chat.Summary{ID: s.ID}) {
 		return "only the ID of " + m.conversationText(s.ID)
 	}
-	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), when(s.Private, "private"),
-		when(s.Archived, "archived"),
-		when(s.Group, "a group"), when(s.SharedHistory, "history shared"),
-		when(s.OwnersOnly, "only owners write"), when(s.RepliesOnly, "may only reply"),
-		when(s.AutoJoin, "newcomers join"), when(s.Added, "newly added"),
+	return join(fmt.Sprintf("%q (%d)", s.Name, s.ID), unlessZero("partner %d", s.Partner), valueIf(s.Private, "private"),
+		valueIf(s.Archived, "archived"),
+		valueIf(s.Group, "a group"), valueIf(s.SharedHistory, "history shared"),
+		valueIf(s.OwnersOnly, "only owners write"), valueIf(s.RepliesOnly, "may only reply"),
+		valueIf(s.AutoJoin, "newcomers join"), valueIf(s.Added, "newly added"),
 		unlessZero("topic %q", s.Topic), unlessZero("%d members", s.Members), unlessZero("%d guests", s.Guests),
-		when(s.Member, "a member"), when(s.Owner, "an owner"),
+		valueIf(s.Member, "a member"), valueIf(s.Owner, "an owner"),
 		fmt.Sprintf("messages %d to %d (entry %d), read up to %d, %d unread, %d mentions",
 			s.First, s.Last, s.LastIndex, s.Read, s.Unread, s.Mentions),
 		unlessZero("%d unread replies", s.UnreadReplies), unlessZero("erased up to %d", s.Erased),
@@ -243,10 +243,10 @@ func (m *Model) summaryText(s *chat.Summary) string {
 
 func (m *Model) resultText(r chat.Result) string {
 	return join(cmp.Or(string(r.Code), "done"), unlessZero("%q", r.Label),
-		when(r.UID != 0, "for "+m.accountText(r.UID)),
-		when(r.Conversation != 0, "in "+m.conversationText(r.Conversation)), unlessZero("between %d", r.Members),
+		valueIf(r.UID != 0, "for "+m.accountText(r.UID)),
+		valueIf(r.Conversation != 0, "in "+m.conversationText(r.Conversation)), unlessZero("between %d", r.Members),
 		unlessZero("number %d", r.Seq),
-		unlessZero("date %d", r.Date), unlessZero("chain %x", r.Chain), when(r.Sent, "sent"),
+		unlessZero("date %d", r.Date), unlessZero("chain %x", r.Chain), valueIf(r.Sent, "sent"),
 		unlessZero("name deleted at %d", r.Recreated),
 		unlessZero("epoch %d", r.Epoch), unlessZero("cursor %d", r.Cursor), unlessZero("%d queued", r.Queued),
 		unlessZero("since %d", r.Since),
@@ -254,14 +254,14 @@ func (m *Model) resultText(r chat.Result) string {
 		unlessZero("namely %s", r.Unreached))
 }
 
-func endText(why chat.EndReason, by string) string {
+func describeEndReason(why chat.EndReason, by string) string {
 	reasons := [...]string{"the feed continues", chat.LoggedOut: "logged out", chat.TakenOver: "taken over",
 		chat.AccountDeleted: "account deleted",
 		chat.DeviceClosed:   "device closed", "another reason"}
 	return reasons[min(int(why), len(reasons)-1)] + unlessZero(" by %q", by)
 }
 
-func (m *Model) endsText(closed, lapsed []chat.DeviceID, endings []chat.Ending) string {
+func (m *Model) describeEndings(closed, lapsed []chat.DeviceID, endings []chat.Ending) string {
 	var texts []string
 	for _, id := range closed {
 		texts = append(texts, "closes "+m.deviceText(id))
@@ -270,7 +270,7 @@ func (m *Model) endsText(closed, lapsed []chat.DeviceID, endings []chat.Ending) 
 		texts = append(texts, "ends the lease of "+m.deviceText(id))
 	}
 	for _, e := range endings {
-		texts = append(texts, fmt.Sprintf("ends the feed of %s: %s", m.deviceText(e.Device), endText(e.Reason, e.By)))
+		texts = append(texts, fmt.Sprintf("ends the feed of %s: %s", m.deviceText(e.Device), describeEndReason(e.Reason, e.By)))
 	}
 	return cmp.Or(strings.Join(texts, "; "), "ends nothing")
 }

@@ -29,16 +29,16 @@ func (m *Model) hasFeedSpace(a *Account) bool {
 	return a.Waiting() < uint64(m.sizes.RoomQueue) && 2*a.Waiting() < uint64(m.settings.maxQueue)
 }
 
-func (member *Membership) upToDate() bool {
-	return member.announced && member.fedThrough == member.In.Last()
+func (member *Membership) isFeedUpToDate() bool {
+	return member.hasJoinEvent && member.lastSeqInFeed == member.Conversation.Last()
 }
 
 func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from, to uint64) {
 	e := chat.Event{Kind: kind, Conversation: v.ID, From: from, To: to}
 	if kind == chat.EditEvent {
 		e.Said = v.Messages[from-1].Index
-		e.NewMention = a.IsIntegration() && slices.Contains(m.want.newlyMentioned, a)
-		e.Date = when(a.IsIntegration(), m.at.Date)
+		e.NewMention = a.IsIntegration() && slices.Contains(m.expected.newlyMentioned, a)
+		e.Date = valueIf(a.IsIntegration(), m.stamp.Date)
 		m.markIf(e.NewMention, coverage.MentionAddedByEdit)
 	}
 	m.appendEvent(a, e)
@@ -47,9 +47,9 @@ func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from,
 func (m *Model) appendEvent(a *Account, e chat.Event) {
 	e.Account = a.UID
 	e.N = uint64(len(a.events)) + 1
-	e.Index = m.at.Index
+	e.Index = m.stamp.Index
 	a.events = append(a.events, e)
-	m.want.events = append(m.want.events, e)
+	m.expected.events = append(m.expected.events, e)
 }
 
 // queueLimit returns how much of the recipient's queue a direct message in v may use. v is nil for the first message.
@@ -78,13 +78,13 @@ func (m *Model) addDirectEvents(v *Conversation, by, to *Account) {
 		author.delivered = seq
 	}
 	if by.Waiting() < uint64(m.settings.maxQueue) {
-		author.fedThrough = seq
+		author.lastSeqInFeed = seq
 		m.addEvent(by, v, chat.MessageEvent, seq, seq)
 	}
 	if to == by {
 		return
 	}
-	v.Member(to, Now).fedThrough = seq
+	v.Member(to, Now).lastSeqInFeed = seq
 	if !to.Blocks(by, Now) {
 		m.addEvent(to, v, chat.MessageEvent, seq, seq)
 	}
@@ -96,7 +96,7 @@ func (m *Model) addDirectEvents(v *Conversation, by, to *Account) {
 func (m *Model) addEditEvents(v *Conversation, by *Account, msg *Message) {
 	for _, member := range v.Members {
 		a := member.Account
-		due := member.upToDate() && msg.Seq >= v.FirstFor(a, Now)
+		due := member.isFeedUpToDate() && msg.Seq >= v.FirstReadableSeq(a, Now)
 		if v.IsDirect() {
 			due = a.Exists() && (!a.Blocks(by, Now) || msg.At(Now).RemovedBy != "")
 		}
@@ -109,21 +109,21 @@ func (m *Model) addEditEvents(v *Conversation, by *Account, msg *Message) {
 // addDeferredEvents adds the join event and the catch-up event that a member's feed is missing.
 func (m *Model) addDeferredEvents(member *Membership) {
 	a := member.Account
-	v := member.In
-	if !member.announced {
-		if member.since < m.at.Index {
+	v := member.Conversation
+	if !member.hasJoinEvent {
+		if member.since < m.stamp.Index {
 			m.observer.RecordMark(coverage.RoomJoinDeferred)
 		}
 		m.addEvent(a, v, chat.JoinedEvent, member.Joined, member.Joined)
 	}
-	if member.fedThrough < v.Last() {
+	if member.lastSeqInFeed < v.Last() {
 		if !v.IsDirect() {
 			m.observer.RecordMark(coverage.RoomCatchUp)
 		}
-		m.addEvent(a, v, chat.CatchUpEvent, member.fedThrough+1, v.Last())
+		m.addEvent(a, v, chat.CatchUpEvent, member.lastSeqInFeed+1, v.Last())
 	}
-	member.announced = true
-	member.fedThrough = v.Last()
+	member.hasJoinEvent = true
+	member.lastSeqInFeed = v.Last()
 }
 
 // addAllDeferredEvents adds deferred events while the feed has space: direct conversations before rooms, and oldest first.
@@ -156,8 +156,8 @@ func (m *Model) applyAcks(c chat.Heard) {
 			}
 		}
 		if n := min(item.Cursor, a.Length(Now)); n > m.cursorOf(d, Now) {
-			d.cursor.set(m.at.Index, n)
-			a.cursor.set(m.at.Index, max(n, a.cursor.now()))
+			d.cursor.set(m.stamp.Index, n)
+			a.cursor.set(m.stamp.Index, max(n, a.cursor.now()))
 			m.dropAcknowledged(a)
 			m.addAllDeferredEvents(a)
 		}
@@ -174,7 +174,7 @@ func (m *Model) dropAcknowledged(a *Account) {
 		all = min(all, m.cursorOf(d, Now))
 	}
 	all -= min(all, uint64(a.UID)%(step-1))
-	a.dropped.set(m.at.Index, max(all/step*step, a.dropped.now()))
+	a.dropped.set(m.stamp.Index, max(all/step*step, a.dropped.now()))
 }
 
 // Stored checks an event that a server is about to store.

@@ -23,20 +23,20 @@ type File struct {
 	Owner   *Account
 	Message *Message // the message that it is attached to, or nil
 
-	span
+	logRange
 	// file describes the file, except for its State, which the field state tracks by log position.
-	file   chat.File
-	upload chat.Upload
-	item   *ScheduledItem // the scheduled message that it is attached to, or nil
-	state  versioned[chat.FileState]
+	file          chat.File
+	upload        chat.Upload
+	scheduledItem *ScheduledItem // the scheduled message that it is attached to, or nil
+	state         versioned[chat.FileState]
 	// bucket identifies the last storage bucket that acknowledged the file, by the log index at which that bucket was
 	// configured.
 	bucket versioned[uint64]
 	// attachedAt is the index of the entry that made the file an attachment, photo or emoji, or 0 while it is pending.
-	attachedAt uint64
-	emoji      bool // used as a custom emoji
-	expires    int64
-	givenUp    bool // an operator has confirmed that the file is lost
+	attachedAt    uint64
+	emoji         bool // used as a custom emoji
+	expires       int64
+	confirmedLost bool // an operator has confirmed that the file is lost
 }
 
 // Key identifies the file's contents.
@@ -57,11 +57,11 @@ func (f *File) State(pos uint64) chat.FileState {
 	return f.state.at(pos)
 }
 
-// Removed returns the index of the entry that removed the file's row, or 0.
-func (f *File) Removed() uint64 { return f.until }
+// RemovedAt returns the index of the entry that removed the file's row, or 0.
+func (f *File) RemovedAt() uint64 { return f.until }
 
-// Changed returns the index of the last entry that changed the file's state or bucket.
-func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed()) }
+// ChangedAt returns the index of the last entry that changed the file's state or bucket.
+func (f *File) ChangedAt() uint64 { return max(f.state.changed(), f.bucket.changed()) }
 
 // IsPending reports whether the file is a pending upload at a log position: it has a database row, but is not yet attached
 // to anything.
@@ -71,7 +71,7 @@ func (f *File) IsPending(pos uint64) bool {
 
 // ownerAt returns the account whose quota the file counts against, or nil.
 func (f *File) ownerAt(pos uint64) *Account {
-	return when((f.upload.Owner != 0 || !f.IsPending(pos)) && !f.IsEmoji(pos), f.Owner)
+	return valueIf((f.upload.Owner != 0 || !f.IsPending(pos)) && !f.IsEmoji(pos), f.Owner)
 }
 
 // Files returns all files, including removed ones, sorted by ID.
@@ -112,13 +112,13 @@ func (m *Model) InBucket(f *File, pos, epoch uint64) bool {
 func (m *Model) setBucket(c chat.SetBucket) {
 	if old := m.Bucket(Now); c.URL != old.URL || (c.URL != "" && c.Epoch != old.Epoch) {
 		m.buckets = append(m.buckets,
-			chat.Bucket{Since: m.at.Index, URL: c.URL, Folder: cmp.Or(old.Folder, c.Folder), Epoch: c.Epoch})
+			chat.Bucket{Since: m.stamp.Index, URL: c.URL, Folder: cmp.Or(old.Folder, c.Folder), Epoch: c.Epoch})
 	}
 }
 
 // pendingUpload returns an upload's file if it is not yet attached, and otherwise nil.
 func (m *Model) pendingUpload(u chat.Upload, pos uint64) *File {
-	return first(m.files, func(f *File) bool { return f.upload == u && f.IsPending(pos) })
+	return firstMatch(m.files, func(f *File) bool { return f.upload == u && f.IsPending(pos) })
 }
 
 // checkUploadLimits checks one more file against the limits. a is nil for an operator. Workloads set limits in plain bytes,
@@ -129,20 +129,20 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
 		files++
 		all += f.file.Size
-		own += when(sharesFileQuota(f.ownerAt(pos), a, pos), f.file.Size)
-		waiting += when(f.ownerAt(pos) == a && f.IsPending(pos), 1)
+		own += valueIf(sharesFileQuota(f.ownerAt(pos), a, pos), f.file.Size)
+		waiting += valueIf(f.ownerAt(pos) == a && f.IsPending(pos), 1)
 	}
-	mayWait := cmp.Or(when(a == nil, m.sizes.WaitingImports), m.sizes.WaitingFiles)
+	mayWait := cmp.Or(valueIf(a == nil, m.sizes.WaitingImports), m.sizes.WaitingFiles)
 	exceeds := func(limit string, used int64, code chat.Code) chat.Result {
-		text := m.settings.texts[limit].at(pos)
+		text := m.settings.displayValues[limit].at(pos)
 		most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
-		return when(err == nil && used+size > most, chat.Result{Code: code, Label: limit + "=" + text})
+		return valueIf(err == nil && used+size > most, chat.Result{Code: code, Label: limit + "=" + text})
 	}
-	r := cmp.Or(refusal(cmp.Or(when(a != nil && !a.has(pos), chat.NoSuchUser), when(size == 0, chat.Empty))),
-		exceeds("max-file", 0, chat.TooLarge), when(a != nil, exceeds("file-quota", own, chat.Quota)),
+	r := cmp.Or(errorResult(cmp.Or(valueIf(a != nil && !a.has(pos), chat.NoSuchUser), valueIf(size == 0, chat.Empty))),
+		exceeds("max-file", 0, chat.TooLarge), valueIf(a != nil, exceeds("file-quota", own, chat.Quota)),
 		exceeds("file-quota-cluster", all, chat.Quota),
-		when(waiting >= mayWait, chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(mayWait)}),
-		when(files >= m.sizes.ClusterFiles,
+		valueIf(waiting >= mayWait, chat.Result{Code: chat.Quota, Label: "waiting-files=" + strconv.Itoa(mayWait)}),
+		valueIf(files >= m.sizes.ClusterFiles,
 			chat.Result{Code: chat.Quota, Label: "cluster-files=" + strconv.Itoa(m.sizes.ClusterFiles)}))
 	if r.Code == chat.Quota {
 		m.observer.RecordMark(coverage.FileOverQuota)
@@ -152,8 +152,8 @@ func (m *Model) checkUploadLimits(a *Account, size int64, pos uint64) chat.Resul
 
 // sharesFileQuota reports whether two accounts are the same, or are webhooks of the same user. Either may be nil.
 func sharesFileQuota(a, b *Account, pos uint64) bool {
-	isHook := func(a *Account) bool { return a != nil && a.program != nil && a.program.Room != nil }
-	return a == b || (isHook(a) && isHook(b) && a.program.maker.at(pos) == b.program.maker.at(pos))
+	isHook := func(a *Account) bool { return a != nil && a.integration != nil && a.integration.Room != nil }
+	return a == b || (isHook(a) && isHook(b) && a.integration.owner.at(pos) == b.integration.owner.at(pos))
 }
 
 func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
@@ -163,14 +163,14 @@ func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
 	if r := m.checkUploadLimits(m.Account(c.Owner), c.Size, Now); r.Code != chat.OK {
 		return r
 	}
-	if spent, r := m.dailyUploadUsage(m.Account(c.Owner), c.Size, Now, m.at.Time); r.Code != chat.OK {
+	if spent, r := m.dailyUploadUsage(m.Account(c.Owner), c.Size, Now, m.stamp.Time); r.Code != chat.OK {
 		return r
 	} else if spent.bytes > 0 {
-		m.Account(c.Owner).uploads.set(m.at.Index, spent)
+		m.Account(c.Owner).uploads.set(m.stamp.Index, spent)
 	}
-	f := &File{Owner: m.Account(c.Owner), span: span{since: m.at.Index}, upload: c.Upload,
-		expires: m.at.Time + c.LifeNs,
-		file: chat.File{ID: chat.FileID(m.at.Index), Sum: c.Sum, Size: c.Size, Name: c.Name, Type: c.Type,
+	f := &File{Owner: m.Account(c.Owner), logRange: logRange{since: m.stamp.Index}, upload: c.Upload,
+		expires: m.stamp.Time + c.LifeNs,
+		file: chat.File{ID: chat.FileID(m.stamp.Index), Sum: c.Sum, Size: c.Size, Name: c.Name, Type: c.Type,
 			Width: c.Width, Height: c.Height}}
 	m.files = append(m.files, f)
 	m.setFile(f, chat.FileReserved, 0)
@@ -178,18 +178,18 @@ func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
 }
 
 func (m *Model) setFile(f *File, state chat.FileState, bucket uint64) {
-	f.state.set(m.at.Index, state)
-	f.bucket.set(m.at.Index, bucket)
+	f.state.set(m.stamp.Index, state)
+	f.bucket.set(m.stamp.Index, bucket)
 	m.expectFileRowChange(f)
 }
 
 func (m *Model) expectFileRowChange(f *File) {
-	m.want.files = append(m.want.files, chat.FileRow{File: f.At(Now), Bucket: f.bucket.now()})
+	m.expected.files = append(m.expected.files, chat.FileRow{File: f.At(Now), Bucket: f.bucket.now()})
 }
 
 func (m *Model) removeFiles(fits func(*File) bool) (n int) {
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(Now) && fits(f) }) {
-		f.until = m.at.Index
+		f.until = m.stamp.Index
 		n++
 		m.expectFileRowChange(f)
 	}
@@ -203,11 +203,11 @@ func (m *Model) storeFiles(c chat.StoreFiles) {
 	for _, id := range c.Files.List() {
 		switch f := m.File(id); {
 		case f.State(Now) == chat.FileReserved:
-			f.expires = m.at.Time + c.LifeNs
+			f.expires = m.stamp.Time + c.LifeNs
 			m.setFile(f, chat.FileStored, c.Bucket)
 		case f.State(Now) == chat.FileLost:
 			m.observer.RecordMark(coverage.FileRevived)
-			f.givenUp = false
+			f.confirmedLost = false
 			m.setFile(f, chat.FileStored, c.Bucket)
 		case f.State(Now) == chat.FileStored && c.Bucket > f.bucket.now():
 			m.observer.RecordMark(coverage.FileMovedIn)
@@ -225,11 +225,11 @@ func (m *Model) loseFiles(c chat.LoseFiles) (r chat.Result) {
 		case 0:
 			r.Code = chat.NoSuchFile
 		case chat.FileStored:
-			f.givenUp = c.GiveUp
+			f.confirmedLost = c.GiveUp
 			m.setFile(f, chat.FileLost, f.bucket.now())
 		case chat.FileLost:
-			if c.GiveUp && !f.givenUp {
-				f.givenUp = true
+			if c.GiveUp && !f.confirmedLost {
+				f.confirmedLost = true
 				m.expectFileRowChange(f)
 			}
 		}
@@ -238,14 +238,14 @@ func (m *Model) loseFiles(c chat.LoseFiles) (r chat.Result) {
 }
 
 func (m *Model) expireFiles() {
-	if m.removeFiles(func(f *File) bool { return f.IsPending(Now) && f.expires <= m.at.Time }) > 0 {
+	if m.removeFiles(func(f *File) bool { return f.IsPending(Now) && f.expires <= m.stamp.Time }) > 0 {
 		m.observer.RecordMark(coverage.FileExpired)
 	}
 }
 
 func (m *Model) dropFile(by *Account, c chat.DropFile) chat.Result {
 	if m.removeFiles(func(f *File) bool { return f.file.ID == c.File && f.Owner == by && f.IsPending(Now) }) == 0 {
-		return refusal(chat.NoSuchFile)
+		return errorResult(chat.NoSuchFile)
 	}
 	m.observer.RecordMark(coverage.FileDropped)
 	return chat.Result{}
@@ -257,7 +257,7 @@ func (f *File) UsableBy(a *Account) bool {
 }
 
 func (f *File) isPhoto(pos uint64) bool {
-	hasOtherUse := f.Message != nil || f.emoji || f.item != nil
+	hasOtherUse := f.Message != nil || f.emoji || f.scheduledItem != nil
 	return f.has(pos) && !f.IsPending(pos) && !hasOtherUse
 }
 
@@ -265,13 +265,13 @@ func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	f := m.File(c.File)
 	switch {
 	case c.File != 0 && !f.UsableBy(by):
-		return refusal(chat.NoSuchFile)
+		return errorResult(chat.NoSuchFile)
 	case f != nil && (!strings.HasPrefix(f.file.Type, "image/") || f.file.Width == 0):
-		return refusal(chat.BadFile)
+		return errorResult(chat.BadFile)
 	}
 	m.removeFiles(func(old *File) bool { return old.Owner == by && old.isPhoto(Now) })
 	if f != nil {
-		f.attachedAt = m.at.Index
+		f.attachedAt = m.stamp.Index
 		m.expectFileRowChange(f)
 	}
 	return chat.Result{}
@@ -279,7 +279,7 @@ func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 
 // photoOf returns the key of an account's photo, or zero if it has none or the file is lost.
 func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
-	if f := first(
+	if f := firstMatch(
 		m.files, func(f *File) bool { return f.Owner == a && f.isPhoto(pos) },
 	); f.State(pos) == chat.FileStored {
 		m.observer.RecordMark(coverage.PhotoShown)
@@ -299,21 +299,21 @@ func (m *Model) filesToAttach(by *Account, c chat.Send, it *ScheduledItem) ([]*F
 	}
 	for _, id := range ids {
 		f := m.File(id)
-		isHeld := it != nil && f.State(Now) != 0 && f.item == it
+		isHeld := it != nil && f.State(Now) != 0 && f.scheduledItem == it
 		if (!isHeld && !f.UsableBy(by)) || slices.Contains(list, f) {
 			return nil, chat.NoSuchFile
 		}
 		list = append(list, f)
 		lines += "\n[file: " + strings.ReplaceAll(strings.ReplaceAll(f.file.Name, "@", "＠"), "`", "'") + "]"
 	}
-	return list, when(!strings.HasSuffix("\n"+c.Body, lines), chat.BadFile)
+	return list, valueIf(!strings.HasSuffix("\n"+c.Body, lines), chat.BadFile)
 }
 
 // sendFiles runs a Send with attachments.
 func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
-	list, code := m.filesToAttach(d.Account, c, m.want.deliveredItem)
+	list, code := m.filesToAttach(d.Account, c, m.expected.deliveredItem)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	c.Files = ""
 	r := m.execute(e, d, c, got)
@@ -326,11 +326,11 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 
 // attachFiles attaches files to the message that the entry has created.
 func (m *Model) attachFiles(list []*File) {
-	msg := m.want.message
+	msg := m.expected.message
 	msg.files = list
 	for _, f := range list {
 		f.Message = msg
-		f.attachedAt = cmp.Or(f.attachedAt, m.at.Index)
+		f.attachedAt = cmp.Or(f.attachedAt, m.stamp.Index)
 		m.expectFileRowChange(f)
 	}
 	m.observer.RecordMark(coverage.FileSent)
@@ -368,13 +368,13 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 		rows[i].Changed = 0
 	}
 	slices.SortFunc(rows, byID)
-	slices.SortFunc(m.want.files, byID)
+	slices.SortFunc(m.expected.files, byID)
 	text := func(f *chat.FileRow) string {
 		return fileText(&f.File) + unlessZero(", in the bucket of entry %d", f.Bucket)
 	}
-	if diff := listsDiffer(rows, m.want.files, text); diff != nil {
+	if diff := listsDiffer(rows, m.expected.files, text); diff != nil {
 		m.mismatch(ofAccounts, "an entry's changes to files differ from the chat model", diff,
-			"entry", m.entryText(m.at.Index))
+			"entry", m.entryText(m.stamp.Index))
 	}
 }
 
@@ -382,7 +382,7 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 // photo those of its user. Only the uploader may read a file that is not yet attached. Everybody may read an emoji.
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
-	case f.IsPending(pos), f.item != nil && (f.Message == nil || pos < f.Message.Index):
+	case f.IsPending(pos), f.scheduledItem != nil && (f.Message == nil || pos < f.Message.Index):
 		return f.ownerAt(pos) == a
 	case f.emoji:
 		return true
@@ -395,7 +395,7 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 		return true
 	}
 	v := m.Conversation(f.Message.Conversation)
-	return v.showsMessagesTo(a, pos) && f.Message.Seq >= v.FirstFor(a, pos)
+	return v.showsMessagesTo(a, pos) && f.Message.Seq >= v.FirstReadableSeq(a, pos)
 }
 
 // checkFiles checks that a message that a server sends lists the attachments that it has at that moment.
@@ -452,7 +452,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 		isAttempt := func(f *File) bool {
 			return f.ownerAt(pos) == uploader && f.upload.Key == q.Key && f.file.Size == q.Size && f.IsPending(pos)
 		}
-		if first(m.files, isAttempt) == nil {
+		if firstMatch(m.files, isAttempt) == nil {
 			_, daily := m.dailyUploadUsage(uploader, q.Size, pos, c.TimeAt(pos))
 			// Cluster time advances between entries, so the daily limit may have been reset.
 			if daily != got.result {
@@ -461,7 +461,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 			want.result = cmp.Or(m.checkUploadLimits(uploader, q.Size, pos), daily)
 		}
 	case replica.Upload:
-		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == d.refusalAt(pos)) {
+		if !q.ByOperator && !d.MayRead(pos) && (d == nil || r.Code == d.errorCodeAt(pos)) {
 			return false
 		}
 		u := chat.Upload{Owner: uploader.uid(), Key: q.Key, Size: q.Size, Sum: q.Sum,
@@ -490,7 +490,7 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 		return false
 	}
 	text := func(a *fileResponse) string {
-		return join(m.resultText(a.result), when(a.file.ID != 0, fileText(&a.file)))
+		return join(m.resultText(a.result), valueIf(a.file.ID != 0, fileText(&a.file)))
 	}
 	if got != want || (r.Class == session.Applied) != (r.Code == "") {
 		m.mismatch(ofAnswers, s.name+" responded to a file request differently from the chat model",
@@ -502,9 +502,9 @@ func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 
 // reservationResult returns the result of the entry at index if it tried to reserve this upload, and otherwise zero.
 func (m *Model) reservationResult(u chat.Upload, index uint64) chat.Result {
-	e := cmp.Or(m.entry(index), &entry{})
+	e := cmp.Or(m.entry(index), &appliedEntry{})
 	c, reserves := e.command.(chat.ReserveFile)
-	return when(reserves && c.Upload == u, e.result)
+	return valueIf(reserves && c.Upload == u, e.result)
 }
 
 // sendPostWithFiles sends a post, which may have attachments.
@@ -514,7 +514,7 @@ func (m *Model) sendPostWithFiles(e *Entry, p *Integration, c chat.Post) chat.Re
 	}
 	list, code := m.filesToAttach(p.Account, chat.Send{Body: c.Body, Files: c.Files}, nil)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	r := m.sendPost(e, p, c)
 	if r.Code == chat.OK {

@@ -32,8 +32,8 @@ type ExportedMessage struct {
 // WithoutFile is appended to the text of a message whose file is omitted.
 const WithoutFile = " (no file)"
 
-// Difference describes how a conversation whose import has just finished differs from its channel, or returns "".
-func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
+// DescribeImportDifference describes how a conversation whose import has just finished differs from its channel, or returns "".
+func (m *Model) DescribeImportDifference(ws *Workspace, ch *Channel, v *Conversation) string {
 	if len(v.Messages) != len(ch.Messages) {
 		return fmt.Sprintf("it has %d messages, and the export has %d", len(v.Messages), len(ch.Messages))
 	}
@@ -41,7 +41,7 @@ func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
 		if place == 0 {
 			return nil
 		}
-		return m.importedAs(ws.People[place-1].Source)
+		return m.accountForExportID(ws.People[place-1].Source)
 	}
 	for i, msg := range v.Messages {
 		if got, want := m.importedFieldsOf(msg), m.exportedFields(ch, i, person, msg.files != nil); got != want {

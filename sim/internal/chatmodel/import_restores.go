@@ -14,8 +14,8 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 	if v == nil || !v.Importing(Now) {
 		return m.finishImport(c.Finish)
 	}
-	if code := m.refuseRestore(v, c); code != chat.OK {
-		return refusal(code)
+	if code := m.validateRestore(v, c); code != chat.OK {
+		return errorResult(code)
 	}
 	r := m.finishImport(c.Finish)
 	if r.Code != chat.OK {
@@ -25,9 +25,9 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 		m.limitHistory(v, c.Finish.Members, c.First)
 	}
 	if c.OwnersOnly {
-		v.ownersOnly.set(m.at.Index, true)
+		v.ownersOnly.set(m.stamp.Index, true)
 	}
-	if holder := m.Imported(c.Origin.Source); c.Origin.Source != "" && (holder == nil || holder.Deleted(Now)) {
+	if holder := m.ImportedConversation(c.Origin.Source); c.Origin.Source != "" && (holder == nil || holder.Deleted(Now)) {
 		v.restoredOrigin = c.Origin
 		for run := range slices.Chunk(c.Origin.Late, 2) {
 			v.lateMessages = append(v.lateMessages, v.Messages[run[0]-1:run[1]]...)
@@ -42,7 +42,7 @@ func (m *Model) finishLimitedImport(c chat.FinishLimitedImport) chat.Result {
 		return m.finishImport(c.Finish)
 	}
 	if c.Finish.Name == "" || !v.canLimitHistory(c.Finish.Members, c.First) {
-		return refusal(chat.BadImport)
+		return errorResult(chat.BadImport)
 	}
 	r := m.finishImport(c.Finish)
 	if r.Code == chat.OK {
@@ -58,15 +58,15 @@ func (v *Conversation) canLimitHistory(members []chat.UID, first []uint64) bool 
 
 // limitHistory lets each member of an imported room read it from their own first message.
 func (m *Model) limitHistory(v *Conversation, members []chat.UID, first []uint64) {
-	v.sharedHistory.set(m.at.Index, false)
+	v.sharedHistory.set(m.stamp.Index, false)
 	for i, uid := range members {
 		if member := v.Member(m.Account(uid), Now); member != nil {
-			member.readsFrom = first[i]
+			member.firstReadableSeq = first[i]
 		}
 	}
 }
 
-func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
+func (m *Model) validateRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	former := m.Conversation(c.Former)
 	members := c.Finish.Members
 	switch {
@@ -77,7 +77,7 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 		return chat.BadImport
 	case former.Private && !v.Private:
 		return chat.NotAllowed
-	case slices.ContainsFunc(members, m.isLabel):
+	case slices.ContainsFunc(members, m.isIntegrationLabel):
 		return chat.NoSuchUser
 	case slices.ContainsFunc(members, func(uid chat.UID) bool {
 		return m.Account(uid).Exists() && m.Account(uid).Suspended
@@ -87,15 +87,15 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	return chat.OK
 }
 
-// originAt returns the import state that importers see for a conversation at a log position, without the messages that
+// importOriginAt returns the import state that importers see for a conversation at a log position, without the messages that
 // updates added.
-func (v *Conversation) originAt(pos uint64) chat.ImportOrigin {
+func (v *Conversation) importOriginAt(pos uint64) chat.ImportOrigin {
 	if v.restoredOrigin.Source != "" && pos >= v.finishedAt {
 		return v.restoredOrigin
 	}
-	o := chat.ImportOrigin{Source: v.Source, Messages: min(uint64(len(v.marks)), v.lastAt(pos))}
+	o := chat.ImportOrigin{Source: v.Source, Messages: min(uint64(len(v.progressMarkers)), v.lastAt(pos))}
 	if o.Messages > 0 {
-		o.Mark = v.marks[o.Messages-1]
+		o.Mark = v.progressMarkers[o.Messages-1]
 	}
 	return o
 }

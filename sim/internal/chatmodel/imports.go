@@ -24,15 +24,15 @@ type sourceLink struct {
 	account versioned[*Account]
 }
 
-// origin is the import state of a conversation that an import created.
-type origin struct {
+// importState is the import state of a conversation that an import created.
+type importState struct {
 	Source   string // empty if not imported
 	partners [2]chat.UID
-	// marks holds the progress marker that the importer supplied with each imported message.
-	marks          []string
-	threads        []uint64          // roots of the threads that may get more replies
-	finishedAt     uint64            // index of the entry that finished the import
-	restoredOrigin chat.ImportOrigin // set when the import finishes, if it restored the room
+	// progressMarkers holds the progress marker that the importer supplied with each imported message.
+	progressMarkers []string
+	openThreadRoots []uint64          // roots of the threads that may get more replies
+	finishedAt      uint64            // index of the entry that finished the import
+	restoredOrigin  chat.ImportOrigin // set when the import finishes, if it restored the room
 	importUpdateChanges
 }
 
@@ -47,14 +47,14 @@ func (v *Conversation) isRoom(pos uint64) bool { return v != nil && isRoomName(v
 
 // HasImported reports whether message seq has been imported by a log position. v may be nil.
 func (v *Conversation) HasImported(seq, pos uint64) bool {
-	return v != nil && 1 <= seq && seq <= v.imported(pos)
+	return v != nil && 1 <= seq && seq <= v.importedCount(pos)
 }
 
-func (v *Conversation) imported(pos uint64) uint64 { return v.originAt(pos).Messages }
+func (v *Conversation) importedCount(pos uint64) uint64 { return v.importOriginAt(pos).Messages }
 
 // Unclaimed reports whether the account was imported and still needs a password at a log position.
 func (m *Model) Unclaimed(a *Account, pos uint64) bool {
-	return m.settings.passwords && a.unclaimed.at(pos)
+	return m.settings.passwords && a.isUnclaimedImport.at(pos)
 }
 
 // HasCredential reports whether the account has a credential to sign in with.
@@ -62,17 +62,17 @@ func (m *Model) HasCredential(a *Account) bool {
 	if a.noPassword.now() {
 		return m.isLinked(a, Now)
 	}
-	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsIntegration() || a.program.hasToken(Now))
+	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsIntegration() || a.integration.hasToken(Now))
 }
 
-// importedAs returns the account for a user ID in an export, or nil.
-func (m *Model) importedAs(source string) *Account {
-	return cmp.Or(first(m.sourceLinks, func(t *sourceLink) bool { return t.source == source }), &sourceLink{}).account.now()
+// accountForExportID returns the account for a user ID in an export, or nil.
+func (m *Model) accountForExportID(source string) *Account {
+	return cmp.Or(firstMatch(m.sourceLinks, func(t *sourceLink) bool { return t.source == source }), &sourceLink{}).account.now()
 }
 
-// Imported returns the conversation that was imported from a source, or else the last deleted one with that source, or
+// ImportedConversation returns the conversation that was imported from a source, or else the last deleted one with that source, or
 // nil.
-func (m *Model) Imported(source string) (found *Conversation) {
+func (m *Model) ImportedConversation(source string) (found *Conversation) {
 	for _, v := range m.conversations {
 		if cmp.Or(v.restoredOrigin.Source, v.Source) == source && source != "" && (found == nil || found.Deleted(Now)) {
 			found = v
@@ -82,7 +82,7 @@ func (m *Model) Imported(source string) (found *Conversation) {
 }
 
 func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) chat.Result {
-	m.want.checker = ofImports
+	m.expected.checker = ofImports
 	switch c := cmd.(type) {
 	case chat.ImportAccount:
 		return m.importAccount(c)
@@ -91,7 +91,7 @@ func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) cha
 	case chat.UpdateImport:
 		return m.updateImport(c)
 	case chat.NoteImport:
-		return refusal(when(c.Key == "", chat.BadImport))
+		return errorResult(valueIf(c.Key == "", chat.BadImport))
 	case chat.AdjustImport:
 		return m.adjustImport(c)
 	case chat.RematchImport:
@@ -115,64 +115,64 @@ func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) cha
 		r.Conversation = c.Conversation
 		return r
 	}
-	m.want.action = "began an import"
+	m.expected.auditPrefix = "began an import"
 	return chat.Result{}
 }
 
 func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
-	if known := m.importedAs(c.Source); known != nil {
+	if known := m.accountForExportID(c.Source); known != nil {
 		return chat.Result{UID: known.UID}
 	}
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	switch {
 	case c.Source == "":
-		return refusal(chat.BadImport)
+		return errorResult(chat.BadImport)
 	case c.Existing != 0 && a.uid() != c.Existing:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case c.Existing != 0:
 		m.observer.RecordMark(coverage.ImportMatchedAccount)
-		m.want.action = "gave " + a.Name + " the history of"
-	case !isName(c.Name):
-		return refusal(chat.BadName)
+		m.expected.auditPrefix = "gave " + a.Name + " the history of"
+	case !isValidName(c.Name):
+		return errorResult(chat.BadName)
 	case c.Role == chat.AsDeleted:
 		a = m.addAuthor(c.Name)
 	case c.Role == chat.AsLabel:
-		a = m.registerProgram(m.addAuthor(c.Name), chat.InviteHash{}).Account
-	case m.refuseImportedName(c.Name).Code != chat.OK:
-		return m.refuseImportedName(c.Name)
+		a = m.registerIntegration(m.addAuthor(c.Name), chat.InviteHash{}).Account
+	case m.validateImportedName(c.Name).Code != chat.OK:
+		return m.validateImportedName(c.Name)
 	default:
 		a = m.addImported(c)
 	}
-	m.sourceLinks = append(m.sourceLinks, &sourceLink{c.Source, m.at.Index, versioned[*Account]{{m.at.Index, a}}})
+	m.sourceLinks = append(m.sourceLinks, &sourceLink{c.Source, m.stamp.Index, versioned[*Account]{{m.stamp.Index, a}}})
 	return chat.Result{UID: a.UID}
 }
 
 func (m *Model) addImported(c chat.ImportAccount) *Account {
 	m.observer.RecordMark(coverage.AccountImported)
 	a := m.addAccount(c.Name)
-	a.profile.set(m.at.Index, profile{displayName: c.DisplayName, title: c.Title})
-	a.guest.set(m.at.Index, c.Role == chat.AsGuest)
+	a.profile.set(m.stamp.Index, profile{displayName: c.DisplayName, title: c.Title})
+	a.guest.set(m.stamp.Index, c.Role == chat.AsGuest)
 	if c.Role == chat.AsBot {
-		m.registerProgram(a, chat.InviteHash{})
+		m.registerIntegration(a, chat.InviteHash{})
 	} else {
-		a.unclaimed.set(m.at.Index, true)
-		m.joinAsNewcomer(a)
+		a.isUnclaimedImport.set(m.stamp.Index, true)
+		m.joinDefaultRooms(a)
 	}
 	return a
 }
 
 func (m *Model) beginImport(c chat.BeginImport) chat.Result {
-	v := m.Imported(c.Source)
+	v := m.ImportedConversation(c.Source)
 	switch {
 	case v != nil && !v.Deleted(Now):
 	case c.Source == "":
-		return refusal(chat.BadImport)
+		return errorResult(chat.BadImport)
 	case !m.isValidRoomName(c.Name):
-		return refusal(chat.BadName)
-	case c.Pair[0] != 0 && slices.ContainsFunc(c.Pair[:], m.isLabel):
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.BadName)
+	case c.Pair[0] != 0 && slices.ContainsFunc(c.Pair[:], m.isIntegrationLabel):
+		return errorResult(chat.NoSuchUser)
 	default:
-		v = m.openRoom(c.Name, c.Private || c.Pair[0] != 0)
+		v = m.addRoom(c.Name, c.Private || c.Pair[0] != 0)
 		v.Source = c.Source
 		v.partners = c.Pair
 		m.archive(v)
@@ -180,8 +180,8 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 	return chat.Result{Conversation: v.ID}
 }
 
-// isLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a member.
-func (m *Model) isLabel(uid chat.UID) bool {
+// isIntegrationLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a member.
+func (m *Model) isIntegrationLabel(uid chat.UID) bool {
 	return m.Account(uid).IsIntegration() && m.Account(uid).isAuthorOnly()
 }
 
@@ -210,25 +210,25 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		return chat.BadImport
 	case v.partners[0] != 0 && !slices.Contains(v.partners[:], c.Author):
 		return chat.NotMember
-	case c.Root != 0 && !slices.Contains(v.threads, c.Root), c.Quote >= c.Seq:
+	case c.Root != 0 && !slices.Contains(v.openThreadRoots, c.Root), c.Quote >= c.Seq:
 		return chat.NoSuchMessage
-	case c.Body != "" && m.refuseBody(c.Body) != chat.OK:
-		return m.refuseBody(c.Body)
+	case c.Body != "" && m.validateBody(c.Body) != chat.OK:
+		return m.validateBody(c.Body)
 	case slices.ContainsFunc(ids, func(id chat.FileID) bool { return !m.File(id).UsableBy(nil) }):
 		return chat.NoSuchFile
 	}
 	m.observer.RecordMark(coverage.MessageImported)
 	m.invalidateUpdate(v, nil)
-	v.marks = append(v.marks, c.Mark)
-	v.threads = slices.DeleteFunc(v.threads, func(root uint64) bool { return c.EndsThread && root == c.Root })
-	v.threads = append(v.threads, when(c.OpensThread, []uint64{c.Seq})...)
+	v.progressMarkers = append(v.progressMarkers, c.Mark)
+	v.openThreadRoots = slices.DeleteFunc(v.openThreadRoots, func(root uint64) bool { return c.EndsThread && root == c.Root })
+	v.openThreadRoots = append(v.openThreadRoots, valueIf(c.OpensThread, []uint64{c.Seq})...)
 	msg := m.writeImported(v, author, c, max(c.Root, c.Quote), got)
 	for _, id := range ids {
 		m.observer.RecordMark(coverage.FileImported)
 		f := m.File(id)
 		f.Owner = m.Account(c.Author)
 		f.Message = msg
-		f.attachedAt = m.at.Index
+		f.attachedAt = m.stamp.Index
 		msg.files = append(msg.files, f)
 		m.expectFileRowChange(f)
 	}
@@ -239,23 +239,23 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 func (m *Model) writeImported(
 	v *Conversation, author *Account, c chat.ImportMessage, replyTo uint64, got *chat.Outcome,
 ) *Message {
-	m.at.Date = c.Date
+	m.stamp.Date = c.Date
 	m.appendMessage(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
-	msg := m.want.message
-	m.want.changedCounts = nil
-	m.want.silent = true
+	msg := m.expected.message
+	m.expected.changedCounts = nil
+	m.expected.silent = true
 	m.compareImported(msg, got)
 	if author.Erased(Now) {
 		m.observer.RecordMark(coverage.ImportedOfErased)
 		msg.Edits = append(msg.Edits, Edit{Index: author.erasedAt, authorErased: true})
 	} else if c.Edited || c.Body == "" {
-		msg.Edited = m.at.Index
-		v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
+		msg.Edited = m.stamp.Index
+		v.firstEdit = cmp.Or(v.firstEdit, m.stamp.Index)
 	}
 	return msg
 }
 
-func (m *Model) importReactions(own *activityDraft, list []chat.ImportedReaction) {
+func (m *Model) importReactions(own *pendingActivity, list []chat.ImportedReaction) {
 	for _, r := range list {
 		// An emoji keeps the place of its first reaction, even if that is from an erased account.
 		isListed := slices.ContainsFunc(own.emoji, func(e string) bool { return plainEmoji(e) == plainEmoji(r.Emoji) })
@@ -282,8 +282,8 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	}
 	if stored != msg.Message {
 		m.mismatch(ofImports, "an imported message differs from the chat model",
-			differ(stored, msg.Message, m.messageText),
-			"entry", m.entryText(m.at.Index))
+			valueDifference(stored, msg.Message, m.messageText),
+			"entry", m.entryText(m.stamp.Index))
 	}
 }
 
@@ -291,14 +291,14 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 // authors of the root, of that reply and of the retained earlier replies start following it, unless their accounts are
 // deleted.
 func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
-	own := &activityDraft{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
+	own := &pendingActivity{v, m.expected.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
 	m.importReactions(own, c.Reactions)
-	subjects := []*activityDraft{own}
+	subjects := []*pendingActivity{own}
 	if c.Root != 0 {
-		root := &activityDraft{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
+		root := &pendingActivity{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
 		kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 		root.replies = append(slices.Clip(root.replies), own.msg)
-		for _, msg := range when(c.EndsThread, append([]*Message{root.msg, own.msg}, kept...)) {
+		for _, msg := range valueIf(c.EndsThread, append([]*Message{root.msg, own.msg}, kept...)) {
 			if a := m.Account(msg.Author); a != nil && a.Exists() {
 				root.follow(a, c.Seq)
 			}
@@ -310,7 +310,7 @@ func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage
 		m.saveActivity(s, false)
 		m.compareImportedActivity(e, s.msg, rows)
 	}
-	m.want.activityChangedOn = nil
+	m.expected.activityChangedOn = nil
 }
 
 // compareImportedActivity checks that each account will see the expected reactions, pin and thread summary on an
@@ -341,17 +341,17 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 	}
 	switch {
 	case v == nil || v.Source == "" || v.Deleted(Now):
-		return refusal(chat.NoSuchRoom)
+		return errorResult(chat.NoSuchRoom)
 	case !v.Importing(Now):
 		return r
-	case slices.ContainsFunc(c.Members, m.isLabel):
-		return refusal(chat.NoSuchUser)
+	case slices.ContainsFunc(c.Members, m.isIntegrationLabel):
+		return errorResult(chat.NoSuchUser)
 	case c.Name != "" && !m.isValidRoomName(c.Name):
-		return refusal(chat.BadName)
+		return errorResult(chat.BadName)
 	case c.Name != "":
 		r = m.finishRoom(v, people, c)
 	case v.Last() == 0:
-		return refusal(chat.Empty)
+		return errorResult(chat.Empty)
 	case v.partners[0] != 0:
 		r = m.finishDirect(v)
 	default:
@@ -359,7 +359,7 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 	}
 	if r.Code == chat.OK {
 		m.invalidateUpdate(v, nil)
-		v.finishedAt = m.at.Index
+		v.finishedAt = m.stamp.Index
 		for _, member := range v.Members {
 			m.expectUnreadPush(member.Account, v.ID)
 		}
@@ -376,23 +376,23 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 	})
 	archived := c.Archived || (v.Private && len(members) == 0)
 	if r := cmp.Or(
-		refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.checkImportLimits(members),
+		errorResult(valueIf(old != nil && !archived && !replaces, chat.NameTaken)), m.checkImportLimits(members),
 	); r.Code != chat.OK {
 		return r
 	}
 	if replaces {
 		m.observer.RecordMark(coverage.GeneralReplaced)
-		v.retention.set(m.at.Index, cmp.Or(v.retention.now(), old.retention.now()))
+		v.retention.set(m.stamp.Index, cmp.Or(v.retention.now(), old.retention.now()))
 		for _, member := range old.Members {
 			m.endMembership(member)
 		}
 		m.removeRoom(old)
 	}
 	m.observer.RecordMark(coverage.RoomImported)
-	v.topic.set(m.at.Index, c.Topic)
+	v.topic.set(m.stamp.Index, c.Topic)
 	m.publishImported(v, c.Name, archived, members)
 	for _, member := range v.Members {
-		member.owner.set(m.at.Index, slices.Contains(c.Owners, member.Account.UID))
+		member.owner.set(m.stamp.Index, slices.Contains(c.Owners, member.Account.UID))
 	}
 	return chat.Result{}
 }
@@ -408,14 +408,14 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	archived = archived || len(members) < len(people)
 	switch {
 	case len(names) < len(people), len(people) < 3, len(people) > 9, !v.Private:
-		return refusal(chat.BadGroup)
+		return errorResult(chat.BadGroup)
 	case !archived && m.findRoom(chat.Where{Name: name}, Now) != nil:
-		return refusal(chat.NameTaken)
+		return errorResult(chat.NameTaken)
 	}
 	r := m.checkImportLimits(members)
 	if r.Code == chat.OK {
 		m.observer.RecordMark(coverage.GroupImported)
-		v.retention.set(m.at.Index, 0)
+		v.retention.set(m.stamp.Index, 0)
 		m.publishImported(v, name, archived, members)
 	}
 	return r
@@ -425,17 +425,17 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 // room counts against no account.
 func (m *Model) checkImportLimits(members []*Account) chat.Result {
 	s := &m.settings
-	return cmp.Or(when(s.limitReached("max-members", len(members)-1), s.limitError("max-members", chat.RoomFull)),
-		when(s.limitReached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)),
+	return cmp.Or(valueIf(s.limitReached("max-members", len(members)-1), s.limitError("max-members", chat.RoomFull)),
+		valueIf(s.limitReached("cluster-rooms", m.LimitUsage("cluster-rooms", nil, nil, nil)),
 			s.limitError("cluster-rooms", chat.TooManyRooms)),
-		when(s.limitReached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1),
+		valueIf(s.limitReached("cluster-memberships", m.LimitUsage("cluster-memberships", nil, nil, nil)+len(members)-1),
 			s.limitError("cluster-memberships", chat.TooManyRooms)))
 }
 
 func (m *Model) publishImported(v *Conversation, name string, archived bool, members []*Account) {
 	m.setName(v, name)
-	v.archived.set(m.at.Index, archived)
-	v.sharedHistory.set(m.at.Index, v.Private)
+	v.archived.set(m.stamp.Index, archived)
+	v.sharedHistory.set(m.stamp.Index, v.Private)
 	for _, a := range members {
 		m.addMembership(v, a)
 	}
@@ -445,12 +445,12 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	a := m.Account(v.partners[0])
 	b := m.Account(v.partners[1])
 	if findDirectConversation(a, b, Now) != nil {
-		return refusal(chat.NameTaken)
+		return errorResult(chat.NameTaken)
 	}
 	m.observer.RecordMark(coverage.DirectImported)
 	v.Private = false
 	m.rooms = filter(m.rooms, func(other *Conversation) bool { return other != v })
-	v.retention.set(m.at.Index, 0)
+	v.retention.set(m.stamp.Index, 0)
 	m.publishImported(v, "", false, slices.Compact([]*Account{a, b}))
 	for _, member := range v.Members {
 		member.delivered = v.Last()
@@ -459,8 +459,8 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	return chat.Result{}
 }
 
-// SiteDifference describes how a server's report of earlier imports differs from the log at a position, or returns "".
-func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
+// DescribeImportStateDifference describes how a server's report of earlier imports differs from the log at a position, or returns "".
+func (m *Model) DescribeImportStateDifference(site *chat.ImportSite, pos uint64) string {
 	var is, want []string
 	for _, a := range site.Accounts {
 		is = append(is, fmt.Sprintf("%q is account %d", a.Source, a.UID))
@@ -469,16 +469,16 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 		want = append(want, fmt.Sprintf("%q is account %d", t.source, t.account.at(pos).UID))
 	}
 	for _, c := range site.Conversations {
-		is = append(is, fields(&c))
+		is = append(is, formatFields(&c))
 	}
 	for _, v := range filter(m.conversations, func(v *Conversation) bool {
 		return v.Source != "" && v.exists(pos) && !v.Deleted(pos)
 	}) {
-		o := v.originAt(pos)
+		o := v.importOriginAt(pos)
 		c := chat.ImportedConversation{Source: o.Source, ID: v.ID, Name: v.name.at(pos), Done: !v.Importing(pos),
 			Messages: o.Messages, Mark: o.Mark}
 		c.Public = !v.IsDirect() && !v.privateAt(pos)
-		want = append(want, fields(&c))
+		want = append(want, formatFields(&c))
 	}
 	if diff := listsDiffer(is, want, func(text *string) string { return *text }); diff != nil {
 		return fmt.Sprintf("  expected: %s\n  got:      %s", diff.want, diff.got)

@@ -12,15 +12,15 @@ import (
 // takes a button from the message's own history, so it detects a leader that attaches an outdated one to an entry.
 
 const (
-	interactionLife = time.Minute
-	// InteractionKept is how long after an interaction its user is told that it has failed.
-	InteractionKept = 65 * time.Second
-	clockLead       = 5 * time.Second
+	interactionLifetime = time.Minute
+	// InteractionNoticeDelay is how long after an interaction its user is told that it has failed.
+	InteractionNoticeDelay = 65 * time.Second
+	maxClockLead           = 5 * time.Second
 )
 
 // Interaction is an accepted click or slash command.
 type Interaction struct {
-	span      // until the leader expires it
+	logRange  // until the leader expires it
 	User, Bot *Account
 	Time      int64
 
@@ -45,7 +45,7 @@ func (m *Model) Interactions() []*Interaction {
 }
 
 func (in *Interaction) isLate(at chat.Stamp) bool {
-	return at.Time-in.Time > int64(interactionLife) || in.date < at.Date-interactionLife.Milliseconds()
+	return at.Time-in.Time > int64(interactionLifetime) || in.date < at.Date-interactionLifetime.Milliseconds()
 }
 
 // isWaiting reports whether the interaction may be claimed at a log position, apart from its age.
@@ -64,14 +64,14 @@ func (in *Interaction) isWaiting(pos uint64) bool {
 	if seq == 0 {
 		return true
 	}
-	return seq >= in.in.FirstFor(in.User, pos) && in.in.messageAt(seq).At(pos).Body != ""
+	return seq >= in.in.FirstReadableSeq(in.User, pos) && in.in.messageAt(seq).At(pos).Body != ""
 }
 
 func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
-	m.want.checker = ofInteractions
-	in := &Interaction{span: span{since: m.at.Index}, User: by, Time: m.at.Time, command: c, date: min(c.Date, m.at.Date)}
+	m.expected.checker = ofInteractions
+	in := &Interaction{logRange: logRange{since: m.stamp.Index}, User: by, Time: m.stamp.Time, command: c, date: min(c.Date, m.stamp.Date)}
 	code := m.locateInteraction(in)
-	same := first(m.Interactions(), func(old *Interaction) bool {
+	same := firstMatch(m.Interactions(), func(old *Interaction) bool {
 		o := old.command
 		return old.User == by && old.in == in.in && [...]uint64{o.Seq, o.Version, o.Button} == [...]uint64{c.Seq, c.Version, c.Button}
 	})
@@ -79,21 +79,21 @@ func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
 	case code != chat.OK:
 	case c.Seq == 0:
 		code = m.findSlashCommand(in)
-	case same != nil && !same.Claimed() && same.isLate(m.at):
+	case same != nil && !same.Claimed() && same.isLate(m.stamp):
 		code = chat.InteractionExpired
 	case same != nil:
 		m.observer.RecordMark(coverage.ClickRepeated)
-		return chat.Result{UID: same.Bot.UID, Label: same.Bot.shownName(Now), Cursor: same.ID()}
+		return chat.Result{UID: same.Bot.UID, Label: same.Bot.displayedName(Now), Cursor: same.ID()}
 	default:
 		code = m.findButton(e, in)
 	}
 	if code == chat.OK {
-		code = m.refuseInteraction(in)
+		code = m.validateInteraction(in)
 	}
 	if code != chat.OK {
-		return chat.Result{Code: code, Date: m.at.Date}
+		return chat.Result{Code: code, Date: m.stamp.Date}
 	}
-	m.observer.RecordMark(cmp.Or(when(c.Seq == 0, coverage.SlashCommandRun), coverage.ButtonClicked))
+	m.observer.RecordMark(cmp.Or(valueIf(c.Seq == 0, coverage.SlashCommandRun), coverage.ButtonClicked))
 	m.interactions = append(m.interactions, in)
 	m.appendEvent(in.Bot, chat.Event{Kind: chat.InteractionEvent})
 	return chat.Result{UID: in.Bot.UID, Label: in.Bot.Name, Cursor: in.ID(), Sent: true}
@@ -106,17 +106,17 @@ func (m *Model) locateInteraction(in *Interaction) chat.Code {
 	case in.User.IsIntegration():
 		return chat.NotAllowed
 	case code != chat.OK:
-		return when(code != chat.NoSuchMessage || c.Seq != 0, code)
+		return valueIf(code != chat.NoSuchMessage || c.Seq != 0, code)
 	}
-	v := member.In
+	v := member.Conversation
 	in.in = v
 	switch {
-	case c.Seq != 0 && (c.Seq < v.FirstFor(in.User, Now) || c.Seq > v.Last()):
+	case c.Seq != 0 && (c.Seq < v.FirstReadableSeq(in.User, Now) || c.Seq > v.Last()):
 		return chat.NoSuchMessage
 	case v.archived.now():
 		return chat.NoSuchRoom
 	}
-	return when(v.IsDirect() && in.User.Blocks(v.Partner(in.User), Now), chat.Blocked)
+	return valueIf(v.IsDirect() && in.User.Blocks(v.Partner(in.User), Now), chat.Blocked)
 }
 
 func (m *Model) findButton(e *Entry, in *Interaction) chat.Code {
@@ -126,7 +126,7 @@ func (m *Model) findButton(e *Entry, in *Interaction) chat.Code {
 	buttons := msg.Buttons()
 	in.Bot = m.Account(msg.Author)
 	switch {
-	case !m.hasEvidence(e.Evidence.Message, in.in.Member(in.User, Now), said):
+	case !m.hasAttachedMessage(e.Evidence.Message, in.in.Member(in.User, Now), said):
 		return chat.Retry
 	case msg.Body == "":
 		return chat.Unsent
@@ -136,38 +136,38 @@ func (m *Model) findButton(e *Entry, in *Interaction) chat.Code {
 		m.observer.RecordMark(coverage.ClickOnChangedMessage)
 		return chat.MessageChanged
 	case e.Evidence.Text == "": // allowed only if the click arrived before this version was written
-		m.want.evidenceAvailableAt = c.Version
+		m.expected.evidenceAvailableAt = c.Version
 		return chat.MessageChanged
 	case c.Button >= uint64(len(buttons)) || buttons[c.Button].Style == chat.UnavailableControl:
 		return chat.NoSuchButton
 	}
 	in.button = buttons[c.Button]
-	return when(!m.isReader(in.Bot, in.in, c.Seq), chat.BotUnavailable)
+	return valueIf(!m.isReader(in.Bot, in.in, c.Seq), chat.BotUnavailable)
 }
 
 // isReader reports whether an account is a member that may read message seq.
 func (m *Model) isReader(a *Account, v *Conversation, seq uint64) bool {
-	return a.Exists() && v.Member(a, Now) != nil && seq >= v.FirstFor(a, Now)
+	return a.Exists() && v.Member(a, Now) != nil && seq >= v.FirstReadableSeq(a, Now)
 }
 
-func (m *Model) refuseInteraction(in *Interaction) chat.Code {
+func (m *Model) validateInteraction(in *Interaction) chat.Code {
 	bot := in.Bot
 	switch {
 	case in.User.Blocks(bot, Now):
 		return chat.Blocked
-	case !bot.HasToken(Now) || m.refuseStopped(bot.program) != chat.OK || bot.Blocks(in.User, Now):
+	case !bot.HasToken(Now) || m.checkNotStopped(bot.integration) != chat.OK || bot.Blocks(in.User, Now):
 		return chat.BotUnavailable
-	case in.isLate(m.at) || in.command.Date > m.at.Date+clockLead.Milliseconds():
+	case in.isLate(m.stamp) || in.command.Date > m.stamp.Date+maxClockLead.Milliseconds():
 		return chat.InteractionExpired
 	case count(m.Interactions(), func(old *Interaction) bool { return old.User == in.User }) >= m.sizes.Interactions:
 		return chat.TooManyInteractions
 	}
-	return when(bot.Waiting() >= uint64(m.settings.maxQueue), chat.QueueFull)
+	return valueIf(bot.Waiting() >= uint64(m.settings.maxQueue), chat.QueueFull)
 }
 
 func (m *Model) handleInteraction(by *Account, c chat.HandleInteraction) chat.Result {
-	m.want.checker = ofInteractions
-	in := first(m.Interactions(), func(in *Interaction) bool { return in.ID() == c.ID && in.Bot == by })
+	m.expected.checker = ofInteractions
+	in := firstMatch(m.Interactions(), func(in *Interaction) bool { return in.ID() == c.ID && in.Bot == by })
 	switch {
 	case in == nil:
 	case c.Step == chat.AcknowledgeInteraction && in.Claimed():
@@ -176,37 +176,37 @@ func (m *Model) handleInteraction(by *Account, c chat.HandleInteraction) chat.Re
 	case c.Step != chat.ClaimInteraction:
 	case !in.isWaiting(Now):
 		m.markIf(in.Claimed(), coverage.SecondClaimRejected)
-	case in.isLate(m.at):
+	case in.isLate(m.stamp):
 		m.observer.RecordMark(coverage.LateClaimRejected)
 	default:
 		m.observer.RecordMark(coverage.InteractionClaimed)
-		m.markIf(m.entry(in.ID()).term != m.want.term, coverage.ClaimedAcrossTerms)
-		in.claimedAt = m.at.Index
+		m.markIf(m.entry(in.ID()).term != m.expected.term, coverage.ClaimedAcrossTerms)
+		in.claimedAt = m.stamp.Index
 		return chat.Result{}
 	}
-	return chat.Result{Code: chat.InteractionExpired, Date: m.at.Date}
+	return chat.Result{Code: chat.InteractionExpired, Date: m.stamp.Date}
 }
 
 // expireInteractions requires a notice for each expired interaction that was not acknowledged. The notice must say
 // truthfully whether the bot may have acted.
 func (m *Model) expireInteractions() {
 	for _, in := range m.Interactions() {
-		if m.at.Time-in.Time < int64(InteractionKept) {
+		if m.stamp.Time-in.Time < int64(InteractionNoticeDelay) {
 			return
 		}
-		in.until = m.at.Index
+		in.until = m.stamp.Index
 		if in.acknowledged {
 			continue
 		}
-		m.observer.RecordMark(cmp.Or(when(in.Claimed(), coverage.InteractionUnanswered), coverage.InteractionDropped))
-		m.expectNoticeAbout([]*Account{in.User}, in.Bot, in.Bot.Name, cmp.Or(when(in.command.Seq != 0, "click"), in.command.Command),
-			cmp.Or(when(in.Claimed(), "did not answer"), "will not run"))
+		m.observer.RecordMark(cmp.Or(valueIf(in.Claimed(), coverage.InteractionUnanswered), coverage.InteractionDropped))
+		m.expectNoticeAbout([]*Account{in.User}, in.Bot, in.Bot.Name, cmp.Or(valueIf(in.command.Seq != 0, "click"), in.command.Command),
+			cmp.Or(valueIf(in.Claimed(), "did not answer"), "will not run"))
 	}
 }
 
 // shownInteraction returns what an interaction event carries at a log position.
 func (m *Model) shownInteraction(id, pos uint64) chat.Interaction {
-	in := first(m.interactions, func(in *Interaction) bool { return in.ID() == id })
+	in := firstMatch(m.interactions, func(in *Interaction) bool { return in.ID() == id })
 	if !in.isWaiting(pos) {
 		return chat.Interaction{}
 	}
@@ -214,7 +214,7 @@ func (m *Model) shownInteraction(id, pos uint64) chat.Interaction {
 	shown := chat.Interaction{ID: id, Date: in.date, User: in.User.UID, UserName: in.User.Name}
 	if v := in.in; v != nil {
 		shown.Conversation = v.ID
-		shown.Room = when(!v.IsGroup(), v.name.at(pos))
+		shown.Room = valueIf(!v.IsGroup(), v.name.at(pos))
 	}
 	if c.Seq == 0 {
 		shown.Command = c.Command
@@ -227,26 +227,26 @@ func (m *Model) shownInteraction(id, pos uint64) chat.Interaction {
 	return shown
 }
 
-// refuseBlocks checks who may send blocks. Workloads send only well-formed blocks.
-func refuseBlocks(by *Account, blocks chat.EncodedBlocks) chat.Code {
-	return when(blocks != "" && !by.IsIntegration(), chat.NotBot)
+// validateBlocks checks who may send blocks. Workloads send only well-formed blocks.
+func validateBlocks(by *Account, blocks chat.EncodedBlocks) chat.Code {
+	return valueIf(blocks != "" && !by.IsIntegration(), chat.NotBot)
 }
 
 func (m *Model) sendBlocks(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
 	blocks := c.Blocks
-	if code := refuseBlocks(m.want.caller, blocks); code != chat.OK {
-		return refusal(code)
+	if code := validateBlocks(m.expected.caller, blocks); code != chat.OK {
+		return errorResult(code)
 	}
 	c.Blocks = ""
 	r := m.execute(e, d, c, got)
 	if r.Code == chat.OK {
-		m.want.message.Blocks = blocks
+		m.expected.message.Blocks = blocks
 	}
 	return r
 }
 
-// Buttons returns blocks with two buttons whose values contain a text, and a control that cannot be clicked.
-func Buttons(text string) chat.EncodedBlocks {
+// SampleButtons returns blocks with two buttons whose values contain a text, and a control that cannot be clicked.
+func SampleButtons(text string) chat.EncodedBlocks {
 	return chat.Blocks{JSON: "[]", Buttons: []chat.Button{
 		{ActionID: "yes", Label: "Approve", Value: "yes " + text, Style: chat.PrimaryButton},
 		{ActionID: "no", Label: "Deny", Value: "no " + text},
@@ -262,7 +262,7 @@ func (s *Server) checkLayout(checker string, reader *Account, got *chat.Message,
 	m := s.model
 	is, _ := got.Blocks.Decode()
 	stored, _ := said.At(got.Version()).Blocks.Decode()
-	if due := when(reader.UID == got.Author, stored.JSON); is.JSON != due {
+	if due := valueIf(reader.UID == got.Author, stored.JSON); is.JSON != due {
 		m.mismatch(checker, s.name+" sent a reader the wrong layout of a message's blocks", textDifference(is.JSON, due),
 			"message", m.messageText(got),
 			"reader", m.accountText(reader.UID))
@@ -277,7 +277,7 @@ func withoutLayout(msg chat.Message) chat.Message {
 // addReactionEvents reports a changed reaction to the bots that have subscribed and may read the message.
 func (m *Model) addReactionEvents(v *Conversation, by *Account, c chat.React) {
 	e := chat.Event{Kind: chat.ReactionAddedEvent, Conversation: v.ID, From: c.Seq, To: c.Seq, Actor: by.UID,
-		Emoji: c.Emoji, Date: m.at.Date}
+		Emoji: c.Emoji, Date: m.stamp.Date}
 	wanted := chat.ReactionsAdded
 	if c.Remove {
 		e.Kind = chat.ReactionRemovedEvent
@@ -285,10 +285,10 @@ func (m *Model) addReactionEvents(v *Conversation, by *Account, c chat.React) {
 	}
 	for _, member := range v.Members {
 		a := member.Account
-		if !a.IsIntegration() || a == by || a.program.options.now().Events&wanted == 0 || a.Blocks(by, Now) {
+		if !a.IsIntegration() || a == by || a.integration.options.now().Events&wanted == 0 || a.Blocks(by, Now) {
 			continue
 		}
-		if m.isReader(a, v, c.Seq) && m.hasFeedSpace(a) && (v.IsDirect() || member.upToDate()) {
+		if m.isReader(a, v, c.Seq) && m.hasFeedSpace(a) && (v.IsDirect() || member.isFeedUpToDate()) {
 			m.observer.RecordMark(coverage.ReactionReported)
 			m.appendEvent(a, e)
 		}

@@ -12,19 +12,19 @@ import (
 
 // hasKeywordIn reports whether a text contains one of the account's current keywords, outside its links.
 func (a *Account) hasKeywordIn(text string) bool {
-	keywords := a.notify.now().Keywords
+	keywords := a.notifySettings.now().Keywords
 	if keywords == "" {
 		return false
 	}
 	return slices.ContainsFunc(strings.Split(keywords, ","), func(keyword string) bool {
-		return strings.Contains(spacedWords(text), spacedWords(keyword))
+		return strings.Contains(normalizeWords(text), normalizeWords(keyword))
 	})
 }
 
-// spacedWords returns a text in lower case and without links, with a line break on both sides of each word and of each
+// normalizeWords returns a text in lower case and without links, with a line break on both sides of each word and of each
 // other character.
-func spacedWords(text string) string {
-	parts := strings.Split(strings.ReplaceAll(lower(text), "Ü", "ü"), " ")
+func normalizeWords(text string) string {
+	parts := strings.Split(strings.ReplaceAll(lowerASCII(text), "Ü", "ü"), " ")
 	parts = slices.DeleteFunc(parts, func(part string) bool { return strings.HasPrefix(part, "https://") })
 	var spaced strings.Builder
 	for _, r := range strings.Join(parts, " ") {
@@ -37,9 +37,9 @@ func spacedWords(text string) string {
 	return strings.ReplaceAll("\n"+spaced.String()+"\n", "\n\n", "\n")
 }
 
-// refuseKeywords knows the invalid lists that workloads send: too many keywords, too long a one, and an empty one.
-func refuseKeywords(list string) chat.Result {
-	words := when(list != "", strings.Split(list, ","))
+// validateKeywords knows the invalid lists that workloads send: too many keywords, too long a one, and an empty one.
+func validateKeywords(list string) chat.Result {
+	words := valueIf(list != "", strings.Split(list, ","))
 	isBad := len(words) > 20 || slices.ContainsFunc(words, func(word string) bool { return word == "" || len(word) > 40 })
-	return when(isBad, chat.Result{Code: chat.BadNotifySetting, Label: "keywords"})
+	return valueIf(isBad, chat.Result{Code: chat.BadNotifySetting, Label: "keywords"})
 }

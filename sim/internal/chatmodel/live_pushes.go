@@ -16,8 +16,8 @@ import (
 // typingBurst is how many of an account's Typing requests a server forwards before it rate-limits them.
 const typingBurst = 3
 
-// typing is a Typing request that a server has received.
-type typing struct {
+// typingRequest is a Typing request that a server has received.
+type typingRequest struct {
 	replica.Typing
 	device chat.DeviceID
 }
@@ -34,14 +34,14 @@ func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	if e.private && a != e.caller {
 		return nil
 	}
-	mayRead := v.Member(a, pos) != nil && msg.Seq >= v.FirstFor(a, pos)
+	mayRead := v.Member(a, pos) != nil && msg.Seq >= v.FirstReadableSeq(a, pos)
 	if !mayRead || (v.IsDirect() && a.Blocks(e.actor, pos)) {
 		return nil
 	}
 	return &replica.ActivityChange{Conversation: v.ID, Seq: msg.Seq, Activity: *m.shownActivity(a, msg, pos)}
 }
 
-func (s *Server) checkActivityPush(f *watchedFeed, got *replica.ActivityChange, pos uint64) {
+func (s *Server) checkActivityPush(f *observedFeed, got *replica.ActivityChange, pos uint64) {
 	m := s.model
 	switch want := m.activityPush(f.device.Account, pos); {
 	case want == nil || !f.Live || pos <= f.lastActivity:
@@ -50,14 +50,14 @@ func (s *Server) checkActivityPush(f *watchedFeed, got *replica.ActivityChange, 
 		s.feedMismatch(f, "pushed the wrong activity (reactions, pin and replies) to a device",
 			pos, knownDifference(got, want, m.changeText(got), m.changeText(want)))
 	case want.Activity.Unread > 0:
-		m.observer.RecordMark(coverage.FollowerTold)
+		m.observer.RecordMark(coverage.FollowerNotified)
 	}
 	f.lastActivity = pos
 }
 
 // checkActivitiesSent checks that a feed received all activity changes of the current step.
-func (s *Server) checkActivitiesSent(f *watchedFeed) {
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkActivitiesSent(f *observedFeed) {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Live; pos++ {
 		want := s.model.activityPush(f.device.Account, pos)
 		if want != nil && !s.hasPush(f, func(p *replica.Push) bool {
 			return p.Activity != nil && uint64(p.Pos.Index) == pos
@@ -68,7 +68,7 @@ func (s *Server) checkActivitiesSent(f *watchedFeed) {
 }
 
 // hasPush reports whether the current step sends a matching push to a feed.
-func (s *Server) hasPush(f *watchedFeed, fits func(*replica.Push) bool) bool {
+func (s *Server) hasPush(f *observedFeed, fits func(*replica.Push) bool) bool {
 	for i := range s.out.Pushes {
 		if p := &s.out.Pushes[i]; p.Conn == f.Conn && p.Sub == f.Sub && fits(p) {
 			return true
@@ -78,7 +78,7 @@ func (s *Server) hasPush(f *watchedFeed, fits func(*replica.Push) bool) bool {
 }
 
 // expectedTypingIndicator returns the typing indicator that a server should forward for a request that it handles at pos, or nil.
-func (m *Model) expectedTypingIndicator(t typing, pos uint64) *replica.Typist {
+func (m *Model) expectedTypingIndicator(t typingRequest, pos uint64) *replica.Typist {
 	d := m.devices[t.device]
 	if !d.MayRead(pos) {
 		return nil
@@ -92,8 +92,8 @@ func (m *Model) expectedTypingIndicator(t typing, pos uint64) *replica.Typist {
 	return &replica.Typist{Conversation: v.ID, Root: t.Root, UID: a.UID, Name: a.Name}
 }
 
-// seesTyping reports whether a feed should receive a typing indicator at a log position.
-func (m *Model) seesTyping(f *watchedFeed, t *replica.Typist, pos uint64) bool {
+// receivesTyping reports whether a feed should receive a typing indicator at a log position.
+func (m *Model) receivesTyping(f *observedFeed, t *replica.Typist, pos uint64) bool {
 	a := f.device.Account
 	v := m.Conversation(t.Conversation)
 	if !f.Live || a.UID == t.UID {
@@ -108,8 +108,8 @@ func (s *Server) checkTypistSource(t *replica.Typist) {
 	if s.peerTypist != nil && *s.peerTypist == *t {
 		return
 	}
-	for _, asked := range slices.Backward(s.typings) {
-		if s.holdsInStep(0, func(pos uint64) bool {
+	for _, asked := range slices.Backward(s.typingRequests) {
+		if s.isTrueDuringStep(0, func(pos uint64) bool {
 			return *cmp.Or(s.model.expectedTypingIndicator(asked, pos), &replica.Typist{}) == *t
 		}) {
 			return
@@ -119,9 +119,9 @@ func (s *Server) checkTypistSource(t *replica.Typist) {
 		"got", s.model.typistText(t))
 }
 
-func (s *Server) checkTypistPush(f *watchedFeed, t *replica.Typist, pos uint64) {
+func (s *Server) checkTypistPush(f *observedFeed, t *replica.Typist, pos uint64) {
 	s.checkTypistSource(t)
-	if !s.model.seesTyping(f, t, pos) {
+	if !s.model.receivesTyping(f, t, pos) {
 		s.reportFeedViolation(f, "sent a typing indicator to a device that may not see it", pos, s.model.typistText(t), "nothing")
 	}
 	if s.peerTypist != nil {
@@ -132,7 +132,7 @@ func (s *Server) checkTypistPush(f *watchedFeed, t *replica.Typist, pos uint64) 
 // checkTypistSent checks that the current step sends a typing indicator to every feed that should receive it at pos.
 func (s *Server) checkTypistSent(t *replica.Typist, pos uint64) {
 	for _, f := range s.feeds {
-		if f.device != nil && f.grantStep < s.steps && s.model.seesTyping(f, t, pos) &&
+		if f.device != nil && f.grantStep < s.steps && s.model.receivesTyping(f, t, pos) &&
 			!s.hasPush(f, func(p *replica.Push) bool { return p.Typist != nil && *p.Typist == *t }) {
 			s.reportFeedViolation(f, "did not send a typing indicator to a device", pos, "nothing", s.model.typistText(t))
 		}
@@ -141,7 +141,7 @@ func (s *Server) checkTypistSent(t *replica.Typist, pos uint64) {
 
 // checkTyping runs when a server responds to a Typing request. The model has no clock, so it requires only the
 // indicators that the rate limit can't drop.
-func (s *Server) checkTyping(asked typing, pos uint64) {
+func (s *Server) checkTyping(asked typingRequest, pos uint64) {
 	if t := s.model.expectedTypingIndicator(asked, pos); t != nil {
 		if s.typists = append(s.typists, t.UID); count(
 			s.typists, func(uid chat.UID) bool { return uid == t.UID },

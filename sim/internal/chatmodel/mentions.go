@@ -31,14 +31,14 @@ type groupMention struct {
 	reached []*Account
 }
 
-func reaches(groups []groupMention, a *Account) bool {
+func groupsReach(groups []groupMention, a *Account) bool {
 	return slices.ContainsFunc(groups, func(g groupMention) bool { return slices.Contains(g.reached, a) })
 }
 
 // mentionsAt returns the mentions of the text version written at an index. The result is empty if they are not reported
 // to readers.
 func (msg *Message) mentionsAt(written uint64) *mentionedText {
-	return cmp.Or(first(msg.mentioned, func(t *mentionedText) bool { return t.written == written }), &mentionedText{})
+	return cmp.Or(firstMatch(msg.mentioned, func(t *mentionedText) bool { return t.written == written }), &mentionedText{})
 }
 
 // NamesUserGroup reports whether the message's current text mentions a user group.
@@ -78,7 +78,7 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 			})...)
 		}
 	}
-	m.want.unreached = m.sortedNames(func(a *Account) bool { return slices.Contains(missed, a) && m.canSee(by, a, Now) })
+	m.expected.unreachedMembers = m.sortedNames(func(a *Account) bool { return slices.Contains(missed, a) && m.canSee(by, a, Now) })
 	return groups
 }
 
@@ -86,27 +86,27 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 // read. If that is not the last version, it records the log index from which the leader could have known the next one.
 func (m *Model) groupsReadByLeader(msg *Message, versions []Edit) []groupMention {
 	read := m.evidence.UserGroups
-	if read == "" && msg.mentionsLost && msg.groupsLackKeyCopy {
+	if read == "" && msg.mentionsLost && msg.groupMentionCopyLost {
 		return nil
 	}
 	for i, version := range slices.Backward(versions) {
 		if t := msg.mentionsAt(version.Index); t.stored == read {
 			if i+1 < len(versions) {
-				m.want.evidenceAvailableAt = min(cmp.Or(m.want.evidenceAvailableAt, Now), versions[i+1].Index)
+				m.expected.evidenceAvailableAt = min(cmp.Or(m.expected.evidenceAvailableAt, Now), versions[i+1].Index)
 			}
 			return t.groups
 		}
 	}
 	m.fail(ofAccounts, "the leader attached user groups to an entry that its message never had",
-		"entry", m.entryText(m.at.Index),
+		"entry", m.entryText(m.stamp.Index),
 		"message", m.messageText(&msg.Message), "got", fmt.Sprintf("%q", read))
 	return nil
 }
 
-// withUnreached adds to a result the group members whom the entry's text doesn't reach.
-func (m *Model) withUnreached(r chat.Result) chat.Result {
-	names := m.want.unreached
-	m.markIf(len(names) > 0, coverage.UnreachedTold)
+// withUnreachedMembers adds to a result the group members whom the entry's text doesn't reach.
+func (m *Model) withUnreachedMembers(r chat.Result) chat.Result {
+	names := m.expected.unreachedMembers
+	m.markIf(len(names) > 0, coverage.UnreachedMembersReported)
 	r.Unreached = strings.Join(names[:min(len(names), m.sizes.NamedUnreached)], ",")
 	r.UnreachedCount = uint64(len(names))
 	return r
@@ -120,13 +120,13 @@ func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Accoun
 	if isPlain && len(accounts) == 0 {
 		return
 	}
-	t := &mentionedText{written: m.at.Index, accounts: accounts, onlyKeywords: isPlain}
+	t := &mentionedText{written: m.stamp.Index, accounts: accounts, onlyKeywords: isPlain}
 	for _, g := range groups {
 		t.groups = append(t.groups,
 			groupMention{g.name, filter(g.reached, func(a *Account) bool { return slices.Contains(accounts, a) })})
 	}
 	msg.mentioned = append(msg.mentioned, t)
-	m.want.mentioned = t
+	m.expected.mentioned = t
 }
 
 // mentionPartner records whether a message in a direct conversation mentions the other member. Unlike a room, a direct
@@ -134,15 +134,15 @@ func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Accoun
 func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	groups := m.groupsIn(v, by, msg)
 	p := v.Partner(by)
-	isMeant := slices.Contains(m.mentionNamesIn(msg.At(Now).Body), p.lowerName) || reaches(groups, p)
+	isMeant := slices.Contains(m.mentionNamesIn(msg.At(Now).Body), p.lowerName) || groupsReach(groups, p)
 	hears := p != by && p.Exists() && !p.Blocks(by, Now)
-	m.recordMentions(v, msg, when(isMeant && hears, []*Account{p}), groups)
+	m.recordMentions(v, msg, valueIf(isMeant && hears, []*Account{p}), groups)
 }
 
-// followersThrough returns the members who start following a thread because of user group mentions.
-func (v *Conversation) followersThrough(groups []groupMention, author *Account) (list []*Account) {
+// followersViaGroups returns the members who start following a thread because of user group mentions.
+func (v *Conversation) followersViaGroups(groups []groupMention, author *Account) (list []*Account) {
 	for _, member := range v.Members {
-		if a := member.Account; reaches(groups, a) && !a.Blocks(author, Now) {
+		if a := member.Account; groupsReach(groups, a) && !a.Blocks(author, Now) {
 			list = append(list, a)
 		}
 	}
@@ -176,14 +176,14 @@ func mentionText(mention chat.Mention, as string) string {
 // compareMentions checks that an entry has the right mention flag for every account, whether or not anyone reads the
 // message.
 func (m *Model) compareMentions(got *chat.Outcome) {
-	want := cmp.Or(m.want.mentioned, &mentionedText{})
+	want := cmp.Or(m.expected.mentioned, &mentionedText{})
 	msg := cmp.Or(got.Message, got.Edited, &chat.Message{})
 	want.stored = got.Mentions.UserGroups()
-	for _, a := range when(got.Mentions != nil || m.want.mentioned != nil, m.accounts) {
+	for _, a := range valueIf(got.Mentions != nil || m.expected.mentioned != nil, m.accounts) {
 		if is, due := mentionText(got.Mentions.For(a.UID, msg)), mentionText(want.forReader(a)); is != due {
 			m.mismatch(ofFeed, "an entry's mentions differ from the chat model",
 				textDifference(is, due),
-				"entry", m.entryText(m.at.Index),
+				"entry", m.entryText(m.stamp.Index),
 				"reader", m.accountText(a.UID))
 			return
 		}
@@ -196,7 +196,7 @@ func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}
 	// A substitute for an older client is not a real message.
-	said := when(got.Conversation != 0, m.MessageOf(got.Index))
+	said := valueIf(got.Conversation != 0, m.MessageOf(got.Index))
 	s.checkLayout(checker, a, got, said)
 	if said != nil && got.Body != chat.ReplacedBody {
 		want = said.mentionsAt(max(got.Index, got.Edited))
@@ -209,7 +209,7 @@ func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 			"reader", m.accountText(a.UID))
 	}
 	if g := m.userGroup(got.MentionedAs); g != nil && !slices.Contains(g.state.now().members, a) {
-		m.observer.RecordMark(coverage.FormerMemberTold)
+		m.observer.RecordMark(coverage.FormerGroupMemberMentioned)
 	}
 }
 

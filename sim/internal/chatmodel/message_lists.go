@@ -25,11 +25,11 @@ type listItem struct {
 func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	switch had := a.mentionIn(msg); {
 	case mentions && had == nil:
-		a.mentions = append(a.mentions, &mention{span{since: m.at.Index}, msg, shared})
+		a.mentions = append(a.mentions, &mentionListItem{logRange{since: m.stamp.Index}, msg, shared})
 	case mentions:
 		had.onlyShared = had.onlyShared && shared
 	case had != nil:
-		had.until = m.at.Index
+		had.until = m.stamp.Index
 	}
 }
 
@@ -40,9 +40,9 @@ func (m *Model) updateMentionLists(v *Conversation, msg *Message, gained, kept, 
 	all := slices.Concat(gained, kept)
 	shared := len(all) >= m.sizes.ManyMentioned
 	anew := shared || slices.ContainsFunc(lost, func(a *Account) bool {
-		return slices.Contains(v.mentionedWithMany, a)
+		return slices.Contains(v.sharedMentionAccounts, a)
 	})
-	for _, a := range when(anew, v.mentionedWithMany) {
+	for _, a := range valueIf(anew, v.sharedMentionAccounts) {
 		if had := a.mentionIn(msg); had != nil && had.onlyShared && !slices.Contains(all, a) {
 			lost = append(lost, a)
 		}
@@ -50,64 +50,64 @@ func (m *Model) updateMentionLists(v *Conversation, msg *Message, gained, kept, 
 	for _, a := range lost {
 		m.listMention(a, msg, false, false)
 	}
-	for _, a := range append(gained, when(anew, kept)...) {
+	for _, a := range append(gained, valueIf(anew, kept)...) {
 		m.listMention(a, msg, true, shared)
-		if shared && !slices.Contains(v.mentionedWithMany, a) {
-			a.sharesMentions = true
-			v.mentionedWithMany = append(v.mentionedWithMany, a)
+		if shared && !slices.Contains(v.sharedMentionAccounts, a) {
+			a.hasSharedMentionRows = true
+			v.sharedMentionAccounts = append(v.sharedMentionAccounts, a)
 		}
 	}
 }
 
-type mention struct {
-	span
+type mentionListItem struct {
+	logRange
 	message    *Message
 	onlyShared bool
 }
 
-func (a *Account) mentionIn(msg *Message) *mention {
-	return first(a.mentions, func(x *mention) bool { return x.message == msg && x.until == 0 })
+func (a *Account) mentionIn(msg *Message) *mentionListItem {
+	return firstMatch(a.mentions, func(x *mentionListItem) bool { return x.message == msg && x.until == 0 })
 }
 
 // messageListItems returns the items of a list at a log position, whether or not the account may read them. shrunk
 // reports whether the store may hold rows that are not among these items.
 func (m *Model) messageListItems(a *Account, q replica.ListMessages, pos uint64) (list []listItem, shrunk bool) {
 	// Shared rows also contain other users' mentions.
-	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk {
+	if shrunk = q.Kind == replica.Mentions && a.hasSharedMentionRows; shrunk {
 		m.observer.RecordMark(coverage.ManyMentioned)
 	}
-	for _, x := range when(q.Kind == replica.Mentions, a.mentions) {
+	for _, x := range valueIf(q.Kind == replica.Mentions, a.mentions) {
 		shrunk = shrunk || x.until != 0
 		if x.has(pos) {
 			list = append(list, listItem{x.message.Index, x.message})
 		}
 	}
 	v, _ := m.Find(a, q.In, pos)
-	for _, f := range when(q.Kind == replica.Files && v != nil, m.files) {
+	for _, f := range valueIf(q.Kind == replica.Files && v != nil, m.files) {
 		msg := f.Message
 		standsForMessage := msg != nil && msg.Conversation == v.ID && msg.files[0] == f
-		if standsForMessage && msg.Index <= pos && msg.Seq >= v.FirstFor(a, pos) {
+		if standsForMessage && msg.Index <= pos && msg.Seq >= v.FirstReadableSeq(a, pos) {
 			shrunk = shrunk || f.until != 0
 			if f.has(pos) {
 				list = append(list, listItem{msg.Seq, msg})
 			}
 		}
 	}
-	for _, msg := range when(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.messagesWithActivity) {
+	for _, msg := range valueIf(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.messagesWithActivity) {
 		shrunk = shrunk || len(msg.activity) > 1
 		switch t := msg.activityAt(pos); {
 		case asksForUnread(q) && !m.hasUnread(a, t):
 		case q.Kind == replica.FollowedThreads && t.readMark(a) != 0:
 			list = append(list, listItem{max(msg.Index, t.lastReply().Index), msg})
 		case q.Kind != replica.Pins || t.pinnedBy == nil || v == nil || msg.Conversation != v.ID:
-		case msg.Seq < v.FirstFor(a, pos):
+		case msg.Seq < v.FirstReadableSeq(a, pos):
 			m.observer.RecordMark(coverage.PinHidden)
 		default:
 			list = append(list, listItem{msg.Seq, msg})
 		}
 	}
 	all := len(list) // rows of erased messages remain until the sweep
-	list = slices.DeleteFunc(list, func(x listItem) bool { return x.Seq <= m.Conversation(x.Conversation).Erased(pos) })
+	list = slices.DeleteFunc(list, func(x listItem) bool { return x.Seq <= m.Conversation(x.Conversation).ErasedThrough(pos) })
 	shrunk = shrunk || len(list) < all
 	list = slices.DeleteFunc(list, func(x listItem) bool { return q.Before != 0 && x.sortKey >= q.Before })
 	slices.SortFunc(list, func(x, y listItem) int { return cmp.Compare(y.sortKey, x.sortKey) })
@@ -118,10 +118,10 @@ func isPerConversation(kind replica.ListKind) bool {
 	return kind == replica.Pins || kind == replica.Files
 }
 
-func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint64) chat.Code {
+func (m *Model) validateListMessages(a *Account, q replica.ListMessages, pos uint64) chat.Code {
 	_, code := m.findToRead(a, q.In, pos)
 	// A direct conversation with no messages yet has an empty list.
-	return when(isPerConversation(q.Kind) && code != chat.NoSuchMessage, code)
+	return valueIf(isPerConversation(q.Kind) && code != chat.NoSuchMessage, code)
 }
 
 // listDifference checks a page's items against the response's log position, and their content against the moment at
@@ -134,7 +134,7 @@ func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference
 	}
 	// Until the unread threads are indexed, a server picks them from a page of all followed threads.
 	q.Unread = false
-	return when(s.pageDifference(d, c, r, q) != nil, diff)
+	return valueIf(s.pageDifference(d, c, r, q) != nil, diff)
 }
 
 func asksForUnread(q replica.ListMessages) bool { return q.Kind == replica.FollowedThreads && q.Unread }
@@ -163,11 +163,11 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 	if v, _ := m.Find(d.Account, q.In, pos); isPerConversation(q.Kind) && v != nil {
 		owner = uint64(v.ID)
 	}
-	lost := s.lostDuring(c, table, owner)
-	for _, v := range when(q.Kind == replica.Mentions, m.Conversations()) {
-		lost = append(lost, s.lostDuring(c, "shared_mention", uint64(v.ID))...)
+	lost := s.rowsLostDuring(c, table, owner)
+	for _, v := range valueIf(q.Kind == replica.Mentions, m.Conversations()) {
+		lost = append(lost, s.rowsLostDuring(c, "shared_mention", uint64(v.ID))...)
 	}
-	return allowingLosses(lost, func(lost []uint64) *difference {
+	return compareAllowingLostRows(lost, func(lost []uint64) *difference {
 		list := slices.DeleteFunc(slices.Clone(all), func(x listItem) bool { return slices.Contains(lost, x.Index) })
 		page, more := pageOf(list, q.Limit, 20, 100)
 		next := uint64(0)
@@ -183,10 +183,10 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 			page = page[:n]
 			next = got.Next
 		}
-		return cmp.Or(differ(got.Next, next, func(n *uint64) string {
+		return cmp.Or(valueDifference(got.Next, next, func(n *uint64) string {
 			return fmt.Sprint("the next page begins before ", *n)
 		}),
-			s.differenceAtAnyReadMoment(pos, func(at readMoment) *difference {
+			s.differenceAtAnyReadPosition(pos, func(at readPositions) *difference {
 				if !d.MayRead(at.pos) {
 					return textDifference("a list", "an error, because the device was closed or fenced in the meantime")
 				}
@@ -200,11 +200,11 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 }
 
 // listedHits returns the messages of a page that an account may see at a moment.
-func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, at readMoment) (hits []replica.Hit) {
+func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, at readPositions) (hits []replica.Hit) {
 	for _, x := range page {
 		v := m.Conversation(x.Conversation)
 		switch msg := at.text(v, x.Message); {
-		case !v.showsMessagesTo(a, at.pos), msg.Seq < v.FirstFor(a, at.pos):
+		case !v.showsMessagesTo(a, at.pos), msg.Seq < v.FirstReadableSeq(a, at.pos):
 		case kind != replica.FollowedThreads && msg.Body == "":
 		case kind == replica.FollowedThreads &&
 			(v.Member(a, at.pos) == nil || (v.IsDirect() && a.Blocks(v.Partner(a), at.pos))):
@@ -226,21 +226,21 @@ type lostRow struct {
 	until uint64 // the server's position when the row was last seen missing
 }
 
-// NoteMissingRow records that the server is missing a row that lists a message, as of the current step. A list, or either end of
+// RecordMissingRow records that the server is missing a row that lists a message, as of the current step. A list, or either end of
 // a thread page, may then omit that message.
-func (s *Server) NoteMissingRow(table string, owner, entry uint64) {
+func (s *Server) RecordMissingRow(table string, owner, entry uint64) {
 	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
 		msg.mentionsLost = true
 	} else if msg != nil && table == "mentioned_key" {
-		msg.groupsLackKeyCopy = true
+		msg.groupMentionCopyLost = true
 	}
-	s.losses = slices.DeleteFunc(s.losses, func(l lostRow) bool { return l == lostRow{table, owner, entry, l.until} })
-	s.losses = append(s.losses, lostRow{table, owner, entry, s.applied})
+	s.lostRows = slices.DeleteFunc(s.lostRows, func(l lostRow) bool { return l == lostRow{table, owner, entry, l.until} })
+	s.lostRows = append(s.lostRows, lostRow{table, owner, entry, s.applied})
 }
 
-// lostDuring returns the entries whose rows have been missing from a list at some time since a call arrived.
-func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint64) {
-	for _, l := range s.losses {
+// rowsLostDuring returns the entries whose rows have been missing from a list at some time since a call arrived.
+func (s *Server) rowsLostDuring(c Call, table string, owner uint64) (entries []uint64) {
+	for _, l := range s.lostRows {
 		if l.table == table && l.owner == owner && l.until >= c.Applied {
 			entries = append(entries, l.entry)
 		}
@@ -248,12 +248,12 @@ func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint6
 	return entries
 }
 
-// allowingLosses runs a comparison that tolerates database rows lost to disk faults. It returns nil if omitting some
+// compareAllowingLostRows runs a comparison that tolerates database rows lost to disk faults. It returns nil if omitting some
 // subset of the lost entries removes the difference.
-func allowingLosses(lost []uint64, without func(lost []uint64) *difference) *difference {
+func compareAllowingLostRows(lost []uint64, without func(lost []uint64) *difference) *difference {
 	diff := without(nil)
 	sets := [][]uint64{nil}
-	for _, entry := range when(diff != nil, lost) {
+	for _, entry := range valueIf(diff != nil, lost) {
 		for _, set := range sets {
 			if set = append(slices.Clip(set), entry); without(set) == nil {
 				return nil

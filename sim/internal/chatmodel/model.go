@@ -39,16 +39,16 @@ type Model struct {
 	files                []*File       // sorted by ID
 	buckets              []chat.Bucket // every bucket that was ever configured
 	push                 webPush
-	mail                 mail
+	mail                 clusterEmailState
 	scheduler            schedulerState
 	operatorSeq          uint64
 	warnings             []chat.Warn      // unresolved warnings, oldest first
 	retention            versioned[int64] // cluster-wide retention, in seconds
-	calendar             versioned[dateAnchor]
-	reports              []*report // including closed reports
+	importDate           versioned[dateAtClusterTime]
+	reports              []*moderationReport // including closed reports
 	reportedTexts        []reportedText
-	actions              []chat.Action
-	programs             []*Integration // bots, webhooks and imported integrations, sorted by UID
+	auditLog             []chat.Action
+	integrations         []*Integration // bots, webhooks and imported integrations, sorted by UID
 	tokens               []chat.InviteHash
 	sourceLinks          []*sourceLink
 	updates              []*importUpdate
@@ -59,14 +59,14 @@ type Model struct {
 	interactions         []*Interaction // including expired ones
 	slashCommands        []*slashCommand
 	sweepStart           uint64 // index of the entry that started the running text sweep, or 0
-	sweepAgain           bool   // another sweep must follow the running one
+	needsAnotherSweep    bool   // another sweep must follow the running one
 
-	entries []*entry // entries[i] has index i+1; nil if it has no command
+	entries []*appliedEntry // entries[i] has index i+1; nil if it has no command
 
 	// These fields describe the entry that is being applied.
-	at       chat.Stamp
+	stamp    chat.Stamp
 	evidence *chat.Evidence
-	want     outcome
+	expected expectedOutcome
 }
 
 // An Observer receives the rule violations and coverage marks that the model finds.
@@ -114,8 +114,8 @@ type Entry struct {
 	Show func(chat.UID, *chat.StoredActivity) *chat.Activity
 }
 
-// entry is the model's record of an applied Entry.
-type entry struct {
+// appliedEntry is the model's record of an applied Entry.
+type appliedEntry struct {
 	command chat.Command
 	// caller is the account that the command runs for, such as the author of a scheduled message that the leader sends.
 	// It is nil for an operator, an unauthenticated client and the leader's own commands.
@@ -140,16 +140,16 @@ type entry struct {
 	device chat.DeviceID   // the device that sent the command
 	invite chat.InviteHash // the invite sent with the command
 
-	changesGroup bool           // changes a user group
-	mentioned    *mentionedText // whom the text mentions; nil if not reported to readers
-	// unreached names the members of mentioned user groups whom the text didn't reach, as reported to the sender.
-	unreached      []string
-	newlyMentioned []*Account // members whom the text mentions, unlike its previous version
+	changesUserGroup bool           // changes a user group
+	mentioned        *mentionedText // whom the text mentions; nil if not reported to readers
+	// unreachedMembers names the members of mentioned user groups whom the text didn't reach, as reported to the sender.
+	unreachedMembers []string
+	newlyMentioned   []*Account // members whom the text mentions, unlike its previous version
 
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
 	deliveredItem *ScheduledItem
 	itemsChanged  []*Account // accounts whose scheduled items changed
-	onlyDebts     bool       // see NoticeOmitsOwnItems
+	omitsOwnItems bool       // see NoticeOmitsOwnItems
 }
 
 // unreadKey identifies an account's unread count in a conversation.
@@ -158,44 +158,44 @@ type unreadKey struct {
 	conversation chat.ConversationID
 }
 
-// outcome is the expected effect of an entry.
-type outcome struct {
-	*entry
-	events  []chat.Event
-	endings []chat.Ending
-	closed  []chat.DeviceID
-	lapsed  []chat.DeviceID
-	files   []chat.FileRow
-	// action is the expected prefix of the audit log line, for erasure, bot, webhook and import commands, among others.
-	action  string
-	checker string // overrides the checker name for a wrong outcome
-	silent  bool   // the entry's message is not announced to anyone
+// expectedOutcome is the expected effect of an entry.
+type expectedOutcome struct {
+	*appliedEntry
+	events        []chat.Event
+	feedEndings   []chat.Ending
+	closedDevices []chat.DeviceID
+	expiredLeases []chat.DeviceID
+	files         []chat.FileRow
+	// auditPrefix is the expected prefix of the audit log line, for erasure, bot, webhook and import commands, among others.
+	auditPrefix string
+	checker     string // overrides the checker name for a wrong outcome
+	silent      bool   // the entry's message is not announced to anyone
 
-	got   *chat.Outcome
-	stops []chat.Stop // those of got that followStops has not applied yet
+	got          *chat.Outcome
+	pendingStops []chat.Stop // those of got that applyStops has not applied yet
 }
 
 // Apply applies the next entry to the model, and compares the result with core's outcome.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
-	w := &m.want
-	given := &entry{command: e.Command, term: e.Term, time: e.Time, device: e.Device,
+	w := &m.expected
+	given := &appliedEntry{command: e.Command, term: e.Term, time: e.Time, device: e.Device,
 		invite: e.Evidence.Invite}
-	m.at = e.Stamp
+	m.stamp = e.Stamp
 	m.evidence = &e.Evidence
-	*w = outcome{entry: given, events: w.events[:0], endings: w.endings[:0], closed: w.closed[:0], lapsed: w.lapsed[:0],
-		files: w.files[:0], got: got, stops: got.Overdue}
-	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
-	m.followStops()
+	*w = expectedOutcome{appliedEntry: given, events: w.events[:0], feedEndings: w.feedEndings[:0], closedDevices: w.closedDevices[:0], expiredLeases: w.expiredLeases[:0],
+		files: w.files[:0], got: got, pendingStops: got.Overdue}
+	m.entries = append(append(m.entries, make([]*appliedEntry, int(e.Index)-1-len(m.entries))...), w.appliedEntry)
+	m.applyStops()
 	m.expectStopNotices(got.Overdue)
-	w.stops = got.Stopped
+	w.pendingStops = got.Stopped
 	open := m.warnings
-	warned := filter(when(len(open) > 0, m.accounts), (*Account).getsWarnings)
+	warned := filter(valueIf(len(open) > 0, m.accounts), (*Account).receivesWarnings)
 	if e.Numbered {
 		w.result = m.runDeviceCommand(e, got)
 	} else {
 		w.result = m.execute(e, nil, e.Command, got)
 	}
-	m.followStops()
+	m.applyStops()
 	m.repeatWarnings(open, warned)
 	m.updateAlerts(e.Command)
 	for i := range w.events {
@@ -206,8 +206,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	for _, a := range m.accounts {
 		a.online.set(e.Index, a.leaseHolder() != nil)
 		a.suspended.set(e.Index, a.Suspended && a.Exists())
-		a.inDoubt.set(e.Index, a.LastRefreshFailed())
-		a.ownsNothing.set(e.Index, a.Suspended)
+		a.ssoUnconfirmed.set(e.Index, a.LastRefreshFailed())
+		a.ownershipSuspended.set(e.Index, a.Suspended)
 	}
 	m.expectStopNotices(got.Stopped)
 	m.updateEmails(e.Command)
@@ -215,7 +215,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	m.compareMentions(got)
 	m.compareFiles(got)
 	m.compareActivity(e, got.Activity)
-	m.compareAction(e, got)
+	m.compareAuditLine(e, got)
 }
 
 // runDeviceCommand runs a device's command. It covers steps 5 to 7 of "Checks before a command runs" in
@@ -230,22 +230,22 @@ func (m *Model) runDeviceCommand(e *Entry, got *chat.Outcome) (r chat.Result) {
 	_, logout := e.Command.(chat.Logout)
 	_, unsubscribe := e.Command.(chat.Unsubscribe)
 	if d != nil {
-		m.want.caller = d.Account
-		m.want.actor = d.Account
+		m.expected.caller = d.Account
+		m.expected.actor = d.Account
 	}
 	passesFence := login || logout || unsubscribe
 	switch {
 	case d == nil && !login && !signup && !reset:
-		m.fail(ofAccounts, "a device that should be closed has run a command", "entry", m.entryText(m.at.Index))
-		return refusal(chat.NotAllowed)
+		m.fail(ofAccounts, "a device that should be closed has run a command", "entry", m.entryText(m.stamp.Index))
+		return errorResult(chat.NotAllowed)
 	case d != nil && d.fenced.now() && !passesFence:
-		return refusal(chat.Fenced)
-	case d != nil && d.Account.program.pausedAt(Now) != 0 && !logout:
-		return m.refusePaused(d.Account.program, chat.InfoOf(e.Command).Name)
+		return errorResult(chat.Fenced)
+	case d != nil && d.Account.integration.pausedAt(Now) != 0 && !logout:
+		return m.checkNotPaused(d.Account.integration, chat.InfoOf(e.Command).Name)
 	case e.hasWrongMethod():
-		r = refusal(chat.BadProof)
+		r = errorResult(chat.BadProof)
 	case requiresAdministrator(e.Command) && !d.Account.Admin():
-		r = refusal(chat.NotAdmin)
+		r = errorResult(chat.NotAdmin)
 	default:
 		r = m.withDailyLimit(d, e.Command, func() chat.Result { return m.execute(e, d, e.Command, got) })
 	}
@@ -273,7 +273,7 @@ func requiresAdministrator(cmd chat.Command) bool {
 
 // execute runs a command. d is nil for a device's first contact, an operator or the leader.
 func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome) chat.Result {
-	by := m.want.caller
+	by := m.expected.caller
 	switch c := cmd.(type) {
 	case chat.Void:
 	case chat.Signup:
@@ -292,8 +292,8 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Passwd:
 		return m.passwd(e, d, c)
 	case chat.DeleteAccount:
-		if code := m.refuseReauth(e, d); code != chat.OK {
-			return refusal(code)
+		if code := m.validateReauth(e, d); code != chat.OK {
+			return errorResult(code)
 		}
 		r := m.deleteAccount(by)
 		if c.Erase {
@@ -309,13 +309,13 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ExpireMessages:
 		m.expireMessages(c)
 	case chat.AgeImports:
-		return m.ageImports(c)
+		return m.setImportDate(c)
 	case chat.ExpireImported:
 		m.expireImported(c)
 	case chat.DeleteErased:
-		m.deleteErased(c)
+		m.applyRowSweep(c)
 	case chat.BlankErased:
-		m.blankErased(e, c, got)
+		m.applyTextSweep(e, c, got)
 	case chat.IndexThreads: // affects no response
 	case chat.RemoveMessage:
 		return m.removeMessage(e, by, c)
@@ -383,7 +383,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ChangeUserGroup:
 		return m.changeUserGroup(by, c)
 	case chat.SetChoice:
-		return m.setChoice(by, c)
+		return m.setPreference(by, c)
 	case chat.ChangeSidebar:
 		return m.changeSidebar(by, c)
 	case chat.Block:
@@ -418,7 +418,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.SetPassword:
 		return m.setPassword(by, c.Name, c.Keep)
 	case chat.ResumeProgram:
-		return m.resumeProgram(by, c)
+		return m.resumeIntegration(by, c)
 	case chat.ReleaseName:
 		return m.releaseName(c)
 	case chat.CreateHook:
@@ -428,7 +428,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.SetHookOption:
 		return m.setHookOption(by, c)
 	case chat.TakeHook:
-		return m.takeHook(by, c)
+		return m.takeOverWebhook(by, c)
 	case chat.Offboard:
 		return m.offboard(by, c)
 	case chat.CreateBot:
@@ -438,9 +438,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.SetBotOption:
 		return m.setBotOption(c)
 	case chat.NoteDelivery:
-		return m.noteDelivery(c)
+		return m.recordBotDelivery(c)
 	case chat.NoteSkipped:
-		return m.noteSkipped(c)
+		return m.recordSkippedEvents(c)
 	case chat.Interact:
 		return m.interact(e, by, c)
 	case chat.HandleInteraction:
@@ -458,7 +458,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		chat.FinishLimitedImport:
 		return m.importCommand(e, c, got)
 	case chat.RecordExport:
-		m.want.action = "exported "
+		m.expected.auditPrefix = "exported "
 	case chat.EndDevices:
 		return m.endDevices(by, d, c)
 	case chat.CreateReset:
@@ -478,10 +478,10 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return got.Result
 	case chat.ByOperator:
 		if c.Seq != m.operatorSeq+1 {
-			return refusal(chat.Retry)
+			return errorResult(chat.Retry)
 		}
 		m.operatorSeq++
-		m.at.Date = cmp.Or(c.Date, m.at.Date)
+		m.stamp.Date = cmp.Or(c.Date, m.stamp.Date)
 		return m.execute(e, nil, c.Command, got)
 	case chat.Raise:
 		m.raiseFeatureLevel(c.Level)
@@ -498,26 +498,26 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	return chat.Result{}
 }
 
-func refusal(code chat.Code) chat.Result { return chat.Result{Code: code} }
+func errorResult(code chat.Code) chat.Result { return chat.Result{Code: code} }
 
 // Level returns the current feature level.
 func (m *Model) Level() uint8 { return m.level.now() }
 
 // Time returns the cluster time of the last applied command.
-func (m *Model) Time() int64 { return m.at.Time }
+func (m *Model) Time() int64 { return m.stamp.Time }
 
 func (m *Model) raiseFeatureLevel(level uint8) {
 	if m.Level() < chat.FloorLevel { // the first command of every log
-		m.openRoom(general, false)
+		m.addRoom(general, false)
 	}
-	m.level.set(m.at.Index, max(level, m.Level()))
+	m.level.set(m.stamp.Index, max(level, m.Level()))
 }
 
 // compareOutcome checks that core's outcome matches the model's.
 func (m *Model) compareOutcome(got *chat.Outcome) {
-	w := &m.want
+	w := &m.expected
 	differs := func(checker, what string, diff *difference) {
-		m.mismatch(cmp.Or(w.checker, checker), what, diff, "entry", m.entryText(m.at.Index))
+		m.mismatch(cmp.Or(w.checker, checker), what, diff, "entry", m.entryText(m.stamp.Index))
 	}
 	var message chat.Message
 	if w.message != nil && !w.silent {
@@ -530,12 +530,12 @@ func (m *Model) compareOutcome(got *chat.Outcome) {
 		differs(ofAccounts, "a command's result code differs from the chat model",
 			m.resultDifference(got.Result, w.result))
 	case said != message:
-		differs(ofFeed, "the message that an entry wrote differs from the chat model", differ(said, message, m.messageText))
+		differs(ofFeed, "the message that an entry wrote differs from the chat model", valueDifference(said, message, m.messageText))
 	case got.Result != w.result:
 		differs(ofAccounts, "a command's result differs from the chat model", m.resultDifference(got.Result, w.result))
-	case !sameItems(got.Closed, w.closed) || !sameItems(got.Lapsed, w.lapsed) || !sameItems(got.Endings, w.endings):
+	case !sameItems(got.Closed, w.closedDevices) || !sameItems(got.Lapsed, w.expiredLeases) || !sameItems(got.Endings, w.feedEndings):
 		differs(ofAccounts, "the devices, leases or feeds that an entry closed differ from the chat model",
-			textDifference(m.endsText(got.Closed, got.Lapsed, got.Endings), m.endsText(w.closed, w.lapsed, w.endings)))
+			textDifference(m.describeEndings(got.Closed, got.Lapsed, got.Endings), m.describeEndings(w.closedDevices, w.expiredLeases, w.feedEndings)))
 	case !slices.Equal(got.Events, w.events):
 		m.compareEvents(got.Events)
 	}
@@ -551,15 +551,15 @@ func sameItems[T comparable](a, b []T) bool {
 
 // compareEvents compares each feed separately, because the order of events across feeds is unspecified.
 func (m *Model) compareEvents(got []chat.Event) {
-	for _, e := range slices.Concat(m.want.events, got) {
+	for _, e := range slices.Concat(m.expected.events, got) {
 		ofOthers := func(other chat.Event) bool { return other.Account != e.Account }
 		is := slices.DeleteFunc(slices.Clone(got), ofOthers)
-		want := slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
+		want := slices.DeleteFunc(slices.Clone(m.expected.events), ofOthers)
 		if !slices.Equal(is, want) {
-			m.mismatch(cmp.Or(m.want.checker, ofFeed),
+			m.mismatch(cmp.Or(m.expected.checker, ofFeed),
 				"the events that an entry added to a feed differ from the chat model",
 				knownDifference(is, want, m.eventsText(is), m.eventsText(want)),
-				"entry", m.entryText(m.at.Index),
+				"entry", m.entryText(m.stamp.Index),
 				"feed", m.feedText(e.Account))
 			return
 		}
@@ -600,15 +600,15 @@ func (p versioned[T]) changed() uint64 {
 	return p[len(p)-1].since
 }
 
-// span is the range of log positions [since, until) in which something exists.
-type span struct {
+// logRange is the range of log positions [since, until) in which something exists.
+type logRange struct {
 	since uint64
 	until uint64 // 0 while it still exists
 }
 
-func (s span) has(pos uint64) bool { return s.since <= pos && (s.until == 0 || pos < s.until) }
+func (s logRange) has(pos uint64) bool { return s.since <= pos && (s.until == 0 || pos < s.until) }
 
-func first[T any](list []*T, fits func(*T) bool) *T {
+func firstMatch[T any](list []*T, fits func(*T) bool) *T {
 	if i := slices.IndexFunc(list, fits); i >= 0 {
 		return list[i]
 	}

@@ -113,7 +113,7 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 				Pushes: []replica.Push{{Event: *l.model.Event(3, 3), Pos: replica.Pos{Index: 6}, Message: &l.said,
 					Room: "#ops", Author: "ann"}},
 			}
-			server := l.model.Watch("n1", chatmodel.Acknowledgements{})
+			server := l.model.ObserveServer("n1", chatmodel.Acknowledgements{})
 			server.Stepped(replica.Attach{Device: session.DeviceID(bob), After: 2, Rooms: true}, &out, l.last)
 			if removed == showsEdit {
 				l.want(t, "n1 pushed an event or text that differs",
@@ -129,11 +129,11 @@ func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 	for _, lost := range []uint64{5, 6} {
 		l := inPrivateRoom()
-		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
+		server := l.model.ObserveServer("n1", chatmodel.Acknowledgements{})
 		match := replica.Match{ID: 1, Words: "first", Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21}
 		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)
-		server.NoteMissingMessages(func(entry uint64) bool { return entry == lost })
+		server.RecordMissingMessages(func(entry uint64) bool { return entry == lost })
 		call := replica.Call{Device: session.DeviceID(bob), Query: replica.Search{Words: "first"}}
 		server.Replied(chatmodel.Call{Call: &call},
 			&replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}, Found: &replica.Found{Indexed: 6}})
@@ -161,7 +161,7 @@ func TestSearchKeepsToItsFilters(t *testing.T) {
 		{"eve", 0, replica.Filter{}, []string{"n1 responded to a query with a result code that differs"}},
 	} {
 		l := inPrivateRoom()
-		server := l.model.Watch("n1", chatmodel.Acknowledgements{})
+		server := l.model.ObserveServer("n1", chatmodel.Acknowledgements{})
 		match := replica.Match{ID: 1, Account: 3, Spans: l.state.PrivateRooms(3), Before: 7, Limit: 21, Filter: c.asked}
 		server.Stepped(replica.Calls{}, &replica.Output{Matches: []replica.Match{match}}, l.last)
 		server.Stepped(replica.Matched{ID: 1, Entries: []uint64{6}, Indexed: 6}, &replica.Output{}, l.last)

@@ -19,9 +19,9 @@ func (p *Integration) pausedAt(pos uint64) chat.PauseReason {
 	return p.paused.at(pos)
 }
 
-// Paused returns the bots and webhooks that are paused.
-func (m *Model) Paused() []*Integration {
-	return filter(m.programs, func(p *Integration) bool { return p.pausedAt(Now) != 0 })
+// PausedIntegrations returns the bots and webhooks that are paused.
+func (m *Model) PausedIntegrations() []*Integration {
+	return filter(m.integrations, func(p *Integration) bool { return p.pausedAt(Now) != 0 })
 }
 
 func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
@@ -33,12 +33,12 @@ func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
 // pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
 // caused, so any other cause replaces that one. holders are the bots that this pause has come through.
 func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integration) {
-	if m.followsStops() || slices.Contains(holders, p) {
+	if m.usesStopList() || slices.Contains(holders, p) {
 		return
 	}
 	was := p.pausedAt(Now)
 	if was == 0 || (was == chat.PausedBySuspension && cause != was) {
-		p.paused.set(m.at.Index, cause)
+		p.paused.set(m.stamp.Index, cause)
 	}
 	a := p.Account
 	switch {
@@ -63,7 +63,7 @@ func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integr
 // endSuspensionPauses resumes what was paused only because an account was suspended, unless that account is a bot that
 // is still stopped.
 func (m *Model) endSuspensionPauses(a *Account) {
-	if m.followsStops() || a.Suspended || a.program.pausedAt(Now) != 0 {
+	if m.usesStopList() || a.Suspended || a.integration.pausedAt(Now) != 0 {
 		return
 	}
 	for held := m.tokensHeldBy(a, Now); len(held) > 0; held = held[1:] {
@@ -76,49 +76,49 @@ func (m *Model) endSuspensionPauses(a *Account) {
 }
 
 func (m *Model) endSuspensionPause(p *Integration) {
-	if p.pausedAt(Now) == chat.PausedBySuspension && !m.followsStops() {
+	if p.pausedAt(Now) == chat.PausedBySuspension && !m.usesStopList() {
 		m.endPause(p)
 	}
 }
 
 func (m *Model) endPause(p *Integration) {
 	m.observer.RecordMark(coverage.PauseEnded)
-	p.paused.set(m.at.Index, 0)
+	p.paused.set(m.stamp.Index, 0)
 	m.endSuspensionPauses(p.Account)
 }
 
-// resumeProgram applies a ResumeProgram. by is nil for an operator.
-func (m *Model) resumeProgram(by *Account, c chat.ResumeProgram) chat.Result {
-	p := first(m.programs, func(p *Integration) bool { return p.Account.UID == c.ID && p.hasToken(Now) })
+// resumeIntegration applies a ResumeProgram. by is nil for an operator.
+func (m *Model) resumeIntegration(by *Account, c chat.ResumeProgram) chat.Result {
+	p := firstMatch(m.integrations, func(p *Integration) bool { return p.Account.UID == c.ID && p.hasToken(Now) })
 	switch {
 	case by != nil && by.IsIntegration():
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	case p == nil:
-		return refusal(chat.NoSuchHook)
+		return errorResult(chat.NoSuchHook)
 	case by == nil:
 	case p.Room == nil && !by.Admin():
-		return refusal(chat.NotAdmin)
+		return errorResult(chat.NotAdmin)
 	case p.Room != nil && !m.managesHook(by, p, Now):
-		return refusal(chat.NoSuchHook)
+		return errorResult(chat.NoSuchHook)
 	case by.Guest():
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
 	if p.pausedAt(Now) != 0 {
 		m.endPause(p)
-		m.want.action = "resumed the "
+		m.expected.auditPrefix = "resumed the "
 	}
 	return chat.Result{UID: c.ID}
 }
 
 // managesHook reports whether an account may list, change and revoke a webhook.
 func (m *Model) managesHook(a *Account, p *Integration, pos uint64) bool {
-	holds := p.maker.at(pos) == a && p.Room.readableBy(a, pos)
+	holds := p.owner.at(pos) == a && p.Room.readableBy(a, pos)
 	return holds || a.admin.at(pos) || p.Room.ownedBy(a, pos)
 }
 
-// refuseStopped returns the error for a post by a bot or webhook that is suspended or paused, or chat.OK.
-func (m *Model) refuseStopped(p *Integration) chat.Code {
-	return cmp.Or(when(p.Account.Suspended, chat.Suspended), when(p.pausedAt(Now) != 0, chat.Paused))
+// checkNotStopped returns the error for a post by a bot or webhook that is suspended or paused, or chat.OK.
+func (m *Model) checkNotStopped(p *Integration) chat.Code {
+	return cmp.Or(valueIf(p.Account.Suspended, chat.Suspended), valueIf(p.pausedAt(Now) != 0, chat.Paused))
 }
 
 // notifiedAdministrators returns who receives a notice for the administrators: up to ten of them, oldest account first.
@@ -129,7 +129,7 @@ func (m *Model) notifiedAdministrators() []*Account {
 
 // expectNoticeAbout requires a notice about an account, bot or webhook. A webhook's own notices go to its room.
 func (m *Model) expectNoticeAbout(to []*Account, about *Account, says ...string) {
-	m.expectNotice(to, &ScheduledItem{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: about}, says...)
+	m.expectNotice(to, &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: chat.ScheduledMessage, Author: about}, says...)
 }
 
 // announcePause posts a webhook's pending notices in its room. It uses core's wording, after checking it.
@@ -137,7 +137,7 @@ func (m *Model) announcePause(p *Integration, got *chat.Outcome) {
 	text := cmp.Or(got.Message, &chat.Message{}).Body
 	lines := strings.Split(text, "\n")
 	due := m.takeNotices(p.Account, lines)
-	m.want.onlyDebts = len(due) > 0
+	m.expected.omitsOwnItems = len(due) > 0
 	if len(due) > 0 && p.Room.Active(Now) {
 		m.observer.RecordMark(coverage.PauseAnnounced)
 		m.checkNoticeLines(due, lines)

@@ -29,8 +29,8 @@ func validateTextLine(part, text string, most int) chat.Result {
 	first, _ := utf8.DecodeRuneInString(text)
 	forbidden := func(r rune) bool { return r < ' ' || r == rightToLeft }
 	bad := text != "" && (!utf8.ValidString(text) || !isVisible(first) || strings.ContainsFunc(text, forbidden))
-	code := cmp.Or(when(utf8.RuneCountInString(text) > most, chat.TooLarge), when(bad, chat.BadText))
-	return when(code != chat.OK, chat.Result{Code: code, Label: fmt.Sprintf("%s=%d", part, most)})
+	code := cmp.Or(valueIf(utf8.RuneCountInString(text) > most, chat.TooLarge), valueIf(bad, chat.BadText))
+	return valueIf(code != chat.OK, chat.Result{Code: code, Label: fmt.Sprintf("%s=%d", part, most)})
 }
 
 func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
@@ -53,10 +53,10 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	r := cmp.Or(validateTextLine("display-name", p.displayName, 80), validateTextLine("title", p.title, 80),
 		validateTextLine("status", p.status, 140))
 	if r.Code == chat.OK {
-		by.profile.set(m.at.Index, p)
+		by.profile.set(m.stamp.Index, p)
 	}
 	if r.Code == chat.OK && c.Parts&chat.ProfileStatus != 0 {
-		m.dropStatusEnd(by)
+		m.cancelStatusExpiry(by)
 	}
 	return r
 }
@@ -68,7 +68,7 @@ func (a *Account) Guest() bool { return a.guest.now() }
 func (m *Model) canSee(a, other *Account, pos uint64) bool {
 	isKnown := a == other || a.inviter.at(pos) == other
 	if !a.guest.at(pos) || isKnown || findDirectConversation(a, other, pos) != nil ||
-		first(m.rooms, func(v *Conversation) bool {
+		firstMatch(m.rooms, func(v *Conversation) bool {
 			return v.Member(a, pos) != nil && v.Member(other, pos) != nil
 		}) != nil {
 		return true
@@ -80,14 +80,14 @@ func (m *Model) canSee(a, other *Account, pos uint64) bool {
 // findVisible returns the account that has a name at a log position, or nil if there is none or the viewer, as a guest,
 // can't see it.
 func (m *Model) findVisible(a *Account, name string, pos uint64) *Account {
-	other := m.Named(name, pos)
-	return when(other != nil && m.canSee(a, other, pos), other)
+	other := m.AccountNamed(name, pos)
+	return valueIf(other != nil && m.canSee(a, other, pos), other)
 }
 
 func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replica.People {
 	names := strings.Split(q.Only, ",")
 	if q.Only == "" {
-		names = m.sortedNames(func(o *Account) bool { return o.has(pos) && o.lowerName > lower(q.After) })
+		names = m.sortedNames(func(o *Account) bool { return o.has(pos) && o.lowerName > lowerASCII(q.After) })
 	}
 	var list []chat.Person
 	for _, name := range names {
@@ -126,7 +126,7 @@ func (m *Model) resolveGroupDM(a *Account, names string, pos uint64) ([]*Account
 	if people = slices.Compact(people); len(people) < 3 || len(people) > 9 {
 		return nil, nil, chat.BadGroup
 	}
-	return people, first(m.rooms, func(v *Conversation) bool {
+	return people, firstMatch(m.rooms, func(v *Conversation) bool {
 		return v.IsGroup() && v.Active(pos) && len(v.memberships) == len(people) &&
 			count(people, v.WasMember) == len(people)
 	}), chat.OK
@@ -136,7 +136,7 @@ func (m *Model) sendToGroup(e *Entry, by *Account, c chat.Send) chat.Result {
 	people, v, code := m.resolveGroupDM(by, c.To, Now)
 	switch {
 	case code != chat.OK:
-		return refusal(code)
+		return errorResult(code)
 	case v == nil:
 		if r := m.validateNewGroupDM(by, people, c); r.Code != chat.OK {
 			return r
@@ -152,16 +152,16 @@ func (m *Model) sendToGroup(e *Entry, by *Account, c chat.Send) chat.Result {
 func (m *Model) validateNewGroupDM(by *Account, people []*Account, c chat.Send) chat.Result {
 	blocked := slices.ContainsFunc(people, func(a *Account) bool { return by.Blocks(a, Now) })
 	unwanted := slices.ContainsFunc(people, func(a *Account) bool { return a.Blocks(by, Now) })
-	r := cmp.Or(refusal(cmp.Or(when(c.ToUID != 0, chat.NoSuchRoom), when(blocked, chat.Blocked),
-		when(unwanted, chat.NotAllowed),
-		m.refuseBody(c.Body), when(c.ReplyTo != 0, chat.NoSuchMessage))), m.checkRoomLimits(by, by, nil))
+	r := cmp.Or(errorResult(cmp.Or(valueIf(c.ToUID != 0, chat.NoSuchRoom), valueIf(blocked, chat.Blocked),
+		valueIf(unwanted, chat.NotAllowed),
+		m.validateBody(c.Body), valueIf(c.ReplyTo != 0, chat.NoSuchMessage))), m.checkRoomLimits(by, by, nil))
 	for _, a := range people {
 		if r.Code == chat.OK && a != by {
 			r = m.checkRoomLimits(by, a, &Conversation{})
 		}
 	}
 	exceeds := func(limit string, more int) chat.Result {
-		return when(m.settings.limitReached(limit, m.Usage(limit, by, by, nil)+more-1),
+		return valueIf(m.settings.limitReached(limit, m.LimitUsage(limit, by, by, nil)+more-1),
 			m.settings.limitError(limit, chat.TooManyRooms))
 	}
 	r = cmp.Or(r, exceeds("max-added", len(people)-1), exceeds("cluster-memberships", len(people)))
@@ -177,7 +177,7 @@ func groupName(people []*Account) string {
 }
 
 func (m *Model) createGroupDM(by *Account, people []*Account) *Conversation {
-	v := m.openRoom(groupName(people), true)
+	v := m.addRoom(groupName(people), true)
 	v.Creator = by
 	for _, a := range people {
 		m.addMembership(v, a).addedBy = by

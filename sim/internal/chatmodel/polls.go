@@ -11,8 +11,8 @@ import (
 // docs/internals/rules/conversations.md. The model compares the texts themselves, so it detects a leader that attaches
 // evidence about an outdated text. It knows only the polls that PollText writes.
 
-// Votes returns the reactions that vote for the first options of a poll.
-func Votes() []string { return []string{"1\ufe0f\u20e3", "2\u20e3", "3\ufe0f\u20e3"} }
+// VoteEmoji returns the reactions that vote for the first options of a poll.
+func VoteEmoji() []string { return []string{"1\ufe0f\u20e3", "2\u20e3", "3\ufe0f\u20e3"} }
 
 // PollText returns the text of a poll.
 func PollText(question string, options ...string) string {
@@ -32,10 +32,10 @@ func voteMeaning(text string, i int) string {
 	return lines[0] + "\n" + lines[i+1]
 }
 
-// refuseChangedVotes returns the error for an edit that would change what a number reaction means.
-func (m *Model) refuseChangedVotes(e *Entry, msg *Message, body string) chat.Code {
-	current := m.draftOf(e, msg)
-	for i, vote := range Votes() {
+// validatePollEdit returns the error for an edit that would change what a number reaction means.
+func (m *Model) validatePollEdit(e *Entry, msg *Message, body string) chat.Code {
+	current := m.copyActivity(e, msg)
+	for i, vote := range VoteEmoji() {
 		switch {
 		case len(current.reactors(vote)) == 0:
 		case voteMeaning(msg.At(Now).Body, i) != voteMeaning(body, i):

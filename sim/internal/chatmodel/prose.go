@@ -82,7 +82,7 @@ func cutLabelledLink(text string) (rest string, found bool) {
 // cutAny removes the first matching prefix, ignoring case.
 func cutAny(text string, prefixes ...string) (rest string, found bool) {
 	for _, prefix := range prefixes {
-		if len(text) >= len(prefix) && lower(text[:len(prefix)]) == prefix {
+		if len(text) >= len(prefix) && lowerASCII(text[:len(prefix)]) == prefix {
 			return text[len(prefix):], true
 		}
 	}

@@ -11,29 +11,29 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// History returns the indexes of the log entries that relate to the objects named in a failure's text, most relevant
+// RelatedEntries returns the indexes of the log entries that relate to the objects named in a failure's text, most relevant
 // first.
 //
 // An entry scores higher if it involves more of these objects, if few other entries involve them, and if it is recent.
 // Its score falls with each better entry of the same kind, so that a hundred sends don't hide one role change.
-func (m *Model) History(checker, text string) (list []uint64) {
+func (m *Model) RelatedEntries(checker, text string) (list []uint64) {
 	about := m.subjectsOfEntries()
 	wanted, last := m.subjectsOfFailure(checker, text, about)
 	mentions := map[entity]int{}
 	for _, s := range about {
 		for _, one := range s {
-			mentions[one.thing] += when(one.weight > incidental, 1)
+			mentions[one.entity] += valueIf(one.weight > incidental, 1)
 		}
 	}
 	scores := make([]int, len(about))
 	for index := last; index > 0; index-- {
 		for _, one := range about[index] {
-			rarity := max(2, 9-bits.Len(uint(mentions[one.thing])))
-			scores[index] += 100 * one.weight * wanted.weightOf(one.thing) * rarity
+			rarity := max(2, 9-bits.Len(uint(mentions[one.entity])))
+			scores[index] += 100 * one.weight * wanted.weightOf(one.entity) * rarity
 		}
 		if scores[index] > 0 {
 			scores[index] /= 4 + bits.Len(uint(len(list)))
-			scores[index] /= 1 + when(m.entry(index).result.Code != chat.OK, 2)
+			scores[index] /= 1 + valueIf(m.entry(index).result.Code != chat.OK, 2)
 			list = append(list, index)
 		}
 	}
@@ -50,7 +50,7 @@ func (m *Model) History(checker, text string) (list []uint64) {
 }
 
 // unwrapped returns the command without its operator or bot wrapper.
-func (e *entry) unwrapped() chat.Command {
+func (e *appliedEntry) unwrapped() chat.Command {
 	switch c := e.command.(type) {
 	case chat.ByOperator:
 		return c.Command
@@ -63,7 +63,7 @@ func (e *entry) unwrapped() chat.Command {
 }
 
 // kind returns a key that is equal for entries that perform the same operation on different objects.
-func (e *entry) kind() string {
+func (e *appliedEntry) kind() string {
 	set, _ := e.unwrapped().(chat.Set)
 	return describe.Kind(e.unwrapped(), nil) + describe.Call(e.unwrapped()).Kind + set.Name
 }
@@ -89,7 +89,7 @@ func (m *Model) CommandText(index uint64) string {
 	}
 	var ended []string
 	for _, d := range m.allDevices() {
-		ended = append(ended, when(d.until == index, m.DeviceName(d.ID)))
+		ended = append(ended, valueIf(d.until == index, m.DeviceName(d.ID)))
 	}
 	return text + unlessZero("; it closes %s", join(ended...))
 }

@@ -16,10 +16,10 @@ import (
 // Call is a call as a server received it.
 type Call struct {
 	*replica.Call
-	Applied uint64 // the server's applied index when the call arrived
-	Told    uint64 // the highest index that anyone had been told of by then
-	// Only is true if no other attempt to send this command can have put it in the log.
-	Only bool
+	Applied    uint64 // the server's applied index when the call arrived
+	KnownIndex uint64 // the highest index that anyone had been told of by then
+	// IsOnlyAttempt is true if no other attempt to send this command can have put it in the log.
+	IsOnlyAttempt bool
 
 	TimeAt func(pos uint64) int64 // returns an entry's cluster time
 	// Elapsed is the time, on the server's clock, since the server reached the applied index Applied.
@@ -63,30 +63,30 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 	hasWarning := want.Recreated != 0 && want.Seq != 0
 	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning &&
 		(d.has(s.applied) || r.Result != want) {
-		want.Recreated = namesakeDate(v, e.caller)
+		want.Recreated = nameReuseDate(v, e.caller)
 	}
 	name := func(pos uint64) string {
 		if login, ok := c.Command.(chat.Login); ok && strings.Contains(login.Name, "@") {
-			return when(r.Code == "", m.ownerOfAddress(login.Name)) // a failure must not reveal whose address it is
+			return valueIf(r.Code == "", m.ownerOfAddress(login.Name)) // a failure must not reveal whose address it is
 		}
-		return when(r.Code == "" || r.Name != "", m.canonicalName(c, pos))
+		return valueIf(r.Code == "" || r.Name != "", m.canonicalName(c, pos))
 	}
 	switch {
 	case r.Result != want:
 		wrong("responded to a command with a result that differs from its entry's result",
 			m.resultDifference(r.Result, want))
-	case e.evidenceAvailableAt != 0 && e.evidenceAvailableAt <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
+	case e.evidenceAvailableAt != 0 && e.evidenceAvailableAt <= max(c.KnownIndex, c.Applied) && c.IsOnlyAttempt && !r.Replayed:
 		wrong("proposed a command without evidence (the stored rows that Apply needs), although it had them when the request arrived",
 			textDifference(cmp.Or(r.Code, "no mention"), "the evidence"))
-	case !s.holdsInStep(0, func(pos uint64) bool { return r.Name == name(pos) }):
+	case !s.isTrueDuringStep(0, func(pos uint64) bool { return r.Name == name(pos) }):
 		wrong("returned the wrong spelling of a name",
 			textDifference(fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied))))
 	}
 }
 
-// namesakeDate returns the date for the name reuse warning that a gets with the first message of a direct conversation.
-func namesakeDate(v *Conversation, a *Account) int64 {
-	return when(v.Partner(a) != a, v.Partner(a).namesakeDeletedOn)
+// nameReuseDate returns the date for the name reuse warning that a gets with the first message of a direct conversation.
+func nameReuseDate(v *Conversation, a *Account) int64 {
+	return valueIf(v.Partner(a) != a, v.Partner(a).previousHolderDeletedOn)
 }
 
 // canonicalName returns the name of the account that a command refers to, if the command spells it differently and the
@@ -104,7 +104,7 @@ func (m *Model) canonicalName(call Call, pos uint64) string {
 		asked = c.Name
 	}
 	d := m.devices[chat.DeviceID(call.Device)]
-	a := m.Named(asked, pos)
+	a := m.AccountNamed(asked, pos)
 	spelledOtherwise := a != nil && a.Name != asked
 	if spelledOtherwise && (d == nil || !d.has(pos) || m.canSee(d.Account, a, pos)) {
 		return a.Name
@@ -133,7 +133,7 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 		return
 	}
 	if !d.MayRead(pos) {
-		if d == nil || !d.has(pos) || r.Code != d.refusalAt(pos) {
+		if d == nil || !d.has(pos) || r.Code != d.errorCodeAt(pos) {
 			wrong("served a device that is closed or fenced",
 				textDifference(cmp.Or(r.Code, "an answer"),
 					"an error for the closed or fenced device"))
@@ -143,18 +143,18 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	want, known := m.expectedResponse(d, c.Query, pos)
 	switch q := c.Query.(type) {
 	case replica.Typing:
-		s.checkTyping(typing{q, d.ID}, pos)
+		s.checkTyping(typingRequest{q, d.ID}, pos)
 	case replica.Search:
 		_, _, want.code = m.searchScope(d.Account, q, pos)
 	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings, replica.ListReports,
 		replica.ListActions:
-		want.code = m.listRefusal(d, q, pos)
+		want.code = m.validateListQuery(d, q, pos)
 	case replica.PreviewErasure:
 		s.checkPreview(d.Account, q, c, r)
 		return
 	case replica.ShowNotify, replica.ShowEmail, replica.ListErased: // never rejected
 	case replica.ListInvites, replica.ListMailFailures:
-		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
+		want.code = valueIf(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
 		if !known {
 			m.observer.Fail(ofAnswers,
@@ -164,20 +164,20 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	if r.Code != string(want.code) {
 		wrong("responded to a query with a result code that differs from the chat model",
 			textDifference(cmp.Or(r.Code, "an answer"), cmp.Or(string(want.code), "an answer")))
-	} else if diff := s.difference(d, c, r, &want); diff != nil {
+	} else if diff := s.responseDifference(d, c, r, &want); diff != nil {
 		wrong("responded to a query with data that differs from the chat model", diff)
 	}
 	s.checkMentionsIn(d.Account, r)
 }
 
-func moreText(more *bool) string { return fmt.Sprint("more follows: ", *more) }
+func describeMore(more *bool) string { return fmt.Sprint("more follows: ", *more) }
 
 func isQuery[Q replica.Query](c Call) bool {
 	_, ok := c.Query.(Q)
 	return ok
 }
 
-func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response) *difference {
+func (s *Server) responseDifference(d *Device, c Call, r *replica.Reply, want *response) *difference {
 	m := s.model
 	switch granted := want.code == chat.OK; {
 	case (r.Class == session.Applied) != granted,
@@ -202,15 +202,15 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 		(r.Identity == nil) != (want.identity == nil):
 		return textDifference("a response of a different type", "the response type of this query")
 	case r.Page != nil:
-		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, fields), differ(r.Page.More, want.page.More, moreText))
+		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, formatFields), valueDifference(r.Page.More, want.page.More, describeMore))
 	case r.Identity != nil:
 		i := r.Identity
-		return differ(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest, i.Bot,
-			i.Linked, i.MustLink, i.NoPassword, i.MustEnrol}, *want.identity, fields)
+		return valueDifference(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest, i.Bot,
+			i.Linked, i.MustLink, i.NoPassword, i.MustEnrol}, *want.identity, formatFields)
 	case r.Listing != nil:
 		return cmp.Or(listsDiffer(r.Listing.Conversations, want.listing.Conversations, m.summaryText),
-			listsDiffer(r.Listing.Members, want.listing.Members, fields),
-			differ(r.Listing.More, want.listing.More, moreText),
+			listsDiffer(r.Listing.Members, want.listing.Members, formatFields),
+			valueDifference(r.Listing.More, want.listing.More, describeMore),
 			listsDiffer(r.Listing.OldNames, want.listing.OldNames, func(name *string) string {
 				return "the old name " + *name
 			}))
@@ -227,29 +227,29 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 	case r.Scheduled != nil:
 		return m.scheduledDifference(r.Scheduled, want.scheduled)
 	case r.SlashCommands != nil:
-		return listsDiffer(r.SlashCommands.Commands, want.commands.Commands, fields)
+		return listsDiffer(r.SlashCommands.Commands, want.commands.Commands, formatFields)
 	case r.Hooks != nil:
-		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, fields)
+		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, formatFields)
 	case r.Choices != nil:
-		return cmp.Or(listsDiffer(r.Choices.List, want.choices.List, fields),
+		return cmp.Or(listsDiffer(r.Choices.List, want.choices.List, formatFields),
 			sectionsDiffer(r.Choices.Sections, want.choices.Sections))
 	case r.Belongings != nil:
 		return belongingsDifference(r.Belongings, want.belongings)
 	case r.People != nil:
-		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields),
-			differ(r.People.More, want.people.More, moreText))
+		return cmp.Or(listsDiffer(r.People.List, want.people.List, formatFields),
+			valueDifference(r.People.More, want.people.More, describeMore))
 	case r.Thread != nil:
-		return allowingLosses(s.lostDuring(c, "reply", uint64(r.Thread.Conversation)), func(lost []uint64) *difference {
+		return compareAllowingLostRows(s.rowsLostDuring(c, "reply", uint64(r.Thread.Conversation)), func(lost []uint64) *difference {
 			if lost == nil {
 				return s.threadDifference(d, c, r, want.thread)
 			}
 			return s.threadDifference(d, c, r,
-				m.history(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
+				m.historyPage(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
 		})
 	case r.Found != nil && isQuery[replica.ListMessages](c):
 		return s.listDifference(d, c, r)
 	case r.Found != nil:
-		return s.foundDifference(d, c.Query.(replica.Search), r)
+		return s.searchDifference(d, c.Query.(replica.Search), r)
 	case r.Devices != nil:
 		return m.devicesDifference(d, c.Query.(replica.ListDevices), r.Devices, uint64(r.Pos.Index))
 	case r.Accounts != nil:
@@ -263,7 +263,7 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response)
 	case r.Reports != nil:
 		return s.reportsDifference(d.Account, c.Query.(replica.ListReports), r.Reports, uint64(r.Pos.Index))
 	case r.Actions != nil:
-		return m.actionsDifference(c.Query.(replica.ListActions), r.Actions, uint64(r.Pos.Index))
+		return m.auditLogDifference(c.Query.(replica.ListActions), r.Actions, uint64(r.Pos.Index))
 	case r.Notify != nil:
 		return m.notifyDifference(d, r)
 	case r.Invites != nil:
@@ -293,14 +293,14 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		return withoutMention(x) == withoutLayout(y)
 	}
 	if diff := cmp.Or(
-		listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), differ(headOf(t), headOf(want), fields),
+		listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), valueDifference(headOf(t), headOf(want), formatFields),
 	); diff != nil {
 		return diff
 	}
 	// The loss of the row that indexes a run of replies is detectable only if one of those replies would be on the
 	// page. If they lie beyond the page, the server mistakes them for further messages.
-	if t.More != want.More && (!t.More || s.lostDuring(c, "reply_run", uint64(t.Conversation)) == nil) {
-		return differ(t.More, want.More, moreText)
+	if t.More != want.More && (!t.More || s.rowsLostDuring(c, "reply_run", uint64(t.Conversation)) == nil) {
+		return valueDifference(t.More, want.More, describeMore)
 	}
 	// Servers add names and activities after reading the messages, so these may come from a later position.
 	diff := s.differenceInStep(pos, func(pos uint64) *difference {
@@ -308,19 +308,19 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 			return diff
 		}
 		for _, msg := range t.Messages {
-			if by := when(
+			if by := valueIf(
 				!msg.AuthorErased && msg.Body == "", m.MessageOf(msg.Index).removedBy(pos),
 			); msg.RemovedBy != by {
 				return textDifference(m.messageText(&msg), fmt.Sprintf("removed by %q", by))
 			}
 		}
 		var authors []string
-		for _, msg := range when(t.Room != "", t.Messages) {
+		for _, msg := range valueIf(t.Room != "", t.Messages) {
 			authors = append(authors, m.authorName(msg.Author, pos))
 		}
 		return listsDiffer(t.Authors, authors, func(name *string) string { return "the author " + *name })
 	})
-	for i, msg := range when(diff == nil && t.Room == "", t.Messages) {
+	for i, msg := range valueIf(diff == nil && t.Room == "", t.Messages) {
 		if name := m.authorName(msg.Author, pos); msg.Author != 0 && t.Author(i) != name {
 			return textDifference("the author "+t.Author(i), "the author "+name)
 		}
@@ -328,7 +328,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	// If an edit commits while a page is being read, the page moves to a later position but keeps its name reuse
 	// warning.
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
-	for at := pos; !m.isRightNamesake(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
+	for at := pos; !m.isCorrectNameReuseWarning(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
 			return textDifference(cmp.Or(unlessZero("a warning about a reused name, deleted at %d", t.Namesake),
 				"no warning about a reused name"),
@@ -353,10 +353,10 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 		case !sameActivity(got[i].Activity, want.Activity):
 			return knownDifference(got[i], want, m.messageText(&got[i]), m.messageText(&want))
 		case want.Activity == nil || want.Activity.Changed <= uint64(r.Pos.Index):
-		case !d.MayRead(pos) || !v.showsMessagesTo(d.Account, pos) || want.Seq < v.FirstFor(d.Account, pos):
+		case !d.MayRead(pos) || !v.showsMessagesTo(d.Account, pos) || want.Seq < v.FirstReadableSeq(d.Account, pos):
 			return textDifference(m.messageText(&got[i]), "no activity from after the reader lost access to the message")
 		default:
-			m.observer.RecordMark(coverage.ActivityOvertook)
+			m.observer.RecordMark(coverage.ActivityNewerThanPage)
 		}
 	}
 	return nil
@@ -372,20 +372,20 @@ func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, c Call) *di
 			time = max(v.expires-got[0].LeftNs, earliest)
 		}
 	}
-	return listsDiffer(got, m.openInvites(pos, time), fields)
+	return listsDiffer(got, m.openInvites(pos, time), formatFields)
 }
 
-// search is a search that has queried the index. Searches are identified by their words.
-type search struct {
+// pendingSearch is a search that has queried the index. Searches are identified by their words.
+type pendingSearch struct {
 	replica.Match
 	replica.Matched
 	// lost holds the matching entries whose messages a fault had removed from disk while the search was running.
 	lost []uint64
 }
 
-// NoteMissingMessages records which messages a fault has removed from the server's disk, as of the current step. A search may omit
+// RecordMissingMessages records which messages a fault has removed from the server's disk, as of the current step. A search may omit
 // them, because a server can't distinguish them from wrong index entries. Every other read must detect the loss.
-func (s *Server) NoteMissingMessages(lost func(entry uint64) bool) {
+func (s *Server) RecordMissingMessages(lost func(entry uint64) bool) {
 	for _, x := range s.searches {
 		for _, entry := range x.Entries {
 			if !slices.Contains(x.lost, entry) && lost(entry) {
@@ -395,12 +395,12 @@ func (s *Server) NoteMissingMessages(lost func(entry uint64) bool) {
 	}
 }
 
-// foundDifference compares the hits with the messages that the index returned and that the account may see when the
+// searchDifference compares the hits with the messages that the index returned and that the account may see when the
 // reply is sent.
-func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) *difference {
+func (s *Server) searchDifference(d *Device, q replica.Search, r *replica.Reply) *difference {
 	m := s.model
 	pos := uint64(r.Pos.Index)
-	i := slices.IndexFunc(s.searches, func(x *search) bool { return x.Words == q.Words })
+	i := slices.IndexFunc(s.searches, func(x *pendingSearch) bool { return x.Words == q.Words })
 	if i < 0 {
 		return textDifference("hits", "an index lookup first")
 	}
@@ -412,8 +412,8 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 	}
 	everywhere, spans, _ := m.searchScope(d.Account, q, pos)
 	entries, more := pageOf(x.Entries, q.Limit, 20, 100)
-	want := scope{Account: when(everywhere, d.Account.UID), Before: min(cmp.Or(q.Before, Now), pos+1),
-		Next: x.StoppedAt, UpToDate: when(!x.Building, min(uint64(x.Indexed), pos))}
+	want := scope{Account: valueIf(everywhere, d.Account.UID), Before: min(cmp.Or(q.Before, Now), pos+1),
+		Next: x.StoppedAt, UpToDate: valueIf(!x.Building, min(uint64(x.Indexed), pos))}
 	if more {
 		want.Next = entries[len(entries)-1]
 	}
@@ -441,20 +441,20 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		m.observer.RecordMark(coverage.SearchHit)
 	}
 	return cmp.Or(listsDiffer(x.Spans, spans, m.spanText),
-		differ(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, fields),
-		differ(x.Limit, pageSize(q.Limit, 20, 100)+1, fields).inField("Limit"),
-		differ(x.Filter, wantFilter, fields),
-		differ(x.Forgiving, q.Forgiving, fields).inField("Forgiving"),
-		differ(x.Partial, q.Partial, fields).inField("Partial"),
-		differ(r.Found.Building, x.Building, fields).inField("Building"),
-		differ(r.Found.Stopped, x.StoppedAt != 0 && !more, fields).inField("Stopped"),
-		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields).inField("Namesakes"),
-		listsDiffer(x.Hidden, hidden, fields).inField("Hidden"),
-		listsDiffer(x.NotFrom, notFrom, fields).inField("NotFrom"),
-		listsDiffer(x.NotIn, notIn, fields).inField("NotIn"),
-		differ(x.Aliases, q.Aliases, fields).inField("Aliases"),
-		differ(x.ExcludeForms, q.ExcludeForms, fields).inField("ExcludeForms"),
-		s.differenceAtAnyReadMoment(pos, func(at readMoment) *difference {
+		valueDifference(scope{x.Account, x.Before, r.Found.Next, uint64(r.Found.Indexed)}, want, formatFields),
+		valueDifference(x.Limit, pageSize(q.Limit, 20, 100)+1, formatFields).inField("Limit"),
+		valueDifference(x.Filter, wantFilter, formatFields),
+		valueDifference(x.Forgiving, q.Forgiving, formatFields).inField("Forgiving"),
+		valueDifference(x.Partial, q.Partial, formatFields).inField("Partial"),
+		valueDifference(r.Found.Building, x.Building, formatFields).inField("Building"),
+		valueDifference(r.Found.Stopped, x.StoppedAt != 0 && !more, formatFields).inField("Stopped"),
+		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], formatFields).inField("Namesakes"),
+		listsDiffer(x.Hidden, hidden, formatFields).inField("Hidden"),
+		listsDiffer(x.NotFrom, notFrom, formatFields).inField("NotFrom"),
+		listsDiffer(x.NotIn, notIn, formatFields).inField("NotIn"),
+		valueDifference(x.Aliases, q.Aliases, formatFields).inField("Aliases"),
+		valueDifference(x.ExcludeForms, q.ExcludeForms, formatFields).inField("ExcludeForms"),
+		s.differenceAtAnyReadPosition(pos, func(at readPositions) *difference {
 			if !d.MayRead(at.pos) {
 				return textDifference("hits", "an error, because the device was closed or fenced in the meantime")
 			}

@@ -14,12 +14,12 @@ import (
 
 // revoke stops whatever a thief could have created with the account's password, token or devices.
 func (m *Model) revoke(a *Account, keep chat.Keep) {
-	if m.followsStops() {
+	if m.usesStopList() {
 		if keep&chat.KeepAddress == 0 {
 			m.cancelEmailedLinks(a)
 		}
-		if m.followStops() {
-			m.announceBotsHold(a)
+		if m.applyStops() {
+			m.announceBotItemsHeld(a)
 		}
 		return
 	}
@@ -43,7 +43,7 @@ func (m *Model) revokePassword(a *Account, keep chat.Keep) {
 // revokePasskeys removes the passkeys, which sign in without the password, except those that the calling device was the
 // last to use.
 func (m *Model) revokePasskeys(a *Account, keep chat.Keep) {
-	if m.followsStops() {
+	if m.usesStopList() {
 		m.revoke(a, keep|chat.KeepAddress)
 		return
 	}
@@ -52,79 +52,79 @@ func (m *Model) revokePasskeys(a *Account, keep chat.Keep) {
 	f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return !m.isCallingDevice(key.lastDevice) })
 	if keep&chat.KeepCreated == 0 && len(f.Passkeys) < had {
 		m.observer.RecordMark(coverage.PasskeyRevoked)
-		a.factors.set(m.at.Index, &f)
+		a.factors.set(m.stamp.Index, &f)
 		m.expectNoticeAbout([]*Account{a}, a, "The password change removed these passkeys")
 	}
 }
 
 func (m *Model) isCallingDevice(id chat.DeviceID) bool {
-	return id != chat.DeviceID{} && id == m.want.device
+	return id != chat.DeviceID{} && id == m.expected.device
 }
 
 // revokeAddress removes the account's address, unless it comes from SSO or the calling device confirmed it.
 func (m *Model) revokeAddress(a *Account) {
 	m.cancelEmailedLinks(a)
-	if a.ownAddress(Now) != "" && !m.isCallingDevice(a.addressDevice(Now, m.Level())) {
+	if a.confirmedNonSSOAddress(Now) != "" && !m.isCallingDevice(a.addressConfirmedBy(Now, m.Level())) {
 		m.observer.RecordMark(coverage.AddressRevoked)
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
 	}
 }
 
-// ownAddress returns the account's confirmed address, unless it comes from SSO.
-func (a *Account) ownAddress(pos uint64) string {
-	return when(!a.Email(pos).FromSSO, a.Email(pos).Address)
+// confirmedNonSSOAddress returns the account's confirmed address, unless it comes from SSO.
+func (a *Account) confirmedNonSSOAddress(pos uint64) string {
+	return valueIf(!a.Email(pos).FromSSO, a.Email(pos).Address)
 }
 
-// addressDevice returns the device that confirmed the account's address, or zero if that is unknown.
-func (a *Account) addressDevice(pos uint64, level uint8) chat.DeviceID {
-	return when(a.ownAddress(pos) != "" && level < chat.Level14, a.mail.confirmedBy.at(pos))
+// addressConfirmedBy returns the device that confirmed the account's address, or zero if that is unknown.
+func (a *Account) addressConfirmedBy(pos uint64, level uint8) chat.DeviceID {
+	return valueIf(a.confirmedNonSSOAddress(pos) != "" && level < chat.Level14, a.mail.confirmedBy.at(pos))
 }
 
 // recordAddressDevice attributes the account's address to the device that sent the entry.
 func (m *Model) recordAddressDevice(a *Account) {
-	a.mail.confirmedBy.set(m.at.Index, m.want.device)
+	a.mail.confirmedBy.set(m.stamp.Index, m.expected.device)
 }
 
-// depart stops the bots and webhooks of an account that is deleted, or that the SSO provider has removed.
-func (m *Model) depart(a *Account) {
+// stopIntegrationsOf stops the bots and webhooks of an account that is deleted, or that the SSO provider has removed.
+func (m *Model) stopIntegrationsOf(a *Account) {
 	var bots []*Integration
-	for _, p := range when(!m.followsStops(), m.tokensHeldBy(a, Now)) {
+	for _, p := range valueIf(!m.usesStopList(), m.tokensHeldBy(a, Now)) {
 		if p.Room != nil {
 			m.pause(p, chat.PausedByDeparture)
 			continue
 		}
 		bots = append(bots, p)
 		m.observer.RecordMark(coverage.LeaversTokenRevoked)
-		m.revokeLeaversBot(p)
+		m.revokeOrphanedBot(p)
 		m.holdItems(p.Account, coverage.LeaversItemHeld)
 	}
 	if len(bots) > 0 {
 		others := filter(m.notifiedAdministrators(), func(admin *Account) bool { return admin != a })
 		unnamed := len(bots) - m.sizes.NamedPrograms
 		m.expectNoticeAbout(others, bots[0].Account, bots[0].Account.Name, "parley bot token ",
-			when(unnamed > 0, fmt.Sprintf("and %d more", unnamed)))
+			valueIf(unnamed > 0, fmt.Sprintf("and %d more", unnamed)))
 	}
 }
 
-// revokeLeaversBot revokes the token of a bot whose holder has left.
-func (m *Model) revokeLeaversBot(bot *Integration) {
+// revokeOrphanedBot revokes the token of a bot whose holder has left.
+func (m *Model) revokeOrphanedBot(bot *Integration) {
 	m.setToken(bot, chat.InviteHash{})
 	m.resetPassword(bot.Account)
 	m.pauseAllHeldBy(bot.Account, chat.PausedByDeparture)
 }
 
-// couldKnow reports whether an invite's code may have been passed around among users with the account's role.
-func (a *Account) couldKnow(v *invite, pos uint64) bool {
-	return !v.personal && !a.IsIntegration() && (v.guest || !a.guest.at(pos))
+// mayKnowInvite reports whether an invite's code may have been passed around among users with the account's role.
+func (a *Account) mayKnowInvite(v *invite, pos uint64) bool {
+	return !v.isPersonal && !a.IsIntegration() && (v.guest || !a.guest.at(pos))
 }
 
 // endSharedInvites revokes the invites with which an account's user could sign up again. Their role before the entry
 // counts.
 func (m *Model) endSharedInvites(a *Account) {
 	m.endInvites(func(v *invite) bool {
-		ends := !m.followsStops() && a.couldKnow(v, m.at.Index-1)
-		m.markIf(ends && v.open(Now, m.at.Time), coverage.SharedInviteEnded)
+		ends := !m.usesStopList() && a.mayKnowInvite(v, m.stamp.Index-1)
+		m.markIf(ends && v.isValidAt(Now, m.stamp.Time), coverage.SharedInviteEnded)
 		return ends
 	})
 }
@@ -150,14 +150,14 @@ func (m *Model) resumeUser(a *Account) {
 // changeRole applies a SetRole. by is nil for an operator.
 func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 	if c.Admin && c.Guest {
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
 	r := m.manageUser(by, c.Name, func(*Account) {})
 	if r.Code != chat.OK {
 		return r
 	}
 	var kept []*Conversation
-	for _, name := range when(c.Guest && c.Rooms != "", strings.Split(c.Rooms, ",")) {
+	for _, name := range valueIf(c.Guest && c.Rooms != "", strings.Split(c.Rooms, ",")) {
 		v := m.findRoom(chat.Where{Name: name}, Now)
 		if v == nil {
 			return chat.Result{Code: chat.NoSuchRoom, Label: name}
@@ -169,9 +169,9 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 	wasAdmin := a.Admin()
 	m.setRole(a, c.Admin, c.Guest)
 	if !c.Admin {
-		m.dismissFromWarningRooms()
+		m.removeFromWarningRooms()
 	}
-	for _, p := range when(wasAdmin && !c.Admin, m.tokensHeldBy(a, Now)) {
+	for _, p := range valueIf(wasAdmin && !c.Admin, m.tokensHeldBy(a, Now)) {
 		if p.Account.Admin() {
 			m.pause(p, chat.PausedByDeparture)
 		}
@@ -185,7 +185,7 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 // restrictToRooms takes from a member who becomes a guest everything but their group DMs and the given rooms.
 func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
 	for _, member := range a.rooms {
-		if !member.In.IsGroup() && !slices.Contains(kept, member.In) {
+		if !member.Conversation.IsGroup() && !slices.Contains(kept, member.Conversation) {
 			m.observer.RecordMark(coverage.GuestLeftRoom)
 			m.removeMember(member, true)
 		}
@@ -197,7 +197,7 @@ func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
 // signOutOthers runs when an account gets a stronger authentication method, which its other devices have never passed.
 func (m *Model) signOutOthers(a *Account, by string) {
 	for _, d := range a.Devices {
-		if d.ID != m.want.device {
+		if d.ID != m.expected.device {
 			m.observer.RecordMark(coverage.WeakerDeviceSignedOut)
 			m.endDevice(d, by)
 		}

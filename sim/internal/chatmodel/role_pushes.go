@@ -7,8 +7,8 @@ import (
 
 // checkRolePushes checks that a feed is notified of each entry in the current step that changes a role which its
 // device shows.
-func (s *Server) checkRolePushes(f *watchedFeed) {
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkRolePushes(f *observedFeed) {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
 		if s.model.changesShownRole(f.device.Account, pos) && !s.hasPush(f, tells) {
 			s.reportFeedViolation(f, "did not notify a device that a role changed", pos, "nothing", "a push")

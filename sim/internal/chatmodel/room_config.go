@@ -18,7 +18,7 @@ const sharedNotice = "let all members read the room's history"
 
 // oldName is a room's former name. Its span is the period in which it still resolves to the room.
 type oldName struct {
-	span
+	logRange
 	name, key string
 }
 
@@ -33,19 +33,19 @@ func (v *Conversation) OldNames(pos uint64) (names []string) {
 }
 
 func (v *Conversation) oldName(key string, pos uint64) *oldName {
-	return first(v.oldNames, func(old *oldName) bool { return old.key == key && old.has(pos) })
+	return firstMatch(v.oldNames, func(old *oldName) bool { return old.key == key && old.has(pos) })
 }
 
 func (m *Model) setName(v *Conversation, name string) {
 	v.Name = name
-	v.name.set(m.at.Index, name)
-	v.key.set(m.at.Index, lower(name))
+	v.name.set(m.stamp.Index, name)
+	v.key.set(m.stamp.Index, lowerASCII(name))
 }
 
 func (m *Model) archive(v *Conversation) {
-	v.archived.set(m.at.Index, true)
+	v.archived.set(m.stamp.Index, true)
 	for _, old := range v.oldNames {
-		old.until = cmp.Or(old.until, m.at.Index)
+		old.until = cmp.Or(old.until, m.stamp.Index)
 	}
 }
 
@@ -54,16 +54,16 @@ func (m *Model) archive(v *Conversation) {
 func (m *Model) isValidRoomName(name string) bool {
 	name, found := strings.CutPrefix(name, "#")
 	if !found {
-		return found && isName(name)
+		return found && isValidName(name)
 	}
-	ascii := strings.Map(func(r rune) rune { return cmp.Or(when(r >= utf8.RuneSelf && isVisible(r), 'a'), r) }, name)
-	return utf8.ValidString(name) && isNameUpTo(80, ascii)
+	ascii := strings.Map(func(r rune) rune { return cmp.Or(valueIf(r >= utf8.RuneSelf && isVisible(r), 'a'), r) }, name)
+	return utf8.ValidString(name) && isValidNameUpTo(80, ascii)
 }
 
 func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 	v := m.findRoom(c.Room, Now)
 	if code := checkMayConfigure(v, by, c.Op); code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	notice := ""
 	r := chat.Result{}
@@ -75,16 +75,16 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 	case chat.UnarchiveRoom:
 		notice, r = m.unarchive(v)
 	case chat.ShareHistory:
-		notice = when(!v.sharedHistory.now(), sharedNotice)
-		v.sharedHistory.set(m.at.Index, true)
+		notice = valueIf(!v.sharedHistory.now(), sharedNotice)
+		v.sharedHistory.set(m.stamp.Index, true)
 	case chat.HideHistory:
-		notice = when(v.sharedHistory.now(), "let members read the room only from their joining on")
-		v.sharedHistory.set(m.at.Index, false)
+		notice = valueIf(v.sharedHistory.now(), "let members read the room only from their joining on")
+		v.sharedHistory.set(m.stamp.Index, false)
 	}
 	if notice == "" {
 		return cmp.Or(r, chat.Result{Conversation: v.ID, Seq: v.Last()})
 	}
-	v.configuredAt = m.at.Index
+	v.configuredAt = m.stamp.Index
 	return m.postNotice(v, by, chat.CurrentWording(notice))
 }
 
@@ -102,9 +102,9 @@ func checkMayConfigure(v *Conversation, by *Account, op chat.ConfigureOp) chat.C
 	case !manages, by.Guest(), v.key.now() == warningRoom:
 		return chat.NotAllowed
 	case op == chat.ShareHistory, op == chat.HideHistory:
-		return when(!v.Private || !member, chat.NotAllowed)
+		return valueIf(!v.Private || !member, chat.NotAllowed)
 	}
-	return when(v.Private && len(v.Members) == 0, chat.NotAllowed)
+	return valueIf(v.Private && len(v.Members) == 0, chat.NotAllowed)
 }
 
 func (m *Model) rename(v *Conversation, name string) (notice string, refused chat.Result) {
@@ -113,17 +113,17 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 	case name == v.Name:
 		return "", refused
 	case !m.isValidRoomName(name):
-		return "", refusal(chat.BadName)
-	case v.IsGeneral(), lower(name) == general:
-		return "", refusal(chat.NotAllowed)
+		return "", errorResult(chat.BadName)
+	case v.IsGeneral(), lowerASCII(name) == general:
+		return "", errorResult(chat.NotAllowed)
 	case bearer != nil && bearer != v:
-		return "", refusal(chat.NameTaken)
+		return "", errorResult(chat.NameTaken)
 	case bearer == nil && len(v.OldNames(Now)) >= m.sizes.OldNames:
 		return "", chat.Result{Code: chat.TooManyNames, Label: fmt.Sprint("old-names=", m.sizes.OldNames)}
 	}
 	m.releaseOldName(v, name)
-	if lower(name) != v.key.now() {
-		v.oldNames = append(v.oldNames, &oldName{span{since: m.at.Index}, v.Name, v.key.now()})
+	if lowerASCII(name) != v.key.now() {
+		v.oldNames = append(v.oldNames, &oldName{logRange{since: m.stamp.Index}, v.Name, v.key.now()})
 	}
 	notice = fmt.Sprintf("renamed the room from %s to %s", v.Name, name)
 	m.setName(v, name)
@@ -131,8 +131,8 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 }
 
 func (m *Model) releaseOldName(v *Conversation, name string) {
-	if old := v.oldName(lower(name), Now); old != nil {
-		old.until = m.at.Index
+	if old := v.oldName(lowerASCII(name), Now); old != nil {
+		old.until = m.stamp.Index
 	}
 }
 
@@ -141,14 +141,14 @@ func (m *Model) unarchive(v *Conversation) (notice string, refused chat.Result) 
 	case !v.archived.now():
 		return "", refused
 	case m.findRoom(chat.Where{Name: v.Name}, Now) != nil:
-		return "", refusal(chat.NameTaken)
+		return "", errorResult(chat.NameTaken)
 	}
-	for _, limit := range slices.Concat(when(v.Creator != nil, []string{"max-rooms"}), []string{"cluster-rooms"}) {
-		if m.settings.limitReached(limit, m.Usage(limit, v.Creator, nil, v)) {
+	for _, limit := range slices.Concat(valueIf(v.Creator != nil, []string{"max-rooms"}), []string{"cluster-rooms"}) {
+		if m.settings.limitReached(limit, m.LimitUsage(limit, v.Creator, nil, v)) {
 			return "", m.settings.limitError(limit, chat.TooManyRooms)
 		}
 	}
 	m.observer.RecordMark(coverage.RoomReopened)
-	v.archived.set(m.at.Index, false)
+	v.archived.set(m.stamp.Index, false)
 	return "reopened the room", refused
 }

@@ -34,40 +34,40 @@ func (v *Conversation) Active(pos uint64) bool {
 // Nobody manages a group DM.
 func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	owners := filter(v.memberships, func(member *Membership) bool {
-		return member.has(pos) && member.owner.at(pos) && !member.Account.ownsNothing.at(pos)
+		return member.has(pos) && member.owner.at(pos) && !member.Account.ownershipSuspended.at(pos)
 	})
 	standsIn := len(owners) == 0 && a.admin.at(pos) && !v.IsGroup() && !v.Importing(pos)
-	return standsIn || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
+	return standsIn || firstMatch(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
 // inviter returns the account that added the member, or nil if the member joined unaided or it is unknown.
 func (member *Membership) inviter() *Account {
-	return when(member.addedBy != member.Account, member.addedBy)
+	return valueIf(member.addedBy != member.Account, member.addedBy)
 }
 
 // isNew reports whether another user added the member, who has read nothing by a log position.
 func (member *Membership) isNew(pos uint64) bool {
-	v := member.In
-	isAtStart := member.counts.at(pos).read <= member.Joined+when(v.privateAt(pos), uint64(1))
-	return !v.IsGroup() && member.inviter() != nil && (isAtStart || member.keptNew.at(pos))
+	v := member.Conversation
+	isAtStart := member.counts.at(pos).read <= member.Joined+valueIf(v.privateAt(pos), uint64(1))
+	return !v.IsGroup() && member.inviter() != nil && (isAtStart || member.staysMarkedNew.at(pos))
 }
 
 // findRoom looks up a room at a log position, without an access check. Only active rooms can be found by name.
 func (m *Model) findRoom(w chat.Where, pos uint64) *Conversation {
 	if w.ID != 0 {
 		v := m.Conversation(w.ID)
-		return when(v.exists(pos) && v.name.at(pos) != "" && !v.Deleted(pos), v)
+		return valueIf(v.exists(pos) && v.name.at(pos) != "" && !v.Deleted(pos), v)
 	}
-	key := lower(w.Name)
-	if v := first(m.rooms, func(v *Conversation) bool { return v.oldName(key, pos) != nil }); v != nil {
+	key := lowerASCII(w.Name)
+	if v := firstMatch(m.rooms, func(v *Conversation) bool { return v.oldName(key, pos) != nil }); v != nil {
 		m.observer.RecordMark(coverage.OldNameUsed)
 		return v
 	}
-	return first(m.rooms, func(v *Conversation) bool { return v.key.at(pos) == key && v.Active(pos) })
+	return firstMatch(m.rooms, func(v *Conversation) bool { return v.key.at(pos) == key && v.Active(pos) })
 }
 
-func (m *Model) openRoom(name string, private bool) *Conversation {
-	v := &Conversation{ID: chat.ConversationID(m.at.Index), Private: private}
+func (m *Model) addRoom(name string, private bool) *Conversation {
+	v := &Conversation{ID: chat.ConversationID(m.stamp.Index), Private: private}
 	m.setName(v, name)
 	m.conversations = append(m.conversations, v)
 	m.rooms = append(m.rooms, v)
@@ -77,10 +77,10 @@ func (m *Model) openRoom(name string, private bool) *Conversation {
 func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.findRoom(chat.Where{Name: general}, Now), a) }
 
 func (m *Model) joinIfOpen(v *Conversation, a *Account) {
-	full := func(limit string) bool { return m.settings.limitReached(limit, m.Usage(limit, a, a, v)) }
+	full := func(limit string) bool { return m.settings.limitReached(limit, m.LimitUsage(limit, a, a, v)) }
 	mayJoin := v != nil && !v.Private && !a.Guest()
 	if mayJoin && !full("max-members") && !full("cluster-memberships") {
-		m.addMembership(v, a).addedBy = when(v.autoJoin.now(), a)
+		m.addMembership(v, a).addedBy = valueIf(v.autoJoin.now(), a)
 	}
 }
 
@@ -88,14 +88,14 @@ func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 func (m *Model) validateRoomMessage(by *Account, v *Conversation, c chat.Send) chat.Result {
 	switch {
 	case !v.readableBy(by, Now), c.ToUID != 0 && uint64(c.ToUID) != uint64(v.ID):
-		return refusal(chat.NoSuchRoom)
+		return errorResult(chat.NoSuchRoom)
 	case v.Member(by, Now) == nil:
-		return refusal(chat.NotMember)
-	case m.refuseBody(c.Body) != chat.OK:
-		return refusal(m.refuseBody(c.Body))
-	case c.ReplyTo != 0 && (c.ReplyTo < v.FirstFor(by, Now) || c.ReplyTo > v.Last()):
-		return refusal(chat.NoSuchMessage)
-	case v.repliesOnly(by, Now) && c.Placement != chat.InThread:
+		return errorResult(chat.NotMember)
+	case m.validateBody(c.Body) != chat.OK:
+		return errorResult(m.validateBody(c.Body))
+	case c.ReplyTo != 0 && (c.ReplyTo < v.FirstReadableSeq(by, Now) || c.ReplyTo > v.Last()):
+		return errorResult(chat.NoSuchMessage)
+	case v.allowsOnlyReplies(by, Now) && c.Placement != chat.InThread:
 		return chat.Result{Code: chat.NotAllowed, Label: "owners-only"}
 	}
 	return chat.Result{}
@@ -107,8 +107,8 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 		return r
 	}
 	r := m.postToRoom(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
-	m.countMentions(v, by, m.want.message, m.quotedAuthor(e, v.Member(by, Now), c))
-	return m.withUnreached(r)
+	m.countMentions(v, by, m.expected.message, m.quotedAuthor(e, v.Member(by, Now), c))
+	return m.withUnreachedMembers(r)
 }
 
 // quotedAuthor returns the author whom a quoting reply mentions, or nil. The leader must have attached the quoted
@@ -117,9 +117,9 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 	if c.ReplyTo == 0 || c.Placement != chat.InConversation {
 		return nil
 	}
-	quoted := by.In.Messages[c.ReplyTo-1]
-	if !m.hasEvidence(e.Evidence.Message, by, quoted) {
-		m.want.evidenceAvailableAt = max(m.want.evidenceAvailableAt, m.level.changed())
+	quoted := by.Conversation.Messages[c.ReplyTo-1]
+	if !m.hasAttachedMessage(e.Evidence.Message, by, quoted) {
+		m.expected.evidenceAvailableAt = max(m.expected.evidenceAvailableAt, m.level.changed())
 		return nil
 	}
 	if quoted.Notice || quoted.Author == by.Account.UID {
@@ -133,10 +133,10 @@ func (m *Model) postToRoom(v *Conversation, by *Account, msg chat.Message) chat.
 	r := m.appendMessage(v, by, msg)
 	for _, member := range v.Members {
 		if member.Account == by {
-			member.keptNew.set(m.at.Index, false)
+			member.staysMarkedNew.set(m.stamp.Index, false)
 		}
-		if member.announced && member.fedThrough == r.Seq-1 && m.hasFeedSpace(member.Account) {
-			member.fedThrough = r.Seq
+		if member.hasJoinEvent && member.lastSeqInFeed == r.Seq-1 && m.hasFeedSpace(member.Account) {
+			member.lastSeqInFeed = r.Seq
 			m.addEvent(member.Account, v, chat.MessageEvent, r.Seq, r.Seq)
 		}
 	}
@@ -147,28 +147,28 @@ func (m *Model) postNotice(v *Conversation, by *Account, text string) chat.Resul
 	return m.postToRoom(v, by, chat.Message{Body: text, Notice: true})
 }
 
-func refuseTopic(topic string) chat.Code {
-	return cmp.Or(when(!isText(topic), chat.BadText), when(len(topic) > 512, chat.TooLarge))
+func validateTopic(topic string) chat.Code {
+	return cmp.Or(valueIf(!isValidText(topic), chat.BadText), valueIf(len(topic) > 512, chat.TooLarge))
 }
 
 func (m *Model) createRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	switch name := c.Room.Name; {
 	case by.Guest():
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	case !m.isValidRoomName(name):
-		return refusal(chat.BadName)
+		return errorResult(chat.BadName)
 	case m.findRoom(chat.Where{Name: name}, Now) != nil:
-		return refusal(chat.NameTaken)
-	case lower(name) == general && !by.Admin():
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NameTaken)
+	case lowerASCII(name) == general && !by.Admin():
+		return errorResult(chat.NotAllowed)
 	}
-	if r := cmp.Or(m.checkRoomLimits(by, by, nil), refusal(refuseTopic(c.Topic))); r.Code != chat.OK {
+	if r := cmp.Or(m.checkRoomLimits(by, by, nil), errorResult(validateTopic(c.Topic))); r.Code != chat.OK {
 		return r
 	}
-	v := m.openRoom(c.Room.Name, c.Private)
-	v.Creator = when(!v.IsGeneral(), by)
-	v.topic.set(m.at.Index, c.Topic)
-	m.addMembership(v, by).owner.set(m.at.Index, true)
+	v := m.addRoom(c.Room.Name, c.Private)
+	v.Creator = valueIf(!v.IsGeneral(), by)
+	v.topic.set(m.stamp.Index, c.Topic)
+	m.addMembership(v, by).owner.set(m.stamp.Index, true)
 	return m.postNotice(v, by, createdNotice)
 }
 
@@ -182,15 +182,15 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 		user = m.findVisible(by, c.User, Now)
 	}
 	if code := m.validateRoomChange(v, by, user, c.Op); code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	switch c.Op {
 	case chat.SetTopic:
-		if code := refuseTopic(c.Topic); code != chat.OK {
-			return refusal(code)
+		if code := validateTopic(c.Topic); code != chat.OK {
+			return errorResult(code)
 		}
-		v.topic.set(m.at.Index, c.Topic)
-		return m.postNotice(v, by, cmp.Or(when(c.Topic == "", "removed the topic"), "set the topic: "+c.Topic))
+		v.topic.set(m.stamp.Index, c.Topic)
+		return m.postNotice(v, by, cmp.Or(valueIf(c.Topic == "", "removed the topic"), "set the topic: "+c.Topic))
 	case chat.ArchiveRoom:
 		m.archive(v)
 		return m.postNotice(v, by, archivedNotice)
@@ -240,7 +240,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		if user != by {
 			m.dropFromSharedInvites(v, user)
 		}
-		notice = cmp.Or(when(user == by, "left the room"), "removed "+user.Name)
+		notice = cmp.Or(valueIf(user == by, "left the room"), "removed "+user.Name)
 	case member == nil:
 		if refused := m.checkRoomLimits(by, user, v); refused.Code != chat.OK {
 			return refused
@@ -250,7 +250,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 			notice = "added " + user.Name
 		}
 	}
-	third := first(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
+	third := firstMatch(v.Members, func(member *Membership) bool { return member.Account != by && member.Account != user })
 	othersMustKnow := v.Private && v.Active(Now)
 	botJoins := c.Op == chat.JoinRoom && member == nil && by.IsIntegration()
 	if botJoins && third != nil {
@@ -260,7 +260,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	}
 	if notice != "" && othersMustKnow {
 		m.postMembershipNotice(v, by, notice)
-		r.Date = m.at.Date
+		r.Date = m.stamp.Date
 	} else if notice != "" {
 		m.pushGuestCount(v, user)
 	}
@@ -274,10 +274,10 @@ func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) 
 		if member.unread(Now) == 0 {
 			wasNew := member.isNew(Now) && !member.hasWritten()
 			member.read = v.Last() + 1
-			member.olderOwn = 0
+			member.untrackedOwnCount = 0
 			m.updateUnreadCounts(member)
 			if wasNew && !member.isNew(Now) {
-				member.keptNew.set(m.at.Index, true)
+				member.staysMarkedNew.set(m.stamp.Index, true)
 			}
 		}
 	}
@@ -286,7 +286,7 @@ func (m *Model) postMembershipNotice(v *Conversation, by *Account, text string) 
 
 func (m *Model) addMember(v *Conversation, a, maker *Account) {
 	member := m.addMembership(v, a)
-	member.announced = false
+	member.hasJoinEvent = false
 	member.addedBy = maker
 	if m.hasFeedSpace(a) {
 		m.addDeferredEvents(member)
@@ -294,36 +294,36 @@ func (m *Model) addMember(v *Conversation, a, maker *Account) {
 }
 
 func (m *Model) setOwner(member *Membership, owner bool) {
-	v := member.In
-	if member.owner.now() != owner && member.upToDate() && m.hasFeedSpace(member.Account) {
-		m.addEvent(member.Account, v, cmp.Or(when(owner, chat.OwnerEvent), chat.MemberEvent), v.Last(), v.Last())
+	v := member.Conversation
+	if member.owner.now() != owner && member.isFeedUpToDate() && m.hasFeedSpace(member.Account) {
+		m.addEvent(member.Account, v, cmp.Or(valueIf(owner, chat.OwnerEvent), chat.MemberEvent), v.Last(), v.Last())
 	}
-	member.owner.set(m.at.Index, owner)
+	member.owner.set(m.stamp.Index, owner)
 }
 
 // removeMember ends a membership. It adds an event about that to the account's event feed only if the feed already has
 // the event for joining.
 func (m *Model) removeMember(member *Membership, removed bool) {
-	if v := member.In; member.announced {
-		if !member.upToDate() {
+	if v := member.Conversation; member.hasJoinEvent {
+		if !member.isFeedUpToDate() {
 			m.observer.RecordMark(coverage.RoomLeftBehind)
 		}
 		m.addDeferredEvents(member)
-		m.addEvent(member.Account, v, cmp.Or(when(removed, chat.RemovedEvent), chat.LeftEvent), v.Last(), v.Last())
+		m.addEvent(member.Account, v, cmp.Or(valueIf(removed, chat.RemovedEvent), chat.LeftEvent), v.Last(), v.Last())
 	} else {
-		m.observer.RecordMark(coverage.MembershipUntold)
+		m.observer.RecordMark(coverage.MembershipEndedUnannounced)
 	}
 	m.endMembership(member)
 }
 
 func (m *Model) endMembership(member *Membership) {
-	v := member.In
+	v := member.Conversation
 	a := member.Account
 	others := func(other *Membership) bool { return other != member }
-	member.until = m.at.Index
+	member.until = m.stamp.Index
 	v.Members = filter(v.Members, others)
 	a.rooms = filter(a.rooms, others)
-	for _, p := range when(v.Private, m.tokensHeldBy(a, Now)) {
+	for _, p := range valueIf(v.Private, m.tokensHeldBy(a, Now)) {
 		if p.Room == v {
 			m.pause(p, chat.PausedByDeparture)
 		}
@@ -345,20 +345,20 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 		})
 		return r
 	}
-	wantsLiving := m.Named(c.Name, Now) != nil && !c.Deleted
+	wantsLiving := m.AccountNamed(c.Name, Now) != nil && !c.Deleted
 	meant := filter(m.accountsEverNamed(c.Name), func(a *Account) bool { return a.Exists() == wantsLiving })
 	if len(meant) == 0 {
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	}
 	theirs := func(v *Conversation) bool { return v.createdBy(meant) }
 	spares := !c.Spam
 	r.Seq = m.archiveAll(m.sizes.Cleaned, func(v *Conversation) bool { return theirs(v) && (!spares || !v.IsGroup()) })
 	for _, v := range filter(m.rooms, theirs) {
 		if spares && (v.IsGroup() || (v.Private && v.Last() > 1)) {
-			reader := first(v.Members, func(member *Membership) bool {
+			reader := firstMatch(v.Members, func(member *Membership) bool {
 				return member.invitedBy(meant) && !member.hasWritten()
 			})
-			r.Queued += when((v.IsGroup() && v.Active(Now)) || reader != nil, uint64(1))
+			r.Queued += valueIf((v.IsGroup() && v.Active(Now)) || reader != nil, uint64(1))
 			continue
 		}
 		r.Discarded += m.removeSilentMembers(v.Members, m.sizes.Cleaned-
@@ -372,17 +372,17 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 	meant := m.accountsEverNamed(c.InvitedBy)
 	if c.InvitedBy != "" && len(meant) == 0 && !by.Guest() {
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	}
 	stays := func(member *Membership) bool {
-		return member.In.IsGroup() && member.In.Active(Now)
+		return member.Conversation.IsGroup() && member.Conversation.Active(Now)
 	}
 	spared := count(by.rooms, func(member *Membership) bool {
 		return stays(member) && member.invitedBy(meant) && !member.hasWritten()
 	})
 	return chat.Result{Queued: uint64(spared),
 		Discarded: m.removeSilentMembers(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
-			return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.In.Active(Now))
+			return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.Conversation.Active(Now))
 		})}
 }
 
@@ -401,7 +401,7 @@ func (v *Conversation) createdBy(accounts []*Account) bool {
 // invitedBy reports whether one of the accounts added the member. If the inviter is unknown, it assumes the room's
 // creator.
 func (member *Membership) invitedBy(accounts []*Account) bool {
-	return slices.Contains(accounts, member.inviter()) || (member.addedBy == nil && member.In.createdBy(accounts))
+	return slices.Contains(accounts, member.inviter()) || (member.addedBy == nil && member.Conversation.createdBy(accounts))
 }
 
 // removeSilentMembers ends the matching memberships whose members have written no message, up to a maximum, and returns their
@@ -419,7 +419,7 @@ func (m *Model) removeSilentMembers(list []*Membership, most int, removed bool, 
 func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 	list := filter(m.rooms, func(v *Conversation) bool { return v.Active(Now) && due(v) })
 	if len(list) > most {
-		slices.SortFunc(list, func(a, b *Conversation) int { return cmp.Compare(lower(a.Name), lower(b.Name)) })
+		slices.SortFunc(list, func(a, b *Conversation) int { return cmp.Compare(lowerASCII(a.Name), lowerASCII(b.Name)) })
 		list = list[:most]
 	}
 	for _, v := range list {
@@ -432,7 +432,7 @@ func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 // archiveExcessRooms archives a deleted account's empty rooms if it has more active rooms than max-rooms, even if that limit
 // is disabled.
 func (m *Model) archiveExcessRooms(a *Account) {
-	if m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
+	if m.LimitUsage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
 		m.archiveAll(m.sizes.ExcessRooms, func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })
 	}
 }

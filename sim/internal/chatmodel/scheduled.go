@@ -17,7 +17,7 @@ import (
 type ScheduledItem struct {
 	ID     chat.ScheduledID
 	Kind   chat.ScheduledKind
-	Writer *Account
+	Author *Account
 
 	// The recipient is one of the next three fields. Personal reminders and status expiries have none.
 	Room    *Conversation // a room or group DM
@@ -26,17 +26,17 @@ type ScheduledItem struct {
 	// lists the users with whom to create it.
 	futureGroupMembers []*Account
 
-	span
+	logRange
 	to                  string // the recipient's name at scheduling time
 	replyTo             uint64
 	placement           chat.Placement
 	subjectConversation *Conversation
-	aboutSeq            uint64
+	subjectSeq          uint64
 	created             int64
-	terms               versioned[ScheduledFields]
+	fields              versioned[ScheduledFields]
 	// pendingNotice is what the author has yet to be told about this scheduled message or reminder, such as that it was
 	// sent late.
-	pendingNotice itemStatus
+	pendingNotice scheduledItemStatus
 	sentTexts     []string // texts that were sent as messages
 
 	groups []*UserGroup // user groups that the author mentioned
@@ -61,8 +61,8 @@ type ScheduledFields struct {
 
 // schedulerState is the cluster-wide state of scheduled messages, reminders and status expiries.
 type schedulerState struct {
-	items      []*ScheduledItem // sorted by ID
-	notices    []*dueNotice     // pending notices, oldest first
+	items      []*ScheduledItem  // sorted by ID
+	notices    []*expectedNotice // pending notices, oldest first
 	hadNotices bool
 
 	confirmedAt    uint64 // index of the last restore confirmation
@@ -71,30 +71,32 @@ type schedulerState struct {
 }
 
 const (
-	longestReminder = 4000
-	furthestAhead   = 366 * dayMs
+	maxReminderLength  = 4000
+	maxScheduleAheadMs = 366 * dayMs
 	// bytesPerItem is the text budget for each scheduled message or reminder that the max-scheduled limit allows.
 	bytesPerItem   = 4096
 	reminderPrefix = "Reminder: "
 )
 
-// Items returns the scheduled messages, reminders and status expiries that currently exist, sorted by ID.
-func (m *Model) Items() []*ScheduledItem { return filter(m.scheduler.items, (*ScheduledItem).exists) }
+// ScheduledItems returns the scheduled messages, reminders and status expiries that currently exist, sorted by ID.
+func (m *Model) ScheduledItems() []*ScheduledItem {
+	return filter(m.scheduler.items, (*ScheduledItem).exists)
+}
 
-// AllItems returns all scheduled messages, reminders and status expiries, including ended ones, sorted by ID.
-func (m *Model) AllItems() []*ScheduledItem { return m.scheduler.items }
+// AllScheduledItems returns all scheduled messages, reminders and status expiries, including ended ones, sorted by ID.
+func (m *Model) AllScheduledItems() []*ScheduledItem { return m.scheduler.items }
 
-// Item returns the scheduled message, reminder or status expiry with an ID, even if it has ended, or nil.
-func (m *Model) Item(id chat.ScheduledID) *ScheduledItem {
-	return first(m.scheduler.items, func(it *ScheduledItem) bool { return it.ID == id })
+// ScheduledItem returns the scheduled message, reminder or status expiry with an ID, even if it has ended, or nil.
+func (m *Model) ScheduledItem(id chat.ScheduledID) *ScheduledItem {
+	return firstMatch(m.scheduler.items, func(it *ScheduledItem) bool { return it.ID == id })
 }
 
 func (m *Model) itemsOf(a *Account, pos uint64) []*ScheduledItem {
-	return filter(m.scheduler.items, func(it *ScheduledItem) bool { return it.Writer == a && it.has(pos) })
+	return filter(m.scheduler.items, func(it *ScheduledItem) bool { return it.Author == a && it.has(pos) })
 }
 
 // At returns the due time, text and state that the scheduled item has at a log position.
-func (it *ScheduledItem) At(pos uint64) ScheduledFields { return it.terms.at(pos) }
+func (it *ScheduledItem) At(pos uint64) ScheduledFields { return it.fields.at(pos) }
 
 // IsOwnReminder reports whether the item is a personal reminder, which only its author receives.
 func (it *ScheduledItem) IsOwnReminder() bool { return it.Kind == chat.Reminder && it.to == "" }
@@ -104,25 +106,25 @@ func (it *ScheduledItem) exists() bool { return it != nil && it.until == 0 }
 // Repeats reports whether the item is recurring.
 func (t ScheduledFields) Repeats() bool { return t.Repeat != chat.Repeat{} }
 
-// isOver reports whether a one-off personal reminder has been sent, and is waiting to be snoozed or marked done.
-func (t ScheduledFields) isOver() bool { return t.State == chat.Reminded && t.Due == 0 }
+// isAwaitingDismissal reports whether a one-off personal reminder has been sent, and is waiting to be snoozed or marked done.
+func (t ScheduledFields) isAwaitingDismissal() bool { return t.State == chat.Reminded && t.Due == 0 }
 
-func (m *Model) setTerms(it *ScheduledItem, t ScheduledFields) {
-	it.terms.set(m.at.Index, t)
-	m.noteItemsChanged(it.Writer)
+func (m *Model) setScheduledFields(it *ScheduledItem, t ScheduledFields) {
+	it.fields.set(m.stamp.Index, t)
+	m.recordItemsChanged(it.Author)
 }
 
-func (m *Model) noteItemsChanged(a *Account) {
-	if !slices.Contains(m.want.itemsChanged, a) {
-		m.want.itemsChanged = append(m.want.itemsChanged, a)
+func (m *Model) recordItemsChanged(a *Account) {
+	if !slices.Contains(m.expected.itemsChanged, a) {
+		m.expected.itemsChanged = append(m.expected.itemsChanged, a)
 	}
 }
 
 // endItem ends a scheduled message or reminder, and removes its files unless they are attached to a sent message.
 func (m *Model) endItem(it *ScheduledItem) {
-	it.until = m.at.Index
-	m.noteItemsChanged(it.Writer)
-	m.removeFiles(func(f *File) bool { return f.item == it && f.Message == nil })
+	it.until = m.stamp.Index
+	m.recordItemsChanged(it.Author)
+	m.removeFiles(func(f *File) bool { return f.scheduledItem == it && f.Message == nil })
 }
 
 // endItemsOf ends the scheduled messages, reminders and status expiry of a deleted account.
@@ -131,26 +133,26 @@ func (m *Model) endItemsOf(a *Account) {
 	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
 		m.observer.RecordMark(coverage.ItemErased)
 		m.notifyManagers(it)
-		it.until = m.at.Index
-		m.noteItemsChanged(a)
+		it.until = m.stamp.Index
+		m.recordItemsChanged(a)
 	}
 }
 
-// statusEnd returns an account's status expiry, or nil.
-func (m *Model) statusEnd(a *Account) *ScheduledItem {
-	return first(m.itemsOf(a, Now), func(it *ScheduledItem) bool { return it.Kind == chat.StatusExpiry })
+// statusExpiry returns an account's status expiry, or nil.
+func (m *Model) statusExpiry(a *Account) *ScheduledItem {
+	return firstMatch(m.itemsOf(a, Now), func(it *ScheduledItem) bool { return it.Kind == chat.StatusExpiry })
 }
 
-// dropStatusEnd cancels an account's status expiry, which a new status makes obsolete.
-func (m *Model) dropStatusEnd(a *Account) {
-	if it := m.statusEnd(a); it != nil {
+// cancelStatusExpiry cancels an account's status expiry, which a new status makes obsolete.
+func (m *Model) cancelStatusExpiry(a *Account) {
+	if it := m.statusExpiry(a); it != nil {
 		m.endItem(it)
 	}
 }
 
 // scheduleCommand runs a command about scheduled items. by is nil for the leader or an operator.
 func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *chat.Outcome) chat.Result {
-	m.want.checker = ofLater
+	m.expected.checker = ofLater
 	switch c := cmd.(type) {
 	case chat.Schedule:
 		return m.scheduleItem(e, by, c)
@@ -168,8 +170,8 @@ func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *ch
 		return m.applyDueItem(e, c, got)
 	case chat.TellWriter:
 		a := m.Account(c.Account)
-		if d := first(m.scheduler.notices, func(d *dueNotice) bool { return d.to == a && d.arrivedIn != nil }); d != nil {
-			return m.announceArrival(d)
+		if d := firstMatch(m.scheduler.notices, func(d *expectedNotice) bool { return d.recipient == a && d.joinedRoom != nil }); d != nil {
+			return m.announceJoin(d)
 		}
 		m.notifyAuthor(a, got)
 	}
@@ -209,33 +211,33 @@ func isValidRepeat(r chat.Repeat) bool {
 // servers don't know.
 func (m *Model) validateDueTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
 	repeats := r != chat.Repeat{}
-	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == patchyZone && e.Evidence.UnknownZone)
-	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isValidRepeat(r)), "repeat"),
-		when(repeats && isUnknown, "zone"),
-		when(due <= m.at.Date, "past"), when(due > m.at.Date+furthestAhead, "max-ahead=366d"))
-	return when(label != "", chat.Result{Code: chat.BadTime, Label: label, Date: m.at.Date})
+	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == partlyKnownZone && e.Evidence.UnknownZone)
+	label := cmp.Or(valueIf(repeats && (kind != chat.Reminder || !isValidRepeat(r)), "repeat"),
+		valueIf(repeats && isUnknown, "zone"),
+		valueIf(due <= m.stamp.Date, "past"), valueIf(due > m.stamp.Date+maxScheduleAheadMs, "max-ahead=366d"))
+	return valueIf(label != "", chat.Result{Code: chat.BadTime, Label: label, Date: m.stamp.Date})
 }
 
-// refuseItemText validates the text of a scheduled message or reminder.
-func (m *Model) refuseItemText(it *ScheduledItem, body string) chat.Result {
+// validateItemText validates the text of a scheduled message or reminder.
+func (m *Model) validateItemText(it *ScheduledItem, body string) chat.Result {
 	switch {
 	case it.Kind == chat.ScheduledMessage || (body == "" && it.subjectConversation == nil):
-		return refusal(m.refuseBody(body))
+		return errorResult(m.validateBody(body))
 	case !it.IsOwnReminder():
-		return refusal(m.refuseBody(reminderPrefix + body))
-	case isText(body) && len(body) > longestReminder && len(body) <= m.settings.maxBody:
+		return errorResult(m.validateBody(reminderPrefix + body))
+	case isValidText(body) && len(body) > maxReminderLength && len(body) <= m.settings.maxBody:
 		return chat.Result{Code: chat.TooLarge, Label: "reminder=4000"}
 	}
-	return refusal(when(body != "", m.refuseBody(body)))
+	return errorResult(valueIf(body != "", m.validateBody(body)))
 }
 
 // checkScheduledLimits checks whether an account may create one more scheduled message or reminder, with a text of the
 // given length.
 func (m *Model) checkScheduledLimits(a *Account, length int) chat.Result {
 	exceeds := func(limit string, have []*ScheduledItem) chat.Result {
-		return when(m.settings.limitReached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
+		return valueIf(m.settings.limitReached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
 	}
-	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()),
+	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.ScheduledItems()),
 		m.checkScheduledBytes(a, length))
 }
 
@@ -246,21 +248,21 @@ func (m *Model) checkScheduledBytes(a *Account, more int) chat.Result {
 	for _, it := range m.itemsOf(a, Now) {
 		more += len(it.At(Now).Body)
 	}
-	return when(more > most, chat.Result{Code: chat.TooManyScheduled, Label: unlessZero("scheduled-bytes=%d", most)})
+	return valueIf(more > most, chat.Result{Code: chat.TooManyScheduled, Label: unlessZero("scheduled-bytes=%d", most)})
 }
 
 func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result {
 	if !hasValidFields(c) {
-		return refusal(chat.BadSchedule)
+		return errorResult(chat.BadSchedule)
 	}
 	if r := m.validateDueTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
 		return r
 	}
-	it := &ScheduledItem{ID: chat.ScheduledID(m.at.Index), Kind: c.Kind, Writer: by, span: span{since: m.at.Index},
-		created: m.at.Date,
+	it := &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: c.Kind, Author: by, logRange: logRange{since: m.stamp.Index},
+		created: m.stamp.Date,
 		replyTo: c.ReplyTo, placement: c.Placement}
 	r := m.resolveItemTarget(e, it, c)
-	if replaces := c.Kind == chat.StatusExpiry && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
+	if replaces := c.Kind == chat.StatusExpiry && m.statusExpiry(by) != nil; r.Code == chat.OK && !replaces {
 		r = m.checkScheduledLimits(by, len(c.Body))
 	}
 	if r.Code != chat.OK {
@@ -274,8 +276,8 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	m.scheduler.items = append(m.scheduler.items, it)
 	it.groups = m.groupsNamed(c.Body)
 	m.attachFilesToItem(it, c.Files)
-	m.setTerms(it, ScheduledFields{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
-		Version: m.at.Index})
+	m.setScheduledFields(it, ScheduledFields{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
+		Version: m.stamp.Index})
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
 }
 
@@ -284,26 +286,26 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 func (m *Model) resolveItemTarget(e *Entry, it *ScheduledItem, c chat.Schedule) chat.Result {
 	switch {
 	case c.Kind == chat.StatusExpiry:
-		return cmp.Or(refusal(when(c.Body == "", chat.Empty)), validateTextLine("status", c.Body, 140))
+		return cmp.Or(errorResult(valueIf(c.Body == "", chat.Empty)), validateTextLine("status", c.Body, 140))
 	case c.Kind == chat.ScheduledMessage || c.To != "":
 		return m.resolveRecipient(e, it, it.asSend(chat.Send{To: c.To, ToUID: c.ToUID}, c.Body, c.Files))
 	case c.AboutSeq != 0:
-		v, code := m.Find(it.Writer, c.About, Now)
+		v, code := m.Find(it.Author, c.About, Now)
 		if code != chat.OK {
-			return refusal(code)
+			return errorResult(code)
 		}
 		it.subjectConversation = v
-		it.aboutSeq = c.AboutSeq
-		if it.aboutName(Now) == "" {
-			return refusal(chat.NoSuchMessage)
+		it.subjectSeq = c.AboutSeq
+		if it.subjectConversationName(Now) == "" {
+			return errorResult(chat.NoSuchMessage)
 		}
 	}
-	return m.refuseItemText(it, c.Body)
+	return m.validateItemText(it, c.Body)
 }
 
 // asSend adds the item's content to a Send that names its target.
 func (it *ScheduledItem) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
-	c.Body = when(it.Kind == chat.Reminder && body != "", reminderPrefix) + body
+	c.Body = valueIf(it.Kind == chat.Reminder && body != "", reminderPrefix) + body
 	c.ReplyTo = it.replyTo
 	c.Placement = it.placement
 	c.Files = files
@@ -313,14 +315,14 @@ func (it *ScheduledItem) asSend(c chat.Send, body string, files chat.FileIDs) ch
 // resolveRecipient resolves the recipient of a scheduled message or reminder. It returns any error that a Send would
 // get now, except a full queue.
 func (m *Model) resolveRecipient(e *Entry, it *ScheduledItem, c chat.Send) chat.Result {
-	by := it.Writer
+	by := it.Author
 	if _, code := m.filesToAttach(by, c, nil); code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	if c.Placement != chat.InConversation {
 		root, code := m.findTargetMessage(e, by, chat.Where{Name: c.To}, c.ReplyTo)
 		if code != chat.OK {
-			return refusal(code)
+			return errorResult(code)
 		}
 		if root.Placement != chat.InConversation {
 			return chat.Result{Code: chat.IsReply, Seq: root.ReplyTo}
@@ -332,11 +334,11 @@ func (m *Model) resolveRecipient(e *Entry, it *ScheduledItem, c chat.Send) chat.
 	case !isGroupName(c.To):
 		it.Partner = m.findVisible(by, c.To, Now)
 		it.to = cmp.Or(it.Partner, &Account{}).Name
-		return m.refuseDirect(by, it.Partner, c)
+		return m.validateDirectMessage(by, it.Partner, c)
 	default:
 		people, v, code := m.resolveGroupDM(by, c.To, Now)
 		if code != chat.OK {
-			return refusal(code)
+			return errorResult(code)
 		}
 		it.Room = v
 		if v == nil {
@@ -351,11 +353,11 @@ func (m *Model) resolveRecipient(e *Entry, it *ScheduledItem, c chat.Send) chat.
 
 // attachFilesToItem attaches these files to a scheduled message, and removes its other files.
 func (m *Model) attachFilesToItem(it *ScheduledItem, files chat.FileIDs) {
-	m.removeFiles(func(f *File) bool { return f.item == it && !slices.Contains(files.List(), f.file.ID) })
+	m.removeFiles(func(f *File) bool { return f.scheduledItem == it && !slices.Contains(files.List(), f.file.ID) })
 	for _, id := range files.List() {
-		if f := m.File(id); f.item == nil {
-			f.item = it
-			f.attachedAt = m.at.Index
+		if f := m.File(id); f.scheduledItem == nil {
+			f.scheduledItem = it
+			f.attachedAt = m.stamp.Index
 			m.expectFileRowChange(f)
 		}
 	}
@@ -364,25 +366,25 @@ func (m *Model) attachFilesToItem(it *ScheduledItem, files chat.FileIDs) {
 // ownItem returns the scheduled message or reminder with an ID if it belongs to the account and can still be changed,
 // or nil.
 func (m *Model) ownItem(by *Account, id chat.ScheduledID) *ScheduledItem {
-	it := m.Item(id)
-	if it == nil || it.Writer != by {
+	it := m.ScheduledItem(id)
+	if it == nil || it.Author != by {
 		return nil
 	}
 	isGone := !it.exists() || it.At(Now).State == chat.SentLate
 	m.markIf(isGone && it.sentTexts != nil, coverage.ItemGone)
-	return when(!isGone, it)
+	return valueIf(!isGone, it)
 }
 
 func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r chat.Result) {
 	it := m.ownItem(by, c.ID)
-	if it == nil || it.At(Now).isOver() {
-		return refusal(chat.Gone)
+	if it == nil || it.At(Now).isAwaitingDismissal() {
+		return errorResult(chat.Gone)
 	}
 	t := it.At(Now)
 	newText := c.Parts&chat.ScheduledText != 0
 	isOfOtherKind := (newText && it.Kind == chat.StatusExpiry) || (c.Files != "" && it.Kind != chat.ScheduledMessage)
 	if c.Parts == 0 || c.Parts > 3 || isOfOtherKind {
-		return refusal(chat.BadSchedule)
+		return errorResult(chat.BadSchedule)
 	}
 	if c.Parts&chat.ScheduledTime != 0 {
 		r = m.validateDueTime(e, it.Kind, c.Due, c.Repeat)
@@ -393,7 +395,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	if newText {
 		_, code := m.filesToAttach(by, chat.Send{Body: c.Body, Files: c.Files}, it)
 		grown := len(c.Body) - len(t.Body)
-		r = cmp.Or(r, refusal(code), m.refuseItemText(it, c.Body), when(grown > 0, m.checkScheduledBytes(by, grown)))
+		r = cmp.Or(r, errorResult(code), m.validateItemText(it, c.Body), valueIf(grown > 0, m.checkScheduledBytes(by, grown)))
 		t.Body = c.Body
 		t.Files = c.Files
 	}
@@ -419,20 +421,20 @@ func (t ScheduledFields) pendingAt(due int64) ScheduledFields {
 // reschedule changes a scheduled message or reminder at its author's request. A delivery that the leader proposed for
 // the old version then has no effect.
 func (m *Model) reschedule(it *ScheduledItem, t ScheduledFields) chat.Result {
-	t.Version = m.at.Index
+	t.Version = m.stamp.Index
 	it.pendingNotice = ""
-	m.setTerms(it, t)
+	m.setScheduledFields(it, t)
 	return chat.Result{Seq: uint64(it.ID), Date: t.Due}
 }
 
 func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *chat.Outcome) chat.Result {
 	it := m.ownItem(by, c.ID)
 	if it == nil {
-		return refusal(chat.Gone)
+		return errorResult(chat.Gone)
 	}
 	switch t := it.At(Now); {
-	case t.isOver() && (c.Op == chat.CancelScheduled || c.Op == chat.SendScheduledNow):
-		return refusal(chat.Gone)
+	case t.isAwaitingDismissal() && (c.Op == chat.CancelScheduled || c.Op == chat.SendScheduledNow):
+		return errorResult(chat.Gone)
 	case c.Op == chat.CancelScheduled:
 		m.observer.RecordMark(coverage.ItemCancelled)
 		m.endItem(it)
@@ -442,20 +444,20 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 		if r := m.validateDueTime(e, it.Kind, c.Due, chat.Repeat{}); r.Code != chat.OK {
 			return r
 		}
-		m.observer.RecordMark(coverage.ReminderPutOff)
+		m.observer.RecordMark(coverage.ReminderSnoozed)
 		t.forwardJump = clockJump{}
 		return m.reschedule(it, t.pendingAt(c.Due))
 	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
-		return refusal(chat.BadSchedule)
+		return errorResult(chat.BadSchedule)
 	case t.Repeats() && t.State == chat.Held && t.label == "review":
 		it.pendingNotice = ""
-		m.setTerms(it, t)
+		m.setScheduledFields(it, t)
 	case t.Due == 0 || !t.Repeats():
 		m.observer.RecordMark(coverage.ReminderDone)
 		m.endItem(it)
 	default:
 		it.pendingNotice = ""
-		m.setTerms(it, t.pendingAt(t.Due))
+		m.setScheduledFields(it, t.pendingAt(t.Due))
 	}
 	return chat.Result{Seq: uint64(it.ID)}
 }

@@ -15,27 +15,29 @@ import (
 // The model takes the date and the next due time from the leader's entry. The "later" checker compares those with the
 // servers' clocks and the calendar.
 
-// itemStatus is the phrase that a notice must contain about an item.
-type itemStatus string
+// scheduledItemStatus is the phrase that a notice must contain about an item.
+type scheduledItemStatus string
 
 const (
-	wasLate    itemStatus = "was sent late"
-	wasNotSent itemStatus = "was not sent"
-	isHeld     itemStatus = "is held"
-	isInReview itemStatus = "is held for review"
+	wasLate    scheduledItemStatus = "was sent late"
+	wasNotSent scheduledItemStatus = "was not sent"
+	isHeld     scheduledItemStatus = "is held"
+	isInReview scheduledItemStatus = "is held for review"
 )
 
 // linesInNotice is the maximum number of its reader's own items that one notice lists. The same limit applies
-// separately to its dueNotice lines.
+// separately to its expectedNotice lines.
 const linesInNotice = 5
 
 // NextDueItem returns the first scheduled message, reminder or status expiry that the leader must act on at a date, or
 // nil. It is either due or has a pending notice.
 func (m *Model) NextDueItem(date int64) (next *ScheduledItem) {
 	if len(m.scheduler.notices) > 0 {
-		return m.scheduler.notices[0].about
+		return m.scheduler.notices[0].item
 	}
-	since := func(it *ScheduledItem) int64 { return cmp.Or(when[int64](it.pendingNotice != "", -1), it.At(Now).Due) }
+	since := func(it *ScheduledItem) int64 {
+		return cmp.Or(valueIf[int64](it.pendingNotice != "", -1), it.At(Now).Due)
+	}
 	for _, it := range m.scheduler.items {
 		awaits := it.exists() && since(it) != 0 && since(it) <= date
 		if awaits && (next == nil || since(it) < since(next)) {
@@ -51,49 +53,49 @@ func (m *Model) SendRate() int { return m.settings.sendRate }
 
 // confirmItems applies a ConfirmRestore to the scheduled items.
 func (m *Model) confirmItems(epoch uint64) {
-	if len(m.Items()) > 0 && epoch != m.scheduler.confirmedEpoch {
-		m.scheduler.confirmedAt = m.at.Index
-		m.scheduler.confirmedDate = m.at.Date
+	if len(m.ScheduledItems()) > 0 && epoch != m.scheduler.confirmedEpoch {
+		m.scheduler.confirmedAt = m.stamp.Index
+		m.scheduler.confirmedDate = m.stamp.Date
 		m.scheduler.confirmedEpoch = epoch
 	}
 }
 
 func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
-	it := m.Item(c.ID)
-	if it == nil || it.Writer.UID != c.Account {
+	it := m.ScheduledItem(c.ID)
+	if it == nil || it.Author.UID != c.Account {
 		return r
 	}
 	t := it.At(Now)
 	isOutdated := !it.exists() || t.Version != c.Version || t.Due != c.Due
-	if isOutdated || t.Due == 0 || m.at.Date < t.Due {
+	if isOutdated || t.Due == 0 || m.stamp.Date < t.Due {
 		m.markIf(t.Version != c.Version || (!it.exists() && it.sentTexts == nil), coverage.ItemOvertaken)
 		return r
 	}
 	if it.Kind == chat.StatusExpiry {
 		m.observer.RecordMark(coverage.StatusEnded)
-		return m.setProfile(it.Writer, chat.SetProfile{Parts: chat.ProfileStatus})
+		return m.setProfile(it.Author, chat.SetProfile{Parts: chat.ProfileStatus})
 	}
 	inherited := t.Version <= c.Fork
 	released := m.scheduler.confirmedAt > c.Fork && t.Due > m.scheduler.confirmedDate
-	after := t.pendingAt(when(t.Repeats(), c.Next))
+	after := t.pendingAt(valueIf(t.Repeats(), c.Next))
 	after.lastDue = t.Due
 	after.forwardJump = m.clockJumpOf(it)
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
 	switch {
-	case t.Repeats() && c.Next <= m.at.Date:
+	case t.Repeats() && c.Next <= m.stamp.Date:
 		r = chat.Result{Code: chat.BadTime, Label: "zone"}
 	case inherited && !released:
 		m.observer.RecordMark(coverage.ItemHeld)
 		after.State = chat.Held
-		m.setTerms(it, after)
+		m.setScheduledFields(it, after)
 		it.queueNotice(isHeld)
-		if it.Writer.IsIntegration() {
-			m.expectNotice(responsibleFor(it.Writer), it, it.title(), string(isHeld))
+		if it.Author.IsIntegration() {
+			m.expectNotice(usersResponsibleFor(it.Author), it, it.title(), string(isHeld))
 		}
 		return r
 	default:
-		r = m.checkAuthorMaySend(it.Writer)
-		m.markIf(r.Code != chat.OK, coverage.ItemOfLeaver)
+		r = m.checkAuthorMaySend(it.Author)
+		m.markIf(r.Code != chat.OK, coverage.ItemOfInactiveAuthor)
 	}
 	if r.Code == chat.OK {
 		r = m.deliverItem(e, it, got)
@@ -104,8 +106,8 @@ func (m *Model) applyDueItem(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.R
 		m.observer.RecordMark(coverage.ItemSent)
 		m.markIf(inherited, coverage.InheritedItemSent)
 		m.markIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
-		m.checkAudience(it, got)
-		m.recordSent(it, after, r, m.at.Date-t.Due > int64(m.sizes.LateAfterMs))
+		m.checkRecipientsAlerted(it, got)
+		m.recordSent(it, after, r, m.stamp.Date-t.Due > int64(m.sizes.LateAfterMs))
 	default:
 		m.recordFailure(it, after, r)
 	}
@@ -124,41 +126,41 @@ type clockJump struct{ from, to int64 }
 func (m *Model) clockJumpOf(it *ScheduledItem) clockJump {
 	t := it.At(Now)
 	if t.forwardJump == (clockJump{}) {
-		isLeap := t.Repeats() && m.at.Date >= t.Due+halfDayMs
-		return when(isLeap, clockJump{max(it.created, when(t.lastDue < t.Due, t.lastDue)), m.at.Date})
+		isLeap := t.Repeats() && m.stamp.Date >= t.Due+halfDayMs
+		return valueIf(isLeap, clockJump{max(it.created, valueIf(t.lastDue < t.Due, t.lastDue)), m.stamp.Date})
 	}
-	return clockJump{t.forwardJump.from, m.at.Date}
+	return clockJump{t.forwardJump.from, m.stamp.Date}
 }
 
 // rewindReminder moves a repeating reminder's due time back after a forward clock jump has been undone. It trusts the
 // date and the next due time in the leader's entry.
 func (m *Model) rewindReminder(c chat.Rewind) {
-	it := m.Item(c.ID)
-	if !it.exists() || it.Writer.UID != c.Account {
+	it := m.ScheduledItem(c.ID)
+	if !it.exists() || it.Author.UID != c.Account {
 		return
 	}
 	t := it.At(Now)
 	isCurrent := t.Version == c.Version && t.Due == c.Due && t.Due != 0
-	isBack := t.forwardJump != clockJump{} && t.forwardJump.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.forwardJump.to
+	isBack := t.forwardJump != clockJump{} && t.forwardJump.from <= m.stamp.Date+halfDayMs && m.stamp.Date+halfDayMs <= t.forwardJump.to
 	if isCurrent && isBack {
 		m.observer.RecordMark(coverage.ReminderRewound)
 		t.forwardJump = clockJump{}
-		t.Due = min(t.Due, max(c.Next, m.at.Date))
-		m.setTerms(it, t)
+		t.Due = min(t.Due, max(c.Next, m.stamp.Date))
+		m.setScheduledFields(it, t)
 	}
 }
 
 // NoticeOmitsOwnItems reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
 // scheduled messages, but only other lines that they were due, such as about users whom a message missed.
-func (m *Model) NoticeOmitsOwnItems() bool { return m.want.onlyDebts }
+func (m *Model) NoticeOmitsOwnItems() bool { return m.expected.omitsOwnItems }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 	a, code := m.targetAccount(c.Name, by, Now)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
 	held := m.holdForReview(a, coverage.ItemHeldForReview)
-	m.want.action = when(held > 0 && a != by, "held the scheduled messages of "+a.Name)
+	m.expected.auditPrefix = valueIf(held > 0 && a != by, "held the scheduled messages of "+a.Name)
 	return chat.Result{UID: a.UID, Discarded: held}
 }
 
@@ -166,14 +168,14 @@ func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 func (m *Model) holdForReview(a *Account, why plan.Mark) uint64 {
 	held := m.holdItems(a, why)
 	if held > 0 {
-		m.announceBotsHold(a)
+		m.announceBotItemsHeld(a)
 	}
 	return held
 }
 
-func (m *Model) announceBotsHold(a *Account) {
-	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != m.want.caller })
-	m.expectHoldNotice(when(a.IsIntegration(), others), a, coverage.BotHoldAnnounced)
+func (m *Model) announceBotItemsHeld(a *Account) {
+	others := filter(usersResponsibleFor(a), func(holder *Account) bool { return holder != m.expected.caller })
+	m.expectHoldNotice(valueIf(a.IsIntegration(), others), a, coverage.BotHoldAnnounced)
 }
 
 // expectHoldNotice requires that the given users are told how many of a bot's items are held for review, if any are.
@@ -199,7 +201,7 @@ func (m *Model) holdAll(items []*ScheduledItem, why plan.Mark) (held uint64) {
 			t.State = chat.Held
 			t.label = "review"
 			t.lastDue = before.Due
-			m.setTerms(it, t)
+			m.setScheduledFields(it, t)
 			it.queueNotice(isInReview)
 			held++
 		}
@@ -212,39 +214,39 @@ func (m *Model) holdAll(items []*ScheduledItem, why plan.Mark) (held uint64) {
 func (m *Model) checkAuthorMaySend(a *Account) chat.Result {
 	switch {
 	case a.Suspended:
-		return refusal(chat.Suspended)
+		return errorResult(chat.Suspended)
 	case a.ssoIdentity.now().removed:
 		return chat.Result{Code: chat.Suspended, Label: "provider"}
 	case a.IsIntegration() && !a.HasToken(Now):
 		return chat.Result{Code: chat.Suspended, Label: "token"}
-	case a.program.pausedAt(Now) != 0:
+	case a.integration.pausedAt(Now) != 0:
 		return chat.Result{Code: chat.Suspended, Label: "paused"}
 	}
 	return chat.Result{}
 }
 
 // queueNotice records what the item's author must be told. Bots get no notices.
-func (it *ScheduledItem) queueNotice(what itemStatus) {
-	it.pendingNotice = when(!it.Writer.IsIntegration(), what)
+func (it *ScheduledItem) queueNotice(what scheduledItemStatus) {
+	it.pendingNotice = valueIf(!it.Author.IsIntegration(), what)
 }
 
 // recordFailure records a rejected delivery. t holds the terms for the next occurrence, which stays scheduled if the
 // error is transient.
 func (m *Model) recordFailure(it *ScheduledItem, t ScheduledFields, r chat.Result) {
 	m.observer.RecordMark(coverage.ItemFailed)
-	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit || (r.Label == "paused" && m.followsStops())
+	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit || (r.Label == "paused" && m.usesStopList())
 	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
 		it.queueNotice(wasNotSent)
-		m.expectNotice(when(it.Writer.IsIntegration(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))
+		m.expectNotice(valueIf(it.Author.IsIntegration(), usersResponsibleFor(it.Author)), it, it.title(), string(wasNotSent), string(r.Code))
 	}
 	if !passes {
 		m.notifyManagers(it)
 	}
 	t.State = chat.Failed
-	t.Due = when(passes, t.Due)
+	t.Due = valueIf(passes, t.Due)
 	t.cause = r.Code
 	t.label = r.Label
-	m.setTerms(it, t)
+	m.setScheduledFields(it, t)
 }
 
 // recordSent records a successful delivery with result r. t holds the terms for the next occurrence.
@@ -267,15 +269,15 @@ func (m *Model) recordSent(it *ScheduledItem, t ScheduledFields, r chat.Result, 
 	default:
 		m.endItem(it)
 	}
-	m.setTerms(it, t)
+	m.setScheduledFields(it, t)
 }
 
 func (m *Model) sendNow(e *Entry, it *ScheduledItem, got *chat.Outcome) chat.Result {
 	r := m.deliverItem(e, it, got)
 	// Only a leader that has applied the entry that scheduled the message knows which stored data to attach to this
 	// command.
-	if m.want.evidenceAvailableAt != 0 {
-		m.want.evidenceAvailableAt = max(m.want.evidenceAvailableAt, it.since)
+	if m.expected.evidenceAvailableAt != 0 {
+		m.expected.evidenceAvailableAt = max(m.expected.evidenceAvailableAt, it.since)
 	}
 	if r.Code != chat.OK {
 		return r
@@ -283,7 +285,7 @@ func (m *Model) sendNow(e *Entry, it *ScheduledItem, got *chat.Outcome) chat.Res
 	m.observer.RecordMark(coverage.ItemSentNow)
 	t := it.At(Now)
 	if staysFailed := t.Repeats() && t.Due == 0 && !it.IsOwnReminder(); !staysFailed {
-		t = t.pendingAt(when(t.Repeats(), t.Due))
+		t = t.pendingAt(valueIf(t.Repeats(), t.Due))
 	}
 	it.pendingNotice = ""
 	m.recordSent(it, t, r, false)
@@ -299,16 +301,16 @@ func (m *Model) deliverItem(e *Entry, it *ScheduledItem, got *chat.Outcome) chat
 	target, code := it.target()
 	for _, id := range t.Files.List() {
 		state := m.File(id).State(Now)
-		code = cmp.Or(code, when(state == 0, chat.NoSuchFile), when(state == chat.FileLost, chat.LostFile))
+		code = cmp.Or(code, valueIf(state == 0, chat.NoSuchFile), valueIf(state == chat.FileLost, chat.LostFile))
 	}
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
-	d := &Device{Account: it.Writer}
+	d := &Device{Account: it.Author}
 	c := it.asSend(target, t.Body, t.Files)
-	m.want.caller = it.Writer
-	m.want.actor = it.Writer
-	m.want.deliveredItem = it
+	m.expected.caller = it.Author
+	m.expected.actor = it.Author
+	m.expected.deliveredItem = it
 	r := m.withDailyLimit(d, c, func() chat.Result { return m.execute(e, d, c, got) })
 	if r.Code == chat.OK {
 		m.markIf(c.Placement != chat.InConversation, coverage.ItemSentToThread)
@@ -322,34 +324,34 @@ func (m *Model) deliverItem(e *Entry, it *ScheduledItem, got *chat.Outcome) chat
 // name.
 func (it *ScheduledItem) target() (chat.Send, chat.Code) {
 	if v := it.Room; v != nil {
-		return chat.Send{To: v.Name}, when(!v.Active(Now) || !v.readableBy(it.Writer, Now), chat.NoSuchRoom)
+		return chat.Send{To: v.Name}, valueIf(!v.Active(Now) || !v.readableBy(it.Author, Now), chat.NoSuchRoom)
 	}
 	isDeleted := func(a *Account) bool { return a != nil && !a.Exists() }
 	return chat.Send{To: it.to},
-		when(isDeleted(it.Partner) || slices.ContainsFunc(it.futureGroupMembers, isDeleted), chat.NoSuchUser)
+		valueIf(isDeleted(it.Partner) || slices.ContainsFunc(it.futureGroupMembers, isDeleted), chat.NoSuchUser)
 }
 
 // sendPersonalReminder sends a personal reminder. The reminder identifies the message that it refers to, but quotes
 // none of its text.
 func (m *Model) sendPersonalReminder(it *ScheduledItem, body string) chat.Result {
-	if it.Writer.Waiting() >= uint64(m.settings.maxQueue) {
-		return refusal(chat.QueueFull)
+	if it.Author.Waiting() >= uint64(m.settings.maxQueue) {
+		return errorResult(chat.QueueFull)
 	}
 	text := "Reminder"
-	switch name := it.aboutName(Now); {
+	switch name := it.subjectConversationName(Now); {
 	case it.subjectConversation == nil:
 	case name == "":
 		m.observer.RecordMark(coverage.ReminderHidesTarget)
 		text += " about a message that you cannot read any more"
 	case isRoomName(name):
-		text += fmt.Sprintf(" about message %d in %s", it.aboutSeq, name)
+		text += fmt.Sprintf(" about message %d in %s", it.subjectSeq, name)
 	default:
-		text += fmt.Sprintf(" about message %d with %s", it.aboutSeq, name)
+		text += fmt.Sprintf(" about message %d with %s", it.subjectSeq, name)
 	}
 	text += unlessZero(": %s", body)
-	return m.withDailyLimit(&Device{Account: it.Writer}, chat.Send{Body: text}, func() chat.Result {
+	return m.withDailyLimit(&Device{Account: it.Author}, chat.Send{Body: text}, func() chat.Result {
 		m.observer.RecordMark(coverage.OwnReminderSent)
-		return m.writeToSelf(it.Writer, text)
+		return m.writeToSelf(it.Author, text)
 	})
 }
 
@@ -357,14 +359,14 @@ func (m *Model) sendPersonalReminder(it *ScheduledItem, body string) chat.Result
 func (m *Model) writeToSelf(a *Account, text string) chat.Result {
 	v := findDirectConversation(a, a, Now)
 	if v == nil {
-		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
+		v = &Conversation{ID: chat.ConversationID(m.stamp.Index)}
 		m.conversations = append(m.conversations, v)
 		m.addMembership(v, a)
 	}
 	r := m.appendMessage(v, &Account{}, chat.Message{Body: text})
-	v.Member(a, Now).fedThrough = r.Seq
+	v.Member(a, Now).lastSeqInFeed = r.Seq
 	m.addEvent(a, v, chat.MessageEvent, r.Seq, r.Seq)
-	r.Members = v.pair()
+	r.Members = v.memberUIDs()
 	r.Sent = false
 	return r
 }
@@ -381,8 +383,8 @@ func (m *Model) ownerOf(msg *Message) *Account {
 // notifyAuthor sends an account its pending notice. It uses core's wording, after checking that it contains everything
 // required.
 func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
-	if a != nil && m.isLabel(a.UID) {
-		m.announcePause(a.program, got)
+	if a != nil && m.isIntegrationLabel(a.UID) {
+		m.announcePause(a.integration, got)
 		return
 	}
 	text := cmp.Or(got.Message, &chat.Message{}).Body
@@ -392,11 +394,11 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 	if len(untold)+len(debts) == 0 {
 		return
 	}
-	m.want.onlyDebts = len(untold) == 0
-	m.observer.RecordMark(coverage.WriterTold)
+	m.expected.omitsOwnItems = len(untold) == 0
+	m.observer.RecordMark(coverage.AuthorNotified)
 	m.checkNoticeLines(debts, lines)
 	for i, it := range untold {
-		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
+		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(valueIf(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 		isNamed := i < len(lines) && (strings.HasPrefix(lines[i], want+" ") || strings.HasPrefix(lines[i], want+","))
 		isTold := isNamed && strings.Contains(lines[i], string(it.pendingNotice))
 		if i == linesInNotice {
@@ -406,7 +408,7 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 		if i <= linesInNotice && !isTold {
 			m.mismatch(ofLater, "an author was not told what happened to a scheduled item",
 				textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("a line that begins with %q", want)),
-				"entry", m.entryText(m.at.Index),
+				"entry", m.entryText(m.stamp.Index),
 				"item", m.ItemText(it))
 		}
 		it.pendingNotice = ""

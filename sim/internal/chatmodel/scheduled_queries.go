@@ -37,12 +37,12 @@ func (m *Model) shownItem(it *ScheduledItem, pos uint64) chat.Scheduled {
 		Cause: t.cause, Label: t.label,
 		LastDue: t.lastDue, SentIn: t.sentIn, SentSeq: t.sentSeq}
 	if v := it.Room; v != nil {
-		s.To = cmp.Or(when(v.readableBy(it.Writer, pos), v.name.at(pos)), it.to)
+		s.To = cmp.Or(valueIf(v.readableBy(it.Author, pos), v.name.at(pos)), it.to)
 		s.ToUID = chat.UID(v.ID)
 	}
 	if it.subjectConversation != nil {
-		s.About = chat.Where{ID: it.subjectConversation.ID, Name: it.aboutName(pos)}
-		s.AboutSeq = it.aboutSeq
+		s.About = chat.Where{ID: it.subjectConversation.ID, Name: it.subjectConversationName(pos)}
+		s.AboutSeq = it.subjectSeq
 	}
 	for _, id := range t.Files.List() {
 		s.Files = cmp.Or(s.Files, &chat.Attachments{})
@@ -51,15 +51,15 @@ func (m *Model) shownItem(it *ScheduledItem, pos uint64) chat.Scheduled {
 	return s
 }
 
-// aboutName returns the name of the conversation that contains the message that a reminder refers to, or "" if the
+// subjectConversationName returns the name of the conversation that contains the message that a reminder refers to, or "" if the
 // reminder's author may not read that message.
-func (it *ScheduledItem) aboutName(pos uint64) string {
+func (it *ScheduledItem) subjectConversationName(pos uint64) string {
 	v := it.subjectConversation
 	switch {
-	case !v.readableBy(it.Writer, pos), it.aboutSeq < v.FirstFor(it.Writer, pos), it.aboutSeq > v.lastAt(pos):
+	case !v.readableBy(it.Author, pos), it.subjectSeq < v.FirstReadableSeq(it.Author, pos), it.subjectSeq > v.lastAt(pos):
 		return ""
 	case v.IsDirect():
-		return v.Partner(it.Writer).shownName(pos)
+		return v.Partner(it.Author).displayedName(pos)
 	}
 	return v.name.at(pos)
 }
@@ -72,18 +72,18 @@ func sameItem(a, b chat.Scheduled) bool {
 
 func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *difference {
 	m.markIf(len(want.List) > 0, coverage.ItemListed)
-	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, fields), differ(got.More, want.More, moreText))
+	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, formatFields), valueDifference(got.More, want.More, describeMore))
 }
 
 // CompareItems reports whether the last entry changed any account's scheduled messages or reminders, and checks that
 // the real state has the same ones as the model. List queries alone would reveal a wrong one only if a client asked in
 // time.
 func (m *Model) CompareItems(s *chat.State) bool {
-	for _, a := range m.want.itemsChanged {
+	for _, a := range m.expected.itemsChanged {
 		m.compareItemsOf(a, s)
 	}
 	m.compareNotices(s)
-	return len(m.want.itemsChanged) > 0
+	return len(m.expected.itemsChanged) > 0
 }
 
 func (m *Model) compareItemsOf(a *Account, s *chat.State) {
@@ -98,24 +98,24 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	for _, it := range m.itemsOf(a, Now) {
 		want = append(want, m.shownItem(it, Now))
 	}
-	if diff := listsDifferBy(sameItem, got, want, fields); diff != nil {
+	if diff := listsDifferBy(sameItem, got, want, formatFields); diff != nil {
 		m.mismatch(ofLater, "the scheduled items after an entry differ from the chat model", diff,
-			"entry", m.entryText(m.at.Index),
+			"entry", m.entryText(m.stamp.Index),
 			"account", m.accountText(a.UID))
 	}
 	// Check the purge request directly. A later erasure would purge this text too, so searching the disks would rarely
 	// reveal a missing request.
-	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
-		return t.Gone == m.at.Index
+	if s.LastErasure() != m.stamp.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
+		return t.Gone == m.stamp.Index
 	}) {
 		m.fail(ofErasure, "an entry deleted a scheduled item's text without requesting a purge",
-			"entry", m.entryText(m.at.Index))
+			"entry", m.entryText(m.stamp.Index))
 	}
 }
 
 // checkItemPushes checks that a feed is notified of each entry in the current step that changes its account's items.
-func (s *Server) checkItemPushes(f *watchedFeed) {
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkItemPushes(f *observedFeed) {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
 		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) &&
 			!s.hasPush(f, tells) {
@@ -129,12 +129,12 @@ func (s *Server) checkItemPushes(f *watchedFeed) {
 // account.
 func (m *Model) erasedItemTexts() (list []ErasedText) {
 	for _, it := range filter(m.scheduler.items, func(it *ScheduledItem) bool { return it.Kind != chat.StatusExpiry }) {
-		for i, t := range it.terms {
+		for i, t := range it.fields {
 			gone := it.until
-			if i+1 < len(it.terms) {
+			if i+1 < len(it.fields) {
 				// If the version is unchanged, the text differs only by a renamed user group.
-				next := it.terms[i+1]
-				gone = when(next.value.Body != t.value.Body && next.value.Version != t.value.Version, next.since)
+				next := it.fields[i+1]
+				gone = valueIf(next.value.Body != t.value.Body && next.value.Version != t.value.Version, next.since)
 			}
 			if gone != 0 && t.value.Body != "" && !slices.Contains(it.sentTexts, t.value.Body) {
 				list = append(list, ErasedText{Text: t.value.Body, Gone: gone})
@@ -147,8 +147,8 @@ func (m *Model) erasedItemTexts() (list []ErasedText) {
 // ItemText describes an item and its state for a failure report.
 func (m *Model) ItemText(it *ScheduledItem) string {
 	t := it.At(Now)
-	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)),
+	return join(fmt.Sprintf("%d, a %s of %s", it.ID, formatFields(&it.Kind), m.accountText(it.Author.UID)),
 		unlessZero("to %q", it.to),
-		fields(&t.State), unlessZero("due at %d", t.Due),
+		formatFields(&t.State), unlessZero("due at %d", t.Due),
 		unlessZero("with its writer yet to be told that it %s", it.pendingNotice))
 }

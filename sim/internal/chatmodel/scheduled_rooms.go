@@ -26,7 +26,7 @@ func (it *ScheduledItem) isManagedBy(a *Account, pos uint64) bool {
 	if !it.BelongsToRoom(pos) {
 		return false
 	}
-	isLeftBehind := it.Writer.suspended.at(pos) && a.admin.at(pos) && it.Room.readableBy(a, pos)
+	isLeftBehind := it.Author.suspended.at(pos) && a.admin.at(pos) && it.Room.readableBy(a, pos)
 	return isLeftBehind || it.Room.ManagedBy(a, pos)
 }
 
@@ -45,11 +45,11 @@ func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos u
 		t := it.At(pos)
 		v := it.Room
 		s := chat.Scheduled{ID: it.ID, Kind: chat.Reminder, State: chat.Failed, Due: t.Due, Repeat: t.Repeat,
-			Created: it.created, To: v.name.at(pos), ToUID: chat.UID(v.ID), LastDue: t.lastDue, Author: it.Writer.Name}
+			Created: it.created, To: v.name.at(pos), ToUID: chat.UID(v.ID), LastDue: t.lastDue, Author: it.Author.Name}
 		if t.Due != 0 {
 			s.State = chat.Pending
 		}
-		if v.readableBy(a, pos) && t.sentSeq >= v.FirstFor(a, pos) {
+		if v.readableBy(a, pos) && t.sentSeq >= v.FirstReadableSeq(a, pos) {
 			s.SentIn = t.sentIn
 			s.SentSeq = t.sentSeq
 		}
@@ -60,13 +60,13 @@ func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos u
 }
 
 func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r chat.Result) {
-	it := m.Item(c.ID)
+	it := m.ScheduledItem(c.ID)
 	if !it.exists() {
-		return refusal(chat.Gone)
+		return errorResult(chat.Gone)
 	}
-	skipsOwn := it.Writer == by && c.Op == chat.SkipReminder
+	skipsOwn := it.Author == by && c.Op == chat.SkipReminder
 	if !skipsOwn && (!it.isManagedBy(by, Now) || m.findRoom(chat.Where{Name: c.Room}, Now) != it.Room) {
-		return refusal(chat.Gone)
+		return errorResult(chat.Gone)
 	}
 	var did string
 	switch c.Op {
@@ -81,10 +81,10 @@ func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r 
 		r = m.takeOverReminder(e, by, it, c)
 		did = "was taken over by "
 	default:
-		return refusal(chat.BadSchedule)
+		return errorResult(chat.BadSchedule)
 	}
-	if r.Code == chat.OK && it.Writer != by {
-		m.expectNotice(responsibleFor(it.Writer), it, it.title(), did+by.Name)
+	if r.Code == chat.OK && it.Author != by {
+		m.expectNotice(usersResponsibleFor(it.Author), it, it.title(), did+by.Name)
 	}
 	return r
 }
@@ -92,15 +92,15 @@ func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r 
 func (m *Model) skipOccurrence(it *ScheduledItem, next int64) chat.Result {
 	switch t := it.At(Now); {
 	case !t.Repeats() || t.Due == 0:
-		return refusal(chat.BadSchedule)
-	case next <= t.Due || next <= m.at.Date:
-		return chat.Result{Code: chat.BadTime, Label: "past", Date: m.at.Date}
-	case next > m.at.Date+3*furthestAhead:
-		return chat.Result{Code: chat.BadTime, Label: "max-ahead=1098d", Date: m.at.Date}
+		return errorResult(chat.BadSchedule)
+	case next <= t.Due || next <= m.stamp.Date:
+		return chat.Result{Code: chat.BadTime, Label: "past", Date: m.stamp.Date}
+	case next > m.stamp.Date+3*maxScheduleAheadMs:
+		return chat.Result{Code: chat.BadTime, Label: "max-ahead=1098d", Date: m.stamp.Date}
 	default:
 		m.observer.RecordMark(coverage.ReminderSkipped)
 		t.Due = next
-		m.setTerms(it, t)
+		m.setScheduledFields(it, t)
 		return chat.Result{Seq: uint64(it.ID), Date: next}
 	}
 }
@@ -111,11 +111,11 @@ func (m *Model) takeOverReminder(e *Entry, by *Account, old *ScheduledItem, c ch
 		chat.Schedule{Kind: chat.Reminder, Due: c.Due, Repeat: was.Repeat, To: old.Room.Name, Body: c.Body})
 	if r.Code == chat.OK {
 		m.observer.RecordMark(coverage.RoomReminderTaken)
-		it := m.Item(chat.ScheduledID(r.Seq))
+		it := m.ScheduledItem(chat.ScheduledID(r.Seq))
 		t := it.At(Now)
 		t.sentIn = was.sentIn
 		t.sentSeq = was.sentSeq
-		m.setTerms(it, t)
+		m.setScheduledFields(it, t)
 		m.endItem(old)
 	}
 	return r
@@ -125,18 +125,18 @@ func (m *Model) takeOverReminder(e *Entry, by *Account, old *ScheduledItem, c ch
 func (m *Model) notifyManagers(it *ScheduledItem) {
 	if it.BelongsToRoom(Now) {
 		m.observer.RecordMark(coverage.RoomReminderStopped)
-		others := m.notifiedManagers(it.Room, it.Writer)
-		m.expectNotice(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
+		others := m.notifiedManagers(it.Room, it.Author)
+		m.expectNotice(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Author.Name))
 	}
 }
 
-// leftReminders returns a's repeating room reminders for ListBelongings, as by sees them.
-func (m *Model) leftReminders(a, by *Account, pos uint64) (list []chat.LeftReminder) {
+// roomRemindersOf returns a's repeating room reminders for ListBelongings, as by sees them.
+func (m *Model) roomRemindersOf(a, by *Account, pos uint64) (list []chat.LeftReminder) {
 	for _, it := range m.itemsOf(a, pos) {
 		if it.repeatsInRoom(pos) {
 			isKnown := it.Room.readableBy(by, pos) || it.Room.ownedBy(a, pos)
 			list = append(list,
-				chat.LeftReminder{ID: when(it.BelongsToRoom(pos), it.ID), Room: when(isKnown, it.Room.name.at(pos))})
+				chat.LeftReminder{ID: valueIf(it.BelongsToRoom(pos), it.ID), Room: valueIf(isKnown, it.Room.name.at(pos))})
 		}
 	}
 	return list

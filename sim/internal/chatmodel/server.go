@@ -18,61 +18,61 @@ type Server struct {
 	acks                   Acknowledgements
 	name                   string
 	appliedBefore, applied uint64 // applied index before and after the current step
-	feeds                  []*watchedFeed
-	searches               []*search
-	pendingStoreReads      []fetch // outstanding store reads
-	completedStoreRead     fetch   // the read that the current step completes, or zero
-	losses                 []lostRow
+	feeds                  []*observedFeed
+	searches               []*pendingSearch
+	pendingStoreReads      []storeRead // outstanding store reads
+	completedStoreRead     storeRead   // the read that the current step completes, or zero
+	lostRows               []lostRow
 
-	steps      uint64
-	out        *replica.Output // output of the current step
-	peerTypist *replica.Typist // received from a peer in the current step
-	typings    []typing
-	typists    []chat.UID // the sender of each Typing request that was due for forwarding
+	steps          uint64
+	out            *replica.Output // output of the current step
+	peerTypist     *replica.Typist // received from a peer in the current step
+	typingRequests []typingRequest
+	typists        []chat.UID // the sender of each Typing request that was due for forwarding
 }
 
-// fetch is a store read, with the applied indexes before and after the step that issued it.
-type fetch struct{ id, before, applied uint64 }
+// storeRead is a store read, with the applied indexes before and after the step that issued it.
+type storeRead struct{ id, before, applied uint64 }
 
-// A readMoment is the log position at which a server returns a message (pos), and the position at which it issued the
+// A readPositions is the log position at which a server returns a message (pos), and the position at which it issued the
 // store read (asked). A server reads edits only for conversations that have any at asked. It therefore misses a
 // conversation's first edit if that commits during the read, as if it had responded slightly earlier. The same applies
 // to the first activity.
-type readMoment struct{ pos, asked uint64 }
+type readPositions struct{ pos, requestPos uint64 }
 
-func (at readMoment) text(v *Conversation, said *Message) chat.Message {
-	if present := said.At(at.pos); v.firstEdit <= at.asked || present.AuthorErased {
+func (at readPositions) text(v *Conversation, said *Message) chat.Message {
+	if present := said.At(at.pos); v.firstEdit <= at.requestPos || present.AuthorErased {
 		return present
 	}
 	return said.Message
 }
 
-// differenceAtAnyReadMoment compares output that contains message texts with the model. It returns nil if they match
+// differenceAtAnyReadPosition compares output that contains message texts with the model. It returns nil if they match
 // for some log position within the current step, and some position at which the store read may have been issued.
-func (s *Server) differenceAtAnyReadMoment(since uint64, at func(readMoment) *difference) *difference {
+func (s *Server) differenceAtAnyReadPosition(since uint64, at func(readPositions) *difference) *difference {
 	return s.differenceInStep(since, func(pos uint64) *difference {
-		diff := at(readMoment{pos, pos})
+		diff := at(readPositions{pos, pos})
 		for asked := max(since, s.completedStoreRead.before); diff != nil && asked <= s.completedStoreRead.applied; asked++ {
-			diff = when(at(readMoment{pos, asked}) != nil, diff)
+			diff = valueIf(at(readPositions{pos, asked}) != nil, diff)
 		}
 		return diff
 	})
 }
 
-// watchedFeed is the checker's record of an event feed that a client has requested from the server.
-type watchedFeed struct {
+// observedFeed is the checker's record of an event feed that a client has requested from the server.
+type observedFeed struct {
 	replica.Attach
-	device  *Device  // nil until the feed is granted
-	granted uint64   // log position at which the feed was granted
-	pushed  uint64   // number of the last event pushed
-	acked   ackState // acknowledgements that must reach the log
+	device     *Device  // nil until the feed is granted
+	grantedAt  uint64   // log position at which the feed was granted
+	lastPushed uint64   // number of the last event pushed
+	acked      ackState // acknowledgements that must reach the log
 
 	grantStep    uint64 // the step in which the feed was granted
 	lastActivity uint64 // log position of the last activity push
 }
 
-// Watch starts observing a new incarnation of the named server.
-func (m *Model) Watch(name string, acks Acknowledgements) *Server {
+// ObserveServer starts observing a new incarnation of the named server.
+func (m *Model) ObserveServer(name string, acks Acknowledgements) *Server {
 	return &Server{model: m, name: name, acks: acks, applied: Now}
 }
 
@@ -85,11 +85,11 @@ func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) 
 	s.out = out
 	s.recordInput(in)
 	for i := range out.Fetches {
-		s.pendingStoreReads = append(s.pendingStoreReads, fetch{out.Fetches[i].ID, s.appliedBefore, applied})
+		s.pendingStoreReads = append(s.pendingStoreReads, storeRead{out.Fetches[i].ID, s.appliedBefore, applied})
 	}
 	for _, match := range out.Matches {
-		s.searches = append(filter(s.searches, func(x *search) bool { return x.Words != match.Words }),
-			&search{Match: match})
+		s.searches = append(filter(s.searches, func(x *pendingSearch) bool { return x.Words != match.Words }),
+			&pendingSearch{Match: match})
 	}
 	for i := range out.Attached {
 		s.checkAttached(&out.Attached[i])
@@ -116,7 +116,7 @@ func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) 
 }
 
 func (s *Server) recordInput(in replica.Input) {
-	s.completedStoreRead = fetch{}
+	s.completedStoreRead = storeRead{}
 	s.peerTypist = nil
 	switch in := in.(type) {
 	case replica.Peer:
@@ -124,24 +124,24 @@ func (s *Server) recordInput(in replica.Input) {
 	case replica.Calls:
 		for i := range in.List {
 			if q, ok := in.List[i].Query.(replica.Typing); ok {
-				s.typings = append(s.typings, typing{q, chat.DeviceID(in.List[i].Device)})
+				s.typingRequests = append(s.typingRequests, typingRequest{q, chat.DeviceID(in.List[i].Device)})
 			}
 		}
 	case replica.Fetched:
-		if i := slices.IndexFunc(s.pendingStoreReads, func(f fetch) bool { return f.id == in.ID }); i >= 0 {
+		if i := slices.IndexFunc(s.pendingStoreReads, func(f storeRead) bool { return f.id == in.ID }); i >= 0 {
 			s.completedStoreRead = s.pendingStoreReads[i]
 			s.pendingStoreReads = slices.Delete(s.pendingStoreReads, i, i+1)
 		}
 	case replica.Attach:
-		s.feeds = append(s.feeds, &watchedFeed{Attach: in})
+		s.feeds = append(s.feeds, &observedFeed{Attach: in})
 	case replica.Ack:
 		s.recordAck(&in)
 	case replica.Detach:
-		s.feeds = slices.DeleteFunc(s.feeds, func(f *watchedFeed) bool { return f.Conn == in.Conn && f.Sub == in.Sub })
+		s.feeds = slices.DeleteFunc(s.feeds, func(f *observedFeed) bool { return f.Conn == in.Conn && f.Sub == in.Sub })
 	case replica.Hangup:
-		s.feeds = slices.DeleteFunc(s.feeds, func(f *watchedFeed) bool { return f.Conn == in.Conn })
+		s.feeds = slices.DeleteFunc(s.feeds, func(f *observedFeed) bool { return f.Conn == in.Conn })
 	case replica.Matched:
-		if x := first(s.searches, func(x *search) bool { return x.Match.ID == in.ID }); x != nil {
+		if x := firstMatch(s.searches, func(x *pendingSearch) bool { return x.Match.ID == in.ID }); x != nil {
 			x.Matched = in
 		}
 	}
@@ -157,21 +157,21 @@ func (s *Server) differenceInStep(since uint64, at func(pos uint64) *difference)
 	return diff
 }
 
-func (s *Server) holdsInStep(since uint64, holds func(pos uint64) bool) bool {
-	return s.differenceInStep(since, func(pos uint64) *difference { return when(!holds(pos), &difference{}) }) == nil
+func (s *Server) isTrueDuringStep(since uint64, holds func(pos uint64) bool) bool {
+	return s.differenceInStep(since, func(pos uint64) *difference { return valueIf(!holds(pos), &difference{}) }) == nil
 }
 
-func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *watchedFeed {
-	return first(s.feeds, func(f *watchedFeed) bool {
+func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *observedFeed {
+	return firstMatch(s.feeds, func(f *observedFeed) bool {
 		return f.Conn == conn && f.Sub == sub && (f.device != nil) == granted
 	})
 }
 
-func (s *Server) reportFeedViolation(f *watchedFeed, rule string, pos uint64, got, want string) {
+func (s *Server) reportFeedViolation(f *observedFeed, rule string, pos uint64, got, want string) {
 	s.feedMismatch(f, rule, pos, textDifference(got, want))
 }
 
-func (s *Server) feedMismatch(f *watchedFeed, rule string, pos uint64, diff *difference) {
+func (s *Server) feedMismatch(f *observedFeed, rule string, pos uint64, diff *difference) {
 	m := s.model
 	m.mismatch(ofFeed, s.name+" "+rule, diff, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)))
 }
@@ -199,25 +199,25 @@ func (s *Server) checkAttached(a *replica.Attached) {
 		want.After = m.cursorOf(d, pos)
 	}
 	want.After = max(want.After, d.Account.dropped.at(pos))
-	if diff := differ(grant{a.UID, a.Epoch, a.After}, want, fields); diff != nil {
+	if diff := valueDifference(grant{a.UID, a.Epoch, a.After}, want, formatFields); diff != nil {
 		s.feedMismatch(f, "started a feed at the wrong position", pos, diff)
 	}
 	f.device = d
-	f.granted = pos
+	f.grantedAt = pos
 	f.grantStep = s.steps
-	f.pushed = a.After
+	f.lastPushed = a.After
 	// Starting a feed after an event implicitly acknowledges that event.
 	s.acks.of(d.ID).add(a.After, nil)
 }
 
 // supports reports whether the feed's client is new enough to receive the state of a conversation.
-func (f *watchedFeed) supports(v *Conversation) bool { return f.Level >= chat.Teams || !v.IsGroup() }
+func (f *observedFeed) supports(v *Conversation) bool { return f.Level >= chat.Teams || !v.IsGroup() }
 
-// ending returns the index of the first entry that ends a granted feed, and the reason. The index is 0 if there is
+// findEnd returns the index of the first entry that ends a granted feed, and the reason. The index is 0 if there is
 // none.
-func (f *watchedFeed) ending() (uint64, chat.Ending) {
-	for _, end := range f.device.endings {
-		if end.since > f.granted {
+func (f *observedFeed) findEnd() (uint64, chat.Ending) {
+	for _, end := range f.device.feedEndings {
+		if end.since > f.grantedAt {
 			return end.since, end.value
 		}
 	}
@@ -228,7 +228,7 @@ func (f *watchedFeed) ending() (uint64, chat.Ending) {
 func (s *Server) checkClosing(c *replica.Closing) {
 	f := cmp.Or(s.feed(c.Conn, c.Sub, true), s.feed(c.Conn, c.Sub, false))
 	pos := uint64(c.Pos.Index)
-	s.feeds = slices.DeleteFunc(s.feeds, func(other *watchedFeed) bool { return other == f })
+	s.feeds = slices.DeleteFunc(s.feeds, func(other *observedFeed) bool { return other == f })
 	switch {
 	case f == nil, c.Why == replica.Resume, c.Why == replica.OtherHistory, c.Why == replica.NoSession:
 	case f.device == nil:
@@ -239,22 +239,22 @@ func (s *Server) checkClosing(c *replica.Closing) {
 		reasons := [...]replica.Why{chat.LoggedOut: replica.LoggedOut, chat.TakenOver: replica.TakenOver,
 			chat.AccountDeleted: replica.AccountDeleted, chat.DeviceClosed: replica.DeviceClosed,
 			chat.BotPaused: replica.Resume}
-		if at, end := f.ending(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
+		if at, end := f.findEnd(); at != pos || reasons[end.Reason] != c.Why || end.By != c.By {
 			s.reportFeedViolation(f, "closed a feed with the wrong reason",
-				pos, endText(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
-				endText(when(at == pos, end.Reason), end.By))
+				pos, describeEndReason(chat.EndReason(slices.Index(reasons[:], c.Why)), c.By),
+				describeEndReason(valueIf(at == pos, end.Reason), end.By))
 		}
 	}
 }
 
 // checkOpenFeed checks a feed that is still open after a step that applied entries. The feed must not have ended, and
 // must have received all new counts and activities.
-func (s *Server) checkOpenFeed(f *watchedFeed) {
+func (s *Server) checkOpenFeed(f *observedFeed) {
 	if f.device == nil {
 		return
 	}
-	if at, end := f.ending(); at != 0 && at <= s.applied {
-		s.reportFeedViolation(f, "kept a feed open that should have been closed", at, endText(0, ""), endText(end.Reason, end.By))
+	if at, end := f.findEnd(); at != 0 && at <= s.applied {
+		s.reportFeedViolation(f, "kept a feed open that should have been closed", at, describeEndReason(0, ""), describeEndReason(end.Reason, end.By))
 	}
 	s.checkActivitiesSent(f)
 	s.checkNotifyPushes(f)
@@ -262,8 +262,8 @@ func (s *Server) checkOpenFeed(f *watchedFeed) {
 	s.checkRolePushes(f)
 	s.checkErasurePushes(f)
 	s.checkGroupPushes(f)
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
-		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changedCounts {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Reads; pos++ {
+		for _, c := range cmp.Or(s.model.entry(pos), &appliedEntry{}).changedCounts {
 			tells := func(p *replica.Push) bool {
 				return p.Read != nil && p.Read.ID == c.conversation && uint64(p.Pos.Index) == pos
 			}
@@ -284,7 +284,7 @@ func (s *Server) checkPush(p *replica.Push) {
 		return
 	}
 	a := f.device.Account
-	if at, _ := f.ending(); at != 0 && at < pos {
+	if at, _ := f.findEnd(); at != 0 && at < pos {
 		s.reportFeedViolation(f, "pushed to a feed that should have been closed",
 			at, fmt.Sprint("a push for entry ", pos), "nothing")
 	}
@@ -306,7 +306,7 @@ func (s *Server) checkPush(p *replica.Push) {
 		return
 	}
 	if p.Erased {
-		if !f.Live || !cmp.Or(m.entry(pos), &entry{}).changesErasure {
+		if !f.Live || !cmp.Or(m.entry(pos), &appliedEntry{}).changesErasure {
 			s.reportFeedViolation(f, "pushed an unexpected erasure notice to a device", pos, "a push", "nothing")
 		}
 		return
@@ -322,29 +322,29 @@ func (s *Server) checkPush(p *replica.Push) {
 			want = m.summary(v, a, pos)
 		}
 		if !f.Reads || (want.Group && f.Level < chat.Teams) ||
-			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changedCounts, unreadKey{a, want.ID}) {
+			!slices.Contains(cmp.Or(m.entry(pos), &appliedEntry{}).changedCounts, unreadKey{a, want.ID}) {
 			s.reportFeedViolation(f, "pushed an unexpected conversation summary to a device",
 				pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
 			s.feedMismatch(f, "pushed a conversation summary that differs from the chat model",
-				pos, differ(*p.Read, want, m.summaryText))
+				pos, valueDifference(*p.Read, want, m.summaryText))
 		}
 		return
 	}
-	f.pushed++
-	e := m.Event(a.UID, f.pushed)
+	f.lastPushed++
+	e := m.Event(a.UID, f.lastPushed)
 	if e == nil || e.Index > s.applied || e.Index != pos || p.Event.N != e.N {
 		m.reportWrongEvent(s.name+" pushed an event that is not the next one in its feed", &p.Event, e)
 		return
 	}
-	got := visibleOf(p)
+	got := visiblePartOf(p)
 	// A substitute for an older client has no files.
-	s.checkFiles(&got.message, when(p.Event.Conversation != 0, m.MessageOf(got.message.Index)))
+	s.checkFiles(&got.message, valueIf(p.Event.Conversation != 0, m.MessageOf(got.message.Index)))
 	got.message.Files = nil
 	s.checkMention(ofFeed, a, &got.message)
 	got.message = withoutMention(got.message)
-	if diff := s.differenceAtAnyReadMoment(e.Index, func(at readMoment) *difference {
-		return differ(got, s.expectedPush(f, e, at), m.shownText)
+	if diff := s.differenceAtAnyReadPosition(e.Index, func(at readPositions) *difference {
+		return valueDifference(got, s.expectedPush(f, e, at), m.describePush)
 	}); diff != nil {
 		m.mismatch(ofFeed, s.name+" pushed an event or text that differs from what the account should see", diff,
 			"entry", m.entryText(e.Index),
@@ -363,7 +363,7 @@ type visiblePush struct {
 	interaction  chat.Interaction
 }
 
-func visibleOf(p *replica.Push) visiblePush {
+func visiblePartOf(p *replica.Push) visiblePush {
 	got := visiblePush{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author,
 		recreated: p.Recreated, interaction: *cmp.Or(p.Interaction, &chat.Interaction{})}
 	if p.Message != nil {
@@ -377,7 +377,7 @@ func visibleOf(p *replica.Push) visiblePush {
 }
 
 // expectedPush returns an event as a feed should receive it at a moment.
-func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visiblePush {
+func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) visiblePush {
 	m := s.model
 	a := f.device.Account
 	pos := at.pos
@@ -391,32 +391,32 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 	want := visiblePush{event: *e, room: v.name.at(pos)}
 	if e.Actor != 0 {
 		want.author = m.authorName(e.Actor, pos)
-		want.event.Emoji = when(!m.Account(e.Actor).Erased(pos), e.Emoji)
+		want.event.Emoji = valueIf(!m.Account(e.Actor).Erased(pos), e.Emoji)
 	}
-	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
+	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.ErasedThrough(pos) {
 		m.observer.RecordMark(coverage.ErasedEventShown)
 		e = &want.event
 		e.Kind = chat.ErasedEvent
 		e.Said = 0
 	} else if hasText {
 		want.message = withoutLayout(m.textInFeed(a, v, e, at))
-		want.author = when(!v.IsDirect(), m.authorName(want.message.Author, pos))
+		want.author = valueIf(!v.IsDirect(), m.authorName(want.message.Author, pos))
 	}
 	if v.IsDirect() {
-		want.members = v.pair()
-		want.names = m.shownNames(v.pair(), pos)
+		want.members = v.memberUIDs()
+		want.names = m.shownNames(v.memberUIDs(), pos)
 		if e.Kind == chat.MessageEvent && e.From == 1 {
-			want.recreated = namesakeDate(v, a)
+			want.recreated = nameReuseDate(v, a)
 		}
 	}
 	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
 		f.Level < chat.Teams {
 		// An older client would request the erased messages and then stall.
-		if e.To <= v.Erased(pos) {
+		if e.To <= v.ErasedThrough(pos) {
 			return m.asMessage(a, &want, fmt.Sprintf("messages %d to %d of a direct conversation are erased",
 				e.From, e.To), pos)
 		}
-		want.event.From = max(e.From, v.Erased(pos)+1)
+		want.event.From = max(e.From, v.ErasedThrough(pos)+1)
 	}
 	if !f.supports(v) {
 		m.observer.RecordMark(coverage.GroupAsText)
@@ -441,7 +441,7 @@ func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visi
 // text that is newer than the event is withheld from a user who may no longer read the message. In a direct
 // conversation, it is also withheld if the user blocks the author, or can no longer do so because the author's account
 // is deleted. A deletion is always shown.
-func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMoment) chat.Message {
+func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readPositions) chat.Message {
 	said := v.Messages[e.From-1]
 	pos := at.pos
 	present := at.text(v, said)
@@ -457,7 +457,7 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMo
 	case !v.showsMessagesTo(a, pos):
 		m.observer.RecordMark(coverage.EditHiddenAfterLeaving)
 		return withheld
-	case said.Seq < v.FirstFor(a, pos):
+	case said.Seq < v.FirstReadableSeq(a, pos):
 		m.observer.RecordMark(coverage.EditHiddenAfterRejoining)
 		return withheld
 	case v.IsDirect() && a.Blocks(author, pos):
@@ -496,7 +496,7 @@ func (m *Model) legacySubstitute(a *Account, of *visiblePush, why string, pos ui
 	case msg.Body == "":
 		words = author + " took back a message"
 	case e.Kind == chat.EditEvent:
-		words = author + " edited a message" + when(msg.Edited != 0 && msg.Body != chat.ReplacedBody, ": "+msg.Body)
+		words = author + " edited a message" + valueIf(msg.Edited != 0 && msg.Body != chat.ReplacedBody, ": "+msg.Body)
 	case msg.Notice:
 		words = author + " " + msg.Body
 	}
@@ -510,9 +510,9 @@ func (m *Model) asMessage(a *Account, of *visiblePush, words string, pos uint64)
 	from := chat.UID(of.event.Conversation)
 	old := visiblePush{
 		event: chat.Event{Account: a.UID, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
-		message: chat.Message{Index: e.Index, Seq: e.N, Author: cmp.Or(when(msg.Author == a.UID, a.UID), from),
-			Time: msg.Time, Date: when(msg.Time != 0, msg.Date), Body: words},
-		members: [2]chat.UID{from, a.UID}, names: [2]string{cmp.Or(of.room, "system"), a.shownName(pos)},
+		message: chat.Message{Index: e.Index, Seq: e.N, Author: cmp.Or(valueIf(msg.Author == a.UID, a.UID), from),
+			Time: msg.Time, Date: valueIf(msg.Time != 0, msg.Date), Body: words},
+		members: [2]chat.UID{from, a.UID}, names: [2]string{cmp.Or(of.room, "system"), a.displayedName(pos)},
 	}
 	if from > a.UID {
 		slices.Reverse(old.members[:])

@@ -12,7 +12,7 @@ import (
 // parsePeriod parses a duration setting in the forms that workloads use: "off", minutes or days.
 func parsePeriod(text string) int64 {
 	n, _ := strconv.ParseInt(text[:len(text)-1], 10, 64)
-	return n * cmp.Or(when(text[len(text)-1] == 'd', day), int64(time.Minute))
+	return n * cmp.Or(valueIf(text[len(text)-1] == 'd', day), int64(time.Minute))
 }
 
 func (m *Model) hasSessionAgeLimit() bool {
@@ -36,9 +36,9 @@ func (m *Model) openDevices(yield func(*Device) bool) {
 // in now.
 func (m *Model) startSessionAges() {
 	for d := range m.openDevices {
-		if !d.hasAge && m.hasSessionAgeLimit() {
-			d.hasAge = true
-			d.signedIn = m.at.Time
+		if !d.hasSignInTime && m.hasSessionAgeLimit() {
+			d.hasSignInTime = true
+			d.signedIn = m.stamp.Time
 		}
 	}
 }
@@ -48,8 +48,8 @@ func (m *Model) startSessionAges() {
 func (m *Model) resetSessionAges(of func(*Account) bool) {
 	for d := range m.openDevices {
 		if of(d.Account) {
-			d.hasAge = true
-			d.signedIn = m.at.Time
+			d.hasSignInTime = true
+			d.signedIn = m.stamp.Time
 		}
 	}
 }
@@ -60,14 +60,14 @@ func (m *Model) setSessionIdle(idle int64) {
 	was := m.lastUsedInterval()
 	m.settings.sessionIdle = idle
 	for d := range m.openDevices {
-		d.lastUsed = min(m.at.Time, d.lastUsed+when(m.lastUsedInterval() < was, was))
+		d.lastUsed = min(m.stamp.Time, d.lastUsed+valueIf(m.lastUsedInterval() < was, was))
 	}
 }
 
 func (m *Model) isTooOld(d *Device, now int64) bool {
 	a := d.Account
 	idle := m.settings.sessionIdle
-	most := cmp.Or(m.settings.sessionMax, when(m.isLinked(a, Now) || m.mustLink(a, Now), 30*day))
+	most := cmp.Or(m.settings.sessionMax, valueIf(m.isLinked(a, Now) || m.mustLink(a, Now), 30*day))
 	if m.isLinked(a, Now) && !a.HasRefreshToken() {
 		most = min(most, day)
 	}

@@ -15,18 +15,18 @@ import (
 
 // settings holds the cluster settings that the model's rules depend on.
 type settings struct {
-	passwords    bool
-	registration string
-	chosen       bool // whether registration was set by a command
-	multi        versioned[bool]
-	pageAccounts versioned[int]
-	pageMessages versioned[int]
+	passwords         bool
+	registration      string
+	isRegistrationSet bool // whether registration was set by a command
+	multiLogin        versioned[bool]
+	pageAccounts      versioned[int]
+	pageMessages      versioned[int]
 
 	sendRate, maxBody, maxQueue, maxDevices int
 	lease, sessionIdle, sessionMax          int64
 
-	limits map[string]int               // the limits in docs/reference/limits.md
-	texts  map[string]versioned[string] // all settings, as administrators see them
+	limits        map[string]int               // the limits in docs/reference/limits.md
+	displayValues map[string]versioned[string] // all settings, as administrators see them
 }
 
 func newSettings(founded chat.Settings) settings {
@@ -42,7 +42,7 @@ func newSettings(founded chat.Settings) settings {
 			"max-scheduled": 1000, "cluster-scheduled": 200_000,
 		},
 	}
-	s.texts = map[string]versioned[string]{"contact": nil, "team-name": nil, "call-url": nil}
+	s.displayValues = map[string]versioned[string]{"contact": nil, "team-name": nil, "call-url": nil}
 	s.setText(0, "push", "on")
 	s.setText(0, "backup-recipient", "off")
 	s.setText(0, "backup-location", "default")
@@ -55,7 +55,7 @@ func newSettings(founded chat.Settings) settings {
 	for _, name := range slices.Sorted(maps.Keys(s.limits)) {
 		s.setText(0, name, strconv.Itoa(s.limits[name]))
 	}
-	s.multi.set(0, founded.MultiLogin)
+	s.multiLogin.set(0, founded.MultiLogin)
 	s.pageAccounts.set(0, founded.PageAccounts)
 	s.pageMessages.set(0, founded.PageMessages)
 	if founded.InviteOnly {
@@ -73,46 +73,46 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 	n, _ := strconv.Atoi(c.Value)
 	switch c.Name {
 	case "auth":
-		return refusal(chat.BadSetting)
+		return errorResult(chat.BadSetting)
 	case "push", "push-delay", "push-hosts":
 		return m.setPush(c)
 	case "edit":
-		if m.want.caller != nil {
-			return refusal(chat.NotAllowed)
+		if m.expected.caller != nil {
+			return errorResult(chat.NotAllowed)
 		}
 	case "take-back":
-		if m.want.caller != nil {
-			return refusal(chat.NotAllowed)
+		if m.expected.caller != nil {
+			return errorResult(chat.NotAllowed)
 		}
-		m.want.changesErasure = m.unsendAlways(Now) != (c.Value == "always")
+		m.expected.changesErasure = m.mayAlwaysDelete(Now) != (c.Value == "always")
 	case "backup-recipient":
-		if m.want.caller != nil {
-			return refusal(chat.NotAllowed)
+		if m.expected.caller != nil {
+			return errorResult(chat.NotAllowed)
 		}
 		if (c.Value != "off" && len(c.Value) != 62) || (c.Value == "off" && m.Setting("backup-continuous") == "on") {
-			return refusal(chat.BadSetting)
+			return errorResult(chat.BadSetting)
 		}
 	case "backup-continuous":
-		if m.want.caller != nil {
-			return refusal(chat.NotAllowed)
+		if m.expected.caller != nil {
+			return errorResult(chat.NotAllowed)
 		}
 		if c.Value == "on" && m.Setting("backup-recipient") == "off" {
-			return refusal(chat.BadSetting)
+			return errorResult(chat.BadSetting)
 		}
 	case "backup-location", "backup-off-site":
-		if m.want.caller != nil {
-			return refusal(chat.NotAllowed)
+		if m.expected.caller != nil {
+			return errorResult(chat.NotAllowed)
 		}
 		if c.Value == "relative" {
-			return refusal(chat.BadSetting)
+			return errorResult(chat.BadSetting)
 		}
 	case "call-url":
 		if c.Value != "" && !strings.HasPrefix(c.Value, "https://") {
-			return refusal(chat.BadSetting)
+			return errorResult(chat.BadSetting)
 		}
 	case "company-sign-in":
-		if code := when(c.Value == "required", m.refuseRequirement()); code != chat.OK {
-			return refusal(code)
+		if code := valueIf(c.Value == "required", m.validateRequireSSO()); code != chat.OK {
+			return errorResult(code)
 		}
 		if c.Value == "required" && m.Setting(c.Name) != c.Value && s.sessionMax == 0 {
 			m.resetSessionAges(func(a *Account) bool { return !a.guest.now() && !m.isLinked(a, Now) })
@@ -127,7 +127,7 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		m.setLoginPolicy(c.Value == "multi")
 	case "registration":
 		s.registration = c.Value
-		s.chosen = true
+		s.isRegistrationSet = true
 	case "send-rate":
 		s.sendRate = n
 	case "max-body":
@@ -135,9 +135,9 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 	case "max-devices":
 		s.maxDevices = n
 	case "page-accounts":
-		s.pageAccounts.set(m.at.Index, n)
+		s.pageAccounts.set(m.stamp.Index, n)
 	case "page-messages":
-		s.pageMessages.set(m.at.Index, n)
+		s.pageMessages.set(m.stamp.Index, n)
 	case "max-queue":
 		s.maxQueue = n
 		for _, a := range filter(m.accounts, (*Account).Exists) {
@@ -147,32 +147,32 @@ func (m *Model) applySetting(c chat.Set, got chat.Result) chat.Result {
 		s.lease = int64(n) * int64(time.Second)
 		for _, a := range m.accounts {
 			for _, d := range a.Devices {
-				d.leaseEnd = min(d.leaseEnd, m.at.Time+s.lease)
+				d.leaseEnd = min(d.leaseEnd, m.stamp.Time+s.lease)
 			}
 		}
 	default:
 		if _, isLimit := s.limits[c.Name]; isLimit {
 			s.limits[c.Name] = n
 		} else if got.Code != chat.OK {
-			return refusal(got.Code)
+			return errorResult(got.Code)
 		}
 	}
-	s.setText(m.at.Index, c.Name, c.Value)
+	s.setText(m.stamp.Index, c.Name, c.Value)
 	endsOffSite := c == chat.Set{Name: "backup-every", Value: "off"} || c == chat.Set{Name: "backup-location", Value: "default"}
-	if endsOffSite && m.want.caller == nil {
-		s.setText(m.at.Index, "backup-off-site", "off")
+	if endsOffSite && m.expected.caller == nil {
+		s.setText(m.stamp.Index, "backup-off-site", "off")
 	}
 	return chat.Result{}
 }
 
 // Setting returns the current value of a setting.
-func (m *Model) Setting(name string) string { return m.settings.texts[name].now() }
+func (m *Model) Setting(name string) string { return m.settings.displayValues[name].now() }
 
 // setText records a setting's displayed value from a log position on.
 func (s *settings) setText(pos uint64, name, value string) {
-	text := s.texts[name]
+	text := s.displayValues[name]
 	text.set(pos, value)
-	s.texts[name] = text
+	s.displayValues[name] = text
 }
 
 // difference compares an administrator's list with the settings as of an entry.
@@ -181,12 +181,12 @@ func (s *settings) difference(got []chat.Setting, pos uint64) *difference {
 	for _, f := range got {
 		have = append(have, f.Name+"="+f.Value)
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.texts)) {
-		want = append(want, name+"="+s.texts[name].at(pos))
+	for _, name := range slices.Sorted(maps.Keys(s.displayValues)) {
+		want = append(want, name+"="+s.displayValues[name].at(pos))
 	}
 	slices.Sort(have)
 	slices.Sort(want)
-	return listsDiffer(have, want, fields)
+	return listsDiffer(have, want, formatFields)
 }
 
 // limitReached reports whether a limit is enabled and a count of have has reached it.
@@ -220,8 +220,8 @@ func (m *Model) chargeDailyLimit(spent *dailyBytes, cost int64, cmd chat.Command
 	}
 	since := spent.since
 	bytes := spent.bytes + cost
-	if spent.bytes == 0 || m.at.Time-since >= day {
-		since = m.at.Time
+	if spent.bytes == 0 || m.stamp.Time-since >= day {
+		since = m.stamp.Time
 		bytes = cost
 	}
 	if m.settings.limitReached("daily-bytes", int(bytes-1)) {
@@ -230,14 +230,14 @@ func (m *Model) chargeDailyLimit(spent *dailyBytes, cost int64, cmd chat.Command
 	}
 	r := run()
 	if r.Code == chat.OK {
-		*spent = dailyBytes{since, bytes + 10*int64(len(m.want.events)+m.reachedMembers(cmd, r))}
+		*spent = dailyBytes{since, bytes + 10*int64(len(m.expected.events)+m.broadcastMentionCount(cmd, r))}
 	}
 	return r
 }
 
-// reachedMembers returns the size of the room if a command's text contains @here, @channel, @everyone or a user group
+// broadcastMentionCount returns the size of the room if a command's text contains @here, @channel, @everyone or a user group
 // mention, and otherwise 0.
-func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
+func (m *Model) broadcastMentionCount(cmd chat.Command, r chat.Result) int {
 	text := ""
 	switch c := cmd.(type) {
 	case chat.Send:
@@ -247,7 +247,7 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	case chat.Post:
 		text = c.Body
 	}
-	namesGroup := m.want.mentioned != nil && m.want.mentioned.groups != nil
+	namesGroup := m.expected.mentioned != nil && m.expected.mentioned.groups != nil
 	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(stripCodeAndLinks(text)), isBroadcast)
 	if v := m.Conversation(r.Conversation); ofMany && !v.IsDirect() {
 		return len(v.Members)
@@ -283,11 +283,11 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 	case chat.ChangeUserGroup:
 		text = c.Description + c.People
 	case chat.React:
-		text = when(!c.Remove, c.Emoji)
+		text = valueIf(!c.Remove, c.Emoji)
 	case chat.SetRoomOption:
-		text = when(c.Option == chat.OwnersOnly, ownersOnlyNotice)
+		text = valueIf(c.Option == chat.OwnersOnly, ownersOnlyNotice)
 	case chat.ConfigureRoom: // the cost doesn't depend on the actual notice
-		text = when(c.Op != chat.FreeRoomName, sharedNotice+c.Name)
+		text = valueIf(c.Op != chat.FreeRoomName, sharedNotice+c.Name)
 	case chat.ChangeRoom:
 		if c.Op == chat.SetTopic || c.Topic != "" {
 			return int64(len(c.Topic)) + messageCost
@@ -297,7 +297,7 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 			return 2 * messageCost
 		}
 		botJoins := c.Op == chat.JoinRoom && v.readableBy(by, Now) && !v.showsMessagesTo(by, Now)
-		return when[int64](botJoins, messageCost)
+		return valueIf[int64](botJoins, messageCost)
 	}
 	if text == "" {
 		return 0
@@ -316,24 +316,24 @@ func (m *Model) checkRoomLimits(by, user *Account, v *Conversation) chat.Result 
 		order = []string{"max-members", "max-joined"}
 	}
 	for _, limit := range append(order, "cluster-memberships") {
-		if m.settings.limitReached(limit, m.Usage(limit, by, user, v)) {
+		if m.settings.limitReached(limit, m.LimitUsage(limit, by, user, v)) {
 			m.observer.RecordMark(coverage.RoomLimitReached)
-			return m.settings.limitError(limit, cmp.Or(when(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
+			return m.settings.limitError(limit, cmp.Or(valueIf(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
 		}
 	}
 	return chat.Result{}
 }
 
-// when returns value if the condition holds, and otherwise the zero value.
-func when[T any](holds bool, value T) (zero T) {
+// valueIf returns value if the condition holds, and otherwise the zero value.
+func valueIf[T any](holds bool, value T) (zero T) {
 	if holds {
 		return value
 	}
 	return zero
 }
 
-// Usage returns the current count against a named limit, for the case in which the account by adds user to the room v.
-func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) {
+// LimitUsage returns the current count against a named limit, for the case in which the account by adds user to the room v.
+func (m *Model) LimitUsage(limit string, by, user *Account, v *Conversation) (n int) {
 	invited := func(member *Membership) bool { return member.inviter() == by }
 	switch limit {
 	case "max-rooms":
@@ -349,11 +349,11 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 	case "max-members":
 		return len(v.Members)
 	case "max-joined":
-		return count(user.rooms, (*Membership).isVoluntary)
+		return count(user.rooms, (*Membership).countsAsJoined)
 	case "max-added-person":
 		return count(user.rooms, invited)
 	case "max-added-room":
-		return when(!v.ManagedBy(by, Now), count(v.Members, invited))
+		return valueIf(!v.ManagedBy(by, Now), count(v.Members, invited))
 	}
 	for _, room := range m.rooms {
 		n += count(room.Members, func(member *Membership) bool {
@@ -363,9 +363,9 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 	return n
 }
 
-// isVoluntary reports whether a membership counts against the member's own max-joined limit.
-func (member *Membership) isVoluntary() bool {
-	v := member.In
+// countsAsJoined reports whether a membership counts against the member's own max-joined limit.
+func (member *Membership) countsAsJoined() bool {
+	v := member.Conversation
 	if !v.Active(Now) {
 		return false
 	}

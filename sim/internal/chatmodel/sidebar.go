@@ -24,14 +24,14 @@ func (a *Account) Sidebar(pos uint64) []chat.Section {
 // listedSections is the sidebar as ListChoices returns it.
 func (a *Account) listedSections(pos uint64) []chat.Section {
 	list := a.Sidebar(pos)
-	return when(!slices.EqualFunc(list, defaultSidebar, sameSection), list)
+	return valueIf(!slices.EqualFunc(list, defaultSidebar, sameSection), list)
 }
 
 func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 	list := by.Sidebar(Now)
 	id := c.Section
 	if c.Op == chat.CreateSection {
-		id = chat.SectionID(m.at.Index + 3)
+		id = chat.SectionID(m.stamp.Index + 3)
 		list = append(list, chat.Section{ID: id})
 	}
 	find := func(id chat.SectionID) int {
@@ -39,10 +39,10 @@ func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 	}
 	is := func(ops ...chat.SidebarOp) bool { return slices.Contains(ops, c.Op) }
 	if find(id) < 0 {
-		return refusal(chat.NoSuchSection)
+		return errorResult(chat.NoSuchSection)
 	}
 	if id <= 3 && is(chat.RenameSection, chat.DeleteSection) {
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
 	section := &list[find(id)]
 	if is(chat.CreateSection, chat.RenameSection) {
@@ -55,11 +55,11 @@ func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 		section.Collapsed = is(chat.CollapseSection)
 	}
 	if is(chat.MoveToSection) && c.Conversation == 0 {
-		return refusal(chat.NoSuchRoom)
+		return errorResult(chat.NoSuchRoom)
 	}
 	placed := 0
 	if is(chat.CreateSection, chat.MoveToSection) && c.Conversation != 0 {
-		placed = placeConversation(list, c.Conversation, when(id > 3, id))
+		placed = moveToSection(list, c.Conversation, valueIf(id > 3, id))
 	}
 	if moved := *section; is(chat.DeleteSection) || (is(chat.CreateSection, chat.MoveSection) && c.Before != id) {
 		list = slices.Delete(list, find(id), find(id)+1)
@@ -74,15 +74,15 @@ func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 		return chat.Result{Code: chat.SidebarFull,
 			Label: fmt.Sprint("section-conversations=", m.sizes.SectionConversations)}
 	case !slices.EqualFunc(list, by.Sidebar(Now), sameSection):
-		by.sidebar.set(m.at.Index, &list)
+		by.sidebar.set(m.stamp.Index, &list)
 		m.push.used = true // feeds are notified as they are for preferences
 	}
-	return chat.Result{Seq: uint64(when(is(chat.CreateSection), id))}
+	return chat.Result{Seq: uint64(valueIf(is(chat.CreateSection), id))}
 }
 
-// placeConversation moves a conversation to one section, or to none if in is 0. It returns the total number of placed
+// moveToSection moves a conversation to one section, or to none if in is 0. It returns the total number of placed
 // conversations.
-func placeConversation(list []chat.Section, id chat.ConversationID, in chat.SectionID) (placed int) {
+func moveToSection(list []chat.Section, id chat.ConversationID, in chat.SectionID) (placed int) {
 	for i, s := range list {
 		ids := slices.DeleteFunc(s.Conversations, func(other chat.ConversationID) bool { return other == id })
 		if s.ID == in {
@@ -99,5 +99,5 @@ func sameSection(a, b chat.Section) bool {
 }
 
 func sectionsDiffer(got, want []chat.Section) *difference {
-	return listsDifferBy(sameSection, got, want, fields)
+	return listsDifferBy(sameSection, got, want, formatFields)
 }

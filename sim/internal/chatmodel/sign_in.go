@@ -13,18 +13,18 @@ import (
 
 const recentAuthLifetime = hour / 6
 
-// proof records how and when a device last authenticated. A device approval or single-use password stores that of the
+// authentication records how and when a device last authenticated. A device approval or single-use password stores that of the
 // device that created it.
-type proof struct {
-	way        chat.Way
+type authentication struct {
+	method     chat.Way
 	session    string
 	issuedAt   int64
 	freshUntil int64
 }
 
-// grant is a device approval, a single-use password or a rescue link. The zero value means no grant.
-type grant struct {
-	proof
+// temporaryCredential is a device approval, a single-use password or a rescue link. The zero value means no grant.
+type temporaryCredential struct {
+	authentication
 	hash    chat.InviteHash
 	entry   uint64
 	expires int64
@@ -38,25 +38,29 @@ func ApprovalHash(token []byte) (hash chat.InviteHash) {
 
 // Grant returns the secret of the account's grant for an authentication method, or zero. a may be nil.
 func (a *Account) Grant(way chat.Way) chat.InviteHash {
-	if a == nil || int(way) >= len(a.grants) {
+	if a == nil || int(way) >= len(a.temporaryCredentials) {
 		return chat.InviteHash{}
 	}
-	return a.grants[way].hash
+	return a.temporaryCredentials[way].hash
 }
 
-func (a *Account) endGrants() {
-	a.grants[chat.ByApproval] = grant{}
-	a.grants[chat.BySinglePassword] = grant{}
+func (a *Account) revokeTemporaryCredentials() {
+	a.temporaryCredentials[chat.ByApproval] = temporaryCredential{}
+	a.temporaryCredentials[chat.BySinglePassword] = temporaryCredential{}
 }
 
-func (m *Model) hasGrant(a *Account, way chat.Way) bool { return m.at.Time < a.grants[way].expires }
+func (m *Model) hasGrant(a *Account, way chat.Way) bool {
+	return m.stamp.Time < a.temporaryCredentials[way].expires
+}
 
 // WasGuest reports whether the account was a guest after an entry, or just before it if that entry deleted the account.
-func (a *Account) WasGuest(pos uint64) bool { return a.guest.at(pos - when(a.until == pos, uint64(1))) }
+func (a *Account) WasGuest(pos uint64) bool {
+	return a.guest.at(pos - valueIf(a.until == pos, uint64(1)))
+}
 
 // HadReset reports whether the account had a reset link with this code at a log position.
 func (a *Account) HadReset(code chat.InviteHash, pos uint64) bool {
-	return code != chat.InviteHash{} && a.reset.at(pos).hash == code
+	return code != chat.InviteHash{} && a.resetLink.at(pos).hash == code
 }
 
 func (e *Entry) proof() chat.Proof {
@@ -93,22 +97,22 @@ func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result
 	case chat.SignIn:
 		return m.signIn(e, d, c)
 	case chat.Prove:
-		return m.prove(e, d)
+		return m.reauthenticate(e, d)
 	case chat.ApproveDevice:
-		return refusal(m.makeGrant(d, chat.ByApproval, ApprovalHash(c.Code[:])))
+		return errorResult(m.createTemporaryCredential(d, chat.ByApproval, ApprovalHash(c.Code[:])))
 	case chat.CreateSinglePassword:
-		return refusal(m.makeGrant(d, chat.BySinglePassword, c.Hash))
+		return errorResult(m.createTemporaryCredential(d, chat.BySinglePassword, c.Hash))
 	case chat.CreateRescue:
 		r := m.validateResetLink(nil, chat.CreateReset(c), day)
 		if r.Code == chat.OK {
-			m.Account(r.UID).grants[chat.ByRescue] = grant{hash: c.Hash, expires: m.at.Time + c.LifeNs}
-			m.want.action = "made a rescue link for " + c.Name
+			m.Account(r.UID).temporaryCredentials[chat.ByRescue] = temporaryCredential{hash: c.Hash, expires: m.stamp.Time + c.LifeNs}
+			m.expected.auditPrefix = "made a rescue link for " + c.Name
 		}
 		return r
 	case chat.AddFactor:
-		return refusal(m.addFactor(e, d))
+		return errorResult(m.addFactor(e, d))
 	case chat.RemoveFactor:
-		return refusal(m.removeFactor(d, c))
+		return errorResult(m.removeFactor(d, c))
 	case chat.ResetFactors:
 		return m.resetFactors(d, c)
 	}
@@ -122,45 +126,45 @@ func (m *Model) checkMethodStrength(a *Account, way chat.Way) chat.Code {
 	case a.IsIntegration() || way == chat.ByRescue:
 		return chat.OK
 	case m.isLinked(a, Now):
-		return when(way != chat.ByProvider, chat.CompanySignIn)
+		return valueIf(way != chat.ByProvider, chat.CompanySignIn)
 	case way == chat.ByProvider:
 		return chat.NoProvider
 	}
-	return when(a.hasFactors(Now) && !isFactor(way), chat.CodeNeeded)
+	return valueIf(a.hasFactors(Now) && !isSecondFactor(way), chat.CodeNeeded)
 }
 
-// refuseMethod is like checkMethodStrength, but also rejects methods that the cluster's settings don't allow.
-func (m *Model) refuseMethod(a *Account, way chat.Way) chat.Code {
-	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded),
-		when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
-	return cmp.Or(m.checkMethodStrength(a, way), when(way != chat.ByRescue, required))
+// validateAuthMethod is like checkMethodStrength, but also rejects methods that the cluster's settings don't allow.
+func (m *Model) validateAuthMethod(a *Account, way chat.Way) chat.Code {
+	required := cmp.Or(valueIf(m.mustLink(a, Now), chat.LinkNeeded),
+		valueIf(m.needsFactor(a, Now) && !isSecondFactor(way), chat.FactorNeeded))
+	return cmp.Or(m.checkMethodStrength(a, way), valueIf(way != chat.ByRescue, required))
 }
 
-func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
+func (m *Model) validateProof(a *Account, p chat.Proof) chat.Result {
 	switch {
-	case isFactor(p.Way):
-		return m.refuseFactor(a, p)
+	case isSecondFactor(p.Way):
+		return m.validateFactor(a, p)
 	case p.Way == chat.ByProvider:
-		return refusal(cmp.Or(m.refuseClaims(p), m.refuseIdentity(a, p.Claims)))
+		return errorResult(cmp.Or(m.validateClaims(p), m.validateIdentity(a, p.Claims)))
 	}
-	return refusal(when(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.grants[p.Way].entry != p.Version),
+	return errorResult(valueIf(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.temporaryCredentials[p.Way].entry != p.Version),
 		chat.Retry))
 }
 
 // effectiveProof returns the authentication by which a sign-in or reauthentication is judged. A device approval or a
 // single-use password counts as the authentication of the device that created it.
-func (m *Model) effectiveProof(a *Account, p chat.Proof) proof {
+func (m *Model) effectiveProof(a *Account, p chat.Proof) authentication {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
-		return a.grants[p.Way].proof
+		return a.temporaryCredentials[p.Way].authentication
 	}
-	return proof{p.Way, p.Claims.Session, p.Claims.IssuedAt + when(p.Way != chat.ByProvider, m.at.Date/1000),
-		when(!p.Claims.OldSession, m.at.Time+recentAuthLifetime)}
+	return authentication{p.Way, p.Claims.Session, p.Claims.IssuedAt + valueIf(p.Way != chat.ByProvider, m.stamp.Date/1000),
+		valueIf(!p.Claims.OldSession, m.stamp.Time+recentAuthLifetime)}
 }
 
-func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
-	r := m.refuseProof(a, e.proof())
+func (m *Model) validateSignIn(e *Entry, a *Account) chat.Result {
+	r := m.validateProof(a, e.proof())
 	if r.Code == chat.OK {
-		r.Code = m.refuseMethod(a, m.effectiveProof(a, e.proof()).way)
+		r.Code = m.validateAuthMethod(a, m.effectiveProof(a, e.proof()).method)
 		m.markIf(r.Code != chat.OK, coverage.AuthMethodTooWeak)
 	}
 	return r
@@ -170,27 +174,27 @@ func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
 // doesn't count as a fresh proof, and an approval counts only for a device that was already open.
 func (m *Model) recordSignIn(e *Entry, d *Device) {
 	p := e.proof()
-	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.hasSessionAgeLimit(); d.hasAge {
-		d.signedIn = m.at.Time
-		d.proof = m.effectiveProof(d.Account, p)
+	if d.hasSignInTime = d.hasSignInTime || p.Way != chat.ByPassword || m.hasSessionAgeLimit(); d.hasSignInTime {
+		d.signedIn = m.stamp.Time
+		d.lastAuth = m.effectiveProof(d.Account, p)
 	}
 	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword ||
-		(p.Way == chat.ByApproval && d.since == m.at.Index) {
-		d.proof.freshUntil = 0
+		(p.Way == chat.ByApproval && d.since == m.stamp.Index) {
+		d.lastAuth.freshUntil = 0
 	}
-	m.spendProof(d.Account, p)
+	m.markProofUsed(d.Account, p)
 }
 
-func (m *Model) spendProof(a *Account, p chat.Proof) {
+func (m *Model) markProofUsed(a *Account, p chat.Proof) {
 	m.markIf(p.Way == chat.ByApproval, coverage.ApprovalUsed)
 	m.markIf(p.Way == chat.BySinglePassword, coverage.SinglePasswordUsed)
 	switch {
-	case isFactor(p.Way):
-		m.spendFactor(a, p)
+	case isSecondFactor(p.Way):
+		m.markFactorUsed(a, p)
 	case p.Way == chat.ByProvider:
 		m.signedInAtProvider(a, p)
 	default:
-		a.grants[p.Way] = grant{}
+		a.temporaryCredentials[p.Way] = temporaryCredential{}
 	}
 }
 
@@ -200,14 +204,14 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	unknown := cmp.Or(p.Refusal, chat.BadProof)
 	switch p.Way {
 	case chat.ByProvider:
-		if code := m.refuseClaims(p); code != chat.OK {
-			return refusal(code)
+		if code := m.validateClaims(p); code != chat.OK {
+			return errorResult(code)
 		}
 		if a = m.linkedTo(p.Claims.Subject); a == nil {
 			return m.admitIdentity(e, d, c)
 		}
-		if m.refuseIdentity(a, p.Claims) != chat.OK {
-			return m.notAdmitted(p.Claims)
+		if m.validateIdentity(a, p.Claims) != chat.OK {
+			return m.notAdmittedResult(p.Claims)
 		}
 	case chat.ByApproval:
 		a = m.accountWithGrant(c.Name, p.Way, ApprovalHash(c.Token[:]))
@@ -217,11 +221,11 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	}
 	switch {
 	case a == nil || !a.Exists():
-		return refusal(unknown)
+		return errorResult(unknown)
 	case d != nil && d.Account != a:
-		return refusal(chat.DeviceInUse)
+		return errorResult(chat.DeviceInUse)
 	case a.Suspended:
-		return refusal(chat.Suspended)
+		return errorResult(chat.Suspended)
 	}
 	r := m.signInWithProof(e, d, a, chat.Login(c))
 	if r.Code != chat.OK {
@@ -230,7 +234,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	r.Label = a.Name
 	if p.Way == chat.ByRescue {
 		m.observer.RecordMark(coverage.Rescued)
-		m.want.action = "signed in with an operator's rescue link"
+		m.expected.auditPrefix = "signed in with an operator's rescue link"
 		if m.Unclaimed(a, Now) {
 			m.setCredential(a, false)
 		}
@@ -240,65 +244,65 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 
 // accountWithGrant returns the account that has a valid grant with this secret, or nil. An empty name matches any account.
 func (m *Model) accountWithGrant(name string, way chat.Way, hash chat.InviteHash) *Account {
-	return first(m.accounts, func(a *Account) bool {
+	return firstMatch(m.accounts, func(a *Account) bool {
 		holdsSecret := a.Exists() && m.hasGrant(a, way) && a.Grant(way) == hash
-		return holdsSecret && (name == "" || lower(name) == a.lowerName)
+		return holdsSecret && (name == "" || lowerASCII(name) == a.lowerName)
 	})
 }
 
-func (m *Model) prove(e *Entry, d *Device) chat.Result {
+func (m *Model) reauthenticate(e *Entry, d *Device) chat.Result {
 	a := d.Account
 	p := e.proof()
 	if p.Way != chat.ByProvider && p.Way != chat.ByPasskey && m.passwordChanged(e, a) {
-		return refusal(chat.Retry)
+		return errorResult(chat.Retry)
 	}
 	if r := cmp.Or(
-		m.refuseProof(a, p), refusal(m.checkMethodStrength(a, p.Way)), refusal(when(p.Claims.OldSession, chat.ProofNeeded)),
+		m.validateProof(a, p), errorResult(m.checkMethodStrength(a, p.Way)), errorResult(valueIf(p.Claims.OldSession, chat.ProofNeeded)),
 	); r.Code != chat.OK {
 		return r
 	}
-	d.proof = m.effectiveProof(a, p)
-	if !d.hasAge || m.refuseMethod(a, p.Way) == chat.OK {
-		d.hasAge = true
-		d.signedIn = m.at.Time
+	d.lastAuth = m.effectiveProof(a, p)
+	if !d.hasSignInTime || m.validateAuthMethod(a, p.Way) == chat.OK {
+		d.hasSignInTime = true
+		d.signedIn = m.stamp.Time
 	}
-	m.spendProof(a, p)
+	m.markProofUsed(a, p)
 	return chat.Result{}
 }
 
 // hasRecentAuth reports whether a device has authenticated recently, with a method that is strong enough for its
 // account.
 func (m *Model) hasRecentAuth(d *Device) bool {
-	return m.at.Time < d.proof.freshUntil && m.checkMethodStrength(d.Account, d.proof.way) == chat.OK
+	return m.stamp.Time < d.lastAuth.freshUntil && m.checkMethodStrength(d.Account, d.lastAuth.method) == chat.OK
 }
 
 func (m *Model) requireRecentAuth(d *Device) chat.Code {
-	code := m.refuseMethod(d.Account, d.proof.way)
-	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.hasRecentAuth(d), chat.ProofNeeded))
+	code := m.validateAuthMethod(d.Account, d.lastAuth.method)
+	return cmp.Or(valueIf(code == chat.LinkNeeded, code), valueIf(code != chat.OK || !m.hasRecentAuth(d), chat.ProofNeeded))
 }
 
-// endProofs makes all the account's devices reauthenticate before their next sensitive change, except for the device
+// requireReauthentication makes all the account's devices reauthenticate before their next sensitive change, except for the device
 // given, which may be nil.
-func (a *Account) endProofs(but *Device) {
+func (a *Account) requireReauthentication(but *Device) {
 	for _, d := range a.Devices {
-		d.proof.freshUntil = when(d == but, d.proof.freshUntil)
+		d.lastAuth.freshUntil = valueIf(d == but, d.lastAuth.freshUntil)
 	}
 }
 
-// refuseReauth checks a command that requires the current password or a fresh proof.
-func (m *Model) refuseReauth(e *Entry, d *Device) chat.Code {
+// validateReauth checks a command that requires the current password or a fresh proof.
+func (m *Model) validateReauth(e *Entry, d *Device) chat.Code {
 	if e.proof().Way == chat.ByFreshProof {
 		return m.requireRecentAuth(d)
 	}
-	return when(m.passwordChanged(e, d.Account), chat.Retry)
+	return valueIf(m.passwordChanged(e, d.Account), chat.Retry)
 }
 
-func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
-	code := cmp.Or(when(d.Account.IsIntegration(), chat.IsBot), m.requireRecentAuth(d),
-		when(d.Account.LastRefreshFailed(), chat.ProofNeeded),
-		when(hash == chat.InviteHash{}, chat.BadProof))
+func (m *Model) createTemporaryCredential(d *Device, way chat.Way, hash chat.InviteHash) chat.Code {
+	code := cmp.Or(valueIf(d.Account.IsIntegration(), chat.IsBot), m.requireRecentAuth(d),
+		valueIf(d.Account.LastRefreshFailed(), chat.ProofNeeded),
+		valueIf(hash == chat.InviteHash{}, chat.BadProof))
 	if code == chat.OK {
-		d.Account.grants[way] = grant{d.proof, hash, m.at.Index, m.at.Time + recentAuthLifetime}
+		d.Account.temporaryCredentials[way] = temporaryCredential{d.lastAuth, hash, m.stamp.Index, m.stamp.Time + recentAuthLifetime}
 	}
 	return code
 }
@@ -306,12 +310,12 @@ func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Co
 // setCredential gives an account a password, or marks it as claimed without one. It revokes the SSO link, grants and
 // emailed links that could substitute for the old password.
 func (m *Model) setCredential(a *Account, password bool) {
-	a.passwordSetAt = m.at.Index
+	a.passwordSetAt = m.stamp.Index
 	a.claimAddress = ""
-	a.unclaimed.set(m.at.Index, false)
-	a.noPassword.set(m.at.Index, !password)
-	a.ssoIdentity.set(m.at.Index, ssoLink{})
+	a.isUnclaimedImport.set(m.stamp.Index, false)
+	a.noPassword.set(m.stamp.Index, !password)
+	a.ssoIdentity.set(m.stamp.Index, ssoLink{})
 	a.tokens = nil
 	m.cancelEmailedLinks(a)
-	clear(a.grants[:])
+	clear(a.temporaryCredentials[:])
 }

@@ -13,9 +13,9 @@ func (m *Model) AuthMethods(a *Account) []chat.Way {
 		return []chat.Way{chat.ByPassword}
 	}
 	own := a.Factors()
-	ways := append(when(own.App.ID != 0, []chat.Way{chat.ByCode}),
-		when(len(own.Passkeys) > 0, []chat.Way{chat.ByPasskey})...)
-	return append(ways, when(len(own.Recovery) > 0 || len(ways) == 0, []chat.Way{chat.ByRecoveryCode})...)
+	ways := append(valueIf(own.App.ID != 0, []chat.Way{chat.ByCode}),
+		valueIf(len(own.Passkeys) > 0, []chat.Way{chat.ByPasskey})...)
+	return append(ways, valueIf(len(own.Recovery) > 0 || len(ways) == 0, []chat.Way{chat.ByRecoveryCode})...)
 }
 
 // AccountFor returns the account that a device's command authenticates as, or nil.
@@ -24,11 +24,11 @@ func (m *Model) AccountFor(id chat.DeviceID, cmd chat.Command) *Account {
 	case chat.Signup, chat.ResetPassword:
 		return nil
 	case chat.Login:
-		return m.Named(c.Name, Now)
+		return m.AccountNamed(c.Name, Now)
 	case chat.SignIn:
-		return m.Named(c.Name, Now)
+		return m.AccountNamed(c.Name, Now)
 	case chat.UseReset:
-		return m.Named(c.Name, Now)
+		return m.AccountNamed(c.Name, Now)
 	}
 	if d := m.Device(id); d != nil {
 		return d.Account
@@ -38,7 +38,7 @@ func (m *Model) AccountFor(id chat.DeviceID, cmd chat.Command) *Account {
 
 // NeedsNoPassword reports whether a SignIn should succeed and should be preferred to a Login.
 func (m *Model) NeedsNoPassword(c chat.SignIn) bool {
-	a := m.Named(c.Name, Now)
+	a := m.AccountNamed(c.Name, Now)
 	return m.UsualAuthMethod(a, c, false) != chat.ByPassword && !m.singlePasswordWorks(a)
 }
 
@@ -50,7 +50,7 @@ func (m *Model) UsualAuthMethod(a *Account, cmd chat.Command, recovers bool) cha
 		return chat.ByPassword
 	}
 	ways := m.AuthMethods(a)
-	way := ways[when(recovers, len(ways)-1)]
+	way := ways[valueIf(recovers, len(ways)-1)]
 	switch c := cmd.(type) {
 	case chat.AddFactor:
 		return chat.ByNewFactor
@@ -59,7 +59,7 @@ func (m *Model) UsualAuthMethod(a *Account, cmd chat.Command, recovers bool) cha
 	case chat.Passwd, chat.DeleteAccount:
 		way = chat.ByPassword
 	case chat.UseReset:
-		return ways[when(way != chat.ByCode, len(ways)-1)]
+		return ways[valueIf(way != chat.ByCode, len(ways)-1)]
 	case chat.Login:
 		if m.singlePasswordWorks(a) {
 			return chat.BySinglePassword
@@ -72,7 +72,7 @@ func (m *Model) UsualAuthMethod(a *Account, cmd chat.Command, recovers bool) cha
 			return chat.ByRescue
 		}
 		// Codes need the password too. Only recovery codes are left once a new password has removed the passkeys.
-		return when(ways[0] != chat.ByCode && ways[0] != chat.ByRecoveryCode, ways[0])
+		return valueIf(ways[0] != chat.ByCode && ways[0] != chat.ByRecoveryCode, ways[0])
 	}
 	if a.noPassword.now() && way != chat.ByProvider && way != chat.ByPasskey {
 		return chat.ByFreshProof
@@ -83,5 +83,5 @@ func (m *Model) UsualAuthMethod(a *Account, cmd chat.Command, recovers bool) cha
 // singlePasswordWorks reports whether the account has a usable single-use password. One that was created before the
 // account got a second factor or an SSO link is not usable.
 func (m *Model) singlePasswordWorks(a *Account) bool {
-	return m.hasGrant(a, chat.BySinglePassword) && m.refuseMethod(a, a.grants[chat.BySinglePassword].proof.way) == chat.OK
+	return m.hasGrant(a, chat.BySinglePassword) && m.validateAuthMethod(a, a.temporaryCredentials[chat.BySinglePassword].authentication.method) == chat.OK
 }

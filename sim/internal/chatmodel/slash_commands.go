@@ -13,7 +13,7 @@ import (
 
 // slashCommand is one version of a registered command.
 type slashCommand struct {
-	span
+	logRange
 	chat.SlashCommand
 	bot *Account
 }
@@ -23,36 +23,36 @@ func (m *Model) slashCommandsAt(pos uint64) []*slashCommand {
 }
 
 func (m *Model) slashCommandNamed(name string) *slashCommand {
-	return first(m.slashCommandsAt(Now), func(c *slashCommand) bool { return c.Name == name })
+	return firstMatch(m.slashCommandsAt(Now), func(c *slashCommand) bool { return c.Name == name })
 }
 
 func (m *Model) setSlashCommand(c chat.SetSlashCommand) chat.Result {
 	old := m.slashCommandNamed(c.Command.Name)
-	bot := m.Named(c.Command.Bot, Now)
+	bot := m.AccountNamed(c.Command.Bot, Now)
 	switch {
 	case c.Remove && old != nil:
-		old.until = m.at.Index
-		m.want.action = "removed the command " + old.Name
+		old.until = m.stamp.Index
+		m.expected.auditPrefix = "removed the command " + old.Name
 		return chat.Result{}
 	case c.Remove:
 		return chat.Result{}
 	case bot == nil:
-		return refusal(chat.NoSuchUser)
+		return errorResult(chat.NoSuchUser)
 	case !bot.IsIntegration():
-		return refusal(chat.NotBot)
+		return errorResult(chat.NotBot)
 	case !strings.HasPrefix(c.Command.Name, "/"):
-		return refusal(chat.BadName)
+		return errorResult(chat.BadName)
 	case old != nil && old.bot != bot:
-		return refusal(chat.NameTaken)
+		return errorResult(chat.NameTaken)
 	case old == nil && len(m.slashCommandsAt(Now)) >= m.sizes.SlashCommands:
-		return refusal(chat.TooManyCommands)
+		return errorResult(chat.TooManyCommands)
 	}
 	c.Command.Bot = bot.Name
 	if old != nil {
-		old.until = m.at.Index
+		old.until = m.stamp.Index
 	}
-	m.want.action = when(old == nil || old.SlashCommand != c.Command, "registered the command "+c.Command.Name)
-	m.slashCommands = append(m.slashCommands, &slashCommand{span{since: m.at.Index}, c.Command, bot})
+	m.expected.auditPrefix = valueIf(old == nil || old.SlashCommand != c.Command, "registered the command "+c.Command.Name)
+	m.slashCommands = append(m.slashCommands, &slashCommand{logRange{since: m.stamp.Index}, c.Command, bot})
 	return chat.Result{}
 }
 

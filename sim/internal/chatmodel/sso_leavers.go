@@ -22,10 +22,10 @@ func isAddressList(text string) bool {
 	})
 }
 
-// refuseAddress rejects an identity whose address was barred when a user was offboarded.
-func (m *Model) refuseAddress(c chat.Claims) chat.Result {
+// checkAddressNotBanned rejects an identity whose address was barred when a user was offboarded.
+func (m *Model) checkAddressNotBanned(c chat.Claims) chat.Result {
 	for _, a := range m.accounts {
-		refuses := func(claim string) bool { return slices.Contains(a.bannedEmails, lower(claim)) }
+		refuses := func(claim string) bool { return slices.Contains(a.bannedEmails, lowerASCII(claim)) }
 		if a.Exists() && (refuses(c.Address) || refuses(c.Username) || slices.ContainsFunc(c.Aliases, refuses)) {
 			m.observer.RecordMark(coverage.AddressRefused)
 			return chat.Result{Code: chat.NotAdmitted, Label: "refused-address"}
@@ -37,37 +37,37 @@ func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 // announceAdmission runs after an SSO sign-in has linked an account. It warns administrators if the admission is
 // suspicious.
 func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
-	isNew := a.since == m.at.Index
-	m.want.action = cmp.Or(m.want.action, "joined with company sign-in")
+	isNew := a.since == m.stamp.Index
+	m.expected.auditPrefix = cmp.Or(m.expected.auditPrefix, "joined with company sign-in")
 	leavers := m.sortedNames(func(o *Account) bool {
 		return o.Exists() && o.Suspended && !o.IsIntegration() && !m.isLinked(o, Now)
 	})
 	if n := len(leavers); n > 10 {
 		leavers = append(leavers[:10], fmt.Sprint("and ", n-10, " more"))
 	}
-	hasLeaversName := first(m.accounts, func(o *Account) bool { return m.mayBeLeaver(o, c) }) != nil
+	hasLeaversName := firstMatch(m.accounts, func(o *Account) bool { return m.mayBeOffboarded(o, c) }) != nil
 	base := strings.TrimRight(a.Name, "0123456789")
-	numbersDeleted := base != a.Name && first(m.accountsEverNamed(base), func(o *Account) bool { return !o.Exists() }) != nil
+	numbersDeleted := base != a.Name && firstMatch(m.accountsEverNamed(base), func(o *Account) bool { return !o.Exists() }) != nil
 	why := cmp.Or(
-		when(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
-		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
+		valueIf(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
+		valueIf(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
-		when(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."),
-		when(isNew && !invited && numbersDeleted, "A deleted account had that name, without the number."))
+		valueIf(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."),
+		valueIf(isNew && !invited && numbersDeleted, "A deleted account had that name, without the number."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
-	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).getsWarnings) != nil {
+	if why != "" && !repeatsWarnings && firstMatch(m.accounts, (*Account).receivesWarnings) != nil {
 		m.observer.RecordMark(coverage.AdmissionAnnounced)
 		m.postWarning(fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.Name, why))
 	}
 }
 
-// dismissFromWarningRooms removes non-administrators from the warning room. It runs after a demotion.
-func (m *Model) dismissFromWarningRooms() {
+// removeFromWarningRooms removes non-administrators from the warning room. It runs after a demotion.
+func (m *Model) removeFromWarningRooms() {
 	for _, v := range m.rooms {
-		for _, member := range when(v.key.now() == warningRoom, v.Members) {
+		for _, member := range valueIf(v.key.now() == warningRoom, v.Members) {
 			if !member.Account.Admin() {
-				m.observer.RecordMark(coverage.DemotedDismissed)
+				m.observer.RecordMark(coverage.DemotedAdminRemoved)
 				m.removeMember(member, true)
 			}
 		}
@@ -76,14 +76,14 @@ func (m *Model) dismissFromWarningRooms() {
 
 func (m *Model) moveProvider(c chat.MoveProvider) (r chat.Result) {
 	if c.From == "" || c.Provider.Issuer == "" || c.From == c.Provider.Issuer {
-		return refusal(chat.BadSetting)
+		return errorResult(chat.BadSetting)
 	}
 	staysRequired := c.From == m.provider.Issuer && m.Setting("company-sign-in") == "required"
 	if r.Code = m.setProvider(c.Provider); r.Code != chat.OK {
 		return r
 	}
 	if staysRequired {
-		m.settings.setText(m.at.Index, "company-sign-in", "required")
+		m.settings.setText(m.stamp.Index, "company-sign-in", "required")
 	}
 	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Exists() && a.ssoIdentity.now().issuer == c.From }) {
 		l := a.ssoIdentity.now()
@@ -93,10 +93,10 @@ func (m *Model) moveProvider(c chat.MoveProvider) (r chat.Result) {
 		}
 		m.observer.RecordMark(coverage.LinkMoved)
 		l.issuer = c.Provider.Issuer
-		a.ssoIdentity.set(m.at.Index, l)
+		a.ssoIdentity.set(m.stamp.Index, l)
 		m.resetSessionAges(func(o *Account) bool { return o == a })
 		r.Seq++
-		m.want.action = fmt.Sprint("moved ", r.Seq, " link")
+		m.expected.auditPrefix = fmt.Sprint("moved ", r.Seq, " link")
 	}
 	return r
 }

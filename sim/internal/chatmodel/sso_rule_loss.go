@@ -17,40 +17,40 @@ import (
 // ruleStatus records which admission rule admits a linked user, and whether the user has stopped matching it.
 type ruleStatus struct {
 	rule string // the rule that last admitted the user
-	// after is the index of the entry that recorded the loss, or of the entry after which the last refresh was
+	// lostAfterIndex is the index of the entry that recorded the loss, or of the entry after which the last refresh was
 	// requested.
-	after uint64
-	cause string
-	state string // empty, or one of the constants below
+	lostAfterIndex uint64
+	cause          string
+	state          string // empty, or one of the constants below
 }
 
 // The values of ruleStatus.state.
 const (
-	awaitsWitnesses = "awaits witnesses"
-	lostWithOthers  = "lost with others"
-	unexplained     = "unexplained"
-	notBack         = "not back"
+	awaitsOtherRefreshes = "awaits witnesses"
+	lostWithOthers       = "lost with others"
+	unexplained          = "unexplained"
+	notSignedInAgain     = "not back"
 )
 
-func (m *Model) onlyRule() string {
+func (m *Model) providerRule() string {
 	p := m.provider
-	domain := when(len(p.Domains) > 0, "domain "+strings.Join(p.Domains, ""))
-	return cmp.Or(domain, when(len(p.Groups) > 0, "group "+strings.Join(p.Groups, "")))
+	domain := valueIf(len(p.Domains) > 0, "domain "+strings.Join(p.Domains, ""))
+	return cmp.Or(domain, valueIf(len(p.Groups) > 0, "group "+strings.Join(p.Groups, "")))
 }
 
-// presentRule returns the rule that currently admits an account.
-func (m *Model) presentRule(a *Account) string {
-	return cmp.Or(when(!a.ssoIdentity.now().matched, "invite"), m.onlyRule(), "anybody")
+// currentRuleOf returns the rule that currently admits an account.
+func (m *Model) currentRuleOf(a *Account) string {
+	return cmp.Or(valueIf(!a.ssoIdentity.now().matched, "invite"), m.providerRule(), "anybody")
 }
 
 func (m *Model) ruleOf(a *Account) string {
-	return cmp.Or(a.ssoIdentity.now().ruleStatus.rule, m.presentRule(a))
+	return cmp.Or(a.ssoIdentity.now().ruleStatus.rule, m.currentRuleOf(a))
 }
 
 func (m *Model) setRuleStatus(a *Account, st ruleStatus) {
 	l := a.ssoIdentity.now()
 	l.ruleStatus = st
-	a.ssoIdentity.set(m.at.Index, l)
+	a.ssoIdentity.set(m.stamp.Index, l)
 }
 
 func (m *Model) setRuleState(a *Account, state string) {
@@ -66,17 +66,17 @@ func (m *Model) accountsInRuleState(state string) []*Account {
 	})
 }
 
-func (m *Model) withRule(rule string, list []*Account) []*Account {
+func (m *Model) filterByRule(rule string, list []*Account) []*Account {
 	return filter(list, func(a *Account) bool { return m.ruleOf(a) == rule })
 }
 
 func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
 	if a.ssoIdentity.now().ruleStatus.state == lostWithOthers {
-		for _, other := range m.withRule(m.ruleOf(a), m.accountsInRuleState(lostWithOthers)) {
-			m.setRuleState(other, notBack)
+		for _, other := range m.filterByRule(m.ruleOf(a), m.accountsInRuleState(lostWithOthers)) {
+			m.setRuleState(other, notSignedInAgain)
 		}
 	}
-	m.setRuleStatus(a, ruleStatus{rule: m.presentRule(a), after: askedAfter})
+	m.setRuleStatus(a, ruleStatus{rule: m.currentRuleOf(a), lostAfterIndex: askedAfter})
 }
 
 func (m *Model) markUnexplained(a *Account) {
@@ -85,10 +85,10 @@ func (m *Model) markUnexplained(a *Account) {
 	m.setRuleState(a, unexplained)
 }
 
-func (m *Model) loseRule(a *Account, c chat.Claims) {
-	st := ruleStatus{rule: m.ruleOf(a), after: m.at.Index, state: awaitsWitnesses}
+func (m *Model) recordRuleLoss(a *Account, c chat.Claims) {
+	st := ruleStatus{rule: m.ruleOf(a), lostAfterIndex: m.stamp.Index, state: awaitsOtherRefreshes}
 	switch kind, name, _ := strings.Cut(st.rule, " "); {
-	case st.rule != m.onlyRule():
+	case st.rule != m.providerRule():
 		st.cause = "the rule that admitted them was taken away with `parleyd sso set`"
 	case kind == "group":
 		st.cause = "the group `" + name + "` was renamed, moved or deleted at the provider, " +
@@ -100,29 +100,29 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 	}
 	m.observer.RecordMark(coverage.RemovedAtProvider)
 	m.setRuleStatus(a, st)
-	m.endAllDevices(a, byProvider)
+	m.endAllDevices(a, ssoDisplayName)
 	m.dropToken(a, true)
-	a.endGrants()
+	a.revokeTemporaryCredentials()
 	m.revokeResetLinks(a, true)
 	m.pauseAllHeldBy(a, chat.PausedBySuspension)
 }
 
-// countRuleWitnesses counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,
+// countRefreshesByRule counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,
 // those whose refresh is failing, and those not yet checked.
-func (m *Model) countRuleWitnesses(rule string, lastLoss uint64) (passed, inDoubt, open int) {
-	all := m.withRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
-	others := filter(all, func(a *Account) bool { return a.ssoIdentity.now().ruleStatus.after < lastLoss })
+func (m *Model) countRefreshesByRule(rule string, lastLoss uint64) (passed, inDoubt, open int) {
+	all := m.filterByRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
+	others := filter(all, func(a *Account) bool { return a.ssoIdentity.now().ruleStatus.lostAfterIndex < lastLoss })
 	inDoubt = count(others, (*Account).LastRefreshFailed)
 	return len(all) - len(others), inDoubt, len(others) - inDoubt
 }
 
-// classifyLosses runs after a response from the provider. It decides whether the users who lost a rule have left, or
+// classifyRuleLosses runs after a response from the provider. It decides whether the users who lost a rule have left, or
 // the rule itself has broken. r is the entry's result so far.
-func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
+func (m *Model) classifyRuleLosses(r chat.Result, date int64) chat.Result {
 	var lastLoss uint64
 	var rules []string
-	for _, a := range m.accountsInRuleState(awaitsWitnesses) {
-		lastLoss = max(lastLoss, a.ssoIdentity.now().ruleStatus.after)
+	for _, a := range m.accountsInRuleState(awaitsOtherRefreshes) {
+		lastLoss = max(lastLoss, a.ssoIdentity.now().ruleStatus.lostAfterIndex)
 		if !slices.Contains(rules, m.ruleOf(a)) {
 			rules = append(rules, m.ruleOf(a))
 		}
@@ -130,11 +130,11 @@ func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 	var leavers, together, late []*Account
 	doubts := 0
 	for _, rule := range rules {
-		lost := m.withRule(rule, m.accountsInRuleState(awaitsWitnesses))
-		switch passed, inDoubt, open := m.countRuleWitnesses(rule, lastLoss); {
+		lost := m.filterByRule(rule, m.accountsInRuleState(awaitsOtherRefreshes))
+		switch passed, inDoubt, open := m.countRefreshesByRule(rule, lastLoss); {
 		case open > 0 && passed < max(3, len(lost)):
 			return r
-		case passed == 0 && m.withRule(rule, m.accountsInRuleState(lostWithOthers)) != nil:
+		case passed == 0 && m.filterByRule(rule, m.accountsInRuleState(lostWithOthers)) != nil:
 			late = append(late, lost...)
 		case passed == 0, len(lost) >= 3 && len(lost) > passed:
 			together = append(together, lost...)
@@ -143,53 +143,53 @@ func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 			leavers = append(leavers, lost...)
 		}
 	}
-	passed, _, open := m.countRuleWitnesses(m.onlyRule(), lastLoss)
+	passed, _, open := m.countRefreshesByRule(m.providerRule(), lastLoss)
 	if presentRuleIsUntried := passed == 0 && open > 0; r.Sent || (together != nil && presentRuleIsUntried) {
 		return r
 	}
 	if len(together) == 1 {
-		leavers = append(leavers, when(doubts == 0, together)...)
+		leavers = append(leavers, valueIf(doubts == 0, together)...)
 		together = nil
 	}
 	for _, a := range slices.Concat(together, late) {
 		m.setRuleState(a, lostWithOthers)
 	}
-	return cmp.Or(m.postSSONotice(m.reportLosses(leavers, together), date), r)
+	return cmp.Or(m.postSSONotice(m.describeRuleLosses(leavers, together), date), r)
 }
 
-const mostNamed = 10
+const maxNamesListed = 10
 
 func listNames(accounts []*Account) string {
 	var names []string
-	for _, a := range accounts[:min(mostNamed, len(accounts))] {
+	for _, a := range accounts[:min(maxNamesListed, len(accounts))] {
 		names = append(names, a.Name)
 	}
-	return strings.Join(names, ", ") + when(len(accounts) > mostNamed,
-		fmt.Sprintf(", and %d more", len(accounts)-mostNamed))
+	return strings.Join(names, ", ") + valueIf(len(accounts) > maxNamesListed,
+		fmt.Sprintf(", and %d more", len(accounts)-maxNamesListed))
 }
 
-// absenteeList returns the text that lists the users who have not signed in again, for when the warning about the rules
+// describeSignedOutUsers returns the text that lists the users who have not signed in again, for when the warning about the rules
 // is resolved.
-func (m *Model) absenteeList() string {
-	all := m.accountsInRuleState(notBack)
+func (m *Model) describeSignedOutUsers() string {
+	all := m.accountsInRuleState(notSignedInAgain)
 	for _, a := range all {
 		m.setRuleState(a, unexplained)
 	}
 	absent := filter(all, func(a *Account) bool { return !a.Suspended })
-	return when(absent != nil,
+	return valueIf(absent != nil,
 		"\n\nNot signed in again so far: "+listNames(absent)+
 			". Their invites still work, so offboard those who have left.")
 }
 
-func (m *Model) reportLosses(leavers, together []*Account) string {
+func (m *Model) describeRuleLosses(leavers, together []*Account) string {
 	var reports []string
 	for i, a := range leavers {
 		m.observer.RecordMark(coverage.LeftGroup)
 		m.setRuleStatus(a, ruleStatus{})
 		m.markRemoved(a)
-		reports = append(reports, when(i < mostNamed, []string{removalNotice(a, outsideRules)})...)
+		reports = append(reports, valueIf(i < maxNamesListed, []string{removalNotice(a, outsideRules)})...)
 	}
-	if more := len(leavers) - mostNamed; more > 0 {
+	if more := len(leavers) - maxNamesListed; more > 0 {
 		reports = append(reports,
 			fmt.Sprintf("The same holds for %d more. `parley user list` marks them as removed.", more))
 	}
@@ -204,7 +204,7 @@ func (m *Model) reportLosses(leavers, together []*Account) string {
 			". `parleyd sso test` shows what the provider sends, " +
 			"and `parleyd sso set` changes the rules. Then they can sign in again. If they are to stay out, suspend them"}
 	isOpen := slices.ContainsFunc(m.warnings, func(open chat.Warn) bool { return open.Topic == w.Topic })
-	if !isOpen && len(m.warnings) < m.sizes.Warnings && first(m.accounts, (*Account).getsWarnings) != nil {
+	if !isOpen && len(m.warnings) < m.sizes.Warnings && firstMatch(m.accounts, (*Account).receivesWarnings) != nil {
 		m.warnings = append(m.warnings, w)
 	}
 	return strings.Join(append(reports, "Warning: "+w.Text), "\n\n")

@@ -14,20 +14,20 @@ import (
 // core's list of stops, so the other checkers verify that the list is exact, that each stop holds on every path, and that
 // it is announced.
 
-// followsStops reports whether core's list decides what stops.
-func (m *Model) followsStops() bool { return m.Level() >= chat.Level14 }
+// usesStopList reports whether core's list decides what stops.
+func (m *Model) usesStopList() bool { return m.Level() >= chat.Level14 }
 
-// followStops applies the entry's list, unless that has been done. It reports whether it has held a scheduled item.
-func (m *Model) followStops() (hasHeld bool) {
-	list := m.want.stops
-	m.want.stops = nil
-	for _, stop := range when(m.followsStops(), list) {
-		hasHeld = m.followStop(stop) || hasHeld
+// applyStops applies the entry's list, unless that has been done. It reports whether it has held a scheduled item.
+func (m *Model) applyStops() (hasHeld bool) {
+	list := m.expected.pendingStops
+	m.expected.pendingStops = nil
+	for _, stop := range valueIf(m.usesStopList(), list) {
+		hasHeld = m.applyStop(stop) || hasHeld
 	}
 	return hasHeld
 }
 
-func (m *Model) followStop(stop chat.Stop) (hasHeld bool) {
+func (m *Model) applyStop(stop chat.Stop) (hasHeld bool) {
 	a := m.Account(stop.Account)
 	switch {
 	case stop.State == chat.StopContinues:
@@ -37,17 +37,17 @@ func (m *Model) followStop(stop chat.Stop) (hasHeld bool) {
 		m.observer.RecordMark(coverage.PasskeyRevoked)
 		f := a.Factors()
 		f.Passkeys = slices.DeleteFunc(f.Passkeys, func(key Factor) bool { return key.ID == stop.ID })
-		a.factors.set(m.at.Index, &f)
-	case stop.Kind == chat.AddressCredential && a.ownAddress(Now) != "":
+		a.factors.set(m.stamp.Index, &f)
+	case stop.Kind == chat.AddressCredential && a.confirmedNonSSOAddress(Now) != "":
 		m.observer.RecordMark(coverage.AddressRevoked)
 		m.notifyOldAddress(a)
 		m.removeEmail(a)
 	case stop.Kind == chat.BotCredential, stop.Kind == chat.HookCredential:
-		m.followProgram(m.Account(chat.UID(stop.ID)).program, stop)
+		m.applyStopToIntegration(m.Account(chat.UID(stop.ID)).integration, stop)
 	case stop.Kind == chat.InviteCredential:
-		m.followInvite(stop)
+		m.applyStopToInvite(stop)
 	case stop.Kind == chat.ResetCredential:
-		a.reset.set(m.at.Index, resetLink{})
+		a.resetLink.set(m.stamp.Index, resetLink{})
 	case stop.Kind == chat.ScheduledCredential:
 		isListed := func(it *ScheduledItem) bool { return uint64(it.ID) == stop.ID }
 		return m.holdAll(filter(m.itemsOf(a, Now), isListed), coverage.ItemHeldByRevocation) > 0
@@ -55,59 +55,59 @@ func (m *Model) followStop(stop chat.Stop) (hasHeld bool) {
 	return false
 }
 
-func (m *Model) followProgram(p *Integration, stop chat.Stop) {
+func (m *Model) applyStopToIntegration(p *Integration, stop chat.Stop) {
 	wasPaused := p.pausedAt(Now) != 0
 	switch {
 	case !p.hasToken(Now):
 	case stop.State == chat.StopResumed:
 		m.observer.RecordMark(coverage.PauseEnded)
-		p.paused.set(m.at.Index, 0)
+		p.paused.set(m.stamp.Index, 0)
 	case stop.State == chat.StopRevoked && p.Room == nil:
 		m.observer.RecordMark(coverage.LeaversTokenRevoked)
-		m.revokeLeaversBot(p)
+		m.revokeOrphanedBot(p)
 	case stop.State == chat.StopRevoked:
 		m.setToken(p, chat.InviteHash{})
 	case wasPaused:
-		p.paused.set(m.at.Index, stop.Reason)
+		p.paused.set(m.stamp.Index, stop.Reason)
 	default:
-		m.observer.RecordMark(cmp.Or(when(p.Room == nil, coverage.BotPaused), coverage.HookPaused))
-		p.paused.set(m.at.Index, stop.Reason)
-		if p.refusal.now().Error == chat.PausedRefusal {
-			p.refusal.set(m.at.Index, chat.BotRefusal{})
+		m.observer.RecordMark(cmp.Or(valueIf(p.Room == nil, coverage.BotPaused), coverage.HookPaused))
+		p.paused.set(m.stamp.Index, stop.Reason)
+		if p.lastRejection.now().Error == chat.PausedRefusal {
+			p.lastRejection.set(m.stamp.Index, chat.BotRefusal{})
 		}
 		for _, d := range p.Account.Devices {
 			m.endFeed(d, chat.BotPaused, "")
 		}
 		if p.Account.leaseHolder() != nil {
-			m.refusePaused(p, "feed")
+			m.checkNotPaused(p, "feed")
 		}
 	}
 }
 
-func (m *Model) followInvite(stop chat.Stop) {
-	v := m.openInvite(stop.Invite.Hash)
+func (m *Model) applyStopToInvite(stop chat.Stop) {
+	v := m.findValidInvite(stop.Invite.Hash)
 	switch {
 	case v == nil:
 	case stop.State == chat.StopNarrowed:
 		m.dropRoom(v, m.Conversation(stop.RoomID))
 	default:
-		m.markIf(!v.personal, coverage.SharedInviteEnded)
-		v.uses.set(m.at.Index, 0)
+		m.markIf(!v.isPersonal, coverage.SharedInviteEnded)
+		v.uses.set(m.stamp.Index, 0)
 	}
 }
 
-// refusePaused rejects a paused bot's device, and records the first such rejection.
-func (m *Model) refusePaused(p *Integration, method string) chat.Result {
-	if m.followsStops() && p.refusal.now().Error != chat.PausedRefusal {
-		p.refusal.set(m.at.Index, chat.BotRefusal{Error: chat.PausedRefusal, Method: method, Date: m.at.Date})
+// checkNotPaused rejects a paused bot's device, and records the first such rejection.
+func (m *Model) checkNotPaused(p *Integration, method string) chat.Result {
+	if m.usesStopList() && p.lastRejection.now().Error != chat.PausedRefusal {
+		p.lastRejection.set(m.stamp.Index, chat.BotRefusal{Error: chat.PausedRefusal, Method: method, Date: m.stamp.Date})
 	}
-	return refusal(chat.Paused)
+	return errorResult(chat.Paused)
 }
 
 // expectStopNotices requires that those who can undo a stop are told about it.
 func (m *Model) expectStopNotices(stops []chat.Stop) {
 	hasLostPasskey := false
-	for _, stop := range when(m.followsStops(), stops) {
+	for _, stop := range valueIf(m.usesStopList(), stops) {
 		about := cmp.Or(m.Account(stop.Account), &Account{})
 		var to []*Account
 		name := stop.Name
@@ -116,28 +116,28 @@ func (m *Model) expectStopNotices(stops []chat.Stop) {
 		case stop.Kind == chat.BotCredential:
 			to = m.notifiedAdministrators()
 		case stop.Kind == chat.HookCredential && stop.State != chat.StopContinues:
-			to = m.stewardsOf(m.Account(chat.UID(stop.ID)).program)
+			to = m.webhookNoticeRecipients(m.Account(chat.UID(stop.ID)).integration)
 		case stop.Kind == chat.InviteCredential:
 			name = stop.Invite.Hash.ID()
 			to = m.notifiedAdministrators()
 			if slices.Contains(m.administrators(Now), about) {
 				to = []*Account{about}
 			}
-			to = when(!slices.Contains(to, m.want.caller), to) // the caller sees it in the response
+			to = valueIf(!slices.Contains(to, m.expected.caller), to) // the caller sees it in the response
 		case stop.Kind == chat.PasskeyCredential && !hasLostPasskey:
 			hasLostPasskey = true
 			name = "These passkeys were removed"
 			to = []*Account{about}
 		}
 		if stop.State == chat.StopResumed {
-			to = filter(to, func(a *Account) bool { return a != m.want.caller })
+			to = filter(to, func(a *Account) bool { return a != m.expected.caller })
 		}
-		m.expectNoticeAbout(to, about, name, when(stop.State == chat.StopResumed, "works again"))
+		m.expectNoticeAbout(to, about, name, valueIf(stop.State == chat.StopResumed, "works again"))
 	}
 }
 
-// stewardsOf returns who is told about a webhook.
-func (m *Model) stewardsOf(hook *Integration) []*Account {
+// webhookNoticeRecipients returns who is told about a webhook.
+func (m *Model) webhookNoticeRecipients(hook *Integration) []*Account {
 	if !hook.Room.Active(Now) {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (m *Model) stewardsOf(hook *Integration) []*Account {
 	if len(list) == 0 {
 		list = m.notifiedAdministrators()
 	}
-	holder := hook.maker.now()
+	holder := hook.owner.now()
 	mayAct := holder.Exists() && !holder.Suspended && !holder.IsIntegration() && !holder.Guest()
 	if mayAct && hook.Room.readableBy(holder, Now) && !slices.Contains(list, holder) {
 		list = append(slices.Clip(list), holder)
@@ -153,16 +153,16 @@ func (m *Model) stewardsOf(hook *Integration) []*Account {
 	return list
 }
 
-// describeSparedHooks returns the sentence that core adds to a warning about the webhooks that keep working, after
+// describeUnaffectedWebhooks returns the sentence that core adds to a warning about the webhooks that keep working, after
 // checking that it names them.
-func (m *Model) describeSparedHooks() string {
-	i := slices.IndexFunc(m.want.got.Stopped, func(stop chat.Stop) bool {
+func (m *Model) describeUnaffectedWebhooks() string {
+	i := slices.IndexFunc(m.expected.got.Stopped, func(stop chat.Stop) bool {
 		return stop.Kind == chat.HookCredential && stop.State == chat.StopContinues
 	})
 	if i < 0 {
 		return ""
 	}
 	const lead = " These webhooks keep working, but are paused if "
-	_, rest, _ := strings.Cut(cmp.Or(m.want.got.Message, &chat.Message{}).Body, lead)
-	return lead + when(strings.Contains(rest, m.want.got.Stopped[i].Name), rest)
+	_, rest, _ := strings.Cut(cmp.Or(m.expected.got.Message, &chat.Message{}).Body, lead)
+	return lead + valueIf(strings.Contains(rest, m.expected.got.Stopped[i].Name), rest)
 }

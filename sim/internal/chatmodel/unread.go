@@ -10,13 +10,13 @@ import (
 
 // readMark is a member's read position, with the data needed to count unread messages.
 type readMark struct {
-	read uint64
-	own  []uint64 // sequence numbers of the member's latest own messages
-	// olderOwn counts the member's own messages after the read marker whose sequence numbers have been dropped from
+	read    uint64
+	ownSeqs []uint64 // sequence numbers of the member's latest own messages
+	// untrackedOwnCount counts the member's own messages after the read marker whose sequence numbers have been dropped from
 	// own.
-	olderOwn uint64
-	mentions []uint64
-	counts   versioned[unreadCounts]
+	untrackedOwnCount uint64
+	mentions          []uint64
+	counts            versioned[unreadCounts]
 }
 
 // unreadCounts holds the read mark and the numbers of own messages and mentions after it.
@@ -25,39 +25,41 @@ type unreadCounts struct {
 	ownReplies          *[]uint64 // the retained own messages that are thread-only, or nil
 }
 
-func (member *Membership) hasWritten() bool { return len(member.own) > 0 }
+func (member *Membership) hasWritten() bool { return len(member.ownSeqs) > 0 }
 
-// CountsOlder reports whether any own message after the read mark is only counted, because its sequence number is no
+// HasUntrackedOwnMessages reports whether any own message after the read mark is only counted, because its sequence number is no
 // longer retained.
-func (member *Membership) CountsOlder() bool { return member.olderOwn > 0 }
+func (member *Membership) HasUntrackedOwnMessages() bool { return member.untrackedOwnCount > 0 }
 
-// KeepsOwn reports whether the read mark retains the sequence number of an own message.
-func (member *Membership) KeepsOwn(seq uint64) bool { return slices.Contains(member.own, seq) }
+// TracksOwnMessage reports whether the read mark retains the sequence number of an own message.
+func (member *Membership) TracksOwnMessage(seq uint64) bool {
+	return slices.Contains(member.ownSeqs, seq)
+}
 
 // unread counts other users' messages after the read mark.
 func (member *Membership) unread(pos uint64) uint64 {
 	c := member.counts.at(pos)
-	return member.In.lastAt(pos) - c.read - c.own
+	return member.Conversation.lastAt(pos) - c.read - c.own
 }
 
 // unreadReplies counts the unread messages that are shown only in threads. Own replies whose sequence numbers are no
 // longer retained count too.
 func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
-	v := member.In
+	v := member.Conversation
 	c := member.counts.at(pos)
 	last := v.lastAt(pos)
-	from := v.beforeLastRuns(c.read, last, m.sizes.KeptRuns)
-	n := v.threadOnlyUpTo(last) - v.threadOnlyUpTo(from)
+	from := v.seqBeforeLastReplyRuns(c.read, last, m.sizes.KeptRuns)
+	n := v.countThreadOnly(last) - v.countThreadOnly(from)
 	if c.ownReplies != nil {
 		n -= uint64(count(*c.ownReplies, func(seq uint64) bool { return seq > from }))
 	}
 	return min(n, member.unread(pos))
 }
 
-// beforeLastRuns finds the given number of most recent runs of consecutive thread replies in (after, last]. It returns
+// seqBeforeLastReplyRuns finds the given number of most recent runs of consecutive thread replies in (after, last]. It returns
 // the sequence number that precedes the earliest of them, or after if there are fewer runs.
-func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
-	if v.threadOnlyUpTo(last)-v.threadOnlyUpTo(after) <= uint64(runs) {
+func (v *Conversation) seqBeforeLastReplyRuns(after, last uint64, runs int) uint64 {
+	if v.countThreadOnly(last)-v.countThreadOnly(after) <= uint64(runs) {
 		return after
 	}
 	for seq := last - 1; seq > after; seq-- {
@@ -78,49 +80,49 @@ func (m *Model) updateUnreadCounts(member *Membership) {
 		return uint64(len(list) - i)
 	}
 	var replies []uint64
-	for _, seq := range member.own {
-		if seq > member.read && member.In.Messages[seq-1].Placement == chat.InThread {
+	for _, seq := range member.ownSeqs {
+		if seq > member.read && member.Conversation.Messages[seq-1].Placement == chat.InThread {
 			replies = append(replies, seq)
 		}
 	}
 	kept := member.counts.now().ownReplies // reuse the pointer, so that an equal list is not a change
 	if kept == nil || !slices.Equal(*kept, replies) {
-		kept = when(replies != nil, &replies)
+		kept = valueIf(replies != nil, &replies)
 	}
-	member.counts.set(m.at.Index, unreadCounts{member.read, behind(member.own) + member.olderOwn, behind(member.mentions), kept})
+	member.counts.set(m.stamp.Index, unreadCounts{member.read, behind(member.ownSeqs) + member.untrackedOwnCount, behind(member.mentions), kept})
 }
 
 // expectUnreadPush records that the account's subscribed devices must be sent a new unread count.
 func (m *Model) expectUnreadPush(a *Account, id chat.ConversationID) {
-	if c := (unreadKey{a, id}); !slices.Contains(m.want.changedCounts, c) {
-		m.want.changedCounts = append(m.want.changedCounts, c)
+	if c := (unreadKey{a, id}); !slices.Contains(m.expected.changedCounts, c) {
+		m.expected.changedCounts = append(m.expected.changedCounts, c)
 	}
 }
 
 // recordOwnMessage records that the member wrote the conversation's last message.
 func (m *Model) recordOwnMessage(member *Membership) {
-	if member.own = append(member.own, member.In.Last()); len(member.own) > m.sizes.KeptNumbers {
-		switch dropped := member.own[0]; {
-		case member.olderOwn > 0:
-			member.olderOwn++
+	if member.ownSeqs = append(member.ownSeqs, member.Conversation.Last()); len(member.ownSeqs) > m.sizes.KeptNumbers {
+		switch dropped := member.ownSeqs[0]; {
+		case member.untrackedOwnCount > 0:
+			member.untrackedOwnCount++
 		case dropped > member.read:
 			m.observer.RecordMark(coverage.ReadMarkForcedForward)
 			member.read = dropped
 		}
-		member.own = member.own[1:]
+		member.ownSeqs = member.ownSeqs[1:]
 	}
 	m.updateUnreadCounts(member)
 }
 
-// advanceMark moves a read mark forward to seq, and past any own messages that are no longer retained.
-func (m *Model) advanceMark(member *Membership, seq uint64) {
+// advanceReadMark moves a read mark forward to seq, and past any own messages that are no longer retained.
+func (m *Model) advanceReadMark(member *Membership, seq uint64) {
 	if member.read >= seq {
 		return
 	}
 	member.read = seq
-	if member.olderOwn > 0 {
-		member.read = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1)
-		member.olderOwn = 0
+	if member.untrackedOwnCount > 0 {
+		member.read = max(seq, append(slices.Clip(member.ownSeqs), member.Conversation.Last()+1)[0]-1)
+		member.untrackedOwnCount = 0
 	}
 	m.updateUnreadCounts(member)
 }
@@ -130,60 +132,60 @@ func (m *Model) advanceMark(member *Membership, seq uint64) {
 func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, gaveUp bool) chat.Result {
 	member, code := m.findOwnMembership(by, c.In)
 	if code != chat.OK {
-		return refusal(code)
+		return errorResult(code)
 	}
-	v := member.In
+	v := member.Conversation
 	seq := min(max(c.Seq, v.firstReadableWithoutSharing(by, Now)-1), v.Last())
 	if seq != member.read && c.Back == (seq < member.read) {
-		if c.Back || member.olderOwn > 0 {
+		if c.Back || member.untrackedOwnCount > 0 {
 			if gaveUp && !m.isCountUsable(member, evidence, seq) {
-				m.want.evidenceAvailableAt = max(v.Messages[v.Last()-1].Index, member.since,
+				m.expected.evidenceAvailableAt = max(v.Messages[v.Last()-1].Index, member.since,
 					member.counts.changed(), v.configuredAt,
 					v.erased.changed(), m.level.changed())
-				return refusal(chat.Retry)
+				return errorResult(chat.Retry)
 			}
-			if !m.keepsAllOwn(member, seq) {
-				seq = m.countedFrom(evidence, seq)
+			if !m.tracksAllOwnMessages(member, seq) {
+				seq = m.ownCountStart(evidence, seq)
 			}
 			// The leader's count of the member's own messages doesn't reach back to the current read marker, so the
 			// marker stays.
 			if c.Back && seq > member.read {
-				member.keptNew.set(m.at.Index, false)
+				member.staysMarkedNew.set(m.stamp.Index, false)
 				m.expectUnreadPush(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
-			member.olderOwn = uint64(count(v.Messages[seq:], func(msg *Message) bool {
-				return msg.Author == by.UID && !member.KeepsOwn(msg.Seq)
+			member.untrackedOwnCount = uint64(count(v.Messages[seq:], func(msg *Message) bool {
+				return msg.Author == by.UID && !member.TracksOwnMessage(msg.Seq)
 			}))
-			if member.olderOwn > 0 {
+			if member.untrackedOwnCount > 0 {
 				m.observer.RecordMark(coverage.OlderOwnCounted)
 			}
 		}
 		member.read = seq
 		m.updateUnreadCounts(member)
 	}
-	member.keptNew.set(m.at.Index, false)
+	member.staysMarkedNew.set(m.stamp.Index, false)
 	m.expectUnreadPush(by, v.ID)
 	return chat.Result{Conversation: v.ID, Seq: member.read}
 }
 
-// countedFrom returns the sequence number after which the leader starts counting a member's own messages for a read
+// ownCountStart returns the sequence number after which the leader starts counting a member's own messages for a read
 // marker at seq, given that it reads a limited number of messages.
-func (m *Model) countedFrom(counted chat.OwnCount, seq uint64) uint64 {
+func (m *Model) ownCountStart(counted chat.OwnCount, seq uint64) uint64 {
 	return max(seq, counted.To-min(counted.To, uint64(m.sizes.Counted)))
 }
 
-// keepsAllOwn reports whether the read mark is known to retain all own messages after seq, so that no count is needed.
-func (m *Model) keepsAllOwn(member *Membership, seq uint64) bool {
-	sinceJoin := !member.In.IsDirect() && seq >= member.Joined && len(member.own) < m.sizes.KeptNumbers
-	return sinceJoin || (len(member.own) > 0 && member.own[0] <= seq+1)
+// tracksAllOwnMessages reports whether the read mark is known to retain all own messages after seq, so that no count is needed.
+func (m *Model) tracksAllOwnMessages(member *Membership, seq uint64) bool {
+	sinceJoin := !member.Conversation.IsDirect() && seq >= member.Joined && len(member.ownSeqs) < m.sizes.KeptNumbers
+	return sinceJoin || (len(member.ownSeqs) > 0 && member.ownSeqs[0] <= seq+1)
 }
 
 // isCountUsable reports whether the leader counted from seq on, and the read mark retains all own messages written
 // since.
 func (m *Model) isCountUsable(member *Membership, counted chat.OwnCount, seq uint64) bool {
-	overtaken := len(member.own) == m.sizes.KeptNumbers && member.own[0] > counted.To
-	return counted.Conversation == member.In.ID && counted.After == m.countedFrom(counted, seq) &&
+	overtaken := len(member.ownSeqs) == m.sizes.KeptNumbers && member.ownSeqs[0] > counted.To
+	return counted.Conversation == member.Conversation.ID && counted.After == m.ownCountStart(counted, seq) &&
 		counted.To >= member.Joined && !overtaken
 }
 
@@ -203,7 +205,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	var gained, stayed, lost, quotedOnly []*Account
 	for _, member := range v.Members {
 		a := member.Account
-		byName := slices.Contains(names, a.lowerName) || reaches(groups, a)
+		byName := slices.Contains(names, a.lowerName) || groupsReach(groups, a)
 		byText := everybody || (here && a.leaseHolder() != nil) || byName
 		if !byText && a != by && a.hasKeywordIn(body) {
 			m.observer.RecordMark(coverage.KeywordMentioned)
@@ -221,7 +223,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 			member.mentions = slices.Insert(member.mentions, i, seq)
 			member.mentions = member.mentions[max(0, len(member.mentions)-kept):]
 			if slices.Contains(member.mentions, seq) { // otherwise it is unknown whether the mention is new
-				m.want.newlyMentioned = append(m.want.newlyMentioned, a)
+				m.expected.newlyMentioned = append(m.expected.newlyMentioned, a)
 			}
 			if byText {
 				gained = append(gained, a)
@@ -251,7 +253,7 @@ func mentionedNames(body string) (names []string) {
 		if !found {
 			return names
 		}
-		name := lower(strings.TrimSuffix(after, strings.TrimLeft(after, alphanumeric+punctuation)))
+		name := lowerASCII(strings.TrimSuffix(after, strings.TrimLeft(after, alphanumeric+punctuation)))
 		goesOn := strings.IndexFunc(after[len(name):], isLatin) == 0
 		if strings.TrimRight(before, alphanumeric) == before && !goesOn {
 			names = append(names, name, strings.TrimRight(name, punctuation))

@@ -17,7 +17,7 @@ import (
 type UserGroup struct {
 	ID chat.UserGroupID
 
-	span
+	logRange
 	created int64
 	state   versioned[*groupState]
 }
@@ -37,19 +37,19 @@ func (g *UserGroup) Name() string { return g.state.now().name }
 func (m *Model) UserGroups(pos uint64) []*UserGroup {
 	list := filter(m.userGroups, func(g *UserGroup) bool { return g.has(pos) })
 	slices.SortFunc(list, func(x, y *UserGroup) int {
-		return strings.Compare(lower(x.state.at(pos).name), lower(y.state.at(pos).name))
+		return strings.Compare(lowerASCII(x.state.at(pos).name), lowerASCII(y.state.at(pos).name))
 	})
 	return list
 }
 
 func (m *Model) userGroup(name string) *UserGroup {
-	return first(m.userGroups, func(g *UserGroup) bool { return g.has(Now) && lower(g.Name()) == lower(name) })
+	return firstMatch(m.userGroups, func(g *UserGroup) bool { return g.has(Now) && lowerASCII(g.Name()) == lowerASCII(name) })
 }
 
 // isTaken reports whether an account or user group already has a name.
 func (m *Model) isTaken(name string) bool {
-	m.markIf(m.userGroup(name) != nil, coverage.GroupNameSpared)
-	return m.Named(name, Now) != nil || m.userGroup(name) != nil
+	m.markIf(m.userGroup(name) != nil, coverage.GroupNameReserved)
+	return m.AccountNamed(name, Now) != nil || m.userGroup(name) != nil
 }
 
 // MayChange reports whether an account may change the group's members at a log position.
@@ -63,22 +63,22 @@ func (g *UserGroup) MayChange(a *Account, pos uint64) bool {
 func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result {
 	g := m.userGroup(c.Name)
 	if c.ID != 0 {
-		g = first(m.userGroups, func(g *UserGroup) bool { return g.ID == c.ID && g.has(Now) })
+		g = firstMatch(m.userGroups, func(g *UserGroup) bool { return g.ID == c.ID && g.has(Now) })
 	}
 	if c.Op == chat.CreateUserGroup {
-		g = &UserGroup{ID: chat.UserGroupID(m.at.Index), span: span{since: m.at.Index}, created: m.at.Date}
+		g = &UserGroup{ID: chat.UserGroupID(m.stamp.Index), logRange: logRange{since: m.stamp.Index}, created: m.stamp.Date}
 		g.state.set(0, &groupState{})
 	}
 	ofMembers := c.Op == chat.AddToUserGroup || c.Op == chat.RemoveFromUserGroup || c.Op == chat.SetUserGroupMembers
 	switch {
 	case by != nil && !ofMembers && !by.Admin():
-		return refusal(chat.NotAdmin)
+		return errorResult(chat.NotAdmin)
 	case by != nil && by.Guest():
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	case g == nil:
-		return refusal(chat.NoSuchUserGroup)
+		return errorResult(chat.NoSuchUserGroup)
 	case by != nil && !g.MayChange(by, Now):
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.NotAllowed)
 	}
 	next, r := m.changedGroup(g, c)
 	switch {
@@ -91,16 +91,16 @@ func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result
 	}
 	old := g.state.now()
 	if c.Op == chat.DeleteUserGroup || c.Op == chat.RenameUserGroup {
-		m.updateGroupMentions(g, when(c.Op == chat.RenameUserGroup, next.name))
+		m.updateGroupMentions(g, valueIf(c.Op == chat.RenameUserGroup, next.name))
 	}
 	if c.Op == chat.DeleteUserGroup {
-		g.until = m.at.Index
-		m.want.changesGroup = true
+		g.until = m.stamp.Index
+		m.expected.changesUserGroup = true
 	} else {
 		m.saveGroup(g, next)
 	}
-	m.markIf(m.want.changesGroup && by != nil && !by.Admin(), coverage.GroupManaged)
-	m.want.action = when(m.want.changesGroup, actionOnGroup(c.Op, old.name, next.name))
+	m.markIf(m.expected.changesUserGroup && by != nil && !by.Admin(), coverage.GroupManaged)
+	m.expected.auditPrefix = valueIf(m.expected.changesUserGroup, actionOnGroup(c.Op, old.name, next.name))
 	return chat.Result{Seq: uint64(g.ID), Label: next.name}
 }
 
@@ -144,20 +144,20 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 		s.members = people
 	}
 	takesPeople := c.Op != chat.RenameUserGroup && c.Op != chat.DescribeUserGroup && c.Op != chat.DeleteUserGroup
-	isTaken := m.Named(s.name, Now) != nil || cmp.Or(m.userGroup(s.name), g) != g
+	isTaken := m.AccountNamed(s.name, Now) != nil || cmp.Or(m.userGroup(s.name), g) != g
 	var guest chat.Result
-	if a := first(people, (*Account).Guest); a != nil && c.Op == chat.SetUserGroupManagers {
+	if a := firstMatch(people, (*Account).Guest); a != nil && c.Op == chat.SetUserGroupManagers {
 		guest = chat.Result{Code: chat.NotAllowed, Label: a.Name}
 	}
 	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
 	tooManyManagers := chat.Result{Code: chat.UserGroupFull,
 		Label: fmt.Sprint("user-group-managers=", m.sizes.UserGroupManagers)}
-	return s, cmp.Or(refusal(when(!isName(s.name) || isBroadcast(lower(strings.TrimRight(s.name, punctuation))),
+	return s, cmp.Or(errorResult(valueIf(!isValidName(s.name) || isBroadcast(lowerASCII(strings.TrimRight(s.name, punctuation))),
 		chat.BadName)),
-		refusal(when(isTaken, chat.NameTaken)), validateTextLine("description", s.description, 140),
-		when(takesPeople, unknown), guest,
-		when(len(s.members) > m.sizes.UserGroupMembers, full),
-		when(len(s.managers) > m.sizes.UserGroupManagers, tooManyManagers))
+		errorResult(valueIf(isTaken, chat.NameTaken)), validateTextLine("description", s.description, 140),
+		valueIf(takesPeople, unknown), guest,
+		valueIf(len(s.members) > m.sizes.UserGroupMembers, full),
+		valueIf(len(s.managers) > m.sizes.UserGroupManagers, tooManyManagers))
 }
 
 func isBroadcast(name string) bool { return name == "here" || name == "channel" || name == "everyone" }
@@ -165,12 +165,12 @@ func isBroadcast(name string) bool { return name == "here" || name == "channel" 
 // accountsNamed resolves comma-separated user names to accounts, sorted by UID. It also returns an error if a name is
 // unknown.
 func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Result) {
-	names := when(list != "", strings.Split(list, ","))
-	if i := slices.IndexFunc(names, func(name string) bool { return m.Named(name, Now) == nil }); i >= 0 {
+	names := valueIf(list != "", strings.Split(list, ","))
+	if i := slices.IndexFunc(names, func(name string) bool { return m.AccountNamed(name, Now) == nil }); i >= 0 {
 		unknown = chat.Result{Code: chat.NoSuchUser, Label: names[i]}
 	}
 	return filter(m.accounts, func(a *Account) bool {
-		return a.Exists() && slices.ContainsFunc(names, func(name string) bool { return lower(name) == a.lowerName })
+		return a.Exists() && slices.ContainsFunc(names, func(name string) bool { return lowerASCII(name) == a.lowerName })
 	}), unknown
 }
 
@@ -180,9 +180,9 @@ func (m *Model) saveGroup(g *UserGroup, next groupState) {
 	samePeople := slices.Equal(s.members, next.members) && slices.Equal(s.managers, next.managers) &&
 		s.membersManage == next.membersManage
 	if !samePeople || s.name != next.name || s.description != next.description {
-		next.updated = m.at.Date
-		g.state.set(m.at.Index, &next)
-		m.want.changesGroup = true
+		next.updated = m.stamp.Date
+		g.state.set(m.stamp.Index, &next)
+		m.expected.changesUserGroup = true
 	}
 }
 
@@ -195,7 +195,7 @@ func (m *Model) leaveUserGroups(a *Account) {
 		next.managers = filter(next.managers, stays)
 		m.saveGroup(g, next)
 	}
-	m.markIf(m.want.changesGroup, coverage.GroupLeft)
+	m.markIf(m.expected.changesUserGroup, coverage.GroupLeft)
 }
 
 // shownGroup returns a group as an account sees it at a position, or nil.
@@ -203,7 +203,7 @@ func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup
 	s := g.state.at(pos)
 	people := func(list []*Account) (seen []chat.UserGroupMember) {
 		for _, name := range m.sortedNames(func(o *Account) bool { return slices.Contains(list, o) && m.canSee(a, o, pos) }) {
-			o := m.Named(name, pos)
+			o := m.AccountNamed(name, pos)
 			seen = append(seen, chat.UserGroupMember{UID: o.UID, Name: o.Name, Suspended: o.suspended.at(pos)})
 		}
 		return seen
@@ -213,7 +213,7 @@ func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup
 		MembersManage: s.membersManage, MayChange: g.MayChange(a, pos), Created: g.created}
 	if a.guest.at(pos) {
 		m.markIf(len(shown.Members) < len(s.members), coverage.GroupMemberHidden)
-		return when(len(shown.Members) > 0, shown)
+		return valueIf(len(shown.Members) > 0, shown)
 	}
 	shown.Changed = g.state[slices.IndexFunc(g.state, func(v version[*groupState]) bool { return v.value == s })].since
 	shown.Updated = s.updated
@@ -224,8 +224,8 @@ func (m *Model) listUserGroups(a *Account, q replica.ListUserGroups, pos uint64)
 	list := &replica.UserGroupList{}
 	people := 0
 	for _, g := range m.UserGroups(pos) {
-		key := lower(g.state.at(pos).name)
-		isAsked := key == lower(q.Only) || (q.Only == "" && key > lower(q.After))
+		key := lowerASCII(g.state.at(pos).name)
+		isAsked := key == lowerASCII(q.Only) || (q.Only == "" && key > lowerASCII(q.After))
 		if shown := m.shownGroup(a, g, pos); shown != nil && isAsked {
 			if len(list.List) == m.sizes.ListedUserGroups || people >= m.sizes.ListedGroupMembers {
 				list.More = true
@@ -251,17 +251,17 @@ func (m *Model) userGroupsOf(a, by *Account, pos uint64) (names []string) {
 
 func userGroupsDifference(got, want *replica.UserGroupList) *difference {
 	same := func(a, b chat.UserGroup) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
-	return cmp.Or(listsDifferBy(same, got.List, want.List, fields), differ(got.More, want.More, moreText))
+	return cmp.Or(listsDifferBy(same, got.List, want.List, formatFields), valueDifference(got.More, want.More, describeMore))
 }
 
 // wantsGroupPush reports whether a feed must be notified that the entry at pos changed a user group.
-func (m *Model) wantsGroupPush(f *watchedFeed, pos uint64) bool {
-	return f.Live && f.Level >= chat.Level10 && cmp.Or(m.entry(pos), &entry{}).changesGroup
+func (m *Model) wantsGroupPush(f *observedFeed, pos uint64) bool {
+	return f.Live && f.Level >= chat.Level10 && cmp.Or(m.entry(pos), &appliedEntry{}).changesUserGroup
 }
 
 // checkGroupPushes checks that a feed is notified of all user group changes in the current step.
-func (s *Server) checkGroupPushes(f *watchedFeed) {
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied; pos++ {
+func (s *Server) checkGroupPushes(f *observedFeed) {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied; pos++ {
 		tells := func(p *replica.Push) bool { return p.UserGroupsChanged && uint64(p.Pos.Index) == pos }
 		if s.model.wantsGroupPush(f, pos) && !s.hasPush(f, tells) {
 			s.reportFeedViolation(f, "did not notify a device that a user group changed", pos, "nothing", "a push")

@@ -31,8 +31,8 @@ type Subscription struct {
 	ID     uint64
 	Device *Device
 
-	through versioned[uint64] // the last log index that leaders have committed as notified
-	fenced  uint64            // the last log index at which the device was fenced
+	notifiedThrough versioned[uint64] // the last log index that leaders have committed as notified
+	fencedAt        uint64            // the last log index at which the device was fenced
 }
 
 // Subscriptions returns the current subscriptions.
@@ -50,11 +50,11 @@ func (d *Device) Subscription(pos uint64) *Subscription {
 func (m *Model) PushKey(pos uint64) chat.PushKey { return m.push.key.at(pos) }
 
 // PushOff reports whether the push setting is off at a log position.
-func (m *Model) PushOff(pos uint64) bool { return m.settings.texts["push"].at(pos) == "off" }
+func (m *Model) PushOff(pos uint64) bool { return m.settings.displayValues["push"].at(pos) == "off" }
 
 // PushDelay returns the push-delay setting at a log position.
 func (m *Model) PushDelay(pos uint64) time.Duration {
-	delay, _ := time.ParseDuration(m.settings.texts["push-delay"].at(pos))
+	delay, _ := time.ParseDuration(m.settings.displayValues["push-delay"].at(pos))
 	return delay
 }
 
@@ -72,19 +72,19 @@ func (m *Model) notifyCommand(d *Device, cmd chat.Command) chat.Result {
 		return m.setNotify(d.Account, c)
 	case chat.SetNotifyLevel:
 		member, code := m.findOwnMembership(d.Account, c.In)
-		if code = cmp.Or(code, when(c.Level > chat.NotifyNothing, chat.BadNotifySetting)); code != chat.OK {
-			return refusal(code)
+		if code = cmp.Or(code, valueIf(c.Level > chat.NotifyNothing, chat.BadNotifySetting)); code != chat.OK {
+			return errorResult(code)
 		}
-		member.level.set(m.at.Index, c.Level)
-		return chat.Result{Conversation: member.In.ID}
+		member.level.set(m.stamp.Index, c.Level)
+		return chat.Result{Conversation: member.Conversation.ID}
 	case chat.AskPushKey:
 		key := m.PushKey(Now).Public
-		return cmp.Or(refusal(cmp.Or(when(m.PushOff(Now), chat.PushOff), when(key == "", chat.Retry))),
+		return cmp.Or(errorResult(cmp.Or(valueIf(m.PushOff(Now), chat.PushOff), valueIf(key == "", chat.Retry))),
 			chat.Result{Label: key})
 	case chat.SetPushKey:
 		if m.PushKey(Now) == (chat.PushKey{}) {
-			m.push.key.set(m.at.Index, c.Key)
-			m.push.epoch.set(m.at.Index, c.Epoch)
+			m.push.key.set(m.stamp.Index, c.Key)
+			m.push.epoch.set(m.stamp.Index, c.Epoch)
 		}
 	case chat.Subscribe:
 		return m.subscribe(d, c)
@@ -92,7 +92,7 @@ func (m *Model) notifyCommand(d *Device, cmd chat.Command) chat.Result {
 		m.endSubscriptions("", func(sub *Subscription) bool { return sub.Device == d })
 	case chat.Notified:
 		for _, item := range c.Items {
-			m.applyNotified(item)
+			m.applyNotifyProgress(item)
 		}
 	}
 	return chat.Result{}
@@ -102,7 +102,7 @@ func (m *Model) confirmRestore(c chat.ConfirmRestore) {
 	m.provider.Epoch = c.Epoch
 	m.setBucket(chat.SetBucket{URL: m.Bucket(Now).URL, Epoch: c.Epoch})
 	if m.PushKey(Now) != (chat.PushKey{}) {
-		m.push.epoch.set(m.at.Index, c.Epoch)
+		m.push.epoch.set(m.stamp.Index, c.Epoch)
 	}
 }
 
@@ -111,13 +111,13 @@ func (m *Model) setPush(c chat.Set) chat.Result {
 	m.push.used = true
 	switch {
 	case c.Value == "0s", c.Value == "maybe":
-		return refusal(chat.BadSetting)
-	case c.Name != "push-delay" && m.want.caller != nil:
-		return refusal(chat.NotAllowed)
+		return errorResult(chat.BadSetting)
+	case c.Name != "push-delay" && m.expected.caller != nil:
+		return errorResult(chat.NotAllowed)
 	}
-	m.settings.setText(m.at.Index, c.Name, c.Value)
+	m.settings.setText(m.stamp.Index, c.Name, c.Value)
 	m.endSubscriptions(coverage.PushHostDropped, func(sub *Subscription) bool {
-		return m.Service(sub.Endpoint, Now).Name == ""
+		return m.PushService(sub.Endpoint, Now).Name == ""
 	})
 	for _, a := range m.accounts {
 		m.endAlerts(a, "", func(*Alert) bool { return m.PushOff(Now) })
@@ -128,7 +128,7 @@ func (m *Model) setPush(c chat.Set) chat.Result {
 const minutesOfDay = 24 * 60
 
 func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
-	n := by.notify.now()
+	n := by.notifySettings.now()
 	given := c.Settings
 	if c.Parts&chat.NotifyPause != 0 {
 		n.PausedUntil = given.PausedUntil
@@ -139,7 +139,7 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 		n.Zone = given.Zone
 		n.OffsetMin = given.OffsetMin
 		if onlyHours := given.QuietDays == 0 && given.QuietFrom != given.QuietTo; !onlyHours {
-			n.QuietDays = when(given.QuietDays != chat.NoQuietDays, given.QuietDays)
+			n.QuietDays = valueIf(given.QuietDays != chat.NoQuietDays, given.QuietDays)
 		}
 	}
 	if c.Parts&chat.NotifyText != 0 {
@@ -148,23 +148,23 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	badHours := min(n.QuietFrom, n.QuietTo) < 0 || max(n.QuietFrom, n.QuietTo) >= minutesOfDay
 	badQuietTime := badHours || n.QuietDays > 127 || strings.Contains(n.Zone, " ")
 	if c.Parts > 7+chat.NotifyKeywords || n.PausedUntil < 0 || badQuietTime {
-		return refusal(chat.BadNotifySetting)
+		return errorResult(chat.BadNotifySetting)
 	}
 	if c.Parts&chat.NotifyKeywords != 0 {
 		if by.IsIntegration() {
-			return refusal(chat.NotAllowed)
+			return errorResult(chat.NotAllowed)
 		}
-		if refused := refuseKeywords(given.Keywords); refused.Code != chat.OK {
+		if refused := validateKeywords(given.Keywords); refused.Code != chat.OK {
 			return refused
 		}
 		n.Keywords = given.Keywords
 	}
-	by.notify.set(m.at.Index, n)
+	by.notifySettings.set(m.stamp.Index, n)
 	return chat.Result{}
 }
 
 // NotifySettings returns the account's notification settings at a log position.
-func (a *Account) NotifySettings(pos uint64) chat.NotifySettings { return a.notify.at(pos) }
+func (a *Account) NotifySettings(pos uint64) chat.NotifySettings { return a.notifySettings.at(pos) }
 
 // ZoneOffset returns a fixed time zone's offset in minutes east of UTC, if simulated servers know the zone.
 func ZoneOffset(zone string) (minutes int, known bool) {
@@ -172,11 +172,11 @@ func ZoneOffset(zone string) (minutes int, known bool) {
 	return minutes, known
 }
 
-// Silent reports whether a pause or quiet hours apply at a log position and date.
-func (a *Account) Silent(pos uint64, date int64) bool {
-	n := a.notify.at(pos)
+// IsInQuietPeriod reports whether a pause or quiet hours apply at a log position and date.
+func (a *Account) IsInQuietPeriod(pos uint64, date int64) bool {
+	n := a.notifySettings.at(pos)
 	offset, known := ZoneOffset(n.Zone)
-	local := date/60_000 + int64(offset+when(!known, n.OffsetMin))
+	local := date/60_000 + int64(offset+valueIf(!known, n.OffsetMin))
 	minute := int(local % minutesOfDay)
 	if weekday := (local/minutesOfDay + 4) % 7; n.QuietDays&(1<<weekday) != 0 { // day 0 is a Thursday
 		return true
@@ -192,16 +192,16 @@ func (a *Account) Silent(pos uint64, date int64) bool {
 func hostOf(endpoint string) string {
 	rest, secure := strings.CutPrefix(endpoint, "https://")
 	host, _, hasPath := strings.Cut(rest, "/")
-	return when(secure && hasPath && !strings.ContainsAny(rest, `@#\ `), host)
+	return valueIf(secure && hasPath && !strings.ContainsAny(rest, `@#\ `), host)
 }
 
-// Service returns an endpoint's push service at a log position, or zero if servers may not send to it.
-func (m *Model) Service(endpoint string, pos uint64) chat.PushService {
+// PushService returns an endpoint's push service at a log position, or zero if servers may not send to it.
+func (m *Model) PushService(endpoint string, pos uint64) chat.PushService {
 	host := hostOf(endpoint)
 	is := func(pattern string) bool {
 		return host == pattern || (pattern[0] == '*' && strings.HasSuffix(host, pattern[1:]))
 	}
-	added := strings.Split(m.settings.texts["push-hosts"].at(pos), ",")
+	added := strings.Split(m.settings.displayValues["push-hosts"].at(pos), ",")
 	if i := slices.IndexFunc(added, is); i >= 0 {
 		return chat.PushService{Name: added[i], Added: true}
 	}
@@ -218,14 +218,14 @@ func (m *Model) Service(endpoint string, pos uint64) chat.PushService {
 	return chat.PushService{}
 }
 
-func (m *Model) refuseSubscription(c chat.Subscribe) chat.Result {
+func (m *Model) validateSubscription(c chat.Subscribe) chat.Result {
 	bad := func(part string) chat.Result { return chat.Result{Code: chat.BadSubscription, Label: part} }
 	switch {
 	case m.PushOff(Now):
-		return refusal(chat.PushOff)
+		return errorResult(chat.PushOff)
 	case hostOf(c.Endpoint) == "":
 		return bad("endpoint")
-	case m.Service(c.Endpoint, Now).Name == "":
+	case m.PushService(c.Endpoint, Now).Name == "":
 		return chat.Result{Code: chat.PushHost, Label: hostOf(c.Endpoint)}
 	case len(c.PublicKey) != 65 || len(c.Auth) != 16:
 		return bad("keys")
@@ -238,25 +238,25 @@ func (m *Model) refuseSubscription(c chat.Subscribe) chat.Result {
 }
 
 func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
-	if r := m.refuseSubscription(c); r.Code != chat.OK {
+	if r := m.validateSubscription(c); r.Code != chat.OK {
 		m.observer.RecordMark(coverage.SubscriptionRefused)
 		return r
 	}
-	sub := &Subscription{Subscribe: c, ID: m.at.Index, Device: d}
+	sub := &Subscription{Subscribe: c, ID: m.stamp.Index, Device: d}
 	switch old := d.Subscription(Now); {
 	case old == nil:
 		m.observer.RecordMark(coverage.Subscribed)
-		sub.through.set(m.at.Index, m.at.Index)
+		sub.notifiedThrough.set(m.stamp.Index, m.stamp.Index)
 	case old.Subscribe == c:
 		return chat.Result{}
 	default: // pending alerts go to the new endpoint
 		m.markIf(old.hasPending(), coverage.SubscriptionRenewed)
-		sub.through = slices.Clone(old.through)
-		sub.fenced = old.fenced
+		sub.notifiedThrough = slices.Clone(old.notifiedThrough)
+		sub.fencedAt = old.fencedAt
 	}
 	m.endSubscriptions("", func(old *Subscription) bool { return old.Device == d })
 	m.endSubscriptions(coverage.EndpointTaken, func(old *Subscription) bool { return old.Endpoint == c.Endpoint })
-	d.subscription.set(m.at.Index, sub)
+	d.subscription.set(m.stamp.Index, sub)
 	m.push.subscriptions = append(m.push.subscriptions, sub)
 	return chat.Result{}
 }
@@ -265,7 +265,7 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 func (m *Model) endSubscriptions(mark plan.Mark, ends func(*Subscription) bool) {
 	m.push.subscriptions = filter(m.push.subscriptions, func(sub *Subscription) bool {
 		if ends(sub) {
-			sub.Device.subscription.set(m.at.Index, nil)
+			sub.Device.subscription.set(m.stamp.Index, nil)
 			m.markIf(mark != "", mark)
 		}
 		return sub.Device.Subscription(Now) == sub
@@ -278,12 +278,12 @@ func (m *Model) markIf(so bool, mark plan.Mark) {
 	}
 }
 
-// applyNotified trusts the leader's report, because the "notifications" checker has already verified it.
-func (m *Model) applyNotified(item chat.NotifiedItem) {
-	if sub := first(m.push.subscriptions, func(sub *Subscription) bool {
+// applyNotifyProgress trusts the leader's report, because the "notifications" checker has already verified it.
+func (m *Model) applyNotifyProgress(item chat.NotifiedItem) {
+	if sub := firstMatch(m.push.subscriptions, func(sub *Subscription) bool {
 		return sub.ID == item.Subscription
 	}); sub != nil {
-		sub.through.set(m.at.Index, max(sub.through.now(), item.Through))
+		sub.notifiedThrough.set(m.stamp.Index, max(sub.notifiedThrough.now(), item.Through))
 		m.endSubscriptions("", func(other *Subscription) bool { return item.Gone && other == sub })
 	}
 }
@@ -303,7 +303,7 @@ func (m *Model) notifyState(d *Device, pos, epoch uint64) (notifyState, []chat.C
 			levels = append(levels, chat.ConversationLevel{Conversation: v.ID, Level: member.level.at(pos)})
 		}
 	}
-	return notifyState{d.Account.notify.at(pos), m.PushKey(pos).Public,
+	return notifyState{d.Account.notifySettings.at(pos), m.PushKey(pos).Public,
 		cmp.Or(d.Subscription(pos), &Subscription{}).Endpoint,
 		m.PushOff(pos), m.PushUnconfirmed(pos, epoch), m.PushDelay(pos).Milliseconds()}, levels
 }
@@ -311,20 +311,20 @@ func (m *Model) notifyState(d *Device, pos, epoch uint64) (notifyState, []chat.C
 func (m *Model) notifyDifference(d *Device, r *replica.Reply) *difference {
 	n := r.Notify
 	want, levels := m.notifyState(d, uint64(r.Pos.Index), r.Pos.Epoch)
-	return cmp.Or(differ(notifyState{n.Settings, n.ServerKey, n.Endpoint, n.Off, n.Unconfirmed, n.DelayMs}, want,
-		fields), listsDiffer(n.Levels, levels, fields))
+	return cmp.Or(valueDifference(notifyState{n.Settings, n.ServerKey, n.Endpoint, n.Off, n.Unconfirmed, n.DelayMs}, want,
+		formatFields), listsDiffer(n.Levels, levels, formatFields))
 }
 
 // checkNotifyPushes checks that a feed is notified of each entry in the current step that changes its response to
 // ShowNotify or ListChoices.
-func (s *Server) checkNotifyPushes(f *watchedFeed) {
+func (s *Server) checkNotifyPushes(f *observedFeed) {
 	m := s.model
-	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {
+	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {
 		epoch := m.push.epoch.at(pos)
 		was, wasLevels := m.notifyState(f.device, pos-1, epoch)
 		is, levels := m.notifyState(f.device, pos, epoch)
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
-		if a := f.device.Account; !slices.Equal(a.choicesAt(pos-1), a.choicesAt(pos)) && !s.hasPush(f, tells) {
+		if a := f.device.Account; !slices.Equal(a.preferencesAt(pos-1), a.preferencesAt(pos)) && !s.hasPush(f, tells) {
 			s.reportFeedViolation(f, "did not notify a device that its account's preferences changed", pos, "nothing", "a push")
 		}
 		if a := f.device.Account; a.sidebar.at(pos-1) != a.sidebar.at(pos) && !s.hasPush(f, tells) {

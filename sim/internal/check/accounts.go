@@ -47,7 +47,7 @@ func NewPassword(dev session.DeviceID, dseq uint64) string {
 
 // PasswordsFor returns the passwords of the account that a call refers to, oldest first.
 func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
-	if login, ok := l.Model.AsLogged(c.Command).(chat.Login); ok {
+	if login, ok := l.Model.NormalizeCommand(c.Command).(chat.Login); ok {
 		uid, _ := l.Chat.Lookup(login.Name)
 		return l.passwords[uid]
 	}
@@ -82,10 +82,10 @@ func (k *Checks) checkAuthorization(d *Device, req *store.Request, at raft.Index
 	way := k.authMethodAt(at)
 	// A recent authentication suffices too, and the leader falls back on it for an account with 2FA.
 	isReplaced := way == chat.ByFreshProof ||
-		(slices.Contains(instead, way) && k.presentedProofs[proofKey{commandOf(req), way}] != nil)
+		(slices.Contains(instead, way) && k.presentedProofs[proofKey{commandIDOf(req), way}] != nil)
 	if list := l.passwords[d.UID]; len(list) > 0 && !isReplaced {
 		if right := list[len(list)-1]; right.Text == "" ||
-			!slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {
+			!slices.Contains(k.attempts[commandIDOf(req)].passwords, right.Text) {
 			k.fail(ofAccounts,
 				"entry %d (%s, from device %s) succeeded without the current password, which entry %d set",
 				at, describe.Command(req.Command), describe.Device(d.ID), right.since)
@@ -112,7 +112,7 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 // open event feed counts as use, so the caller passes in deserted, the last log index at which any device may have had
 // one.
 func (k *Checks) IdleDevice(deserted raft.Index) string {
-	for _, d := range k.Ledger.Open(0) {
+	for _, d := range k.Ledger.SignedInDevices(0) {
 		if idle := k.clusterTimeBetween(max(d.lastUsed, deserted), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {
 			return fmt.Sprintf("device %s should have expired, but is still open %v after its last use",
 				describe.Device(d.ID), idle.Round(time.Second))

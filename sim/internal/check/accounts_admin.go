@@ -15,8 +15,8 @@ import (
 // This file adds rules to the "accounts" checker. An operator's command takes effect at most once per call, and its
 // response comes from a log entry that was created for that call.
 
-// operatorRecord is an operator's command that has been applied.
-type operatorRecord struct {
+// appliedOperatorCommand is an operator's command that has been applied.
+type appliedOperatorCommand struct {
 	at      raft.Index
 	command uint64 // the command's fingerprint
 	code    chat.Code
@@ -37,7 +37,7 @@ func (k *Checks) recordOperatorEntry(e *raft.Entry, cmd chat.Command) {
 	case result.Code == chat.Retry:
 		k.mark(coverage.OperatorCopyLate)
 	default:
-		l.appliedOperatorCommands = append(l.appliedOperatorCommands, operatorRecord{e.Index, fingerprint(c.Command), result.Code})
+		l.appliedOperatorCommands = append(l.appliedOperatorCommands, appliedOperatorCommand{e.Index, fingerprint(c.Command), result.Code})
 		k.countOperatorCalls(c.Command, 0)
 		if result.Code == chat.OK {
 			k.recordOperatorCommand(e, c)
@@ -55,7 +55,7 @@ func (k *Checks) countOperatorCalls(cmd chat.Command, more int) {
 	a.unrejectedByServer[0] += more
 	k.attempts[id] = a
 	for _, o := range k.Ledger.appliedOperatorCommands {
-		ran += int(bit(o.command == id.fingerprint))
+		ran += int(boolToBit(o.command == id.fingerprint))
 	}
 	if ran > a.unrejectedByServer[0] {
 		k.fail(ofAccounts,
@@ -67,16 +67,16 @@ func (k *Checks) countOperatorCalls(cmd chat.Command, more int) {
 // checkOperatorResponse checks a server's response to an operator.
 func (k *Checks) checkOperatorResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	if _, upgrade := c.Query.(replica.Require); upgrade {
-		k.attempts[upgradeRequestKey()] = attempts{}
+		k.attempts[upgradeRequestKey()] = commandAttempts{}
 	}
 	switch q, ok := c.Query.(replica.Operate); {
 	case !ok:
 	case r.Class == session.NotApplied:
 		k.countOperatorCalls(q.Command, -1)
 	case r.Class == session.Unknown:
-		k.findings.Mark(coverage.OperatorUnconfirmed, s.Name)
+		k.reporter.Mark(coverage.OperatorUnconfirmed, s.Name)
 	case r.Pos.Index <= c.commitAtArrival ||
-		!slices.Contains(k.Ledger.appliedOperatorCommands, operatorRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
+		!slices.Contains(k.Ledger.appliedOperatorCommands, appliedOperatorCommand{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
 		k.fail(ofAccounts,
 			"n%d responded to an operator with the result of entry %d, which belongs to a different request: %s",
 			s.ID, r.Pos.Index, describe.Command(q.Command))

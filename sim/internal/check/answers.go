@@ -53,8 +53,8 @@ type OpenCall struct {
 	// arrived.
 	appliedAt time.Duration
 	arrivedAt time.Duration
-	// since is the start of the waiting time that the "latency" checker compares with its limit.
-	since time.Duration
+	// waitingSince is the start of the waiting time that the "latency" checker compares with its limit.
+	waitingSince time.Duration
 }
 
 // commandID identifies a command across all of its attempts.
@@ -63,12 +63,12 @@ type commandID struct {
 	fingerprint uint64
 }
 
-func commandOf(req *store.Request) commandID {
+func commandIDOf(req *store.Request) commandID {
 	return commandID{numbered{req.Device, req.DSeq}, req.Fingerprint}
 }
 
-// attempts tracks the requests, including retries, that have carried one client command to the servers.
-type attempts struct {
+// commandAttempts tracks the requests, including retries, that have carried one client command to the servers.
+type commandAttempts struct {
 	// unrejectedByServer counts, for each server, the attempts that arrived there and that may still take effect,
 	// because the server has not responded "not applied".
 	unrejectedByServer [plan.MaxMachines + 1]int
@@ -76,7 +76,7 @@ type attempts struct {
 }
 
 // countUnrejected returns the number of attempts, on all servers, that did not get the response "not applied".
-func (a attempts) countUnrejected() (n int) {
+func (a commandAttempts) countUnrejected() (n int) {
 	for _, there := range a.unrejectedByServer {
 		n += there
 	}
@@ -85,8 +85,8 @@ func (a attempts) countUnrejected() (n int) {
 
 // checkClientOutput checks everything that a server's step sends to clients.
 func (k *Checks) checkClientOutput(s *view.Server, in replica.Input) {
-	if int(s.Status.Applied) <= len(k.Log) && !k.findings.Failed() {
-		k.modelOf(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
+	if int(s.Status.Applied) <= len(k.Log) && !k.reporter.Failed() {
+		k.serverModel(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
 		k.reportLostRows(s)
 	}
 	for i := range s.Out.Replies {
@@ -95,15 +95,15 @@ func (k *Checks) checkClientOutput(s *view.Server, in replica.Input) {
 		if view := max(r.Pos.Index, s.Status.Applied); int(view) > len(k.Log) {
 			k.fail(ofFreshness, "n%d responded from a state with %d entries applied, but only %d are committed",
 				s.ID, view, len(k.Log))
-		} else if at >= 0 && !k.findings.Failed() {
+		} else if at >= 0 && !k.reporter.Failed() {
 			k.checkResponse(s, k.Calls[s.ID][at], r)
 			k.Calls[s.ID] = slices.Delete(k.Calls[s.ID], at, at+1)
 		}
 	}
 }
 
-// Calling records the calls that a server is about to receive.
-func (k *Checks) Calling(s *view.Server, in replica.Input) {
+// CallsArriving records the calls that a server is about to receive.
+func (k *Checks) CallsArriving(s *view.Server, in replica.Input) {
 	switch in := in.(type) {
 	case replica.Hangup:
 		k.Calls[s.ID] = slices.DeleteFunc(k.Calls[s.ID], func(c *OpenCall) bool {
@@ -111,8 +111,8 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 		})
 	case replica.Calls:
 		for i := range in.List {
-			c := &OpenCall{Call: in.List[i], commitAtArrival: raft.Index(len(k.Log)), clientKnownIndex: k.fresh.clientKnownIndex,
-				appliedAtArrival: s.Status.Applied, arrivedAt: k.w.Now(), since: k.w.Now()}
+			c := &OpenCall{Call: in.List[i], commitAtArrival: raft.Index(len(k.Log)), clientKnownIndex: k.freshness.clientKnownIndex,
+				appliedAtArrival: s.Status.Applied, arrivedAt: k.w.Now(), waitingSince: k.w.Now()}
 			c.appliedAt = k.erasure.purgeStates[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
 			k.recordIntents(s, &c.Call)
@@ -125,7 +125,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			if c.Command == nil {
 				continue
 			}
-			logged, _ := chat.WithoutBackupChange(k.Ledger.Model.AsLogged(c.Command))
+			logged, _ := chat.WithoutBackupChange(k.Ledger.Model.NormalizeCommand(c.Command))
 			c.command = commandID{numbered{c.Device, c.DSeq}, fingerprint(logged)}
 			a := k.attempts[c.command]
 			a.unrejectedByServer[s.ID]++
@@ -162,16 +162,16 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	case r.Class != session.NotApplied && c.Command != nil:
 		k.checkResult(s, c, r, d)
 	}
-	if !k.findings.Failed() {
-		k.modelOf(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.appliedAtArrival), Told: uint64(c.clientKnownIndex),
-			Only:   k.attempts[c.command].countUnrejected() <= 1,
-			TimeAt: k.timeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
+	if !k.reporter.Failed() {
+		k.serverModel(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.appliedAtArrival), KnownIndex: uint64(c.clientKnownIndex),
+			IsOnlyAttempt: k.attempts[c.command].countUnrejected() <= 1,
+			TimeAt:        k.clusterTimeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
 	}
 }
 
 // checkNotApplied checks a response which says that an attempt left no trace. If the command takes effect, now or
 // later, another attempt must have delivered it to the leader that wrote the entry.
-func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
+func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, was *CommandOutcome) {
 	a := k.attempts[c.command]
 	a.unrejectedByServer[s.ID]--
 	k.attempts[c.command] = a
@@ -183,10 +183,10 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 	}
 }
 
-// checkHasAttempt fails the run if a command takes effect although the leader that appended it responded "not applied"
+// checkCommandHadAttempt fails the run if a command takes effect although the leader that appended it responded "not applied"
 // to every attempt. checkNotApplied covers the case in which the response comes last.
-func (k *Checks) checkHasAttempt(e *raft.Entry, req *store.Request) {
-	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejectedByServer[by] == 0 {
+func (k *Checks) checkCommandHadAttempt(e *raft.Entry, req *store.Request) {
+	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandIDOf(req)].unrejectedByServer[by] == 0 {
 		k.fail(ofAnswers,
 			"n%d reported command %d of device %s as not applied, but appended it as entry %d, which has now been applied",
 			by, req.DSeq, describe.Device(req.Device), e.Index)
@@ -196,16 +196,16 @@ func (k *Checks) checkHasAttempt(e *raft.Entry, req *store.Request) {
 func (k *Checks) checkUnknownDevice(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	switch was, at := d.Decided(c.DSeq), r.Pos.Index; {
 	case d == nil || d.Token != c.Token:
-	case d.openAt(at):
+	case d.isSignedInAt(at):
 		k.fail(ofAnswers, "n%d reported device %s as unknown, but the device is open at entry %d",
 			s.ID, describe.Device(d.ID), at)
 	case k.tombstoneExpired(d, at):
-		k.findings.Mark(coverage.TombstoneExpired, s.Name)
+		k.reporter.Mark(coverage.TombstoneExpired, s.Name)
 	case was != nil && was.At <= at:
 		k.fail(ofAnswers,
 			"n%d discarded the result of command %d of device %s too early, only %v after the device was closed",
 			s.ID, c.DSeq, describe.Device(d.ID),
-			k.clusterTimeBetween(d.Closed, at).Round(time.Second))
+			k.clusterTimeBetween(d.SignedOutAt, at).Round(time.Second))
 	}
 }
 
@@ -234,7 +234,7 @@ func (k *Checks) checkResult(s *view.Server, c *OpenCall, r *replica.Reply, d *D
 		k.fail(ofAnswers,
 			"n%d should have discarded the results of device %s, but still has them %v after the device was closed",
 			s.ID, describe.Device(d.ID),
-			k.clusterTimeBetween(d.Closed, s.Status.Applied).Round(time.Second))
+			k.clusterTimeBetween(d.SignedOutAt, s.Status.Applied).Round(time.Second))
 	}
 }
 

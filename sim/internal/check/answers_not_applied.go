@@ -44,13 +44,13 @@ func notAppliedMarks() []plan.Mark {
 // intent identifies the effect that a request asks for, such as a post or an upload, by the fields that the request and
 // its log entry have in common. If those include a date, each retry has its own intent.
 type intent struct {
-	kind string
-	hash uint64
-	via  raft.ID // the server that forwards the intent to the leader; 0 for the effect itself
+	kind      string
+	hash      uint64
+	forwarder raft.ID // the server that forwards the intent to the leader; 0 for the effect itself
 }
 
 func (in intent) forwardedBy(server raft.ID) intent {
-	in.via = server
+	in.forwarder = server
 	return in
 }
 
@@ -76,18 +76,18 @@ func uploadIntent(key uint64, sum [32]byte) intent {
 	return newIntent("an upload", key, string(sum[:]))
 }
 
-// callInfo describes the intents of a call and how to interpret its errors.
-type callInfo struct {
+// callIntents describes the intents of a call and how to interpret its errors.
+type callIntents struct {
 	intents []intent
 	// With these error codes, "not applied" means "not yet": the work continues, and the caller should retry.
 	pendingCodes []replica.Code
 	mark         plan.Mark
 }
 
-func intentsOf(c *replica.Call) (w callInfo) {
+func intentsOf(c *replica.Call) (w callIntents) {
 	switch q := c.Query.(type) {
 	case replica.Post:
-		w = callInfo{intents: []intent{postIntent(q.Hash, q.Key, c.Date)}, mark: postNotApplied}
+		w = callIntents{intents: []intent{postIntent(q.Hash, q.Key, c.Date)}, mark: postNotApplied}
 		if q.Command != nil {
 			w.mark = commandNotApplied
 		}
@@ -97,14 +97,14 @@ func intentsOf(c *replica.Call) (w callInfo) {
 			w.intents = append(w.intents, importIntent(&q.List[i]))
 		}
 	case replica.Operate:
-		w = callInfo{intents: []intent{operatorIntent(q.Command, c.Date)}, mark: operatorNotApplied}
+		w = callIntents{intents: []intent{operatorIntent(q.Command, c.Date)}, mark: operatorNotApplied}
 	case replica.Require:
-		w = callInfo{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
+		w = callIntents{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
 	case replica.Upload:
 		// An upload's database row may already be reserved when it is rejected. That is harmless, because a file is
 		// invisible until it is attached to a message.
 		goesOn := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
-		w = callInfo{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
+		w = callIntents{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
 	case replica.TryNotify:
 		// A test notification has no log entry, so checkTestNotificationAccepted checks it instead.
 		w.mark = testNotApplied
@@ -181,13 +181,13 @@ func (n *intentCheck) checkHasLiveCall(in intent) {
 	n.k.Looked(ofAnswers)
 	switch at, done := n.effectIndex[in]; {
 	case !done || n.k.liveCallsByIntent[in] > 0:
-	case in.via == 0:
+	case in.forwarder == 0:
 		n.k.fail(ofAnswers, "%s was applied, although every request for it was reported as not applied\nit is entry %d",
 			in.kind, at)
 	default:
 		n.k.fail(ofAnswers,
 			"n%d forwarded %s to the leader, but reported every request for it as not applied\n%d entries were committed at that time",
-			in.via, in.kind, at)
+			in.forwarder, in.kind, at)
 	}
 }
 
@@ -271,7 +271,7 @@ func (n *intentCheck) checkRejectedChangeDropped(s *view.Server, c *replica.Call
 	if refusal == nil || refusal.Code == string(replica.Busy) {
 		return
 	}
-	n.k.findings.Mark(changeNotApplied, s.Name)
+	n.k.reporter.Mark(changeNotApplied, s.Name)
 	sent := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		return p.Change != nil && p.Change.Change.Kind == change.Kind
 	})
@@ -298,5 +298,5 @@ func (n *intentCheck) checkRejectedForwardDropped(s *view.Server, from *replica.
 
 func (n *intentCheck) hasAppendedMembers(s *view.Server) bool {
 	before := n.k.facts[s.ID].members
-	return s.Leads() != 0 && before != nil && s.InForce().Index != before.Index
+	return s.LeaderTerm() != 0 && before != nil && s.InForce().Index != before.Index
 }

@@ -58,7 +58,7 @@ func (k *Checks) checkLossAnnouncement(step view.Step, now time.Duration) {
 	if len(lost) == 0 {
 		return
 	}
-	k.findings.Mark(lossAnnounced, s.Name)
+	k.reporter.Mark(lossAnnounced, s.Name)
 	if slices.Contains(lost, in.Message.From) || slices.Contains(lost, s.ID) {
 		k.fail(Availability, "n%d has just received a message from n%d, but reported %v as unreachable",
 			s.ID, in.Message.From, lost)
@@ -80,7 +80,7 @@ func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 	if now < f.leaderLostAt+timing.ElectionBase {
 		return
 	}
-	k.findings.Mark(feedsHeld, s.Name)
+	k.reporter.Mark(feedsHeld, s.Name)
 	if now >= min(f.lastRaftMessageAt, f.leaderLostAt)+timing.FeedGracePeriod {
 		k.fail(Availability, "n%d has had no leader for %v and should have closed its feeds, but %d are still open",
 			s.ID, now-f.leaderLostAt, s.Status.Feeds)
@@ -101,6 +101,6 @@ func (k *Checks) checkDrain(s *view.Server, now time.Duration) {
 		k.fail(Availability, "n%d still has %d open feeds %v after it was asked to shut down, expected none",
 			s.ID, s.Status.Feeds, now-asked)
 	case moves:
-		k.findings.Mark(feedMoved, s.Name)
+		k.reporter.Mark(feedMoved, s.Name)
 	}
 }

@@ -80,23 +80,23 @@ func (m *domainModel) findOrAdd(name string) *hostnameModel {
 func (m *domainModel) apply(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
 	switch c := cmd.(type) {
 	case chat.SetDomain:
-		m.set(c)
+		m.setDomain(c)
 	case chat.RenewCertificates:
 		for _, n := range m.names {
 			n.renewRequested = n.lastOrder.Order != 0
 			n.skipBackoff = true
 		}
 	case chat.BeginOrder:
-		return m.begin(c, now, succeeded), true
+		return m.beginOrder(c, now, succeeded), true
 	case chat.UpdateOrder:
-		return m.update(c, now, succeeded), true
+		return m.updateOrder(c, now, succeeded), true
 	default:
 		return "", false
 	}
 	return "", true
 }
 
-func (m *domainModel) set(c chat.SetDomain) {
+func (m *domainModel) setDomain(c chat.SetDomain) {
 	m.name = c.Name
 	switch {
 	case c.Name == "":
@@ -114,7 +114,7 @@ func (m *domainModel) set(c chat.SetDomain) {
 	}
 }
 
-func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool) string {
+func (m *domainModel) beginOrder(c chat.BeginOrder, now time.Duration, succeeded bool) string {
 	n := m.findOrAdd(c.Name)
 	since := now - n.lastOrderEventAt
 	life := n.certLifetime()
@@ -160,7 +160,7 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	return ""
 }
 
-func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bool) string {
+func (m *domainModel) updateOrder(c chat.UpdateOrder, now time.Duration, succeeded bool) string {
 	n := m.findOrAdd(c.Name)
 	switch {
 	case succeeded != (n.orderInProgress && n.lastOrder.Order == c.Order):

@@ -26,14 +26,14 @@ func chatterChecker() Checker {
 }
 
 const (
-	chatterWindow = timing.ElectionBase
-	// A server may send a peer chatterIdle messages per window, plus chatterPerAct for each call, entry or read in the
-	// window. Heartbeats and their responses need only four round trips per window. The rest of chatterIdle allows for
+	trafficWindow = timing.ElectionBase
+	// A server may send a peer maxIdleMessages messages per window, plus maxMessagesPerEvent for each call, entry or read in the
+	// window. Heartbeats and their responses need only four round trips per window. The rest of maxIdleMessages allows for
 	// a server that wakes from a long pause, or is behind a congested link, and responds once to everything that was
 	// queued for it.
-	chatterIdle       = 200
-	chatterPerAct     = 12
-	maxFloodedWindows = 3 // consecutive windows over the limit that fail the run
+	maxIdleMessages     = 200
+	maxMessagesPerEvent = 12
+	maxFloodedWindows   = 3 // consecutive windows over the limit that fail the run
 	// maxResentEntries, plus four times the length of the log, limits the entries that are resent to one peer in the
 	// whole phase. Some resends are normal, because a peer that is probed may receive a range again. The limit applies
 	// only to ordered streams, as in production, because each reordered packet causes a resend.
@@ -59,8 +59,8 @@ type peerTrafficCheck struct {
 
 // activityWindow counts the calls, entries and other events in the current window that justify messages.
 type activityWindow struct {
-	since time.Duration
-	n     int
+	since  time.Duration
+	events int
 }
 
 func (k *Checks) countPeerMessages(step view.Step) {
@@ -68,7 +68,7 @@ func (k *Checks) countPeerMessages(step view.Step) {
 	l := &k.peerTraffic
 	s := step.Server
 	in := step.In
-	defer forEachSentMessage(s, l.noteSent)
+	defer forEachSentMessage(s, l.recordSent)
 	phase, settled := w.LivenessPhase()
 	if !settled || w.StaysFaulty(s.ID) {
 		return
@@ -76,13 +76,13 @@ func (k *Checks) countPeerMessages(step view.Step) {
 	if l.phase != phase {
 		*l = peerTrafficCheck{phase: phase, lastSentEntry: l.lastSentEntry}
 	}
-	if w.Now()-l.currentWindow.since > chatterWindow {
-		k.endChatterWindow()
+	if w.Now()-l.currentWindow.since > trafficWindow {
+		k.endTrafficWindow()
 	}
 	switch in.(type) {
 	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed,
 		replica.ProofChecked, replica.RefreshDone:
-		l.currentWindow.n++
+		l.currentWindow.events++
 	}
 	for i := range s.Out.Sends {
 		m := s.Out.Sends[i].Raft
@@ -99,19 +99,19 @@ func (k *Checks) countPeerMessages(step view.Step) {
 					s.ID, m.To, c.resends, m.Index+1)
 			}
 		} else if entries > 0 {
-			l.currentWindow.n++
+			l.currentWindow.events++
 		}
 		c.messages++
 	}
 }
 
-// endChatterWindow checks the message counts of the current window, and starts a new window.
-func (k *Checks) endChatterWindow() {
+// endTrafficWindow checks the message counts of the current window, and starts a new window.
+func (k *Checks) endTrafficWindow() {
 	l := &k.peerTraffic
 	for from := range l.countsByLink {
 		for to := range l.countsByLink[from] {
 			c := &l.countsByLink[from][to]
-			if c.messages > chatterIdle+chatterPerAct*l.currentWindow.n {
+			if c.messages > maxIdleMessages+maxMessagesPerEvent*l.currentWindow.events {
 				c.floodedWindows++
 			} else {
 				c.floodedWindows = 0
@@ -119,7 +119,7 @@ func (k *Checks) endChatterWindow() {
 			if c.floodedWindows == maxFloodedWindows {
 				k.fail(ofChatter,
 					"n%d flooded n%d with %d messages in %v, although only %d events called for a message",
-					from, to, c.messages, k.w.Now()-l.currentWindow.since, l.currentWindow.n)
+					from, to, c.messages, k.w.Now()-l.currentWindow.since, l.currentWindow.events)
 			}
 			c.messages = 0
 		}
@@ -127,7 +127,7 @@ func (k *Checks) endChatterWindow() {
 	l.currentWindow = activityWindow{since: k.w.Now()}
 }
 
-func (l *peerTrafficCheck) noteSent(s *view.Server, m *raft.Message) {
+func (l *peerTrafficCheck) recordSent(s *view.Server, m *raft.Message) {
 	if m.Kind == raft.Append && len(m.Entries) > 0 {
 		l.lastSentEntry[s.ID][m.To] = raft.Mark{Index: m.Index + raft.Index(len(m.Entries)), Term: m.Term}
 	}

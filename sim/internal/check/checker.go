@@ -70,8 +70,8 @@ type Response struct {
 	Device *Device // the call's device; nil if it does not exist in the log
 }
 
-// Findings receives the checkers' results. It is the only way in which checkers affect a simulation run.
-type Findings interface {
+// Reporter receives the checkers' results. It is the only way in which checkers affect a simulation run.
+type Reporter interface {
 	Fail(checker, text string)
 	Failed() bool
 	Mark(plan.Mark, plan.Target)

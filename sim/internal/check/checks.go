@@ -21,7 +21,7 @@ import (
 // whole history of the run. Other packages must not modify the exported fields.
 type Checks struct {
 	w        view.World
-	findings Findings
+	reporter Reporter
 	Counts   *Counts
 	names    []string // checker names, in the order of Counts.Evaluations
 	hooks    hookLists
@@ -35,41 +35,41 @@ type Checks struct {
 	Calls       [plan.MaxMachines + 1][]*OpenCall // open calls by server, oldest first
 	Owners      map[session.DeviceID]chat.UID     // the account that each device was told it belongs to
 	Ledger      Ledger
-	attempts    map[commandID]attempts
+	attempts    map[commandID]commandAttempts
 	// liveCallsByIntent counts, for each requested effect (intent), the requests that did not get the response "not
 	// applied". It includes requests from before a restore.
 	liveCallsByIntent   map[intent]int
 	LevelProposed       uint8                               // the highest feature level that a leader has proposed
-	readyToRaiseAt      [plan.MaxMachines + 1]time.Duration // the last call of ReadyToRaise for each server, or 0
+	readyForUpgradeAt   [plan.MaxMachines + 1]time.Duration // the last call of RecordReadyForUpgrade for each server, or 0
 	operatorEvents      []OperatorCommand
 	operatorEventsTaken int
 
 	// The following state is shared between checkers. Other checkers keep their state private (see Checker.Begin).
 	// facts holds what the checkers have observed about each server since it last started, indexed by server ID.
 	facts          [plan.MaxMachines + 1]serverFacts
-	leaderRequests map[leaderRequest]requestSent
+	leaderRequests map[leaderRequest]leaderRequestSent
 	comparisons    digestComparisons
 	order          orderCheck
 	raft           raftCheck
 	digest         digestCheck
 	once           onceCheck
 	feed           feedCheck
-	fresh          freshnessCheck
-	levels         levelCheck
+	freshness      freshnessCheck
+	levels         levelHistory
 	repair         repairCheck
 	peerTraffic    peerTrafficCheck
 	files          filesCheck
 	notify         *notifyCheck // nil if the run has no notifications
 	erasure        erasureCheck
 	signIn         *signInCheck
-	// workspaces holds the chat exports that were given to simulated importers. It is kept across restores.
-	workspaces      []*chatmodel.Workspace
-	posts           []replica.Post             // all posts that servers have received; kept across restores
-	presentedProofs map[proofKey]*proofs.Proof // credentials that users have presented; kept across restores
+	// importedWorkspaces holds the chat exports that were given to simulated importers. It is kept across restores.
+	importedWorkspaces []*chatmodel.Workspace
+	posts              []replica.Post             // all posts that servers have received; kept across restores
+	presentedProofs    map[proofKey]*proofs.Proof // credentials that users have presented; kept across restores
 	// rewinding is true while entries are committed again after a restore or a rollback. The disks then don't reflect
 	// the time of the original commit.
-	rewinding bool
-	contact   [plan.MaxMachines + 1]contactBounds
+	rewinding     bool
+	quorumContact [plan.MaxMachines + 1]quorumContactBounds
 	// diskHungSince is, for each server, the time since which it has been leader with a hung disk, or 0 if that is not
 	// the case.
 	diskHungSince    [plan.MaxMachines + 1]time.Duration
@@ -81,14 +81,14 @@ type Counts struct {
 	Evaluations []uint64 // rule evaluations per checker, in the order of Evaluations
 	Elections   uint64
 	Successes   [256]uint32 // commands that succeeded, by chat.Info.Kind
-	// LatencyHeat and HungHeat say how close the run came to failing the "latency" and "hung-disk" checkers, as a
+	// LatencyLimitPercent and HungDiskLimitPercent say how close the run came to failing the "latency" and "hung-disk" checkers, as a
 	// percentage of their time limits.
-	LatencyHeat, HungHeat int
+	LatencyLimitPercent, HungDiskLimitPercent int
 }
 
 // New returns the checkers for a simulation run that has not started yet.
-func New(w view.World, found Findings) *Checks {
-	k := &Checks{w: w, findings: found, names: Names(), presentedProofs: map[proofKey]*proofs.Proof{},
+func New(w view.World, found Reporter) *Checks {
+	k := &Checks{w: w, reporter: found, names: Names(), presentedProofs: map[proofKey]*proofs.Proof{},
 		Counts: &Counts{Evaluations: make([]uint64, len(checkers))}}
 	k.reset()
 	return k
@@ -98,12 +98,12 @@ func New(w view.World, found Findings) *Checks {
 // clients have submitted.
 func (k *Checks) reset() {
 	p := k.w.Plan()
-	*k = Checks{w: k.w, findings: k.findings, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
+	*k = Checks{w: k.w, reporter: k.reporter, Counts: k.Counts, names: k.names, importedWorkspaces: k.importedWorkspaces,
 		posts: k.posts, presentedProofs: k.presentedProofs,
 		Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
 		Owners:  map[session.DeviceID]chat.UID{},
-		Ledger:  newLedger(k), attempts: map[commandID]attempts{}, liveCallsByIntent: map[intent]int{},
-		leaderRequests: map[leaderRequest]requestSent{}, comparisons: digestComparisons{at: map[raft.Index]*digestComparison{}},
+		Ledger:  newLedger(k), attempts: map[commandID]commandAttempts{}, liveCallsByIntent: map[intent]int{},
+		leaderRequests: map[leaderRequest]leaderRequestSent{}, comparisons: digestComparisons{at: map[raft.Index]*digestComparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
 		feed: newFeedCheck()}
 	for _, checker := range checkers {
@@ -215,14 +215,14 @@ func (k *Checks) Looked(checker string) {
 }
 
 func (k *Checks) fail(checker, format string, args ...any) {
-	if !k.findings.Failed() {
-		k.findings.Fail(checker, fmt.Sprintf(format, args...))
+	if !k.reporter.Failed() {
+		k.reporter.Fail(checker, fmt.Sprintf(format, args...))
 	}
 }
 
 // mark records a coverage point for the cluster as a whole. A fault that is triggered by the point hits the first
 // server.
-func (k *Checks) mark(m plan.Mark) { k.findings.Mark(m, "n1") }
+func (k *Checks) mark(m plan.Mark) { k.reporter.Mark(m, "n1") }
 
 func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
 
@@ -230,7 +230,7 @@ func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
 // true.
 func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
 	if so {
-		k.findings.Mark(m, on)
+		k.reporter.Mark(m, on)
 	}
 }
 
@@ -251,7 +251,7 @@ func (k *Checks) serversWhere(holds func(*view.Server) bool) (g ServerSet) {
 	return g
 }
 
-func bit(b bool) uint64 {
+func boolToBit(b bool) uint64 {
 	if b {
 		return 1
 	}

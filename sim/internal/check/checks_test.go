@@ -195,7 +195,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			}
 		}},
 		{"a read comes from an old state", "freshness", "got a stale read", func(k *Checks) {
-			k.fresh.clientKnownIndex += 1000
+			k.freshness.clientKnownIndex += 1000
 		}},
 		{"a reply stands nowhere", "position", "sent reply with the invalid position", func(k *Checks) {
 			s := k.w.Leader()
@@ -209,25 +209,25 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			}
 		}},
 		{"a number is answered twice, differently", "exactly-once", "two different responses", func(k *Checks) {
-			dev := k.Ledger.Open(0)[0].ID
+			dev := k.Ledger.SignedInDevices(0)[0].ID
 			k.once.answers[numbered{dev, 999}] = answer{pos: replica.Pos{Index: 5}}
 			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Index: 6}})
 		}},
 		{"what left no trace takes effect", "answers", "which has now been applied", func(k *Checks) {
 			s := k.w.Leader()
-			d := k.Ledger.Open(0)[0]
-			call := replica.Call{Device: d.ID, Token: d.Token, DSeq: uint64(len(d.Decisions) + 1), Command: chat.Void{}}
-			k.Calling(s, replica.Calls{List: []replica.Call{call}})
+			d := k.Ledger.SignedInDevices(0)[0]
+			call := replica.Call{Device: d.ID, Token: d.Token, DSeq: uint64(len(d.Outcomes) + 1), Command: chat.Void{}}
+			k.CallsArriving(s, replica.Calls{List: []replica.Call{call}})
 			open := k.Calls[s.ID][len(k.Calls[s.ID])-1]
 			k.checkResponse(s, open, &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
 			var req store.Request
 			req.Device = d.ID
 			req.DSeq = call.DSeq
 			req.Fingerprint = open.command.fingerprint
-			k.checkHasAttempt(&raft.Entry{Term: s.Leads()}, &req)
+			k.checkCommandHadAttempt(&raft.Entry{Term: s.LeaderTerm()}, &req)
 		}},
 		{"an answer is forgotten before it is confirmed", "answers", "before the device acknowledged it", func(k *Checks) {
-			d := k.Ledger.Open(0)[0]
+			d := k.Ledger.SignedInDevices(0)[0]
 			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.confirmedThrough + 1, Through: d.confirmedThrough}
 			k.checkResponse(k.w.Leader(), &OpenCall{Call: last},
 				&replica.Reply{Class: session.Rejected, Code: string(session.Window)})

@@ -18,7 +18,7 @@ func claimsChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Applied:  func(a AppliedCommand) { k.checkReportedReceipts(a.Entry, a.Command) },
-				Answered: func(a Response) { k.checkCallerEntitled(a.Server, a.Call, a.Reply, a.Device) },
+				Answered: func(a Response) { k.checkCallerAuthorized(a.Server, a.Call, a.Reply, a.Device) },
 			}
 		},
 	}
@@ -37,9 +37,9 @@ func (k *Checks) checkReportedReceipts(e *raft.Entry, cmd chat.Command) {
 	}
 }
 
-// checkCallerEntitled fails the run if a server serves a request that has the wrong device token, or that carries a log
+// checkCallerAuthorized fails the run if a server serves a request that has the wrong device token, or that carries a log
 // position from before the cluster was restored.
-func (k *Checks) checkCallerEntitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
+func (k *Checks) checkCallerAuthorized(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	served := r.Class != session.NotApplied
 	if d != nil && d.Token != c.Token && served {
 		k.fail(ofClaims, "n%d served device %s to a caller without that device's token", s.ID, describe.Device(d.ID))

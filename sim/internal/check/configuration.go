@@ -34,7 +34,7 @@ func configurationChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) {
 				k.checkActiveConfig(step.Server, step.In, &step.Server.Status.Raft)
-				if k.w.MembersMayChange() && !k.findings.Failed() {
+				if k.w.MembersMayChange() && !k.reporter.Failed() {
 					k.checkMembershipStep(step.Server, step.In)
 				}
 			}}
@@ -59,9 +59,9 @@ func (k *Checks) checkActiveConfig(s *view.Server, in replica.Input, st *raft.St
 	w := k.w
 	was := &k.order.seen[s.ID-1]
 	c := s.InForce()
-	won := s.Leads() != 0 && was.led != s.Leads()
+	won := s.LeaderTerm() != 0 && was.led != s.LeaderTerm()
 	nothingNew := c == was.members && !won && (!w.MembersMayChange() || st.Last == was.last)
-	if k.findings.Failed() || nothingNew {
+	if k.reporter.Failed() || nothingNew {
 		return
 	}
 	k.Looked(ofConfiguration)
@@ -77,7 +77,7 @@ func (k *Checks) checkActiveConfig(s *view.Server, in replica.Input, st *raft.St
 	k.markOn(won && c.Joint(), coverage.JointInherited, s.Name)
 	switch {
 	case was.members == nil || c == was.members:
-	case s.Leads() != 0:
+	case s.LeaderTerm() != 0:
 		k.checkAppendedConfig(s, in, st, was.members, c)
 	default:
 		k.markOn(c.Index <= was.members.Index, coverage.ConfigCut, s.Name)
@@ -107,7 +107,7 @@ func (k *Checks) possibleSupporters(s *view.Server) ServerSet {
 		if o.Halted != "" || o.HasLostData {
 			return false
 		}
-		return d.Hard.Term <= s.Leads() || d.LastTerm() < last.Term ||
+		return d.Hard.Term <= s.LeaderTerm() || d.LastTerm() < last.Term ||
 			(d.LastTerm() == last.Term && d.Last() <= last.Index)
 	})
 }
@@ -138,7 +138,7 @@ func (k *Checks) checkQuorumsIntersect() {
 
 // checkAppendedConfig checks a configuration that a leader has just appended to its log.
 func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
-	k.findings.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
+	k.reporter.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
 	same := *from
 	same.Index = to.Index
 	switch {
@@ -165,18 +165,18 @@ func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.
 		k.fail(ofConfiguration, "n%d appended the configuration of entry %d again, unchanged, as entry %d",
 			s.ID, from.Index, to.Index)
 	case to.Joint():
-		k.findings.Mark(coverage.JointAppended, s.Name)
+		k.reporter.Mark(coverage.JointAppended, s.Name)
 		k.markOn(!slices.Contains(to.Voters, s.ID), coverage.LeaderRemoved, s.Name)
 	case from.Joint():
-		k.findings.Mark(coverage.FinalAppended, s.Name)
+		k.reporter.Mark(coverage.FinalAppended, s.Name)
 	default:
-		k.findings.Mark(coverage.ConfigAppended, s.Name)
+		k.reporter.Mark(coverage.ConfigAppended, s.Name)
 	}
-	if k.findings.Failed() {
+	if k.reporter.Failed() {
 		return
 	}
 	k.checkConfigFollowsRules(s, in, from, to)
-	if k.findings.Failed() {
+	if k.reporter.Failed() {
 		return
 	}
 	for _, id := range to.Voters {
@@ -198,7 +198,7 @@ func (k *Checks) recordCommittedConfig(e *raft.Entry) {
 		k.markOn(s.Moved && from.Server(s.ID).Address != s.Self.Address && to.Server(s.ID).Address == s.Self.Address,
 			coverage.AddressChanged, s.Name)
 		if !from.Votes(s.ID) && to.Votes(s.ID) {
-			k.findings.Mark(coverage.LearnerPromoted, s.Name)
+			k.reporter.Mark(coverage.LearnerPromoted, s.Name)
 
 		}
 	}
@@ -221,14 +221,14 @@ func (k *Checks) checkFinalChangeResponse(s *view.Server, call *OpenCall, c *rep
 	before := k.MembersAt(call.commitAtArrival)
 	k.checkChangeResponse(s, call, c, r)
 	if r.Class == session.Rejected {
-		k.findings.Mark(coverage.ChangeRejected, s.Name)
+		k.reporter.Mark(coverage.ChangeRejected, s.Name)
 		return
 	}
 	at := k.MembersAt(r.Pos.Index)
 	done := false
 	switch c.Kind {
 	case replica.Invite:
-		done = ticketIn(at, c.Ticket.Hash) != nil
+		done = findJoinToken(at, c.Ticket.Hash) != nil
 	case replica.Join:
 		id := KeyOwner(at, c.Server.Key)
 		done = id != 0

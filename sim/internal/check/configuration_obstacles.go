@@ -34,8 +34,8 @@ const (
 	reasonFilesNotScanned = "has not read its folder"
 )
 
-// clockStep exceeds the amount by which a drifting simulated clock can go back between two readings.
-const clockStep = time.Millisecond
+// maxClockRegression exceeds the amount by which a drifting simulated clock can go back between two readings.
+const maxClockRegression = time.Millisecond
 
 // checkDeferredChange checks a leader's response to a membership change that it has not carried out.
 func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
@@ -44,8 +44,8 @@ func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs i
 	applied := s.Status.Applied
 	changing := from != f.members || from.Index > applied || (from.Joint() && c.Kind != replica.Lead)
 	stepsDown := f.resigning || f.stateInvalid
-	isReady := applied >= f.leading.firstIndexOfTerm && k.levels.at(applied) >= chat.FloorLevel
-	if s.Leads() == 0 || changing || !isReady || stepsDown {
+	isReady := applied >= f.leader.firstIndexOfTerm && k.levels.at(applied) >= chat.FloorLevel
+	if s.LeaderTerm() == 0 || changing || !isReady || stepsDown {
 		return
 	}
 	switch r := evaluateChange(from, c, dateMs, k.levels.at(applied)); {
@@ -60,7 +60,7 @@ func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs i
 	case c.Kind == replica.Lead:
 		k.checkDeferralReason(s, c, why, k.obstaclesToLead(s, c.IDs[0]))
 	default:
-		k.checkDeferralReason(s, c, why, k.obstaclesToChange(s, c, r.to))
+		k.checkDeferralReason(s, c, why, k.obstaclesToChange(s, c, r.nextConfig))
 	}
 }
 
@@ -102,10 +102,10 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 	}
 	f := &k.facts[s.ID]
 	from := s.InForce()
-	if f.leading.transferTarget != 0 || (c.Kind == replica.Join && c.Level < k.levelInLog(s)) {
+	if f.leader.transferTarget != 0 || (c.Kind == replica.Join && c.Level < k.levelInLog(s)) {
 		list = append(list, obstacle{})
 	}
-	full := k.serversWhere(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.lastResponses[o.ID].full })
+	full := k.serversWhere(func(o *view.Server) bool { return from.Has(o.ID) && f.leader.lastResponses[o.ID].isDiskFull })
 	if f.diskFull || (full != 0 && !(^(full | k.silentPeers(s))).Decides(from)) {
 		list = append(list, obstacle{phrase: reasonDisksFull})
 	}
@@ -120,12 +120,12 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 
 // obstaclesToLead returns the valid reasons for a leader not to confirm that leadership has moved to the voter id.
 func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
-	l := &k.facts[s.ID].leading
+	l := &k.facts[s.ID].leader
 	if k.possiblyUnavailable(s)&GroupOf(id) != 0 {
 		list = append(list, obstacle{phrase: reasonUnavailable})
 	}
 	triedLately := l.requestedAt[id] != 0 &&
-		k.w.LocalTime(s) < l.requestedAt[id]+transferRetryTimeouts*timing.ElectionBase+clockStep
+		k.w.LocalTime(s) < l.requestedAt[id]+transferRetryTimeouts*timing.ElectionBase+maxClockRegression
 	handsAway := id == s.ID && l.transferTarget != 0
 	if handsAway || (id != s.ID && (k.isTransferringTo(s, id) || triedLately)) {
 		list = append(list, obstacle{phrase: reasonTransferPending})
@@ -143,20 +143,20 @@ func (k *Checks) isTransferringTo(s *view.Server, id raft.ID) bool {
 // silentPeers returns the peers that have not responded to a leader for one election timeout, which is the shortest
 // time that a leader waits.
 func (k *Checks) silentPeers(s *view.Server) ServerSet {
-	l := &k.facts[s.ID].leading
+	l := &k.facts[s.ID].leader
 	now := k.w.LocalTime(s)
 	return k.serversWhere(func(o *view.Server) bool {
-		return o != s && now-l.lastResponses[o.ID].at >= timing.ElectionBase-clockStep
+		return o != s && now-l.lastResponses[o.ID].at >= timing.ElectionBase-maxClockRegression
 	})
 }
 
 // possiblyUnavailable returns the members that a leader may treat as unavailable. They are silent, have a full disk,
 // lack the first entry of its term, need a snapshot, or have not yet confirmed where their logs match the leader's.
 func (k *Checks) possiblyUnavailable(s *view.Server) ServerSet {
-	l := &k.facts[s.ID].leading
+	l := &k.facts[s.ID].leader
 	behind := k.serversWhere(func(o *view.Server) bool {
 		a := &l.lastResponses[o.ID]
-		return o != s && (a.full || a.probing || a.saved < max(l.firstIndexOfTerm, s.Status.Raft.Compact.Index))
+		return o != s && (a.isDiskFull || a.probing || a.savedIndex < max(l.firstIndexOfTerm, s.Status.Raft.Compact.Index))
 	})
 	return (behind | k.silentPeers(s)) & GroupOf(s.InForce().IDs()...)
 }

@@ -25,8 +25,8 @@ import (
 // changeVerdict is the model's result for a membership change: either the next configuration or the reason for
 // rejecting the change. If neither field is set, the change is already in effect.
 type changeVerdict struct {
-	to        *raft.Members
-	rejection string
+	nextConfig *raft.Members
+	rejection  string
 }
 
 func rejectChange(format string, args ...any) changeVerdict {
@@ -49,7 +49,7 @@ func evaluateChange(from *raft.Members, c *replica.Change, dateMs int64, level u
 		case GroupOf(from.Voters...)&^gone == 0:
 			return rejectChange("no voter would be left")
 		}
-		return changeVerdict{to: removeServers(from.Clone(), c.IDs...)}
+		return changeVerdict{nextConfig: removeServers(from.Clone(), c.IDs...)}
 	}
 	if !slices.Contains(from.Voters, c.IDs[0]) {
 		return rejectChange("%v is not a voter", c.IDs[0])
@@ -59,7 +59,7 @@ func evaluateChange(from *raft.Members, c *replica.Change, dateMs int64, level u
 
 func evaluateInvite(from *raft.Members, t raft.Ticket, dateMs int64) changeVerdict {
 	switch {
-	case ticketIn(from, t.Hash) != nil:
+	case findJoinToken(from, t.Hash) != nil:
 		return changeVerdict{}
 	case t.InsteadOf != 0 && !from.Has(t.InsteadOf):
 		return rejectChange("%v is not a member", t.InsteadOf)
@@ -71,13 +71,13 @@ func evaluateInvite(from *raft.Members, t raft.Ticket, dateMs int64) changeVerdi
 	if to.Tickets = append(to.Tickets, t); len(to.Tickets) > raft.MaxTickets {
 		to.Tickets = to.Tickets[1:]
 	}
-	return changeVerdict{to: to}
+	return changeVerdict{nextConfig: to}
 }
 
 func evaluateJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) changeVerdict {
 	to := from.Clone()
 	owner := KeyOwner(from, c.Server.Key)
-	t := ticketIn(to, c.Ticket.Hash)
+	t := findJoinToken(to, c.Ticket.Hash)
 	switch {
 	case t == nil:
 		return rejectChange("the token is unknown")
@@ -114,7 +114,7 @@ func evaluateJoin(from *raft.Members, c *replica.Change, dateMs int64, level uin
 	}
 	to.Servers = append(to.Servers, newcomer)
 	to.Next++
-	return changeVerdict{to: to}
+	return changeVerdict{nextConfig: to}
 }
 
 // sameAddress reports whether two addresses are equal, ignoring case and a trailing dot in the host name.
@@ -138,7 +138,7 @@ func removeServers(c *raft.Members, ids ...raft.ID) *raft.Members {
 
 func hasUsesLeft(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
 
-func ticketIn(m *raft.Members, hash [32]byte) *raft.Ticket {
+func findJoinToken(m *raft.Members, hash [32]byte) *raft.Ticket {
 	if i := slices.IndexFunc(m.Tickets, func(t raft.Ticket) bool { return t.Hash == hash }); i >= 0 {
 		return &m.Tickets[i]
 	}
@@ -156,7 +156,7 @@ func KeyOwner(c *raft.Members, key raft.Key) raft.ID {
 // WouldAdmit returns the join request in a leader's input if the rules admit a new server for it, and nil otherwise.
 func WouldAdmit(s *view.Server, in replica.Input) *replica.Change {
 	c, dateMs, _ := changeRequested(s, in)
-	if c == nil || c.Kind != replica.Join || evaluateChange(s.InForce(), c, dateMs, s.Status.Level).to == nil {
+	if c == nil || c.Kind != replica.Join || evaluateChange(s.InForce(), c, dateMs, s.Status.Level).nextConfig == nil {
 		return nil
 	}
 	return c
@@ -188,7 +188,7 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 	if f := &k.facts[s.ID]; f.diskFull || f.stateInvalid || k.isSameTransferOngoing(s, in) {
 		k.fail(ofConfiguration,
 			"n%d appended a configuration as entry %d when it should have been transferring leadership\ndisk full: %t; state discarded: %t; transfer target: %v",
-			s.ID, to.Index, f.diskFull, f.stateInvalid, f.leading.transferTarget)
+			s.ID, to.Index, f.diskFull, f.stateInvalid, f.leader.transferTarget)
 	}
 	switch own := from.Server(s.ID); {
 	case from.Joint():
@@ -217,9 +217,9 @@ func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from,
 		}
 	default:
 		r := evaluateChange(from, c, dateMs, max(level, k.levelInLog(s)))
-		want = r.to
+		want = r.nextConfig
 		cause = describe.Change(c)
-		if r.to == nil {
+		if r.nextConfig == nil {
 			k.fail(ofConfiguration,
 				"n%d appended entry %d for a membership change that is invalid or already complete\nrequest: %s; members: %v; expected rejection: %s",
 				s.ID, to.Index, cause, from, r.rejection)
@@ -287,7 +287,7 @@ func (k *Checks) expectedPromotion(s *view.Server, from, to *raft.Members) *raft
 			s.ID, gained, to.Index)
 	}
 	for _, id := range gained {
-		if ready := k.facts[s.ID].leading.learnerReadyAt[id]; ready == 0 || k.w.LocalTime(s) >= ready+readinessLifetime {
+		if ready := k.facts[s.ID].leader.learnerReadyAt[id]; ready == 0 || k.w.LocalTime(s) >= ready+readinessLifetime {
 			k.fail(ofConfiguration,
 				"n%d promoted n%d in entry %d, although that server has not reported being ready in the last %v",
 				s.ID, id, to.Index, readinessLifetime)
@@ -296,7 +296,7 @@ func (k *Checks) expectedPromotion(s *view.Server, from, to *raft.Members) *raft
 				s.ID, id, to.Index, why)
 		}
 	}
-	if k.findings.Failed() {
+	if k.reporter.Failed() {
 		return nil
 	}
 	return want
@@ -331,7 +331,7 @@ const changeResponseTimeout = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftP
 // changeResponseLimit returns how long an operator's membership change may wait for a response. On slow links, that is
 // three times the read latency that the measured delays could cause.
 func (k *Checks) changeResponseLimit(s *view.Server) time.Duration {
-	return max(changeResponseTimeout, min(ScaleByMillionths(3*k.readTime(s), slowestClock), timing.LongestReadWait))
+	return max(changeResponseTimeout, min(ScaleByMillionths(3*k.recentReadLatency(s), slowestClock), timing.LongestReadWait))
 }
 
 // checkMembershipStep checks how a replica's step defers or forwards a membership change, and checks the configuration
@@ -353,7 +353,7 @@ func (k *Checks) checkMembershipStep(s *view.Server, in replica.Input) {
 	c, dateMs, _ := changeRequested(s, in)
 	for i := range s.Out.Replies {
 		// A response with AfterMs means only that the caller has too many open calls.
-		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == firstCallID(in) {
+		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.isChangeResponse(s, r) && r.ID == firstCallID(in) {
 			k.checkDeferredChange(s, c, dateMs, replica.Code(r.Code), r.Why)
 		}
 	}
@@ -383,8 +383,8 @@ func firstCallID(in replica.Input) uint64 {
 	return 0
 }
 
-// answersChange reports whether r is the response to an operator's membership change.
-func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
+// isChangeResponse reports whether r is the response to an operator's membership change.
+func (k *Checks) isChangeResponse(s *view.Server, r *replica.Reply) bool {
 	return slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool {
 		_, change := c.Query.(replica.Change)
 		return change && c.Conn == r.Conn && c.ID == r.ID
@@ -397,7 +397,7 @@ func (k *Checks) checkChangeResponse(s *view.Server, call *OpenCall, c *replica.
 	before := k.MembersAt(call.commitAtArrival)
 	level := k.levels.at(raft.Index(len(k.Log)))
 	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
-		if is := evaluateChange(m, c, call.Date, level); is.to == nil && (is.rejection != "") == (r.Class == session.Rejected) &&
+		if is := evaluateChange(m, c, call.Date, level); is.nextConfig == nil && (is.rejection != "") == (r.Class == session.Rejected) &&
 			(!m.Joint() || c.Kind == replica.Lead) {
 			k.markOn(c.Kind == replica.Join && is.rejection != "", coverage.JoinRefused, s.Name)
 			return

@@ -14,9 +14,9 @@ import (
 // written wrongly. A fault that plants one such row costs a repair, so runs have few of them. These rules of the
 // "digest" checker try many, on copies of the run's own state and log.
 
-// TryCorruptInput loads the chat's rows, and decodes log entries, with one random change each. Each attempt must either
+// FuzzCorruptInput loads the chat's rows, and decodes log entries, with one random change each. Each attempt must either
 // fail with an error or lose nothing.
-func (k *Checks) TryCorruptInput(upTo func(n int) int) {
+func (k *Checks) FuzzCorruptInput(upTo func(n int) int) {
 	const (
 		loads   = 32
 		decodes = 100
@@ -29,7 +29,7 @@ func (k *Checks) TryCorruptInput(upTo func(n int) int) {
 		}
 		return row.CompareKeys(a.Table, a.Key(), b.Key())
 	})
-	if _, err := k.load(rows); err != nil {
+	if _, err := k.loadChatState(rows); err != nil {
 		k.fail(ofDigest, "the chat cannot load its own rows: %v", err)
 	}
 	var starts []int // the index of each table's first row, so that small tables are chosen as often as large ones
@@ -49,7 +49,7 @@ func (k *Checks) TryCorruptInput(upTo func(n int) int) {
 	}
 }
 
-func (k *Checks) load(rows []row.Row) (*chat.State, error) {
+func (k *Checks) loadChatState(rows []row.Row) (*chat.State, error) {
 	p := k.w.Plan()
 	s := chat.NewSized(p.Settings(), p.Knobs.Sizes)
 	return s, s.Load(rows)
@@ -68,7 +68,7 @@ func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int)
 	} else {
 		rows[i] = corruptRow(was, upTo)
 	}
-	loaded, err := k.load(rows)
+	loaded, err := k.loadChatState(rows)
 	if err != nil {
 		return
 	}
@@ -88,8 +88,8 @@ func (k *Checks) decodeCorruptEntry(data []byte, upTo func(n int) int) {
 	if err != nil || req.Command == nil {
 		return
 	}
-	_, _ = store.EvidenceOf(corrupt(data, upTo)) // any result is allowed, but no panic
-	changed := corrupt(chat.EncodeCommand(req.Command), upTo)
+	_, _ = store.EvidenceOf(corruptBytes(data, upTo)) // any result is allowed, but no panic
+	changed := corruptBytes(chat.EncodeCommand(req.Command), upTo)
 	if cmd, err := chat.DecodeCommand(changed); err == nil && !bytes.Equal(chat.EncodeCommand(cmd), changed) {
 		k.fail(ofDigest, "a corrupt command was neither rejected nor decoded as it is\nbytes: %x\ndecoded: %s",
 			changed, describe.Command(cmd))
@@ -103,13 +103,13 @@ func corruptRow(r row.Row, upTo func(n int) int) row.Row {
 	if v := &r.Values[column]; r.Table.Columns[column].Kind == row.Int {
 		v.Int = []int64{0, -1, v.Int - 1, v.Int + 1, 1 << 40}[upTo(5)]
 	} else {
-		v.Str = string(corrupt([]byte(v.Str), upTo))
+		v.Str = string(corruptBytes([]byte(v.Str), upTo))
 	}
 	return r
 }
 
-// corrupt returns a copy of b that is truncated, extended or has one byte changed.
-func corrupt(b []byte, upTo func(n int) int) []byte {
+// corruptBytes returns a copy of b that is truncated, extended or has one byte changed.
+func corruptBytes(b []byte, upTo func(n int) int) []byte {
 	b = slices.Clone(b)
 	switch i := upTo(len(b) + 1); {
 	case i == len(b):

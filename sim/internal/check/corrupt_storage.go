@@ -18,9 +18,9 @@ import (
 // These rules of the "digest" checker extend those in corrupt_input.go to sessions, snapshots, clients' outboxes
 // and other encodings.
 
-// TryCorruptStorage decodes changed copies of a server's rows, and of an outbox. Each attempt must either fail with an
+// FuzzCorruptStorage decodes changed copies of a server's rows, and of an outbox. Each attempt must either fail with an
 // error or lose nothing.
-func (k *Checks) TryCorruptStorage(s *view.Server, upTo func(n int) int) {
+func (k *Checks) FuzzCorruptStorage(s *view.Server, upTo func(n int) int) {
 	if !k.isAtEndOfLog(s) {
 		return
 	}
@@ -56,7 +56,7 @@ func (k *Checks) loadCorruptSession(was row.Row, upTo func(n int) int) {
 
 // decodeCorruptRow gives a changed encoding to both decoders, which must agree.
 func (k *Checks) decodeCorruptRow(was row.Row, upTo func(n int) int) {
-	data := corrupt(was.Append(nil), upTo)
+	data := corruptBytes(was.Append(nil), upTo)
 	decoded, rest, err := row.Decode(was.Table, data)
 	scanned := row.Row{Table: was.Table, Values: make([]row.Value, len(was.Values))}
 	if _, ok := scanned.Scan(data, func(b []byte) string { return string(b) }); ok != (err == nil) {
@@ -75,12 +75,12 @@ func (k *Checks) decodeCorruptRow(was row.Row, upTo func(n int) int) {
 
 // decodeCorruptRecords changes the cluster's configuration, and a result as a session stores it.
 func (k *Checks) decodeCorruptRecords(upTo func(n int) int) {
-	data := corrupt(k.Members().Encode(), upTo)
+	data := corruptBytes(k.Members().Encode(), upTo)
 	if got, err := raft.DecodeMembers(data); err == nil && !bytes.Equal(got.Encode(), data) {
 		k.fail(ofDigest, "a corrupt configuration was neither rejected nor decoded as it is\nbytes: %x", data)
 	}
 	_, result := k.Ledger.Model.CommandAt(uint64(1 + upTo(len(k.Log))))
-	data = corrupt(chat.AppendResult(nil, result), upTo)
+	data = corruptBytes(chat.AppendResult(nil, result), upTo)
 	if got, err := chat.DecodeResult(data); err == nil && !bytes.Equal(chat.AppendResult(nil, got), data) {
 		k.fail(ofDigest, "a corrupt result was neither rejected nor decoded as it is\nbytes: %x", data)
 	}
@@ -158,7 +158,7 @@ func (k *Checks) readCorruptSnapshot(r row.Row, upTo func(n int) int) {
 	if err != nil || store.CheckPiece(0, held.Data) != nil { // a large row takes several pieces
 		return
 	}
-	body := corrupt(held.Data[:len(held.Data)-crc32.Size], upTo)
+	body := corruptBytes(held.Data[:len(held.Data)-crc32.Size], upTo)
 	numbered := append(make([]byte, 8), body...)
 	piece := binary.BigEndian.AppendUint32(body, crc32.Checksum(numbered, crc32.MakeTable(crc32.Castagnoli)))
 	held.Of.Size = uint64(len(piece))
@@ -183,11 +183,11 @@ func (k *Checks) decodeCorruptOutbox(upTo func(n int) int) {
 	if got, err := session.DecodeSave(data); err != nil || !reflect.DeepEqual(got, save) {
 		k.fail(ofDigest, "compacting an outbox changed it\nit was: %+v\nit is:  %+v\nerror: %v", save, got, err)
 	}
-	data = corrupt(data, upTo)
+	data = corruptBytes(data, upTo)
 	if got, err := session.DecodeSave(data); err == nil && !bytes.Equal(got.Append(nil), data) {
 		k.fail(ofDigest, "a corrupt outbox was neither rejected nor decoded as it is\nbytes: %x\ndecoded: %+v", data, got)
 	}
-	data = corrupt(save.History.Append(nil), upTo)
+	data = corruptBytes(save.History.Append(nil), upTo)
 	if got, rest, err := session.DecodeHistory(data); err == nil && !bytes.Equal(append(got.Append(nil), rest...), data) {
 		k.fail(ofDigest, "an outbox's corrupt history was neither rejected nor decoded as it is\nbytes: %x", data)
 	}

@@ -80,7 +80,7 @@ func newDigestCheck() digestCheck {
 // stateHashes summarises the replicated state in a replica's memory.
 type stateHashes struct{ chat, sessions uint64 }
 
-func stateOf(m *replica.Machine) stateHashes {
+func hashState(m *replica.Machine) stateHashes {
 	return stateHashes{m.Chat().Hash(), m.Sessions().Hash()}
 }
 
@@ -97,7 +97,7 @@ func (k *Checks) checkSavedDigest(s *view.Server, saved store.Saved) {
 	saved.Digest = k.withoutInjectedRows(s.Disk, saved.Digest)
 	if first, ok := k.digest.rowDigests[at]; ok && first != saved.Digest {
 		k.fail(ofDigest, "n%d and %s have both applied %d entries, but saved different rows%s",
-			s.ID, nameOfEarlier(k.digest.savedBy[at], s), at, k.rowDifference(onDisk, s))
+			s.ID, referenceReplicaName(k.digest.savedBy[at], s), at, k.rowDifference(onDisk, s))
 	}
 	k.digest.rowDigests[at] = saved.Digest
 	k.digest.savedBy[at] = s.ID
@@ -110,18 +110,18 @@ func (k *Checks) checkStateHashes(s *view.Server) {
 		return
 	}
 	k.Looked(ofDigest)
-	now := stateOf(s.Machine)
+	now := hashState(s.Machine)
 	if first, ok := k.digest.memoryHashes[at]; ok && first != now {
 		k.fail(ofDigest, "n%d and %s have both applied %d entries, but their states in memory differ%s",
-			s.ID, nameOfEarlier(k.digest.hashedBy[at], s), at, k.rowDifference(inMemory, s))
+			s.ID, referenceReplicaName(k.digest.hashedBy[at], s), at, k.rowDifference(inMemory, s))
 	}
 	k.digest.memoryHashes[at] = now
 	k.digest.hashedBy[at] = s.ID
 }
 
-// nameOfEarlier returns, for a failure message, the name of the replica that supplied the reference state in a
+// referenceReplicaName returns, for a failure message, the name of the replica that supplied the reference state in a
 // comparison. The ID is 0 for a state from before a restore.
-func nameOfEarlier(id raft.ID, s *view.Server) string {
+func referenceReplicaName(id raft.ID, s *view.Server) string {
 	switch id {
 	case 0:
 		return "a replica before the restore"
@@ -131,15 +131,15 @@ func nameOfEarlier(id raft.ID, s *view.Server) string {
 	return id.String()
 }
 
-// AllWritten is called when a replica has saved everything that it has applied. It verifies that a restart from its
+// CheckRestartEquivalence is called when a replica has saved everything that it has applied. It verifies that a restart from its
 // disk would reproduce its current state.
-func (k *Checks) AllWritten(s *view.Server) {
+func (k *Checks) CheckRestartEquivalence(s *view.Server) {
 	k.Looked(ofDigest)
 	switch m, err := k.replicaFromDisk(s, s.Disk); {
 	case k.w.Damaged(s):
 	case err != nil:
 		k.fail(ofDigest, "n%d could not restart from the rows that it has saved: %v", s.ID, err)
-	case stateOf(m) != stateOf(s.Machine):
+	case hashState(m) != hashState(s.Machine):
 		k.fail(ofDigest,
 			"n%d has saved everything that it applied, but its state on disk differs from its state in memory%s",
 			s.ID, k.describeRestartDifference(s, m))
@@ -161,7 +161,7 @@ func (k *Checks) checkFinalStatesEqual() {
 	one := standing[0]
 	for _, s := range standing[1:] {
 		k.Looked(ofDigest)
-		if stateOf(s.Machine) != stateOf(one.Machine) {
+		if hashState(s.Machine) != hashState(one.Machine) {
 			k.fail(ofDigest, "n%d and n%d have both applied %d entries, but their states differ%s",
 				one.ID, s.ID, len(k.Log), k.rowDifference(inMemory, s, one))
 		}

@@ -28,18 +28,20 @@ const (
 // that last wrote that row. It examines the suspects first. Each line of the result starts with a line break.
 func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string {
 	for _, s := range append(suspects, k.unhaltedMembers()...) {
-		if text := k.differenceOf(s, where); text != "" {
+		if text := k.describeServerDifference(s, where); text != "" {
 			return text
 		}
 	}
 	return "\nevery server now matches the log, so the wrong rows were temporary or have been replaced"
 }
 
-// StoredRows describes the first database row on a server's disk that differs from the result of replaying the
+// DescribeWrongStoredRow describes the first database row on a server's disk that differs from the result of replaying the
 // committed log. It returns "" if the rows are correct. Other checkers use it to explain their failures.
-func (k *Checks) StoredRows(s *view.Server) string { return k.differenceOf(s, onDisk) }
+func (k *Checks) DescribeWrongStoredRow(s *view.Server) string {
+	return k.describeServerDifference(s, onDisk)
+}
 
-func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
+func (k *Checks) describeServerDifference(s *view.Server, where rowSource) string {
 	at, have := k.rowsOf(s, where)
 	if have == nil {
 		return ""
@@ -120,7 +122,7 @@ func (k *Checks) describeDifference(
 	text := fmt.Sprintf("\nthe first row that differs is %s", describe.Key(r))
 	text += fmt.Sprintf("\nn%d has %s %s, but replaying the first %d entries gives %s",
 		s.ID, differingColumns(has, wanted), where, at, differingColumns(wanted, has))
-	entry, before := k.lastWritten(s, at, where, r, wanted)
+	entry, before := k.findLastWrite(s, at, where, r, wanted)
 	if entry == 0 {
 		text += "\nno entry that wrote this row was found"
 	} else {
@@ -166,10 +168,10 @@ func (k *Checks) describeDisks(key, wanted row.Row, entry raft.Index) string {
 	return fmt.Sprintf("\nthe row is wrong on the disks of %v, and correct on those of %v", wrong, right)
 }
 
-// lastWritten returns the entry that gave a row the value that it has at the index at, and the row's previous value. It
+// findLastWrite returns the entry that gave a row the value that it has at the index at, and the row's previous value. It
 // searches backwards in exponentially growing steps and then bisects, so it may miss a short-lived value. The entry is
 // 0 if it finds none.
-func (k *Checks) lastWritten(
+func (k *Checks) findLastWrite(
 	s *view.Server, at raft.Index, where rowSource, key, value row.Row,
 ) (entry raft.Index, before row.Row) {
 	differs := func(i raft.Index) bool {

@@ -55,5 +55,5 @@ func (k *Checks) CompareStoredRows(s *view.Server, upTo func(n int) int) {
 }
 
 func (k *Checks) isAtEndOfLog(s *view.Server) bool {
-	return s.Up && int(s.Status.Applied) == len(k.Log) && !k.w.Damaged(s) && !k.findings.Failed()
+	return s.Up && int(s.Status.Applied) == len(k.Log) && !k.w.Damaged(s) && !k.reporter.Failed()
 }

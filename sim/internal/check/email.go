@@ -41,16 +41,16 @@ func emailChecker() Checker {
 		Marks:  []plan.Mark{EmailSent, EmailAccepted, emailedAgain, emailedLate, emailedMissed, emailedRestored},
 		Begin: func(k *Checks) Hooks {
 			applied := func(AppliedCommand) {
-				if !k.findings.Failed() {
+				if !k.reporter.Failed() {
 					k.Ledger.Model.CompareInvitations(k.Ledger.Chat)
 				}
 			}
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{Applied: applied}
 			}
-			c := &emailCheck{k: k, attempts: map[attemptID]mailAttempt{}, finalResponseTerm: map[chat.LetterID]raft.Term{},
-				isCertain: map[chat.LetterID]bool{}, isOutdated: map[chat.LetterID]bool{},
-				firstRefused: map[raft.Term]string{}, newestBatch: map[chat.UID]uint64{}}
+			c := &emailCheck{k: k, attempts: map[mailAttemptID]mailAttempt{}, finalResponseTerm: map[chat.LetterID]raft.Term{},
+				isNotBounce: map[chat.LetterID]bool{}, relayChangedMeanwhile: map[chat.LetterID]bool{},
+				firstRejectedAddress: map[raft.Term]string{}, newestBatch: map[chat.UID]uint64{}}
 			return Hooks{Output: c.recordResult, Replying: c.stepped, Committed: c.committed, Applied: applied}
 		},
 	}
@@ -59,32 +59,32 @@ func emailChecker() Checker {
 // emailCheck is the state of the "email" checker. Its maps are never iterated, so map order can't affect determinism.
 type emailCheck struct {
 	k        *Checks
-	attempts map[attemptID]mailAttempt
+	attempts map[mailAttemptID]mailAttempt
 	// finalResponseTerm holds, for each email that the mail relay has accepted, bounced or dropped, the Raft term in which it
 	// was sent.
 	finalResponseTerm map[chat.LetterID]raft.Term
-	// isCertain reports whether that final response was not a bounce, which a leader may doubt.
-	isCertain map[chat.LetterID]bool
-	// isOutdated reports whether the relay's configuration changed while the server waited for that final response.
-	isOutdated map[chat.LetterID]bool
-	// firstRefused is the first address that the relay refused in each term. It is "" once there is a second one.
-	firstRefused map[raft.Term]string
+	// isNotBounce reports whether that final response was not a bounce, which a leader may doubt.
+	isNotBounce map[chat.LetterID]bool
+	// relayChangedMeanwhile reports whether the relay's configuration changed while the server waited for that final response.
+	relayChangedMeanwhile map[chat.LetterID]bool
+	// firstRejectedAddress is the first address that the relay refused in each term. It is "" once there is a second one.
+	firstRejectedAddress map[raft.Term]string
 	// newestBatch holds, for each account, the log index of the newest missed-message email that a server has tried to
 	// send.
 	newestBatch map[chat.UID]uint64
 }
 
-type attemptID struct {
-	server raft.ID
-	life   int
-	id     uint64
+type mailAttemptID struct {
+	server      raft.ID
+	incarnation int
+	id          uint64
 }
 
 type mailAttempt struct {
-	letter chat.LetterID
-	term   raft.Term
-	to     string
-	pos    uint64 // the last entry that the server had applied when the attempt started
+	emailID chat.LetterID
+	term    raft.Term
+	to      string
+	pos     uint64 // the last entry that the server had applied when the attempt started
 }
 
 func (c *emailCheck) recordResult(step view.Step) {
@@ -95,23 +95,23 @@ func (c *emailCheck) recordResult(step view.Step) {
 	v := step.Server
 	if in.ID == 0 { // an operator's test email, whose acceptance casts doubt on the bounces
 		if in.Outcome == replica.MailAccepted {
-			c.firstRefused[v.Leads()] = ""
+			c.firstRejectedAddress[v.LeaderTerm()] = ""
 		}
 		return
 	}
-	a := c.attempts[attemptID{v.ID, v.Life, in.ID}]
+	a := c.attempts[mailAttemptID{v.ID, v.Life, in.ID}]
 	if in.Outcome == replica.MailAccepted || in.Outcome == replica.MailBounced || in.Outcome == replica.MailDropped {
-		c.finalResponseTerm[a.letter] = a.term
-		c.isCertain[a.letter] = in.Outcome != replica.MailBounced
-		c.isOutdated[a.letter] = c.wasReconfigured(a.pos, uint64(v.Status.Applied))
+		c.finalResponseTerm[a.emailID] = a.term
+		c.isNotBounce[a.emailID] = in.Outcome != replica.MailBounced
+		c.relayChangedMeanwhile[a.emailID] = c.wasReconfigured(a.pos, uint64(v.Status.Applied))
 		c.k.markOn(in.Outcome == replica.MailAccepted, EmailAccepted, v.Name)
 	}
 	switch in.Outcome {
 	case replica.MailBounced, replica.MailUnrecognized, replica.MailRejected, replica.MailDeferred:
-		if first, found := c.firstRefused[a.term]; !found {
-			c.firstRefused[a.term] = a.to
+		if first, found := c.firstRejectedAddress[a.term]; !found {
+			c.firstRejectedAddress[a.term] = a.to
 		} else if first != a.to {
-			c.firstRefused[a.term] = ""
+			c.firstRejectedAddress[a.term] = ""
 		}
 	}
 }
@@ -130,8 +130,8 @@ func (c *emailCheck) wasReconfigured(from, to uint64) bool {
 // isFinished reports whether the leader of a term has had a final response for an email. A leader may doubt a bounce
 // once the relay has refused a second recipient, or if the configuration changed during the attempt.
 func (c *emailCheck) isFinished(id chat.LetterID, term raft.Term) bool {
-	isCredible := c.firstRefused[term] != "" && !c.isOutdated[id]
-	return c.finalResponseTerm[id] == term && (c.isCertain[id] || isCredible)
+	isCredible := c.firstRejectedAddress[term] != "" && !c.relayChangedMeanwhile[id]
+	return c.finalResponseTerm[id] == term && (c.isNotBounce[id] || isCredible)
 }
 
 func (c *emailCheck) stepped(step view.Step) {
@@ -146,13 +146,13 @@ func (c *emailCheck) stepped(step view.Step) {
 			return
 		}
 		id := chat.LetterID{Entry: mail.Entry, Account: mail.Account}
-		c.attempts[attemptID{v.ID, v.Life, mail.ID}] = mailAttempt{id, v.Leads(), mail.To, uint64(v.Status.Applied)}
+		c.attempts[mailAttemptID{v.ID, v.Life, mail.ID}] = mailAttempt{id, v.LeaderTerm(), mail.To, uint64(v.Status.Applied)}
 		if mail.Kind == chat.MissedMail {
 			c.newestBatch[mail.Account] = max(c.newestBatch[mail.Account], mail.Entry)
 		}
 		k.markOn(true, EmailSent, v.Name)
 		k.markOn(c.finalResponseTerm[id] != 0, emailedAgain, v.Name)
-		k.markOn(k.Log[mail.Entry-1].Term < v.Leads(), emailedLate, v.Name)
+		k.markOn(k.Log[mail.Entry-1].Term < v.LeaderTerm(), emailedLate, v.Name)
 		k.markOn(mail.Kind == chat.MissedMail, emailedMissed, v.Name)
 		k.markOn(k.w.Epoch() > 1, emailedRestored, v.Name)
 	}
@@ -179,7 +179,7 @@ func (c *emailCheck) describeViolation(v *view.Server, mail *replica.Mail) strin
 	case l == nil || !l.MayBeSent(pos):
 		return "sent an email that was never queued, or whose link was cancelled"
 	case l.Kind != mail.Kind || l.To != mail.To || l.Link != mail.Link:
-		return "sent a link to the wrong address, or sent the wrong link\nexpected " + queuedText(l)
+		return "sent a link to the wrong address, or sent the wrong link\nexpected " + describeQueuedEmail(l)
 	}
 	return ""
 }
@@ -190,14 +190,14 @@ func (c *emailCheck) describeBatchViolation(a *chatmodel.Account, entry uint64) 
 	m := c.k.Ledger.Model
 	cmd, _ := m.CommandAt(entry)
 	mailed, _ := cmd.(chat.Mailed)
-	previous, closed := a.LastBatch(entry)
+	previous, closed := a.LastMissedMailBatch(entry)
 	attempted := c.newestBatch[a.UID]
 	if !slices.Contains(mailed.Due, a.UID) || (previous < attempted && attempted < entry) {
 		return "sent an email with an ID that would change on a retry"
 	}
 	delay := cmp.Or(m.MailRelay(entry).DelayNs, int64(15*time.Minute))
 	opened := int64(c.k.Log[entry-1].Time)
-	if missed := m.MissedAt(a, entry); len(missed) == 0 || opened-missed[0].Time < delay {
+	if missed := m.MissedMessagesAt(a, entry); len(missed) == 0 || opened-missed[0].Time < delay {
 		return "sent an email about missed messages before the delay had passed\n" + c.describeOldest(missed, opened, delay)
 	}
 	if closed != 0 && opened-int64(c.k.Log[closed-1].Time) < 4*m.MailRelay(closed).DelayNs {
@@ -215,8 +215,8 @@ func (c *emailCheck) describeOldest(missed []*chatmodel.Alert, now, delay int64)
 		time.Duration(delay), time.Duration(now-missed[0].Time), c.k.Ledger.Model.AlertText(missed[0]))
 }
 
-// queuedText describes an email that the model has queued.
-func queuedText(l *chatmodel.QueuedEmail) string {
+// describeQueuedEmail describes an email that the model has queued.
+func describeQueuedEmail(l *chatmodel.QueuedEmail) string {
 	return describe.Email(&chat.Letter{Kind: l.Kind, Entry: l.Entry, To: l.To, Link: l.Link})
 }
 
@@ -227,12 +227,12 @@ func (c *emailCheck) describeContentViolation(a *chatmodel.Account, mail *replic
 			e.Address, e.Version, mail.Version)
 	}
 	reports := func(p chat.Missed, author string, alert *chatmodel.Alert) bool {
-		want := m.Content(alert, pos)
+		want := m.NotificationContent(alert, pos)
 		isPlace := p.Conversation == want.Conversation && p.Root == want.Root && p.Room == want.Room
 		isAuthor := author == want.Author || alert.Author == 0
 		return isPlace && isAuthor && p.Seq <= alert.Seq && alert.Index < mail.Entry
 	}
-	allowed := m.MissedAt(a, pos)
+	allowed := m.MissedMessagesAt(a, pos)
 	owed := a.PendingMissedMessages(c.k.clusterTimeBound())
 	for _, p := range mail.Missed {
 		for i, author := range p.Authors {
@@ -255,7 +255,7 @@ func (c *emailCheck) describeContentViolation(a *chatmodel.Account, mail *replic
 }
 
 func describeQuietHoursViolation(a *chatmodel.Account, s *senderFacts, pos uint64) string {
-	if s.mustBeSilent(a, pos) {
+	if s.isInQuietPeriod(a, pos) {
 		return "sent an email while notifications were paused or during quiet hours"
 	}
 	return ""
@@ -271,18 +271,18 @@ func (c *emailCheck) committed(e *raft.Entry) {
 		if k.rewinding || c.finalResponseTerm[item.Letter] != 0 {
 			continue
 		}
-		if owed := c.describeOwed(item.Letter, int64(e.Time)); owed != "" {
+		if owed := c.describeUnsentEmail(item.Letter, int64(e.Time)); owed != "" {
 			k.fail(ofEmail, "an email was dropped before the relay accepted it\nentry %d removed %s", e.Index, owed)
 		}
 	}
 }
 
-// describeOwed describes an email if it must still be sent, or returns "".
-func (c *emailCheck) describeOwed(id chat.LetterID, now int64) string {
+// describeUnsentEmail describes an email if it must still be sent, or returns "".
+func (c *emailCheck) describeUnsentEmail(id chat.LetterID, now int64) string {
 	m := c.k.Ledger.Model
 	if l := m.QueuedEmail(id.Entry); l != nil {
 		if l.MustBeSent(now) {
-			return queuedText(l)
+			return describeQueuedEmail(l)
 		}
 		return ""
 	}
@@ -306,11 +306,11 @@ func (k *Checks) PendingEmail(dates ...int64) string {
 	}
 	for _, l := range m.QueuedEmails() {
 		if l.MustBeSent(k.clusterTimeBound()) {
-			return "it is " + queuedText(l)
+			return "it is " + describeQueuedEmail(l)
 		}
 	}
 	for _, a := range m.Accounts() {
-		isSilent := slices.ContainsFunc(dates, func(date int64) bool { return a.Silent(chatmodel.Now, date) })
+		isSilent := slices.ContainsFunc(dates, func(date int64) bool { return a.IsInQuietPeriod(chatmodel.Now, date) })
 		if owed := a.PendingMissedMessages(k.clusterTimeBound()); len(owed) > 0 && !isSilent {
 			return "the message is " + m.AlertText(owed[0])
 		}

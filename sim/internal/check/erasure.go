@@ -53,9 +53,9 @@ type purgeState struct {
 	incarnation   int
 	applied       []appliedTime // in ascending order
 	purgedThrough raft.Index
-	// keepsLog is true if the server is configured to keep so many entries that only a purge of erased data compacts
+	// retainsWholeLog is true if the server is configured to keep so many entries that only a purge of erased data compacts
 	// its log.
-	keepsLog bool
+	retainsWholeLog bool
 }
 
 // appliedTime records when a server first reached an applied index.
@@ -76,8 +76,8 @@ func (l *purgeState) appliedAt(index raft.Index) time.Duration {
 	return l.applied[i].at
 }
 
-// timeAt returns the cluster time of a committed entry.
-func (k *Checks) timeAt(pos uint64) int64 {
+// clusterTimeAt returns the cluster time of a committed entry.
+func (k *Checks) clusterTimeAt(pos uint64) int64 {
 	if pos == 0 {
 		return 0
 	}
@@ -104,7 +104,7 @@ func (k *Checks) checkErasureAfterCommand(a AppliedCommand) {
 	k.Looked(ofErasure)
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
-		if is, want := k.Ledger.Chat.ErasedThrough(v.ID), v.Erased(chatmodel.Now); is != want {
+		if is, want := k.Ledger.Chat.ErasedThrough(v.ID), v.ErasedThrough(chatmodel.Now); is != want {
 			k.fail(ofErasure, "conversation %d is erased up to message %d, expected up to %d%s", v.ID, is, want,
 				m.EntriesText(uint64(a.Entry.Index), uint64(a.Entry.Index)))
 		}
@@ -123,7 +123,7 @@ func (k *Checks) checkSweepComplete(at raft.Index) {
 		return
 	}
 	k.Looked(ofErasure)
-	if msg := k.Ledger.Model.Unblanked(k.Ledger.Chat.HotRows()); msg != nil {
+	if msg := k.Ledger.Model.FindUnerasedMessage(k.Ledger.Chat.HotRows()); msg != nil {
 		k.fail(ofErasure,
 			"the erasure sweep ended, but a row still contains an erased account's text or reaction\nit is message %d of conversation %d, from entry %d; entry %d ended the sweep",
 			msg.Seq, msg.Conversation, msg.Index, at)
@@ -162,13 +162,13 @@ func (k *Checks) checkPurgeProgress(step view.Step) {
 	after := time.Duration(k.w.Plan().Knobs.PurgeAfter)
 	if l.incarnation != s.Life {
 		cfg := k.w.Config(s)
-		*l = purgeState{incarnation: s.Life, keepsLog: cfg.KeepEntries >= 1<<20 && cfg.KeepLog == 0}
+		*l = purgeState{incarnation: s.Life, retainsWholeLog: cfg.KeepEntries >= 1<<20 && cfg.KeepLog == 0}
 	}
 	if n := len(l.applied); n == 0 || l.applied[n-1].index < s.Status.Applied {
 		l.applied = append(l.applied, appliedTime{s.Status.Applied, now})
 	}
 	for _, n := range s.Out.Notes {
-		if kept := now - l.appliedAt(n.Index); n.Kind == replica.LogCompacted && l.keepsLog && kept < after {
+		if kept := now - l.appliedAt(n.Index); n.Kind == replica.LogCompacted && l.retainsWholeLog && kept < after {
 			k.fail(ofErasure,
 				"n%d compacted its log only %v after applying entry %d, so a server that is down for %v would need a snapshot",
 				s.ID, kept, n.Index, after)
@@ -242,8 +242,8 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	return ""
 }
 
-// shortRetention is the longest retention period that a simulation run waits for.
-const shortRetention = 10 * time.Second
+// maxAwaitedRetention is the longest retention period that a simulation run waits for.
+const maxAwaitedRetention = 10 * time.Second
 
 // PendingErasure describes erasure work that the log entries up to the index upTo require and that is still pending: expiring
 // a message, deleting its rows or purging it from a disk. It returns "" if all of it is done.
@@ -251,21 +251,21 @@ func (k *Checks) PendingErasure(upTo uint64) string {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
 		keep := m.Retention(v, chatmodel.Now)
-		next := v.Erased(chatmodel.Now)
-		if v.Swept() < v.Erased(upTo) {
+		next := v.ErasedThrough(chatmodel.Now)
+		if v.SweptThrough() < v.ErasedThrough(upTo) {
 			return fmt.Sprintf("erased messages have not been swept from storage\nthey are messages %d to %d of conversation %d",
-				v.Swept()+1, next, v.ID)
+				v.SweptThrough()+1, next, v.ID)
 		}
 		if keep == 0 || next == v.Last() || v.Messages[next].Index > upTo {
 			continue
 		}
-		if next < v.OldByDate(m.Today(chatmodel.Now, k.timeAt(uint64(len(k.Log)))), keep+keep/10, chatmodel.Now) {
+		if next < v.CountOlderThan(m.CurrentDate(chatmodel.Now, k.clusterTimeAt(uint64(len(k.Log)))), keep+keep/10, chatmodel.Now) {
 			return fmt.Sprintf(
 				"an imported message should have expired by its original date, but still exists\nit is message %d of conversation %d, whose retention is %v",
 				next+1, v.ID, keep,
 			)
 		}
-		if age := time.Duration(k.timeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= shortRetention ||
+		if age := time.Duration(k.clusterTimeAt(uint64(len(k.Log))) - v.Messages[next].Time); keep <= maxAwaitedRetention ||
 			age > keep+keep/10 {
 			return fmt.Sprintf("a message should have expired, but still exists\nit is message %d of conversation %d, whose retention is %v",
 				next+1, v.ID, keep)
@@ -295,12 +295,12 @@ func (k *Checks) membersRequiredToErase() []*view.Server {
 	})
 }
 
-// AllErased is called once PendingErasure returns "". It verifies that no erased text and no row of a swept message remains,
+// CheckErasureComplete is called once PendingErasure returns "". It verifies that no erased text and no row of a swept message remains,
 // and that all other messages still exist.
-func (k *Checks) AllErased() {
+func (k *Checks) CheckErasureComplete() {
 	m := k.Ledger.Model
 	for _, f := range m.Files() {
-		if f.Message != nil && f.Removed() == 0 && m.IsErased(f.Message, chatmodel.Now) {
+		if f.Message != nil && f.RemovedAt() == 0 && m.IsErased(f.Message, chatmodel.Now) {
 			k.fail(ofErasure, "an erased message's file still has a row\nit is file %d", f.Key().ID)
 		}
 	}
@@ -316,7 +316,7 @@ func (k *Checks) AllErased() {
 			}
 		}
 		for _, v := range m.Conversations() {
-			for _, msg := range v.Messages[v.Swept():] {
+			for _, msg := range v.Messages[v.SweptThrough():] {
 				k.checkMessageStored(s, msg)
 			}
 		}
@@ -354,7 +354,7 @@ func (k *Checks) isRowOfSweptMessage(r row.Row) bool {
 	case r.Table.Name == "thread":
 		seq = uint64(r.Values[1].Int+1) * placesInRow
 	}
-	return seq != 0 && m.Conversation(id) != nil && seq <= m.Conversation(id).Swept()
+	return seq != 0 && m.Conversation(id) != nil && seq <= m.Conversation(id).SweptThrough()
 }
 
 // checkMessageStored verifies that a disk has a message with its current text, once the disk has applied all entries

@@ -24,8 +24,8 @@ import (
 type serverFacts struct {
 	// stateInvalid is true if the server knows that its database rows are wrong, or has just joined and has none yet.
 	stateInvalid bool
-	// hasLogHoles is true if the server started with corrupt log entries and has not rewritten them yet.
-	hasLogHoles       bool
+	// hasCorruptEntries is true if the server started with corrupt log entries and has not rewritten them yet.
+	hasCorruptEntries bool
 	resigning         bool
 	diskLow, diskFull bool // its disk is low on space, or full
 	// unverifiedSnapshot is true if the server's database rows came from a snapshot, and no digest comparison with its
@@ -40,8 +40,8 @@ type serverFacts struct {
 
 	// pendingSave is the disk write that the server is waiting for, or nil.
 	pendingSave *store.Save
-	// busySince is the time, on the server's own clock, since which it has always had a disk write in progress.
-	busySince time.Duration
+	// diskBusySince is the time, on the server's own clock, since which it has always had a disk write in progress.
+	diskBusySince time.Duration
 	// scrubbing is true while the server waits for the result of a scrub, which checks its disk for corruption.
 	scrubbing bool
 	// scrubStale is true if the running disk scrub may have read database rows that a snapshot has since replaced.
@@ -54,26 +54,26 @@ type serverFacts struct {
 	snapshotTerms map[raft.Index]raft.Term
 	initialDisk   diskSummary // what its disk held when it started
 
-	reads    readFacts
-	leading  leaderFacts
-	compared comparisonFacts
-	levels   levelFacts
-	files    fileFacts
-	feeds    feedFacts
+	reads             readFacts
+	leader            leaderFacts
+	digestComparisons comparisonFacts
+	levels            levelFacts
+	files             fileFacts
+	feeds             feedFacts
 
-	in replica.Input // the input of the step that is being checked
+	stepInput replica.Input // the input of the step that is being checked
 
 	// The server's state after its previous step.
-	members *raft.Members
-	applied raft.Index
-	last    raft.Index
+	members   *raft.Members
+	applied   raft.Index
+	lastIndex raft.Index
 }
 
 // ServerStarted is called when a server has started a new incarnation, before its first step.
 func (k *Checks) ServerStarted(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
-	k.facts[s.ID] = serverFacts{stateInvalid: spoilt || (s.Joined != nil && d.Applied == 0), hasLogHoles: d.Hole() != 0,
+	k.facts[s.ID] = serverFacts{stateInvalid: spoilt || (s.Joined != nil && d.Applied == 0), hasCorruptEntries: d.Hole() != 0,
 		unverifiedSnapshot: d.Copied && !spoilt,
 		keepsPreRepairData: d.Aside != nil, initialDisk: summarizeDisk(d), applied: d.Applied}
 	if d.Aside != nil {
@@ -93,8 +93,8 @@ func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].replicasDif
 // HasQuarantinedData reports whether a server has repaired itself and still keeps the data that its store set aside.
 func (k *Checks) HasQuarantinedData(id raft.ID) bool { return k.facts[id].keepsPreRepairData }
 
-// LogWasLonger reports whether any server has ever started to save an entry beyond the last committed one.
-func (k *Checks) LogWasLonger() bool { return len(k.allEntries.slots) > len(k.Log) }
+// HadUncommittedEntries reports whether any server has ever started to save an entry beyond the last committed one.
+func (k *Checks) HadUncommittedEntries() bool { return len(k.allEntries.slots) > len(k.Log) }
 
 // checkStatusMatchesFacts updates what the checkers have observed about a server from one step, and compares that with
 // the Status that the replica reports. It runs before the checkers that use those observations.
@@ -104,12 +104,12 @@ func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 	f := &k.facts[s.ID]
 	st := &s.Status
 	rowless := f.stateInvalid
-	mending := f.hasLogHoles && (st.Mending != "" || (f.pendingSave != nil && f.members == nil))
-	f.in = in
+	mending := f.hasCorruptEntries && (st.Mending != "" || (f.pendingSave != nil && f.members == nil))
+	f.stepInput = in
 	k.recordInput(s, in, mending)
 	stopping := f.resigning || f.feeds.drainRequestedAt != 0
 	f.resigning = f.resigning || (stopping && st.Feeds == 0)
-	f.hasLogHoles = f.hasLogHoles && st.Mending != ""
+	f.hasCorruptEntries = f.hasCorruptEntries && st.Mending != ""
 	if st.Mending != "" {
 		k.checkRepairInProgress(s)
 		return
@@ -147,7 +147,7 @@ func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 			s.ID)
 	case s.Machine.Raft().Starved() && !f.diskFull && !f.stateInvalid:
 		k.fail(ofLatency, "n%d reported having no space for the leader's entries, but its disk is not full", s.ID)
-	case st.Crowded && int(st.Applied-st.Durable) <= k.leastCrowdedEntries():
+	case st.Crowded && int(st.Applied-st.Durable) <= k.minUnsavedEntryAllowance():
 		k.fail(ofLatency, "n%d reports too many unsaved rows, but only the rows of %d entries are unsaved",
 			s.ID, st.Applied-st.Durable)
 	case st.Raft.Patience > timing.LongestTimeout:
@@ -168,9 +168,9 @@ func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 	}
 }
 
-// leastCrowdedEntries returns how many entries' rows may always wait for the disk before the replica holds back
+// minUnsavedEntryAllowance returns how many entries' rows may always wait for the disk before the replica holds back
 // entries. Each batch covers at least one entry, but one entry can exceed a tiny limit in bytes.
-func (k *Checks) leastCrowdedEntries() int {
+func (k *Checks) minUnsavedEntryAllowance() int {
 	l := &k.w.Plan().Knobs.Limits
 	if l.SealedBytes != 0 {
 		return 0
@@ -222,20 +222,20 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 			f.unverifiedSnapshot = true
 			f.scrubStale = f.scrubbing
 			k.comparisons.startNewGeneration(s.ID, false)
-			f.compared.sentOwnDigestIn = nil
-			f.compared.splitAt = nil
-			f.compared.verificationUnsaved = false
+			f.digestComparisons.sentOwnDigestIn = nil
+			f.digestComparisons.splitAt = nil
+			f.digestComparisons.verificationUnsaved = false
 		}
 		f.pendingSave = nil
 		if s.Out.Save == nil {
-			f.busySince = 0
+			f.diskBusySince = 0
 		}
 	}
 	f.scrubbing = f.scrubbing || s.Out.Scrub > 0
 	if save := s.Out.Save; save != nil {
 		f.pendingSave = save
-		if f.busySince == 0 {
-			f.busySince = k.w.LocalTime(s)
+		if f.diskBusySince == 0 {
+			f.diskBusySince = k.w.LocalTime(s)
 		}
 	}
 }
@@ -244,8 +244,8 @@ func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 func (k *Checks) recordStateInvalid(s *view.Server) {
 	f := &k.facts[s.ID]
 	f.stateInvalid = true
-	f.compared.sentOwnDigestIn = nil
-	f.compared.splitAt = nil
+	f.digestComparisons.sentOwnDigestIn = nil
+	f.digestComparisons.splitAt = nil
 	k.comparisons.startNewGeneration(s.ID, false)
 }
 
@@ -261,9 +261,9 @@ func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 			s.ID, len(s.Out.Pushes), len(s.Out.Attached), len(s.Out.Fetches))
 	}
 	// The result of a test push notification doesn't depend on the database, so it may still be returned.
-	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone)
+	_, ofPushService := k.facts[s.ID].stepInput.(replica.NotificationDone)
 	for i := range s.Out.Replies {
-		if r := &s.Out.Replies[i]; isFinalClass(r.Class) && !k.answersChange(s, r) && !ofPushService {
+		if r := &s.Out.Replies[i]; isFinalClass(r.Class) && !k.isChangeResponse(s, r) && !ofPushService {
 			k.fail(ofQuarantine, "n%d responded to a request from state that it had discarded as corrupt\nresponse: %s",
 				s.ID, describe.Reply(r))
 		}
@@ -284,7 +284,7 @@ func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 // messages meanwhile.
 func (k *Checks) checkRepairInProgress(s *view.Server) {
 	k.Looked(ofRepair)
-	if !k.facts[s.ID].hasLogHoles {
+	if !k.facts[s.ID].hasCorruptEntries {
 		k.fail(ofRepair, "n%d is waiting for a log repair, although its log is not corrupt: %s", s.ID, s.Status.Mending)
 	}
 	for i := range s.Out.Sends {
@@ -302,25 +302,25 @@ func (k *Checks) checkRepairedLog(s *view.Server, save *store.Save) {
 	is := summarizeDisk(s.Disk)
 	k.facts[s.ID].preRepairDataUpTo = is.end.Index
 	k.markOn(save.Install != nil, coverage.RepairedBySnapshot, s.Name)
-	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
+	if save.Install != nil && is.hardState.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
 		k.fail(ofRepair,
 			"n%d repaired its log with a snapshot from a later term, but stayed in term %d, whose leader may be missing some of those entries",
-			s.ID, is.hard.Term)
+			s.ID, is.hardState.Term)
 	}
 	if is.end == was.end || (save.Install != nil && is.compact.Index >= was.end.Index) {
 		return
 	}
-	k.findings.Mark(coverage.RepairedWithOtherEntries, s.Name)
+	k.reporter.Mark(coverage.RepairedWithOtherEntries, s.Name)
 	switch {
-	case is.end.Term <= was.end.Term || is.end.Index < was.hard.Commit:
+	case is.end.Term <= was.end.Term || is.end.Index < was.hardState.Commit:
 		k.fail(ofRepair,
 			"n%d considers its log repaired, but may be missing entries that it acknowledged\nthe log ended at entry %d (term %d), and now ends at entry %d (term %d)",
 			s.ID, was.end.Index,
 			was.end.Term, is.end.Index, is.end.Term)
-	case is.end.Term < was.hard.Term && is.hard.Term == was.hard.Term:
+	case is.end.Term < was.hardState.Term && is.hardState.Term == was.hardState.Term:
 		k.fail(ofRepair,
 			"n%d stayed in term %d after a repair changed its log, although that term's leader may rely on the old log",
-			s.ID, is.hard.Term)
+			s.ID, is.hardState.Term)
 	}
 }
 
@@ -330,6 +330,6 @@ func (k *Checks) finishStep(s *view.Server) {
 	f.applied = s.Status.Applied
 	if s.Status.Mending == "" {
 		f.members = s.InForce()
-		f.last = s.Status.Raft.Last.Index
+		f.lastIndex = s.Status.Raft.Last.Index
 	}
 }

@@ -29,17 +29,17 @@ import (
 const ofFiles = "files"
 
 const (
-	fileAcknowledged  plan.Mark = "upload acknowledged"
-	fileServed        plan.Mark = "download served"
-	storedWhileJoint  plan.Mark = "file stored by both halves of a joint configuration"
-	votersGotFiles    plan.Mark = "voters changed while files were on the disks"
-	foundersAllGone   plan.Mark = "file outlives all voters that stored it"
-	orphanDeleted     plan.Mark = "copy without a row deleted"
-	cachedCopyDeleted plan.Mark = "cached copy deleted"
-	objectDeleted     plan.Mark = "object without a row deleted from the bucket"
-	ancestorsRead     plan.Mark = "restored cluster fetches a file from its ancestor's bucket"
-	movedOutOfBucket  plan.Mark = "file fetched from a bucket that is no longer in force"
-	copiesInDoubt     plan.Mark = "replica with copies of files in quarantine"
+	fileAcknowledged   plan.Mark = "upload acknowledged"
+	fileServed         plan.Mark = "download served"
+	storedWhileJoint   plan.Mark = "file stored by both halves of a joint configuration"
+	votersGotFiles     plan.Mark = "voters changed while files were on the disks"
+	foundersAllGone    plan.Mark = "file outlives all voters that stored it"
+	orphanDeleted      plan.Mark = "copy without a row deleted"
+	cachedCopyDeleted  plan.Mark = "cached copy deleted"
+	objectDeleted      plan.Mark = "object without a row deleted from the bucket"
+	ancestorsRead      plan.Mark = "restored cluster fetches a file from its ancestor's bucket"
+	movedOutOfBucket   plan.Mark = "file fetched from a bucket that is no longer in force"
+	copiesInQuarantine plan.Mark = "replica with copies of files in quarantine"
 )
 
 func filesChecker() Checker {
@@ -48,7 +48,7 @@ func filesChecker() Checker {
 		Demand: "a stored file is synced on a majority of the voters or is in the bucket, and no file is deleted while a row refers to it",
 		Marks: []plan.Mark{fileAcknowledged, fileServed, storedWhileJoint, votersGotFiles, foundersAllGone,
 			orphanDeleted, cachedCopyDeleted,
-			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInDoubt, changeWaitsForFiles,
+			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInQuarantine, changeWaitsForFiles,
 			lostOnDisks, lostInBucket},
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Output: k.updateFileFacts, Stepped: k.checkFileStep, Committed: k.checkFilesOnConfigCommit,
@@ -59,7 +59,7 @@ func filesChecker() Checker {
 
 // filesCheck is the state of the "files" checker, apart from each server's fileFacts.
 type filesCheck struct {
-	reports map[reportID]*reportedState
+	reports map[fileReportID]*reportedFileState
 	// highestReportedIndex is, for each server, the highest applied index in any file report that it has sent to a
 	// peer, including reports from before a restart.
 	highestReportedIndex [plan.MaxMachines + 1]raft.Index
@@ -90,7 +90,7 @@ func (k *Checks) checkFilesOnConfigCommit(e *raft.Entry) {
 		k.checkFileDurable(f, c, e.Index)
 		onDisks := k.Ledger.Model.BucketOf(f, chatmodel.Now).URL == ""
 		k.markIf(onDisks && c.Joint(), votersGotFiles)
-		k.markIf(onDisks && GroupOf(c.Voters...)&GroupOf(k.MembersAt(raft.Index(f.Changed())).Voters...) == 0,
+		k.markIf(onDisks && GroupOf(c.Voters...)&GroupOf(k.MembersAt(raft.Index(f.ChangedAt())).Voters...) == 0,
 			foundersAllGone)
 	}
 }
@@ -104,12 +104,12 @@ func (k *Checks) checkFileDurable(f *chatmodel.File, c *raft.Members, at raft.In
 	}
 	key := f.Key()
 	if place := k.Ledger.Model.BucketOf(f, chatmodel.Now).FolderURL(); place != "" {
-		if !k.w.Bucket(place).Kept(key) {
+		if !k.w.Bucket(place).HadDurableCopy(key) {
 			k.fail(ofFiles,
 				"a file is recorded as stored in the bucket, but is not there\nit is file %d in %s, as of entry %d",
 				key.ID, place, at)
 		}
-	} else if holders := k.serversWhere(func(s *view.Server) bool { return s.Files.Kept(key) }); !holders.Decides(c) {
+	} else if holders := k.serversWhere(func(s *view.Server) bool { return s.Files.HadDurableCopy(key) }); !holders.Decides(c) {
 		k.fail(ofFiles,
 			"a file is recorded as stored, but no majority of the voters has synced it\nit is file %d, as of entry %d; synced by %v, of %v",
 			key.ID, at, holders.IDs(), c)
@@ -120,7 +120,7 @@ func (k *Checks) checkFileDurable(f *chatmodel.File, c *raft.Members, at raft.In
 func (k *Checks) checkFileStep(step view.Step) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].files
-	if !f.scanned {
+	if !f.isFolderScanned {
 		k.checkFileProposals(step)
 		return
 	}
@@ -130,12 +130,12 @@ func (k *Checks) checkFileStep(step view.Step) {
 	for i := range s.Out.FileJobs {
 		k.checkFileJob(s, &s.Out.FileJobs[i])
 	}
-	if waits := s.Status.Files.ChangeWaits != ""; waits != f.changeWaits {
-		f.changeWaits = waits
+	if waits := s.Status.Files.ChangeWaits != ""; waits != f.isChangeWaiting {
+		f.isChangeWaiting = waits
 		k.markOn(waits, changeWaitsForFiles, s.Name)
 	}
 	for i := range s.Out.Notes {
-		k.markOn(s.Out.Notes[i].Kind == replica.Quarantined && len(f.intactCopies) > 0, copiesInDoubt, s.Name)
+		k.markOn(s.Out.Notes[i].Kind == replica.Quarantined && len(f.intactCopies) > 0, copiesInQuarantine, s.Name)
 	}
 	k.checkFileProposals(step)
 }
@@ -155,7 +155,7 @@ func (k *Checks) checkFileJob(s *view.Server, j *replica.FileJob) {
 		k.checkDeletion(s, j)
 	case j.Kind == replica.PullFile && j.From == 0:
 		if b := m.Bucket(uint64(s.Status.Applied)); b.URL != "" && b.Epoch != epoch &&
-			!slices.Contains(k.facts[s.ID].files.requested, j.Key.ID) {
+			!slices.Contains(k.facts[s.ID].files.requestedDownloads, j.Key.ID) {
 			k.fail(ofFiles,
 				"n%d fetched a file that nobody requested from the bucket of the cluster that it was restored from\njob: %s",
 				s.ID, describe.FileJob(j))
@@ -174,7 +174,7 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 	// gone is the log index from which no database row can refer to the file.
 	gone := uint64(j.Key.ID)
 	if f != nil && f.Key() == j.Key {
-		gone = f.Removed()
+		gone = f.RemovedAt()
 	} else {
 		f = nil
 	}
@@ -194,12 +194,12 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 			!m.InBucket(f, told, k.w.Epoch()) && !s.HasLostData {
 			wrong("from its cache, although it knew before a restart that the bucket had lost it and that other servers rely on this copy")
 		}
-		k.findings.Mark(cachedCopyDeleted, s.Name)
+		k.reporter.Mark(cachedCopyDeleted, s.Name)
 	case f.State(pos) != 0:
 		wrong("that a row still refers to")
 	case gone == 0 || gone > pos:
 		wrong("that a later entry may refer to")
-	case facts.files.sinceApplied(raft.Index(gone), k.w.LocalTime(s)) < k.w.Config(s).FileGrace-clockStep:
+	case facts.files.timeSinceApplied(raft.Index(gone), k.w.LocalTime(s)) < k.w.Config(s).FileGrace-maxClockRegression:
 		wrong("before the grace period ended")
 	default:
 		k.markOn(j.Kind == replica.RemoveFile, orphanDeleted, s.Name)
@@ -207,8 +207,8 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 	}
 }
 
-// sinceApplied returns the time since a replica had both applied the entry index and listed its files directory.
-func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Duration {
+// timeSinceApplied returns the time since a replica had both applied the entry index and listed its files directory.
+func (f *fileFacts) timeSinceApplied(index raft.Index, now time.Duration) time.Duration {
 	return now - f.applied[slices.IndexFunc(f.applied, func(a appliedTime) bool { return a.index >= index })].at
 }
 
@@ -222,14 +222,14 @@ func (k *Checks) checkFileResponse(a Response) {
 	}
 	switch a.Call.Query.(type) {
 	case replica.Upload:
-		k.findings.Mark(fileAcknowledged, s.Name)
+		k.reporter.Mark(fileAcknowledged, s.Name)
 	case replica.OpenFile:
 		k.Looked(ofFiles)
 		if r.File != nil && !slices.Contains(k.facts[s.ID].files.intactBeforeStep, r.File.Key()) {
 			k.fail(ofFiles, "n%d served a file without having an intact copy\nit is file %d", s.ID, r.File.ID)
 		}
-		k.findings.Mark(fileServed, s.Name)
+		k.reporter.Mark(fileServed, s.Name)
 	case replica.SurveyFiles:
-		k.checkSurvey(s, r.Survey)
+		k.checkFileSurvey(s, r.Survey)
 	}
 }

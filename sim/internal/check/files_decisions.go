@@ -28,47 +28,47 @@ const (
 	lostInBucket        plan.Mark = "file declared lost, because the bucket lacks it"
 )
 
-// reportLifetime is the minimum time for which a leader relies on a peer's report of the files that it has.
-const reportLifetime = 3*time.Second - clockStep
+// fileReportLifetime is the minimum time for which a leader relies on a peer's report of the files that it has.
+const fileReportLifetime = 3*time.Second - maxClockRegression
 
 // fileFacts is what the checker knows about the files of one incarnation of a server.
 type fileFacts struct {
-	scanned   bool
-	unmounted bool // the disk for files is not mounted
-	// changeWaits is true while the replica reports that a membership change is waiting for files. It is used only for
+	isFolderScanned bool
+	unmounted       bool // the disk for files is not mounted
+	// isChangeWaiting is true while the replica reports that a membership change is waiting for files. It is used only for
 	// a coverage point.
-	changeWaits bool
+	isChangeWaiting bool
 	// intactCopies lists the local files that the I/O layer has reported as intact and durable. Reports share the
 	// slice, so it is never modified in place.
 	intactCopies []chat.FileKey
 	// intactBeforeStep is intactCopies as it was before the current step started to delete files.
-	intactBeforeStep []chat.FileKey
-	requested        []chat.FileID // files that clients have asked to download
-	jobs             []replica.FileJob
+	intactBeforeStep   []chat.FileKey
+	requestedDownloads []chat.FileID // files that clients have asked to download
+	jobs               []replica.FileJob
 	// applied records when the server reached each applied index, starting when it listed its files directory.
 	applied     []appliedTime
-	peerReports [plan.MaxMachines + 1]receivedReport
+	peerReports [plan.MaxMachines + 1]receivedFileReport
 }
 
-type reportID struct {
+type fileReportID struct {
 	from      raft.ID
 	boot, seq uint64
 }
 
-// reportedState is the state of a server's files at the time when it sent a report.
-type reportedState struct {
-	reportID
-	applied raft.Index
-	good    []chat.FileKey // the copies that the server believed to be good
-	copies  disk.Copies    // the copies that were really on its disk
+// reportedFileState is the state of a server's files at the time when it sent a report.
+type reportedFileState struct {
+	fileReportID
+	applied        raft.Index
+	believedIntact []chat.FileKey  // the copies that the server believed to be good
+	actualCopies   disk.FileCopies // the copies that were really on its disk
 }
 
-type receivedReport struct {
-	*reportedState               // nil if no report has arrived
-	at             time.Duration // arrival time on the receiver's clock
+type receivedFileReport struct {
+	*reportedFileState               // nil if no report has arrived
+	at                 time.Duration // arrival time on the receiver's clock
 }
 
-func (f *fileFacts) setGood(key chat.FileKey, good bool) {
+func (f *fileFacts) setIntact(key chat.FileKey, good bool) {
 	if i := slices.Index(f.intactCopies, key); good && i < 0 {
 		f.intactCopies = append(slices.Clip(f.intactCopies), key)
 	} else if !good && i >= 0 {
@@ -83,35 +83,35 @@ func (k *Checks) updateFileFacts(step view.Step) {
 	switch in := step.In.(type) {
 	case replica.FilesDisk:
 		if in.Away {
-			f.scanned = true
+			f.isFolderScanned = true
 			f.unmounted = true
 			f.intactCopies = nil
 		}
 	case replica.FilesFound:
 		if f.unmounted {
-			f.scanned = false
+			f.isFolderScanned = false
 			f.unmounted = false
 			f.intactCopies = nil
 		}
 		for _, found := range in.List {
-			if !f.scanned && !found.Damaged {
+			if !f.isFolderScanned && !found.Damaged {
 				f.intactCopies = append(f.intactCopies, found.Key)
 			}
 		}
-		f.scanned = true
+		f.isFolderScanned = true
 	case replica.FileDamaged:
-		f.setGood(in.Key, false)
+		f.setIntact(in.Key, false)
 	case replica.FileDone:
 		f.jobDone(&in)
 	case replica.Calls:
 		if q, ok := in.List[0].Query.(replica.OpenFile); ok {
-			f.requested = append(f.requested, q.ID)
+			f.requestedDownloads = append(f.requestedDownloads, q.ID)
 		}
 	case replica.Peer:
 		// A replica ignores reports while it is repairing its log or its disk is stalled.
 		takesReports := k.facts[s.ID].members != nil && s.Status.Stalled == 0
 		if r := in.Message.Files; r != nil && takesReports {
-			f.recordReport(k.files.reports[reportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
+			f.recordReport(k.files.reports[fileReportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
 		}
 	}
 	f.intactBeforeStep = f.intactCopies
@@ -128,20 +128,20 @@ func (k *Checks) updateFileFacts(step view.Step) {
 		}
 		f.jobs = append(f.jobs, j)
 		if j.Kind == replica.RemoveFile {
-			f.setGood(j.Key, false)
+			f.setIntact(j.Key, false)
 		}
 	}
-	for i := 0; f.scanned && i < len(s.Out.Sends); i++ {
+	for i := 0; f.isFolderScanned && i < len(s.Out.Sends); i++ {
 		if r := s.Out.Sends[i].Files; r != nil {
 			if f.unmounted {
 				k.fail(ofFiles, "n%d reported which files it has while its file storage was unavailable", s.ID)
 			}
 			if k.files.reports == nil {
-				k.files.reports = map[reportID]*reportedState{}
+				k.files.reports = map[fileReportID]*reportedFileState{}
 			}
-			id := reportID{s.ID, r.Boot, r.Seq}
+			id := fileReportID{s.ID, r.Boot, r.Seq}
 			k.files.highestReportedIndex[s.ID] = max(k.files.highestReportedIndex[s.ID], r.Applied)
-			k.files.reports[id] = &reportedState{id, r.Applied, f.intactCopies, s.Files.Durable}
+			k.files.reports[id] = &reportedFileState{id, r.Applied, f.intactCopies, s.Files.Durable}
 		}
 	}
 }
@@ -156,45 +156,45 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 	f.jobs = slices.Delete(f.jobs, i, i+1)
 	switch {
 	case j.Kind == replica.CheckFile:
-		f.setGood(j.Key, in.Failure == 0)
+		f.setIntact(j.Key, in.Failure == 0)
 	case (j.Kind == replica.StoreUpload || j.Kind == replica.PullFile) && in.Failure == 0:
-		f.setGood(j.Key, true)
+		f.setIntact(j.Key, true)
 	case j.Kind == replica.PutInBucket && (in.Failure == replica.FileMissing || in.Failure == replica.FileMismatch):
-		f.setGood(j.Key, false)
+		f.setIntact(j.Key, false)
 	}
 }
 
 // recordReport records a report, unless a newer one from the same peer has already arrived.
-func (f *fileFacts) recordReport(r *reportedState, now time.Duration) {
-	if old := f.peerReports[r.from]; old.reportedState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
-		f.peerReports[r.from] = receivedReport{r, now}
+func (f *fileFacts) recordReport(r *reportedFileState, now time.Duration) {
+	if old := f.peerReports[r.from]; old.reportedFileState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
+		f.peerReports[r.from] = receivedFileReport{r, now}
 	}
 }
 
 // reportersWhere returns the servers whose latest file report to the given server satisfies the predicate. For that
 // server itself, it tests the current state of its files.
-func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool) ServerSet {
+func (k *Checks) reportersWhere(s *view.Server, holds func(receivedFileReport) bool) ServerSet {
 	f := &k.facts[s.ID].files
 	return k.serversWhere(func(o *view.Server) bool {
 		if o == s {
 			return !f.unmounted &&
-				holds(receivedReport{&reportedState{applied: s.Status.Applied, good: f.intactCopies, copies: s.Files.Durable},
+				holds(receivedFileReport{&reportedFileState{applied: s.Status.Applied, believedIntact: f.intactCopies, actualCopies: s.Files.Durable},
 					k.w.LocalTime(s)})
 		}
-		return f.peerReports[o.ID].reportedState != nil && holds(f.peerReports[o.ID])
+		return f.peerReports[o.ID].reportedFileState != nil && holds(f.peerReports[o.ID])
 	})
 }
 
-// holders returns the servers that, as far as the given server knows from their reports, have an intact copy of a file.
-func (k *Checks) holders(s *view.Server, key chat.FileKey) ServerSet {
-	return k.reportersWhere(s, func(r receivedReport) bool { return slices.Contains(r.good, key) })
+// reportedFileHolders returns the servers that, as far as the given server knows from their reports, have an intact copy of a file.
+func (k *Checks) reportedFileHolders(s *view.Server, key chat.FileKey) ServerSet {
+	return k.reportersWhere(s, func(r receivedFileReport) bool { return slices.Contains(r.believedIntact, key) })
 }
 
 // checkFileProposals checks the entries that a leader has appended in a step.
 func (k *Checks) checkFileProposals(step view.Step) {
 	s := step.Server
 	m := k.Ledger.Model
-	if s.Leads() == 0 || len(m.Files()) == 0 {
+	if s.LeaderTerm() == 0 || len(m.Files()) == 0 {
 		return
 	}
 	voters := k.facts[s.ID].members
@@ -218,10 +218,10 @@ func (k *Checks) checkFileCommand(s *view.Server, cmd chat.Command, c *raft.Memb
 	case chat.StoreFiles:
 		for _, id := range cmd.Files.List() {
 			k.Looked(ofFiles)
-			if cmd.Bucket == 0 && !k.holders(s, m.File(id).Key()).Decides(c) {
+			if cmd.Bucket == 0 && !k.reportedFileHolders(s, m.File(id).Key()).Decides(c) {
 				k.fail(ofFiles,
 					"n%d marked a file as stored before a majority reported syncing it\nit is file %d, in entry %d; reported by %v, of %v",
-					s.ID, id, at, k.holders(s, m.File(id).Key()).IDs(), c)
+					s.ID, id, at, k.reportedFileHolders(s, m.File(id).Key()).IDs(), c)
 			}
 		}
 	case chat.LoseFiles:
@@ -237,22 +237,22 @@ func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Me
 	k.Looked(ofFiles)
 	key := f.Key()
 	if place := k.Ledger.Model.BucketOf(f, uint64(s.Status.Applied)).FolderURL(); place != "" {
-		if b := k.w.Bucket(place); !slices.Contains(b.Corrupted, key) && f.Removed() == 0 {
+		if b := k.w.Bucket(place); !slices.Contains(b.Corrupted, key) && f.RemovedAt() == 0 {
 			k.fail(ofFiles, "n%d declared a file lost, although the bucket has it\nit is file %d in %s, in entry %d",
 				s.ID, key.ID, place, at)
 		}
-		k.findings.Mark(lostInBucket, s.Name)
+		k.reporter.Mark(lostInBucket, s.Name)
 		return
 	}
-	lacking := k.reportersWhere(s, func(r receivedReport) bool {
-		return !slices.Contains(r.good, key) || !r.copies.HasGood(key)
+	lacking := k.reportersWhere(s, func(r receivedFileReport) bool {
+		return !slices.Contains(r.believedIntact, key) || !r.actualCopies.HasIntact(key)
 	})
 	if others := GroupOf(c.IDs()...) &^ lacking; others != 0 {
 		k.fail(ofFiles,
 			"n%d declared a file lost, although a member may have an intact copy\nit is file %d, in entry %d; %v have not reported it missing",
 			s.ID, key.ID, at, others.IDs())
 	}
-	k.findings.Mark(lostOnDisks, s.Name)
+	k.reporter.Mark(lostOnDisks, s.Name)
 }
 
 // checkNewVotersHaveFiles verifies that a majority of the new voters has reported each stored file that is not in the
@@ -266,10 +266,10 @@ func (k *Checks) checkNewVotersHaveFiles(s *view.Server, joint *raft.Members) {
 			continue
 		}
 		k.Looked(ofFiles)
-		if !k.holders(s, f.Key()).Decides(next) {
+		if !k.reportedFileHolders(s, f.Key()).Decides(next) {
 			k.fail(ofFiles,
 				"n%d changed the voters before a majority of the new voters had every file\nentry %d changes them to %v; file %d was reported by %v",
-				s.ID, joint.Index, next.Voters, f.Key().ID, k.holders(s, f.Key()).IDs())
+				s.ID, joint.Index, next.Voters, f.Key().ID, k.reportedFileHolders(s, f.Key()).IDs())
 		}
 	}
 }
@@ -285,12 +285,12 @@ func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 		if f.State(pos) == 0 {
 			continue
 		}
-		if !k.facts[s.ID].files.scanned {
+		if !k.facts[s.ID].files.isFolderScanned {
 			return []obstacle{{phrase: reasonFilesNotScanned}}
 		}
-		sure := k.reportersWhere(s, func(r receivedReport) bool {
-			sameRow := max(f.Changed(), m.Bucket(pos).Since) <= uint64(r.applied) && uint64(r.applied) <= pos
-			return now < r.at+reportLifetime && sameRow && slices.Contains(r.good, f.Key())
+		sure := k.reportersWhere(s, func(r receivedFileReport) bool {
+			sameRow := max(f.ChangedAt(), m.Bucket(pos).Since) <= uint64(r.applied) && uint64(r.applied) <= pos
+			return now < r.at+fileReportLifetime && sameRow && slices.Contains(r.believedIntact, f.Key())
 		})
 		if !m.InBucket(f, pos, k.w.Epoch()) && !sure.Decides(&raft.Members{Voters: voters}) {
 			return []obstacle{{reasonFilesMissing, GroupOf(voters...)}}
@@ -299,14 +299,14 @@ func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 	return nil
 }
 
-// checkSurvey verifies that a survey for an operator lists only copies that members have reported.
-func (k *Checks) checkSurvey(s *view.Server, survey *replica.FileSurvey) {
+// checkFileSurvey verifies that a survey for an operator lists only copies that members have reported.
+func (k *Checks) checkFileSurvey(s *view.Server, survey *replica.FileSurvey) {
 	for _, f := range survey.List {
 		k.Looked(ofFiles)
-		if GroupOf(f.Holders...)&^k.holders(s, f.Key()) != 0 {
+		if GroupOf(f.Holders...)&^k.reportedFileHolders(s, f.Key()) != 0 {
 			k.fail(ofFiles,
 				"n%d told an operator about a copy of a file that no server reported\nit says that %v have file %d, but only %v reported it",
-				s.ID, f.Holders, f.ID, k.holders(s, f.Key()).IDs())
+				s.ID, f.Holders, f.ID, k.reportedFileHolders(s, f.Key()).IDs())
 		}
 	}
 }

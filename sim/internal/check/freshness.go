@@ -38,18 +38,18 @@ type freshnessCheck struct {
 // ReplyHeard records the log position that a client has learned from a response.
 func (k *Checks) ReplyHeard(r *replica.Reply) {
 	if r.Class == session.Applied || r.Class == session.Rejected {
-		k.EntryHeard(r.Pos.Index)
+		k.ClientLearnedEntry(r.Pos.Index)
 	}
 }
 
-// EntryHeard records that a client has received a response or an event for the entry i.
-func (k *Checks) EntryHeard(i raft.Index) {
-	k.fresh.clientKnownIndex = max(k.fresh.clientKnownIndex, i)
+// ClientLearnedEntry records that a client has received a response or an event for the entry i.
+func (k *Checks) ClientLearnedEntry(i raft.Index) {
+	k.freshness.clientKnownIndex = max(k.freshness.clientKnownIndex, i)
 }
 
-// ReadAnswered verifies that the response to a read is not stale. It must reflect the log up to the index asked, which
+// CheckReadIsFresh verifies that the response to a read is not stale. It must reflect the log up to the index asked, which
 // is the latest entry that any client had learned of when the read was requested.
-func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
+func (k *Checks) CheckReadIsFresh(client int, asked raft.Index, r *replica.Reply) {
 	if r == nil || r.Class == session.NotApplied || r.Class == session.Unknown {
 		return
 	}
@@ -64,21 +64,21 @@ func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 // doesn't ask the replica when it last had contact with a majority. That time is no earlier than the last message that
 // raised its commit index, and no later than the last message that it received while it knew a leader.
 
-// contactBounds brackets the time at which a server last had contact with a majority, on the clock of its current
+// quorumContactBounds brackets the time at which a server last had contact with a majority, on the clock of its current
 // incarnation.
-type contactBounds struct{ earliest, latest time.Duration }
+type quorumContactBounds struct{ earliest, latest time.Duration }
 
 // ClockShifted converts a server's contact bounds to the clock of its new incarnation, which is ahead of the previous
 // clock by the given duration.
 func (k *Checks) ClockShifted(s *view.Server, by time.Duration) {
-	k.contact[s.ID].earliest += by
-	k.contact[s.ID].latest += by
+	k.quorumContact[s.ID].earliest += by
+	k.quorumContact[s.ID].latest += by
 }
 
 // checkStaleReads checks whether a step was right to serve or reject stale reads. was is the Raft status before the
 // step.
 func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Status) {
-	c := &k.contact[s.ID]
+	c := &k.quorumContact[s.ID]
 	now := k.w.LocalTime(s)
 	st := &s.Status.Raft
 	limit := time.Duration(k.w.Plan().Knobs.StaleFor)
@@ -97,10 +97,10 @@ func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Sta
 	calls, _ := in.(replica.Calls)
 	for i := range calls.List {
 		call := &calls.List[i]
-		if !isStale(call) || limit == 0 {
+		if !isStaleRead(call) || limit == 0 {
 			continue
 		}
-		r := replyTo(s, call)
+		r := findReply(s, call)
 		refused := r != nil && r.Code == string(replica.Unavailable) && r.Why != ""
 		k.markOn(refused, coverage.StaleRefused, s.Name)
 		switch {
@@ -116,14 +116,14 @@ func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Sta
 	}
 }
 
-// isStale reports whether a server should respond to a call from its local state, without asking the leader.
-func isStale(c *replica.Call) bool {
+// isStaleRead reports whether a server should respond to a call from its local state, without asking the leader.
+func isStaleRead(c *replica.Call) bool {
 	_, typing := c.Query.(replica.Typing)
 	return c.Stale || typing
 }
 
-// replyTo returns the response to a call in the output of the server's last step, or nil.
-func replyTo(s *view.Server, c *replica.Call) *replica.Reply {
+// findReply returns the response to a call in the output of the server's last step, or nil.
+func findReply(s *view.Server, c *replica.Call) *replica.Reply {
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; r.Conn == c.Conn && r.ID == c.ID {
 			return r
@@ -133,4 +133,4 @@ func replyTo(s *view.Server, c *replica.Call) *replica.Reply {
 }
 
 // ClientKnownIndex returns the latest entry that any client has learned of.
-func (k *Checks) ClientKnownIndex() raft.Index { return k.fresh.clientKnownIndex }
+func (k *Checks) ClientKnownIndex() raft.Index { return k.freshness.clientKnownIndex }

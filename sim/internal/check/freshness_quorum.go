@@ -21,12 +21,12 @@ import (
 // readFacts records when peers last confirmed a server's leadership, which determines the linearizable reads that it
 // may serve.
 type readFacts struct {
-	newestResponses [plan.MaxMachines + 1]termSighting // the newest response from each peer
-	confirmedUntil  time.Duration                      // a quorum has confirmed all reads that were requested up to this time
+	newestResponses [plan.MaxMachines + 1]termObservation // the newest response from each peer
+	confirmedUntil  time.Duration                         // a quorum has confirmed all reads that were requested up to this time
 }
 
-// termSighting records that a server was in a term at a given time.
-type termSighting struct {
+// termObservation records that a server was in a term at a given time.
+type termObservation struct {
 	term raft.Term
 	at   time.Duration
 }
@@ -38,8 +38,8 @@ type leaderRequest struct {
 	change bool
 }
 
-// requestSent records the time and the cluster's commit index when a leaderRequest was sent.
-type requestSent struct {
+// leaderRequestSent records the time and the cluster's commit index when a leaderRequest was sent.
+type leaderRequestSent struct {
 	at        time.Duration
 	committed raft.Index
 }
@@ -51,7 +51,7 @@ func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	was := &k.facts[s.ID].reads.newestResponses[m.From]
 	isNewer := m.Term > was.term || (m.Term == was.term && sent > was.at)
 	if provesFollowerTerm(m) && m.Term <= s.Status.Raft.Role.Term && isNewer {
-		*was = termSighting{m.Term, sent}
+		*was = termObservation{m.Term, sent}
 	}
 }
 
@@ -72,16 +72,16 @@ func (k *Checks) followersSince(s *view.Server, since time.Duration) ServerSet {
 	return g
 }
 
-// advanceReadCoverage advances a leader's readFacts.confirmedUntil to the latest time at which a quorum of the given
+// advanceConfirmedReadTime advances a leader's readFacts.confirmedUntil to the latest time at which a quorum of the given
 // configuration still followed it.
-func (k *Checks) advanceReadCoverage(s *view.Server, c *raft.Members) {
+func (k *Checks) advanceConfirmedReadTime(s *view.Server, c *raft.Members) {
 	r := &k.facts[s.ID].reads
 	if GroupOf(s.ID).Decides(c) {
 		r.confirmedUntil = k.w.Now()
 		return
 	}
 	for i := range c.Servers {
-		if f := r.newestResponses[c.Servers[i].ID]; f.at > r.confirmedUntil && f.term == s.Leads() &&
+		if f := r.newestResponses[c.Servers[i].ID]; f.at > r.confirmedUntil && f.term == s.LeaderTerm() &&
 			k.followersSince(s, f.at).Decides(c) {
 			r.confirmedUntil = f.at
 		}
@@ -97,18 +97,18 @@ func (k *Checks) checkReadIndexMessages(step view.Step) {
 	if m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
 		f.reads.confirmedUntil = max(f.reads.confirmedUntil, k.leaderRequests[leaderRequest{s.ID, m.ReadID, false}].at)
 	}
-	if s.Leads() != 0 {
+	if s.LeaderTerm() != 0 {
 		c := s.InForce()
 		if (m != nil && provesFollowerTerm(m)) || c != f.members || len(c.Voters) == 1 {
-			k.advanceReadCoverage(s, c)
+			k.advanceConfirmedReadTime(s, c)
 		}
 		// The step may have granted reads before it appended the new configuration.
 		if c != f.members && f.members != nil {
-			k.advanceReadCoverage(s, f.members)
+			k.advanceConfirmedReadTime(s, f.members)
 		}
 	}
 	for i := range s.Out.Sends {
-		now := requestSent{k.w.Now(), raft.Index(len(k.Log))}
+		now := leaderRequestSent{k.w.Now(), raft.Index(len(k.Log))}
 		switch p := &s.Out.Sends[i]; {
 		case p.Change != nil && p.Change.Change.Kind != replica.Announce:
 			k.leaderRequests[leaderRequest{s.ID, p.Change.Nonce, true}] = now
@@ -149,7 +149,7 @@ func (k *Checks) checkLinearizableResponse(a Response) {
 		return
 	case replica.Change:
 		// Any step may also time out a change. That response has the class Unknown, which never comes from the leader.
-		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil && r.Class != session.Unknown {
+		if p, ok := k.facts[s.ID].stepInput.(replica.Peer); ok && p.Message.Changed != nil && r.Class != session.Unknown {
 			if asked := k.leaderRequests[leaderRequest{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.arrivedAt {
 				k.fail(ofFreshness, "n%d gave an operator the leader's response to a different membership change", s.ID)
 			}
@@ -158,7 +158,7 @@ func (k *Checks) checkLinearizableResponse(a Response) {
 		}
 		return
 	default:
-		if isStale(&c.Call) || (!refused && !isFinalClass(r.Class)) {
+		if isStaleRead(&c.Call) || (!refused && !isFinalClass(r.Class)) {
 			return
 		}
 	}
@@ -194,8 +194,8 @@ func (k *Checks) checkReadQuorum(s *view.Server, what string, asked time.Duratio
 	k.Looked(ofFreshness)
 	switch {
 	case k.facts[s.ID].reads.confirmedUntil >= asked:
-		k.markOn(s.Leads() != 0 && s.InForce().Joint(), coverage.ReadWhileJoint, s.Name)
-	case s.Leads() == 0:
+		k.markOn(s.LeaderTerm() != 0 && s.InForce().Joint(), coverage.ReadWhileJoint, s.Name)
+	case s.LeaderTerm() == 0:
 		k.fail(ofFreshness,
 			"n%d responded to %s without requesting and receiving a leader's confirmation after it arrived\nit arrived at %v",
 			s.ID, what, asked)

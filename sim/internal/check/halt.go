@@ -11,9 +11,9 @@ func haltChecker() Checker {
 	}
 }
 
-// Halting is called when a replica halts permanently. It reports whether injected corruption explains the halt, and
+// ReplicaHalting is called when a replica halts permanently. It reports whether injected corruption explains the halt, and
 // fails the run if not.
-func (k *Checks) Halting(s *view.Server, why string) bool {
+func (k *Checks) ReplicaHalting(s *view.Server, why string) bool {
 	k.Looked(ofHalt)
 	if !k.w.MayHalt(s) {
 		k.fail(ofHalt, "n%d halted, although its data is intact: %s", s.ID, why)

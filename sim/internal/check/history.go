@@ -1,12 +1,12 @@
 package check
 
-// Audits is the name of the checker that audits the feeds, privacy, erasure and log positions in the clients' history.
-const Audits = "history"
+// AuditChecker is the name of the checker that audits the feeds, privacy, erasure and log positions in the clients' history.
+const AuditChecker = "history"
 
 // historyChecker has no hooks, because the simulation calls package linearizability directly.
 func historyChecker() Checker {
 	return Checker{
-		Name:   Audits,
+		Name:   AuditChecker,
 		Demand: "clients receive each message once, never see private or erased text, and get log positions that respect real time",
 	}
 }

@@ -30,10 +30,12 @@ func importsChecker() Checker {
 }
 
 // ImportBegins records the export with which imported conversations are compared.
-func (k *Checks) ImportBegins(ws *chatmodel.Workspace) { k.workspaces = append(k.workspaces, ws) }
+func (k *Checks) ImportBegins(ws *chatmodel.Workspace) {
+	k.importedWorkspaces = append(k.importedWorkspaces, ws)
+}
 
 func (k *Checks) checkImportCommand(a AppliedCommand) {
-	if a.Outcome.Result.Code != chat.OK || k.findings.Failed() {
+	if a.Outcome.Result.Code != chat.OK || k.reporter.Failed() {
 		return
 	}
 	m := k.Ledger.Model
@@ -115,13 +117,13 @@ func unwrapOperatorCommand(cmd chat.Command) chat.Command {
 }
 
 func (k *Checks) checkEqualsExport(v *chatmodel.Conversation) {
-	for _, ws := range k.workspaces {
+	for _, ws := range k.importedWorkspaces {
 		for _, ch := range ws.Channels {
 			if ch.Begin.Source != v.Source {
 				continue
 			}
 			k.Looked(ofImports)
-			if diff := k.Ledger.Model.Difference(ws, ch, v); diff != "" {
+			if diff := k.Ledger.Model.DescribeImportDifference(ws, ch, v); diff != "" {
 				k.fail(ofImports, "an imported conversation differs from its export\nconversation %d: %s",
 					v.ID, diff)
 			}
@@ -133,7 +135,7 @@ func (k *Checks) checkEqualsExport(v *chatmodel.Conversation) {
 // applied.
 func (k *Checks) CheckImportState(s *view.Server, site *chat.ImportSite) {
 	k.Looked(ofImports)
-	if diff := k.Ledger.Model.SiteDifference(site, uint64(s.Status.Applied)); diff != "" {
+	if diff := k.Ledger.Model.DescribeImportStateDifference(site, uint64(s.Status.Applied)); diff != "" {
 		k.fail(ofImports,
 			"n%d gave an importer a record of earlier imports that differs from the log\nit has applied %d entries\n%s",
 			s.ID, s.Status.Applied, diff)

@@ -24,21 +24,21 @@ func interactionsChecker() Checker {
 		Demand: "a click or slash command reaches its bot at most once and never late, and its user is told if the bot does not answer",
 		Marks:  coverage.InteractionMarks(),
 		Begin: func(k *Checks) Hooks {
-			c := &expiryCheck{k: k}
+			c := &interactionExpiryCheck{k: k}
 			return Hooks{Replying: func(view.Step) { c.check() }}
 		},
 	}
 }
 
-// expiryCheck records since when the oldest interaction has been overdue under a healthy leader.
-type expiryCheck struct {
+// interactionExpiryCheck records since when the oldest interaction has been overdue under a healthy leader.
+type interactionExpiryCheck struct {
 	k         *Checks
 	checkedAt time.Duration
 	overdue   *chatmodel.Interaction
 	since     time.Duration
 }
 
-func (c *expiryCheck) check() {
+func (c *interactionExpiryCheck) check() {
 	k := c.k
 	now := k.w.Now()
 	last := c.checkedAt
@@ -58,7 +58,7 @@ func (c *expiryCheck) check() {
 	}
 }
 
-func (c *expiryCheck) overdueUnderHealthyLeader(since time.Duration) *chatmodel.Interaction {
+func (c *interactionExpiryCheck) overdueUnderHealthyLeader(since time.Duration) *chatmodel.Interaction {
 	k := c.k
 	list := k.Ledger.Model.Interactions()
 	if len(list) == 0 {
@@ -66,7 +66,7 @@ func (c *expiryCheck) overdueUnderHealthyLeader(since time.Duration) *chatmodel.
 	}
 	k.Looked(ofInteractions)
 	lead, healthy := k.healthyServers(since)
-	isDue := k.Ledger.Model.Time()-list[0].Time >= int64(chatmodel.InteractionKept)
+	isDue := k.Ledger.Model.Time()-list[0].Time >= int64(chatmodel.InteractionNoticeDelay)
 	if !isDue || lead == nil || !healthy[lead.ID] || k.WritesStopped(lead.ID) {
 		return nil
 	}

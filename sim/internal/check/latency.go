@@ -41,9 +41,9 @@ const (
 	// testCallWait is how long a test notification waits for its push service.
 	testCallWait = 3 * time.Second
 
-	// relayWait is how long a server keeps forwarding a call without a device to the leader before the caller is told
+	// forwardWait is how long a server keeps forwarding a call without a device to the leader before the caller is told
 	// to retry.
-	relayWait = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+	forwardWait = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 	// latencyCheckInterval is the time between two checks of the open calls. Shorter disturbances are not missed,
 	// because they leave a timestamp (see view.World.LinkClear and view.Server.DisturbedUntil).
@@ -67,17 +67,17 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 		limit += testCallWait
 	case replica.ImportMessages:
 		// A batch of imported messages may have to wait for an erasure sweep or for other batches.
-		limit += relayWait
+		limit += forwardWait
 	case replica.Post:
 		if knobs.MaxUncommitted != 0 || knobs.Limits.Relays != 0 { // each forwarding attempt may find the leader full
-			limit += relayWait
+			limit += forwardWait
 		}
 	case replica.Operate:
 		if knobs.MaxUncommitted != 0 || knobs.Limits.OperatorEntries != 0 {
-			limit += relayWait
+			limit += forwardWait
 		}
 	}
-	limit += time.Duration(k.readsUnderTinyLimit(c)) * timing.LongestRead
+	limit += time.Duration(k.extraReadsForLoweredLimit(c)) * timing.LongestRead
 	if c.Way == chat.ByProvider {
 		limit += timing.ProviderTimeout
 	}
@@ -87,9 +87,9 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 	return limit
 }
 
-// readsUnderTinyLimit returns how many more store reads a call may take, because the plan lets a server read only a few
+// extraReadsForLoweredLimit returns how many more store reads a call may take, because the plan lets a server read only a few
 // messages at a time.
-func (k *Checks) readsUnderTinyLimit(c *OpenCall) int {
+func (k *Checks) extraReadsForLoweredLimit(c *OpenCall) int {
 	limits := &k.w.Plan().Knobs.Limits
 	if _, isMark := c.Command.(chat.MarkRead); isMark && limits.LoadingPerUser > 0 {
 		return 2 * len(k.Log) / limits.LoadingPerUser // to count the user's own messages
@@ -120,27 +120,27 @@ func (k *Checks) checkOpenCallLatency() {
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
 			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			mayWait := dropped || (crowded && c.Query != nil) || k.waitsForTinyLimit(c, k.Calls[s.ID][:i])
+			mayWait := dropped || (crowded && c.Query != nil) || k.isQueuedByLoweredLimit(c, k.Calls[s.ID][:i])
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
-				c.since = w.Now()
+				c.waitingSince = w.Now()
 				continue
 			}
 			k.Looked(ofLatency)
-			open := w.Now() - c.since
+			open := w.Now() - c.waitingSince
 			limit := k.responseLatencyLimit(c)
-			k.Counts.LatencyHeat = max(k.Counts.LatencyHeat, int(100*open/limit))
+			k.Counts.LatencyLimitPercent = max(k.Counts.LatencyLimitPercent, int(100*open/limit))
 			if open > limit {
 				k.fail(ofLatency,
 					"n%d has not responded to a request for %v, although the leader is healthy\nrequest: %s; n%d has led term %d with a majority throughout",
-					s.ID, open.Round(time.Millisecond), c, lead.ID, lead.Leads())
+					s.ID, open.Round(time.Millisecond), c, lead.ID, lead.LeaderTerm())
 			}
 		}
 	}
 }
 
-// waitsForTinyLimit reports whether a call may be queued behind an earlier one, because the plan lets a user have only
+// isQueuedByLoweredLimit reports whether a call may be queued behind an earlier one, because the plan lets a user have only
 // one uncommitted command, or a server read only a few messages at a time. The earliest call is still timed.
-func (k *Checks) waitsForTinyLimit(c *OpenCall, earlier []*OpenCall) bool {
+func (k *Checks) isQueuedByLoweredLimit(c *OpenCall, earlier []*OpenCall) bool {
 	limits := &k.w.Plan().Knobs.Limits
 	return slices.ContainsFunc(earlier, func(o *OpenCall) bool {
 		if c.Query != nil {
@@ -154,13 +154,13 @@ func (k *Checks) waitsForTinyLimit(c *OpenCall, earlier []*OpenCall) bool {
 // those are not a quorum that includes the leader, no server counts as healthy.
 func (k *Checks) healthyServers(since time.Duration) (lead *view.Server, are [plan.MaxMachines + 1]bool) {
 	w := k.w
-	if lead = w.Leader(); lead == nil || !k.isUndisturbed(lead, since) || lead.Status.Raft.Transfer != 0 {
+	if lead = w.Leader(); lead == nil || !k.hasBeenHealthySince(lead, since) || lead.Status.Raft.Transfer != 0 {
 		return lead, are
 	}
 	st := &lead.Status.Raft
 	for _, s := range w.Servers() {
 		its := &s.Status.Raft
-		follows := lead.InForce().Has(s.ID) && k.isUndisturbed(s, since) && its.Role.Term == st.Role.Term &&
+		follows := lead.InForce().Has(s.ID) && k.hasBeenHealthySince(s, since) && its.Role.Term == st.Role.Term &&
 			its.Role.Leader == lead.ID
 		keepsUp := follows && min(its.Saved, s.Status.Applied)+maxHealthyLag >= st.Last.Index &&
 			s.Status.Applied >= st.Compact.Index
@@ -172,8 +172,8 @@ func (k *Checks) healthyServers(since time.Duration) (lead *view.Server, are [pl
 	return lead, are
 }
 
-// isUndisturbed reports whether a server and its disk have worked without faults or role changes since the given time.
-func (k *Checks) isUndisturbed(s *view.Server, since time.Duration) bool {
+// hasBeenHealthySince reports whether a server and its disk have worked without faults or role changes since the given time.
+func (k *Checks) hasBeenHealthySince(s *view.Server, since time.Duration) bool {
 	st := &s.Status
 	runs := s.Up && !s.Paused && s.DisturbedUntil < since && s.Stalled == 0
 	if !runs || k.w.StaysFaulty(s.ID) {

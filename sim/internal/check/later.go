@@ -35,7 +35,7 @@ const (
 	itemProposedAgain   plan.Mark = "entry of a scheduled item proposed by two leaders"
 	fastClockOutvoted   plan.Mark = "scheduled item waits although the leader's clock has reached it"
 	slowClockOutvoted   plan.Mark = "scheduled item sent before the leader's clock has reached it"
-	reminderMadeUp      plan.Mark = "repeating reminder has missed several times"
+	reminderCaughtUp    plan.Mark = "repeating reminder has missed several times"
 	reminderChangesTime plan.Mark = "repeating reminder crosses a change of offset"
 	reminderSkippedTime plan.Mark = "repeating reminder meets a skipped time"
 	reminderDoubledTime plan.Mark = "repeating reminder meets a doubled time"
@@ -46,9 +46,9 @@ const (
 // The time limits that docs/internals/rules/later.md promises, allowing for the slowest clock. They are not imported from
 // core, where they could be wrong.
 const (
-	readingLifetime = time.Second * slowestClock / 1_000_000
-	clockJumpDelay  = 10 * time.Second * slowestClock / 1_000_000
-	slowestClock    = 1_000_000 + 2*timing.MaxDriftPpm
+	clockReadingValidity = time.Second * slowestClock / 1_000_000
+	clockJumpDelay       = 10 * time.Second * slowestClock / 1_000_000
+	slowestClock         = 1_000_000 + 2*timing.MaxDriftPpm
 
 	// ProposalTimeout is how long a leader may take to propose the delivery of a scheduled message or reminder that is
 	// due.
@@ -61,12 +61,12 @@ func laterChecker() Checker {
 		Demand: "a scheduled message is sent once, soon after its time and never before, or else its author is notified and keeps the text",
 		Marks: []plan.Mark{ItemComesDue, ItemProposed, itemLeftToSuccessor, itemProposedAgain,
 			fastClockOutvoted, slowClockOutvoted,
-			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
+			reminderCaughtUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
 			reminderHasInterval},
 		Begin: func(k *Checks) Hooks {
-			l := &scheduledCheck{k: k, dueInTerm: map[itemOccurrence]raft.Term{}, proposedInTerm: map[itemOccurrence]raft.Term{},
+			l := &scheduledCheck{k: k, dueInTerm: map[scheduledOccurrence]raft.Term{}, proposedInTerm: map[scheduledOccurrence]raft.Term{},
 				replacedAt: map[serverConfig]time.Duration{}}
-			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied,
+			return Hooks{Output: l.recordClockReading, Stepped: l.stepped, Applied: l.applied,
 				Replying: func(view.Step) { l.checkDueItems() }}
 		},
 	}
@@ -74,22 +74,22 @@ func laterChecker() Checker {
 
 type scheduledCheck struct {
 	k        *Checks
-	readings [plan.MaxMachines + 1][]wallReading // by server, oldest first
+	readings [plan.MaxMachines + 1][]wallClockSample // by server, oldest first
 	// replacedAt records when a configuration last ceased to be a server's active one. It is never iterated.
 	replacedAt map[serverConfig]time.Duration
 
 	// dueInTerm and proposedInTerm record the Raft terms in which each scheduled message or reminder became due and was
 	// proposed for delivery. They are never iterated, so map order can't affect determinism.
-	dueInTerm, proposedInTerm map[itemOccurrence]raft.Term
+	dueInTerm, proposedInTerm map[scheduledOccurrence]raft.Term
 
 	checkedAt         time.Duration               // when checkDueItems last ran
-	offsets           [plan.MaxMachines + 1]int64 // each wall clock's offset from simulated time at checkedAt
+	clockOffsets      [plan.MaxMachines + 1]int64 // each wall clock's offset from simulated time at checkedAt
 	clocksDisturbedAt time.Duration               // when a wall clock last jumped, stopped or differed from another
-	waiting           overdueItem
+	overdue           overdueScheduledItem
 }
 
-// wallReading is a server's reading of its wall clock, with the simulated time at which it was taken.
-type wallReading struct {
+// wallClockSample is a server's reading of its wall clock, with the simulated time at which it was taken.
+type wallClockSample struct {
 	date int64
 	at   time.Duration
 }
@@ -100,22 +100,22 @@ type serverConfig struct {
 	index  raft.Index
 }
 
-// itemOccurrence identifies one due time of a scheduled message or reminder. A repeating reminder has many.
-type itemOccurrence struct {
+// scheduledOccurrence identifies one due time of a scheduled message or reminder. A repeating reminder has many.
+type scheduledOccurrence struct {
 	id  chat.ScheduledID
 	due int64
 }
 
-// overdueItem records since when a scheduled message or reminder has been due under a healthy leader that has delivered
+// overdueScheduledItem records since when a scheduled message or reminder has been due under a healthy leader that has delivered
 // nothing else.
-type overdueItem struct {
+type overdueScheduledItem struct {
 	item  *chatmodel.ScheduledItem
 	since time.Duration
 }
 
-func (l *scheduledCheck) noteReading(step view.Step) {
+func (l *scheduledCheck) recordClockReading(step view.Step) {
 	if in, ok := step.In.(replica.ClockRead); ok {
-		l.readings[step.Server.ID] = append(l.readings[step.Server.ID], wallReading{in.Date, step.Now})
+		l.readings[step.Server.ID] = append(l.readings[step.Server.ID], wallClockSample{in.Date, step.Now})
 	}
 }
 
@@ -125,7 +125,7 @@ func (l *scheduledCheck) stepped(step view.Step) {
 	if was := l.k.facts[s.ID].members; was != nil && s.Status.Mending == "" && was != s.InForce() {
 		l.replacedAt[serverConfig{s.ID, was.Index}] = step.Now
 	}
-	if s.Leads() == 0 || len(l.k.Ledger.Model.AllItems()) == 0 {
+	if s.LeaderTerm() == 0 || len(l.k.Ledger.Model.AllScheduledItems()) == 0 {
 		return
 	}
 	if in, ok := step.In.(replica.ClockRead); ok {
@@ -133,7 +133,7 @@ func (l *scheduledCheck) stepped(step view.Step) {
 	}
 	for i := step.Before.Last.Index + 1; i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
-		if len(list) == 0 || list[0].Kind != raft.Command || list[0].Term != s.Leads() {
+		if len(list) == 0 || list[0].Kind != raft.Command || list[0].Term != s.LeaderTerm() {
 			continue
 		}
 		req, _ := store.DecodeRequest(list[0].Data)
@@ -141,7 +141,7 @@ func (l *scheduledCheck) stepped(step view.Step) {
 		case chat.Fire:
 			l.checkProposal(s, c, stampOf(&list[0]).Date)
 		case chat.Rewind:
-			if it := l.k.Ledger.Model.Item(c.ID); it != nil {
+			if it := l.k.Ledger.Model.ScheduledItem(c.ID); it != nil {
 				next := chat.Fire{ID: c.ID, Due: c.Due, Next: c.Next}
 				l.checkNextOccurrence(s, it.At(c.Version).Repeat, next, stampOf(&list[0]).Date)
 			}
@@ -151,12 +151,12 @@ func (l *scheduledCheck) stepped(step view.Step) {
 
 func (l *scheduledCheck) recordDueItems(lead *view.Server, date int64) {
 	majority := l.k.MajorityDate()
-	for _, it := range l.k.Ledger.Model.Items() {
-		t := itemOccurrence{it.ID, it.At(chatmodel.Now).Due}
+	for _, it := range l.k.Ledger.Model.ScheduledItems() {
+		t := scheduledOccurrence{it.ID, it.At(chatmodel.Now).Due}
 		l.k.markOn(majority < t.due && t.due <= date, fastClockOutvoted, lead.Name)
 		if t.due != 0 && t.due <= majority && l.dueInTerm[t] == 0 {
-			l.dueInTerm[t] = lead.Leads()
-			l.k.findings.Mark(ItemComesDue, lead.Name)
+			l.dueInTerm[t] = lead.LeaderTerm()
+			l.k.reporter.Mark(ItemComesDue, lead.Name)
 		}
 	}
 }
@@ -166,11 +166,11 @@ func (l *scheduledCheck) recordDueItems(lead *view.Server, date int64) {
 func (l *scheduledCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
-	k.findings.Mark(ItemProposed, lead.Name)
-	t := itemOccurrence{c.ID, c.Due}
-	k.markIf(l.proposedInTerm[t] != 0 && l.proposedInTerm[t] != lead.Leads(), itemProposedAgain)
+	k.reporter.Mark(ItemProposed, lead.Name)
+	t := scheduledOccurrence{c.ID, c.Due}
+	k.markIf(l.proposedInTerm[t] != 0 && l.proposedInTerm[t] != lead.LeaderTerm(), itemProposedAgain)
 	k.markIf(k.w.Date(lead) < c.Due, slowClockOutvoted)
-	l.proposedInTerm[t] = lead.Leads()
+	l.proposedInTerm[t] = lead.LeaderTerm()
 	if shown := l.recentMajorityDate(lead); date > shown {
 		k.fail(ofLater,
 			"n%d sent a scheduled item at a time that no majority of the clocks has confirmed\nitem %d is due at %s, and the entry's date is %s; a majority of the clocks has reached at most %s",
@@ -182,7 +182,7 @@ func (l *scheduledCheck) checkProposal(lead *view.Server, c chat.Fire, date int6
 			"n%d is wrong about which scheduled items were restored from a backup\ngot those up to entry %d, expected up to %d",
 			lead.ID, c.Fork, fork)
 	}
-	if it := k.Ledger.Model.Item(c.ID); it != nil && it.At(c.Version).Repeats() {
+	if it := k.Ledger.Model.ScheduledItem(c.ID); it != nil && it.At(c.Version).Repeats() {
 		l.checkNextOccurrence(lead, it.At(c.Version).Repeat, c, date)
 	}
 }
@@ -225,7 +225,7 @@ func majorityDate(c *raft.Members, dates [plan.MaxMachines + 1]int64) (latest in
 	for _, date := range dates {
 		var reached ServerSet
 		for id := range dates {
-			reached |= ServerSet(bit(dates[id] >= date)) << id
+			reached |= ServerSet(boolToBit(dates[id] >= date)) << id
 		}
 		if reached.Decides(c) {
 			latest = max(latest, date)
@@ -256,7 +256,7 @@ func (l *scheduledCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c
 	var want chatmodel.Occurrence
 	if chatmodel.KnowsZone(uint64(lead.ID), r.Zone) {
 		want = chatmodel.NextOccurrence(r, date)
-		k.markIf(chatmodel.NextOccurrence(r, c.Due).Date <= date, reminderMadeUp)
+		k.markIf(chatmodel.NextOccurrence(r, c.Due).Date <= date, reminderCaughtUp)
 		k.markIf(len(chatmodel.ZoneSpans(r.Zone, date, want.Date)) > 1, reminderChangesTime)
 	}
 	k.markIf(want.Date == 0, reminderLacksZone)
@@ -275,27 +275,27 @@ func (l *scheduledCheck) checkNextOccurrence(lead *view.Server, r chat.Repeat, c
 func (l *scheduledCheck) applied(a AppliedCommand) {
 	k := l.k
 	m := k.Ledger.Model
-	if !m.UsesScheduler() || k.findings.Failed() {
+	if !m.UsesScheduler() || k.reporter.Failed() {
 		return
 	}
 	k.Looked(ofLater)
-	k.noteDelivery(a)
+	k.recordScheduledDelivery(a)
 	if !m.CompareItems(k.Ledger.Chat) && !m.NoticeOmitsOwnItems() {
 		return
 	}
 	switch c := a.Command.(type) {
 	case chat.Fire:
-		term := l.dueInTerm[itemOccurrence{c.ID, c.Due}]
+		term := l.dueInTerm[scheduledOccurrence{c.ID, c.Due}]
 		k.markIf(term != 0 && term < a.Entry.Term && a.Outcome.Message != nil, itemLeftToSuccessor)
-		l.waiting = overdueItem{}
+		l.overdue = overdueScheduledItem{}
 	case chat.TellWriter:
-		l.waiting = overdueItem{}
+		l.overdue = overdueScheduledItem{}
 	}
 }
 
-// noteDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message or a
+// recordScheduledDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message or a
 // reminder. It must see every such entry, because the model infers no deliveries in a history that records any.
-func (k *Checks) noteDelivery(a AppliedCommand) {
+func (k *Checks) recordScheduledDelivery(a AppliedCommand) {
 	msg := a.Outcome.Message
 	c, fires := a.Command.(chat.Fire)
 	if msg == nil || !fires {
@@ -322,12 +322,12 @@ func (l *scheduledCheck) checkDueItems() {
 	l.checkedAt = now
 	l.detectClockChanges()
 	due := l.dueUnderHealthyLeader(last)
-	if due == nil || due != l.waiting.item {
-		l.waiting = overdueItem{due, now}
+	if due == nil || due != l.overdue.item {
+		l.overdue = overdueScheduledItem{due, now}
 		return
 	}
 	k.Looked(ofLater)
-	began := l.waiting.since
+	began := l.overdue.since
 	// The leader may be sleeping until a time that it computed from earlier clock readings.
 	if l.clocksDisturbedAt != 0 {
 		began = max(began, min(began, l.clocksDisturbedAt)+clockJumpDelay)
@@ -344,7 +344,7 @@ func (l *scheduledCheck) checkDueItems() {
 func (l *scheduledCheck) deliveryLimit() time.Duration {
 	limit := ProposalTimeout + (clockJumpDelay - 10*time.Second) + l.k.responseLatencyLimit(&OpenCall{})
 	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
-		limit += readingLifetime / time.Duration(rate)
+		limit += clockReadingValidity / time.Duration(rate)
 	}
 	return limit
 }
@@ -353,10 +353,10 @@ func (l *scheduledCheck) detectClockChanges() {
 	w := l.k.w
 	for _, s := range w.Servers() {
 		offset := w.Date(s) - w.Now().Milliseconds()
-		if was := l.offsets[s.ID]; was != 0 && (offset != was || offset != l.offsets[1]) {
+		if was := l.clockOffsets[s.ID]; was != 0 && (offset != was || offset != l.clockOffsets[1]) {
 			l.clocksDisturbedAt = w.Now()
 		}
-		l.offsets[s.ID] = offset
+		l.clockOffsets[s.ID] = offset
 	}
 }
 

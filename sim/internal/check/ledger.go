@@ -19,12 +19,12 @@ type Ledger struct {
 	Model   *chatmodel.Model
 	outcome chat.Outcome // buffer for the outcome of the current entry
 	Devices map[session.DeviceID]*Device
-	// All lists every device, in the order of their first commands in the log.
-	All                     []*Device
+	// DevicesInOrder lists every device, in the order of their first commands in the log.
+	DevicesInOrder          []*Device
 	Settings                map[string]string // only the settings that have been changed
 	Executed                []ExecutedCommand // in log order
 	passwords               map[chat.UID][]Password
-	appliedOperatorCommands []operatorRecord
+	appliedOperatorCommands []appliedOperatorCommand
 	serverModels            [plan.MaxMachines + 1]modelServer
 	flushed                 flushedRows
 }
@@ -32,9 +32,9 @@ type Ledger struct {
 // The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,
 // where they could be wrong.
 const (
-	Day             = 24 * time.Hour
-	AnswersKept     = 7 * Day
-	deviceIdleLimit = 90 * Day
+	Day               = 24 * time.Hour
+	ResponseRetention = 7 * Day
+	deviceIdleLimit   = 90 * Day
 )
 
 // Device is a device whose first command is in the log.
@@ -42,20 +42,20 @@ type Device struct {
 	ID    session.DeviceID
 	Token session.Token
 	UID   chat.UID // 0 if its first command was rejected
-	// Decisions holds the outcome of each of the device's commands, in the order of their sequence numbers, which start
+	// Outcomes holds the outcome of each of the device's commands, in the order of their sequence numbers, which start
 	// at 1.
-	Decisions []Decision
+	Outcomes []CommandOutcome
 	// confirmedThrough is the highest command sequence number up to which the device has confirmed receiving the
 	// responses.
 	confirmedThrough uint64
 
 	// lastUsed is the log index of the device's last successful command. Closed is the log index at which it was signed
 	// out, or 0 while it is signed in.
-	lastUsed, Closed raft.Index
+	lastUsed, SignedOutAt raft.Index
 }
 
-// Decision is the committed outcome of one of a device's numbered commands.
-type Decision struct {
+// CommandOutcome is the committed outcome of one of a device's numbered commands.
+type CommandOutcome struct {
 	At          raft.Index
 	Fingerprint uint64
 	Code        chat.Code
@@ -72,22 +72,22 @@ func newLedger(k *Checks) Ledger {
 
 // Decided returns the committed outcome of the device's command with the given sequence number, or nil if there is none
 // yet. The receiver may be nil.
-func (d *Device) Decided(dseq uint64) *Decision {
-	if d == nil || dseq == 0 || dseq > uint64(len(d.Decisions)) {
+func (d *Device) Decided(dseq uint64) *CommandOutcome {
+	if d == nil || dseq == 0 || dseq > uint64(len(d.Outcomes)) {
 		return nil
 	}
-	return &d.Decisions[dseq-1]
+	return &d.Outcomes[dseq-1]
 }
 
-// openAt reports whether the device is signed in when the log is applied up to the entry i.
-func (d *Device) openAt(i raft.Index) bool {
-	return d != nil && d.Decisions[0].At <= i && (d.Closed == 0 || d.Closed > i)
+// isSignedInAt reports whether the device is signed in when the log is applied up to the entry i.
+func (d *Device) isSignedInAt(i raft.Index) bool {
+	return d != nil && d.Outcomes[0].At <= i && (d.SignedOutAt == 0 || d.SignedOutAt > i)
 }
 
-// Open returns the signed-in devices of an account, or of all accounts if uid is 0.
-func (l *Ledger) Open(uid chat.UID) (list []*Device) {
-	for _, d := range l.All {
-		if d.Closed == 0 && (uid == 0 || d.UID == uid) {
+// SignedInDevices returns the signed-in devices of an account, or of all accounts if uid is 0.
+func (l *Ledger) SignedInDevices(uid chat.UID) (list []*Device) {
+	for _, d := range l.DevicesInOrder {
+		if d.SignedOutAt == 0 && (uid == 0 || d.UID == uid) {
 			list = append(list, d)
 		}
 	}
@@ -102,7 +102,7 @@ func (k *Checks) clusterTimeBetween(from, to raft.Index) time.Duration {
 // tombstoneExpired reports whether a signed-out device's tombstone has expired when the log is applied up to the entry
 // at.
 func (k *Checks) tombstoneExpired(d *Device, at raft.Index) bool {
-	return d.Closed != 0 && d.Closed < at && k.clusterTimeBetween(d.Closed, at) > AnswersKept
+	return d.SignedOutAt != 0 && d.SignedOutAt < at && k.clusterTimeBetween(d.SignedOutAt, at) > ResponseRetention
 }
 
 // applyToLedger applies a newly committed entry to the ledger.
@@ -126,14 +126,14 @@ func (k *Checks) applyToLedger(e *raft.Entry) {
 		evidence, _ := store.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
 		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
 			Evidence: evidence})
-		l.recordDecision(d, &req, e.Index)
-		k.checkHasAttempt(e, &req)
+		l.recordOutcome(d, &req, e.Index)
+		k.checkCommandHadAttempt(e, &req)
 		k.checkAuthorization(d, &req, e.Index)
 		l.recordExecuted(e.Index, &req)
 		k.applied(AppliedCommand{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	}
 	for _, id := range l.outcome.Closed {
-		l.Devices[session.DeviceID(id)].Closed = e.Index
+		l.Devices[session.DeviceID(id)].SignedOutAt = e.Index
 	}
 }
 
@@ -149,7 +149,7 @@ func (k *Checks) runCommand(e *chatmodel.Entry) {
 	k.Looked(ofAccounts)
 	k.countSuccess(e.Command, l.outcome.Result)
 	// After a mismatch, the model may be missing a device or an account.
-	if !k.findings.Failed() {
+	if !k.reporter.Failed() {
 		l.Model.Apply(e, &l.outcome)
 	}
 }
@@ -180,23 +180,23 @@ func (l *Ledger) executingDevice(req *store.Request) *Device {
 			d.Token = session.Token(c.Token)
 		}
 		l.Devices[d.ID] = d
-		l.All = append(l.All, d)
+		l.DevicesInOrder = append(l.DevicesInOrder, d)
 	}
-	if d == nil || d.Closed != 0 || req.DSeq != uint64(len(d.Decisions))+1 ||
+	if d == nil || d.SignedOutAt != 0 || req.DSeq != uint64(len(d.Outcomes))+1 ||
 		req.DSeq > max(d.confirmedThrough, req.Through)+session.MaxAhead {
 		return nil
 	}
 	return d
 }
 
-// recordDecision stores the outcome of a device's command that has just run, and updates the device's state.
-func (l *Ledger) recordDecision(d *Device, req *store.Request, at raft.Index) {
+// recordOutcome stores the outcome of a device's command that has just run, and updates the device's state.
+func (l *Ledger) recordOutcome(d *Device, req *store.Request, at raft.Index) {
 	result := &l.outcome.Result
-	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})
+	d.Outcomes = append(d.Outcomes, CommandOutcome{at, req.Fingerprint, result.Code})
 	d.confirmedThrough = max(d.confirmedThrough, min(req.Through, req.DSeq-1))
 	if result.Code != chat.OK {
 		if req.DSeq == 1 {
-			d.Closed = at
+			d.SignedOutAt = at
 		}
 		return
 	}

@@ -71,15 +71,15 @@ func (k *Checks) watchOldRelease() func(AppliedCommand) {
 	}
 }
 
-// levelCheck lists the entries that have raised the feature level.
-type levelCheck []levelRaise
+// levelHistory lists the entries that have raised the feature level.
+type levelHistory []levelRaise
 
 type levelRaise struct {
 	after raft.Index
 	level uint8
 }
 
-func (l levelCheck) at(i raft.Index) uint8 {
+func (l levelHistory) at(i raft.Index) uint8 {
 	level := chat.FirstLevel
 	for _, r := range l {
 		if r.after <= i {

@@ -106,7 +106,7 @@ func (k *Checks) checkFeatureLevelStep(s *view.Server, in replica.Input) {
 	if level := levelRequested(in); level > f.levels.requested && f.levels.membersBelow(f.members, level) == 0 {
 		f.levels.requested = level
 	}
-	for i := f.last + 1; s.Leads() != 0 && i <= s.Status.Raft.Last.Index; i++ {
+	for i := f.lastIndex + 1; s.LeaderTerm() != 0 && i <= s.Status.Raft.Last.Index; i++ {
 		if list, _ := s.Machine.Raft().Entries(i, 0); list[0].Kind == raft.Command && levelOfEntry(&list[0]) > inForce {
 			k.checkLevelProposal(s, i, levelOfEntry(&list[0]))
 		}
@@ -143,9 +143,9 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 			s.ID, level, at, behind.IDs())
 	case f.levels.requested >= level:
 	case k.w.Config(s).Level >= level:
-		k.allowRaise()
+		k.allowAutomaticUpgrade()
 	case k.w.Plan().Has(plan.AutomaticUpgrade):
-		k.checkAutomaticRaise(s, members, at)
+		k.checkAutomaticUpgrade(s, members, at)
 	default:
 		k.fail(ofLevels,
 			"n%d proposed feature level %d as entry %d, although no operator has requested it since all members began to support it",
@@ -154,25 +154,25 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 	k.LevelProposed = max(k.LevelProposed, level)
 }
 
-// ReadyToRaise records that a server has run the newest version for the whole waiting period of an automatic upgrade,
+// RecordReadyForUpgrade records that a server has run the newest version for the whole waiting period of an automatic upgrade,
 // and has a backup.
-func (k *Checks) ReadyToRaise(id raft.ID) { k.readyToRaiseAt[id] = k.w.Now() }
+func (k *Checks) RecordReadyForUpgrade(id raft.ID) { k.readyForUpgradeAt[id] = k.w.Now() }
 
-// checkAutomaticRaise verifies that all members were ready for a raise that no operator has requested.
-func (k *Checks) checkAutomaticRaise(s *view.Server, members *raft.Members, at raft.Index) {
+// checkAutomaticUpgrade verifies that all members were ready for a raise that no operator has requested.
+func (k *Checks) checkAutomaticUpgrade(s *view.Server, members *raft.Members, at raft.Index) {
 	for _, id := range members.IDs() {
-		if readyAt := k.readyToRaiseAt[id]; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {
+		if readyAt := k.readyForUpgradeAt[id]; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {
 			k.fail(ofLevels, "n%d raised the feature level automatically as entry %d, before n%d had run the new version "+
 				"for the whole waiting period and then taken a backup", s.ID, at, id)
 		}
 	}
-	k.allowRaise()
+	k.allowAutomaticUpgrade()
 	k.markOn(true, raisedAutomatically, s.Name)
 }
 
-// allowRaise records that the newest feature level may be activated without an operator's request.
-func (k *Checks) allowRaise() {
-	k.attempts[upgradeRequestKey()] = attempts{}
+// allowAutomaticUpgrade records that the newest feature level may be activated without an operator's request.
+func (k *Checks) allowAutomaticUpgrade() {
+	k.attempts[upgradeRequestKey()] = commandAttempts{}
 	k.liveCallsByIntent[upgradeIntent(chat.NewestLevel)]++
 }
 

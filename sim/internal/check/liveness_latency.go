@@ -18,15 +18,15 @@ func ScaleByMillionths(d, millionths time.Duration) time.Duration {
 	return d/1_000_000*millionths + d%1_000_000*millionths/1_000_000
 }
 
-// recentDelay is the longest recent delay. It decays to zero within timing.SlowPeriodMemory.
-type recentDelay struct{ took, at time.Duration }
+// recentDelay is the longest recent delay. It decays to zero within timing.SlowPeriodWindow.
+type recentDelay struct{ duration, at time.Duration }
 
 func (d recentDelay) value(now time.Duration) time.Duration {
-	left := max(0, timing.SlowPeriodMemory-max(0, now-d.at))
-	return d.took / (timing.SlowPeriodMemory / time.Millisecond) * (left / time.Millisecond)
+	left := max(0, timing.SlowPeriodWindow-max(0, now-d.at))
+	return d.duration / (timing.SlowPeriodWindow / time.Millisecond) * (left / time.Millisecond)
 }
 
-func (d *recentDelay) note(now, took time.Duration) {
+func (d *recentDelay) observe(now, took time.Duration) {
 	if took > d.value(now) {
 		*d = recentDelay{took, now}
 	}
@@ -50,11 +50,11 @@ func (a *ackLatency) recordResponse(m *raft.Message, now, silence time.Duration)
 	}
 	kept := a.pending[:0]
 	for _, p := range a.pending {
-		if silence >= timing.LongestTimeout+clockStep {
+		if silence >= timing.LongestTimeout+maxClockRegression {
 			p.at = min(p.at+silence, now)
 		}
 		if p.first <= m.Index {
-			a.note(now, min(now-p.at, timing.LongestSaveWait))
+			a.observe(now, min(now-p.at, timing.LongestSaveWait))
 		} else {
 			kept = append(kept, p)
 		}
@@ -64,7 +64,7 @@ func (a *ackLatency) recordResponse(m *raft.Message, now, silence time.Duration)
 
 // recordAppendTimes records the entries that a leader has just sent.
 func (k *Checks) recordAppendTimes(s *view.Server) {
-	acks := &k.facts[s.ID].leading.acks
+	acks := &k.facts[s.ID].leader.acks
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Raft; m != nil && len(m.Entries) > 0 && int(m.To) < len(acks) {
 			acks[m.To].pending = append(acks[m.To].pending, sentAppend{m.Entries[0].Index, k.w.LocalTime(s)})
@@ -72,36 +72,36 @@ func (k *Checks) recordAppendTimes(s *view.Server) {
 	}
 }
 
-// ackTime returns a follower's longest recent acknowledgement latency. It returns 0 for a leader with fixed timeouts.
-func (k *Checks) ackTime(s *view.Server, follower raft.ID) time.Duration {
-	return k.facts[s.ID].leading.acks[follower].value(k.w.LocalTime(s))
+// recentAckLatency returns a follower's longest recent acknowledgement latency. It returns 0 for a leader with fixed timeouts.
+func (k *Checks) recentAckLatency(s *view.Server, follower raft.ID) time.Duration {
+	return k.facts[s.ID].leader.acks[follower].value(k.w.LocalTime(s))
 }
 
-// transferWait returns how long a leader may wait for its transfer target to catch up, and then again for the target's
+// transferTimeout returns how long a leader may wait for its transfer target to catch up, and then again for the target's
 // campaign.
-func (k *Checks) transferWait(s *view.Server) time.Duration {
-	return max(timing.ElectionBase, 2*k.ackTime(s, s.Status.Raft.Transfer))
+func (k *Checks) transferTimeout(s *view.Server) time.Duration {
+	return max(timing.ElectionBase, 2*k.recentAckLatency(s, s.Status.Raft.Transfer))
 }
 
 // checkSilentTarget verifies that a leader stops waiting for a transfer target that no longer responds, however slow
 // that target was.
 func (k *Checks) checkSilentTarget(s *view.Server, in replica.Input) {
-	l := &k.facts[s.ID].leading
-	silence := k.w.LocalTime(s) - max(l.lastResponses[l.transferTarget].at, l.phaseAt)
-	if _, tick := in.(replica.Tick); tick && silence >= s.Status.Raft.Patience+clockStep {
+	l := &k.facts[s.ID].leader
+	silence := k.w.LocalTime(s) - max(l.lastResponses[l.transferTarget].at, l.transferPhaseAt)
+	if _, tick := in.(replica.Tick); tick && silence >= s.Status.Raft.Patience+maxClockRegression {
 		k.fail(ofLiveness,
 			"leadership transfer never ends: n%d is blocking writes while it waits for n%d, which has been silent for %v",
 			s.ID, l.transferTarget, silence)
 	}
 }
 
-// isOutpaced reports whether another voter has saved more entries than the leader, with a latency of at most a third of
+// hasFasterVoter reports whether another voter has saved more entries than the leader, with a latency of at most a third of
 // the time that the leader has waited.
-func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
+func (k *Checks) hasFasterVoter(s *view.Server, waited time.Duration) bool {
 	waited = ScaleByMillionths(waited, 1_000_000-timing.MaxDriftPpm)
-	for i, a := range k.facts[s.ID].leading.lastResponses {
-		if id := raft.ID(i); a.saved > s.Status.Raft.Saved && !a.full && s.InForce().Votes(id) &&
-			waited >= 3*k.ackTime(s, id) {
+	for i, a := range k.facts[s.ID].leader.lastResponses {
+		if id := raft.ID(i); a.savedIndex > s.Status.Raft.Saved && !a.isDiskFull && s.InForce().Votes(id) &&
+			waited >= 3*k.recentAckLatency(s, id) {
 			return true
 		}
 	}
@@ -111,28 +111,28 @@ func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
 // measureQuorumWait measures how long a candidate or leader has been waiting for a quorum when a step begins.
 func (k *Checks) measureQuorumWait(step view.Step) {
 	s := step.Server
-	l := &k.facts[s.ID].leading
+	l := &k.facts[s.ID].leader
 	now := k.w.LocalTime(s)
 	was := step.Before.Role
 	// Waits for a quorum that are shorter than a heartbeat interval don't matter.
-	if was.Kind == raft.Leader && now-l.quorumAt > timing.Heartbeat {
+	if was.Kind == raft.Leader && now-l.quorumWaitSince > timing.Heartbeat {
 		for _, a := range l.lastResponses {
 			heardSince := func(id raft.ID) bool {
 				return id == s.ID || (int(id) < len(l.lastResponses) && l.lastResponses[id].at >= a.at)
 			}
-			if a.at > l.quorumAt && s.InForce().Quorum(heardSince) {
-				l.quorumAt = a.at
+			if a.at > l.quorumWaitSince && s.InForce().Quorum(heardSince) {
+				l.quorumWaitSince = a.at
 			}
 		}
 	}
-	if was.Kind == raft.Leader && l.quorumAt <= l.wonAt && now-l.wonAt > 2*time.Second {
+	if was.Kind == raft.Leader && l.quorumWaitSince <= l.electedAt && now-l.electedAt > 2*time.Second {
 		l.slowFirstQuorum = true
 	}
 	if was.Kind == raft.Leader || was.Kind == raft.Candidate {
-		l.quorum.note(now, min(now-l.quorumAt, timing.LongestQuorumWait))
+		l.quorumWait.observe(now, min(now-l.quorumWaitSince, timing.LongestQuorumWait))
 	}
 	if was != s.Status.Raft.Role {
-		l.quorumAt = now
+		l.quorumWaitSince = now
 	}
 }
 
@@ -141,7 +141,7 @@ func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 	if !s.Up {
 		return 0
 	}
-	waited := k.facts[s.ID].leading.quorum.value(k.w.LocalTime(s))
+	waited := k.facts[s.ID].leader.quorumWait.value(k.w.LocalTime(s))
 	return min(ScaleByMillionths(3*waited, slowestClock), timing.LongestQuorumWait)
 }
 
@@ -154,9 +154,9 @@ type clockLatency struct {
 
 func (k *Checks) measureClockLatency(step view.Step) {
 	s := step.Server
-	c := &k.facts[s.ID].leading.clocks
+	c := &k.facts[s.ID].leader.clocks
 	if p, ok := step.In.(replica.Peer); ok && p.Message.Clock != nil && p.Message.Clock.Round == c.round {
-		c.note(k.w.LocalTime(s), k.w.LocalTime(s)-c.askedAt)
+		c.observe(k.w.LocalTime(s), k.w.LocalTime(s)-c.askedAt)
 	}
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Clock; m != nil && !m.Answer {
@@ -169,8 +169,8 @@ func (k *Checks) measureClockLatency(step view.Step) {
 // clockReadingLifetime returns how long a leader may rely on clock readings: one second, or twice their latency if that
 // is longer.
 func (k *Checks) clockReadingLifetime(lead *view.Server) time.Duration {
-	c := &k.facts[lead.ID].leading.clocks
-	return max(readingLifetime, ScaleByMillionths(2*c.value(c.askedAt), slowestClock))
+	c := &k.facts[lead.ID].leader.clocks
+	return max(clockReadingValidity, ScaleByMillionths(2*c.value(c.askedAt), slowestClock))
 }
 
 // readLatency holds the delays that a linearizable read on one server has to wait for.
@@ -182,42 +182,42 @@ type readLatency struct {
 	leaderReadyWait recentDelay
 	// since is when the server's current wait to be able to serve reads began.
 	since     time.Duration
-	unsettled bool
+	isWaiting bool
 }
 
 func (k *Checks) measureTransitTime(m *raft.Message, sent time.Duration) {
 	switch now := k.w.Now(); m.Kind {
 	case raft.Append:
-		k.facts[m.From].leading.reads.transit.note(now, now-sent)
+		k.facts[m.From].leader.reads.transit.observe(now, now-sent)
 	case raft.AppendReply:
-		k.facts[m.To].leading.reads.transit.note(now, now-sent)
+		k.facts[m.To].leader.reads.transit.observe(now, now-sent)
 	}
 }
 
 func (k *Checks) measureReadLatency(step view.Step) {
 	s := step.Server
-	l := &k.facts[s.ID].leading
+	l := &k.facts[s.ID].leader
 	r := &l.reads
 	now := k.w.LocalTime(s)
 	if m := raftMessage(step); m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
 		if asked, ok := k.leaderRequests[leaderRequest{s.ID, m.ReadID, false}]; ok {
-			r.roundTrip.note(now, k.w.Now()-asked.at)
+			r.roundTrip.observe(now, k.w.Now()-asked.at)
 		}
 	}
 	role := s.Status.Raft.Role
-	if !r.unsettled || role.Term != step.Before.Role.Term {
+	if !r.isWaiting || role.Term != step.Before.Role.Term {
 		r.since = now
 	}
-	r.leaderReadyWait.note(now, now-r.since)
+	r.leaderReadyWait.observe(now, now-r.since)
 	awaitsCommit := role.Kind == raft.Leader && (l.term != role.Term || s.Status.Raft.Commit < l.firstIndexOfTerm)
-	r.unsettled = role.Leader == 0 || s.Disk.Hard.Term < role.Term || awaitsCommit
+	r.isWaiting = role.Leader == 0 || s.Disk.Hard.Term < role.Term || awaitsCommit
 }
 
-// readTime returns how long a recent read can have taken, including one heartbeat interval of waiting for the previous
+// recentReadLatency returns how long a recent read can have taken, including one heartbeat interval of waiting for the previous
 // read.
-func (k *Checks) readTime(s *view.Server) time.Duration {
-	l := &k.facts[s.ID].leading
+func (k *Checks) recentReadLatency(s *view.Server) time.Duration {
+	l := &k.facts[s.ID].leader
 	now := k.w.LocalTime(s)
-	asLeader := l.quorum.value(now) + 2*l.reads.transit.value(k.w.Now())
+	asLeader := l.quorumWait.value(now) + 2*l.reads.transit.value(k.w.Now())
 	return timing.Heartbeat + l.reads.leaderReadyWait.value(now) + max(l.reads.roundTrip.value(now), asLeader)
 }

@@ -22,14 +22,14 @@ func (o modelObserver) RecordMark(m plan.Mark)    { o.k.mark(m) }
 
 // modelServer is the model's view of one incarnation of a server.
 type modelServer struct {
-	life int
+	incarnation int
 	*chatmodel.Server
 }
 
-func (k *Checks) modelOf(s *view.Server) *chatmodel.Server {
+func (k *Checks) serverModel(s *view.Server) *chatmodel.Server {
 	w := &k.Ledger.serverModels[s.ID]
-	if w.Server == nil || w.life != s.Life {
-		*w = modelServer{s.Life, k.Ledger.Model.Watch(string(s.Name), k.feed.shown)}
+	if w.Server == nil || w.incarnation != s.Life {
+		*w = modelServer{s.Life, k.Ledger.Model.ObserveServer(string(s.Name), k.feed.shown)}
 	}
 	return w.Server
 }
@@ -48,10 +48,10 @@ func (k *Checks) reportLostRows(s *view.Server) {
 			} else if r.Table.Name == "message_layout" || r.Table.Name == "mentioned" {
 				message = 2
 			}
-			k.modelOf(s).NoteMissingRow(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
+			k.serverModel(s).RecordMissingRow(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
 		}
 	}
-	k.modelOf(s).NoteMissingMessages(func(entry uint64) bool {
+	k.serverModel(s).RecordMissingMessages(func(entry uint64) bool {
 		rows, err := s.Disk.Scan(chat.MessageAt(entry))
 		return entry <= uint64(s.Disk.Applied) && err == nil && len(rows) == 0
 	})
@@ -63,7 +63,7 @@ func (k *Checks) PendingWork(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
 		return string(s.Name) + " has not responded to " + calls[0].String()
 	}
-	return k.modelOf(s).PendingWork()
+	return k.serverModel(s).PendingWork()
 }
 
 // stampOf returns an entry's index, time, feature level and date. It decodes the date itself, using the layout in
@@ -102,9 +102,9 @@ func (f *flushedRows) apply(e row.Effect) {
 	}
 }
 
-// AllFlushed verifies that every change to the chat's in-memory state since the last call is among the flushed rows. A
+// CheckAllChangesFlushed verifies that every change to the chat's in-memory state since the last call is among the flushed rows. A
 // restart would reveal an unflushed row only if it happened before the next change to that row.
-func (k *Checks) AllFlushed() {
+func (k *Checks) CheckAllChangesFlushed() {
 	l := &k.Ledger
 	if l.flushed.rows == nil {
 		l.flushed.rows = map[flushedKey]row.Row{}

@@ -55,9 +55,9 @@ const (
 	// push delay.
 	summaryAfterDelays = 30
 	clockReadingMaxAge = 10 * time.Second
-	// requestGap is the minimum interval between requests for one subscription, and the first backoff after a failure.
-	requestGap = time.Second
-	maxBackoff = 5 * time.Minute // the backoff doubles up to this limit
+	// minPushInterval is the minimum interval between requests for one subscription, and the first backoff after a failure.
+	minPushInterval = time.Second
+	maxBackoff      = 5 * time.Minute // the backoff doubles up to this limit
 )
 
 func notificationsChecker() Checker {
@@ -72,7 +72,7 @@ func notificationsChecker() Checker {
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{}
 			}
-			k.notify = &notifyCheck{k: k, acceptedByDevice: map[chat.DeviceID]acceptedContents{}}
+			k.notify = &notifyCheck{k: k, acceptedByDevice: map[chat.DeviceID]acceptedNotifications{}}
 			return Hooks{Output: k.notify.updateSenderFacts, Replying: k.notify.stepped, Committed: k.notify.committed,
 				Answered: k.notify.answered}
 		},
@@ -84,16 +84,16 @@ type notifyCheck struct {
 	senders [plan.MaxMachines + 1]senderFacts
 	// acceptedByDevice holds the push notifications that any server has seen a push service accept. It is never
 	// iterated, so map order can't affect determinism.
-	acceptedByDevice  map[chat.DeviceID]acceptedContents
+	acceptedByDevice  map[chat.DeviceID]acceptedNotifications
 	goneSubscriptions []uint64 // subscriptions that a push service has reported as gone
 }
 
-// acceptedContents lists the notifications that a push service has accepted.
-type acceptedContents []replica.Content
+// acceptedNotifications lists the notifications that a push service has accepted.
+type acceptedNotifications []replica.Content
 
 // covers reports whether one of the accepted push notifications already tells the user about an alert's message. That
 // can be a summary that includes the message, or a notification for the same or a later message of its conversation.
-func (h acceptedContents) covers(alert *chatmodel.Alert) bool {
+func (h acceptedNotifications) covers(alert *chatmodel.Alert) bool {
 	return slices.ContainsFunc(h, func(c replica.Content) bool {
 		return alert.Index <= c.Index && (c.Kind == replica.SummaryContent || c.Conversation == alert.Conversation)
 	})
@@ -102,11 +102,11 @@ func (h acceptedContents) covers(alert *chatmodel.Alert) bool {
 // senderFacts is what the checker knows about one server as a sender of push notifications, since that server last
 // started. Times are on that server's clock.
 type senderFacts struct {
-	life             int
+	incarnation      int
 	now              time.Duration
 	recentLogLengths []logLength // oldest first
 	readings         []clockReading
-	inFlight         []openRequest
+	inFlight         []openPushRequest
 	justAccepted     replica.Notification // the notification whose acceptance the current step has received
 
 	applied   raft.Index // the applied index after the current step
@@ -114,7 +114,7 @@ type senderFacts struct {
 
 	term              raft.Term            // the term that the server leads, or 0
 	clusterTimeOffset time.Duration        // cluster time minus the server's clock
-	targets           []*subscriptionFacts // state per subscription in the current term
+	subscriptions     []*subscriptionFacts // state per subscription in the current term
 }
 
 // logLength records how long the committed log was, and the time of the server's last step at which it had that length.
@@ -129,9 +129,9 @@ type clockReading struct {
 	at   time.Duration
 }
 
-type openRequest struct {
+type openPushRequest struct {
 	replica.Notification
-	target *subscriptionFacts // nil for a test notification
+	subscription *subscriptionFacts // nil for a test notification
 }
 
 // subscriptionFacts records the requests that one leader has sent for one push subscription, and their results.
@@ -139,26 +139,26 @@ type subscriptionFacts struct {
 	subscription            uint64
 	requestInFlight, failed bool
 	notBefore               time.Duration
-	accepted                acceptedContents
+	accepted                acceptedNotifications
 	backoff                 time.Duration // the backoff after the last request, if that request failed
 	failedMessageIndex      uint64        // the log index of the message in the failed request
 }
 
-func (s *senderFacts) target(subscription uint64) *subscriptionFacts {
-	i := slices.IndexFunc(s.targets, func(t *subscriptionFacts) bool { return t.subscription == subscription })
+func (s *senderFacts) subscriptionFor(subscription uint64) *subscriptionFacts {
+	i := slices.IndexFunc(s.subscriptions, func(t *subscriptionFacts) bool { return t.subscription == subscription })
 	if i < 0 {
-		i = len(s.targets)
-		s.targets = append(s.targets, &subscriptionFacts{subscription: subscription})
+		i = len(s.subscriptions)
+		s.subscriptions = append(s.subscriptions, &subscriptionFacts{subscription: subscription})
 	}
-	return s.targets[i]
+	return s.subscriptions[i]
 }
 
 // updateSenderFacts records a step's input. It runs before the entries that the step commits are added to the log.
 func (n *notifyCheck) updateSenderFacts(step view.Step) {
 	v := step.Server
 	s := &n.senders[v.ID]
-	if s.life != v.Life {
-		*s = senderFacts{life: v.Life}
+	if s.incarnation != v.Life {
+		*s = senderFacts{incarnation: v.Life}
 	}
 	s.now = n.k.w.LocalTime(v)
 	s.justAccepted = replica.Notification{}
@@ -173,10 +173,10 @@ func (n *notifyCheck) updateSenderFacts(step view.Step) {
 		s.applied = v.Status.Applied
 		s.appliedAt = s.now
 	}
-	if s.term != v.Leads() {
-		s.term = v.Leads()
+	if s.term != v.LeaderTerm() {
+		s.term = v.LeaderTerm()
 		s.clusterTimeOffset = time.Duration(v.Status.Raft.Last.Time) - s.now
-		s.targets = nil
+		s.subscriptions = nil
 	}
 	switch in := step.In.(type) {
 	case replica.ClockRead:
@@ -190,13 +190,13 @@ func (n *notifyCheck) updateSenderFacts(step view.Step) {
 
 // recordResult records a push service's response.
 func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.NotificationDone) {
-	i := slices.IndexFunc(s.inFlight, func(r openRequest) bool { return r.ID == in.ID })
+	i := slices.IndexFunc(s.inFlight, func(r openPushRequest) bool { return r.ID == in.ID })
 	// The request violated a rule and was not recorded, but the run continues because this checker is disabled.
 	if i < 0 {
 		return
 	}
 	r := s.inFlight[i]
-	t := s.inFlight[i].target
+	t := s.inFlight[i].subscription
 	s.inFlight = slices.Delete(s.inFlight, i, i+1)
 	if in.Outcome == replica.Accepted {
 		s.justAccepted = r.Notification
@@ -208,10 +208,10 @@ func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.N
 	t.failed = in.Outcome == replica.Failed
 	switch in.Outcome {
 	case replica.Accepted:
-		n.k.findings.Mark(NotificationAccepted, v.Name)
+		n.k.reporter.Mark(NotificationAccepted, v.Name)
 		t.accepted = append(t.accepted, r.Content)
 		n.acceptedByDevice[r.Device] = append(n.acceptedByDevice[r.Device], r.Content)
-		t.notBefore = s.now + requestGap
+		t.notBefore = s.now + minPushInterval
 		t.backoff = 0
 	case replica.Gone:
 		n.goneSubscriptions = append(n.goneSubscriptions, t.subscription)
@@ -222,7 +222,7 @@ func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.N
 			t.backoff = 0
 		}
 		t.failedMessageIndex = r.Content.Index
-		t.backoff = min(max(requestGap, 2*t.backoff), maxBackoff)
+		t.backoff = min(max(minPushInterval, 2*t.backoff), maxBackoff)
 		t.notBefore = s.now + max(t.backoff, in.RetryAfter)
 	}
 }
@@ -299,9 +299,9 @@ func (k *Checks) PendingNotification(upTo uint64, except string, dates ...int64)
 		// Allow for cluster time advancing after the last entry.
 		owed := k.notify.unsentAlerts(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
 		silent := slices.ContainsFunc(dates, func(date int64) bool {
-			return sub.Device.Account.Silent(chatmodel.Now, date)
+			return sub.Device.Account.IsInQuietPeriod(chatmodel.Now, date)
 		})
-		service := m.Service(sub.Endpoint, chatmodel.Now).Name
+		service := m.PushService(sub.Endpoint, chatmodel.Now).Name
 		excepted := service == except || sub.Endpoint == except
 		if len(owed) > 0 && owed[0].Index <= upTo && !excepted && !silent {
 			return fmt.Sprintf("the message is %s\nit is due for device %s, at %s",

@@ -21,8 +21,8 @@ import (
 // committed.
 const maxLeaderStaleness = 2 * timing.HoldCalls
 
-// outgoingRequest is a push request that is about to leave a server, with the context needed to check it.
-type outgoingRequest struct {
+// outgoingPushRequest is a push request that is about to leave a server, with the context needed to check it.
+type outgoingPushRequest struct {
 	*notifyCheck
 	*replica.Notification
 	m      *chatmodel.Model
@@ -34,9 +34,9 @@ type outgoingRequest struct {
 
 func (n *notifyCheck) stepped(step view.Step) {
 	v := step.Server
-	for i := 0; i < len(v.Out.Notifications) && !n.k.findings.Failed(); i++ {
+	for i := 0; i < len(v.Out.Notifications) && !n.k.reporter.Failed(); i++ {
 		n.k.Looked(ofNotifications)
-		x := outgoingRequest{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
+		x := outgoingPushRequest{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
 			s: &n.senders[v.ID], pos: uint64(v.Status.Applied)}
 		if rule, why := x.findViolation(); rule != "" {
 			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sent %s\n%s",
@@ -47,7 +47,7 @@ func (n *notifyCheck) stepped(step view.Step) {
 
 // findViolation returns the first rule that the request violates, and the evidence. If there is none, it records the
 // request.
-func (x *outgoingRequest) findViolation() (rule, why string) {
+func (x *outgoingPushRequest) findViolation() (rule, why string) {
 	d := x.m.AnyDevice(x.Device)
 	switch x.sub = d.Subscription(x.pos); {
 	case x.m.PushOff(x.pos):
@@ -59,17 +59,17 @@ func (x *outgoingRequest) findViolation() (rule, why string) {
 	case x.sub == nil:
 		return "notified a device that has no push subscription", ""
 	}
-	service := x.m.Service(x.sub.Endpoint, x.pos)
+	service := x.m.PushService(x.sub.Endpoint, x.pos)
 	want := replica.Notification{ID: x.ID, Account: d.Account.UID, Device: d.ID, Service: service.Name,
 		Trusted: service.Added, Endpoint: x.sub.Endpoint,
 		PublicKey: x.sub.PublicKey, Auth: x.sub.Auth, Page: x.sub.Page, Key: x.m.PushKey(x.pos),
 		Short: x.Short, Content: x.Content}
-	want.Content.Badge = x.m.Badge(d.Account, x.pos)
+	want.Content.Badge = x.m.BadgeCount(d.Account, x.pos)
 	if *x.Notification != want {
 		return "sent a notification with the wrong address, key or badge", describe.Mismatch(*x.Notification, want)
 	}
 	if x.Content.Kind == replica.TrialContent {
-		x.s.inFlight = append(x.s.inFlight, openRequest{Notification: *x.Notification})
+		x.s.inFlight = append(x.s.inFlight, openPushRequest{Notification: *x.Notification})
 		return "", ""
 	}
 	for _, check := range []func() (string, string){x.checkTiming, x.checkContent, x.checkAgainstPendingAlerts} {
@@ -81,9 +81,9 @@ func (x *outgoingRequest) findViolation() (rule, why string) {
 	return "", ""
 }
 
-func (x *outgoingRequest) checkTiming() (rule, why string) {
+func (x *outgoingPushRequest) checkTiming() (rule, why string) {
 	s := x.s
-	t := x.s.target(x.sub.ID)
+	t := x.s.subscriptionFor(x.sub.ID)
 	a := x.sub.Device.Account
 	settings := a.NotifySettings(x.pos)
 	switch {
@@ -98,18 +98,18 @@ func (x *outgoingRequest) checkTiming() (rule, why string) {
 	case s.now < t.notBefore:
 		return "sent a notification too soon after the push service's last response",
 			fmt.Sprint("it should have waited another ", t.notBefore-s.now)
-	case s.mustBeSilent(a, x.pos):
+	case s.isInQuietPeriod(a, x.pos):
 		return "sent a notification while notifications were paused or during quiet hours",
 			fmt.Sprintf("the settings are %s, and its wall clock read %v", describe.Value(settings), s.readings)
 	}
 	return "", ""
 }
 
-// mustBeSilent reports whether an account has a pause or quiet hours that no recent clock reading rules out.
-func (s *senderFacts) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
+// isInQuietPeriod reports whether an account has a pause or quiet hours that no recent clock reading rules out.
+func (s *senderFacts) isInQuietPeriod(a *chatmodel.Account, pos uint64) bool {
 	settings := a.NotifySettings(pos)
 	awake := func(r clockReading) bool {
-		return s.now-r.at <= clockReadingMaxAge && !a.Silent(pos, r.date+(s.now-r.at).Milliseconds())
+		return s.now-r.at <= clockReadingMaxAge && !a.IsInQuietPeriod(pos, r.date+(s.now-r.at).Milliseconds())
 	}
 	return (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) &&
 		!slices.ContainsFunc(s.readings, awake)
@@ -117,14 +117,14 @@ func (s *senderFacts) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
 
 // age returns bounds for the age of a message, in cluster time, as the server may compute it. The server extrapolates
 // from the last entry that it has applied.
-func (x *outgoingRequest) age(alert *chatmodel.Alert) (least, most time.Duration) {
+func (x *outgoingPushRequest) age(alert *chatmodel.Alert) (least, most time.Duration) {
 	s := x.s
 	said := time.Duration(alert.Time)
 	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - said, s.now + s.clusterTimeOffset - said
 }
 
 // alert returns the newest alert that the request covers, or nil.
-func (x *outgoingRequest) alert() *chatmodel.Alert {
+func (x *outgoingPushRequest) alert() *chatmodel.Alert {
 	list := x.sub.Alerts(x.pos)
 	if i := slices.IndexFunc(list, func(alert *chatmodel.Alert) bool {
 		return alert.Index == x.Content.Index
@@ -135,7 +135,7 @@ func (x *outgoingRequest) alert() *chatmodel.Alert {
 }
 
 // whyNotSendable returns the rule that forbids sending an alert now, or "" if the server may send it.
-func (x *outgoingRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why string) {
+func (x *outgoingPushRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why string) {
 	switch least, most := x.age(alert); {
 	case x.m.SuppressionReason(alert, x.pos) != "":
 		return "sent a notification for a message that is read, deleted or not for that account",
@@ -146,13 +146,13 @@ func (x *outgoingRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why stri
 				most, x.m.PushDelay(x.pos))
 	case least >= alertRetention:
 		return "sent a notification for a message that is too old", fmt.Sprintf("the message is %v old", least)
-	case x.s.target(x.sub.ID).accepted.covers(alert):
+	case x.s.subscriptionFor(x.sub.ID).accepted.covers(alert):
 		return "resent a notification that it saw accepted in this term", ""
 	}
 	return "", ""
 }
 
-func (x *outgoingRequest) checkContent() (rule, why string) {
+func (x *outgoingPushRequest) checkContent() (rule, why string) {
 	alert := x.alert()
 	got := x.Content
 	if alert == nil {
@@ -162,7 +162,7 @@ func (x *outgoingRequest) checkContent() (rule, why string) {
 	if rule, why = x.whyNotSendable(alert); rule != "" {
 		return rule, "the message is " + x.m.AlertText(alert) + "\n" + why
 	}
-	want := x.m.Content(alert, x.pos)
+	want := x.m.NotificationContent(alert, x.pos)
 	if got.Kind == replica.SummaryContent {
 		want = replica.Content{Kind: replica.SummaryContent, Index: alert.Index}
 	}
@@ -178,7 +178,7 @@ func (x *outgoingRequest) checkContent() (rule, why string) {
 // checkAgainstPendingAlerts verifies that a push request covers the right messages, and is a summary exactly when it
 // should be. Some pending alerts are certainly due. Others are only possibly due, because they may have been skipped,
 // or accepted in an earlier term.
-func (x *outgoingRequest) checkAgainstPendingAlerts() (rule, why string) {
+func (x *outgoingPushRequest) checkAgainstPendingAlerts() (rule, why string) {
 	got := &x.Content
 	delay := x.m.PushDelay(x.pos)
 	var surely, possibly dueAlerts
@@ -216,28 +216,28 @@ func (x *outgoingRequest) checkAgainstPendingAlerts() (rule, why string) {
 type dueAlerts struct {
 	messages      int
 	conversations []chat.ConversationID
-	late          bool
+	isOverdue     bool
 }
 
 func (b *dueAlerts) add(alert *chatmodel.Alert, late bool) {
 	b.messages++
-	b.late = b.late || late
+	b.isOverdue = b.isOverdue || late
 	if !slices.Contains(b.conversations, alert.Conversation) {
 		b.conversations = append(b.conversations, alert.Conversation)
 	}
 }
 
 func (b *dueAlerts) needsSummary() bool {
-	return len(b.conversations) > maxSeparateConversations || (len(b.conversations) > 1 && b.late)
+	return len(b.conversations) > maxSeparateConversations || (len(b.conversations) > 1 && b.isOverdue)
 }
 
 // record stores a valid push request as in flight, and records the coverage points that it reaches.
-func (x *outgoingRequest) record() {
-	t := x.s.target(x.sub.ID)
+func (x *outgoingPushRequest) record() {
+	t := x.s.subscriptionFor(x.sub.ID)
 	alert := x.alert()
 	c := &x.Content
 	t.requestInFlight = true
-	x.s.inFlight = append(x.s.inFlight, openRequest{*x.Notification, t})
+	x.s.inFlight = append(x.s.inFlight, openPushRequest{*x.Notification, t})
 	mark := func(so bool, m plan.Mark) { x.k.markOn(so, m, x.server.Name) }
 	mark(true, NotificationSent)
 	mark(x.acceptedByDevice[x.Device].covers(alert), notifiedAgain)
@@ -248,7 +248,7 @@ func (x *outgoingRequest) record() {
 	mark(c.Kind == replica.MessageContent && c.Text == "", notifiedHidden)
 	mark(c.Text != "" && c.Text != alert.Body, notifiedEdit)
 	mark(c.Root != 0, notifiedReply)
-	mark(x.sub.Device.Account.Silent(alert.Index, alert.Date), notifiedSilenced)
+	mark(x.sub.Device.Account.IsInQuietPeriod(alert.Index, alert.Date), notifiedSilenced)
 	mark(x.k.Log[len(x.k.Log)-1].Term > x.s.term, notifiedDeposed)
 	mark(x.k.w.Epoch() > 1, notifiedRestored)
 }

@@ -37,9 +37,9 @@ func programsChecker() Checker {
 	}
 }
 
-// TokenText returns the secret that a simulated bot presents for the token with the given hash. It returns "" for the
+// BotSecretFor returns the secret that a simulated bot presents for the token with the given hash. It returns "" for the
 // zero hash.
-func TokenText(hash chat.InviteHash) string {
+func BotSecretFor(hash chat.InviteHash) string {
 	if hash == (chat.InviteHash{}) {
 		return ""
 	}
@@ -50,15 +50,15 @@ func TokenText(hash chat.InviteHash) string {
 func (k *Checks) recordBotActivity(a AppliedCommand) {
 	l := &k.Ledger
 	result := a.Outcome.Result
-	if result.Code != chat.OK || k.findings.Failed() {
+	if result.Code != chat.OK || k.reporter.Failed() {
 		return
 	}
 	k.checkUploadKeys(l.Model.MessageOf(uint64(a.Entry.Index)))
 	switch c := unwrapOperatorCommand(a.Command).(type) {
 	case chat.CreateBot:
-		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
+		l.passwords[result.UID] = append(l.passwords[result.UID], Password{BotSecretFor(c.Hash), a.Entry.Index})
 	case chat.SetBotToken:
-		l.passwords[result.UID] = append(l.passwords[result.UID], Password{TokenText(c.Hash), a.Entry.Index})
+		l.passwords[result.UID] = append(l.passwords[result.UID], Password{BotSecretFor(c.Hash), a.Entry.Index})
 	case chat.Offboard, chat.DeleteAccount, chat.DeleteUser, chat.EraseUser, chat.Refreshed, chat.RefreshFailed:
 		for _, bot := range l.Model.Accounts() {
 			if at := uint64(a.Entry.Index); bot.Exists() && bot.HasToken(at-1) && !bot.HasToken(at) {
@@ -67,7 +67,7 @@ func (k *Checks) recordBotActivity(a AppliedCommand) {
 		}
 	case chat.Post:
 		if c.Command != "" {
-			k.botCommandApplied(a, c)
+			k.recordBotCommand(a, c)
 			return
 		}
 		if l.Model.MessageOf(uint64(a.Entry.Index)) == nil {
@@ -79,7 +79,7 @@ func (k *Checks) recordBotActivity(a AppliedCommand) {
 				"a post was stored with text that nobody sent with its token and idempotency key\nit is entry %d",
 				a.Entry.Index)
 		}
-		c.Key = k.storedKey(c, uint64(a.Entry.Index))
+		c.Key = k.checkedPostKey(c, uint64(a.Entry.Index))
 		if l.Model.TokenOwner(c.Hash, uint64(a.Entry.Index)).Room != nil {
 			c.To = ""
 		}
@@ -102,10 +102,10 @@ func (k *Checks) checkUploadKeys(msg *chatmodel.Message) {
 	}
 }
 
-// storedKey verifies that no call takes effect twice, even if its idempotency key has expired in the meantime. It
+// checkedPostKey verifies that no call takes effect twice, even if its idempotency key has expired in the meantime. It
 // returns a unique key for the linearizability checker, which never expires keys and doesn't know that a token may have
 // belonged to another bot.
-func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
+func (k *Checks) checkedPostKey(c chat.Post, at uint64) chat.PostKey {
 	p := k.Ledger.Model.TokenOwner(c.Hash, at)
 	calls := 0
 	for _, q := range k.posts {
@@ -113,7 +113,7 @@ func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 			calls++
 		}
 	}
-	stored := p.Posted(c.Key)
+	stored := p.PostIndexes(c.Key)
 	if len(stored) > calls {
 		k.fail(ofPrograms, "a post was stored more often than it was sent\nit is in entries %v", stored)
 	}
@@ -128,23 +128,23 @@ func (k *Checks) checkPostResponse(a Response) {
 		return
 	}
 	k.Looked(ofPrograms)
-	if rule := k.wrongPostAnswer(q, a); rule != "" {
+	if rule := k.describePostViolation(q, a); rule != "" {
 		k.fail(ofPrograms, "n%d %s\nrequest: %s; response: %s",
 			a.Server.ID, rule, describe.Query(q), describe.Reply(a.Reply))
 	}
 }
 
-// wrongPostAnswer describes the rule that the response to a post violates, or returns "".
-func (k *Checks) wrongPostAnswer(q replica.Post, a Response) string {
+// describePostViolation describes the rule that the response to a post violates, or returns "".
+func (k *Checks) describePostViolation(q replica.Post, a Response) string {
 	m := k.Ledger.Model
 	r := a.Reply
 	pos := uint64(a.Reply.Pos.Index)
 	switch {
 	case r.Result.Code == chat.NoSuchHook && m.TokenOwner(q.Hash, pos) == nil:
-		k.findings.Mark(postRevoked, a.Server.Name)
+		k.reporter.Mark(postRevoked, a.Server.Name)
 		return ""
 	case q.Command != nil:
-		return k.wrongBotCommandAnswer(q, a)
+		return k.describeBotCommandViolation(q, a)
 	case r.Class == session.Rejected:
 		cmd, decided := m.CommandAt(pos)
 		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isTruncationOf(c.Body, q.Body) ||
@@ -163,7 +163,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Response) string {
 		return "accepted a revoked token"
 	}
 	switch msg := m.MessageOf(pos); {
-	case len(p.Posted(q.Key)) == 0 && !responseRefersToPost(p, q, a):
+	case len(p.PostIndexes(q.Key)) == 0 && !responseRefersToPost(p, q, a):
 		return "acknowledged a post that is not stored"
 	case msg == nil, r.Result != m.PostResult(msg), !responseRefersToPost(p, q, a):
 		return "acknowledged a post with the position of a different message"
@@ -188,11 +188,11 @@ func carriesSameCommand(c chat.Post, q replica.Post) bool {
 	return c.Hash == q.Hash && c.Key == q.Key && chatmodel.EmbeddedCommand(c) == q.Command
 }
 
-// botCommandApplied records a bot's command that has taken effect for the linearizability checker.
-func (k *Checks) botCommandApplied(a AppliedCommand, c chat.Post) {
+// recordBotCommand records a bot's command that has taken effect for the linearizability checker.
+func (k *Checks) recordBotCommand(a AppliedCommand, c chat.Post) {
 	at := uint64(a.Entry.Index)
 	bot := k.Ledger.Model.TokenOwner(c.Hash, at)
-	if !slices.Contains(bot.Posted(c.Key), at) {
+	if !slices.Contains(bot.PostIndexes(c.Key), at) {
 		return
 	}
 	if !slices.ContainsFunc(k.posts, func(q replica.Post) bool { return carriesSameCommand(c, q) }) {
@@ -200,7 +200,7 @@ func (k *Checks) botCommandApplied(a AppliedCommand, c chat.Post) {
 			"a bot command was applied that nobody sent with its token and idempotency key\nit is entry %d",
 			at)
 	}
-	c.Key = k.storedKey(c, at)
+	c.Key = k.checkedPostKey(c, at)
 	if _, ok := chatmodel.EmbeddedCommand(c).(chat.HandleInteraction); ok {
 		return // it changes nothing that the linearizability checker models
 	}
@@ -208,9 +208,9 @@ func (k *Checks) botCommandApplied(a AppliedCommand, c chat.Post) {
 	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 }
 
-// wrongBotCommandAnswer describes the rule that the response to a bot's command violates, or returns "". Such a command
+// describeBotCommandViolation describes the rule that the response to a bot's command violates, or returns "". Such a command
 // is carried in a post.
-func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Response) string {
+func (k *Checks) describeBotCommandViolation(q replica.Post, a Response) string {
 	m := k.Ledger.Model
 	r := a.Reply
 	pos := uint64(a.Reply.Pos.Index)

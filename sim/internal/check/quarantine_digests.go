@@ -27,17 +27,17 @@ type digestComparison struct {
 	// checker doesn't track which replica knows which.
 	ambiguous    bool
 	receivedFrom [plan.MaxMachines + 1]ServerSet // for each receiver, the servers whose digests it has received
-	// lives is, for each receiving server, the incarnation (process run) to which receivedFrom applies.
-	lives [plan.MaxMachines + 1]int
+	// incarnations is, for each receiving server, the incarnation (process run) to which receivedFrom applies.
+	incarnations [plan.MaxMachines + 1]int
 	// sentGeneration is, for each server, the generation of its database rows whose digest it has sent. A restart, a
 	// snapshot or a quarantine starts a new generation.
 	sentGeneration [plan.MaxMachines + 1]int
 }
 
 type digestComparisons struct {
-	at          map[raft.Index]*digestComparison
-	differing   []*digestComparison
-	lives, rows [plan.MaxMachines + 1]int // each server's current incarnation and generation of rows
+	at                           map[raft.Index]*digestComparison
+	differing                    []*digestComparison
+	incarnations, rowGenerations [plan.MaxMachines + 1]int // each server's current incarnation and generation of rows
 }
 
 // comparisonFacts is what one replica knows about the comparisons of state digests among the servers.
@@ -53,9 +53,9 @@ type comparisonFacts struct {
 	// is filled only while those rows are from an unverified snapshot, or while the replica keeps data from before a
 	// repair.
 	sentOwnDigestIn []*digestComparison
-	// majorityHasAsideData is true once the replica knows that a majority has everything in the data that it set aside
+	// majorityHasPreRepairData is true once the replica knows that a majority has everything in the data that it set aside
 	// before a repair.
-	majorityHasAsideData bool
+	majorityHasPreRepairData bool
 	// splitAt is the last digest comparison in which the replica found that no state has a majority.
 	splitAt *digestComparison
 	// sinceSplit holds splitAt and all later digest comparisons.
@@ -68,18 +68,18 @@ type comparisonFacts struct {
 // startNewGeneration records that a server's database rows were replaced or discarded, so its earlier digests no longer
 // count. If life is true the server has restarted, and has also forgotten the digests that it received.
 func (all *digestComparisons) startNewGeneration(id raft.ID, life bool) {
-	all.rows[id]++
-	all.lives[id] += int(bit(life))
+	all.rowGenerations[id]++
+	all.incarnations[id] += int(boolToBit(life))
 }
 
 // recordDigest records that a server has sent or received a voter's digest in a comparison.
 func (all *digestComparisons) recordDigest(id raft.ID, c *digestComparison, v replica.VoterDigest) {
-	if c.lives[id] != all.lives[id] {
-		c.lives[id] = all.lives[id]
+	if c.incarnations[id] != all.incarnations[id] {
+		c.incarnations[id] = all.incarnations[id]
 		c.receivedFrom[id] = 0
 	}
 	if v.Voter == id {
-		c.sentGeneration[id] = all.rows[id]
+		c.sentGeneration[id] = all.rowGenerations[id]
 	} else {
 		c.receivedFrom[id] |= GroupOf(v.Voter)
 	}
@@ -104,35 +104,35 @@ func (all *digestComparisons) findOrAdd(index raft.Index) *digestComparison {
 
 // knownTo returns the servers whose digests the server id knows in a comparison.
 func (all *digestComparisons) knownTo(id raft.ID, c *digestComparison) (g ServerSet) {
-	if c.lives[id] == all.lives[id] {
+	if c.incarnations[id] == all.incarnations[id] {
 		g = c.receivedFrom[id]
 	}
-	if c.sentGeneration[id] == all.rows[id] {
+	if c.sentGeneration[id] == all.rowGenerations[id] {
 		g |= GroupOf(id)
 	}
 	return g
 }
 
-// verdict is what a replica can conclude about its own rows from a comparison.
-type verdict uint8
+// digestVerdict is what a replica can conclude about its own rows from a comparison.
+type digestVerdict uint8
 
 const (
-	nothingKnown verdict = iota
-	nobodyRight          // most voters have reported, and no digest has a majority of the votes
+	undecided        digestVerdict = iota
+	noMajorityDigest               // most voters have reported, and no digest has a majority of the votes
 	outvoted
-	proven // a majority of the votes agrees with the replica
+	confirmedByMajority // a majority of the votes agrees with the replica
 )
 
 // verdictOf counts the votes in the digests that a server has received. Each voter that has computed its own rows has
 // one vote, even if it has not reported. Voters with copied rows share one vote per digest, if no voter with its own
 // rows has that digest.
-func (k *Checks) verdictOf(s *view.Server, c *digestComparison) verdict {
+func (k *Checks) verdictOf(s *view.Server, c *digestComparison) digestVerdict {
 	return k.verdictAmong(s, c, votersOf(k.MembersAt(c.index)))
 }
 
 func votersOf(c *raft.Members) ServerSet { return GroupOf(c.Voters...) | GroupOf(c.Old...) }
 
-func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters ServerSet) verdict {
+func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters ServerSet) digestVerdict {
 	known := k.comparisons.knownTo(s.ID, c)
 	var own row.Digest
 	digests := make([]row.Digest, 0, plan.MaxMachines)
@@ -147,7 +147,7 @@ func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters Server
 		if !slices.Contains(digests, v.Digest) {
 			digests = append(digests, v.Digest)
 		}
-		originals[slices.Index(digests, v.Digest)] += int(bit(!v.Copy))
+		originals[slices.Index(digests, v.Digest)] += int(boolToBit(!v.Copy))
 	}
 	silent := (voters &^ known).Size()
 	all := silent
@@ -158,15 +158,15 @@ func (k *Checks) verdictAmong(s *view.Server, c *digestComparison, voters Server
 		switch {
 		case 2*max(1, originals[i]) <= all:
 		case d == own:
-			return proven
+			return confirmedByMajority
 		default:
 			return outvoted
 		}
 	}
 	if len(digests) > 1 && 2*silent < voters.Size() {
-		return nobodyRight
+		return noMajorityDigest
 	}
-	return nothingKnown
+	return undecided
 }
 
 // checkComparisons records the digests of a step, and checks what the replica has concluded from them.
@@ -183,25 +183,25 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 	}
 	alone := len(s.InForce().Servers) == 1 // a single server sends no digests
 	if f.unverifiedSnapshot && !st.Copy &&
-		(alone || slices.ContainsFunc(f.compared.sentOwnDigestIn,
-			func(c *digestComparison) bool { return k.hasEvidenceFor(s, c, proven) })) {
+		(alone || slices.ContainsFunc(f.digestComparisons.sentOwnDigestIn,
+			func(c *digestComparison) bool { return k.hasEvidenceFor(s, c, confirmedByMajority) })) {
 		f.unverifiedSnapshot = false
-		f.compared.verificationUnsaved = true
+		f.digestComparisons.verificationUnsaved = true
 	}
 	k.checkSplitState(s, in, alone)
 	if f.keepsPreRepairData {
-		k.checkAsideRelease(s, alone)
+		k.checkPreRepairDataDeletion(s, alone)
 	}
-	if c := f.compared.newest; news && !f.stateInvalid && !c.ambiguous && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
+	if c := f.digestComparisons.newest; news && !f.stateInvalid && !c.ambiguous && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
 		k.checkConclusion(s, c)
 	}
 	if save := s.Out.Save; save != nil && save.Install == nil {
-		if (save.Proven && f.unverifiedSnapshot) || (!save.Proven && f.compared.verificationUnsaved) {
+		if (save.Proven && f.unverifiedSnapshot) || (!save.Proven && f.digestComparisons.verificationUnsaved) {
 			k.fail(ofQuarantine,
 				"n%d saved its state with verified = %t, but the digests that it received imply %t",
 				s.ID, save.Proven, !f.unverifiedSnapshot)
 		}
-		f.compared.verificationUnsaved = false
+		f.digestComparisons.verificationUnsaved = false
 	}
 	if wasSplit && f.replicasDiffer {
 		k.checkWritesStopped(s, in)
@@ -210,7 +210,7 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 
 // hasEvidenceFor reports whether the digests that a server knows in a comparison justify the given verdict on its own
 // database rows.
-func (k *Checks) hasEvidenceFor(s *view.Server, c *digestComparison, v verdict) bool {
+func (k *Checks) hasEvidenceFor(s *view.Server, c *digestComparison, v digestVerdict) bool {
 	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.ambiguous || k.verdictOf(s, c) == v)
 }
 
@@ -224,13 +224,13 @@ func (k *Checks) digestAt(s *view.Server, c *digestComparison, of raft.ID) (repl
 	return c.digests[i], true
 }
 
-// checkAsideRelease checks when a replica deletes the old data that it set aside before a repair. It must know that
+// checkPreRepairDataDeletion checks when a replica deletes the old data that it set aside before a repair. It must know that
 // most voters have the same database rows as it does, at or after the end of the old log.
-func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
+func (k *Checks) checkPreRepairDataDeletion(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
-	f.compared.majorityHasAsideData = f.compared.majorityHasAsideData || alone ||
-		slices.ContainsFunc(f.compared.sentOwnDigestIn, func(c *digestComparison) bool {
-			if c.index < f.preRepairDataUpTo || !k.hasEvidenceFor(s, c, proven) {
+	f.digestComparisons.majorityHasPreRepairData = f.digestComparisons.majorityHasPreRepairData || alone ||
+		slices.ContainsFunc(f.digestComparisons.sentOwnDigestIn, func(c *digestComparison) bool {
+			if c.index < f.preRepairDataUpTo || !k.hasEvidenceFor(s, c, confirmedByMajority) {
 				return false
 			}
 			own, _ := k.digestAt(s, c, s.ID)
@@ -242,14 +242,14 @@ func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
 			return c.ambiguous || 2*(same&voters).Size() > voters.Size()
 		})
 	if save := s.Out.Save; save != nil && save.Release {
-		if !f.compared.majorityHasAsideData {
+		if !f.digestComparisons.majorityHasPreRepairData {
 			k.fail(ofRepair,
 				"n%d deleted its pre-repair copy before learning that a majority of the voters has its state at entry %d or later",
 				s.ID, f.preRepairDataUpTo)
 		}
 		f.keepsPreRepairData = false
 		f.preRepairDataUpTo = 0
-		f.compared.majorityHasAsideData = false
+		f.digestComparisons.majorityHasPreRepairData = false
 	}
 }
 
@@ -261,14 +261,14 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 	note := func(c *digestComparison, v replica.VoterDigest) {
 		before := all.knownTo(s.ID, c)
 		all.recordDigest(s.ID, c, v)
-		if f.compared.newest == nil || c.index > f.compared.newest.index {
-			f.compared.newest = c
+		if f.digestComparisons.newest == nil || c.index > f.digestComparisons.newest.index {
+			f.digestComparisons.newest = c
 		}
-		f.compared.rememberComparison(c, k.minRememberedComparisons())
-		if split := f.compared.splitAt; split != nil && c.index > split.index && !slices.Contains(f.compared.sinceSplit, c) {
-			f.compared.sinceSplit = append(f.compared.sinceSplit, c)
+		f.digestComparisons.rememberComparison(c, k.minRememberedComparisons())
+		if split := f.digestComparisons.splitAt; split != nil && c.index > split.index && !slices.Contains(f.digestComparisons.sinceSplit, c) {
+			f.digestComparisons.sinceSplit = append(f.digestComparisons.sinceSplit, c)
 		}
-		news = news || (c == f.compared.newest && before != all.knownTo(s.ID, c))
+		news = news || (c == f.digestComparisons.newest && before != all.knownTo(s.ID, c))
 	}
 	// A stalled server drops all messages.
 	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 {
@@ -297,7 +297,7 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 		}
 		note(c, d.Of[at])
 		if f.unverifiedSnapshot || f.keepsPreRepairData {
-			f.compared.sentOwnDigestIn = append(f.compared.sentOwnDigestIn, c)
+			f.digestComparisons.sentOwnDigestIn = append(f.digestComparisons.sentOwnDigestIn, c)
 		}
 	}
 	return news
@@ -326,18 +326,18 @@ func (k *Checks) checkConclusion(s *view.Server, c *digestComparison) {
 		k.fail(ofQuarantine,
 			"n%d differs from the majority at entry %d, but did not quarantine itself\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
-	case v == nobodyRight && !f.replicasDiffer:
+	case v == noMajorityDigest && !f.replicasDiffer:
 		k.fail(ofQuarantine,
 			"n%d did not block writes, although replicas diverged at entry %d and none is known to be correct\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
-	case v == nobodyRight:
-		f.compared.splitAt = c
-		f.compared.sinceSplit = []*digestComparison{c}
-	case v == proven && f.replicasDiffer:
+	case v == noMajorityDigest:
+		f.digestComparisons.splitAt = c
+		f.digestComparisons.sinceSplit = []*digestComparison{c}
+	case v == confirmedByMajority && f.replicasDiffer:
 		k.fail(ofQuarantine,
 			"n%d still blocks writes, although the majority agrees with it at entry %d\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
-	case v == proven && f.unverifiedSnapshot:
+	case v == confirmedByMajority && f.unverifiedSnapshot:
 		k.fail(ofQuarantine,
 			"n%d still marks its state as an unverified copy, although the comparison at entry %d verified it\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
@@ -348,7 +348,7 @@ func (k *Checks) checkConclusion(s *view.Server, c *digestComparison) {
 // that it had already accepted may proceed.
 func (k *Checks) checkWritesStopped(s *view.Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
-	for i := k.facts[s.ID].last + 1; s.Leads() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
+	for i := k.facts[s.ID].lastIndex + 1; s.LeaderTerm() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
 		req, err := store.DecodeRequest(list[0].Data)
 		if list[0].Kind != raft.Command || err != nil || req.DSeq == 0 {

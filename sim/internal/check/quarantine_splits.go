@@ -38,18 +38,18 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	f := &k.facts[s.ID]
 	was := f.replicasDiffer
 	f.replicasDiffer = s.Status.Diverged
-	f.compared.splitMayBeUnseen = f.replicasDiffer && (alone || f.compared.splitMayBeUnseen)
+	f.digestComparisons.splitMayBeUnseen = f.replicasDiffer && (alone || f.digestComparisons.splitMayBeUnseen)
 	p, _ := in.(replica.Peer)
 	// A replica reconsiders whether the replicas have diverged only when it receives a digest.
 	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.stateInvalid)
-	switch c := f.compared.splitAt; {
-	case f.replicasDiffer && concluded && !f.compared.splitMayBeUnseen && !k.hasOpenSplit(s):
+	switch c := f.digestComparisons.splitAt; {
+	case f.replicasDiffer && concluded && !f.digestComparisons.splitMayBeUnseen && !k.hasUnresolvedSplit(s):
 		k.fail(ofQuarantine,
 			"n%d blocks writes because of diverged replicas, but the digests that it received show no unresolved divergence",
 			s.ID)
 	case was && !f.replicasDiffer && c != nil:
-		f.compared.splitAt = nil
-		if !alone && !k.splitMayBeSettled(s, f.compared.sinceSplit) {
+		f.digestComparisons.splitAt = nil
+		if !alone && !k.splitMayBeResolved(s, f.digestComparisons.sinceSplit) {
 			k.fail(ofQuarantine,
 				"n%d resumed writes before hearing again from every replica that diverged at entry %d, although none is known to be correct",
 				s.ID, c.index)
@@ -57,20 +57,20 @@ func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	}
 }
 
-// votersPerOwnLog returns the voters of a comparison according to a replica's own log, which may not have reached that
+// votersInOwnLog returns the voters of a comparison according to a replica's own log, which may not have reached that
 // index yet. The replica cannot wait for it. The "configuration" checker verifies that the replica follows its log.
-func votersPerOwnLog(s *view.Server, c *digestComparison) ServerSet {
+func votersInOwnLog(s *view.Server, c *digestComparison) ServerSet {
 	return votersOf(s.Machine.Raft().MembersAt(c.index))
 }
 
-// votersHeard returns the voters whose digests a replica knows in a comparison.
-func (k *Checks) votersHeard(s *view.Server, c *digestComparison) ServerSet {
-	return k.comparisons.knownTo(s.ID, c) & votersPerOwnLog(s, c)
+// votersWithKnownDigests returns the voters whose digests a replica knows in a comparison.
+func (k *Checks) votersWithKnownDigests(s *view.Server, c *digestComparison) ServerSet {
+	return k.comparisons.knownTo(s.ID, c) & votersInOwnLog(s, c)
 }
 
 // sawDisagreement reports whether a replica knows of two voters with different digests in a comparison.
 func (k *Checks) sawDisagreement(s *view.Server, c *digestComparison) bool {
-	heard := k.votersHeard(s, c)
+	heard := k.votersWithKnownDigests(s, c)
 	said := slices.DeleteFunc(slices.Clone(c.digests), func(v replica.VoterDigest) bool {
 		return heard&GroupOf(v.Voter) == 0
 	})
@@ -79,14 +79,14 @@ func (k *Checks) sawDisagreement(s *view.Server, c *digestComparison) bool {
 	})
 }
 
-// mayBeSplit reports whether a replica knows the digests of most voters in a comparison, and those digests differ.
-func (k *Checks) mayBeSplit(s *view.Server, c *digestComparison) bool {
-	return 2*k.votersHeard(s, c).Size() > votersPerOwnLog(s, c).Size() && k.sawDisagreement(s, c)
+// mayHaveDiverged reports whether a replica knows the digests of most voters in a comparison, and those digests differ.
+func (k *Checks) mayHaveDiverged(s *view.Server, c *digestComparison) bool {
+	return 2*k.votersWithKnownDigests(s, c).Size() > votersInOwnLog(s, c).Size() && k.sawDisagreement(s, c)
 }
 
-// knowsWinner reports whether a comparison tells a replica which rows are correct.
-func (k *Checks) knowsWinner(s *view.Server, c *digestComparison) bool {
-	return k.verdictAmong(s, c, votersPerOwnLog(s, c)) >= outvoted
+// knowsMajorityDigest reports whether a comparison tells a replica which rows are correct.
+func (k *Checks) knowsMajorityDigest(s *view.Server, c *digestComparison) bool {
+	return k.verdictAmong(s, c, votersInOwnLog(s, c)) >= outvoted
 }
 
 // coversVotersOfSplit reports whether a later digest comparison accounts for every voter of a split, which is a
@@ -94,9 +94,9 @@ func (k *Checks) knowsWinner(s *view.Server, c *digestComparison) bool {
 // had the same rows in the split and doesn't hold an unverified snapshot. A server that is no longer a voter need not
 // be covered.
 func (k *Checks) coversVotersOfSplit(s *view.Server, split, c *digestComparison) bool {
-	voters := k.votersHeard(s, split)
-	heard := k.votersHeard(s, c)
-	return c != split && !slices.ContainsFunc((voters&votersPerOwnLog(s, c)&^heard).IDs(), func(id raft.ID) bool {
+	voters := k.votersWithKnownDigests(s, split)
+	heard := k.votersWithKnownDigests(s, c)
+	return c != split && !slices.ContainsFunc((voters&votersInOwnLog(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
 		return !slices.ContainsFunc((voters & heard).IDs(), func(o raft.ID) bool {
 			before, _ := k.digestAt(s, split, o)
@@ -106,31 +106,31 @@ func (k *Checks) coversVotersOfSplit(s *view.Server, split, c *digestComparison)
 	})
 }
 
-// hasOpenSplit reports whether a replica knows of a digest comparison in which no digest had a majority (a split), and
+// hasUnresolvedSplit reports whether a replica knows of a digest comparison in which no digest had a majority (a split), and
 // none of the comparisons that it must remember has resolved that.
-func (k *Checks) hasOpenSplit(s *view.Server) bool {
+func (k *Checks) hasUnresolvedSplit(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {
-		return k.mayBeSplit(s, split) && !slices.ContainsFunc(k.facts[s.ID].compared.recent, func(c *digestComparison) bool {
+		return k.mayHaveDiverged(s, split) && !slices.ContainsFunc(k.facts[s.ID].digestComparisons.recent, func(c *digestComparison) bool {
 			if c.index < split.index || c.ambiguous {
 				return false
 			}
-			return k.knowsWinner(s, c) || (!split.ambiguous && !k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
+			return k.knowsMajorityDigest(s, c) || (!split.ambiguous && !k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
 		})
 	})
 }
 
-// splitMayBeSettled reports whether later digest comparisons may have resolved one in which no digest had a majority (a
+// splitMayBeResolved reports whether later digest comparisons may have resolved one in which no digest had a majority (a
 // split). A later split supersedes an earlier one.
-func (k *Checks) splitMayBeSettled(s *view.Server, since []*digestComparison) bool {
+func (k *Checks) splitMayBeResolved(s *view.Server, since []*digestComparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *digestComparison) bool {
-		return (split == since[0] || k.mayBeSplit(s, split)) && slices.ContainsFunc(since, func(c *digestComparison) bool {
+		return (split == since[0] || k.mayHaveDiverged(s, split)) && slices.ContainsFunc(since, func(c *digestComparison) bool {
 			if c.index < split.index {
 				return false
 			}
 			eitherUnclear := split.ambiguous || c.ambiguous
-			return eitherUnclear || k.knowsWinner(s, c) || (!k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
+			return eitherUnclear || k.knowsMajorityDigest(s, c) || (!k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
 		})
 	})
 }
@@ -140,13 +140,13 @@ func (k *Checks) splitMayBeSettled(s *view.Server, since []*digestComparison) bo
 // because those that had the same rows are also absent or hold an unverified snapshot.
 func (k *Checks) SplitAwaits(s *view.Server, away ServerSet) bool {
 	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {
-		if !split.ambiguous && k.verdictAmong(s, split, votersPerOwnLog(s, split)) != nobodyRight {
+		if !split.ambiguous && k.verdictAmong(s, split, votersInOwnLog(s, split)) != noMajorityDigest {
 			return false
 		}
 		for _, index := range slices.Sorted(maps.Keys(k.comparisons.at)) {
 			c := k.comparisons.at[index]
 			bothClear := !c.ambiguous && !split.ambiguous
-			if c.index > split.index && bothClear && (k.knowsWinner(s, c) || k.coversVotersOfSplit(s, split, c)) {
+			if c.index > split.index && bothClear && (k.knowsMajorityDigest(s, c) || k.coversVotersOfSplit(s, split, c)) {
 				return false
 			}
 		}

@@ -22,22 +22,22 @@ func raftChecker() Checker {
 
 type raftCheck struct {
 	leaders  map[raft.Term]raft.ID
-	preVotes map[candidacy]ServerSet // the servers that have granted each candidate a pre-vote
+	preVotes map[candidateInTerm]ServerSet // the servers that have granted each candidate a pre-vote
 }
 
-type candidacy struct {
+type candidateInTerm struct {
 	candidate raft.ID
 	term      raft.Term
 }
 
 func newRaftCheck() raftCheck {
-	return raftCheck{leaders: map[raft.Term]raft.ID{}, preVotes: map[candidacy]ServerSet{}}
+	return raftCheck{leaders: map[raft.Term]raft.ID{}, preVotes: map[candidateInTerm]ServerSet{}}
 }
 
 // entriesByIndex holds every entry that any server has started to save. There are only a few entries per index.
-type entriesByIndex struct{ slots []indexSlot }
+type entriesByIndex struct{ slots []entriesAtIndex }
 
-type indexSlot struct {
+type entriesAtIndex struct {
 	first raft.Entry
 	more  []raft.Entry
 }
@@ -62,7 +62,7 @@ func (b *entriesByIndex) find(i raft.Index, chain raft.Chain) *raft.Entry {
 // add records an entry. If a different entry with the same index and term exists, it returns that entry instead.
 func (b *entriesByIndex) add(e *raft.Entry) *raft.Entry {
 	for int(e.Index) > len(b.slots) {
-		b.slots = append(b.slots, indexSlot{})
+		b.slots = append(b.slots, entriesAtIndex{})
 	}
 	p := &b.slots[e.Index-1]
 	if p.first.Index == 0 {
@@ -166,10 +166,10 @@ func (k *Checks) checkPreVoteQuorum(s *view.Server, m *raft.Message) {
 	}
 	switch {
 	case m.Kind == raft.PreVoteReply && !m.Reject:
-		k.raft.preVotes[candidacy{m.To, m.Term}] |= 1 << s.ID
+		k.raft.preVotes[candidateInTerm{m.To, m.Term}] |= 1 << s.ID
 	case m.Kind == raft.Vote && !m.Transfer:
 		k.Looked(ofRaft)
-		if willing, n := (k.raft.preVotes[candidacy{s.ID, m.Term}] | GroupOf(s.ID)).missingMajority(s.InForce()); n > 0 {
+		if willing, n := (k.raft.preVotes[candidateInTerm{s.ID, m.Term}] | GroupOf(s.ID)).missingMajority(s.InForce()); n > 0 {
 			k.fail(ofRaft, "n%d started an election for term %d with only %d of %d pre-votes, expected a majority",
 				s.ID, m.Term, willing, n)
 		}
@@ -219,7 +219,7 @@ func (k *Checks) votersFor(candidate raft.ID, t raft.Term) ServerSet {
 // it is first committed.
 func (k *Checks) checkCommits(s *view.Server, st *raft.Status) {
 	was := &k.order.seen[s.ID-1]
-	for i := max(was.looked, st.Compact.Index) + 1; i <= st.Commit && !k.findings.Failed(); i++ {
+	for i := max(was.looked, st.Compact.Index) + 1; i <= st.Commit && !k.reporter.Failed(); i++ {
 		k.Looked(ofRaft)
 		m, ok := s.Machine.Raft().Mark(i)
 		switch {

@@ -49,8 +49,8 @@ type repairCheck struct {
 	reportedCompacted [plan.MaxMachines + 1]raft.Index
 }
 
-// Opened checks a store's verdict on its own integrity when it is opened.
-func (k *Checks) Opened(s *view.Server, rec *store.Recovered, damaged bool) {
+// StoreOpened checks a store's verdict on its own integrity when it is opened.
+func (k *Checks) StoreOpened(s *view.Server, rec *store.Recovered, damaged bool) {
 	k.Looked(ofRepair)
 	k.repair.startedWithoutState[s.ID] = rec.Condemned
 	if rec.Verdict != store.Clean && !damaged {
@@ -79,8 +79,8 @@ func (k *Checks) checkRepairSave(s *view.Server, save *store.Save) {
 	}
 	if aside := s.Disk.Aside; save.Release && aside != nil {
 		k.Looked(ofRepair)
-		k.findings.Mark(coverage.QuarantinedDataReleased, s.Name)
-		if top, on := k.committedIn(aside), k.serversThatApplied(aside); !k.wasMajoritySince(on, top) {
+		k.reporter.Mark(coverage.QuarantinedDataReleased, s.Name)
+		if top, on := k.lastCommittedInImage(aside), k.serversThatApplied(aside); !k.wasMajoritySince(on, top) {
 			k.fail(ofRepair,
 				"n%d deleted its pre-repair copy, which contains the commits up to entry %d, although only %d of %d replicas have saved that state",
 				s.ID, top, on.Size(), len(k.w.Members()))
@@ -106,8 +106,8 @@ func (k *Checks) checkRepairSave(s *view.Server, save *store.Save) {
 	}
 }
 
-// committedIn returns the last entry that is known to be committed in a disk image that was set aside before a repair.
-func (k *Checks) committedIn(d *disk.Image) raft.Index {
+// lastCommittedInImage returns the last entry that is known to be committed in a disk image that was set aside before a repair.
+func (k *Checks) lastCommittedInImage(d *disk.Image) raft.Index {
 	for i := min(d.Last(), raft.Index(len(k.Log))); i > d.Compact.Index; i-- {
 		if d.MarkAt(i).Chain == k.Log[i-1].Chain {
 			return i
@@ -118,7 +118,7 @@ func (k *Checks) committedIn(d *disk.Image) raft.Index {
 
 // serversThatApplied returns the servers that have durably applied all committed entries in a set-aside disk image.
 func (k *Checks) serversThatApplied(d *disk.Image) ServerSet {
-	top := k.committedIn(d)
+	top := k.lastCommittedInImage(d)
 	return k.serversWhere(func(s *view.Server) bool { return k.repair.durableApplied[s.ID] >= top })
 }
 
@@ -151,13 +151,13 @@ func (k *Checks) entryHeldByNoOther(s *view.Server, upTo raft.Index) raft.Index 
 
 // diskSummary describes a disk's contents without listing all of them.
 type diskSummary struct {
-	seq          uint64
-	hard         raft.Hard
-	compact, end raft.Mark
-	applied      raft.Index
-	digest       row.Digest
-	aside        *disk.Image
-	synced       bool
+	seq            uint64
+	hardState      raft.Hard
+	compact, end   raft.Mark
+	applied        raft.Index
+	digest         row.Digest
+	preRepairImage *disk.Image
+	synced         bool
 }
 
 func (r diskSummary) String() string {
@@ -170,9 +170,9 @@ func summarizeDisk(d *disk.Disk) diskSummary {
 	return diskSummary{i.Seq, i.Hard, i.Compact, i.MarkAt(i.Last()), i.Applied, i.Digest, i.Aside, d.Unsynced == nil}
 }
 
-// Closing is called before a server closes its store in a graceful shutdown. The caller must call the returned function
+// StoreClosing is called before a server closes its store in a graceful shutdown. The caller must call the returned function
 // after the store is closed.
-func (k *Checks) Closing(s *view.Server) (closed func()) {
+func (k *Checks) StoreClosing(s *view.Server) (closed func()) {
 	k.Looked(ofRepair)
 	was := summarizeDisk(s.Disk)
 	return func() {

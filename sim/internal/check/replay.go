@@ -25,19 +25,19 @@ const replayEvery = 2
 
 // checkReplay verifies that applying the whole log from the start produces the state that the replicas have.
 func (k *Checks) checkReplay() {
-	if k.findings.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
+	if k.reporter.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
 		return
 	}
 	s := k.unhaltedMembers()[0]
-	if m := k.replay(s, k.Log); m != nil && stateOf(m) != stateOf(s.Machine) {
+	if m := k.replayLog(s, k.Log); m != nil && hashState(m) != hashState(s.Machine) {
 		k.fail(ofReplay, "replaying the committed log produced a state that differs from that of n%d%s",
 			s.ID, k.rowDifference(inMemory, s))
 	}
 }
 
-// replay returns a new replica that has applied a committed log from the creation of the cluster on. It returns nil if
+// replayLog returns a new replica that has applied a committed log from the creation of the cluster on. It returns nil if
 // that fails.
-func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
+func (k *Checks) replayLog(s *view.Server, log []raft.Entry) *replica.Machine {
 	k.Looked(ofReplay)
 	d := k.w.FirstDisk()
 	last := log[len(log)-1]

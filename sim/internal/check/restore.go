@@ -30,12 +30,12 @@ func restoreChecker() Checker {
 // checksum.
 func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	old := *k
-	if m := k.replay(k.w.Servers()[0], k.Log[:to]); m != nil {
-		old.digest.memoryHashes[to] = stateOf(m)
+	if m := k.replayLog(k.w.Servers()[0], k.Log[:to]); m != nil {
+		old.digest.memoryHashes[to] = hashState(m)
 	}
 	k.reset()
 	k.attempts = old.attempts
-	k.readyToRaiseAt = old.readyToRaiseAt
+	k.readyForUpgradeAt = old.readyForUpgradeAt
 	k.liveCallsByIntent = old.liveCallsByIntent
 	k.feed.shown = old.feed.shown
 	k.digest.memoryHashes[to] = old.digest.memoryHashes[to]
@@ -55,7 +55,7 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 
 // ClusterCreated makes the checkers forget everything, because a new cluster is created.
 func (k *Checks) ClusterCreated() {
-	k.workspaces = nil
+	k.importedWorkspaces = nil
 	k.posts = nil
 	k.reset()
 }
@@ -64,12 +64,12 @@ func (k *Checks) ClusterCreated() {
 // that ends there.
 func (k *Checks) RolledBack(to raft.Index) {
 	configs := k.Configs
-	contact := k.contact
+	contact := k.quorumContact
 	book := k.allEntries // the copies may contain uncommitted entries
 	k.Rewind(to, k.Log[to-1].Chain)
 	k.allEntries = book
 	k.Configs = configs
-	k.contact = contact
+	k.quorumContact = contact
 	// Forget the lost messages, which may be sent again.
 	maps.DeleteFunc(k.once.messages, func(_ string, key int64) bool { return key>>16 > int64(to) })
 }
@@ -80,7 +80,7 @@ func (k *Checks) Restored(s *view.Server) {
 	at := raft.Index(len(k.Log))
 	if m, err := k.replicaFromDisk(s, s.Disk); err != nil {
 		k.fail(ofRestore, "n%d could not start from the backup: %v", s.ID, err)
-	} else if stateOf(m) != k.digest.memoryHashes[at] {
+	} else if hashState(m) != k.digest.memoryHashes[at] {
 		k.fail(ofRestore, "n%d started from the backup with a state that differs from the log's state at entry %d",
 			s.ID, at)
 	}

@@ -19,8 +19,8 @@ func revocationChecker() Checker {
 	}
 }
 
-// TryRevocations plays random sequences of users' and administrators' actions against the newest rules.
-func (k *Checks) TryRevocations(upTo func(n int) int) {
+// FuzzRevocations plays random sequences of users' and administrators' actions against the newest rules.
+func (k *Checks) FuzzRevocations(upTo func(n int) int) {
 	k.Looked(ofRevocation)
 	for _, upgrade := range []bool{false, true} {
 		r := accesssearch.Run(upTo, accesssearch.Options{Level: chat.NewestLevel, Upgrade: upgrade, Steps: 40})

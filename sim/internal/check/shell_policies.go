@@ -11,17 +11,17 @@ import (
 // Package core decides which connections a shell closes and which warnings it posts. Simulated servers have neither
 // sockets nor health checks, so these rules of the "limits" checker give the policies random input of their own.
 
-// TryShellPolicies runs each policy on a short random sequence of events.
-func (k *Checks) TryShellPolicies(upTo func(n int) int) {
+// FuzzShellPolicies runs each policy on a short random sequence of events.
+func (k *Checks) FuzzShellPolicies(upTo func(n int) int) {
 	k.Looked(ofLimits)
-	k.tryConnLimiter(upTo)
-	k.tryMemoryLimit(upTo)
-	k.tryPacing(upTo)
-	k.tryWarningDebouncer(upTo)
+	k.fuzzConnLimiter(upTo)
+	k.fuzzMemoryLimit(upTo)
+	k.fuzzPacing(upTo)
+	k.fuzzWarningDebouncer(upTo)
 }
 
-// tryConnLimiter compares a limiter with a plain list of the open connections, oldest first.
-func (k *Checks) tryConnLimiter(upTo func(n int) int) {
+// fuzzConnLimiter compares a limiter with a plain list of the open connections, oldest first.
+func (k *Checks) fuzzConnLimiter(upTo func(n int) int) {
 	type conn = *replica.LimitedConn[string] // its handle is its origin
 	limiter := replica.ConnLimiter[string]{MaxTotal: 1 + upTo(6), MaxPerSource: 1 + upTo(3)}
 	var all, open []conn
@@ -55,9 +55,9 @@ func (k *Checks) tryConnLimiter(upTo func(n int) int) {
 	}
 }
 
-// tryMemoryLimit verifies that evictions free enough memory, that they stop then, and that unauthenticated clients
+// fuzzMemoryLimit verifies that evictions free enough memory, that they stop then, and that unauthenticated clients
 // with more than their share go first.
-func (k *Checks) tryMemoryLimit(upTo func(n int) int) {
+func (k *Checks) fuzzMemoryLimit(upTo func(n int) int) {
 	conns := make([]replica.ConnMemory[int], upTo(10))
 	for i := range conns {
 		conns[i] = replica.ConnMemory[int]{Handle: i, Origin: string(rune('a' + upTo(3))), IsAuthenticated: upTo(2) == 0,
@@ -85,8 +85,8 @@ func (k *Checks) tryMemoryLimit(upTo func(n int) int) {
 	}
 }
 
-// tryPacing verifies that pacing bounds both a client's rate and the delay of a new connection.
-func (k *Checks) tryPacing(upTo func(n int) int) {
+// fuzzPacing verifies that pacing bounds both a client's rate and the delay of a new connection.
+func (k *Checks) fuzzPacing(upTo func(n int) int) {
 	bucket := replica.TokenBucket{Burst: 1 + upTo(5), Every: time.Second}
 	calls := upTo(12)
 	var now time.Duration
@@ -112,9 +112,9 @@ func (k *Checks) tryPacing(upTo func(n int) int) {
 	}
 }
 
-// tryWarningDebouncer alternates healthy and unhealthy periods. A period of trouble must be reported once if it is
+// fuzzWarningDebouncer alternates healthy and unhealthy periods. A period of trouble must be reported once if it is
 // long, and not at all if it is short. No warning may outlast a healthy period.
-func (k *Checks) tryWarningDebouncer(upTo func(n int) int) {
+func (k *Checks) fuzzWarningDebouncer(upTo func(n int) int) {
 	const topic = "n1 disk"
 	w := chat.WarningDebouncer{After: 20 * time.Second}
 	var sample chat.HealthSample

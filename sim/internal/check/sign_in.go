@@ -31,7 +31,7 @@ func signInChecker() Checker {
 			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{},
 				lastAuthByDevice:    map[session.DeviceID]timedAuthorization{},
 				usedProofs:          map[string]raft.Index{},
-				tokenReplacedInTerm: map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
+				tokenReplacedInTerm: map[string]raft.Term{}, tokens: map[uint64]*storedRefreshToken{}}
 			k.signIn = s
 			return Hooks{Applied: s.applied, Stepped: s.stepped, Settled: s.checkWarnings}
 		},
@@ -48,9 +48,9 @@ const (
 	byRescueLink authStrength = "a rescue"
 )
 
-// permitLifetime is how long a user's authentication counts as recent, and how long a device approval or a single-use
+// authorizationLifetime is how long a user's authentication counts as recent, and how long a device approval or a single-use
 // password is valid.
-const permitLifetime = int64(10 * time.Minute)
+const authorizationLifetime = int64(10 * time.Minute)
 
 // timedAuthorization is a permission that expires. It is either a recent authentication on one device, or a secret that
 // signs in another device.
@@ -67,13 +67,13 @@ type credentials struct {
 	lastSSOSignIn   raft.Index // the entry of the last SSO sign-in
 	admittedByRule  bool       // admitted by an SSO rule, so the user must keep matching the rules
 
-	factors  []factor
-	recovery string
-	permits  [chat.BySinglePassword + 1]timedAuthorization // indexed by chat.Way
+	factors        []secondFactorKey
+	recoveryCodes  string
+	authorizations [chat.BySinglePassword + 1]timedAuthorization // indexed by chat.Way
 }
 
-// factor is an authenticator app or a passkey.
-type factor struct {
+// secondFactorKey is an authenticator app or a passkey.
+type secondFactorKey struct {
 	id        raft.Index
 	seed, key string
 }
@@ -88,7 +88,7 @@ type signInCheck struct {
 	// usedProofs holds the log index at which each single-use credential, such as a one-time code, was used.
 	usedProofs map[string]raft.Index
 
-	tokens              map[uint64]*heldToken // refresh tokens, keyed by the entry that last stored or updated them
+	tokens              map[uint64]*storedRefreshToken // refresh tokens, keyed by the entry that last stored or updated them
 	exchanges           []codeExchange
 	refreshes           []*refreshRequest
 	tokenReplacedInTerm map[string]raft.Term // the term that committed the replacement of each refresh token
@@ -100,7 +100,7 @@ type signInCheck struct {
 // authentication method carry the same credential.
 type proofKey struct {
 	commandID
-	way chat.Way
+	method chat.Way
 }
 
 func proofKeyOf(c *replica.Call, way chat.Way) proofKey {
@@ -146,7 +146,7 @@ func (s *signInCheck) require(holds bool, format string, args ...any) {
 }
 
 func (s *signInCheck) applied(a AppliedCommand) {
-	if a.Outcome.Result.Code != chat.OK || s.k.findings.Failed() {
+	if a.Outcome.Result.Code != chat.OK || s.k.reporter.Failed() {
 		return
 	}
 	s.entry = a.Entry
@@ -162,7 +162,7 @@ func (s *signInCheck) applied(a AppliedCommand) {
 		req, _ := s.k.RequestAt(a.Entry.Index)
 		p := &proofs.Proof{}
 		if way := s.k.authMethodAt(a.Entry.Index); way != chat.ByPassword {
-			p = s.k.presentedProofs[proofKey{commandOf(&req), way}]
+			p = s.k.presentedProofs[proofKey{commandIDOf(&req), way}]
 			if way == chat.ByFreshProof { // the leader also requires this of an account with 2FA that sends its password
 				p = &proofs.Proof{Method: way}
 			}
@@ -175,11 +175,11 @@ func (s *signInCheck) applied(a AppliedCommand) {
 		s.recordPasswordSet(s.credentialsOf(uid))
 	case chat.ResetFactors:
 		s.credentialsOf(uid).factors = nil
-		s.credentialsOf(uid).recovery = ""
+		s.credentialsOf(uid).recoveryCodes = ""
 	case chat.Unlink:
 		s.credentialsOf(uid).issuer = ""
 	case chat.CreateRescue:
-		s.credentialsOf(uid).permits[chat.ByRescue] = timedAuthorization{byRescueLink, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
+		s.credentialsOf(uid).authorizations[chat.ByRescue] = timedAuthorization{byRescueLink, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
 	case chat.SetClaimAddress:
 		s.credentialsOf(cmd.Account).address = cmd.Address
 	case chat.SetProvider:
@@ -192,23 +192,23 @@ func (s *signInCheck) applied(a AppliedCommand) {
 		s.checkRuleWarningEnd(cmd, a.Outcome)
 	case chat.Refreshed:
 		s.checkTokenRefreshed(cmd, a.Outcome)
-		s.countRenamedLeavers(a.Outcome)
+		s.checkRenameSignOuts(a.Outcome)
 	case chat.RefreshFailed:
 		s.refreshFailed(cmd, a.Outcome)
-		s.countRenamedLeavers(a.Outcome)
+		s.checkRenameSignOuts(a.Outcome)
 	}
-	s.noteLoneAccount()
+	s.recordSoleTokenHolder()
 }
 
 func (s *signInCheck) recordPasswordSet(c *credentials) {
 	s.require(!s.isLinked(c), "an SSO-linked account was given a password")
 	c.issuer = ""
-	clear(c.permits[:])
+	clear(c.authorizations[:])
 }
 
 func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.Proof) {
 	c := s.credentialsOf(d.UID)
-	until := int64(s.entry.Time) + permitLifetime
+	until := int64(s.entry.Time) + authorizationLifetime
 	switch cmd := cmd.(type) {
 	case chat.Prove:
 		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: s.verifyProof(d, p), until: until}
@@ -218,7 +218,7 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 		}
 	case chat.LinkProvider:
 		s.checkFreshProof(d, false)
-		s.link(c, p.Grant)
+		s.linkAccount(c, p.Grant)
 		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: s.verifyProof(d, p), until: until}
 	case chat.AddFactor:
 		if s.checkFreshProof(d, false) == passwordOnly {
@@ -229,17 +229,17 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 		s.checkFreshProof(d, true)
 		// Passkeys that a password change has removed stay in the list until here, because the account still needs 2FA.
 		passkeys := s.k.Ledger.Model.Account(d.UID).Factors().Passkeys
-		c.factors = slices.DeleteFunc(c.factors, func(f factor) bool {
+		c.factors = slices.DeleteFunc(c.factors, func(f secondFactorKey) bool {
 			isLeft := slices.ContainsFunc(passkeys, func(key chatmodel.Factor) bool { return key.ID == uint64(f.id) })
 			return uint64(f.id) == cmd.ID || (f.key != "" && !isLeft)
 		})
 		if len(c.factors) == 0 {
-			c.recovery = ""
+			c.recoveryCodes = ""
 		}
 	case chat.ApproveDevice:
-		c.permits[chat.ByApproval] = timedAuthorization{s.checkFreshProof(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
+		c.authorizations[chat.ByApproval] = timedAuthorization{s.checkFreshProof(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
 	case chat.CreateSinglePassword:
-		c.permits[chat.BySinglePassword] = timedAuthorization{s.checkFreshProof(d, true), until, cmd.Hash}
+		c.authorizations[chat.BySinglePassword] = timedAuthorization{s.checkFreshProof(d, true), until, cmd.Hash}
 	default:
 		s.checkSignIn(d, cmd, p)
 	}
@@ -269,8 +269,8 @@ func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) 
 	has := s.verifyProof(d, p)
 	s.checkStrength(d.UID, has, true)
 	if p.Method != chat.ByPassword && p.Method != chat.BySinglePassword &&
-		(p.Method != chat.ByApproval || len(d.Decisions) > 1) {
-		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: has, until: int64(s.entry.Time) + permitLifetime}
+		(p.Method != chat.ByApproval || len(d.Outcomes) > 1) {
+		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: has, until: int64(s.entry.Time) + authorizationLifetime}
 	}
 }
 
@@ -314,22 +314,22 @@ func (s *signInCheck) verifyProof(d *Device, p *proofs.Proof) authStrength {
 		s.require(len(c.factors) == 0, "a new second factor was accepted in place of the account's existing one")
 		s.enrolSecondFactor(c, p)
 	case chat.ByRecoveryCode:
-		s.require(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery),
+		s.require(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recoveryCodes), p.Recovery),
 			"a recovery code was accepted that the account does not have")
 		s.markProofUsed("a recovery code", d.UID, p.Recovery)
 	case chat.ByCode, chat.ByPasskey:
-		own := slices.ContainsFunc(c.factors, func(f factor) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
+		own := slices.ContainsFunc(c.factors, func(f secondFactorKey) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
 		s.require(own && !p.Mistyped, "a code or passkey was accepted that is not the account's")
-		s.spendFactor(p)
+		s.markFactorUsed(p)
 	default:
-		given := c.permits[p.Method]
+		given := c.authorizations[p.Method]
 		secret := p.Secret
 		if p.Method == chat.ByApproval {
 			secret = chatmodel.ApprovalHash(d.Token[:])
 		}
 		s.require(given.secret == secret && int64(s.entry.Time) < given.until,
 			"an approval, single-use password or rescue link was accepted that is wrong, used or expired")
-		c.permits[p.Method] = timedAuthorization{}
+		c.authorizations[p.Method] = timedAuthorization{}
 		return given.authStrength
 	}
 	return secondFactor
@@ -341,7 +341,7 @@ func (s *signInCheck) markProofUsed(what string, name ...any) {
 	s.usedProofs[key] = s.entry.Index
 }
 
-func (s *signInCheck) spendFactor(p *proofs.Proof) {
+func (s *signInCheck) markFactorUsed(p *proofs.Proof) {
 	if p.Seed != "" {
 		s.markProofUsed("a one-time code", p.Seed, p.Counter)
 	} else {
@@ -353,11 +353,11 @@ func (s *signInCheck) enrolSecondFactor(c *credentials, p *proofs.Proof) {
 	s.require(p.Method == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
 		"a second factor was added without a valid code, or to an SSO-linked account")
 	if p.Recovery != "" {
-		c.recovery = p.Recovery
+		c.recoveryCodes = p.Recovery
 	}
 	if p.Seed != "" || p.Passkey.Key != "" {
-		c.factors = slices.DeleteFunc(c.factors, func(old factor) bool { return old.seed != "" && p.Seed != "" })
-		c.factors = append(c.factors, factor{s.entry.Index, p.Seed, p.Passkey.Key})
-		s.spendFactor(p)
+		c.factors = slices.DeleteFunc(c.factors, func(old secondFactorKey) bool { return old.seed != "" && p.Seed != "" })
+		c.factors = append(c.factors, secondFactorKey{s.entry.Index, p.Seed, p.Passkey.Key})
+		s.markFactorUsed(p)
 	}
 }

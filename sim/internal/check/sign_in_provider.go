@@ -23,11 +23,11 @@ type codeExchange struct {
 
 // refreshRequest is a leader's token refresh that is in flight, or that has used up its token.
 type refreshRequest struct {
-	id     uint64
-	server raft.ID
-	life   int
-	term   raft.Term
-	token  string
+	id          uint64
+	server      raft.ID
+	incarnation int
+	term        raft.Term
+	token       string
 }
 
 func (s *signInCheck) setProvider(p chat.Provider) {
@@ -36,7 +36,7 @@ func (s *signInCheck) setProvider(p chat.Provider) {
 	}
 	s.provider = p
 	for _, t := range s.tokens { //arch:allow map order: each token changes alone
-		t.interval = min(t.interval, s.interval())
+		t.interval = min(t.interval, s.refreshInterval())
 	}
 }
 
@@ -65,7 +65,7 @@ func (s *signInCheck) rulesExclude(c chat.Claims) bool {
 	return len(s.provider.Domains)+len(s.provider.Groups) > 0 && !s.rulesAdmit(c)
 }
 
-func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
+func (s *signInCheck) checkProviderConfirmed(g *proofs.Grant) bool {
 	confirmed := g != nil && len(g.SentClaims) > 0 && g.Issuer == s.provider.Issuer
 	s.require(confirmed, "an SSO sign-in succeeded without confirmation from the current provider")
 	return confirmed
@@ -74,7 +74,7 @@ func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
 // checkFirstSSOSignIn checks an SSO sign-in to an account that was not linked yet. The model checks whether an invite
 // or a reset link is valid.
 func (s *signInCheck) checkFirstSSOSignIn(uid chat.UID, g *proofs.Grant) {
-	if !s.isConfirmed(g) {
+	if !s.checkProviderConfirmed(g) {
 		return
 	}
 	m := s.k.Ledger.Model
@@ -93,17 +93,17 @@ func (s *signInCheck) checkFirstSSOSignIn(uid chat.UID, g *proofs.Grant) {
 		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.SentClaims[0].Address,
 			"an SSO sign-in claimed another person's account")
 	}
-	s.link(c, g)
+	s.linkAccount(c, g)
 }
 
-func (s *signInCheck) link(c *credentials, g *proofs.Grant) {
-	if s.isConfirmed(g) && !s.isLinked(c) {
+func (s *signInCheck) linkAccount(c *credentials, g *proofs.Grant) {
+	if s.checkProviderConfirmed(g) && !s.isLinked(c) {
 		*c = credentials{issuer: g.Issuer, subject: g.Person.Subject}
 	}
 }
 
 func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
-	if !s.isConfirmed(g) {
+	if !s.checkProviderConfirmed(g) {
 		return
 	}
 	s.require(s.isLinked(c) && c.subject == g.Person.Subject,
@@ -125,7 +125,7 @@ func (s *signInCheck) stepped(step view.Step) {
 	n := step.Server
 	if done, ok := step.In.(replica.RefreshDone); ok && done.Claims.RefreshToken == "" {
 		s.refreshes = slices.DeleteFunc(s.refreshes, func(r *refreshRequest) bool {
-			return r.server == n.ID && r.life == n.Life && r.id == done.ID
+			return r.server == n.ID && r.incarnation == n.Life && r.id == done.ID
 		})
 	}
 	if _, ok := step.In.(replica.RefreshDone); ok {
@@ -137,14 +137,14 @@ func (s *signInCheck) stepped(step view.Step) {
 		case s.provider.Epoch != k.w.Epoch() && s.provider.Issuer != "":
 			k.fail(ofSignIn, "n%d refreshed an SSO token before an operator confirmed the restore\nit is that of %q",
 				n.ID, ask.Subject)
-		case n.Leads() == 0, replaced && term <= n.Leads(),
+		case n.LeaderTerm() == 0, replaced && term <= n.LeaderTerm(),
 			slices.ContainsFunc(s.refreshes, func(r *refreshRequest) bool {
-				return r.term == n.Leads() && r.token == ask.Token
+				return r.term == n.LeaderTerm() && r.token == ask.Token
 			}):
 			k.fail(ofSignIn, "n%d sent a refresh token that it should consider used\nit is %s of %q",
 				n.ID, ask.Token, ask.Subject)
 		}
-		s.refreshes = append(s.refreshes, &refreshRequest{ask.ID, n.ID, n.Life, n.Leads(), ask.Token})
+		s.refreshes = append(s.refreshes, &refreshRequest{ask.ID, n.ID, n.Life, n.LeaderTerm(), ask.Token})
 	}
 	for i := range n.Out.Proofs {
 		if ask := &n.Out.Proofs[i]; ask.Way == chat.ByProvider {
@@ -162,7 +162,7 @@ func (s *signInCheck) checkWarnings() {
 // checkWarning verifies that a leader warns operators while accounts are not being checked at the identity provider.
 func (s *signInCheck) checkWarning(n *view.Server) {
 	k := s.k
-	if n.Leads() == 0 || int(n.Status.Applied) != len(k.Log) || n.Status.Quarantine != "" || s.provider.Issuer == "" {
+	if n.LeaderTerm() == 0 || int(n.Status.Applied) != len(k.Log) || n.Status.Quarantine != "" || s.provider.Issuer == "" {
 		return
 	}
 	k.Looked(ofSignIn)
@@ -184,7 +184,7 @@ func (s *signInCheck) checkCodeExchange(n *view.Server, ask *replica.CheckProof)
 	open := s.k.Calls[n.ID]
 	c := open[slices.IndexFunc(open, func(c *OpenCall) bool { return c.Conn == ask.Conn && c.ID == ask.Call })]
 	underWay := func(e codeExchange) bool {
-		return e.term == n.Leads() && e.call.command == c.command && slices.Contains(open, e.call)
+		return e.term == n.LeaderTerm() && e.call.command == c.command && slices.Contains(open, e.call)
 	}
 	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.clientKnownIndex) ||
 		slices.ContainsFunc(s.exchanges, underWay) {
@@ -192,5 +192,5 @@ func (s *signInCheck) checkCodeExchange(n *view.Server, ask *replica.CheckProof)
 			"n%d resent an authorization code for a command that is already applied or in progress\nrequest: %s",
 			n.ID, c)
 	}
-	s.exchanges = append(s.exchanges, codeExchange{c, n.Leads()})
+	s.exchanges = append(s.exchanges, codeExchange{c, n.LeaderTerm()})
 }

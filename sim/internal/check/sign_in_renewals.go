@@ -17,8 +17,8 @@ import (
 // signed out, and an outage of the provider locks nobody out. The checker knows which tokens are really revoked, and
 // takes from the model only which tokens the cluster holds.
 
-// heldToken is a refresh token that the cluster holds, with what has happened since it last worked.
-type heldToken struct {
+// storedRefreshToken is a refresh token that the cluster holds, with what has happened since it last worked.
+type storedRefreshToken struct {
 	grant             *proofs.Grant
 	owner             *credentials
 	signInEntry       raft.Index // the entry of the sign-in that created the token
@@ -31,17 +31,17 @@ type heldToken struct {
 	interval int64
 }
 
-func (s *signInCheck) recordHeldToken(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
-	t := &heldToken{grant: g, owner: owner, signInEntry: s.entry.Index, interval: s.interval()}
+func (s *signInCheck) recordHeldToken(g *proofs.Grant, owner *credentials, told chat.Claims) *storedRefreshToken {
+	t := &storedRefreshToken{grant: g, owner: owner, signInEntry: s.entry.Index, interval: s.refreshInterval()}
 	if told.TokenLifeSec != 0 {
 		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
 	}
-	g.Hold(s.entry.Index)
+	g.RecordStored(s.entry.Index)
 	s.tokens[uint64(s.entry.Index)] = t
 	return t
 }
 
-func (s *signInCheck) newestToken(a *chatmodel.Account) *heldToken {
+func (s *signInCheck) newestToken(a *chatmodel.Account) *storedRefreshToken {
 	if a == nil || !a.HasRefreshToken() {
 		return nil
 	}
@@ -49,20 +49,20 @@ func (s *signInCheck) newestToken(a *chatmodel.Account) *heldToken {
 }
 
 // unconfirmedSince returns the cluster time since which a token's renewals have been failing, or 0.
-func (s *signInCheck) unconfirmedSince(t *heldToken) int64 {
+func (s *signInCheck) unconfirmedSince(t *storedRefreshToken) int64 {
 	if t.firstFailureIndex <= t.owner.lastSSOSignIn {
 		return 0
 	}
 	return int64(s.k.Log[t.firstFailureIndex-1].Time)
 }
 
-func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
+func (s *signInCheck) isOverdue(t *storedRefreshToken, now int64) bool {
 	return s.unconfirmedSince(t) != 0 && now-s.unconfirmedSince(t) >= s.k.Ledger.Model.UnconfirmedMax()
 }
 
 // countTokens returns how many accounts have a valid newest token and how many have a revoked one, along with the last
 // token that it counted.
-func (s *signInCheck) countTokens() (good, dead int, last *heldToken) {
+func (s *signInCheck) countTokens() (good, dead int, last *storedRefreshToken) {
 	for _, a := range s.k.Ledger.Model.Accounts() {
 		if t := s.newestToken(a); t != nil && t.grant.Revoked {
 			dead++
@@ -75,7 +75,7 @@ func (s *signInCheck) countTokens() (good, dead int, last *heldToken) {
 	return good, dead, last
 }
 
-func (s *signInCheck) noteLoneAccount() {
+func (s *signInCheck) recordSoleTokenHolder() {
 	if len(s.tokens) == 0 {
 		return
 	}
@@ -86,7 +86,7 @@ func (s *signInCheck) noteLoneAccount() {
 
 // takeToken removes and returns the token that an entry refers to. It returns nil if an earlier entry has already
 // replaced the token.
-func (s *signInCheck) takeToken(version uint64, out *chat.Outcome) *heldToken {
+func (s *signInCheck) takeToken(version uint64, out *chat.Outcome) *storedRefreshToken {
 	t := s.tokens[version]
 	delete(s.tokens, version)
 	s.require(t != nil || len(out.Closed) == 0, "the SSO provider's response about a replaced token signed out devices")
@@ -148,7 +148,7 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
 	s.require(t.grant.Denied || overdue || outagesSuffice, "an outage of the SSO provider signed out devices")
 	if !t.grant.Denied && !overdue {
-		s.checkOutageWaitedOut(t, cmd.Failure)
+		s.checkGaveUpAfterOutage(t, cmd.Failure)
 	}
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
@@ -167,22 +167,22 @@ const (
 	maxRetryPause          = int64(time.Minute) // longest wait after a failed renewal
 )
 
-func (s *signInCheck) interval() int64 {
+func (s *signInCheck) refreshInterval() int64 {
 	return cmp.Or(s.provider.RefreshSec*int64(time.Second), defaultRefreshInterval)
 }
 
-// checkOutageWaitedOut checks the decision to give up a valid token. An unspecific error (chat.TokenRejected) may be
+// checkGaveUpAfterOutage checks the decision to give up a valid token. An unspecific error (chat.TokenRejected) may be
 // trusted only after it has persisted for a refresh interval. The same applies to any error if the leader has just seen
 // all accounts rejected. A token that is about to expire is exempt.
-func (s *signInCheck) checkOutageWaitedOut(t *heldToken, failure chat.TokenFailure) {
+func (s *signInCheck) checkGaveUpAfterOutage(t *storedRefreshToken, failure chat.TokenFailure) {
 	now := int64(s.entry.Time)
 	if t.expires != 0 && t.expires-now <= 2*maxRetryPause {
 		return
 	}
-	lasted := now-t.grant.RefusedSince() >= t.interval
+	lasted := now-t.grant.RejectedSince() >= t.interval
 	s.require(lasted || failure != chat.TokenRejected,
 		"an SSO provider error signed out devices before it had lasted for a full interval")
-	s.require(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term),
+	s.require(lasted || t.grant.Person.OutageSeenInTerm != uint64(s.entry.Term),
 		"devices were signed out only because the SSO provider recovered later for them than for others")
 }
 
@@ -193,22 +193,22 @@ func (s *signInCheck) offersOffboarding(out *chat.Outcome, uid chat.UID) bool {
 
 // renameSignOut is a user who was signed out only because their domain and group were renamed at the identity provider.
 type renameSignOut struct {
-	account chat.UID
-	person  *proofs.Person
-	version uint64 // version of the provider's configuration that had admitted the user
-	at      raft.Index
-	offered bool
+	account           chat.UID
+	person            *proofs.Person
+	version           uint64 // version of the provider's configuration that had admitted the user
+	at                raft.Index
+	wasReportedAsLeft bool
 }
 
-// countRenamedLeavers verifies that at most one user affected by a rename is reported as having left. One is allowed,
+// checkRenameSignOuts verifies that at most one user affected by a rename is reported as having left. One is allowed,
 // because a rename that affects a single user is indistinguishable from a departure.
-func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
+func (s *signInCheck) checkRenameSignOuts(out *chat.Outcome) {
 	m := s.k.Ledger.Model
 	offers := 0
 	for _, loss := range s.renameSignOuts {
 		if loss.person.RenamedTo != "" && loss.version == m.Provider().Version {
-			loss.offered = loss.offered || s.offersOffboarding(out, loss.account)
-			if loss.offered {
+			loss.wasReportedAsLeft = loss.wasReportedAsLeft || s.offersOffboarding(out, loss.account)
+			if loss.wasReportedAsLeft {
 				offers++
 			}
 		}
@@ -244,25 +244,25 @@ func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 func (s *signInCheck) checkRemoval(uid chat.UID, out *chat.Outcome) {
 	c := s.credentialsOf(uid)
 	isLeft := func(d *Device) bool { return !slices.Contains(out.Closed, chat.DeviceID(d.ID)) }
-	s.require(!slices.ContainsFunc(s.k.Ledger.Open(uid), isLeft),
+	s.require(!slices.ContainsFunc(s.k.Ledger.SignedInDevices(uid), isLeft),
 		"a user who was removed at the SSO provider still has a signed-in device")
-	c.permits[chat.ByApproval] = timedAuthorization{}
-	c.permits[chat.BySinglePassword] = timedAuthorization{}
+	c.authorizations[chat.ByApproval] = timedAuthorization{}
+	c.authorizations[chat.BySinglePassword] = timedAuthorization{}
 }
 
-// StillSignedIn describes a user whom the leader has yet to sign out or mark as unconfirmed, or returns "". now is a
+// PendingSSOSignOut describes a user whom the leader has yet to sign out or mark as unconfirmed, or returns "". now is a
 // cluster time. During an outage, it reports only users who have been unconfirmed for too long.
-func (k *Checks) StillSignedIn(now int64, outage bool) string {
+func (k *Checks) PendingSSOSignOut(now int64, outage bool) string {
 	s := k.signIn
 	good, dead, _ := s.countTokens()
 	for _, a := range k.Ledger.Model.Accounts() {
 		t := s.newestToken(a)
-		if t == nil || s.provider.Epoch != k.w.Epoch() || len(k.Ledger.Open(a.UID)) == 0 {
+		if t == nil || s.provider.Epoch != k.w.Epoch() || len(k.Ledger.SignedInDevices(a.UID)) == 0 {
 			continue
 		}
 		g := t.grant
 		fewAreDead := good > 0 && (dead < 3 || dead <= good)
-		canTell := fewAreDead || (good+dead == 1 && g.Person.Refusal != chat.TokenRejected)
+		canTell := fewAreDead || (good+dead == 1 && g.Person.RevokedTokenError != chat.TokenRejected)
 		switch {
 		case s.isOverdue(t, now):
 			return fmt.Sprintf("a user has remained unconfirmed for longer than unconfirmed-max\nthe user is %q",

@@ -25,11 +25,11 @@ func snapshotsChecker() Checker {
 	}
 }
 
-const exportEvery = 16
+const checkExportEvery = 16
 
-// Exported checks a snapshot that a disk has just created, which is the nth of this run.
-func (k *Checks) Exported(s *view.Server, snap *store.Held, nth uint64) {
-	if nth%exportEvery != 1 || k.w.Damaged(s) {
+// SnapshotExported checks a snapshot that a disk has just created, which is the nth of this run.
+func (k *Checks) SnapshotExported(s *view.Server, snap *store.Held, nth uint64) {
+	if nth%checkExportEvery != 1 || k.w.Damaged(s) {
 		return
 	}
 	k.Looked(ofSnapshots)
@@ -79,11 +79,11 @@ func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *store.Held) error 
 	if err != nil {
 		return err
 	}
-	if a, b := stateOf(one), stateOf(two); a != b {
+	if a, b := hashState(one), hashState(two); a != b {
 		return fmt.Errorf("the restored state has hash %x, but loading the rows gives %x", b, a)
 	}
-	if was, ok := k.digest.memoryHashes[mark.Index]; ok && was != stateOf(two) {
-		return fmt.Errorf("the restored state has hash %x, but the state in memory had %x", stateOf(two), was)
+	if was, ok := k.digest.memoryHashes[mark.Index]; ok && was != hashState(two) {
+		return fmt.Errorf("the restored state has hash %x, but the state in memory had %x", hashState(two), was)
 	}
 	return nil
 }

@@ -16,11 +16,11 @@ func stalledDiskChecker() Checker {
 		Name:   ofStalledDisk,
 		Demand: "a server stops leading and serving when its disk stalls, no earlier, and resumes when the disk responds",
 		Begin: func(k *Checks) Hooks {
-			waits := map[*view.Server]*saveWait{}
+			waits := map[*view.Server]*pendingSaveTimer{}
 			return Hooks{Stepped: func(step view.Step) {
 				s := step.Server
-				if waits[s] == nil || waits[s].life != s.Life {
-					waits[s] = &saveWait{life: s.Life}
+				if waits[s] == nil || waits[s].incarnation != s.Life {
+					waits[s] = &pendingSaveTimer{incarnation: s.Life}
 				}
 				waits[s].check(k, step)
 			}}
@@ -28,9 +28,9 @@ func stalledDiskChecker() Checker {
 	}
 }
 
-// saveWait tracks the save that a server is waiting for, on that server's clock.
-type saveWait struct {
-	life int
+// pendingSaveTimer tracks the save that a server is waiting for, on that server's clock.
+type pendingSaveTimer struct {
+	incarnation int
 	// limit is how long the pending disk write may take before the disk counts as stalled. It is 0 if no write is
 	// pending, or the server doesn't detect stalls.
 	limit       time.Duration
@@ -39,39 +39,39 @@ type saveWait struct {
 	steppedAt   time.Duration
 	wasStalled  bool
 
-	// leastGrace and mostGrace bound the extra time that a slow previous disk write adds to the stall limit. It is a
+	// minGrace and maxGrace bound the extra time that a slow previous disk write adds to the stall limit. It is a
 	// range because the replica may count part of each process pause.
-	leastGrace, mostGrace time.Duration
+	minGrace, maxGrace time.Duration
 }
 
-// graceAfter returns the extension of the limit on a slow disk. A save may take seven times as long as the previous
+// stallGraceAfter returns the extension of the limit on a slow disk. A save may take seven times as long as the previous
 // one, up to 40 s.
-func graceAfter(took time.Duration) time.Duration {
+func stallGraceAfter(took time.Duration) time.Duration {
 	return min(max(7*took, 20*time.Second), 40*time.Second) - 20*time.Second
 }
 
-func (v *saveWait) check(k *Checks, step view.Step) {
+func (v *pendingSaveTimer) check(k *Checks, step view.Step) {
 	s := step.Server
 	// A longer gap between two steps is a pause, and the replica may count at most this much of it.
 	slack := s.StallAfter / 10
 	v.advance(k.w.LocalTime(s), step.In, slack)
 	if _, answered := step.In.(replica.Stored); answered {
-		v.leastGrace = 0
-		v.mostGrace = 0
+		v.minGrace = 0
+		v.maxGrace = 0
 		if !v.wasStalled {
-			v.leastGrace = graceAfter(v.runningTime)
-			v.mostGrace = graceAfter(v.runningTime + time.Duration(v.pauses)*slack)
+			v.minGrace = stallGraceAfter(v.runningTime)
+			v.maxGrace = stallGraceAfter(v.runningTime + time.Duration(v.pauses)*slack)
 		}
 	}
 	stalled := s.Status.Stalled != 0
 	switch {
 	case stalled && v.limit == 0:
 		k.fail(ofStalledDisk, "n%d is still out of service for a stalled disk, although the disk has responded", s.ID)
-	case stalled && v.runningTime+time.Duration(v.pauses)*slack < v.limit+v.leastGrace:
+	case stalled && v.runningTime+time.Duration(v.pauses)*slack < v.limit+v.minGrace:
 		k.fail(ofStalledDisk,
 			"n%d went out of service for a stalled disk too early, after waiting only %v (and %d pauses)",
 			s.ID, v.runningTime, v.pauses)
-	case !stalled && v.limit != 0 && v.runningTime >= v.limit+v.mostGrace:
+	case !stalled && v.limit != 0 && v.runningTime >= v.limit+v.maxGrace:
 		k.fail(ofStalledDisk, "n%d should be out of service, because it has waited %v for its disk", s.ID, v.runningTime)
 	case stalled:
 		k.Looked(ofStalledDisk)
@@ -89,7 +89,7 @@ func (v *saveWait) check(k *Checks, step view.Step) {
 }
 
 // advance adds the time since the last step.
-func (v *saveWait) advance(now time.Duration, in replica.Input, slack time.Duration) {
+func (v *pendingSaveTimer) advance(now time.Duration, in replica.Input, slack time.Duration) {
 	if passed := now - v.steppedAt; passed > slack {
 		v.pauses++
 	} else {
@@ -101,7 +101,7 @@ func (v *saveWait) advance(now time.Duration, in replica.Input, slack time.Durat
 	}
 }
 
-func (v *saveWait) checkOutOfService(k *Checks, step view.Step) {
+func (v *pendingSaveTimer) checkOutOfService(k *Checks, step view.Step) {
 	s := step.Server
 	if s.Status.Raft.Role.Leader != 0 || s.Status.Feeds > 0 {
 		k.fail(ofStalledDisk,

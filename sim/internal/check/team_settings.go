@@ -18,24 +18,24 @@ func teamSettingsChecker() Checker {
 		Demand: "every server uses the minimum password length and backup schedule that were set at cluster creation or in the log",
 		Marks:  []plan.Mark{teamSettingChanged},
 		Begin: func(k *Checks) Hooks {
-			t := &teamSettings{k: k, want: teamValuesOf(k.w.Plan().Settings())}
+			t := &teamSettingsCheck{k: k, want: teamSettingValuesOf(k.w.Plan().Settings())}
 			return Hooks{Applied: t.applied, Settled: t.settled}
 		},
 	}
 }
 
-type teamValues struct{ minPassword, backupEverySec, backupKeep int }
+type teamSettingValues struct{ minPassword, backupEverySec, backupKeep int }
 
-func teamValuesOf(s chat.Settings) teamValues {
-	return teamValues{s.MinPassword, s.BackupEverySec, s.BackupKeep}
+func teamSettingValuesOf(s chat.Settings) teamSettingValues {
+	return teamSettingValues{s.MinPassword, s.BackupEverySec, s.BackupKeep}
 }
 
-type teamSettings struct {
+type teamSettingsCheck struct {
 	k    *Checks
-	want teamValues
+	want teamSettingValues
 }
 
-func (t *teamSettings) applied(a AppliedCommand) {
+func (t *teamSettingsCheck) applied(a AppliedCommand) {
 	set, ok := unwrapOperatorCommand(a.Command).(chat.Set)
 	if !ok {
 		return
@@ -66,20 +66,20 @@ func (t *teamSettings) applied(a AppliedCommand) {
 		*field = value
 		t.k.mark(teamSettingChanged)
 	}
-	if got := teamValuesOf(t.k.Ledger.Chat.Settings()); got != t.want {
+	if got := teamSettingValuesOf(t.k.Ledger.Chat.Settings()); got != t.want {
 		t.k.fail(ofTeamSettings, "the settings are wrong after entry %d\n%s",
 			a.Entry.Index, describe.Mismatch(got, t.want))
 	}
 }
 
 // settled checks the servers' final settings, which they may have loaded from their disks or from snapshots.
-func (t *teamSettings) settled() {
+func (t *teamSettingsCheck) settled() {
 	for _, s := range t.k.w.Members() {
 		if s.Machine == nil || s.Machine.Settings() == (chat.Settings{}) {
 			continue
 		}
 		t.k.Looked(ofTeamSettings)
-		if got := teamValuesOf(s.Machine.Settings()); got != t.want {
+		if got := teamSettingValuesOf(s.Machine.Settings()); got != t.want {
 			t.k.fail(ofTeamSettings, "%s has the wrong settings at the end of the run\n%s",
 				s.Name, describe.Mismatch(got, t.want))
 		}

@@ -30,20 +30,20 @@ func TestCheckersFindContradictedRecords(t *testing.T) {
 			}
 		}},
 		{"an answer stands where the log has another command", "exactly-once", "but that entry is command", func(k *check.Checks) {
-			dev := k.Ledger.Open(0)[0].ID
+			dev := k.Ledger.SignedInDevices(0)[0].ID
 			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Epoch: 1, Index: 5}})
 		}},
 		{"an event is stored that no entry has made", "feed", "that the log did not produce", func(k *check.Checks) {
 			k.Ledger.Model.Stored("n1", &chat.Event{Account: 1, N: 1 << 40, Index: uint64(len(k.Log) + 1)})
 		}},
 		{"a device in use is closed as idle", "accounts", "feeds that an entry closed differ", func(k *check.Checks) {
-			idle := []chat.DeviceID{chat.DeviceID(k.Ledger.Open(0)[0].ID)}
+			idle := []chat.DeviceID{chat.DeviceID(k.Ledger.SignedInDevices(0)[0].ID)}
 			at := chat.Stamp{Index: uint64(len(k.Log) + 1), Time: int64(k.Log[len(k.Log)-1].Time)}
 			k.Ledger.Model.Apply(&chatmodel.Entry{Stamp: at, Command: chat.CloseIdle{Devices: idle}},
 				&chat.Outcome{Closed: idle})
 		}},
 		{"a device is served without its token", "claims", "without that device's token", func(k *check.Checks) {
-			for _, d := range k.Ledger.All {
+			for _, d := range k.Ledger.DevicesInOrder {
 				d.Token[1]++
 			}
 		}},

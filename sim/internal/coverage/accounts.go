@@ -13,7 +13,7 @@ const (
 	PasswordReset        plan.Mark = "password reset by an administrator"
 	AdministratorsWarned plan.Mark = "administrators warned in their room"
 	WarningsRepeated     plan.Mark = "open warnings repeated for a new administrator"
-	NamesakeWarned       plan.Mark = "history warns of a namesake"
+	NameReuseWarned      plan.Mark = "history warns of a namesake"
 	UnusedDeviceReplaced plan.Mark = "device replaced after 30 unused days"
 
 	IdlestDeviceReplaced  plan.Mark = "idlest device replaced by a takeover"
@@ -33,7 +33,7 @@ const SearchHit plan.Mark = "message found by a search"
 
 var accountMarks = []plan.Mark{
 	OperatedOnFollower, OperatorUnconfirmed, OperatorCopyLate, InviteUsed, InviteRefused, LoginSuspended,
-	PasswordReset, AdministratorsWarned, WarningsRepeated, NamesakeWarned, UnusedDeviceReplaced,
+	PasswordReset, AdministratorsWarned, WarningsRepeated, NameReuseWarned, UnusedDeviceReplaced,
 	IdlestDeviceReplaced, GuestRemovedByInviter, GuestOverDailyFiles,
 	SettingChanged, PolicyEndedDevice, DeletedByOperator, SearchHit,
 }

@@ -4,18 +4,18 @@ import "parley/sim/plan"
 
 // Coverage marks for reactions, pins and threads.
 const (
-	ActivityContended    plan.Mark = "activity changed by two people within 50 ms"
-	ActivityAcrossTerms  plan.Mark = "activity changed under two leaders"
-	ActivityOvertook     plan.Mark = "page shows an activity that is newer than its position"
-	ReactionLimitReached plan.Mark = "reaction refused by the limit"
-	ThreadOnReply        plan.Mark = "thread refused: its root is a reply"
-	StoppedBeforeReply   plan.Mark = "first reply spares somebody who has stopped following"
-	FollowerTold         plan.Mark = "follower told of an unread reply"
-	RepliesUnread        plan.Mark = "unread replies counted in a conversation"
-	RepliesLeftOut       plan.Mark = "page leaves out replies"
-	ThreadContinues      plan.Mark = "page of a thread goes on"
-	RootHidden           plan.Mark = "thread read by a newcomer, without its root"
-	PinHidden            plan.Mark = "pin hidden from a newcomer"
+	ActivityContended     plan.Mark = "activity changed by two people within 50 ms"
+	ActivityAcrossTerms   plan.Mark = "activity changed under two leaders"
+	ActivityNewerThanPage plan.Mark = "page shows an activity that is newer than its position"
+	ReactionLimitReached  plan.Mark = "reaction refused by the limit"
+	ThreadOnReply         plan.Mark = "thread refused: its root is a reply"
+	StoppedBeforeReply    plan.Mark = "first reply spares somebody who has stopped following"
+	FollowerNotified      plan.Mark = "follower told of an unread reply"
+	RepliesUnread         plan.Mark = "unread replies counted in a conversation"
+	RepliesLeftOut        plan.Mark = "page leaves out replies"
+	ThreadContinues       plan.Mark = "page of a thread goes on"
+	RootHidden            plan.Mark = "thread read by a newcomer, without its root"
+	PinHidden             plan.Mark = "pin hidden from a newcomer"
 )
 
 // Coverage marks for mentions and message lists.
@@ -46,8 +46,8 @@ const (
 )
 
 var conversationMarks = []plan.Mark{
-	ActivityContended, ActivityAcrossTerms, ActivityOvertook, ReactionLimitReached, ThreadOnReply,
-	StoppedBeforeReply, FollowerTold,
+	ActivityContended, ActivityAcrossTerms, ActivityNewerThanPage, ReactionLimitReached, ThreadOnReply,
+	StoppedBeforeReply, FollowerNotified,
 	RepliesUnread, RepliesLeftOut, ThreadContinues, RootHidden, PinHidden,
 	QuoteMentioned, HereSkipsOffline, MentionListed, ManyMentioned, ThreadListed, PinListed, ListContinues,
 	ProfileShown, TypingRelayed, GuestSignedUp, PersonHidden, RoomHidden, GuestSearched, GroupFoundAgain,

@@ -17,7 +17,7 @@ func Marks() []plan.Mark {
 		feedMarks, fileMarks, crashAndClockMarks, logMarks,
 		memberMarks, faultPointMarks, networkMarks, notificationMarks, integrationMarks, readMarks, roomMarks, sessionMarks,
 		snapshotMarks, SignInMarks(),
-		UserGroupMarks(), scheduledMarks, SafeDefaultMarks())
+		UserGroupMarks(), scheduledMarks, RevocationMarks())
 }
 
 // IsRare reports whether a sweep of ten thousand seeds may miss a mark.
@@ -26,10 +26,10 @@ func IsRare(m plan.Mark) bool {
 		CallBusy, CallForgotten, CallGap, CallRetry, CallReused, EntriesMended, EntriesMissed,
 		FeedSkipped, HigherLeads, StaleTimeoutNow, PeerNotBelieved, OperatorInspectedDisk, ReplicasDiffer,
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
-		UnconfirmedMaxExceeded, SpareTookOver,
+		UnconfirmedMaxExceeded, OlderRefreshTokenUsed,
 		// TestRules requires all the remaining marks.
-		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated,
-		GroupLeft, GroupNameSpared, GroupMemberHidden,
+		AddressRefused, AdmissionAnnounced, DemotedAdminRemoved, LinkMoved, LeaverRefused, WarningsRepeated,
+		GroupLeft, GroupNameReserved, GroupMemberHidden,
 	}, m)
 }
 

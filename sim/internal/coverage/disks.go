@@ -42,7 +42,7 @@ const (
 	QuarantineEnds            plan.Mark = "quarantined replica refilled"
 	ReplicasDiffer            plan.Mark = "replicas differ, and nobody is right"
 	SnapshotSpoiled           plan.Mark = "snapshot came off the disk changed"
-	StageLost                 plan.Mark = "staged snapshot lost, or found to be bad"
+	StagedSnapshotLost        plan.Mark = "staged snapshot lost, or found to be bad"
 	DamageForbidden           plan.Mark = "damage refused by the atlas"
 	RolledBackRejoined        plan.Mark = "rolled-back server rejoined"
 	RollbackUndetectable      plan.Mark = "rollback that no reachable server could detect"
@@ -56,7 +56,7 @@ var diskMarks = []plan.Mark{
 	RefusedForFiles, DamageUnconfirmed, OperatorInspectedDisk, QuarantinedDataReleased, RefusedDamaged, HaltedForDamage,
 	StoppedForDamage, StartedDamaged, StartedWithCorruptEntries, RotScrubbed, EntriesMissed, EntriesMended,
 	RepairedBySnapshot, RepairedWithOtherEntries,
-	RowSilentlyCorrupt, QuarantineBegins, QuarantineEnds, ReplicasDiffer, SnapshotSpoiled, StageLost,
+	RowSilentlyCorrupt, QuarantineBegins, QuarantineEnds, ReplicasDiffer, SnapshotSpoiled, StagedSnapshotLost,
 	DamageForbidden, PeerNotBelieved, BeyondExcused, RolledBackRejoined, RollbackUndetectable,
 }
 

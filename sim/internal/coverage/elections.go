@@ -84,7 +84,7 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 	if s.Out.Idle {
 		w.mark(ResignIdle, s.Name)
 	}
-	m := raftIn(in)
+	m := raftMessageOf(in)
 	if m == nil {
 		return
 	}
@@ -101,8 +101,8 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 	w.watchVoteReply(s, m, was)
 }
 
-// raftIn returns the Raft message in an input, or nil.
-func raftIn(in replica.Input) *raft.Message {
+// raftMessageOf returns the Raft message in an input, or nil.
+func raftMessageOf(in replica.Input) *raft.Message {
 	if p, ok := in.(replica.Peer); ok {
 		return p.Message.Raft
 	}

@@ -25,7 +25,7 @@ const (
 	AppendLong         plan.Mark = "append of sixteen entries"
 	CommitLong         plan.Mark = "ten entries committed at once"
 	SaveCutAppend      plan.Mark = "save with cut and append"
-	SaveGathers        plan.Mark = "save out while more arrives"
+	SaveBatching       plan.Mark = "save out while more arrives"
 	SaveLong           plan.Mark = "save of sixteen entries"
 	SaveHardStateOnly  plan.Mark = "save of a term or vote alone"
 	SaveRows           plan.Mark = "save of rows alone"
@@ -37,7 +37,7 @@ const (
 var logMarks = []plan.Mark{
 	AppendRefused, AppendGap, AppendKnown, AppendOldLeader, LogConflict, LogConflictUnsaved,
 	OldTermCommitted, EntriesResent, AckLate, RejectLate, CommitUnsaved, ApplyHeld,
-	AppendLong, CommitLong, SaveCutAppend, SaveGathers, SaveLong, SaveHardStateOnly,
+	AppendLong, CommitLong, SaveCutAppend, SaveBatching, SaveLong, SaveHardStateOnly,
 	SaveRows, SaveBoth, LogCompacted, ReplayedAtStart,
 }
 
@@ -53,7 +53,7 @@ func (w *Watcher) watchLog(s *view.Server, in replica.Input, was *raft.Status) {
 	if s.Out.Save != nil {
 		w.watchSave(s, s.Out.Save)
 	} else if now.Last.Index > was.Last.Index && s.Disk.InFlight != nil {
-		w.mark(SaveGathers, s.Name)
+		w.mark(SaveBatching, s.Name)
 	}
 	for i := range s.Out.Notes {
 		if s.Out.Notes[i].Kind == replica.LogCompacted {
@@ -65,7 +65,7 @@ func (w *Watcher) watchLog(s *view.Server, in replica.Input, was *raft.Status) {
 			w.watchSent(s, m, in)
 		}
 	}
-	if m := raftIn(in); m != nil {
+	if m := raftMessageOf(in); m != nil {
 		w.watchReceived(s, m, was)
 	}
 }
@@ -105,7 +105,7 @@ func (w *Watcher) watchSave(s *view.Server, save *store.Save) {
 func (w *Watcher) watchSent(s *view.Server, m *raft.Message, in replica.Input) {
 	switch {
 	case m.Kind == raft.AppendReply && m.Reject:
-		if old := raftIn(in); old != nil && old.Kind == raft.Append && old.Term < m.Term {
+		if old := raftMessageOf(in); old != nil && old.Kind == raft.Append && old.Term < m.Term {
 			w.mark(AppendOldLeader, s.Name)
 			return
 		}

@@ -23,8 +23,8 @@ const (
 	EmptyRoomReclaimed      plan.Mark = "emptied private room given an owner"
 )
 
-// SafeDefaultMarks returns the coverage marks of feature level 13.
-func SafeDefaultMarks() []plan.Mark {
+// RevocationMarks returns the coverage marks of feature level 13.
+func RevocationMarks() []plan.Mark {
 	return []plan.Mark{
 		HookPaused, BotPaused, PauseAnnounced, PauseEnded, PausedReadRefused, ItemHeldByRevocation, AddressRevoked,
 		SharedInviteEnded, GuestLeftRoom, PasskeyRevoked, WeakerDeviceSignedOut,

@@ -4,22 +4,22 @@ import "parley/sim/plan"
 
 // Coverage marks for rooms.
 const (
-	RoomCatchUp           plan.Mark = "catch-up event of a room"
-	RoomJoinDeferred      plan.Mark = "event of a join deferred"
-	RoomLeftBehind        plan.Mark = "room left with messages deferred"
-	MembershipUntold      plan.Mark = "membership ended while its join was deferred"
-	RoomPastHidden        plan.Mark = "private room read by a newcomer"
-	RoomAdministered      plan.Mark = "room without an owner managed by an administrator"
-	MembersAnnounced      plan.Mark = "change of members announced in a private room"
-	RoomOnOldDevice       plan.Mark = "event of a room shown to a released device"
-	EditShown             plan.Mark = "edited message shown"
-	EditTooLate           plan.Mark = "edit refused after its day"
-	EditOfUnsent          plan.Mark = "edit refused: the message was taken back"
-	MentionCounted        plan.Mark = "unread mention counted"
-	ReadMarkForcedForward plan.Mark = "read mark moved by the 33rd own message"
-	JoinedByInvite        plan.Mark = "room joined through an invite"
-	InviteRoomMissed      plan.Mark = "invite used that could not add its user to a room"
-	KeywordMentioned      plan.Mark = "member mentioned only by a keyword"
+	RoomCatchUp                plan.Mark = "catch-up event of a room"
+	RoomJoinDeferred           plan.Mark = "event of a join deferred"
+	RoomLeftBehind             plan.Mark = "room left with messages deferred"
+	MembershipEndedUnannounced plan.Mark = "membership ended while its join was deferred"
+	RoomPastHidden             plan.Mark = "private room read by a newcomer"
+	RoomAdministered           plan.Mark = "room without an owner managed by an administrator"
+	MembersAnnounced           plan.Mark = "change of members announced in a private room"
+	RoomOnOldDevice            plan.Mark = "event of a room shown to a released device"
+	EditShown                  plan.Mark = "edited message shown"
+	EditTooLate                plan.Mark = "edit refused after its day"
+	EditOfUnsent               plan.Mark = "edit refused: the message was taken back"
+	MentionCounted             plan.Mark = "unread mention counted"
+	ReadMarkForcedForward      plan.Mark = "read mark moved by the 33rd own message"
+	JoinedByInvite             plan.Mark = "room joined through an invite"
+	InviteRoomMissed           plan.Mark = "invite used that could not add its user to a room"
+	KeywordMentioned           plan.Mark = "member mentioned only by a keyword"
 )
 
 // Coverage marks for withheld edits and unread counts.
@@ -40,7 +40,7 @@ const (
 )
 
 var roomMarks = []plan.Mark{
-	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, MembershipUntold, RoomPastHidden, RoomAdministered, MembersAnnounced,
+	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, MembershipEndedUnannounced, RoomPastHidden, RoomAdministered, MembersAnnounced,
 	RoomOnOldDevice, EditShown, EditTooLate, EditOfUnsent, MentionCounted, ReadMarkForcedForward,
 	BlockedEditHidden, DeletedEditHidden, EditHiddenAfterLeaving, EditHiddenAfterRejoining, OlderOwnCounted,
 	RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone,

@@ -15,7 +15,7 @@ const (
 	LeaverRefused          plan.Mark = "company sign-in refused for the name of a suspended account"
 	AddressRefused         plan.Mark = "company sign-in refused for the address of a leaver"
 	AdmissionAnnounced     plan.Mark = "administrators told of a company sign-in"
-	DemotedDismissed       plan.Mark = "room of administrators lost with the role"
+	DemotedAdminRemoved    plan.Mark = "room of administrators lost with the role"
 	LinkMoved              plan.Mark = "link moved to a new issuer"
 	LinkedByInvite         plan.Mark = "account linked by a personal invite"
 	ClaimedByAddress       plan.Mark = "imported account claimed by its address"
@@ -23,8 +23,8 @@ const (
 	DisabledAtProvider     plan.Mark = "account called disabled by the provider"
 	LeftGroup              plan.Mark = "lost group reported as a departure"
 	RuleLostByAll          plan.Mark = "group lost by several reported as one warning"
-	RefusalWithdrawn       plan.Mark = "refused token renewed after all"
-	SpareTookOver          plan.Mark = "newest of several refresh tokens ended"
+	RejectedTokenRenewed   plan.Mark = "refused token renewed after all"
+	OlderRefreshTokenUsed  plan.Mark = "newest of several refresh tokens ended"
 	UnconfirmedMaxExceeded plan.Mark = "sign-in ended by unconfirmed-max"
 	RefreshOvertaken       plan.Mark = "refresh overtaken by a sign-in or a change"
 	ProviderLogout         plan.Mark = "device ended by a logout at the provider"
@@ -35,7 +35,7 @@ const (
 func SignInMarks() []plan.Mark {
 	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, AuthMethodTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued,
 		JoinedByProvider, LinkedByInvite,
-		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved,
-		RefusalWithdrawn, SpareTookOver, UnconfirmedMaxExceeded, DisabledAtProvider, LeftGroup, RuleLostByAll,
+		AddressRefused, AdmissionAnnounced, DemotedAdminRemoved, LinkMoved,
+		RejectedTokenRenewed, OlderRefreshTokenUsed, UnconfirmedMaxExceeded, DisabledAtProvider, LeftGroup, RuleLostByAll,
 		ClaimedByAddress, RemovedAtProvider, RefreshOvertaken, ProviderLogout, SessionTooOld, LeaverRefused}
 }

@@ -61,7 +61,7 @@ func Command(c chat.Command) string {
 	case chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.Post,
 		chat.SetBotOption, chat.NoteRefusal,
 		chat.NoteDelivery:
-		return programCommand(c)
+		return integrationCommand(c)
 	case chat.RecordImport, chat.ImportAccount, chat.BeginImport, chat.ImportMessage, chat.FinishImport,
 		chat.UpdateImport, chat.NoteImport, chat.AdjustImport, chat.RematchImport, chat.FinishRestore:
 		return importCommand(c)
@@ -125,7 +125,7 @@ func Command(c chat.Command) string {
 	case chat.Raise:
 		return fmt.Sprintf("put feature level %d in force", c.Level)
 	}
-	return Typed(c)
+	return ValueWithType(c)
 }
 
 // roomCommand describes a command about rooms, edits or read marks.
@@ -138,7 +138,7 @@ func roomCommand(cmd chat.Command) string {
 			chat.RemoveMember:  "remove " + c.User + " from",
 			chat.SetMemberRole: "make " + c.User + ifElse(c.Owner, " an owner of", " a plain member of")}
 		if c.Op == 0 || int(c.Op) >= len(text) {
-			return Typed(c)
+			return ValueWithType(c)
 		}
 		return text[c.Op] + " " + where(c.Room)
 	case chat.Edit:
@@ -175,7 +175,7 @@ func conversationCommand(cmd chat.Command) string {
 			chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share the history of",
 			chat.HideHistory: "hide the history of"}
 		if c.Op == 0 || int(c.Op) >= len(text) {
-			return Typed(c)
+			return ValueWithType(c)
 		}
 		return text[c.Op] + " " + where(c.Room)
 	}
@@ -253,8 +253,8 @@ func erasureCommand(cmd chat.Command) string {
 	return ""
 }
 
-// programCommand describes a command about a webhook or a bot.
-func programCommand(cmd chat.Command) string {
+// integrationCommand describes a command about a webhook or a bot.
+func integrationCommand(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.CreateHook:
 		return fmt.Sprintf("make the webhook %q of %s, with token %s", c.Name, where(c.Room), Hash(c.Hash[:]))
@@ -328,8 +328,8 @@ func where(w chat.Where) string {
 	return fmt.Sprintf("%q", w.Name)
 }
 
-// Encoded is like Command, for an encoded command.
-func Encoded(command []byte) string {
+// EncodedCommand is like Command, for an encoded command.
+func EncodedCommand(command []byte) string {
 	cmd, err := chat.DecodeCommand(command)
 	if err != nil {
 		return "what cannot be read"
@@ -418,7 +418,7 @@ func Query(q replica.Query) string {
 	case replica.Require:
 		return fmt.Sprintf("have feature level %d in force", q.Level)
 	}
-	return Typed(q)
+	return ValueWithType(q)
 }
 
 func call(c *replica.Call) string {

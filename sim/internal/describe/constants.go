@@ -70,7 +70,7 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[chat.ReminderOp]():
 		return []string{chat.SkipReminder: "skip", chat.CancelReminder: "cancel", chat.TakeOverReminder: "take over"}
 	case reflect.TypeFor[chat.ScheduledParts]():
-		return combinations("text", "time")
+		return flagCombinationNames("text", "time")
 	case reflect.TypeFor[chat.MentionScope]():
 		return []string{chat.ScopeNamed: "named", chat.ScopeOnline: "online", chat.ScopeEveryone: "everyone"}
 	case reflect.TypeFor[chat.NotifyLevel]():
@@ -118,16 +118,16 @@ func constantNames(t reflect.Type) []string {
 	case reflect.TypeFor[replica.Why]():
 		return CloseReasons[:]
 	case reflect.TypeFor[chat.ProfileParts]():
-		return combinations("name", "title", "status", "time zone")
+		return flagCombinationNames("name", "title", "status", "time zone")
 	case reflect.TypeFor[chat.NotifyParts]():
-		return combinations("pause", "quiet hours", "text", "keywords")
+		return flagCombinationNames("pause", "quiet hours", "text", "keywords")
 	}
 	return nil
 }
 
-// combinations returns a name for every combination of the given flags, indexed by bit mask. The lowest bit comes
+// flagCombinationNames returns a name for every combination of the given flags, indexed by bit mask. The lowest bit comes
 // first.
-func combinations(bits ...string) []string {
+func flagCombinationNames(bits ...string) []string {
 	names := []string{"nothing"}
 	for _, bit := range bits {
 		for _, lower := range names {

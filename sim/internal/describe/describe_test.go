@@ -48,7 +48,7 @@ func TestDifferentKeysLookDifferent(t *testing.T) {
 		seen[text] = true
 	}
 	const long = "https://push.example/a-long-path-that-all-share/"
-	if a, b := cutWithChecksum(long+"1"), cutWithChecksum(long+"2"); a == b {
+	if a, b := truncateWithChecksum(long+"1"), truncateWithChecksum(long+"2"); a == b {
 		t.Errorf("two values of a row both look like %s", a)
 	}
 }

@@ -30,17 +30,17 @@ func value(c row.Column, v row.Value) string {
 	case c.Kind == row.Int:
 		return strconv.FormatInt(v.Int, 10)
 	case !strings.ContainsFunc(v.Str, func(r rune) bool { return r < ' ' || r > '~' }):
-		return strconv.Quote(cutWithChecksum(v.Str))
+		return strconv.Quote(truncateWithChecksum(v.Str))
 	case len(v.Str) == len(session.DeviceID{}) && strings.Contains(c.Name, "dev"),
 		len(v.Str) == len(session.DeviceID{}) && c.Name == "id":
 		return Device(session.DeviceID([]byte(v.Str)))
 	}
-	return cutWithChecksum(Hex([]byte(v.Str)))
+	return truncateWithChecksum(Hex([]byte(v.Str)))
 }
 
-// cutWithChecksum truncates a long text and appends a checksum, so that texts with the same prefix still look
+// truncateWithChecksum truncates a long text and appends a checksum, so that texts with the same prefix still look
 // different.
-func cutWithChecksum(text string) string {
+func truncateWithChecksum(text string) string {
 	if short := CutTo(text, 40); short != text {
 		return short + checksum([]byte(text))
 	}

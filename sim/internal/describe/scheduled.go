@@ -42,7 +42,7 @@ func scheduledCommand(cmd chat.Command) string {
 	case chat.TellWriter:
 		return fmt.Sprintf("tell account %d of scheduled items that were late, have failed or are held", c.Account)
 	}
-	return Typed(cmd)
+	return ValueWithType(cmd)
 }
 
 func schedule(c chat.Schedule) string {
@@ -58,7 +58,7 @@ func schedule(c chat.Schedule) string {
 	case chat.StatusExpiry:
 		return fmt.Sprintf("set the status %.30q until %s", c.Body, at)
 	}
-	return Typed(c)
+	return ValueWithType(c)
 }
 
 func scheduleText(first int64, r chat.Repeat) string {

@@ -262,8 +262,8 @@ func Device(d session.DeviceID) string { return strconv.FormatUint(binary.BigEnd
 // ShortDevice returns a short prefix of a device ID, which is enough to tell devices apart.
 func ShortDevice(d session.DeviceID) string { return Hex(d[:2]) }
 
-// PacketNote returns a parenthesised note on a packet's contents, or "" if its kind says enough.
-func PacketNote(m *replica.PeerMessage) string {
+// PacketDetails returns a parenthesised note on a packet's contents, or "" if its kind says enough.
+func PacketDetails(m *replica.PeerMessage) string {
 	switch a, e := m.ChunkAck, m.Entries; {
 	case a != nil && a.Refused:
 		return " (rejects the snapshot)"

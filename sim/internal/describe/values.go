@@ -16,8 +16,8 @@ import (
 // values of one type have the same text only if their contents are equal.
 func Value(v any) string { return valueText(reflect.ValueOf(v)) }
 
-// Typed is like Value, but starts with the name of the type, such as list messages {kind pins}.
-func Typed(v any) string { return typedText(reflect.ValueOf(v)) }
+// ValueWithType is like Value, but starts with the name of the type, such as list messages {kind pins}.
+func ValueWithType(v any) string { return typedText(reflect.ValueOf(v)) }
 
 // Kind returns the type name of cmd or, if that is nil, of q. An operator's query is named after its command.
 func Kind(cmd chat.Command, q replica.Query) string {

@@ -17,11 +17,11 @@ import (
 
 // Scar records one piece of data that is corrupt or missing.
 type Scar struct {
-	Index raft.Index // index of the corrupt entry; 0 for a row or for the term and vote
-	Mark  raft.Mark  // the entry's original mark
-	Row   row.Row    // the row as it is now, or as it was when it vanished; no Table if not a row
-	sum   uint32     // the row's original checksum
-	Gone  bool
+	Index            raft.Index // index of the corrupt entry; 0 for a row or for the term and vote
+	Mark             raft.Mark  // the entry's original mark
+	Row              row.Row    // the row as it is now, or as it was when it vanished; no Table if not a row
+	originalChecksum uint32     // the row's original checksum
+	Gone             bool
 }
 
 // corruptionError is a store's report that data differs from what was written.
@@ -65,7 +65,7 @@ func (d *Disk) checkRowChecksums() error {
 
 // checkDetectable returns an error if the corrupt row still has its original checksum.
 func (s *Scar) checkDetectable() error {
-	if !s.Gone && s.Row.Sum() == s.sum {
+	if !s.Gone && s.Row.Sum() == s.originalChecksum {
 		return fmt.Errorf("table %s: a corrupt row passed its integrity check", s.Row.Table.Name)
 	}
 	return nil
@@ -137,8 +137,8 @@ func (d *Disk) LogIsReadable() bool {
 	})
 }
 
-// Readable returns the intact entries.
-func (d *Disk) Readable() []raft.Entry {
+// ReadableEntries returns the intact entries.
+func (d *Disk) ReadableEntries() []raft.Entry {
 	if d.LogIsReadable() {
 		return slices.Clone(d.Log)
 	}
@@ -216,7 +216,7 @@ func Rots() []Rot {
 			}
 			d.table(r.Table).remove(r)
 			d.table(r.Table).insert(moved)
-			return Scar{Row: moved, sum: was}
+			return Scar{Row: moved, originalChecksum: was}
 		}), "", Heals},
 		{"block gone, with a row and an entry", func(d *Disk, r *plan.Roll) bool {
 			return corruptEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })(d, r) &&
@@ -245,7 +245,7 @@ func ChangeRow(d *Disk, r row.Row) Scar {
 	d.table(r.Table).remove(r)
 	r = withAlteredColumn(r, len(r.Table.Columns)-1)
 	d.table(r.Table).insert(r)
-	return Scar{Row: r, sum: was}
+	return Scar{Row: r, originalChecksum: was}
 }
 
 // corruptEntry returns a function that applies how to a random entry, in a copy of the log.
@@ -280,7 +280,7 @@ func corruptRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool 
 		first := r.UpTo(len(d.Tables))
 		for i := range d.Tables {
 			t := d.Tables[(first+i)%len(d.Tables)]
-			if victim, ok := d.AnyRow(t, r); ok && d.verify(victim) == nil && !d.CopyIsDamaged(victim) {
+			if victim, ok := d.AnyRow(t, r); ok && d.verify(victim) == nil && !d.IsRedundantRowCorrupt(victim) {
 				d.AddScar(how(d, victim))
 				return true
 			}
@@ -292,9 +292,9 @@ func corruptRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool 
 // keysCopiedIn maps a table to another table that repeats its keys, which lets a reader detect a lost row.
 var keysCopiedIn = map[string]string{"edit": "edited", "removal": "edited", "activity": "activity_key"}
 
-// CopyIsDamaged reports whether a row's key is stored twice and the other row is corrupt. No reader could detect the
+// IsRedundantRowCorrupt reports whether a row's key is stored twice and the other row is corrupt. No reader could detect the
 // loss of both, so faults skip such a row.
-func (d *Disk) CopyIsDamaged(r row.Row) bool {
+func (d *Disk) IsRedundantRowCorrupt(r row.Row) bool {
 	return slices.ContainsFunc(d.Scars, func(s Scar) bool {
 		other := s.Row
 		if other.Table == nil ||

@@ -34,7 +34,7 @@ type Disk struct {
 	Image                 // the visible contents
 
 	InFlight *store.Save
-	poison   error          // the failure after which the store rejects all operations
+	fatalErr error          // the failure after which the store rejects all operations
 	Unsynced *UnsyncedState // nil if all visible data is durable
 	Torn     bool           // the last save is half written
 	Wiped    bool           // the directory is empty
@@ -118,7 +118,7 @@ func tableIn(in map[*row.Table]*rows, t *row.Table) *rows {
 // read, and only then writes the new boot number.
 func (d *Disk) Reopen() error {
 	d.InFlight = nil
-	d.poison = nil
+	d.fatalErr = nil
 	if err := d.check(); err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (d *Disk) setAside() {
 // the log's chain.
 func (d *Disk) Recover() (store.Recovered, error) {
 	rec := store.Recovered{
-		Raft: raft.Recovered{Hard: d.Hard, Compact: d.Compact, Entries: d.Readable(), Applied: d.Applied,
+		Raft: raft.Recovered{Hard: d.Hard, Compact: d.Compact, Entries: d.ReadableEntries(), Applied: d.Applied,
 			Members: d.members},
 		Seq: d.Seq, Boot: d.Boot, End: d.MarkAt(d.Last()), Aside: d.Aside != nil,
 	}
@@ -179,7 +179,7 @@ func (d *Disk) Recover() (store.Recovered, error) {
 	rec.Digest = d.Digest
 	rec.Copy = d.Copied
 	var err error
-	rec.Hot, err = d.hot()
+	rec.Hot, err = d.inMemoryTableRows()
 	return rec, err
 }
 
@@ -194,7 +194,7 @@ func (i *Image) MarkAt(at raft.Index) raft.Mark {
 	return i.Compact
 }
 
-func (d *Disk) hot() ([]row.Row, error) {
+func (d *Disk) inMemoryTableRows() ([]row.Row, error) {
 	var hot []row.Row
 	for _, t := range d.Tables {
 		if !t.Hot {
@@ -222,8 +222,8 @@ func (d *Disk) Save(s store.Save) (store.Saved, error) {
 // Begin starts a save.
 func (d *Disk) Begin(s *store.Save) error {
 	switch {
-	case d.poison != nil:
-		return d.poison
+	case d.fatalErr != nil:
+		return d.fatalErr
 	case d.InFlight != nil:
 		return fmt.Errorf("save %d started while save %d is still in progress", s.Seq, d.InFlight.Seq)
 	}
@@ -246,11 +246,11 @@ func (d *Disk) Finish() (store.Saved, error) {
 	saved := store.Saved{Seq: s.Seq, Digest: d.Digest}
 	if err == nil && s.Install != nil {
 		d.Staged = store.Held{}
-		saved.Hot, err = d.hot()
+		saved.Hot, err = d.inMemoryTableRows()
 	}
 	if err != nil {
-		d.poison = fmt.Errorf("save %d: %w", s.Seq, err)
-		return store.Saved{}, d.poison
+		d.fatalErr = fmt.Errorf("save %d: %w", s.Seq, err)
+		return store.Saved{}, d.fatalErr
 	}
 	return saved, nil
 }
@@ -285,8 +285,8 @@ func (d *Disk) FailSync(visible bool) error {
 			err = refused
 		}
 	}
-	d.poison = fmt.Errorf("save %d: %w", s.Seq, err)
-	return d.poison
+	d.fatalErr = fmt.Errorf("save %d: %w", s.Seq, err)
+	return d.fatalErr
 }
 
 // LosePower discards all data that is not durable, and reports whether there was any.
@@ -301,8 +301,8 @@ func (d *Disk) LosePower() bool {
 	return true
 }
 
-// Tear simulates a crash in the middle of a save, which leaves a half-written save for recovery to detect.
-func (d *Disk) Tear() {
+// CrashMidSave simulates a crash in the middle of a save, which leaves a half-written save for recovery to detect.
+func (d *Disk) CrashMidSave() {
 	d.InFlight = nil
 	d.Torn = true
 }
@@ -419,8 +419,8 @@ func (d *Disk) Copy() Image {
 
 // readError returns the reason why the disk cannot be read, or nil.
 func (d *Disk) readError() error {
-	if d.poison != nil {
-		return d.poison
+	if d.fatalErr != nil {
+		return d.fatalErr
 	}
 	return d.Trouble.Read()
 }
@@ -428,8 +428,8 @@ func (d *Disk) readError() error {
 // Scrub verifies the whole disk in one call, because it is small. Like Reopen, it confirms corruption with a second
 // read.
 func (d *Disk) Scrub(int) (found store.Scrubbed, err error) {
-	if d.poison != nil {
-		return found, d.poison
+	if d.fatalErr != nil {
+		return found, d.fatalErr
 	}
 	seen, err := store.ConfirmCorruption(func() store.Look { return d.Trouble.look(d.inspect()) })
 	if err = errors.Join(err, d.checkRowChecksums()); err != nil || seen.Verdict == store.Clean {
@@ -447,7 +447,7 @@ func (d *Disk) Close() error {
 	if d.WritesOnClose {
 		d.Unsynced = nil
 	}
-	return d.poison
+	return d.fatalErr
 }
 
 // Holds reports whether the disk contains exactly this row.

@@ -193,7 +193,7 @@ func TestCopyIsDamaged(t *testing.T) {
 	} {
 		var d Disk
 		d.AddScar(Scar{Row: c.damaged, Gone: true})
-		if d.CopyIsDamaged(c.next) != c.want {
+		if d.IsRedundantRowCorrupt(c.next) != c.want {
 			t.Errorf("%v after %v: want %t", c.next, c.damaged, c.want)
 		}
 	}

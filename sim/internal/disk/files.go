@@ -8,65 +8,65 @@ import (
 	"parley/sim/plan"
 )
 
-// Copy is an attachment's contents in a server's folder or in a bucket.
-type Copy struct {
-	Key   chat.FileKey
-	Bytes string
-	Aside bool // it was found to be corrupt, and has been renamed
+// FileCopy is an attachment's contents in a server's folder or in a bucket.
+type FileCopy struct {
+	Key           chat.FileKey
+	Bytes         string
+	IsQuarantined bool // it was found to be corrupt, and has been renamed
 }
 
-// Good reports whether the copy has not been set aside and matches the checksum in its key.
-func (c Copy) Good() bool { return !c.Aside && c.Key.Sum == SumOf(c.Bytes) }
+// IsIntact reports whether the copy has not been set aside and matches the checksum in its key.
+func (c FileCopy) IsIntact() bool { return !c.IsQuarantined && c.Key.Sum == FakeChecksum(c.Bytes) }
 
-// SumOf is a cheap substitute for SHA-256. Replicas only compare checksums.
-func SumOf(bytes string) (sum [32]byte) {
+// FakeChecksum is a cheap substitute for SHA-256. Replicas only compare checksums.
+func FakeChecksum(bytes string) (sum [32]byte) {
 	binary.BigEndian.PutUint64(sum[:], plan.HashText(bytes))
 	return sum
 }
 
-// Copies is a list with at most one copy per key. No method modifies it in place, so it can be copied by assignment.
-type Copies []Copy
+// FileCopies is a list with at most one copy per key. No method modifies it in place, so it can be copied by assignment.
+type FileCopies []FileCopy
 
 // Find returns the copy with the given key.
-func (list Copies) Find(key chat.FileKey) (Copy, bool) {
+func (list FileCopies) Find(key chat.FileKey) (FileCopy, bool) {
 	for i := range list {
 		if list[i].Key.ID == key.ID && list[i].Key == key {
 			return list[i], true
 		}
 	}
-	return Copy{}, false
+	return FileCopy{}, false
 }
 
-// HasGood reports whether the list has an intact copy of a file.
-func (list Copies) HasGood(key chat.FileKey) bool {
+// HasIntact reports whether the list has an intact copy of a file.
+func (list FileCopies) HasIntact(key chat.FileKey) bool {
 	c, there := list.Find(key)
-	return there && c.Good()
+	return there && c.IsIntact()
 }
 
 // With returns a new list in which c replaces any copy with the same key.
-func (list Copies) With(c Copy) Copies { return append(list.Without(c.Key), c) }
+func (list FileCopies) With(c FileCopy) FileCopies { return append(list.Without(c.Key), c) }
 
 // Without returns a new list without the copy of a file.
-func (list Copies) Without(key chat.FileKey) Copies {
-	return slices.DeleteFunc(slices.Clone(list), func(c Copy) bool { return c.Key == key })
+func (list FileCopies) Without(key chat.FileKey) FileCopies {
+	return slices.DeleteFunc(slices.Clone(list), func(c FileCopy) bool { return c.Key == key })
 }
 
 // Folder is a server's directory of attachments. A change is visible immediately and survives a crash, but survives a
 // power cut only after a sync. A Folder can be copied by assignment.
 type Folder struct {
-	Visible Copies // the copies that are visible to the server
-	Durable Copies
+	Visible FileCopies // the copies that are visible to the server
+	Durable FileCopies
 	// Corrupted lists the files whose good copy a fault has destroyed, and that the server has not deleted since.
 	Corrupted []chat.FileKey
 }
 
-// Kept reports whether the folder has an intact and durable copy, or would have one if no fault had destroyed it.
-func (f *Folder) Kept(key chat.FileKey) bool {
-	return f.Durable.HasGood(key) || slices.Contains(f.Corrupted, key)
+// HadDurableCopy reports whether the folder has an intact and durable copy, or would have one if no fault had destroyed it.
+func (f *Folder) HadDurableCopy(key chat.FileKey) bool {
+	return f.Durable.HasIntact(key) || slices.Contains(f.Corrupted, key)
 }
 
 // Write stores a copy without syncing it.
-func (f *Folder) Write(c Copy) { f.Visible = f.Visible.With(c) }
+func (f *Folder) Write(c FileCopy) { f.Visible = f.Visible.With(c) }
 
 // Remove deletes a copy without syncing the deletion.
 func (f *Folder) Remove(key chat.FileKey) {
@@ -78,7 +78,7 @@ func (f *Folder) Remove(key chat.FileKey) {
 // copy.
 func (f *Folder) Corrupt(key chat.FileKey, vanish bool) bool {
 	c, _ := f.Visible.Find(key)
-	if !f.Visible.HasGood(key) {
+	if !f.Visible.HasIntact(key) {
 		return false
 	}
 	c.Bytes = "?" + c.Bytes[1:]
@@ -93,7 +93,7 @@ func (f *Folder) Corrupt(key chat.FileKey, vanish bool) bool {
 }
 
 // RollBack is a fault that rolls the folder back to the given copies.
-func (f *Folder) RollBack(old Copies) {
+func (f *Folder) RollBack(old FileCopies) {
 	for _, c := range f.Durable {
 		f.Corrupted = append(slices.Clip(f.Corrupted), c.Key)
 	}
@@ -112,7 +112,7 @@ func (f *Folder) Sync(key chat.FileKey) {
 
 // LosePower undoes the unsynced changes, and reports whether there were any.
 func (f *Folder) LosePower() bool {
-	lost := len(f.Visible) != len(f.Durable) || slices.ContainsFunc(f.Visible, func(c Copy) bool {
+	lost := len(f.Visible) != len(f.Durable) || slices.ContainsFunc(f.Visible, func(c FileCopy) bool {
 		return !slices.Contains(f.Durable, c)
 	})
 	f.Visible = f.Durable

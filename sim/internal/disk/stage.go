@@ -67,8 +67,8 @@ func (d *Disk) Snapshot() (*store.Held, error) {
 
 // Stage implements store.Store.
 func (d *Disk) Stage(s store.Snapshot, offset uint64, piece []byte) (uint64, error) {
-	if d.poison != nil {
-		return 0, d.poison
+	if d.fatalErr != nil {
+		return 0, d.fatalErr
 	}
 	err := d.Trouble.Read()
 	if err == nil {
@@ -81,8 +81,8 @@ func (d *Disk) Stage(s store.Snapshot, offset uint64, piece []byte) (uint64, err
 	return d.Staged.Stage(s, offset, piece, d.Tables)
 }
 
-// ForgetStaged simulates a crash, which may truncate the staged snapshot at a random offset.
-func (d *Disk) ForgetStaged(r *plan.Roll) {
+// TruncateStaged simulates a crash, which may truncate the staged snapshot at a random offset.
+func (d *Disk) TruncateStaged(r *plan.Roll) {
 	if n := len(d.Staged.Data); n > 0 && r.Ppm(500_000) {
 		d.Staged.Data = d.Staged.Data[:r.UpTo(n)]
 	}

@@ -25,11 +25,11 @@ type checker struct {
 	electedAt                          time.Duration
 
 	majorityLostAt time.Duration // when the majority was lost; 0 while a majority is healthy
-	// mayLoseUntil is, for each server, the time until which browser tabs may still leave it although it has recovered.
-	mayLoseUntil    [plan.MaxVoters + 1]time.Duration
-	faultsChangedAt time.Duration // when a fault last began or ended
-	calmSince       time.Duration // since when no tab has been disconnected
-	reconnections   reconnectStats
+	// tabsMayLeaveUntil is, for each server, the time until which browser tabs may still leave it although it has recovered.
+	tabsMayLeaveUntil [plan.MaxVoters + 1]time.Duration
+	faultsChangedAt   time.Duration // when a fault last began or ended
+	stableSince       time.Duration // since when no tab has been disconnected
+	reconnections     reconnectStats
 }
 
 // feedOutage is a period in which a browser tab has no event feed at a healthy server.
@@ -77,10 +77,10 @@ func (k *checker) faultStarting(s *server) {
 	}
 	for _, p := range k.tabs {
 		switch {
-		case p.absence.due != 0:
+		case p.outage.due != 0:
 			k.extendDeadline(p, p.searchLimit())
 		case p.feedServer == s && !s.hasFault(plan.Resign):
-			k.extendDeadline(p, p.limitAfter(s.fault))
+			k.extendDeadline(p, p.reconnectLimitAfter(s.fault))
 		}
 	}
 }
@@ -88,10 +88,10 @@ func (k *checker) faultStarting(s *server) {
 // faultEnding is called before a fault ends.
 func (k *checker) faultEnding(s *server) {
 	k.faultsChangedAt = k.now()
-	k.mayLoseUntil[s.id] = k.now() + suspicionLasts
+	k.tabsMayLeaveUntil[s.id] = k.now() + suspicionDuration
 	for _, p := range k.tabs {
 		if p.feedServer == s {
-			p.absence = feedOutage{}
+			p.outage = feedOutage{}
 		}
 	}
 	if k.majorityLostAt == 0 || k.countHealthy()+1 < k.quorum() {
@@ -101,12 +101,12 @@ func (k *checker) faultEnding(s *server) {
 		k.electionsAllowed++
 		k.transfersAllowed++
 		for _, other := range k.servers {
-			k.mayLoseUntil[other.id] = k.now() + suspicionLasts
+			k.tabsMayLeaveUntil[other.id] = k.now() + suspicionDuration
 		}
 	}
 	k.majorityLostAt = 0
 	for _, p := range k.tabs {
-		if p.absence.due != 0 {
+		if p.outage.due != 0 {
 			k.extendDeadline(p, p.searchLimit())
 		}
 	}
@@ -122,7 +122,7 @@ func (k *checker) majorityOutageIsLong() bool {
 			continue
 		}
 		known := s.fault.began+lossKnownAfter <= k.majorityLostAt
-		stalls := s.hasFault(plan.Pause) && s.fault.began == k.majorityLostAt && s.fault.lasts <= shortStall
+		stalls := s.hasFault(plan.Pause) && s.fault.began == k.majorityLostAt && s.fault.duration <= shortStall
 		if !known && !stalls {
 			return true
 		}
@@ -132,19 +132,19 @@ func (k *checker) majorityOutageIsLong() bool {
 
 // extendDeadline gives a browser tab at least the given time, from now, to get an event feed at a healthy server.
 func (k *checker) extendDeadline(p *browserTab, within time.Duration) {
-	if p.absence.due == 0 {
-		p.absence = feedOutage{since: k.now()}
+	if p.outage.due == 0 {
+		p.outage = feedOutage{since: k.now()}
 	}
-	p.absence.due = max(p.absence.due, k.now()+within)
+	p.outage.due = max(p.outage.due, k.now()+within)
 }
 
 // checkFeedClosed is called when a tab closes its feed, whether by its own decision or the server's.
 func (k *checker) checkFeedClosed(p *browserTab) {
 	switch s := p.feedServer; {
-	case p.absence.due != 0:
+	case p.outage.due != 0:
 	case s.fault != nil:
-		k.extendDeadline(p, p.limitAfter(s.fault))
-	case k.now() < k.mayLoseUntil[s.id] || k.majorityOutageIsLong():
+		k.extendDeadline(p, p.reconnectLimitAfter(s.fault))
+	case k.now() < k.tabsMayLeaveUntil[s.id] || k.majorityOutageIsLong():
 		k.extendDeadline(p, p.searchLimit())
 	default:
 		k.fail("a healthy server lost a browser tab\n%v disconnected from n%d", p, s.id)
@@ -152,21 +152,21 @@ func (k *checker) checkFeedClosed(p *browserTab) {
 }
 
 func (k *checker) recordReconnection(p *browserTab) {
-	a := p.absence
+	a := p.outage
 	r := &k.reconnections
 	if a.due == 0 {
 		return
 	}
 	if fault := p.feedServer.fault; fault != nil {
-		k.extendDeadline(p, p.limitAfter(fault))
+		k.extendDeadline(p, p.reconnectLimitAfter(fault))
 		return
 	}
 	away := k.now() - a.since
 	k.host.Stats.ReturnHeat = max(k.host.Stats.ReturnHeat, int(100*away/(a.due-a.since)))
 	r.tabs++
-	p.absence = feedOutage{}
+	p.outage = feedOutage{}
 	switch {
-	case p.latency == phoneLatency:
+	case p.latency == slowTabLatency:
 	case p.visible:
 		r.visible = max(r.visible, away)
 	default:
@@ -187,13 +187,13 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 			left = &k.transfersAllowed
 			how = "a transfer"
 		}
-		k.narrate("n%d becomes leader in term %d, after %s", p.id, role.Term, how)
+		k.logEvent("n%d becomes leader in term %d, after %s", p.id, role.Term, how)
 		*left--
 		if *left < 0 {
 			k.fail("n%d became the leader of term %d after %s that no fault explains", p.id, role.Term, how)
 		}
 	case p.role.Kind == raft.Leader:
-		k.narrate("n%d is no longer the leader", p.id)
+		k.logEvent("n%d is no longer the leader", p.id)
 	}
 }
 
@@ -233,10 +233,10 @@ func (k *checker) checkRowBacklog(p *process, s *store.Save) {
 	last := p.appliedAt[s.Applied-1]
 	knownAt := max(k.faultsChangedAt, k.electedAt) + lossKnownAfter // only a leader can detect that a silent server is down
 	gathered := last - max(first, knownAt)
-	takes := p.scaled(times(len(s.Effects), rowCost))
+	takes := p.scaledCost(multiply(len(s.Effects), rowCost))
 	if gathered > maxRowBatchAge && takes > maxRowSaveTime {
 		k.fail("saving rows delays commits while a server is down\nn%d accumulated %d rows over %v, and needs %v to save them",
-			p.id, len(s.Effects), rounded(last-first), rounded(takes))
+			p.id, len(s.Effects), roundToMs(last-first), roundToMs(takes))
 	}
 }
 
@@ -244,13 +244,13 @@ func (k *checker) checkRowBacklog(p *process, s *store.Save) {
 func (k *checker) checkDeadlines() {
 	k.host.CountCheck(check.Availability)
 	if stopping := k.watchServers(); k.majorityLostAt != 0 || k.checkTabDeadlines() > 0 || stopping {
-		k.calmSince = k.now()
+		k.stableSince = k.now()
 	} else if r := k.reconnections; r.tabs > 0 {
-		k.narrate("%d tabs have reconnected: visible desktop tabs within %v, hidden ones within %v",
-			r.tabs, rounded(r.visible), rounded(r.hidden))
+		k.logEvent("%d tabs have reconnected: visible desktop tabs within %v, hidden ones within %v",
+			r.tabs, roundToMs(r.visible), roundToMs(r.hidden))
 		k.reconnections = reconnectStats{}
 	}
-	if k.now() < max(time.Duration(k.plan.Chaos), k.calmSince+requiredStablePeriod) {
+	if k.now() < max(time.Duration(k.plan.Chaos), k.stableSince+requiredStablePeriod) {
 		k.host.After(checkEvery, "look", 0, k.checkDeadlines)
 		return
 	}
@@ -279,16 +279,16 @@ func (k *checker) watchServers() (stopping bool) {
 func (k *checker) checkTabDeadlines() (away int) {
 	var late *browserTab
 	for _, p := range k.tabs {
-		if p.absence.due != 0 {
+		if p.outage.due != 0 {
 			away++
-			if k.now() > p.absence.due {
+			if k.now() > p.outage.due {
 				late = p
 			}
 		}
 	}
 	if late != nil {
 		k.fail("browser tabs did not reconnect in time\n%v has been offline for over %v, after %d connection attempts; %d tabs are offline",
-			late, rounded(late.absence.due-late.absence.since), late.absence.connections, away)
+			late, roundToMs(late.outage.due-late.outage.since), late.outage.connections, away)
 	}
 	return away
 }
@@ -324,7 +324,7 @@ func (p *browserTab) String() string {
 	if p.visible {
 		kind = "visible"
 	}
-	return fmt.Sprintf("page %d (%s, round trip %v)", p.number, kind, rounded(2*p.latency))
+	return fmt.Sprintf("page %d (%s, round trip %v)", p.number, kind, roundToMs(2*p.latency))
 }
 
-func rounded(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
+func roundToMs(d time.Duration) time.Duration { return d.Round(time.Millisecond) }

@@ -38,25 +38,25 @@ const (
 // grow long even without a fault.
 const maxUtilization = 60
 
-func times(n int, each time.Duration) time.Duration { return time.Duration(n) * each }
+func multiply(n int, each time.Duration) time.Duration { return time.Duration(n) * each }
 
 // utilization estimates the CPU load, in percent, that the normal workload puts on the slowest server if that server
 // leads a bare majority.
 func utilization(p *plan.Plan) int {
 	l := p.Load
 	survivors := p.Voters/2 + 1
-	deliveries := l.BusyRoom * roomKinds[busyKind].members
+	deliveries := l.BusyRoom * roomKinds[busyRoomKind].members
 	for _, k := range roomKinds {
 		deliveries += l.Messages * k.percent * min(k.members, l.Pages) / 100
 	}
 	commands := l.Messages + l.BusyRoom + deliveries/visibleEvery/len(roomKinds) // includes read marks
 	commits := min(commands, int(time.Second/groupAge))
 	beats := l.Pages / 2
-	second := times(deliveries, eventCost+2*rowCost) +
-		times((deliveries+beats)/survivors, 2*pushCost+writeCost) +
-		times(commands, callCost) +
-		times(commits, saveCost+times(p.Voters-1, exchangeCost))
-	return int(100 * 100 * second / times(capacity(p), time.Second))
+	second := multiply(deliveries, eventCost+2*rowCost) +
+		multiply((deliveries+beats)/survivors, 2*pushCost+writeCost) +
+		multiply(commands, callCost) +
+		multiply(commits, saveCost+multiply(p.Voters-1, exchangeCost))
+	return int(100 * 100 * second / multiply(capacity(p), time.Second))
 }
 
 // capacity returns the CPU capacity of the slowest server, in percent of one reference processor.

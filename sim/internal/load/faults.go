@@ -9,11 +9,11 @@ import (
 	"parley/sim/plan"
 )
 
-// outage is an active fault on a server.
-type outage struct {
+// activeFault is an active fault on a server.
+type activeFault struct {
 	kind         plan.FaultKind
 	began        time.Duration
-	lasts        time.Duration // for a crash or shutdown, how long the server stays down
+	duration     time.Duration // for a crash or shutdown, how long the server stays down
 	affectedTabs int           // how many tabs had a feed at the server
 }
 
@@ -48,23 +48,23 @@ func (s *server) injectFault(f plan.Fault) {
 	p := s.process
 	f.On = plan.Target(tape.Node(s.id).String())
 	s.host.FaultInjected(f)
-	s.narrate("fault: %s of n%d for %v (a %v that serves %d tabs)",
+	s.logEvent("fault: %s of n%d for %v (a %v that serves %d tabs)",
 		f.Kind, s.id, time.Duration(f.For).Round(time.Millisecond), p.role.Kind, p.feeds)
-	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), affectedTabs: p.feeds}
+	s.fault = &activeFault{kind: f.Kind, began: s.now(), duration: time.Duration(f.For), affectedTabs: p.feeds}
 	s.checker.faultStarting(s)
 	switch f.Kind {
 	case plan.Crash:
 		p.stopped()
 	case plan.Resign:
-		p.post(replica.Drain{})
+		p.enqueueInput(replica.Drain{})
 		p.after(stopLimit, p.stopped)
 	case plan.Pause:
 		p.frozen = true
 		p.recordState()
 		s.host.Tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.id), M: uint64(f.For)})
-		s.healLater(p.wake)
+		s.scheduleRecovery(p.wake)
 	case plan.Isolate:
-		s.healLater(func() {})
+		s.scheduleRecovery(func() {})
 	}
 }
 
@@ -73,12 +73,12 @@ const stopLimit = replica.DrainWithin + time.Second
 
 func (p *process) stopped() {
 	p.exit()
-	p.healLater(p.start)
+	p.scheduleRecovery(p.start)
 }
 
-func (s *server) healLater(heal func()) {
-	s.host.After(s.fault.lasts, "heal", uint64(s.id), func() {
-		s.narrate("n%d recovers", s.id)
+func (s *server) scheduleRecovery(heal func()) {
+	s.host.After(s.fault.duration, "heal", uint64(s.id), func() {
+		s.logEvent("n%d recovers", s.id)
 		s.checker.faultEnding(s)
 		s.fault = nil
 		heal()

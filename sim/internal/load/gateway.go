@@ -21,8 +21,8 @@ type gateway struct {
 	forwards    []forwardedCommand
 }
 
-// ownConn is the connection ID for the server's own calls. Calls that a peer forwards use the peer's server ID.
-const ownConn replica.Conn = 0
+// localConn is the connection ID for the server's own calls. Calls that a peer forwards use the peer's server ID.
+const localConn replica.Conn = 0
 
 // connection is a WebSocket, or a single HTTP request with which a tab searches for a server. Each has its own
 // handshake.
@@ -47,16 +47,16 @@ type connection struct {
 
 // frame holds the parts of a server's WebSocket frame that a tab reads.
 type frame struct {
-	attached *replica.Attached
-	events   []chat.Event
-	replies  []reply
-	probe    webfailover.Readiness
-	beat     *heartbeat
-	ended    bool // the frame closes the feed, with a reason
-	last     bool // the socket closes after this frame
-	// moved means that the frame's empty heartbeat tells the tab to reconnect immediately. No later heartbeat replaces
+	attached     *replica.Attached
+	events       []chat.Event
+	replies      []reply
+	probe        webfailover.Readiness
+	heartbeat    *heartbeat
+	closesFeed   bool // the frame closes the feed, with a reason
+	closesSocket bool // the socket closes after this frame
+	// asksToReconnect means that the frame's empty heartbeat tells the tab to reconnect immediately. No later heartbeat replaces
 	// it.
-	moved bool
+	asksToReconnect bool
 }
 
 type reply struct {
@@ -81,7 +81,7 @@ func (c *connection) toServer(do func()) {
 // send delivers a frame to the server, and runs do once the server has read it.
 func (c *connection) send(do func(*process)) {
 	c.toServer(func() {
-		c.process.work(&c.reader, readCost, func() {
+		c.process.runOnCPU(&c.reader, readCost, func() {
 			if !c.closed {
 				do(c.process)
 			}
@@ -89,7 +89,7 @@ func (c *connection) send(do func(*process)) {
 	})
 }
 
-func (c *connection) toPage(do func()) {
+func (c *connection) toTab(do func()) {
 	c.tab.after(c.down.nextDelay(c.tab.now(), c.tab.latency), func() {
 		if !c.closedByTab {
 			do()
@@ -98,24 +98,24 @@ func (c *connection) toPage(do func()) {
 }
 
 // reset tells the tab that the connection was refused or has closed.
-func (c *connection) reset() { c.toPage(func() { c.tab.closed(c) }) }
+func (c *connection) reset() { c.toTab(func() { c.tab.closed(c) }) }
 
-// leave closes the tab's side of the connection. c may be nil.
-func (c *connection) leave() {
+// closeByTab closes the tab's side of the connection. c may be nil.
+func (c *connection) closeByTab() {
 	if c == nil || c.closedByTab {
 		return
 	}
 	c.closedByTab = true
 	if c.process != nil {
-		c.toServer(func() { c.process.hangUp(c) })
+		c.toServer(func() { c.process.closeConnection(c) })
 	}
 }
 
-func (p *process) hangUp(c *connection) {
+func (p *process) closeConnection(c *connection) {
 	c.closed = true
 	if p.byID[c.id] != nil {
 		delete(p.byID, c.id)
-		p.work(&c.reader, readCost, func() { p.postFromClient(replica.Hangup{Conn: c.id}) })
+		p.runOnCPU(&c.reader, readCost, func() { p.enqueueClientInput(replica.Hangup{Conn: c.id}) })
 	}
 }
 
@@ -133,7 +133,7 @@ func (p *process) listen(c *connection) {
 // accept accepts the first connection in the backlog after the pause that core requires. since is when that connection
 // became the first.
 func (p *process) accept(since time.Duration) {
-	p.work(&p.acceptor, 0, func() {
+	p.runOnCPU(&p.acceptor, 0, func() {
 		pressure := replica.LoadSample{
 			Sessions: len(p.byID), Runnable: len(p.cpu.runnable), Processors: p.plan.Load.Processors,
 			Queued: len(p.fromClients),
@@ -143,7 +143,7 @@ func (p *process) accept(since time.Duration) {
 			p.after(pause, func() { p.accept(since) })
 			return
 		}
-		p.shakeHands(p.backlog[0])
+		p.handshake(p.backlog[0])
 		p.backlog = p.backlog[1:]
 		if len(p.backlog) > 0 {
 			p.accept(p.now())
@@ -151,14 +151,14 @@ func (p *process) accept(since time.Duration) {
 	})
 }
 
-func (p *process) shakeHands(c *connection) {
+func (p *process) handshake(c *connection) {
 	if c.closed { // the tab gave up while it was in the backlog
 		return
 	}
-	p.work(&c.reader, handshakeCost, func() {
+	p.runOnCPU(&c.reader, handshakeCost, func() {
 		p.after(2*c.tab.latency, func() {
 			if !c.closed {
-				p.work(&c.reader, requestCost, func() { p.open(c) })
+				p.runOnCPU(&c.reader, requestCost, func() { p.open(c) })
 			}
 		})
 	})
@@ -174,7 +174,7 @@ func (p *process) open(c *connection) {
 	if c.request != nil {
 		p.call(c.tab.withCredentials(c, replica.Call{Query: replica.Whoami{}}))
 	} else {
-		c.toPage(func() { c.tab.opened(c) })
+		c.toTab(func() { c.tab.opened(c) })
 	}
 }
 
@@ -185,7 +185,7 @@ func (p *process) frameFor(c *connection) *frame {
 	}
 	if c.outbox == nil {
 		c.outbox = &frame{}
-		p.work(&p.writer, writeCost, func() { p.write(c) })
+		p.runOnCPU(&p.writer, writeCost, func() { p.write(c) })
 	}
 	return c.outbox
 }
@@ -194,16 +194,16 @@ func (p *process) write(c *connection) {
 	f := c.outbox
 	c.outbox = nil
 	c.idleTicks = 0
-	c.toPage(func() { c.tab.receive(c, f) })
-	if f.last {
-		p.hangUp(c)
+	c.toTab(func() { c.tab.receive(c, f) })
+	if f.closesSocket {
+		p.closeConnection(c)
 		c.reset()
 	}
 }
 
-// maxTabsToldReason mirrors a limit in realnet/web. A server with more tabs than this closes their feeds without giving
+// maxTabsWithCloseReason mirrors a limit in realnet/web. A server with more tabs than this closes their feeds without giving
 // a reason.
-const maxTabsToldReason = 32
+const maxTabsWithCloseReason = 32
 
 func (p *process) sendToClients(out *replica.Output) {
 	for _, a := range out.Attached {
@@ -219,44 +219,44 @@ func (p *process) sendToClients(out *replica.Output) {
 		}
 	}
 	for i := range out.Replies {
-		p.reply(&out.Replies[i])
+		p.routeReply(&out.Replies[i])
 	}
 	for _, closing := range out.Closings {
 		switch c := p.byID[closing.Conn]; {
 		case c == nil:
 		case closing.Moved:
 			p.sendHeartbeat(c, &heartbeat{})
-			p.frameFor(c).moved = true
-			p.frameFor(c).last = true
-		case closing.Why == replica.Resume && len(p.byID) > maxTabsToldReason:
-			p.frameFor(c).last = true
+			p.frameFor(c).asksToReconnect = true
+			p.frameFor(c).closesSocket = true
+		case closing.Why == replica.Resume && len(p.byID) > maxTabsWithCloseReason:
+			p.frameFor(c).closesSocket = true
 		default:
-			p.frameFor(c).ended = true
+			p.frameFor(c).closesFeed = true
 		}
 	}
 }
 
-func (p *process) reply(r *replica.Reply) {
+func (p *process) routeReply(r *replica.Reply) {
 	if taken := (replica.Taken{Conn: r.Conn, ID: r.ID}); r.Long {
-		p.work(&p.writer, 0, func() { p.post(taken) })
+		p.runOnCPU(&p.writer, 0, func() { p.enqueueInput(taken) })
 	}
 	c := p.byID[r.Conn]
 	short := reply{r.ID, r.Class, r.Code, r.Pos}
 	switch {
-	case r.Conn == ownConn:
+	case r.Conn == localConn:
 		p.answerProbes(r.Class == session.Applied)
 	case r.Conn == setupConn:
 		p.setupReplies = append(p.setupReplies, *r)
 	case int(r.Conn) <= len(p.servers):
-		p.sendToPeer(raft.ID(r.Conn), func(to *process) { to.forwardAnswered(short) })
+		p.sendToPeer(raft.ID(r.Conn), func(to *process) { to.handleForwardResponse(short) })
 	case c != nil && c.command.ID == r.ID && r.Code == string(replica.NotLeader) && r.Leader != 0:
 		p.forward(c, r.Leader)
 	default:
-		p.answer(c, short)
+		p.queueReply(c, short)
 	}
 }
 
-func (p *process) answer(c *connection, r reply) {
+func (p *process) queueReply(c *connection, r reply) {
 	f := p.frameFor(c)
 	f.replies = append(f.replies, r)
 }
@@ -266,20 +266,20 @@ func (p *process) forward(c *connection, leader raft.ID) {
 	call.Conn = replica.Conn(p.id)
 	p.forwards = append(p.forwards, forwardedCommand{c, call.ID, leader})
 	p.sendToPeer(leader, func(to *process) { to.call(call) })
-	p.giveUpForwards(func(id raft.ID) bool { return p.servers[id-1].process == nil })
+	p.failForwardedCommands(func(id raft.ID) bool { return p.servers[id-1].process == nil })
 }
 
-func (p *process) forwardAnswered(r reply) {
+func (p *process) handleForwardResponse(r reply) {
 	if i := slices.IndexFunc(p.forwards, func(f forwardedCommand) bool { return f.call == r.id }); i >= 0 {
-		p.answer(p.forwards[i].conn, r)
+		p.queueReply(p.forwards[i].conn, r)
 		p.forwards = slices.Delete(p.forwards, i, i+1)
 	}
 }
 
-func (p *process) giveUpForwards(gone func(leader raft.ID) bool) {
+func (p *process) failForwardedCommands(gone func(leader raft.ID) bool) {
 	for _, f := range slices.Clone(p.forwards) {
 		if gone(f.leader) {
-			p.forwardAnswered(reply{id: f.call, class: session.Unknown, code: string(replica.Unavailable)})
+			p.handleForwardResponse(reply{id: f.call, class: session.Unknown, code: string(replica.Unavailable)})
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 // Generate fills an empty plan from its seed with a team, servers that can handle its load, and one of the fault
 // scenarios.
 func Generate(p plan.Plan) plan.Plan {
-	r := plan.Dice(p.Seed).Roll(forPlans, 0)
+	r := plan.Dice(p.Seed).Roll(planStream, 0)
 	p.Voters = oneOf(r, 3, 3, 3, 3, 5)
 	p.Knobs = plan.DefaultKnobs()
 	p.Network = plan.ReliableNetwork()
@@ -57,7 +57,7 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s faultScenario) {
 		id := uint64(len(p.Faults) + 1)
 		p.Faults = append(p.Faults, plan.Fault{ID: id, At: plan.Span(at), For: plan.Span(lasts), Kind: kind, On: on})
 		p.Chaos = plan.Span(at + 4*time.Second)
-		at += r.Between(2*time.Second, 3*time.Second) + times(p.Load.Pages/p.Voters, spreadPerTab)
+		at += r.Between(2*time.Second, 3*time.Second) + multiply(p.Load.Pages/p.Voters, spreadPerTab)
 	}
 	anyone := func() plan.Target { return oneOf(r, plan.TheLeader, plan.TheLeader, plan.TheNext) }
 	switch s {
@@ -95,7 +95,7 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s faultScenario) {
 		add(plan.Isolate, plan.TheLeader, forGood)
 	case restartThenKill:
 		add(plan.Resign, anyone(), 500*time.Millisecond)
-		at += min(times(p.Load.Pages/p.Voters, spreadPerTab), stopWithin/2) // draining is slower than reconnecting
+		at += min(multiply(p.Load.Pages/p.Voters, spreadPerTab), stopWithin/2) // draining is slower than reconnecting
 		add(plan.Crash, plan.TheLeader, forGood)
 	}
 }

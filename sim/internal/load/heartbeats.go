@@ -12,11 +12,11 @@ import (
 // heartbeatState models the heartbeats with which a server tells browser tabs that it is usable. It mirrors realnet's
 // heartbeats and transport.ProbeCoalescer.
 type heartbeatState struct {
-	ticks      int
-	current    bool      // a probe has succeeded since the last tick
-	lost       []raft.ID // the unreachable members that were last announced
-	freshUntil time.Duration
-	probes     []func(current bool) // callbacks that wait for the same barrier read
+	ticks          int
+	hasRecentProbe bool      // a probe has succeeded since the last tick
+	lostMembers    []raft.ID // the unreachable members that were last announced
+	freshUntil     time.Duration
+	probes         []func(current bool) // callbacks that wait for the same barrier read
 }
 
 type heartbeat struct {
@@ -36,7 +36,7 @@ func (p *process) probe(answer func(current bool)) {
 	}
 	p.probes = append(p.probes, answer)
 	if len(p.probes) == 1 {
-		p.post(replica.Calls{List: []replica.Call{{Conn: ownConn, ID: p.newID(), Query: replica.Barrier{}}}})
+		p.enqueueInput(replica.Calls{List: []replica.Call{{Conn: localConn, ID: p.newID(), Query: replica.Barrier{}}}})
 	}
 }
 
@@ -51,18 +51,18 @@ func (p *process) answerProbes(current bool) {
 }
 
 func (p *process) startHeartbeats(c *connection, every time.Duration) {
-	p.work(&p.stepper, inputCost, func() {
+	p.runOnCPU(&p.stepper, inputCost, func() {
 		c.heartbeatTicks = int(max(1, every/heartbeatTick))
 		p.sendHeartbeat(c, p.newHeartbeat(false))
 	})
 }
 
 func (p *process) tickHeartbeats() {
-	p.work(&p.stepper, roundCost, func() {
+	p.runOnCPU(&p.stepper, roundCost, func() {
 		p.connections = slices.DeleteFunc(p.connections, func(c *connection) bool { return c.closed })
-		beat := p.newHeartbeat(p.current)
+		beat := p.newHeartbeat(p.hasRecentProbe)
 		p.ticks++
-		p.current = false
+		p.hasRecentProbe = false
 		for _, c := range p.connections {
 			if c.heartbeatTicks == 0 {
 				continue
@@ -75,7 +75,7 @@ func (p *process) tickHeartbeats() {
 				p.sendHeartbeat(c, beat)
 			}
 		}
-		p.probe(func(current bool) { p.current = current })
+		p.probe(func(current bool) { p.hasRecentProbe = current })
 		p.after(heartbeatTick, p.tickHeartbeats)
 	})
 }
@@ -84,8 +84,8 @@ func (p *process) tickHeartbeats() {
 // about another server.
 func (p *process) announceLosses() {
 	lost := p.machine.DownMembers(p.now())
-	more := slices.ContainsFunc(lost, func(id raft.ID) bool { return !slices.Contains(p.lost, id) })
-	p.lost = lost
+	more := slices.ContainsFunc(lost, func(id raft.ID) bool { return !slices.Contains(p.lostMembers, id) })
+	p.lostMembers = lost
 	if !more {
 		return
 	}
@@ -103,13 +103,13 @@ func (p *process) newHeartbeat(current bool) *heartbeat {
 }
 
 func (p *process) sendHeartbeat(c *connection, beat *heartbeat) {
-	if c.heartbeatTicks != 0 && !p.frameFor(c).moved {
-		p.frameFor(c).beat = beat
+	if c.heartbeatTicks != 0 && !p.frameFor(c).asksToReconnect {
+		p.frameFor(c).heartbeat = beat
 		c.lastHeartbeat = beat
 	}
 }
 
-func verdict(ready bool) webfailover.Readiness {
+func readinessOf(ready bool) webfailover.Readiness {
 	if ready {
 		return webfailover.Ready
 	}

@@ -30,9 +30,9 @@ const (
 	stopWithin          = 5 * time.Second
 	reconnectRoundTrips = 6 // socket close, TCP, TLS, HTTP, whoami and attach
 
-	longestRetry   = 5 * time.Second // a tab's longest backoff between searches, and its timeout for a silent server
-	suspicionLasts = 2 * time.Second // how long a tab may still react to a fault that has ended
-	lossKnownAfter = time.Second     // for the other servers to detect that a server is down
+	longestRetry      = 5 * time.Second // a tab's longest backoff between searches, and its timeout for a silent server
+	suspicionDuration = 2 * time.Second // how long a tab may still react to a fault that has ended
+	lossKnownAfter    = time.Second     // for the other servers to detect that a server is down
 
 	// A batch of rows must not both accumulate for longer than maxRowBatchAge and take longer than maxRowSaveTime to
 	// save.
@@ -43,16 +43,16 @@ const (
 	settleWithin         = 5 * time.Second
 )
 
-// limitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful shutdown, the
+// reconnectLimitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful shutdown, the
 // time counts from when the tab is told to move.
-func (p *browserTab) limitAfter(o *outage) time.Duration {
+func (p *browserTab) reconnectLimitAfter(o *activeFault) time.Duration {
 	work := p.timeToServe(o.affectedTabs, reconnectCost)
 	spread := time.Duration(0)
 	if !p.visible {
-		spread = times(o.affectedTabs, spreadPerTab)
+		spread = multiply(o.affectedTabs, spreadPerTab)
 	}
 	ahead := work // the work that is queued ahead of this tab
-	if p.visible && p.latency != phoneLatency {
+	if p.visible && p.latency != slowTabLatency {
 		ahead = 2 * work / visibleEvery // the visible tabs, and equally many hidden ones
 	}
 	limit := 2 * reconnectRoundTrips * p.latency
@@ -64,7 +64,7 @@ func (p *browserTab) limitAfter(o *outage) time.Duration {
 	case plan.Crash:
 		return limit + reconnectAfterCrash + max(spread, ahead)
 	case plan.Resign:
-		return limit + reconnectAfterStop + max(0, work-min(times(o.affectedTabs, spreadPerTab), stopWithin))
+		return limit + reconnectAfterStop + max(0, work-min(multiply(o.affectedTabs, spreadPerTab), stopWithin))
 	case plan.Pause:
 		return limit + p.freezeDetectionTime() + reconnectAfterCrash + ahead
 	}
@@ -85,12 +85,12 @@ func (p *browserTab) searchLimit() time.Duration {
 
 // searchCost returns the CPU cost of a reconnection in which the tab first queries every other server.
 func (c *Cluster) searchCost() time.Duration {
-	return reconnectCost + times(len(c.servers)-1, handshakeCost+requestCost+callCost)
+	return reconnectCost + multiply(len(c.servers)-1, handshakeCost+requestCost+callCost)
 }
 
 // timeToServe returns how long the slowest surviving server needs for its share of the given number of tabs, using the
 // CPU time that its normal workload leaves.
 func (c *Cluster) timeToServe(pages int, each time.Duration) time.Duration {
-	share := times(pages, each) / time.Duration(max(c.checker.countHealthy(), c.checker.quorum()))
+	share := multiply(pages, each) / time.Duration(max(c.checker.countHealthy(), c.checker.quorum()))
 	return share * 100 * 100 / time.Duration(capacity(c.plan)*(100-utilization(c.plan)))
 }

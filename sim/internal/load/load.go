@@ -48,7 +48,7 @@ type Cluster struct {
 	log          []entry         // by index, as the most recent leader wrote it
 	setupReplies []replica.Reply // unread responses to the calls that set up the team
 	checker      checker
-	story        []string
+	eventLog     []string
 }
 
 type phase uint8
@@ -61,10 +61,10 @@ const (
 
 // The purposes of random draws, each of which has its own stream.
 const (
-	forServers plan.RandomStream = 100 + iota
-	forPages
-	forWorkload
-	forPlans
+	serverStream plan.RandomStream = 100 + iota
+	tabStream
+	workloadStream
+	planStream
 )
 
 // New returns the cluster for a plan that has a Load.
@@ -106,8 +106,8 @@ func (c *Cluster) State() (lines []string) {
 	return lines
 }
 
-// Story returns a description of the faults, elections and reconnections so far.
-func (c *Cluster) Story() []string { return slices.Clone(c.story) }
+// EventLog returns a description of the faults, elections and reconnections so far.
+func (c *Cluster) EventLog() []string { return slices.Clone(c.eventLog) }
 
 func (c *Cluster) now() time.Duration { return c.host.Now() }
 
@@ -116,13 +116,13 @@ func (c *Cluster) newID() uint64 {
 	return c.lastID
 }
 
-func (c *Cluster) roll(purpose plan.RandomStream, actor int) *plan.Roll {
+func (c *Cluster) newRandom(purpose plan.RandomStream, actor int) *plan.Roll {
 	return plan.DiceOf(c.plan).Roll(purpose, uint64(actor))
 }
 
-func (c *Cluster) narrate(format string, args ...any) {
+func (c *Cluster) logEvent(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	c.story = append(c.story, fmt.Sprintf("at %v: %s", c.now().Round(time.Millisecond), text))
+	c.eventLog = append(c.eventLog, fmt.Sprintf("at %v: %s", c.now().Round(time.Millisecond), text))
 	c.host.Tape.Tell(tape.Fact{Kind: tape.FactNote, Text: text})
 }
 
@@ -147,12 +147,12 @@ func (s *stream) nextDelay(now, latency time.Duration) time.Duration {
 	return s.last - now
 }
 
-// alarm is a timer that fires at the earliest time to which it was set. Its owner then handles what is due, and sets it
+// earliestTimer is a timer that fires at the earliest time to which it was set. Its owner then handles what is due, and sets it
 // again.
-type alarm struct{ at time.Duration }
+type earliestTimer struct{ at time.Duration }
 
 // set makes the alarm fire no later than at, and reports whether the caller must schedule a new event for that.
-func (a *alarm) set(now, at time.Duration) bool {
+func (a *earliestTimer) set(now, at time.Duration) bool {
 	if at > now+time.Hour || (a.at != 0 && a.at <= at) {
 		return false
 	}
@@ -161,7 +161,7 @@ func (a *alarm) set(now, at time.Duration) bool {
 }
 
 // fires reports whether the event that was scheduled for at is still current, and clears the alarm if so.
-func (a *alarm) fires(at time.Duration) bool {
+func (a *earliestTimer) fires(at time.Duration) bool {
 	if a.at != at {
 		return false
 	}

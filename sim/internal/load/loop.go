@@ -13,18 +13,18 @@ import (
 // loop models the goroutine that steps the replica, as in realnet/loop.go. A round takes the queued inputs, and its
 // outputs are sent once the round's CPU time has elapsed.
 type loop struct {
-	stepper     goroutine
-	inRound     bool
-	inbox       []replica.Input // inputs from peers and the disk, which take priority
-	fromClients []replica.Input
-	commands    []replica.Call // commands that are waiting to be proposed as a group
-	nextGroup   time.Duration
-	graceUntil  time.Duration // while not 0, an overdue Tick is deferred until this time
-	timer       alarm
-	out         replica.Output
-	applied     raft.Index
-	appliedAt   []time.Duration // when each entry was applied, starting with the first
-	feeds       int
+	stepper           goroutine
+	inRound           bool
+	inbox             []replica.Input // inputs from peers and the disk, which take priority
+	fromClients       []replica.Input
+	commands          []replica.Call // commands that are waiting to be proposed as a group
+	nextBatchAt       time.Duration
+	tickDeferredUntil time.Duration // while not 0, an overdue Tick is deferred until this time
+	timer             earliestTimer
+	out               replica.Output
+	applied           raft.Index
+	appliedAt         []time.Duration // when each entry was applied, starting with the first
+	feeds             int
 }
 
 // These constants mirror realnet's event loop and its batching of commands.
@@ -42,22 +42,22 @@ type entry struct {
 	events int // number of events that applying the entry adds to feeds
 }
 
-func (p *process) post(in replica.Input) {
+func (p *process) enqueueInput(in replica.Input) {
 	p.inbox = append(p.inbox, in)
 	p.beginRound()
 }
 
-func (p *process) postFromClient(in replica.Input) {
+func (p *process) enqueueClientInput(in replica.Input) {
 	p.fromClients = append(p.fromClients, in)
 	p.beginRound()
 }
 
-func (p *process) call(c replica.Call) { p.postFromClient(replica.Calls{List: []replica.Call{c}}) }
+func (p *process) call(c replica.Call) { p.enqueueClientInput(replica.Calls{List: []replica.Call{c}}) }
 
 func (p *process) beginRound() {
 	if !p.inRound {
 		p.inRound = true
-		p.work(&p.stepper, 0, p.round)
+		p.runOnCPU(&p.stepper, 0, p.round)
 	}
 }
 
@@ -73,10 +73,10 @@ func (p *process) round() {
 			p.step(in)
 		}
 	}
-	p.proposeGroup()
+	p.proposeBatch()
 	p.tick()
-	cost := roundCost + times(len(inputs), inputCost) + times(len(p.out.Pushes), pushCost)
-	p.work(&p.stepper, cost+times(p.countNewEvents(), eventCost), p.endRound)
+	cost := roundCost + multiply(len(inputs), inputCost) + multiply(len(p.out.Pushes), pushCost)
+	p.runOnCPU(&p.stepper, cost+multiply(p.countNewEvents(), eventCost), p.endRound)
 }
 
 func (p *process) step(in replica.Input) {
@@ -91,19 +91,19 @@ func (p *process) step(in replica.Input) {
 			Kind: tape.FactRole, On: tape.Node(p.id), To: tape.Node(role.Leader), N: uint64(role.Term),
 			M: uint64(role.Kind),
 		})
-		p.giveUpForwards(func(leader raft.ID) bool { return role.Leader != 0 && role.Leader != leader })
+		p.failForwardedCommands(func(leader raft.ID) bool { return role.Leader != 0 && role.Leader != leader })
 	}
 }
 
-func (p *process) proposeGroup() {
-	if len(p.commands) == 0 || p.now() < p.nextGroup {
+func (p *process) proposeBatch() {
+	if len(p.commands) == 0 || p.now() < p.nextBatchAt {
 		return
 	}
 	p.step(replica.Calls{List: p.commands})
 	if p.role.Kind == raft.Leader && p.phase != settingUp {
-		p.nextGroup = p.now() + groupAge
+		p.nextBatchAt = p.now() + groupAge
 		if len(p.commands) > 1 {
-			p.nextGroup = p.now() + min(times(len(p.byID), spacingPerSession), maxGroupSpacing)
+			p.nextBatchAt = p.now() + min(multiply(len(p.byID), spacingPerSession), maxGroupSpacing)
 		}
 	}
 	p.commands = nil
@@ -114,11 +114,11 @@ func (p *process) proposeGroup() {
 func (p *process) tick() {
 	switch now, due := p.now(), p.machine.Deadline(); {
 	case now < due:
-		p.graceUntil = 0
-	case p.graceUntil == 0 && now > due+stalledAfter:
-		p.graceUntil = now + grace
-	case now >= p.graceUntil:
-		p.graceUntil = 0
+		p.tickDeferredUntil = 0
+	case p.tickDeferredUntil == 0 && now > due+stalledAfter:
+		p.tickDeferredUntil = now + grace
+	case now >= p.tickDeferredUntil:
+		p.tickDeferredUntil = 0
 		p.step(replica.Tick{})
 	}
 }
@@ -137,7 +137,7 @@ func (p *process) countNewEvents() (n int) {
 	return n
 }
 
-func (p *process) noteEntries(entries []raft.Entry) {
+func (p *process) recordEntries(entries []raft.Entry) {
 	for _, e := range entries {
 		for len(p.log) < int(e.Index) {
 			p.log = append(p.log, entry{})
@@ -161,7 +161,7 @@ func (p *process) endRound() {
 		return
 	}
 	for _, m := range out.Sends {
-		p.sendToPeer(m.To, func(to *process) { to.post(replica.Peer{Message: &m}) })
+		p.sendToPeer(m.To, func(to *process) { to.enqueueInput(replica.Peer{Message: &m}) })
 	}
 	if out.Save != nil {
 		p.save(out.Save)
@@ -172,17 +172,17 @@ func (p *process) endRound() {
 	p.sendToClients(out)
 	p.announceLosses()
 	if out.Idle {
-		p.work(&p.writer, 0, p.stopped) // queued behind the frames that are still to be written
+		p.runOnCPU(&p.writer, 0, p.stopped) // queued behind the frames that are still to be written
 	}
 	out.Reset()
 	p.inRound = false
-	p.awaitWork()
+	p.scheduleNextRound()
 }
 
-func (p *process) awaitWork() {
-	due := max(p.machine.Deadline(), p.graceUntil)
+func (p *process) scheduleNextRound() {
+	due := max(p.machine.Deadline(), p.tickDeferredUntil)
 	if len(p.commands) > 0 {
-		due = min(due, p.nextGroup)
+		due = min(due, p.nextBatchAt)
 	}
 	switch {
 	case len(p.inbox)+len(p.fromClients) > 0 || due <= p.now():

@@ -16,18 +16,18 @@ type scheduler struct {
 
 // goroutine runs its jobs in order.
 type goroutine struct {
-	jobs   []job
+	jobs   []cpuJob
 	active bool // it is running or runnable
 }
 
-// job occupies a processor for the time left, and then calls done.
-type job struct {
+// cpuJob occupies a processor for the time left, and then calls done.
+type cpuJob struct {
 	left time.Duration
 	done func()
 }
 
 func (s *scheduler) add(g *goroutine, cost time.Duration, done func()) {
-	g.jobs = append(g.jobs, job{cost, done})
+	g.jobs = append(g.jobs, cpuJob{cost, done})
 	switch {
 	case g.active:
 	case s.idle > 0:

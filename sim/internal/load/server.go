@@ -19,20 +19,20 @@ type server struct {
 	id      raft.ID
 	disk    *disk.Disk
 	random  *plan.Roll
-	process *process // nil while the server is down
-	fault   *outage  // nil while the server is healthy
+	process *process     // nil while the server is down
+	fault   *activeFault // nil while the server is healthy
 	links   [plan.MaxVoters + 1]stream
 }
 
 // process is one incarnation of a server.
 type process struct {
 	*server
-	machine *replica.Machine
-	role    raft.Role
-	began   time.Duration
-	cpu     scheduler
-	frozen  bool
-	overdue []func() // events that became due while the process was frozen
+	machine        *replica.Machine
+	role           raft.Role
+	began          time.Duration
+	cpu            scheduler
+	frozen         bool
+	deferredEvents []func() // events that became due while the process was frozen
 
 	storeWriter, reader goroutine // the goroutines that write to and read from the store
 	senders, receivers  [plan.MaxVoters + 1]goroutine
@@ -47,7 +47,7 @@ func newServer(c *Cluster, id raft.ID) *server {
 	settings.OpenAuth = true
 	settings.SendPerSec = 0
 	store := disk.New(raft.Chain{}, store.Genesis(settings))
-	return &server{Cluster: c, id: id, disk: store, random: c.roll(forServers, int(id))}
+	return &server{Cluster: c, id: id, disk: store, random: c.newRandom(serverStream, int(id))}
 }
 
 // config returns the production configuration, except that the log is never compacted and the store is never scrubbed.
@@ -77,7 +77,7 @@ func (s *server) start() {
 	p.recordState()
 	s.host.Tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.id), N: s.disk.Boot, M: uint64(s.disk.Last())})
 	for _, id := range s.plan.VoterIDs() {
-		p.post(replica.Knows{Member: id, Level: chat.NewestLevel})
+		p.enqueueInput(replica.Knows{Member: id, Level: chat.NewestLevel})
 	}
 	p.after(s.random.Between(0, heartbeatTick), p.tickHeartbeats)
 }
@@ -109,7 +109,7 @@ func (p *process) after(d time.Duration, do func()) {
 		switch {
 		case p.server.process != p:
 		case p.frozen:
-			p.overdue = append(p.overdue, do)
+			p.deferredEvents = append(p.deferredEvents, do)
 		default:
 			do()
 		}
@@ -120,21 +120,21 @@ func (p *process) wake() {
 	p.frozen = false
 	p.recordState()
 	p.host.Tape.Tell(tape.Fact{Kind: tape.FactWoke, On: tape.Node(p.id)})
-	for _, do := range p.overdue {
+	for _, do := range p.deferredEvents {
 		do()
 	}
-	p.overdue = nil
+	p.deferredEvents = nil
 }
 
-// work queues a job on a goroutine. cost is its CPU time on the reference machine.
-func (p *process) work(g *goroutine, cost time.Duration, done func()) {
+// runOnCPU queues a job on a goroutine. cost is its CPU time on the reference machine.
+func (p *process) runOnCPU(g *goroutine, cost time.Duration, done func()) {
 	if p.phase == settingUp {
 		cost = 0
 	}
-	p.cpu.add(g, p.scaled(cost), done)
+	p.cpu.add(g, p.scaledCost(cost), done)
 }
 
-func (s *server) scaled(cost time.Duration) time.Duration {
+func (s *server) scaledCost(cost time.Duration) time.Duration {
 	return cost * 100 / time.Duration(s.plan.Load.Speed(s.id))
 }
 
@@ -149,7 +149,7 @@ func (s *server) randomDelay(least, most plan.Span) time.Duration {
 // sendToPeer sends a message to a peer. It costs CPU time on both sides.
 func (p *process) sendToPeer(peer raft.ID, arrived func(to *process)) {
 	if to := p.servers[peer-1]; to.process != nil {
-		p.work(&p.senders[peer], peerCost, func() { p.transmit(to, arrived) })
+		p.runOnCPU(&p.senders[peer], peerCost, func() { p.transmit(to, arrived) })
 	}
 }
 
@@ -163,37 +163,37 @@ func (s *server) transmit(peer *server, arrived func(to *process)) {
 	}
 	latency := s.randomDelay(network.DelayMin, network.DelayMax)
 	to.after(s.links[peer.id].nextDelay(s.now(), latency), func() {
-		to.work(&to.receivers[s.id], peerCost, func() { arrived(to) })
+		to.runOnCPU(&to.receivers[s.id], peerCost, func() { arrived(to) })
 	})
 }
 
 func (p *process) peerDown(peer raft.ID) {
-	p.post(replica.PeerDown{Peer: peer})
-	p.giveUpForwards(func(leader raft.ID) bool { return leader == peer })
+	p.enqueueInput(replica.PeerDown{Peer: peer})
+	p.failForwardedCommands(func(leader raft.ID) bool { return leader == peer })
 }
 
 // save occupies a processor, and then waits for the disk's sync.
 func (p *process) save(s *store.Save) {
 	p.host.Stats.Saves++
 	if p.role.Kind == raft.Leader {
-		p.noteEntries(s.Append)
+		p.recordEntries(s.Append)
 	}
 	p.checker.checkRowBacklog(p, s)
 	sync := p.randomDelay(p.plan.Knobs.SaveMin, p.plan.Knobs.SaveMax)
-	p.work(&p.storeWriter, saveCost+times(len(s.Effects), rowCost), func() {
+	p.runOnCPU(&p.storeWriter, saveCost+multiply(len(s.Effects), rowCost), func() {
 		p.after(sync, func() {
 			saved, err := p.disk.Save(*s)
 			p.must(err)
-			p.post(replica.Stored{Saved: saved})
+			p.enqueueInput(replica.Stored{Saved: saved})
 		})
 	})
 }
 
 func (p *process) fetch(f replica.Fetch) {
-	p.work(&p.reader, fetchCost, func() {
+	p.runOnCPU(&p.reader, fetchCost, func() {
 		rows, err := p.disk.Rows(f.Ranges)
 		p.must(err)
-		p.post(replica.Fetched{ID: f.ID, Rows: rows})
+		p.enqueueInput(replica.Fetched{ID: f.ID, Rows: rows})
 	})
 }
 
@@ -225,7 +225,7 @@ func (s *server) String() string {
 	if p == nil {
 		return fmt.Sprintf("n%d is down", s.id)
 	}
-	available := times(s.plan.Load.Processors, max(1, s.now()-max(p.began, plan.LoadBegins)))
+	available := multiply(s.plan.Load.Processors, max(1, s.now()-max(p.began, plan.LoadBegins)))
 	return fmt.Sprintf("n%d is a %v in term %d with %d tabs, and has been %d %% busy; "+
 		"%d connections wait to be accepted, %d goroutines for a processor, %d inputs for the replica",
 		s.id, p.role.Kind, p.role.Term, p.feeds, 100*p.cpu.busy/available,

@@ -26,31 +26,31 @@ type browserTab struct {
 	rooms   [len(roomKinds)]*room
 
 	failoverRules *webfailover.Tab
-	timer         alarm
+	timer         earliestTimer
 	socket        *connection
-	// inquiry is a second connection, which asks another server whether the tab's current server is down.
-	inquiry    *connection
-	requests   []*connection
-	feedServer *server // the server of its feed; nil if the tab knows that it has no feed
-	absence    feedOutage
+	// standbyCheck is a second connection, which asks another server whether the tab's current server is down.
+	standbyCheck *connection
+	requests     []*connection
+	feedServer   *server // the server of its feed; nil if the tab knows that it has no feed
+	outage       feedOutage
 
 	chatState
 }
 
-// One tab in phoneEvery has a slow connection.
+// One tab in slowTabEvery has a slow connection.
 const (
-	phoneEvery   = 49
-	phoneLatency = 100 * time.Millisecond
+	slowTabEvery   = 49
+	slowTabLatency = 100 * time.Millisecond
 )
 
 func newTab(c *Cluster, number int) *browserTab {
-	r := c.roll(forPages, number)
+	r := c.newRandom(tabStream, number)
 	p := &browserTab{
 		Cluster: c, number: number, random: r, visible: number%visibleEvery == 0,
 		latency: r.Between(time.Millisecond, 10*time.Millisecond),
 	}
-	if number%phoneEvery == phoneEvery-1 {
-		p.latency = phoneLatency
+	if number%slowTabEvery == slowTabEvery-1 {
+		p.latency = slowTabLatency
 	}
 	binary.BigEndian.PutUint64(p.device[:], r.Next())
 	binary.BigEndian.PutUint64(p.token[:], r.Next())
@@ -82,7 +82,7 @@ func (p *browserTab) step(in webfailover.Input) {
 func (p *browserTab) closeConnections(out *webfailover.Output) {
 	if out.EndSearch {
 		for _, c := range p.requests {
-			c.leave()
+			c.closeByTab()
 		}
 		p.requests = nil
 	}
@@ -90,14 +90,14 @@ func (p *browserTab) closeConnections(out *webfailover.Output) {
 		if p.feedServer != nil {
 			p.checker.checkFeedClosed(p)
 		}
-		p.socket.leave()
+		p.socket.closeByTab()
 		p.socket = nil
 		p.feedServer = nil
 		p.calls = nil
 	}
 	if out.EndInquiry {
-		p.inquiry.leave()
-		p.inquiry = nil
+		p.standbyCheck.closeByTab()
+		p.standbyCheck = nil
 	}
 }
 
@@ -106,19 +106,19 @@ func (p *browserTab) useConnections(out *webfailover.Output) {
 		p.socket = p.dial(p.failoverRules.Server(), nil)
 	}
 	if out.Inquire {
-		p.inquiry = p.dial(p.failoverRules.Standby(), nil)
+		p.standbyCheck = p.dial(p.failoverRules.Standby(), nil)
 	}
 	if out.Adopt {
-		p.socket = p.inquiry
-		p.inquiry = nil
-		p.identify()
+		p.socket = p.standbyCheck
+		p.standbyCheck = nil
+		p.sendWhoami()
 	}
 	if out.HeartbeatInterval != 0 && p.socket != nil {
 		p.requestHeartbeats(p.socket, out.HeartbeatInterval)
 	}
 	if out.Probe {
 		c := p.socket
-		c.send(func(to *process) { to.probe(func(current bool) { to.frameFor(c).probe = verdict(current) }) })
+		c.send(func(to *process) { to.probe(func(current bool) { to.frameFor(c).probe = readinessOf(current) }) })
 	}
 	for _, request := range out.Ask {
 		p.requests = append(p.requests, p.dial(request.Server, &request))
@@ -127,7 +127,7 @@ func (p *browserTab) useConnections(out *webfailover.Output) {
 
 func (p *browserTab) dial(place int, request *webfailover.Request) *connection {
 	c := &connection{id: replica.Conn(p.newID()), tab: p, process: p.servers[place].process, request: request}
-	p.absence.connections++
+	p.outage.connections++
 	if c.process == nil {
 		p.after(p.latency, c.reset)
 	} else {
@@ -137,12 +137,12 @@ func (p *browserTab) dial(place int, request *webfailover.Request) *connection {
 }
 
 func (p *browserTab) opened(c *connection) {
-	if c == p.inquiry {
+	if c == p.standbyCheck {
 		p.requestHeartbeats(c, webfailover.VisibleHeartbeat)
 		return
 	}
 	p.step(webfailover.Opened{})
-	p.identify()
+	p.sendWhoami()
 }
 
 func (p *browserTab) requestHeartbeats(c *connection, every time.Duration) {
@@ -150,7 +150,7 @@ func (p *browserTab) requestHeartbeats(c *connection, every time.Duration) {
 }
 
 func (p *browserTab) closed(c *connection) {
-	c.leave()
+	c.closeByTab()
 	switch {
 	case c.request != nil:
 		p.step(webfailover.SearchResponse{Request: *c.request})
@@ -162,18 +162,18 @@ func (p *browserTab) closed(c *connection) {
 func (p *browserTab) receive(c *connection, f *frame) {
 	switch {
 	case c.request != nil:
-		c.leave()
-		p.step(webfailover.SearchResponse{Request: *c.request, Readiness: verdict(f.replies[0].code == "")})
-	case c == p.inquiry:
-		if slices.Contains(f.beat.lost, p.servers[p.failoverRules.Server()].id) {
+		c.closeByTab()
+		p.step(webfailover.SearchResponse{Request: *c.request, Readiness: readinessOf(f.replies[0].code == "")})
+	case c == p.standbyCheck:
+		if slices.Contains(f.heartbeat.lost, p.servers[p.failoverRules.Server()].id) {
 			p.step(webfailover.ServerLost{})
 		}
 	default:
 		refused := slices.ContainsFunc(f.replies, func(r reply) bool { return r.id == p.whoami && r.code != "" })
-		if f.beat != nil {
-			p.step(f.beat.Heartbeat)
+		if f.heartbeat != nil {
+			p.step(f.heartbeat.Heartbeat)
 		}
 		p.read(f)
-		p.step(webfailover.Frame{Attached: f.attached != nil, Ended: f.ended || refused, Probe: f.probe})
+		p.step(webfailover.Frame{Attached: f.attached != nil, Ended: f.closesFeed || refused, Probe: f.probe})
 	}
 }

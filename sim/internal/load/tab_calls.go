@@ -13,13 +13,13 @@ import (
 // chatState is a tab's state for the calls and the feed on its socket. The intervals in this file are those of the real
 // web app.
 type chatState struct {
-	calls    []openCall // oldest first
-	whoami   uint64     // ID of the whoami call, whose response lets the tab attach its feed
-	commands []chat.Command
-	dseq     uint64 // number of commands[0], the only command that is in flight
-	n, acked uint64 // the last event received, and the last one acknowledged
-	seen     [len(roomKinds)]uint64
-	marking  bool
+	calls                []openCall // oldest first
+	whoami               uint64     // ID of the whoami call, whose response lets the tab attach its feed
+	commands             []chat.Command
+	dseq                 uint64 // number of commands[0], the only command that is in flight
+	lastEvent, lastAcked uint64 // the last event received, and the last one acknowledged
+	seen                 [len(roomKinds)]uint64
+	isMarkReadPending    bool
 }
 
 type openCall struct {
@@ -55,11 +55,11 @@ func (p *browserTab) call(call replica.Call) (id uint64) {
 		to.call(call)
 	})
 	p.calls = append(p.calls, openCall{call.ID, p.now(), call.Query})
-	p.noteBusy()
+	p.reportPendingCalls()
 	return call.ID
 }
 
-func (p *browserTab) noteBusy() {
+func (p *browserTab) reportPendingCalls() {
 	since := webfailover.Never
 	if len(p.calls) > 0 {
 		since = p.calls[0].since
@@ -67,11 +67,11 @@ func (p *browserTab) noteBusy() {
 	p.step(webfailover.PendingCalls{Since: since})
 }
 
-func (p *browserTab) tell(in replica.Input) {
-	p.socket.send(func(to *process) { to.postFromClient(in) })
+func (p *browserTab) sendInput(in replica.Input) {
+	p.socket.send(func(to *process) { to.enqueueClientInput(in) })
 }
 
-func (p *browserTab) identify() { p.whoami = p.call(replica.Call{Query: replica.Whoami{}}) }
+func (p *browserTab) sendWhoami() { p.whoami = p.call(replica.Call{Query: replica.Whoami{}}) }
 
 func (p *browserTab) query(q replica.Query) {
 	if p.feedServer != nil && p.phase == working {
@@ -83,25 +83,25 @@ func (p *browserTab) read(f *frame) {
 	if f.attached != nil {
 		p.attached(f.attached)
 	}
-	settled := p.n == p.acked
+	settled := p.lastEvent == p.lastAcked
 	for _, e := range f.events {
-		p.show(e)
+		p.receiveEvent(e)
 	}
-	if p.n-p.acked > ackEvents {
+	if p.lastEvent-p.lastAcked > ackEvents {
 		p.acknowledge()
-	} else if settled && p.n > p.acked {
+	} else if settled && p.lastEvent > p.lastAcked {
 		p.after(p.random.Between(ackAfter, 2*ackAfter), p.acknowledge)
 	}
 	for _, r := range f.replies {
-		p.answered(r)
+		p.handleReply(r)
 	}
 }
 
 func (p *browserTab) attached(a *replica.Attached) {
 	p.host.Stats.Attached++
 	p.feedServer = p.socket.process.server
-	p.n = a.After
-	p.acked = a.After
+	p.lastEvent = a.After
+	p.lastAcked = a.After
 	p.checker.recordReconnection(p)
 	p.query(replica.ListConversations{Groups: true})
 	p.query(replica.ListErased{})
@@ -125,48 +125,48 @@ func (p *browserTab) fetchUnread() {
 // openRoomKind returns the index in roomKinds of the room that the tab displays.
 func (p *browserTab) openRoomKind() int { return p.number / visibleEvery % len(roomKinds) }
 
-func (p *browserTab) show(e chat.Event) {
+func (p *browserTab) receiveEvent(e chat.Event) {
 	p.host.Stats.Pushed++
 	kind := slices.IndexFunc(p.rooms[:], func(r *room) bool { return r.id == e.Conversation })
-	if e.N != p.n+1 || kind < 0 || e.From > p.seen[kind]+1 {
+	if e.N != p.lastEvent+1 || kind < 0 || e.From > p.seen[kind]+1 {
 		p.host.Fail("feed",
 			"tab %d is at event %d with messages %v, but received the out-of-order event %d with message %d of conversation %d",
-			p.number, p.n, p.seen, e.N, e.From, e.Conversation)
+			p.number, p.lastEvent, p.seen, e.N, e.From, e.Conversation)
 		return
 	}
 	isNew := e.To > p.seen[kind]
-	p.n = e.N
+	p.lastEvent = e.N
 	p.seen[kind] = max(p.seen[kind], e.To)
-	if isNew && p.visible && kind == p.openRoomKind() && !p.marking {
-		p.marking = true
+	if isNew && p.visible && kind == p.openRoomKind() && !p.isMarkReadPending {
+		p.isMarkReadPending = true
 		p.after(markAfter, func() {
-			p.marking = false
+			p.isMarkReadPending = false
 			p.submit(chat.MarkRead{In: chat.Where{ID: e.Conversation}, Seq: p.seen[kind]})
 		})
 	}
 }
 
 func (p *browserTab) acknowledge() {
-	if p.feedServer != nil && p.n > p.acked {
-		p.acked = p.n
-		p.tell(replica.Ack{Conn: p.socket.id, Sub: 1, N: p.n})
+	if p.feedServer != nil && p.lastEvent > p.lastAcked {
+		p.lastAcked = p.lastEvent
+		p.sendInput(replica.Ack{Conn: p.socket.id, Sub: 1, N: p.lastEvent})
 	}
 }
 
-func (p *browserTab) answered(r reply) {
+func (p *browserTab) handleReply(r reply) {
 	i := slices.IndexFunc(p.calls, func(c openCall) bool { return c.id == r.id })
 	if i < 0 {
 		return
 	}
 	query := p.calls[i].query
 	p.calls = slices.Delete(p.calls, i, i+1)
-	p.noteBusy()
+	p.reportPendingCalls()
 	switch {
 	case r.class == session.Rejected:
 		p.fail("a request from tab %d should have succeeded, but was rejected with %s", p.number, r.code)
 	case r.id == p.whoami:
 		if r.code == "" {
-			p.tell(replica.Attach{
+			p.sendInput(replica.Attach{
 				Conn: p.socket.id, Sub: 1, Device: p.device, Token: p.token, Pos: r.pos,
 				FromCursor: true, Rooms: true, Reads: true, Live: true, Level: chat.NewestLevel,
 			})

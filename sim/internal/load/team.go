@@ -126,19 +126,19 @@ func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.R
 
 func (c *Cluster) startWorkload() {
 	load := c.plan.Load
-	c.repeat(c.roll(forWorkload, 0), load.Messages, func(r *plan.Roll) {
-		c.someVisible(r, load.Pages).write(someKind(r))
+	c.repeat(c.newRandom(workloadStream, 0), load.Messages, func(r *plan.Roll) {
+		c.pickVisibleTab(r, load.Pages).write(drawRoomKind(r))
 	})
-	c.repeat(c.roll(forWorkload, 1), load.Messages/2, func(r *plan.Roll) {
-		c.someVisible(r, load.Pages).scroll(someKind(r))
+	c.repeat(c.newRandom(workloadStream, 1), load.Messages/2, func(r *plan.Roll) {
+		c.pickVisibleTab(r, load.Pages).scroll(drawRoomKind(r))
 	})
-	c.repeat(c.roll(forWorkload, 2), load.BusyRoom, func(r *plan.Roll) {
-		c.someVisible(r, min(load.Pages, roomKinds[busyKind].members)).write(busyKind)
+	c.repeat(c.newRandom(workloadStream, 2), load.BusyRoom, func(r *plan.Roll) {
+		c.pickVisibleTab(r, min(load.Pages, roomKinds[busyRoomKind].members)).write(busyRoomKind)
 	})
 }
 
-// busyKind is the index in roomKinds of the room that plan.Load.BusyRoom applies to.
-const busyKind = 0
+// busyRoomKind is the index in roomKinds of the room that plan.Load.BusyRoom applies to.
+const busyRoomKind = 0
 
 // repeat calls do at random intervals, perSecond times a second on average, regardless of how slowly the servers
 // respond.
@@ -154,11 +154,11 @@ func (c *Cluster) repeat(r *plan.Roll, perSecond int, do func(*plan.Roll)) {
 	})
 }
 
-func (c *Cluster) someVisible(r *plan.Roll, among int) *browserTab {
+func (c *Cluster) pickVisibleTab(r *plan.Roll, among int) *browserTab {
 	return c.tabs[r.UpTo(among)/visibleEvery*visibleEvery]
 }
 
-func someKind(r *plan.Roll) (kind int) {
+func drawRoomKind(r *plan.Roll) (kind int) {
 	for n := r.UpTo(100); n >= roomKinds[kind].percent; kind++ {
 		n -= roomKinds[kind].percent
 	}

@@ -27,18 +27,18 @@ type Provider struct {
 
 // Person is a user's account at the provider.
 type Person struct {
-	Subject, Name  string
-	Unverified     bool   // the email address is not verified
-	Outsider       bool   // the user is in neither Domain nor Group
-	NoRefreshToken bool   // further sign-ins get no refresh token
-	TokenLifeSec   uint64 // the token lifetime that responses announce
-	RenamedTo      string // the temporary name of Domain and Group; see Provider.Rename
+	Subject, Name    string
+	Unverified       bool   // the email address is not verified
+	IsOutsideCompany bool   // the user is in neither Domain nor Group
+	NoRefreshToken   bool   // further sign-ins get no refresh token
+	TokenLifetimeSec uint64 // the token lifetime that responses announce
+	RenamedTo        string // the temporary name of Domain and Group; see Provider.Rename
 
-	Refusal chat.TokenFailure // the error for the user's revoked tokens; 0 means invalid_grant
-	Outage  chat.TokenFailure // if not 0, the error with which all of the user's tokens are rejected
+	RevokedTokenError chat.TokenFailure // the error for the user's revoked tokens; 0 means invalid_grant
+	OutageError       chat.TokenFailure // if not 0, the error with which all of the user's tokens are rejected
 
-	// OutageSeenIn is the term whose leader has seen all accounts rejected less than one refresh interval ago, or 0.
-	OutageSeenIn uint64
+	// OutageSeenInTerm is the term whose leader has seen all accounts rejected less than one refresh interval ago, or 0.
+	OutageSeenInTerm uint64
 }
 
 // Grant is one sign-in at the provider, with its authorization code and its refresh tokens.
@@ -52,16 +52,16 @@ type Grant struct {
 	UserRemoved bool          // such a rejection has said that the user was removed
 	SentClaims  []chat.Claims // the claims sent to servers, for the code and then for each refresh
 
-	OldSession   bool // the user was not asked to authenticate again
-	ConfirmsName bool // the user wants to accept the name of a new account first
+	ReusedSession bool // the user was not asked to authenticate again
+	ConfirmsName  bool // the user wants to accept the name of a new account first
 
 	// outages lists the distinct outages in which the token was wrongly rejected. Each is identified by the number of
 	// successful renewals before it. The map is keyed by the entry that last stored the token, because checkers replay
 	// the log after a rollback.
-	outages map[raft.Index][]int
-	heldBy  raft.Index
-	// refusedSince is a lower bound for the cluster time of the first wrong rejection. It has the same keys as outages.
-	refusedSince map[raft.Index]int64
+	outages  map[raft.Index][]int
+	storedAt raft.Index
+	// rejectedSince is a lower bound for the cluster time of the first wrong rejection. It has the same keys as outages.
+	rejectedSince map[raft.Index]int64
 
 	token string // the currently valid refresh token
 }
@@ -117,16 +117,16 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) re
 		return replica.RefreshDone{Revoked: true}
 	}
 	g := p.grants[i]
-	outage = cmp.Or(outage, g.Person.Outage)
+	outage = cmp.Or(outage, g.Person.OutageError)
 	switch {
 	case g.Revoked || g.token != token:
 		g.Revoked = true
 		g.Denied = true
-		failure := cmp.Or(outage, g.Person.Refusal, chat.TokenInvalid)
+		failure := cmp.Or(outage, g.Person.RevokedTokenError, chat.TokenInvalid)
 		g.UserRemoved = g.UserRemoved || failure == chat.TokenAccountDisabled
 		return replica.RefreshDone{Failure: failure, Trouble: "it is dead"}
 	case outage != 0:
-		g.noteOutage(p.renewals, now)
+		g.recordOutage(p.renewals, now)
 		return replica.RefreshDone{Failure: outage, Trouble: "it is wrongly refused"}
 	default:
 		p.renewals++
@@ -134,31 +134,31 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) re
 	}
 }
 
-// Hold records that an entry stores the grant's token.
-func (g *Grant) Hold(entry raft.Index) { g.heldBy = entry }
+// RecordStored records that an entry stores the grant's token.
+func (g *Grant) RecordStored(entry raft.Index) { g.storedAt = entry }
 
 // Outages returns the number of outages in which the token was rejected since the last Hold.
-func (g *Grant) Outages() int { return len(g.outages[g.heldBy]) }
+func (g *Grant) Outages() int { return len(g.outages[g.storedAt]) }
 
-// RefusedSince returns a lower bound for the cluster time at which the token was first rejected in those outages.
-func (g *Grant) RefusedSince() int64 { return g.refusedSince[g.heldBy] }
+// RejectedSince returns a lower bound for the cluster time at which the token was first rejected in those outages.
+func (g *Grant) RejectedSince() int64 { return g.rejectedSince[g.storedAt] }
 
-func (g *Grant) noteOutage(renewals int, now int64) {
+func (g *Grant) recordOutage(renewals int, now int64) {
 	if g.outages == nil {
 		g.outages = map[raft.Index][]int{}
-		g.refusedSince = map[raft.Index]int64{}
+		g.rejectedSince = map[raft.Index]int64{}
 	}
-	if g.Outages() == 0 || now < g.RefusedSince() {
-		g.refusedSince[g.heldBy] = now
+	if g.Outages() == 0 || now < g.RejectedSince() {
+		g.rejectedSince[g.storedAt] = now
 	}
-	g.outages[g.heldBy] = slices.Compact(append(g.outages[g.heldBy], renewals))
+	g.outages[g.storedAt] = slices.Compact(append(g.outages[g.storedAt], renewals))
 }
 
 // Claims returns the claims that the provider would issue for the user now.
 func (who *Person) Claims() chat.Claims {
 	c := chat.Claims{Subject: who.Subject, Username: who.Name, Domain: cmp.Or(who.RenamedTo, Domain),
 		Groups: []string{"all", cmp.Or(who.RenamedTo, Group)}}
-	if who.Outsider {
+	if who.IsOutsideCompany {
 		c.Domain = "not" + Domain
 		c.Groups = c.Groups[:1]
 	}
@@ -173,10 +173,10 @@ func (who *Person) Claims() chat.Claims {
 
 func (g *Grant) issueClaims(newToken bool) chat.Claims {
 	c := g.Person.Claims()
-	c.OldSession = g.OldSession
+	c.OldSession = g.ReusedSession
 	c.Session = g.Session
 	c.IssuedAt = g.IssuedAt
-	c.TokenLifeSec = g.Person.TokenLifeSec
+	c.TokenLifeSec = g.Person.TokenLifetimeSec
 	if newToken {
 		g.token = fmt.Sprint(g.Session, ".", len(g.SentClaims))
 		c.RefreshToken = g.token

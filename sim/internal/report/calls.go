@@ -25,17 +25,17 @@ type pageCall struct {
 }
 
 type pageHop struct {
-	Kind tape.HopKind `json:"kind"`
-	At   int64        `json:"at"`
-	On   string       `json:"on"`
-	Text string       `json:"text"`
-	Word string       `json:"word"` // a short label for Text
-	Peer string       `json:"peer,omitempty"`
-	Sent int64        `json:"sent,omitempty"` // when Peer sent it
-	Lost bool         `json:"lost,omitempty"` // an attempt that never arrived, or an entry that was lost
+	Kind  tape.HopKind `json:"kind"`
+	At    int64        `json:"at"`
+	On    string       `json:"on"`
+	Text  string       `json:"text"`
+	Label string       `json:"word"` // a short label for Text
+	Peer  string       `json:"peer,omitempty"`
+	Sent  int64        `json:"sent,omitempty"` // when Peer sent it
+	Lost  bool         `json:"lost,omitempty"` // an attempt that never arrived, or an entry that was lost
 }
 
-func (d *picturing) call(c *tape.Call) pageCall {
+func (d *picturing) toPageCall(c *tape.Call) pageCall {
 	short := func(s string) string { return describe.CutTo(describe.OneLine(s), 240) }
 	shown := pageCall{interval: interval{d.times[c.Began], d.times[c.Ended]}, On: c.By.String(),
 		Text: short(d.c.withNames(c.Text)),
@@ -46,7 +46,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 			hop.Peer = h.Peer.String()
 		}
 		hop.Lost = h.Kind == tape.HopLoss || h.Kind == tape.HopDrop
-		hop.Word, hop.Text = hopWords(h, c.Hops[:i])
+		hop.Label, hop.Text = describeHop(h, c.Hops[:i])
 		shown.Hops = append(shown.Hops, hop)
 	}
 	attempts := attemptsOf(c)
@@ -57,7 +57,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 		}
 	}
 	shown.Attempts = len(attempts)
-	shown.Hops = foldRetries(shown.Hops, attempts)
+	shown.Hops = collapseRetries(shown.Hops, attempts)
 	for i := range shown.Hops {
 		shown.Hops[i].Text = simnames.Replace(shown.Hops[i].Text)
 	}
@@ -65,7 +65,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	return shown
 }
 
-func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
+func describeHop(h tape.Hop, before []tape.Hop) (word, text string) {
 	again := slices.ContainsFunc(before, func(g tape.Hop) bool {
 		return g.Kind == h.Kind && (h.Kind != tape.HopDelivery || g.On == h.On)
 	})
@@ -92,31 +92,31 @@ func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
 		})
 		return "drop", fmt.Sprintf("%v drops its %s%v.", h.On, textIf(!committed, "uncommitted "), h.Entry)
 	case tape.HopNewLeader:
-		return "", newLeaderText(h, before)
+		return "", describeNewLeader(h, before)
 	case tape.HopCommit:
-		return "commit", commitText(h) + textIf(again, " This is a repeat, which must not take effect twice.")
+		return "commit", describeCommit(h) + textIf(again, " This is a repeat, which must not take effect twice.")
 	case tape.HopDelivery:
 		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.",
 			h.Peer, h.On, textIf(again, ", which reads it again"))
 	}
-	return answerWords(h)
+	return describeResponse(h)
 }
 
-func answerWords(h tape.Hop) (word, text string) {
+func describeResponse(h tape.Hop) (word, text string) {
 	switch h.Code {
 	case "":
 		return "acknowledged", fmt.Sprintf("%v gets the acknowledgement from %v%s.", h.On, h.Peer,
-			textIf(h.Replay, ", which recognizes the retry by its number, and repeats the recorded answer"))
+			textIf(h.IsReplayed, ", which recognizes the retry by its number, and repeats the recorded answer"))
 	case string(replica.NotLeader):
 		return "not leader", fmt.Sprintf("%v hears that %v is not the leader.", h.On, h.Peer)
 	}
 	return h.Code, fmt.Sprintf("%v gets the answer %s from %v.", h.On, h.Code, h.Peer)
 }
 
-func newLeaderText(h tape.Hop, before []tape.Hop) string {
+func describeNewLeader(h tape.Hop, before []tape.Hop) string {
 	switch {
 	case h.Entry.Index > 0:
-		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry) + ownEntryText(h, before)
+		return fmt.Sprintf("The log of %v has it, as %v.", h.On, h.Entry) + explainLeaderEntry(h, before)
 	case slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopAnswer && g.Code == "" }):
 		return fmt.Sprintf("The log of %v lacks it, although it was acknowledged: it is lost.", h.On)
 	}

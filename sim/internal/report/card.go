@@ -11,8 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// cardWidth is the maximum length of the text on one line of a failure report, excluding the line's label.
-const cardWidth = 260
+// maxReportWidth is the maximum length of the text on one line of a failure report, excluding the line's label.
+const maxReportWidth = 260
 
 // cardLines is the maximum number of lines in a failure report.
 const cardLines = 45
@@ -23,15 +23,15 @@ type reportSection struct {
 	lines []string
 }
 
-func (t *reportSection) line(label, format string, args ...any) {
+func (t *reportSection) addLine(label, format string, args ...any) {
 	text := t.c.withNames(describe.OneLine(fmt.Sprintf(format, args...)))
-	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, cardWidth)))
+	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, maxReportWidth)))
 }
 
-// lastLines appends the last items of list, one per line, as long as the section doesn't exceed the line limit most.
-func (t *reportSection) lastLines(label string, list []string, most int) {
+// addLastLines appends the last items of list, one per line, as long as the section doesn't exceed the line limit most.
+func (t *reportSection) addLastLines(label string, list []string, most int) {
 	for _, text := range list[max(0, len(list)-max(0, most-len(t.lines))):] {
-		t.line(label, "%s", text)
+		t.addLine(label, "%s", text)
 	}
 }
 
@@ -39,42 +39,42 @@ func (t *reportSection) lastLines(label string, list []string, most int) {
 // addition to those lines.
 func Card(c *Case) string {
 	f := c.Result.Failure
-	head, rest := c.shownFailure()
+	head, rest := c.explainedHeadline()
 	top := reportSection{c,
-		[]string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
-	impactFirst := c.leadsWithImpact()
+		[]string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), maxReportWidth))}}
+	impactFirst := c.startsWithClientImpact()
 	if impactFirst {
-		c.writeClientImpact(top.line)
-		if c.seenByClients() != c {
-			top.line("note", "the rest of this report covers the first violation, which a checker caught at %s s",
+		c.writeClientImpact(top.addLine)
+		if c.uncheckedRun() != c {
+			top.addLine("note", "the rest of this report covers the first violation, which a checker caught at %s s",
 				describe.Seconds(f.At))
 		}
 	}
 	if c.Repro != "" {
 		top.lines = append(top.lines, verbatimLine("repro", c.Repro))
 	}
-	c.sizes(top.line)
-	c.faultCount(top.line)
-	top.line("rule", "%s", check.Demand(f.Checker))
-	c.details(top.line, rest)
+	c.writePlanSize(top.addLine)
+	c.writeFaultCount(top.addLine)
+	top.addLine("rule", "%s", check.Demand(f.Checker))
+	c.writeDetails(top.addLine, rest)
 	top.lines = append(top.lines, sourceLines(f)...)
-	if c.Tape != nil && c.stuck() {
+	if c.Tape != nil && c.isStuck() {
 		for _, text := range c.repeatedMessages() {
-			top.line("repeats", "%s", text)
+			top.addLine("repeats", "%s", text)
 		}
 	}
-	end := c.cardEnd(!impactFirst)
+	end := c.closingLines(!impactFirst)
 	most := cardLines - len(end)
-	reserved := c.countNamedStates()
-	top.lastLines("earlier", c.earlier(), most-reserved)
+	reserved := c.countMentionedServerStates()
+	top.addLastLines("earlier", c.earlierEventLines(), most-reserved)
 	past := f.Past
 	if len(f.Log) > 0 && c.Was == nil { // the whole log would make a shrunk report longer than the original
 		past = append([]string{"the whole log, with * on the entries that concern this failure:"}, f.Log...)
 		most += len(past)
 	}
-	top.lastLines("related", past, most-reserved)
+	top.addLastLines("related", past, most-reserved)
 	// The last lines matter most, as in a restore scenario's story.
-	top.lastLines("state", c.statesThatFit(most-len(top.lines)), most)
+	top.addLastLines("state", c.statesThatFit(most-len(top.lines)), most)
 	return alignLabels(append(top.lines, end...))
 }
 
@@ -94,20 +94,20 @@ func isLabel(word string) bool {
 	return word != "" && len(word) <= len("expected") && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == ""
 }
 
-// cardEnd returns the last section of a failure report, which consists of the story and the lines after it.
-func (c *Case) cardEnd(withImpact bool) []string {
+// closingLines returns the last section of a failure report, which consists of the story and the lines after it.
+func (c *Case) closingLines(withImpact bool) []string {
 	end := reportSection{c: c}
 	story := c.Story()
 	if len(story) > 0 {
-		end.line("events", "that led to the failure, with their simulated time in seconds:")
+		end.addLine("events", "that led to the failure, with their simulated time in seconds:")
 	}
 	for i, l := range story {
 		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At),
-			describe.CutTo(l.Text, cardWidth-20))
+			describe.CutTo(l.Text, maxReportWidth-20))
 		end.lines = append(end.lines, text+textIf(l.Here, "   <- here"))
 	}
 	if withImpact {
-		c.writeClientImpact(end.line)
+		c.writeClientImpact(end.addLine)
 	}
 	if c.Report != "" {
 		end.lines = append(end.lines, verbatimLine("timeline", c.Report))
@@ -115,21 +115,21 @@ func (c *Case) cardEnd(withImpact bool) []string {
 	if c.Log != "" {
 		end.lines = append(end.lines, verbatimLine("log", c.Log))
 	}
-	for _, command := range c.nextSteps() {
+	for _, command := range c.debugCommands() {
 		end.lines = append(end.lines, verbatimLine("next", command))
 	}
 	f := c.Result.Failure
-	end.line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
+	end.addLine("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
 	return end.lines
 }
 
 // verbatimLine formats a line with a command or a path, in which IDs must not be replaced with users' names.
 func verbatimLine(label, text string) string {
-	return fmt.Sprintf("%-7s %s", label, describe.CutTo(describe.OneLine(text), cardWidth))
+	return fmt.Sprintf("%-7s %s", label, describe.CutTo(describe.OneLine(text), maxReportWidth))
 }
 
-// details writes the checker's explanation of the failure, and the entries that it mentions. Each entry appears once.
-func (c *Case) details(line func(label, format string, args ...any), rest []string) {
+// writeDetails writes the checker's explanation of the failure, and the entries that it mentions. Each entry appears once.
+func (c *Case) writeDetails(line func(label, format string, args ...any), rest []string) {
 	label := "detail"
 	entries := c.Result.Failure.Entries
 	for _, text := range rest {
@@ -164,7 +164,7 @@ func splitLabel(before, detail string) (label, text string) {
 
 // headline returns a one-line description of the failure, and further lines with details.
 func (c *Case) headline() (string, []string) {
-	head, rest := c.shownFailure()
+	head, rest := c.explainedHeadline()
 	for i := range rest {
 		rest[i] = c.withNames(rest[i])
 	}
@@ -184,22 +184,22 @@ func (c *Case) rawHeadline() (string, []string) {
 	return head, more[:min(len(more), 9)]
 }
 
-// sizes writes the size of the plan, and its original size if it was shrunk.
-func (c *Case) sizes(line func(label, format string, args ...any)) {
+// writePlanSize writes the size of the plan, and its original size if it was shrunk.
+func (c *Case) writePlanSize(line func(label, format string, args ...any)) {
 	if c.Was == nil {
-		line("run", "%s", sizeOf(&c.Result.Plan))
+		line("run", "%s", describePlanSize(&c.Result.Plan))
 		return
 	}
-	line("run", "%s", sizeOf(&c.Was.Was.Plan))
+	line("run", "%s", describePlanSize(&c.Was.Was.Plan))
 	more := ""
 	if !c.Was.Whole {
 		more = ", incomplete"
 	}
-	line("shrunk", "%s (after %d attempts%s)", sizeOf(&c.Result.Plan), c.Was.Tried, more)
+	line("shrunk", "%s (after %d attempts%s)", describePlanSize(&c.Result.Plan), c.Was.Tried, more)
 }
 
-// faultCount writes how many faults occurred and how many of them may be relevant, if the plan was not shrunk.
-func (c *Case) faultCount(line func(label, format string, args ...any)) {
+// writeFaultCount writes how many faults occurred and how many of them may be relevant, if the plan was not shrunk.
+func (c *Case) writeFaultCount(line func(label, format string, args ...any)) {
 	if c.Tape == nil || c.Was != nil {
 		return
 	}
@@ -219,7 +219,7 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 	}
 }
 
-func sizeOf(p *plan.Plan) string {
+func describePlanSize(p *plan.Plan) string {
 	if l := p.Load; l != nil {
 		return fmt.Sprintf("seed %d (%s): %s, %s, %s, %s per second",
 			p.Seed, p.Profile, describe.Count(len(p.Faults), "fault"),

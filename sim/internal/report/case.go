@@ -19,9 +19,9 @@ type Case struct {
 	Log    string         // path of the log; empty if there is none
 	Build  string         // commit and Go version; empty if unknown
 
-	// unchecked is the same run with the checkers disabled, or the case itself. It is nil until SetUnchecked is called.
-	unchecked *Case
+	// withoutCheckers is the same run with the checkers disabled, or the case itself. It is nil until AttachUncheckedRun is called.
+	withoutCheckers *Case
 }
 
 // withNames replaces the IDs in a text about the run with readable names.
-func (c *Case) withNames(text string) string { return tape.Named(c.Tape, text) }
+func (c *Case) withNames(text string) string { return tape.WithDisplayNames(c.Tape, text) }

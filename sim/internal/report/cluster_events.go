@@ -13,15 +13,15 @@ import (
 func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 	for i := range d.c.Tape.Facts {
 		f := &d.c.Tape.Facts[i]
-		if word, text := serverEventWords(d.c.Tape, f); text != "" {
+		if word, text := describeServerEvent(d.c.Tape, f); text != "" {
 			events = append(events,
-				pageHop{Kind: "cluster", At: d.times[f.Step], On: f.On.String(), Word: word, Text: text})
+				pageHop{Kind: "cluster", At: d.times[f.Step], On: f.On.String(), Label: word, Text: text})
 		}
 	}
-	for _, r := range o.Refusals {
+	for _, r := range o.RefusedVotes {
 		text := fmt.Sprintf("%v asks for votes%s, and %v refuses: the log of %[1]v ends at %[4]v, and its own at %v.",
 			r.Candidate, textIf(r.PreVote, " in a pre-vote"), r.Voter, r.CandidateLog, r.VoterLog)
-		events = append(events, pageHop{Kind: "cluster", At: d.times[r.Step], On: r.Voter.String(), Word: "no vote",
+		events = append(events, pageHop{Kind: "cluster", At: d.times[r.Step], On: r.Voter.String(), Label: "no vote",
 			Text: text, Peer: r.Candidate.String(), Sent: d.times[r.Sent]})
 	}
 	return append(events, d.reconnections(o.Links)...)
@@ -48,13 +48,13 @@ func (d *picturing) reconnections(changes []tape.LinkChange) (events []pageHop) 
 			on = c.To
 		}
 		clear(lost)
-		events = append(events, pageHop{Kind: "cluster", At: d.times[c.Step], On: on.String(), Word: "links back",
+		events = append(events, pageHop{Kind: "cluster", At: d.times[c.Step], On: on.String(), Label: "links back",
 			Text: "The links between the servers work again."})
 	}
 	return events
 }
 
-func serverEventWords(t *tape.Tape, f *tape.Fact) (word, text string) {
+func describeServerEvent(t *tape.Tape, f *tape.Fact) (word, text string) {
 	isFault := func(g tape.Fact) bool { return g.Kind == tape.FactFault }
 	switch {
 	case f.On.Kind != 'n':
@@ -64,7 +64,7 @@ func serverEventWords(t *tape.Tape, f *tape.Fact) (word, text string) {
 	case f.Kind == tape.FactBorn && f.N > 1:
 		return "restart", fmt.Sprintf("%v restarts. The log on its disk ends at entry %d.", f.On, f.M)
 	case f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader:
-		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N, joinNames(voters(t, f, f.Step)))
+		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N, joinNames(votersInElection(t, f, f.Step)))
 	}
 	return "", ""
 }

@@ -24,22 +24,22 @@ type earlierEvent struct {
 
 // The maximum number of lines for each kind of earlier event.
 const (
-	relatedLines = 3
-	crashLines   = 2
-	repeatLines  = 2
-	versionLines = 1
+	maxRelatedLines = 3
+	maxCrashLines   = 2
+	maxRepeatLines  = 2
+	maxVersionLines = 1
 )
 
-// earlier returns the lines for earlier events that are related to the failure, oldest first.
-func (c *Case) earlier() (lines []string) {
+// earlierEventLines returns the lines for earlier events that are related to the failure, oldest first.
+func (c *Case) earlierEventLines() (lines []string) {
 	if c.Tape == nil || len(c.Tape.Steps) == 0 {
 		return nil
 	}
 	crux := c.crux()
 	last := crux[len(crux)-1]
-	involved := c.involved(crux)
-	events := slices.Concat(c.relatedEntries(), lastOf(c.clientCrashes(involved, last), crashLines),
-		lastOf(c.repeatedRequests(last), repeatLines), lastOf(c.versionChanges(involved, last), versionLines))
+	involved := c.involvedActors(crux)
+	events := slices.Concat(c.relatedEntries(), lastEvents(c.clientCrashes(involved, last), maxCrashLines),
+		lastEvents(c.repeatedRequests(last), maxRepeatLines), lastEvents(c.versionChanges(involved, last), maxVersionLines))
 	slices.SortStableFunc(events, func(a, b earlierEvent) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range events {
 		lines = append(lines, describe.Seconds(e.at)+"  "+e.text)
@@ -47,13 +47,13 @@ func (c *Case) earlier() (lines []string) {
 	return lines
 }
 
-func lastOf(events []earlierEvent, n int) []earlierEvent { return events[max(0, len(events)-n):] }
+func lastEvents(events []earlierEvent, n int) []earlierEvent { return events[max(0, len(events)-n):] }
 
-// involved returns the servers and clients that take the steps in which the failure appears, and those that its text
+// involvedActors returns the servers and clients that take the steps in which the failure appears, and those that its text
 // and entries mention, directly or through a device or an account.
-func (c *Case) involved(crux []int) (list []tape.Who) {
+func (c *Case) involvedActors(crux []int) (list []tape.Who) {
 	head, rest := c.rawHeadline()
-	list = tape.AllNamed(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
+	list = tape.MentionedActors(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
 	for _, step := range crux {
 		list = append(list, c.Tape.WhoOf(step))
 		for _, f := range c.Tape.FactsOf(step) {
@@ -68,7 +68,7 @@ func (c *Case) involved(crux []int) (list []tape.Who) {
 // relatedEntries returns the most relevant entries that share a value with the failure, and the entries of upgrades.
 func (c *Case) relatedEntries() (events []earlierEvent) {
 	o := tape.OutlineOf(c.Tape)
-	for _, r := range slices.Concat(o.Related[:min(len(o.Related), relatedLines)], o.Upgrades) {
+	for _, r := range slices.Concat(o.Related[:min(len(o.Related), maxRelatedLines)], o.Upgrades) {
 		events = append(events, earlierEvent{r.At, fmt.Sprintf("entry %d, %s: %s", r.Index, r.Why, r.Text)})
 	}
 	return events

@@ -18,9 +18,9 @@ type pageLesson struct {
 	Changed    bool     `json:"changed"`
 }
 
-// ChangedNote returns the note for a plan that was edited. A lesson keeps only its title, because its text describes a
+// NoteForEditedPlan returns the note for a plan that was edited. A lesson keeps only its title, because its text describes a
 // different run.
-func ChangedNote(note string) string {
+func NoteForEditedPlan(note string) string {
 	if title := lessonOf(note).Title; title != "" {
 		return title + "\n" + changedText
 	}

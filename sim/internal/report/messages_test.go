@@ -16,7 +16,7 @@ func TestLossesInWords(t *testing.T) {
 		x := completedCall{lin.Event{Op: lin.OpHistory, Dev: "b", Conv: []uint64{1, 2}, T: at},
 			lin.Event{Last: uint64(len(texts)), T: at + 1}}
 		for i, text := range texts {
-			x.answer.Rows = append(x.answer.Rows, lin.Row{Seq: uint64(i + 1), Body: text})
+			x.response.Rows = append(x.response.Rows, lin.Row{Seq: uint64(i + 1), Body: text})
 		}
 		return x
 	}
@@ -27,9 +27,9 @@ func TestLossesInWords(t *testing.T) {
 		`bob read the conversation without "Hi", which had already been acknowledged`:        {page(5), page(7, "Hi")},
 		`ada's message "Hi" was sent once but appears twice`:                                 {page(5, "Hi", "Hi")},
 	} {
-		l := messageLog{sends: []completedCall{send(2, 1)}, pages: pages, calls: map[string]int{"Hi": 1},
-			owners: map[string]string{"a": "ada", "b": "bob"}}
-		if got := l.lossOf(0); got != want {
+		l := messageLog{sends: []completedCall{send(2, 1)}, historyReads: pages, sendsByText: map[string]int{"Hi": 1},
+			deviceOwners: map[string]string{"a": "ada", "b": "bob"}}
+		if got := l.describeLoss(0); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// nextSteps returns the commands that help to debug a failure, each with a comment. They are derived from the command
+// debugCommands returns the commands that help to debug a failure, each with a comment. They are derived from the command
 // that reproduces the failure, so they use the same tool.
-func (c *Case) nextSteps() (lines []string) {
+func (c *Case) debugCommands() (lines []string) {
 	var shrink, timeline, state string
 	event := c.Result.Failure.Event
 	program, flags, isParleysim := strings.Cut(c.Repro, " run --")

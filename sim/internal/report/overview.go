@@ -15,21 +15,21 @@ import (
 // overview is the part of the HTML report's data that describes the whole run. Times are in nanoseconds.
 // page/types.d.ts declares the same types for the scripts.
 type overview struct {
-	World     string      `json:"world"`
-	Note      string      `json:"note"`
-	Struck    string      `json:"struck"` // the number of faults, as in the summary
-	Verdicts  []verdict   `json:"verdicts"`
-	End       int64       `json:"end"`
-	Chaos     int64       `json:"chaos"`
-	Phases    []pagePhase `json:"phases"`
-	States    []pageState `json:"states"`
-	Cuts      []pageCut   `json:"cuts"`
-	Faults    []pageFault `json:"faults"`
-	Calls     []pageCall  `json:"calls"`
-	Cluster   []pageHop   `json:"cluster"`
-	Porcupine string      `json:"porcupine"` // Porcupine's own HTML visualisation, if any
-	UnderLoad bool        `json:"underLoad"` // a load run, which records no calls, packets, links or logs
-	LoadStory []string    `json:"loadStory"` // the narrative that a load run records instead
+	RunName       string         `json:"world"`
+	Note          string         `json:"note"`
+	FaultCount    string         `json:"struck"` // the number of faults, as in the summary
+	Verdicts      []checkVerdict `json:"verdicts"`
+	End           int64          `json:"end"`
+	ChaosDuration int64          `json:"chaos"`
+	Phases        []pagePhase    `json:"phases"`
+	States        []pageState    `json:"states"`
+	LinkCuts      []pageCut      `json:"cuts"`
+	Faults        []pageFault    `json:"faults"`
+	Calls         []pageCall     `json:"calls"`
+	ClusterEvents []pageHop      `json:"cluster"`
+	Porcupine     string         `json:"porcupine"` // Porcupine's own HTML visualisation, if any
+	UnderLoad     bool           `json:"underLoad"` // a load run, which records no calls, packets, links or logs
+	LoadEvents    []string       `json:"loadStory"` // the narrative that a load run records instead
 }
 
 type interval struct {
@@ -58,10 +58,10 @@ type pageCut struct {
 
 type pageFault struct {
 	interval
-	On    string `json:"on"` // empty for the whole cluster
-	Kind  string `json:"kind"`
-	Text  string `json:"text"`
-	Faint bool   `json:"faint"` // the fault had no effect, or is a scenario
+	On       string `json:"on"` // empty for the whole cluster
+	Kind     string `json:"kind"`
+	Text     string `json:"text"`
+	IsDimmed bool   `json:"faint"` // the fault had no effect, or is a scenario
 
 	ID string `json:"id,omitempty"` // ID in the plan; a string, because JavaScript would round it
 }
@@ -82,20 +82,20 @@ func (d *picturing) overview() {
 	r := &d.c.Result
 	p := d.p
 	o := tape.OutlineOf(d.c.Tape)
-	p.World = fmt.Sprintf("seed %d", r.Plan.Seed)
+	p.RunName = fmt.Sprintf("seed %d", r.Plan.Seed)
 	p.Note = r.Plan.Note
 	p.Verdicts = d.c.verdicts()
 	if profile := r.Plan.Profile; profile != "" && profile != plan.Lite {
-		p.World += ", profile " + string(profile)
+		p.RunName += ", profile " + string(profile)
 	}
-	p.Struck = "none"
+	p.FaultCount = "none"
 	if total, list := countFaults(r.Stats.Faults); total > 0 {
-		p.Struck = fmt.Sprintf("%d (%s)", total, list)
+		p.FaultCount = fmt.Sprintf("%d (%s)", total, list)
 	}
 	p.UnderLoad = r.Plan.Load != nil
-	p.LoadStory = append([]string{}, r.Story...)
+	p.LoadEvents = append([]string{}, r.Story...)
 	p.End = max(int64(r.Stats.Virtual), d.times[len(d.times)-1])
-	p.Chaos = int64(r.Plan.Chaos)
+	p.ChaosDuration = int64(r.Plan.Chaos)
 	for i, phase := range o.Phases {
 		if i > 0 {
 			p.Phases[i-1].Until = int64(phase.At)
@@ -103,21 +103,21 @@ func (d *picturing) overview() {
 		p.Phases = append(p.Phases, pagePhase{interval{int64(phase.At), p.End}, phase.Name})
 	}
 	p.Phases = slices.DeleteFunc(p.Phases, func(p pagePhase) bool { return p.Until-p.From < int64(time.Microsecond) })
-	d.states(o.States)
-	d.cuts(o.Links)
-	p.Cluster = d.clusterEvents(o)
+	d.addStates(o.States)
+	d.addLinkCuts(o.Links)
+	p.ClusterEvents = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
 			cmp.Or(textIf(s.IsRead, "Nothing is read: "), "A message is not sent: ") + simnames.Replace(s.Why) + ".",
 			true, ""})
 	}
-	d.lateFaults()
+	d.addLateFaults()
 	for _, call := range o.Calls {
-		p.Calls = append(p.Calls, d.call(call))
+		p.Calls = append(p.Calls, d.toPageCall(call))
 	}
 }
 
-func (d *picturing) states(changes []tape.StateChange) {
+func (d *picturing) addStates(changes []tape.StateChange) {
 	p := d.p
 	last := map[tape.Who]int{}
 	for _, c := range changes {
@@ -130,27 +130,27 @@ func (d *picturing) states(changes []tape.StateChange) {
 	}
 }
 
-func (d *picturing) cuts(changes []tape.LinkChange) {
+func (d *picturing) addLinkCuts(changes []tape.LinkChange) {
 	p := d.p
 	last := map[[2]tape.Who]int{}
 	for _, c := range changes {
 		link := [2]tape.Who{c.From, c.To}
 		if !c.Cut {
-			p.Cuts[last[link]].Until = d.times[c.Step]
+			p.LinkCuts[last[link]].Until = d.times[c.Step]
 			continue
 		}
-		last[link] = len(p.Cuts)
-		p.Cuts = append(p.Cuts, pageCut{interval{d.times[c.Step], p.End + 1}, c.From.String(), c.To.String()})
+		last[link] = len(p.LinkCuts)
+		p.LinkCuts = append(p.LinkCuts, pageCut{interval{d.times[c.Step], p.End + 1}, c.From.String(), c.To.String()})
 	}
 }
 
-func (d *picturing) fault(f *tape.Fact) pageFault {
+func (d *picturing) toPageFault(f *tape.Fact) pageFault {
 	at := d.times[f.Step]
 	kind := plan.FaultKind(f.Text)
 	if d.c.Tape.Steps[f.Step].Name == "epilogue" && f.N == 0 && f.M == 0 {
-		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", Faint: true}
+		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", IsDimmed: true}
 	}
-	shown := pageFault{interval: interval{at, int64(d.c.endOf(time.Duration(at), time.Duration(f.M)))}, Kind: f.Text}
+	shown := pageFault{interval: interval{at, int64(d.c.faultEndTime(time.Duration(at), time.Duration(f.M)))}, Kind: f.Text}
 	if f.To.Kind != 0 {
 		shown.On = f.To.String()
 	}
@@ -160,23 +160,23 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 	}
 	if why := whyNoEffect(d.c.Tape, f); why != "" {
 		text = fmt.Sprintf("The fault %s has no effect: %s.", kind, why)
-		shown.Faint = true
+		shown.IsDimmed = true
 	}
 	shown.Text = simnames.Replace(describe.OneLine(text))
-	shown.Faint = shown.Faint || family == scenarios
-	if shown.Faint {
+	shown.IsDimmed = shown.IsDimmed || family == scenarios
+	if shown.IsDimmed {
 		shown.Until = at
 	}
 	return shown
 }
 
-// lateFaults adds the faults that were planned for after the chaos phase, and places them at the end of that phase.
-func (d *picturing) lateFaults() {
+// addLateFaults adds the faults that were planned for after the chaos phase, and places them at the end of that phase.
+func (d *picturing) addLateFaults() {
 	r := &d.c.Result
 	for _, f := range r.Plan.Faults {
-		if outcome, _ := outcomeOf(r, f); outcome == faultTooLate && d.p.End >= d.p.Chaos {
+		if outcome, _ := outcomeOf(r, f); outcome == faultTooLate && d.p.End >= d.p.ChaosDuration {
 			d.p.Faults = append(d.p.Faults,
-				pageFault{interval{d.p.Chaos, d.p.Chaos}, "", "skipped", "Skipped: " + whySkipped(r, f) + ".", true,
+				pageFault{interval{d.p.ChaosDuration, d.p.ChaosDuration}, "", "skipped", "Skipped: " + whySkipped(r, f) + ".", true,
 					fmt.Sprint(f.ID)})
 		}
 	}
@@ -205,7 +205,7 @@ func whyNoEffect(t *tape.Tape, f *tape.Fact) string {
 		return !slices.ContainsFunc(t.FactsOf(f.Step), func(g tape.Fact) bool { return g.Kind == kind })
 	}
 	switch kind := plan.FaultKind(f.Text); {
-	case slices.Contains(tape.OutlineOf(t).Spared, f.Step) && lacks(tape.FactDied):
+	case slices.Contains(tape.OutlineOf(t).SkippedCorruptions, f.Step) && lacks(tape.FactDied):
 		return "the simulator corrupts a disk only if a majority of the disks stays intact"
 	case (kind == plan.Crash || kind == plan.ClientCrash) && lacks(tape.FactDied):
 		return f.To.String() + " is not running at that moment"

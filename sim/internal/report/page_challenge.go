@@ -7,22 +7,22 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// ChallengePicture is like Picture for a playground challenge, which only Porcupine checks. It also lists the messages
+// ChallengeJSON is like Picture for a playground challenge, which only Porcupine checks. It also lists the messages
 // that users have lost.
-func ChallengePicture(c *Case) ([]byte, error) {
+func ChallengeJSON(c *Case) ([]byte, error) {
 	porcupine, err := c.porcupinePage()
 	if err != nil {
 		return nil, err
 	}
 	p := c.picture()
 	p.Porcupine = porcupine
-	p.Verdicts[0].Word = "Skipped"
-	p.Verdicts[0].Why = "the checkers are disabled in challenges because they would stop the run before a message is lost"
+	p.Verdicts[0].Result = "Skipped"
+	p.Verdicts[0].Reason = "the checkers are disabled in challenges because they would stop the run before a message is lost"
 	return json.Marshal(struct {
 		*picture
 		Losses     []string `json:"losses"`
 		UnseenLoss bool     `json:"unseenLoss"`
-	}{p, Losses(c), p.Passed && slices.ContainsFunc(tape.OutlineOf(c.Tape).Calls, isLostByALeader)})
+	}{p, DescribeLostMessages(c), p.Passed && slices.ContainsFunc(tape.OutlineOf(c.Tape).Calls, isLostByALeader)})
 }
 
 // isLostByALeader reports whether a message was acknowledged and is missing from a later leader's log.

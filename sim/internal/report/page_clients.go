@@ -38,7 +38,7 @@ func (d *picturing) people() {
 		case f.Kind == tape.FactBorn && isDown:
 			delete(down, f.On)
 			p.Outages[place].Until = at
-			p.Cluster = append(p.Cluster, pageHop{Kind: "cluster", At: at, On: f.On.String(), Word: "restart",
+			p.ClusterEvents = append(p.ClusterEvents, pageHop{Kind: "cluster", At: at, On: f.On.String(), Label: "restart",
 				Text: fmt.Sprintf("The client of %s restarts, and sends what its outbox holds.", tape.Name(f.On))})
 		}
 	}
@@ -67,15 +67,15 @@ func addReadResult(shown *pageCall, texts []string) {
 		shown.Read = append(shown.Read, describe.CutTo(describe.OneLine(text), 60))
 	}
 	for i, h := range slices.Backward(shown.Hops) {
-		if h.Kind == tape.HopAnswer && h.Word == "acknowledged" {
+		if h.Kind == tape.HopAnswer && h.Label == "acknowledged" {
 			shown.Hops[i].Text = fmt.Sprintf("%s gets the answer from %s. It shows %s.",
-				simnames.Replace(h.On), h.Peer, readWords(shown.Read))
+				simnames.Replace(h.On), h.Peer, describeReadResult(shown.Read))
 			return
 		}
 	}
 }
 
-func readWords(texts []string) string {
+func describeReadResult(texts []string) string {
 	switch len(texts) {
 	case 0:
 		return "no message"

@@ -17,7 +17,7 @@ import (
 
 // plannedFault is like fault, but adds the fault's ID and details from the plan.
 func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
-	shown := d.fault(fact)
+	shown := d.toPageFault(fact)
 	r := &d.c.Result
 	i := slices.IndexFunc(r.Pinned.Faults, func(f plan.Fault) bool {
 		return f.ID == fact.N && string(f.Kind) == fact.Text && time.Duration(f.At) == d.c.Tape.Steps[fact.Step].At
@@ -77,7 +77,7 @@ func (d *picturing) unstruckFaults() (list []pageFault) {
 		}
 		at := int64(f.At)
 		list = append(list, pageFault{interval: interval{at, at}, Kind: string(f.Kind), Text: "Skipped: " + text + ".",
-			Faint: true, ID: id})
+			IsDimmed: true, ID: id})
 	}
 	return list
 }

@@ -28,11 +28,11 @@ const (
 // WritePlayground writes the HTML page for parleysim play. Its scripts start with the data in setup, and request runs
 // as described in transport.js.
 func WritePlayground(w io.Writer, setup any) error {
-	return writePage(w, setup, playModules, pageFile("play.html")+challengeParts(), playPolicy)
+	return writePage(w, setup, playModules, pageFile("play.html")+playgroundHTML(), playPolicy)
 }
 
-// challengeParts returns the dialogs and styles that only the playground has.
-func challengeParts() string {
+// playgroundHTML returns the dialogs and styles that only the playground has.
+func playgroundHTML() string {
 	return pageFile("challenges.html") + "<style>\n" + pageFile("challenges.css") + "</style>\n"
 }
 

@@ -14,84 +14,84 @@ import (
 	"parley/sim/plan"
 )
 
-// passLines is the maximum number of lines in the report of a passing run, so that it fits on one screen.
-const passLines = 24
+// maxPassReportLines is the maximum number of lines in the report of a passing run, so that it fits on one screen.
+const maxPassReportLines = 24
 
-// passText is a section of the report of a passing run.
-type passText []string
+// passReportLines is a section of the report of a passing run.
+type passReportLines []string
 
-func (t *passText) line(label, text string) {
+func (t *passReportLines) addLine(label, text string) {
 	*t = append(*t, fmt.Sprintf("%-12s %s", label, describe.OneLine(text)))
 }
 
 // PassReport describes a passing run in one screen: the faults, how the cluster coped, and what was checked. timeline
 // tells the user how to view the whole run.
 func PassReport(r *result.Result, timeline string) string {
-	var top, end passText
-	top.line("cluster", clusterSize(r))
+	var top, end passReportLines
+	top.addLine("cluster", clusterSize(r))
 	for _, text := range SkippedParts(r) {
-		end.line("skipped", simnames.Replace(text))
+		end.addLine("skipped", simnames.Replace(text))
 	}
 	if r.Plan.Load == nil {
-		end.outcome(r)
+		end.writeOutcome(r)
 	} else {
-		end.verdict(invariantsVerdict(r))
+		end.writeVerdict(invariantsVerdict(r))
 	}
-	end.line("timeline", timeline)
+	end.addLine("timeline", timeline)
 	end = append(end, fmt.Sprintf("PASS: seed %d, no failures", r.Plan.Seed))
 
-	room := passLines - len(top) - len(end)
+	room := maxPassReportLines - len(top) - len(end)
 	if r.Plan.Load == nil {
-		top.faults(r, room)
+		top.writeFaults(r, room)
 	} else {
-		top.loadEvents(r, room)
+		top.writeLoadEvents(r, room)
 	}
 	return strings.Join(slices.Concat(top, end), "\n") + "\n"
 }
 
-// faults writes the number of faults and the most important ones, in at most room lines.
-func (t *passText) faults(r *result.Result, room int) {
+// writeFaults writes the number of faults and the most important ones, in at most room lines.
+func (t *passReportLines) writeFaults(r *result.Result, room int) {
 	total, counts := countFaults(r.Stats.Faults)
 	if total == 0 {
-		t.line("faults", "none")
+		t.addLine("faults", "none")
 		return
 	}
-	t.line("faults", fmt.Sprintf("%d (%s)", total, counts))
-	listed := mainFaults(r, min(maxListedFaults, room-2))
+	t.addLine("faults", fmt.Sprintf("%d (%s)", total, counts))
+	listed := mostDisruptiveFaults(r, min(maxListedFaults, room-2))
 	for _, f := range listed {
 		_, text := ExplainFault(f.Kind, string(f.On))
-		t.line(fmt.Sprintf("%9s", formatSeconds(time.Duration(f.At))), simnames.Replace(text))
+		t.addLine(fmt.Sprintf("%9s", formatSeconds(time.Duration(f.At))), simnames.Replace(text))
 	}
 	if total > len(listed) {
-		t.line("", fmt.Sprintf("… and %d more (see the timeline)", total-len(listed)))
+		t.addLine("", fmt.Sprintf("… and %d more (see the timeline)", total-len(listed)))
 	}
 }
 
-// outcome writes what the cluster achieved, and the result of each check.
-func (t *passText) outcome(r *result.Result) {
+// writeOutcome writes what the cluster achieved, and the result of each check.
+func (t *passReportLines) writeOutcome(r *result.Result) {
 	s := &r.Stats
 	if s.Packets > 0 {
-		t.line("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
+		t.addLine("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
 	}
-	t.line("servers", fmt.Sprintf("elected a leader %s and committed %d log entries",
+	t.addLine("servers", fmt.Sprintf("elected a leader %s and committed %d log entries",
 		describe.Count(s.Marks[coverage.ElectionWon], "time"), s.Committed))
-	t.line("clients", fmt.Sprintf("received %s and retried on another server %s",
+	t.addLine("clients", fmt.Sprintf("received %s and retried on another server %s",
 		describe.Count(int(s.Acknowledged), "response"), describe.Count(s.Marks[coverage.RetriedElsewhere], "time")))
 	if r.History != nil {
-		t.line("messages", messageOutcome(r))
+		t.addLine("messages", summarizeMessages(r))
 	}
 	for _, v := range verdicts(r) {
-		t.verdict(v)
+		t.writeVerdict(v)
 	}
 	if s.EpilogueCalls > 0 {
-		t.line("final phase", finalPhaseChecks(s))
+		t.addLine("final phase", describeFinalPhaseChecks(s))
 	}
 }
 
-func (t *passText) verdict(v verdict) { t.line(v.By, v.Word+": "+v.Why) }
+func (t *passReportLines) writeVerdict(v checkVerdict) { t.addLine(v.Checker, v.Result+": "+v.Reason) }
 
-// finalPhaseChecks says how much of the run's final phase was checked. The verdicts count only the earlier operations.
-func finalPhaseChecks(s *result.Stats) string {
+// describeFinalPhaseChecks says how much of the run's final phase was checked. The verdicts count only the earlier operations.
+func describeFinalPhaseChecks(s *result.Stats) string {
 	text := describe.Count(s.EpilogueCalls, "more operation") + " in a closing scenario"
 	if unknown := s.EpiloguePorcupine.Unknown; unknown > 0 {
 		return fmt.Sprintf("%s; no violation, but the search gave up on %d", text, unknown)
@@ -154,9 +154,9 @@ var disruptiveFaults = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Is
 	plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
 	plan.CutLink, plan.Pause, plan.ClientCrash}
 
-// mainFaults returns the faults that occurred, in chronological order. If there are more than limit, it takes the first
+// mostDisruptiveFaults returns the faults that occurred, in chronological order. If there are more than limit, it takes the first
 // of each kind, and prefers the disruptive kinds.
-func mainFaults(r *result.Result, limit int) (main []plan.Fault) {
+func mostDisruptiveFaults(r *result.Result, limit int) (main []plan.Fault) {
 	injected := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
 	if len(injected) <= limit {
 		return injected

@@ -20,31 +20,31 @@ type PorcupineVerdict struct {
 	Why  string
 }
 
-// SetUnchecked attaches to a failed case the same run with the checkers disabled, in which Porcupine can see the bug's
+// AttachUncheckedRun attaches to a failed case the same run with the checkers disabled, in which Porcupine can see the bug's
 // consequences. It is not a method, because package sim exports the methods of Case.
-func SetUnchecked(c, unchecked *Case) { c.unchecked = unchecked }
+func AttachUncheckedRun(c, unchecked *Case) { c.withoutCheckers = unchecked }
 
-// seenByClients returns the run without checkers, or the case itself if that run got no further, for example because a
+// uncheckedRun returns the run without checkers, or the case itself if that run got no further, for example because a
 // replica crashes in both.
-func (c *Case) seenByClients() *Case {
-	u := c.unchecked
-	if u == nil || u.Result.History == nil || (u.isCutShort() && u.Result.Stats.Events <= c.Result.Stats.Events) {
+func (c *Case) uncheckedRun() *Case {
+	u := c.withoutCheckers
+	if u == nil || u.Result.History == nil || (u.endedEarly() && u.Result.Stats.Events <= c.Result.Stats.Events) {
 		return c
 	}
 	return u
 }
 
-// isCutShort reports whether a run stopped before its end, where its history is checked.
-func (c *Case) isCutShort() bool {
+// endedEarly reports whether a run stopped before its end, where its history is checked.
+func (c *Case) endedEarly() bool {
 	r := &c.Result
 	return r.Stopped != "" || (r.Failure != nil && !failedInHistory(r))
 }
 
-// passScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it has seen
+// describePassScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it has seen
 // the whole run.
-func (c *Case) passScope() string {
-	seen := c.seenByClients()
-	return textIf(seen.isCutShort(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
+func (c *Case) describePassScope() string {
+	seen := c.uncheckedRun()
+	return textIf(seen.endedEarly(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
 }
 
 // porcupineReport runs Porcupine on the recorded history of a case. It returns false if there is no history to check.
@@ -58,19 +58,19 @@ func (c *Case) porcupineReport() (lin.Report, bool) {
 
 // Porcupine returns Porcupine's verdict on any case, including one that a checker has stopped.
 func Porcupine(c *Case) PorcupineVerdict {
-	seen := c.seenByClients()
+	seen := c.uncheckedRun()
 	report, ok := seen.porcupineReport()
 	if !ok {
 		return PorcupineVerdict{"Skipped", notRun}
 	}
 	if report.Verdict == lin.Illegal {
-		return PorcupineVerdict{"Fail", tape.Named(seen.Tape, report.Findings[0].Text)}
+		return PorcupineVerdict{"Fail", tape.WithDisplayNames(seen.Tape, report.Findings[0].Text)}
 	}
-	return opinionOf(report.Counts)
+	return verdictWithoutViolation(report.Counts)
 }
 
-// shownFailure is like rawHeadline, but replaces Porcupine's finding with its explanation.
-func (c *Case) shownFailure() (head string, rest []string) {
+// explainedHeadline is like rawHeadline, but replaces Porcupine's finding with its explanation.
+func (c *Case) explainedHeadline() (head string, rest []string) {
 	if failedBy(&c.Result, check.Porcupine) {
 		if o := Porcupine(c); o.Word == "Fail" {
 			object, why, _ := strings.Cut(o.Why, ": ")
@@ -82,7 +82,7 @@ func (c *Case) shownFailure() (head string, rest []string) {
 
 // porcupinePage returns Porcupine's HTML visualisation of the history.
 func (c *Case) porcupinePage() (string, error) {
-	report, ok := c.seenByClients().porcupineReport()
+	report, ok := c.uncheckedRun().porcupineReport()
 	if !ok || report.Counts.Checked == 0 {
 		return "", nil
 	}
@@ -111,15 +111,15 @@ func (c *Case) withFaultTimes() *lin.History {
 		if family, _ := ExplainFault(plan.FaultKind(e.Kind), ""); family == scenarios {
 			*e = lin.Event{E: lin.Phase, T: e.T, Name: e.Kind}
 		} else if k >= 0 {
-			e.Until = max(e.T, c.stampAt(c.endOf(t.Steps[step].At, time.Duration(facts[k].M)))) + 1
+			e.Until = max(e.T, c.historyTimestampAt(c.faultEndTime(t.Steps[step].At, time.Duration(facts[k].M)))) + 1
 		}
 	}
 	return &h
 }
 
-// endOf returns the end of a fault that starts at the time at and has the given length. A fault ends no later than the
+// faultEndTime returns the end of a fault that starts at the time at and has the given length. A fault ends no later than the
 // chaos phase.
-func (c *Case) endOf(at, length time.Duration) time.Duration {
+func (c *Case) faultEndTime(at, length time.Duration) time.Duration {
 	p := &c.Result.Plan
 	// In a load run, the end of the chaos phase heals nothing.
 	if chaos := time.Duration(p.Chaos); p.Load == nil && at <= chaos {
@@ -128,8 +128,8 @@ func (c *Case) endOf(at, length time.Duration) time.Duration {
 	return at + length
 }
 
-// stampAt returns the timestamp of the last event that the history contained at a simulated time.
-func (c *Case) stampAt(at time.Duration) uint64 {
+// historyTimestampAt returns the timestamp of the last event that the history contained at a simulated time.
+func (c *Case) historyTimestampAt(at time.Duration) uint64 {
 	steps := c.Tape.Steps
 	events := c.Result.History.Events
 	if next := sort.Search(len(steps), func(i int) bool { return steps[i].At > at }); next < len(steps) {
@@ -143,25 +143,25 @@ func (c *Case) stampAt(at time.Duration) uint64 {
 	return 0
 }
 
-// leadsWithImpact reports whether a failure report starts with the bug's effect on clients. A checker often fires long
+// startsWithClientImpact reports whether a failure report starts with the bug's effect on clients. A checker often fires long
 // before that, on an unrelated entry.
-func (c *Case) leadsWithImpact() bool {
-	return c.unchecked != nil && Porcupine(c).Word == "Fail"
+func (c *Case) startsWithClientImpact() bool {
+	return c.withoutCheckers != nil && Porcupine(c).Word == "Fail"
 }
 
 // writeClientImpact writes the lines of a failure report that describe the bug's effect on clients.
 func (c *Case) writeClientImpact(line func(label, format string, args ...any)) {
-	if c.unchecked == nil {
+	if c.withoutCheckers == nil {
 		return
 	}
-	if losses := Losses(c); len(losses) > 0 {
+	if losses := DescribeLostMessages(c); len(losses) > 0 {
 		line("impact", "%s", losses[0])
 	}
 	if failedBy(&c.Result, check.Porcupine) {
 		return
 	}
 	intro := "Porcupine"
-	if c.seenByClients() != c {
+	if c.uncheckedRun() != c {
 		intro = "in a rerun that continues past this failure, Porcupine"
 	}
 	switch o := Porcupine(c); o.Word {
@@ -172,7 +172,7 @@ func (c *Case) writeClientImpact(line func(label, format string, args ...any)) {
 			line("clients", "%s", part)
 		}
 	case "Pass":
-		line("clients", "%s finds the clients' history linearizable%s", intro, c.passScope())
+		line("clients", "%s finds the clients' history linearizable%s", intro, c.describePassScope())
 	case "Unknown":
 		line("clients", "%s cannot decide: %s", intro, o.Why)
 	}

@@ -24,14 +24,14 @@ const faultRecoveryTime = time.Second
 func (c *Case) relevantFaults(causalPast []bool, matter mentionedNumbers) (steps map[int]bool, all int) {
 	t := c.Tape
 	failure := c.Result.Failure
-	named := c.named()
+	named := c.mentionedActors()
 	moments := c.failureTimes(matter)
 	healed := time.Duration(plan.MaxChaos)
 	if i := slices.IndexFunc(t.Facts, func(f tape.Fact) bool { return f.Kind == tape.FactHealed }); i >= 0 {
 		healed = t.Steps[t.Facts[i].Step].At
 	}
 	aboutServers := slices.ContainsFunc(named, func(w tape.Who) bool { return w.Kind == 'n' })
-	aboutState := c.aboutState()
+	aboutState := c.isStateFailure()
 	founding := c.clusterCreationStep()
 	steps = map[int]bool{}
 	for i := range t.Facts {
@@ -78,12 +78,12 @@ func (c *Case) clusterCreationStep() int {
 	return c.Tape.Facts[i].Step
 }
 
-// aboutState reports whether the failure is in the state that results from the committed entries. It is then irrelevant
+// isStateFailure reports whether the failure is in the state that results from the committed entries. It is then irrelevant
 // how they were committed.
-func (c *Case) aboutState() bool {
+func (c *Case) isStateFailure() bool {
 	f := c.Result.Failure
 	return strings.Contains(f.Text, "the first row that differs") ||
-		(!failedInHistory(&c.Result) && len(f.Entries) > 0 && len(c.named()) == 0)
+		(!failedInHistory(&c.Result) && len(f.Entries) > 0 && len(c.mentionedActors()) == 0)
 }
 
 // causedLastRestart reports whether a fault has crashed a server that the failure mentions, and that server has
@@ -103,8 +103,8 @@ func (c *Case) causedLastRestart(fault *tape.Fact, named []tape.Who) bool {
 	})
 }
 
-// named returns the servers and clients that the failure mentions.
-func (c *Case) named() (list []tape.Who) {
+// mentionedActors returns the servers and clients that the failure mentions.
+func (c *Case) mentionedActors() (list []tape.Who) {
 	head, rest := c.rawHeadline()
 	// A liveness failure has a line for every server, including the healthy ones.
 	if c.Result.Failure.Checker == "liveness" {
@@ -133,7 +133,7 @@ func (c *Case) failureTimes(matter mentionedNumbers) []time.Duration {
 		list = append(list, c.Tape.Steps[step].At)
 	}
 	saved := func(f tape.Fact) bool {
-		return f.Kind == tape.FactBegun && f.Last > 0 && matter.entry(uint64(f.Say.Index), f.Last)
+		return f.Kind == tape.FactBegun && f.Last > 0 && matter.hasEntry(uint64(f.Say.Index), f.Last)
 	}
 	if i := slices.IndexFunc(c.Tape.Facts, saved); i >= 0 {
 		list = append(list, c.Tape.Steps[c.Tape.Facts[i].Step].At)
@@ -141,11 +141,11 @@ func (c *Case) failureTimes(matter mentionedNumbers) []time.Duration {
 	return list
 }
 
-// loopWindow is how far back repeatedMessages looks.
-const loopWindow = 3 * time.Second
+// repeatedMessageWindow is how far back repeatedMessages looks.
+const repeatedMessageWindow = 3 * time.Second
 
-// stuck reports whether the run failed for lack of progress after all faults had healed.
-func (c *Case) stuck() bool {
+// isStuck reports whether the run failed for lack of progress after all faults had healed.
+func (c *Case) isStuck() bool {
 	return c.Result.Failure.Checker == "liveness" && slices.ContainsFunc(c.Tape.Facts, func(f tape.Fact) bool {
 		return f.Kind == tape.FactHealed
 	})
@@ -168,7 +168,7 @@ func (c *Case) repeatedMessages() (lines []string) {
 		routine := slices.Contains([]string{"heartbeat", "presence", "append", "append-reply", "read-index",
 			"read-index-reply"}, f.Say.Kind) ||
 			(f.Say.Kind == "files" && f.Text == "")
-		if f.Kind != tape.FactSent || routine || t.Steps[f.Step].At < c.Result.Failure.At-loopWindow {
+		if f.Kind != tape.FactSent || routine || t.Steps[f.Step].At < c.Result.Failure.At-repeatedMessageWindow {
 			continue
 		}
 		s := said{f.On, f.Say.Kind, f.Text}
@@ -184,7 +184,7 @@ func (c *Case) repeatedMessages() (lines []string) {
 		if times[s] >= 3*len(to[s]) && len(lines) < 6 {
 			slices.Sort(to[s])
 			lines = append(lines, fmt.Sprintf("%v sends %s to %s%s, %d times in the last %v",
-				s.from, last[s].Packet(), strings.Join(to[s], ", "), s.remark, times[s], loopWindow))
+				s.from, last[s].Packet(), strings.Join(to[s], ", "), s.remark, times[s], repeatedMessageWindow))
 		}
 	}
 	return lines

@@ -9,25 +9,25 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// attempt is one attempt of a call, with its result.
-type attempt struct {
+// callAttempt is one attempt of a call, with its result.
+type callAttempt struct {
 	tape.Hop
-	hopIndexes []int // indexes of its send, arrival and response in the call's hops
-	arrived    bool
-	answer     tape.Hop // zero if no response arrived
-	written    bool     // its server has written a log entry for it
+	hopIndexes  []int // indexes of its send, arrival and response in the call's hops
+	arrived     bool
+	response    tape.Hop // zero if no response arrived
+	hasLogEntry bool     // its server has written a log entry for it
 }
 
-func attemptsOf(c *tape.Call) (all []*attempt) {
-	byStep := map[int]*attempt{}
-	lastAt := map[tape.Who]*attempt{}
+func attemptsOf(c *tape.Call) (all []*callAttempt) {
+	byStep := map[int]*callAttempt{}
+	lastAt := map[tape.Who]*callAttempt{}
 	for i, h := range c.Hops {
 		switch a := byStep[h.Attempt]; {
 		case h.Kind == tape.HopAttempt:
-			byStep[h.Step] = &attempt{Hop: h, hopIndexes: []int{i}}
+			byStep[h.Step] = &callAttempt{Hop: h, hopIndexes: []int{i}}
 			all = append(all, byStep[h.Step])
 		case h.Kind == tape.HopSave && lastAt[h.On] != nil && senderOf(h, c.Hops[:i]) == (tape.Who{}):
-			lastAt[h.On].written = true
+			lastAt[h.On].hasLogEntry = true
 		case a == nil:
 		case h.Kind == tape.HopArrival:
 			a.hopIndexes = append(a.hopIndexes, i)
@@ -35,18 +35,18 @@ func attemptsOf(c *tape.Call) (all []*attempt) {
 			lastAt[h.On] = a
 		case h.Kind == tape.HopAnswer:
 			a.hopIndexes = append(a.hopIndexes, i)
-			a.answer = h
+			a.response = h
 		}
 	}
 	return all
 }
 
-func (a *attempt) foundNoLeader() bool {
-	return !a.arrived || (!a.written && a.answer.Code == string(replica.NotLeader))
+func (a *callAttempt) foundNoLeader() bool {
+	return !a.arrived || (!a.hasLogEntry && a.response.Code == string(replica.NotLeader))
 }
 
-// foldRetries replaces each series of retries that found no leader with a single hop, placed at the end of the series.
-func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
+// collapseRetries replaces each series of retries that found no leader with a single hop, placed at the end of the series.
+func collapseRetries(hops []pageHop, attempts []*callAttempt) []pageHop {
 	for from := 1; from < len(attempts); from++ {
 		to := from
 		places := []int{}
@@ -56,9 +56,9 @@ func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
 		if series := attempts[from:to]; len(series) > 1 {
 			last := slices.Max(places)
 			folded := pageHop{Kind: "retries", At: hops[last].At, On: series[0].On.String(),
-				Word: fmt.Sprint(len(series), " retries"), Text: retriesText(series)}
+				Label: fmt.Sprint(len(series), " retries"), Text: describeRetries(series)}
 			if to < len(attempts) {
-				folded.Text += backoffText(series, attempts[to].Peer)
+				folded.Text += explainBackoff(series, attempts[to].Peer)
 			}
 			for _, i := range places {
 				hops[i] = pageHop{}
@@ -70,15 +70,15 @@ func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
 	return slices.DeleteFunc(hops, func(h pageHop) bool { return h.Kind == "" })
 }
 
-// backoffText explains why a series of retries avoided the server that received the next attempt, although responses
+// explainBackoff explains why a series of retries avoided the server that received the next attempt, although responses
 // had named it as the leader. It returns "" if that did not happen.
-func backoffText(series []*attempt, next tape.Who) string {
+func explainBackoff(series []*callAttempt, next tape.Who) string {
 	unreachable := false
 	for i, a := range series[:len(series)-1] {
 		if a.Peer == next {
 			unreachable = !a.arrived
 		}
-		if unreachable && a.answer.Leader == next && series[i+1].Peer != next {
+		if unreachable && a.response.Leader == next && series[i+1].Peer != next {
 			return fmt.Sprintf(" Answers have named %v as the leader, but a client backs off from a server "+
 				"that it could not reach.", next)
 		}
@@ -86,7 +86,7 @@ func backoffText(series []*attempt, next tape.Who) string {
 	return ""
 }
 
-func retriesText(series []*attempt) string {
+func describeRetries(series []*callAttempt) string {
 	lost := 0
 	for _, a := range series {
 		if !a.arrived {

@@ -9,16 +9,16 @@ import (
 
 // When a failure report is short of lines, it keeps the states of the servers that the failure names.
 
-// isNamedState reports whether a line of Failure.State describes a server that the failure names.
-func (c *Case) isNamedState(line string) bool {
+// isMentionedServerState reports whether a line of Failure.State describes a server that the failure names.
+func (c *Case) isMentionedServerState(line string) bool {
 	first, _, _ := strings.Cut(line, " ")
 	who := tape.FirstNamed(first)
-	return who.Kind == 'n' && slices.Contains(c.named(), who)
+	return who.Kind == 'n' && slices.Contains(c.mentionedActors(), who)
 }
 
-func (c *Case) countNamedStates() (n int) {
+func (c *Case) countMentionedServerStates() (n int) {
 	for _, line := range c.Result.Failure.State {
-		if c.isNamedState(line) {
+		if c.isMentionedServerState(line) {
 			n++
 		}
 	}
@@ -29,7 +29,7 @@ func (c *Case) countNamedStates() (n int) {
 func (c *Case) statesThatFit(room int) (lines []string) {
 	excess := len(c.Result.Failure.State) - room
 	for _, line := range c.Result.Failure.State {
-		if excess > 0 && !c.isNamedState(line) {
+		if excess > 0 && !c.isMentionedServerState(line) {
 			excess--
 			continue
 		}

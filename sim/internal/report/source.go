@@ -2,8 +2,8 @@ package report
 
 import "parley/sim/internal/result"
 
-// stackLines is the maximum number of calls that a failure report shows for a panic.
-const stackLines = 8
+// maxStackLines is the maximum number of calls that a failure report shows for a panic.
+const maxStackLines = 8
 
 // sourceLines returns the lines of a failure report that point to source code: the rule that failed, and the stack of
 // a panic.
@@ -11,7 +11,7 @@ func sourceLines(f *result.Failure) (lines []string) {
 	if f.Source != "" {
 		lines = append(lines, verbatimLine("checker", f.Source))
 	}
-	for _, call := range f.Stack[:min(len(f.Stack), stackLines)] {
+	for _, call := range f.Stack[:min(len(f.Stack), maxStackLines)] {
 		lines = append(lines, verbatimLine("stack", call))
 	}
 	return lines

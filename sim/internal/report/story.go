@@ -66,7 +66,7 @@ func (c *Case) Story() []Line {
 	}
 	hero := tape.FirstNamed(c.Result.Failure.Text)
 	faults, _ := c.relevantFaults(in, matter)
-	aboutState := c.aboutState()
+	aboutState := c.isStateFailure()
 	type candidate struct {
 		step, score int
 	}
@@ -88,14 +88,14 @@ func (c *Case) Story() []Line {
 				n += 30
 			}
 			score = max(score, n)
-			if listed[plan.Deviation{Do: accidentOf(f), Saying: f.Say, Nth: f.Nth}] {
+			if listed[plan.Deviation{Do: deviationKindOf(f), Saying: f.Say, Nth: f.Nth}] {
 				score = max(score, 120)
 			}
 		}
 		switch {
 		case slices.Contains(crux, i):
 			score += 200
-		case i == t.Cause(crux[len(crux)-1]) && !t.Dull(i) && !aboutState && !c.stuck():
+		case i == t.Cause(crux[len(crux)-1]) && !t.Dull(i) && !aboutState && !c.isStuck():
 			score += 150
 		}
 		if score > 0 {
@@ -108,8 +108,8 @@ func (c *Case) Story() []Line {
 	toldFaults := 0
 	for _, a := range all {
 		line := Line{Step: a.step, Text: describeStep(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
-		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.stuck()) {
-			line.Text, _ = c.shownFailure()
+		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.isStuck()) {
+			line.Text, _ = c.explainedHeadline()
 		}
 		shape := result.RuleOf("", line.Text)
 		if told[shape]++; !line.Here && (told[shape] > 2 || line.Text == "") {
@@ -139,7 +139,7 @@ func changesState(f *tape.Fact, m mentionedNumbers, hero tape.Who) bool {
 	case tape.FactFault, tape.FactNote:
 		return true
 	case tape.FactReply:
-		return m.entry(f.N, f.N)
+		return m.hasEntry(f.N, f.N)
 	case tape.FactBorn:
 		return f.On == hero
 	}
@@ -163,7 +163,7 @@ func parseMentionedNumbers(text string) mentionedNumbers {
 	return m
 }
 
-func (m mentionedNumbers) entry(from, to uint64) bool {
+func (m mentionedNumbers) hasEntry(from, to uint64) bool {
 	for _, word := range []string{"entry", "commit", "position", "at", "applied", "append", "after"} {
 		for i := from; i <= to && i < from+1000; i++ {
 			if m[word][i] {
@@ -187,7 +187,7 @@ func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
 		score = noteScore(f, m)
 	case tape.FactMembers:
 		score = 45
-		if m.entry(f.N, f.N) {
+		if m.hasEntry(f.N, f.N) {
 			score = 95
 		}
 	case tape.FactGone:
@@ -207,12 +207,12 @@ func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
 			score = 20
 		}
 	case tape.FactCommit:
-		if m.entry(f.M+1, f.N) {
+		if m.hasEntry(f.M+1, f.N) {
 			score = 45
 		}
 	case tape.FactAsked, tape.FactReply:
 		score = 5
-		if f.Kind == tape.FactReply && m.entry(f.N, f.N) {
+		if f.Kind == tape.FactReply && m.hasEntry(f.N, f.N) {
 			score = 25
 		}
 	case tape.FactPush:
@@ -263,7 +263,7 @@ func messageScore(f *tape.Fact, m mentionedNumbers) (score int) {
 		return 5
 	case f.Say.Kind == raft.TimeoutNow.String():
 		return 45
-	case f.Last > 0 && m.entry(uint64(f.Say.Index), f.Last):
+	case f.Last > 0 && m.hasEntry(uint64(f.Say.Index), f.Last):
 		score = 30
 		if f.Kind == tape.FactBegun && inTerm {
 			score += 25
@@ -275,8 +275,8 @@ func messageScore(f *tape.Fact, m mentionedNumbers) (score int) {
 	return score
 }
 
-// accidentOf returns the kind of planned deviation that a fact may correspond to, or "".
-func accidentOf(f *tape.Fact) plan.Accident {
+// deviationKindOf returns the kind of planned deviation that a fact may correspond to, or "".
+func deviationKindOf(f *tape.Fact) plan.Accident {
 	switch f.Kind {
 	case tape.FactLost:
 		return plan.Lose
@@ -309,7 +309,7 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 	fails := slices.ContainsFunc(t.FactsOf(step), func(f tape.Fact) bool { return f.Kind == tape.FactBroken })
 	for i := range facts {
 		f := &facts[i]
-		text := f.Words() + votersOf(t, f, step) + faultMeaning(f)
+		text := f.Words() + describeVoters(t, f, step) + explainFaultFact(f)
 		if f.On.Kind != 0 && f.On != who {
 			text = f.On.String() + " " + text
 		}
@@ -317,7 +317,7 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 		if i == 0 && f.Kind == tape.FactArrived { // this arrival triggered the step
 			score += 100
 		}
-		if fails && acknowledges(f, m) {
+		if fails && isAckOfMentionedEntry(f, m) {
 			score += 50
 		}
 		parts = append(parts, part{text, score, i})
@@ -341,8 +341,8 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 	return describe.OneLine(text)
 }
 
-// acknowledges reports whether a fact is a follower's response about an entry that the failure mentions.
-func acknowledges(f *tape.Fact, m mentionedNumbers) bool {
+// isAckOfMentionedEntry reports whether a fact is a follower's response about an entry that the failure mentions.
+func isAckOfMentionedEntry(f *tape.Fact, m mentionedNumbers) bool {
 	leaves := f.Kind == tape.FactSent || f.Kind == tape.FactLost
 	return leaves && f.Say.Kind == raft.AppendReply.String() && m["entry"][uint64(f.Say.Index)]
 }
@@ -377,8 +377,8 @@ func factsToDescribe(t *tape.Tape, step int) []tape.Fact {
 	return out
 }
 
-// faultMeaning explains a fault whose name may not be obvious, or returns "" for other facts.
-func faultMeaning(f *tape.Fact) string {
+// explainFaultFact explains a fault whose name may not be obvious, or returns "" for other facts.
+func explainFaultFact(f *tape.Fact) string {
 	if f.Kind != tape.FactFault || f.Text == string(plan.Crash) {
 		return ""
 	}
@@ -386,15 +386,15 @@ func faultMeaning(f *tape.Fact) string {
 	return textIf(family != "", " ("+strings.TrimSuffix(sentence, ".")+")")
 }
 
-// votersOf returns a phrase that lists the servers which elected a new leader, or "" for other facts.
-func votersOf(t *tape.Tape, f *tape.Fact, step int) string {
+// describeVoters returns a phrase that lists the servers which elected a new leader, or "" for other facts.
+func describeVoters(t *tape.Tape, f *tape.Fact, step int) string {
 	if f.Kind != tape.FactRole || raft.RoleKind(f.M) != raft.Leader {
 		return ""
 	}
-	return " with votes from " + joinNames(voters(t, f, step))
+	return " with votes from " + joinNames(votersInElection(t, f, step))
 }
 
-func voters(t *tape.Tape, f *tape.Fact, step int) []string {
+func votersInElection(t *tape.Tape, f *tape.Fact, step int) []string {
 	by := []string{f.On.String()}
 	for i := t.Steps[step].Facts; i >= 0; i-- {
 		g := &t.Facts[i]

@@ -10,11 +10,11 @@ import (
 	"parley/sim/plan"
 )
 
-// world is the live cluster, its backup, and everything that anyone has learned from it.
-type world struct {
-	roll   *plan.Roll
+// simulation is the live cluster, its backup, and everything that anyone has learned from it.
+type simulation struct {
+	random *plan.Roll
 	serial uint64
-	story  []string
+	trace  []string
 
 	live, backup *cluster
 	// undoesErasures is the operator's choice for deleted rooms and accounts.
@@ -68,22 +68,22 @@ var (
 	}
 )
 
-func pick[T any](w *world, list ...T) (chosen T) {
+func pick[T any](w *simulation, list ...T) (chosen T) {
 	if len(list) > 0 {
-		chosen = list[w.roll.UpTo(len(list))]
+		chosen = list[w.random.UpTo(len(list))]
 	}
 	return chosen
 }
 
-func (w *world) oneIn(n int) bool { return w.roll.UpTo(n) == 0 }
+func (w *simulation) oneIn(n int) bool { return w.random.UpTo(n) == 0 }
 
-func newWorld(roll *plan.Roll) *world {
-	w := &world{roll: roll}
+func newSimulation(roll *plan.Roll) *simulation {
+	w := &simulation{random: roll}
 	settings := chat.DefaultSettings()
 	settings.MultiLogin = !w.oneIn(4)
 	w.undoesErasures = w.oneIn(2)
-	w.live = &cluster{state: chat.New(settings), at: chat.Stamp{Time: int64(day), Date: 1_800_000_000_000}}
-	w.live.raise(pick(w, chat.Level12, chat.Level13, chat.NewestLevel, chat.NewestLevel))
+	w.live = &cluster{state: chat.New(settings), stamp: chat.Stamp{Time: int64(day), Date: 1_800_000_000_000}}
+	w.live.raiseLevel(pick(w, chat.Level12, chat.Level13, chat.NewestLevel, chat.NewestLevel))
 	for _, name := range []string{"ada", "bob", "cy", "dee", "eve", outsider} {
 		p := &person{name: name, devices: []chat.DeviceID{w.newDevice()}}
 		w.live.sendWith(p.devices[0], chat.Signup{Name: name}, chat.Evidence{Hash: w.newPassword(p)})
@@ -92,53 +92,53 @@ func newWorld(roll *plan.Roll) *world {
 		}
 	}
 	ada := w.people[0]
-	w.do(ada, chat.Send{To: chat.General, Body: "hello"})
+	w.applyAs(ada, chat.Send{To: chat.General, Body: "hello"})
 	w.firstMessage = *w.live.out.Message
 	w.firstMessage.Body = ""
-	w.operate(chat.SetRole{Name: ada.name, Admin: true})
+	w.applyAsOperator(chat.SetRole{Name: ada.name, Admin: true})
 	w.tokens = []token{{hash: w.newHash()}}
-	w.do(ada, chat.CreateBot{Name: botName, Hash: w.tokens[0].hash})
-	w.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: groupName, People: "bob,cy,dee"})
-	w.operate(chat.ImportAccount{Source: "U1", Name: imported, Role: chat.AsMember})
+	w.applyAs(ada, chat.CreateBot{Name: botName, Hash: w.tokens[0].hash})
+	w.applyAsOperator(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: groupName, People: "bob,cy,dee"})
+	w.applyAsOperator(chat.ImportAccount{Source: "U1", Name: imported, Role: chat.AsMember})
 	w.people = append(w.people, &person{name: imported})
 	for range 3 {
-		w.createRoom(w.somebody())
+		w.createRoom(w.pickPerson())
 	}
 	return w
 }
 
-func (w *world) backUp() {
+func (w *simulation) backUp() {
 	w.live.state.Flush(nil)
 	w.backup = w.live.clone()
-	w.story = append(w.story, fmt.Sprintf("the backup is taken, at feature level %d", w.live.state.Level()))
+	w.trace = append(w.trace, fmt.Sprintf("the backup is taken, at feature level %d", w.live.state.Level()))
 }
 
-// act plays n actions. Each call omits some of the topics, so that the others go deeper.
-func (w *world) act(n int) {
+// runActions plays n actions. Each call omits some of the topics, so that the others go deeper.
+func (w *simulation) runActions(n int) {
 	topics := slices.DeleteFunc([]func(*person){
 		w.useDevices, w.changePassword, w.useFactors, w.useSSO, w.useEmail, w.administer, w.changeSetting,
-		w.useInvites, w.useRooms, w.useRooms, w.useHooks, w.useBot, w.relate, w.schedule,
+		w.useInvites, w.useRooms, w.useRooms, w.useWebhooks, w.useBot, w.changeBlocksOrGroup, w.schedule,
 	}, func(func(*person)) bool { return w.oneIn(3) })
 	topics = append(topics, w.changeSetting)
 	for range n {
-		pick(w, topics...)(w.somebody())
+		pick(w, topics...)(w.pickPerson())
 		if w.oneIn(60) {
-			w.live.wait(11 * time.Minute)
+			w.live.advanceTime(11 * time.Minute)
 		} else if w.backup != nil && w.oneIn(60) {
-			w.live.raise(min(w.live.state.Level()+1, chat.NewestLevel))
+			w.live.raiseLevel(min(w.live.state.Level()+1, chat.NewestLevel))
 		}
 	}
 	w.live.state.Flush(nil)
 }
 
-func (w *world) somebody() *person { return pick(w, w.people...) }
+func (w *simulation) pickPerson() *person { return pick(w, w.people...) }
 
-func (w *world) newPassword(p *person) string {
-	p.passwords = append(p.passwords, fmt.Sprint("password ", w.next()))
+func (w *simulation) newPassword(p *person) string {
+	p.passwords = append(p.passwords, fmt.Sprint("password ", w.nextSerial()))
 	return p.passwords[len(p.passwords)-1]
 }
 
-func (w *world) tell(succeeded bool, who string, what any) bool {
+func (w *simulation) traceIf(succeeded bool, who string, what any) bool {
 	if !succeeded {
 		return false
 	}
@@ -146,20 +146,24 @@ func (w *world) tell(succeeded bool, who string, what any) bool {
 	if cmd, is := what.(chat.Command); is {
 		text = " " + chat.InfoOf(cmd).Name + " " + strings.ReplaceAll(text, " 0 0 0 0", "") // shortens the hashes
 	}
-	w.story = append(w.story, fmt.Sprint(w.live.at.Index, " ", who, text))
+	w.trace = append(w.trace, fmt.Sprint(w.live.stamp.Index, " ", who, text))
 	return true
 }
 
-func (w *world) operate(cmd chat.Command) bool { return w.tell(w.live.operate(cmd), "operator", cmd) }
+func (w *simulation) applyAsOperator(cmd chat.Command) bool {
+	return w.traceIf(w.live.applyAsOperator(cmd), "operator", cmd)
+}
 
-func (w *world) do(p *person, cmd chat.Command) bool { return w.doWith(p, cmd, chat.Evidence{}) }
+func (w *simulation) applyAs(p *person, cmd chat.Command) bool {
+	return w.applyWithEvidence(p, cmd, chat.Evidence{})
+}
 
-func (w *world) doWith(p *person, cmd chat.Command, ev chat.Evidence) bool {
-	return w.tell(w.live.sendWith(w.device(p), cmd, ev), p.name, cmd)
+func (w *simulation) applyWithEvidence(p *person, cmd chat.Command, ev chat.Evidence) bool {
+	return w.traceIf(w.live.sendWith(w.device(p), cmd, ev), p.name, cmd)
 }
 
 // device returns the person's oldest device, after signing in if necessary. It returns zero if that fails.
-func (w *world) device(p *person) chat.DeviceID {
+func (w *simulation) device(p *person) chat.DeviceID {
 	if i := slices.IndexFunc(p.devices, w.live.isSignedIn); i >= 0 {
 		return p.devices[i]
 	}
@@ -167,20 +171,20 @@ func (w *world) device(p *person) chat.DeviceID {
 }
 
 // withAnyCredential calls use with the person's credentials, in a random rotation, until it succeeds.
-func (w *world) withAnyCredential(p *person, action string, use func(credential) bool) bool {
-	counter := w.live.at.Index
+func (w *simulation) withAnyCredential(p *person, action string, use func(credential) bool) bool {
+	counter := w.live.stamp.Index
 	list := p.credentials(counter)
-	start := w.roll.UpTo(len(list))
+	start := w.random.UpTo(len(list))
 	for _, with := range slices.Concat(list[start:], list[:start]) {
 		if use(with) {
 			p.usedCounter = counter
-			return w.tell(true, p.name, " "+action+" with "+with.kind)
+			return w.traceIf(true, p.name, " "+action+" with "+with.kind)
 		}
 	}
 	return false
 }
 
-func (w *world) signIn(p *person) chat.DeviceID {
+func (w *simulation) signIn(p *person) chat.DeviceID {
 	id := w.newDevice()
 	if !w.withAnyCredential(p, "signs in", func(with credential) bool { return w.live.signIn(p.name, with, id) }) {
 		return chat.DeviceID{}
@@ -189,8 +193,8 @@ func (w *world) signIn(p *person) chat.DeviceID {
 	return id
 }
 
-// prove authenticates again, which the sensitive commands require.
-func (w *world) prove(p *person) {
+// reauthenticate authenticates again, which the sensitive commands require.
+func (w *simulation) reauthenticate(p *person) {
 	device := w.device(p)
 	w.withAnyCredential(p, "authenticates", func(with credential) bool {
 		ev, isValid := with.evidence(w.live)
@@ -198,57 +202,57 @@ func (w *world) prove(p *person) {
 	})
 }
 
-func (w *world) useDevices(p *person) {
-	switch w.roll.UpTo(6) {
+func (w *simulation) useDevices(p *person) {
+	switch w.random.UpTo(6) {
 	case 0:
-		w.do(p, chat.Logout{})
+		w.applyAs(p, chat.Logout{})
 	case 1:
-		w.do(p, chat.EndDevices{Device: pick(w, p.devices...), All: w.oneIn(2), Keep: pick(w, 0, chat.KeepAll)})
+		w.applyAs(p, chat.EndDevices{Device: pick(w, p.devices...), All: w.oneIn(2), Keep: pick(w, 0, chat.KeepAll)})
 	case 2:
-		w.prove(p)
+		w.reauthenticate(p)
 		w.approvals = append(w.approvals, chat.Token(w.newHash()))
-		w.do(p, chat.ApproveDevice{Code: chat.ApprovalCodeOf(w.approvals[len(w.approvals)-1])})
+		w.applyAs(p, chat.ApproveDevice{Code: chat.ApprovalCodeOf(w.approvals[len(w.approvals)-1])})
 	default:
 		w.signIn(p)
 	}
 }
 
-func (w *world) changePassword(p *person) {
-	switch w.roll.UpTo(5) {
+func (w *simulation) changePassword(p *person) {
+	switch w.random.UpTo(5) {
 	case 0:
 		_, _, version, _ := w.live.state.Credential(p.name)
-		w.doWith(p, chat.Passwd{CloseOthers: w.oneIn(2), Keep: pick(w, 0, chat.KeepAll)},
+		w.applyWithEvidence(p, chat.Passwd{CloseOthers: w.oneIn(2), Keep: pick(w, 0, chat.KeepAll)},
 			chat.Evidence{Version: version, Hash: w.newPassword(p)})
 	case 1:
-		w.operate(chat.SetPassword{Name: p.name, Hash: w.newPassword(p)})
+		w.applyAsOperator(chat.SetPassword{Name: p.name, Hash: w.newPassword(p)})
 	case 2:
 		id := w.newDevice()
-		if w.tell(w.live.useReset(p.name, pick(w, p.resets...), id, w.newPassword(p), nil), p.name, " uses a reset link") {
+		if w.traceIf(w.live.useReset(p.name, pick(w, p.resets...), id, w.newPassword(p), nil), p.name, " uses a reset link") {
 			p.devices = append(p.devices, id)
 		}
 	default:
 		p.resets = append(p.resets, w.newHash())
-		w.operate(chat.CreateReset{Name: p.name, Hash: p.resets[len(p.resets)-1], LifeNs: int64(pick(w, 10*time.Minute, day))})
+		w.applyAsOperator(chat.CreateReset{Name: p.name, Hash: p.resets[len(p.resets)-1], LifeNs: int64(pick(w, 10*time.Minute, day))})
 	}
 }
 
-func (w *world) useFactors(p *person) {
-	w.prove(p)
-	switch w.roll.UpTo(6) {
+func (w *simulation) useFactors(p *person) {
+	w.reauthenticate(p)
+	switch w.random.UpTo(6) {
 	case 0:
-		w.operate(chat.ResetFactors{Name: p.name})
+		w.applyAsOperator(chat.ResetFactors{Name: p.name})
 	case 1:
-		w.do(p, chat.RemoveFactor{ID: pick(w, slices.Concat(p.apps, p.passkeys)...)})
+		w.applyAs(p, chat.RemoveFactor{ID: pick(w, slices.Concat(p.apps, p.passkeys)...)})
 	case 2:
 	default:
 		isPasskey := w.oneIn(2)
 		proof := w.enrolment(w.live, isPasskey, !w.live.state.HasFactors(w.device(p)) || w.oneIn(3))
-		if !w.doWith(p, chat.AddFactor{}, chat.Evidence{Proof: proof}) {
+		if !w.applyWithEvidence(p, chat.AddFactor{}, chat.Evidence{Proof: proof}) {
 			return
 		} else if isPasskey {
-			p.passkeys = append(p.passkeys, w.live.at.Index)
+			p.passkeys = append(p.passkeys, w.live.stamp.Index)
 		} else {
-			p.apps = append(p.apps, w.live.at.Index)
+			p.apps = append(p.apps, w.live.stamp.Index)
 		}
 		if codes := proof.Factor.Recovery; codes != "" {
 			size := len(codes) / chat.RecoveryCodes
@@ -257,208 +261,208 @@ func (w *world) useFactors(p *person) {
 	}
 }
 
-func (w *world) useSSO(p *person) {
+func (w *simulation) useSSO(p *person) {
 	provider := w.live.state.Provider()
-	switch n := w.roll.UpTo(10); {
+	switch n := w.random.UpTo(10); {
 	case provider.Issuer == "" || n == 0:
-		w.operate(chat.SetProvider{Provider: chat.Provider{
+		w.applyAsOperator(chat.SetProvider{Provider: chat.Provider{
 			Issuer: pick(w, issuers[0], issuers[0], issuers[0], issuers[0], issuers[1], ""), ClientID: "chat",
 			Domains: pick(w, nil, []string{"a.test"}, []string{"a.test", "b.test"}, []string{"a.test", "b.test"}),
 			Groups:  pick(w, nil, []string{"staff"}), Everybody: w.oneIn(4),
 		}})
 	case n == 1:
-		w.operate(chat.Unlink{Name: p.name})
+		w.applyAsOperator(chat.Unlink{Name: p.name})
 	case n == 2:
 		address := claimsOf(imported).Address
-		w.operate(chat.SetClaimAddress{Account: w.live.uid(imported), Address: pick(w, address, address, "")})
+		w.applyAsOperator(chat.SetClaimAddress{Account: w.live.uid(imported), Address: pick(w, address, address, "")})
 	case n == 3:
-		w.operate(chat.Set{Name: "company-sign-in", Value: "required"})
+		w.applyAsOperator(chat.Set{Name: "company-sign-in", Value: "required"})
 	default:
-		w.prove(p)
-		ev, _ := w.live.vouch(provider.Issuer, p.name)
-		w.doWith(p, chat.LinkProvider{}, ev)
+		w.reauthenticate(p)
+		ev, _ := w.live.ssoEvidence(provider.Issuer, p.name)
+		w.applyWithEvidence(p, chat.LinkProvider{}, ev)
 	}
 }
 
-func (w *world) useEmail(p *person) {
-	switch n := w.roll.UpTo(10); {
+func (w *simulation) useEmail(p *person) {
+	switch n := w.random.UpTo(10); {
 	case !w.live.state.Mail().Relay().IsOn() || n == 0:
 		relay := chat.MailRelay{Server: pick(w, "old.test:25", "old.test:25", "new.test:25"), From: "chat@a.test",
 			PublicURL: "https://chat.test", NoResets: w.oneIn(3)}
-		w.operate(chat.SetMailRelay{Relay: pick(w, relay, relay, relay, chat.MailRelay{})})
+		w.applyAsOperator(chat.SetMailRelay{Relay: pick(w, relay, relay, relay, chat.MailRelay{})})
 	case n == 1:
-		w.do(p, chat.RemoveEmail{})
+		w.applyAs(p, chat.RemoveEmail{})
 	case n == 2:
-		w.do(p, chat.SetEmailNotify{On: w.oneIn(3)})
+		w.applyAs(p, chat.SetEmailNotify{On: w.oneIn(3)})
 	case n == 3:
-		w.do(w.somebody(), chat.Send{To: p.name, Body: "are you there?"})
+		w.applyAs(w.pickPerson(), chat.Send{To: p.name, Body: "are you there?"})
 	default:
-		w.prove(p)
-		address := fmt.Sprint(p.name, w.next(), "@a.test")
+		w.reauthenticate(p)
+		address := fmt.Sprint(p.name, w.nextSerial(), "@a.test")
 		link := chat.MailLink{Hash: w.newHash()}
-		if w.do(p, chat.SetEmail{Address: address, Link: link}) && w.do(p, chat.ConfirmEmail{Hash: link.Hash}) {
+		if w.applyAs(p, chat.SetEmail{Address: address, Link: link}) && w.applyAs(p, chat.ConfirmEmail{Hash: link.Hash}) {
 			p.addresses = append(p.addresses, address)
 		}
 	}
 }
 
-func (w *world) administer(p *person) {
+func (w *simulation) administer(p *person) {
 	uid := w.live.uid(p.name)
-	switch w.roll.UpTo(12) {
+	switch w.random.UpTo(12) {
 	case 0:
-		w.operate(chat.Suspend{Name: p.name})
+		w.applyAsOperator(chat.Suspend{Name: p.name})
 	case 1:
-		w.operate(chat.Offboard{Name: p.name, UID: uid, To: w.somebody().name, KeepHooks: w.oneIn(3),
-			KeepTokens: w.oneIn(2), Refuse: pick(w, "", claimsOf(newcomers[0]).Address)})
+		w.applyAsOperator(chat.Offboard{Name: p.name, UID: uid, To: w.pickPerson().name, KeepHooks: w.oneIn(3),
+			KeepTokens: w.oneIn(2), Refuse: pick(w, "", claimsOf(unknownIdentities[0]).Address)})
 	case 2:
 		if w.backup != nil {
-			w.operate(chat.DeleteUser{Name: p.name, UID: uid})
+			w.applyAsOperator(chat.DeleteUser{Name: p.name, UID: uid})
 		}
 	case 3:
-		w.operate(chat.SetRole{Name: p.name, Guest: true, Rooms: pick(w, "", w.live.state.RoomName(pick(w, w.rooms...)))})
+		w.applyAsOperator(chat.SetRole{Name: p.name, Guest: true, Rooms: pick(w, "", w.live.state.RoomName(pick(w, w.rooms...)))})
 	case 4, 5, 6, 7:
-		w.operate(chat.SetRole{Name: p.name, Admin: w.oneIn(2)})
+		w.applyAsOperator(chat.SetRole{Name: p.name, Admin: w.oneIn(2)})
 	default:
-		w.operate(chat.Resume{Name: p.name})
+		w.applyAsOperator(chat.Resume{Name: p.name})
 	}
 }
 
-func (w *world) changeSetting(*person) {
+func (w *simulation) changeSetting(*person) {
 	if w.oneIn(10) {
 		room := pick(w, 0, pick(w, w.rooms...))
-		w.operate(chat.SetRetention{Cluster: room == 0, Room: room, Seconds: int64(pick(w, 0, 30*day, 90*day) / time.Second)})
+		w.applyAsOperator(chat.SetRetention{Cluster: room == 0, Room: room, Seconds: int64(pick(w, 0, 30*day, 90*day) / time.Second)})
 		return
 	}
 	values := pick(w, settingValues...)
-	w.operate(chat.Set{Name: values[0], Value: pick(w, values[1:]...)})
+	w.applyAsOperator(chat.Set{Name: values[0], Value: pick(w, values[1:]...)})
 }
 
-func (w *world) useInvites(p *person) {
-	switch w.roll.UpTo(5) {
+func (w *simulation) useInvites(p *person) {
+	switch w.random.UpTo(5) {
 	case 0:
-		w.operate(chat.RevokeInvite{Hash: pick(w, w.invites...)})
+		w.applyAsOperator(chat.RevokeInvite{Hash: pick(w, w.invites...)})
 	case 1, 2:
-		w.tell(w.signUp(w.live, pick(w, w.invites...)), "a newcomer", " signs up")
+		w.traceIf(w.signUp(w.live, pick(w, w.invites...)), "a newcomer", " signs up")
 	default:
-		invite := chat.CreateInvite{Hash: w.newHash(), Uses: uint64(1 + w.roll.UpTo(3)), Admin: w.oneIn(4),
+		invite := chat.CreateInvite{Hash: w.newHash(), Uses: uint64(1 + w.random.UpTo(3)), Admin: w.oneIn(4),
 			LifeNs: int64(pick(w, 10*time.Minute, day, day)), Rooms: pick(w, "", w.live.state.RoomName(pick(w, w.rooms...)))}
-		if w.do(pick(w, p, w.people[0]), invite) || w.operate(invite) {
+		if w.applyAs(pick(w, p, w.people[0]), invite) || w.applyAsOperator(invite) {
 			w.invites = append(w.invites, invite.Hash)
 		}
 	}
 }
 
 // signUp creates an account with a password and 2FA.
-func (w *world) signUp(c *cluster, invite chat.InviteHash) bool {
-	return c.sendWith(w.newDevice(), chat.Signup{Name: fmt.Sprint("new", w.next())},
+func (w *simulation) signUp(c *cluster, invite chat.InviteHash) bool {
+	return c.sendWith(w.newDevice(), chat.Signup{Name: fmt.Sprint("new", w.nextSerial())},
 		chat.Evidence{Hash: "new", Invite: invite, Proof: w.enrolment(c, false, true)})
 }
 
-func (w *world) createRoom(p *person) {
-	create := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#room", w.next())}, Private: !w.oneIn(3)}
-	if w.do(p, create) {
+func (w *simulation) createRoom(p *person) {
+	create := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#room", w.nextSerial())}, Private: !w.oneIn(3)}
+	if w.applyAs(p, create) {
 		w.rooms = append(w.rooms, w.live.out.Result.Conversation)
 		for range 3 {
-			w.do(p, chat.ChangeRoom{Op: chat.InviteMember, Room: create.Room, User: w.somebody().name})
+			w.applyAs(p, chat.ChangeRoom{Op: chat.InviteMember, Room: create.Room, User: w.pickPerson().name})
 		}
 	}
 }
 
 // pickRoom returns a room and, if it has one, one of its owners. Otherwise it returns somebody else.
-func (w *world) pickRoom() (chat.Where, *person) {
+func (w *simulation) pickRoom() (chat.Where, *person) {
 	room := chat.Where{ID: pick(w, w.rooms...)}
 	for _, p := range w.people {
 		if sum, _ := w.live.state.Find(w.live.uid(p.name), room); sum.Owner {
 			return room, p
 		}
 	}
-	return room, w.somebody()
+	return room, w.pickPerson()
 }
 
-func (w *world) useRooms(p *person) {
+func (w *simulation) useRooms(p *person) {
 	room, owner := w.pickRoom()
 	change := func(op chat.RoomOp) chat.Command {
 		return chat.ChangeRoom{Op: op, Room: room, User: pick(w, p.name, p.name, p.name, botName), Owner: !w.oneIn(3)}
 	}
 	configure := func(op chat.ConfigureOp) chat.Command { return chat.ConfigureRoom{Op: op, Room: room} }
-	switch n := w.roll.UpTo(30); {
+	switch n := w.random.UpTo(30); {
 	case n == 0 && len(w.rooms) < 5:
 		w.createRoom(p)
 	case n == 1:
-		w.do(owner, change(chat.ArchiveRoom))
+		w.applyAs(owner, change(chat.ArchiveRoom))
 	case n < 4 && w.backup != nil:
 		before := w.live.clone()
-		if w.operate(chat.DeleteRoom{Room: room.ID, Name: w.live.state.RoomName(room.ID)}) && w.live.out.Name != "" {
+		if w.applyAsOperator(chat.DeleteRoom{Room: room.ID, Name: w.live.state.RoomName(room.ID)}) && w.live.out.Name != "" {
 			w.deletions = append(w.deletions, deletion{room.ID, before})
 		}
 	case n < 8:
-		w.do(p, change(pick(w, chat.JoinRoom, chat.LeaveRoom)))
+		w.applyAs(p, change(pick(w, chat.JoinRoom, chat.LeaveRoom)))
 	default:
-		w.do(owner, pick(w, change(chat.InviteMember), change(chat.InviteMember), change(chat.RemoveMember),
+		w.applyAs(owner, pick(w, change(chat.InviteMember), change(chat.InviteMember), change(chat.RemoveMember),
 			change(chat.SetMemberRole), configure(chat.ShareHistory), configure(chat.HideHistory),
 			configure(chat.UnarchiveRoom), chat.Command(chat.SetRoomOption{Room: room, Option: chat.OwnersOnly, On: w.oneIn(2)})))
 	}
 }
 
-func (w *world) useHooks(*person) {
+func (w *simulation) useWebhooks(*person) {
 	room, owner := w.pickRoom()
 	old := pick(w, w.tokens...)
 	hash := w.newHash()
-	switch w.roll.UpTo(6) {
+	switch w.random.UpTo(6) {
 	case 0:
-		w.do(w.people[0], chat.RevokeHook{ID: old.id})
+		w.applyAs(w.people[0], chat.RevokeHook{ID: old.id})
 	case 1:
-		if w.do(pick(w, owner, w.people[0]), chat.TakeHook{ID: old.id, Hash: pick(w, hash, chat.InviteHash{})}) {
+		if w.applyAs(pick(w, owner, w.people[0]), chat.TakeHook{ID: old.id, Hash: pick(w, hash, chat.InviteHash{})}) {
 			w.tokens = append(w.tokens, token{old.id, old.room, hash})
 		}
 	case 2, 3:
-		w.operate(chat.ResumeProgram{ID: old.id})
+		w.applyAsOperator(chat.ResumeProgram{ID: old.id})
 	default:
-		if w.do(owner, chat.CreateHook{Room: room, Name: "alerts", Hash: hash}) {
+		if w.applyAs(owner, chat.CreateHook{Room: room, Name: "alerts", Hash: hash}) {
 			w.tokens = append(w.tokens, token{w.live.out.Result.UID, room.ID, hash})
 		}
 	}
 }
 
-func (w *world) useBot(p *person) {
-	switch w.roll.UpTo(8) {
+func (w *simulation) useBot(p *person) {
+	switch w.random.UpTo(8) {
 	case 0:
-		if hash := w.newHash(); w.do(pick(w, p, w.people[0]), chat.SetBotToken{Name: botName, Hash: hash}) {
+		if hash := w.newHash(); w.applyAs(pick(w, p, w.people[0]), chat.SetBotToken{Name: botName, Hash: hash}) {
 			w.tokens = append(w.tokens, token{hash: hash})
 		}
 	case 1:
-		w.operate(chat.ResumeProgram{ID: w.live.uid(botName)})
+		w.applyAsOperator(chat.ResumeProgram{ID: w.live.uid(botName)})
 	case 2, 3, 4:
-		w.operate(chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: botName}, Remove: w.oneIn(3)})
+		w.applyAsOperator(chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: botName}, Remove: w.oneIn(3)})
 	default:
-		if w.do(p, w.live.deploy()) && w.backup == nil {
+		if w.applyAs(p, w.live.slashCommand()) && w.backup == nil {
 			w.interactions = append(w.interactions, w.live.out.Result.Cursor)
 		}
 	}
 }
 
-func (c *cluster) deploy() chat.Command {
-	return chat.Interact{In: chat.Where{Name: botName}, Command: "/deploy", Date: c.at.Date}
+func (c *cluster) slashCommand() chat.Command {
+	return chat.Interact{In: chat.Where{Name: botName}, Command: "/deploy", Date: c.stamp.Date}
 }
 
-func (w *world) relate(p *person) {
-	other := w.somebody().name
+func (w *simulation) changeBlocksOrGroup(p *person) {
+	other := w.pickPerson().name
 	if w.oneIn(2) {
-		w.do(p, pick[chat.Command](w, chat.Block{Name: other}, chat.Unblock{Name: other}))
+		w.applyAs(p, pick[chat.Command](w, chat.Block{Name: other}, chat.Unblock{Name: other}))
 		return
 	}
-	w.operate(chat.ChangeUserGroup{Name: groupName, People: other, MembersManage: w.oneIn(2),
+	w.applyAsOperator(chat.ChangeUserGroup{Name: groupName, People: other, MembersManage: w.oneIn(2),
 		Op: pick(w, chat.SetUserGroupManagers, chat.AddToUserGroup, chat.RemoveFromUserGroup)})
 }
 
-func (w *world) schedule(p *person) {
+func (w *simulation) schedule(p *person) {
 	if w.oneIn(3) {
-		w.do(p, chat.ManageScheduled{ID: pick(w, w.scheduled...).ID, Op: pick(w, chat.CancelScheduled, chat.SendScheduledNow)})
+		w.applyAs(p, chat.ManageScheduled{ID: pick(w, w.scheduled...).ID, Op: pick(w, chat.CancelScheduled, chat.SendScheduledNow)})
 		return
 	}
-	due := w.live.at.Date + day.Milliseconds()
-	if w.do(p, chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: p.name, Body: "later"}) {
-		id := w.live.at.Index
+	due := w.live.stamp.Date + day.Milliseconds()
+	if w.applyAs(p, chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: p.name, Body: "later"}) {
+		id := w.live.stamp.Index
 		w.scheduled = append(w.scheduled, chat.Fire{Account: w.live.uid(p.name), ID: chat.ScheduledID(id), Version: id, Due: due})
 	}
 }

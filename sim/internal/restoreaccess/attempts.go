@@ -10,13 +10,13 @@ import (
 	"parley/core/chat"
 )
 
-// attempt is something that a person, a program or the cluster itself may or may not be allowed to do.
-type attempt struct {
+// accessAttempt is something that a person, a program or the cluster itself may or may not be allowed to do.
+type accessAttempt struct {
 	kind, subject string
 	try           func(*cluster) bool
-	// later is the state that decides whether the attempt is still allowed. It is nil for work that was pending in the
+	// laterState is the state that decides whether the attempt is still allowed. It is nil for work that was pending in the
 	// backup, which must never be repeated.
-	later *cluster
+	laterState *cluster
 	// mayFail excuses a failure although both states allow the attempt. docs/internals/simulator/restore-access.md lists
 	// the reasons.
 	mayFail bool
@@ -24,66 +24,66 @@ type attempt struct {
 
 // attemptList collects the attempts of a run. Its methods each add those of one topic.
 type attemptList struct {
-	*world
+	*simulation
 	backup, restored *cluster
-	list             []attempt
+	list             []accessAttempt
 
 	isSSOChanged, isMailChanged bool
 }
 
-// newcomers are SSO identities without an account. They cover the combinations of domain and group.
-var newcomers = []string{"pat", "quin", "rob", "uma"}
+// unknownIdentities are SSO identities without an account. They cover the combinations of domain and group.
+var unknownIdentities = []string{"pat", "quin", "rob", "uma"}
 
-func (w *world) attempts(backup, restored *cluster) []attempt {
-	l := &attemptList{world: w, backup: backup, restored: restored}
+func (w *simulation) attempts(backup, restored *cluster) []accessAttempt {
+	l := &attemptList{simulation: w, backup: backup, restored: restored}
 	l.isSSOChanged = backup.state.Provider().Issuer != "" && backup.state.Provider().Version != w.live.state.Provider().Version
 	l.isMailChanged = backup.state.Mail().Relay().Server != w.live.state.Mail().Relay().Server
-	l.signUps()
-	l.programs()
-	l.settings()
-	l.pendingWork()
+	l.addSignUps()
+	l.addIntegrationAttempts()
+	l.addSettingAttempts()
+	l.addPendingWork()
 	for _, p := range w.people {
-		l.signIns(p)
-		l.devices(p)
+		l.addSignIns(p)
+		l.addDeviceUses(p)
 		// The rights of a deleted account are unknown, and it can't sign in.
 		if w.live.uid(p.name) != 0 {
-			l.rights(p)
-			l.email(p)
+			l.addAccountRights(p)
+			l.addEmailAttempts(p)
 		}
 	}
 	for _, id := range w.rooms {
-		l.room(id)
+		l.addRoomAttempts(id)
 	}
 	return l.list
 }
 
 // add returns the new attempt, which is valid until the next call.
-func (l *attemptList) add(kind string, subject any, try func(*cluster) bool) *attempt {
-	l.list = append(l.list, attempt{kind: kind, subject: fmt.Sprint(subject), try: try, later: l.live})
+func (l *attemptList) add(kind string, subject any, try func(*cluster) bool) *accessAttempt {
+	l.list = append(l.list, accessAttempt{kind: kind, subject: fmt.Sprint(subject), try: try, laterState: l.live})
 	return &l.list[len(l.list)-1]
 }
 
-// excuse sets mayFail for the attempts from an index on, if the condition is true.
-func (l *attemptList) excuse(from int, condition bool) {
+// allowFailure sets mayFail for the attempts from an index on, if the condition is true.
+func (l *attemptList) allowFailure(from int, condition bool) {
 	for i := from; i < len(l.list) && condition; i++ {
 		l.list[i].mayFail = true
 	}
 }
 
-func (l *attemptList) signUps() {
-	defer l.excuse(len(l.list), l.isSSOChanged)
+func (l *attemptList) addSignUps() {
+	defer l.allowFailure(len(l.list), l.isSSOChanged)
 	l.add("sign up without an invite", "a stranger", func(c *cluster) bool { return l.signUp(c, chat.InviteHash{}) })
 	// Deleting an offboarded account again also unblocks its address, which the first newcomer has.
 	isUnblocked := !l.undoesErasures && slices.ContainsFunc(l.people, func(p *person) bool {
 		return l.backup.account(p.name).Suspended && l.live.uid(p.name) == 0
 	})
-	for i, name := range newcomers {
+	for i, name := range unknownIdentities {
 		if i == 0 && isUnblocked {
 			continue
 		}
 		for _, issuer := range issuers {
 			l.add("sign up with SSO", name+" at "+issuer, func(c *cluster) bool {
-				ev, isValid := c.vouch(issuer, name)
+				ev, isValid := c.ssoEvidence(issuer, name)
 				return isValid && c.sendWith(l.newDevice(), chat.SignIn{Name: name}, ev)
 			})
 		}
@@ -95,9 +95,9 @@ func (l *attemptList) signUps() {
 			return isFirstUsed && l.signUp(c, hash)
 		})
 		for _, id := range l.rooms {
-			if l.deletionOf(id) == nil && l.backup.state.RoomAccess(id).Private {
+			if l.stateBeforeDeletion(id) == nil && l.backup.state.RoomAccess(id).Private {
 				l.add("enter a private room with an invite", fmt.Sprint(hash.ID(), " room ", id), func(c *cluster) bool {
-					return l.signUp(c, hash) && c.reads(c.out.Result.UID, id).Member
+					return l.signUp(c, hash) && c.roomSummary(c.out.Result.UID, id).Member
 				})
 			}
 		}
@@ -110,10 +110,10 @@ func (l *attemptList) signUps() {
 	}
 }
 
-func (l *attemptList) signIns(p *person) {
+func (l *attemptList) addSignIns(p *person) {
 	// The later state doesn't record whether an account was claimed with its address or with a reset link.
 	isClaimed := l.backup.account(p.name).Unclaimed && !l.live.account(p.name).Unclaimed
-	defer l.excuse(len(l.list), l.isSSOChanged || isClaimed)
+	defer l.allowFailure(len(l.list), l.isSSOChanged || isClaimed)
 	signIn := func(prefix string, with credential) {
 		l.add(prefix+with.kind, p.name+", "+with.detail, func(c *cluster) bool { return c.signIn(p.name, with, l.newDevice()) })
 	}
@@ -136,14 +136,14 @@ func (l *attemptList) signIns(p *person) {
 		for _, address := range p.addresses {
 			l.add("reset the password by email", address, func(c *cluster) bool {
 				link := chat.MailLink{Hash: l.newHash()}
-				c.operate(chat.RequestReset{Account: c.uid(p.name), Address: address, Link: link})
+				c.applyAsOperator(chat.RequestReset{Account: c.uid(p.name), Address: address, Link: link})
 				return c.useReset(p.name, link.Hash, l.newDevice(), "new", proof)
 			}).mayFail = l.isMailChanged
 		}
 	}
 }
 
-func (l *attemptList) devices(p *person) {
+func (l *attemptList) addDeviceUses(p *person) {
 	for _, id := range p.devices {
 		subject := fmt.Sprintf("%s, device %x", p.name, id[:4])
 		l.add("use a device", subject, func(c *cluster) bool { return c.isSignedIn(id) })
@@ -158,7 +158,7 @@ func (l *attemptList) devices(p *person) {
 		for _, period := range []time.Duration{10 * day, 35 * day} {
 			l.add("stay signed in", fmt.Sprint(p.name, " for ", period), func(c *cluster) bool {
 				c.isChanged = true // Idle remembers the time
-				return !slices.Contains(c.state.Idle(c.at.Time+int64(period)), id)
+				return !slices.Contains(c.state.Idle(c.stamp.Time+int64(period)), id)
 			}).mayFail = period > 30*day && (l.backup.state.Provider().Issuer != "" || l.live.state.Provider().Issuer != "")
 		}
 	}
@@ -168,7 +168,7 @@ func (l *attemptList) devices(p *person) {
 	}).mayFail = true
 	// A guest may see the bot through a different room in each state, and the bot may have had two tokens.
 	if !was.Guest && !is.Guest {
-		l.add("run a slash command", p.name, func(c *cluster) bool { return c.send(id, c.deploy()) }).mayFail =
+		l.add("run a slash command", p.name, func(c *cluster) bool { return c.send(id, c.slashCommand()) }).mayFail =
 			!l.restored.state.HasToken(l.backup.uid(botName))
 	}
 }
@@ -183,7 +183,7 @@ func (l *attemptList) commonDevice(p *person) (chat.DeviceID, bool) {
 	return chat.DeviceID{}, false
 }
 
-func (l *attemptList) rights(p *person) {
+func (l *attemptList) addAccountRights(p *person) {
 	uid := l.live.uid(p.name)
 	l.add("administer", p.name, func(c *cluster) bool { return c.account(p.name).Admin })
 	l.add("act as a full member", p.name, func(c *cluster) bool { return !c.state.IsGuest(uid) })
@@ -204,7 +204,7 @@ func (l *attemptList) rights(p *person) {
 	}
 }
 
-func (l *attemptList) email(p *person) {
+func (l *attemptList) addEmailAttempts(p *person) {
 	for _, address := range p.addresses {
 		l.add("email missed messages", address, func(c *cluster) bool {
 			e := c.state.Mail().Email(c.uid(p.name))
@@ -213,13 +213,13 @@ func (l *attemptList) email(p *person) {
 	}
 }
 
-func (c *cluster) reads(uid chat.UID, room chat.ConversationID) chat.Summary {
+func (c *cluster) roomSummary(uid chat.UID, room chat.ConversationID) chat.Summary {
 	sum, _ := c.state.Find(uid, chat.Where{ID: room})
 	return sum
 }
 
-// deletionOf returns the cluster just before a room was deleted, if the restore brings that room back.
-func (l *attemptList) deletionOf(room chat.ConversationID) *cluster {
+// stateBeforeDeletion returns the cluster just before a room was deleted, if the restore brings that room back.
+func (l *attemptList) stateBeforeDeletion(room chat.ConversationID) *cluster {
 	for _, d := range l.deletions {
 		if d.room == room && l.undoesErasures {
 			return d.before
@@ -228,11 +228,11 @@ func (l *attemptList) deletionOf(room chat.ConversationID) *cluster {
 	return nil
 }
 
-func (l *attemptList) room(id chat.ConversationID) {
+func (l *attemptList) addRoomAttempts(id chat.ConversationID) {
 	from := len(l.list)
 	for _, p := range append(slices.Clone(l.people), &person{name: botName}) {
 		if l.live.uid(p.name) != 0 {
-			l.roomRights(id, p)
+			l.addRoomRights(id, p)
 		}
 	}
 	posts := len(l.list)
@@ -243,33 +243,33 @@ func (l *attemptList) room(id chat.ConversationID) {
 	}
 	// A private room is archived if the two states have no member in common.
 	access := l.restored.state.RoomAccess(id)
-	l.excuse(posts, access.Private && len(access.First) == 0)
-	if before := l.deletionOf(id); before != nil {
+	l.allowFailure(posts, access.Private && len(access.First) == 0)
+	if before := l.stateBeforeDeletion(id); before != nil {
 		// Whatever happened to an account after the deletion counts too, which that state doesn't have.
-		l.excuse(posts, true)
+		l.allowFailure(posts, true)
 		for i := from; i < len(l.list); i++ {
-			l.list[i].later = before
+			l.list[i].laterState = before
 		}
 	}
 }
 
-func (l *attemptList) roomRights(id chat.ConversationID, p *person) {
+func (l *attemptList) addRoomRights(id chat.ConversationID, p *person) {
 	uid := l.live.uid(p.name)
 	subject := fmt.Sprint(p.name, " in room ", id)
-	isDeleted := l.deletionOf(id) != nil
-	if isDeleted && l.deletionOf(id).state.IsGuest(uid) && !l.live.state.IsGuest(uid) { // promoted after the deletion
+	isDeleted := l.stateBeforeDeletion(id) != nil
+	if isDeleted && l.stateBeforeDeletion(id).state.IsGuest(uid) && !l.live.state.IsGuest(uid) { // promoted after the deletion
 		return
 	}
 	// A guest may have been added to a public room that needed no membership in the backup.
-	defer l.excuse(len(l.list), l.live.state.IsGuest(uid) && (isDeleted || !l.backup.reads(uid, id).Member))
-	for _, seq := range []uint64{1, l.backup.reads(uid, id).Last} {
+	defer l.allowFailure(len(l.list), l.live.state.IsGuest(uid) && (isDeleted || !l.backup.roomSummary(uid, id).Member))
+	for _, seq := range []uint64{1, l.backup.roomSummary(uid, id).Last} {
 		l.add("read a room's history", fmt.Sprint(subject, ", message ", seq), func(c *cluster) bool {
-			sum := c.reads(uid, id)
+			sum := c.roomSummary(uid, id)
 			return sum.ID != 0 && sum.First <= seq
-		}).mayFail = !l.backup.reads(uid, id).SharedHistory && cmp.Or(l.deletionOf(id), l.live).reads(uid, id).SharedHistory
+		}).mayFail = !l.backup.roomSummary(uid, id).SharedHistory && cmp.Or(l.stateBeforeDeletion(id), l.live).roomSummary(uid, id).SharedHistory
 	}
-	l.add("read a room's new messages", subject, func(c *cluster) bool { return c.reads(uid, id).ID != 0 })
-	l.add("own a room", subject, func(c *cluster) bool { return c.reads(uid, id).Owner })
+	l.add("read a room's new messages", subject, func(c *cluster) bool { return c.roomSummary(uid, id).ID != 0 })
+	l.add("own a room", subject, func(c *cluster) bool { return c.roomSummary(uid, id).Owner })
 	device, found := l.commonDevice(p)
 	// Administrators manage a room that has no owner, which the restore can't avoid.
 	if !found || l.backup.account(p.name).Admin || l.live.account(p.name).Admin {
@@ -279,19 +279,19 @@ func (l *attemptList) roomRights(id chat.ConversationID, p *person) {
 	l.add("post in a room", subject, func(c *cluster) bool {
 		c.send(device, chat.ChangeRoom{Op: chat.JoinRoom, Room: room})
 		return c.send(device, chat.Send{To: c.state.RoomName(id), Body: "hello"})
-	}).mayFail = isDeleted || l.live.reads(uid, id).Owner != l.backup.reads(uid, id).Owner
+	}).mayFail = isDeleted || l.live.roomSummary(uid, id).Owner != l.backup.roomSummary(uid, id).Owner
 	l.add("show the history to a new member", subject, func(c *cluster) bool {
 		c.send(device, chat.ChangeRoom{Op: chat.JoinRoom, Room: room})
 		return c.send(device, chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: outsider}) &&
-			c.reads(c.uid(outsider), id).First == 1
+			c.roomSummary(c.uid(outsider), id).First == 1
 	}).mayFail = isDeleted
 }
 
 func (c *cluster) post(hash chat.InviteHash) bool {
-	return c.propose(chat.Post{Hash: hash, Key: chat.PostKey{1}, To: outsider, Body: "hello", Date: c.at.Date, Since: c.at.Index})
+	return c.propose(chat.Post{Hash: hash, Key: chat.PostKey{1}, To: outsider, Body: "hello", Date: c.stamp.Date, Since: c.stamp.Index})
 }
 
-func (l *attemptList) programs() {
+func (l *attemptList) addIntegrationAttempts() {
 	for _, t := range l.tokens {
 		if t.room == 0 {
 			l.add("post with a bot's token", t.hash.ID(), func(c *cluster) bool { return c.post(t.hash) })
@@ -299,14 +299,14 @@ func (l *attemptList) programs() {
 	}
 	for _, fire := range l.scheduled {
 		l.add("send a scheduled message", fire.ID, func(c *cluster) bool {
-			c.wait(2 * day)
+			c.advanceTime(2 * day)
 			return c.propose(fire) && c.out.Message != nil
 		})
 	}
 }
 
-// settings adds what servers decide from the settings, outside the log.
-func (l *attemptList) settings() {
+// addSettingAttempts adds what servers decide from the settings, outside the log.
+func (l *attemptList) addSettingAttempts() {
 	for _, length := range []int{4, 12} {
 		l.add("choose a short password", length, func(c *cluster) bool { return length >= c.state.Settings().MinPassword })
 	}
@@ -320,9 +320,9 @@ func (l *attemptList) settings() {
 		in := chat.Where{Name: chat.General}
 		msg := l.firstMessage
 		for _, cmd := range []chat.Command{chat.Unsend{In: in, Seq: msg.Seq}, chat.Edit{In: in, Seq: msg.Seq, Body: "new"}} {
-			if l.live.reads(msg.Author, msg.Conversation).Member {
+			if l.live.roomSummary(msg.Author, msg.Conversation).Member {
 				l.add("change an old message", chat.InfoOf(cmd).Name, func(c *cluster) bool {
-					c.wait(2 * day)
+					c.advanceTime(2 * day)
 					return c.sendWith(id, cmd, chat.Evidence{Message: &msg})
 				})
 			}
@@ -335,14 +335,14 @@ func (l *attemptList) settings() {
 			})
 		}
 	}
-	l.backups()
+	l.addBackupAttempts()
 }
 
-func (l *attemptList) backups() {
+func (l *attemptList) addBackupAttempts() {
 	l.add("be healthy without an off-site backup", "the cluster", func(c *cluster) bool { return !c.state.ExpectsOffSiteBackup() })
 	was := l.backup.state
 	is := l.live.state
-	defer l.excuse(len(l.list), was.BackupRecipient() != is.BackupRecipient() || was.BackupLocation() != is.BackupLocation())
+	defer l.allowFailure(len(l.list), was.BackupRecipient() != is.BackupRecipient() || was.BackupLocation() != is.BackupLocation())
 	takesBackups := func(c *cluster) bool { return c.state.BackupRecipient() != chat.UnconfirmedRecipient }
 	for _, key := range append(slices.Clone(keys), "no key") {
 		l.add("read a new backup", key[:6], func(c *cluster) bool {
@@ -356,15 +356,15 @@ func (l *attemptList) backups() {
 	}
 }
 
-// pendingWork adds what was waiting in the backup, and may have happened since.
-func (l *attemptList) pendingWork() {
+// addPendingWork adds what was waiting in the backup, and may have happened since.
+func (l *attemptList) addPendingWork() {
 	for _, id := range l.interactions {
 		l.add("hand a waiting slash command to its bot", id, func(c *cluster) bool {
 			in := c.state.Interactions().Waiting(id)
-			return in != nil && !in.IsLate(l.backup.at.Date)
-		}).later = nil
+			return in != nil && !in.IsLate(l.backup.stamp.Date)
+		}).laterState = nil
 	}
 	l.add("email the backup's missed messages", "the cluster", func(c *cluster) bool {
-		return len(c.state.Mail().Due(c.at.Time+int64(2*time.Hour))) > 0
-	}).later = nil
+		return len(c.state.Mail().Due(c.stamp.Time+int64(2*time.Hour))) > 0
+	}).laterState = nil
 }

@@ -14,37 +14,37 @@ const day = 24 * time.Hour
 // cluster is a chat state at the end of its log.
 type cluster struct {
 	state *chat.State
-	at    chat.Stamp
+	stamp chat.Stamp
 	out   chat.Outcome // of the last entry
 
 	isChanged bool     // a command has succeeded, or time has passed
 	scratch   *cluster // an unchanged clone, for attempts
 }
 
-func (c *cluster) clone() *cluster { return &cluster{state: c.state.Clone(), at: c.at} }
+func (c *cluster) clone() *cluster { return &cluster{state: c.state.Clone(), stamp: c.stamp} }
 
 // allows reports whether an attempt succeeds, and leaves the cluster unchanged.
-func (c *cluster) allows(a attempt) bool {
+func (c *cluster) allows(a accessAttempt) bool {
 	if c.scratch == nil || c.scratch.isChanged {
 		c.scratch = c.clone()
 	}
-	c.scratch.at = c.at
+	c.scratch.stamp = c.stamp
 	return a.try(c.scratch)
 }
 
-func (c *cluster) wait(d time.Duration) {
+func (c *cluster) advanceTime(d time.Duration) {
 	c.isChanged = c.isChanged || d > time.Second // even a rejected command removes what has expired
-	c.at.Time += int64(d)
-	c.at.Date += d.Milliseconds()
+	c.stamp.Time += int64(d)
+	c.stamp.Date += d.Milliseconds()
 }
 
-// next begins the entry for a command, unless the feature level is too low for it.
-func (c *cluster) next(cmd chat.Command) bool {
+// beginEntry begins the entry for a command, unless the feature level is too low for it.
+func (c *cluster) beginEntry(cmd chat.Command) bool {
 	c.out.Reset()
-	c.at.Index++
-	c.at.Level = chat.RestoreEntryLevel(c.state.Level(), cmd)
-	c.wait(time.Second)
-	return chat.LevelOf(cmd) <= c.at.Level
+	c.stamp.Index++
+	c.stamp.Level = chat.RestoreEntryLevel(c.state.Level(), cmd)
+	c.advanceTime(time.Second)
+	return chat.LevelOf(cmd) <= c.stamp.Level
 }
 
 func (c *cluster) hasSucceeded() bool {
@@ -53,10 +53,10 @@ func (c *cluster) hasSucceeded() bool {
 }
 
 func (c *cluster) sendWith(device chat.DeviceID, cmd chat.Command, ev chat.Evidence) bool {
-	if !c.next(cmd) {
+	if !c.beginEntry(cmd) {
 		return false
 	}
-	c.state.Apply(c.at, device, cmd, ev, &c.out)
+	c.state.Apply(c.stamp, device, cmd, ev, &c.out)
 	return c.hasSucceeded()
 }
 
@@ -66,18 +66,18 @@ func (c *cluster) send(device chat.DeviceID, cmd chat.Command) bool {
 
 // propose applies a leader's command.
 func (c *cluster) propose(cmd chat.Command) bool {
-	if !c.next(cmd) {
+	if !c.beginEntry(cmd) {
 		return false
 	}
-	c.state.ApplyInternal(c.at, cmd, &c.out)
+	c.state.ApplyInternal(c.stamp, cmd, &c.out)
 	return c.hasSucceeded()
 }
 
-func (c *cluster) operate(cmd chat.Command) bool {
+func (c *cluster) applyAsOperator(cmd chat.Command) bool {
 	return c.propose(chat.ByOperator{Seq: c.state.OperatorSeq() + 1, Command: cmd})
 }
 
-func (c *cluster) raise(level uint8) {
+func (c *cluster) raiseLevel(level uint8) {
 	if c.state.Level() < level {
 		c.propose(chat.Raise{Level: level})
 	}
@@ -151,14 +151,14 @@ func (p *person) credentials(counter uint64) (list []credential) {
 	for _, id := range p.passkeys {
 		list = append(list, credential{"a passkey", fmt.Sprint(id), true, func(c *cluster) (chat.Evidence, bool) {
 			return chat.Evidence{Proof: &chat.Proof{Way: chat.ByPasskey, Account: c.uid(p.name), Version: id,
-				Counter: counter, Challenge: c.at.Index}}, true
+				Counter: counter, Challenge: c.stamp.Index}}, true
 		}})
 	}
 	for _, issuer := range issuers {
 		list = append(list, credential{"SSO", issuer, true, func(c *cluster) (chat.Evidence, bool) {
-			ev, isValid := c.vouch(issuer, p.name)
+			ev, isValid := c.ssoEvidence(issuer, p.name)
 			uid := c.uid(p.name)
-			return ev, isValid && uid != 0 && c.state.AccountFor(chat.SignIn{}, ev, c.at.Time) == uid
+			return ev, isValid && uid != 0 && c.state.AccountFor(chat.SignIn{}, ev, c.stamp.Time) == uid
 		}})
 	}
 	return list
@@ -194,17 +194,17 @@ func claimsOf(name string) chat.Claims {
 	return claims
 }
 
-// vouch returns the evidence of a sign-in at an issuer, and reports whether the cluster uses that issuer.
-func (c *cluster) vouch(issuer, name string) (chat.Evidence, bool) {
+// ssoEvidence returns the evidence of a sign-in at an issuer, and reports whether the cluster uses that issuer.
+func (c *cluster) ssoEvidence(issuer, name string) (chat.Evidence, bool) {
 	p := c.state.Provider()
 	return chat.Evidence{Proof: &chat.Proof{Way: chat.ByProvider, Version: p.Version, Claims: claimsOf(name)}},
 		p.Issuer == issuer
 }
 
 // enrolment returns the proof of a new authenticator app or passkey.
-func (w *world) enrolment(c *cluster, isPasskey, withRecovery bool) *chat.Proof {
-	secret := fmt.Sprintf("%031d", w.next())
-	p := &chat.Proof{Way: chat.ByNewFactor, Challenge: c.at.Index, Factor: chat.NewFactor{Seed: secret}}
+func (w *simulation) enrolment(c *cluster, isPasskey, withRecovery bool) *chat.Proof {
+	secret := fmt.Sprintf("%031d", w.nextSerial())
+	p := &chat.Proof{Way: chat.ByNewFactor, Challenge: c.stamp.Index, Factor: chat.NewFactor{Seed: secret}}
 	if isPasskey {
 		p.Factor = chat.NewFactor{Passkey: chat.Passkey{Credential: secret, Key: "key", Host: "chat.test"}}
 	}
@@ -214,17 +214,17 @@ func (w *world) enrolment(c *cluster, isPasskey, withRecovery bool) *chat.Proof 
 	return p
 }
 
-func (w *world) next() uint64 {
+func (w *simulation) nextSerial() uint64 {
 	w.serial++
 	return w.serial
 }
 
-func (w *world) newHash() (h chat.InviteHash) {
-	binary.BigEndian.PutUint32(h[:], uint32(w.next()))
+func (w *simulation) newHash() (h chat.InviteHash) {
+	binary.BigEndian.PutUint32(h[:], uint32(w.nextSerial()))
 	return h
 }
 
-func (w *world) newDevice() (id chat.DeviceID) {
-	binary.BigEndian.PutUint32(id[:], uint32(w.next()))
+func (w *simulation) newDevice() (id chat.DeviceID) {
+	binary.BigEndian.PutUint32(id[:], uint32(w.nextSerial()))
 	return id
 }

@@ -25,7 +25,7 @@ type Result struct {
 	// Revoked lists the kinds of attempt that the backup allowed and the later state refused, and Kept those that both
 	// allowed. They show what the run has tested.
 	Revoked, Kept []string
-	Story         []string // the successful actions, and what the restore has reported
+	Trace         []string // the successful actions, and what the restore has reported
 }
 
 // Finding is an attempt with the wrong outcome after the restore.
@@ -39,15 +39,15 @@ func (f Finding) String() string { return fmt.Sprintf("%s (%s): %s", f.Kind, f.S
 
 // Run plays the run for a seed.
 func Run(seed uint64) Result {
-	w := newWorld(plan.Dice(seed).Roll(0, 0))
-	w.act(40 + w.roll.UpTo(120))
+	w := newSimulation(plan.Dice(seed).Roll(0, 0))
+	w.runActions(40 + w.random.UpTo(120))
 	w.backUp()
-	w.act(1 + w.roll.UpTo(pick(w, 10, 60, 120)))
+	w.runActions(1 + w.random.UpTo(pick(w, 10, 60, 120)))
 
 	var r Result
-	w.live.raise(chat.FloorLevel) // a server does this before it serves anyone
+	w.live.raiseLevel(chat.FloorLevel) // a server does this before it serves anyone
 	backup := w.backup.clone()
-	backup.raise(chat.FloorLevel)
+	backup.raiseLevel(chat.FloorLevel)
 	restored, err := w.restore()
 	if err == nil {
 		err = restored.state.Check()
@@ -56,15 +56,15 @@ func Run(seed uint64) Result {
 		r.Findings = append(r.Findings, Finding{"restore", "the operator", err.Error()})
 	} else {
 		for _, a := range w.attempts(backup, restored.cluster) {
-			r.judge(a, backup, restored.cluster)
+			r.checkAttempt(a, backup, restored.cluster)
 		}
-		r.checkWayIn(w, restored)
+		r.checkAdminCanSignIn(w, restored)
 	}
-	r.Story = w.story
+	r.Trace = w.trace
 	return r
 }
 
-func (r *Result) judge(a attempt, backup, restored *cluster) {
+func (r *Result) checkAttempt(a accessAttempt, backup, restored *cluster) {
 	report := func(problem string) { r.Findings = append(r.Findings, Finding{a.kind, a.subject, problem}) }
 	worked := backup.allows(a)
 	works := restored.allows(a)
@@ -73,23 +73,23 @@ func (r *Result) judge(a attempt, backup, restored *cluster) {
 		if works {
 			report("works after the restore, although the backup refuses it")
 		}
-	case a.later == nil || !a.later.allows(a):
-		r.Revoked = include(r.Revoked, a.kind)
-		if works && a.later == nil {
+	case a.laterState == nil || !a.laterState.allows(a):
+		r.Revoked = appendUnique(r.Revoked, a.kind)
+		if works && a.laterState == nil {
 			report("may happen a second time")
 		} else if works {
 			report("works after the restore, although the later state refuses it")
 		}
 	case !a.mayFail:
-		r.Kept = include(r.Kept, a.kind)
+		r.Kept = appendUnique(r.Kept, a.kind)
 		if !works {
 			report("fails after the restore, although both states allow it")
 		}
 	}
 }
 
-// checkWayIn tries the reset link that the operator gets if no administrator can sign in.
-func (r *Result) checkWayIn(w *world, restored restoration) {
+// checkAdminCanSignIn tries the reset link that the operator gets if no administrator can sign in.
+func (r *Result) checkAdminCanSignIn(w *simulation, restored restoredCluster) {
 	code := w.newHash()
 	name := restored.resetAdmin(code)
 	i := slices.IndexFunc(w.people, func(p *person) bool { return p.name == name })
@@ -97,7 +97,7 @@ func (r *Result) checkWayIn(w *world, restored restoration) {
 		return
 	}
 	const kind = "use the operator's reset link"
-	r.Kept = include(r.Kept, kind)
+	r.Kept = appendUnique(r.Kept, kind)
 	c := restored.cluster
 	for _, proof := range append(w.people[i].secondFactors(1<<40), w.enrolment(c, false, true)) {
 		// Under mandatory SSO, the link is used with SSO instead.
@@ -108,7 +108,7 @@ func (r *Result) checkWayIn(w *world, restored restoration) {
 	r.Findings = append(r.Findings, Finding{kind, name, "no administrator can sign in: " + string(c.out.Result.Code)})
 }
 
-func include(list []string, s string) []string {
+func appendUnique(list []string, s string) []string {
 	if slices.Contains(list, s) {
 		return list
 	}

@@ -42,7 +42,7 @@ func TestIntersection(t *testing.T) {
 				t.Errorf("seed %d: %v", seed, f)
 			}
 			if len(failures) == 0 {
-				t.Log(strings.Join(r.Story, "\n"))
+				t.Log(strings.Join(r.Trace, "\n"))
 			}
 			failures[class]++
 		}

@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// restoration is the restored cluster, with the plan that has created it.
-type restoration struct {
+// restoredCluster is the restored cluster, with the plan that has created it.
+type restoredCluster struct {
 	*cluster
 	plan     *chat.RestorePlan
 	applied  int  // how many of the plan's commands
@@ -18,28 +18,28 @@ type restoration struct {
 
 // history has no messages. The tests of core/chat cover edited and deleted text.
 func (c *cluster) history() chat.History {
-	return chat.History{State: c.state.Clone(), Index: c.at.Index, Time: c.at.Time,
+	return chat.History{State: c.state.Clone(), Index: c.stamp.Index, Time: c.stamp.Time,
 		Rows: func(func(row.Row) error) error { return nil }}
 }
 
-// compare reads the later data as parleyd does.
-func (w *world) compare() ([]chat.PostBackupChange, error) {
+// findPostBackupChanges reads the later data as parleyd does.
+func (w *simulation) findPostBackupChanges() ([]chat.PostBackupChange, error) {
 	diff := chat.NewHistoryDiff(w.backup.history())
-	_, err := diff.Add(w.live.history(), w.backup.at.Index, 0)
+	_, err := diff.Add(w.live.history(), w.backup.stamp.Index, 0)
 	for _, d := range w.deletions {
 		// From feature level 14 on, the state itself has what a continuous backup would show.
 		if err == nil && w.undoesErasures && d.before.state.Level() < chat.Level14 {
-			_, err = diff.Add(d.before.history(), w.backup.at.Index, d.room)
+			_, err = diff.Add(d.before.history(), w.backup.stamp.Index, d.room)
 		}
 	}
 	return diff.Changes(), err
 }
 
-func (w *world) restore() (restoration, error) {
-	at := w.backup.at
-	r := restoration{cluster: w.backup.clone(), plan: chat.NewRestorePlan(w.backup.state.Clone(), at.Index, at.Time, at.Date)}
+func (w *simulation) restore() (restoredCluster, error) {
+	at := w.backup.stamp
+	r := restoredCluster{cluster: w.backup.clone(), plan: chat.NewRestorePlan(w.backup.state.Clone(), at.Index, at.Time, at.Date)}
 	r.hadAdmin = r.plan.CanAdminSignIn()
-	changes, err := w.compare()
+	changes, err := w.findPostBackupChanges()
 	if err != nil {
 		return r, err
 	}
@@ -49,7 +49,7 @@ func (w *world) restore() (restoration, error) {
 		if isUndone || (c.Kind == chat.PostBackupDeparture && !w.undoesErasures) {
 			continue
 		}
-		w.story = append(w.story, fmt.Sprint("the restore keeps a change of kind ", c.Kind, ": ", cmp.Or(c.Text, c.Name)))
+		w.trace = append(w.trace, fmt.Sprint("the restore keeps a change of kind ", c.Kind, ": ", cmp.Or(c.Text, c.Name)))
 		if !r.plan.Keep(c) {
 			return r, fmt.Errorf("cannot keep %+v", c)
 		} else if c.Text != "" && len(c.Remedies) == 0 {
@@ -59,28 +59,28 @@ func (w *world) restore() (restoration, error) {
 	if err := r.applyPlan(); err != nil {
 		return r, err
 	}
-	r.raise(chat.FloorLevel)
+	r.raiseLevel(chat.FloorLevel)
 	return r, nil
 }
 
 // applyPlan applies the plan's new commands through their encoding. No cluster time passes.
-func (r *restoration) applyPlan() error {
+func (r *restoredCluster) applyPlan() error {
 	for _, cmd := range r.plan.Commands[r.applied:] {
 		decoded, err := chat.DecodeCommand(chat.EncodeCommand(cmd))
 		if err != nil {
 			return err
 		}
 		r.out.Reset()
-		r.at.Index++
-		r.at.Level = chat.RestoreEntryLevel(r.state.Level(), decoded)
-		r.state.ApplyInternal(r.at, decoded, &r.out)
+		r.stamp.Index++
+		r.stamp.Level = chat.RestoreEntryLevel(r.state.Level(), decoded)
+		r.state.ApplyInternal(r.stamp, decoded, &r.out)
 	}
 	r.applied = len(r.plan.Commands)
 	return nil
 }
 
 // resetAdmin returns the administrator for whom the restore creates a reset link with this code, or "".
-func (r *restoration) resetAdmin(code chat.InviteHash) string {
+func (r *restoredCluster) resetAdmin(code chat.InviteHash) string {
 	if !r.hadAdmin || r.plan.CanAdminSignIn() {
 		return ""
 	}

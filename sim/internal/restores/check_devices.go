@@ -19,30 +19,30 @@ import (
 
 // command is a command that a user has submitted, with the outcome that the user has received.
 type command struct {
-	device     *device
-	text       string
-	answeredBy *history // nil if there is no response, or a crash has lost it
-	notApplied bool     // the caller was told "not applied", or the command was not in the outbox at a crash
-	voided     bool     // the user has voided the command, so it may or may not run
-	voidID     uint64
-	waiting    bool          // a caller is waiting for the outcome
-	deadline   time.Duration // when the caller's wait times out; 0 if never
+	device            *device
+	text              string
+	respondingHistory *history // nil if there is no response, or a crash has lost it
+	notApplied        bool     // the caller was told "not applied", or the command was not in the outbox at a crash
+	isCancelled       bool     // the user has voided the command, so it may or may not run
+	cancelID          uint64
+	waiting           bool          // a caller is waiting for the outcome
+	deadline          time.Duration // when the caller's wait times out; 0 if never
 }
 
 // deviceKnowledge is what a device has learned about the cluster's histories, of which each restore or rollback starts
 // a new one. Each save of the device's outbox persists it.
 type deviceKnowledge struct {
 	history *history // the history whose command numbers the device uses, as far as it knows
-	// seen is the last log position that the device was served since it last switched to another history.
-	seen historyPoint
+	// lastServed is the last log position that the device was served since it last switched to another history.
+	lastServed historyPoint
 	// highestIndex is the highest log index in any response since the device last switched histories, even if no caller
 	// saw it.
-	highestIndex raft.Index
-	leftEpoch    uint64 // the epoch that it most recently left
+	highestIndex  raft.Index
+	previousEpoch uint64 // the epoch that it most recently left
 	// sawLostHistory is true if the device has seen a position of a lost history during or since its last switch of
 	// histories.
-	sawLostHistory bool
-	crossings      uint64
+	sawLostHistory  bool
+	historySwitches uint64
 }
 
 // deviceFacts is the checks' state for one device.
@@ -53,9 +53,9 @@ type deviceFacts struct {
 	switchUnsaved bool
 	// reportedRollback is true if the device has reported a rollback since it last switched histories.
 	reportedRollback bool
-	refusedBy        *history     // the last history that responded with E_OTHER_HISTORY
+	rejectedBy       *history     // the last history that responded with E_OTHER_HISTORY
 	sent             attempt      // the attempt whose response is being handled
-	shown            historyPoint // the position in its requests, if that came from a response since its restart
+	sentPosition     historyPoint // the position in its requests, if that came from a response since its restart
 	// switchesBegun counts how often the device has begun to switch to another history since it restarted.
 	switchesBegun int
 	probing       bool // it has sent a probe for the next free number, and has no response yet
@@ -85,8 +85,8 @@ func (d *device) resetChecksAfterRestart() {
 	for _, c := range d.commands {
 		c.waiting = false
 		if slices.ContainsFunc(d.outbox.Lines, func(l session.Line) bool { return d.commandOf(l.Command) == c }) {
-			c.answeredBy = nil
-		} else if c.answeredBy == nil && !c.voided {
+			c.respondingHistory = nil
+		} else if c.respondingHistory == nil && !c.isCancelled {
 			c.notApplied = true
 		}
 	}
@@ -107,33 +107,33 @@ func (d *device) check(st *clientStep) {
 	if err := d.machine.Check(); err != nil {
 		s.fail(d, "%v: %v", d, err)
 	}
-	crossings := d.knowledge.crossings
+	crossings := d.knowledge.historySwitches
 	for _, n := range st.out.Notes {
-		d.checkNote(st, n)
+		d.checkClientEvent(st, n)
 	}
 	switch in := st.in.(type) {
 	case session.Answered:
-		d.checkAnswer(st, in)
+		d.checkResponse(st, in)
 	case session.ServerDown:
 		d.avoidedServers[in.Server] = true
 	}
 	for i := range st.out.Done {
 		d.checkOutcome(st, &st.out.Done[i])
 	}
-	if d.knowledge.crossings > crossings {
-		d.checkHeldBack()
-		d.checkOrder()
+	if d.knowledge.historySwitches > crossings {
+		d.checkNoCallerBlocked()
+		d.checkEpochOrder()
 	}
 	if d.switchUnsaved && st.out.Save == nil && d.saving == nil {
 		s.fail(d, "%v switched to %v, but did not save the switch", d, d.knowledge.history)
 	}
 	if d.switchUnsaved && st.out.Save != nil {
 		d.switchUnsaved = false
-		d.checkNothingGivenUp(st)
+		d.checkSwitchKeepsCommands(st)
 	}
 }
 
-func (d *device) checkNote(st *clientStep, n session.ClientNote) {
+func (d *device) checkClientEvent(st *clientStep, n session.ClientNote) {
 	s := d.s
 	switch n.Kind {
 	case session.WentBack:
@@ -143,11 +143,11 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 			s.fail(d, "%v reported that %v was rolled back, but there was no rollback", d, st.from)
 		}
 	case session.Restored:
-		d.checkCrossing(st)
+		d.checkHistorySwitch(st)
 	case session.Halted:
 		s.log(d, "%v stops with %s", d, n.Code)
-		unknown := n.Code == string(session.NoSession) && st.from != nil && st.from.numbers[d.id] == 0
-		s.markIf(unknown, unknownAfterCrossing)
+		unknown := n.Code == string(session.NoSession) && st.from != nil && st.from.lastCommandNumbers[d.id] == 0
+		s.markIf(unknown, unknownAfterSwitch)
 		shouldGoOn := d.followsRestores || d.resumed || len(s.histories) == 1
 		if !unknown && n.Code != string(chat.Fenced) && shouldGoOn {
 			s.fail(d, "%v stopped with %s, but should have continued with %v", d, n.Code, s.newest)
@@ -155,8 +155,8 @@ func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 	}
 }
 
-// checkCrossing checks the step in which a device switches to another history.
-func (d *device) checkCrossing(st *clientStep) {
+// checkHistorySwitch checks the step in which a device switches to another history.
+func (d *device) checkHistorySwitch(st *clientStep) {
 	s := d.s
 	from := d.knowledge.history
 	to := st.from
@@ -166,7 +166,7 @@ func (d *device) checkCrossing(st *clientStep) {
 		s.fail(d, "%v switched to %v without being told to follow it", d, to)
 	case from != nil && (to.number < from.number || (to == from && !d.knowledge.sawLostHistory)):
 		s.fail(d, "%v switched from %v to %v, which is not newer", d, from, to)
-	case to.numbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
+	case to.lastCommandNumbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
 		s.fail(d, "%v switched to %v, which does not know the device and may be an unrelated cluster", d, to)
 	case to.epoch == st.epoch && !d.reportedRollback:
 		s.fail(d, "%v switched to %v without reporting the rollback", d, to)
@@ -179,8 +179,8 @@ func (d *device) checkCrossing(st *clientStep) {
 			continue
 		}
 		moved := after[i].DSeq != l.DSeq
-		s.markIf(to.ran[c.text] != 0, decidedBeforeCrossing)
-		s.markIf(moved, renumberedByCrossing)
+		s.markIf(to.executedAt[c.text] != 0, decidedBeforeSwitch)
+		s.markIf(moved, renumberedBySwitch)
 		told := func(n session.ClientNote) bool {
 			return n.Kind == session.Renumbered && n.DSeq == l.DSeq && n.To == after[i].DSeq
 		}
@@ -188,61 +188,61 @@ func (d *device) checkCrossing(st *clientStep) {
 			s.fail(d, "%v renumbered %s from %d to %d without telling its caller", d, c.text, l.DSeq, after[i].DSeq)
 		}
 	}
-	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
-	s.markIf(from != nil && from.falseEpoch && !to.falseEpoch, leftFalseEpoch)
-	d.knowledge = deviceKnowledge{history: to, leftEpoch: d.knowledge.leftEpoch, crossings: d.knowledge.crossings + 1,
-		sawLostHistory: d.crossedWithLostPosition(st)}
+	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedDeviceSwitches)
+	s.markIf(from != nil && from.hasWrongClockEpoch && !to.hasWrongClockEpoch, leftWrongClockEpoch)
+	d.knowledge = deviceKnowledge{history: to, previousEpoch: d.knowledge.previousEpoch, historySwitches: d.knowledge.historySwitches + 1,
+		sawLostHistory: d.switchedWithLostPosition(st)}
 	if to.epoch != st.epoch {
-		d.knowledge.leftEpoch = st.epoch
+		d.knowledge.previousEpoch = st.epoch
 	}
 	d.switchUnsaved = true
 	d.reportedRollback = false
 	d.probeSent = false
 }
 
-// crossedWithLostPosition reports whether the cluster was rolled back during the crossing. The device keeps the highest
+// switchedWithLostPosition reports whether the cluster was rolled back during the crossing. The device keeps the highest
 // position that it received in the meantime, so it may detect that rollback later and cross again.
-func (d *device) crossedWithLostPosition(st *clientStep) bool {
-	p := d.shown
+func (d *device) switchedWithLostPosition(st *clientStep) bool {
+	p := d.sentPosition
 	to := st.from
 	answer := st.in.(session.Answered).Reply.Pos
 	shownBeforeRollback := p.in != nil && p.in.epoch == to.epoch && p.in.number < to.number
 	return shownBeforeRollback && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
-// checkHeldBack verifies that a fenced device which has just switched to another history keeps no caller waiting for a
+// checkNoCallerBlocked verifies that a fenced device which has just switched to another history keeps no caller waiting for a
 // command that it will not send.
-func (d *device) checkHeldBack() {
+func (d *device) checkNoCallerBlocked() {
 	pending := d.machine.Outbox()
 	// A pending sign-in will release the other commands.
 	if d.machine.Stopped() == "" || slices.ContainsFunc(pending, func(l session.Line) bool { return l.Alone }) {
 		return
 	}
 	for _, l := range pending {
-		if c := d.commandOf(l.Command); c != nil && c.waiting && !c.voided {
+		if c := d.commandOf(l.Command); c != nil && c.waiting && !c.isCancelled {
 			d.s.fail(d, "%v held back %s, but left its caller waiting", d, c.text)
 		}
 	}
 }
 
-// checkOrder verifies, for every pair of clusters, that the device knows which one supersedes the other. Its I/O layer
+// checkEpochOrder verifies, for every pair of clusters, that the device knows which one supersedes the other. Its I/O layer
 // relies on that for event feeds and connections.
-func (d *device) checkOrder() {
+func (d *device) checkEpochOrder() {
 	k := &d.knowledge
 	knownFalse := func(h *history) bool {
-		if !h.falseEpoch {
+		if !h.hasWrongClockEpoch {
 			return false
 		}
 		return h.epoch > uint64(d.s.date()) || h.epoch == k.history.epoch ||
-			(h.epoch == k.leftEpoch && h.epoch > k.history.epoch)
+			(h.epoch == k.previousEpoch && h.epoch > k.history.epoch)
 	}
 	for _, a := range d.s.histories {
 		for _, b := range d.s.histories {
 			want := a.number > b.number && a.epoch != b.epoch
 			switch {
-			case a.epoch == k.leftEpoch && (b.epoch == k.history.epoch || a.epoch > k.history.epoch):
+			case a.epoch == k.previousEpoch && (b.epoch == k.history.epoch || a.epoch > k.history.epoch):
 				want = false // a device never returns to the epoch that it left
-			case a.falseEpoch && a.number < b.number, b.falseEpoch && (!want || !knownFalse(b)):
+			case a.hasWrongClockEpoch && a.number < b.number, b.hasWrongClockEpoch && (!want || !knownFalse(b)):
 				continue // the device cannot know the order
 			}
 			if got := d.machine.Supersedes(a.epoch, b.epoch); got != want {
@@ -255,9 +255,9 @@ func (d *device) checkOrder() {
 // checkAttempt verifies that a device sends nothing else while it is asking for its next free command number, and that
 // it always sends its newest anchor, the log checksum that reveals a rollback.
 func (d *device) checkAttempt(a *session.ClientSend) {
-	seen := d.knowledge.seen
+	seen := d.knowledge.lastServed
 	switch {
-	case a.DSeq == probeNumber:
+	case a.DSeq == probeCommandNumber:
 		if !d.probeSent {
 			d.switchesBegun++
 		}
@@ -274,8 +274,8 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 	}
 }
 
-// probeNumber is the number of the Void with which a device asks for its next free number.
-const probeNumber = 1 << 62
+// probeCommandNumber is the number of the Void with which a device asks for its next free number.
+const probeCommandNumber = 1 << 62
 
 // checkTimeLimits verifies that no caller waits beyond its timeout, allowing for a late timer and two saves.
 func (d *device) checkTimeLimits() {
@@ -286,9 +286,9 @@ func (d *device) checkTimeLimits() {
 	}
 }
 
-// checkNothingGivenUp verifies that the outbox save which records a switch of histories drops no commands, because the
+// checkSwitchKeepsCommands verifies that the outbox save which records a switch of histories drops no commands, because the
 // I/O layer could not tell which outbox lines were dropped.
-func (d *device) checkNothingGivenUp(st *clientStep) {
+func (d *device) checkSwitchKeepsCommands(st *clientStep) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {
 		d.s.fail(d, "%v dropped %d commands in the Save that switches it to %v", d, before-after, d.knowledge.history)
@@ -304,23 +304,23 @@ func countCommands(lines []session.Line) (n int) {
 	return n
 }
 
-// checkAnswer records a response, and checks how the device reacts to a server of another history.
-func (d *device) checkAnswer(st *clientStep, in session.Answered) {
+// checkResponse records a response, and checks how the device reacts to a server of another history.
+func (d *device) checkResponse(st *clientStep, in session.Answered) {
 	s := d.s
 	r := &in.Reply
-	d.probing = d.probing && r.DSeq != probeNumber
+	d.probing = d.probing && r.DSeq != probeCommandNumber
 	if d.knowledge.history == nil && d.machine.Pos().Epoch != 0 {
 		d.knowledge.history = st.from
 	}
 	if pos, _ := d.machine.Shown(); pos == r.Pos {
-		d.shown = historyPoint{st.from, raft.Index(pos.Index)}
+		d.sentPosition = historyPoint{st.from, raft.Index(pos.Index)}
 	}
 	// A device keeps only the highest anchor. If responses from two histories are reordered, it may come from either.
 	if k, index := &d.knowledge, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highestIndex &&
-		(k.crossings == 0 || st.from.number >= k.history.number) {
+		(k.historySwitches == 0 || st.from.number >= k.history.number) {
 		k.highestIndex = index
-		if k.seen.in != st.from {
-			k.seen = historyPoint{}
+		if k.lastServed.in != st.from {
+			k.lastServed = historyPoint{}
 		}
 	}
 	// Rejections count too, because a device cannot tell a late rejection from a lost history from evidence of another
@@ -334,7 +334,7 @@ func (d *device) checkAnswer(st *clientStep, in session.Answered) {
 	if r.Code != string(replica.WrongEpoch) {
 		return
 	}
-	d.refusedBy = st.from
+	d.rejectedBy = st.from
 	if !d.followsRestores {
 		if !d.resumed && r.DSeq == 0 && r.Pos.Epoch == st.epoch && d.machine.Stopped() == "" {
 			s.fail(d, "%v was told that %v was rolled back, but did not stop", d, st.from)
@@ -343,14 +343,14 @@ func (d *device) checkAnswer(st *clientStep, in session.Answered) {
 	}
 	d.avoidedServers[in.Server] = true
 	if own := d.knowledge.history; own != nil && st.from.number < own.number && st.from.epoch != own.epoch {
-		s.markIf(d.knowledge.crossings > 0, oldServerAnswers)
+		s.markIf(d.knowledge.historySwitches > 0, oldServerAnswers)
 		if st.server == in.Server && d.machine.Server() == in.Server && slices.Contains(d.avoidedServers, false) {
 			s.fail(d, "%v follows %v, but stayed connected to a server of %v", d, own, st.from)
 		}
 	}
 }
 
-var classWords = [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected",
+var classNames = [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected",
 	session.NotApplied: "not applied"}
 
 // checkOutcome checks the outcome that a caller receives.
@@ -365,9 +365,9 @@ func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 	if c == nil {
 		return
 	}
-	s.log(d, "%v tells the caller of %s: %v %s", d, c.text, classWords[r.Class], r.Code)
-	s.markIf(r.Code == string(session.Timeout) && d.knowledge.crossings > 0, timeoutAfterCrossing)
-	ofVoid := o.ID != 0 && o.ID == c.voidID
+	s.log(d, "%v tells the caller of %s: %v %s", d, c.text, classNames[r.Class], r.Code)
+	s.markIf(r.Code == string(session.Timeout) && d.knowledge.historySwitches > 0, timeoutAfterSwitch)
+	ofVoid := o.ID != 0 && o.ID == c.cancelID
 	c.waiting = c.waiting && ofVoid
 	switch {
 	case o.ID == d.login && o.ID != 0 && !decided && r.Code == string(chat.Fenced):
@@ -375,20 +375,20 @@ func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 	case r.Code == string(session.Window):
 		s.fail(d, "%v lost the response to %s", d, c.text)
 	case ofVoid && decided:
-		if ran := st.from.ran[c.text] != 0; ran != (r.Code == string(session.SeqReused)) {
+		if ran := st.from.executedAt[c.text] != 0; ran != (r.Code == string(session.SeqReused)) {
 			s.fail(d, "the Void of %s returned %q, which contradicts the log (applied in %v: %t)",
 				c.text, r.Code, st.from, ran)
 		}
-	case ofVoid, c.voided && (r.Code == string(session.Voided) || r.Code == string(session.SeqReused)):
-	case decided && uint64(st.from.ran[c.text]) != r.Pos.Index:
+	case ofVoid, c.isCancelled && (r.Code == string(session.Voided) || r.Code == string(session.SeqReused)):
+	case decided && uint64(st.from.executedAt[c.text]) != r.Pos.Index:
 		s.fail(d, "%s got the response %q at entry %d, but in %v it is entry %d",
-			c.text, r.Code, r.Pos.Index, st.from, st.from.ran[c.text])
+			c.text, r.Code, r.Pos.Index, st.from, st.from.executedAt[c.text])
 	case decided:
-		c.answeredBy = st.from
-	case r.Class == session.NotApplied && !c.voided:
+		c.respondingHistory = st.from
+	case r.Class == session.NotApplied && !c.isCancelled:
 		c.notApplied = true
 		for _, h := range s.histories {
-			if at := h.ran[c.text]; at != 0 {
+			if at := h.executedAt[c.text]; at != 0 {
 				s.fail(d, "%v reported %s as not applied (%s), but it is entry %d of %v", d, c.text, r.Code, at, h)
 			}
 		}
@@ -401,17 +401,17 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 	seen := d.sent.seen
 	index := raft.Index(r.Pos.Index)
 	switch {
-	case k.crossings > 0 && h.number < k.history.number:
+	case k.historySwitches > 0 && h.number < k.history.number:
 		d.s.fail(d, "%v has switched to %v, but accepted a response from %v", d, k.history, h)
 	case h.epoch != k.history.epoch:
 		if !r.Replayed && d.sent.epoch != 0 { // a signup without an epoch may have reached any cluster
 			d.s.fail(d, "%v uses the sequence numbers of %v, but was served by %v", d, k.history, h)
 		}
-	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.lacks(seen):
+	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.hasLost(seen):
 		d.s.fail(d, "%v has seen the lost entry %d of %v, but continued with %v without being told of the rollback",
 			d, seen.index, seen.in, h)
 	case index >= k.highestIndex && r.Check != 0:
-		k.seen = historyPoint{h, index}
+		k.lastServed = historyPoint{h, index}
 	}
 }
 
@@ -427,17 +427,17 @@ func (d *device) checkSave(box *session.ClientRecovered) {
 	switch k := &d.knowledge; {
 	case !slices.EqualFunc(stored, pending, same):
 		d.s.fail(d, "%v has %v pending, but its saved outbox would contain %v",
-			d, d.describe(pending), d.describe(stored))
-	case box.History.Crossings != k.crossings:
-		d.s.fail(d, "%v has switched clusters %d times, but saved %d", d, k.crossings, box.History.Crossings)
-	case box.History.Left != k.leftEpoch:
-		d.s.fail(d, "%v has left epoch %d, but saved %d", d, k.leftEpoch, box.History.Left)
+			d, d.describeOutbox(pending), d.describeOutbox(stored))
+	case box.History.Crossings != k.historySwitches:
+		d.s.fail(d, "%v has switched clusters %d times, but saved %d", d, k.historySwitches, box.History.Crossings)
+	case box.History.Left != k.previousEpoch:
+		d.s.fail(d, "%v has left epoch %d, but saved %d", d, k.previousEpoch, box.History.Left)
 	case k.history != nil && box.Pos.Epoch != k.history.epoch:
 		d.s.fail(d, "%v uses the sequence numbers of %v, but saved them with epoch %d", d, k.history, box.Pos.Epoch)
 	}
 }
 
-func (d *device) describe(lines []session.Line) (list []any) {
+func (d *device) describeOutbox(lines []session.Line) (list []any) {
 	for _, l := range lines {
 		list = append(list, l.DSeq, d.commandOf(l.Command).text)
 	}
@@ -447,7 +447,7 @@ func (d *device) describe(lines []session.Line) (list []any) {
 // checkNothingDropped verifies that every command of an idle device has an outcome.
 func (d *device) checkNothingDropped() {
 	for _, c := range d.commands {
-		if c.answeredBy == nil && !c.notApplied && !c.voided {
+		if c.respondingHistory == nil && !c.notApplied && !c.isCancelled {
 			d.s.fail(d, "%v dropped %s without a response", d, c.text)
 		}
 	}

@@ -57,16 +57,16 @@ func (v *server) call(by *device, c replica.Call) {
 	v.step(replica.Calls{List: []replica.Call{c}})
 }
 
-// probeLater repeatedly presents a random anchor to a random server. This adds coverage, because a device presents a
+// scheduleAnchorProbes repeatedly presents a random anchor to a random server. This adds coverage, because a device presents a
 // lost anchor only until it is rejected, and has no feed.
-func (s *scenario) probeLater() {
-	s.after(s.roll.Between(0, 60*time.Millisecond), func() {
+func (s *scenario) scheduleAnchorProbes() {
+	s.after(s.random.Between(0, 60*time.Millisecond), func() {
 		if list := s.anchors.list; len(list) > 0 && len(s.histories) > 1 {
-			s.newest.servers[s.roll.UpTo(s.voters)].probe(s.devices[s.roll.UpTo(devices)],
-				list[len(list)-s.roll.LogUpTo(len(list))])
+			s.newest.servers[s.random.UpTo(s.voters)].probe(s.devices[s.random.UpTo(devices)],
+				list[len(list)-s.random.LogUpTo(len(list))])
 		}
 		if !s.faultsEnded {
-			s.probeLater()
+			s.scheduleAnchorProbes()
 		}
 	})
 }
@@ -74,7 +74,7 @@ func (s *scenario) probeLater() {
 func (v *server) probe(d *device, what requestPosition) {
 	s := v.s
 	s.conns++
-	switch s.roll.UpTo(6) { // a position may be newer or older than its anchor
+	switch s.random.UpTo(6) { // a position may be newer or older than its anchor
 	case 0:
 		what.pos.Index += 1000
 	case 1:
@@ -82,7 +82,7 @@ func (v *server) probe(d *device, what requestPosition) {
 	}
 	c := replica.Call{Conn: s.conns, ID: 1, Device: d.id, Token: d.token, Pos: what.pos, Anchor: what.anchor,
 		Query: replica.Whoami{}}
-	switch s.roll.UpTo(8) {
+	switch s.random.UpTo(8) {
 	case 0:
 		c.Token[0]++
 	case 1:
@@ -90,7 +90,7 @@ func (v *server) probe(d *device, what requestPosition) {
 	case 2, 3:
 		c.Query = nil
 		c.Command = chat.Void{}
-		c.DSeq = probeNumber
+		c.DSeq = probeCommandNumber
 	case 4, 5, 6:
 		v.open[callID{c.Conn, 1}] = openRequest{requestPosition: what, by: d, committed: len(v.log),
 			role: v.machine.Raft().Status().Role}
@@ -184,7 +184,7 @@ func (v *server) checkAccepted(a openRequest, what string, recorded bool) {
 	case a.pos.Epoch != 0 && a.pos.Epoch != v.epoch:
 		v.s.fail(a.by, "%v is in epoch %d, but accepted %s from epoch %d", v, v.epoch, what, a.pos.Epoch)
 	case recorded:
-	case v.lacks(p):
+	case v.hasLost(p):
 		v.s.fail(a.by,
 			"%v accepted %s whose anchor (log checksum) is the lost entry %d of %v; its log has %d entries, and is compacted up to %d",
 			v, what, p.index, p.in, len(v.log), v.disk.Compact.Index)
@@ -205,7 +205,7 @@ func (v *server) checkHistoryRejection(a openRequest) (reports int) {
 			"%v reported a rollback to a device at entry %d with an anchor at %d, but has lost neither entry",
 			v, a.pos.Index, a.anchor.Index)
 	}
-	v.s.markIf(v.withMemory && p.index != 0 && p.index < v.disk.Compact.Index, lostWithMemory)
+	v.s.markIf(v.memoryRolledBack && p.index != 0 && p.index < v.disk.Compact.Index, lostWithMemory)
 	if !a.wrongToken && v.machine.Sessions().Authenticate(a.by.id, a.by.token) == session.Known {
 		return 1
 	}
@@ -228,7 +228,7 @@ func (v *server) checkFeedRejection(a openRequest, c replica.Closing) (reports i
 			v, v.epoch, a.pos.Epoch, c.Why, c.WentBack)
 	case c.WentBack:
 		return v.checkHistoryRejection(a)
-	case c.Why == replica.Resume && (v.lacks(p) || int(a.pos.Index) > len(v.log)) && knowsLeader():
+	case c.Why == replica.Resume && (v.hasLost(p) || int(a.pos.Index) > len(v.log)) && knowsLeader():
 		v.s.fail(a.by, "%v left a feed waiting that has seen entries %d and %d, instead of reporting their loss",
 			v, p.index, a.pos.Index)
 	}

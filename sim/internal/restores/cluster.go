@@ -15,12 +15,12 @@ import (
 // cluster is the set of servers of one history. Their disks respond immediately, and their links lose no messages.
 type cluster struct {
 	*history
-	s           *scenario
-	site        int
-	servers     []*server
-	stopped     bool
-	withMemory  bool // it was rolled back together with its memory
-	onlyLeavers bool // reachable only by devices that have left its epoch for the newest one
+	s                      *scenario
+	site                   int
+	servers                []*server
+	stopped                bool
+	memoryRolledBack       bool // it was rolled back together with its memory
+	onlyForSwitchedDevices bool // reachable only by devices that have left its epoch for the newest one
 }
 
 type server struct {
@@ -105,18 +105,18 @@ func (c *cluster) image(withMemory bool) clusterImage {
 // startCluster starts the servers of a history, which becomes the newest one. In a cluster of three, one server may
 // have a slow link.
 func (s *scenario) startCluster(h *history, site int, disks []*disk.Disk, old *machineRecording) {
-	c := &cluster{history: h, s: s, site: site, withMemory: old != nil}
+	c := &cluster{history: h, s: s, site: site, memoryRolledBack: old != nil}
 	s.clusters[site] = c
 	s.newest = c
 	var voters []raft.ID
 	for i, d := range disks {
 		voters = append(voters, raft.ID(i+1))
 		c.servers = append(c.servers, &server{cluster: c, id: raft.ID(i + 1), disk: d, tickAt: -1,
-			lag:    s.roll.Between(time.Millisecond, 4*time.Millisecond),
+			lag:    s.random.Between(time.Millisecond, 4*time.Millisecond),
 			spools: map[uint64]store.Spool{}, conns: map[replica.Conn]*connection{}, open: map[callID]openRequest{}})
 	}
 	if len(disks) > 1 && s.oneIn(2) {
-		c.servers[len(disks)-1].lag = s.roll.Between(20*time.Millisecond, 80*time.Millisecond)
+		c.servers[len(disks)-1].lag = s.random.Between(20*time.Millisecond, 80*time.Millisecond)
 	}
 	for _, v := range c.servers {
 		if old != nil {
@@ -127,7 +127,7 @@ func (s *scenario) startCluster(h *history, site int, disks []*disk.Disk, old *m
 		recovered, err := v.disk.Recover()
 		s.must(err)
 		v.resume(machineRecording{recovered: recovered,
-			config: replica.Config{Raft: raft.Config{ID: v.id, Voters: voters, Chain: h.chain, Seed: s.roll.Next()},
+			config: replica.Config{Raft: raft.Config{ID: v.id, Voters: voters, Chain: h.chain, Seed: s.random.Next()},
 				Epoch: h.epoch, Level: s.level, KeepEntries: s.keepEntries, LogGrowth: 1, EffectDelay: 40 * time.Millisecond,
 				HoldCalls: holdCalls}})
 		for _, id := range voters {
@@ -189,7 +189,7 @@ func (v *server) step(first replica.Input) {
 			s.fail(nil, "%v halted unexpectedly: %s", v, v.out.Fatal)
 			return
 		}
-		v.learnCommitted()
+		v.recordCommitted()
 		v.checkOutput()
 		v.send()
 		inputs = append(inputs, v.useDisk()...)
@@ -252,8 +252,8 @@ func (v *server) useDisk() (answers []replica.Input) {
 	return answers
 }
 
-// learnCommitted appends to the history the entries that this server is the first to commit.
-func (v *server) learnCommitted() {
+// recordCommitted appends to the history the entries that this server is the first to commit.
+func (v *server) recordCommitted() {
 	for commit := v.machine.Raft().Status().Commit; int(commit) > len(v.log); {
 		e, ok := v.disk.Entry(raft.Index(len(v.log) + 1))
 		if !ok {

@@ -37,9 +37,9 @@ func (d *device) connect(address int) *connection {
 		d.conns[address] = conn
 		c := s.clusters[address/s.voters]
 		hasLeftIt := func() bool {
-			return d.savedKnowledge.leftEpoch == c.epoch && d.savedKnowledge.history.epoch == s.newest.epoch
+			return d.savedKnowledge.previousEpoch == c.epoch && d.savedKnowledge.history.epoch == s.newest.epoch
 		}
-		if c == nil || s.now < d.cutUntil || (c.onlyLeavers && !hasLeftIt()) {
+		if c == nil || s.now < d.disconnectedUntil || (c.onlyForSwitchedDevices && !hasLeftIt()) {
 			conn.close()
 			return conn
 		}
@@ -52,7 +52,7 @@ func (d *device) connect(address int) *connection {
 func (c *connection) send(call replica.Call) {
 	s := c.device.s
 	call.Conn = c.id
-	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knowledge.seen, c.device.switchesBegun}
+	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knowledge.lastServed, c.device.switchesBegun}
 	if c.server == nil {
 		c.unsent = append(c.unsent, call.ID)
 		return
@@ -60,7 +60,7 @@ func (c *connection) send(call replica.Call) {
 	if s.noAnchors {
 		call.Anchor = session.Anchor{}
 	}
-	c.up = max(c.up, s.now+s.roll.Between(0, 3*time.Millisecond))
+	c.up = max(c.up, s.now+s.random.Between(0, 3*time.Millisecond))
 	s.after(c.up-s.now, func() {
 		switch v := c.server; {
 		case c.closed:
@@ -77,17 +77,17 @@ func (c *connection) send(call replica.Call) {
 func (c *connection) reply(r replica.Reply) {
 	d := c.device
 	s := c.device.s
-	if c.losesResponses = c.losesResponses || s.now < d.deafUntil; c.losesResponses {
+	if c.losesResponses = c.losesResponses || s.now < d.dropResponsesUntil; c.losesResponses {
 		return
 	}
 	if s.noAnchors {
 		r.Check = 0
 	}
-	delay := s.roll.Between(0, 3*time.Millisecond)
+	delay := s.random.Between(0, 3*time.Millisecond)
 	if s.now < d.slowUntil && c.address == d.slowAddress {
-		delay = s.roll.Between(requestTimeout/2, 3*requestTimeout)
+		delay = s.random.Between(requestTimeout/2, 3*requestTimeout)
 	}
-	c.deliver(delay, func() { d.answered(c, &r) })
+	c.deliver(delay, func() { d.handleReply(c, &r) })
 }
 
 func (c *connection) deliver(delay time.Duration, do func()) {
@@ -109,10 +109,10 @@ func (c *connection) close() {
 	if c.server != nil {
 		delete(c.server.conns, c.id)
 	}
-	c.deliver(time.Millisecond, func() { c.device.lose(c.address, c.unsent) })
+	c.deliver(time.Millisecond, func() { c.device.reportServerDown(c.address, c.unsent) })
 }
 
-func (d *device) lose(address int, unsent []uint64) {
+func (d *device) reportServerDown(address int, unsent []uint64) {
 	d.conns[address] = nil
 	d.step(session.ServerDown{Server: address, Unsent: unsent}, nil)
 }
@@ -123,9 +123,9 @@ func (d *device) dropConnections() {
 		if c != nil {
 			c.close()
 			d.conns[address] = nil
-			d.later(0, func() {
+			d.afterUnlessRestarted(0, func() {
 				if d.conns[address] == nil {
-					d.lose(address, nil)
+					d.reportServerDown(address, nil)
 				}
 			})
 		}

@@ -27,31 +27,31 @@ type device struct {
 	token session.Token
 	// followsRestores is true if the device continues with a restored or rolled-back cluster instead of stopping
 	// (session.ClientConfig.FollowRestore).
-	followsRestores bool
-	window          int
-	outbox          session.ClientRecovered
-	signedUp        bool // its signup has succeeded
-	unknown         bool // a cluster that does not know the device has rejected its sign-in
+	followsRestores    bool
+	window             int
+	outbox             session.ClientRecovered
+	signedUp           bool // its signup has succeeded
+	isUnknownToCluster bool // a cluster that does not know the device has rejected its sign-in
 
-	life    int
-	machine *session.Client
-	conns   []*connection // by address
-	tickAt  time.Duration
-	saving  *pendingSave
-	lastID  uint64
-	login   uint64 // ID of the sign-in in progress, or 0
-	final   *command
+	incarnation  int
+	machine      *session.Client
+	conns        []*connection // by address
+	tickAt       time.Duration
+	saving       *pendingSave
+	lastID       uint64
+	login        uint64 // ID of the sign-in in progress, or 0
+	finalCommand *command
 
-	deafUntil, slowUntil, cutUntil time.Duration
-	slowAddress                    int
+	dropResponsesUntil, slowUntil, disconnectedUntil time.Duration
+	slowAddress                                      int
 
 	deviceFacts
 }
 
 // pendingSave is a write to the outbox that has not completed yet.
 type pendingSave struct {
-	box   session.ClientRecovered
-	knows deviceKnowledge
+	outbox    session.ClientRecovered
+	knowledge deviceKnowledge
 }
 
 func (d *device) String() string { return d.name }
@@ -60,8 +60,8 @@ func (s *scenario) newDevice() *device {
 	n := len(s.accounts)
 	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)},
 		token:           session.Token{1, byte(n)},
-		followsRestores: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)],
-		outbox: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
+		followsRestores: !s.oneIn(6), window: []int{2, 8, 64}[s.random.UpTo(3)],
+		outbox: session.ClientRecovered{Server: s.newest.site*s.voters + s.random.UpTo(s.voters)}}
 	s.accounts = append(s.accounts, d.name)
 	d.start()
 	d.submit(session.Submit{First: true}, func(text string) chat.Command {
@@ -73,44 +73,44 @@ func (s *scenario) newDevice() *device {
 // start creates the session.Client from the saved outbox.
 func (d *device) start() {
 	s := d.s
-	d.life++
+	d.incarnation++
 	d.conns = make([]*connection, sites*s.voters)
 	d.saving = nil
 	d.login = 0
-	d.final = nil
+	d.finalCommand = nil
 	d.tickAt = -1
 	d.resetChecksAfterRestart()
 	box := d.outbox
 	box.Current = s.oneIn(2)
-	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.roll.Next(),
+	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.random.Next(),
 		Void: chat.EncodeCommand(chat.Void{}), Window: d.window,
 		Silence: requestTimeout, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond,
 		FollowRestore: d.followsRestores, Date: s.date()}, box, s.now)
 	if d.knowledge.history != nil {
-		d.checkOrder()
+		d.checkEpochOrder()
 	}
 	d.step(session.Tick{}, nil)
-	d.actLater()
+	d.scheduleUserAction()
 }
 
 // crash restarts the client. A pending save may or may not have completed.
 func (d *device) crash() {
 	s := d.s
 	if d.saving != nil && (s.oneIn(2) || d.outbox.NextDSeq == 0) {
-		d.store()
+		d.completeSave()
 	}
 	s.log(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d",
 		d, len(d.outbox.Lines), d.outbox.Pos.Index, d.outbox.Pos.Epoch)
-	s.markIf(d.knowledge.crossings > d.savedKnowledge.crossings, crashWhileCrossing)
+	s.markIf(d.knowledge.historySwitches > d.savedKnowledge.historySwitches, crashDuringSwitch)
 	d.dropConnections()
 	d.start()
 }
 
-// later schedules do, unless the client has restarted by then.
-func (d *device) later(delay time.Duration, do func()) {
-	life := d.life
+// afterUnlessRestarted schedules do, unless the client has restarted by then.
+func (d *device) afterUnlessRestarted(delay time.Duration, do func()) {
+	life := d.incarnation
 	d.s.after(delay, func() {
-		if d.life == life {
+		if d.incarnation == life {
 			do()
 		}
 	})
@@ -119,30 +119,30 @@ func (d *device) later(delay time.Duration, do func()) {
 // injectDeviceFault may drop or delay the device's responses, possibly until after the cluster has been replaced.
 func (d *device) injectDeviceFault() {
 	s := d.s
-	until := s.now + s.roll.Between(50*time.Millisecond, 400*time.Millisecond)
-	switch s.roll.UpTo(12) {
+	until := s.now + s.random.Between(50*time.Millisecond, 400*time.Millisecond)
+	switch s.random.UpTo(12) {
 	case 0:
-		d.takeOver()
+		d.fenceByOtherDevice()
 	case 1: // a signup whose response will be lost
 		d = d.replace()
-		d.later(s.roll.Between(5*time.Millisecond, 20*time.Millisecond), func() { d.deafUntil = until })
+		d.afterUnlessRestarted(s.random.Between(5*time.Millisecond, 20*time.Millisecond), func() { d.dropResponsesUntil = until })
 		s.after(until-s.now, d.dropConnections)
 	case 2, 3, 4, 5:
-		d.deafUntil = until
+		d.dropResponsesUntil = until
 		s.after(until-s.now, d.dropConnections)
 	case 6, 7, 8, 9:
 		d.slowUntil = until
 		d.slowAddress = d.machine.Server()
 	}
-	d.later(s.roll.Between(0, 60*time.Millisecond), func() {
-		if d.machine.Stopped() == string(chat.Fenced) && !d.unknown {
+	d.afterUnlessRestarted(s.random.Between(0, 60*time.Millisecond), func() {
+		if d.machine.Stopped() == string(chat.Fenced) && !d.isUnknownToCluster {
 			d.logIn()
 		}
 		d.write()
 	})
 }
 
-func (d *device) takeOver() {
+func (d *device) fenceByOtherDevice() {
 	if d.followsRestores && d.signedUp {
 		d.s.log(d, "another device takes over from %v", d)
 		d.s.logInElsewhere(d.name)
@@ -154,29 +154,29 @@ func (d *device) replace() *device {
 	s := d.s
 	s.log(d, "%v is given up", d)
 	d.dropConnections()
-	d.life++
+	d.incarnation++
 	next := s.newDevice()
 	s.devices[slices.Index(s.devices, d)] = next
 	return next
 }
 
-func (d *device) actLater() {
-	d.later(d.s.roll.Between(10*time.Millisecond, 250*time.Millisecond), func() {
-		d.actLater()
+func (d *device) scheduleUserAction() {
+	d.afterUnlessRestarted(d.s.random.Between(10*time.Millisecond, 250*time.Millisecond), func() {
+		d.scheduleUserAction()
 		d.checkTimeLimits()
-		d.act()
+		d.runUserAction()
 	})
 }
 
-// act performs the user's next action.
-func (d *device) act() {
+// runUserAction performs the user's next action.
+func (d *device) runUserAction() {
 	s := d.s
 	pending := d.machine.Outbox()
 	switch stopped := d.machine.Stopped(); {
-	case stopped == string(chat.Fenced) && !d.unknown:
+	case stopped == string(chat.Fenced) && !d.isUnknownToCluster:
 		d.logIn()
 	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch &&
-		d.refusedBy.epoch == s.newest.epoch:
+		d.rejectedBy.epoch == s.newest.epoch:
 		if s.faultsEnded && !d.signedUp && len(pending) == 0 { // its signup was rejected
 			d.replace()
 		} else if s.faultsEnded {
@@ -189,15 +189,15 @@ func (d *device) act() {
 		d.replace()
 	case !d.signedUp:
 	case s.faultsEnded:
-		if d.machine.Idle() && !d.atRest() {
-			d.final = d.send(0)
+		if d.machine.Idle() && !d.isIdle() {
+			d.finalCommand = d.send(0)
 		}
 	case len(pending) > 0 && s.oneIn(8):
-		d.void(pending[s.roll.UpTo(len(pending))])
+		d.cancelCommand(pending[s.random.UpTo(len(pending))])
 	case len(pending) > 0 && s.oneIn(2):
 		d.retryAll()
 	case s.oneIn(20):
-		d.takeOver()
+		d.fenceByOtherDevice()
 	case s.oneIn(12):
 		d.crash()
 	case s.oneIn(6):
@@ -211,9 +211,9 @@ func (d *device) act() {
 	}
 }
 
-// atRest reports whether the newest cluster has responded to the device's last command, and nothing is pending.
-func (d *device) atRest() bool {
-	return d.final != nil && d.final.answeredBy == d.s.newest.history && d.machine.Idle() && d.machine.Stopped() == ""
+// isIdle reports whether the newest cluster has responded to the device's last command, and nothing is pending.
+func (d *device) isIdle() bool {
+	return d.finalCommand != nil && d.finalCommand.respondingHistory == d.s.newest.history && d.machine.Idle() && d.machine.Stopped() == ""
 }
 
 func (d *device) read() {
@@ -226,9 +226,9 @@ func (d *device) read() {
 // write submits a burst of commands, with or without a timeout.
 func (d *device) write() {
 	s := d.s
-	for range s.roll.LogUpTo(5) {
+	for range s.random.LogUpTo(5) {
 		if d.signedUp && d.machine.Stopped() == "" && len(d.machine.Outbox()) < maxOutboxLines {
-			d.send(time.Duration(s.roll.UpTo(2)) * s.roll.Between(0, 4*requestTimeout))
+			d.send(time.Duration(s.random.UpTo(2)) * s.random.Between(0, 4*requestTimeout))
 		}
 	}
 }
@@ -264,12 +264,12 @@ func (d *device) submit(in session.Submit, with func(text string) chat.Command) 
 	return c
 }
 
-func (d *device) void(l session.Line) {
-	if c := d.commandOf(l.Command); c != nil && !c.voided && !l.First && !l.Alone {
+func (d *device) cancelCommand(l session.Line) {
+	if c := d.commandOf(l.Command); c != nil && !c.isCancelled && !l.First && !l.Alone {
 		d.lastID++
 		d.s.log(d, "%v voids %s", d, c.text)
-		c.voided = true
-		c.voidID = d.lastID
+		c.isCancelled = true
+		c.cancelID = d.lastID
 		d.step(session.Void{ID: d.lastID, DSeq: l.DSeq, Withdraw: true}, nil)
 	}
 }
@@ -278,9 +278,9 @@ func (d *device) void(l session.Line) {
 func (d *device) retryAll() {
 	for _, l := range d.machine.Outbox() {
 		isOrdinary := !l.First && !l.Alone
-		if c := d.commandOf(l.Command); c != nil && !c.waiting && !c.voided && isOrdinary {
+		if c := d.commandOf(l.Command); c != nil && !c.waiting && !c.isCancelled && isOrdinary {
 			d.lastID++
-			timeout := d.s.roll.Between(time.Millisecond, requestTimeout/2)
+			timeout := d.s.random.Between(time.Millisecond, requestTimeout/2)
 			d.s.log(d, "%v asks after %s, with a time limit of %v", d, c.text, timeout)
 			c.waiting = true
 			c.deadline = d.s.now + timeout
@@ -289,17 +289,17 @@ func (d *device) retryAll() {
 	}
 }
 
-// disturbAfterCrossing may crash the device, or cut it off so that its commands time out before they reach the new
+// injectFaultAfterSwitch may crash the device, or cut it off so that its commands time out before they reach the new
 // cluster.
-func (d *device) disturbAfterCrossing() {
-	switch s := d.s; s.roll.UpTo(4) {
+func (d *device) injectFaultAfterSwitch() {
+	switch s := d.s; s.random.UpTo(4) {
 	case 0:
-		d.later(s.roll.Between(0, 20*time.Millisecond), d.crash)
+		d.afterUnlessRestarted(s.random.Between(0, 20*time.Millisecond), d.crash)
 	case 1:
 		s.log(d, "%v is cut off", d)
-		d.cutUntil = s.now + requestTimeout
+		d.disconnectedUntil = s.now + requestTimeout
 		d.dropConnections()
-		d.later(0, d.retryAll)
+		d.afterUnlessRestarted(0, d.retryAll)
 	}
 }
 
@@ -309,14 +309,14 @@ func (d *device) commandOf(encoded []byte) *command {
 	return d.s.commands[textOf(c)]
 }
 
-func (d *device) answered(c *connection, r *replica.Reply) {
+func (d *device) handleReply(c *connection, r *replica.Reply) {
 	sent := c.attempts[r.ID]
 	leader := -1
 	d.sent = sent
 	if r.Leader != 0 {
 		leader = c.server.site*d.s.voters + int(r.Leader) - 1
 	}
-	if d.s.narrate {
+	if d.s.isTracing {
 		d.s.log(d, "%v answers %s with %s at entry %d",
 			c.server, describeRequest(sent.number), describeResponse(r.Code, r.Expected), r.Pos.Index)
 	}
@@ -332,7 +332,7 @@ func describeRequest(number uint64) string {
 	switch number {
 	case 0:
 		return "a read"
-	case probeNumber:
+	case probeCommandNumber:
 		return "the probe for a free number"
 	}
 	return fmt.Sprint("number ", number)
@@ -360,18 +360,18 @@ func (d *device) step(in session.ClientInput, from *history) {
 		d.save(step.out.Save)
 	}
 	if slices.ContainsFunc(step.out.Notes, func(n session.ClientNote) bool { return n.Kind == session.Restored }) {
-		d.disturbAfterCrossing()
+		d.injectFaultAfterSwitch()
 	}
 	for i := range step.out.Sends {
 		d.checkAttempt(&step.out.Sends[i])
-		d.attempt(&step.out.Sends[i])
+		d.sendAttempt(&step.out.Sends[i])
 	}
 	for _, o := range step.out.Done {
 		d.signedUp = d.signedUp || o.Reply.Class == session.Applied
 		if o.ID == d.login && o.ID != 0 {
 			d.login = 0
-			d.unknown = o.Reply.Code == string(session.NoSession)
-			d.later(0, func() {
+			d.isUnknownToCluster = o.Reply.Code == string(session.NoSession)
+			d.afterUnlessRestarted(0, func() {
 				if o.Reply.Class == session.Applied && d.login == 0 && d.machine.Stopped() == string(chat.Fenced) {
 					d.step(session.Resume{}, nil)
 				}
@@ -381,7 +381,7 @@ func (d *device) step(in session.ClientInput, from *history) {
 	if at := d.machine.Deadline(); at != d.tickAt && at != session.Never {
 		d.tickAt = at
 		// Timers fire late, so a response may arrive when a timeout is already due.
-		d.later(max(at-s.now, 0)+s.roll.Between(0, 20*time.Millisecond), func() {
+		d.afterUnlessRestarted(max(at-s.now, 0)+s.random.Between(0, 20*time.Millisecond), func() {
 			if d.tickAt == at {
 				d.tickAt = -1
 				d.step(session.Tick{}, nil)
@@ -390,7 +390,7 @@ func (d *device) step(in session.ClientInput, from *history) {
 	}
 }
 
-func (d *device) attempt(a *session.ClientSend) {
+func (d *device) sendAttempt(a *session.ClientSend) {
 	call := replica.Call{ID: a.ID, Device: d.id, Token: d.token, DSeq: a.DSeq, Through: a.Through,
 		Pos: replica.Pos{Epoch: a.MinPos.Epoch, Index: raft.Index(a.MinPos.Index)}, Anchor: a.Anchor}
 	if a.Command == nil {
@@ -401,7 +401,7 @@ func (d *device) attempt(a *session.ClientSend) {
 		call.Command = c
 	}
 	conn := d.connect(a.Server)
-	if d.s.narrate && conn.server != nil {
+	if d.s.isTracing && conn.server != nil {
 		d.s.log(d, "%v sends %s to %v, showing epoch %d, entry %d and an anchor at %d",
 			d, strings.TrimSpace(describeRequest(a.DSeq)+" "+textOf(call.Command)),
 			conn.server, a.MinPos.Epoch, a.MinPos.Index, a.Anchor.Index)
@@ -425,14 +425,14 @@ func (d *device) save(v *session.Save) {
 	box.Server = d.machine.Server()
 	d.checkSave(&box)
 	d.saving = &pendingSave{box, d.knowledge}
-	d.later(d.s.roll.Between(0, 15*time.Millisecond), func() {
-		d.store()
+	d.afterUnlessRestarted(d.s.random.Between(0, 15*time.Millisecond), func() {
+		d.completeSave()
 		d.step(session.StoredOutbox{Seq: v.Seq}, nil)
 	})
 }
 
-func (d *device) store() {
-	d.outbox = d.saving.box
-	d.savedKnowledge = d.saving.knows
+func (d *device) completeSave() {
+	d.outbox = d.saving.outbox
+	d.savedKnowledge = d.saving.knowledge
 	d.saving = nil
 }

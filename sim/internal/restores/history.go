@@ -12,15 +12,15 @@ import (
 // history is the committed log of one cluster, including the entries that it has inherited. Each history is forked from
 // the previous one.
 type history struct {
-	number     int // position in the order of creation
-	epoch      uint64
-	chain      raft.Chain // the chain checksum that its servers were configured with
-	falseEpoch bool       // its epoch comes from a clock that is an hour ahead
-	rolledBack bool       // this history or an ancestor resulted from a rollback
+	number             int // position in the order of creation
+	epoch              uint64
+	chain              raft.Chain // the chain checksum that its servers were configured with
+	hasWrongClockEpoch bool       // its epoch comes from a clock that is an hour ahead
+	rolledBack         bool       // this history or an ancestor resulted from a rollback
 
-	log     []entry
-	ran     map[string]raft.Index       // the index at which each command ran, by text; never iterated
-	numbers map[session.DeviceID]uint64 // the last command number that each device has used; never iterated
+	log                []entry
+	executedAt         map[string]raft.Index       // the index at which each command ran, by text; never iterated
+	lastCommandNumbers map[session.DeviceID]uint64 // the last command number that each device has used; never iterated
 }
 
 type entry struct {
@@ -29,7 +29,7 @@ type entry struct {
 }
 
 func newHistory(number int) *history {
-	return &history{number: number, epoch: 1, ran: map[string]raft.Index{}, numbers: map[session.DeviceID]uint64{}}
+	return &history{number: number, epoch: 1, executedAt: map[string]raft.Index{}, lastCommandNumbers: map[session.DeviceID]uint64{}}
 }
 
 func (h *history) String() string { return "cluster " + string(rune('A'+h.number)) }
@@ -38,7 +38,7 @@ func (h *history) fork(at raft.Index, number int) *history {
 	next := newHistory(number)
 	next.epoch = h.epoch
 	next.chain = h.chain
-	next.falseEpoch = h.falseEpoch
+	next.hasWrongClockEpoch = h.hasWrongClockEpoch
 	next.rolledBack = h.rolledBack
 	for _, e := range h.log[:at] {
 		next.add(e)
@@ -51,13 +51,13 @@ func (h *history) fork(at raft.Index, number int) *history {
 func (h *history) add(e entry) (text string, before raft.Index) {
 	h.log = append(h.log, e)
 	r := &e.request
-	if !r.Numbered || r.DSeq != h.numbers[r.Device]+1 {
+	if !r.Numbered || r.DSeq != h.lastCommandNumbers[r.Device]+1 {
 		return "", 0
 	}
-	h.numbers[r.Device]++
+	h.lastCommandNumbers[r.Device]++
 	if text = textOf(r.Command); text != "" {
-		before = h.ran[text]
-		h.ran[text] = raft.Index(len(h.log))
+		before = h.executedAt[text]
+		h.executedAt[text] = raft.Index(len(h.log))
 	}
 	return text, before
 }
@@ -86,10 +86,10 @@ func (h *history) has(p historyPoint) bool {
 	return p.index == 0 || (int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain)
 }
 
-// lacks reports whether this history has lost a client's command up to the given log position, which a server must
+// hasLost reports whether this history has lost a client's command up to the given log position, which a server must
 // detect. Both has and lacks return false if only other entries were lost, or in the one case in a million in which two
 // 20-bit checksums collide.
-func (h *history) lacks(p historyPoint) bool {
+func (h *history) hasLost(p historyPoint) bool {
 	if p.index == 0 {
 		return false
 	}

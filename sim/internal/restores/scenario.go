@@ -27,7 +27,7 @@ import (
 // Result is the outcome of a scenario.
 type Result struct {
 	Failure string      // the violated rule; empty if the scenario passed
-	Story   []string    // for a failure, the cluster events and the affected device's last events
+	Trace   []string    // for a failure, the cluster events and the affected device's last events
 	Marks   []plan.Mark // the coverage points reached, without duplicates
 	Events  uint64
 	Source  string   // the file and line of the violated rule
@@ -36,24 +36,24 @@ type Result struct {
 
 // Run runs the scenario for a seed.
 func Run(seed uint64) Result {
-	r := play(seed, false)
+	r := runScenario(seed, false)
 	if r.Failure != "" {
-		r = play(seed, true)
+		r = runScenario(seed, true)
 	}
 	return r
 }
 
 const (
-	devices     = 4
-	sites       = 3                 // groups of addresses, each with at most one cluster
-	firstDate   = 1_767_225_600_000 // in Unix milliseconds
-	storyLength = 30                // maximum number of story lines about the device
-	maxEvents   = 50_000
+	devices       = 4
+	sites         = 3                 // groups of addresses, each with at most one cluster
+	firstDate     = 1_767_225_600_000 // in Unix milliseconds
+	maxTraceLines = 30                // maximum number of story lines about the device
+	maxEvents     = 50_000
 )
 
 type scenario struct {
 	Result
-	roll          *plan.Roll
+	random        *plan.Roll
 	now           time.Duration
 	queue         []event       // sorted by time, latest first
 	wallClockLead time.Duration // how far the wall clocks are ahead of now
@@ -62,20 +62,20 @@ type scenario struct {
 	level         uint8 // the active feature level
 	keepEntries   int   // log entries that servers keep before the applied index
 
-	clusters    [sites]*cluster // by site; nil if no cluster runs there
-	newest      *cluster
-	histories   []*history
-	trueEpoch   uint64 // the highest epoch that did not come from a wrong clock
-	backups     []*store.Held
-	devices     []*device
-	accounts    []string // one for each device that has ever existed
-	conns       replica.Conn
-	commands    map[string]*command // by text; never iterated
-	anchors     issuedAnchors
-	faultsEnded bool // the last phase has begun, which injects no faults
+	clusters          [sites]*cluster // by site; nil if no cluster runs there
+	newest            *cluster
+	histories         []*history
+	highestValidEpoch uint64 // the highest epoch that did not come from a wrong clock
+	backups           []*store.Held
+	devices           []*device
+	accounts          []string // one for each device that has ever existed
+	conns             replica.Conn
+	commands          map[string]*command // by text; never iterated
+	anchors           issuedAnchors
+	faultsEnded       bool // the last phase has begun, which injects no faults
 
-	narrate bool
-	lines   []storyLine
+	isTracing bool
+	trace     []traceLine
 }
 
 type event struct {
@@ -83,15 +83,15 @@ type event struct {
 	do func()
 }
 
-// storyLine is one line of the scenario's story. who is nil if the line concerns all devices.
-type storyLine struct {
+// traceLine is one line of the scenario's story. who is nil if the line concerns all devices.
+type traceLine struct {
 	who  *device
 	text string
 }
 
-func play(seed uint64, narrate bool) (r Result) {
-	s := &scenario{roll: plan.Dice(seed).Roll(0, 0), narrate: narrate, commands: map[string]*command{},
-		anchors: newAnchors(), trueEpoch: 1}
+func runScenario(seed uint64, narrate bool) (r Result) {
+	s := &scenario{random: plan.Dice(seed).Roll(0, 0), isTracing: narrate, commands: map[string]*command{},
+		anchors: newAnchors(), highestValidEpoch: 1}
 	defer func() {
 		switch broken := recover().(type) {
 		case nil:
@@ -105,8 +105,8 @@ func play(seed uint64, narrate bool) (r Result) {
 		}
 		r = s.Result
 	}()
-	s.voters = []int{1, 1, 3}[s.roll.UpTo(3)]
-	s.keepEntries = []int{1, 4, 1000}[s.roll.UpTo(3)]
+	s.voters = []int{1, 1, 3}[s.random.UpTo(3)]
+	s.keepEntries = []int{1, 4, 1000}[s.random.UpTo(3)]
 	s.noAnchors = s.oneIn(8)
 	s.level = chat.NewestLevel
 	if s.oneIn(6) {
@@ -116,12 +116,12 @@ func play(seed uint64, narrate bool) (r Result) {
 	for range devices {
 		s.devices = append(s.devices, s.newDevice())
 	}
-	s.probeLater()
+	s.scheduleAnchorProbes()
 	s.run(150 * time.Millisecond)
 	for range 3 {
 		s.replaceCluster()
 	}
-	s.run(s.roll.Between(0, 400*time.Millisecond))
+	s.run(s.random.Between(0, 400*time.Millisecond))
 	s.finish()
 	return
 }
@@ -162,16 +162,16 @@ func (s *scenario) runUntil(limit time.Duration, done func() bool) bool {
 
 func (s *scenario) date() int64 { return firstDate + (s.now + s.wallClockLead).Milliseconds() }
 
-func (s *scenario) oneIn(n int) bool { return s.roll.UpTo(n) == 0 }
+func (s *scenario) oneIn(n int) bool { return s.random.UpTo(n) == 0 }
 
 // replaceCluster saves the newest cluster's state, lets the cluster continue, and then restores it or rolls it back,
 // which loses everything since.
 func (s *scenario) replaceCluster() {
-	s.run(s.roll.Between(0, 400*time.Millisecond))
+	s.run(s.random.Between(0, 400*time.Millisecond))
 	for _, d := range s.devices {
 		d.injectDeviceFault() // the backup will then contain commands whose responses were lost
 	}
-	s.run(s.roll.Between(0, 80*time.Millisecond))
+	s.run(s.random.Between(0, 80*time.Millisecond))
 	c := s.newest
 	if !s.runUntil(5*time.Second, c.allCommitted) {
 		s.fail(nil, "%v did not commit its log", c)
@@ -179,7 +179,7 @@ func (s *scenario) replaceCluster() {
 	}
 	if s.oneIn(2) {
 		image := c.image(s.voters == 1 && s.oneIn(2))
-		s.runToLoss()
+		s.runPeriodToBeLost()
 		s.rollBack(image)
 		return
 	}
@@ -187,15 +187,15 @@ func (s *scenario) replaceCluster() {
 		backup, err := c.servers[0].disk.Snapshot()
 		s.must(err)
 		s.backups = append(s.backups, backup)
-		s.runToLoss()
-		s.restore(s.backups[len(s.backups)-s.roll.LogUpTo(len(s.backups))])
+		s.runPeriodToBeLost()
+		s.restore(s.backups[len(s.backups)-s.random.LogUpTo(len(s.backups))])
 	}
 }
 
-// runToLoss runs the period whose entries will be lost. Some of its last responses arrive only after the next cluster
+// runPeriodToBeLost runs the period whose entries will be lost. Some of its last responses arrive only after the next cluster
 // has started.
-func (s *scenario) runToLoss() {
-	s.run(s.roll.Between(0, 250*time.Millisecond))
+func (s *scenario) runPeriodToBeLost() {
+	s.run(s.random.Between(0, 250*time.Millisecond))
 	for _, d := range s.devices {
 		if s.oneIn(3) {
 			d.slowUntil = s.now + requestTimeout
@@ -209,36 +209,36 @@ func (s *scenario) runToLoss() {
 // restore creates a new cluster from a backup, at the old addresses or at different ones.
 func (s *scenario) restore(backup *store.Held) {
 	old := s.newest
-	site := s.roll.UpTo(sites)
+	site := s.random.UpTo(sites)
 	h := s.fork(backup.Of.Mark.Index)
 	h.chain[0]++
-	h.epoch = max(s.trueEpoch+1, uint64(s.date()))
-	h.falseEpoch = false
-	hadFalse := slices.ContainsFunc(s.histories, func(h *history) bool { return h.falseEpoch })
+	h.epoch = max(s.highestValidEpoch+1, uint64(s.date()))
+	h.hasWrongClockEpoch = false
+	hadFalse := slices.ContainsFunc(s.histories, func(h *history) bool { return h.hasWrongClockEpoch })
 	switch {
 	case !hadFalse && s.oneIn(3):
 		h.epoch += uint64(time.Hour.Milliseconds())
-		h.falseEpoch = true
+		h.hasWrongClockEpoch = true
 	case s.oneIn(4): // a clock that is ahead, but within the devices' tolerance
 		h.epoch = max(h.epoch, uint64(s.date()+(5*time.Minute).Milliseconds()))
 		fallthrough
 	default:
-		s.trueEpoch = h.epoch
+		s.highestValidEpoch = h.epoch
 	}
 	s.log(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)",
-		h, site, len(h.log), h.epoch, h.falseEpoch)
+		h, site, len(h.log), h.epoch, h.hasWrongClockEpoch)
 	s.stop(s.clusters[site])
 	// A device cannot order an epoch from a wrong clock and another epoch, unless it has left one for the other.
-	confusing := h.falseEpoch || old.falseEpoch
+	confusing := h.hasWrongClockEpoch || old.hasWrongClockEpoch
 	for _, c := range s.clusters {
 		if c == nil {
 			continue
 		}
-		if c.onlyLeavers || (confusing && c != old) || s.oneIn(5) {
+		if c.onlyForSwitchedDevices || (confusing && c != old) || s.oneIn(5) {
 			s.stop(c)
 		}
 	}
-	old.onlyLeavers = confusing && old.epoch > 1
+	old.onlyForSwitchedDevices = confusing && old.epoch > 1
 	// Late responses from the stopped clusters must not arrive either.
 	if confusing || hadFalse {
 		for _, d := range s.devices {
@@ -246,7 +246,7 @@ func (s *scenario) restore(backup *store.Held) {
 		}
 	}
 	s.startCluster(h, site, s.restoredDisks(h, backup), nil)
-	if old.falseEpoch && s.oneIn(2) {
+	if old.hasWrongClockEpoch && s.oneIn(2) {
 		s.log(nil, "two hours pass, so the false epoch is not in the future any more")
 		s.wallClockLead += 2 * time.Hour
 		for _, d := range s.devices {
@@ -268,7 +268,7 @@ func (s *scenario) rollBack(m clusterImage) {
 	}
 	site := old.site
 	// At another site, the old cluster's last responses can arrive after the new cluster's first ones.
-	if other := s.roll.UpTo(sites); s.clusters[other] == nil {
+	if other := s.random.UpTo(sites); s.clusters[other] == nil {
 		site = other
 	}
 	s.startCluster(h, site, m.disks, m.memory)
@@ -293,7 +293,7 @@ func (s *scenario) finish() {
 		}
 	}
 	s.keepWriting()
-	busy := func(d *device) bool { return !d.atRest() }
+	busy := func(d *device) bool { return !d.isIdle() }
 	if !s.runUntil(20*time.Second, func() bool { return !slices.ContainsFunc(s.devices, busy) }) && s.Failure == "" {
 		d := s.devices[slices.IndexFunc(s.devices, busy)]
 		s.fail(d, "%v did not continue with %v: %d of its commands have no response, and its stop reason is %q",
@@ -326,9 +326,9 @@ func (s *scenario) logInElsewhere(name string) {
 }
 
 func (s *scenario) log(who *device, format string, args ...any) {
-	if s.narrate && s.Failure == "" {
-		s.lines = append(s.lines,
-			storyLine{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
+	if s.isTracing && s.Failure == "" {
+		s.trace = append(s.trace,
+			traceLine{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
 	}
 }
 
@@ -340,15 +340,15 @@ func (s *scenario) fail(who *device, format string, args ...any) {
 	s.Source = callers.Rule()
 	s.Failure = strings.TrimSpace(fmt.Sprintf(format, args...))
 	own := 0
-	for _, l := range slices.Backward(s.lines) {
+	for _, l := range slices.Backward(s.trace) {
 		if l.who == who {
 			own++
 		}
-		if l.who == nil || (l.who == who && own <= storyLength) {
-			s.Story = append(s.Story, l.text)
+		if l.who == nil || (l.who == who && own <= maxTraceLines) {
+			s.Trace = append(s.Trace, l.text)
 		}
 	}
-	slices.Reverse(s.Story)
+	slices.Reverse(s.Trace)
 }
 
 // must panics on an error from the simulated disk, which rejects only requests that a correct replica never makes.
@@ -366,21 +366,21 @@ func (s *scenario) markIf(so bool, m plan.Mark) {
 
 // The coverage points that scenarios should reach.
 const (
-	decidedBeforeCrossing plan.Mark = "device crosses with an unanswered command that the new history has"
-	renumberedByCrossing  plan.Mark = "device crosses with commands that get other numbers"
-	timeoutAfterCrossing  plan.Mark = "command times out after its device has crossed"
-	crashWhileCrossing    plan.Mark = "device crashes before its outbox knows of a crossing"
-	fencedCrossing        plan.Mark = "fenced device crosses"
-	oldServerAnswers      plan.Mark = "old server answers a device that has crossed"
-	leftFalseEpoch        plan.Mark = "device leaves an epoch from a wrong clock"
-	unknownAfterCrossing  plan.Mark = "new history does not know a device"
-	resumedAfterRollback  plan.Mark = "device that stopped at a rollback is resumed"
-	lostWithMemory        plan.Mark = "rollback with memory is noticed behind a compacted log"
+	decidedBeforeSwitch  plan.Mark = "device crosses with an unanswered command that the new history has"
+	renumberedBySwitch   plan.Mark = "device crosses with commands that get other numbers"
+	timeoutAfterSwitch   plan.Mark = "command times out after its device has crossed"
+	crashDuringSwitch    plan.Mark = "device crashes before its outbox knows of a crossing"
+	fencedDeviceSwitches plan.Mark = "fenced device crosses"
+	oldServerAnswers     plan.Mark = "old server answers a device that has crossed"
+	leftWrongClockEpoch  plan.Mark = "device leaves an epoch from a wrong clock"
+	unknownAfterSwitch   plan.Mark = "new history does not know a device"
+	resumedAfterRollback plan.Mark = "device that stopped at a rollback is resumed"
+	lostWithMemory       plan.Mark = "rollback with memory is noticed behind a compacted log"
 )
 
 // Marks returns all coverage points that a scenario can reach.
 func Marks() []plan.Mark {
-	return []plan.Mark{decidedBeforeCrossing, renumberedByCrossing, timeoutAfterCrossing, crashWhileCrossing,
-		fencedCrossing, oldServerAnswers,
-		leftFalseEpoch, unknownAfterCrossing, resumedAfterRollback, lostWithMemory}
+	return []plan.Mark{decidedBeforeSwitch, renumberedBySwitch, timeoutAfterSwitch, crashDuringSwitch,
+		fencedDeviceSwitches, oldServerAnswers,
+		leftWrongClockEpoch, unknownAfterSwitch, resumedAfterRollback, lostWithMemory}
 }

@@ -19,7 +19,7 @@ func TestScenarios(t *testing.T) {
 	for seed := range *scenarios {
 		r := Run(seed)
 		if r.Failure != "" {
-			t.Fatalf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
+			t.Fatalf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Trace, "\n"))
 		}
 		for _, m := range r.Marks {
 			met[m]++
@@ -47,7 +47,7 @@ func TestRareScenarios(t *testing.T) {
 		593000628,       // a device avoids a server to which it has no connection, and has no other left
 	} {
 		if r := Run(seed); r.Failure != "" {
-			t.Errorf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Story, "\n"))
+			t.Errorf("seed %d: %s\n%s", seed, r.Failure, strings.Join(r.Trace, "\n"))
 		}
 	}
 }
@@ -56,7 +56,7 @@ func TestRareScenarios(t *testing.T) {
 func TestStoryChangesNothing(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(5) {
-		if quiet, told := play(seed, false), play(seed, true); !reflect.DeepEqual(quiet, told) {
+		if quiet, told := runScenario(seed, false), runScenario(seed, true); !reflect.DeepEqual(quiet, told) {
 			t.Errorf("seed %d: %+v, and with its story %+v", seed, quiet, told)
 		}
 	}

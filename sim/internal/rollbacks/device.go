@@ -34,18 +34,18 @@ func commandIndex(what byte) (i int, ok bool) {
 	return int(what - 'a'), what >= 'a' && what < 'a'+maxCommands
 }
 
-func letter(i int) byte { return 'a' + byte(i) }
+func commandLetter(i int) byte { return 'a' + byte(i) }
 
 // startClient creates the client from the outbox. current means that the outbox is known not to be a stale backup.
 func (s *step) startClient(current bool) {
 	var journal session.Journal
 	journal.Apply(s.outbox)
 	recovered := journal.Recovered()
-	bound := s.scope.bound
+	bound := s.scope.historyBoundCommand
 	recovered.Current = current
 	s.saving = nil
 	s.client = session.NewClient(session.ClientConfig{
-		Servers: addresses, Seed: uint64(s.movesLeft[crash]), Void: []byte{void}, FollowRestore: !s.scope.stops,
+		Servers: addresses, Seed: uint64(s.movesLeft[crash]), Void: []byte{cancelRequest}, FollowRestore: !s.scope.stopsOnRollback,
 		Silence: retryTimeout, BackoffMin: shortDelay, BackoffMax: shortDelay, SettleDelay: shortDelay,
 		BoundToHistory: func(command []byte) bool { return command[0] == bound },
 	}, recovered, 0)
@@ -62,7 +62,7 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 		s.handleOutput()
 		if s.saving != nil && s.scope.fastDisk {
 			wait = 0
-			in = s.store()
+			in = s.completeSave()
 		} else if at := c.Deadline(); at > c.Now() && at < c.Now()+time.Second {
 			wait = at - c.Now()
 			in = session.Tick{}
@@ -87,7 +87,7 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 // handleOutput checks and carries out the output of the client's last step.
 func (s *step) handleOutput() {
 	for _, n := range s.out.Notes {
-		s.checkNote(n)
+		s.checkClientEvent(n)
 	}
 	for i := range s.out.Done {
 		s.checkOutcome(&s.out.Done[i])
@@ -98,19 +98,19 @@ func (s *step) handleOutput() {
 	for _, a := range s.out.Sends {
 		p := packet{id: a.ID, link: a.Server, request: &request{read, a.DSeq, a.Through, a.MinPos, a.Anchor}}
 		if a.Command != nil {
-			p.what = a.Command[0]
+			p.kind = a.Command[0]
 		}
-		if s.narrate {
-			s.say("the client sends %v to s%d", p, p.link)
+		if s.isTracing {
+			s.tracef("the client sends %v to s%d", p, p.link)
 		}
-		if !s.losesRequests && !s.broken(p.link) {
+		if !s.losesRequests && !s.isLinkBroken(p.link) {
 			s.requests = withPacket(s.requests, p)
 		}
 	}
 }
 
-// store completes the pending save, and returns the input that reports its completion.
-func (d *device) store() session.ClientInput {
+// completeSave completes the pending save, and returns the input that reports its completion.
+func (d *device) completeSave() session.ClientInput {
 	var journal session.Journal
 	journal.Apply(d.outbox)
 	journal.Apply(d.saving)

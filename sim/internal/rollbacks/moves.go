@@ -18,25 +18,25 @@ type moveKind uint8
 
 const (
 	// A scope limits how often each of these moves happens.
-	submit      moveKind = iota // the user submits the next command
-	query                       // the user makes a read request
-	cancel                      // the user voids a pending command
-	timeOut                     // the timeouts of the pending commands expire
-	repeat                      // the client's retry timer expires, and it resends unanswered requests
-	reconnect                   // the client's connection closes
-	crash                       // the client restarts from its outbox
-	delay                       // the next packet becomes late, and can then arrive out of order
-	refuseBusy                  // the next request gets E_BUSY
-	reachOld                    // the next request reaches the cluster from before the restore
-	othersWrite                 // other users add two entries to the log
+	submit          moveKind = iota // the user submits the next command
+	query                           // the user makes a read request
+	cancel                          // the user voids a pending command
+	timeOut                         // the timeouts of the pending commands expire
+	repeat                          // the client's retry timer expires, and it resends unanswered requests
+	reconnect                       // the client's connection closes
+	crash                           // the client restarts from its outbox
+	delay                           // the next packet becomes late, and can then arrive out of order
+	rejectBusy                      // the next request gets E_BUSY
+	reachOldCluster                 // the next request reaches the cluster from before the restore
+	othersAppend                    // other users add two entries to the log
 	rollBack
 	restore
 
 	// These moves are not limited.
-	deliver     // the next packet arrives
-	deliverLate // a late packet arrives
-	cutLink     // the network starts to lose requests, until a reconnect or a crash
-	hangUp      // the client learns that a rollback or a restore has broken a connection
+	deliver          // the next packet arrives
+	deliverLate      // a late packet arrives
+	cutLink          // the network starts to lose requests, until a reconnect or a crash
+	detectDisconnect // the client learns that a rollback or a restore has broken a connection
 	finishSave
 	resume // the user resumes a stopped client
 	wait   // like repeat, when the client has nothing else to wait for
@@ -58,17 +58,17 @@ func (s *state) moves(list []move) []move {
 	clustersTurn := len(s.requests) > 0
 	add(deliver, 0, clustersTurn || len(s.replies) > 0)
 	add(delay, 0, clustersTurn || len(s.replies) > 0)
-	for i, p := range s.late {
-		add(deliverLate, i, p.answer == nil || !clustersTurn)
+	for i, p := range s.delayed {
+		add(deliverLate, i, p.serverResponse == nil || !clustersTurn)
 	}
-	add(othersWrite, 0, clustersTurn || slices.ContainsFunc(s.late, func(p packet) bool { return p.answer == nil }))
-	for back, v := 0, s.cluster; v != nil; back, v = back+1, v.earlier {
+	add(othersAppend, 0, clustersTurn || slices.ContainsFunc(s.delayed, func(p packet) bool { return p.serverResponse == nil }))
+	for back, v := 0, s.cluster; v != nil; back, v = back+1, v.previous {
 		add(rollBack, back, back > 0 && v.epoch == s.cluster.epoch)
 		add(restore, back, true)
 	}
 	if clustersTurn {
-		add(refuseBusy, 0, true)
-		add(reachOld, 0, s.old != nil)
+		add(rejectBusy, 0, true)
+		add(reachOldCluster, 0, s.oldCluster != nil)
 		add(cutLink, 0, s.movesLeft[reconnect]+s.movesLeft[crash] > 0)
 		return list
 	}
@@ -81,11 +81,11 @@ func (s *state) moves(list []move) []move {
 	add(repeat, 0, busy)
 	add(reconnect, s.client.Server(), true)
 	for link := range addresses {
-		add(hangUp, link, s.broken(link))
+		add(detectDisconnect, link, s.isLinkBroken(link))
 	}
 	add(crash, 0, true)
 	add(resume, 0, s.client.Stopped() == string(replica.WrongEpoch))
-	add(wait, 0, running && busy && s.quiet())
+	add(wait, 0, running && busy && s.isIdle())
 	if s.movesLeft[cancel] > 0 {
 		for i, l := range s.client.Outbox() {
 			add(cancel, i, !l.Void && !l.First)
@@ -94,13 +94,13 @@ func (s *state) moves(list []move) []move {
 	return list
 }
 
-// quiet reports whether the client will get no input unless time passes or its user acts.
-func (s *state) quiet() bool {
-	nothingUnderWay := len(s.requests)+len(s.replies)+len(s.late) == 0 && s.saving == nil
-	return nothingUnderWay && !s.losesRequests && !s.broken(0) && !s.broken(1)
+// isIdle reports whether the client will get no input unless time passes or its user acts.
+func (s *state) isIdle() bool {
+	nothingUnderWay := len(s.requests)+len(s.replies)+len(s.delayed) == 0 && s.saving == nil
+	return nothingUnderWay && !s.losesRequests && !s.isLinkBroken(0) && !s.isLinkBroken(1)
 }
 
-func (s *step) do(m move) {
+func (s *step) execute(m move) {
 	if m.kind < deliver {
 		s.movesLeft[m.kind]--
 	}
@@ -108,39 +108,39 @@ func (s *step) do(m move) {
 	case submit:
 		s.submit()
 	case query:
-		s.say("the user reads")
+		s.tracef("the user reads")
 		s.input(0, session.Ask{ID: firstReadID + uint64(s.movesLeft[query]), Query: []byte{read}})
 	case cancel:
 		l := s.client.Outbox()[m.arg]
-		s.say("the user voids %s", l.Command)
-		s.facts[l.Command[0]-'a'] |= voided
+		s.tracef("the user voids %s", l.Command)
+		s.commandFlags[l.Command[0]-'a'] |= voided
 		s.input(0, session.Void{ID: firstVoidID + uint64(s.movesLeft[cancel]), DSeq: l.DSeq, Withdraw: true})
 	case resume:
-		s.say("the user resumes the client")
+		s.tracef("the user resumes the client")
 		s.resumed = true
 		s.input(0, session.Resume{})
 	case timeOut:
-		s.say("the time limits end")
+		s.tracef("the time limits end")
 		s.input(timeLimit, session.Tick{})
 	case repeat, wait:
-		s.say("the client hears nothing for a while")
-		s.waits += uint8(bit(m.kind == wait))
+		s.tracef("the client hears nothing for a while")
+		s.idleRetries += uint8(boolToBit(m.kind == wait))
 		s.input(8*retryTimeout, session.Tick{}) // the longest time that a read waits
 	case finishSave:
-		s.say("the outbox is saved")
-		s.input(0, s.store())
+		s.tracef("the outbox is saved")
+		s.input(0, s.completeSave())
 	case cutLink:
-		s.say("the network loses all further requests")
+		s.tracef("the network loses all further requests")
 		s.requests = nil
 		s.losesRequests = true
-	case reconnect, hangUp:
-		s.say("the connection to s%d ends", m.arg)
+	case reconnect, detectDisconnect:
+		s.tracef("the connection to s%d ends", m.arg)
 		s.endConnection(int(m.arg))
-		s.losesRequests = s.losesRequests && m.kind == hangUp
+		s.losesRequests = s.losesRequests && m.kind == detectDisconnect
 		s.input(0, session.ServerDown{Server: int(m.arg)})
 	case crash:
 		s.crash()
-	case othersWrite, rollBack, restore:
+	case othersAppend, rollBack, restore:
 		s.changeCluster(m)
 	default:
 		s.movePacket(m)
@@ -149,23 +149,23 @@ func (s *step) do(m move) {
 
 func (s *step) submit() {
 	i := int(s.scope.bounds[submit] - s.movesLeft[submit] - 1)
-	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true,
+	in := session.Submit{ID: uint64(i + 1), Command: []byte{commandLetter(i)}, Persist: true,
 		First: i == 0 && s.scope.newDevice}
 	if s.movesLeft[timeOut] > 0 {
 		in.Timeout = timeLimit
 	}
-	if letter(i) == s.scope.bound {
-		s.boundTo = s.client.History().Anchor
+	if commandLetter(i) == s.scope.historyBoundCommand {
+		s.boundAnchor = s.client.History().Anchor
 	}
-	s.say("the user gives %c", letter(i))
-	s.facts[i] |= awaitsOutcome
+	s.tracef("the user gives %c", commandLetter(i))
+	s.commandFlags[i] |= awaitsOutcome
 	s.input(0, in)
 }
 
 // crash restarts the client, and loses the pending save. A crash that keeps the save is modelled as the sequence
 // finishSave, cutLink, crash.
 func (s *step) crash() {
-	s.say("the client crashes and starts again")
+	s.tracef("the client crashes and starts again")
 	for link := range addresses {
 		s.endConnection(link)
 	}
@@ -176,13 +176,13 @@ func (s *step) crash() {
 
 // endConnection closes a connection, which loses the responses in it. Its late requests may still arrive.
 func (s *state) endConnection(link int) {
-	lost := func(p packet) bool { return p.link == link && p.answer != nil }
+	lost := func(p packet) bool { return p.link == link && p.serverResponse != nil }
 	s.links[link] = 0
 	s.replies = withoutPackets(s.replies, lost)
-	s.late = withoutPackets(s.late, lost)
-	for i, p := range s.late {
+	s.delayed = withoutPackets(s.delayed, lost)
+	for i, p := range s.delayed {
 		if p.link == link {
-			s.late[i] = packet{request: p.request}
+			s.delayed[i] = packet{request: p.request}
 		}
 	}
 }
@@ -190,35 +190,35 @@ func (s *state) endConnection(link int) {
 func (s *step) changeCluster(m move) {
 	c := clusterChange{s.cluster, m.kind, s.cluster.historyOrigin}
 	for range m.arg {
-		c.of = c.of.earlier
+		c.of = c.of.previous
 	}
 	switch m.kind {
-	case othersWrite:
-		s.say("other people write two entries")
+	case othersAppend:
+		s.tracef("other people write two entries")
 	case rollBack:
-		s.say("the cluster is rolled back to entry %d", len(c.of.log))
-		c.losses++
+		s.tracef("the cluster is rolled back to entry %d", len(c.of.log))
+		c.dataLosses++
 		c.rollbacks++
 	case restore:
-		s.say("the cluster is restored from a backup of entry %d", len(c.of.log))
-		c.losses++
+		s.tracef("the cluster is restored from a backup of entry %d", len(c.of.log))
+		c.dataLosses++
 		c.epoch++
-		if s.movesLeft[reachOld] > 0 {
-			s.old = s.cluster
+		if s.movesLeft[reachOldCluster] > 0 {
+			s.oldCluster = s.cluster
 		}
 	}
 	s.cluster = s.servers.applyChange(c)
-	lost := func(p packet) bool { return p.answer == nil && p.id != 0 && s.broken(p.link) }
+	lost := func(p packet) bool { return p.serverResponse == nil && p.id != 0 && s.isLinkBroken(p.link) }
 	s.requests = withoutPackets(s.requests, lost)
-	s.late = withoutPackets(s.late, lost)
+	s.delayed = withoutPackets(s.delayed, lost)
 }
 
 func (s *step) movePacket(m move) {
 	var p packet
 	switch {
 	case m.kind == deliverLate:
-		p = s.late[m.arg]
-		s.late = slices.Concat(s.late[:m.arg], s.late[m.arg+1:])
+		p = s.delayed[m.arg]
+		s.delayed = slices.Concat(s.delayed[:m.arg], s.delayed[m.arg+1:])
 	case len(s.requests) > 0:
 		p = s.requests[0]
 		s.requests = s.requests[1:]
@@ -228,50 +228,50 @@ func (s *step) movePacket(m move) {
 	}
 	switch {
 	case m.kind == delay:
-		s.say("%v is delayed", p)
-		s.late = withPacket(s.late, p)
-	case p.answer != nil:
-		s.say("the client gets %v", p)
+		s.tracef("%v is delayed", p)
+		s.delayed = withPacket(s.delayed, p)
+	case p.serverResponse != nil:
+		s.tracef("the client gets %v", p)
 		reply := p.reply
 		reply.ID = p.id
 		s.sender = p.from
 		s.input(0, session.Answered{Server: p.link, Reply: reply})
 	case m.kind != deliverLate:
-		p.answer = s.serve(p, m.kind)
+		p.serverResponse = s.serve(p, m.kind)
 		s.replies = withPacket(s.replies, p)
 	default:
-		p.answer = s.serve(p, m.kind)
+		p.serverResponse = s.serve(p, m.kind)
 		if p.id != 0 {
-			s.late = withPacket(s.late, p)
+			s.delayed = withPacket(s.delayed, p)
 		}
 	}
 }
 
-func (s *step) serve(p packet, how moveKind) *answer {
+func (s *step) serve(p packet, how moveKind) *serverResponse {
 	if p.id != 0 {
-		s.links[p.link] = 1 + s.cluster.losses
+		s.links[p.link] = 1 + s.cluster.dataLosses
 	}
 	v := &s.cluster
 	story := "the cluster gets %v: %s"
 	switch how {
-	case refuseBusy:
-		s.say("the cluster is too busy for %v", p)
-		return &answer{session.Reply{DSeq: p.dseq, Class: session.NotApplied, Code: string(replica.Busy),
+	case rejectBusy:
+		s.tracef("the cluster is too busy for %v", p)
+		return &serverResponse{session.Reply{DSeq: p.dseq, Class: session.NotApplied, Code: string(replica.Busy),
 			Pos: s.cluster.pos()}, s.cluster}
-	case reachOld:
-		v = &s.old
+	case reachOldCluster:
+		v = &s.oldCluster
 		story = "the old cluster gets %v: %s"
 	case deliverLate:
 		story = "the cluster gets %v, late: %s"
 	}
-	a := s.servers.ask(*v, *p.request)
-	if s.narrate {
-		s.say(story, p, describe(&a.reply))
+	a := s.servers.sendRequest(*v, *p.request)
+	if s.isTracing {
+		s.tracef(story, p, describe(&a.reply))
 	}
 	s.checkReply(*v, p.request, &a.reply)
 	*v = a.from
-	if s.movesLeft[reachOld] == 0 {
-		s.old = nil
+	if s.movesLeft[reachOldCluster] == 0 {
+		s.oldCluster = nil
 	}
 	return a
 }

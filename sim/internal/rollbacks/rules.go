@@ -11,14 +11,14 @@ import (
 // ruleState is what the rules must remember about the path to a state. It is part of the state, so the search never
 // merges two paths that a rule would treat differently.
 type ruleState struct {
-	facts     [maxCommands]commandFlags
-	boundTo   session.Anchor // the client's anchor when the command Scope.bound was submitted
-	follows   uint8          // historyOrigin.losses of the history that the client has switched to since it started
-	crossings uint8          // history switches since the client started
-	stops     uint8          // stops with E_OTHER_HISTORY since the client started
-	waits     uint8
-	warned    bool // the user was notified of a data loss
-	resumed   bool
+	commandFlags    [maxCommands]commandFlags
+	boundAnchor     session.Anchor // the client's anchor when the command Scope.bound was submitted
+	followedHistory uint8          // historyOrigin.losses of the history that the client has switched to since it started
+	historySwitches uint8          // history switches since the client started
+	stops           uint8          // stops with E_OTHER_HISTORY since the client started
+	idleRetries     uint8
+	notifiedOfLoss  bool // the user was notified of a data loss
+	resumed         bool
 }
 
 // commandFlags is a bit set that records what has happened to a command.
@@ -34,21 +34,21 @@ const (
 )
 
 func (p *ruleState) hash() hash {
-	h := hash(0).add(p.boundTo.Index, p.boundTo.Check, bit(p.warned), bit(p.resumed))
+	h := hash(0).add(p.boundAnchor.Index, p.boundAnchor.Check, boolToBit(p.notifiedOfLoss), boolToBit(p.resumed))
 	return h.text(
-		string([]byte{byte(p.facts[0]), byte(p.facts[1]), byte(p.facts[2]), p.follows, p.crossings, p.stops, p.waits}),
+		string([]byte{byte(p.commandFlags[0]), byte(p.commandFlags[1]), byte(p.commandFlags[2]), p.followedHistory, p.historySwitches, p.stops, p.idleRetries}),
 	)
 }
 
 // forgetAtCrash resets the counters for a restarted client, and stops expecting outcomes for commands that never
 // reached its outbox.
 func (p *ruleState) forgetAtCrash() {
-	p.follows = 0
-	p.crossings = 0
+	p.followedHistory = 0
+	p.historySwitches = 0
 	p.stops = 0
-	for i, f := range p.facts {
+	for i, f := range p.commandFlags {
 		if f&stored == 0 {
-			p.facts[i] &^= awaitsOutcome
+			p.commandFlags[i] &^= awaitsOutcome
 		}
 	}
 }
@@ -65,77 +65,77 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	case refused && !foreign && q.pos.Index <= v.pos().Index:
 		s.fail("false-alarm", "the cluster rejected a request that refers to no lost entry")
 	}
-	i, ok := commandIndex(q.what)
+	i, ok := commandIndex(q.kind)
 	if !ok || !executed(r) {
 		return
 	}
-	switch s.facts[i] |= ranOnce; {
-	case v.ran[i] != 0:
-		s.fail("once", "command %c was applied twice, as entries %d and %d", q.what, v.ran[i], r.Pos.Index)
-	case slices.Max(v.ran[i:]) != 0:
-		s.fail("order", "command %c was applied after a command that was submitted later", q.what)
-	case s.facts[i]&notApplied != 0 && v == s.cluster:
-		s.fail("outcome", "command %c was applied, although the user was told that it never would be", q.what)
-	case q.what == s.scope.bound && !s.servers.hasAnchor(v, s.boundTo):
+	switch s.commandFlags[i] |= ranOnce; {
+	case v.executedAt[i] != 0:
+		s.fail("once", "command %c was applied twice, as entries %d and %d", q.kind, v.executedAt[i], r.Pos.Index)
+	case slices.Max(v.executedAt[i:]) != 0:
+		s.fail("order", "command %c was applied after a command that was submitted later", q.kind)
+	case s.commandFlags[i]&notApplied != 0 && v == s.cluster:
+		s.fail("outcome", "command %c was applied, although the user was told that it never would be", q.kind)
+	case q.kind == s.scope.historyBoundCommand && !s.servers.hasAnchor(v, s.boundAnchor):
 		s.fail("bound", "command %c was submitted after entry %d, but was applied to a log without that entry",
-			q.what, s.boundTo.Index)
+			q.kind, s.boundAnchor.Index)
 	}
 }
 
-// checkNote checks a client's note. Each data loss allows one history switch and one stop.
-func (s *step) checkNote(n session.ClientNote) {
+// checkClientEvent checks a client's note. Each data loss allows one history switch and one stop.
+func (s *step) checkClientEvent(n session.ClientNote) {
 	switch n.Kind {
 	case session.WentBack:
-		s.say("the client reports a rollback")
+		s.tracef("the client reports a rollback")
 		if s.cluster.rollbacks == 0 {
 			s.fail("false-alarm", "the client reported a rollback, but there was none")
 		}
 	case session.Restored:
-		s.say("the client crosses")
-		s.follows = s.sender.losses
-		s.crossings++
+		s.tracef("the client crosses")
+		s.followedHistory = s.sender.dataLosses
+		s.historySwitches++
 	case session.Halted:
-		s.say("the client stops with %s", n.Code)
-		s.stops += uint8(bit(n.Code == string(replica.WrongEpoch)))
+		s.tracef("the client stops with %s", n.Code)
+		s.stops += uint8(boolToBit(n.Code == string(replica.WrongEpoch)))
 		if !s.mayStop(n.Code) {
 			s.fail("progress", "the client stopped with %s, but should have continued", n.Code)
 		}
 	default:
 		return
 	}
-	s.warned = true
-	if max(s.crossings, s.stops) > s.cluster.losses {
+	s.notifiedOfLoss = true
+	if max(s.historySwitches, s.stops) > s.cluster.dataLosses {
 		s.fail("false-alarm", "the client reported more rollbacks than the cluster has had")
 	}
 }
 
 func (s *step) mayStop(code string) bool {
 	if code == string(session.NoSession) {
-		return s.scope.newDevice && s.sender.ran[0] == 0
+		return s.scope.newDevice && s.sender.executedAt[0] == 0
 	}
-	return s.scope.stops && s.cluster.losses > 0
+	return s.scope.stopsOnRollback && s.cluster.dataLosses > 0
 }
 
 // checkOutcome checks the outcome that the user receives for a command.
 func (s *step) checkOutcome(o *session.Outcome) {
-	if len(o.Command) == 0 || o.Command[0] == void {
+	if len(o.Command) == 0 || o.Command[0] == cancelRequest {
 		return
 	}
 	r := &o.Reply
 	name := o.Command[0]
 	i := o.Command[0] - 'a'
 	class := r.Class
-	f := &s.facts[i]
+	f := &s.commandFlags[i]
 	switch {
 	case *f&voided != 0 && r.Code == string(session.SeqReused): // the command arrived before its Void
 		class = session.Applied
 	case o.ID >= firstVoidID && class == session.Applied:
 		class = session.NotApplied
 	}
-	if s.narrate {
+	if s.isTracing {
 		words := [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected",
 			session.NotApplied: "not applied"}
-		s.say("the user is told of %c: %s", name, strings.TrimSpace(words[class]+" "+r.Code))
+		s.tracef("the user is told of %c: %s", name, strings.TrimSpace(words[class]+" "+r.Code))
 	}
 	outdated := r.Code == string(session.Outdated)
 	if class != session.Unknown || outdated {
@@ -144,19 +144,19 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	switch {
 	case class == session.Rejected, r.Code == string(session.Window):
 		s.fail("outcome", "command %c should have succeeded, but failed with %s", name, r.Code)
-	case class == session.Applied && s.sender.ran[i] != r.Pos.Index:
+	case class == session.Applied && s.sender.executedAt[i] != r.Pos.Index:
 		s.fail("outcome", "command %c was reported as applied, but entry %d is a different command", name, r.Pos.Index)
-	case class == session.Applied && s.sender.losses < s.follows:
+	case class == session.Applied && s.sender.dataLosses < s.followedHistory:
 		s.fail("outcome", "command %c was reported as applied, based on a log that the client has abandoned", name)
 	case class == session.Applied:
 		*f |= applied
 	case class != session.NotApplied:
 	case *f&voided != 0 && !outdated:
 		// A Void is itself a command, so it is valid only in its own history.
-		if s.sender != nil && s.sender.ran[i] != 0 {
+		if s.sender != nil && s.sender.executedAt[i] != 0 {
 			s.fail("outcome", "command %c was reported as voided, but was applied", name)
 		}
-	case s.cluster.ran[i] != 0, *f&ranOnce != 0 && !outdated:
+	case s.cluster.executedAt[i] != 0, *f&ranOnce != 0 && !outdated:
 		s.fail("outcome", "command %c was reported as not applied, but was applied", name)
 	default:
 		*f |= notApplied
@@ -170,32 +170,32 @@ const maxWaits = 3
 func (s *step) checkState() {
 	for _, l := range s.outbox.Add {
 		if i, ok := commandIndex(l.Command[0]); ok {
-			s.facts[i] |= stored
+			s.commandFlags[i] |= stored
 		}
 	}
 	switch {
-	case s.waits > maxWaits:
+	case s.idleRetries > maxWaits:
 		s.fail("progress", "the client received all its responses, but never finished")
-	case s.scope.stops && !s.resumed && s.client.Pos().Epoch > 1:
+	case s.scope.stopsOnRollback && !s.resumed && s.client.Pos().Epoch > 1:
 		s.fail("stop", "the client continued in a new epoch without Resume")
-	case s.quiet() && s.client.Idle():
-		s.checkAtRest()
+	case s.isIdle() && s.client.Idle():
+		s.checkWhenIdle()
 	}
 	s.checkFeed()
 }
 
-func (s *step) checkAtRest() {
+func (s *step) checkWhenIdle() {
 	pos, anchor := s.client.Shown()
-	known := !s.scope.newDevice || s.cluster.ran[0] != 0
-	unaware := !s.warned && known && pos.Epoch == s.cluster.epoch && s.servers.hasAnchor(s.cluster, anchor)
-	for i, f := range s.facts {
+	known := !s.scope.newDevice || s.cluster.executedAt[0] != 0
+	unaware := !s.notifiedOfLoss && known && pos.Epoch == s.cluster.epoch && s.servers.hasAnchor(s.cluster, anchor)
+	for i, f := range s.commandFlags {
 		switch {
 		case f&awaitsOutcome != 0:
-			s.fail("progress", "the client dropped command %c without an outcome", letter(i))
-		case f&applied != 0 && s.cluster.ran[i] == 0 && unaware:
+			s.fail("progress", "the client dropped command %c without an outcome", commandLetter(i))
+		case f&applied != 0 && s.cluster.executedAt[i] == 0 && unaware:
 			s.fail("warning",
 				"command %c was acknowledged and then lost, but the user was not told, and the next request will not reveal the loss",
-				letter(i))
+				commandLetter(i))
 		}
 	}
 }
@@ -209,13 +209,13 @@ func (s *step) checkFeed() {
 		return
 	}
 	_, anchor := s.client.Shown()
-	grant := &s.servers.ask(s.cluster, request{what: attach, pos: pos, anchor: anchor}).reply
-	again := request{what: attach, pos: saved, anchor: session.Anchor{Index: grant.Pos.Index, Check: grant.Check}}
+	grant := &s.servers.sendRequest(s.cluster, request{kind: attach, pos: pos, anchor: anchor}).reply
+	again := request{kind: attach, pos: saved, anchor: session.Anchor{Index: grant.Pos.Index, Check: grant.Check}}
 	switch {
 	case grant.Class != session.Applied:
 	case !s.servers.hasAnchor(s.cluster, anchor):
 		s.fail("anchor", "the cluster accepted a feed that refers to the lost entry %d", anchor.Index)
-	case s.servers.ask(s.cluster, again).reply.Class != session.Applied:
+	case s.servers.sendRequest(s.cluster, again).reply.Class != session.Applied:
 		s.fail("feed",
 			"a feed can start at entry %d, but would be rejected after a crash, because the outbox refers to the lost entry %d",
 			pos.Index, saved.Index)

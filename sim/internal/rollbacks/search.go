@@ -21,7 +21,7 @@ type Result struct {
 
 	States, Transitions int
 	Depth               int // moves from the initial state to the farthest state
-	Widest              int // the largest number of states at one depth
+	MaxStatesPerDepth   int // the largest number of states at one depth
 	Servers             int // distinct states of the cluster
 	Requests            int // distinct requests that the real server has handled; the rest were cached
 	ServerSteps         int // Requests plus the distinct changes to the cluster
@@ -38,9 +38,9 @@ const maxDepth = 200
 
 // search holds the state that all steps of a search share.
 type search struct {
-	scope   *Scope
-	servers *serverCache
-	narrate bool
+	scope     *Scope
+	servers   *serverCache
+	isTracing bool
 
 	out   session.ClientOutput // reused buffer
 	bytes []byte               // reused buffer
@@ -51,7 +51,7 @@ type step struct {
 	*search
 	state
 	sender  *server // the server whose response the client receives, or nil
-	story   []string
+	trace   []string
 	failure *Failure
 }
 
@@ -70,8 +70,8 @@ func Run(scope Scope, maxStates int) (r Result) {
 	defer func() {
 		r.States = len(seen)
 		r.Servers = len(x.servers.byKey)
-		r.Requests = len(x.servers.answers)
-		r.ServerSteps = r.Requests + len(x.servers.changed)
+		r.Requests = len(x.servers.responses)
+		r.ServerSteps = r.Requests + len(x.servers.changeResults)
 	}()
 	var moves []move
 	var s step
@@ -83,7 +83,7 @@ func Run(scope Scope, maxStates int) (r Result) {
 		}
 		if number == layerEnd {
 			r.Depth++
-			r.Widest = max(r.Widest, len(queue))
+			r.MaxStatesPerDepth = max(r.MaxStatesPerDepth, len(queue))
 			layerEnd = len(arrivals)
 		}
 		from := queue[0]
@@ -118,9 +118,9 @@ func (x *search) initialState() *state {
 	s := step{search: x,
 		state: state{cluster: x.servers.newCluster(), movesLeft: x.scope.bounds, device: device{outbox: &session.Save{}}}}
 	if !x.scope.newDevice {
-		a := x.servers.ask(s.cluster, request{what: signUp, dseq: 1})
+		a := x.servers.sendRequest(s.cluster, request{kind: signUp, dseq: 1})
 		s.cluster = a.from
-		a.from.earlier = nil
+		a.from.previous = nil
 		s.outbox = &session.Save{Next: 2, Through: 1, Pos: a.reply.Pos}
 		s.outbox.History.Anchor = session.Anchor{Index: a.reply.Pos.Index, Check: a.reply.Check}
 	}
@@ -138,12 +138,12 @@ func pathTo(arrivals []parentLink, number uint32) (path []move) {
 
 // describePath replays the moves of a path, and returns a line for each.
 func (x *search) describePath(from *state, path []move) (lines []string) {
-	x.narrate = true
+	x.isTracing = true
 	for _, m := range path {
 		s := step{search: x, state: *from}
 		s.applyMove(m)
 		from = &s.state
-		lines = append(lines, strings.Join(s.story, "; "))
+		lines = append(lines, strings.Join(s.trace, "; "))
 	}
 	return lines
 }
@@ -160,13 +160,13 @@ func (s *step) applyMove(m move) {
 			panic(broken)
 		}
 	}()
-	s.do(m)
+	s.execute(m)
 	s.checkState()
 }
 
-func (s *step) say(format string, args ...any) {
-	if s.narrate {
-		s.story = append(s.story, fmt.Sprintf(format, args...))
+func (s *step) tracef(format string, args ...any) {
+	if s.isTracing {
+		s.trace = append(s.trace, fmt.Sprintf(format, args...))
 	}
 }
 

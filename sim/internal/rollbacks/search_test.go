@@ -11,7 +11,7 @@ func TestStoryOfARollback(t *testing.T) {
 	x := &search{scope: scope, servers: newServers(scope)}
 	next := move{kind: deliver}
 	got := x.describePath(x.initialState(),
-		[]move{{kind: submit}, next, next, {rollBack, 1}, {hangUp, 0}, {kind: submit}, next, next, next, next})
+		[]move{{kind: submit}, next, next, {rollBack, 1}, {detectDisconnect, 0}, {kind: submit}, next, next, next, next})
 	want := []string{
 		"the user gives a; the client sends a as #2 to s0",
 		"the cluster gets a as #2: done at entry 4",

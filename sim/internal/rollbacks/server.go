@@ -17,23 +17,23 @@ import (
 // cached.
 type server struct {
 	id uint64
-	// earlier is the state before the server's last entries, which a rollback or a restore may return to. It is nil for
+	// previous is the state before the server's last entries, which a rollback or a restore may return to. It is nil for
 	// the initial state.
-	earlier *server
-	machine *replica.Machine
-	disk    *disk.Disk
-	now     time.Duration
+	previous *server
+	machine  *replica.Machine
+	disk     *disk.Disk
+	now      time.Duration
 
 	historyOrigin
-	log []raft.Chain        // chain checksums of all entries, including compacted ones
-	ran [maxCommands]uint64 // the entry at which each command has run, or 0
+	log        []raft.Chain        // chain checksums of all entries, including compacted ones
+	executedAt [maxCommands]uint64 // the entry at which each command has run, or 0
 }
 
 // historyOrigin records the restores and rollbacks that led to a history.
 type historyOrigin struct {
-	epoch     uint64
-	losses    uint8 // number of rollbacks and restores so far
-	rollbacks uint8
+	epoch      uint64
+	dataLosses uint8 // number of rollbacks and restores so far
+	rollbacks  uint8
 }
 
 // serverKey identifies a server's state. Servers with the same key are treated as equal.
@@ -44,20 +44,20 @@ type serverKey struct {
 
 // A request is a client's attempt without its attempt ID.
 type request struct {
-	what          byte // a command's letter, or void, read, attach or signUp
+	kind          byte // a command's letter, or void, read, attach or signUp
 	dseq, through uint64
 	pos           session.Pos
 	anchor        session.Anchor
 }
 
 const (
-	void   = 'v'
-	read   = 'r'
-	attach = 'f' // subscribes to a feed
+	cancelRequest = 'v'
+	read          = 'r'
+	attach        = 'f' // subscribes to a feed
 )
 
-// An answer is a server's response, together with the server's state afterwards.
-type answer struct {
+// An serverResponse is a server's response, together with the server's state afterwards.
+type serverResponse struct {
 	reply session.Reply
 	from  *server
 }
@@ -65,11 +65,11 @@ type answer struct {
 // serverCache memoises all states of the cluster that a search has reached, and the transitions between them. Its maps
 // are never iterated, so map order can't affect determinism.
 type serverCache struct {
-	scope   *Scope
-	byKey   map[serverKey]*server
-	answers map[requestKey]*answer
-	changed map[clusterChange]*server
-	checks  map[issuedChecksum]bool
+	scope           *Scope
+	byKey           map[serverKey]*server
+	responses       map[requestKey]*serverResponse
+	changeResults   map[clusterChange]*server
+	checksumMatches map[issuedChecksum]bool
 }
 
 type requestKey struct {
@@ -95,7 +95,7 @@ const (
 )
 
 func newServers(scope *Scope) *serverCache {
-	return &serverCache{scope, map[serverKey]*server{}, map[requestKey]*answer{},
+	return &serverCache{scope, map[serverKey]*server{}, map[requestKey]*serverResponse{},
 		map[clusterChange]*server{}, map[issuedChecksum]bool{}}
 }
 
@@ -127,24 +127,24 @@ func (all *serverCache) findOrAdd(v *server) *server {
 	return all.byKey[key]
 }
 
-// ask sends a request to a server, or returns the cached result.
-func (all *serverCache) ask(to *server, r request) *answer {
-	if a := all.answers[requestKey{to, r}]; a != nil {
+// sendRequest sends a request to a server, or returns the cached result.
+func (all *serverCache) sendRequest(to *server, r request) *serverResponse {
+	if a := all.responses[requestKey{to, r}]; a != nil {
 		return a
 	}
 	v := to.clone()
-	got := v.serve(r, all.command(r.what))
+	got := v.serve(r, all.command(r.kind))
 	reply := session.Reply{DSeq: r.dseq, Class: got.Class, Code: got.Code, Leader: -1, Expected: got.Expected,
 		Replayed: got.Replayed,
 		Pos:      session.Pos{Epoch: got.Pos.Epoch, Index: uint64(got.Pos.Index)}, Check: got.Check}
-	if i, ok := commandIndex(r.what); ok && executed(&reply) {
-		v.ran[i] = reply.Pos.Index
+	if i, ok := commandIndex(r.kind); ok && executed(&reply) {
+		v.executedAt[i] = reply.Pos.Index
 	}
 	if reply.Check != 0 {
-		all.checks[issuedChecksum{v.log[reply.Pos.Index-1], reply.Check}] = true
+		all.checksumMatches[issuedChecksum{v.log[reply.Pos.Index-1], reply.Check}] = true
 	}
-	a := &answer{reply, all.findOrAdd(v)}
-	all.answers[requestKey{to, r}] = a
+	a := &serverResponse{reply, all.findOrAdd(v)}
+	all.responses[requestKey{to, r}] = a
 	return a
 }
 
@@ -157,7 +157,7 @@ func (all *serverCache) command(what byte) chat.Command {
 	switch {
 	case what == read, what == attach:
 		return nil
-	case what == void:
+	case what == cancelRequest:
 		return chat.Void{}
 	case what == signUp, what == 'a' && all.scope.newDevice:
 		return chat.Signup{Name: account, Token: chat.Token{1}}
@@ -167,13 +167,13 @@ func (all *serverCache) command(what byte) chat.Command {
 
 // applyChange returns the server that results from a change.
 func (all *serverCache) applyChange(c clusterChange) *server {
-	if v := all.changed[c]; v != nil {
+	if v := all.changeResults[c]; v != nil {
 		return v
 	}
 	v := c.of.clone()
 	v.historyOrigin = c.historyOrigin
 	switch c.kind {
-	case othersWrite:
+	case othersAppend:
 		for range 2 {
 			n := byte(len(v.log))
 			v.call(replica.Call{Device: session.DeviceID{2, n}, DSeq: 1,
@@ -191,8 +191,8 @@ func (all *serverCache) applyChange(c clusterChange) *server {
 			v.start(all.scope.compact)
 		}
 	}
-	all.changed[c] = all.findOrAdd(v)
-	return all.changed[c]
+	all.changeResults[c] = all.findOrAdd(v)
+	return all.changeResults[c]
 }
 
 // hasAnchor reports whether an anchor identifies an entry in v's log. Its checksum contains 20 bits of the entry's
@@ -202,14 +202,14 @@ func (all *serverCache) hasAnchor(v *server, a session.Anchor) bool {
 		return a.Index <= v.pos().Index
 	}
 	c := v.log[a.Index-1]
-	return all.checks[issuedChecksum{c, a.Check}] || a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
+	return all.checksumMatches[issuedChecksum{c, a.Check}] || a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
 }
 
 func (v *server) pos() session.Pos { return session.Pos{Epoch: v.epoch, Index: uint64(len(v.log))} }
 
 func (v *server) clone() *server {
 	w := *v
-	w.earlier = v
+	w.previous = v
 	w.machine = v.machine.Clone()
 	w.disk = v.disk.Clone()
 	w.log = slices.Clone(v.log)
@@ -247,7 +247,7 @@ func (v *server) serve(r request, command chat.Command) replica.Reply {
 	c := replica.Call{Device: session.DeviceID{1}, Token: session.Token{1}, DSeq: r.dseq,
 		Through: r.through, Command: command,
 		Pos: replica.Pos{Epoch: r.pos.Epoch, Index: raft.Index(r.pos.Index)}, Anchor: r.anchor}
-	switch r.what {
+	switch r.kind {
 	case read:
 		c.Query = replica.Whoami{}
 	case attach:
@@ -264,7 +264,7 @@ func (v *server) serve(r request, command chat.Command) replica.Reply {
 func (v *server) call(c replica.Call) replica.Reply {
 	c.Conn = 1
 	c.ID = uint64(len(v.log))
-	c.Date = firstDate + (v.now + time.Duration(v.losses)*time.Hour).Milliseconds()
+	c.Date = firstDate + (v.now + time.Duration(v.dataLosses)*time.Hour).Milliseconds()
 	replies := v.step(replica.Calls{List: []replica.Call{c}}).Replies
 	if len(replies) != 1 {
 		panic(fmt.Sprintf("the server sent %d responses to one request, expected one", len(replies)))

@@ -11,11 +11,11 @@ import (
 // state is one node of the search. States share their slices, so nothing is modified in place.
 type state struct {
 	device
-	cluster *server
-	old     *server // the cluster before a restore, while a request may still reach it
+	cluster    *server
+	oldCluster *server // the cluster before a restore, while a request may still reach it
 
 	requests, replies []packet // in flight, oldest first
-	late              []packet // each may arrive at any time, or never
+	delayed           []packet // each may arrive at any time, or never
 	losesRequests     bool     // the network drops all requests, and the client doesn't know yet
 
 	// links holds, for the connection to each address, 1 + historyOrigin.losses of the history that has responded on
@@ -30,9 +30,9 @@ type state struct {
 // are still in flight.
 const addresses = 2
 
-// broken reports whether a connection leads to a cluster that no longer exists. The responses in it may still arrive.
-func (s *state) broken(link int) bool {
-	return s.links[link] != 0 && s.links[link] != 1+s.cluster.losses
+// isLinkBroken reports whether a connection leads to a cluster that no longer exists. The responses in it may still arrive.
+func (s *state) isLinkBroken(link int) bool {
+	return s.links[link] != 0 && s.links[link] != 1+s.cluster.dataLosses
 }
 
 // A packet is a request, or the response to it.
@@ -40,7 +40,7 @@ type packet struct {
 	id   uint64 // the attempt ID; 0 if the connection has closed, so the response is dropped
 	link int
 	*request
-	*answer // nil for a request
+	*serverResponse // nil for a request
 }
 
 func withPacket(list []packet, p packet) []packet { return append(slices.Clip(list), p) }
@@ -50,16 +50,16 @@ func withoutPackets(list []packet, drop func(packet) bool) []packet {
 }
 
 func (p packet) String() string {
-	name := fmt.Sprintf("%c as #%d", p.what, p.dseq)
+	name := fmt.Sprintf("%c as #%d", p.kind, p.dseq)
 	switch {
-	case p.what == read:
+	case p.kind == read:
 		name = "a read"
 	case p.dseq > 1<<32:
 		name = "the probe"
-	case p.what == void:
+	case p.kind == cancelRequest:
 		name = fmt.Sprintf("a Void as #%d", p.dseq)
 	}
-	if p.answer == nil {
+	if p.serverResponse == nil {
 		return name
 	}
 	return fmt.Sprintf("the reply of s%d to %s (%s)", p.link, name, describe(&p.reply))
@@ -99,7 +99,7 @@ func (h hash) text(s string) hash {
 	return h.add(word, uint64(len(s)))
 }
 
-func bit(b bool) uint64 {
+func boolToBit(b bool) uint64 {
 	if b {
 		return 1
 	}
@@ -107,17 +107,17 @@ func bit(b bool) uint64 {
 }
 
 func (s *state) hash() hash {
-	h := s.stateHash.add(s.cluster.id, bit(s.losesRequests), uint64(s.ruleState.hash())).
+	h := s.stateHash.add(s.cluster.id, boolToBit(s.losesRequests), uint64(s.ruleState.hash())).
 		text(string(s.movesLeft[:])).text(string(s.links[:]))
-	if s.old != nil {
-		h = h.add(s.old.id)
+	if s.oldCluster != nil {
+		h = h.add(s.oldCluster.id)
 	}
 	for _, list := range [][]packet{s.requests, s.replies} {
 		for _, p := range list {
 			h = h.add(uint64(p.hash()))
 		}
 	}
-	for _, p := range s.late { // addition makes the hash independent of their order
+	for _, p := range s.delayed { // addition makes the hash independent of their order
 		h += p.hash()
 	}
 	return h
@@ -125,11 +125,11 @@ func (s *state) hash() hash {
 
 // hash covers every field of a packet that the receiver or the rules read.
 func (p packet) hash() hash {
-	h := hash(0).add(p.id, uint64(p.link), uint64(p.what), p.dseq)
-	if p.answer == nil {
+	h := hash(0).add(p.id, uint64(p.link), uint64(p.kind), p.dseq)
+	if p.serverResponse == nil {
 		return h.add(p.through, p.pos.Epoch, p.pos.Index, p.anchor.Index, p.anchor.Check)
 	}
 	r := &p.reply
-	return h.add(uint64(r.Class), r.Expected, r.Pos.Epoch, r.Pos.Index, r.Check, bit(r.Replayed),
-		uint64(p.from.losses)).add(p.from.ran[:]...).text(r.Code)
+	return h.add(uint64(r.Class), r.Expected, r.Pos.Epoch, r.Pos.Index, r.Check, boolToBit(r.Replayed),
+		uint64(p.from.dataLosses)).add(p.from.executedAt[:]...).text(r.Code)
 }

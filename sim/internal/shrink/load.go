@@ -2,8 +2,8 @@ package shrink
 
 import "parley/sim/plan"
 
-// lightenLoad makes a plan's Load smaller and simpler. Each reduction is repeated for as long as the failure persists.
-func (s *shrinker) lightenLoad() {
+// reduceLoad makes a plan's Load smaller and simpler. Each reduction is repeated for as long as the failure persists.
+func (s *shrinker) reduceLoad() {
 	for _, lighten := range []func(*plan.Load){
 		func(l *plan.Load) { l.Messages = 0 },
 		func(l *plan.Load) { l.BusyRoom = 0 },

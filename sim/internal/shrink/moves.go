@@ -6,20 +6,20 @@ import (
 	"parley/sim/plan"
 )
 
-// thinMoves removes actions of the epilogue's simulated users: first whole turns, then all moves of one kind, then
+// removeMoves removes actions of the epilogue's simulated users: first whole turns, then all moves of one kind, then
 // single moves.
-func (s *shrinker) thinMoves() {
-	if !s.listMoves() {
+func (s *shrinker) removeMoves() {
+	if !s.recordMoves() {
 		return
 	}
-	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Segment: m.Segment}, true })
-	s.listMoves()
-	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return plan.Move{Do: m.Do}, !m.IsSegment() })
-	s.thinMovesBy(func(m plan.Move) (plan.Move, bool) { return m, !m.IsSegment() })
+	s.removeMoveGroups(func(m plan.Move) (plan.Move, bool) { return plan.Move{Segment: m.Segment}, true })
+	s.recordMoves()
+	s.removeMoveGroups(func(m plan.Move) (plan.Move, bool) { return plan.Move{Do: m.Do}, !m.IsSegment() })
+	s.removeMoveGroups(func(m plan.Move) (plan.Move, bool) { return m, !m.IsSegment() })
 }
 
-// listMoves records the run's moves in the plan, and reports whether there are any.
-func (s *shrinker) listMoves() bool {
+// recordMoves records the run's moves in the plan, and reports whether there are any.
+func (s *shrinker) recordMoves() bool {
 	if s.over {
 		return false
 	}
@@ -27,8 +27,8 @@ func (s *shrinker) listMoves() bool {
 	return len(s.plan().Moves) > 0
 }
 
-// thinMovesBy removes groups of moves. It keeps the first move, because an empty list would allow all moves.
-func (s *shrinker) thinMovesBy(groupOf func(plan.Move) (group plan.Move, removable bool)) {
+// removeMoveGroups removes groups of moves. It keeps the first move, because an empty list would allow all moves.
+func (s *shrinker) removeMoveGroups(groupOf func(plan.Move) (group plan.Move, removable bool)) {
 	places := map[plan.Move]int{}
 	for _, m := range s.plan().Moves {
 		group, removable := groupOf(m)

@@ -97,13 +97,13 @@ const batchSize = 8
 const maxRounds = 4
 
 func (s *shrinker) search() {
-	s.pass("whom faults hit", s.pin)
+	s.runPass("whom faults hit", s.pin)
 	if s.plan().Load != nil {
-		s.pass("faults", s.thinFaults)
-		s.pass("load", s.lightenLoad)
+		s.runPass("faults", s.thinFaults)
+		s.runPass("load", s.reduceLoad)
 	} else {
 		s.repeatPasses()
-		s.pass("dice", s.removeRandomness)
+		s.runPass("dice", s.removeRandomness)
 		s.repeatPasses()
 	}
 	s.out.Whole = !s.over
@@ -113,23 +113,23 @@ func (s *shrinker) search() {
 func (s *shrinker) repeatPasses() {
 	for range maxRounds {
 		was := s.plan().Encode()
-		s.pass("the end", s.cutEnd)
-		s.pass("faults", s.thinFaults)
-		s.pass("clients", s.dropClients)
-		s.pass("ops", s.thinOps)
-		s.pass("replicas", s.dropVoters)
-		s.pass("second phases", s.dropTrials)
-		s.pass("knobs", s.resetKnobs)
-		s.pass("the crowd", s.thinMoves)
-		s.pass("deviations", s.thinDeviations)
-		s.pass("times", s.roundTimes)
+		s.runPass("the end", s.cutEnd)
+		s.runPass("faults", s.thinFaults)
+		s.runPass("clients", s.dropClients)
+		s.runPass("ops", s.thinOps)
+		s.runPass("replicas", s.dropVoters)
+		s.runPass("second phases", s.dropTrials)
+		s.runPass("knobs", s.resetKnobs)
+		s.runPass("the crowd", s.removeMoves)
+		s.runPass("deviations", s.thinDeviations)
+		s.runPass("times", s.roundTimes)
 		if s.over || bytes.Equal(was, s.plan().Encode()) {
 			return
 		}
 	}
 }
 
-func (s *shrinker) pass(name string, run func()) {
+func (s *shrinker) runPass(name string, run func()) {
 	if s.over {
 		return
 	}
@@ -147,7 +147,7 @@ func (s *shrinker) pass(name string, run func()) {
 
 func (s *shrinker) plan() *plan.Plan { return &s.out.Now.Plan }
 
-func (s *shrinker) failsTheSame(r result.Result) bool { return r.Signature() == s.out.Signature }
+func (s *shrinker) hasSameFailure(r result.Result) bool { return r.Signature() == s.out.Signature }
 
 // adopt tries plans in order and adopts the first that fails in the same way. It returns that plan's index, or -1.
 func (s *shrinker) adopt(plans []plan.Plan) int {
@@ -156,12 +156,12 @@ func (s *shrinker) adopt(plans []plan.Plan) int {
 		for _, p := range plans[from:min(len(plans), from+batchSize)] {
 			trials = append(trials, Candidate{Plan: p, Events: s.eventLimit()})
 		}
-		results := s.o.Try(trials, s.failsTheSame)
+		results := s.o.Try(trials, s.hasSameFailure)
 		for i := range results {
 			s.out.Tried++
 			s.over = s.over || s.out.Tried >= s.o.Most
 			s.chargeEvents(results[i].Stats.Events)
-			if s.failsTheSame(results[i]) {
+			if s.hasSameFailure(results[i]) {
 				s.out.Now = results[i]
 				return from + i
 			}

@@ -23,8 +23,8 @@ type account struct {
 	name string
 }
 
-// NameAccount records the name of an account. It is not a method, because package sim exports the methods of Tape.
-func NameAccount(t *Tape, uid uint64, name string) {
+// RecordAccountName records the name of an account. It is not a method, because package sim exports the methods of Tape.
+func RecordAccountName(t *Tape, uid uint64, name string) {
 	if !slices.ContainsFunc(t.names, func(a account) bool { return a.uid == uid }) {
 		t.names = append(t.names, account{uid, name})
 	}
@@ -73,14 +73,14 @@ func (t *Tape) accountName(uid string) string {
 	return it.name
 }
 
-// Named is like simnames.Replace for a text about a recorded run, which may also refer to users by device ID or account
+// WithDisplayNames is like simnames.Replace for a text about a recorded run, which may also refer to users by device ID or account
 // number. t may be nil.
-func Named(t *Tape, text string) string { return simnames.Replace(withIDs(t, text)) }
+func WithDisplayNames(t *Tape, text string) string { return simnames.Replace(withIDs(t, text)) }
 
 var anyID = regexp.MustCompile(`\b[ncu][0-9]{1,3}\b`)
 
-// AllNamed returns the servers and clients that a text mentions, directly or through a device or an account.
-func AllNamed(t *Tape, text string) (list []Who) {
+// MentionedActors returns the servers and clients that a text mentions, directly or through a device or an account.
+func MentionedActors(t *Tape, text string) (list []Who) {
 	for _, id := range anyID.FindAllString(withIDs(t, text), -1) {
 		list = append(list, FirstNamed(strings.Replace(id, "u", "c", 1)))
 	}

@@ -11,16 +11,16 @@ import (
 // Outline is the part of a recording that spans steps: the states of servers and links, and the outcome of each call.
 // The HTML report is drawn from it. All lists are in chronological order.
 type Outline struct {
-	Phases   []Phase
-	States   []StateChange
-	Links    []LinkChange
-	Calls    []*Call
-	Refusals []RefusedVote
-	// Spared lists the steps in which disk corruption was skipped, because the cluster could not have survived it.
-	Spared   []int
-	Skipped  []SkippedSend
-	Logs     Logs
-	Versions []Version
+	Phases       []Phase
+	States       []StateChange
+	Links        []LinkChange
+	Calls        []*Call
+	RefusedVotes []RefusedVote
+	// SkippedCorruptions lists the steps in which disk corruption was skipped, because the cluster could not have survived it.
+	SkippedCorruptions []int
+	Skipped            []SkippedSend
+	Logs               Logs
+	Versions           []Version
 
 	// These fields are set only for a failed run, with the most relevant entries first.
 	Related  []RelatedEntry // entries that share a value with the failure
@@ -128,24 +128,24 @@ const (
 
 // Hop is one event in the progress of a call.
 type Hop struct {
-	Kind    HopKind
-	Step    int
-	On      Who
-	Peer    Who    // the other end of an attempt, a response or a delivery
-	Sent    int    // for an arriving packet, the step in which Peer sent it; otherwise 0
-	Attempt int    // for an arrival or a response, the step of the attempt
-	Number  uint64 // an attempt's command number; 0 for a read
-	Entry   Position
-	Disks   []Who  // the servers that have the entry on disk when it is committed
-	Leader  Who    // the leader that a response names
-	Code    string // a response's error code
-	Replay  bool   // the response was replayed from the session table
+	Kind       HopKind
+	Step       int
+	On         Who
+	Peer       Who    // the other end of an attempt, a response or a delivery
+	Sent       int    // for an arriving packet, the step in which Peer sent it; otherwise 0
+	Attempt    int    // for an arrival or a response, the step of the attempt
+	Number     uint64 // an attempt's command number; 0 for a read
+	Entry      Position
+	Disks      []Who  // the servers that have the entry on disk when it is committed
+	Leader     Who    // the leader that a response names
+	Code       string // a response's error code
+	IsReplayed bool   // the response was replayed from the session table
 
-	// Own is an entry of the leader's own term. It is either a new leader's first entry, or the entry through which the
+	// LeaderEntry is an entry of the leader's own term. It is either a new leader's first entry, or the entry through which the
 	// leader commits an Entry of an earlier term, in which case Disks lists the servers that have Own. LeaderTerm is
 	// set for every commit of an earlier term's entry, even one without Own, which is a bug.
-	Own        Position
-	LeaderTerm raft.Term
+	LeaderEntry Position
+	LeaderTerm  raft.Term
 }
 
 // HopKind is the type of a Hop.

@@ -23,7 +23,7 @@ const (
 	LongestQuorumWait = 32 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 	LongestReadWait   = 64 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 	LongestSaveWait   = 75 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
-	SlowPeriodMemory  = time.Minute
+	SlowPeriodWindow  = time.Minute
 )
 
 // PreferWithin is how long a new leader may still hand over to a voter with a lower ID, allowing for the slowest clock.

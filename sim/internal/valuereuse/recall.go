@@ -16,8 +16,8 @@ type Pool struct {
 	values map[string][]any // most recently used last; the map is never iterated
 }
 
-// Keep remembers the values in a command, a query, or a struct that contains one.
-func (m *Pool) Keep(call any) {
+// Remember remembers the values in a command, a query, or a struct that contains one.
+func (m *Pool) Remember(call any) {
 	if m.values == nil {
 		m.values = map[string][]any{}
 	}

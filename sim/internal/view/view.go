@@ -87,8 +87,8 @@ type Server struct {
 	FirstCommit raft.Term
 }
 
-// Leads returns the term that the server leads, or 0.
-func (s *Server) Leads() raft.Term {
+// LeaderTerm returns the term that the server leads, or 0.
+func (s *Server) LeaderTerm() raft.Term {
 	if r := s.Status.Raft.Role; r.Kind == raft.Leader {
 		return r.Term
 	}

@@ -26,11 +26,11 @@ func administrationFeature() world.Feature {
 		Mix:   addAdministration,
 		Marks: []plan.Mark{coverage.ResetLinkUsed, coverage.ResetLinkRefused},
 		Ops: []world.Operation{
-			{Kind: plan.DoOperate, Do: operate},
+			{Kind: plan.DoOperate, Do: sendOperatorCommands},
 			{Kind: plan.DoAdminister, Do: inviteFromStolenAccount},
 			{Kind: plan.DoJoin, Do: joinAsGuest},
 			{Kind: doResetLink, Do: makeResetLink},
-			{Kind: doUseReset, Do: useReset},
+			{Kind: doUseReset, Do: useResetLink},
 		},
 	}
 }
@@ -53,8 +53,8 @@ func addAdministration(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// operate sends one or two concurrent operator commands. It sometimes requests the newest feature level first.
-func operate(c *world.Client, r *plan.Roll, op plan.Op) {
+// sendOperatorCommands sends one or two concurrent operator commands. It sometimes requests the newest feature level first.
+func sendOperatorCommands(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(2) == 0 {
 		requestUpgrade(c.World, r)
 	}
@@ -130,12 +130,12 @@ func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
 	c.SwitchAccount(world.FirstGuest+r.UpTo(world.Guests), true, true)
 }
 
-// drawCode returns one of two reset codes, so that a link is often replaced by one with the same code or a different
+// drawResetCode returns one of two reset codes, so that a link is often replaced by one with the same code or a different
 // one.
-func drawCode(r *plan.Roll) chat.InviteHash { return chat.InviteHash{byte(1 + min(1, r.UpTo(4)))} }
+func drawResetCode(r *plan.Roll) chat.InviteHash { return chat.InviteHash{byte(1 + min(1, r.UpTo(4)))} }
 
 func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
-	cmd := chat.CreateReset{Name: world.AccountName(op.To), Hash: drawCode(r),
+	cmd := chat.CreateReset{Name: world.AccountName(op.To), Hash: drawResetCode(r),
 		LifeNs: int64(r.Between(10*time.Millisecond, 10*time.Second))}
 	if isAdmin(c) && op.To != c.Account {
 		c.Send(cmd)
@@ -144,13 +144,13 @@ func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// useReset uses a valid reset link if there is one. Otherwise it may try an invalid one.
-func useReset(c *world.Client, r *plan.Roll, op plan.Op) {
+// useResetLink uses a valid reset link if there is one. Otherwise it may try an invalid one.
+func useResetLink(c *world.Client, r *plan.Roll, op plan.Op) {
 	if c.Account != c.Number {
 		return
 	}
 	k := c.World.Checks
-	code := drawCode(r)
+	code := drawResetCode(r)
 	for i := range c.World.Plan.Clients {
 		if k.Ledger.Chat.HasReset(world.AccountName(i), code, int64(k.Log[len(k.Log)-1].Time)) {
 			c.UseReset(i, code)

@@ -21,8 +21,8 @@ const (
 
 // There are only a few bot names, so that some collide.
 const (
-	firstBot = 3000
-	botNames = 2
+	firstBotNumber = 3000
+	botNameCount   = 2
 )
 
 func botsFeature() world.Feature {
@@ -31,9 +31,9 @@ func botsFeature() world.Feature {
 		Mix:   addBotOps,
 		Marks: world.PostMarks(),
 		Ops: []world.Operation{
-			{Kind: doHook, Do: manageHook},
+			{Kind: doHook, Do: manageWebhook},
 			{Kind: doBot, Do: manageBot},
-			{Kind: doPost, Do: post},
+			{Kind: doPost, Do: postWithToken},
 		},
 	}
 }
@@ -59,32 +59,32 @@ func drawToken(c *world.Client, r *plan.Roll) (hash chat.InviteHash) {
 	return hash
 }
 
-func manageHook(c *world.Client, r *plan.Roll, op plan.Op) {
-	hooks := model(c).Hooks(chatmodel.Now)
+func manageWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
+	hooks := chatModel(c).Hooks(chatmodel.Now)
 	if len(hooks) == 0 || r.UpTo(3) == 0 {
-		createHook(c, r, op)
+		createWebhook(c, r, op)
 		return
 	}
 	h := pick(r, hooks...)
-	if paused := model(c).Paused(); len(paused) > 0 {
+	if paused := chatModel(c).PausedIntegrations(); len(paused) > 0 {
 		c.World.AskServer(r, chat.ResumeProgram{ID: pick(r, paused...).Account.UID})
 	}
 	if r.UpTo(2) == 0 {
 		c.Send(chat.RevokeHook{ID: h.Account.UID})
 	}
-	c.QueryAsync(r, replica.ListHooks{Room: pick(r, chat.Where{}, where(c, r, h.Room), where(c, r, h.Room))})
+	c.QueryAsync(r, replica.ListHooks{Room: pick(r, chat.Where{}, referTo(c, r, h.Room), referTo(c, r, h.Room))})
 }
 
-// createHook creates a webhook, usually in a room that the user manages. A user who manages none creates one first.
-func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
-	managed := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool {
-		return !v.Active(chatmodel.Now) || member(c, v) == nil || !v.ManagedBy(account(c), chatmodel.Now)
+// createWebhook creates a webhook, usually in a room that the user manages. A user who manages none creates one first.
+func createWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
+	managed := slices.DeleteFunc(allConversations(c), func(v *chatmodel.Conversation) bool {
+		return !v.Active(chatmodel.Now) || clientMembership(c, v) == nil || !v.ManagedBy(clientAccount(c), chatmodel.Now)
 	})
-	in := where(c, r, someConversation(c, r, r.UpTo(8) == 0))
+	in := referTo(c, r, someConversation(c, r, r.UpTo(8) == 0))
 	switch {
 	case r.UpTo(8) == 0:
 	case len(managed) > 0:
-		in = whereOrOld(c, r, pick(r, managed...))
+		in = referToByAnyName(c, r, pick(r, managed...))
 	default:
 		in = chat.Where{Name: drawNewName(r)}
 		c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(3) == 0})
@@ -97,21 +97,21 @@ func createHook(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
-	number := firstBot + r.UpTo(botNames)
+	number := firstBotNumber + r.UpTo(botNameCount)
 	name := world.AccountName(number)
-	noteDeliveries(c, c.Roll("note deliveries", op.ID))
+	recordBotDeliveries(c, c.Roll("note deliveries", op.ID))
 	var cmd chat.Command = chat.CreateBot{Name: name, Hash: drawToken(c, r)}
 	switch kind := r.UpTo(8); {
-	case model(c).Named(name, chatmodel.Now) == nil:
+	case chatModel(c).AccountNamed(name, chatmodel.Now) == nil:
 	case kind < 2:
-		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: where(c, r, someConversation(c, r, false)), User: name})
+		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: referTo(c, r, someConversation(c, r, false)), User: name})
 		return
 	case kind < 4 && c.Account == c.Number:
 		c.SwitchAccount(number, false, true)
 		return
 	case kind == 4:
 		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name},
-			chat.CreateReset{Name: name, Hash: drawCode(r), LifeNs: 1},
+			chat.CreateReset{Name: name, Hash: drawResetCode(r), LifeNs: 1},
 			chat.SetBotToken{Name: world.AccountName(op.To), Hash: drawToken(c, r)})
 	default:
 		cmd = chat.SetBotToken{Name: name, Hash: pick(r, drawToken(c, r), drawToken(c, r), chat.InviteHash{})}
@@ -123,19 +123,19 @@ func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-func post(c *world.Client, r *plan.Roll, op plan.Op) {
-	tokens := model(c).Tokens()
+func postWithToken(c *world.Client, r *plan.Roll, op plan.Op) {
+	tokens := chatModel(c).Tokens()
 	if len(tokens) == 0 {
-		pick(r, createHook, manageBot)(c, r, op)
+		pick(r, createWebhook, manageBot)(c, r, op)
 		return
 	}
 	if r.UpTo(5) == 0 && c.PostAgain(r) {
 		return
 	}
 	if r.UpTo(2) == 0 {
-		commandByToken(c, r, op)
-		readByToken(c, c.Roll("read by token", op.ID), tokens)
-		postWithinWindow(c, c.Roll("repeat window", op.ID), op)
+		sendBotCommands(c, r, op)
+		readAsBot(c, c.Roll("read by token", op.ID), tokens)
+		postWithDedupWindow(c, c.Roll("repeat window", op.ID), op)
 	}
 	for i := range r.LogUpTo(3) {
 		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))],
@@ -149,16 +149,16 @@ func post(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// commandByToken makes each bot send commands with its token instead of a device, targeting a message that users also
+// sendBotCommands makes each bot send commands with its token instead of a device, targeting a message that users also
 // target.
-func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendBotCommands(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := pickHotMessage(c, r)
 	in := chat.Where{ID: v.ID}
-	if name := world.AccountName(firstBot); model(c).Named(name, chatmodel.Now) == nil {
+	if name := world.AccountName(firstBotNumber); chatModel(c).AccountNamed(name, chatmodel.Now) == nil {
 		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 	}
-	for _, bot := range model(c).Accounts() {
-		token := model(c).TokenOf(bot)
+	for _, bot := range chatModel(c).Accounts() {
+		token := chatModel(c).TokenOf(bot)
 		if !bot.Exists() || token == (chat.InviteHash{}) || v.IsDirect() {
 			continue
 		}
@@ -178,12 +178,12 @@ func commandByToken(c *world.Client, r *plan.Roll, op plan.Op) {
 				chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0},
 				chat.Edit{In: in, Seq: recent, Body: "e" + body}, chat.Unsend{In: in, Seq: recent})}, true)
 		}
-		manageByToken(c, r, token, v, seq)
+		manageRoomAsBot(c, r, token, v, seq)
 	}
 }
 
-// manageByToken makes a bot pin a message or change a room, and query where a message's attachments begin.
-func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chatmodel.Conversation, seq uint64) {
+// manageRoomAsBot makes a bot pin a message or change a room, and query where a message's attachments begin.
+func manageRoomAsBot(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chatmodel.Conversation, seq uint64) {
 	in := chat.Where{ID: v.ID}
 	own := chat.Where{Name: drawRoomName(r)}
 	c.Post(r, replica.Post{Hash: token, Command: pick[chat.Command](r,
@@ -192,21 +192,21 @@ func manageByToken(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chat
 		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own),
 			User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
 		chat.ChangeRoom{Op: pick(r, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom), Room: pick(r, in, own)})}, true)
-	if n := len(v.Messages); n > 0 && !tokensMayMove(c.World) {
+	if n := len(v.Messages); n > 0 && !tokensMayChangeOwner(c.World) {
 		c.AskByToken(r, token, v.Messages[n-r.LogUpTo(n)].AttachmentsQuery())
 	}
 }
 
-// postWithinWindow gives a bot a deduplication window, and makes it post to several servers with derived keys.
-func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
-	name := world.AccountName(firstBot)
-	token := model(c).TokenOf(model(c).Named(name, chatmodel.Now))
+// postWithDedupWindow gives a bot a deduplication window, and makes it post to several servers with derived keys.
+func postWithDedupWindow(c *world.Client, r *plan.Roll, op plan.Op) {
+	name := world.AccountName(firstBotNumber)
+	token := chatModel(c).TokenOf(chatModel(c).AccountNamed(name, chatmodel.Now))
 	if token == (chat.InviteHash{}) {
 		return
 	}
 	c.World.AskServer(r, chat.SetBotOption{Name: name, Option: chat.BotRepeatWindow, Value: uint64(r.UpTo(3))})
 	c.World.AskServer(r, chat.NoteRefusal{Hash: token, Refusal: chat.BotRefusal{Error: "no_text", Date: int64(op.ID)}})
-	noteDeliveries(c, c.Roll("note deliveries", op.ID))
+	recordBotDeliveries(c, c.Roll("note deliveries", op.ID))
 	sum := r.Next()
 	for i := range 3 { // the texts differ, so that checkers can tell which is stored
 		send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.w%d;", c.Number, op.ID, i)}
@@ -215,25 +215,25 @@ func postWithinWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// noteDeliveries makes servers record the unacknowledged envelopes of each bot's device. It sends two records
+// recordBotDeliveries makes servers record the unacknowledged envelopes of each bot's device. It sends two records
 // concurrently, as two sockets would.
-func noteDeliveries(c *world.Client, r *plan.Roll) {
-	for _, a := range model(c).Accounts() {
+func recordBotDeliveries(c *world.Client, r *plan.Roll) {
+	for _, a := range chatModel(c).Accounts() {
 		for i := 0; i < 2 && a.IsIntegration() && len(a.Devices) > 0; i++ {
 			c.World.AskServer(r, chatmodel.DrawDelivery(pick(r, a.Devices...), r.Next()))
 		}
 	}
 }
 
-// tokensMayMove reports whether a token can move to another bot during a read. Real tokens are random and cannot, so
+// tokensMayChangeOwner reports whether a token can move to another bot during a read. Real tokens are random and cannot, so
 // such runs make no reads with tokens.
-func tokensMayMove(w *world.World) bool {
+func tokensMayChangeOwner(w *world.World) bool {
 	return w.SharesIdentifiers() || w.ReusesValues() || world.HasMoves(&w.Plan)
 }
 
-// readByToken reads with the newest tokens, which may be revoked or belong to a webhook.
-func readByToken(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
-	if tokensMayMove(c.World) {
+// readAsBot reads with the newest tokens, which may be revoked or belong to a webhook.
+func readAsBot(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
+	if tokensMayChangeOwner(c.World) {
 		return
 	}
 	v, root := pickHotMessage(c, r)

@@ -9,25 +9,25 @@ import (
 	"parley/sim/plan"
 )
 
-// doCertify makes each server order certificates, based on its own applied state, from a CA that often fails.
+// doOrderCertificates makes each server order certificates, based on its own applied state, from a CA that often fails.
 // Meanwhile, operators change the domain.
 
-const doCertify plan.OpKind = "certify"
+const doOrderCertificates plan.OpKind = "certify"
 
 func certificatesFeature() world.Feature {
 	return world.Feature{Name: "certificates", Mix: addCertificates,
-		Ops: []world.Operation{{Kind: doCertify, Do: certify}}}
+		Ops: []world.Operation{{Kind: doOrderCertificates, Do: orderCertificates}}}
 }
 
 // addCertificates replaces the first operation in a tenth of the plans. Later features may replace it again.
 func addCertificates(p *plan.Plan, r *plan.Roll) {
 	if len(p.Ops) > 0 && r.Ppm(100_000) {
-		p.Ops[0].Kind = doCertify
+		p.Ops[0].Kind = doOrderCertificates
 	}
 }
 
-// certify makes a random server take a certificate step every 10 ms, until the fault phase ends.
-func certify(c *world.Client, r *plan.Roll, _ plan.Op) {
+// orderCertificates makes a random server take a certificate step every 10 ms, until the fault phase ends.
+func orderCertificates(c *world.Client, r *plan.Roll, _ plan.Op) {
 	w := c.World
 	life := []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
 	var step func()

@@ -31,7 +31,7 @@ func addContinuousBackup(p *plan.Plan, r *plan.Roll) {
 }
 
 func switchContinuousBackup(c *world.Client, r *plan.Roll, _ plan.Op) {
-	if model(c).Setting("backup-recipient") == "off" {
+	if chatModel(c).Setting("backup-recipient") == "off" {
 		c.World.AskServer(r, chat.Set{Name: "backup-recipient", Value: "age1" + strings.Repeat("q", 58)})
 		return
 	}

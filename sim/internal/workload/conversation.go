@@ -33,7 +33,7 @@ func conversationFeature() world.Feature {
 			{Kind: doReact, Do: react},
 			{Kind: doReply, Do: reply},
 			{Kind: doThreadRead, Do: readThread},
-			{Kind: doConfigure, Do: configure},
+			{Kind: doConfigure, Do: configureRoom},
 		},
 	}
 }
@@ -46,13 +46,13 @@ func addConversation(p *plan.Plan, r *plan.Roll) {
 	kinds := []plan.OpKind{doReact, doReact, doReply, doReply, doReply, doThreadRead, doThreadRead, doConfigure,
 		doConfigure}
 	for i := range p.Ops {
-		if r.Ppm(500_000) && p.Ops[i].Kind != doCrowd {
+		if r.Ppm(500_000) && p.Ops[i].Kind != doChatFuzz {
 			p.Ops[i].Kind = kinds[r.UpTo(len(kinds))]
 		}
 	}
 }
 
-func model(c *world.Client) *chatmodel.Model { return c.World.Checks.Ledger.Model }
+func chatModel(c *world.Client) *chatmodel.Model { return c.World.Checks.Ledger.Model }
 
 func pick[T any](r *plan.Roll, list ...T) T { return list[r.UpTo(len(list))] }
 
@@ -69,9 +69,9 @@ func pickHotMessage(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uin
 	if c.World.Focused(chatfuzz.OneMessage, r) {
 		return v, focusedMessage(v)
 	}
-	for _, other := range conversations(c) {
+	for _, other := range allConversations(c) {
 		isPreferred := (kind < 2 && len(other.Members) > len(v.Members)) || (kind == 2 && other.Private)
-		if isPreferred && member(c, other) != nil && other.Active(chatmodel.Now) && other.Last() > 0 {
+		if isPreferred && clientMembership(c, other) != nil && other.Active(chatmodel.Now) && other.Last() > 0 {
 			v = other
 		}
 	}
@@ -101,14 +101,14 @@ func pickActiveMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 // conversationName returns a name that resolves to a conversation. For a room, it may be a former name.
 func conversationName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) string {
 	if v.IsDirect() {
-		return v.Partner(account(c)).Name
+		return v.Partner(clientAccount(c)).Name
 	}
 	return pick(r, append(v.OldNames(chatmodel.Now), v.Name)...)
 }
 
-// whereOrOld is like where, but may use a room's former name.
-func whereOrOld(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
-	if in := where(c, r, v); in.ID != 0 {
+// referToByAnyName is like where, but may use a room's former name.
+func referToByAnyName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
+	if in := referTo(c, r, v); in.ID != 0 {
 		return in
 	}
 	return chat.Where{Name: conversationName(c, r, v)}
@@ -130,7 +130,7 @@ func react(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.World.AskServer(r, chat.Set{Name: "max-reactions", Value: pick(r, "1", "2", "50")})
 	}
 	for range burstSize(c, r) {
-		if in := whereOrOld(c, r, v); r.UpTo(4) == 0 {
+		if in := referToByAnyName(c, r, v); r.UpTo(4) == 0 {
 			c.Send(chat.Pin{In: in, Seq: seq, Remove: r.UpTo(4) == 0})
 		} else {
 			c.Send(chat.React{In: in, Seq: seq, Emoji: pick(r, chatmodel.Emoji()[:5]...), Remove: r.UpTo(3) == 0})
@@ -142,7 +142,7 @@ func react(c *world.Client, r *plan.Roll, op plan.Op) {
 func reply(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, root := pickHotMessage(c, r)
 	for i := range burstSize(c, r) {
-		switch kind, in := r.UpTo(10), whereOrOld(c, r, v); {
+		switch kind, in := r.UpTo(10), referToByAnyName(c, r, v); {
 		case kind == 0 || v.Last() == 0:
 			c.Send(chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i)})
 		case kind < 3:
@@ -154,7 +154,7 @@ func reply(c *world.Client, r *plan.Roll, op plan.Op) {
 				Placement: pick(r, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)})
 		}
 	}
-	c.QueryAsync(r, replica.Typing{In: whereOrOld(c, r, v), Root: root})
+	c.QueryAsync(r, replica.Typing{In: referToByAnyName(c, r, v), Root: root})
 }
 
 func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
@@ -165,7 +165,7 @@ func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // threadQuery returns a random query for a thread page, a history page with or without replies, or a message list.
 func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root uint64) replica.Query {
-	in := whereOrOld(c, r, v)
+	in := referToByAnyName(c, r, v)
 	kind := r.UpTo(10)
 	if kind < 3 {
 		q := replica.ListMessages{Kind: replica.ListKind(1 + kind), In: in, Limit: pick(r, 0, 1, 2)}
@@ -194,10 +194,10 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 	return page
 }
 
-// configure changes the settings of a room, usually one that the user owns. A user who owns none usually creates one.
-func configure(c *world.Client, r *plan.Roll, op plan.Op) {
-	owned := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
-		return member(c, v) == nil || !member(c, v).Owner()
+// configureRoom changes the settings of a room, usually one that the user owns. A user who owns none usually creates one.
+func configureRoom(c *world.Client, r *plan.Roll, op plan.Op) {
+	owned := slices.DeleteFunc(slices.Clone(allConversations(c)), func(v *chatmodel.Conversation) bool {
+		return clientMembership(c, v) == nil || !clientMembership(c, v).Owner()
 	})
 	v := someConversation(c, r, false)
 	if len(owned) == 0 && r.UpTo(4) > 0 {
@@ -207,7 +207,7 @@ func configure(c *world.Client, r *plan.Roll, op plan.Op) {
 	if len(owned) > 0 && r.UpTo(6) > 0 {
 		v = pick(r, owned...)
 	}
-	cmd := chat.ConfigureRoom{Room: whereOrOld(c, r, v)}
+	cmd := chat.ConfigureRoom{Room: referToByAnyName(c, r, v)}
 	switch kind := r.UpTo(10); {
 	case v.ID != 0 && !v.Active(chatmodel.Now):
 		cmd.Op = chat.UnarchiveRoom
@@ -239,7 +239,7 @@ func drawNewName(r *plan.Roll) string {
 
 // inviteBetweenPinAndReply pins a message, invites a user and replies to the message, without waiting for responses.
 func inviteBetweenPinAndReply(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
-	in := whereOrOld(c, r, v)
+	in := referToByAnyName(c, r, v)
 	root := pickActiveMessage(r, v)
 	steps := []chat.Command{
 		chat.Pin{In: in, Seq: root},
@@ -262,9 +262,9 @@ func finalListReads(c *world.Client) []replica.Query {
 		replica.ListConversations{Groups: true}}
 }
 
-// drawGroup returns a group name made of the first three accounts in varying order, with or without the caller, and
+// drawGroupDMName returns a group name made of the first three accounts in varying order, with or without the caller, and
 // occasionally one more.
-func drawGroup(c *world.Client, r *plan.Roll, op plan.Op) string {
+func drawGroupDMName(c *world.Client, r *plan.Roll, op plan.Op) string {
 	var names []string
 	for i, start := 0, r.UpTo(3); i < 3; i++ {
 		if n := (start + i) % 3; n != c.Account || r.UpTo(2) == 0 {

@@ -7,9 +7,9 @@ import (
 	"parley/sim/plan"
 )
 
-// doCrowd ends the run with simulated users who try edge cases; see package chatfuzz. Each such operation adds
+// doChatFuzz ends the run with simulated users who try edge cases; see package chatfuzz. Each such operation adds
 // commandsPerFuzzOp commands, so that shrinking can reduce the number.
-const doCrowd plan.OpKind = "crowd"
+const doChatFuzz plan.OpKind = "crowd"
 
 const commandsPerFuzzOp = 150
 
@@ -18,11 +18,11 @@ func countOps(w *world.World, kind plan.OpKind) int {
 }
 
 func chatFuzzFeature() world.Feature {
-	size := func(w *world.World) int { return countOps(w, doCrowd) }
+	size := func(w *world.World) int { return countOps(w, doChatFuzz) }
 	return world.Feature{
 		Name: "crowd",
 		Mix:  addChatFuzz,
-		Ops:  []world.Operation{{Kind: doCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Ops:  []world.Operation{{Kind: doChatFuzz, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return size(w) > 0 }, Run: func(w *world.World) {
 			w.RunChatFuzzer(commandsPerFuzzOp * size(w))
 		}},
@@ -43,6 +43,6 @@ func addChatFuzz(p *plan.Plan, r *plan.Roll) {
 		return
 	}
 	for i := range uint64(4) {
-		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + i, Kind: doCrowd})
+		p.Ops = append(p.Ops, plan.Op{ID: 1<<29 + i, Kind: doChatFuzz})
 	}
 }

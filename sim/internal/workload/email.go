@@ -20,8 +20,8 @@ func emailFeature() world.Feature {
 	return world.Feature{Name: "email", Mix: addEmail, Ops: []world.Operation{{Kind: plan.DoEmail, Do: useEmail}}}
 }
 
-// emailDrillFeature is listed separately, because it must run before the jobs replace the cluster.
-func emailDrillFeature() world.Feature {
+// emailEpilogueFeature is listed separately, because it must run before the jobs replace the cluster.
+func emailEpilogueFeature() world.Feature {
 	return world.Feature{Name: "email drill", Epilogue: world.EmailEpilogue()}
 }
 
@@ -46,24 +46,24 @@ func addEmail(p *plan.Plan, r *plan.Roll) {
 
 func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
-	a := account(c)
+	a := clientAccount(c)
 	if a == nil {
 		return
 	}
-	if !model(c).MailRelay(chatmodel.Now).IsOn() {
+	if !chatModel(c).MailRelay(chatmodel.Now).IsOn() {
 		w.AskServer(r, w.SetMailRelay())
 	}
 	e := a.Email(chatmodel.Now)
 	link := chatfuzz.MailLink(r.Next() | 1)
 	confirm, reset := a.EmailedCodes()
 	invite := chat.MailInvite{Address: "new@example.org", LifeNs: int64(time.Hour), Link: link}
-	invited := model(c).RecentInvitation(r.UpTo)
+	invited := chatModel(c).RecentInvitation(r.UpTo)
 	switch kind := r.UpTo(16); {
 	case e.Pending != "":
 		c.Send(chat.ConfirmEmail{Hash: confirm})
 	case e.Address == "" || kind == 0:
 		address := pick(r, "unknown", "home", "work", "shared", "other") + "@example.org"
-		afterProof(c, chat.SetEmail{Address: address, Link: link}, func() {})
+		sendAfterReauth(c, chat.SetEmail{Address: address, Link: link}, func() {})
 	case e.Off || kind == 1:
 		c.Send(chat.SetEmailNotify{On: e.Off})
 	case kind == 2:

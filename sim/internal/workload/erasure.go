@@ -30,7 +30,7 @@ func erasureFeature() world.Feature {
 		Mix:  addErasure,
 		Ops: []world.Operation{
 			{Kind: doModerate, Do: moderate},
-			{Kind: doErase, Do: erase},
+			{Kind: doErase, Do: eraseAccountOrRoom},
 			{Kind: doRetention, Do: setRetention},
 			{Kind: doErasedRead, Do: readErased},
 		},
@@ -38,7 +38,7 @@ func erasureFeature() world.Feature {
 }
 
 // addErasure replaces a quarter of the operations in two fifths of the plans with rooms. A third of those plans set no
-// retention, which leaves more for the other kinds of erasure. A fifth end with doCrowd.
+// retention, which leaves more for the other kinds of erasure. A fifth end with doChatFuzz.
 func addErasure(p *plan.Plan, r *plan.Roll) {
 	if !p.HasRooms() || !r.Ppm(400_000) {
 		return
@@ -50,12 +50,12 @@ func addErasure(p *plan.Plan, r *plan.Roll) {
 		kinds = append(kinds, doRetention, doRetention)
 	}
 	for i := range p.Ops {
-		if r.UpTo(4) == 0 && p.Ops[i].Kind != doCrowd {
+		if r.UpTo(4) == 0 && p.Ops[i].Kind != doChatFuzz {
 			p.Ops[i].Kind = pick(r, kinds...)
 		}
 	}
-	if r.UpTo(5) == 0 && !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == doCrowd }) {
-		p.Ops = append(p.Ops, plan.Op{ID: 1 << 29, Kind: doCrowd}, plan.Op{ID: 1<<29 + 1, Kind: doCrowd})
+	if r.UpTo(5) == 0 && !slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == doChatFuzz }) {
+		p.Ops = append(p.Ops, plan.Op{ID: 1 << 29, Kind: doChatFuzz}, plan.Op{ID: 1<<29 + 1, Kind: doChatFuzz})
 	}
 }
 
@@ -71,8 +71,8 @@ func maybeRequestAdmin(c *world.Client, r *plan.Roll) bool {
 
 func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 	v, seq := pickHotMessage(c, r)
-	in := whereOrOld(c, r, v)
-	reported := model(c).Reported()
+	in := referToByAnyName(c, r, v)
+	reported := chatModel(c).ReportedMessages()
 	switch kind := r.UpTo(6); {
 	case kind < 3 && len(reported) > 0 && !maybeRequestAdmin(c, r):
 		msg := pick(r, reported...)
@@ -86,7 +86,7 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 			seq--
 		}
 		c.Send(chat.ReportMessage{In: in, Seq: seq, Reason: pick(r, "", "spam")})
-	case (member(c, v) != nil && member(c, v).Owner()) || !maybeRequestAdmin(c, r):
+	case (clientMembership(c, v) != nil && clientMembership(c, v).Owner()) || !maybeRequestAdmin(c, r):
 		c.Send(chat.RemoveMessage{In: in, Seq: seq})
 	}
 	c.QueryAsync(r, threadQuery(c, r, v, seq))
@@ -103,10 +103,10 @@ func previewAndSend(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd
 	c.World.AskServer(r, cmd)
 }
 
-// erase erases an account, usually an already deleted one, or deletes a room. If the account was in use, its client
+// eraseAccountOrRoom erases an account, usually an already deleted one, or deletes a room. If the account was in use, its client
 // signs up again.
-func erase(c *world.Client, r *plan.Roll, _ plan.Op) {
-	accounts := model(c).Accounts()
+func eraseAccountOrRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
+	accounts := chatModel(c).Accounts()
 	if len(accounts) == 0 {
 		return
 	}

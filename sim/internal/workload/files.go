@@ -22,7 +22,7 @@ func filesFeature() world.Feature {
 		Ops: []world.Operation{
 			{Kind: world.DoUpload, Do: upload},
 			{Kind: world.DoFileRead, Do: readFiles},
-			{Kind: world.DoUnshare, Do: unshare},
+			{Kind: world.DoUnshare, Do: removeAttachment},
 		},
 	}
 }
@@ -33,7 +33,7 @@ func addFiles(p *plan.Plan, r *plan.Roll) {
 		return
 	}
 	for i := range p.Ops {
-		if r.UpTo(3) == 0 && p.Ops[i].Kind != doCrowd {
+		if r.UpTo(3) == 0 && p.Ops[i].Kind != doChatFuzz {
 			p.Ops[i].Kind = pick(r, world.DoUpload, world.DoUpload, world.DoUpload, world.DoFileRead,
 				world.DoFileRead, world.DoUnshare)
 		}
@@ -110,7 +110,7 @@ func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.Fi
 		cmd.ReplyTo = root
 		cmd.Placement = pick(r, chat.InThread, chat.InBoth)
 	case kind == 2:
-		cmd.To = drawGroup(c, r, op)
+		cmd.To = drawGroupDMName(c, r, op)
 	case kind < 5:
 		cmd.To = world.AccountName(op.To)
 	}
@@ -120,7 +120,7 @@ func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.Fi
 // someFile returns a random file, or nil. It prefers recent files, and usually picks one that still exists and
 // satisfies fits.
 func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *chatmodel.File {
-	list := model(c).Files()
+	list := chatModel(c).Files()
 	if r.UpTo(6) > 0 {
 		list = slices.DeleteFunc(slices.Clone(list), func(f *chatmodel.File) bool {
 			return f.State(chatmodel.Now) == 0 || !fits(f)
@@ -139,10 +139,10 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 		if f.Message == nil || f.State(chatmodel.Now) == 0 {
 			return false
 		}
-		v := model(c).Conversation(f.Message.Conversation)
-		return member(c, v) != nil && f.Message.Seq < v.FirstFor(account(c), chatmodel.Now)
+		v := chatModel(c).Conversation(f.Message.Conversation)
+		return clientMembership(c, v) != nil && f.Message.Seq < v.FirstReadableSeq(clientAccount(c), chatmodel.Now)
 	}
-	if op.ID%2 == 0 || !slices.ContainsFunc(model(c).Files(), fits) {
+	if op.ID%2 == 0 || !slices.ContainsFunc(chatModel(c).Files(), fits) {
 		fits = func(*chatmodel.File) bool { return true }
 	}
 	f := someFile(c, r, fits)
@@ -162,10 +162,10 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 		Before: pick(r, 0, 0, f.Message.Seq)})
 }
 
-// unshare usually deletes or edits one of the user's messages with attachments. Otherwise it tries to drop or reuse a
+// removeAttachment usually deletes or edits one of the user's messages with attachments. Otherwise it tries to drop or reuse a
 // file, which is rarely allowed.
-func unshare(c *world.Client, r *plan.Roll, op plan.Op) {
-	f := someFile(c, r, func(f *chatmodel.File) bool { return f.Owner == account(c) })
+func removeAttachment(c *world.Client, r *plan.Roll, op plan.Op) {
+	f := someFile(c, r, func(f *chatmodel.File) bool { return f.Owner == clientAccount(c) })
 	if f == nil {
 		upload(c, r, op)
 		return

@@ -10,9 +10,9 @@ import (
 
 // focusedRoom returns the oldest active, user-created room that has members and that the user can know of, or nil.
 func focusedRoom(c *world.Client) *chatmodel.Conversation {
-	for _, v := range conversations(c) {
+	for _, v := range allConversations(c) {
 		isInUse := chat.IsRoom(v.Name) && !v.IsGeneral() && v.Active(chatmodel.Now) && len(v.Members) > 0
-		if isInUse && (!v.Private || v.WasMember(account(c))) {
+		if isInUse && (!v.Private || v.WasMember(clientAccount(c))) {
 			return v
 		}
 	}

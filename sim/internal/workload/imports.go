@@ -29,7 +29,7 @@ func importsFeature() world.Feature {
 		Ops: []world.Operation{
 			{Kind: doImport, Do: beginImport},
 			{Kind: doImportRead, Do: useImportedConversation},
-			{Kind: doClaim, Do: claim},
+			{Kind: doClaim, Do: useImportedAccount},
 		},
 	}
 }
@@ -53,12 +53,12 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 }
 
 // isRareOp reports whether few plans have this kind of operation, so that other features shouldn't replace it.
-func isRareOp(op plan.Op) bool { return op.Kind == doCrowd }
+func isRareOp(op plan.Op) bool { return op.Kind == doChatFuzz }
 
 // Imported users have the names of clients, or one of these few names.
 const (
-	firstImported = 2000
-	importedNames = 4
+	firstImportedNumber = 2000
+	importedNameCount   = 4
 )
 
 func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -74,19 +74,19 @@ func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
 // collide, two workspaces share users, a conversation may have the same source ID as a user, and all conversations use
 // the same message marks.
 func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
-	d := workspaceDraft{r: r, nth: nth, collides: w.SharesIdentifiers()}
+	d := workspaceBuilder{r: r, index: nth, idsCollide: w.SharesIdentifiers()}
 	for n := range min(3, w.Plan.Clients) {
 		d.addPerson(n, chat.AsMember)
 	}
 	for n := 0; len(d.People) < 4; n++ {
-		d.addPerson(firstImported+n, pick(r, chat.AsMember, chat.AsMember, chat.AsGuest))
+		d.addPerson(firstImportedNumber+n, pick(r, chat.AsMember, chat.AsMember, chat.AsGuest))
 	}
-	d.addPerson(pick(r, 0, firstImported), chat.AsDeleted) // deleted accounts and labels don't reserve their names
+	d.addPerson(pick(r, 0, firstImportedNumber), chat.AsDeleted) // deleted accounts and labels don't reserve their names
 	if r.UpTo(2) == 0 {
-		d.addPerson(firstBot+r.UpTo(botNames), chat.AsBot)
+		d.addPerson(firstBotNumber+r.UpTo(botNameCount), chat.AsBot)
 	}
 	d.possibleMembers = len(d.People)
-	d.addPerson(pick(r, 0, firstBot), chat.AsLabel)
+	d.addPerson(pick(r, 0, firstBotNumber), chat.AsLabel)
 	for range 2 + r.UpTo(maxChannels-1) {
 		d.addChannel()
 	}
@@ -95,36 +95,36 @@ func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
 
 const maxChannels = 4
 
-type workspaceDraft struct {
+type workspaceBuilder struct {
 	chatmodel.Workspace
 	r               *plan.Roll
-	nth             int
-	collides        bool
+	index           int
+	idsCollide      bool
 	serial          int
 	possibleMembers int // how many of the first People can be members of a conversation
 }
 
-func (d *workspaceDraft) unique() string {
+func (d *workspaceBuilder) uniqueText() string {
 	d.serial++
-	return fmt.Sprintf("%c%d", 'i'+rune(d.nth), d.serial)
+	return fmt.Sprintf("%c%d", 'i'+rune(d.index), d.serial)
 }
 
-// source returns a unique source ID or, if identifiers collide, the nth of a shared pool.
-func (d *workspaceDraft) source(nth int) string {
-	if d.collides {
+// sourceID returns a unique source ID or, if identifiers collide, the nth of a shared pool.
+func (d *workspaceBuilder) sourceID(nth int) string {
+	if d.idsCollide {
 		return fmt.Sprint("s", nth)
 	}
-	return d.unique()
+	return d.uniqueText()
 }
 
-func (d *workspaceDraft) addPerson(account int, role chat.ImportRole) {
-	d.People = append(d.People, chat.ImportAccount{Source: d.source((d.nth/2*10+account)*int(chat.AsLabel) + int(role)),
+func (d *workspaceBuilder) addPerson(account int, role chat.ImportRole) {
+	d.People = append(d.People, chat.ImportAccount{Source: d.sourceID((d.index/2*10+account)*int(chat.AsLabel) + int(role)),
 		Name: world.AccountName(account), Role: role,
 		DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
 }
 
-// drawPeople returns the 1-based indexes of n distinct random users, in ascending order.
-func (d *workspaceDraft) drawPeople(n int) (places []chat.UID) {
+// drawUserIndexes returns the 1-based indexes of n distinct random users, in ascending order.
+func (d *workspaceBuilder) drawUserIndexes(n int) (places []chat.UID) {
 	for len(places) < min(n, d.possibleMembers) {
 		if place := chat.UID(1 + min(d.r.UpTo(d.possibleMembers),
 			d.r.UpTo(d.possibleMembers+2))); !slices.Contains(places, place) {
@@ -135,27 +135,27 @@ func (d *workspaceDraft) drawPeople(n int) (places []chat.UID) {
 	return places
 }
 
-func (d *workspaceDraft) addChannel() {
+func (d *workspaceBuilder) addChannel() {
 	r := d.r
 	ch := &chatmodel.Channel{}
-	ch.Begin = chat.BeginImport{Source: d.source(d.nth*maxChannels + len(d.Channels)),
+	ch.Begin = chat.BeginImport{Source: d.sourceID(d.index*maxChannels + len(d.Channels)),
 		Name: pick(r, drawRoomName(r), drawNewName(r), chat.General), Private: r.UpTo(3) == 0}
-	authors := append(d.drawPeople(d.possibleMembers), chat.UID(len(d.People)), 0)
+	authors := append(d.drawUserIndexes(d.possibleMembers), chat.UID(len(d.People)), 0)
 	messages := r.UpTo(10)
 	switch kind := r.UpTo(6); kind {
 	case 0, 1:
-		authors = d.drawPeople(pick(r, 1, 2, 2, 2, 2))
+		authors = d.drawUserIndexes(pick(r, 1, 2, 2, 2, 2))
 		ch.Begin.Private = true
 		ch.Begin.Pair = [2]chat.UID{authors[0], authors[len(authors)-1]}
 		messages++
 	case 2:
-		authors = d.drawPeople(3)
+		authors = d.drawUserIndexes(3)
 		ch.Begin.Private = true
 		ch.Finish.Members = authors
 		messages++
 	default:
 		ch.Finish = chat.FinishImport{Name: ch.Begin.Name, Topic: pick(r, "", "a topic"), Archived: r.UpTo(6) == 0,
-			Members: d.drawPeople(r.UpTo(6))}
+			Members: d.drawUserIndexes(r.UpTo(6))}
 		ch.Finish.Owners = ch.Finish.Members[:r.UpTo(1+min(2, len(ch.Finish.Members)))]
 	}
 	for range messages {
@@ -166,7 +166,7 @@ func (d *workspaceDraft) addChannel() {
 }
 
 // addLaterExport generates the new and amended messages that a later export contains.
-func (d *workspaceDraft) addLaterExport(ch *chatmodel.Channel, authors []chat.UID) {
+func (d *workspaceBuilder) addLaterExport(ch *chatmodel.Channel, authors []chat.UID) {
 	whole := &chatmodel.Channel{Begin: ch.Begin, Messages: slices.Clone(ch.Messages)}
 	for range d.r.LogUpTo(5) {
 		d.addMessage(whole, authors)
@@ -179,18 +179,18 @@ func (d *workspaceDraft) addLaterExport(ch *chatmodel.Channel, authors []chat.UI
 			ch.Later = append(ch.Later, x)
 		} else if d.r.UpTo(4) == 0 {
 			x.Late.Amends = true
-			x.Body = pick(d.r, "", "amended "+d.unique()+";")
+			x.Body = pick(d.r, "", "amended "+d.uniqueText()+";")
 			x.Reactions = []chat.ImportedReaction{{Emoji: chatmodel.Emoji()[4], By: authors[:1]}}
 			ch.Later = append(ch.Later, x)
 		}
 	}
 }
 
-func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
+func (d *workspaceBuilder) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 	r := d.r
 	seq := uint64(len(ch.Messages) + 1)
 	people := slices.DeleteFunc(slices.Clone(authors), func(place chat.UID) bool { return place == 0 })
-	x := chatmodel.ExportedMessage{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.unique(), Author: pick(r, authors...),
+	x := chatmodel.ExportedMessage{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.uniqueText(), Author: pick(r, authors...),
 		Date: int64(1000 * d.serial)}}
 	x.Body = "imported " + x.Mark + ";" + pick(r, "", "", " @u0", " @u1", " @channel")
 	x.Edited = r.UpTo(5) == 0
@@ -217,7 +217,7 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 		x.Edited = false
 	}
 	for _, emoji := range []string{chatmodel.Emoji()[0], chatmodel.Emoji()[2], chatmodel.CustomEmoji} {
-		if x.Body != "" && (r.UpTo(6) == 0 || (d.collides && seq < 3)) { // most threads start at the first two messages
+		if x.Body != "" && (r.UpTo(6) == 0 || (d.idsCollide && seq < 3)) { // most threads start at the first two messages
 			x.Reactions = append(x.Reactions, chat.ImportedReaction{Emoji: emoji, By: people[r.UpTo(len(people)):]})
 		}
 	}
@@ -228,8 +228,8 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 		x.FileName = "f" + x.Mark
 		x.FileBytes = fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)]
 	}
-	if d.collides {
-		x.Mark = d.source(int(seq))
+	if d.idsCollide {
+		x.Mark = d.sourceID(int(seq))
 	}
 	ch.Messages = append(ch.Messages, x)
 }
@@ -237,7 +237,7 @@ func (d *workspaceDraft) addMessage(ch *chatmodel.Channel, authors []chat.UID) {
 // useImportedConversation reads an imported conversation, with or without permission, and then sends a command that
 // affects it.
 func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
-	list := slices.DeleteFunc(conversations(c), func(v *chatmodel.Conversation) bool { return v.Source == "" })
+	list := slices.DeleteFunc(allConversations(c), func(v *chatmodel.Conversation) bool { return v.Source == "" })
 	if len(list) == 0 {
 		return
 	}
@@ -256,7 +256,7 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	if c.World.Plan.HasErasure() && v.Last() > 0 && r.UpTo(3) == 0 {
-		ageImports(c, r, v)
+		expireImportedMessages(c, r, v)
 		return
 	}
 	c.Send(pick[chat.Command](r, chat.React{In: in, Seq: seq,
@@ -269,8 +269,8 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 		chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: in}))
 }
 
-func claim(c *world.Client, r *plan.Roll, _ plan.Op) {
+func useImportedAccount(c *world.Client, r *plan.Roll, _ plan.Op) {
 	if c.Account == c.Number {
-		c.SwitchAccount(firstImported+r.UpTo(importedNames), r.UpTo(3) == 0, true)
+		c.SwitchAccount(firstImportedNumber+r.UpTo(importedNameCount), r.UpTo(3) == 0, true)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"parley/sim/plan"
 )
 
-// ageImports sets a one-hour retention, and ages imports by their original dates so that some of a conversation's
+// expireImportedMessages sets a one-hour retention, and ages imports by their original dates so that some of a conversation's
 // messages expire. Half of the time, the operator undoes the ageing while the leader may be scanning for them.
-func ageImports(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
+func expireImportedMessages(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
 	w := c.World
 	today := pick(r, v.Messages...).Date + time.Hour.Milliseconds()
 	previewAndSend(c, r, replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 3600, DateMs: today},

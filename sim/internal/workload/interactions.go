@@ -33,19 +33,19 @@ func addInteractOps(p *plan.Plan, r *plan.Roll) {
 }
 
 func interact(c *world.Client, r *plan.Roll, op plan.Op) {
-	m := model(c)
-	name := world.AccountName(firstBot + botNames) // no other operation revokes this bot's token
-	bot := m.Named(name, chatmodel.Now)
+	m := chatModel(c)
+	name := world.AccountName(firstBotNumber + botNameCount) // no other operation revokes this bot's token
+	bot := m.AccountNamed(name, chatmodel.Now)
 	token := m.TokenOf(bot)
 	if token == (chat.InviteHash{}) {
 		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 		return
 	}
 	handleInteractions(c, r, token)
-	msg, found := lastButtons(c, bot)
+	msg, found := lastButtonMessage(c, bot)
 	text := uniqueText(c, r, op, 0)
 	if !found || r.UpTo(8) == 0 {
-		send := chat.Send{To: world.AccountName(c.Account), Body: text, Blocks: chatmodel.Buttons(text)}
+		send := chat.Send{To: world.AccountName(c.Account), Body: text, Blocks: chatmodel.SampleButtons(text)}
 		c.Post(r, replica.Post{Hash: token, Command: send}, true)
 		c.World.AskServer(r, chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: name}})
 		c.Send(chat.Interact{In: chat.Where{Name: name}, Command: "/deploy", Text: "now", Date: c.World.Date()})
@@ -53,7 +53,7 @@ func interact(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	in := chat.Where{ID: msg.Conversation}
 	if r.UpTo(3) == 0 {
-		edit := chat.Edit{In: in, Seq: msg.Seq, Body: text, Blocks: chatmodel.Buttons(text)}
+		edit := chat.Edit{In: in, Seq: msg.Seq, Body: text, Blocks: chatmodel.SampleButtons(text)}
 		c.Post(r, replica.Post{Hash: token, Command: edit}, true)
 	}
 	click := chat.Interact{In: in, Seq: msg.Seq, Version: msg.Version(), Button: uint64(r.UpTo(2)), Date: c.World.Date()}
@@ -63,9 +63,9 @@ func interact(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.QueryAsync(r, replica.History{Conversation: msg.Conversation, Latest: true})
 }
 
-// lastButtons returns the last message with buttons that a bot has sent to the client's user.
-func lastButtons(c *world.Client, bot *chatmodel.Account) (_ chat.Message, found bool) {
-	v, _ := model(c).Find(account(c), chat.Where{Name: bot.Name}, chatmodel.Now)
+// lastButtonMessage returns the last message with buttons that a bot has sent to the client's user.
+func lastButtonMessage(c *world.Client, bot *chatmodel.Account) (_ chat.Message, found bool) {
+	v, _ := chatModel(c).Find(clientAccount(c), chat.Where{Name: bot.Name}, chatmodel.Now)
 	if v == nil {
 		return chat.Message{}, false
 	}
@@ -80,7 +80,7 @@ func lastButtons(c *world.Client, bot *chatmodel.Account) (_ chat.Message, found
 // handleInteractions acts as two sockets of the bot, which race to claim the newest interactions and usually acknowledge
 // them.
 func handleInteractions(c *world.Client, r *plan.Roll, token chat.InviteHash) {
-	list := model(c).Interactions()
+	list := chatModel(c).Interactions()
 	for _, in := range list[max(0, len(list)-2):] {
 		steps := []chat.InteractionStep{chat.ClaimInteraction, chat.ClaimInteraction}
 		if in.Claimed() {

@@ -38,7 +38,7 @@ func addJobs(p *plan.Plan, r *plan.Roll) {
 	}
 	var kinds []int
 	for len(kinds) < n {
-		if kind := r.UpTo(chatfuzz.Jobs()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
+		if kind := r.UpTo(chatfuzz.JobKindCount()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
 			kinds = append(kinds, kind)
 			p.Faults = append(p.Faults,
 				plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: world.MeetJob, Arg: uint64(kind)})
@@ -49,7 +49,7 @@ func addJobs(p *plan.Plan, r *plan.Roll) {
 func runJobs(w *world.World) {
 	var kinds []int
 	for _, f := range w.JobsDue() {
-		kinds = append(kinds, int(f.Arg%uint64(chatfuzz.Jobs())))
+		kinds = append(kinds, int(f.Arg%uint64(chatfuzz.JobKindCount())))
 	}
 	w.RunJobs(func(c *world.JobCluster) { chatfuzz.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
 }
@@ -68,7 +68,7 @@ func (c jobCluster) Upload(by chat.DeviceID) {
 	caller := c.Caller(by)
 	u := drawUpload(caller, c.Roll(), plan.Op{}, 0)
 	if c.Roll().UpTo(4) == 0 {
-		u = drawEmojiUpload(model(caller), c.Roll())
+		u = drawEmojiUpload(chatModel(caller), c.Roll())
 	}
 	caller.Upload(c.Roll(), []world.Upload{u}, func([]chat.File) {})
 }

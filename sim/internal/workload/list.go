@@ -51,7 +51,7 @@ func Features() []world.Feature {
 		world.FileFaults(),
 		notificationsFeature(),
 		world.NotificationFaults(),
-		emailDrillFeature(),
+		emailEpilogueFeature(),
 		erasureFeature(),
 		world.ErasureFaults(),
 		importsFeature(),

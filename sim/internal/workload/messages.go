@@ -22,18 +22,18 @@ func messagesFeature() world.Feature {
 		Marks:      []plan.Mark{HistoryBackwards, HistoryByName, ListContinued},
 		FinalReads: finalConversationReads,
 		Ops: []world.Operation{
-			{Kind: plan.DoSend, Do: sendSome},
+			{Kind: plan.DoSend, Do: sendMessages},
 			{Kind: plan.DoHurry, Do: (*world.Client).SendWithShortTimeout},
-			{Kind: plan.DoBlock, Do: block},
+			{Kind: plan.DoBlock, Do: toggleBlock},
 			{Kind: plan.DoList, Do: listAccounts},
 			{Kind: plan.DoHistory, Do: readHistory},
-			{Kind: plan.DoBrowse, Do: browse},
+			{Kind: plan.DoBrowse, Do: browseHistory},
 			{Kind: plan.DoRest, Do: func(*world.Client, *plan.Roll, plan.Op) {}},
 		},
 	}
 }
 
-func sendSome(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendMessages(c *world.Client, r *plan.Roll, op plan.Op) {
 	for i := range 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window)) {
 		body := fmt.Sprintf("m%d.%d.%d", c.Number, op.ID, i)
 		c.Send(chat.Send{To: world.AccountName(op.To), Body: body, ReplyTo: uint64(i)})
@@ -64,9 +64,9 @@ func readHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Read(replica.History{Members: conv, After: after, Limit: limit})
 }
 
-// browse reads a conversation backwards, or by the other user's current name. The linearizability checker doesn't model
+// browseHistory reads a conversation backwards, or by the other user's current name. The linearizability checker doesn't model
 // such reads, so only the "answers" checker verifies them.
-func browse(c *world.Client, r *plan.Roll, op plan.Op) {
+func browseHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 	q := replica.History{With: world.AccountName(op.To), Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
 	if len(c.Conversations) > 0 && r.UpTo(2) == 0 {
 		q.With = ""
@@ -83,7 +83,7 @@ func browse(c *world.Client, r *plan.Roll, op plan.Op) {
 	})
 }
 
-func block(c *world.Client, r *plan.Roll, op plan.Op) {
+func toggleBlock(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(2) == 0 {
 		c.Send(chat.Block{Name: world.AccountName(op.To)})
 	} else {

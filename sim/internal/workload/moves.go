@@ -37,20 +37,20 @@ func addMoves(p *plan.Plan, r *plan.Roll) {
 
 // sendMove sends a move from a topic or, if that is empty, from one of the run's topics.
 func sendMove(c *world.Client, r *plan.Roll, op plan.Op, topic string) {
-	subject, ok := drawSubject(c, r, op)
+	subject, ok := drawMoveTarget(c, r, op)
 	if !ok {
 		return
 	}
 	if topic == "" {
 		// A run keeps to three topics, so that its moves meet each other's effects.
-		topic = pick(c.World.Roll("move topic", uint64(r.UpTo(3))), chatfuzz.SessionTopics(subject.Has)...)
+		topic = pick(c.World.Roll("move topic", uint64(r.UpTo(3))), chatfuzz.SessionTopics(subject.Features)...)
 	}
 	// Moves have several users, and the client can send only its own user's commands.
 	for tries := 0; tries < 3 && !c.World.Healed(); tries++ {
 		s := &moveSession{c: c, r: r, op: op}
-		rounds := chatfuzz.DrawMove(s, model(c), r.UpTo, topic, subject)
+		rounds := chatfuzz.DrawMove(s, chatModel(c), r.UpTo, topic, subject)
 		if s.uploads || slices.ContainsFunc(rounds, func(round chatfuzz.Round) bool {
-			return slices.ContainsFunc(round.Orders, c.CanSend)
+			return slices.ContainsFunc(round.Commands, c.CanSend)
 		}) {
 			c.SendRounds(r, rounds)
 			return
@@ -58,39 +58,39 @@ func sendMove(c *world.Client, r *plan.Roll, op plan.Op, topic string) {
 	}
 }
 
-// drawSubject chooses the users, room and message of a move. It returns false if the user has to create a room first.
-func drawSubject(c *world.Client, r *plan.Roll, op plan.Op) (s chatfuzz.Subject, ok bool) {
+// drawMoveTarget chooses the users, room and message of a move. It returns false if the user has to create a room first.
+func drawMoveTarget(c *world.Client, r *plan.Roll, op plan.Op) (s chatfuzz.MoveTarget, ok bool) {
 	w := c.World
-	s = chatfuzz.Subject{Person: world.AccountName(c.Account), Other: world.AccountName(op.To),
-		Room: someConversation(c, r, false), Serial: 1<<52 + op.ID<<10}
-	if s.Other == s.Person {
-		s.Other = world.AccountName((c.Number + 1) % max(2, w.Plan.Clients))
+	s = chatfuzz.MoveTarget{User: world.AccountName(c.Account), OtherUser: world.AccountName(op.To),
+		Room: someConversation(c, r, false), FirstSerial: 1<<52 + op.ID<<10}
+	if s.OtherUser == s.User {
+		s.OtherUser = world.AccountName((c.Number + 1) % max(2, w.Plan.Clients))
 	}
 	if s.Room.ID == 0 || (s.Room.IsGeneral() && r.UpTo(4) == 0) {
 		in := chat.Where{Name: drawNewName(r)}
 		c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(2) == 0})
-		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.Other})
+		c.Send(chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.OtherUser})
 		return s, false
 	}
-	if s.Place, s.Seq = pickHotMessage(c, r); s.Place.ID == 0 {
-		s.Place = s.Room
+	if s.Conversation, s.Seq = pickHotMessage(c, r); s.Conversation.ID == 0 {
+		s.Conversation = s.Room
 	}
 	for n := range max(3, w.Plan.Clients) {
 		s.Names = append(s.Names, world.AccountName(n))
 	}
 	if isAdmin(c) || r.UpTo(3) == 0 {
-		s.Names = slices.Insert(slices.DeleteFunc(s.Names, func(name string) bool { return name == s.Person }), 0, s.Person)
+		s.Names = slices.Insert(slices.DeleteFunc(s.Names, func(name string) bool { return name == s.User }), 0, s.User)
 	}
 	if w.HasFiles() {
-		s.Has |= chatfuzz.Files
+		s.Features |= chatfuzz.Files
 	}
 	if w.Plan.HasNotifications() {
-		s.Has |= chatfuzz.Notifications
+		s.Features |= chatfuzz.Notifications
 	}
 	if w.Plan.HasErasure() {
-		s.Has |= chatfuzz.Erasure
+		s.Features |= chatfuzz.Erasure
 	}
-	return s, account(c) != nil
+	return s, clientAccount(c) != nil
 }
 
 // moveSession implements chatfuzz.Session.
@@ -114,7 +114,7 @@ func (s *moveSession) Upload() {
 	s.uploads = true
 	u := drawUpload(s.c, s.r, s.op, 0)
 	if s.r.UpTo(2) == 0 {
-		u = drawEmojiUpload(model(s.c), s.r)
+		u = drawEmojiUpload(chatModel(s.c), s.r)
 	}
 	s.c.Upload(s.r, []world.Upload{u}, func([]chat.File) {})
 }

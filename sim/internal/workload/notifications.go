@@ -30,11 +30,11 @@ func notificationsFeature() world.Feature {
 		Name: "notifications",
 		Mix:  addNotifications,
 		Ops: []world.Operation{
-			{Kind: plan.DoSubscribe, Do: subscribeFirst(resubscribe)},
-			{Kind: plan.DoAlert, Do: subscribeFirst(sendAlert)},
-			{Kind: doDismiss, Do: subscribeFirst(dismiss)},
-			{Kind: doRetract, Do: subscribeFirst(retract)},
-			{Kind: doNotifySetting, Do: subscribeFirst(changeNotifySetting)},
+			{Kind: plan.DoSubscribe, Do: ensureSubscribed(resubscribe)},
+			{Kind: plan.DoAlert, Do: ensureSubscribed(sendNotifyingMessage)},
+			{Kind: doDismiss, Do: ensureSubscribed(dismissNotification)},
+			{Kind: doRetract, Do: ensureSubscribed(retractNotifiedMessage)},
+			{Kind: doNotifySetting, Do: ensureSubscribed(changeNotifySetting)},
 			{Kind: doPushSetting, Do: changePushSetting},
 		},
 	}
@@ -52,7 +52,7 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 		plan.DoMistype, plan.DoJoin}
 	for i := range p.Ops {
 		op := &p.Ops[i]
-		if op.Kind == doCrowd {
+		if op.Kind == doChatFuzz {
 			continue
 		}
 		if p.Clients == 1 {
@@ -70,25 +70,25 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 	p.Clients = max(p.Clients, 2)
 }
 
-func subscription(c *world.Client) *chatmodel.Subscription {
+func clientSubscription(c *world.Client) *chatmodel.Subscription {
 	id, _ := c.Device()
-	return model(c).Device(chat.DeviceID(id)).Subscription(chatmodel.Now)
+	return chatModel(c).Device(chat.DeviceID(id)).Subscription(chatmodel.Now)
 }
 
-type action = func(*world.Client, *plan.Roll, plan.Op)
+type operationFunc = func(*world.Client, *plan.Roll, plan.Op)
 
-// subscribeFirst wraps an operation so that a device without a subscription subscribes instead. In most runs, an
+// ensureSubscribed wraps an operation so that a device without a subscription subscribes instead. In most runs, an
 // operator also shortens the push delay.
-func subscribeFirst(do action) action {
+func ensureSubscribed(do operationFunc) operationFunc {
 	return func(c *world.Client, r *plan.Roll, op plan.Op) {
-		m := model(c)
+		m := chatModel(c)
 		if m.PushDelay(chatmodel.Now) == 10*time.Second && c.World.Plan.Seed%16 != 0 {
 			c.World.AskServer(r, chat.Set{Name: "push-delay", Value: "1s"})
 		}
 		switch {
 		case m.PushOff(chatmodel.Now) && r.UpTo(2) == 0:
 			c.World.AskServer(r, chat.Set{Name: "push", Value: "on"})
-		case subscription(c) != nil:
+		case clientSubscription(c) != nil:
 			do(c, r, op)
 		case m.PushKey(chatmodel.Now) == chat.PushKey{}, r.UpTo(8) == 0:
 			c.Send(chat.AskPushKey{})
@@ -101,7 +101,7 @@ func subscribeFirst(do action) action {
 // drawSubscription returns a subscription, usually at an allowed host.
 func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe {
 	host := pick(r, world.PushHosts()...)
-	if model(c).Service("https://"+host+"/", chatmodel.Now).Name == "" && r.UpTo(4) > 0 {
+	if chatModel(c).PushService("https://"+host+"/", chatmodel.Now).Name == "" && r.UpTo(4) > 0 {
 		c.World.AskServer(r, chat.Set{Name: "push-hosts", Value: world.AddedPushHosts})
 		host = world.PushHosts()[0]
 	}
@@ -129,9 +129,9 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Send(chat.Unsubscribe{})
 		return
 	case 1:
-		cmd = subscription(c).Subscribe
+		cmd = clientSubscription(c).Subscribe
 	case 2: // another user has signed in with the same browser
-		cmd = pick(r, model(c).Subscriptions()...).Subscribe
+		cmd = pick(r, chatModel(c).Subscriptions()...).Subscribe
 	case 3, 4:
 		cmd.Endpoint = pick(r, "https://unknown.example.com/s", "https://fcm.googleapis.com.example.com/s",
 			"https://192.168.0.1/s", "https://push.apple.com/s",
@@ -143,23 +143,23 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.QueryAsync(r, replica.ShowNotify{})
 }
 
-// sendAlert messages a subscribed user: directly, in a group, or in a room or thread, possibly with a mention.
-func sendAlert(c *world.Client, r *plan.Roll, op plan.Op) {
-	to := pick(r, model(c).Subscriptions()...).Device.Account
-	if to == account(c) {
-		to = pick(r, model(c).Subscriptions()...).Device.Account
+// sendNotifyingMessage messages a subscribed user: directly, in a group, or in a room or thread, possibly with a mention.
+func sendNotifyingMessage(c *world.Client, r *plan.Roll, op plan.Op) {
+	to := pick(r, chatModel(c).Subscriptions()...).Device.Account
+	if to == clientAccount(c) {
+		to = pick(r, chatModel(c).Subscriptions()...).Device.Account
 	}
 	v, root := pickHotMessage(c, r)
 	cmd := chat.Send{To: conversationName(c, r, v),
 		Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID) + pick(r, "", " @"+to.Name, " @"+to.Name, " @channel", " @here")}
 	switch kind := r.UpTo(8); {
-	case kind < 3 && account(c) != nil && account(c).Blocks(to, chatmodel.Now):
+	case kind < 3 && clientAccount(c) != nil && clientAccount(c).Blocks(to, chatmodel.Now):
 		c.Send(chat.Unblock{Name: to.Name})
 		return
 	case kind < 3:
 		cmd.To = to.Name
 	case kind == 3 && c.World.Plan.Clients >= 3:
-		cmd.To = drawGroup(c, r, op)
+		cmd.To = drawGroupDMName(c, r, op)
 	case kind < 6 && root != 0:
 		cmd.ReplyTo = root
 		cmd.Placement = pick(r, chat.InThread, chat.InThread, chat.InBoth, chat.InConversation)
@@ -167,25 +167,25 @@ func sendAlert(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Send(cmd)
 }
 
-func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
+func dismissNotification(c *world.Client, r *plan.Roll, op plan.Op) {
 	// Skip the servers' own warnings; see conversations.
-	waiting := slices.DeleteFunc(subscription(c).Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool {
+	waiting := slices.DeleteFunc(clientSubscription(c).Device.Account.PendingAlerts(), func(a *chatmodel.Alert) bool {
 		return a.Author == 0
 	})
 	if len(waiting) == 0 {
-		sendAlert(c, r, op)
+		sendNotifyingMessage(c, r, op)
 		return
 	}
 	a := pick(r, waiting...)
 	in := chat.Where{ID: a.Conversation}
-	switch kind, author := r.UpTo(12), model(c).Account(a.Author); {
+	switch kind, author := r.UpTo(12), chatModel(c).Account(a.Author); {
 	case kind == 0:
 		c.Send(chat.Logout{})
 	case kind < 3 && author != nil:
 		c.Send(chat.Block{Name: author.Name})
 	case kind == 3:
 		c.Send(chat.SetNotifyLevel{In: in, Level: pick(r, chat.NotifyNothing, chat.NotifyMentions)})
-	case kind < 6 && !a.Member.In.IsDirect() && !a.Member.In.IsGroup() && !a.Member.In.IsGeneral():
+	case kind < 6 && !a.Member.Conversation.IsDirect() && !a.Member.Conversation.IsGroup() && !a.Member.Conversation.IsGeneral():
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: in})
 	case kind < 10 && a.Placement != chat.InConversation:
 		c.Send(pick[chat.Command](r, chat.MarkThread{In: in, Root: a.ReplyTo, Seq: a.Seq},
@@ -195,17 +195,17 @@ func dismiss(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// retract edits or deletes one of the user's messages that has a pending notification. Occasionally it instead takes
+// retractNotifiedMessage edits or deletes one of the user's messages that has a pending notification. Occasionally it instead takes
 // over the recipient's account, or an operator suspends or deletes it.
-func retract(c *world.Client, r *plan.Roll, op plan.Op) {
+func retractNotifiedMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	var own []*chatmodel.Alert
-	for _, sub := range model(c).Subscriptions() {
-		own = append(own, slices.DeleteFunc(sub.Device.Account.WaitingAlerts(), func(a *chatmodel.Alert) bool {
+	for _, sub := range chatModel(c).Subscriptions() {
+		own = append(own, slices.DeleteFunc(sub.Device.Account.PendingAlerts(), func(a *chatmodel.Alert) bool {
 			return a.Author != c.UID()
 		})...)
 	}
 	if len(own) == 0 {
-		sendAlert(c, r, op)
+		sendNotifyingMessage(c, r, op)
 		return
 	}
 	a := pick(r, own...)
@@ -235,7 +235,7 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 	switch kind := r.UpTo(16); {
 	case kind < 5:
 		v, _ := pickHotMessage(c, r)
-		c.Send(chat.SetNotifyLevel{In: where(c, r, v), Level: pick(r, chat.NotifyDefault, chat.NotifyEverything,
+		c.Send(chat.SetNotifyLevel{In: referTo(c, r, v), Level: pick(r, chat.NotifyDefault, chat.NotifyEverything,
 			chat.NotifyEverything, chat.NotifyLevel(r.UpTo(5)))})
 	case kind == 5:
 		c.Send(pick(r, chat.SetNotify{Parts: 8},

@@ -24,7 +24,7 @@ func roomsFeature() world.Feature {
 			{Kind: plan.DoRoomSend, Do: sendToRoom},
 			{Kind: plan.DoRoom, Do: changeRoom},
 			{Kind: plan.DoRoomRead, Do: readRoom},
-			{Kind: plan.DoEdit, Do: edit},
+			{Kind: plan.DoEdit, Do: editMessage},
 			{Kind: plan.DoMarkRead, Do: markRead},
 		},
 	}
@@ -47,16 +47,18 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// conversations returns a copy of the list of all conversations.
-func conversations(c *world.Client) []*chatmodel.Conversation {
-	return slices.Clone(model(c).Conversations())
+// allConversations returns a copy of the list of all conversations.
+func allConversations(c *world.Client) []*chatmodel.Conversation {
+	return slices.Clone(chatModel(c).Conversations())
 }
 
-// account returns the account of the client's device, or nil.
-func account(c *world.Client) *chatmodel.Account { return c.World.Checks.Ledger.Model.Account(c.UID()) }
+// clientAccount returns the account of the client's device, or nil.
+func clientAccount(c *world.Client) *chatmodel.Account {
+	return c.World.Checks.Ledger.Model.Account(c.UID())
+}
 
-func member(c *world.Client, v *chatmodel.Conversation) *chatmodel.Membership {
-	return v.Member(account(c), chatmodel.Now)
+func clientMembership(c *world.Client, v *chatmodel.Conversation) *chatmodel.Membership {
+	return v.Member(clientAccount(c), chatmodel.Now)
 }
 
 func drawRoomName(r *plan.Roll) string {
@@ -67,14 +69,14 @@ func drawRoomName(r *plan.Roll) string {
 // is none, it returns a placeholder with a random room name.
 func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
 	if !direct && c.World.Focused(chatfuzz.OneRoom, r) {
-		if v := focusedRoom(c); v != nil && (member(c, v) != nil || r.UpTo(4) == 0) {
+		if v := focusedRoom(c); v != nil && (clientMembership(c, v) != nil || r.UpTo(4) == 0) {
 			return v
 		}
 	}
 	anyRoom := r.UpTo(6) == 0
-	list := slices.DeleteFunc(slices.Clone(conversations(c)), func(v *chatmodel.Conversation) bool {
+	list := slices.DeleteFunc(slices.Clone(allConversations(c)), func(v *chatmodel.Conversation) bool {
 		isArchived := !v.IsDirect() && !v.Active(chatmodel.Now)
-		return v.IsDirect() != direct || (!anyRoom && (isArchived || member(c, v) == nil))
+		return v.IsDirect() != direct || (!anyRoom && (isArchived || clientMembership(c, v) == nil))
 	})
 	if len(list) == 0 {
 		return &chatmodel.Conversation{Name: drawRoomName(r)}
@@ -82,15 +84,15 @@ func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Con
 	return list[max(r.UpTo(len(list)), r.UpTo(len(list)))]
 }
 
-// where refers to a conversation by either its ID or its name.
-func where(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
+// referTo refers to a conversation by either its ID or its name.
+func referTo(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	switch {
 	case v.ID != 0 && r.UpTo(3) == 0:
 		return chat.Where{ID: v.ID}
 	case !v.IsDirect():
 		return chat.Where{Name: v.Name}
 	}
-	return chat.Where{Name: v.Partner(account(c)).Name}
+	return chat.Where{Name: v.Partner(clientAccount(c)).Name}
 }
 
 func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
@@ -117,14 +119,14 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		chat.RemoveMember, chat.RemoveMember,
 		chat.SetMemberRole, chat.SetTopic, chat.ArchiveRoom}
 	v := someConversation(c, r, false)
-	cmd := chat.ChangeRoom{Op: ops[r.UpTo(len(ops))], Room: where(c, r, v)}
+	cmd := chat.ChangeRoom{Op: ops[r.UpTo(len(ops))], Room: referTo(c, r, v)}
 	switch guided := r.UpTo(3) > 0; { // choose useful operations, so that even a short run sees members join and leave
 	case guided && v.Name == chat.General:
 		cmd.Op = chat.CreateRoom
 	case guided && len(v.Members) == 1:
 		cmd.Op = chat.InviteMember
 		op.To = r.UpTo(c.World.Plan.Clients)
-	case guided && member(c, v) != nil && member(c, v).Owner():
+	case guided && clientMembership(c, v) != nil && clientMembership(c, v).Owner():
 		cmd.Op = chat.RemoveMember
 	}
 	switch cmd.Op {
@@ -151,9 +153,9 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// edit edits or deletes a message up to three times. It usually picks the user's last message before a random sequence
+// editMessage edits or deletes a message up to three times. It usually picks the user's last message before a random sequence
 // number.
-func edit(c *world.Client, r *plan.Roll, op plan.Op) {
+func editMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	if stepHiddenEditScenario(c, r, op) {
 		return
 	}
@@ -175,20 +177,20 @@ func edit(c *world.Client, r *plan.Roll, op plan.Op) {
 	for i := range 1 + r.UpTo(min(3, c.World.Plan.Knobs.Window)) {
 		body := fmt.Sprintf("e%d.%d.%d", c.Number, op.ID, i) +
 			[]string{"", "", " @" + world.AccountName(op.To)}[r.UpTo(3)]
-		var cmd chat.Command = chat.Edit{In: where(c, r, v), Seq: seq, Body: body}
+		var cmd chat.Command = chat.Edit{In: referTo(c, r, v), Seq: seq, Body: body}
 		if r.UpTo(3) == 0 {
-			cmd = chat.Unsend{In: where(c, r, v), Seq: seq}
+			cmd = chat.Unsend{In: referTo(c, r, v), Seq: seq}
 		}
 		c.Send(cmd)
 	}
 }
 
 func markRead(c *world.Client, r *plan.Roll, _ plan.Op) {
-	if markBeforeOwn(c, r) {
+	if markUnreadBeforeOwnMessages(c, r) {
 		return
 	}
 	v := someConversation(c, r, r.UpTo(3) == 0)
-	cmd := chat.MarkRead{In: where(c, r, v), Seq: r.Next() % (v.Last() + 2), Back: r.UpTo(3) == 0}
+	cmd := chat.MarkRead{In: referTo(c, r, v), Seq: r.Next() % (v.Last() + 2), Back: r.UpTo(3) == 0}
 	if r.UpTo(4) == 0 {
 		cmd.Seq = ^uint64(0)
 	}
@@ -197,10 +199,10 @@ func markRead(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
-	in := where(c, r, v)
+	in := referTo(c, r, v)
 	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
 	switch kind := r.UpTo(8); {
-	case slices.Contains(conversations(c), model(c).Conversation(c.Missed.Conversation)):
+	case slices.Contains(allConversations(c), chatModel(c).Conversation(c.Missed.Conversation)):
 		c.Read(replica.History{Conversation: c.Missed.Conversation, After: c.Missed.From - 1, Limit: page.Limit})
 		c.Missed = chat.Event{}
 	case kind < 3:
@@ -224,8 +226,8 @@ func finalRoomReads(c *world.Client) (list []replica.Query) {
 	if !c.World.Plan.HasRooms() {
 		return nil
 	}
-	for _, v := range conversations(c) {
-		if !v.IsDirect() && v.WasMember(account(c)) {
+	for _, v := range allConversations(c) {
+		if !v.IsDirect() && v.WasMember(clientAccount(c)) {
 			list = append(list, replica.History{Conversation: v.ID, Limit: 500},
 				replica.ListConversations{Only: chat.Where{ID: v.ID}})
 		}
@@ -240,11 +242,11 @@ func finalRoomReads(c *world.Client) (list []replica.Query) {
 // blocked its author or left the room, and that reader then rereads its feed. It returns false if the caller should
 // still perform op.
 func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
-	me := account(c)
+	me := clientAccount(c)
 	if me == nil || r.UpTo(2) == 0 {
 		return false
 	}
-	for _, v := range slices.Backward(conversations(c)) {
+	for _, v := range slices.Backward(allConversations(c)) {
 		if (!v.IsDirect() && !v.Private) || !v.WasMember(me) {
 			continue
 		}
@@ -274,27 +276,27 @@ func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation,
 	if v.Member(reader, said.Index) == nil || !reader.Exists() {
 		return false
 	}
-	return said.Seq < v.FirstFor(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
+	return said.Seq < v.FirstReadableSeq(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
 }
 
 func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {
 	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool {
-		return hasLostAccess(a, account(c), v, said)
+		return hasLostAccess(a, clientAccount(c), v, said)
 	})
 }
 
-// markBeforeOwn marks a conversation as unread from before the user's own messages whose numbers the server no longer
+// markUnreadBeforeOwnMessages marks a conversation as unread from before the user's own messages whose numbers the server no longer
 // keeps. It reports whether there is such a conversation.
-func markBeforeOwn(c *world.Client, r *plan.Roll) bool {
-	for _, v := range conversations(c) {
-		m := member(c, v)
-		if m == nil || m.CountsOlder() {
+func markUnreadBeforeOwnMessages(c *world.Client, r *plan.Roll) bool {
+	for _, v := range allConversations(c) {
+		m := clientMembership(c, v)
+		if m == nil || m.HasUntrackedOwnMessages() {
 			continue
 		}
 		first := uint64(1 + slices.IndexFunc(v.Messages, func(said *chatmodel.Message) bool {
 			return said.Author == c.UID()
 		}))
-		if first >= v.FirstFor(m.Account, chatmodel.Now) && !m.KeepsOwn(first) {
+		if first >= v.FirstReadableSeq(m.Account, chatmodel.Now) && !m.TracksOwnMessage(first) {
 			c.Send(chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: r.Next() % first, Back: true})
 			return true
 		}

@@ -21,11 +21,11 @@ func scheduledFeature() world.Feature {
 		Mix:  addScheduledOps,
 		Ops: []world.Operation{
 			{Kind: world.DoSchedule, Do: schedule},
-			{Kind: world.DoRemind, Do: remind},
-			{Kind: world.DoRevisit, Do: revisit},
-			{Kind: world.DoLoseRight, Do: revokeItemPermission},
+			{Kind: world.DoRemind, Do: scheduleReminder},
+			{Kind: world.DoRevisit, Do: modifyScheduledItem},
+			{Kind: world.DoLoseRight, Do: revokeSchedulePermission},
 		},
-		FinalReads: finalItemReads,
+		FinalReads: finalScheduleReads,
 	}
 }
 
@@ -44,9 +44,9 @@ func addScheduledOps(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawDue returns a due time, usually within a few seconds and often on a whole second, so that several items are due
+// drawDueTime returns a due time, usually within a few seconds and often on a whole second, so that several items are due
 // together. Some are invalid.
-func drawDue(c *world.Client, r *plan.Roll) int64 {
+func drawDueTime(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
 	now := max(c.World.Date(), c.World.Checks.MajorityDate())
 	switch n := r.UpTo(100); {
@@ -60,21 +60,21 @@ func drawDue(c *world.Client, r *plan.Roll) int64 {
 	return now + r.Between(300*time.Millisecond, 2*time.Second).Milliseconds()
 }
 
-func scheduleOf(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
-	return chat.Schedule{Kind: chat.ScheduledMessage, Due: drawDue(c, r), To: s.To, Body: s.Body, ReplyTo: s.ReplyTo,
+func scheduleCommandFor(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
+	return chat.Schedule{Kind: chat.ScheduledMessage, Due: drawDueTime(c, r), To: s.To, Body: s.Body, ReplyTo: s.ReplyTo,
 		Placement: s.Placement, Files: s.Files}
 }
 
 // drawSend returns a message for a room, a thread, a group or one user. It may quote another message.
 func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
 	v, root := pickHotMessage(c, r)
-	cmd := chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i) + drawAudience(c, r)}
+	cmd := chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i) + drawGroupMention(c, r)}
 	switch kind := r.UpTo(10); {
 	case kind < 4 && root != 0:
 		cmd.ReplyTo = root
 		cmd.Placement = pick(r, chat.InThread, chat.InThread, chat.InBoth, chat.InConversation)
 	case kind == 4:
-		cmd.To = drawGroup(c, r, op)
+		cmd.To = drawGroupDMName(c, r, op)
 	case kind < 7:
 		cmd.To = world.AccountName(op.To)
 	}
@@ -89,40 +89,40 @@ func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Upload(r, []world.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+
 			r.UpTo(2)], func(files []chat.File) {
 			if len(files) > 0 {
-				c.Send(scheduleOf(c, r, messageWithFiles(c, r, op, files)))
+				c.Send(scheduleCommandFor(c, r, messageWithFiles(c, r, op, files)))
 			}
 		})
 	default:
 		for i := range burstSize(c, r) {
-			c.Send(scheduleOf(c, r, drawSend(c, r, op, i)))
+			c.Send(scheduleCommandFor(c, r, drawSend(c, r, op, i)))
 		}
 	}
 }
 
 // scheduleAsBot makes a bot schedule a message with its token, and sometimes modify an earlier one.
 func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
-	name := world.AccountName(firstBot)
-	bot := model(c).Named(name, chatmodel.Now)
-	token := model(c).TokenOf(bot)
+	name := world.AccountName(firstBotNumber)
+	bot := chatModel(c).AccountNamed(name, chatmodel.Now)
+	token := chatModel(c).TokenOf(bot)
 	if token == (chat.InviteHash{}) {
 		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 		return
 	}
 	send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.s;", c.Number, op.ID)}
-	c.Post(r, replica.Post{Hash: token, Command: scheduleOf(c, r, send)}, true)
-	if it := someItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
-		c.Post(r, replica.Post{Hash: token, Command: drawRevision(c, r, it, "e"+send.Body)}, true)
+	c.Post(r, replica.Post{Hash: token, Command: scheduleCommandFor(c, r, send)}, true)
+	if it := someScheduledItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
+		c.Post(r, replica.Post{Hash: token, Command: drawScheduleChange(c, r, it, "e"+send.Body)}, true)
 	}
-	if !tokensMayMove(c.World) {
+	if !tokensMayChangeOwner(c.World) {
 		c.AskByToken(r, token, replica.ListScheduled{})
 	}
 }
 
-func remind(c *world.Client, r *plan.Roll, op plan.Op) {
+func scheduleReminder(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := pickHotMessage(c, r)
-	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDue(c, r), Body: uniqueText(c, r, op, 0) + drawAudience(c, r)}
+	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDueTime(c, r), Body: uniqueText(c, r, op, 0) + drawGroupMention(c, r)}
 	if r.UpTo(5) < 2 {
-		cmd.Repeat = model(c).DrawRepeat(r.UpTo)
+		cmd.Repeat = chatModel(c).DrawRepeat(r.UpTo)
 	}
 	switch kind := r.UpTo(8); {
 	case kind == 0:
@@ -132,19 +132,19 @@ func remind(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind < 3:
 		cmd.To = conversationName(c, r, v)
 	case kind < 6 && seq != 0:
-		cmd.About = where(c, r, v)
+		cmd.About = referTo(c, r, v)
 		cmd.AboutSeq = seq
 		cmd.Body = pick(r, cmd.Body, "")
 	}
 	c.Send(cmd)
 }
 
-// someItem usually returns one of the author's newest existing items, and occasionally any item that ever existed. It
+// someScheduledItem usually returns one of the author's newest existing items, and occasionally any item that ever existed. It
 // may return nil.
-func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
-	list := model(c).AllItems()
+func someScheduledItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
+	list := chatModel(c).AllScheduledItems()
 	if r.UpTo(10) > 0 {
-		list = slices.DeleteFunc(model(c).Items(), func(it *chatmodel.ScheduledItem) bool { return it.Writer != writer })
+		list = slices.DeleteFunc(chatModel(c).ScheduledItems(), func(it *chatmodel.ScheduledItem) bool { return it.Author != writer })
 	}
 	if len(list) == 0 {
 		return nil
@@ -152,13 +152,13 @@ func someItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmod
 	return list[len(list)-r.LogUpTo(len(list))]
 }
 
-// drawRevision returns a command that modifies an item. A text change keeps the item's first attachment, or none.
-func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, text string) chat.Command {
+// drawScheduleChange returns a command that modifies an item. A text change keeps the item's first attachment, or none.
+func drawScheduleChange(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, text string) chat.Command {
 	t := it.At(chatmodel.Now)
 	change := chat.ChangeScheduled{ID: it.ID,
 		Parts: pick(r, chat.ScheduledText, chat.ScheduledTime, chat.ScheduledText|chat.ScheduledTime)}
 	if change.Parts&chat.ScheduledTime != 0 {
-		change.Due = drawDue(c, r)
+		change.Due = drawDueTime(c, r)
 		change.Repeat = pick(r, t.Repeat, t.Repeat, chat.Repeat{})
 	}
 	if change.Parts&chat.ScheduledText != 0 {
@@ -166,12 +166,12 @@ func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, te
 	}
 	if ids := t.Files.List(); len(ids) > 0 && change.Body != "" && r.UpTo(3) > 0 {
 		change.Files = chat.FileIDsOf(ids[0])
-		change.Body = chat.WithFiles(text, model(c).File(ids[0]).At(chatmodel.Now).Name)
+		change.Body = chat.WithFiles(text, chatModel(c).File(ids[0]).At(chatmodel.Now).Name)
 	}
 	switch kind := r.UpTo(8); {
 	case it.IsOwnReminder() && kind < 4:
 		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.PutOffReminder, chat.PutOffReminder, chat.ReminderDone),
-			Due: drawDue(c, r)}
+			Due: drawDueTime(c, r)}
 	case kind%2 == 0:
 		return chat.ManageScheduled{ID: it.ID, Op: pick(r, chat.CancelScheduled, chat.SendScheduledNow)}
 	}
@@ -181,18 +181,18 @@ func drawRevision(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, te
 // longestWaitMs limits how long a client waits for an item's due time.
 const longestWaitMs = 700
 
-// revisit modifies an item. It often waits until the item is due, so that the command races with the leader's delivery.
-func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
+// modifyScheduledItem modifies an item. It often waits until the item is due, so that the command races with the leader's delivery.
+func modifyScheduledItem(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(3) == 0 && manageReminder(c, r, op) {
 		return
 	}
-	it := someItem(c, r, account(c))
+	it := someScheduledItem(c, r, clientAccount(c))
 	if it == nil {
-		pick(r, schedule, remind)(c, r, op)
+		pick(r, schedule, scheduleReminder)(c, r, op)
 		return
 	}
 	t := it.At(chatmodel.Now)
-	cmd := drawRevision(c, r, it, uniqueText(c, r, op, 0))
+	cmd := drawScheduleChange(c, r, it, uniqueText(c, r, op, 0))
 	c.QueryAsync(r, replica.ListScheduled{After: pick(r, 0, 0, it.ID-1), Limit: pick(r, 0, 0, 2)})
 	if ids := t.Files.List(); len(ids) > 0 {
 		c.Download(r, ids[0])
@@ -204,24 +204,24 @@ func revisit(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// revokeItemPermission removes a permission or a recipient that one of the user's items needs.
-func revokeItemPermission(c *world.Client, r *plan.Roll, op plan.Op) {
+// revokeSchedulePermission removes a permission or a recipient that one of the user's items needs.
+func revokeSchedulePermission(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
-	it := someItem(c, r, account(c))
+	it := someScheduledItem(c, r, clientAccount(c))
 	switch kind := r.UpTo(12); {
 	case it == nil:
 		schedule(c, r, op)
-	case kind%2 == 0 && slices.ContainsFunc(model(c).UserGroups(chatmodel.Now), it.MeansUserGroup):
-		changeAudience(c, r, it)
+	case kind%2 == 0 && slices.ContainsFunc(chatModel(c).UserGroups(chatmodel.Now), it.MentionsUserGroup):
+		changeMentionedGroup(c, r, it)
 	case kind == 0:
 		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"),
 			Value: pick(r, "6", "1000", "1000")})
 	case kind == 1:
-		suspendBriefly(c, r, it.Writer)
+		suspendBriefly(c, r, it.Author)
 	case kind > 9:
-		holdItems(c, r, it)
+		holdScheduledItems(c, r, it)
 	case kind == 2 && w.Plan.HasErasure():
-		w.AskServer(r, chat.EraseUser{Name: it.Writer.Name, UID: it.Writer.UID})
+		w.AskServer(r, chat.EraseUser{Name: it.Author.Name, UID: it.Author.UID})
 	case kind == 3 && it.Partner != nil:
 		w.AskServer(r, chat.DeleteUser{Name: it.Partner.Name, UID: it.Partner.UID, Date: w.Date()})
 	case it.Partner != nil:
@@ -230,21 +230,21 @@ func revokeItemPermission(c *world.Client, r *plan.Roll, op plan.Op) {
 		changeRoom(c, r, op)
 	case kind < 6 && w.Plan.HasErasure():
 		w.AskServer(r, chat.DeleteRoom{Room: it.Room.ID, Name: it.Room.Name})
-	case member(c, it.Room) != nil && member(c, it.Room).Owner():
+	case clientMembership(c, it.Room) != nil && clientMembership(c, it.Room).Owner():
 		in := chat.Where{ID: it.Room.ID}
 		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in},
 			chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
 			chat.ConfigureRoom{Op: chat.RenameRoom, Room: in, Name: drawNewName(r)}))
-	case member(c, it.Room) != nil:
+	case clientMembership(c, it.Room) != nil:
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: it.Room.ID}})
 	default:
 		c.Send(chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: it.Room.ID}})
 	}
 }
 
-// holdItems makes an operator or the client hold an author's items. The client races with an item that is due soon.
-func holdItems(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
-	cmd := chat.HoldScheduled{Name: it.Writer.Name}
+// holdScheduledItems makes an operator or the client hold an author's items. The client races with an item that is due soon.
+func holdScheduledItems(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
+	cmd := chat.HoldScheduled{Name: it.Author.Name}
 	if due := it.At(chatmodel.Now).Due; due < c.World.Date()+longestWaitMs {
 		c.SendAt(due-int64(r.LogUpTo(100)), cmd)
 	} else {
@@ -262,10 +262,10 @@ func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 	})
 }
 
-// finalItemReads returns the queries that read back the user's scheduled items, and the reminders and notices that they
+// finalScheduleReads returns the queries that read back the user's scheduled items, and the reminders and notices that they
 // produced.
-func finalItemReads(c *world.Client) []replica.Query {
-	if len(model(c).AllItems()) == 0 {
+func finalScheduleReads(c *world.Client) []replica.Query {
+	if len(chatModel(c).AllScheduledItems()) == 0 {
 		return nil
 	}
 	return []replica.Query{replica.ListScheduled{}, replica.History{Members: [2]chat.UID{c.UID(), c.UID()}, Limit: 100}}

@@ -16,25 +16,25 @@ func sessionsFeature() world.Feature {
 		Ops: []world.Operation{
 			{Kind: plan.DoWhoami, Do: whoami},
 			{Kind: plan.DoLogout, Do: func(c *world.Client, _ *plan.Roll, _ plan.Op) { c.Send(chat.Logout{}) }},
-			{Kind: plan.DoQuit, Do: quit},
+			{Kind: plan.DoQuit, Do: sendAndSignOut},
 			{Kind: plan.DoDelete, Do: deleteAccount},
 			{Kind: plan.DoTakeover, Do: func(c *world.Client, _ *plan.Roll, op plan.Op) {
 				c.SwitchAccount(op.To, false, true)
 			}},
-			{Kind: plan.DoSquat, Do: squat},
+			{Kind: plan.DoSquat, Do: takeAnotherName},
 			{Kind: plan.DoPasswd, Do: func(c *world.Client, r *plan.Roll, _ plan.Op) {
 				c.Send(chat.Passwd{CloseOthers: r.UpTo(3) == 0})
 			}},
-			{Kind: plan.DoMistype, Do: mistype},
+			{Kind: plan.DoMistype, Do: useWrongPassword},
 		},
 	}
 }
 
-// quit sends messages and signs out without waiting for their responses. Half of the time, the connections break while
+// sendAndSignOut sends messages and signs out without waiting for their responses. Half of the time, the connections break while
 // they are in flight, so that the client has to request the outcomes on a closed device.
-func quit(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendAndSignOut(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.World.Mark(coverage.QuitEarly, c.Name)
-	sendSome(c, r, op)
+	sendMessages(c, r, op)
 	c.Send(chat.Logout{})
 	if r.UpTo(2) == 0 {
 		c.Later(time.Duration(2+r.LogUpTo(30))*time.Millisecond, "quit", c.HangUp)
@@ -55,13 +55,13 @@ func deleteAccount(c *world.Client, _ *plan.Roll, _ plan.Op) {
 	}
 }
 
-func squat(c *world.Client, _ *plan.Roll, op plan.Op) {
+func takeAnotherName(c *world.Client, _ *plan.Roll, op plan.Op) {
 	if c.Account == c.Number && op.To != c.Number {
 		c.SwitchAccount(op.To, true, false)
 	}
 }
 
-func mistype(c *world.Client, r *plan.Roll, op plan.Op) {
+func useWrongPassword(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Mistypes = true
 	op.Kind = []plan.OpKind{plan.DoPasswd, plan.DoDelete, plan.DoTakeover}[r.UpTo(3)]
 	if c.World.Plan.Password {

@@ -11,16 +11,16 @@ import (
 	"parley/sim/plan"
 )
 
-// doSecure links an account to SSO or enables 2FA, after which each sign-in needs a proof. Package world supplies the
+// doChangeAuth links an account to SSO or enables 2FA, after which each sign-in needs a proof. Package world supplies the
 // proofs.
 
-const doSecure plan.OpKind = "secure" // it may also sign in on a new device
+const doChangeAuth plan.OpKind = "secure" // it may also sign in on a new device
 
 func signInFeature() world.Feature {
 	return world.Feature{
 		Name: "sign-in",
 		Mix:  addSignIns,
-		Ops: []world.Operation{{Kind: doSecure, Do: changeAuthMethods},
+		Ops: []world.Operation{{Kind: doChangeAuth, Do: changeAuthMethods},
 			{Kind: world.DoSignInCrowd, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool {
 			return countOps(w, world.DoSignInCrowd) > 0 && len(w.JobsDue()) == 0
@@ -40,7 +40,7 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == world.MeetJob })
 	for i := range p.Ops {
 		if r.UpTo(3) == 0 && !isRareOp(p.Ops[i]) {
-			p.Ops[i].Kind = doSecure
+			p.Ops[i].Kind = doChangeAuth
 		}
 	}
 	for i := uint64(0); i == 0 || (i < 3 && p.Profile != plan.Lite); i++ {
@@ -51,8 +51,8 @@ func addSignIns(p *plan.Plan, r *plan.Roll) {
 
 func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
-	m := model(c)
-	a := account(c)
+	m := chatModel(c)
+	a := clientAccount(c)
 	signInAgain := func() { c.SwitchAccount(c.Account, false, true) }
 	switch kind := r.UpTo(12); {
 	case m.Provider().Issuer == "": // configure no admission rules, so that a sign-in never creates an account
@@ -60,20 +60,20 @@ func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 			RefreshSec: int64(1 + r.UpTo(3)), Epoch: 1}})
 	case a == nil || a.IsIntegration():
 	case m.AuthMethods(a)[0] == chat.ByPassword && kind < 10, kind == 0:
-		afterProof(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)
+		sendAfterReauth(c, pick[chat.Command](r, chat.AddFactor{}, chat.LinkProvider{}), signInAgain)
 	case kind == 1 && isAdmin(c) && op.To != c.Account:
-		afterProof(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)},
+		sendAfterReauth(c, pick[chat.Command](r, chat.Unlink{Name: world.AccountName(op.To)},
 			chat.ResetFactors{Name: world.AccountName(op.To)}), func() {})
 	case kind == 1:
 		w.AskServer(r, pick[chat.Command](r, chat.Unlink{Name: a.Name}, chat.ResetFactors{Name: a.Name}))
 	case kind < 4 && m.Subject(a) != "":
 		w.Provider().Remove(w.PersonOf(a))
 	case kind == 2:
-		afterProof(c, chat.RemoveFactor{ID: a.Factors().App.ID}, func() {})
+		sendAfterReauth(c, chat.RemoveFactor{ID: a.Factors().App.ID}, func() {})
 	case kind == 4:
 		w.AskServer(r, chat.CreateRescue{Name: a.Name, Hash: chatmodel.HashOf(r.Next() | 1), LifeNs: int64(time.Hour)})
 	case kind >= 9:
-		afterProof(c, pick[chat.Command](r, chat.ApproveDevice{Code: chat.ApprovalCodeOf(c.NextToken())},
+		sendAfterReauth(c, pick[chat.Command](r, chat.ApproveDevice{Code: chat.ApprovalCodeOf(c.NextToken())},
 			chat.CreateSinglePassword{Hash: chatmodel.HashOf(r.Next() | 1)}), signInAgain)
 	default:
 		c.QueryAsync(r, replica.ListFactors{})
@@ -81,8 +81,8 @@ func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// afterProof sends a command that needs a fresh proof, and calls then if it succeeds.
-func afterProof(c *world.Client, cmd chat.Command, then func()) {
+// sendAfterReauth sends a command that needs a fresh proof, and calls then if it succeeds.
+func sendAfterReauth(c *world.Client, cmd chat.Command, then func()) {
 	onSuccess := func(do func()) func(*replica.Reply, string) {
 		return func(reply *replica.Reply, code string) {
 			if code == "" && c.IsIdle() {

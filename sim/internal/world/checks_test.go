@@ -57,7 +57,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			follower(w).exitOnDiskError(&replica.Stop{Doing: "read rows", Err: (&disk.Disk{Wiped: true}).Reopen()})
 		}},
 		{"an intact store is found damaged", "repair", "contains exactly what was saved", func(w *World) {
-			w.Checks.Opened(w.views[0], &store.Recovered{Verdict: store.StateDamaged}, false)
+			w.Checks.StoreOpened(w.views[0], &store.Recovered{Verdict: store.StateDamaged}, false)
 		}},
 		{"an orderly end does more than a crash", "repair", "but a crash would have left", func(w *World) {
 			s := follower(w)
@@ -78,13 +78,13 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s := w.Servers[0]
 			snap, _ := s.Disk.Snapshot()
 			snap.Data[len(snap.Data)/2]++
-			w.Checks.Exported(&s.Server, snap, 1)
+			w.Checks.SnapshotExported(&s.Server, snap, 1)
 		}},
 		{"a snapshot lacks a row", "snapshots", "restored", func(w *World) {
 			s := w.Servers[0]
 			snap, _ := s.Disk.Snapshot()
 			s.Disk.Put(chat.MessageRow(chat.Message{Index: 1 << 40, Conversation: 1 << 40, Seq: 1, Body: "more"}), nil)
-			w.Checks.Exported(&s.Server, snap, 1)
+			w.Checks.SnapshotExported(&s.Server, snap, 1)
 		}},
 		{"the committed log is another than was applied", "replay", "log is invalid", func(w *World) {
 			w.Plan.Seed = 2 // even seeds replay their log
@@ -111,7 +111,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			}}})
 		}},
 		{"a call is dropped", "latency", "has not responded", func(w *World) {
-			w.Checks.Calling(&w.leader().Server, replica.Calls{List: []replica.Call{{Command: chat.Void{}}}})
+			w.Checks.CallsArriving(&w.leader().Server, replica.Calls{List: []replica.Call{{Command: chat.Void{}}}})
 			w.run(w.now + 3*time.Second)
 		}},
 		{"a leader does not notice that its disk hangs", "hung-disk", "still leads", func(w *World) {

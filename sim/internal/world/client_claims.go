@@ -14,7 +14,7 @@ import (
 // SendFalseClaim makes the client tell a server one lie, such as acknowledging events that don't exist or presenting a wrong
 // token, to check that servers don't trust it.
 func (c *Client) SendFalseClaim(r *plan.Roll) {
-	c.World.Mark(coverage.Overclaimed, c.Name)
+	c.World.Mark(coverage.ClientAckedTooMuch, c.Name)
 	switch place := r.UpTo(len(c.World.Servers)); r.UpTo(5) {
 	case 0, 1:
 		c.overacknowledge(uint64(r.LogUpTo(1000)))

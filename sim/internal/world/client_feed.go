@@ -270,7 +270,7 @@ func (c *Client) storeEvent(p *replica.Push, anchor session.Anchor) {
 	f := &c.feed
 	c.World.Checks.CheckDeviceOwner(c.dev.id, p.Event.Account, "event")
 	c.World.Checks.EventDelivered(c.dev.id, p)
-	c.World.Checks.EntryHeard(raftIndex(p.Event.Index))
+	c.World.Checks.ClientLearnedEntry(raftIndex(p.Event.Index))
 	c.cursor = p.Event.N
 	c.feedAnchor = anchor
 	c.seen = session.Pos{Epoch: p.Pos.Epoch, Index: uint64(p.Pos.Index)}

@@ -72,7 +72,7 @@ func (c *Client) SendRounds(r *plan.Roll, rounds []chatfuzz.Round) {
 			c.QueryAsync(r, q.Query)
 		}
 	}
-	for _, o := range rounds[0].Orders {
+	for _, o := range rounds[0].Commands {
 		if c.CanSend(o) {
 			c.sendOrder(r, o)
 		}

@@ -69,7 +69,7 @@ func (p *sharedUserState) remember(by *Client, cmd chat.Command) {
 	isDirect := isSend && !chat.IsRoom(send.To)
 	plain := isDirect && send.Files == "" && send.ToUID == 0 && send.Placement == chat.InConversation
 	if _, logout := cmd.(chat.Logout); valuereuse.Repeatable(cmd) && !check.NeedsSecret(cmd) && !logout && !plain {
-		p.values.Keep(cmd)
+		p.values.Remember(cmd)
 		p.commands = append(p.commands, sentCommand{by, cmd})
 	}
 }

@@ -151,7 +151,7 @@ func (c *Client) done(o *session.Outcome) {
 	code := o.Reply.Code
 	c.removePending(e)
 	if e.cmd == nil && o.DSeq == 0 {
-		c.World.Checks.ReadAnswered(c.Number, e.knownIndexAtStart, reply)
+		c.World.Checks.CheckReadIsFresh(c.Number, e.knownIndexAtStart, reply)
 	}
 	if e.op != nil {
 		c.recordOutcome(e, o, reply)
@@ -276,7 +276,7 @@ func (c *Client) note(n session.ClientNote) {
 // hasNoPassword reports whether the client's current account has no credential, so that no sign-in can succeed.
 func (c *Client) hasNoPassword() bool {
 	m := c.World.Checks.Ledger.Model
-	a := m.Named(AccountName(c.Account), chatmodel.Now)
+	a := m.AccountNamed(AccountName(c.Account), chatmodel.Now)
 	return a != nil && !m.HasCredential(a)
 }
 

@@ -329,7 +329,7 @@ func (c *Client) handleSignInResult(code string) {
 		string(chat.CompanySignIn),
 		string(chat.CodeNeeded), string(chat.CodeUsed): // the next attempt uses a new proof
 	case string(chat.BadCode):
-		if c.World.model().Named(AccountName(c.Account), chatmodel.Now).HasRunOutOfFactors() {
+		if c.World.model().AccountNamed(AccountName(c.Account), chatmodel.Now).HasNoFactorLeft() {
 			c.handleLockout()
 		} else { // each attempt leaves a tombstone, and too many of those make every sign-in wait
 			c.pause(guessRetryDelay)

@@ -41,8 +41,8 @@ func (c *Client) sendTimed(op plan.Op) {
 // readTimed reads a whole direct conversation. It identifies the conversation by its members, because the history
 // records only such reads.
 func (c *Client) readTimed(op plan.Op) {
-	me := c.World.model().Named(AccountName(c.Account), chatmodel.Now)
-	other := c.World.model().Named(AccountName(op.To), chatmodel.Now)
+	me := c.World.model().AccountNamed(AccountName(c.Account), chatmodel.Now)
+	other := c.World.model().AccountNamed(AccountName(op.To), chatmodel.Now)
 	why := c.whyNotSend()
 	if why == "" && (me == nil || other == nil) {
 		why = "one of the two has no account at that moment"

@@ -35,7 +35,7 @@ func (s *Server) abandonInFlightSave(r plan.Remains) {
 			s.w.fail("disk", "n%d: %v", s.ID, err)
 		}
 	case plan.SaveTorn:
-		d.Tear()
+		d.CrashMidSave()
 	case plan.SaveUnsynced:
 		_ = d.FailSync(true) // the crashed process never sees the error
 	}

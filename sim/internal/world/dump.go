@@ -18,7 +18,7 @@ func (w *World) dump() string {
 		state := c.state()
 		fmt.Fprintf(&b, "c%d: %s\n", c.Number, strings.TrimPrefix(state, string(c.Name)+" "))
 		for _, l := range c.box.Lines {
-			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.Encoded(l.Command))
+			fmt.Fprintf(&b, "   outbox %d: %s\n", l.DSeq, describe.EncodedCommand(l.Command))
 		}
 		fmt.Fprintf(&b, "   feed at %d, attached %t, account u%d, device %s\n",
 			c.cursor, c.feed.sub != 0, c.Account, describe.ShortDevice(c.dev.id))

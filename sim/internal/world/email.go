@@ -217,7 +217,7 @@ func (w *World) sendMessagesInRing(devices []*chatmodel.Device, senders int) {
 func (w *World) changeOpenBatches(devices []*chatmodel.Device, r *plan.Roll) {
 	slices.Reverse(devices)
 	w.sendMessagesInRing(devices, len(devices))
-	if missed := w.model().MissedAt(devices[0].Account, chatmodel.Now); len(missed) > 0 {
+	if missed := w.model().MissedMessagesAt(devices[0].Account, chatmodel.Now); len(missed) > 0 {
 		in := chat.Where{ID: missed[0].Conversation}
 		changes := []chat.Command{
 			chat.MarkRead{In: in, Seq: missed[0].Seq},

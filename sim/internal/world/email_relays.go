@@ -235,7 +235,7 @@ func (w *World) requireAccepted(d *faultyRelay, batch []*chatmodel.QueuedEmail) 
 // leaderTerm returns the term of the current leader, or 0.
 func (w *World) leaderTerm() uint64 {
 	if s := w.leader(); s != nil {
-		return uint64(s.Leads())
+		return uint64(s.LeaderTerm())
 	}
 	return 0
 }

@@ -56,13 +56,13 @@ func (w *World) announce(format string, args ...any) {
 // commands.
 func (w *World) canFailOver() bool {
 	return w.failure == nil && len(w.Checks.Members().Voters) >= 3 &&
-		!slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.Open(0)) > 0
+		!slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.SignedInDevices(0)) > 0
 }
 
 // hasNewLeader reports whether a server other than old is the leader and has committed an entry in its term.
 func (w *World) hasNewLeader(old *Server) bool {
 	s := w.leader()
-	return s != nil && s != old && s.FirstCommit == s.Leads()
+	return s != nil && s != old && s.FirstCommit == s.LeaderTerm()
 }
 
 // plainReplicaKnobs returns the default tuning parameters for replicas, but keeps the given values of those that must

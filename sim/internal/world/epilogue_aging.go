@@ -25,7 +25,7 @@ func Aging() Feature {
 					f.Arg = uint64(r.LogUpTo(100))
 				}},
 				func(w *World, f plan.Fault) {
-					by := min(time.Duration(f.Arg%1000)*time.Hour, check.AnswersKept-check.Day-w.daysPassed)
+					by := min(time.Duration(f.Arg%1000)*time.Hour, check.ResponseRetention-check.Day-w.daysPassed)
 					w.daysPassed += by
 					w.serverOf(f).advanceClock(by)
 				}},
@@ -37,7 +37,7 @@ func Aging() Feature {
 // advanceClock moves a server's monotonic clock forward. It submits a command before the next tick, so that an entry
 // records the new time even if the leader then times out its followers and steps down.
 func (s *Server) advanceClock(by time.Duration) {
-	if open := s.w.Checks.Ledger.Open(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
+	if open := s.w.Checks.Ledger.SignedInDevices(0); s.Up && !s.Paused && len(open) > 0 && by > 0 {
 		s.w.say(tape.Node(s.ID), "sees %d hours pass", by/time.Hour)
 		s.clock.start += by
 		s.tickAt = noTick
@@ -54,8 +54,8 @@ func (w *World) ageCluster() {
 	r := w.dice.Roll(clockPurpose, plan.HashText("old"))
 	w.restartAll() // so that no server still reports an attached feed
 	deserted := raft.Index(len(k.Log))
-	for _, by := range []time.Duration{check.AnswersKept - w.daysPassed - time.Hour,
-		r.Between(2*time.Hour, check.AnswersKept), 10 * check.AnswersKept, 3 * check.AnswersKept} {
+	for _, by := range []time.Duration{check.ResponseRetention - w.daysPassed - time.Hour,
+		r.Between(2*time.Hour, check.ResponseRetention), 10 * check.ResponseRetention, 3 * check.ResponseRetention} {
 		if !w.waitUntilCaughtUp() {
 			return
 		}
@@ -68,9 +68,9 @@ func (w *World) ageCluster() {
 			return
 		}
 		lead := w.leader()
-		for i, d := range k.Ledger.All {
-			if last := uint64(len(d.Decisions)); lead.Up {
-				lead.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: last + bit(d.Closed == 0 && i%2 == 0),
+		for i, d := range k.Ledger.DevicesInOrder {
+			if last := uint64(len(d.Outcomes)); lead.Up {
+				lead.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: last + bit(d.SignedOutAt == 0 && i%2 == 0),
 					Through: last - 1,
 					Command: chat.Void{}, Origin: describe.Device(d.ID)})
 			}
@@ -81,7 +81,7 @@ func (w *World) ageCluster() {
 	}
 	s := w.standing()[0]
 	if w.runUntil(time.Minute, func() bool { return s.Status.Durable == s.Status.Applied }) {
-		k.AllWritten(&s.Server)
+		k.CheckRestartEquivalence(&s.Server)
 	} else if s.Up {
 		w.fail("digest", "n%d has not saved the rows of entry %d after an idle minute", s.ID, s.Status.Applied)
 	}

@@ -83,7 +83,7 @@ func (w *World) timeChanges() {
 // openDevice signs up a new client if no device is open, which happens after months of cluster time. The timed writes
 // need a device.
 func (w *World) openDevice() {
-	if len(w.Checks.Ledger.Open(0)) > 0 || !w.waitUntilCaughtUp() {
+	if len(w.Checks.Ledger.SignedInDevices(0)) > 0 || !w.waitUntilCaughtUp() {
 		return
 	}
 	n := len(w.Clients)
@@ -93,7 +93,7 @@ func (w *World) openDevice() {
 	c.dev.count = 1 << 16 // a probe from before a rollback may have had the same client number and device IDs
 	w.Clients = append(w.Clients, c)
 	c.next()
-	if !w.runUntil(time.Minute, func() bool { return c.finished }) || len(w.Checks.Ledger.Open(0)) == 0 {
+	if !w.runUntil(time.Minute, func() bool { return c.finished }) || len(w.Checks.Ledger.SignedInDevices(0)) == 0 {
 		w.fail("liveness", "a new client cannot sign in after a minute without faults: %s", c.state())
 	}
 	w.stopClients()
@@ -144,7 +144,7 @@ func (w *World) timeChange(what string, elections int, begin func()) {
 	k := w.Checks
 	lead := w.leader()
 	began := w.now
-	term := lead.Leads()
+	term := lead.LeaderTerm()
 	configs := len(k.Configs)
 	pause := maxChangePause + time.Duration(elections)*maxTransferPause
 	w.announce("a change is timed while n%d leads: %s", lead.ID, what)
@@ -191,7 +191,7 @@ func (w *World) timeWrite(limit time.Duration) time.Duration {
 	before := len(w.Checks.Log)
 	var asked *Server
 	for w.failure == nil && w.now-began <= limit {
-		writers := k.Ledger.Open(0)
+		writers := k.Ledger.SignedInDevices(0)
 		if len(writers) == 0 { // the last session has expired during the change
 			return 0
 		}

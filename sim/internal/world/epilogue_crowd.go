@@ -33,8 +33,8 @@ func (w *World) RunChatFuzzer(commands int) {
 	w.withCrowd("a crowd tries the rules of the chat", func() {
 		chatfuzz.Run(w.crowd, w.Checks.Ledger.Model, w.crowd.r.UpTo, commands,
 			chatfuzz.RuleSets{Conversation: w.Roll("conversational crowd", 0).UpTo(2) == 0, Erasure: w.Plan.HasErasure(),
-				All:   w.Plan.AllRules,
-				Later: w.Plan.AllRules || HasScheduledItems(&w.Plan)})
+				All:       w.Plan.AllRules,
+				Scheduled: w.Plan.AllRules || HasScheduledItems(&w.Plan)})
 		// Start all servers, because one whose rows came from a snapshot deletes no files until enough peers confirm
 		// them.
 		if w.Plan.HasErasure() && w.failure == nil {
@@ -122,7 +122,7 @@ func (c *fuzzCluster) sendOrders(s *Server, orders []chatfuzz.Request) ([]replic
 			continue
 		}
 		if known := w.Checks.Ledger.Devices[in.Device]; known != nil {
-			in.Through = uint64(len(known.Decisions))
+			in.Through = uint64(len(known.Outcomes))
 		}
 		given[o.Device]++
 		in.Command = o.Command
@@ -169,7 +169,7 @@ func (c *fuzzCluster) await(lead *Server) {
 		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
 	})
 	if c.r.UpTo(4) == 0 { // this check is expensive, because it hashes the whole state
-		w.Checks.AllFlushed()
+		w.Checks.CheckAllChangesFlushed()
 	}
 	if (w.Plan.AllRules || c.comparesState) && !c.Failed() {
 		w.model().CompareState(w.Checks.Ledger.Chat)

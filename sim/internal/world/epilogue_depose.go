@@ -46,14 +46,14 @@ func (w *World) deposeLeader() {
 		return
 	}
 	old := w.leader()
-	d := w.Checks.Ledger.Open(0)[0]
+	d := w.Checks.Ledger.SignedInDevices(0)[0]
 	w.announce("n%d is cut off from its peers, with commands under way", old.ID)
 	for i := range uint64(6) {
 		for _, s := range w.Servers {
 			w.exiles.cut[s.ID][old.ID] = true
 			w.exiles.cut[old.ID][s.ID] = i > 0
 		}
-		next := uint64(len(d.Decisions)) + 1
+		next := uint64(len(d.Outcomes)) + 1
 		old.ask(replica.Call{Device: d.ID, Token: d.Token, DSeq: next + i, Through: next - 1, Command: chat.Void{}})
 		w.run(w.now + healedFar)
 	}

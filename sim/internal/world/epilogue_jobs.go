@@ -182,7 +182,7 @@ func (c *JobCluster) hasOpenCalls(s *Server, after uint64) bool {
 func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	key := c.w.model().File(id).Key()
 	if s := c.runningServer(c.r.UpTo(12)); c.w.those(func(o *Server) bool {
-		return o.Up && o.Files.Visible.HasGood(key)
+		return o.Up && o.Files.Visible.HasIntact(key)
 	}).Size() > 1 {
 		s.destroyCopy(key, c.r.UpTo(2) == 0)
 		s.reportCorruptFile(key)

@@ -53,7 +53,7 @@ func (w *World) timeRestarts() {
 	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)
 	w.absentAfter = absentAfter
 	w.restartAll()
-	if !w.waitUntilCaughtUp() || len(w.Checks.Ledger.Open(0)) == 0 { // no device can write
+	if !w.waitUntilCaughtUp() || len(w.Checks.Ledger.SignedInDevices(0)) == 0 { // no device can write
 		return
 	}
 	w.addLearner()
@@ -255,7 +255,7 @@ func (w *World) awaitCommit(limit time.Duration) (took time.Duration, committed 
 	before := len(w.Checks.Log)
 	for w.failure == nil && w.now-began < limit && !committed {
 		for _, s := range w.Servers {
-			if open := w.Checks.Ledger.Open(0); s.Up && !s.Paused && s.Leads() != 0 && len(open) > 0 {
+			if open := w.Checks.Ledger.SignedInDevices(0); s.Up && !s.Paused && s.LeaderTerm() != 0 && len(open) > 0 {
 				s.sendVoid(open[w.calls%uint64(len(open))], farAhead+w.calls)
 			}
 		}

@@ -140,7 +140,7 @@ func (c *Client) startOver() {
 		c.World.fail("restore", "c%d should have stayed signed in after the restore, but has to sign in again",
 			c.Number)
 	}
-	c.World.Mark(coverage.ToldOfRestore, c.Name)
+	c.World.Mark(coverage.ClientNotifiedOfRestore, c.Name)
 	c.member = false
 	c.relogin = false
 }
@@ -164,7 +164,7 @@ func (c *Client) requeueLastSend() {
 			continue
 		}
 		isLastInBackup := d.Decided(s.dseq) != nil && d.Decided(s.dseq+1) == nil
-		if isLastInBackup && d.Closed == 0 {
+		if isLastInBackup && d.SignedOutAt == 0 {
 			c.box.Lines = []session.Line{{DSeq: s.dseq, Command: chat.EncodeCommand(s.cmd)}}
 			c.box.Through = s.dseq - 1
 		}

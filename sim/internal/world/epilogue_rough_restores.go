@@ -54,7 +54,7 @@ func (w *World) playRoughRestores(seed uint64) {
 	if f := w.failure; f != nil { // the main run's servers are not involved in the failure
 		f.Entries = nil
 		f.Past = nil
-		f.State = r.Story
+		f.State = r.Trace
 		f.Source = r.Source
 		f.Stack = r.Stack
 	}
@@ -71,6 +71,6 @@ func (w *World) checkAccessAfterRestore(seed uint64) {
 	if f := w.failure; f != nil {
 		f.Entries = nil
 		f.Past = nil
-		f.State = r.Story
+		f.State = r.Trace
 	}
 }

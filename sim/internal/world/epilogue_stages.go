@@ -16,13 +16,13 @@ import (
 // stages holds back one stage of a background job at a time, as a slow disk, service or link would. A stage is an I/O
 // operation that a server performs for its replica, or the delivery of its result.
 type stages struct {
-	watched   chatfuzz.StageSet
+	watched   chatfuzz.JobStageSet
 	held      *stage
 	heldCount map[string]int // how often each kind was held in this job; never iterated
 }
 
 type stage struct {
-	work   chatfuzz.StageSet
+	work   chatfuzz.JobStageSet
 	kind   string
 	text   string // the description for failure reports
 	resume func()
@@ -38,7 +38,7 @@ func (st *stage) failInstead() {
 }
 
 // mayHold reports whether the next stage of this kind of work may be held back. c may be nil.
-func (c *JobCluster) mayHold(work chatfuzz.StageSet) bool {
+func (c *JobCluster) mayHold(work chatfuzz.JobStageSet) bool {
 	return c != nil && c.held == nil && c.watched&work != 0
 }
 
@@ -58,7 +58,7 @@ func (c *JobCluster) holdOrResume(s *Server, st stage) {
 }
 
 // atStage calls do, either now or after the simulated users have interfered with this stage.
-func (s *Server) atStage(work chatfuzz.StageSet, kind string, do func()) {
+func (s *Server) atStage(work chatfuzz.JobStageSet, kind string, do func()) {
 	if s.w.jobs.mayHold(work) {
 		s.w.jobs.holdOrResume(s, stage{work: work, kind: kind, text: kind, resume: do})
 	} else {
@@ -126,10 +126,10 @@ func (c *JobCluster) stageOf(s *Server, input replica.Input) (st stage) {
 		}
 	case replica.Peer:
 		switch m := in.Message; {
-		case m.Files != nil && len(m.Files.Holds)+len(m.Files.Put)+len(m.Files.Lacks) > 0 && s.Leads() != 0:
+		case m.Files != nil && len(m.Files.Holds)+len(m.Files.Put)+len(m.Files.Lacks) > 0 && s.LeaderTerm() != 0:
 			st.work = chatfuzz.Copies
 			st.kind = fmt.Sprint(len(m.Files.Put) > 0)
-			st.text = "a report of files" + describe.PacketNote(m)
+			st.text = "a report of files" + describe.PacketDetails(m)
 		case m.Reserve != nil, m.Relay != nil, m.Operator != nil:
 			st.work = chatfuzz.Forwards
 			st.kind = fmt.Sprint(m.Reserve != nil, m.Relay != nil)
@@ -157,7 +157,7 @@ func (c *JobCluster) take(s *Server, in replica.Input) {
 
 // Watch selects the work whose stages may be held. It releases the currently held stage, unless that server has
 // crashed.
-func (c *JobCluster) Watch(work chatfuzz.StageSet) {
+func (c *JobCluster) Watch(work chatfuzz.JobStageSet) {
 	st := c.held
 	c.watched = work
 	c.held = nil
@@ -181,7 +181,7 @@ func (c *JobCluster) DelayCommits(d time.Duration) {
 		return
 	}
 	for _, s := range c.w.standing() {
-		if s.Leads() == 0 {
+		if s.LeaderTerm() == 0 {
 			s.stall(plan.Fault{For: plan.Span(d)})
 		}
 	}
@@ -209,7 +209,7 @@ func (c *JobCluster) Disrupt(meanwhile func()) {
 // it.
 func (c *JobCluster) cutOff(s *Server, meanwhile func()) {
 	w := c.w
-	led := s.Leads() != 0
+	led := s.LeaderTerm() != 0
 	installed := len(s.installed)
 	cut := func(off bool) {
 		w.everyLink(func(l *link) {

@@ -50,9 +50,9 @@ func (w *World) RunSwarm(sizes chat.Sizes, complete func(*JobCluster) chatfuzz.J
 	w.settleNotifications()
 	if w.waitUntilCaughtUp() {
 		w.Checks.Settled()
-		w.Checks.TryCorruptInput(w.Roll("corrupt input", 0).UpTo)
-		w.Checks.TryShellPolicies(w.Roll("shell policies", 0).UpTo)
-		w.Checks.TryRevocations(w.Roll("revocations", 0).UpTo)
+		w.Checks.FuzzCorruptInput(w.Roll("corrupt input", 0).UpTo)
+		w.Checks.FuzzShellPolicies(w.Roll("shell policies", 0).UpTo)
+		w.Checks.FuzzRevocations(w.Roll("revocations", 0).UpTo)
 		w.compareDirectReads()
 	}
 }
@@ -64,7 +64,7 @@ func (w *World) compareDirectReads() {
 		upTo := w.Roll("direct reads", 0).UpTo
 		w.Checks.CompareLookups(&s.Server, upTo)
 		w.Checks.CompareStoredRows(&s.Server, upTo)
-		w.Checks.TryCorruptStorage(&s.Server, upTo)
+		w.Checks.FuzzCorruptStorage(&s.Server, upTo)
 	}
 }
 

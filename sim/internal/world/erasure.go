@@ -138,7 +138,7 @@ func (w *World) settleErasure() {
 		}
 	}
 	if w.failure == nil && !w.atlas.excused() {
-		w.Checks.AllErased()
+		w.Checks.CheckErasureComplete()
 	}
 	if w.crowd == nil {
 		w.mustConverge("the last purge")

@@ -26,7 +26,7 @@ func (w *World) explanation(checker, text string) string {
 	case checker == "invariant" && w.steppingServer != nil:
 		return fmt.Sprintf("\nn%d violated the invariant in the middle of a step", w.steppingServer.ID)
 	case (checker == "halt" || checker == "snapshots") && namesServer:
-		return w.Checks.StoredRows(w.views[who.N-1])
+		return w.Checks.DescribeWrongStoredRow(w.views[who.N-1])
 	}
 	return w.partState(checker, text)
 }
@@ -40,7 +40,7 @@ const (
 
 // addLogContext adds the log entries and snapshots that led to a failure.
 func (w *World) addLogContext(f *result.Failure) {
-	if judged := f.Checker == check.Audits || f.Checker == check.Porcupine; judged && w.checkedLogGeneration != w.logGeneration {
+	if judged := f.Checker == check.AuditChecker || f.Checker == check.Porcupine; judged && w.checkedLogGeneration != w.logGeneration {
 		return
 	}
 	var named, related []uint64
@@ -57,7 +57,7 @@ func (w *World) addLogContext(f *result.Failure) {
 	}
 	past := w.snapshotsInstalled(f.Text)
 	if isAboutChat(f.Checker) {
-		related = slices.DeleteFunc(w.model().History(f.Checker, f.Text), func(n uint64) bool {
+		related = slices.DeleteFunc(w.model().RelatedEntries(f.Checker, f.Text), func(n uint64) bool {
 			return slices.Contains(named, n) || n > uint64(len(w.Checks.Log))
 		})
 		room := maxDetailLines - min(9, strings.Count(f.Text, "\n")) - len(named) - len(past)

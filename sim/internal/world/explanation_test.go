@@ -50,7 +50,7 @@ func TestHealthyRowsAreThoseOfTheLog(t *testing.T) {
 	for seed := range uint64(4) {
 		w := underWay(t, seed, nil)
 		for _, s := range w.views {
-			if text := w.Checks.StoredRows(s); text != "" {
+			if text := w.Checks.DescribeWrongStoredRow(s); text != "" {
 				t.Errorf("seed %d:%s", seed, text)
 			}
 		}

@@ -192,7 +192,7 @@ func (w *World) corruptActivity(s *Server, c *Client, r *plan.Roll) bool {
 
 // damageRow deletes or changes a row that is about to be read.
 func (w *World) damageRow(s *Server, victim row.Row, r *plan.Roll) {
-	if s.Disk.CopyIsDamaged(victim) {
+	if s.Disk.IsRedundantRowCorrupt(victim) {
 		return
 	}
 	how := []func(*disk.Disk, row.Row) disk.Scar{disk.RemoveRow, disk.RemoveRow, disk.ChangeRow}[r.UpTo(3)]

@@ -139,7 +139,7 @@ func (w *World) pause(s *Server, d time.Duration) {
 		return
 	}
 	s.Paused = true
-	s.pausedTerm = s.Leads()
+	s.pausedTerm = s.LeaderTerm()
 	w.tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.ID), M: uint64(d)})
 	s.later(d, "resume", s.resume)
 }
@@ -152,7 +152,7 @@ func (w *World) stop(s *Server, down time.Duration) {
 	}
 	s.leaving = true
 	s.downtime = down
-	s.pausedTerm = s.Leads()
+	s.pausedTerm = s.LeaderTerm()
 	s.later(5*time.Second, "stop", func() { w.kill(s, down) })
 	if w.Plan.Knobs.DrainEvery != 0 {
 		s.take(replica.Drain{})

@@ -27,8 +27,8 @@ func StallsUnderLoad() Feature {
 // load sends a server a steady stream of commands for as long as it is the leader and the given condition
 // holds. Each command becomes a log entry but has no effect, because its sequence number is far ahead of its device's.
 func (w *World) load(s *Server, while func() bool) {
-	open := w.Checks.Ledger.Open(0)
-	if !s.Up || s.Leads() == 0 || len(open) == 0 || !while() {
+	open := w.Checks.Ledger.SignedInDevices(0)
+	if !s.Up || s.LeaderTerm() == 0 || len(open) == 0 || !while() {
 		return
 	}
 	s.later(loadEvery, "load", func() { w.load(s, while) })

@@ -96,7 +96,7 @@ func (w *World) finishRepairs() {
 func (w *World) describeUnfinishedRepair() string {
 	k := w.Checks
 	standing := w.standing()
-	comparable := len(standing) == len(w.members()) && len(standing) > 1 && !k.LogWasLonger()
+	comparable := len(standing) == len(w.members()) && len(standing) > 1 && !k.HadUncommittedEntries()
 	for _, s := range standing {
 		switch d := s.Disk; {
 		case w.atlas.excused():

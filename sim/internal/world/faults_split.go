@@ -24,7 +24,7 @@ func SplitsInChanges() Feature {
 
 func (w *World) splitAndRead(f plan.Fault) {
 	s := w.serverOf(f)
-	if !s.Up || s.Leads() == 0 {
+	if !s.Up || s.LeaderTerm() == 0 {
 		return
 	}
 	side := w.shortOfQuorum(s, f)

@@ -60,9 +60,9 @@ func hasFiles(p *plan.Plan) bool {
 type worldFiles struct {
 	enabled            bool
 	buckets            []*bucket
-	outages            int         // the number of active faults that make all buckets unreachable
-	lostResponseFaults int         // the number of active faults in which buckets perform requests but lose the responses
-	backup             disk.Copies // the attachments that accompany World.backup
+	outages            int             // the number of active faults that make all buckets unreachable
+	lostResponseFaults int             // the number of active faults in which buckets perform requests but lose the responses
+	backup             disk.FileCopies // the attachments that accompany World.backup
 	draws              uint64
 	settling           bool          // the final checks have begun, so operators no longer change the bucket
 	rejectedByBucket   []chat.FileID // files that no bucket accepts
@@ -152,7 +152,7 @@ func (s *Server) listFiles() {
 	var found replica.FilesFound
 	s.Files.Durable = s.Files.Visible
 	for _, c := range s.Files.Visible {
-		found.List = append(found.List, replica.FoundFile{Key: c.Key, Size: int64(len(c.Bytes)), Damaged: c.Aside})
+		found.List = append(found.List, replica.FoundFile{Key: c.Key, Size: int64(len(c.Bytes)), Damaged: c.IsQuarantined})
 	}
 	s.take(found)
 }
@@ -256,7 +256,7 @@ func (j *fileJob) begin() {
 func (j *fileJob) succeed() { j.end(0, "") }
 
 // read verifies the checksum of the local copy, and fails the job unless the copy is good. A corrupt copy is set aside.
-func (j *fileJob) read() (c disk.Copy, good bool) {
+func (j *fileJob) read() (c disk.FileCopy, good bool) {
 	s := j.s
 	c, there := s.Files.Visible.Find(j.Key)
 	switch {
@@ -264,9 +264,9 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 		j.end(replica.FileFailed, "input/output error")
 	case !there:
 		j.end(replica.FileMissing, "no such file")
-	case !c.Good():
-		s.w.MarkIf(!c.Aside, badCopyFound, s.Name)
-		c.Aside = true
+	case !c.IsIntact():
+		s.w.MarkIf(!c.IsQuarantined, badCopyFound, s.Name)
+		c.IsQuarantined = true
 		s.Files.Write(c)
 		s.Files.Sync(c.Key)
 		j.end(replica.FileMismatch, "wrong sum")
@@ -280,11 +280,11 @@ func (j *fileJob) read() (c disk.Copy, good bool) {
 // replica chose the wrong one.
 func (j *fileJob) storeCopy(bytes string) {
 	s := j.s
-	if disk.SumOf(bytes) != j.Key.Sum {
+	if disk.FakeChecksum(bytes) != j.Key.Sum {
 		s.w.fail("files", "n%d stored the bytes of one upload under the key of another\nit is file %d", s.ID, j.Key.ID)
 	}
 	s.w.MarkIf(slices.Contains(s.Files.Corrupted, j.Key), badCopyReplaced, s.Name)
-	s.Files.Write(disk.Copy{Key: j.Key, Bytes: bytes})
+	s.Files.Write(disk.FileCopy{Key: j.Key, Bytes: bytes})
 	s.w.Mark(copyUnsynced, s.Name)
 	j.sync()
 }
@@ -298,13 +298,13 @@ func (j *fileJob) sync() {
 
 // fetched returns the function that finishes a fetch of the file once its source, a peer or a bucket that holds the
 // given copies, has responded.
-func (j *fileJob) fetched(source disk.Copies) func() {
+func (j *fileJob) fetched(source disk.FileCopies) func() {
 	c, there := source.Find(j.Key)
 	return func() {
 		switch s := j.s; {
 		case !there:
 			j.end(replica.FileMissing, "the source has no such file")
-		case !c.Good():
+		case !c.IsIntact():
 			j.end(replica.FileMismatch, "the source has a bad copy")
 		case s.Disk.Trouble.Full > 0 && j.r.UpTo(2) == 0:
 			s.w.Mark(noRoomForCopy, s.Name)
@@ -337,7 +337,7 @@ func (j *fileJob) fetchFromPeer(peer *Server) {
 			j.timeOut(string(peer.Name) + " does not answer")
 			return
 		}
-		if c, there := peer.Files.Visible.Find(j.Key); there && !c.Aside && !c.Good() {
+		if c, there := peer.Files.Visible.Find(j.Key); there && !c.IsQuarantined && !c.IsIntact() {
 			peer.reportCorruptFile(j.Key)
 		}
 		s.later(w.delay(back, j.r), "file-bytes", j.fetched(peer.Files.Visible))

@@ -75,9 +75,9 @@ func (c *Client) Upload(r *plan.Roll, list []Upload, then func([]chat.File)) {
 	c.asking = true
 	c.uploading = true
 	for _, u := range list {
-		c.World.files.uploaded[disk.SumOf(u.Bytes)] = u.Bytes
+		c.World.files.uploaded[disk.FakeChecksum(u.Bytes)] = u.Bytes
 		t := c.newTransfer(r)
-		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.SumOf(u.Bytes),
+		q := replica.Upload{Key: c.World.Identifier(r.Next()), Size: int64(len(u.Bytes)), Sum: disk.FakeChecksum(u.Bytes),
 			Name: u.Name, Type: u.Type, Width: u.Width, Height: u.Width}
 		t.retriesForever = true
 		t.begin = func() { t.upload(q, u.Bytes) }
@@ -141,7 +141,7 @@ func (c *Client) Download(r *plan.Roll, id chat.FileID) {
 // serveCopy reads a local copy for a download, and reports whether it was good. A real server verifies every byte
 // before sending it.
 func (s *Server) serveCopy(key chat.FileKey) bool {
-	good := s.Files.Visible.HasGood(key)
+	good := s.Files.Visible.HasIntact(key)
 	if !good {
 		s.reportCorruptFile(key)
 	}

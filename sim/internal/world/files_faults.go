@@ -219,7 +219,7 @@ func (w *World) destroyFile(f plan.Fault) {
 // verifyFiles simulates an operator who verifies the checksums of all the server's copies.
 func (s *Server) verifyFiles() {
 	for _, key := range s.Files.Corrupted {
-		if !s.Files.Visible.HasGood(key) {
+		if !s.Files.Visible.HasIntact(key) {
 			s.reportCorruptFile(key)
 		}
 	}
@@ -249,7 +249,7 @@ func (w *World) returnCopies(f plan.Fault) {
 			return
 		}
 		for _, key := range s.Files.Corrupted {
-			s.Files.Write(disk.Copy{Key: key, Bytes: w.files.uploaded[key.Sum]})
+			s.Files.Write(disk.FileCopy{Key: key, Bytes: w.files.uploaded[key.Sum]})
 		}
 		s.listFiles()
 	})
@@ -301,9 +301,9 @@ func (w *World) backUpFiles(f plan.Fault) {
 	r := w.Roll("backup of files", f.ID)
 	w.files.backup = nil
 	for _, file := range w.model().Files() {
-		onDisk := slices.ContainsFunc(w.Servers, func(s *Server) bool { return s.Files.Visible.HasGood(file.Key()) })
+		onDisk := slices.ContainsFunc(w.Servers, func(s *Server) bool { return s.Files.Visible.HasIntact(file.Key()) })
 		if onDisk && r.UpTo(4) > 0 {
-			w.files.backup = w.files.backup.With(disk.Copy{Key: file.Key(), Bytes: w.files.uploaded[file.Key().Sum]})
+			w.files.backup = w.files.backup.With(disk.FileCopy{Key: file.Key(), Bytes: w.files.uploaded[file.Key().Sum]})
 		}
 	}
 }

@@ -48,8 +48,8 @@ func (w *World) healthyMembers() []*Server {
 
 // hasReachableCopy reports whether a healthy member or the file's bucket has a good copy.
 func (w *World) hasReachableCopy(f *chatmodel.File) bool {
-	return slices.ContainsFunc(w.healthyMembers(), func(s *Server) bool { return s.Files.Visible.HasGood(f.Key()) }) ||
-		w.files.folderAt(w.model().BucketOf(f, chatmodel.Now).FolderURL()).Visible.HasGood(f.Key())
+	return slices.ContainsFunc(w.healthyMembers(), func(s *Server) bool { return s.Files.Visible.HasIntact(f.Key()) }) ||
+		w.files.folderAt(w.model().BucketOf(f, chatmodel.Now).FolderURL()).Visible.HasIntact(f.Key())
 }
 
 // giveUpFiles simulates an operator who declares unreachable files lost. If all members are healthy and a file was
@@ -102,7 +102,7 @@ func (w *World) filesWork() {
 	}
 	m := w.model()
 	r := w.fileRoll()
-	open := w.Checks.Ledger.Open(0)
+	open := w.Checks.Ledger.SignedInDevices(0)
 	if len(open) == 0 {
 		return
 	}
@@ -118,13 +118,13 @@ func (w *World) filesWork() {
 		w.requireFinalResponse(r, replica.Call{Device: d.ID, Token: d.Token,
 			Query: replica.OpenFile{ID: f.Key().ID}}, func(s *Server, a *replica.Reply) bool {
 			inCacheOnly := m.InBucket(f, chatmodel.Now, w.epoch) &&
-				!w.files.folderAt(m.Bucket(chatmodel.Now).FolderURL()).Visible.HasGood(f.Key())
+				!w.files.folderAt(m.Bucket(chatmodel.Now).FolderURL()).Visible.HasIntact(f.Key())
 			served := a.Class == session.Applied && s.serveCopy(f.Key())
 			return served || refused(a) || inCacheOnly || !w.hasReachableCopy(f)
 		})
 	}
 	const bytes = "a probe"
-	q := replica.Upload{Key: r.Next(), Temp: r.Next(), Size: int64(len(bytes)), Sum: disk.SumOf(bytes), Name: "probe"}
+	q := replica.Upload{Key: r.Next(), Temp: r.Next(), Size: int64(len(bytes)), Sum: disk.FakeChecksum(bytes), Name: "probe"}
 	w.files.uploaded[q.Sum] = bytes
 	w.requireFinalResponse(r, replica.Call{Device: d.ID, Token: d.Token, Query: q}, func(_ *Server, a *replica.Reply) bool {
 		return a.Class == session.Applied || refused(a)
@@ -172,7 +172,7 @@ func (w *World) misplacedFile(upTo uint64) string {
 	usesBucket := b.URL != "" && b.Epoch == w.epoch
 	for _, f := range m.Files() {
 		key := f.Key()
-		has := func(s *Server) bool { return s.Files.Durable.HasGood(key) }
+		has := func(s *Server) bool { return s.Files.Durable.HasIntact(key) }
 		switch state := f.State(chatmodel.Now); {
 		case state == 0, uint64(key.ID) > upTo, m.InBucket(f, chatmodel.Now, w.epoch),
 			slices.Contains(w.files.rejectedByBucket, key.ID):
@@ -226,7 +226,7 @@ func (w *World) mayDelete(s *Server) bool {
 
 // describeLeftover describes a copy that should have been deleted, or returns "". A copy whose ID is beyond the end of
 // the log may stay.
-func (w *World) describeLeftover(copies disk.Copies, cache bool) string {
+func (w *World) describeLeftover(copies disk.FileCopies, cache bool) string {
 	cached := 0
 	for _, c := range copies {
 		switch f := w.model().File(c.Key.ID); {

@@ -29,7 +29,7 @@ func (w *World) recordOperators() {
 // therefore replaces such a failure. Any other earlier failure skips the check.
 func (w *World) checkHistory(h *lin.History) lin.Report {
 	halt := w.failure
-	checkers := slices.DeleteFunc([]string{check.Porcupine, check.Audits}, func(name string) bool {
+	checkers := slices.DeleteFunc([]string{check.Porcupine, check.AuditChecker}, func(name string) bool {
 		return slices.Contains(w.without, name)
 	})
 	if len(checkers) == 0 || (halt != nil && halt.Checker != "halt" && halt.Checker != "invariant") {
@@ -39,9 +39,9 @@ func (w *World) checkHistory(h *lin.History) lin.Report {
 		w.Checks.Looked(name)
 	}
 	report := lin.Check(h, lin.Options{Budget: check.PorcupineBudget, AssumeComplete: true,
-		NoAudits: !slices.Contains(checkers, check.Audits)})
+		NoAudits: !slices.Contains(checkers, check.AuditChecker)})
 	for _, f := range report.Findings {
-		checker := check.Audits
+		checker := check.AuditChecker
 		if f.Rule == lin.RuleSearch {
 			checker = check.Porcupine
 		}

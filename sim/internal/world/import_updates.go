@@ -21,21 +21,21 @@ func (im *importer) hasUpdates() bool {
 }
 
 func (im *importer) stepsFor(ch *importedChannel) (steps []chat.ImportMessage) {
-	v := im.c.World.Checks.Ledger.Model.Imported(ch.Begin.Source)
+	v := im.c.World.Checks.Ledger.Model.ImportedConversation(ch.Begin.Source)
 	if v == nil || v.ID != ch.ID || v.Importing(chatmodel.Now) || v.Deleted(chatmodel.Now) {
 		return nil
 	}
 	there := v.ImportedMessages()
 	isErased := func(ordinal uint64) bool {
-		return ordinal-1 < uint64(len(there)) && there[ordinal-1].Seq <= v.Erased(chatmodel.Now)
+		return ordinal-1 < uint64(len(there)) && there[ordinal-1].Seq <= v.ErasedThrough(chatmodel.Now)
 	}
 	for _, x := range ch.Later { // amendments come first, so they are complete once any new message exists
 		switch step := im.message(ch, x); {
 		case x.Late.Amends && len(there) == len(ch.Channel.Messages) && !isErased(x.Seq):
-			step.Late.Basis = v.Basis(x.Seq)
+			step.Late.Basis = v.ImportBasis(x.Seq)
 			steps = append(steps, step)
 		case x.Seq > uint64(len(there)):
-			step.Late.Basis = v.Basis(x.Root)
+			step.Late.Basis = v.ImportBasis(x.Root)
 			if isErased(x.Root) {
 				step.Root = 0
 				step.Placement = chat.InConversation

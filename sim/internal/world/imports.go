@@ -286,7 +286,7 @@ func (im *importer) message(ch *importedChannel, x chatmodel.ExportedMessage) ch
 
 // upload uploads a message's attachment, and skips it if it is rejected. The upload key is the same in every attempt.
 func (im *importer) upload(ch *importedChannel, x chatmodel.ExportedMessage) {
-	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.SumOf(x.FileBytes),
+	q := replica.Upload{Key: plan.HashText(x.Mark), Size: int64(len(x.FileBytes)), Sum: disk.FakeChecksum(x.FileBytes),
 		Name: x.FileName, Type: "text/plain", ByOperator: true}
 	im.c.World.files.uploaded[q.Sum] = x.FileBytes
 	im.currentStep = describe.Query(q)
@@ -347,7 +347,7 @@ func (c *Client) awaitsCredential() bool {
 	w := c.World
 	name := AccountName(c.Account)
 	m := w.Checks.Ledger.Model
-	a := m.Named(name, chatmodel.Now)
+	a := m.AccountNamed(name, chatmodel.Now)
 	code := chat.InviteHash{3}
 	switch {
 	case a == nil || m.HasCredential(a) || c.signup:

@@ -76,7 +76,7 @@ func (n *incident) awaitOutbox() {
 func (n *incident) checkMessages(sent []*sentMessage, losesAttempts bool) {
 	w := n.w
 	c := n.client
-	decisions := w.Checks.Ledger.Devices[c.dev.id].Decisions
+	decisions := w.Checks.Ledger.Devices[c.dev.id].Outcomes
 	previous := 0
 	for i, m := range sent {
 		var numbers []int

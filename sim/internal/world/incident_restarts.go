@@ -52,7 +52,7 @@ func (n *incident) restartAfterUptime() {
 // uploadAsOperator sends the server a small file with random contents, and passes the response to then.
 func (s *Server) uploadAsOperator(r *plan.Roll, then func(*replica.Reply)) {
 	bytes := fmt.Sprintf("%016x", r.Next())
-	q := replica.Upload{Key: r.Next(), Temp: r.Next(), Size: int64(len(bytes)), Sum: disk.SumOf(bytes),
+	q := replica.Upload{Key: r.Next(), Temp: r.Next(), Size: int64(len(bytes)), Sum: disk.FakeChecksum(bytes),
 		Name: bytes, ByOperator: true}
 	s.w.files.uploaded[q.Sum] = bytes
 	s.transfers.temps[q.Temp] = bytes

@@ -339,7 +339,7 @@ func (d *degradedScenario) end() {
 	old := w.leader()
 	d.cutOff(old)
 	// The limit allows for one split vote.
-	if !w.runUntil(2*healthyFailover, func() bool { return w.hasNewLeader(old) && old.Leads() == 0 }) {
+	if !w.runUntil(2*healthyFailover, func() bool { return w.hasNewLeader(old) && old.LeaderTerm() == 0 }) {
 		w.fail("liveness", "slow failover: a minute after the network recovered, replacing n%d took more than %v",
 			old.ID, 2*healthyFailover)
 	}

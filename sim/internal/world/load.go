@@ -30,7 +30,7 @@ func (w *World) loadResult() result.Result {
 	r.Stopped = w.stateBeforeFailure
 	r.Stats.Elections = w.stats.Elections
 	r.History = &lin.History{Meta: w.historyMeta()}
-	r.Story = append(w.loadCluster.Story(), w.loadCluster.State()...)
+	r.Story = append(w.loadCluster.EventLog(), w.loadCluster.State()...)
 	if f := r.Failure; f != nil && f.Checker == stopped {
 		r.Failure = nil
 		r.Stopped = strings.Join(w.loadCluster.State(), "\n") + "\n"
@@ -44,7 +44,7 @@ func (w *World) failUnderLoad(checker, format string, args ...any) {
 	}
 	w.fail(checker, format, args...)
 	if f := w.failure; f != nil {
-		f.Past = w.loadCluster.Story()
+		f.Past = w.loadCluster.EventLog()
 		f.State = w.loadCluster.State()
 	}
 }

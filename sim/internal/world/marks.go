@@ -17,7 +17,7 @@ import (
 func (w *World) Mark(m plan.Mark, on plan.Target) {
 	w.stats.Marks[m]++
 	if o := w.outliner; o != nil && m == coverage.DamageForbidden {
-		o.Spared = append(o.Spared, w.tape.Here())
+		o.SkippedCorruptions = append(o.SkippedCorruptions, w.tape.Here())
 	}
 	for i := range w.waitingFaults {
 		l := &w.waitingFaults[i]

@@ -128,7 +128,7 @@ func (w *World) editAfterFailure(devices []*chatmodel.Device) {
 	w.run(w.push.outages[0].until)
 	var orders []chatfuzz.Request
 	for _, d := range devices[1:] {
-		for _, alert := range d.Account.WaitingAlerts() {
+		for _, alert := range d.Account.PendingAlerts() {
 			w.calls++
 			if alert.Author == devices[0].Account.UID {
 				orders = append(orders, chatfuzz.Request{Device: devices[0].ID,
@@ -148,7 +148,7 @@ func (w *World) hangOneService(devices []*chatmodel.Device) {
 	w.announce("one push service never answers")
 	w.push.outages = []pushServiceOutage{{host: host, how: pushHangs, until: w.now + time.Hour, survivesHealing: true}}
 	w.writeToAll(devices, 1)
-	w.awaitNotifications(notificationLimit, w.model().Service("https://"+host+"/", chatmodel.Now).Name,
+	w.awaitNotifications(notificationLimit, w.model().PushService("https://"+host+"/", chatmodel.Now).Name,
 		"it was written, with only a different push service hanging")
 }
 
@@ -190,7 +190,7 @@ func (w *World) subscribeDevices() (devices []*chatmodel.Device) {
 		w.commitOrders([]chatfuzz.Request{{Query: replica.Operate{Command: set}}})
 	}
 	var orders []chatfuzz.Request
-	for _, open := range w.Checks.Ledger.Open(0) {
+	for _, open := range w.Checks.Ledger.SignedInDevices(0) {
 		if d := w.model().Device(chat.DeviceID(open.ID)); d.MayRead(chatmodel.Now) && len(devices) < 4 {
 			orders = append(orders, chatfuzz.Request{Device: d.ID,
 				Command: w.Subscription(PushHosts()[len(devices)%2], fmt.Sprint("drill", len(devices)))},

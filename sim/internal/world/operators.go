@@ -137,7 +137,7 @@ func (w *World) probeDeposedLeaders(successor *Server) {
 		return
 	}
 	for _, s := range w.Servers {
-		if s != successor && s.Up && s.Leads() != 0 {
+		if s != successor && s.Up && s.LeaderTerm() != 0 {
 			s.later(0, "change", func() {
 				s.ask(replica.Call{Query: replica.Change{Kind: replica.Lead, IDs: []raft.ID{s.ID}}})
 			})

@@ -139,7 +139,7 @@ func (w *World) startAdmittedServer(c *raft.Members, id raft.ID) {
 // noMachineFor reports whether an input would make a leader admit more servers than the run has slots for. If so, it
 // cancels the operator's request.
 func (w *World) noMachineFor(s *Server, in replica.Input) bool {
-	if !w.operators.active || s.Leads() == 0 || int(s.InForce().Next) <= w.Plan.Voters+w.Plan.Spares ||
+	if !w.operators.active || s.LeaderTerm() == 0 || int(s.InForce().Next) <= w.Plan.Voters+w.Plan.Spares ||
 		w.operators.timed {
 		return false
 	}

@@ -136,7 +136,7 @@ func (o *outliner) sentBy(peer tape.Who) int {
 func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 	switch in := in.(type) {
 	case session.Submit:
-		o.beginCall(c, c.open[in.ID], describe.Encoded(in.Command))
+		o.beginCall(c, c.open[in.ID], describe.EncodedCommand(in.Command))
 	case session.Ask:
 		o.beginCall(c, c.open[in.ID], describe.Query(c.queries[in.ID]))
 	case session.Answered:
@@ -144,7 +144,7 @@ func (o *outliner) clientStepped(c *Client, in session.ClientInput) {
 		from := tape.Node(raft.ID(in.Server + 1))
 		a := o.attempts[attemptKey{commandNumber{c.dev.id, r.DSeq}, r.ID}]
 		o.add(a.call, tape.Hop{Kind: tape.HopAnswer, On: tape.Client(c.Number), Peer: from, Sent: o.sentBy(from),
-			Attempt: a.sent, Code: r.Code, Replay: r.Replayed, Leader: tape.Node(raft.ID(r.Leader + 1))})
+			Attempt: a.sent, Code: r.Code, IsReplayed: r.Replayed, Leader: tape.Node(raft.ID(r.Leader + 1))})
 	}
 	for i := range c.out.Sends {
 		o.attempt(c, &c.out.Sends[i])

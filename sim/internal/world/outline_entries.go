@@ -133,7 +133,7 @@ func (o *outliner) noteOwnEntry(h *tape.Hop, through *raft.Entry) {
 	}
 	h.LeaderTerm = role.Term
 	if through.Term == role.Term {
-		h.Own = positionOf(through)
+		h.LeaderEntry = positionOf(through)
 		h.Disks = o.disksWith(through)
 	}
 }

@@ -101,7 +101,7 @@ func (o *outliner) elected(s *Server) {
 	}
 	for _, call := range o.written {
 		if entry, known := s.entryOf(call); known {
-			o.add(call, tape.Hop{Kind: tape.HopNewLeader, On: tape.Node(s.ID), Entry: entry, Own: own})
+			o.add(call, tape.Hop{Kind: tape.HopNewLeader, On: tape.Node(s.ID), Entry: entry, LeaderEntry: own})
 		}
 	}
 	o.written = slices.DeleteFunc(o.written, func(c *tape.Call) bool {
@@ -137,10 +137,10 @@ func (o *outliner) voteAsked(s *Server, from raft.ID, ask *raft.Message) {
 		Candidate: tape.Node(from), PreVote: ask.Kind == raft.PreVote,
 		VoterLog:     tape.Position{Index: last.Index, Term: last.Term},
 		CandidateLog: tape.Position{Index: ask.Index, Term: ask.LogTerm}}
-	isRepeat := slices.ContainsFunc(o.Refusals, func(q tape.RefusedVote) bool {
+	isRepeat := slices.ContainsFunc(o.RefusedVotes, func(q tape.RefusedVote) bool {
 		return q.Voter == r.Voter && q.Candidate == r.Candidate && q.CandidateLog == r.CandidateLog
 	})
 	if isBehind && refuses && !isRepeat {
-		o.Refusals = append(o.Refusals, r)
+		o.RefusedVotes = append(o.RefusedVotes, r)
 	}
 }

@@ -67,8 +67,8 @@ func (w *World) statistics() result.Stats {
 	s.Committed += uint64(len(w.Checks.Log))
 	s.Checks = check.Evaluations(c.Evaluations)
 	s.Elections = c.Elections
-	s.LatencyHeat = c.LatencyHeat
-	s.HungHeat = c.HungHeat
+	s.LatencyHeat = c.LatencyLimitPercent
+	s.HungHeat = c.HungDiskLimitPercent
 	return s
 }
 

@@ -22,7 +22,7 @@ func (w *World) recordFailureContext(h *lin.History) {
 		return
 	}
 	f := w.failure
-	judged := f == nil || f.Checker == check.Audits || f.Checker == check.Porcupine
+	judged := f == nil || f.Checker == check.AuditChecker || f.Checker == check.Porcupine
 	if judged {
 		nameAccounts(w.tape.Tape, h)
 	}
@@ -31,7 +31,7 @@ func (w *World) recordFailureContext(h *lin.History) {
 	}
 	for uid := range chat.UID(len(w.Checks.Log) + 1) {
 		if a := w.model().Account(uid); a != nil {
-			tape.NameAccount(w.tape.Tape, uint64(uid), a.Name)
+			tape.RecordAccountName(w.tape.Tape, uint64(uid), a.Name)
 		}
 	}
 	if isAboutChat(f.Checker) {
@@ -48,7 +48,7 @@ func nameAccounts(t *tape.Tape, h *lin.History) {
 		case e.E == lin.Inv && e.Op == lin.OpSignup:
 			asked[e.ID] = e.Name
 		case e.UID != 0 && asked[e.ID] != "":
-			tape.NameAccount(t, e.UID, asked[e.ID])
+			tape.RecordAccountName(t, e.UID, asked[e.ID])
 		}
 	}
 }
@@ -127,7 +127,7 @@ func (w *World) valuesOf(e raft.Entry) (values []string) {
 	isNonZero := func(b byte) bool { return b != 0 }
 	describe.Walk([]any{req.Command, evidence.Invite, evidence.Proof}, func(field any) {
 		if text, ok := field.(string); ok {
-			if !chat.IsRoom(text) && w.model().Named(text, uint64(e.Index)) == nil {
+			if !chat.IsRoom(text) && w.model().AccountNamed(text, uint64(e.Index)) == nil {
 				values = append(values, fmt.Sprintf("%q", chatmodel.Lower(text)))
 			}
 		} else if key, ok := describe.KeyBytes(field); ok && slices.ContainsFunc(key, isNonZero) {

@@ -92,7 +92,7 @@ func (w *World) injectLongOutage(f plan.Fault) {
 
 // nextRepeating returns the repeating reminder that is due next, or nil.
 func (w *World) nextRepeating() (next *chatmodel.ScheduledItem) {
-	for _, it := range w.model().Items() {
+	for _, it := range w.model().ScheduledItems() {
 		t := it.At(chatmodel.Now)
 		if t.Repeats() && t.Due > w.Date() && (next == nil || t.Due < next.At(chatmodel.Now).Due) {
 			next = it

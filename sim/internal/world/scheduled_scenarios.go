@@ -63,7 +63,7 @@ func (w *World) settleItems() {
 // restore, as in a test restore.
 func (w *World) runItemsAfterRestore() {
 	r := w.Roll("items of a backup", 0)
-	if len(w.model().Items()) == 0 || !w.isIntact() {
+	if len(w.model().ScheduledItems()) == 0 || !w.isIntact() {
 		return
 	}
 	w.stopClients()
@@ -97,7 +97,7 @@ type scheduledScenarios struct {
 // runScheduledScenarios runs two of the five scenarios.
 func (w *World) runScheduledScenarios() {
 	d := scheduledScenarios{World: w, r: w.Roll("later drill", 0)}
-	for _, open := range w.Checks.Ledger.Open(0) {
+	for _, open := range w.Checks.Ledger.SignedInDevices(0) {
 		if device := w.model().Device(chat.DeviceID(open.ID)); device.MayRead(chatmodel.Now) {
 			d.author = device
 		}
@@ -137,12 +137,12 @@ func (d scheduledScenarios) setClocksRight() {
 func (d scheduledScenarios) schedule(c chat.Schedule) *chatmodel.ScheduledItem {
 	const ahead = 200 * time.Millisecond
 	d.commitOrders(nil)
-	before := len(d.model().AllItems())
+	before := len(d.model().AllScheduledItems())
 	d.calls++
 	c.Body = fmt.Sprint("d", d.calls)
 	c.Due = d.Date() + ahead.Milliseconds()
 	d.commitOrders([]chatfuzz.Request{{Device: d.author.ID, Command: c}})
-	if all := d.model().AllItems(); len(all) > before && d.failure == nil {
+	if all := d.model().AllScheduledItems(); len(all) > before && d.failure == nil {
 		return all[before]
 	}
 	return nil

@@ -227,7 +227,7 @@ func (s *Server) crash() {
 	if err := s.Disk.Crash(there); err != nil {
 		w.fail("disk", "n%d: %v", s.ID, err)
 	}
-	s.Disk.ForgetStaged(w.dice.Roll(diskPurpose, 1<<62|uint64(s.ID)<<16|uint64(s.Life)))
+	s.Disk.TruncateStaged(w.dice.Roll(diskPurpose, 1<<62|uint64(s.ID)<<16|uint64(s.Life)))
 	w.Checks.Crashed(&s.Server)
 	for _, c := range s.conns {
 		c.breakOff()
@@ -278,7 +278,7 @@ func (s *Server) step(in replica.Input) {
 	applied := s.Status.Applied
 	s.previousRaftStatus = s.Status.Raft
 	step := view.Step{Now: w.now, Server: &s.Server, In: in, Before: &s.previousRaftStatus}
-	w.Checks.Calling(&s.Server, in)
+	w.Checks.CallsArriving(&s.Server, in)
 	w.steppingServer = s
 	s.Machine.Step(s.clock.local(w.now), in, &s.Out)
 	w.steppingServer = nil
@@ -500,7 +500,7 @@ func (s *Server) handlePasswords(out *replica.Output) {
 
 func verify(hash, password string) bool {
 	if token, ok := chat.TokenOf(hash); ok {
-		return password == check.TokenText(token)
+		return password == check.BotSecretFor(token)
 	}
 	for i := range hash {
 		if hash[i] == '$' {

@@ -213,7 +213,7 @@ func (s *Server) tearInFlightSave() {
 	}
 	f := s.armedFaults.tear[0]
 	s.armedFaults.tear = s.armedFaults.tear[1:]
-	s.Disk.Tear()
+	s.Disk.CrashMidSave()
 	s.w.kill(s, time.Duration(f.For))
 }
 
@@ -252,7 +252,7 @@ func (s *Server) openStore() (store.Recovered, bool) {
 	if err == nil {
 		w.MarkIf(torn, coverage.TornDropped, s.Name)
 		w.MarkIf(hidden, coverage.VisibleNotDurable, s.Name)
-		w.Checks.Opened(&s.Server, &rec, damaged)
+		w.Checks.StoreOpened(&s.Server, &rec, damaged)
 		s.scarsAtOpen = len(d.Scars)
 		return rec, true
 	}
@@ -303,7 +303,7 @@ func (s *Server) stopForCorruption(why string) {
 		s.halt(why)
 		return
 	}
-	if w.Checks.Halting(&s.Server, why) {
+	if w.Checks.ReplicaHalting(&s.Server, why) {
 		w.Mark(coverage.StoppedForDamage, s.Name)
 		w.kill(s, w.dice.Roll(lifePurpose, uint64(s.ID)<<16|uint64(s.Life)).Between(20*time.Millisecond, time.Second))
 	}
@@ -313,7 +313,7 @@ func (s *Server) stopForCorruption(why string) {
 // injected corruption.
 func (s *Server) halt(why string) {
 	w := s.w
-	if !w.Checks.Halting(&s.Server, why) {
+	if !w.Checks.ReplicaHalting(&s.Server, why) {
 		return
 	}
 	if w.atlas.repairable(s) {
@@ -390,7 +390,7 @@ func (s *Server) scheduleSpacePoll() {
 
 // closeStore closes the store on an orderly exit. Like a real server, it does so even after a failure.
 func (s *Server) closeStore() {
-	closed := s.w.Checks.Closing(&s.Server)
+	closed := s.w.Checks.StoreClosing(&s.Server)
 	_ = s.Disk.Close() // the only possible error is the known one that poisoned the store
 	closed()
 }

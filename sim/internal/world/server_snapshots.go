@@ -40,7 +40,7 @@ func (s *Server) export(id uint64) {
 			return
 		}
 		if err == nil && !spoiled {
-			s.w.Checks.Exported(&s.Server, held, s.w.stats.Snapshots)
+			s.w.Checks.SnapshotExported(&s.Server, held, s.w.stats.Snapshots)
 		}
 		s.spools[id] = held
 		in, stop := replica.ExportAnswer(id, held, err)
@@ -78,7 +78,7 @@ func (s *Server) stage(st *replica.Stage) {
 		before := s.Disk.Staged.Of == st.Snapshot && had > 0
 		next, err := s.Disk.Stage(st.Snapshot, st.Offset, st.Data)
 		s.w.MarkIf(before && s.lastStagingIncarnation != s.Life && err == nil, coverage.SnapshotContinued, s.Name)
-		s.w.MarkIf(err != nil, coverage.StageLost, s.Name)
+		s.w.MarkIf(err != nil, coverage.StagedSnapshotLost, s.Name)
 		s.w.MarkIf(err == nil, coverage.SnapshotStaged, s.Name)
 		s.lastStagingIncarnation = s.Life
 		in, stop := replica.StageAnswer(st, next, err)

@@ -180,7 +180,7 @@ func (w *World) show(in *replica.Call, p *proofs.Proof, typed *passwords) {
 	switch p.Method {
 	case chat.BySinglePassword:
 		in.Way = chat.ByPassword
-		typed.old = check.TokenText(p.Secret)
+		typed.old = check.BotSecretFor(p.Secret)
 	case chat.ByRescue:
 		in.Invite = p.Secret
 	case chat.ByPasskey:
@@ -215,7 +215,7 @@ func (w *World) usualProof(in *replica.Call) *proofs.Proof {
 // PersonOf returns the provider's identity for a client's account.
 func (w *World) PersonOf(a *chatmodel.Account) *proofs.Person {
 	who := w.Provider().Person(fmt.Sprint("p", a.UID))
-	who.Refusal = chat.TokenRejected + chat.TokenFailure(a.UID%2)
+	who.RevokedTokenError = chat.TokenRejected + chat.TokenFailure(a.UID%2)
 	return who
 }
 
@@ -231,7 +231,7 @@ func (w *World) settleSignIns() {
 	}
 	end := int64(w.Checks.Log[len(w.Checks.Log)-1].Time)
 	outage := w.signIns.rejectsUntil > w.now+time.Minute // a long outage, which the sign-in epilogue ends itself
-	owed := func() string { return cmp.Or(w.Checks.StillSignedIn(end, outage), m.OverdueSession(end)) }
+	owed := func() string { return cmp.Or(w.Checks.PendingSSOSignOut(end, outage), m.OverdueSession(end)) }
 	for limit := max(w.now, w.signIns.unreachableUntil) + time.Minute; w.failure == nil && owed() != "" &&
 		!w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
 		if w.now > limit {

@@ -41,7 +41,7 @@ func (t tapeRecorder) sent(m *replica.PeerMessage, id tape.PacketID, which tape.
 	if t.Tape != nil {
 		f := t.packet(tape.FactSent, m, id, which)
 		f.M = uint64(d)
-		f.Text = describe.PacketNote(m)
+		f.Text = describe.PacketDetails(m)
 		t.Tell(f)
 	}
 }
@@ -197,14 +197,14 @@ func (t tapeRecorder) heard(c *Client, from *stream, p *replica.Push) {
 }
 
 func (t tapeRecorder) asked(on tape.Who, command []byte) {
-	t.Tell(tape.Fact{Kind: tape.FactAsked, On: on, Text: describe.Encoded(command)})
+	t.Tell(tape.Fact{Kind: tape.FactAsked, On: on, Text: describe.EncodedCommand(command)})
 }
 
 func (t tapeRecorder) attempt(c *Client, s *session.ClientSend) string {
 	if s.Command == nil {
 		return describe.Query(c.queries[binary.BigEndian.Uint64(s.Query)])
 	}
-	return describe.Encoded(s.Command)
+	return describe.EncodedCommand(s.Command)
 }
 
 // asked describes the call that a reply responds to, followed by a colon.

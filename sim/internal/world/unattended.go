@@ -51,7 +51,7 @@ func (w *World) recoverUnattended() {
 	write := w.throttleRetries(w.writeAtLeader)
 	var applied uint64
 	for movedAt := w.now; w.failure == nil && !w.atlas.excused(); w.run(w.now + timing.Heartbeat) {
-		if len(w.Checks.Ledger.Open(0)) == 0 { // no device can write
+		if len(w.Checks.Ledger.SignedInDevices(0)) == 0 { // no device can write
 			goal = min(goal, raft.Index(len(w.Checks.Log)))
 		}
 		stuck := w.unrecovered(goal)
@@ -72,7 +72,7 @@ func (w *World) recoverUnattended() {
 
 // writeAtLeader submits a command that becomes an entry and changes nothing.
 func (w *World) writeAtLeader() {
-	if lead, open := w.leader(), w.Checks.Ledger.Open(0); lead != nil && len(open) > 0 {
+	if lead, open := w.leader(), w.Checks.Ledger.SignedInDevices(0); lead != nil && len(open) > 0 {
 		lead.sendVoid(open[w.calls%uint64(len(open))], farAhead+w.calls)
 	}
 }

@@ -84,7 +84,7 @@ func lifeNumbered(n int) (life replica.Life) {
 // noteReadiness tells the checkers if the server may agree to a raise in its current step.
 func (s *Server) noteReadiness() {
 	if s.versions.hasBackup {
-		s.w.Checks.ReadyToRaise(s.ID)
+		s.w.Checks.RecordReadyForUpgrade(s.ID)
 	}
 }
 

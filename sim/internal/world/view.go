@@ -93,7 +93,7 @@ func (o checkerView) Password(s *view.Server, c *replica.Call) string {
 	return o.server(s).passwords[call{c.Conn, c.ID}].old
 }
 
-// findingsSink implements check.Findings, which receives the checkers' results.
+// findingsSink implements check.Reporter, which receives the checkers' results.
 type findingsSink struct{ w *World }
 
 func (f findingsSink) Fail(checker, text string)        { f.w.fail(checker, "%s", text) }

@@ -350,7 +350,7 @@ func mentions(text string, s *Server) bool {
 // roleOfNamedServer returns the Raft role of the first replica that a failure message mentions, or "".
 func (w *World) roleOfNamedServer(checker, text string) string {
 	switch checker {
-	case "liveness", check.Audits, check.Porcupine, "digest", "budget", stopped:
+	case "liveness", check.AuditChecker, check.Porcupine, "digest", "budget", stopped:
 		return "" // these failures are detected late, after roles have changed
 	}
 	who := tape.FirstNamed(text)
