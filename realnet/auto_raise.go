@@ -56,8 +56,8 @@ const backupFailureLife = 15 * time.Minute
 // recallTenure configures the replica with the waiting period and the part of it that has passed, and records this
 // start. It must be called after openLives.
 func (s *Server) recallTenure(cfg *replica.Config, rec *store.Recovered) {
-	if chat.StoredLevel(rec.Hot) >= s.knows() {
-		cfg.RaiseAfter = 0
+	if chat.StoredLevel(rec.Hot) >= s.knows() || cfg.RaiseAfter < 0 {
+		cfg.RaiseAfter = replica.Off
 		return
 	}
 	if cfg.RaiseAfter == 0 {

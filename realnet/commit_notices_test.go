@@ -113,7 +113,7 @@ func TestLoopWakesForCommitNotice(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := &loop{Server: &Server{started: time.Now()}}
-		if l.machine, err = replica.New(replica.Config{Raft: cfg, Epoch: 1}, recovered, 0); err != nil {
+		if l.machine, err = replica.New(replica.Config{Raft: cfg, Epoch: 1}.WithUnsetSafeguardsOff(), recovered, 0); err != nil {
 			t.Fatal(err)
 		}
 		l.machine.Step(0, replica.Tick{}, &l.out)

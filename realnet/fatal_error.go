@@ -63,7 +63,7 @@ func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
 }
 
 func (s *Server) stallAfter() time.Duration {
-	return cmp.Or(s.cfg.Tuning.StallAfter, replica.SaveLimit)
+	return cmp.Or(max(0, s.cfg.Tuning.StallAfter), replica.SaveLimit)
 }
 
 // hungError returns the error for a server that couldn't close its store. cause is the reason why it was stopping, or

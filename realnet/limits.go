@@ -33,14 +33,11 @@ const (
 	defaultMaxConnections = 16384
 	loginWithin           = 2 * time.Minute
 	defaultBufferBytes    = 64 << 20
-	// timeShare is the percentage of the server's time that one account gets while others are active. It is the default
-	// for replica.Config.Share.
-	timeShare           = 10
-	defaultCallRate     = 100
-	callBurst           = 4096 // large, because a client that serves many users may sign them all in with one frame
-	defaultMaxUploads   = 32
-	defaultMaxDownloads = 256
-	defaultStallTimeout = 30 * time.Second
+	defaultCallRate       = 100
+	callBurst             = 4096 // large, because a client that serves many users may sign them all in with one frame
+	defaultMaxUploads     = 32
+	defaultMaxDownloads   = 256
+	defaultStallTimeout   = 30 * time.Second
 
 	// reservedFDs is the number of file descriptors set aside for the store, backups and tools. fdsPerPeer covers the
 	// links with one peer, including while they reconnect.

@@ -13,23 +13,19 @@ import (
 // core/replica/stale_reads.go. Its monotonic clock restarts with the process, so the server saves the time of the last
 // contact in a file.
 
-// defaultStaleFor is how long stale reads are served without a majority. It covers an outage that starts just before a
-// week's holiday.
-const defaultStaleFor = 10 * 24 * time.Hour
-
-// recallContact configures the replica with the stale read limit and with how long it was already cut off before this
-// start.
+// recallContact configures the replica with how long it was already cut off before this start.
 func (s *Server) recallContact(cfg *replica.Config) {
 	r, err := lastcontact.Read(s.cfg.disk(), s.cfg.Dir)
 	if err != nil {
 		s.log.Warn("cannot read the time of this server's last contact with a majority, so --stale-for counts from this start",
 			"err", err)
 	}
-	cfg.StaleFor = s.staleFor()
 	cfg.CutOff = r.TimeWithoutQuorum(s.cfg.WallDate())
 }
 
-func (s *Server) staleFor() time.Duration { return cmp.Or(s.cfg.Tuning.StaleFor, defaultStaleFor) }
+func (s *Server) staleFor() time.Duration {
+	return cmp.Or(s.cfg.Tuning.StaleFor, replica.DefaultStaleFor)
+}
 
 // watchContact keeps a warning raised while this server has been cut off from a majority for too long to serve stale
 // reads. It saves the time of the last contact at intervals of 1% of that limit, and when ctx is done. After a crash,

@@ -111,7 +111,7 @@ func follow(ctx context.Context, h *Home, s store.Store, rec store.Recovered) (r
 	// It is no member of any configuration: one that is alone would lead, and write entries of its own.
 	const nobody = 1 << 40
 	cfg := replica.Config{Epoch: h.Epoch, Raft: raft.Config{ID: nobody, Voters: []raft.ID{1, 2, nobody}, Chain: h.Chain()}}
-	m, err := replica.New(cfg, rec, 0)
+	m, err := replica.New(cfg.WithUnsetSafeguardsOff(), rec, 0)
 	if err != nil {
 		return row.Digest{}, err
 	}

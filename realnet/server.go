@@ -332,17 +332,14 @@ func (s *Server) recover() error {
 	if err == nil {
 		cfg := s.cfg.Tuning
 		cfg.SoftSpace = cmp.Or(cfg.SoftSpace, s.space.soft)
-		cfg.StallAfter = s.stallAfter()
 		tuneLog(&cfg)
 		s.recallContact(&cfg)
-		cfg.Share, cfg.Level = cmp.Or(cfg.Share, timeShare), min(s.home.Level, s.knows())
+		cfg.Level = min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
 		cfg.Fork = s.home.fork()
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.ShortDelay = cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
-		cfg.SurveyWait = cmp.Or(cfg.SurveyWait, replica.DefaultSurveyWait)
-		cfg.AbsentAfter = cmp.Or(cfg.AbsentAfter, replica.DefaultAbsentAfter)
 		s.recallAbsent(&cfg, &rec)
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
 		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members

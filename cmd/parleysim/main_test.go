@@ -294,7 +294,7 @@ func TestEveryMomentIsACrashPoint(t *testing.T) {
 func TestADiaryIsReplayed(t *testing.T) {
 	dir := t.TempDir()
 	d := diary.New(dir)
-	cfg := replica.Config{Epoch: 1, Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Seed: 1}}
+	cfg := replica.Config{Epoch: 1, Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Seed: 1}}.WithUnsetSafeguardsOff()
 	rec := store.Recovered{Boot: 3, Hot: store.Genesis(chat.DefaultSettings())}
 	m, err := replica.New(cfg, rec, 0)
 	if err == nil {

@@ -91,7 +91,7 @@ func (a *alone) open() {
 	cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: a.voters, Seed: rec.Boot, Chain: raft.Chain{1}}, Epoch: 1 + a.restores,
 		SoftSpace: a.soft, KeepLog: a.keep, AnswerBytes: a.answers, Share: a.share,
 		BroadcastBytes: a.broadcast, TakeBursts: a.takeBursts, StallAfter: a.stallAfter}
-	if a.m, err = replica.New(cfg, rec, a.now); err != nil {
+	if a.m, err = replica.New(cfg.WithUnsetSafeguardsOff(), rec, a.now); err != nil {
 		a.t.Fatal(err)
 	}
 	a.wait(2 * time.Second)

@@ -8,10 +8,11 @@ import (
 	"parley/core/raft"
 )
 
-// Config is fixed for the life of a Machine.
+// Config is fixed for the life of a Machine. A zero field selects a safe default, except for the identity of
+// the server and its cluster (Raft.ID, Raft.Voters, Raft.Chain and Self) and Raft.Seed, which must differ on each start.
 type Config struct {
 	Raft        raft.Config
-	Epoch       uint64
+	Epoch       uint64        // 0: 1, that of a cluster that was never restored
 	KeepLog     int           // bytes of entries kept behind the applied index, 0: 16 MiB
 	KeepEntries int           // and at most so many, 0: 1,000,000
 	EffectDelay time.Duration // effects wait so long for company, or for 4,096 entries, and then for their turn; 0: 500 ms
@@ -27,7 +28,7 @@ type Config struct {
 	TakeWithin  time.Duration // clients have so long to take an answer if others wait for its memory, 0: 5 s; six times that if only their own account does
 	AnswerBytes int           // bytes of long answers that are read or wait for their clients, 0: 128 MiB; of one person an eighth
 
-	Share   int   // percent of the time that one account gets while others are active, 0: all
+	Share   int   // percent of the time that one account gets while others are active, 0: 10; Off: all
 	Feeds   int   // that one account may have here, 0: 1,024; 64 times as many in all
 	Guesses int   // wrong passwords that one address may try at one name at once, 0: 10
 	Level   uint8 // the feature level that is put in force unasked, once all members know it; at least chat.FloorLevel
@@ -38,7 +39,7 @@ type Config struct {
 	LogGrowth int           // how many times the log may outgrow its bounds for a peer that catches up, 0: 4
 	KeepAway  time.Duration // … or that has been silent for less than this: it may be restarting
 
-	StaleFor time.Duration // stale reads are answered so long after the last contact with a majority, 0: for ever
+	StaleFor time.Duration // stale reads are answered so long after the last contact with a majority, 0: DefaultStaleFor; Off: for ever
 	CutOff   time.Duration // how long ago that contact was when this life began
 
 	FileGrace time.Duration // the bytes of a file outlast its row by so long, 0: 5 minutes
@@ -60,32 +61,53 @@ type Config struct {
 
 	Sizes chat.Sizes // the same on all
 
-	// StallAfter is how long a Save may be out before the replica stops leading and serving: see disk_stall.go. Servers use SaveLimit.
-	// 0: for ever.
+	// StallAfter is how long a Save may be out before the replica stops leading and serving: see disk_stall.go.
+	// 0: SaveLimit; Off: for ever.
 	StallAfter time.Duration
 
 	// Fork is the last entry that the cluster has from the one that it was restored from; 0: it was not restored. The same on all.
 	Fork uint64
 
-	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go. Servers use
-	// DefaultSurveyWait. 0 disables the survey and the check in snapshot_history_check.go.
+	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go.
+	// 0: DefaultSurveyWait. Off disables the survey and the check in snapshot_history_check.go.
 	SurveyWait time.Duration
 
 	// AbsentAfter is how long a voter must be silent before a quick restart stops waiting for it: see rejoin_pledges.go.
-	// Servers use DefaultAbsentAfter. 0 disables pledges.
+	// 0: DefaultAbsentAfter. Off disables pledges.
 	AbsentAfter time.Duration
 	Absent      []raft.ID // the last result of Machine.AbsentToStore that the shell saved
 	StartDate   int64     // the wall clock at this start, in Unix milliseconds
 
 	// RaiseAfter is how long this server must have supported its newest feature level before it agrees to raise the
-	// level automatically: see internal/autoraise. Servers use DefaultRaiseAfter. With 0 it never agrees.
+	// level automatically: see internal/autoraise. 0: DefaultRaiseAfter. With Off it never agrees.
 	RaiseAfter   time.Duration
 	SupportedFor time.Duration // how much of that time had passed at this start: see Tenure
 
 	Limits Limits
 }
 
+// Off disables the safeguard that a field of Config configures, where the field's comment allows it.
+const Off = -1
+
+// WithUnsetSafeguardsOff returns c with Off in each field that allows it and is zero. It is for a replica that serves no
+// real clients, such as one that replays a log or is simulated.
+func (c Config) WithUnsetSafeguardsOff() Config {
+	c.Share = cmp.Or(c.Share, Off)
+	for _, d := range []*time.Duration{&c.StaleFor, &c.StallAfter, &c.SurveyWait, &c.AbsentAfter, &c.RaiseAfter} {
+		*d = cmp.Or(*d, Off)
+	}
+	return c
+}
+
+// withDefaults returns the configuration that a Machine keeps, in which 0 has replaced Off.
 func (c Config) withDefaults() Config {
+	c.Share = max(0, cmp.Or(c.Share, 10))
+	c.StaleFor = max(0, cmp.Or(c.StaleFor, DefaultStaleFor))
+	c.StallAfter = max(0, cmp.Or(c.StallAfter, SaveLimit))
+	c.SurveyWait = max(0, cmp.Or(c.SurveyWait, DefaultSurveyWait))
+	c.AbsentAfter = max(0, cmp.Or(c.AbsentAfter, DefaultAbsentAfter))
+	c.RaiseAfter = max(0, cmp.Or(c.RaiseAfter, DefaultRaiseAfter))
+	c.Epoch = cmp.Or(c.Epoch, 1)
 	c.DigestEvery = cmp.Or(c.DigestEvery, digestEvery)
 	c.ScrubEvery = cmp.Or(c.ScrubEvery, 10*time.Second)
 	c.KeepLog = cmp.Or(c.KeepLog, 16<<20)

@@ -93,7 +93,7 @@ func TestDistantServerRepairsItsLog(t *testing.T) {
 	log := logOf(1, 1, 1, 1, 1, 1, 1, 1)
 	_, rec := damaged(t, 0, raft.Hard{Term: 1}, log, log[0], log[7])
 	cfg := raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Chain: raft.Chain{1}}
-	m, err := replica.New(replica.Config{Raft: cfg, Epoch: 1}, rec, 0)
+	m, err := replica.New(replica.Config{Raft: cfg, Epoch: 1}.WithUnsetSafeguardsOff(), rec, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -215,7 +215,7 @@ func TestOlderProgramsDoNotOpenNewerData(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := replica.Config{Raft: raft.Config{ID: 1, Voters: []raft.ID{1}, Chain: raft.Chain{1}}, Epoch: 1, Older: 1}
-		_, err = replica.New(cfg, rec, a.now)
+		_, err = replica.New(cfg.WithUnsetSafeguardsOff(), rec, a.now)
 		var old *replica.OlderProgram
 		if !errors.As(err, &old) || old.Level != chat.NewestLevel || old.MaxLevel != chat.NewestLevel-1 {
 			t.Errorf("%s: an older program opens it: %v", where, err)

@@ -54,7 +54,7 @@ func newSurvivors(t *testing.T, log []raft.Entry, all ...stored) *survivors {
 			})
 		}
 		m, err := replica.New(replica.Config{Raft: raft.Config{ID: id, Voters: voters, Seed: uint64(id), Chain: chain},
-			Epoch: 1}, rec, 0)
+			Epoch: 1}.WithUnsetSafeguardsOff(), rec, 0)
 		c.must(err)
 		c.machines = append(c.machines, m)
 		c.stores = append(c.stores, st)

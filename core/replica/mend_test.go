@@ -83,7 +83,7 @@ func damaged(t *testing.T, now time.Duration, hard raft.Hard, log []raft.Entry, 
 	rec.Verdict, rec.End = store.EntryDamaged, markOf(log[len(log)-1])
 	rec.Raft.Hard, rec.Raft.Entries = hard, readable
 	cfg := raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Seed: 1, Chain: chain}
-	m, err := replica.New(replica.Config{Raft: cfg, Epoch: 1}, rec, now)
+	m, err := replica.New(replica.Config{Raft: cfg, Epoch: 1}.WithUnsetSafeguardsOff(), rec, now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +181,7 @@ func TestALogIsKeptWhileTheRowsAreCondemned(t *testing.T) {
 	} {
 		_, rec := damaged(t, 0, raft.Hard{Term: 1, Commit: 5}, log, log[0], log[2], log[3], log[4])
 		rec.Raft.Applied, rec.Condemned, rec.Hot, rec.Why = 5, true, nil, "a page is damaged"
-		m, err := replica.New(replica.Config{Raft: raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Seed: 1, Chain: raft.Chain{1}}, Epoch: 1}, rec, 0)
+		m, err := replica.New(replica.Config{Raft: raft.Config{ID: 3, Voters: []raft.ID{1, 2, 3}, Seed: 1, Chain: raft.Chain{1}}, Epoch: 1}.WithUnsetSafeguardsOff(), rec, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

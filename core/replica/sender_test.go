@@ -26,7 +26,7 @@ func newSender(t *testing.T) *sender {
 			hot = append(hot, r)
 		}
 	}
-	m, err := New(Config{Chunk: 100, Raft: raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}}}, store.Recovered{Hot: hot}, 0)
+	m, err := New(Config{Chunk: 100, Raft: raft.Config{ID: 1, Voters: []raft.ID{1, 2, 3}}}.WithUnsetSafeguardsOff(), store.Recovered{Hot: hot}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,6 +22,10 @@ import (
 // negligible compared with the default limit of ten days. Other reads do not depend on this limit, because they need a
 // read index. Feeds close soon after the leader is lost (see feedsEndAt).
 
+// DefaultStaleFor is how long stale reads are served without a majority. It covers an outage that starts just before a
+// week's holiday.
+const DefaultStaleFor = 10 * 24 * time.Hour
+
 // noteContact updates the time of the last contact with a majority after Raft has processed msg. Merely knowing a
 // leader is not enough, because a process that was paused still knows one. On the leader, a single response counts as a
 // majority, because a leader without a majority steps down within seconds.

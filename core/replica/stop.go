@@ -47,7 +47,7 @@ func SaveAnswer(save *store.Save, saved store.Saved, err error) (Input, *Stop) {
 	return Stored{Saved: saved}, nil
 }
 
-// SaveOverdue is what a Save comes to that is not answered within its limit, for a shell that does not set Config.StallAfter.
+// SaveOverdue is what a Save comes to that is not answered within its limit, for a shell whose Config.StallAfter is Off.
 func SaveOverdue(save *store.Save) *Stop {
 	return &Stop{"save", fmt.Errorf("save %d: the disk has not responded for %v", save.Seq, LimitOf(save))}
 }

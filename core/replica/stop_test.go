@@ -65,7 +65,7 @@ func TestAnAnswerBecomesAnInput(t *testing.T) {
 
 // A stage that failed costs a snapshot, and not the life.
 func TestABadStageIsNoEnd(t *testing.T) {
-	bad := fmt.Errorf("export: %w", &store.BadStage{errDisk})
+	bad := fmt.Errorf("export: %w", &store.BadStage{Err: errDisk})
 	if in, stop := ExportAnswer(9, nil, bad); in != (Exported{ID: 9, Failed: true}) || stop != nil {
 		t.Errorf("export: got %v, %v", in, stop)
 	}

@@ -196,7 +196,7 @@ func (v view) isValidFor(m *Machine, n need) (after raft.Index, ok bool) {
 // splitOffRanges removes the first count ranges from the view, validates them separately and returns them. It is for
 // reads of unrelated messages, where one may have been erased while the others are still valid.
 func (v *view) splitOffRanges(m *Machine, count int, n need) (first view, ok bool) {
-	first = view{v.ranges[:count], store.Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
+	first = view{v.ranges[:count], store.Rows{Index: v.rows.Index, Sets: v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]
 	v.rows.Sets = v.rows.Sets[count:]
 	_, ok = first.isValidFor(m, n)

@@ -68,7 +68,7 @@ func newTrio(b testing.TB, keepEntries int, alter ...func(*replica.Config)) *tri
 		for _, f := range alter {
 			f(&cfg)
 		}
-		if c.machines[i], err = replica.New(cfg, rec, 0); err != nil {
+		if c.machines[i], err = replica.New(cfg.WithUnsetSafeguardsOff(), rec, 0); err != nil {
 			b.Fatal(err)
 		}
 	}

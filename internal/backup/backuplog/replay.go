@@ -115,7 +115,7 @@ func newReplayer(base *backup.Backup, dir string) (*replayer, error) {
 	if err == nil {
 		voters := []raft.ID{replayID, replayLeader, replayLeader + 1}
 		r.machine, err = replica.New(replica.Config{Epoch: base.Head.Epoch, KeepLog: flushBytes,
-			Raft: raft.Config{ID: replayID, Voters: voters, Chain: mark.Chain}}, recovered, 0)
+			Raft: raft.Config{ID: replayID, Voters: voters, Chain: mark.Chain}}.WithUnsetSafeguardsOff(), recovered, 0)
 	}
 	if err != nil {
 		return nil, errors.Join(err, store.Close())

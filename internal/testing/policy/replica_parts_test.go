@@ -92,6 +92,12 @@ func (c replicaCode) field(of, name string) types.Object {
 	return obj
 }
 
+// rowSets returns the field Sets of store.Rows.
+func (c replicaCode) rowSets() types.Object {
+	obj, _, _ := types.LookupFieldOrMethod(c.field("Fetched", "Rows").Type(), true, c.pkg, "Sets")
+	return obj
+}
+
 // listedAs gives the names of a list in the map, such as "Uses: door, feeds."
 func listedAs(label, text string) []string {
 	_, list, _ := strings.Cut(text, "\n"+label+":")
@@ -107,7 +113,7 @@ func (c replicaCode) faults(doc string) (faults []string) {
 	}
 	onlyIn := map[types.Object][]string{
 		c.field("Output", "Fetches"): {"store_read.go", "input.go"},              // which resets an Output
-		c.field("Rows", "Sets"):      {"store_read.go", "overlay.go", "stop.go"}, // these two only count
+		c.rowSets():                  {"store_read.go", "overlay.go", "stop.go"}, // these two only count
 	}
 	for id, obj := range c.uses {
 		file := c.fileAt(id.Pos())

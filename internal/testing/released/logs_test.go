@@ -155,7 +155,7 @@ func (l recordedLog) apply(t *testing.T, site *storagetest.Memory, entries []raf
 
 	const outsider = 1 << 40 // a member could become the leader and write entries of its own
 	config := raft.Config{ID: outsider, Voters: []raft.ID{1, 2, outsider}, Chain: l.Chain}
-	m, err := replica.New(replica.Config{Epoch: 1, Sizes: l.Sizes, Raft: config}, stored, 0)
+	m, err := replica.New(replica.Config{Epoch: 1, Sizes: l.Sizes, Raft: config}.WithUnsetSafeguardsOff(), stored, 0)
 	check(t, err)
 	var out replica.Output
 	for now := time.Duration(0); m.Status().Durable < last.Index; now = max(now, m.Deadline()) {

@@ -32,7 +32,8 @@ var otherTimeouts = map[string][]string{
 	"Degraded.Lasts":      {"raft.peakDecayTime", "raft.rateLifetime", "session.slownessLasts"},
 	"Degraded.WriteStall": {"replica.giveUpAfter", "replica.maxAckWithholding"},
 	"Config, which the simulator also sets to shorter values": {
-		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultSurveyWait", "replica.SaveLimit"},
+		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultStaleFor", "replica.DefaultSurveyWait",
+		"replica.SaveLimit"},
 	"swarm.jumpClocksAhead":                               {"chat.clockJumpMs"},
 	"swarm.skipToInteractionDeadline and interactionDate": {"chat.interactionKeptNs", "chat.maxClockLeadMs"},
 	"fuzzer.anyDueTime":                                   {"chat.maxAheadMs"},
@@ -49,12 +50,12 @@ var otherTimeouts = map[string][]string{
 	"successorScene.restoreBesideMinority, and then checkEnd":                       {"successor.maxElectionTime"},
 	"the load profile's graceful shutdowns, which must end within it":               {"replica.DrainWithin"},
 	// One such fault in eight lasts until the fault phase ends, which is after 40 s in a std run.
-	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "replica.maxRestartDelay"},
+	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "store.maxRestartDelay"},
 	"FaultSpec.Lasting, for crashes and partitions": {
 		"autoraise.responseLife", "files.changeStallTimeout", "replica.comparisonRequestInterval", "replica.maxTimeoutExtension",
 		"replica.splitEvery", "watch.attachTimeout"},
 	"the fault phase of a std run, in which this periodic timer fires repeatedly": {"replica.renewEvery"},
-	"the fault phase of a long run, because healing resets the backoff":           {"replica.stableRunTime"},
+	"the fault phase of a long run, because healing resets the backoff":           {"store.stableRunTime"},
 
 	// The simulator stays on the near side of the remaining timeouts.
 	"nothing, because the limits begin after 100 to 1,000 first contacts from one address": {

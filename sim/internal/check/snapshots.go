@@ -101,5 +101,5 @@ func (k *Checks) replicaFromDisk(s *view.Server, d *disk.Disk) (*replica.Machine
 		cfg.Raft.ID = 1
 		cfg.Raft.Joined = false
 	}
-	return replica.New(cfg, rec, 0)
+	return replica.New(cfg.WithUnsetSafeguardsOff(), rec, 0)
 }

@@ -68,7 +68,7 @@ func (s *server) start() {
 	recovered, err := s.disk.Recover()
 	s.must(err)
 	p := &process{server: s, began: s.now()}
-	p.machine, err = replica.New(s.config(), recovered, s.now())
+	p.machine, err = replica.New(s.config().WithUnsetSafeguardsOff(), recovered, s.now())
 	s.must(err)
 	p.cpu = scheduler{after: p.after, idle: s.plan.Load.Processors}
 	p.applied = recovered.Raft.Applied

@@ -141,7 +141,7 @@ const holdCalls = 300 * time.Millisecond
 // resume recreates a replica by replaying a recording. Its clock continues from the last input.
 func (v *server) resume(m machineRecording) {
 	var err error
-	v.machine, err = replica.New(m.config, cloneRecovered(m.recovered), 0)
+	v.machine, err = replica.New(m.config.WithUnsetSafeguardsOff(), cloneRecovered(m.recovered), 0)
 	v.s.must(err)
 	v.memory = m
 	v.clockOffset = v.s.now

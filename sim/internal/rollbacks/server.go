@@ -227,7 +227,7 @@ func (v *server) start(compact bool) {
 		cfg.KeepEntries = 1
 		cfg.LogGrowth = 1
 	}
-	v.machine, err = replica.New(cfg, recovered, v.now)
+	v.machine, err = replica.New(cfg.WithUnsetSafeguardsOff(), recovered, v.now)
 	must(err)
 	v.step(replica.Knows{Member: 1, Level: chat.NewestLevel})
 	v.runUntil(v.now + 3*time.Second)

@@ -39,7 +39,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a machine breaks down, and what it committed has gone back", "order", "n1 moved backwards", func(w *World) {
 			w.steppingServer = w.Servers[0]
 			first, _ := checkerView{w}.FirstDisk().Recover()
-			w.steppingServer.Machine, _ = replica.New(w.config(w.steppingServer), first, 0)
+			w.steppingServer.Machine, _ = replica.New(w.config(w.steppingServer).WithUnsetSafeguardsOff(), first, 0)
 			w.checkPanickedServer()
 		}},
 		{"a disk reports saved what it has not", "durable-ack", "acknowledged entry", func(w *World) {

@@ -120,7 +120,7 @@ func (s *Server) start() {
 	s.configureAbsent(&cfg)
 	s.configureRaise(&cfg)
 	cfg.CutOff = s.restoreContact()
-	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
+	machine, err := replica.New(cfg.WithUnsetSafeguardsOff(), rec, s.clock.local(w.now))
 	if err != nil && s.upgradeIfTooOld() {
 		return
 	}
