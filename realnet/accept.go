@@ -17,6 +17,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/pages"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -39,7 +40,7 @@ func (s *Server) Link(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.PeerF
 	case err := <-ended:
 		return err
 	case <-s.ending:
-		return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+		return status.Errorf(codes.Unavailable, "%s is stopping", serverdir.NodeName(s.home.ID))
 	}
 }
 
@@ -53,11 +54,13 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 	if conn := connOf(stream.Context()); conn != nil {
 		conn.watchdog.Adapt(&p.timeout)
 	}
-	defer context.AfterFunc(p.member, func() { end <- status.Errorf(codes.Unavailable, "%s closed the connection", NodeName(s.home.ID)) })()
+	defer context.AfterFunc(p.member, func() {
+		end <- status.Errorf(codes.Unavailable, "%s closed the connection", serverdir.NodeName(s.home.ID))
+	})()
 	p.countLife(hello.GetLife(), 1)
 	defer p.countLife(hello.GetLife(), -1)
 	if !hello.GetBulk() {
-		s.log.Info("peer connected", "peer", NodeName(p.id), "boot", hello.GetBoot())
+		s.log.Info("peer connected", "peer", serverdir.NodeName(p.id), "boot", hello.GetBoot())
 		p.linked.Add(1)
 		p.quality.noteAccept(s.now(), hello.GetBoot(), isDetour(stream.Context()))
 		defer s.linkEnded(p)
@@ -79,7 +82,7 @@ func (s *Server) readLink(stream grpc.BidiStreamingServer[wire.PeerFrame, wire.P
 			s.hearPage(stream.Context(), p.id, f.GetPage())
 		}
 		if err := s.takeFrame(p, hello.GetLife(), f); err != nil {
-			s.log.Warn("peer disconnected", "peer", NodeName(p.id), "why", err)
+			s.log.Warn("peer disconnected", "peer", serverdir.NodeName(p.id), "why", err)
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
@@ -204,11 +207,11 @@ func (s *Server) welcome(h *wire.PeerHello) *wire.PeerFrame {
 var errWasRemoved = errors.New("is no longer a member. To add this machine again, run parleyd join --data NEW_DIR with an empty directory")
 
 func (s *Server) checkHello(h *wire.PeerHello, challenge []byte, shown trust.Key) (*peer, error) {
-	self := NodeName(s.home.ID)
+	self := serverdir.NodeName(s.home.ID)
 	if h == nil {
 		return nil, errors.New("the first frame must hold a hello")
 	}
-	if s.home.ancestor(hex.EncodeToString(h.GetCluster())) != nil {
+	if s.home.FindAncestor(hex.EncodeToString(h.GetCluster())) != nil {
 		return nil, fmt.Errorf("%s belongs to cluster %s (%x), which was recovered or restored from this one: stop n%d and disable its service",
 			self, s.home.Name, s.home.Cluster[:2], h.GetFrom())
 	}

@@ -15,6 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/socket"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -65,12 +66,12 @@ func (k *knocking) RecvMsg(m any) error {
 
 // That a peer is gone is said after the last that it said, or it would count as heard once more.
 func TestTheEndOfAPeerIsToldLast(t *testing.T) {
-	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 2, Address: "127.0.0.1:2"}}, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("test", []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 2, Address: "127.0.0.1:2"}}, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(t.TempDir(), "n1")
-	if err := CreateHome(dir, Home{Birth: birth, ID: 1, Listen: "127.0.0.1:0"}, nil); err != nil {
+	if err := serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: 1, Listen: "127.0.0.1:0"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)})

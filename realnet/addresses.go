@@ -9,6 +9,7 @@ import (
 
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/socket"
+	"parley/realnet/serverdir"
 )
 
 // This file opens the server's port and warns when peers can't reach it. Each direction between two servers has its own
@@ -103,7 +104,7 @@ func (s *Server) checkLinks(before map[*peer]time.Duration, now time.Duration) m
 		}
 		since[p] = began
 		if now-began >= within {
-			cutOff = append(cutOff, NodeName(p.id))
+			cutOff = append(cutOff, serverdir.NodeName(p.id))
 		}
 	}
 	own := ownAddress{advertised: s.roster.address(s.home.ID), listen: s.cfg.Listen, bound: s.Addr()}

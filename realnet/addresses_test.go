@@ -11,15 +11,16 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/internal/testport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
 // A server that reaches a peer, and has no link from it, says so after a while and until there is one.
 func TestOneWayLinkIsAWarning(t *testing.T) {
 	t.Parallel()
-	birth := must(NewBirth("test", []Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}},
+	birth := must(serverdir.NewBirth("test", []serverdir.Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}},
 		chat.DefaultSettings()))
-	s := newServer(ServerConfig{Logger: slog.New(slog.DiscardHandler)}, &Home{Birth: birth, ID: 1})
+	s := newServer(ServerConfig{Logger: slog.New(slog.DiscardHandler)}, &serverdir.Home{Birth: birth, ID: 1})
 	s.listener = testport.Listen(t)
 	n2 := s.roster.peer(2)
 	n3 := s.roster.peer(3)
@@ -71,11 +72,11 @@ func TestOwnNameIsLoopback(t *testing.T) {
 // When all servers move, one may get the old address of another.
 func TestMoveToOldAddressOfPeer(t *testing.T) {
 	t.Parallel()
-	h := Home{Birth: Birth{Members: []Member{{1, "a.test:1"}, {2, "b.test:1"}}}, ID: 1}
-	if err := h.mayMoveTo("B.test.:1", false); err == nil || !strings.Contains(err.Error(), "add --peer") {
+	h := serverdir.Home{Birth: serverdir.Birth{Members: []serverdir.Member{{1, "a.test:1"}, {2, "b.test:1"}}}, ID: 1}
+	if err := h.MayMoveTo("B.test.:1", false); err == nil || !strings.Contains(err.Error(), "add --peer") {
 		t.Errorf("without --peer: %v", err)
 	}
-	if err := errors.Join(h.mayMoveTo("b.test:1", true), h.mayMoveTo("A.test:1", false)); err != nil {
+	if err := errors.Join(h.MayMoveTo("b.test:1", true), h.MayMoveTo("A.test:1", false)); err != nil {
 		t.Error(err)
 	}
 }
@@ -84,11 +85,11 @@ func TestMoveToOldAddressOfPeer(t *testing.T) {
 func TestJoinSaysThatTimeRanOut(t *testing.T) {
 	t.Parallel()
 	silent := testport.Listen(t)
-	cert := certificate(Birth{}, 2)
-	token := JoinToken{Servers: []string{silent.Addr().String()}, Keys: []trust.Key{{1}}}
+	cert := certificate(serverdir.Birth{}, 2)
+	token := serverdir.JoinToken{Servers: []string{silent.Addr().String()}, Keys: []trust.Key{{1}}}
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
-	_, err := token.requestJoin(ctx, cert, nil)
+	_, err := requestJoin(ctx, token, cert, nil)
 	if !errors.Is(err, ErrNoMember) || !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, new(net.Error)) {
 		t.Error(err)
 	}

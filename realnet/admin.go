@@ -24,6 +24,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -107,7 +108,7 @@ func (s *Server) awaitStored(ctx context.Context) error {
 		select {
 		case <-again.C:
 		case <-s.over:
-			return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+			return status.Errorf(codes.Unavailable, "%s is stopping", serverdir.NodeName(s.home.ID))
 		case <-ctx.Done():
 			return status.FromContextError(ctx.Err()).Err()
 		}

@@ -22,8 +22,6 @@ import (
 // This file does the I/O for raising the feature level automatically: it stores since when the server has supported its
 // newest level, and takes the backup that precedes the raise. See core/replica/internal/autoraise.
 
-const tenureName = "version.json"
-
 // tenureFile is the stored form of a replica.Tenure.
 type tenureFile struct {
 	Level uint8     `json:"level"`
@@ -78,7 +76,7 @@ func (s *Server) recallTenure(cfg *replica.Config, rec *store.Recovered) {
 
 // readTenure returns the zero value if there is no file.
 func readTenure(d disk.Disk, dir string) (replica.Tenure, error) {
-	text, err := disk.ReadFile(d, filepath.Join(dir, tenureName), bounded.Record)
+	text, err := disk.ReadFile(d, filepath.Join(dir, datadir.TenureName), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return replica.Tenure{}, nil
 	}
@@ -87,7 +85,7 @@ func readTenure(d disk.Disk, dir string) (replica.Tenure, error) {
 		err = json.Unmarshal(text, &f)
 	}
 	if err == nil && f.Since.IsZero() {
-		err = errors.New(tenureName + " has no date")
+		err = errors.New(datadir.TenureName + " has no date")
 	}
 	life, badLife := hex.DecodeString(f.Life)
 	t := replica.Tenure{Level: f.Level, SinceMs: f.Since.UnixMilli()}
@@ -105,12 +103,12 @@ func (s *Server) storeTenure() {
 	}
 	text, err := json.Marshal(tenureFile{s.knows(), since, hex.EncodeToString(s.lives.life[:])})
 	if err == nil {
-		err = datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, tenureName), append(text, '\n'))
+		err = datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.TenureName), append(text, '\n'))
 	}
 	if err == nil {
 		s.raise.storedSince = since
-	} else if s.refusals.IsNews(tenureName, s.now()) {
-		s.log.Warn("cannot save "+tenureName+", so a restart will delay the automatic upgrade", "err", err)
+	} else if s.refusals.IsNews(datadir.TenureName, s.now()) {
+		s.log.Warn("cannot save "+datadir.TenureName+", so a restart will delay the automatic upgrade", "err", err)
 	}
 }
 

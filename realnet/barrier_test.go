@@ -8,13 +8,14 @@ import (
 
 	"parley/core/replica"
 	"parley/core/session"
+	"parley/realnet/serverdir"
 )
 
 // A server that repairs its data refuses a barrier at once. Whoever waits for one then pauses, and does
 // not keep the loop busy.
 func TestBarrierPausesBetweenQuestions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{home: &Home{ID: 1}, inbox: make(chan happening)}
+		s := &Server{home: &serverdir.Home{ID: 1}, inbox: make(chan happening)}
 		defer close(s.inbox)
 		ctx, stop := context.WithTimeout(t.Context(), time.Second)
 		defer stop()

@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/internal/worker"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -61,7 +62,7 @@ type ExternalServices struct {
 
 // ReadExternalServices returns the cluster's external resources, as reported by the server running in dir.
 func ReadExternalServices(ctx context.Context, dir string) (ExternalServices, error) {
-	home, err := LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err != nil {
 		return ExternalServices{}, err
 	}
@@ -81,11 +82,11 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
 		r.ProviderInherited = s.Provider().Issuer != "" && s.Provider().Epoch != a.server.home.Epoch
-		r.ScheduledInherited = s.Schedules().AwaitsConfirmation(a.server.home.fork())
+		r.ScheduledInherited = s.Schedules().AwaitsConfirmation(a.server.home.Fork())
 		r.MailInherited = s.Mail().IsUnconfirmed(a.server.home.Epoch)
 		if d := s.Domain(); d != nil {
 			r.Domain = d.Name
-			r.DomainInherited = d.Inherited(a.server.home.fork())
+			r.DomainInherited = d.Inherited(a.server.home.Fork())
 		}
 		return r
 	})

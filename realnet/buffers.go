@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"parley/core/replica"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -89,7 +90,7 @@ func (g *guests) shedConnections() {
 	g.mu.Unlock()
 	for _, h := range holders {
 		text := fmt.Sprintf("%s has reached its limit of %d MiB of buffers for slow clients (--buffers)",
-			NodeName(g.server.home.ID), g.limits.Buffers>>20)
+			serverdir.NodeName(g.server.home.ID), g.limits.Buffers>>20)
 		if g.server.refusals.IsNews(h.Origin+" "+text, g.server.now()) {
 			g.server.log.Warn("closed a connection", "from", h.Origin, "why", text)
 		}

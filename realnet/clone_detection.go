@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -44,7 +45,7 @@ func (p *peer) checkTwin(life []byte) error {
 		// A dead link must time out within twinTimeout, however slow it has been.
 		p.timeout.Shorten()
 		return fmt.Errorf("%s is still connected to another %s. Check whether its data directory was copied and is running twice",
-			NodeName(p.server.home.ID), NodeName(p.id))
+			serverdir.NodeName(p.server.home.ID), serverdir.NodeName(p.id))
 	}
 	return nil
 }
@@ -80,7 +81,7 @@ func (s *sender) noteTwin(err error) {
 	case s.twinSince == 0:
 		s.twinSince = srv.now()
 		srv.log.Info("a peer is still connected to another instance of this server. After a power failure, this resolves automatically",
-			"peer", NodeName(s.peer.id), "within", twinTimeout)
+			"peer", serverdir.NodeName(s.peer.id), "within", twinTimeout)
 	case srv.now() >= s.twinSince+twinTimeout:
 		srv.fail("contact the other servers", ErrTwin)
 	}
@@ -127,7 +128,7 @@ func (p *peer) describeCopy(now time.Duration) string {
 		return ""
 	}
 	return fmt.Sprintf("a copy of %[1]s was started at %[2]s while %[1]s was running, and was last rejected %[3]v ago. Stop it and disable its service, because it could replace %[1]s at its next restart",
-		NodeName(p.id), s.from, (now - s.last).Round(time.Second))
+		serverdir.NodeName(p.id), s.from, (now - s.last).Round(time.Second))
 }
 
 // copyTopic, followed by a server's name, is the topic of a warning about a copy. `parleyd status` recognises these
@@ -138,7 +139,7 @@ const copyTopic = "cluster copy of "
 func (s *Server) describeCopies(reply *wire.StatusReply) {
 	for _, p := range *s.roster.peers.Load() {
 		if text := p.describeCopy(s.now()); text != "" {
-			reply.WarningTopics = append(reply.WarningTopics, copyTopic+NodeName(p.id))
+			reply.WarningTopics = append(reply.WarningTopics, copyTopic+serverdir.NodeName(p.id))
 			reply.Warnings = append(reply.Warnings, text)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"parley/realnet/internal/fdlimit"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -187,10 +188,10 @@ func (c *guestConn) Close() error {
 // limitError returns the error for a client that exceeds a connection limit. It also logs the event, at a limited rate.
 func (g *guests) limitError(why replica.ExceededLimit, origin string) error {
 	text := fmt.Sprintf("%s has reached its limit of %d connections (--max-connections)",
-		NodeName(g.server.home.ID), g.limits.Connections)
+		serverdir.NodeName(g.server.home.ID), g.limits.Connections)
 	if why == replica.SourceLimitExceeded {
 		text = fmt.Sprintf("%s has reached its limit of %d connections from one address (--max-per-address)",
-			NodeName(g.server.home.ID), g.limits.OfOne)
+			serverdir.NodeName(g.server.home.ID), g.limits.OfOne)
 	}
 	if g.server.refusals.IsNews(origin+" "+text, g.server.now()) {
 		g.server.log.Warn("closed an unauthenticated connection, because the connection limit was reached",
@@ -230,7 +231,7 @@ func (g *guests) showOut(c *chatSession) *time.Timer {
 		if !known {
 			c.finish(status.Errorf(codes.DeadlineExceeded,
 				"this connection to %s did not sign in within %v (--login-within)",
-				NodeName(g.server.home.ID), g.limits.Login))
+				serverdir.NodeName(g.server.home.ID), g.limits.Login))
 		}
 	})
 }

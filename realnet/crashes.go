@@ -8,11 +8,8 @@ import (
 	"time"
 
 	"parley/internal/sys/bounded"
+	"parley/realnet/internal/datadir"
 )
-
-// startsName is the file that lists the server's start times since its last clean exit. Every start but the first
-// followed a crash. The file is used only for status reports, so it isn't synced and errors are ignored.
-const startsName = "starts.json"
 
 const (
 	crashWindow       = 10 * time.Minute
@@ -21,7 +18,7 @@ const (
 
 // noteStart appends this start to the file and sets s.crashDates.
 func (s *Server) noteStart() {
-	path := filepath.Join(s.cfg.Dir, startsName)
+	path := filepath.Join(s.cfg.Dir, datadir.StartsName)
 	var dates []int64
 	if text, err := bounded.ReadFile(path, bounded.Record); err != nil || json.Unmarshal(text, &dates) != nil {
 		dates = nil
@@ -32,7 +29,7 @@ func (s *Server) noteStart() {
 	_ = os.WriteFile(path, text, 0o600)
 }
 
-func (s *Server) noteCleanExit() { _ = os.Remove(filepath.Join(s.cfg.Dir, startsName)) }
+func (s *Server) noteCleanExit() { _ = os.Remove(filepath.Join(s.cfg.Dir, datadir.StartsName)) }
 
 func (s *Server) recentCrashes() (n uint32) {
 	now := s.cfg.WallDate()

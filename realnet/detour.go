@@ -11,6 +11,7 @@ import (
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/socket"
+	"parley/realnet/serverdir"
 )
 
 // A server that cannot connect to a peer takes a detour: its connections to that peer use tunnels through a third
@@ -44,7 +45,7 @@ func (p *peer) activeDetour() *detour {
 }
 
 func (d *detour) String() string {
-	return fmt.Sprintf("%s (routed through %s instead)", d.directError, NodeName(d.relay.id))
+	return fmt.Sprintf("%s (routed through %s instead)", d.directError, serverdir.NodeName(d.relay.id))
 }
 
 // dial connects to the peer by the current route. A bulk connection does not share a TCP connection with heartbeats.
@@ -65,7 +66,7 @@ func (p *peer) connect(ctx context.Context, to memberTarget, bulk bool) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	return to.secure(ctx, conn, p.server.keys.cert)
+	return to.secure(ctx, conn, p.server.keys.Cert)
 }
 
 // watchRoute starts and ends detours until the peer is removed from the roster or the server stops.
@@ -75,12 +76,12 @@ func (p *peer) watchRoute() {
 		switch d := p.activeDetour(); {
 		case d != nil:
 			if p.checkRoute(nil, longestRouteCheck) == nil {
-				p.server.log.Info("the direct link to a peer works again", "peer", NodeName(p.id))
+				p.server.log.Info("the direct link to a peer works again", "peer", serverdir.NodeName(p.id))
 				d.end()
 			}
 		case p.main.linked.Load() != nil:
 			timeout = shortestRouteCheck
-		case fingerprint.IsSet(p.server.keys.of(p.id)):
+		case fingerprint.IsSet(p.server.keys.Of(p.id)):
 			p.findDetour(timeout)
 			timeout = min(2*timeout, longestRouteCheck)
 		}
@@ -108,7 +109,7 @@ func (p *peer) findDetour(timeout time.Duration) {
 		d.directError = dialTrouble(err)
 		p.detour.Store(d)
 		p.server.log.Warn("routing around a broken link",
-			"peer", NodeName(p.id), "through", NodeName(m.ID), "why", d.directError)
+			"peer", serverdir.NodeName(p.id), "through", serverdir.NodeName(m.ID), "why", d.directError)
 		p.redial()
 		return
 	}
@@ -118,7 +119,7 @@ func (p *peer) findDetour(timeout time.Duration) {
 func (p *peer) checkRoute(d *detour, timeout time.Duration) (err error) {
 	ctx, cancel := context.WithTimeout(p.server.onHost(p.member), timeout)
 	defer cancel()
-	to := memberTarget{p.address(), p.server.keys.of(p.id)}
+	to := memberTarget{p.address(), p.server.keys.Of(p.id)}
 	var conn net.Conn
 	if d == nil {
 		conn, err = socket.Dial(ctx, to.address)
@@ -129,7 +130,7 @@ func (p *peer) checkRoute(d *detour, timeout time.Duration) (err error) {
 		return err
 	}
 	defer conn.Close()
-	_, err = to.secure(ctx, conn, p.server.keys.cert)
+	_, err = to.secure(ctx, conn, p.server.keys.Cert)
 	return err
 }
 
@@ -172,7 +173,7 @@ func (s *Server) countDetour(stream context.Context, header metadata.MD) {
 		return
 	}
 	for id, p := range *s.roster.peers.Load() {
-		if s.keys.of(id) == key {
+		if s.keys.Of(id) == key {
 			p.detoured.Add(1)
 			context.AfterFunc(stream, func() { p.detoured.Add(-1) })
 		}

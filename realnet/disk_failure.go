@@ -14,6 +14,7 @@ import (
 
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 )
 
 // A server whose disk fails closes its store and waits before it retries. Without a store it can't report its status,
@@ -44,13 +45,13 @@ const (
 // the port is unavailable. Any error that isn't a Shortage is reported as DiskHasErrors, whatever its cause.
 func ReportDiskFailure(ctx context.Context, listen string, err error) {
 	failure := DiskHasErrors
-	if DiskFull(err) {
+	if serverdir.DiskFull(err) {
 		failure = DiskIsFull
-	} else if what, _ := Shortage(err); what != "" {
+	} else if what, _ := serverdir.Shortage(err); what != "" {
 		return
 	}
 	_, key, _ := ed25519.GenerateKey(nil) // never fails
-	cert, err := selfSignedCert(key, new(Home))
+	cert, err := serverdir.SelfSignedCert(key, new(serverdir.Home))
 	if err != nil {
 		return
 	}

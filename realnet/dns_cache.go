@@ -17,14 +17,9 @@ import (
 	"parley/realnet/internal/socket"
 )
 
-// dnsCacheName is the file with the last known IP addresses of the members' host names. It lets a server listen and
-// reach its peers after a restart during a DNS outage. The server also runs if the file is missing, corrupt or
-// unwritable.
-const dnsCacheName = "dns-cache.json"
-
 func (s *Server) loadDNSCache() {
 	if err := LoadDNSCache(s.onHost(context.Background()), s.cfg.Dir); err != nil {
-		s.log.Warn("ignoring "+dnsCacheName, "err", err)
+		s.log.Warn("ignoring "+datadir.DNSCacheName, "err", err)
 	}
 }
 
@@ -32,7 +27,7 @@ func (s *Server) loadDNSCache() {
 // outage.
 func LoadDNSCache(ctx context.Context, dir string) error {
 	var byName map[string][]netip.Addr
-	text, err := disk.ReadFile(host.From(ctx).Store(), filepath.Join(dir, dnsCacheName), bounded.Record)
+	text, err := disk.ReadFile(host.From(ctx).Store(), filepath.Join(dir, datadir.DNSCacheName), bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -52,7 +47,7 @@ func IsDNSFailing(ctx context.Context, address string) bool {
 
 // saveDNSCache rewrites the file whenever an address changes, until ctx ends.
 func (s *Server) saveDNSCache(ctx context.Context) {
-	path := filepath.Join(s.cfg.Dir, dnsCacheName)
+	path := filepath.Join(s.cfg.Dir, datadir.DNSCacheName)
 	saved, _ := disk.ReadFile(s.cfg.disk(), path, bounded.Record) // loadDNSCache has reported the error
 	for rest(ctx, lookEvery) {
 		addresses := []string{s.cfg.Listen}
@@ -65,7 +60,7 @@ func (s *Server) saveDNSCache(ctx context.Context) {
 			continue
 		}
 		if err := datadir.ReplaceFileOn(s.cfg.disk(), path, text); err != nil {
-			s.log.Warn("cannot save "+dnsCacheName+", which is needed to restart during a DNS outage", "err", err)
+			s.log.Warn("cannot save "+datadir.DNSCacheName+", which is needed to restart during a DNS outage", "err", err)
 			rest(ctx, time.Minute)
 			continue
 		}

@@ -15,7 +15,9 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/testing/tier"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/testport"
+	"parley/realnet/serverdir"
 )
 
 // namedLoopback is the network of one process, in which all names resolve to loopback unless DNS is down.
@@ -43,22 +45,22 @@ func (n *namedLoopback) Lookup(_ context.Context, name string) ([]netip.Addr, er
 func TestRestartDuringADNSOutage(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	var members []Member
+	var members []serverdir.Member
 	for id := raft.ID(1); id <= 3; id++ {
 		_, port, _ := net.SplitHostPort(testport.FreeAddress(t))
-		members = append(members, Member{id, NodeName(id) + ".test:" + port})
+		members = append(members, serverdir.Member{id, serverdir.NodeName(id) + ".test:" + port})
 	}
-	birth, err := NewBirth("test", members, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("test", members, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
 	var dirs []string
 	for _, m := range members {
 		dir := t.TempDir()
-		if err := CreateHome(dir, Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil); err != nil {
+		if err := serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, dnsCacheName), []byte("{"), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, datadir.DNSCacheName), []byte("{"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		dirs = append(dirs, dir)
@@ -80,7 +82,7 @@ func runUntilLinked(t *testing.T, dirs []string, dnsDown bool) {
 	for _, s := range servers {
 		for {
 			linked, _ := s.votersByLink()
-			cache, _ := os.ReadFile(filepath.Join(s.cfg.Dir, dnsCacheName))
+			cache, _ := os.ReadFile(filepath.Join(s.cfg.Dir, datadir.DNSCacheName))
 			if len(linked) == len(dirs)-1 && strings.Count(string(cache), ".test") == len(dirs) {
 				break
 			}

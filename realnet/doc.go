@@ -32,7 +32,7 @@
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //
-//	home.go create.go invite_code.go replace_home.go recovery_leftovers.go removed_servers.go
+//	recovery_leftovers.go
 //
 // The store: saves, snapshots, purges, the search index, free space, and which failures may soon be over.
 //
@@ -48,16 +48,16 @@
 //
 // Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
 //
-//	peers.go detour.go tunnel.go handshake.go accept.go keys.go peer_keys.go feature_levels.go majority_contact.go
+//	peers.go detour.go tunnel.go handshake.go accept.go peer_keys.go feature_levels.go majority_contact.go
 //	auto_raise.go floor_copy.go
 //
 // Members: which servers may link, and how they join and leave.
 //
-//	roster.go roster_file.go dns_cache.go member_change.go join.go join_progress.go voucher.go
+//	roster.go dns_cache.go member_change.go join.go join_progress.go
 //
 // Rollbacks and copies: notices a directory that was rolled back or runs twice, and a cluster that has a successor.
 //
-//	lives.go witness.go rejoin.go rejoin_absent.go clone_detection.go ancestors.go successor.go
+//	lives.go witness.go rejoin.go rejoin_absent.go clone_detection.go successor.go
 //
 // Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
 //

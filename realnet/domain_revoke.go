@@ -59,7 +59,7 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 // ConfirmRestore since then. Domain.Inherited isn't sufficient, because setting a new domain name clears it but keeps
 // the ancestor's CA account and certificates.
 func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
-	fork := s.home.fork()
+	fork := s.home.Fork()
 	if fork == 0 {
 		return false, nil
 	}

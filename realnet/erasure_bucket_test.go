@@ -19,6 +19,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 var erasedFiles = flag.Int("erased-files", 100, "how many files TestErasedFilesLeaveCacheAndBucket erases")
@@ -95,7 +96,7 @@ func TestErasedFilesLeaveCacheAndBucket(t *testing.T) {
 	}
 
 	bucket.refuses.Store(true)
-	release, err := realnet.HoldFiles(c.Dir(0))
+	release, err := serverdir.HoldFiles(c.Dir(0))
 	if err != nil {
 		t.Fatal(err)
 	}

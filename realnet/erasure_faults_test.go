@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/core/store"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -31,7 +31,7 @@ type haltingStore struct {
 	id  uint64
 }
 
-func (f *erasureFaults) openStore(dir string, h *realnet.Home) (store.Store, error) {
+func (f *erasureFaults) openStore(dir string, h *serverdir.Home) (store.Store, error) {
 	id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain()}
 	s, err := sqlite.Open(dir, id, store.Catalogue())
 	if err != nil {

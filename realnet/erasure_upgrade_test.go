@@ -22,6 +22,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -135,7 +136,7 @@ func serveReleased(t *testing.T, dirs []string, profile string) (p releasedPerso
 	var device struct{ Device, Secret string }
 	var keys struct{ Clusters []trust.ClusterKeys }
 	files := readTree(profile)
-	home, err := realnet.LoadHome(dirs[0])
+	home, err := serverdir.LoadHome(dirs[0])
 	if err := errors.Join(
 		err, json.Unmarshal(files["device"], &device), json.Unmarshal(files["keys"], &keys),
 	); err != nil {

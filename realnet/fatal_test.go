@@ -14,6 +14,7 @@ import (
 	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // failing is a store whose disk fails from the n-th save on, or whose rows cannot be read.
@@ -34,15 +35,15 @@ func (f *failing) Save(s store.Save) (store.Saved, error) {
 // A disk that fails ends the server at once, with the reason, at whichever save it is. (Exit code 74.)
 func TestDiskFails(t *testing.T) {
 	for n := range 4 {
-		members := []realnet.Member{{ID: 1, Address: realnettest.FreeAddresses(t, 1)[0]}}
-		birth, err := realnet.NewBirth("test", members, realnettest.Settings())
+		members := []serverdir.Member{{ID: 1, Address: realnettest.FreeAddresses(t, 1)[0]}}
+		birth, err := serverdir.NewBirth("test", members, realnettest.Settings())
 		if err != nil {
 			t.Fatal(err)
 		}
 		dir := filepath.Join(t.TempDir(), "n1")
 		var site *storagetest.Memory
-		err = realnet.CreateHome(dir, realnet.Home{Birth: birth, ID: 1, Listen: members[0].Address},
-			func(_ string, h *realnet.Home) error {
+		err = serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: 1, Listen: members[0].Address},
+			func(_ string, h *serverdir.Home) error {
 				site = storagetest.NewMemory(storagetest.Birth{
 					Cluster: h.Cluster, Node: h.ID, Chain: h.Chain(), Genesis: chat.Genesis(h.Settings), Tables: store.Catalogue(),
 				})
@@ -53,7 +54,7 @@ func TestDiskFails(t *testing.T) {
 		}
 		server, err := realnet.OpenServer(realnet.ServerConfig{
 			Dir: dir, Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Argon: realnettest.CheapArgon,
-			OpenStore: func(_ string, h *realnet.Home) (store.Store, error) {
+			OpenStore: func(_ string, h *serverdir.Home) (store.Store, error) {
 				store, err := site.Open(h.Cluster, h.ID)
 				f := &failing{Store: store}
 				f.saves.Store(int64(n))

@@ -13,6 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/sys/adminsocket"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -39,7 +40,7 @@ func (s *Server) mayJoin(id raft.ID, told uint32) error {
 // requireLevel returns an error if a peer has announced a lower feature level than needed. Release 0.1 announces none.
 func requireLevel(id raft.ID, told uint32, needed uint8) error {
 	if knows := max(wire.Level(told), chat.FirstLevel); knows < needed {
-		return &replica.OlderProgram{Level: needed, MaxLevel: knows, Where: NodeName(id)}
+		return &replica.OlderProgram{Level: needed, MaxLevel: knows, Where: serverdir.NodeName(id)}
 	}
 	return nil
 }
@@ -114,10 +115,10 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 	case r := <-answer:
 		return r, nil
 	case <-s.over:
-		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s is stopping", serverdir.NodeName(s.home.ID))
 	case <-ctx.Done():
 		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s timed out, possibly because most servers are down",
-			NodeName(s.home.ID))
+			serverdir.NodeName(s.home.ID))
 	}
 }
 

@@ -9,20 +9,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet/internal/blob"
-	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
 )
-
-// HoldFiles prevents the server in dir from deleting attachments until release is called or this process exits. The
-// server need not be running.
-func HoldFiles(dir string) (release func(), err error) {
-	store, err := blob.Open(datadir.FilesPath(dir))
-	if err != nil {
-		return nil, err
-	}
-	return store.Hold()
-}
 
 const surveyPageSize = 1000
 

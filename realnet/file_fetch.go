@@ -22,6 +22,7 @@ import (
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -37,7 +38,7 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 	if !ok {
 		conn.keepPace(stream.Context(), 1)
 		return status.Errorf(codes.PermissionDenied, "%s serves files only to members of its cluster",
-			NodeName(s.home.ID))
+			serverdir.NodeName(s.home.ID))
 	}
 	s.guests.exempt(conn)
 	conn.watchdog.Adapt(&s.files.FetchTimeout)
@@ -53,12 +54,12 @@ func (s *Server) memberWithKey(key trust.Key) (context.Context, bool) {
 		return nil, false
 	}
 	for id, p := range *s.roster.peers.Load() {
-		if s.keys.of(id) == key {
+		if s.keys.Of(id) == key {
 			return p.member, true
 		}
 	}
 	// A command-line tool that runs in this server's directory uses this server's key.
-	return s.files.Context(), s.keys.of(s.home.ID) == key
+	return s.files.Context(), s.keys.Of(s.home.ID) == key
 }
 
 // fileConn is the connection on which this server fetches attachments from one peer.
@@ -76,7 +77,7 @@ type fileConn struct {
 func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	to := memberTarget{p.address(), p.server.keys.of(p.id)}
+	to := memberTarget{p.address(), p.server.keys.Of(p.id)}
 	if c.cc != nil && c.dialed == to {
 		return c.cc, nil
 	}
@@ -111,7 +112,7 @@ var errNotMember = errors.New("it is no longer a member")
 func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, size int64) (r io.ReadCloser, err error) {
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("fetch from %s: %w", NodeName(id), err)
+			err = fmt.Errorf("fetch from %s: %w", serverdir.NodeName(id), err)
 		}
 	}()
 	p := s.roster.peer(id)

@@ -15,6 +15,8 @@ import (
 	"parley/core/raft"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/attachments"
+	"parley/realnet/internal/blob"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
 )
@@ -27,11 +29,11 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	key := chat.FileKey{ID: 1 << 40, Sum: sha256.Sum256(data)}
 	size := int64(len(data))
 	p.stop() // a server that has just started removes the temporary files of other writers
-	if err := FilesIn(p.cfg.Dir).store.Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
+	if err := must(blob.Open(datadir.FilesPath(p.cfg.Dir))).Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
 		t.Fatal(err)
 	}
 	p.start()
-	n1 := p.n1.keys.of(1)
+	n1 := p.n1.keys.Of(1)
 	fetch := func(from trust.Key, as tls.Certificate) ([]byte, error) {
 		cc := must(dialMember(host.Host{}, p.n1.Addr(), from, as))
 		defer cc.Close()
@@ -55,7 +57,7 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	p.link(showing(p.n2), accepted)
 	_, err = fetch(n1, certificate(p.birth, 2))
 	refused("another key with the name of n2", err)
-	for _, member := range []tls.Certificate{p.n2, p.n1.keys.cert} {
+	for _, member := range []tls.Certificate{p.n2, p.n1.keys.Cert} {
 		if got, err := fetch(n1, member); err != nil || !bytes.Equal(got, data) {
 			t.Errorf("a member gets %q, %v", got, err)
 		}
@@ -63,7 +65,7 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	if _, err := fetch(fingerprint.Of(p.n2.Leaf), p.n2); err == nil {
 		t.Error("a file was taken from a server with another key")
 	}
-	if err := os.WriteFile(FilesIn(p.n1.cfg.Dir).store.Path(key), bytes.ToUpper(data), 0o600); err != nil {
+	if err := os.WriteFile(must(blob.Open(datadir.FilesPath(p.n1.cfg.Dir))).Path(key), bytes.ToUpper(data), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := fetch(n1, p.n2); len(got) > 0 || !errors.Is(err, fs.ErrNotExist) {

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet/internal/attachments"
+	"parley/realnet/serverdir"
 )
 
 func openFiles(s *Server) (*attachments.Service, error) {
@@ -67,7 +68,7 @@ func (h fileHost) FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey,
 
 func (h fileHost) OpenBucket(url string) (attachments.Bucket, error) {
 	if h.server.cfg.OpenBucket == nil {
-		return nil, fmt.Errorf("the program that runs %s doesn't support buckets", NodeName(h.ID()))
+		return nil, fmt.Errorf("the program that runs %s doesn't support buckets", serverdir.NodeName(h.ID()))
 	}
 	return h.server.cfg.OpenBucket(url)
 }

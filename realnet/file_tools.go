@@ -3,12 +3,9 @@ package realnet
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -16,114 +13,11 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/sys/disk"
-	"parley/internal/sys/durable"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/attachments"
-	"parley/realnet/internal/blob"
-	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/serverdir"
 )
-
-// This file gives backup and repair tools access to attachments. They need only a server's directory, whether or not
-// that server is running.
-
-// ForeignFilesError means that a server's attachments folder is outside its data directory and belongs to another data
-// directory. It has three string fields: Folder is DIR/files, Owner is the path of the other directory when it last
-// used the folder, and Record is the file that names the owner.
-type ForeignFilesError = attachments.ForeignFilesError
-
-// MayUseFiles returns a ForeignFilesError if the attachments folder in dir belongs to another data directory. It
-// modifies nothing.
-func MayUseFiles(dir string) error { return attachments.MayUseFiles(dir) }
-
-// FileFolder is the attachments folder of a data directory.
-type FileFolder struct {
-	store *blob.Store
-	err   error // set if the store couldn't be opened
-}
-
-// FilesIn returns the attachments folder of the server in dir, without modifying it.
-func FilesIn(dir string) FileFolder {
-	store, err := blob.Open(datadir.FilesPath(dir))
-	return FileFolder{store, err}
-}
-
-// CheckMounted returns an error, including the remedy, if the folder is on a disk that isn't mounted.
-func (d FileFolder) CheckMounted() error {
-	if d.err != nil {
-		return nil // Get and Put report it
-	}
-	if err := d.store.CheckMounted(); err != nil {
-		return fmt.Errorf("%w. %s", err, attachments.MountRemedy(d.store))
-	}
-	return nil
-}
-
-// Get opens an attachment without verifying its contents. It returns fs.ErrNotExist if the folder has no copy.
-func (d FileFolder) Get(_ context.Context, f chat.File) (io.ReadCloser, error) {
-	if d.err != nil {
-		return nil, d.err
-	}
-	opened, err := os.Open(d.store.Path(f.Key()))
-	if err != nil {
-		return nil, err
-	}
-	return opened, nil
-}
-
-// Put verifies the contents of r and stores them durably as attachment f. Call RescanFiles to make a running server
-// notice the new copy.
-func (d FileFolder) Put(ctx context.Context, f chat.File, r io.Reader) error {
-	if d.err != nil {
-		return d.err
-	}
-	return d.store.Put(ctx, f.Key(), f.Size, r)
-}
-
-// CopyUnreferenced copies every attachment that isn't in files into the directory to, and returns how many it copied. It
-// skips those that are known or found to be corrupt.
-func (d FileFolder) CopyUnreferenced(ctx context.Context, files []chat.File, to string) (n int64, err error) {
-	if d.err != nil {
-		return 0, d.err
-	}
-	named := map[chat.FileKey]bool{}
-	for _, f := range files {
-		named[f.Key()] = true
-	}
-	spare, err := blob.Open(to)
-	if err != nil {
-		return 0, err
-	}
-	copies, err := d.store.List()
-	if err != nil {
-		return 0, err
-	}
-	for _, c := range copies {
-		if named[c.Key] || c.Damaged {
-			continue
-		}
-		if err := linkOrCopy(ctx, d.store, spare, c); err == nil {
-			n++
-		} else if !errors.Is(err, blob.ErrMismatch) {
-			return n, err
-		}
-	}
-	return n, nil
-}
-
-// linkOrCopy adds an attachment to another store. It uses a hard link if possible, which takes no extra space.
-func linkOrCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
-	shard := filepath.Dir(to.Path(c.Key))
-	if os.MkdirAll(shard, 0o700) == nil && os.Link(from.Path(c.Key), to.Path(c.Key)) == nil {
-		return errors.Join(durable.SyncDir(shard), durable.SyncDir(filepath.Dir(shard)))
-	}
-	f, err := os.Open(from.Path(c.Key))
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return to.Put(ctx, c.Key, c.Size, f)
-}
 
 // FilePeer is another member from which a command-line tool can fetch attachments.
 type FilePeer struct {
@@ -144,27 +38,23 @@ type filePeerConn struct {
 // DialFilePeers returns the other members whose keys are known. Each connects on first use, and authenticates with the
 // key of the server in dir.
 func DialFilePeers(dir string) (peers []FilePeer, err error) {
-	h, err := LoadHome(dir)
+	h, err := serverdir.LoadHome(dir)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := readKeys(disk.System{}, dir, h)
+	keys, err := serverdir.LoadKeys(disk.System{}, dir, h)
 	if err != nil {
 		return nil, err
 	}
-	private, err := readPrivateKey(disk.System{}, filepath.Join(dir, keyName))
-	if err != nil {
-		return nil, err
-	}
-	own, err := selfSignedCert(private, h)
+	own, err := h.LoadCertificate()
 	if err != nil {
 		return nil, err
 	}
 	for _, m := range h.Servers() {
-		if m.ID == h.ID || !fingerprint.IsSet(keys.of(m.ID)) {
+		if m.ID == h.ID || !fingerprint.IsSet(keys.Of(m.ID)) {
 			continue
 		}
-		peers = append(peers, FilePeer{m.ID, &filePeerConn{to: memberTarget{m.Address, keys.of(m.ID)}, own: own}})
+		peers = append(peers, FilePeer{m.ID, &filePeerConn{to: memberTarget{m.Address, keys.Of(m.ID)}, own: own}})
 	}
 	return peers, nil
 }
@@ -175,7 +65,7 @@ func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	c := p.conn
 	c.once.Do(func() { c.cc, c.err = dialMember(host.From(ctx), c.to.address, c.to.key, c.own) })
 	if c.err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", NodeName(p.ID), c.err)
+		return nil, fmt.Errorf("connect to %s: %w", serverdir.NodeName(p.ID), c.err)
 	}
 	return attachments.Fetch(ctx, c.cc, f.Key(), f.Size)
 }

@@ -21,6 +21,7 @@ import (
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -518,7 +519,7 @@ func TestRemovalWaitsForBackup(t *testing.T) {
 	tier.Slow(t)
 	c := startForFiles(t, realnettest.Options{Size: 1, Tuning: replica.Config{FileGrace: time.Millisecond}})
 	file := c.upload(0, 1, someBytes(10))
-	release, err := realnet.HoldFiles(c.Dir(0))
+	release, err := serverdir.HoldFiles(c.Dir(0))
 	if _, failed := c.ada.Command(patient(t), chat.DropFile{File: file.ID}); errors.Join(err, failed) != nil {
 		t.Fatal(err, failed)
 	}

@@ -103,7 +103,7 @@ func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }
 
 // Secret derives a key for the given purpose. The key is unique to this server and stable across restarts.
 func (g *Gateway) Secret(purpose string) []byte {
-	mac := hmac.New(sha256.New, g.server.keys.cert.PrivateKey.(ed25519.PrivateKey).Seed())
+	mac := hmac.New(sha256.New, g.server.keys.Cert.PrivateKey.(ed25519.PrivateKey).Seed())
 	mac.Write([]byte(purpose))
 	return mac.Sum(nil)
 }

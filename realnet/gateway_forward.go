@@ -119,7 +119,7 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 	if p == nil {
 		return nil, fmt.Errorf("the address of n%d is not known yet", leader)
 	}
-	to := memberTarget{p.address(), s.keys.of(leader)}
+	to := memberTarget{p.address(), s.keys.Of(leader)}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cc != nil && l.dialed == to {

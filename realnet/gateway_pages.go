@@ -8,6 +8,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/pages"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -29,7 +30,7 @@ func openPages(s *Server) *pages.Directory {
 // forgetWebAddresses drops the web app addresses of removed servers, and logs any advice about their DNS records.
 func (s *Server) forgetWebAddresses(c *raft.Members) {
 	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
-		if advice := pages.DNSAdvice(NodeName(raft.ID(id)), note); advice != "" {
+		if advice := pages.DNSAdvice(serverdir.NodeName(raft.ID(id)), note); advice != "" {
 			s.log.Warn(advice)
 		}
 	}
@@ -57,7 +58,7 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 
 // newCerts connects package certs to a server.
 func newCerts(s *Server) *certs.Cluster {
-	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log,
+	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.Fork(), Dir: s.cfg.Dir, Log: s.log,
 		Warn: s.warn, View: s.certSituation}
 	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
 	c.Propose = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {

@@ -16,6 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -24,8 +25,8 @@ import (
 func startGateway(t *testing.T) *Gateway {
 	dir := filepath.Join(t.TempDir(), "n1")
 	gateway := make(chan *Gateway, 1)
-	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:2056"}}, chat.DefaultSettings())
-	if err = errors.Join(err, CreateHome(dir, Home{Birth: birth, ID: 1, Listen: "127.0.0.1:2056"}, nil)); err != nil {
+	birth, err := serverdir.NewBirth("test", []serverdir.Member{{ID: 1, Address: "127.0.0.1:2056"}}, chat.DefaultSettings())
+	if err = errors.Join(err, serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: 1, Listen: "127.0.0.1:2056"}, nil)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := OpenServer(ServerConfig{Dir: dir, Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),

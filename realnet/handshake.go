@@ -18,6 +18,7 @@ import (
 	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -87,7 +88,7 @@ func (s *Server) exchangeHello(stream peerStream, to raft.ID, bulk bool) (*wire.
 	}
 	w := f.GetWelcome()
 	if w == nil || !hmac.Equal(w.GetProof(), wire.Prove(s.home.Secret, hello.Nonce, hello, w)) {
-		return nil, trust.Key{}, fmt.Errorf("%s does not know the cluster's secret", NodeName(to))
+		return nil, trust.Key{}, fmt.Errorf("%s does not know the cluster's secret", serverdir.NodeName(to))
 	}
 	acceptor, _ := grpcpeer.FromContext(stream.Context())
 	return w, transport.PresentedKey(acceptor), nil
@@ -123,8 +124,8 @@ func (s *Server) fetchMembers(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, helloWithin)
 	defer stop()
 	var id raft.ID
-	cc, hangUp, err := dialOnce(ctx, s.cfg.Peer, s.keys.cert, func(certs []*x509.Certificate) (err error) {
-		id, err = ParseNode(certs[0].Subject.CommonName)
+	cc, hangUp, err := dialOnce(ctx, s.cfg.Peer, s.keys.Cert, func(certs []*x509.Certificate) (err error) {
+		id, err = serverdir.ParseNode(certs[0].Subject.CommonName)
 		return err
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -28,7 +29,7 @@ func TestADamagedServerHealsItself(t *testing.T) {
 	c.Level()
 	c.Stop(sick)
 
-	look := func(*realnet.Home, *sqlite.Store, store.Recovered) error { return nil }
+	look := func(*serverdir.Home, *sqlite.Store, store.Recovered) error { return nil }
 	if err := realnet.LookInto(c.Dir(sick), look); err != nil { // that copies the WAL into the database
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/internal/server/latency"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/testport"
 	"parley/realnet/wire"
@@ -73,7 +74,7 @@ func TestCrashesAreCounted(t *testing.T) {
 	wantAfterStart(1)
 	s.noteCleanExit()
 	wantAfterStart(0)
-	if err := os.WriteFile(filepath.Join(dir, startsName), []byte(`[1, "x"`), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, datadir.StartsName), []byte(`[1, "x"`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	wantAfterStart(0)

@@ -15,35 +15,36 @@ import (
 	"parley/core/raft"
 	"parley/core/store"
 	"parley/internal/sys/disk"
+	"parley/realnet/serverdir"
 )
 
 // A peer links while the disk hangs, and what is seen of it cannot be written down either. The server can
 // be ended all the same.
 func TestHungDiskWithAPeer(t *testing.T) {
-	var members []Member
+	var members []serverdir.Member
 	for i := range 2 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
-		members = append(members, Member{ID: raft.ID(i + 1), Address: l.Addr().String()})
+		members = append(members, serverdir.Member{ID: raft.ID(i + 1), Address: l.Addr().String()})
 		defer l.Close() // both are taken before one is free again
 	}
-	birth, err := NewBirth("test", members, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("test", members, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan error, 1)}
 	var servers []*Server
 	for i, m := range members {
-		dir := filepath.Join(t.TempDir(), NodeName(m.ID))
-		if err := CreateHome(dir, Home{Birth: birth, ID: m.ID, Listen: "127.0.0.1:0"}, nil); err != nil {
+		dir := filepath.Join(t.TempDir(), serverdir.NodeName(m.ID))
+		if err := serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: m.ID, Listen: "127.0.0.1:0"}, nil); err != nil {
 			t.Fatal(err)
 		}
 		cfg := ServerConfig{Dir: dir, Logger: slog.New(slog.DiscardHandler)}
 		if i == 0 {
 			cfg.Tuning.StallAfter = stallSoon
-			cfg.OpenStore = func(dir string, home *Home) (s store.Store, err error) {
+			cfg.OpenStore = func(dir string, home *serverdir.Home) (s store.Store, err error) {
 				h.Store, err = storeOpener(disk.System{}, nil)(dir, home)
 				return h, err
 			}

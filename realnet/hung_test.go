@@ -16,6 +16,7 @@ import (
 	"parley/core/store"
 	"parley/internal/sys/disk"
 	"parley/internal/testing/tier"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -130,17 +131,17 @@ func awaitStatus(t *testing.T, server *Server, holds func(*wire.StatusReply) boo
 
 func openHanging(t *testing.T, log io.Writer) (*Server, *hanging) {
 	t.Helper()
-	birth, err := NewBirth("test", []Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("test", []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(t.TempDir(), "n1")
-	if err := CreateHome(dir, Home{Birth: birth, ID: 1, Listen: "127.0.0.1:0"}, nil); err != nil {
+	if err := serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: 1, Listen: "127.0.0.1:0"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	h := &hanging{asked: make(chan struct{}, 99), well: make(chan struct{}), closed: make(chan error, 1)}
 	server, err := OpenServer(ServerConfig{Dir: dir, Logger: slog.New(slog.NewTextHandler(log, nil)), Tuning: replica.Config{StallAfter: stallSoon},
-		OpenStore: func(dir string, home *Home) (s store.Store, err error) {
+		OpenStore: func(dir string, home *serverdir.Home) (s store.Store, err error) {
 			h.Store, err = storeOpener(disk.System{}, nil)(dir, home)
 			return h, err
 		}})

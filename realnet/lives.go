@@ -17,6 +17,8 @@ import (
 	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -36,14 +38,11 @@ type lives struct {
 	kept replica.Kept
 }
 
-const (
-	livesName = "lives"
-	lifeSlot  = int64(len(replica.Life{}) + 4)
-)
+const lifeSlot = int64(len(replica.Life{}) + 4)
 
 // openLives draws the life that begins, and keeps it before anybody can hear of it.
 func openLives(d disk.Disk, dir string, rec *store.Recovered) (*lives, error) {
-	l := &lives{disk: d, path: filepath.Join(dir, livesName), since: rec.Boot, kept: replica.KeptBy(rec)}
+	l := &lives{disk: d, path: filepath.Join(dir, datadir.LivesName), since: rec.Boot, kept: replica.KeptBy(rec)}
 	rand.Read(l.life[:]) // never fails
 	f, err := d.Open(l.path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
@@ -162,15 +161,12 @@ func (s *Server) recall(by raft.ID, w *wire.PeerSeen) error {
 		s.log.Error("cannot mark this server's database as unusable", "err", err)
 	}
 	s.fail("contact the other servers", sqlite.RolledBack(why))
-	return fmt.Errorf("%s has lost data: %s", NodeName(s.home.ID), why)
+	return fmt.Errorf("%s has lost data: %s", serverdir.NodeName(s.home.ID), why)
 }
-
-// restoredName is a file that says why the store beside it must not serve any more.
-const restoredName = "RESTORED"
 
 // retire keeps a store from serving ever again.
 func retire(d disk.Disk, dir, why string) error {
-	f, err := d.Open(filepath.Join(dir, restoredName), os.O_CREATE|os.O_TRUNC|os.O_WRONLY)
+	f, err := d.Open(filepath.Join(dir, datadir.RestoredName), os.O_CREATE|os.O_TRUNC|os.O_WRONLY)
 	if err != nil {
 		return err
 	}
@@ -182,13 +178,13 @@ func retire(d disk.Disk, dir, why string) error {
 func MayServe(dir string) error { return mayServe(disk.System{}, dir) }
 
 func mayServe(d disk.Disk, dir string) error {
-	if h, err := loadHome(d, dir); err == nil && h.Configuration().Removed(h.ID) {
+	if h, err := serverdir.LoadHomeOn(d, dir); err == nil && h.Configuration().Removed(h.ID) {
 		return ErrRemoved
 	}
 	if _, err := superseded(d, dir); err != nil {
 		return err
 	}
-	why, err := disk.ReadFile(d, filepath.Join(dir, restoredName), bounded.Record)
+	why, err := disk.ReadFile(d, filepath.Join(dir, datadir.RestoredName), bounded.Record)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/realnet/serverdir"
 )
 
 // captureLog passes the entries that were applied in this round to continuous backup, and tells the replica which
@@ -24,9 +25,9 @@ func (l *loop) note(n replica.Note) {
 	switch n.Kind {
 	case replica.LeaderElected:
 		l.leaderSince = l.now()
-		l.log.Info("leader elected", "leader", NodeName(n.Peer), "term", n.Term)
+		l.log.Info("leader elected", "leader", serverdir.NodeName(n.Peer), "term", n.Term)
 	case replica.LeaderLost:
-		l.log.Info("leader lost", "leader", NodeName(n.Peer), "term", n.Term)
+		l.log.Info("leader lost", "leader", serverdir.NodeName(n.Peer), "term", n.Term)
 		if n.Peer == l.home.ID && !l.machine.Status().Resigning {
 			l.noteDeposed()
 		}
@@ -47,7 +48,7 @@ func (l *loop) note(n replica.Note) {
 	case replica.LeaseEnded:
 		l.log.Info("lease expired", "device", fmt.Sprintf("%.4x", n.Device), "index", n.Index)
 	case replica.SnapshotSent:
-		l.log.Info("snapshot sent", "to", NodeName(n.Peer), "index", n.Index)
+		l.log.Info("snapshot sent", "to", serverdir.NodeName(n.Peer), "index", n.Index)
 	case replica.SnapshotInstalled:
 		l.log.Info("snapshot installed", "index", n.Index)
 	case replica.LogCompacted:

@@ -30,7 +30,7 @@ func (h mailHost) DialMember(id raft.ID) (*grpc.ClientConn, error) {
 	if p == nil {
 		return nil, errNotMember
 	}
-	target := memberTarget{p.address(), h.server.keys.of(id)}
+	target := memberTarget{p.address(), h.server.keys.Of(id)}
 	return transport.DialPeer(target.address, func(ctx context.Context, _ string) (net.Conn, error) {
 		return p.connect(ctx, target, true)
 	})

@@ -14,6 +14,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/sys/adminsocket"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -44,7 +45,7 @@ var (
 // members once the change has taken effect. It is safe to retry after ErrOutcomeUnknown.
 func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
 	members, err := requestChange(ctx, dir, c)
-	if h, unknown := LoadHome(dir); err != nil && unknown == nil && c.Kind == replica.Remove {
+	if h, unknown := serverdir.LoadHome(dir); err != nil && unknown == nil && c.Kind == replica.Remove {
 		// A server that removes itself exits before it can respond, so check its directory for the outcome.
 		if left := h.Configuration(); !slices.ContainsFunc(c.IDs, func(id raft.ID) bool { return !left.Removed(id) }) {
 			return left, nil

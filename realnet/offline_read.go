@@ -11,6 +11,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -20,7 +21,7 @@ import (
 // committed. Whole therefore applies all entries. It does that in a copy, because marking them committed in the
 // server's own store would be a decision that the other servers haven't agreed to.
 type Whole struct {
-	Home      *Home
+	Home      *serverdir.Home
 	Store     *sqlite.Store   // the temporary copy
 	Found     store.Recovered // the recovered state, with all entries applied
 	Rows      raft.Index      // last entry applied in the server's own store
@@ -47,7 +48,7 @@ func readWhole(
 	ctx context.Context, dir, scratch string, copyStore func(ctx context.Context, dir, to string) error,
 	look func(*Whole) error,
 ) (err error) {
-	h, err := LoadHome(dir)
+	h, err := serverdir.LoadHome(dir)
 	if err != nil {
 		return err
 	}
@@ -60,7 +61,7 @@ func readWhole(
 	if err := copyStore(ctx, datadir.StorePath(dir), path); err != nil {
 		return err
 	}
-	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), store.Catalogue())
+	s, err := sqlite.OpenWithProgress(ctx, path, h.Identity(), store.Catalogue())
 	// The error names the temporary copy, so replace that path with the original's.
 	if err != nil {
 		return fmt.Errorf("open a copy of store %q: %w", datadir.StorePath(dir), errors.Unwrap(err))
@@ -70,7 +71,7 @@ func readWhole(
 	if w.Found, err = s.Recover(); err != nil {
 		return err
 	}
-	if h.joined != nil && w.Found.Raft.Applied == 0 {
+	if h.HasJoined() && w.Found.Raft.Applied == 0 {
 		return errNoDataYet
 	}
 	w.Rows = w.Found.Raft.Applied

@@ -191,13 +191,8 @@ func (a *admin) Rooms(ctx context.Context, w *wire.ListAllRooms) (*wire.RoomList
 	return wire.EncodeRooms(list), err
 }
 
-// ReadInvites asks the server running in dir for the open invites, in order of expiry.
-func ReadInvites(ctx context.Context, dir string) ([]chat.OpenInvite, error) {
-	list, err := ReadInviteList(ctx, dir)
-	return list.Open, err
-}
-
-// ReadInviteList is like ReadInvites, but also returns the emailed personal invites.
+// ReadInviteList asks the server running in dir for the open invites, in order of expiry, and for the emailed personal
+// invites.
 func ReadInviteList(ctx context.Context, dir string) (replica.InviteList, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -30,7 +31,7 @@ var errUseTLS = errors.New("reconnecting with TLS, because both servers now have
 // plaintext if the key is unknown and the cluster was founded without TLS.
 func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, error) {
 	s := p.server
-	want := s.keys.of(p.id)
+	want := s.keys.Of(p.id)
 	if !fingerprint.IsSet(want) && !s.home.TLS {
 		return &transport.Conn{Conn: conn}, nil
 	}
@@ -39,7 +40,7 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, erro
 			return wrongKeyError(p.address(), certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
 		}
 		return nil
-	}, s.keys.cert)
+	}, s.keys.Cert)
 	var wrong *trust.TLSError
 	if errors.As(err, &wrong) {
 		p.noLink(wrong.Error())
@@ -51,7 +52,7 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, erro
 // ownKey returns the declaration of this server's public key for a handshake message. proof is that message's HMAC,
 // to which the declaration is bound.
 func (s *Server) ownKey(proof []byte) *wire.PeerKey {
-	key := fingerprint.Bytes(s.keys.of(s.home.ID))
+	key := fingerprint.Bytes(s.keys.Of(s.home.ID))
 	return &wire.PeerKey{Key: key, Proof: wire.ProveKey(s.home.Secret, proof, key)}
 }
 
@@ -62,14 +63,14 @@ func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool
 	key := fingerprint.From(named.GetKey())
 	switch {
 	case !fingerprint.IsSet(key):
-		return fmt.Errorf("%s did not declare its key", NodeName(p.id))
+		return fmt.Errorf("%s did not declare its key", serverdir.NodeName(p.id))
 	case !hmac.Equal(named.GetProof(), wire.ProveKey(s.home.Secret, proof, named.GetKey())):
-		return fmt.Errorf("the key of %s was modified in transit", NodeName(p.id))
+		return fmt.Errorf("the key of %s was modified in transit", serverdir.NodeName(p.id))
 	case encrypted && shown != key:
 		return fmt.Errorf("%s did not present its own key. Check whether a proxy between the servers terminates TLS",
-			NodeName(p.id))
+			serverdir.NodeName(p.id))
 	}
-	if err := s.keys.set(p.id, key); err != nil {
+	if err := s.keys.Pin(p.id, key); err != nil {
 		return err
 	}
 	if !encrypted {
@@ -84,4 +85,14 @@ func (p *peer) acceptKey(c *guestConn, h *wire.PeerHello) error {
 		return p.verifyAndPinKey(h.GetKey(), h.GetProof(), true, c.key)
 	}
 	return p.verifyAndPinKey(h.GetKey(), h.GetProof(), false, trust.Key{})
+}
+
+// ReadKeys returns the members' keys that the server in dir knows. It includes the status key, which authorises
+// detailed status requests.
+func ReadKeys(dir string) (trust.ClusterKeys, error) {
+	h, err := serverdir.LoadHome(dir)
+	if err != nil {
+		return trust.ClusterKeys{}, err
+	}
+	return h.ClusterKeys()
 }

@@ -21,6 +21,7 @@ import (
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -94,8 +95,8 @@ func (p *peer) redial() {
 // noLink tells status why there is no link, and once a minute the log.
 func (p *peer) noLink(why string) {
 	p.why.Store(&why)
-	if s := p.server; s.now() >= p.quietUntil && s.refusals.IsNews(NodeName(p.id)+why, s.now()) {
-		s.log.Warn("cannot connect to peer", "peer", NodeName(p.id), "why", why, "address", p.address())
+	if s := p.server; s.now() >= p.quietUntil && s.refusals.IsNews(serverdir.NodeName(p.id)+why, s.now()) {
+		s.log.Warn("cannot connect to peer", "peer", serverdir.NodeName(p.id), "why", why, "address", p.address())
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 	"parley/core/session"
 	"parley/core/store"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/internal/transport"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -64,7 +64,7 @@ func TestFeedLeavesHungDisk(t *testing.T) {
 	if open == nil {
 		tier.Lacks(t, "the stores in memory: leave out -disk")
 	}
-	o.OpenStore = func(dir string, h *realnet.Home) (store.Store, error) {
+	o.OpenStore = func(dir string, h *serverdir.Home) (store.Store, error) {
 		s, err := open(dir, h)
 		if h.ID == 1 {
 			s = hungReads{s, hung, t.Context()}

@@ -10,6 +10,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/server/exposure"
+	"parley/realnet/serverdir"
 )
 
 // A trial that is later published on a network must not keep a trial's settings. safe_defaults.go overrides registration
@@ -24,7 +25,7 @@ var trialValues = map[string]string{
 
 // trialSettings returns the team settings that still have a trial's value although nobody has chosen it.
 func (s *Server) trialSettings(state *chat.State) (list []chat.Set) {
-	isPublic := func(m Member) bool { return !exposure.IsLocal(m.Address) }
+	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
 	born := s.home.Settings
 	wasTeam := (born.HideNames && born.GuestDailyFiles > 0) || slices.ContainsFunc(s.home.Members, isPublic)
 	set := state.Settings()

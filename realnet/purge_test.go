@@ -19,6 +19,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // scriptedPurge is a store whose purges fail, succeed or hang, as a test says.
@@ -57,7 +58,7 @@ func TestFailedPurgeIsTriedAgain(t *testing.T) {
 	if open == nil {
 		tier.Lacks(t, "the stores in memory: leave out -disk")
 	}
-	o.OpenStore = func(dir string, h *realnet.Home) (_ store.Store, err error) {
+	o.OpenStore = func(dir string, h *serverdir.Home) (_ store.Store, err error) {
 		st.Store, err = open(dir, h)
 		return st, err
 	}

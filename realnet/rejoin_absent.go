@@ -17,30 +17,25 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// absentName is the file that lists the absent voters that this server has pledged to ignore. It is needed because a
-// pledge still applies after a restart. See core/replica/rejoin_pledges.go.
-
-const absentName = "absent.json"
-
 // recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
 // behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
 func (s *Server) recallAbsent(cfg *replica.Config, rec *store.Recovered) {
 	cfg.StartDate = s.cfg.WallDate()
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), bounded.Record)
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.AbsentName), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}
-	isNew := rec.Verdict == store.Clean && uint64(LogEnd(*rec).Index) <= s.home.restoredThrough()
+	isNew := rec.Verdict == store.Clean && uint64(LogEnd(*rec).Index) <= s.home.RestoredThrough()
 	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
 		"have responded, for at most ten seconds"
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
 	case isMissing && isNew:
 		_ = s.storeAbsent(nil) // without the file, the next start only waits longer
 	case isMissing: // normal at the first start after an upgrade from 0.8 or earlier
-		s.log.Info("there is no " + absentName + consequence)
+		s.log.Info("there is no " + datadir.AbsentName + consequence)
 		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	case err != nil:
-		s.log.Warn("cannot read "+absentName+consequence, "err", err)
+		s.log.Warn("cannot read "+datadir.AbsentName+consequence, "err", err)
 		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	}
 	s.absentAtStart = cfg.Absent
@@ -48,7 +43,7 @@ func (s *Server) recallAbsent(cfg *replica.Config, rec *store.Recovered) {
 
 func (s *Server) storeAbsent(absent []raft.ID) error {
 	text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
-	return datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), append(text, '\n'))
+	return datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.AbsentName), append(text, '\n'))
 }
 
 // watchAbsent keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
@@ -62,8 +57,8 @@ func (s *Server) watchAbsent(ctx context.Context) {
 		if isUncertain || !slices.Equal(absent, stored) {
 			if err := s.storeAbsent(absent); err != nil {
 				isUncertain = true
-				if s.refusals.IsNews(absentName, s.now()) {
-					s.log.Warn("cannot save "+absentName+", so a restart will wait for silent servers", "err", err)
+				if s.refusals.IsNews(datadir.AbsentName, s.now()) {
+					s.log.Warn("cannot save "+datadir.AbsentName+", so a restart will wait for silent servers", "err", err)
 				}
 				continue
 			}

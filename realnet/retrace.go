@@ -13,6 +13,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -31,11 +32,11 @@ func (n *NoLog) Error() string { return n.Why }
 
 // Retrace says what a server's rows must come to: a replica applies to the origin all that rec has applied. It is made
 // in a scratch directory. So whose rows are right can be told without the others, where the log is there.
-func Retrace(h *Home, rec store.Recovered, from Origin) (digest row.Digest, err error) {
+func Retrace(h *serverdir.Home, rec store.Recovered, from Origin) (digest row.Digest, err error) {
 	return retrace(context.Background(), h, rec, from)
 }
 
-func retrace(ctx context.Context, h *Home, rec store.Recovered, from Origin) (digest row.Digest, err error) {
+func retrace(ctx context.Context, h *serverdir.Home, rec store.Recovered, from Origin) (digest row.Digest, err error) {
 	mark := from.Snapshot.Mark
 	if from.Load == nil || from.Anew {
 		mark.Chain = h.Chain()
@@ -85,8 +86,8 @@ func behind(rec store.Recovered, from raft.Mark) ([]raft.Entry, error) {
 }
 
 // origin makes a store that begins with from, and goes on with chain.
-func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, store.Recovered, error) {
-	id, tables := h.identity(), store.Catalogue()
+func origin(dir string, h *serverdir.Home, from Origin, chain raft.Chain) (*sqlite.Store, store.Recovered, error) {
+	id, tables := h.Identity(), store.Catalogue()
 	id.Chain = chain
 	make := func() error { return sqlite.Init(dir, id, h.Genesis(), tables) }
 	if from.Load != nil {
@@ -107,7 +108,7 @@ func origin(dir string, h *Home, from Origin, chain raft.Chain) (*sqlite.Store, 
 }
 
 // follow has a replica that hears from nobody apply what is committed in its log, and says what its rows come to.
-func follow(ctx context.Context, h *Home, s store.Store, rec store.Recovered) (row.Digest, error) {
+func follow(ctx context.Context, h *serverdir.Home, s store.Store, rec store.Recovered) (row.Digest, error) {
 	// It is no member of any configuration: one that is alone would lead, and write entries of its own.
 	const nobody = 1 << 40
 	cfg := replica.Config{Epoch: h.Epoch, Raft: raft.Config{ID: nobody, Voters: []raft.ID{1, 2, nobody}, Chain: h.Chain()}}

@@ -14,6 +14,7 @@ import (
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/logfilter"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -108,7 +109,7 @@ func (r *roster) set(c *raft.Members) {
 		default:
 			peers[s.ID] = p
 			if s.Address != before.Server(s.ID).Address {
-				r.server.log.Info("peer has a new address", "peer", NodeName(s.ID), "address", s.Address)
+				r.server.log.Info("peer has a new address", "peer", serverdir.NodeName(s.ID), "address", s.Address)
 				p.redial()
 			}
 		}
@@ -152,11 +153,11 @@ func (r *roster) run(ctx context.Context) {
 			ended = true // exit after one more write
 		}
 		removed := r.now().Removed(s.home.ID)
-		if err := r.write(); err != nil && s.refusals.IsNews(rosterName, s.now()) {
+		if err := r.write(); err != nil && s.refusals.IsNews("save the members", s.now()) {
 			s.log.Warn("cannot save the members and their addresses", "err", err)
 		}
 		if removed {
-			s.fail("serve as "+NodeName(s.home.ID), ErrRemoved)
+			s.fail("serve as "+serverdir.NodeName(s.home.ID), ErrRemoved)
 		}
 	}
 	r.setDialing(false)
@@ -167,7 +168,7 @@ func (r *roster) write() error {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
 	if c := r.now(); c != r.written {
-		if err := writeRoster(r.server.cfg.disk(), r.server.cfg.Dir, c, r.server.home.movedListen); err != nil {
+		if err := serverdir.WriteRoster(r.server.cfg.disk(), r.server.cfg.Dir, c, r.server.home.MovedListen); err != nil {
 			return err
 		}
 		r.written = c
@@ -179,14 +180,14 @@ func (r *roster) write() error {
 func (r *roster) tell() *wire.Roster {
 	c := r.now().Clone()
 	for i := range c.Servers {
-		c.Servers[i].Key = raft.Key(r.server.keys.of(c.Servers[i].ID))
+		c.Servers[i].Key = raft.Key(r.server.keys.Of(c.Servers[i].ID))
 	}
 	// Founders may have been configured with different addresses for the same server, such as proxies. Omit this
 	// server's address so that those stay in use until the roster changes.
-	if h := r.server.home; h.roster == nil && r.server.cfg.Advertise == "" && c.Index == 0 {
+	if h := r.server.home; !h.HasRosterFile() && r.server.cfg.Advertise == "" && c.Index == 0 {
 		c.Servers[c.Place(h.ID)].Address = ""
 	}
-	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.voucher()}
+	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.Voucher()}
 }
 
 // hear adopts the roster that a peer has sent over TLS.
@@ -204,13 +205,13 @@ func (r *roster) hear(from raft.ID, w *wire.Roster) error {
 // doesn't prove membership, because removed servers know it too.
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
-	if s.keys.verifyVoucher(w.GetVoucher(), from, key) {
+	if s.keys.VerifyVoucher(w.GetVoucher(), from, key) {
 		if err := r.hear(from, w); err != nil || r.peer(from) != nil {
 			return err
 		}
 	}
 	return fmt.Errorf("%v is not another member of cluster %s: members are %s",
-		from, s.home.Name, listMembers(serversOf(r.now())))
+		from, s.home.Name, serverdir.ListMembers(serverdir.ServersOf(r.now())))
 }
 
 // noteMembers copies the replica's configuration to the roster if it is newer, and notifies clients of any change to
@@ -248,7 +249,7 @@ func (r *roster) forClients() (members []*wire.Member, index uint64) {
 	for _, s := range c.Servers {
 		members = slices.DeleteFunc(members, func(m *wire.Member) bool { return m.Address == s.Address })
 		members = append(members,
-			&wire.Member{Id: uint64(s.ID), Address: s.Address, Key: fingerprint.Bytes(r.server.keys.of(s.ID))})
+			&wire.Member{Id: uint64(s.ID), Address: s.Address, Key: fingerprint.Bytes(r.server.keys.Of(s.ID))})
 	}
 	return members, uint64(c.Index)
 }
@@ -271,9 +272,9 @@ func (l *loop) noteLeaderless() {
 		l.warnAt = 0
 		return
 	}
-	var missing []Member
+	var missing []serverdir.Member
 	alone := true
-	for _, m := range serversOf(l.roster.now()) {
+	for _, m := range serverdir.ServersOf(l.roster.now()) {
 		switch p := l.roster.peer(m.ID); {
 		case p == nil:
 		case p.isOneWay():
@@ -291,6 +292,6 @@ func (l *loop) noteLeaderless() {
 	if alone && len(missing) > 0 {
 		text += ". If the others run at new addresses, start this server once with --peer HOST:PORT of any of them"
 	}
-	l.log.Warn(text, "members", l.roster.now().String(), "unreachable", listMembers(missing))
+	l.log.Warn(text, "members", l.roster.now().String(), "unreachable", serverdir.ListMembers(missing))
 	l.noteAwaitedPeers(alone)
 }

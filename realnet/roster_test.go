@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +13,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -31,8 +30,11 @@ func tells(as raft.ID, cert tls.Certificate, voucher []byte, ids ...raft.ID) dia
 }
 
 func (p *pair) voucher(by raft.ID, signer tls.Certificate, own []byte, id raft.ID, cert tls.Certificate) []byte {
-	k := serverKeys{cert: signer, home: &Home{Birth: p.birth, ID: by, joined: &joinedFile{Voucher: own}}}
-	return k.signVoucher(id, fingerprint.Of(cert.Leaf))
+	h := &serverdir.Home{Birth: p.birth, ID: by}
+	h.SetJoined(serverdir.JoinToken{}, raft.Founders([]raft.ID{by}), own)
+	k := must(serverdir.LoadKeys(disk.System{}, p.cfg.Dir, h))
+	k.Cert = signer
+	return k.SignVoucher(id, fingerprint.Of(cert.Leaf))
 }
 
 const noMember = "is not another member"
@@ -102,41 +104,6 @@ func TestJoinNeedsKeys(t *testing.T) {
 	}
 }
 
-// A file with the members that cannot be read is named, with the way out.
-func TestDamagedRosterFile(t *testing.T) {
-	for _, text := range []string{"", "{}", `{"next":"n2","voters":["n7"]}`} {
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, rosterName), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := readRoster(disk.System{}, dir); err == nil || !strings.Contains(err.Error(), "Remove the file") {
-			t.Errorf("%q: %v", text, err)
-		}
-	}
-}
-
-// Where a server listens follows its address, as far as it was the same.
-func TestListenFollowsAddress(t *testing.T) {
-	for listen, want := range map[string]string{"old:1": "new:2", "0.0.0.0:1": "0.0.0.0:2", "inside:9": "inside:9"} {
-		h := Home{Birth: Birth{Members: []Member{{1, "old:1"}}}, ID: 1, Listen: listen}
-		if got := h.ListenFor("new:2"); got != want {
-			t.Errorf("from %s to %s, want %s", listen, got, want)
-		}
-	}
-	p := newPair(t, false)
-	there := testport.Listen(t)
-	_ = there.Close()
-	for _, cfg := range []ServerConfig{{Advertise: "127.0.0.1:1", Listen: there.Addr().String()}, {}} {
-		p.stop()
-		p.cfg.Advertise = cfg.Advertise
-		p.cfg.Listen = cfg.Listen
-		p.start()
-		if p.n1.Addr() != there.Addr().String() {
-			t.Errorf("n1 listens at %s, want %s", p.n1.Addr(), there.Addr())
-		}
-	}
-}
-
 // A server that one peer takes for a twin links with no other: that one would meet it, and bar the original.
 func TestTwinLinksWithNobody(t *testing.T) {
 	p := newPair(t, false)
@@ -150,11 +117,11 @@ func TestTwinLinksWithNobody(t *testing.T) {
 
 // What is read as a token is written and read again as the same.
 func FuzzJoinToken(f *testing.F) {
-	f.Add("'" + JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []trust.Key{{1}},
+	f.Add("'" + serverdir.JoinToken{Servers: []string{"a:1", "[::1]:2"}, Keys: []trust.Key{{1}},
 		Code: make([]byte, wire.InviteLen)}.String() + "'\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		if token, err := ParseJoinToken(text); err == nil &&
-			must(ParseJoinToken(token.String())).String() != token.String() {
+		if token, err := serverdir.ParseJoinToken(text); err == nil &&
+			must(serverdir.ParseJoinToken(token.String())).String() != token.String() {
 			t.Errorf("%q changes when it is read again", token)
 		}
 	})
@@ -165,14 +132,30 @@ func TestRosterIsSavedAtTheEnd(t *testing.T) {
 	p := newPair(t, false)
 	moved := testport.FreeAddress(t)
 	p.stop()
-	home := must(LoadHome(p.cfg.Dir))
+	home := must(serverdir.LoadHome(p.cfg.Dir))
 	p.cfg.Advertise = moved
 	ended, end := context.WithCancel(t.Context())
 	end()
 	s := newServer(p.cfg, home)
 	s.keys = p.n1.keys
 	s.roster.run(ended)
-	if got := must(LoadHome(p.cfg.Dir)).Address(1); got != moved {
+	if got := must(serverdir.LoadHome(p.cfg.Dir)).Address(1); got != moved {
 		t.Errorf("n1 is at %s, want %s", got, moved)
+	}
+}
+
+// A listen address that is passed with a new advertised address still applies after a restart.
+func TestListenAddressIsRemembered(t *testing.T) {
+	p := newPair(t, false)
+	there := testport.Listen(t)
+	_ = there.Close()
+	for _, cfg := range []ServerConfig{{Advertise: "127.0.0.1:1", Listen: there.Addr().String()}, {}} {
+		p.stop()
+		p.cfg.Advertise = cfg.Advertise
+		p.cfg.Listen = cfg.Listen
+		p.start()
+		if p.n1.Addr() != there.Addr().String() {
+			t.Errorf("n1 listens at %s, want %s", p.n1.Addr(), there.Addr())
+		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"parley/internal/server/exposure"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/wire"
 )
 
@@ -29,13 +30,9 @@ import (
 // Only the server that receives a request knows where it came from, so none of this is part of chat.State.Apply. A
 // choice is recorded in Birth.Chosen when the cluster is created, and in the replicated state afterwards.
 
-// choicesName is the file in which release 0.9 recorded the choices that an operator made on this server below feature
-// level 13. It is only read.
-const choicesName = "chosen-settings.json"
-
 // choices tracks which of the unsafe settings are deliberate.
 type choices struct {
-	local    []string                       // names of the settings in choicesName; constant after loadChoices
+	local    []string                       // names of the settings in datadir.ChoicesName; constant after loadChoices
 	unchosen atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
 }
 
@@ -47,12 +44,12 @@ type unsafeDefaults struct {
 
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
 func (s *Server) loadChoices() {
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, choicesName), bounded.Record)
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.ChoicesName), bounded.Record)
 	if err == nil {
 		err = json.Unmarshal(text, &s.choices.local)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("cannot read "+choicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
+		s.log.Warn("cannot read "+datadir.ChoicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
 	}
 	s.choices.unchosen.Store(&unsafeDefaults{openRegistration: !s.home.Settings.OpenAuth})
 }

@@ -15,6 +15,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -25,7 +26,7 @@ import (
 // ReadCorrupt is like ReadWhole for a corrupt store. It recovers as many intact rows and subsequent log entries as it
 // can, and passes look a description of what is missing.
 func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, missing []string) error) (err error) {
-	h, err := LoadHome(dir)
+	h, err := serverdir.LoadHome(dir)
 	if err != nil {
 		return err
 	}
@@ -33,7 +34,7 @@ func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	if err != nil {
 		return err
 	}
-	if h.joined != nil && len(left.Rows) == 0 {
+	if h.HasJoined() && len(left.Rows) == 0 {
 		return errNoDataYet
 	}
 	made, err := os.MkdirTemp(scratch, "parley-damaged-")
@@ -57,7 +58,7 @@ func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	for _, log := range [][]raft.Entry{behind, nil} {
 		store := filepath.Join(made, fmt.Sprint(datadir.StoreName, len(log)))
 		w, err := rebuildStore(ctx, h, store, Origin{Snapshot: snap, Load: load}, log)
-		if err != nil && len(log) > 0 && ctx.Err() == nil && !DiskFull(err) {
+		if err != nil && len(log) > 0 && ctx.Err() == nil && !serverdir.DiskFull(err) {
 			missing = append(missing, fmt.Sprintf("the log after entry %d: %v", at.Index, err))
 			continue
 		}
@@ -204,7 +205,7 @@ func writeSnapshot(
 }
 
 // rebuildStore creates a store at path from the snapshot in from, and applies log to it.
-func rebuildStore(ctx context.Context, h *Home, path string, from Origin, log []raft.Entry) (*Whole, error) {
+func rebuildStore(ctx context.Context, h *serverdir.Home, path string, from Origin, log []raft.Entry) (*Whole, error) {
 	s, rec, err := origin(path, h, from, from.Snapshot.Mark.Chain)
 	if err != nil {
 		return nil, err

@@ -9,15 +9,14 @@ import (
 
 	"parley/core/replica"
 	"parley/core/store"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/search"
 	"parley/realnet/wire"
 )
 
-const searchName = "search"
-
 func (s *Server) newIndex(rec *store.Recovered) *search.Index {
 	return search.New(search.Config{
-		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()),
+		Dir: filepath.Join(s.cfg.Dir, datadir.SearchName), History: fmt.Sprintf("%x", s.home.Chain()),
 		Rows: s.store.Rows, Log: s.log,
 		Opened: s.giveToOwner, Off: s.cfg.NoSearch,
 		// Keep a margin, so that the index is dropped well before a full disk causes messages to be rejected.

@@ -41,12 +41,10 @@ import (
 	"parley/realnet/internal/timezone"
 	"parley/realnet/internal/transport"
 	"parley/realnet/search"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
-
-// Version is that of the first release. BuildVersion tells builds apart.
-const Version = "0.1.0"
 
 // BuildVersion tells this program from other builds. It is the git tag, or else the next release with "-dev" and the commit.
 // If there were uncommitted changes, or Go recorded no commit, it ends with a checksum of the build ID.
@@ -68,7 +66,7 @@ type ServerConfig struct {
 	Diary Diary // is told all that the replica is; nil: nobody is
 
 	// OpenStore opens the store in the given directory; nil: the one that CreateHome makes.
-	OpenStore func(dir string, h *Home) (store.Store, error)
+	OpenStore func(dir string, h *serverdir.Home) (store.Store, error)
 
 	Advertise string // host:port at which others reach this server from now on; empty: as before
 	Peer      string // host:port of a member to ask for the others, if all have moved; empty: none
@@ -142,7 +140,7 @@ type Server struct {
 	wire.UnimplementedChatServer
 
 	cfg      ServerConfig
-	home     *Home
+	home     *serverdir.Home
 	log      *slog.Logger
 	store    store.Store
 	machine  *replica.Machine              // the loop's
@@ -153,7 +151,7 @@ type Server struct {
 	boot     uint64
 	lives    *lives   // what others may have seen of the store …
 	witness  *witness // … and what was seen of theirs
-	keys     *serverKeys
+	keys     *serverdir.ServerKeys
 	index    *search.Index
 	space    *space
 	tasks    *longtask.Board
@@ -224,15 +222,15 @@ type Server struct {
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
 func OpenServer(cfg ServerConfig) (*Server, error) {
-	h, err := loadHome(cfg.disk(), cfg.Dir)
+	h, err := serverdir.LoadHomeOn(cfg.disk(), cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := h.mayMoveTo(cfg.Advertise, cfg.Peer != ""); cfg.Advertise != "" && err != nil {
+	if err := h.MayMoveTo(cfg.Advertise, cfg.Peer != ""); cfg.Advertise != "" && err != nil {
 		return nil, err
 	}
 	if cfg.Advertise != "" && (cfg.Listen != "" || cfg.Advertise != h.Address(h.ID)) {
-		h.movedListen = cfg.Listen
+		h.MovedListen = cfg.Listen
 	}
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
@@ -279,7 +277,7 @@ func (s *Server) giveToOwner() {
 	}
 }
 
-func newServer(cfg ServerConfig, h *Home) *Server {
+func newServer(cfg ServerConfig, h *serverdir.Home) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
@@ -293,7 +291,7 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 		cfg.WallDate = func() int64 { return time.Now().UnixMilli() }
 	}
 	s := &Server{
-		cfg: cfg, home: h, log: cfg.Logger.With("node", NodeName(h.ID)), started: time.Now(), inputLog: cfg.Diary != nil,
+		cfg: cfg, home: h, log: cfg.Logger.With("node", serverdir.NodeName(h.ID)), started: time.Now(), inputLog: cfg.Diary != nil,
 		inbox: make(chan happening, inboxSize), clients: make(chan happening, clientsSize),
 		taken: takenList{wake: make(chan struct{}, 1)}, fatal: make(chan *FatalError, 1),
 		over: make(chan struct{}), ending: make(chan struct{}),
@@ -321,10 +319,10 @@ func (s *Server) recover() error {
 		return err
 	}
 	s.store = store
-	if s.keys, err = openKeys(s.cfg.disk(), s.cfg.Dir, s.home); err != nil { // under the store's lock
+	if s.keys, err = serverdir.OpenKeys(s.cfg.disk(), s.cfg.Dir, s.home); err != nil { // under the store's lock
 		return errors.Join(err, store.Close())
 	}
-	s.keys.roster = s.roster.now
+	s.keys.Roster = s.roster.now
 	rec, err := store.Recover()
 	if err == nil && !s.isCopiedBeforeFloor && s.needsCopyBeforeFloor(&rec) {
 		return s.copyAndRecover()
@@ -336,14 +334,14 @@ func (s *Server) recover() error {
 		s.recallContact(&cfg)
 		cfg.Level = min(s.home.Level, s.knows())
 		cfg.Epoch, cfg.Raft.ID, cfg.Raft.Voters = s.home.Epoch, s.home.ID, s.home.Voters()
-		cfg.Fork = s.home.fork()
-		cfg.Raft.Seed, cfg.Raft.Chain = s.home.seed(rec.Boot), s.home.Chain()
-		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.joined != nil, true, cmp.Or(cfg.Raft.SlowSave, time.Second)
+		cfg.Fork = s.home.Fork()
+		cfg.Raft.Seed, cfg.Raft.Chain = s.home.Seed(rec.Boot), s.home.Chain()
+		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.HasJoined(), true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.ShortDelay = cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
 		s.recallAbsent(&cfg, &rec)
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
 		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members
-		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.of(s.home.ID))}
+		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.Of(s.home.ID))}
 		cfg.Moved = cfg.Self.Address != s.home.Birth.Address(s.home.ID)
 		s.boot = rec.Boot
 		if rec.Why != "" {
@@ -403,7 +401,7 @@ func (s *Server) ID() raft.ID { return s.home.ID }
 func (s *Server) Serve(ctx context.Context) error {
 	defer s.abort()
 	s.noteStart()
-	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
+	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.Cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
 	wire.RegisterFilesServer(s.grpc, s.files.FilesServer())
@@ -441,8 +439,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	if s.admin != nil {
 		helpers.Go(func() { _ = s.admin.grpc.Serve(s.adminListener) })
 	}
-	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "key", s.keys.of(s.home.ID), "boot", s.boot,
-		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", listMembers(serversOf(s.roster.now())), "max-connections", s.guests.limits.Connections,
+	s.log.Info("server started", "address", s.Addr(), "cluster", s.home.Name, "key", s.keys.Of(s.home.ID), "boot", s.boot,
+		"applied", s.machine.Status().Applied, "pid", os.Getpid(), "members", serverdir.ListMembers(serverdir.ServersOf(s.roster.now())), "max-connections", s.guests.limits.Connections,
 		"version", BuildVersion(), "pace-large-rooms", s.cfg.PaceLargeRooms)
 
 	l := newLoop(s)

@@ -10,8 +10,8 @@ import (
 	"parley/core/replica/storagetest"
 	"parley/core/store"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 var disk = flag.Bool("disk", false, "use the real store also in tests that are not about disks")
@@ -25,8 +25,8 @@ func memory(o realnettest.Options) realnettest.Options {
 	}
 	var mu sync.Mutex
 	sites := map[string]*storagetest.Memory{}
-	key := func(h *realnet.Home) string { return string(h.Cluster[:]) + realnet.NodeName(h.ID) }
-	o.MakeStore = func(_ string, h *realnet.Home) error {
+	key := func(h *serverdir.Home) string { return string(h.Cluster[:]) + serverdir.NodeName(h.ID) }
+	o.MakeStore = func(_ string, h *serverdir.Home) error {
 		mu.Lock()
 		defer mu.Unlock()
 		sites[key(h)] = storagetest.NewMemory(storagetest.Birth{
@@ -34,7 +34,7 @@ func memory(o realnettest.Options) realnettest.Options {
 		})
 		return nil
 	}
-	o.OpenStore = func(_ string, h *realnet.Home) (store.Store, error) {
+	o.OpenStore = func(_ string, h *serverdir.Home) (store.Store, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if s := sites[key(h)]; s != nil {

@@ -21,6 +21,7 @@ import (
 	"parley/realnet/internal/passkey"
 	"parley/realnet/internal/pushworker"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -134,7 +135,7 @@ func (s *Server) noRoom(first *wire.ClientFrame, why error) *wire.ServerFrame {
 
 // stopping is what sessions end with when the server does.
 func (s *Server) stopping() error {
-	return status.Errorf(codes.Unavailable, "%s is stopping", NodeName(s.home.ID))
+	return status.Errorf(codes.Unavailable, "%s is stopping", serverdir.NodeName(s.home.ID))
 }
 
 // finish ends the session, from any goroutine. The first reason counts.
@@ -213,11 +214,11 @@ func (c *chatSession) greet(f *wire.ClientFrame) error {
 	if hello.GetProtocol() != wire.Protocol {
 		return status.Errorf(codes.FailedPrecondition,
 			"%s uses protocol version %d, but the client uses %d: upgrade the older one",
-			NodeName(s.home.ID), wire.Protocol, hello.GetProtocol())
+			serverdir.NodeName(s.home.ID), wire.Protocol, hello.GetProtocol())
 	}
-	if want := hello.GetCluster(); len(want) > 0 && !bytes.Equal(want, s.home.Cluster[:]) && !bytes.Equal(want, s.home.origin()) {
+	if want := hello.GetCluster(); len(want) > 0 && !bytes.Equal(want, s.home.Cluster[:]) && !bytes.Equal(want, s.home.Origin()) {
 		return status.Errorf(codes.FailedPrecondition, "%s belongs to cluster %s (%x), but the client expects %.32x",
-			NodeName(s.home.ID), s.home.Name, s.home.Cluster[:2], want)
+			serverdir.NodeName(s.home.ID), s.home.Name, s.home.Cluster[:2], want)
 	}
 	f.Hello = nil
 	if !c.server.said(happening{join: c}) {
@@ -233,7 +234,7 @@ func (s *Server) hello() *wire.ServerHello {
 	}
 	h.MaxFile = s.Settings().LargestFile()
 	h.Members, h.MembersIndex = s.roster.forClients()
-	s.home.tellAncestors(h)
+	s.home.TellAncestors(h)
 	return h
 }
 

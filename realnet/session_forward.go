@@ -137,7 +137,7 @@ func (f *forwarder) run(ctx context.Context, u *upstream) {
 	defer sending.Wait()
 	defer u.end()
 	s := f.session.server
-	if !fingerprint.IsSet(s.keys.of(u.leader)) { // without TLS, the leader would ignore originHeader
+	if !fingerprint.IsSet(s.keys.Of(u.leader)) { // without TLS, the leader would ignore originHeader
 		return
 	}
 	cc, err := s.connToLeader(&s.forwarderConn, u.leader)

@@ -1,15 +1,12 @@
 package realnet
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"path/filepath"
 
 	"parley/core/chat"
 	"parley/internal/server/exposure"
-	"parley/internal/sys/bounded"
 	"parley/realnet/internal/mailworker"
+	"parley/realnet/serverdir"
 )
 
 // noteSettings publishes the replica's current settings to other goroutines. While the replica is refetching its state,
@@ -99,14 +96,9 @@ func (s *Server) minPassword() int {
 // logIgnored logs the fields and settings in node.json that have no effect. They aren't errors, because a newer version
 // may have written the file, and parleyd set doesn't update it.
 func (s *Server) logIgnored() {
-	path := filepath.Join(s.cfg.Dir, homeName)
-	if text, err := bounded.ReadFile(path, bounded.Record); err == nil {
-		strict := json.NewDecoder(bytes.NewReader(text))
-		strict.DisallowUnknownFields()
-		if err := strict.Decode(new(homeFile)); err != nil {
-			s.log.Warn("ignoring a field in node.json. Use parleyd set, or one of the flags in parleyd serve --help",
-				"path", path, "reason", err)
-		}
+	if path, err := serverdir.FindUnknownField(s.cfg.Dir); err != nil {
+		s.log.Warn("ignoring a field in node.json. Use parleyd set, or one of the flags in parleyd serve --help",
+			"path", path, "reason", err)
 	}
 	inForce := s.settings.Load().Describe()
 	for i, written := range s.home.Settings.Describe() {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/core/store"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -34,10 +35,10 @@ func TestJudged(t *testing.T) {
 		{&store.Failure{Ending: store.AwaitRoom, Err: errors.New("the store says so")}, store.AwaitRoom,
 			"disk space", true},
 	} {
-		what, _ := Shortage(c.err)
+		what, _ := serverdir.Shortage(c.err)
 		if got := store.EndingOf(Judged(c.err)); got != c.ending || !strings.Contains(what, c.what) ||
-			(c.what == "") != (what == "") || DiskFull(c.err) != c.full {
-			t.Errorf("%v: ending %d, run out of %q, disk full: %t", c.err, got, what, DiskFull(c.err))
+			(c.what == "") != (what == "") || serverdir.DiskFull(c.err) != c.full {
+			t.Errorf("%v: ending %d, run out of %q, disk full: %t", c.err, got, what, serverdir.DiskFull(c.err))
 		}
 	}
 }

@@ -24,8 +24,6 @@ import (
 // is for elections and for copying the log, not for messages: as long as it is missing, the machine is
 // told of so much less. The only voter also asks for parts of it, to erase (core/replica/space_reserve.go).
 
-const ballastName = "ballast"
-
 const (
 	softSpace  = 64 << 20 // below this commands are refused …
 	ofDisk     = 16       // … or below this part of a disk that is small; the ballast is twice that at most
@@ -56,7 +54,7 @@ func newSpace(d disk.Disk, dir string, ballast int64, log *slog.Logger) *space {
 	return s
 }
 
-func (s *space) path() string { return filepath.Join(s.dir, ballastName) }
+func (s *space) path() string { return filepath.Join(s.dir, datadir.BallastName) }
 
 // has is how large the ballast is.
 func (s *space) has() int64 {
@@ -78,7 +76,7 @@ func (s *space) drop() {
 
 func (s *space) release(free int64) {
 	_ = os.RemoveAll(filepath.Join(datadir.StorePath(s.dir), sqlite.StageName)) // a snapshot that was arriving comes again
-	_ = os.RemoveAll(filepath.Join(s.dir, searchName))                          // and the index is built again
+	_ = os.RemoveAll(filepath.Join(s.dir, datadir.SearchName))                  // and the index is built again
 	if has := s.has(); has > 0 && os.Remove(s.path()) == nil {
 		s.log.Warn("the disk is full: the ballast file was deleted so that the server can start", "free", free, "ballast", has)
 		s.missing.Store(s.ballast)

@@ -114,7 +114,7 @@ func machineID(secret []byte) []byte {
 }
 
 func (l *loop) memberStatus(c *raft.Members, m raft.Server, progress []raft.Progress) *wire.MemberStatus {
-	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1, Key: fingerprint.Bytes(l.keys.of(m.ID))}
+	w := &wire.MemberStatus{Id: uint64(m.ID), Address: m.Address, HeardMs: -1, Key: fingerprint.Bytes(l.keys.Of(m.ID))}
 	w.Learner, w.Leaving = !c.Votes(m.ID), c.Votes(m.ID) && !slices.Contains(c.Voters, m.ID)
 	if w.Learner && c.Votes(m.InsteadOf) {
 		w.InsteadOf = uint64(m.InsteadOf)
@@ -165,7 +165,7 @@ func (s *Server) statusFor(ctx context.Context, r *wire.StatusRequest, all *wire
 	}
 	var shown trust.Key
 	if c := connOf(ctx); c != nil && c.encrypted {
-		shown = s.keys.of(s.home.ID)
+		shown = s.keys.Of(s.home.ID)
 	}
 	if hmac.Equal(r.GetProof(), wire.ProveStatus(wire.StatusKey(s.home.Secret), fingerprint.Bytes(shown))) {
 		return all

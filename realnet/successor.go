@@ -22,6 +22,7 @@ import (
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/succession"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -100,7 +101,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		defer l.mu.Unlock()
 		own := l.decider.Status()
 		return &wire.MeetReply{Running: own.Running, Checked: own.Checked}, nil
-	case len(r.GetProof()) == 0 || l.home.ancestor(hex.EncodeToString(r.GetCluster())) != nil:
+	case len(r.GetProof()) == 0 || l.home.FindAncestor(hex.EncodeToString(r.GetCluster())) != nil:
 		return &wire.MeetReply{Proof: l.proofForAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
 	}
 	p, err := succession.Verify(r.GetProof())
@@ -119,7 +120,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 
 func (l *lineage) isMember(key trust.Key) bool {
 	return fingerprint.IsSet(key) && slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool {
-		return l.keys.of(m.ID) == key
+		return l.keys.Of(m.ID) == key
 	})
 }
 
@@ -171,17 +172,17 @@ func superseded(d disk.Disk, dir string) (succession.Record, error) {
 // members again, because they may have been down.
 func (l *lineage) open() (err error) {
 	if l.record, err = superseded(l.cfg.disk(), l.cfg.Dir); errors.Is(err, ErrSuperseded) {
-		if keys, err := openKeys(l.cfg.disk(), l.cfg.Dir, l.home); err == nil {
+		if keys, err := serverdir.OpenKeys(l.cfg.disk(), l.cfg.Dir, l.home); err == nil {
 			announceStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedBy)
 		}
 	}
-	l.decider = successor.New(successor.Config{Cluster: l.home.id(), Self: l.home.ID, Dismissed: l.record.Dismissed})
+	l.decider = successor.New(successor.Config{Cluster: l.home.ClusterID(), Self: l.home.ID, Dismissed: l.record.Dismissed})
 	return err
 }
 
 // announceStopped sends the other members the proof of succession that made this server stop permanently. It does
 // nothing if proof is nil.
-func announceStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
+func announceStopped(ctx context.Context, h *serverdir.Home, keys *serverdir.ServerKeys, proof []byte) {
 	if proof != nil {
 		probeMembers(ctx, h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
 	}
@@ -197,12 +198,12 @@ const (
 // probeMembers calls all other members in parallel, and returns the results of those that responded as members of this
 // cluster.
 func probeMembers(
-	ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID,
+	ctx context.Context, h *serverdir.Home, keys *serverdir.ServerKeys, r *wire.MeetRequest, linked ...raft.ID,
 ) map[raft.ID]probeResult {
 	var calls sync.WaitGroup
 	var mu sync.Mutex
 	answers := map[raft.ID]probeResult{}
-	for _, m := range keys.roster().Servers {
+	for _, m := range keys.Roster().Servers {
 		calls.Go(func() {
 			if m.ID == h.ID {
 				return
@@ -218,7 +219,7 @@ func probeMembers(
 					}
 				})
 			}
-			if answer := probeAddress(call, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
+			if answer := probeAddress(call, m.Address, keys.Cert, keys.Of(m.ID), r); answer.cluster == h.ClusterID() {
 				mu.Lock()
 				defer mu.Unlock()
 				answers[m.ID] = answer
@@ -244,7 +245,7 @@ func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.O
 	if out.Stop {
 		l.record.StoppedBy = p.Bytes
 		l.saveRecord()
-		l.fail("serve as "+NodeName(l.home.ID), supersededBy(p))
+		l.fail("serve as "+serverdir.NodeName(l.home.ID), supersededBy(p))
 	}
 	if (out.Begin || out.Stop) && !l.isStartupCheckDone() {
 		close(l.checked)
@@ -329,7 +330,7 @@ func (l *lineage) await(ctx context.Context) error {
 func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) error {
 	if l.roster.now().IsSoleVoter(l.home.ID) {
 		if err := l.await(ctx); errors.Is(err, ErrSuperseded) {
-			return &FatalError{"serve as " + NodeName(l.home.ID), err}
+			return &FatalError{"serve as " + serverdir.NodeName(l.home.ID), err}
 		}
 	}
 	return run(ctx)
@@ -350,11 +351,11 @@ func (l *lineage) askLeader(answer chan<- successor.LeaderStatus) {
 // server's proof of succession.
 func (l *lineage) probeMember(ctx context.Context, p *peer) successor.ProbeResult {
 	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.DialResult{RoundTrip: took}, nil) })
-	m := probeAddress(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
+	m := probeAddress(timed, p.address(), l.keys.Cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
 	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
 		l.evaluateProof(ctx, proof, true)
 	}
-	return successor.ProbeResult{Member: p.id, Present: m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(p.id), m.key),
+	return successor.ProbeResult{Member: p.id, Present: m.cluster == l.home.ClusterID() && m.key == cmp.Or(l.keys.Of(p.id), m.key),
 		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
 }
 
@@ -362,8 +363,8 @@ func (l *lineage) probeMember(ctx context.Context, p *peer) successor.ProbeResul
 // signer.
 func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
-	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) ||
-		l.keys.verifyVoucher(g.Voucher, g.Signer, g.SignerKey())
+	member := (l.roster.now().Has(g.Signer) && l.keys.Of(g.Signer) == g.SignerKey()) ||
+		l.keys.VerifyVoucher(g.Voucher, g.Signer, g.SignerKey())
 	return successor.Proof{OldCluster: g.Cluster, NewCluster: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
 		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
 }
@@ -409,8 +410,8 @@ const (
 )
 
 func (l *lineage) successionProof(c *succession.Claim) []byte {
-	return c.Prove(succession.Successor{Cluster: l.home.id(), Epoch: l.home.Epoch, Address: l.roster.address(l.home.ID),
-		Key: l.keys.of(l.home.ID)})
+	return c.Prove(succession.Successor{Cluster: l.home.ClusterID(), Epoch: l.home.Epoch, Address: l.roster.address(l.home.ID),
+		Key: l.keys.Of(l.home.ID)})
 }
 
 func oldServerTopic(ancestor string, id raft.ID) string {
@@ -421,7 +422,7 @@ func oldServerTopic(ancestor string, id raft.ID) string {
 // that cluster. shown is the caller's TLS key. If it belongs to one of the old servers, that server is recorded as
 // seen.
 func (l *lineage) proofForAncestor(cluster string, shown trust.Key) []byte {
-	a := l.home.ancestor(cluster)
+	a := l.home.FindAncestor(cluster)
 	if a == nil {
 		return nil
 	}
@@ -462,7 +463,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 		m := probeResult{}
 		if !ours(old) && (claim.InPlace || slices.ContainsFunc(claim.Servers, ours)) {
 			if m = probeAddress(
-				ctx, old.Address, l.keys.cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof},
+				ctx, old.Address, l.keys.Cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof},
 			); m.cluster == "" {
 				pause = ancestorCallInterval
 			}
@@ -481,7 +482,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 // oldServerWarning returns the warning for the result of probing an old server's address, or "" if there is no problem.
 func (l *lineage) oldServerWarning(ancestor string, old succession.Server, m probeResult, proved bool) string {
 	topic := oldServerTopic(ancestor, old.ID)
-	related := m.cluster == l.home.id() || l.home.ancestor(m.cluster) != nil
+	related := m.cluster == l.home.ClusterID() || l.home.FindAncestor(m.cluster) != nil
 	keepsRunning := m.err == nil && (m.reply.GetObjects() || !proved)
 	switch {
 	case m.cluster == ancestor && keepsRunning:

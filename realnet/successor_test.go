@@ -18,28 +18,29 @@ import (
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/succession"
 	"parley/realnet/internal/testport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
 
 // survivor makes the directory of n1, whose peers n2 and n3 never run. It knows n2 by the key that is returned.
-func survivor(t *testing.T) (cfg ServerConfig, h *Home, n2 ed25519.PrivateKey) {
-	var members []Member
+func survivor(t *testing.T) (cfg ServerConfig, h *serverdir.Home, n2 ed25519.PrivateKey) {
+	var members []serverdir.Member
 	for id := range raft.ID(3) {
-		members = append(members, Member{id + 1, testport.FreeAddress(t)})
+		members = append(members, serverdir.Member{id + 1, testport.FreeAddress(t)})
 	}
-	birth, err := NewBirth("test", members, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("test", members, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Logger: slog.New(slog.DiscardHandler), NoSearch: true}
-	h = &Home{Birth: birth, ID: 1, Listen: members[0].Address}
-	if err := CreateHome(cfg.Dir, *h, nil); err != nil {
+	h = &serverdir.Home{Birth: birth, ID: 1, Listen: members[0].Address}
+	if err := serverdir.CreateHome(cfg.Dir, *h, nil); err != nil {
 		t.Fatal(err)
 	}
 	public, n2, _ := ed25519.GenerateKey(nil)
-	keys, err := openKeys(disk.System{}, cfg.Dir, h)
-	if err != nil || keys.set(2, fingerprint.OfPublic(public)) != nil {
+	keys, err := serverdir.OpenKeys(disk.System{}, cfg.Dir, h)
+	if err != nil || keys.Pin(2, fingerprint.OfPublic(public)) != nil {
 		t.Fatal("cannot save the keys", err)
 	}
 	return cfg, h, n2
@@ -64,18 +65,18 @@ func TestOnlyASuccessorStopsAServer(t *testing.T) {
 	t.Parallel()
 	cfg, h, n2 := survivor(t)
 	_, stranger, _ := ed25519.GenerateKey(nil)
-	heirCert, _ := selfSignedCert(n2, &Home{})
-	strangerCert, _ := selfSignedCert(stranger, h)
+	heirCert, _ := serverdir.SelfSignedCert(n2, &serverdir.Home{})
+	strangerCert, _ := serverdir.SelfSignedCert(stranger, h)
 	proof := func(signer raft.ID, key ed25519.PrivateKey, at *succession.Position, shown tls.Certificate) []byte {
 		var c succession.Claim
-		c.Sign(succession.Grant{Cluster: h.id(), Signer: signer, InPlace: at}, key)
+		c.Sign(succession.Grant{Cluster: h.ClusterID(), Signer: signer, InPlace: at}, key)
 		return c.Prove(succession.Successor{Cluster: "new", Key: fingerprint.Of(shown.Leaf)})
 	}
 	stops := func(shown tls.Certificate, r *wire.MeetRequest) bool {
 		_, end := serveUntil(t, cfg)
 		m := probeAddress(t.Context(), h.Listen, shown, trust.Key{}, r)
 		_ = end()
-		if m.cluster != h.id() {
+		if m.cluster != h.ClusterID() {
 			t.Fatal(m.err)
 		}
 		return errors.Is(MayServe(cfg.Dir), ErrSuperseded)

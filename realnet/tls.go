@@ -17,6 +17,7 @@ import (
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/hostport"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -113,7 +114,7 @@ func (s *Server) checkClear(c *guestConn) error {
 			"from", c.origin)
 	}
 	return fmt.Errorf("%s requires TLS from other machines: upgrade this program, or start %[1]s with --insecure",
-		NodeName(s.home.ID))
+		serverdir.NodeName(s.home.ID))
 }
 
 // maxListedOrigins limits the length of the list that clearClients returns.

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,12 +21,12 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
-	"parley/internal/sys/disk"
 	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/testport"
 	"parley/realnet/internal/transport"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -38,7 +37,7 @@ type pair struct {
 	n1    *Server
 	cfg   ServerConfig
 	stop  func()
-	birth Birth
+	birth serverdir.Birth
 	n2    tls.Certificate
 	port  net.Listener // of n2
 }
@@ -70,13 +69,13 @@ func dialClear(address string) (*grpc.ClientConn, error) {
 func newPair(t *testing.T, insecure bool) *pair {
 	p := &pair{T: t, port: testport.Listen(t)}
 	own := testport.Listen(t)
-	p.birth = must(NewBirth("test", []Member{{1, testport.AsRemote(own.Addr().String())},
+	p.birth = must(serverdir.NewBirth("test", []serverdir.Member{{1, testport.AsRemote(own.Addr().String())},
 		{2, testport.AsRemote(p.port.Addr().String())}}, chat.DefaultSettings()))
 	p.n2 = certificate(p.birth, 2)
 	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure,
 		Logger: slog.New(slog.DiscardHandler)}
 	if err := errors.Join(
-		CreateHome(p.cfg.Dir, Home{Birth: p.birth, ID: 1, Listen: own.Addr().String()}, nil), own.Close(),
+		serverdir.CreateHome(p.cfg.Dir, serverdir.Home{Birth: p.birth, ID: 1, Listen: own.Addr().String()}, nil), own.Close(),
 	); err != nil {
 		t.Fatal(err)
 	}
@@ -95,9 +94,9 @@ func (p *pair) start() {
 }
 
 // certificate has a new key.
-func certificate(b Birth, id raft.ID) tls.Certificate {
+func certificate(b serverdir.Birth, id raft.ID) tls.Certificate {
 	_, private, _ := ed25519.GenerateKey(nil)
-	return must(selfSignedCert(private, &Home{Birth: b, ID: id}))
+	return must(serverdir.SelfSignedCert(private, &serverdir.Home{Birth: b, ID: id}))
 }
 
 // dialer is how somebody links with n1 as n2.
@@ -171,7 +170,7 @@ func TestLinkThroughSomebodyElse(t *testing.T) {
 	p.link(dialer{names: key, alter: func(h *wire.PeerHello) {
 		h.Key.Key = fingerprint.Bytes(fingerprint.Of(other.Leaf))
 	}}, "was modified in transit")
-	if fingerprint.IsSet(p.n1.keys.of(2)) {
+	if fingerprint.IsSet(p.n1.keys.Of(2)) {
 		t.Error("n1 has taken a key for n2")
 	}
 }
@@ -303,25 +302,4 @@ func TestClientLearnsKeys(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("it has saved nothing")
 	}
-}
-
-// A server whose key is gone or exchanged does not start, and makes no new one. One that others can read is closed.
-func TestServerNeedsItsKey(t *testing.T) {
-	p := newPair(t, false)
-	p.stop()
-	path := filepath.Join(p.cfg.Dir, keyName)
-	refused := func(done error, want string) {
-		t.Helper()
-		if _, err := openKeys(disk.System{}, p.cfg.Dir, p.n1.home); done != nil || err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, %v; want %q", done, err, want)
-		}
-	}
-	_ = os.Chmod(path, 0o644)
-	must(openKeys(disk.System{}, p.cfg.Dir, p.n1.home))
-	if must(os.Stat(path)).Mode() != 0o600 {
-		t.Error("the key stays open to others")
-	}
-	refused(os.Remove(path), "no such file")
-	_, err := makePrivateKey(disk.System{}, path)
-	refused(err, "the other servers expect")
 }

@@ -13,6 +13,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet/internal/socket"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -29,7 +30,7 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	if !ok {
 		connOf(ctx).keepPace(ctx, 1)
 		return status.Errorf(codes.PermissionDenied, "%s relays only for the members of its cluster",
-			NodeName(s.home.ID))
+			serverdir.NodeName(s.home.ID))
 	}
 	first, err := stream.Recv()
 	if err != nil {
@@ -37,7 +38,7 @@ func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.T
 	}
 	target := s.roster.peer(raft.ID(first.GetTo()))
 	if target == nil || target.main.directLink() == nil {
-		return status.Errorf(codes.Unavailable, "%s is not connected to n%d", NodeName(s.home.ID), first.GetTo())
+		return status.Errorf(codes.Unavailable, "%s is not connected to n%d", serverdir.NodeName(s.home.ID), first.GetTo())
 	}
 	// This connection and the caller's link each close when their peer stops responding, so the tunnel
 	// needs no timeout.
@@ -78,7 +79,7 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 		link = d.relay.bulk.directLink()
 	}
 	if link == nil {
-		return nil, errors.New("not connected to the relay " + NodeName(d.relay.id))
+		return nil, errors.New("not connected to the relay " + serverdir.NodeName(d.relay.id))
 	}
 	open, end := context.WithCancel(d.ctx)
 	defer context.AfterFunc(ctx, end)()

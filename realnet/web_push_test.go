@@ -26,6 +26,7 @@ import (
 	"parley/realnet/backup"
 	"parley/realnet/diary"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -429,7 +430,7 @@ func TestPushAfterARestore(t *testing.T) {
 func (c *pushCluster) restore() (epoch uint64) {
 	var file bytes.Buffer
 	if err := realnet.TakeBackup(c.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
-		return backup.Write(&file, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
+		return backup.Write(&file, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}); err != nil {
 		c.t.Fatal(err)
 	}
@@ -442,7 +443,7 @@ func (c *pushCluster) restore() (epoch uint64) {
 		c.t.Fatal(err)
 	}
 	if err := errors.Join(
-		os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), realnet.Home{Birth: c.Birth, ID: 1, Listen: c.Addresses()[0]}),
+		os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), serverdir.Home{Birth: c.Birth, ID: 1, Listen: c.Addresses()[0]}),
 	); err != nil {
 		c.t.Fatal(err)
 	}

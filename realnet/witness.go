@@ -18,6 +18,7 @@ import (
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/serverdir"
 )
 
 // witness remembers what was seen of each peer's store, so that one that was restored from a copy, made anew,
@@ -45,13 +46,10 @@ type seenFile struct {
 	Level uint8      `json:"level,omitempty"`
 }
 
-const (
-	witnessName = "seen.json"
-	keepEvery   = 10 * time.Second
-)
+const keepEvery = 10 * time.Second
 
 func openWitness(d disk.Disk, dir string) (*witness, error) {
-	w := &witness{disk: d, path: filepath.Join(dir, witnessName), seen: map[raft.ID]replica.Seen{}}
+	w := &witness{disk: d, path: filepath.Join(dir, datadir.WitnessName), seen: map[raft.ID]replica.Seen{}}
 	files := map[string]seenFile{}
 	text, err := disk.ReadFile(d, w.path, bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -61,7 +59,7 @@ func openWitness(d disk.Disk, dir string) (*witness, error) {
 		err = json.Unmarshal(text, &files)
 	}
 	for name, f := range files {
-		id, bad := ParseNode(name)
+		id, bad := serverdir.ParseNode(name)
 		life, worse := hex.DecodeString(f.Life)
 		err = errors.Join(err, bad, worse)
 		s := replica.Seen{Boot: f.Boot, Term: f.Term, Voted: f.Voted, In: f.In, Acked: f.Acked, Level: f.Level}
@@ -69,7 +67,7 @@ func openWitness(d disk.Disk, dir string) (*witness, error) {
 		w.seen[id] = s
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the recorded state of the other servers: %s: %w", witnessName, err)
+		return nil, fmt.Errorf("read the recorded state of the other servers: %s: %w", datadir.WitnessName, err)
 	}
 	w.written = maps.Clone(w.seen)
 	return w, nil
@@ -182,7 +180,7 @@ func (w *witness) keep() error {
 func (w *witness) write(seen map[raft.ID]replica.Seen) error {
 	files := map[string]seenFile{}
 	for id, s := range seen {
-		files[NodeName(id)] = seenFile{s.Boot, hex.EncodeToString(s.Life[:]), s.Term, s.Voted, s.In, s.Acked, s.Level}
+		files[serverdir.NodeName(id)] = seenFile{s.Boot, hex.EncodeToString(s.Life[:]), s.Term, s.Voted, s.In, s.Acked, s.Level}
 	}
 	text, err := json.Marshal(files)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/store"
 	"parley/internal/sys/disk"
+	"parley/realnet/internal/datadir"
 )
 
 // A peer may come again in the same life or a later one, never in an earlier or a second of the same
@@ -94,7 +95,7 @@ func TestLives(t *testing.T) {
 	if _, err := openLives(disk.System{}, dir, &store.Recovered{Boot: 5}); err == nil || !strings.Contains(err.Error(), "older copy") {
 		t.Errorf("a store older than its directory: %v", err)
 	}
-	path := filepath.Join(dir, livesName)
+	path := filepath.Join(dir, datadir.LivesName)
 	b, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

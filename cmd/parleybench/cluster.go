@@ -16,6 +16,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/serverdir"
 )
 
 // cluster is one that this program started, each replica a process of its own.
@@ -44,24 +45,24 @@ func startCluster(o *options) (_ *cluster, err error) {
 	if addresses, c.release, err = loopback.Reserve(3 * o.start); err != nil {
 		return nil, err
 	}
-	var members []realnet.Member
+	var members []serverdir.Member
 	for i, address := range addresses[:o.start] {
-		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
+		members = append(members, serverdir.Member{ID: raft.ID(i + 1), Address: address})
 	}
 	settings := chat.DefaultSettings()
 	settings.OpenAuth, settings.SendPerSec, settings.MaxQueue = o.signIns == 0, 0, 1_000_000
 	settings.MultiLogin, settings.MaxDevices = o.busy > 0 || o.push != "" || o.erase != nil || o.floods != nil, mostDevices
 	settings.MaxFile = int64(o.fileMiB) << 20
-	birth, err := realnet.NewBirth("bench", members, settings)
+	birth, err := serverdir.NewBirth("bench", members, settings)
 	if err != nil {
 		return nil, err
 	}
 	for i, m := range members {
-		p := &process{id: m.ID, address: m.Address, listen: m.Address, dir: filepath.Join(c.dir, realnet.NodeName(m.ID)), env: o.serverEnv}
+		p := &process{id: m.ID, address: m.Address, listen: m.Address, dir: filepath.Join(c.dir, serverdir.NodeName(m.ID)), env: o.serverEnv}
 		if o.distanceMs > 0 {
 			p.listen, p.oneWay = addresses[o.start+i], o.oneWay(i)
 		}
-		if err := realnet.CreateHome(p.dir, realnet.Home{Birth: birth, ID: m.ID, Listen: p.listen}, nil); err != nil {
+		if err := serverdir.CreateHome(p.dir, serverdir.Home{Birth: birth, ID: m.ID, Listen: p.listen}, nil); err != nil {
 			return nil, err
 		}
 		if o.files == "memory" || o.workday || o.signIns > 0 || o.distanceMs > 0 {

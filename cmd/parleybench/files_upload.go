@@ -14,7 +14,7 @@ import (
 
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // measureUploads alternates uploads with plain copies of the same file, so that both see the same machine conditions.
@@ -113,7 +113,7 @@ func (s sampleFile) copyTo(path string) error {
 func (c *cluster) awaitCopies(ctx context.Context, file chat.File) error {
 	return until(ctx, "all servers to have the file", func() bool {
 		return !slices.ContainsFunc(c.replicas, func(p *process) bool {
-			r, err := realnet.FilesIn(p.dir).Get(ctx, file)
+			r, err := serverdir.FilesIn(p.dir).Get(ctx, file)
 			return err != nil || r.Close() != nil
 		})
 	})

@@ -8,8 +8,8 @@ import (
 
 	"parley/cmd/parleybench/gauge"
 	"parley/core/raft"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 )
 
 // measure does a run.
@@ -89,7 +89,7 @@ func costs(own *cluster, said []client.ServerStatus) (all []cost) {
 			continue
 		}
 		c := cost{uptime: s.Uptime, accounts: s.Accounts}
-		c.Node, c.Leads, c.Syncs = realnet.NodeName(raft.ID(s.Node)), s.Role == "leader", float64(s.Saves)
+		c.Node, c.Leads, c.Syncs = serverdir.NodeName(raft.ID(s.Node)), s.Role == "leader", float64(s.Saves)
 		if own != nil {
 			for _, p := range own.replicas {
 				if p.id == raft.ID(s.Node) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"parley/cmd/parleybench/gauge"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 )
 
 // outage is one leader that was killed or stopped under load.
@@ -34,7 +34,7 @@ func (l *load) outages(ctx context.Context, own *cluster) (all []outage, err err
 		if p == nil {
 			return all, fmt.Errorf("no leader to end: %w", context.Cause(ctx))
 		}
-		out := outage{Node: realnet.NodeName(p.id), How: "kill -9"}
+		out := outage{Node: serverdir.NodeName(p.id), How: "kill -9"}
 		end := p.kill
 		if l.o.graceful {
 			out.How, end = "stopped", p.stop

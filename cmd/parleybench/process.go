@@ -19,6 +19,7 @@ import (
 	"parley/internal/sys/bounded"
 	sysprocess "parley/internal/sys/process"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/web"
 )
 
@@ -125,7 +126,7 @@ func (p *process) start() error {
 	case <-child.Exited():
 		p.down = true
 		said, _ := bounded.ReadFile(p.dir+".log", bounded.Journal)
-		return fmt.Errorf("start %s: %v\n%s", realnet.NodeName(p.id), child.State(), said)
+		return fmt.Errorf("start %s: %v\n%s", serverdir.NodeName(p.id), child.State(), said)
 	}
 	if p.oneWay > 0 {
 		p.relay, err = delay.Start(p.address, p.listen, p.oneWay)
@@ -150,7 +151,7 @@ func (p *process) stop() error {
 	err := p.child.Stop(stopPatience)
 	p.spent += (p.child.State().UserTime() + p.child.State().SystemTime()).Seconds()
 	if err != nil && !p.child.State().Exited() {
-		return fmt.Errorf("%s did not stop in %v", realnet.NodeName(p.id), stopPatience)
+		return fmt.Errorf("%s did not stop in %v", serverdir.NodeName(p.id), stopPatience)
 	}
 	return p.ended(err)
 }
@@ -164,7 +165,7 @@ func (p *process) ended(err error) error {
 		return nil
 	}
 	said, _ := bounded.ReadFile(p.dir+".log", bounded.Journal)
-	return fmt.Errorf("%s ended: %w\n%s", realnet.NodeName(p.id), err, said[max(0, len(said)-2000):])
+	return fmt.Errorf("%s ended: %w\n%s", serverdir.NodeName(p.id), err, said[max(0, len(said)-2000):])
 }
 
 // tellPauses repeats the long pauses in its log: they explain a bad figure.

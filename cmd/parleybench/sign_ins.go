@@ -19,6 +19,7 @@ import (
 	"parley/internal/sys/bounded"
 	"parley/internal/testing/oidctest"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // signInBenchmark measures SSO. While other users send messages, many browsers return from the identity provider
@@ -85,7 +86,7 @@ func (c *ssoSetup) connect(ctx context.Context, own *cluster) error {
 		}
 		c.pages = append(c.pages, p.status(ctx).GetPage())
 	}
-	home, err := realnet.LoadHome(own.replicas[0].dir)
+	home, err := serverdir.LoadHome(own.replicas[0].dir)
 	if err != nil {
 		return err
 	}

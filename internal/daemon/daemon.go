@@ -14,6 +14,7 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/internal/sys/host"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Config describes a server, and connects it to the program that runs it. All fields are required.
@@ -95,7 +96,7 @@ func (c *Config) runOnce(ctx context.Context, cfg realnet.ServerConfig) error {
 // reportDiskFailure tells parleyd status that the server is waiting for its disk, until stop is called. That period
 // includes the next attempt to open the store, which can take a long time on a failing disk.
 func (c *Config) reportDiskFailure(ctx context.Context, listen string, err error) (stop func()) {
-	home, unreadable := realnet.LoadHome(c.DataDir)
+	home, unreadable := serverdir.LoadHome(c.DataDir)
 	if unreadable != nil {
 		return func() {}
 	}

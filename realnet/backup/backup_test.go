@@ -9,14 +9,14 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/store"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // newborn is the snapshot of a cluster in which nothing has happened but the passage of an index.
-func newborn(t testing.TB) (*realnet.Home, *store.Held) {
+func newborn(t testing.TB) (*serverdir.Home, *store.Held) {
 	t.Helper()
-	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("home", []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,10 +38,10 @@ func newborn(t testing.TB) (*realnet.Home, *store.Held) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &realnet.Home{Birth: birth, ID: 1}, held
+	return &serverdir.Home{Birth: birth, ID: 1}, held
 }
 
-func file(t testing.TB, h *realnet.Home, s *store.Held) []byte {
+func file(t testing.TB, h *serverdir.Home, s *store.Held) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	if err := backup.Write(&out, h, s.Of, bytes.NewReader(s.Data), time.Unix(1_700_000_000, 0)); err != nil {

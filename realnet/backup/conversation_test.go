@@ -18,6 +18,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // After a restart, and after a restore from a backup, a cluster shows the same threads, reactions, pins, lists, groups,
@@ -115,7 +116,7 @@ func TestRestoreKeepsConversations(t *testing.T) {
 
 	var text bytes.Buffer
 	if err := realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
-		return backup.Write(&text, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
+		return backup.Write(&text, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +152,7 @@ func restore(t *testing.T, b *backup.Backup, c *realnettest.Cluster) {
 		t.Fatal(err)
 	}
 	if err := errors.Join(
-		os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), realnet.Home{Birth: birth, ID: 1, Listen: c.Addresses()[0]}),
+		os.RemoveAll(c.Dir(0)), b.Restore(c.Dir(0), serverdir.Home{Birth: birth, ID: 1, Listen: c.Addresses()[0]}),
 	); err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -40,7 +41,7 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 	defer cancel()
 	var hold atomic.Pointer[context.Context]
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Tuning: replica.Config{EffectDelay: 1},
-		OpenStore: func(dir string, h *realnet.Home) (store.Store, error) {
+		OpenStore: func(dir string, h *serverdir.Home) (store.Store, error) {
 			id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID),
 				Chain: h.Chain()}
 			s, err := sqlite.Open(dir, id, store.Catalogue())
@@ -74,7 +75,7 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 		t.Helper()
 		var text bytes.Buffer
 		err := realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
-			return backup.Write(&text, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
+			return backup.Write(&text, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 		})
 		b, bad := read(text.Bytes())
 		if err != nil || bad != nil {

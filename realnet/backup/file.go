@@ -18,6 +18,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Head says where a backup comes from.
@@ -37,15 +38,15 @@ type Head struct {
 	Size     uint64        `json:"size"`   // of the snapshot
 	Whole    string        `json:"sha256"` // of the snapshot, as its trailer has it
 
-	Claim string `json:"claim,omitempty"` // see realnet.Ancestor. It is a secret
+	Claim string `json:"claim,omitempty"` // see serverdir.Ancestor. It is a secret
 }
 
 // fileHead is the head as it is stored. The settings in it are those of the cluster's birth; Read puts those of the rows there.
 type fileHead struct {
 	Head
-	Ancestors []realnet.Ancestor `json:"ancestors,omitempty"`
-	Chosen    []string           `json:"chosen,omitempty"` // see realnet.Home.ChosenSettings
-	Files     *listHead          `json:"files,omitempty"`  // only in version 4
+	Ancestors []serverdir.Ancestor `json:"ancestors,omitempty"`
+	Chosen    []string             `json:"chosen,omitempty"` // see serverdir.Home.ChosenSettings
+	Files     *listHead            `json:"files,omitempty"`  // only in version 4
 }
 
 // Backup is a file that was read and found good. Its rows stay there.
@@ -62,7 +63,7 @@ type Backup struct {
 
 	Level uint8 // the feature level of its rows. Only a version that knows it can restore them
 
-	ancestors []realnet.Ancestor // of the cluster it was taken from
+	ancestors []serverdir.Ancestor // of the cluster it was taken from
 	chosen    []string
 	file      io.ReaderAt
 	start     int64 // of the snapshot
@@ -90,9 +91,9 @@ var (
 )
 
 // headOf is the head of a backup of a snapshot that a server of h gave.
-func headOf(h *realnet.Home, s store.Snapshot, taken time.Time) Head {
+func headOf(h *serverdir.Home, s store.Snapshot, taken time.Time) Head {
 	return Head{
-		Cluster: hex.EncodeToString(h.Cluster[:]), Name: h.Name, Epoch: h.Epoch, Node: realnet.NodeName(h.ID),
+		Cluster: hex.EncodeToString(h.Cluster[:]), Name: h.Name, Epoch: h.Epoch, Node: serverdir.NodeName(h.ID),
 		Taken: taken.UTC().Truncate(time.Second), Version: realnet.BuildVersion(), Settings: h.Settings,
 		Index: uint64(s.Mark.Index), Term: uint64(s.Mark.Term), Chain: hex.EncodeToString(s.Mark.Chain[:]),
 		Time: int64(s.Mark.Time), Digest: s.Digest, Size: s.Size, Whole: hex.EncodeToString(s.Whole[:]),
@@ -101,7 +102,7 @@ func headOf(h *realnet.Home, s store.Snapshot, taken time.Time) Head {
 }
 
 // Write writes a backup of a snapshot that a server of h gives, while it is read. It has rows only: see Backup.WriteWithFiles.
-func Write(w io.Writer, h *realnet.Home, s store.Snapshot, from io.Reader, taken time.Time) error {
+func Write(w io.Writer, h *serverdir.Home, s store.Snapshot, from io.Reader, taken time.Time) error {
 	if _, err := write(w, fileHead{Head: headOf(h, s, taken), Ancestors: h.Ancestors, Chosen: h.ChosenSettings()}, nil, from); err != nil {
 		return fmt.Errorf("write backup: %w", err)
 	}

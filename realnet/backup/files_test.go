@@ -14,8 +14,8 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/core/store"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // contents are those of the files 1 to 4. File 2 is lost, and file 4 is only reserved.
@@ -124,9 +124,9 @@ func TestRestoreTakesTheFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		birth, _ := b.Birth("next", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}})
+		birth, _ := b.Birth("next", []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}})
 		dir := filepath.Join(t.TempDir(), "n1")
-		err = b.Restore(dir, realnet.Home{Birth: birth, ID: 1})
+		err = b.Restore(dir, serverdir.Home{Birth: birth, ID: 1})
 		copies, _ := filepath.Glob(filepath.Join(dir, "files", "0?", "*"))
 		if _, gone := os.Stat(dir); (err == nil) != sound || (gone == nil) != sound || (sound && len(copies) != 2) {
 			t.Errorf("sound: %v; restored %q, %v", sound, copies, err)

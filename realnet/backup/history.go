@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/row"
 	"parley/core/store"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // History loads the backup's state into memory, for chat.NewHistoryDiff and chat.NewRestorePlan. Its rows can be
@@ -42,13 +42,13 @@ func (b *Backup) scanRows(visit func(row.Row) error) error {
 func (b *Backup) Amend(commands []chat.Command) { b.amendments = commands }
 
 // Seal binds a new cluster to the backup and its amendments, so that no founder can begin with anything else.
-func (b *Backup) Seal(birth *realnet.Birth) {
+func (b *Backup) Seal(birth *serverdir.Birth) {
 	birth.Backup = b.origin()
 	birth.Ancestors[len(birth.Ancestors)-1].Amendments = uint64(len(b.amendments))
 }
 
 // Founds reports whether a cluster is bound to the backup and its amendments.
-func (b *Backup) Founds(birth *realnet.Birth) bool { return birth.Backup == b.origin() }
+func (b *Backup) Founds(birth *serverdir.Birth) bool { return birth.Backup == b.origin() }
 
 // origin returns the backup's checksum, followed by that of any amendments.
 func (b *Backup) origin() string {

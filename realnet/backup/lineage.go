@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Lineage lists the clusters that a backup's history has passed through, oldest first. The last is the backup's own.
 // Each has the last log index that belongs to the history.
-type Lineage []realnet.Ancestor
+type Lineage []serverdir.Ancestor
 
 func (h *fileHead) lineage() Lineage {
-	return append(slices.Clone(h.Ancestors), realnet.Ancestor{Cluster: h.Cluster, Epoch: h.Epoch, Index: h.Index})
+	return append(slices.Clone(h.Ancestors), serverdir.Ancestor{Cluster: h.Cluster, Epoch: h.Epoch, Index: h.Index})
 }
 
 // Lineage returns the backup's lineage.
@@ -31,7 +31,7 @@ func PeekLineage(r io.Reader) (Head, Lineage, error) {
 	}
 	lineage := h.lineage()
 	const idDigits = 32
-	if err == nil && slices.ContainsFunc(lineage, func(a realnet.Ancestor) bool { return len(a.Cluster) != idDigits }) {
+	if err == nil && slices.ContainsFunc(lineage, func(a serverdir.Ancestor) bool { return len(a.Cluster) != idDigits }) {
 		err = errNoBackup
 	}
 	return h.Head, lineage, err

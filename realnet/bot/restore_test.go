@@ -15,6 +15,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // After a restore or a rollback, a message whose answer is lost is answered again, and no other. An answer to a lost
@@ -77,14 +78,14 @@ func (w *team) backUp() (putBack func()) {
 	var file bytes.Buffer
 	c := w.cluster
 	w.must(realnet.TakeBackup(w.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
-		return backup.Write(&file, &realnet.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
+		return backup.Write(&file, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}))
 	return func() {
 		b, err := backup.Read(bytes.NewReader(file.Bytes()), int64(file.Len()))
 		w.must(err)
 		birth, err := b.Birth("restored", c.Birth.Members)
 		w.must(err)
-		w.must(b.Restore(c.Dir(0), realnet.Home{Birth: birth, ID: 1, Listen: c.Addresses()[0]}))
+		w.must(b.Restore(c.Dir(0), serverdir.Home{Birth: birth, ID: 1, Listen: c.Addresses()[0]}))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"parley/realnet/client"
 	"parley/realnet/loopback"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -26,17 +27,17 @@ func startServers(n int) (invitation string, stop func()) {
 	dir := must(os.MkdirTemp("", "parley-example"))
 	addresses, release, err := loopback.Reserve(n)
 	check(err)
-	var members []realnet.Member
+	var members []serverdir.Member
 	for i, address := range addresses {
-		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
+		members = append(members, serverdir.Member{ID: raft.ID(i + 1), Address: address})
 	}
-	birth := must(realnet.NewBirth("example", members, realnettest.Settings()))
+	birth := must(serverdir.NewBirth("example", members, realnettest.Settings()))
 	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}}
 	var servers []*realnet.Server
 	var running sync.WaitGroup
 	for _, m := range members {
-		home := filepath.Join(dir, realnet.NodeName(m.ID))
-		check(realnet.CreateHome(home, realnet.Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil))
+		home := filepath.Join(dir, serverdir.NodeName(m.ID))
+		check(serverdir.CreateHome(home, serverdir.Home{Birth: birth, ID: m.ID, Listen: m.Address}, nil))
 		s := must(realnet.OpenServer(realnet.ServerConfig{Dir: home, Logger: slog.New(slog.DiscardHandler),
 			Argon: realnettest.CheapArgon}))
 		keys.Servers[m.Address] = must(realnet.ReadKeys(home)).Servers[m.Address]

@@ -23,6 +23,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -43,8 +44,8 @@ type Options struct {
 	Older    func(i int) bool          // whether its next life has the version before; nil: none has
 
 	// OpenStore and MakeStore replace the store.
-	OpenStore func(dir string, h *realnet.Home) (store.Store, error)
-	MakeStore func(dir string, h *realnet.Home) error
+	OpenStore func(dir string, h *serverdir.Home) (store.Store, error)
+	MakeStore func(dir string, h *serverdir.Home) error
 
 	Web func(context.Context, *realnet.Gateway) // of each server; nil: none
 
@@ -75,7 +76,7 @@ func Settings() chat.Settings {
 
 // Cluster is the servers of one cluster; the i-th is n(i+1). Its methods are for one goroutine.
 type Cluster struct {
-	Birth   realnet.Birth
+	Birth   serverdir.Birth
 	t       testing.TB
 	options Options
 	dir     string
@@ -106,13 +107,13 @@ func Start(t testing.TB, o Options) *Cluster {
 		settings = *o.Settings
 	}
 	c := &Cluster{t: t, options: o, dir: t.TempDir(), servers: make([]*running, o.Size)}
-	var members []realnet.Member
+	var members []serverdir.Member
 	c.addresses = FreeAddresses(t, o.Size)
 	for i, address := range c.addresses {
-		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
+		members = append(members, serverdir.Member{ID: raft.ID(i + 1), Address: address})
 	}
 	var err error
-	if c.Birth, err = realnet.NewBirth("test", members, settings); err != nil {
+	if c.Birth, err = serverdir.NewBirth("test", members, settings); err != nil {
 		t.Fatal(err)
 	}
 	// The settings also apply to clients behind a proxy or on a simulated network.
@@ -122,8 +123,8 @@ func Start(t testing.TB, o Options) *Cluster {
 		c.Birth.Chosen = nil
 	}
 	for i, m := range members {
-		h := realnet.Home{Birth: c.Birth, ID: m.ID, Listen: m.Address}
-		if err := realnet.CreateHome(c.Dir(i), h, o.MakeStore); err != nil {
+		h := serverdir.Home{Birth: c.Birth, ID: m.ID, Listen: m.Address}
+		if err := serverdir.CreateHome(c.Dir(i), h, o.MakeStore); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/media"
+	"parley/realnet/serverdir"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"
 	"parley/realnet/wire"
@@ -88,7 +89,7 @@ func RequestedDomain(dir string) string {
 }
 
 // DNSRecords returns the DNS records that a server needs under a domain.
-func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
+func DNSRecords(domain string, server serverdir.Member) []*wire.DNSRecord {
 	id := uint64(server.ID)
 	return []*wire.DNSRecord{certs.DNSRecord(domain, id, server.Address),
 		certs.DNSRecord((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}

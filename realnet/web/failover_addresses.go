@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"parley/internal/sys/disk"
-	"parley/realnet"
 	"parley/realnet/internal/pages"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -160,7 +160,7 @@ const notReady = "the server cannot reach a majority, or is still catching up"
 // DNSAdvice returns text that lists the DNS records to delete when a server is removed, or "" if there are none. dir is
 // the data directory of any member. Call it before the removal, which makes members forget the server's names.
 func DNSAdvice(dir, server string) string {
-	id, _ := realnet.ParseNode(server)
+	id, _ := serverdir.ParseNode(server)
 	known, _ := pages.Open(disk.System{}, dir, 0) // the running server has already logged any error
 	return pages.DNSAdvice(server, known.View().Notes[uint64(id)])
 }

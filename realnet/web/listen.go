@@ -12,6 +12,7 @@ import (
 
 	"parley/internal/sys/host"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/web/internal/httpbase"
 )
 
@@ -100,7 +101,7 @@ func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 }
 
 // ExpectedURL returns the URL that the web app of a server will have once it runs, or "" if that can't be known yet.
-func (s *Site) ExpectedURL(ctx context.Context, home *realnet.Home) string {
+func (s *Site) ExpectedURL(ctx context.Context, home *serverdir.Home) string {
 	address := s.cfg.Listen
 	switch {
 	case s.cfg.URL != "":
@@ -117,7 +118,7 @@ func (s *Site) ExpectedURL(ctx context.Context, home *realnet.Home) string {
 }
 
 // expectedDefaultAddress returns the address that listenAtDefault would choose now, or "" if the server couldn't start.
-func expectedDefaultAddress(ctx context.Context, home *realnet.Home) string {
+func expectedDefaultAddress(ctx context.Context, home *serverdir.Home) string {
 	// The port depends on the server's address as the operating system reports it, so bind that address briefly.
 	server, err := host.Listen(ctx, home.Listen)
 	if err != nil {

@@ -1788,7 +1788,7 @@ func (x *PeerHello) GetRoster() *Roster {
 type Roster struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Members       []byte                 `protobuf:"bytes,1,opt,name=members,proto3" json:"members,omitempty"` // the newest committed configuration, with its own present address: core/raft/members_encoding.go
-	Voucher       []byte                 `protobuf:"bytes,2,opt,name=voucher,proto3" json:"voucher,omitempty"` // for its key: realnet/voucher.go
+	Voucher       []byte                 `protobuf:"bytes,2,opt,name=voucher,proto3" json:"voucher,omitempty"` // for its key: realnet/serverdir/join.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

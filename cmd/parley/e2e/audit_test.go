@@ -17,6 +17,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // backUp takes a backup of a running server. What it returns restores that in the stopped server's place,
@@ -31,7 +32,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 	}
 	var file bytes.Buffer
 	dir := s.nodes[0].home
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	must(err)
 	must(realnet.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, home, s, from, time.Now())
@@ -41,7 +42,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 	return func() {
 		home.Birth, err = b.BirthAt(home.Name, home.Members, time.Now())
 		must(err)
-		_, err = realnet.ReplaceHome(dir, func(next, _ string, _ func() error) error { return b.Restore(next, *home) })
+		_, err = serverdir.ReplaceHome(dir, func(next, _ string, _ func() error) error { return b.Restore(next, *home) })
 		must(err)
 		must(s.start())
 	}

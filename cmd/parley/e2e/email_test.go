@@ -9,8 +9,8 @@ import (
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/mailtest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/web"
 )
@@ -23,7 +23,7 @@ func startWithEmail(t *testing.T) (*inProcess, *mailtest.Relay) {
 	site, err := web.New(web.Config{})
 	ok(t, err)
 	var epoch uint64
-	p.servers, err = startServers(t, p.dir, 1, false, nil, func(b *realnet.Birth) { epoch = b.Epoch })
+	p.servers, err = startServers(t, p.dir, 1, false, nil, func(b *serverdir.Birth) { epoch = b.Epoch })
 	ok(t, err)
 	t.Cleanup(p.servers.stop)
 	p.servers.stop()

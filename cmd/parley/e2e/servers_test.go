@@ -14,6 +14,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -24,7 +25,7 @@ type servers struct {
 
 // testNode is one of them. What others know it by may be a proxy.
 type testNode struct {
-	member realnet.Member
+	member serverdir.Member
 	listen string
 	home   string
 	page   string             // what it gives as the URL of its page
@@ -36,20 +37,20 @@ type testNode struct {
 
 // startServers makes and starts n replicas. via, if not nil, gives the address under which others
 // reach the one that listens at the given address.
-func startServers(t testing.TB, dir string, n int, open bool, via func(string) string, alter ...func(*realnet.Birth)) (*servers, error) {
+func startServers(t testing.TB, dir string, n int, open bool, via func(string) string, alter ...func(*serverdir.Birth)) (*servers, error) {
 	s := &servers{}
-	var members []realnet.Member
+	var members []serverdir.Member
 	for i, address := range realnettest.FreeAddresses(t, n) {
-		node := &testNode{member: realnet.Member{ID: raft.ID(i + 1), Address: address}, listen: address}
+		node := &testNode{member: serverdir.Member{ID: raft.ID(i + 1), Address: address}, listen: address}
 		if via != nil {
 			node.member.Address = via(address)
 		}
-		node.home = filepath.Join(dir, ".servers", realnet.NodeName(node.member.ID))
+		node.home = filepath.Join(dir, ".servers", serverdir.NodeName(node.member.ID))
 		s.nodes, members = append(s.nodes, node), append(members, node.member)
 	}
 	settings := chat.DefaultSettings()
 	settings.OpenAuth, settings.SendPerSec = open, 0
-	birth, err := realnet.NewBirth("test", members, settings)
+	birth, err := serverdir.NewBirth("test", members, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -57,8 +58,8 @@ func startServers(t testing.TB, dir string, n int, open bool, via func(string) s
 		change(&birth)
 	}
 	for _, node := range s.nodes {
-		home := realnet.Home{Birth: birth, ID: node.member.ID, Listen: node.listen}
-		if err := realnet.CreateHome(node.home, home, nil); err != nil {
+		home := serverdir.Home{Birth: birth, ID: node.member.ID, Listen: node.listen}
+		if err := serverdir.CreateHome(node.home, home, nil); err != nil {
 			return nil, err
 		}
 	}

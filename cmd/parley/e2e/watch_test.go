@@ -15,6 +15,7 @@ import (
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 var (
@@ -96,10 +97,10 @@ func TestWatchExitsWhenTheKeyChanges(t *testing.T) {
 	watch.AwaitText("before the restore")
 
 	node.end()
-	birth, err := realnet.NewBirth("test", []realnet.Member{node.member}, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("test", []serverdir.Member{node.member}, chat.DefaultSettings())
 	ok(t, err)
 	node.home = filepath.Join(t.TempDir(), "n1")
-	ok(t, realnet.CreateHome(node.home, realnet.Home{Birth: birth, ID: node.member.ID, Listen: node.listen}, nil))
+	ok(t, serverdir.CreateHome(node.home, serverdir.Home{Birth: birth, ID: node.member.ID, Listen: node.listen}, nil))
 	ok(t, node.start())
 	if code := watch.Wait(); code != exit.Protocol || !strings.Contains(watch.Log.String(), "key") {
 		t.Errorf("watch exits with %d:\n%s", code, watch.Log.String())

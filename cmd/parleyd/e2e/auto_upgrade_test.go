@@ -16,6 +16,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // After a rolling upgrade the level rises without an operator, but only once every server has run the new version for a
@@ -95,7 +96,7 @@ func TestLevelRisesWithoutAnOperator(t *testing.T) {
 func (s *servers) awaitStatus(what string, holds func(*status.View) bool) {
 	s.t.Helper()
 	realnettest.Until(s.t, what, func() bool {
-		home, err := realnet.LoadHome(s.Dirs[0])
+		home, err := serverdir.LoadHome(s.Dirs[0])
 		return err == nil && holds(status.AskCluster(s.t.Context(), s.Dirs[0], home))
 	})
 }

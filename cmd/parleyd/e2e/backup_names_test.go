@@ -9,14 +9,14 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Every command that reads a backup accepts a name from backup list. A file in the working directory takes precedence.
 func TestListedBackupNamesAreAccepted(t *testing.T) {
 	tier.Slow(t)
 	s := newExportSite(t, 1)
-	home, err := realnet.LoadHome(s.o.dir)
+	home, err := serverdir.LoadHome(s.o.dir)
 	s.must(err)
 	listed := fmt.Sprintf("parley-%.4x-n1-20260101T000000Z.backup", home.Cluster)
 	folder := filepath.Join(s.o.dir, "backups")

@@ -18,8 +18,8 @@ import (
 	"parley/core/store"
 	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 var attachmentCount = flag.Int("attachments", 10, "the number of attachments in TestBackupNowToS3")
@@ -73,7 +73,7 @@ func TestBackupNowToS3(t *testing.T) {
 }
 
 // withNextLevel returns a valid backup that differs from the given one only in having an unknown feature level.
-func withNextLevel(t *testing.T, text []byte, home *realnet.Home) []byte {
+func withNextLevel(t *testing.T, text []byte, home *serverdir.Home) []byte {
 	b, err := backup.Read(bytes.NewReader(text), int64(len(text)))
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +114,7 @@ func TestNewerBackupIsRejected(t *testing.T) {
 	a := newAlbum(t, 1)
 	data := a.s.Dirs[0]
 	_, text, _ := outcome(t, "backup", "create", "-", "--data", data)
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	a.must(err)
 	dir := t.TempDir()
 	newer := map[string][]byte{

@@ -20,6 +20,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -53,7 +54,7 @@ func TestToolsDuringSweeps(t *testing.T) {
 	tier.Nightly(t, "servers")
 	gate := &gatedStore{reads: make(chan chan struct{}), over: t.Context().Done()}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, OpenStore: func(
-		dir string, h *realnet.Home,
+		dir string, h *serverdir.Home,
 	) (_ store.Store, err error) {
 		id := sqlite.Identity{Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID),
 			Chain: h.Chain()}

@@ -22,6 +22,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -266,7 +267,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 // A newcomer that has lost the answer gets the same id again. Without the code nobody gets one.
 func TestJoinNeedsItsCode(t *testing.T) {
 	s, text := alone(t)
-	token, _ := realnet.ParseJoinToken(text)
+	token, _ := serverdir.ParseJoinToken(text)
 	first := t.TempDir()
 	again := t.TempDir()
 	for _, dir := range []string{first, again} {

@@ -9,8 +9,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 func (s *servers) awaitOldCopies(n int) {
@@ -46,7 +46,7 @@ func TestOldFilesOfARecoveryExpire(t *testing.T) {
 	s.Kill(0)
 	s.on(0, "recover", "--from", backup)
 	s.on(0, "recover")
-	dirs, err := realnet.OldDirectories(s.Dirs[0])
+	dirs, err := serverdir.OldDirectories(s.Dirs[0])
 	if err != nil || len(dirs) != 2 {
 		t.Fatalf("kept %+v: %v", dirs, err)
 	}

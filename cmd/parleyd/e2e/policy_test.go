@@ -8,8 +8,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // --team sets six settings, other flags win over it, and without it all defaults stay.
@@ -39,11 +39,11 @@ func TestInitTeam(t *testing.T) {
 		want := chat.DefaultSettings()
 		change(&want)
 		o.sees("init "+flags, cli.ExitOK, "Created server")
-		home, err := realnet.LoadHome(o.dir)
+		home, err := serverdir.LoadHome(o.dir)
 		if err != nil || home.Settings != want {
 			t.Fatalf("init %s: %+v, %v", flags, home, err)
 		}
-		if birth, err := realnet.ParseToken(home.Token()); err != nil || birth.Settings != want ||
+		if birth, err := serverdir.ParseToken(home.Token()); err != nil || birth.Settings != want ||
 			strings.HasPrefix(home.Token(), "parley4-") != want.HideNames ||
 			strings.HasPrefix(home.Token(), "parley3-") != (want.MinPassword > 0 && !want.HideNames) {
 			t.Errorf("init %s: the token %.8s has %+v, %v", flags, home.Token(), birth.Settings, err)

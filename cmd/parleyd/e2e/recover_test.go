@@ -16,9 +16,9 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // Two of three servers are lost while somebody writes. After recover the same client goes on, and each message is there
@@ -171,7 +171,7 @@ func TestRecoverDamagedServer(t *testing.T) {
 		t.Fatalf("recover: %d\n%s%s", code, out, stderr)
 	}
 	t.Log(out)
-	if h, err := realnet.LoadHome(dir); err != nil || !h.Settings.MultiLogin || h.Settings.InviteOnly {
+	if h, err := serverdir.LoadHome(dir); err != nil || !h.Settings.MultiLogin || h.Settings.InviteOnly {
 		t.Errorf("the recovered server: %+v, %v", h, err)
 	}
 	says(t, cli.ExitOK, "", "verify", "--deep", "--data", dir)

@@ -14,6 +14,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -205,7 +206,7 @@ func copyTree(t *testing.T, from, to string) {
 // tokenOf rebuilds the token from a founder's directory.
 func tokenOf(t *testing.T, dir string) string {
 	t.Helper()
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

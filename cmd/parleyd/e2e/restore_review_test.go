@@ -17,9 +17,9 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -282,7 +282,7 @@ func TestRestoreKeepsChosenSettings(t *testing.T) {
 		"backup", "restore", file, "--name", "n1", "--peers", "n1=127.0.0.1:9", "--data", restored)
 	says(t, cli.ExitOK, "", "recover", "--data", data)
 	for _, dir := range []string{data, restored} {
-		if home, err := realnet.LoadHome(dir); err != nil || !slices.Contains(home.Chosen, "registration") {
+		if home, err := serverdir.LoadHome(dir); err != nil || !slices.Contains(home.Chosen, "registration") {
 			t.Errorf("%s: %+v, %v", dir, home, err)
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/web"
 )
@@ -45,11 +45,11 @@ func TestInitSelectsTeamSettingsOnANetwork(t *testing.T) {
 	} {
 		o := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
 		o.sees("init "+flags, cli.ExitOK, "")
-		home, err := realnet.LoadHome(o.dir)
+		home, err := serverdir.LoadHome(o.dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		birth, err := realnet.ParseToken(home.Token()) // as other servers receive it
+		birth, err := serverdir.ParseToken(home.Token()) // as other servers receive it
 		s := birth.Settings
 		got := fmt.Sprintf("invite=%t password=%d backups=%t chosen=%v",
 			s.InviteOnly, s.MinPassword, s.BackupEverySec > 0, birth.Chosen)

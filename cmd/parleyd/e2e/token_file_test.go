@@ -12,8 +12,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -53,7 +53,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 		code, _, _ := outcome(t, "health", "--data", s.Dirs[1])
 		return code == cli.ExitOK
 	})
-	home, err := realnet.LoadHome(s.Dirs[1])
+	home, err := serverdir.LoadHome(s.Dirs[1])
 	if now, unread := os.ReadFile(file); errors.Join(err, unread) != nil || len(home.Servers()) != 2 ||
 		!bytes.Equal(now, later) || string(now) == printed {
 		t.Errorf("a restart has changed the members or the token: %+v, %v, %v", home, err, unread)
@@ -70,7 +70,7 @@ func TestTokenIsNotWrittenIntoALeftoverFile(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "token")
 	other := filepath.Join(dir, "other")
-	token := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []trust.Key{{1}}, Code: make([]byte, 16)}
+	token := serverdir.JoinToken{Servers: []string{"a.example:2056"}, Keys: []trust.Key{{1}}, Code: make([]byte, 16)}
 	if err := errors.Join(os.WriteFile(other, []byte("other"), 0o644), os.Link(other, file+".new"),
 		setup.WriteToken(cli.Stdio{Err: io.Discard}, file, token)); err != nil {
 		t.Fatal(err)
@@ -91,11 +91,11 @@ func TestWrappedTokens(t *testing.T) {
 	if code != cli.ExitOK {
 		t.Fatalf("init: exit code %d", code)
 	}
-	joiner := realnet.JoinToken{Servers: []string{"a.example:2056"}, Keys: []trust.Key{{1}},
+	joiner := serverdir.JoinToken{Servers: []string{"a.example:2056"}, Keys: []trust.Key{{1}},
 		Code: make([]byte, 16)}.String()
 	for token, parse := range map[string]func(string) (string, error){
-		founder: func(text string) (string, error) { b, err := realnet.ParseToken(text); return b.Token(), err },
-		joiner:  func(text string) (string, error) { j, err := realnet.ParseJoinToken(text); return j.String(), err },
+		founder: func(text string) (string, error) { b, err := serverdir.ParseToken(text); return b.Token(), err },
+		joiner:  func(text string) (string, error) { j, err := serverdir.ParseJoinToken(text); return j.String(), err },
 	} {
 		for _, argument := range []string{mail(token), "-"} {
 			text, _ := cli.ReadToken(argument,

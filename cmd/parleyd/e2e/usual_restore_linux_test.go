@@ -19,8 +19,8 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // loseEverything adds a message and an attachment that only continuous backup has, and destroys the server. It returns
@@ -253,7 +253,7 @@ func TestUsualRestoreStopsAtSeveralClusters(t *testing.T) {
 	for address, want := range map[string]string{"127.0.0.1": "127.0.0.1:2056", servertest.MissingAddress: ":2056"} {
 		data := t.TempDir()
 		wantOutput(t, cli.ExitOK, restore(data, "--advertise", address), "using the full backup")
-		if home, err := realnet.LoadHome(data); err != nil || home.Listen != want || home.Address(1) != address+":2056" {
+		if home, err := serverdir.LoadHome(data); err != nil || home.Listen != want || home.Address(1) != address+":2056" {
 			t.Errorf("with the address %s, the server is %+v: %v", address, home, err)
 		}
 	}

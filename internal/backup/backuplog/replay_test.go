@@ -22,6 +22,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // recording is a full backup of a real server, and what its tap captured afterwards.
@@ -110,9 +111,9 @@ func (r *recording) end() uint64 { return uint64(r.after.Index) + uint64(len(r.e
 
 func startServer(t testing.TB, dir string, tap *logtap.Tap) (addresses []string) {
 	addresses = realnettest.FreeAddresses(t, 1)
-	birth, err := realnet.NewBirth("test", []realnet.Member{{ID: 1, Address: addresses[0]}}, realnettest.Settings())
+	birth, err := serverdir.NewBirth("test", []serverdir.Member{{ID: 1, Address: addresses[0]}}, realnettest.Settings())
 	must(t, err)
-	must(t, realnet.CreateHome(dir, realnet.Home{Birth: birth, ID: 1, Listen: addresses[0]}, nil))
+	must(t, serverdir.CreateHome(dir, serverdir.Home{Birth: birth, ID: 1, Listen: addresses[0]}, nil))
 	server, err := realnet.OpenServer(realnet.ServerConfig{Dir: dir, LogTap: tap, NoSearch: true,
 		Argon: realnettest.CheapArgon, Logger: slog.New(slog.DiscardHandler), Tuning: replica.Config{Share: 100}})
 	must(t, err)
@@ -126,7 +127,7 @@ func startServer(t testing.TB, dir string, tap *logtap.Tap) (addresses []string)
 }
 
 func takeBackup(t testing.TB, dir string) *backup.Backup {
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	must(t, err)
 	var file bytes.Buffer
 	must(t, realnet.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {

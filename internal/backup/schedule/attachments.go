@@ -19,6 +19,7 @@ import (
 	"parley/internal/sys/durable"
 	"parley/internal/text/textformat"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // attachmentCheck is the result of the scheduler's last check of the shared attachment folder.
@@ -216,7 +217,7 @@ func sampleForRecheck(copies []chat.File) []chat.File {
 // SharedFolder returns the attachment folder to which a new backup of the server in data adds its copies. On a disk,
 // they leave enough free space for the next backup's rows, and for a server on the same disk.
 func SharedFolder(
-	store objstore.Store, data string, home *realnet.Home, settings chat.Settings, base string,
+	store objstore.Store, data string, home *serverdir.Home, settings chat.Settings, base string,
 ) backupfiles.Folder {
 	shared := backupfiles.Folder{Store: store, Prefix: Prefix(home), Base: base, Recheck: sampleForRecheck,
 		Versions: loadVersions(data)}

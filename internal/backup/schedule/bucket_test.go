@@ -14,8 +14,8 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/server/remembered"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // bucketNights is nights with a bucket. It has made one backup, with --backup-keep 2.
@@ -78,7 +78,7 @@ func TestBucketKeepsTheNewestBackupsAndTheAncestors(t *testing.T) {
 	n.has("01 day 02", "01 day 03.before-rollback", "01 day 04")
 
 	n.home = homeOf(2, 1)
-	n.home.Ancestors = []realnet.Ancestor{{Cluster: "01000000000000000000000000000000", Index: 99}}
+	n.home.Ancestors = []serverdir.Ancestor{{Cluster: "01000000000000000000000000000000", Index: 99}}
 	n.startIn(n.data.Path)
 	n.pass(day, day, day)
 	n.has("01 day 02", "01 day 03.before-rollback", "01 day 04", "02 day 06", "02 day 07")

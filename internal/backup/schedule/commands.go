@@ -10,7 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/objstore"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file has what the commands need to show and delete a server's backups, whether or not the server is running.
@@ -26,7 +26,7 @@ type CheckResult struct {
 
 // Check verifies the server's backups in the plan's location, newest first. hasGood is true if the current cluster has
 // a good one.
-func Check(ctx context.Context, data DataDir, home *realnet.Home, plan Plan) (list []CheckResult, hasGood bool, err error) {
+func Check(ctx context.Context, data DataDir, home *serverdir.Home, plan Plan) (list []CheckResult, hasGood bool, err error) {
 	f := newFolder(plan.Dir, data, home)
 	if err := f.listAndVerify(ctx, true); err != nil {
 		return nil, false, err
@@ -52,7 +52,7 @@ type Inventory struct {
 // TakeInventory finds the leftovers in a server's current and former folders. Unless withFiles is set, a backup counts
 // as good whatever the state of its attachments.
 func TakeInventory(
-	ctx context.Context, data DataDir, home *realnet.Home, plan Plan, withFiles bool,
+	ctx context.Context, data DataDir, home *serverdir.Home, plan Plan, withFiles bool,
 ) (found Inventory, err error) {
 	found.Folders, found.Unlisted = formerFolders(ctx, data, home, plan)
 	if plan.Dir == "" {

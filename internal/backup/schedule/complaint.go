@@ -10,7 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // A command with the secret key can find damage that the server can't, or finds it earlier. It tells the server through
@@ -91,7 +91,7 @@ func (p Plan) IsLocation(location string) bool {
 }
 
 // LastCopied returns the highest log index that the server knows to be in the plan's location, or 0.
-func (p Plan) LastCopied(data string, home *realnet.Home) uint64 {
+func (p Plan) LastCopied(data string, home *serverdir.Home) uint64 {
 	if !strings.HasPrefix(p.last, Prefix(home)) {
 		return 0
 	}

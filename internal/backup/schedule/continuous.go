@@ -19,7 +19,7 @@ import (
 	"parley/internal/server/remembered"
 	"parley/internal/sys/host"
 	"parley/internal/text/textformat"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file connects continuous backup (package backuplog) to a running server. The shipper runs for as long as the
@@ -41,7 +41,7 @@ func (s *Service) OpenShipper(ctx context.Context, tap *logtap.Tap, log *slog.Lo
 	plan, _ := LoadPlan(s.cfg.Data, s.cfg.Flags)        // the scheduler reports the error
 	s.offSite.has.Store(s.cfg.Data.isOffSite(plan.Dir)) // before the first status
 	disk := host.From(ctx).Store()
-	home, err := realnet.LoadHome(data) // the scheduler reports the error
+	home, err := serverdir.LoadHome(data) // the scheduler reports the error
 	if tap == nil || err != nil {
 		spool := filepath.Join(data, backuplog.SpoolName)
 		if _, absent := disk.Stat(spool); absent == nil && tap == nil {

@@ -19,8 +19,8 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/server/remembered"
 	"parley/internal/text/textformat"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // Folder is one server's view of the directory or bucket that holds its scheduled backups. Other servers and
@@ -29,7 +29,7 @@ type Folder struct {
 	store    objstore.Store
 	data     DataDir
 	isFormer bool // the server no longer writes backups here
-	home     *realnet.Home
+	home     *serverdir.Home
 	prefix   string // name prefix of this server's backups
 	// clusterByPrefix maps backup name prefixes to cluster IDs. It has this server's prefix, and those that its data
 	// directory had before a recover.
@@ -72,7 +72,7 @@ type backupFile struct {
 // KeepEarlierBackupsKey is the remembered setting that stops a server from deleting backups made before a recover.
 const KeepEarlierBackupsKey = "spare-earlier-backups"
 
-func newFolder(dir string, data DataDir, home *realnet.Home) *Folder {
+func newFolder(dir string, data DataDir, home *serverdir.Home) *Folder {
 	f := &Folder{store: bucket.OpenStore(dir, data.Path), data: data, home: home, prefix: Prefix(home)}
 	f.clusterByPrefix = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
 	// In a bucket, the backups of earlier clusters are never pruned.
@@ -86,7 +86,7 @@ func newFolder(dir string, data DataDir, home *realnet.Home) *Folder {
 	entries, _ := os.ReadDir(data.Path)
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), "before-recover-") {
-			if old, err := realnet.LoadHome(filepath.Join(data.Path, e.Name())); err == nil {
+			if old, err := serverdir.LoadHome(filepath.Join(data.Path, e.Name())); err == nil {
 				f.clusterByPrefix[Prefix(old)] = hex.EncodeToString(old.Cluster[:])
 			}
 		}
@@ -201,13 +201,13 @@ func (f *Folder) classifyEntry(e objstore.Entry, known *backupFile) {
 }
 
 // ancestor finds a cluster that this one was restored or recovered from, by a prefix of its ID.
-func (f *Folder) ancestor(id string) (realnet.Ancestor, bool) {
+func (f *Folder) ancestor(id string) (serverdir.Ancestor, bool) {
 	for _, a := range f.home.Ancestors {
 		if strings.HasPrefix(a.Cluster, id) {
 			return a, true
 		}
 	}
-	return realnet.Ancestor{}, false
+	return serverdir.Ancestor{}, false
 }
 
 // verify checks that a backup file is intact and is the backup that its name claims, and records the result. It doesn't

@@ -18,7 +18,7 @@ import (
 	"parley/internal/sys/durable"
 	"parley/internal/text/textfile"
 	"parley/internal/text/textformat"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // FormerFoldersFile is a file in the data directory that lists, one per line, the directories and buckets that the
@@ -52,7 +52,7 @@ func writeFormerLocations(data string, dirs []string) error {
 // formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning
 // for each folder that can't be read.
 func formerFolders(
-	ctx context.Context, data DataDir, home *realnet.Home, plan Plan,
+	ctx context.Context, data DataDir, home *serverdir.Home, plan Plan,
 ) (folders []*Folder, unlisted []string) {
 	// Until the new folder has a backup, the old backups are the only ones and don't count as leftovers.
 	if plan.Dir != "" && plan.last == "" {
@@ -107,7 +107,7 @@ func (f *Folder) differsFrom(ctx context.Context, other *Folder, name string) bo
 // watchFormerFolders expires old backups and updates LeftoverBackups. It runs separately from the scheduler, so that a hung old disk
 // doesn't delay backups.
 func (s *Service) watchFormerFolders(ctx context.Context, log *slog.Logger) {
-	for home, err := realnet.LoadHome(s.cfg.Data.Path); err == nil; {
+	for home, err := serverdir.LoadHome(s.cfg.Data.Path); err == nil; {
 		select {
 		case <-time.After(2 * time.Second):
 		case <-ctx.Done():
@@ -128,7 +128,7 @@ type formerScan struct {
 }
 
 // scanFormerFoldersIfDue lists buckets once per bucketScanInterval, unless the plan or FormerFoldersFile has changed.
-func (s *Service) scanFormerFoldersIfDue(ctx context.Context, home *realnet.Home, plan Plan, now time.Time, log *slog.Logger) {
+func (s *Service) scanFormerFoldersIfDue(ctx context.Context, home *serverdir.Home, plan Plan, now time.Time, log *slog.Logger) {
 	data := s.cfg.Data
 	last := &s.lastFormerScan
 	changedAt := formerFoldersChangedAt(data.Path)

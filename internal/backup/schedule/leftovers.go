@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/backup/backupfiles"
 	"parley/internal/text/textformat"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Leftover is a backup that an operator may assume to be gone, but that still contains data erased since.
@@ -46,11 +46,11 @@ var (
 // cluster.
 func (f *Folder) removedServers() func(name string) bool {
 	// Reload the configuration, because the cached one has the membership from when the server started.
-	home, unknown := realnet.LoadHome(f.data.Path)
+	home, unknown := serverdir.LoadHome(f.data.Path)
 	return func(name string) bool {
 		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
 		node, _, _ := strings.Cut(rest, "-")
-		id, err := realnet.ParseNode(node)
+		id, err := serverdir.ParseNode(node)
 		namesServer := ours && err == nil
 		return namesServer && unknown == nil && id != home.ID && home.Configuration().Removed(id)
 	}

@@ -15,7 +15,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/localdisk"
 	"parley/internal/server/remembered"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // someKey is a public key. These tests need no secret one, as servers do not.
@@ -103,11 +103,11 @@ func TestBackupsThatNobodyPrunesAreNamed(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
 	data := t.TempDir()
-	birth, err := realnet.NewBirth("home",
-		[]realnet.Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 3, Address: "127.0.0.1:3"}}, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("home",
+		[]serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}, {ID: 3, Address: "127.0.0.1:3"}}, chat.DefaultSettings())
 	n.must(err)
-	n.must(realnet.CreateHome(data, realnet.Home{Birth: birth, ID: 1},
-		func(string, *realnet.Home) error { return nil }))
+	n.must(serverdir.CreateHome(data, serverdir.Home{Birth: birth, ID: 1},
+		func(string, *serverdir.Home) error { return nil }))
 	n.start(data, remembered.Settings{"backups": n.dir})
 	removed := n.put(homeOf(1, 2), n.clock, 1)
 	work := "." + Prefix(homeOf(1, 2)) + "work"

@@ -11,7 +11,7 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/server/health"
 	"parley/internal/text/textformat"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // A new backup makes the latest point restorable again, but brings back no earlier one, and whatever deleted or damaged
@@ -94,7 +94,7 @@ func (s *scheduler) describeLosses() string {
 		return ""
 	}
 	return fmt.Sprintf("%s: %v%s. Find the cause, such as a lifecycle rule, a clean-up job or the wrong disk, and then run "+
-		"on %s:  %s", health.BackupsLost, losses[0], textformat.AndMore(len(losses)-1), realnet.NodeName(s.folder.home.ID),
+		"on %s:  %s", health.BackupsLost, losses[0], textformat.AndMore(len(losses)-1), serverdir.NodeName(s.folder.home.ID),
 		s.data.Command("parleyd backup list --acknowledge"))
 }
 
@@ -167,7 +167,7 @@ func (s *scheduler) findLostOfRemovedServers() {
 // watchesRemovedServers reports whether this is the cluster's only server. Otherwise it couldn't tell a loss from a
 // parleyd backup delete on another server.
 func (f *Folder) watchesRemovedServers() bool {
-	home, err := realnet.LoadHome(f.data.Path) // f.home has the membership from when the server started
+	home, err := serverdir.LoadHome(f.data.Path) // f.home has the membership from when the server started
 	return err == nil && len(home.Servers()) == 1 && !f.isFormer
 }
 

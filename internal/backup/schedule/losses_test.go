@@ -14,7 +14,7 @@ import (
 	"parley/internal/server/health"
 	"parley/internal/server/remembered"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // acknowledge does what parleyd backup list --acknowledge does.
@@ -247,14 +247,14 @@ func TestBackupsOfARemovedServerAreWatched(t *testing.T) {
 	t.Parallel()
 	for _, isAlone := range []bool{true, false} {
 		n := newNights(t)
-		members := []realnet.Member{{ID: 3, Address: "127.0.0.1:3"}}
+		members := []serverdir.Member{{ID: 3, Address: "127.0.0.1:3"}}
 		if !isAlone {
-			members = append(members, realnet.Member{ID: 4, Address: "127.0.0.1:4"})
+			members = append(members, serverdir.Member{ID: 4, Address: "127.0.0.1:4"})
 		}
-		birth, err := realnet.NewBirth("home", members, chat.DefaultSettings())
+		birth, err := serverdir.NewBirth("home", members, chat.DefaultSettings())
 		n.must(err)
 		data := t.TempDir()
-		n.must(realnet.CreateHome(data, realnet.Home{Birth: birth, ID: 3}, func(string, *realnet.Home) error { return nil }))
+		n.must(serverdir.CreateHome(data, serverdir.Home{Birth: birth, ID: 3}, func(string, *serverdir.Home) error { return nil }))
 		second := n.put(homeOf(1, 1), n.clock.Add(-day), 1)
 		n.home = homeOf(1, 3)
 		n.start(data, remembered.Settings{"backups": n.dir})

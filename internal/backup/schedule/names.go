@@ -6,17 +6,17 @@ import (
 	"strings"
 	"time"
 
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 const backupTimeLayout = "20060102T150405Z"
 
 var backupName = regexp.MustCompile(`^(parley-([0-9a-f]{8})-n\d+-)(\d{8}T\d{6}Z)\.backup$`)
 
-func clusterPrefix(h *realnet.Home) string { return fmt.Sprintf("parley-%.4x-", h.Cluster) }
+func clusterPrefix(h *serverdir.Home) string { return fmt.Sprintf("parley-%.4x-", h.Cluster) }
 
 // Prefix returns the beginning of the names of a server's backups.
-func Prefix(h *realnet.Home) string { return clusterPrefix(h) + realnet.NodeName(h.ID) + "-" }
+func Prefix(h *serverdir.Home) string { return clusterPrefix(h) + serverdir.NodeName(h.ID) + "-" }
 
 // PreRollbackSuffix marks a backup that contains data which the cluster lost in a rollback. Such a backup is never
 // pruned.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Erasure doesn't reach the old files that recover keeps. If the new cluster has everything in them, they are no more
@@ -49,16 +49,16 @@ func expireWithoutBackups(ctx context.Context, data string, plan Plan, log *slog
 	}
 }
 
-func expiredDirectories(data string, plan Plan, now time.Time) []realnet.OldDirectory {
-	dirs, _ := realnet.OldDirectories(data) // on error, nothing expires
+func expiredDirectories(data string, plan Plan, now time.Time) []serverdir.OldDirectory {
+	dirs, _ := serverdir.OldDirectories(data) // on error, nothing expires
 	l, _ := loadLedger(data)
 	period := max(plan.retention(), l.longestPeriod()) // the schedule may have been shortened since the recovery
-	return slices.DeleteFunc(dirs, func(d realnet.OldDirectory) bool {
+	return slices.DeleteFunc(dirs, func(d serverdir.OldDirectory) bool {
 		return !d.Expires || now.Sub(d.Recovered) < period
 	})
 }
 
-func deleteOldDirectories(dirs []realnet.OldDirectory, log *slog.Logger) {
+func deleteOldDirectories(dirs []serverdir.OldDirectory, log *slog.Logger) {
 	for _, d := range dirs {
 		if err := os.RemoveAll(d.Path); err != nil {
 			log.Error("cannot delete the expired files from before a recovery or an upgrade", "directory", d.Path, "err", err)

@@ -12,7 +12,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/server/remembered"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -122,7 +122,7 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 // LastKnownPlan is like LoadPlan, but also works for a server that has never run, in which case it uses the cluster's
 // initial settings.
 func LastKnownPlan(data DataDir, changes remembered.Settings) (Plan, error) {
-	if home, err := realnet.LoadHome(data.Path); err == nil && !exists(data.Path, "lives") {
+	if home, err := serverdir.LoadHome(data.Path); err == nil && !exists(data.Path, "lives") {
 		changes = changes.With(clusterScheduleSettings(home.Settings))
 	}
 	return LoadPlan(data, changes)

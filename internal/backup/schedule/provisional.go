@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/server/remembered"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // A test restore or a copy of a data directory can run next to the live cluster. It must not write or prune in that
@@ -50,7 +51,7 @@ func isTrial(ctx context.Context, data string) bool {
 	if known[trialKey] == "" {
 		return false
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	return err == nil && known[trialKey] == strconv.FormatUint(home.Epoch, 10) && isUnconfirmed(ctx, data)
 }
 
@@ -71,7 +72,7 @@ func withheldNotes(data DataDir, plan Plan) []string {
 // checkCopy fails if the data directory is a copy, and its plan uses a location that only the original was passed.
 func (s *Service) checkCopy(plan Plan) error {
 	data := s.cfg.Data
-	inode, isCopy := realnet.IdentifyDir(data.Path)
+	inode, isCopy := serverdir.IdentifyDir(data.Path)
 	if !isCopy || plan.Dir == "" || plan.Dir == data.DefaultFolder {
 		return nil
 	}
@@ -105,7 +106,7 @@ func (s *Service) holdLocation(ctx context.Context, cluster remembered.Settings)
 // IsProvisional reports whether the running server in data may be a test next to the live cluster: an unconfirmed
 // restore or recovery, or a copied data directory. It returns true if it can't tell.
 func IsProvisional(ctx context.Context, data string) bool {
-	_, isCopy := realnet.IdentifyDir(data)
+	_, isCopy := serverdir.IdentifyDir(data)
 	return isCopy || isUnconfirmed(ctx, data)
 }
 
@@ -114,7 +115,7 @@ const confirmationTimeout = 3 * time.Second
 
 // isUnconfirmed reports whether the running server's cluster was restored and is not known to be confirmed.
 func isUnconfirmed(ctx context.Context, data string) bool {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return true
 	}

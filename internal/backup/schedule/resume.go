@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"parley/internal/server/remembered"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // A backup doesn't always name a location that the restored server can use: the old server may have had --backups, or
@@ -38,7 +38,7 @@ func LoadResumption(data string) Resumption {
 	if known[resumeEpochKey] == "" {
 		return Resumption{}
 	}
-	if home, err := realnet.LoadHome(data); err != nil || known[resumeEpochKey] != strconv.FormatUint(home.Epoch, 10) {
+	if home, err := serverdir.LoadHome(data); err != nil || known[resumeEpochKey] != strconv.FormatUint(home.Epoch, 10) {
 		return Resumption{}
 	}
 	return Resumption{Location: known[resumeLocationKey], Replaces: known[resumeReplacesKey]}

@@ -19,6 +19,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/text/textformat"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // scheduler executes a Plan. Every second it scans the folder, creates a backup if one is due and publishes its
@@ -92,7 +93,7 @@ const (
 	maxBytesPerScan = 64 << 20
 )
 
-func newScheduler(data DataDir, home *realnet.Home, plan Plan, state *backupState, log *slog.Logger) *scheduler {
+func newScheduler(data DataDir, home *serverdir.Home, plan Plan, state *backupState, log *slog.Logger) *scheduler {
 	s := &scheduler{data: data, plan: plan, folder: newFolder(plan.Dir, data, home), state: state, log: log,
 		now: time.Now, freeSpace: realnet.FreeSpace, versions: loadVersions(data.Path), ledger: openLedger(data, plan)}
 	s.catchUp = func(context.Context) {}

@@ -19,15 +19,15 @@ import (
 	"parley/internal/backup/localdisk"
 	"parley/internal/server/remembered"
 	"parley/internal/testing/proctest"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // nights drives a scheduler with a clock of its own. Its backups have a real head and sum, and no rows.
 type nights struct {
 	*scheduler
 	t     *testing.T
-	home  *realnet.Home
+	home  *serverdir.Home
 	dir   string
 	clock time.Time
 	said  proctest.Log
@@ -46,8 +46,8 @@ func newNights(t *testing.T) *nights {
 	return n
 }
 
-func homeOf(cluster byte, id raft.ID) *realnet.Home {
-	return &realnet.Home{Birth: realnet.Birth{Cluster: [16]byte{cluster}, Epoch: 1}, ID: id}
+func homeOf(cluster byte, id raft.ID) *serverdir.Home {
+	return &serverdir.Home{Birth: serverdir.Birth{Cluster: [16]byte{cluster}, Epoch: 1}, ID: id}
 }
 
 func (n *nights) start(data string, flags remembered.Settings) {
@@ -73,7 +73,7 @@ func (n *nights) must(err error) {
 	}
 }
 
-func (n *nights) write(file string, h *realnet.Home, at time.Time, index raft.Index) {
+func (n *nights) write(file string, h *serverdir.Home, at time.Time, index raft.Index) {
 	var b bytes.Buffer
 	n.must(backup.Write(&b, h, store.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
 		bytes.NewReader(make([]byte, 100)), at))
@@ -81,7 +81,7 @@ func (n *nights) write(file string, h *realnet.Home, at time.Time, index raft.In
 }
 
 // put writes a backup as another server's schedule does.
-func (n *nights) put(h *realnet.Home, at time.Time, index raft.Index) string {
+func (n *nights) put(h *serverdir.Home, at time.Time, index raft.Index) string {
 	file := filepath.Join(n.dir, newFolder(n.dir, n.data, h).nameAt(at))
 	n.write(file, h, at, index)
 	return file
@@ -264,17 +264,17 @@ func TestBackupsOfAnEarlierCluster(t *testing.T) {
 		"the original goes on": {true, 10, time.Hour, true},
 	} {
 		n := newNights(t)
-		birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}},
+		birth, err := serverdir.NewBirth("home", []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}},
 			chat.DefaultSettings())
 		n.must(err)
-		old := realnet.Home{Birth: birth, ID: 1}
+		old := serverdir.Home{Birth: birth, ID: 1}
 		if c.recovered {
-			n.must(realnet.CreateHome(filepath.Join(n.data.Path, "before-recover-1"), old,
-				func(string, *realnet.Home) error { return nil }))
+			n.must(serverdir.CreateHome(filepath.Join(n.data.Path, "before-recover-1"), old,
+				func(string, *serverdir.Home) error { return nil }))
 		}
 		file := n.put(&old, n.clock.Add(c.after), c.index)
 		n.home.Epoch = uint64(n.clock.UnixMilli())
-		n.home.Ancestors = []realnet.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
+		n.home.Ancestors = []serverdir.Ancestor{{Cluster: hex.EncodeToString(old.Cluster[:]), Index: 10}}
 		n.start(n.data.Path, nil)
 		n.pass(day, day, day)
 		if slices.Contains(n.files(), file) != c.stays {

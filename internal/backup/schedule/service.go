@@ -26,6 +26,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/server/remembered"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -140,7 +141,7 @@ func (s *Service) runPlan(
 	data := s.cfg.Data
 	before, _ := LoadPlan(data, nil)
 	plan, err := LoadPlan(data, changes)
-	home, unknown := realnet.LoadHome(data.Path)
+	home, unknown := serverdir.LoadHome(data.Path)
 	_, badKey := ParseRecipients(plan.recipient)
 	err = errors.Join(err, unknown, badKey, s.checkCopy(plan))
 	if err == nil {

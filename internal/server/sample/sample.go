@@ -17,6 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // visitor is the account that the user of the sample signs in to.
@@ -33,7 +34,7 @@ var roomsText string
 type team struct {
 	ctx      context.Context
 	dir      string
-	home     *realnet.Home
+	home     *serverdir.Home
 	cluster  *realnet.Import
 	password string
 	random   *rand.Rand
@@ -49,7 +50,7 @@ func Fill(ctx context.Context, dir string) (signIn string, err error) {
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
 	t := &team{ctx: ctx, dir: dir, random: rand.New(rand.NewPCG(1, 1))}
-	if t.home, err = realnet.LoadHome(dir); err != nil {
+	if t.home, err = serverdir.LoadHome(dir); err != nil {
 		return "", err
 	}
 	if t.cluster, err = realnet.OpenImport(ctx, dir); err != nil {

@@ -28,7 +28,7 @@ type ownerRecord struct {
 }
 
 // ForeignFilesError reports that a server's folder of files is outside its data directory and belongs to another one.
-// It is released API, as realnet.ForeignFilesError.
+// It is released API, as serverdir.ForeignFilesError.
 type ForeignFilesError struct {
 	Folder string // DIR/files
 	Owner  string // the owning directory's path when it last used the folder

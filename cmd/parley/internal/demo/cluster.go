@@ -18,6 +18,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -72,21 +73,21 @@ func NewCluster(dir string) (_ *Cluster, err error) {
 		}
 	}()
 	c := &Cluster{Dir: dir, release: release}
-	var members []realnet.Member
+	var members []serverdir.Member
 	for i, address := range addresses {
 		id := raft.ID(i + 1)
-		name := realnet.NodeName(id)
+		name := serverdir.NodeName(id)
 		c.nodes = append(c.nodes, &Node{name: name, id: uint64(id), address: address, dir: filepath.Join(dir, name)})
-		members = append(members, realnet.Member{ID: id, Address: address})
+		members = append(members, serverdir.Member{ID: id, Address: address})
 	}
 	settings := chat.DefaultSettings()
 	settings.OpenAuth, settings.SendPerSec = true, 0
-	birth, err := realnet.NewBirth("demo", members, settings)
+	birth, err := serverdir.NewBirth("demo", members, settings)
 	if err != nil {
 		return nil, err
 	}
 	for i, n := range c.nodes {
-		if err := realnet.CreateHome(n.dir, realnet.Home{Birth: birth, ID: raft.ID(i + 1), Listen: n.address}, nil); err != nil {
+		if err := serverdir.CreateHome(n.dir, serverdir.Home{Birth: birth, ID: raft.ID(i + 1), Listen: n.address}, nil); err != nil {
 			return nil, err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"parley/internal/terminal/invites"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -112,7 +113,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 
 // printLocalLink prints an invite as a link to the web app of the server in dir, if that is served on loopback.
 func printLocalLink(ctx context.Context, io cli.Stdio, dir string, keys trust.ClusterKeys, in trust.Invitation) {
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err != nil { // the invite works without this link
 		return
 	}

@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/server/mailconfig"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -115,7 +115,7 @@ func (f *mailFlags) test(ctx context.Context, address string) error {
 	var results []mailTestResult
 	var failed []string
 	for _, trial := range reply.GetTrials() {
-		server := realnet.NodeName(raft.ID(trial.GetServer()))
+		server := serverdir.NodeName(raft.ID(trial.GetServer()))
 		results = append(results, mailTestResult{server, trial.GetProblem() == "", trial.GetProblem(), trial.GetHint()})
 		if trial.GetProblem() != "" {
 			failed = append(failed, server)
@@ -155,7 +155,7 @@ func (f *mailFlags) off(ctx context.Context) error {
 }
 
 func (f *mailFlags) store(ctx context.Context, relay chat.MailRelay) error {
-	home, err := realnet.LoadHome(f.data)
+	home, err := serverdir.LoadHome(f.data)
 	if err != nil {
 		return cli.ExplainDataError(f.data, err)
 	}

@@ -24,7 +24,7 @@ import (
 	"parley/internal/auth/openid"
 	"parley/internal/auth/secretscope"
 	"parley/internal/server/mailconfig"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -218,7 +218,7 @@ func (f *mailSetFlags) applyFlags(ctx context.Context, old chat.MailRelay) (chat
 		return next, cli.Usage("turning on email requires --relay HOST:PORT and --from ADDRESS")
 	}
 	if next.PublicURL == "" {
-		home, err := realnet.LoadHome(f.data)
+		home, err := serverdir.LoadHome(f.data)
 		if err != nil {
 			return next, cli.ExplainDataError(f.data, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -62,7 +63,7 @@ func (f *mailFlags) showProgress(ctx context.Context, testID uint64) {
 			if awaits := trial.GetWaitingFor(); awaits != "" && awaits != shown[trial.GetServer()] {
 				shown[trial.GetServer()] = awaits
 				fmt.Fprintf(f.io.Err, "%s: waiting for %s. Giving up after %s (see --wait).\n",
-					realnet.NodeName(raft.ID(trial.GetServer())), awaits, cli.FormatDuration(f.wait))
+					serverdir.NodeName(raft.ID(trial.GetServer())), awaits, cli.FormatDuration(f.wait))
 			}
 		}
 	}

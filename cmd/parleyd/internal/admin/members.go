@@ -16,6 +16,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/web"
 )
 
@@ -79,7 +80,7 @@ func confirmDeleted(io cli.Stdio, data string, names []string) error {
 	if len(names) == 0 {
 		return cli.Usage("specify a removed server, such as n4. To list them, run parleyd status")
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
@@ -88,7 +89,7 @@ func confirmDeleted(io cli.Stdio, data string, names []string) error {
 	}
 	var ids []raft.ID
 	for _, name := range names {
-		id, err := realnet.ParseNode(name)
+		id, err := serverdir.ParseNode(name)
 		if err != nil {
 			return cli.Usage("%v", err)
 		}
@@ -98,7 +99,7 @@ func confirmDeleted(io cli.Stdio, data string, names []string) error {
 		}
 		ids = append(ids, id)
 	}
-	if err := realnet.ConfirmDeleted(data, ids); err != nil {
+	if err := serverdir.ConfirmDeleted(data, ids); err != nil {
 		return cli.ExplainDataError(data, err)
 	}
 	fmt.Fprintf(io.Out, "Confirmed that the data of %s was deleted.\n", strings.Join(names, ", "))
@@ -157,7 +158,7 @@ func changeMembers(
 ) (members *raft.Members, err error) {
 	change := replica.Change{Kind: kind}
 	for _, name := range names {
-		id, err := realnet.ParseNode(name)
+		id, err := serverdir.ParseNode(name)
 		if err != nil {
 			return nil, cli.Usage("%v", err)
 		}
@@ -221,7 +222,7 @@ soon as the new server has all the data.`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			var old raft.ID
 			if cmd.Flags().Changed("instead-of") {
-				if old, err = realnet.ParseNode(insteadOf); err != nil {
+				if old, err = serverdir.ParseNode(insteadOf); err != nil {
 					return cli.Usage("--instead-of: %v", err)
 				}
 			}

@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 const recordUsage = "record the change in a new `FILE` for parley check --join"
@@ -33,7 +33,7 @@ func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 	if err != nil {
 		return err
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}

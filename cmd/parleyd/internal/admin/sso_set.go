@@ -20,6 +20,7 @@ import (
 	"parley/internal/auth/openid"
 	"parley/internal/auth/secretscope"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -267,7 +268,7 @@ func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret 
 		return p, cli.Usage("anyone can create an account at %s, so use --allow-domain instead of --allow-everybody",
 			p.Issuer)
 	}
-	home, err := realnet.LoadHome(f.data)
+	home, err := serverdir.LoadHome(f.data)
 	if err != nil {
 		return p, cli.ExplainDataError(f.data, err)
 	}
@@ -289,7 +290,7 @@ func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret 
 
 // findWebURL asks the servers for the web app's URL. It prefers an HTTPS URL, which other machines can open, and falls
 // back to this server's own.
-func findWebURL(ctx context.Context, data string, home *realnet.Home) (string, error) {
+func findWebURL(ctx context.Context, data string, home *serverdir.Home) (string, error) {
 	keys, err := realnet.ReadKeys(data)
 	if err != nil {
 		return "", err

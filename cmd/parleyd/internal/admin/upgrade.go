@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // UpgradeCommand returns the parleyd upgrade command.
@@ -48,13 +49,13 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 	if data == "" {
 		return cli.ErrNoData
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
 	before := status.AskCluster(ctx, data, home)
 
-	if missed := before.MissedByUpgrade(realnet.NodeName(home.ID)); missed != "" && adminsocket.IsOpen(ctx, data) {
+	if missed := before.MissedByUpgrade(serverdir.NodeName(home.ID)); missed != "" && adminsocket.IsOpen(ctx, data) {
 		if err := confirmUpgradeWithout(ctx, io, missed, ask); err != nil {
 			return err
 		}

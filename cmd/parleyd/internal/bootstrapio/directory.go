@@ -11,15 +11,15 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/sys/durable"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // prepareDirectory creates the data directory for one of a new cluster's initial servers (a founder), or checks that it
 // is empty.
 func prepareDirectory(cfg Config) error {
 	if cli.Exists(cfg.Dir, recoveryDirName) {
-		_, err := realnet.LoadHome(cfg.Dir) // its error explains how to finish the recovery
-		return cmp.Or(err, realnet.ErrExists)
+		_, err := serverdir.LoadHome(cfg.Dir) // its error explains how to finish the recovery
+		return cmp.Or(err, serverdir.ErrExists)
 	}
 	if _, err := os.Lstat(filepath.Join(cfg.Dir, "store")); err == nil {
 		return fmt.Errorf("%s contains a database, but no node.json: put that file back, or empty the directory", cfg.Dir)
@@ -38,12 +38,12 @@ func prepareDirectory(cfg Config) error {
 // servers.
 func checkCanCreate(cfg Config) error {
 	giveUp := errors.New("only a trial")
-	home := realnet.Home{Birth: cfg.Birth, ID: 1}
-	err := realnet.CreateHome(cfg.Dir, home, func(string, *realnet.Home) error { return giveUp })
+	home := serverdir.Home{Birth: cfg.Birth, ID: 1}
+	err := serverdir.CreateHome(cfg.Dir, home, func(string, *serverdir.Home) error { return giveUp })
 	switch {
 	case errors.Is(err, giveUp):
 		return nil
-	case errors.Is(err, realnet.ErrExists):
+	case errors.Is(err, serverdir.ErrExists):
 		return cli.Misconfigured(err,
 			"the data directory must be empty: choose another --data, or move this one away")
 	}

@@ -15,15 +15,16 @@ import (
 	"parley/core/raft"
 	"parley/internal/server/bootstrap"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Config configures a founder, which is one of the initial servers of a new cluster before that cluster exists.
 type Config struct {
 	Dir               string
 	Advertise, Listen string
-	Founders          []string      // all founders' addresses, including Advertise; same order everywhere
-	SecretFile        string        // shared secret; without it, no cluster is created
-	Birth             realnet.Birth // the cluster to create; used only by the first founder
+	Founders          []string        // all founders' addresses, including Advertise; same order everywhere
+	SecretFile        string          // shared secret; without it, no cluster is created
+	Birth             serverdir.Birth // the cluster to create; used only by the first founder
 	Log               *slog.Logger
 }
 
@@ -126,16 +127,16 @@ func (s *shell) step(ctx context.Context, in bootstrap.Input) (bootstrap.Respons
 }
 
 func (s *shell) create(token string) error {
-	birth, err := realnet.ParseToken(token)
+	birth, err := serverdir.ParseToken(token)
 	if err != nil {
 		return fmt.Errorf("read the first founder's cluster: %w", err)
 	}
-	home := realnet.Home{Birth: birth, ID: raft.ID(s.founderIndex() + 1), Listen: s.Listen}
-	if err := realnet.CreateHome(s.Dir, home, nil); err != nil {
+	home := serverdir.Home{Birth: birth, ID: raft.ID(s.founderIndex() + 1), Listen: s.Listen}
+	if err := serverdir.CreateHome(s.Dir, home, nil); err != nil {
 		return err
 	}
-	s.Log.Info("created a cluster. To create the first invite, run parleyd invite --admin", "node", realnet.NodeName(home.ID))
-	return realnet.MakeKey(s.Dir)
+	s.Log.Info("created a cluster. To create the first invite, run parleyd invite --admin", "node", serverdir.NodeName(home.ID))
+	return serverdir.MakeKey(s.Dir)
 }
 
 // isComplete reports whether dir contains a server and its key. The key is the last thing that any command creates

@@ -16,7 +16,7 @@ import (
 	"parley/internal/sys/durable"
 )
 
-// recordFileName is the founder's state file. realnet.CreateHome treats a directory with only this file as empty.
+// recordFileName is the founder's state file. serverdir.CreateHome treats a directory with only this file as empty.
 const recordFileName = "founding.json"
 
 // founderRecord is the state that a founder persists until it becomes a server. The first founder's record may contain

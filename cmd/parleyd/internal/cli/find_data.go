@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 const (
@@ -71,7 +72,7 @@ func ServerDirs() (dirs []string, err error) {
 	}
 	places, _ := filepath.Glob(filepath.Join("parley-data", "*")) // the pattern is valid, so Glob can't fail
 	for _, dir := range append(places, ServiceData) {
-		switch _, why := realnet.LoadHome(dir); {
+		switch _, why := serverdir.LoadHome(dir); {
 		case why == nil:
 			dirs = append(dirs, dir)
 		case dir == ServiceData && errors.Is(why, fs.ErrPermission):
@@ -84,7 +85,7 @@ func ServerDirs() (dirs []string, err error) {
 func isStopped(dir string) bool { return !realnet.IsServerRunning(dir) }
 
 func clusterOf(dir string) (id [16]byte) {
-	if home, err := realnet.LoadHome(dir); err == nil {
+	if home, err := serverdir.LoadHome(dir); err == nil {
 		id = home.Cluster
 	}
 	return id

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
 )
@@ -32,7 +33,7 @@ func IsSnapshotOutOfSpace(err error) bool { return errors.Is(err, sqlite.ErrNoRo
 // noSpaceError explains that the server in data rejected a command for lack of disk space.
 func noSpaceError(data string, refused *realnet.RefusedError) error {
 	text := "a server's disk is too full for this command"
-	if home, err := realnet.LoadHome(data); err == nil && home.Alone() {
+	if home, err := serverdir.LoadHome(data); err == nil && home.Alone() {
 		free, _ := realnet.FreeSpace(data)
 		text = fmt.Sprintf("the disk of %s is too full for this command: %s are free", data, Size(free).Rounded())
 	}
@@ -59,7 +60,7 @@ const statusTimeout = time.Second
 
 // askMembers returns the status of each member, or nil if it doesn't respond. ctx may have expired.
 func askMembers(ctx context.Context, data string) []*wire.StatusReply {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	keys, keysErr := realnet.ReadKeys(data)
 	if errors.Join(err, keysErr) != nil {
 		return nil
@@ -83,7 +84,7 @@ func explainFullDisks(ctx context.Context, data string, unanswered error) error 
 	var full []string
 	for _, r := range servers {
 		if r.GetFull() && r.GetLeader() != 0 {
-			full = append(full, realnet.NodeName(raft.ID(r.GetId())))
+			full = append(full, serverdir.NodeName(raft.ID(r.GetId())))
 		}
 	}
 	if len(full) == 0 {

@@ -11,6 +11,7 @@ import (
 
 	"parley/internal/terminal/shell"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // A command in a hint must work exactly as printed. This file adds the data directory to such commands, and adapts them
@@ -113,7 +114,7 @@ func CompleteHints(cmd *cobra.Command, err error) error {
 	if err == nil || data == nil || data.Value.String() == "" {
 		return err
 	}
-	if _, none := realnet.LoadHome(data.Value.String()); none != nil {
+	if _, none := serverdir.LoadHome(data.Value.String()); none != nil {
 		return err
 	}
 	dir := DirOf(data.Value.String())

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -23,7 +23,7 @@ func TestHintsNeverSuggestRecover(t *testing.T) {
 			t.Errorf("%s: %s", name, hint)
 		}
 	}
-	if hint := replaceRemedy(&realnet.Home{ID: 1}); strings.Contains(hint, "recover") {
+	if hint := replaceRemedy(&serverdir.Home{ID: 1}); strings.Contains(hint, "recover") {
 		t.Errorf("a server that cannot start knows nothing of the others, but says: %s", hint)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // SubmitOperatorCommand submits an operator command to the server that is running in the directory data.
@@ -67,7 +68,7 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 
 // explainNotRunning uses ExitNoServer only if the server can be started, because scripts retry after that code.
 func explainNotRunning(data string, stopped error) error {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	switch {
 	case err != nil:
 		return ExplainDataError(data, err)

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -18,7 +18,7 @@ func PublicAddresses() (map[string]string, error) {
 	public := map[string]string{}
 	for pair := range strings.FieldsSeq(strings.ReplaceAll(os.Getenv(publicVariable), ",", " ")) {
 		advertised, address, _ := strings.Cut(pair, "=")
-		if err := cmp.Or(realnet.CheckAdvertised(advertised), realnet.CheckAdvertised(address)); err != nil {
+		if err := cmp.Or(serverdir.CheckAdvertised(advertised), serverdir.CheckAdvertised(address)); err != nil {
 			return nil, Usage("%s contains %q, but must list ADVERTISED=PUBLIC pairs: %v", publicVariable, pair, err)
 		}
 		public[advertised] = address

@@ -12,6 +12,7 @@ import (
 	"parley/core/store"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -45,9 +46,9 @@ var (
 )
 
 // replaceRemedy follows what is said of a server that must stay off. It cannot know whether the others go on.
-func replaceRemedy(h *realnet.Home) string {
+func replaceRemedy(h *serverdir.Home) string {
 	return fmt.Sprintf(".\nIf a majority of the servers is running, add this machine as a new member: run parleyd invite server --instead-of %s on one of them, and %s.\n%s",
-		realnet.NodeName(h.ID), joinHere, UnknownMajorityRemedy)
+		serverdir.NodeName(h.ID), joinHere, UnknownMajorityRemedy)
 }
 
 // ExplainDataError says what to do about what ended the server in dir, or keeps a command from its data: whether a person must look
@@ -59,12 +60,12 @@ func ExplainDataError(dir string, err error) error {
 	if errors.Is(err, realnet.ErrHung) {
 		return &Error{ExitTryAgain, err, "check the disk (see dmesg), then start the server again. If the disk is lost: docs/operating/recovery.md"}
 	}
-	home, unknown := realnet.LoadHome(dir)
+	home, unknown := serverdir.LoadHome(dir)
 	alone := unknown == nil && home.Alone()
-	path, owner, us := realnet.NotOurs(dir)
+	path, owner, us := serverdir.FindForeignFile(dir)
 	var refused *sqlite.Refused
 	var old *replica.OlderProgram
-	var foreign *realnet.ForeignFilesError
+	var foreign *serverdir.ForeignFilesError
 	switch {
 	case errors.As(err, &foreign):
 		return Misconfigured(err, "if this directory is a copy, "+OwnFilesRemedy+". If no other server uses that folder, delete "+shell.Path(foreign.Record))
@@ -134,7 +135,7 @@ func (d ServerDir) ownerRemedy(owner, us string) string {
 // openError is refuse for what the system says, whatever directory it is about.
 func openError(err error, alone bool) error {
 	err = realnet.Judged(err)
-	what, more := realnet.Shortage(err)
+	what, more := serverdir.Shortage(err)
 	switch {
 	case errors.Is(err, syscall.EROFS):
 		return Misconfigured(err,

@@ -9,6 +9,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file makes a starting server wait for a listening address that the machine doesn't have yet.
@@ -33,7 +34,7 @@ type addressWait struct {
 
 func (f *serveFlags) addressWait(log *slog.Logger) addressWait {
 	w := addressWait{advertised: f.advertise, tryListen: realnet.TryListen, notify: notifySystemd, log: log}
-	home, err := realnet.LoadHome(f.data)
+	home, err := serverdir.LoadHome(f.data)
 	switch {
 	case err != nil: // the next start attempt reports the error
 	case f.advertise == "":

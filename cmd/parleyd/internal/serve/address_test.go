@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/servertest"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
 // A server waits for its address, says so each minute, and keeps systemd from ending it. One that was
@@ -71,7 +72,7 @@ func TestJoinHintNamesTheCause(t *testing.T) {
 		{"localhost:1", refused, "--advertise"},
 	} {
 		if got := noMemberRemedy(
-			realnet.JoinToken{Servers: []string{c.server}}, c.err,
+			serverdir.JoinToken{Servers: []string{c.server}}, c.err,
 		); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: %q", c, got)
 		}
@@ -81,7 +82,7 @@ func TestJoinHintNamesTheCause(t *testing.T) {
 // join refuses an advertised address that this machine lacks before it uses the token, and says what to do behind NAT.
 func TestJoinAddressIsNotOurs(t *testing.T) {
 	outside := net.JoinHostPort(servertest.MissingAddress, "2056")
-	_, err := joinAddress(t.Context(), realnet.JoinToken{Servers: realnettest.FreeAddresses(t, 1)}, "", outside)
+	_, err := joinAddress(t.Context(), serverdir.JoinToken{Servers: realnettest.FreeAddresses(t, 1)}, "", outside)
 	if exit, ok := errors.AsType[*cli.Error](err); !ok ||
 		!strings.Contains(exit.Hint, "--advertise "+outside+" --listen :2056") {
 		t.Errorf("join: %+v", exit)

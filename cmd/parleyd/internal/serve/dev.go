@@ -14,8 +14,8 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/core/chat"
 	"parley/internal/sys/adminsocket"
-	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 type devFlags struct {
@@ -109,21 +109,21 @@ func (f *devFlags) tellInvite(io cli.Stdio, dir string) ([]byte, error) {
 	if f.verbose {
 		f.policy.tellTeam(io.Err, dir)
 	}
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err != nil || !home.Settings.InviteOnly || f.sample {
 		return nil, nil // the server says what is wrong with its directory
 	}
-	if err := errors.Join(realnet.MakeKey(dir), setup.TellFirstInvite(io, dir, &home.Birth, "")); err != nil {
+	if err := errors.Join(serverdir.MakeKey(dir), setup.TellFirstInvite(io, dir, &home.Birth, "")); err != nil {
 		return nil, cli.ExplainDataError(dir, err)
 	}
 	return home.FirstInvite(), nil
 }
 
 // alreadyRunning names the servers that were started elsewhere, for example by hand after a kill.
-func (f *devFlags) alreadyRunning(ctx context.Context, members []realnet.Member) (names []string) {
+func (f *devFlags) alreadyRunning(ctx context.Context, members []serverdir.Member) (names []string) {
 	for _, m := range members {
 		if adminsocket.IsOpen(ctx, f.dir(m)) {
-			names = append(names, realnet.NodeName(m.ID))
+			names = append(names, serverdir.NodeName(m.ID))
 		}
 	}
 	return names
@@ -131,10 +131,10 @@ func (f *devFlags) alreadyRunning(ctx context.Context, members []realnet.Member)
 
 // start runs the servers that are not running yet. If it has filled them with the sample, it says how to sign in.
 func (f *devFlags) start(
-	ctx context.Context, d *dev, members []realnet.Member, running []string,
+	ctx context.Context, d *dev, members []serverdir.Member, running []string,
 ) (signIn string, err error) {
 	for place, m := range members {
-		name := realnet.NodeName(m.ID)
+		name := serverdir.NodeName(m.ID)
 		if slices.Contains(running, name) {
 			fmt.Fprintf(d.log, "%s  is already running and keeps its flags. Stop it where you started it\n", name)
 			continue
@@ -151,7 +151,7 @@ func (f *devFlags) start(
 }
 
 // prepare makes all directories, or finds all of them there and as they were asked for.
-func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
+func (f *devFlags) prepare(cmd *cobra.Command, members []serverdir.Member) error {
 	f.policy.selectDefaults(members, false)
 	settings, err := f.policy.settings()
 	if err != nil {
@@ -170,14 +170,14 @@ func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
 	}
 	switch {
 	case len(have) == 0 && !begun:
-		birth, err := realnet.NewBirth("dev", members, settings)
+		birth, err := serverdir.NewBirth("dev", members, settings)
 		if err != nil {
 			return cli.Usage("--peers: %v", err)
 		}
 		birth.Chosen = f.policy.chosen()
 		return f.make(birth)
 	case len(missing) > 0 && !begun: // an earlier dev was ended while it made them
-		home, err := realnet.LoadHome(have[0])
+		home, err := serverdir.LoadHome(have[0])
 		if err != nil {
 			return cli.ExplainDataError(have[0], err)
 		}
@@ -191,29 +191,31 @@ func (f *devFlags) prepare(cmd *cobra.Command, members []realnet.Member) error {
 	return f.check(cmd, members, settings)
 }
 
-func (f *devFlags) dir(m realnet.Member) string { return filepath.Join(f.data, realnet.NodeName(m.ID)) }
+func (f *devFlags) dir(m serverdir.Member) string {
+	return filepath.Join(f.data, serverdir.NodeName(m.ID))
+}
 
 // make makes the directories that are not there.
-func (f *devFlags) make(birth realnet.Birth) error {
+func (f *devFlags) make(birth serverdir.Birth) error {
 	for _, m := range birth.Members {
 		if cli.Exists(f.dir(m), "node.json") {
 			continue
 		}
-		if err := createHome(f.dir(m), realnet.Home{Birth: birth, ID: m.ID, Listen: m.Address}); err != nil {
+		if err := createHome(f.dir(m), serverdir.Home{Birth: birth, ID: m.ID, Listen: m.Address}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (f *devFlags) check(cmd *cobra.Command, members []realnet.Member, settings chat.Settings) error {
+func (f *devFlags) check(cmd *cobra.Command, members []serverdir.Member, settings chat.Settings) error {
 	for _, m := range members {
-		home, err := realnet.LoadHome(f.dir(m))
+		home, err := serverdir.LoadHome(f.dir(m))
 		if err != nil {
 			return cli.ExplainDataError(f.dir(m), err)
 		}
 		if home.ID != m.ID || home.Address(m.ID) != m.Address || len(home.Members) != len(members) {
-			return cli.Misconfigured(fmt.Errorf("%s was created for %s at %s", f.dir(m), realnet.NodeName(home.ID), home.Address(home.ID)),
+			return cli.Misconfigured(fmt.Errorf("%s was created for %s at %s", f.dir(m), serverdir.NodeName(home.ID), home.Address(home.ID)),
 				"pass the same --peers as before, or choose another --data")
 		}
 		for _, name := range policyNames {

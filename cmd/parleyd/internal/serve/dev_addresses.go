@@ -17,7 +17,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/status"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/web"
 )
@@ -90,7 +90,7 @@ type devWebProxy struct {
 func (p devWebProxy) close() { _ = p.proxy.Close() }
 
 // servePage starts the proxy. A failure to listen is returned as an error only if --web specified the address.
-func (a *devAddresses) servePage(members []realnet.Member) (devWebProxy, error) {
+func (a *devAddresses) servePage(members []serverdir.Member) (devWebProxy, error) {
 	servers := addressesOf(members)
 	page := devWebProxy{proxy: newDevProxy(servers)}
 	l, err := a.listen(servers)
@@ -116,7 +116,7 @@ func (a *devAddresses) listen(servers []string) (net.Listener, error) {
 	return web.ListenLoopback("dev "+servers[0], servers)
 }
 
-func addressesOf(members []realnet.Member) (addresses []string) {
+func addressesOf(members []serverdir.Member) (addresses []string) {
 	for _, m := range members {
 		addresses = append(addresses, m.Address)
 	}

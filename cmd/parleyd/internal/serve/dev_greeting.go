@@ -9,14 +9,14 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
 // devGreeting is the message that parleyd dev prints once its servers are listening.
 type devGreeting struct {
 	peers   string
-	members []realnet.Member
+	members []serverdir.Member
 	page    devWebProxy
 	invite  []byte // invite code required to sign up; nil if none is needed
 	signIn  string // sign-in instructions for the sample data; empty without a sample

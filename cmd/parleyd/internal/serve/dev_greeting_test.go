@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"parley/internal/sys/process"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Ctrl+C does not stop adopted servers, so the greeting says "stop all" only if dev has started every server.
 func TestDevGreetingSaysWhatStops(t *testing.T) {
-	g := devGreeting{members: make([]realnet.Member, 3)}
+	g := devGreeting{members: make([]serverdir.Member, 3)}
 	c := &child{name: "n1", Process: &process.Process{Pid: 7}}
 	for started, want := range map[int]string{
 		1: "stop these     Ctrl+C",

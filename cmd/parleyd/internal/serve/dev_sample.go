@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/server/sample"
 	"parley/internal/sys/bounded"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // sampleFile is written to the directory of parleyd dev once the sample data is complete. It contains the sign-in
@@ -20,7 +20,7 @@ const sampleFile = "sample.txt"
 
 // checkSample allows sample data only in a new cluster on loopback, because the sample's administrator has a well-known
 // password.
-func (f *devFlags) checkSample(members []realnet.Member) error {
+func (f *devFlags) checkSample(members []serverdir.Member) error {
 	for _, m := range members {
 		if host, _, _ := net.SplitHostPort(m.Address); !isLoopbackHost(host) {
 			return cli.Usage("--sample has a well-known password, so it requires loopback addresses in --peers, not %s", m.Address)
@@ -34,7 +34,7 @@ func (f *devFlags) checkSample(members []realnet.Member) error {
 }
 
 // fillSample creates the sample data, unless an earlier run already has. It returns the sign-in instructions.
-func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (string, error) {
+func (f *devFlags) fillSample(ctx context.Context, members []serverdir.Member) (string, error) {
 	path := filepath.Join(f.data, sampleFile)
 	dir := f.dir(members[0])
 	if line, err := bounded.ReadFile(path, bounded.Record); err == nil {

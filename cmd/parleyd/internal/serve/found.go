@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/server/exposure"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // foundFlags holds the flags of parleyd found.
@@ -135,13 +135,13 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	return nil
 }
 
-func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
-	var members []realnet.Member
+func (f *foundFlags) initialConfig() (birth serverdir.Birth, err error) {
+	var members []serverdir.Member
 	for i, address := range f.founders {
-		if err := realnet.CheckAdvertised(address); err != nil {
+		if err := serverdir.CheckAdvertised(address); err != nil {
 			return birth, cli.Usage("--founders: %v", err)
 		}
-		members = append(members, realnet.Member{ID: raft.ID(i + 1), Address: address})
+		members = append(members, serverdir.Member{ID: raft.ID(i + 1), Address: address})
 	}
 	if !slices.Contains(f.founders, f.serve.advertise) {
 		return birth, cli.Fail(cli.ExitUsage, fmt.Errorf("this server's address %s is not listed in --founders", f.serve.advertise),
@@ -153,7 +153,7 @@ func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
 	if err != nil {
 		return birth, err
 	}
-	if birth, err = realnet.NewBirth(f.cluster, members, settings); err != nil {
+	if birth, err = serverdir.NewBirth(f.cluster, members, settings); err != nil {
 		return birth, cli.Usage("--founders: %v", err)
 	}
 	birth.Chosen = f.policy.chosen()
@@ -186,7 +186,7 @@ process, which then runs the new server.`,
 			home, err := joinAt(cmd.Context(), io, token, data, listen, advertise)
 			if err == nil {
 				fmt.Fprintf(io.Err, "Joined as %s. Run parleyd members to see when it becomes a voter.\n",
-					realnet.NodeName(home.ID))
+					serverdir.NodeName(home.ID))
 			}
 			return err
 		},
@@ -210,7 +210,7 @@ this check before it stops pods. It makes no changes and does not need a data di
 				return cli.Usage("check requires --keep")
 			}
 			for _, address := range slices.Concat(keep, stop) {
-				if err := realnet.CheckAdvertised(address); err != nil {
+				if err := serverdir.CheckAdvertised(address); err != nil {
 					return cli.Usage("%v", err)
 				}
 			}

@@ -13,8 +13,8 @@ import (
 	"parley/cmd/parleyd/internal/setup"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/internal/server/exposure"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 	"parley/realnet/web"
 )
 
@@ -96,7 +96,7 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 		}
 		return f.Found(cmd, io, setup.Founding{Command: "parleyd init --name NAME", Settled: policyNames, Create: f.serve.web.domain.AfterCreating(io.Err, createHome),
 			WebURL: f.serve.web.expectedURL,
-			Birth:  func(members []realnet.Member) (realnet.Birth, error) { return f.birth(members) }})
+			Birth:  func(members []serverdir.Member) (serverdir.Birth, error) { return f.birth(members) }})
 	}
 	err := f.serve.check()
 	if err == nil {
@@ -116,14 +116,14 @@ func (f *initFlags) run(cmd *cobra.Command, io cli.Stdio) error {
 	return nil
 }
 
-func (f *initFlags) birth(members []realnet.Member) (realnet.Birth, error) {
+func (f *initFlags) birth(members []serverdir.Member) (serverdir.Birth, error) {
 	listensOnNetwork := f.Listen != "" && !exposure.IsLocal(f.Listen)
 	return f.policy.birth(f.Cluster, members, listensOnNetwork || f.serve.isPublished())
 }
 
 // warnOfExposure warns if the new cluster will be open to anyone. With --serve, the server's log does that.
 func (f *initFlags) warnOfExposure(io cli.Stdio) {
-	home, err := realnet.LoadHome(f.serve.data)
+	home, err := serverdir.LoadHome(f.serve.data)
 	if err != nil { // serve reports it
 		return
 	}
@@ -152,16 +152,16 @@ func (f *initFlags) foundAlone(ctx context.Context, io cli.Stdio, dir string) er
 
 // isNewFounder says that init has made the server in dir, alone, and that it has never run.
 func isNewFounder(dir string) bool {
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	return err == nil && home.ID == 1 && len(home.Servers()) == 1 && home.Backup == "" && !cli.Exists(dir, "lives")
 }
 
 func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) error {
 	address := cmp.Or(f.advertise, f.Listen, client.DefaultServers[0])
-	if err := realnet.CheckAdvertised(address); err != nil {
+	if err := serverdir.CheckAdvertised(address); err != nil {
 		return cli.Fail(cli.ExitUsage, err, "--advertise is the address that others connect to, and --listen is the address that the server binds to")
 	}
-	birth, err := f.birth([]realnet.Member{{ID: 1, Address: address}})
+	birth, err := f.birth([]serverdir.Member{{ID: 1, Address: address}})
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 			"to add this server again, run parleyd invite server --instead-of n1 --token-file FILE on another server, and parleyd join --token-file FILE --data DIR here. That requires a majority of the other servers. "+
 				cli.UnknownMajorityRemedy+". To create a new cluster, delete the file")
 	}
-	if _, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
+	if _, err := serverdir.CreateFirst(dir, serverdir.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
 		return explainNotCreated(dir, err, initExists)
 	}
 	fmt.Fprintf(io.Err, "Created server n1 of cluster \"%s\" in %s. Its address is %s.\n", birth.Name, dir, address)
@@ -187,14 +187,14 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 
 // introduce says how servers and people join the first server, which has not run yet. It can be repeated.
 func (f *initFlags) introduce(ctx context.Context, io cli.Stdio, dir string) error {
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err != nil {
 		return cli.ExplainDataError(dir, err)
 	}
 	if err := f.serve.web.domain.Found(io.Err, dir); err != nil {
 		return err
 	}
-	token, err := realnet.FirstJoinToken(dir)
+	token, err := serverdir.FirstJoinToken(dir)
 	switch {
 	case err != nil:
 		return cli.ExplainDataError(dir, err)
@@ -210,14 +210,14 @@ func (f *initFlags) introduce(ctx context.Context, io cli.Stdio, dir string) err
 
 const initExists = "init never overwrites data. Choose another --data, or move the existing directory"
 
-func createHome(dir string, home realnet.Home) error {
-	return explainNotCreated(dir, realnet.CreateHome(dir, home, nil), initExists)
+func createHome(dir string, home serverdir.Home) error {
+	return explainNotCreated(dir, serverdir.CreateHome(dir, home, nil), initExists)
 }
 
 // explainNotCreated is like setup.ExplainNotMade, but recognises a directory in which init or join has already run.
 func explainNotCreated(dir string, err error, exists string) error {
-	if errors.Is(err, realnet.ErrExists) && cli.Exists(dir, "node.json") {
-		return cli.Misconfigured(fmt.Errorf("%s %w: it already contains a server", dir, realnet.ErrExists),
+	if errors.Is(err, serverdir.ErrExists) && cli.Exists(dir, "node.json") {
+		return cli.Misconfigured(fmt.Errorf("%s %w: it already contains a server", dir, serverdir.ErrExists),
 			exists+". To start the existing server, run "+cli.DirOf(dir).StartCommand())
 	}
 	return setup.ExplainNotMade(dir, err, exists)

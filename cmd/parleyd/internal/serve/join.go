@@ -19,6 +19,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -72,7 +73,7 @@ By default, the server advertises the address that it uses to reach the cluster,
 }
 
 // joinToken reads the join token from file if that is set, and otherwise from argument.
-func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token realnet.JoinToken, err error) {
+func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token serverdir.JoinToken, err error) {
 	var text string
 	if file != "" {
 		text, err = setup.AwaitToken(ctx, io, file)
@@ -82,7 +83,7 @@ func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token 
 	if err != nil {
 		return token, err
 	}
-	if token, err = realnet.ParseJoinToken(text); err != nil {
+	if token, err = serverdir.ParseJoinToken(text); err != nil {
 		return token, cli.Fail(cli.ExitUsage, err, "to get a token, run parleyd invite server on any server of the cluster")
 	}
 	return token, nil
@@ -93,8 +94,8 @@ const (
 	joinRetryTimeout = 30 * time.Second // timeout of the second attempt, if the first timed out
 )
 
-func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, advertise string) error {
-	if home, err := realnet.LoadHome(data); err == nil && home.JoinedWith(token) {
+func join(ctx context.Context, io cli.Stdio, token serverdir.JoinToken, data, listen, advertise string) error {
+	if home, err := serverdir.LoadHome(data); err == nil && home.JoinedWith(token) {
 		fmt.Fprintf(io.Err, "%s has already joined the cluster.\n", data)
 		return nil
 	}
@@ -107,16 +108,16 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 		return err
 	}
 	fmt.Fprintf(io.Err, "Created server %s of cluster \"%s\" in %s. Its address is %s.\nFrom now on, start it with:  %s\n",
-		realnet.NodeName(home.ID), home.Name, data, address, cli.DirOf(data).StartCommand())
-	setup.PrintNewServerRecords(ctx, io.Err, data, realnet.Member{ID: home.ID, Address: address}, token.Servers)
+		serverdir.NodeName(home.ID), home.Name, data, address, cli.DirOf(data).StartCommand())
+	setup.PrintNewServerRecords(ctx, io.Err, data, serverdir.Member{ID: home.ID, Address: address}, token.Servers)
 	return nil
 }
 
 // joinAt joins the cluster with the given addresses and creates the new member's data directory.
 func joinAt(
-	ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, address string,
-) (*realnet.Home, error) {
-	try := func(within time.Duration) (*realnet.Home, error) {
+	ctx context.Context, io cli.Stdio, token serverdir.JoinToken, data, listen, address string,
+) (*serverdir.Home, error) {
+	try := func(within time.Duration) (*serverdir.Home, error) {
 		ctx, stop := context.WithTimeout(ctx, within)
 		defer stop()
 		return realnet.JoinCluster(ctx, data, token, listen, address)
@@ -148,7 +149,7 @@ const otherTokenRemedy = "If those servers stay down or frozen, get a new token 
 
 // noMemberRemedy returns the hint for a failed join. It distinguishes a cluster that is unreachable from one that has
 // no majority.
-func noMemberRemedy(token realnet.JoinToken, err error) string {
+func noMemberRemedy(token serverdir.JoinToken, err error) string {
 	switch {
 	case !errors.As(err, new(net.Error)):
 		return "a majority of the servers must be running and reachable from here. Then run the same command again"
@@ -160,7 +161,7 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 
 // joinAddress returns the address that the new server advertises. It rejects an address at which the other servers
 // couldn't reach it.
-func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
+func joinAddress(ctx context.Context, token serverdir.JoinToken, listen, advertise string) (string, error) {
 	local, unknown := host.RouteToFirst(ctx, token.Servers)
 	address := cmp.Or(advertise, listen)
 	listenHost, listenPort, _ := net.SplitHostPort(listen)
@@ -171,7 +172,7 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 		}
 		address = net.JoinHostPort(local, cmp.Or(listenPort, defaultPort(ctx, local, token.Servers)))
 	}
-	if err := realnet.CheckAdvertised(address); err != nil {
+	if err := serverdir.CheckAdvertised(address); err != nil {
 		return "", cli.Usage("%v", err)
 	}
 	elsewhere := unknown == nil && !net.ParseIP(local).IsLoopback()

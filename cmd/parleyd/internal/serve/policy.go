@@ -15,7 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/exposure"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // policyFlags holds the flags for the replicated settings that can be chosen when a cluster is created.
@@ -56,14 +56,14 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 
 // selectDefaults selects the team defaults if other machines can reach the new cluster, either at the members' addresses
 // or, with isPublished, in another way. A classroom without passwords keeps its own defaults.
-func (p *policyFlags) selectDefaults(members []realnet.Member, isPublished bool) {
-	isPublic := func(m realnet.Member) bool { return !exposure.IsLocal(m.Address) }
+func (p *policyFlags) selectDefaults(members []serverdir.Member, isPublished bool) {
+	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
 	if p.auth != "open" && (isPublished || slices.ContainsFunc(members, isPublic)) {
 		p.team = true
 	}
 }
 
-// chosen returns the value of realnet.Birth.Chosen.
+// chosen returns the value of serverdir.Birth.Chosen.
 func (p *policyFlags) chosen() (names []string) {
 	if p.flags.Changed(exposure.Registration) && p.registration == "open" {
 		names = append(names, exposure.Registration)
@@ -136,13 +136,13 @@ func (p *policyFlags) namedSettings() (list []chat.Set) {
 }
 
 // birth returns the initial configuration of a new cluster. See selectDefaults for isPublished.
-func (p *policyFlags) birth(name string, members []realnet.Member, isPublished bool) (realnet.Birth, error) {
+func (p *policyFlags) birth(name string, members []serverdir.Member, isPublished bool) (serverdir.Birth, error) {
 	p.selectDefaults(members, isPublished)
 	settings, err := p.settings()
 	if err != nil {
-		return realnet.Birth{}, err
+		return serverdir.Birth{}, err
 	}
-	b, err := realnet.NewBirth(name, members, settings)
+	b, err := serverdir.NewBirth(name, members, settings)
 	if err != nil {
 		return b, cli.Usage("--peers: %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"parley/internal/sys/host"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file persists a server's address flags across restarts, once they have been shown to work.
@@ -98,18 +99,18 @@ func (m *addressMemory) apply(data string, checkPage func() error) error {
 	m.stored, m.readErr = setup.Recall(data)
 	m.chooseListen()
 	m.setFlags(m.stored.With(m.changes), setup.AddressFlags...)
-	if home, err := realnet.LoadHome(data); err == nil && m.given["listen"] == setup.Default {
+	if home, err := serverdir.LoadHome(data); err == nil && m.given["listen"] == setup.Default {
 		m.setFlags(setup.Remembered{"listen": m.advertised(home)}, "listen")
 	}
 	return m.chooseWebFlags(checkPage)
 }
 
-func (m *addressMemory) advertised(home *realnet.Home) string {
+func (m *addressMemory) advertised(home *serverdir.Home) string {
 	return cmp.Or(m.value("advertise"), home.Address(home.ID))
 }
 
 func (m *addressMemory) chooseListen() {
-	home, err := realnet.LoadHome(m.data)
+	home, err := serverdir.LoadHome(m.data)
 	if err != nil {
 		return // starting the server reports the error
 	}
@@ -313,7 +314,7 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *slog.Logger) {
 	m.probe(ctx, "web", "domain-listen")
 	saved := m.save(func(text string, err error) { log.Error(text, "err", err) })
-	if home, err := realnet.LoadHome(m.data); err == nil {
+	if home, err := serverdir.LoadHome(m.data); err == nil {
 		log.Info("using the remembered address. To change it, pass --advertise HOST:PORT or --listen HOST:PORT",
 			"advertise", m.advertised(home), "listen", server.Addr())
 	}
@@ -372,7 +373,7 @@ func (m *addressMemory) leave(ctx context.Context, complain func(text string, er
 // listenRemedy returns a hint if the server uses a remembered --listen address that differs from its advertised one.
 // Otherwise it returns "".
 func (m *addressMemory) listenRemedy() string {
-	home, err := realnet.LoadHome(m.data)
+	home, err := serverdir.LoadHome(m.data)
 	if err != nil || m.given["listen"] != "" {
 		return ""
 	}

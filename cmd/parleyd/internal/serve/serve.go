@@ -24,6 +24,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/diary"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 type serveFlags struct {
@@ -203,7 +204,7 @@ func (f *serveFlags) check() (err error) {
 		return cli.Usage("--warn-after must be at least 1s, or 0 to turn warnings off")
 	}
 	for _, address := range []string{f.advertise, f.peer} {
-		if err := realnet.CheckAdvertised(address); address != "" && err != nil {
+		if err := serverdir.CheckAdvertised(address); address != "" && err != nil {
 			return cli.Usage("%v", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"parley/internal/daemon"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -35,7 +36,7 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 				return server.Status(ctx, nil)
 			}, status)
 		}
-		status(realnet.NodeName(server.ID()) + " is listening on " + server.Addr())
+		status(serverdir.NodeName(server.ID()) + " is listening on " + server.Addr())
 		<-serving.Done()
 		if ctx.Err() != nil {
 			_ = notifySystemd("STOPPING=1") // systemd notices the exit anyway

@@ -10,6 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/internal/server/exposure"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/web"
 )
@@ -66,7 +67,7 @@ func (f *webFlags) check() error {
 
 // expectedURL returns the URL that the web app of a new server will have, for its first invite. It returns "" if
 // nobody needs an invite, the web app is off, or the URL can't be known yet.
-func (f *webFlags) expectedURL(ctx context.Context, home *realnet.Home) string {
+func (f *webFlags) expectedURL(ctx context.Context, home *serverdir.Home) string {
 	site, err := web.New(f.cfg) // fails for --web off
 	if err != nil || home.FirstInvite() == nil {
 		return ""

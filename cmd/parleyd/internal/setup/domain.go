@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/web"
 	"parley/realnet/wire"
@@ -96,7 +97,7 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	if !f.HasName() {
 		return nil
 	}
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err == nil {
 		err = f.Request(dir)
 	}
@@ -111,9 +112,9 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 // AfterCreating wraps the function that creates an initial server's data directory, so that it also stores the
 // requested domain there.
 func (f *DomainFlags) AfterCreating(
-	w io.Writer, create func(string, realnet.Home) error,
-) func(string, realnet.Home) error {
-	return func(dir string, home realnet.Home) error {
+	w io.Writer, create func(string, serverdir.Home) error,
+) func(string, serverdir.Home) error {
+	return func(dir string, home serverdir.Home) error {
 		if err := create(dir, home); err != nil {
 			return err
 		}
@@ -127,7 +128,7 @@ func printCANotice(w io.Writer, domain, directory string) {
 }
 
 // printDNSRecords prints the DNS records that the given servers need.
-func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
+func printDNSRecords(w io.Writer, domain string, servers []serverdir.Member) {
 	fmt.Fprintln(w, "Create these DNS records and open port 443:")
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	private := false
@@ -147,11 +148,11 @@ func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
 
 // PrintNewServerRecords prints the DNS records for a server that has just joined. If no member responds in time, it
 // prints nothing, and the records appear in the server's status later.
-func PrintNewServerRecords(ctx context.Context, w io.Writer, dir string, server realnet.Member, members []string) {
+func PrintNewServerRecords(ctx context.Context, w io.Writer, dir string, server serverdir.Member, members []string) {
 	keys, _ := realnet.ReadKeys(dir)
 	domain := func(status *wire.StatusReply) (string, bool) { return status.GetDomain().GetName(), status != nil }
 	if name := status.FirstResponse(ctx, keys, members, 5*time.Second, domain); name != "" {
-		printDNSRecords(w, name, []realnet.Member{server})
+		printDNSRecords(w, name, []serverdir.Member{server})
 	}
 }
 
@@ -279,7 +280,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 			"Webhooks and web app URLs on that domain no longer work. To turn it on again, run parleyd domain set NAME")
 		return nil
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}

@@ -17,13 +17,14 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/overview"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // DefaultPeers is the default of --peers: three servers on this machine.
 const DefaultPeers = "n1=127.0.0.1:2056,n2=127.0.0.1:3056,n3=127.0.0.1:4056"
 
 // Founder holds the flags that describe one of a cluster's initial servers. The first founder creates the cluster's
-// bootstrap configuration (realnet.Birth), and the others get it from the first founder's token.
+// bootstrap configuration (serverdir.Birth), and the others get it from the first founder's token.
 type Founder struct {
 	Name, Data, Listen string
 	Token              string // value of --cluster
@@ -46,10 +47,10 @@ func (f *Founder) AddFlags(cmd *cobra.Command) {
 type Founding struct {
 	Command string   // the command to run on the other founders
 	Settled []string // flags allowed only on the first founder
-	Birth   func([]realnet.Member) (realnet.Birth, error)
-	Create  func(dir string, h realnet.Home) error
+	Birth   func([]serverdir.Member) (serverdir.Birth, error)
+	Create  func(dir string, h serverdir.Home) error
 	// WebURL, if set, predicts the URL of the new server's web app, or returns "".
-	WebURL func(context.Context, *realnet.Home) string
+	WebURL func(context.Context, *serverdir.Home) string
 }
 
 // Dir returns the data directory to create.
@@ -57,7 +58,7 @@ func (f *Founder) Dir() string { return cmp.Or(f.Data, filepath.Join("parley-dat
 
 // Found creates the data directory of one of a new cluster's initial servers, and prints the next steps.
 func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
-	id, err := realnet.ParseNode(f.Name)
+	id, err := serverdir.ParseNode(f.Name)
 	if err != nil {
 		return cli.Usage("--name: %v", err)
 	}
@@ -65,7 +66,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	if err != nil {
 		return err
 	}
-	home := realnet.Home{Birth: birth, ID: id, Listen: f.Listen}
+	home := serverdir.Home{Birth: birth, ID: id, Listen: f.Listen}
 	if home.Listen == "" {
 		home.Listen = birth.Address(id)
 	}
@@ -73,7 +74,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	if err := how.Create(dir, home); err != nil {
 		return err
 	}
-	if err := realnet.MakeKey(dir); err != nil {
+	if err := serverdir.MakeKey(dir); err != nil {
 		return cli.ExplainDataError(dir, err)
 	}
 	fmt.Fprintf(io.Err, "Created server %s of cluster \"%s\" in %s.\n", f.Name, birth.Name, dir)
@@ -93,7 +94,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 }
 
 // printToken prints the cluster token, unless there are no other servers to use it.
-func (f *Founder) printToken(io cli.Stdio, birth *realnet.Birth, command string) {
+func (f *Founder) printToken(io cli.Stdio, birth *serverdir.Birth, command string) {
 	if len(birth.Members) == 1 {
 		return
 	}
@@ -103,7 +104,7 @@ func (f *Founder) printToken(io cli.Stdio, birth *realnet.Birth, command string)
 }
 
 // birth returns the bootstrap configuration from the token or, if there is no token, creates a new one.
-func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b realnet.Birth, err error) {
+func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b serverdir.Birth, err error) {
 	if f.Token == "" {
 		members, err := ParsePeers(f.peers)
 		if err != nil {
@@ -120,12 +121,12 @@ func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b realn
 }
 
 // birthOfToken reads a cluster token and returns its bootstrap configuration.
-func birthOfToken(token string, io cli.Stdio) (realnet.Birth, error) {
+func birthOfToken(token string, io cli.Stdio) (serverdir.Birth, error) {
 	token, err := cli.ReadToken(token, io)
 	if err != nil {
-		return realnet.Birth{}, err
+		return serverdir.Birth{}, err
 	}
-	b, err := realnet.ParseToken(token)
+	b, err := serverdir.ParseToken(token)
 	if err != nil {
 		return b, cli.Fail(cli.ExitUsage, err, "use the token that init printed on the first server")
 	}
@@ -133,28 +134,28 @@ func birthOfToken(token string, io cli.Stdio) (realnet.Birth, error) {
 }
 
 // ParsePeers parses the value of --peers.
-func ParsePeers(text string) ([]realnet.Member, error) {
-	var members []realnet.Member
+func ParsePeers(text string) ([]serverdir.Member, error) {
+	var members []serverdir.Member
 	for _, part := range strings.Split(text, ",") {
 		name, address, ok := strings.Cut(strings.TrimSpace(part), "=")
 		if !ok {
 			return nil, cli.Usage("--peers: %q is not NAME=HOST:PORT", part)
 		}
-		id, err := realnet.ParseNode(name)
+		id, err := serverdir.ParseNode(name)
 		if err == nil {
-			err = realnet.CheckAdvertised(address)
+			err = serverdir.CheckAdvertised(address)
 		}
 		if err != nil {
 			return nil, cli.Usage("--peers: %v", err)
 		}
-		members = append(members, realnet.Member{ID: id, Address: address})
+		members = append(members, serverdir.Member{ID: id, Address: address})
 	}
 	return members, nil
 }
 
 // TellFirstInvite prints the invite that users need to join a newly created cluster. If page is not empty, it also
 // prints the invite as a link to the web app at that URL.
-func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth, page string) error {
+func TellFirstInvite(io cli.Stdio, dir string, birth *serverdir.Birth, page string) error {
 	keys, err := realnet.ReadKeys(dir)
 	if err != nil {
 		return err
@@ -193,7 +194,7 @@ func ExplainNotMade(dir string, err error, exists string) error {
 		return nil
 	case errors.As(err, new(*cli.Error)):
 		return err
-	case errors.Is(err, realnet.ErrExists):
+	case errors.Is(err, serverdir.ErrExists):
 		return cli.Misconfigured(err, exists)
 	}
 	return cli.ExplainDataError(dir, fmt.Errorf("cannot create %s: %w", dir, err))

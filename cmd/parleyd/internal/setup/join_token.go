@@ -14,6 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/sys/bounded"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Servers that run without a terminal exchange the join token through a file. They may all start at the same time.
@@ -28,7 +29,7 @@ func HasToken(file string) bool {
 }
 
 // WriteToken atomically writes the token to a file that only its owner may read.
-func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
+func WriteToken(io cli.Stdio, file string, token serverdir.JoinToken) error {
 	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
 		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file),
 			"choose another --token-file")
@@ -68,7 +69,7 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 
 // TellToken prints a join token with instructions. It assumes that the new server is installed in the same way as the
 // one in dir.
-func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.JoinToken) {
+func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token serverdir.JoinToken) {
 	join := "parleyd join --data DIR"
 	if dir.Service && !OnlyLoopback(token) {
 		join = cli.AsService + "parleyd join --no-serve --data " + cli.ServiceData
@@ -82,6 +83,6 @@ func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.Join
 const LoopbackHint = "for other machines, start the servers once with --advertise HOST:PORT, and create a new token"
 
 // OnlyLoopback reports whether all addresses in a token are loopback addresses.
-func OnlyLoopback(token realnet.JoinToken) bool {
+func OnlyLoopback(token serverdir.JoinToken) bool {
 	return !slices.ContainsFunc(token.Servers, func(address string) bool { return !realnet.IsLoopbackAddress(address) })
 }

@@ -21,6 +21,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // exportCommand is one run of parleyd export. docs/admin/export.md describes the output.
@@ -184,7 +185,7 @@ func (e *exportCommand) explainError(err error, beside string) error {
 	if errors.As(err, new(*cli.Error)) {
 		return err
 	}
-	if realnet.DiskFull(err) {
+	if serverdir.DiskFull(err) {
 		return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough space for the export in %s: %w",
 			cli.Either(e.scratch == "", beside, beside+" or "+e.scratch), err),
 			"the export needs space for the attachments, and temporary space of about "+

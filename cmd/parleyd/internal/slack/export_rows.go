@@ -20,13 +20,14 @@ import (
 	"parley/internal/slack/exporter"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
 // exportRows is a private copy of a cluster's database at one log position. An export can take hours, and such a long
 // read of the server's own store would block its checkpoints and purges.
 type exportRows struct {
-	home     *realnet.Home
+	home     *serverdir.Home
 	cluster  string
 	position uint64
 	time     int64 // cluster time
@@ -37,7 +38,7 @@ type exportRows struct {
 
 // takeExportRows requests a snapshot from the running server and builds a store from it in scratch.
 func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, error) {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return nil, cli.ExplainDataError(data, err)
 	}
@@ -60,7 +61,7 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 
 // loadRows builds a store in dir from a snapshot, and loads its chat state.
 func loadRows(
-	ctx context.Context, dir string, home *realnet.Home, snapshot store.Snapshot, from store.Pieces,
+	ctx context.Context, dir string, home *serverdir.Home, snapshot store.Snapshot, from store.Pieces,
 ) (*exportRows, error) {
 	end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
 	err := realnet.RestoreStore(dir, home, snapshot, from)
@@ -115,7 +116,7 @@ func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot s
 		_, err := io.Copy(to, from)
 		return err
 	})
-	if realnet.DiskFull(err) {
+	if serverdir.DiskFull(err) {
 		return snapshot, err
 	}
 	return snapshot, cli.ExplainCallError(ctx, data, err)

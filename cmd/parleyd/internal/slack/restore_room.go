@@ -21,6 +21,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -152,7 +153,7 @@ func (r *roomRestore) applyLaterChanges(ctx context.Context, b *backup.Backup) (
 	live := r.liveRows
 	r.review.Data = r.data
 	r.review.Lineage = append(slices.Clone(live.home.Ancestors),
-		realnet.Ancestor{Cluster: live.cluster, Epoch: live.home.Epoch, Index: live.position})
+		serverdir.Ancestor{Cluster: live.cluster, Epoch: live.home.Epoch, Index: live.position})
 	// The deletion has erased the room's messages, so their rows show nothing.
 	r.review.Live = chat.History{State: live.state, Index: live.position, Time: live.time,
 		Rows: func(func(row.Row) error) error { return nil }}

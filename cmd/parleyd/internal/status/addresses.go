@@ -3,11 +3,11 @@ package status
 import (
 	"net"
 
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // AddressesOf returns the addresses at which this machine may reach the members that h knows.
-func AddressesOf(h *realnet.Home) (addresses []string) {
+func AddressesOf(h *serverdir.Home) (addresses []string) {
 	for _, m := range h.Servers() {
 		addresses = append(addresses, m.Address)
 	}
@@ -17,7 +17,7 @@ func AddressesOf(h *realnet.Home) (addresses []string) {
 // LocalAddresses returns the address at which a server can be reached from its own machine, if that differs from the
 // advertised one. It is needed because many routers don't support hairpin NAT. For a single-server cluster it returns
 // nil, because only peers can confirm that the advertised address works.
-func LocalAddresses(h *realnet.Home) []string {
+func LocalAddresses(h *serverdir.Home) []string {
 	advertised := h.Address(h.ID)
 	listen := h.ListenFor(advertised)
 	if _, _, err := net.SplitHostPort(listen); err != nil || listen == advertised || len(h.Servers()) == 1 {

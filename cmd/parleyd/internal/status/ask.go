@@ -9,6 +9,7 @@ import (
 
 	"parley/internal/server/health"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -122,7 +123,7 @@ func FirstResponse(
 }
 
 // AskCluster returns the status of all servers in the cluster. The view is empty if none responds within five seconds.
-func AskCluster(ctx context.Context, data string, home *realnet.Home) *View {
+func AskCluster(ctx context.Context, data string, home *serverdir.Home) *View {
 	keys, _ := realnet.ReadKeys(data) // without keys, servers report fewer details
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -132,7 +133,7 @@ func AskCluster(ctx context.Context, data string, home *realnet.Home) *View {
 // AskLocal returns the status of the server in data, or nil if it doesn't respond within five seconds. Use it only for
 // optional advice.
 func AskLocal(ctx context.Context, data string) *wire.StatusReply {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/server/health"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -89,13 +90,13 @@ func LossesOfOtherServers(ctx context.Context, data string) (texts []string) {
 	if data == "" || !realnet.IsServerRunning(data) {
 		return nil
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil || len(home.Servers()) == 1 {
 		return nil
 	}
 	for _, m := range AskCluster(ctx, data, home).Members {
 		m.backupProblems(func(topic, text string) {
-			if topic == health.BackupsLostTopic && m.ID != realnet.NodeName(home.ID) {
+			if topic == health.BackupsLostTopic && m.ID != serverdir.NodeName(home.ID) {
 				texts = append(texts, text)
 			}
 		})

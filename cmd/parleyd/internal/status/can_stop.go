@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/server/health"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -53,11 +53,11 @@ func (f *canStopFlags) check(fl *pflag.FlagSet) error {
 			return cli.Usage("--can-stop cannot be combined with --%s", name)
 		}
 	}
-	_, nameErr := realnet.ParseNode(f.server)
+	_, nameErr := serverdir.ParseNode(f.server)
 	switch {
 	case min(f.wait, f.safeFor) < 0:
 		return cli.Usage("--wait and --for must not be negative")
-	case fl.Changed("of") && nameErr != nil && realnet.CheckAdvertised(f.server) != nil:
+	case fl.Changed("of") && nameErr != nil && serverdir.CheckAdvertised(f.server) != nil:
 		return cli.Usage("--of must be a server name such as n2, or HOST:PORT, not %q", f.server)
 	}
 	return nil
@@ -136,11 +136,11 @@ func (f *statusFlags) serverToStop(addresses []string) (string, error) {
 	case f.canStop.server != "":
 		return f.canStop.server, nil
 	case f.data != "":
-		home, err := realnet.LoadHome(f.data)
+		home, err := serverdir.LoadHome(f.data)
 		if err != nil {
 			return "", cli.ExplainDataError(f.data, err)
 		}
-		return realnet.NodeName(home.ID), nil
+		return serverdir.NodeName(home.ID), nil
 	case len(addresses) == 1:
 		return addresses[0], nil
 	}
@@ -241,10 +241,10 @@ func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit
 	verdict := health.Assess(health.Evidence{Reports: reports})
 	if id := q.find(ctx, reports); id != 0 {
 		answer := verdict.CanStop(id, commit)
-		return canStopView{Version: 1, Server: realnet.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
+		return canStopView{Version: 1, Server: serverdir.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
 			othersTurn: !verdict.HasStopSlot(id), slowDisks: answer.SlowDisks, isFinal: answer.IsFinal}, nil
 	}
-	if _, err := realnet.ParseNode(q.server); err == nil {
+	if _, err := serverdir.ParseNode(q.server); err == nil {
 		return canStopView{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is not in the cluster", q.server),
 			"to list the members, run parleyd members")
 	}
@@ -258,11 +258,11 @@ func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit
 func (q *stopQuestion) find(ctx context.Context, reports health.Reports) raft.ID {
 	for _, m := range reports.Members() {
 		id := raft.ID(m.GetId())
-		if realnet.NodeName(id) == q.server || q.hasAddress(m, q.server) || reports.Of(id).GetAddress() == q.server {
+		if serverdir.NodeName(id) == q.server || q.hasAddress(m, q.server) || reports.Of(id).GetAddress() == q.server {
 			return id
 		}
 	}
-	if realnet.CheckAdvertised(q.server) != nil {
+	if serverdir.CheckAdvertised(q.server) != nil {
 		return 0
 	}
 	// Query the address directly, because it may be an alias of a member.

@@ -10,7 +10,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file detects clock skew. Message order doesn't depend on clocks, but message dates and the expiry of server
@@ -65,15 +65,15 @@ func clockProblems(clocks map[uint64]clockOffset) (problems []string) {
 	for _, id := range differing(best) {
 		problems = append(problems,
 			fmt.Sprintf("the clock of %s is %s that of %s, so messages may get wrong timestamps. Synchronize the clocks, for example with NTP",
-				realnet.NodeName(raft.ID(id)), clockText(clocks[id].aheadOf(clocks[best])),
-				realnet.NodeName(raft.ID(best))))
+				serverdir.NodeName(raft.ID(id)), clockText(clocks[id].aheadOf(clocks[best])),
+				serverdir.NodeName(raft.ID(best))))
 	}
 	return problems
 }
 
 func (v *View) noteClocks(clocks map[uint64]clockOffset) {
 	for i := range v.Members {
-		id, _ := realnet.ParseNode(v.Members[i].ID)
+		id, _ := serverdir.ParseNode(v.Members[i].ID)
 		v.Members[i].ClockAheadMs = clocks[uint64(id)].aheadOf(ownClock)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -64,7 +64,7 @@ type certificateView struct {
 
 func (v *View) findDomain(replies map[uint64]*wire.StatusReply) {
 	for _, m := range v.Members {
-		id, _ := realnet.ParseNode(m.ID)
+		id, _ := serverdir.ParseNode(m.ID)
 		v.addSite(m.ID, replies[uint64(id)])
 	}
 }
@@ -88,7 +88,7 @@ func (v *siteView) addSite(server string, r *wire.StatusReply) {
 		v.Domain.PageOff = append(v.Domain.PageOff, server)
 	}
 	for _, record := range d.GetRecords() {
-		whose := cli.Either(record.GetServer() == 0, "", realnet.NodeName(raft.ID(record.GetServer())))
+		whose := cli.Either(record.GetServer() == 0, "", serverdir.NodeName(raft.ID(record.GetServer())))
 		if next := (recordView{record.GetName(), record.GetType(), record.GetValue(), whose,
 			record.GetState()}); !slices.Contains(v.Domain.Records, next) {
 			v.Domain.Records = append(v.Domain.Records, next)

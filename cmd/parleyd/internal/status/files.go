@@ -9,7 +9,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/backup/objstore/bucket"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -69,7 +69,7 @@ func (v *View) findFiles(replies map[uint64]*wire.StatusReply) {
 		if r.GetFiles() != nil && (newest == nil || r.GetApplied() > newest.GetApplied()) {
 			newest = r
 		}
-		if realnet.NodeName(raft.ID(id)) == v.Leader {
+		if serverdir.NodeName(raft.ID(id)) == v.Leader {
 			waits = r.GetFiles().GetChangeWaits()
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/core/raft"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -16,7 +16,7 @@ import (
 func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
 	for i := range v.Members {
 		m := &v.Members[i]
-		id, _ := realnet.ParseNode(m.ID)
+		id, _ := serverdir.ParseNode(m.ID)
 		r := replies[uint64(id)]
 		m.ClearClients = r.GetClearClients()
 		for _, other := range r.GetMembers() {
@@ -25,7 +25,7 @@ func (v *View) findKeys(replies map[uint64]*wire.StatusReply) {
 			}
 			if why := other.GetTlsError(); why != "" {
 				v.TLSErrors = append(v.TLSErrors,
-					fmt.Sprintf("%s rejects connections with %s: %s", m.ID, realnet.NodeName(raft.ID(other.GetId())), why))
+					fmt.Sprintf("%s rejects connections with %s: %s", m.ID, serverdir.NodeName(raft.ID(other.GetId())), why))
 			}
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/internal/terminal/overview"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -25,7 +26,7 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	if data == "" {
 		return cli.ErrNoData
 	}
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
@@ -124,9 +125,9 @@ func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 		m.NeverHeard = m.State == "down"
 		for j := range v.Members {
 			by := &v.Members[j]
-			id, _ := realnet.ParseNode(by.ID)
+			id, _ := serverdir.ParseNode(by.ID)
 			for _, said := range replies[uint64(id)].GetMembers() {
-				if realnet.NodeName(raft.ID(said.GetId())) == m.ID {
+				if serverdir.NodeName(raft.ID(said.GetId())) == m.ID {
 					v.noteLink(m, by, said)
 				}
 			}

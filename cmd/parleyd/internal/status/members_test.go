@@ -6,17 +6,17 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
 // A member behind NAT is also asked where it listens.
 func TestLocalAddresses(t *testing.T) {
-	two := []realnet.Member{{ID: 1, Address: "a.test:1"}, {ID: 2, Address: "b.test:1"}}
+	two := []serverdir.Member{{ID: 1, Address: "a.test:1"}, {ID: 2, Address: "b.test:1"}}
 	for listen, want := range map[string][]string{
 		"a.test:1": nil, ":2": {"127.0.0.1:2"}, "[::]:1": {"127.0.0.1:1"}, "inside.test:2": {"inside.test:2"},
 	} {
-		h := realnet.Home{Birth: realnet.Birth{Members: two}, ID: 1, Listen: listen}
+		h := serverdir.Home{Birth: serverdir.Birth{Members: two}, ID: 1, Listen: listen}
 		if got := LocalAddresses(&h); !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", listen, got, want)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file lists the copies of the cluster's data that erasure never reaches: the directories that parleyd recover
@@ -26,7 +26,7 @@ func oldCopiesOf(members []MemberView) (copies []ErasureBlocker) {
 	}
 	slices.Sort(removed)
 	for _, id := range slices.Compact(removed) {
-		if name := realnet.NodeName(raft.ID(id)); !slices.Contains(deleted, id) {
+		if name := serverdir.NodeName(raft.ID(id)); !slices.Contains(deleted, id) {
 			copies = append(copies, ErasureBlocker{Server: name, Reason: "removed",
 				Text: "was removed, and erasure does not reach its data directory or its backups. " +
 					"Delete them, and then run: parleyd members confirm-deleted " + name})

@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/server/health"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -82,7 +82,7 @@ func AskOne(ctx context.Context, address string, keys trust.ClusterKeys) *Server
 		v.Wrong = append(v.Wrong, v.Server.ID+" has no leader")
 	} else {
 		v.Health = cli.Either(len(v.Wrong) > 0, "degraded", "ok")
-		v.Leader = realnet.NodeName(raft.ID(r.GetLeader()))
+		v.Leader = serverdir.NodeName(raft.ID(r.GetLeader()))
 	}
 	return v
 }

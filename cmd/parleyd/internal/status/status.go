@@ -22,6 +22,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -134,7 +135,7 @@ func (f *statusFlags) whom(ctx context.Context) (addresses []string, keys trust.
 // serversOf is whom for a server's directory.
 func (f *statusFlags) serversOf(ctx context.Context, dir string) (addresses []string, keys trust.ClusterKeys, hint string, err error) {
 	f.data = dir // for cli.CompleteHints
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	if err == nil {
 		keys, err = realnet.ReadKeys(dir)
 	}

@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/server/health"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file formats a health.Verdict as text, and adds the next step for each cause.
@@ -52,7 +52,7 @@ func (v *View) describeVerdict() verdictView {
 func namesOf(ids []raft.ID) []string {
 	names := []string{}
 	for _, id := range ids {
-		names = append(names, realnet.NodeName(id))
+		names = append(names, serverdir.NodeName(id))
 	}
 	return names
 }
@@ -89,7 +89,7 @@ func (v *View) isInProblems(f health.Finding) bool {
 		return false
 	case health.CatchingUp, health.DiskStalled:
 		return slices.ContainsFunc(v.Members, func(m MemberView) bool {
-			return m.ID == realnet.NodeName(f.Servers[0]) && (m.Quarantine != "" || m.isStalled())
+			return m.ID == serverdir.NodeName(f.Servers[0]) && (m.Quarantine != "" || m.isStalled())
 		})
 	}
 	return true
@@ -206,7 +206,7 @@ func (v *View) remedy() string {
 func (v *View) replacementStep(cause health.Cause) string {
 	_, ids := v.findingsOf(cause)
 	for _, m := range v.Members {
-		if len(ids) == 1 && m.InsteadOf == realnet.NodeName(ids[0]) {
+		if len(ids) == 1 && m.InsteadOf == serverdir.NodeName(ids[0]) {
 			return fmt.Sprintf("Wait for %s to finish replacing %s", m.ID, m.InsteadOf)
 		}
 	}
@@ -259,7 +259,7 @@ func (v *View) finalProblems() []string {
 	return slices.DeleteFunc(v.shortProblems(), func(text string) bool {
 		return slices.ContainsFunc(v.healthVerdict.Findings, func(f health.Finding) bool {
 			if f.Cause == health.Down && len(f.Servers) == 1 {
-				return v.topics[text] == realnet.NodeName(f.Servers[0])+" down"
+				return v.topics[text] == serverdir.NodeName(f.Servers[0])+" down"
 			}
 			return f.Text == text
 		})

@@ -17,7 +17,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/internal/server/health"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -209,7 +209,7 @@ func judge(evidence health.Evidence, problems ...string) *View {
 		}
 	}
 	if l := v.healthVerdict.Leader; l.ID != 0 {
-		v.Leader = realnet.NodeName(l.ID)
+		v.Leader = serverdir.NodeName(l.ID)
 		v.Term = l.Term
 		v.LeadsMs = l.ForMs
 		v.LeaderUnreachable = replies[uint64(l.ID)] == nil
@@ -234,12 +234,12 @@ func judge(evidence health.Evidence, problems ...string) *View {
 }
 
 func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
-	d := MemberView{ID: realnet.NodeName(raft.ID(m.GetId())), Address: m.GetAddress(), Role: "voter", State: "down"}
+	d := MemberView{ID: serverdir.NodeName(raft.ID(m.GetId())), Address: m.GetAddress(), Role: "voter", State: "down"}
 	if m.GetLearner() || m.GetLeaving() {
 		d.Role = cli.Either(m.GetLearner(), "learner", "outgoing")
 	}
 	if old := m.GetInsteadOf(); old != 0 {
-		d.InsteadOf = realnet.NodeName(raft.ID(old))
+		d.InsteadOf = serverdir.NodeName(raft.ID(old))
 	}
 	if r == nil {
 		return d
@@ -316,12 +316,12 @@ func (v *View) findOlderServers(replies map[uint64]*wire.StatusReply) {
 	var lead *wire.StatusReply
 	for id, r := range replies {
 		v.Level = max(v.Level, r.GetLevel(), uint32(chat.FirstLevel))
-		if realnet.NodeName(raft.ID(id)) == v.Leader {
+		if serverdir.NodeName(raft.ID(id)) == v.Leader {
 			lead = r
 		}
 	}
 	for _, m := range v.Members {
-		id, _ := realnet.ParseNode(m.ID)
+		id, _ := serverdir.ParseNode(m.ID)
 		if slices.Contains(lead.GetBehind(), uint64(id)) {
 			v.Older = append(v.Older, m.ID)
 		}

@@ -11,6 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/server/health"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // This file turns the problems from parleyd status into warnings, which package daemon sends to the administrators.
@@ -36,7 +37,7 @@ func Inspect(ctx context.Context, data, listen string) (*health.Verdict, chat.He
 // queries that server at its listening address, because behind NAT a server may be unable to reach its own advertised
 // address.
 func askFromServer(ctx context.Context, data, listen string) (v *View, self string) {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return new(View), ""
 	}
@@ -48,7 +49,7 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 	if own := localDialAddress(listen); !slices.Contains(addresses, own) {
 		addresses = append(addresses, own)
 	}
-	return AskWithKeys(ctx, addresses, keys), realnet.NodeName(home.ID)
+	return AskWithKeys(ctx, addresses, keys), serverdir.NodeName(home.ID)
 }
 
 // warningLook converts the view into the input of chat.WarningDebouncer for the server named self. ok is false if that

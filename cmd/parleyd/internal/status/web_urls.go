@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -24,7 +24,7 @@ type webAppView struct {
 
 func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 	for _, m := range v.Members {
-		id, _ := realnet.ParseNode(m.ID)
+		id, _ := serverdir.ParseNode(m.ID)
 		if r := replies[uint64(id)]; r.GetPage() != "" {
 			v.Pages = append(v.Pages, webAppView{m.ID, r.GetPage(), r.GetPageAddress(), r.GetPageTaken()})
 		}

@@ -27,6 +27,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // BackupCommand returns parleyd backup.
@@ -129,7 +130,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 	if c.data == "" {
 		return cli.ErrNoData
 	}
-	home, err := realnet.LoadHome(c.data)
+	home, err := serverdir.LoadHome(c.data)
 	if err != nil {
 		return cli.ExplainDataError(c.data, err)
 	}
@@ -170,7 +171,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 }
 
 // toFolder makes a scheduled backup, and its folder if need be. Its temporary data has the same place each time, so it removes what kill -9 has left.
-func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *serverdir.Home) error {
 	dir := filepath.Dir(c.file)
 	work := filepath.Join(dir, "."+schedule.Prefix(home)+"work")
 	_ = os.RemoveAll(work) // if that fails, the next steps tell why
@@ -193,7 +194,7 @@ func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Hom
 		full = c.data
 		err = c.inServerDirectory(create)
 	}
-	if realnet.DiskFull(err) {
+	if serverdir.DiskFull(err) {
 		return fmt.Errorf("%s is full: a backup temporarily needs about %s there. Free up space, or delete the oldest backups", full,
 			cli.Size(RoomForCopies(c.data, 4)).Rounded())
 	}
@@ -201,7 +202,7 @@ func (c *creation) toFolder(ctx context.Context, io cli.Stdio, home *realnet.Hom
 }
 
 // toFile verifies a backup in the directory own, and finishes it in out, which is beside its file.
-func (c *creation) toFile(ctx context.Context, io cli.Stdio, home *realnet.Home, own, out string) error {
+func (c *creation) toFile(ctx context.Context, io cli.Stdio, home *serverdir.Home, own, out string) error {
 	err := c.create(ctx, io, home, own, func(draft string, b *backup.Backup) (err error) {
 		if len(b.Files) > 0 || c.recipients != nil {
 			if draft, err = c.withFiles(ctx, b, draft, out); err != nil {
@@ -229,7 +230,7 @@ func (c *creation) publish(draft string) error {
 }
 
 // create writes a backup of the rows into the directory own, verifies it, and has it delivered.
-func (c *creation) create(ctx context.Context, io cli.Stdio, home *realnet.Home, own string, deliver func(draft string, b *backup.Backup) error) error {
+func (c *creation) create(ctx context.Context, io cli.Stdio, home *serverdir.Home, own string, deliver func(draft string, b *backup.Backup) error) error {
 	defer c.holdFiles()()
 	draft, scratch := filepath.Join(own, "backup"), cmp.Or(c.scratch, own)
 	end, err := c.write(ctx, home, draft, scratch)
@@ -271,7 +272,7 @@ func mustNotExist(file string) error {
 }
 
 // write has the server write its rows to a file, or reads what it holds if none runs, and says where that ends.
-func (c *creation) write(ctx context.Context, home *realnet.Home, file, scratch string) (end string, err error) {
+func (c *creation) write(ctx context.Context, home *serverdir.Home, file, scratch string) (end string, err error) {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return "", err

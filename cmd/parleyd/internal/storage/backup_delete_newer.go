@@ -11,8 +11,8 @@ import (
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/schedule"
 	"parley/internal/terminal/overview"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // The backups from before a restore, a failover or a rollback may go further than the point that the cluster went back
@@ -20,7 +20,7 @@ import (
 
 // describeOnlyCopies describes the data that only the selected leftovers in the folders have.
 func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Folder) (list []string, err error) {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (l *backupLocation) describeAbandoned(leftovers []schedule.Leftover) (list 
 }
 
 // describeBeyond describes what the location has of a former cluster after the restore's point, or returns "".
-func (l *backupLocation) describeBeyond(ancestor realnet.Ancestor) string {
+func (l *backupLocation) describeBeyond(ancestor serverdir.Ancestor) string {
 	cluster := ancestor.Cluster[:8]
 	index, what := l.newestOf(cluster)
 	if b := l.laterSkipped(cluster, false, pointOf(max(index, ancestor.Index), time.Time{})); b != nil {

@@ -20,6 +20,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // This file adds attachments to backups and restores them. A backup is first written with only its database rows, as a
@@ -31,7 +32,7 @@ import (
 // attachment that is deleted meanwhile is reported as missing.
 func (c *creation) holdFiles() (release func()) {
 	if cli.Exists(c.data, "files") { // taking a hold would create the folder
-		if release, err := realnet.HoldFiles(c.data); err == nil {
+		if release, err := serverdir.HoldFiles(c.data); err == nil {
 			return release
 		}
 	}
@@ -128,7 +129,7 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	}
 	if err := WriteSynced(
 		whole, func(w io.Writer) error { return c.writeWhole(ctx, w, b, draft) },
-	); realnet.DiskFull(err) {
+	); serverdir.DiskFull(err) {
 		return "", noRoom(free)
 	} else if err != nil {
 		return "", fmt.Errorf("write the backup: %w", err)
@@ -273,16 +274,16 @@ func describeFiles(w io.Writer, t fileTally) {
 // restoreWithFiles creates a data directory from a backup and the attachments in from. Unless acceptsLoss is set, it
 // creates nothing if an attachment is missing.
 func restoreWithFiles(
-	ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources, acceptsLoss bool,
+	ctx context.Context, b *backup.Backup, dir string, h serverdir.Home, from *fileSources, acceptsLoss bool,
 ) (t fileTally, err error) {
 	t.wanted = b.Files
 	if err := checkSpaceForFiles(b, dir); err != nil {
 		return t, err
 	}
 	err = showRestore(ctx, "restoring", b, func() error {
-		return b.RestoreWith(dir, h, func(to realnet.FileFolder) (err error) {
+		return b.RestoreWith(dir, h, func(to serverdir.FileFolder) (err error) {
 			t.missing, err = backupfiles.CopyWithRetries(ctx, "restoring the files", b.Files, from.list, to.Put)
-			if realnet.DiskFull(err) {
+			if serverdir.DiskFull(err) {
 				return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough space for the attachments: %w", err), noSpaceHint(dir))
 			} else if err == nil && !acceptsLoss {
 				return t.requireAll(b)
@@ -340,9 +341,9 @@ func noSpaceHint(dir string) string {
 }
 
 // restoreWithoutFiles creates a data directory from a backup's database rows, skipping its attachments.
-func restoreWithoutFiles(ctx context.Context, b *backup.Backup, dir string, h realnet.Home) error {
+func restoreWithoutFiles(ctx context.Context, b *backup.Backup, dir string, h serverdir.Home) error {
 	return showRestore(ctx, "restoring", b, func() error {
-		return b.RestoreWith(dir, h, func(realnet.FileFolder) error { return nil })
+		return b.RestoreWith(dir, h, func(serverdir.FileFolder) error { return nil })
 	})
 }
 

@@ -18,8 +18,8 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/backup/schedule"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 const (
@@ -34,12 +34,12 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func homeOf(cluster byte, id raft.ID) *realnet.Home {
-	return &realnet.Home{Birth: realnet.Birth{Cluster: [16]byte{cluster}, Epoch: 1}, ID: id}
+func homeOf(cluster byte, id raft.ID) *serverdir.Home {
+	return &serverdir.Home{Birth: serverdir.Birth{Cluster: [16]byte{cluster}, Epoch: 1}, ID: id}
 }
 
 // writeBackup writes a backup with a real head and sum, and no rows.
-func writeBackup(t *testing.T, file string, h *realnet.Home, at time.Time, index raft.Index) {
+func writeBackup(t *testing.T, file string, h *serverdir.Home, at time.Time, index raft.Index) {
 	var b bytes.Buffer
 	must(t, backup.Write(&b, h, store.Snapshot{Mark: raft.Mark{Index: index}, Size: 100},
 		bytes.NewReader(make([]byte, 100)), at))
@@ -47,7 +47,7 @@ func writeBackup(t *testing.T, file string, h *realnet.Home, at time.Time, index
 }
 
 // putBackup writes a backup under the name that a schedule would give it.
-func putBackup(t *testing.T, dir string, h *realnet.Home, at time.Time, index raft.Index) string {
+func putBackup(t *testing.T, dir string, h *serverdir.Home, at time.Time, index raft.Index) string {
 	file := filepath.Join(dir, schedule.Prefix(h)+at.UTC().Format("20060102T150405Z")+".backup")
 	writeBackup(t, file, h, at, index)
 	return file
@@ -59,10 +59,10 @@ func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
 	data := t.TempDir()
-	birth, err := realnet.NewBirth("home", []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
+	birth, err := serverdir.NewBirth("home", []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}}, chat.DefaultSettings())
 	must(t, err)
-	home := realnet.Home{Birth: birth, ID: 1}
-	must(t, realnet.CreateHome(data, home, func(string, *realnet.Home) error { return nil }))
+	home := serverdir.Home{Birth: birth, ID: 1}
+	must(t, serverdir.CreateHome(data, home, func(string, *serverdir.Home) error { return nil }))
 	must(t, setup.Remember(data, setup.Remembered{"backups": setup.Off, schedule.RecipientKey: someKey}))
 	must(t, os.WriteFile(filepath.Join(data, schedule.FormerFoldersFile), []byte(folder), 0o600))
 	writeBackup(t, filepath.Join(folder, "ours.backup"), &home, time.Now(), 1)

@@ -15,7 +15,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backuplog"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // branchView is one history in the output of parleyd backup history.
@@ -132,7 +132,7 @@ func (l *backupLocation) readRoute(v *branchView, route backuplog.RestorePath, s
 	if route.Base.Index < route.To.Index {
 		result, err = l.replay(route, scratch, nil)
 	}
-	if err != nil && l.ctx.Err() == nil && !realnet.DiskFull(err) {
+	if err != nil && l.ctx.Err() == nil && !serverdir.DiskFull(err) {
 		for _, part := range l.Salvage(route, err) {
 			_ = l.readRoute(v, part, scratch) // only the first error is reported
 		}

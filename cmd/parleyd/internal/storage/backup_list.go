@@ -18,7 +18,7 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // backup list and backup cat must work when a server's data is corrupt, so they don't require a running server, a store
@@ -48,7 +48,7 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 		}
 		found = append(found, list...)
 	}
-	if home, err := realnet.LoadHome(data); err == nil {
+	if home, err := serverdir.LoadHome(data); err == nil {
 		own := historyOf(data, home)
 		found = slices.DeleteFunc(found, func(b schedule.ListedBackup) bool { return !own.has(b.Cluster) })
 	}
@@ -65,14 +65,14 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 // and those whose data recover has set aside there.
 type history []string
 
-func historyOf(data string, home *realnet.Home) history {
+func historyOf(data string, home *serverdir.Home) history {
 	ids := history{fmt.Sprintf("%x", home.Cluster)}
 	for _, a := range home.Ancestors {
 		ids = append(ids, a.Cluster)
 	}
 	kept, _ := fs.Glob(os.DirFS(data), "before-recover-*") // the pattern is valid
 	for _, name := range kept {
-		if old, err := realnet.LoadHome(filepath.Join(data, name)); err == nil {
+		if old, err := serverdir.LoadHome(filepath.Join(data, name)); err == nil {
 			ids = append(ids, fmt.Sprintf("%x", old.Cluster))
 		}
 	}

@@ -22,8 +22,8 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // restoreFlags holds the flags of parleyd backup restore.
@@ -163,7 +163,7 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 		err = f.Found(cmd, io, setup.Founding{
 			Command: "parleyd backup restore FILE --name NAME",
 			Birth:   r.birth,
-			Create:  func(dir string, h realnet.Home) error { return r.create(ctx, io.Err, dir, h) },
+			Create:  func(dir string, h serverdir.Home) error { return r.create(ctx, io.Err, dir, h) },
 		})
 		if err != nil {
 			return err
@@ -189,7 +189,7 @@ type restoration struct {
 }
 
 // birth returns the new cluster's configuration on the first founder.
-func (r *restoration) birth(members []realnet.Member) (realnet.Birth, error) {
+func (r *restoration) birth(members []serverdir.Member) (serverdir.Birth, error) {
 	b := r.backup
 	birth, err := b.BirthAt(cmp.Or(r.flags.Cluster, b.Head.Name), members, time.Now())
 	if err != nil {
@@ -201,7 +201,7 @@ func (r *restoration) birth(members []realnet.Member) (realnet.Birth, error) {
 }
 
 // followFirstFounder fails unless this founder comes to the same changes as the one that created the token.
-func (r *restoration) followFirstFounder(birth *realnet.Birth) error {
+func (r *restoration) followFirstFounder(birth *serverdir.Birth) error {
 	b := r.backup
 	if len(r.diff.Changes()) == 0 {
 		if b.Founds(birth) { // the first founder has changed nothing
@@ -224,7 +224,7 @@ func (r *restoration) followFirstFounder(birth *realnet.Birth) error {
 			"Or restore only one server, and then add the others")
 }
 
-func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h realnet.Home) (err error) {
+func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h serverdir.Home) (err error) {
 	f := r.flags
 	if f.Token != "" {
 		if err := r.followFirstFounder(&h.Birth); err != nil {
@@ -237,7 +237,7 @@ func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h rea
 	} else {
 		files, err = restoreWithFiles(ctx, r.backup, dir, h, r.from, f.acceptLoss || f.damaged)
 	}
-	if errors.Is(err, realnet.ErrExists) && f.forgetAccessKey != nil { // the directory belongs to something else
+	if errors.Is(err, serverdir.ErrExists) && f.forgetAccessKey != nil { // the directory belongs to something else
 		err = errors.Join(err, f.forgetAccessKey())
 	}
 	if err != nil {
@@ -279,7 +279,7 @@ func (r *review) reportBackup(w io.Writer, file, dir string) {
 	}
 }
 
-func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *realnet.Home, resumesBackups bool) {
+func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *serverdir.Home, resumesBackups bool) {
 	if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup && !resumesBackups {
 		fmt.Fprintln(w, "Backups are off on this server. To enable them, start it with --backups DIR.")
 	}

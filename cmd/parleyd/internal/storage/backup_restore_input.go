@@ -19,6 +19,7 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 )
 
 // The usual restore is given only a location and a key. This file supplies the rest from defaults and prompts, before
@@ -68,7 +69,7 @@ func (f *restoreFlags) checkUnoccupied() error {
 	if !cli.Exists(f.Dir(), "node.json") {
 		return nil
 	}
-	return cli.Misconfigured(fmt.Errorf("%s %w: it already contains a server", f.Dir(), realnet.ErrExists), occupiedRemedy)
+	return cli.Misconfigured(fmt.Errorf("%s %w: it already contains a server", f.Dir(), serverdir.ErrExists), occupiedRemedy)
 }
 
 // chooseServer completes --name, --peers and --listen. Without --name, --peers and --cluster, the new cluster has one
@@ -85,7 +86,7 @@ func (f *restoreFlags) chooseServer(cmd *cobra.Command, terminal cli.Stdio) erro
 		return cli.Usage("--cluster needs --name, this server's name in the first server's --peers")
 	}
 	f.Name = cmp.Or(f.Name, "n1")
-	if _, err := realnet.ParseNode(f.Name); err != nil || hasMembers {
+	if _, err := serverdir.ParseNode(f.Name); err != nil || hasMembers {
 		return nil // Found reports an invalid name
 	}
 	address, err := f.chooseAddress(cmd.Context(), terminal)
@@ -110,7 +111,7 @@ func (f *restoreFlags) chooseAddress(ctx context.Context, terminal cli.Stdio) (s
 			return "", cli.Usage("--advertise: %v", err)
 		}
 		return address, nil
-	case realnet.CheckAdvertised(f.Listen) == nil:
+	case serverdir.CheckAdvertised(f.Listen) == nil:
 		return f.Listen, nil
 	case !isTyped:
 		return "", cli.Fail(cli.ExitUsage, errors.New("the restore needs the new server's address"),
@@ -139,7 +140,7 @@ func parseAddress(text string) (string, error) {
 	if !strings.Contains(text, ":") || net.ParseIP(host) != nil {
 		text = net.JoinHostPort(host, client.DefaultPort)
 	}
-	return text, realnet.CheckAdvertised(text)
+	return text, serverdir.CheckAdvertised(text)
 }
 
 // isBehindNAT reports whether an address resolves to an IP address that this machine doesn't have. A name that doesn't

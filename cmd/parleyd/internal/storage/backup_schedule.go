@@ -19,6 +19,7 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/internal/text/settingtext"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // ScheduleFlags holds the backup flags of parleyd serve.
@@ -120,11 +121,11 @@ their checksums, so no key is needed.`,
 }
 
 // loadHomeAndPlan loads the server's configuration and backup plan. command is used in the usage error.
-func loadHomeAndPlan(data, command string) (home *realnet.Home, plan schedule.Plan, err error) {
+func loadHomeAndPlan(data, command string) (home *serverdir.Home, plan schedule.Plan, err error) {
 	if data == "" {
 		return nil, plan, cli.Usage("%s requires --data DIR, the server's data directory", command)
 	}
-	if home, err = realnet.LoadHome(data); err != nil {
+	if home, err = serverdir.LoadHome(data); err != nil {
 		return nil, plan, cli.ExplainDataError(data, err)
 	}
 	if plan, err = schedule.LastKnownPlan(DataDir(data), nil); err != nil {
@@ -140,13 +141,13 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	}
 	if plan.Dir == "" {
 		fmt.Fprintf(io.Out, "Backups are off on %s. %s\n",
-			realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.FlagDir() == setup.Off,
+			serverdir.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.FlagDir() == setup.Off,
 				"To undo the earlier --backups off, start it with --backups DIR or --backups default",
 				"To enable them there, start it with --backups DIR. To enable them on all servers: parleyd set backup-every 1d")))
 		return nil
 	}
 	fmt.Fprintf(io.Out, "%s creates a backup every %v in %s and keeps at least the latest %d.\n",
-		realnet.NodeName(home.ID), strings.TrimPrefix(cli.FormatDuration(time.Duration(plan.Every)), "1 "), plan.Dir, plan.Keep)
+		serverdir.NodeName(home.ID), strings.TrimPrefix(cli.FormatDuration(time.Duration(plan.Every)), "1 "), plan.Dir, plan.Keep)
 	recipients, err := plan.Recipients()
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // parleyd backup setup checks all that it can before it changes anything. Only the server can show that backups really
@@ -82,7 +83,7 @@ type backupSetup struct {
 	identities  backupcrypt.Identities
 	isNewKey    bool
 
-	home     *realnet.Home
+	home     *serverdir.Home
 	plan     schedule.Plan     // of the server, at the start
 	settings map[string]string // of the cluster, at the start
 	undo     []func(context.Context) error

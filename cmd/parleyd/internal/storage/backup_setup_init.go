@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/setup"
 	"parley/internal/backup/schedule"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // InitialSetup holds the flags with which parleyd init does the work of parleyd backup setup.
@@ -96,7 +96,7 @@ func (s *backupSetup) createServer(create func() error) error {
 		return cli.ExplainDataError(s.data, absent)
 	}
 	created := create()
-	if errors.Is(created, realnet.ErrExists) { // the files belong to someone else
+	if errors.Is(created, serverdir.ErrExists) { // the files belong to someone else
 		return created
 	}
 	s.onFailure(func(context.Context) error {
@@ -115,7 +115,7 @@ func (s *backupSetup) createServer(create func() error) error {
 }
 
 func (s *backupSetup) requestSetup(context.Context) (err error) {
-	if s.home, err = realnet.LoadHome(s.data); err != nil {
+	if s.home, err = serverdir.LoadHome(s.data); err != nil {
 		return err
 	}
 	return schedule.RequestSetup(s.data, s.location, s.recipient)

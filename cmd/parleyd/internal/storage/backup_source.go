@@ -17,6 +17,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -31,7 +32,7 @@ const aloneCaveat = "Another server may have newer data, because no majority was
 // fetch passes a snapshot of the server's rows to take. If the snapshot was read from the data directory, end describes
 // where its log ends.
 func (c *creation) fetch(
-	ctx context.Context, home *realnet.Home, scratch string, take realnet.TakeSnapshot,
+	ctx context.Context, home *serverdir.Home, scratch string, take realnet.TakeSnapshot,
 ) (end string, err error) {
 	fromFiles := func(caveat string) func(*realnet.Whole) error {
 		return func(w *realnet.Whole) error {
@@ -71,7 +72,7 @@ func (c *creation) fetch(
 // explainReadError adds advice to an error from reading the data directory. A disk-full error is left to the caller,
 // which knows which disk is full.
 func (c *creation) explainReadError(err error) error {
-	if realnet.DiskFull(err) {
+	if serverdir.DiskFull(err) {
 		return err
 	}
 	return cli.ExplainDataError(c.data, err)
@@ -79,7 +80,7 @@ func (c *creation) explainReadError(err error) error {
 
 // requestSnapshot asks the running server for a snapshot and passes it to take. It gives up as soon as it is clear that
 // the server can't provide one.
-func (c *creation) requestSnapshot(ctx context.Context, home *realnet.Home, take realnet.TakeSnapshot) error {
+func (c *creation) requestSnapshot(ctx context.Context, home *serverdir.Home, take realnet.TakeSnapshot) error {
 	defer ShowSnapshotProgress(ctx, c.data, filepath.Join(c.data, "store"))()
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
@@ -103,7 +104,7 @@ func (c *creation) requestSnapshot(ctx context.Context, home *realnet.Home, take
 // watchServer returns an error once the server can't provide a backup, or nil when ctx is done. A large snapshot can
 // take minutes to start, so silence proves nothing. Instead it probes by reading the settings, which needs a majority
 // just as a backup does.
-func (c *creation) watchServer(ctx context.Context, home *realnet.Home, arriving *atomic.Bool) error {
+func (c *creation) watchServer(ctx context.Context, home *serverdir.Home, arriving *atomic.Bool) error {
 	for told := false; ; {
 		begin := time.Now()
 		probe, cancel := context.WithTimeout(ctx, majorityTimeout)
@@ -133,7 +134,7 @@ func (c *creation) watchServer(ctx context.Context, home *realnet.Home, arriving
 	}
 }
 
-func (c *creation) unavailableError(home *realnet.Home, why string) error {
+func (c *creation) unavailableError(home *serverdir.Home, why string) error {
 	alone := cli.DirOf(c.data).Command("parleyd backup create " + shell.Path(c.file))
 	if c.scratch != "" {
 		alone += " --scratch " + shell.Path(c.scratch)
@@ -143,6 +144,6 @@ func (c *creation) unavailableError(home *realnet.Home, why string) error {
 	} else if c.unencrypted {
 		alone += " --unencrypted"
 	}
-	return cli.Fail(cli.ExitNoServer, fmt.Errorf("no backup was created: %s %s", realnet.NodeName(home.ID), why),
+	return cli.Fail(cli.ExitNoServer, fmt.Errorf("no backup was created: %s %s", serverdir.NodeName(home.ID), why),
 		"to back up only this server's data, without stopping it:  "+alone+" --alone")
 }

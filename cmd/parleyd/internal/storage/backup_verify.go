@@ -17,8 +17,8 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 func newBackupVerify(io cli.Stdio) *cobra.Command {
@@ -118,7 +118,7 @@ func (e *missingFilesError) Error() string {
 // backupProducer is a server on this machine that writes its scheduled backups to the location that is being verified.
 type backupProducer struct {
 	data       string
-	home       *realnet.Home
+	home       *serverdir.Home
 	plan       schedule.Plan
 	lastCopied uint64 // read before the location is listed
 }
@@ -152,7 +152,7 @@ func findWriters(ctx context.Context, file string) (found []backupProducer) {
 }
 
 func (w backupProducer) complain(io cli.Stdio, c schedule.ProblemReport) {
-	name := realnet.NodeName(w.home.ID)
+	name := serverdir.NodeName(w.home.ID)
 	if err := schedule.ReportProblem(w.data, w.plan, c); err != nil {
 		fmt.Fprintf(io.Err, "warning: cannot notify %s that its backups are corrupt: %v\n", name, err)
 	} else {

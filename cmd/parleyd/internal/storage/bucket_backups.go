@@ -13,14 +13,14 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // toBucket creates a scheduled backup in a bucket. The rows are first written and verified in the data directory.
 // Attachments are uploaded directly, so they need no local space.
-func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *serverdir.Home) error {
 	at, err := bucket.Parse(c.file)
 	if err != nil {
 		return cli.Usage("%v", err)

@@ -12,6 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/store"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -50,12 +51,12 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 	if err := realnet.MayServe(data); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("no data was discarded, because this server must not run again: %w", err))
 	}
-	err := realnet.LookInto(data, func(h *realnet.Home, s *sqlite.Store, rec store.Recovered) error {
+	err := realnet.LookInto(data, func(h *serverdir.Home, s *sqlite.Store, rec store.Recovered) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
 		// runs that is not, the one that was seen running last remains, whoever condemns whom at the same time.
 		if h.Alone() {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("cannot discard the data of %s: it is the only server, so there is no other copy",
-				realnet.NodeName(h.ID)), "")
+				serverdir.NodeName(h.ID)), "")
 		}
 		heir, err := findHeir(h, status.Ask(ctx, status.AddressesOf(h)), rec.Raft.Compact.Index)
 		if err != nil {
@@ -66,18 +67,18 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 		}
 		fmt.Fprintf(io.Out,
 			"%s will discard its data at its next start and copy it from the other servers. %s has a complete copy.\n",
-			realnet.NodeName(h.ID), heir)
+			serverdir.NodeName(h.ID), heir)
 		return nil
 	})
 	return cli.ExplainDataError(data, err)
 }
 
 // findHeir gives a server that runs, is not condemned, and has all entries up to compact in its rows.
-func findHeir(h *realnet.Home, v *status.View, compact raft.Index) (string, error) {
+func findHeir(h *serverdir.Home, v *status.View, compact raft.Index) (string, error) {
 	var why []string
 	for _, m := range v.Members {
 		switch {
-		case m.ID == realnet.NodeName(h.ID), v.ID != fmt.Sprintf("%x", h.Cluster):
+		case m.ID == serverdir.NodeName(h.ID), v.ID != fmt.Sprintf("%x", h.Cluster):
 		case m.State == "down":
 			why = append(why, m.ID+" does not answer")
 		case m.Role == "learner":

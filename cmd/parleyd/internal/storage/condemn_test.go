@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"parley/cmd/parleyd/internal/status"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // Who could not give back what this server's log has no more is no reason to condemn its rows.
 func TestWhoIsAnHeir(t *testing.T) {
-	h := &realnet.Home{ID: 1}
+	h := &serverdir.Home{ID: 1}
 	sound := status.MemberView{ID: "n2", State: "follower", Durable: 100}
 	for _, c := range []struct {
 		name string

@@ -20,6 +20,7 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // fileSources is the list of locations in which a command looks for attachments, in the order they were added.
@@ -37,7 +38,7 @@ func (s *fileSources) close() {
 
 // addServer adds the attachment folder of a data directory.
 func (s *fileSources) addServer(data string) {
-	s.list = append(s.list, backupfiles.Source{Name: data, Get: realnet.FilesIn(data).Get})
+	s.list = append(s.list, backupfiles.Source{Name: data, Get: serverdir.FilesIn(data).Get})
 }
 
 // addPeers adds the other members of the data directory's cluster.
@@ -47,7 +48,7 @@ func (s *fileSources) addPeers(data string) {
 		s.addFailed("the other servers", err)
 	}
 	for _, p := range peers {
-		s.list = append(s.list, backupfiles.RemoteSource(realnet.NodeName(p.ID), p.Get))
+		s.list = append(s.list, backupfiles.RemoteSource(serverdir.NodeName(p.ID), p.Get))
 		s.closers = append(s.closers, p.Close)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // FilesCommand returns parleyd files.
@@ -46,7 +47,7 @@ const maxFilesShown = 50
 
 // fileSurvey lists the attachments that are lost or missing from some server, as reported by the running server.
 type fileSurvey struct {
-	home *realnet.Home
+	home *serverdir.Home
 	list []replica.SurveyedFile // sorted by ID
 }
 
@@ -70,7 +71,7 @@ func fetchFileSurvey(ctx context.Context, data string) (s fileSurvey, err error)
 			after = s.list[len(s.list)-1].ID
 		}
 	}
-	s.home, err = realnet.LoadHome(data)
+	s.home, err = serverdir.LoadHome(data)
 	return s, cli.ExplainDataError(data, err)
 }
 
@@ -102,7 +103,7 @@ func (s fileSurvey) views(list []replica.SurveyedFile) []fileView {
 func nodeNames(ids []raft.ID) []string {
 	names := []string{}
 	for _, id := range ids {
-		names = append(names, realnet.NodeName(id))
+		names = append(names, serverdir.NodeName(id))
 	}
 	return names
 }
@@ -283,7 +284,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	}
 	t := fileTally{wanted: wanted}
 	if t.missing, err = backupfiles.Copy(
-		ctx, "importing the files", wanted, from.list, realnet.FilesIn(data).Put,
+		ctx, "importing the files", wanted, from.list, serverdir.FilesIn(data).Put,
 	); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("import files: %w", err))
 	}

@@ -20,6 +20,7 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 func newFilesBucket(io cli.Stdio, data *string) *cobra.Command {
@@ -59,8 +60,8 @@ parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 	return cmd
 }
 
-func readExternalConfig(ctx context.Context, data string) (home *realnet.Home, o realnet.ExternalServices, err error) {
-	if home, err = realnet.LoadHome(data); err != nil {
+func readExternalConfig(ctx context.Context, data string) (home *serverdir.Home, o realnet.ExternalServices, err error) {
+	if home, err = serverdir.LoadHome(data); err != nil {
 		return nil, o, cli.ExplainDataError(data, err)
 	}
 	err = cli.AskServer(ctx, data, func(ctx context.Context) (err error) {

@@ -13,6 +13,7 @@ import (
 	"parley/core/raft"
 	"parley/core/store"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // LogCommand returns parleyd log.
@@ -63,11 +64,11 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 
 // describeEnd says where the log of a server ends that does not run, and where that is which the server did not know to be
 // committed: it may have been acknowledged.
-func describeEnd(h *realnet.Home, last raft.Mark, committed raft.Index, where string) string {
+func describeEnd(h *serverdir.Home, last raft.Mark, committed raft.Index, where string) string {
 	if last.Index == 0 {
-		return fmt.Sprintf("The log of %s is empty.\n", realnet.NodeName(h.ID))
+		return fmt.Sprintf("The log of %s is empty.\n", serverdir.NodeName(h.ID))
 	}
-	text := fmt.Sprintf("The log of %s ends at entry %d (term %d).\n", realnet.NodeName(h.ID), last.Index, last.Term)
+	text := fmt.Sprintf("The log of %s ends at entry %d (term %d).\n", serverdir.NodeName(h.ID), last.Index, last.Term)
 	switch first := committed + 1; {
 	case first == last.Index:
 		text += fmt.Sprintf("Entry %d may not have been committed. It is %s.\n", first, where)
@@ -78,13 +79,13 @@ func describeEnd(h *realnet.Home, last raft.Mark, committed raft.Index, where st
 }
 
 // whoHasMore says how to find the server that has all that was acknowledged, if it need not be this one.
-func whoHasMore(h *realnet.Home) string {
+func whoHasMore(h *serverdir.Home) string {
 	if h.Alone() {
 		return ""
 	}
 	return fmt.Sprintf("%s is not running, and another server may have newer data. If a majority is running, back up one of\n"+
 		"those servers. Otherwise, run parleyd log inspect on %d of the data directories. The log with the highest last term, and\n"+
-		"then the highest last entry, has every acknowledged message\n", realnet.NodeName(h.ID), len(h.Configuration().Voters)/2+1)
+		"then the highest last entry, has every acknowledged message\n", serverdir.NodeName(h.ID), len(h.Configuration().Voters)/2+1)
 }
 
 // checkLog follows the chain from the compacted entry to the last.

@@ -27,9 +27,9 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // With --at, a command's argument is a backup location instead of a backup. withBackup then replays the segments of
@@ -204,7 +204,7 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store, data st
 			ownerOf[e.Name] = backuplog.ServerOf(parts[1])
 		}
 	}
-	if home, err := realnet.LoadHome(data); err == nil && data != "" {
+	if home, err := serverdir.LoadHome(data); err == nil && data != "" {
 		l.cluster = backuplog.ServerOf(schedule.Prefix(home)).Cluster()
 		own := historyOf(data, home)
 		isOther := func(name string) bool { return !own.has(ownerOf[name].Cluster()) }
@@ -363,7 +363,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.RestorePath, scrat
 			return nil
 		}
 		first = cmp.Or(first, err)
-		if l.ctx.Err() != nil || realnet.DiskFull(err) {
+		if l.ctx.Err() != nil || serverdir.DiskFull(err) {
 			break
 		} else if errors.As(err, new(*backuplog.SegmentError)) {
 			isBroken[route.Chain] = true

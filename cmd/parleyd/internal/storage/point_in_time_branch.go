@@ -8,8 +8,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backuplog"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // After a restore, a location can hold the backups of several related clusters. The latest point is in the one that is
@@ -103,7 +103,7 @@ func (l *backupLocation) checkOnlyCluster(used string) error {
 	for _, b := range slices.Backward(l.skipped) {
 		other := b.Server.Cluster()
 		_, isReadable := l.lineages[other]
-		isAncestor := func(a realnet.Ancestor) bool { return strings.HasPrefix(a.Cluster, other) }
+		isAncestor := func(a serverdir.Ancestor) bool { return strings.HasPrefix(a.Cluster, other) }
 		if !isReadable && !slices.ContainsFunc(l.lineages[used], isAncestor) {
 			return cli.Fail(cli.ExitUsage,
 				fmt.Errorf("%s holds several clusters, and %s cannot be read: %w", l.name(), b.Name, b.err),

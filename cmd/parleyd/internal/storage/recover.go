@@ -28,6 +28,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/trust"
 	"parley/realnet/web"
@@ -110,14 +111,14 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	if accessOf(ctx).point != nil && r.from == "" {
 		return cli.Usage("--at requires --from with the directory or URL of the backups")
 	}
-	if err := realnet.CheckAdvertised(r.advertise); r.advertise != "" && err != nil {
+	if err := serverdir.CheckAdvertised(r.advertise); r.advertise != "" && err != nil {
 		return cli.Usage("--advertise: %v", err)
 	}
 	if err := r.validate(); err != nil {
 		return err
 	}
 	ctx = r.withSpools(ctx, std.Err)
-	kept, err := realnet.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
+	kept, err := serverdir.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
 		if r.from != "" {
 			return r.createFromBackup(ctx, std.Err, next, hold)
 		}
@@ -128,7 +129,7 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	}
 	report, err := bounded.ReadFile(filepath.Join(r.data, recoveryReportFile), bounded.Record)
 	fmt.Fprintf(std.Out, "%sThe old data is kept in %s.\n", cli.ForPod(string(report)), kept)
-	if r.keptEverything && realnet.MarkExpirable(kept) == nil { // otherwise they stay, and status says so
+	if r.keptEverything && serverdir.MarkExpirable(kept) == nil { // otherwise they stay, and status says so
 		fmt.Fprintln(std.Err, "The new cluster contains all of the old data, so the old data expires with the backups of its time.")
 	}
 	dir := cli.DirOf(r.data)
@@ -150,7 +151,7 @@ func (r *recovery) advice() string {
 
 // createFromOwnData builds the new data directory in next, by exporting the old server as a backup and restoring that.
 func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, hold func() error) error {
-	old, err := realnet.LoadHome(r.data)
+	old, err := serverdir.LoadHome(r.data)
 	if err != nil {
 		return err
 	}
@@ -202,7 +203,7 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 		if err != nil {
 			return err
 		}
-		source := cli.Either(newest.source != nil, "its backups", "the data of "+realnet.NodeName(old.ID))
+		source := cli.Either(newest.source != nil, "its backups", "the data of "+serverdir.NodeName(old.ID))
 		r.seal(&home, old, fmt.Sprintf("recovered the cluster from %s, up to log entry %d", source, newest.Head.Index))
 		r.keptEverything = r.keptEverything && newest.source == nil
 		if !r.trial {
@@ -229,7 +230,7 @@ func (r *recovery) reviewOwnData(ctx context.Context, newest newestData, scratch
 }
 
 // seal completes the new cluster's configuration with the result of the review. did is for the audit log.
-func (r *recovery) seal(home, old *realnet.Home, did string) {
+func (r *recovery) seal(home, old *serverdir.Home, did string) {
 	home.Chosen = slices.Compact(slices.Sorted(slices.Values(slices.Concat(home.Chosen, old.ChosenSettings()))))
 	r.review.amend(&home.Birth, did)
 	r.review.backup.Seal(&home.Birth)
@@ -238,7 +239,7 @@ func (r *recovery) seal(home, old *realnet.Home, did string) {
 // buildDataDir restores a backup's database rows into the directory next. The attachments stay in the server's existing
 // directory.
 func (r *recovery) buildDataDir(
-	ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *realnet.Home,
+	ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *serverdir.Home,
 ) error {
 	address := home.Address(home.ID)
 	if err := restoreWithoutFiles(ctx, b, next, *home); err != nil {
@@ -264,20 +265,20 @@ func (r *recovery) buildDataDir(
 }
 
 // checkServer fails if this server must not be recovered at the given address.
-func (r *recovery) checkServer(old *realnet.Home, address string) error {
+func (r *recovery) checkServer(old *serverdir.Home, address string) error {
 	insists := r.force && r.advertise != ""
 	if old.Configuration().Removed(old.ID) && !insists {
 		return cli.Misconfigured(realnet.ErrRemoved,
 			"it is missing everything since its removal. If no other directory is left, add --force and --advertise HOST:PORT")
 	}
-	hasAddress := func(m realnet.Member) bool { return replica.SameAddress(m.Address, address) }
+	hasAddress := func(m serverdir.Member) bool { return replica.SameAddress(m.Address, address) }
 	if r.trial && slices.ContainsFunc(old.Servers(), hasAddress) {
 		return cli.Usage("--trial requires an address that no server of the cluster uses: add --advertise HOST:PORT")
 	}
 	return r.checkOwnsFiles(old, address)
 }
 
-func exportBackup(w *realnet.Whole, old *realnet.Home, file string) error {
+func exportBackup(w *realnet.Whole, old *serverdir.Home, file string) error {
 	return w.Export(func(s store.Snapshot, from io.Reader) error {
 		f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
@@ -289,26 +290,26 @@ func exportBackup(w *realnet.Whole, old *realnet.Home, file string) error {
 
 // newHome returns the configuration of the new cluster's only server. claim is presented to the old cluster's servers
 // to make them stop.
-func (r *recovery) newHome(b *backup.Backup, old *realnet.Home, address, claim string) (realnet.Home, error) {
-	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
+func (r *recovery) newHome(b *backup.Backup, old *serverdir.Home, address, claim string) (serverdir.Home, error) {
+	birth, err := b.BirthAt(old.Name, []serverdir.Member{{ID: old.ID, Address: address}}, time.Now())
 	if err != nil {
-		return realnet.Home{}, err
+		return serverdir.Home{}, err
 	}
 	// Keep the claims that make the servers of all earlier clusters stop, because those servers could also come back.
 	if !r.trial {
 		copy(birth.Ancestors, old.Ancestors)
 	}
 	birth.Ancestors[len(old.Ancestors)].Claim = claim
-	return realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}, nil
+	return serverdir.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}, nil
 }
 
 // finishReport adds the last lines to the report, and stores it in the new directory.
-func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Home, address string) error {
+func (r *recovery) finishReport(next string, b *backup.Backup, home *serverdir.Home, address string) error {
 	if !r.trial {
 		r.report.WriteString(confirmRestoreAdvice(r.data, b))
 	}
 	fmt.Fprintf(&r.report, "Recovered cluster %q (epoch %d). Its only server is %s, at %s.\n",
-		home.Name, home.Epoch, realnet.NodeName(home.ID), address)
+		home.Name, home.Epoch, serverdir.NodeName(home.ID), address)
 	f, err := os.OpenFile(filepath.Join(next, recoveryReportFile), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -320,7 +321,7 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 // protectBackups stops the new cluster from pruning backups that it can't replace. If the store was corrupt, its
 // backups may contain more than it does. If this directory is a copy, the backups belong to the original server, and so
 // does the backup folder unless the copy takes over the original's address.
-func (r *recovery) protectBackups(old *realnet.Home, address string) error {
+func (r *recovery) protectBackups(old *serverdir.Home, address string) error {
 	isCopy := r.trial || !old.IsInPlaceRecovery(address)
 	isComplete := !r.damaged && r.from == "" && !r.leavesNewerBackups
 	if !isCopy && isComplete {
@@ -343,7 +344,7 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 
 // forgetAddresses clears the remembered listen addresses of a copy at a different address, so that it doesn't take the
 // original's ports. It also clears a remembered --listen that would override the one passed to recover.
-func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
+func (r *recovery) forgetAddresses(old *serverdir.Home, address string) error {
 	known, _ := setup.Recall(r.data) // the next start reports a corrupt file
 	isCopy := (r.trial || !old.IsInPlaceRecovery(address)) && !replica.SameAddress(address, old.Address(old.ID))
 	changes := setup.Remembered{}
@@ -378,7 +379,7 @@ func (r *recovery) recoveryClaim(w *realnet.Whole, address string, answering []r
 	if r.trial {
 		return ""
 	}
-	claim, stops := w.RecoveryClaim(address, answering)
+	claim, stops := w.Home.RecoveryClaim(&w.Found, address, answering)
 	if !stops {
 		r.report.WriteString("The old cluster is still running, so its servers won't shut down when they contact this one.\n")
 	} else if !w.Home.IsInPlaceRecovery(address) {
@@ -421,7 +422,7 @@ func (r *recovery) describeLogEnd(w *realnet.Whole) {
 // checkOtherServers returns the members that respond. Unless --force is set, it fails if any server is still running or
 // was already recovered, because recovery is then probably the wrong remedy. end is the last log index that the new
 // cluster would have.
-func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
+func (r *recovery) checkOtherServers(ctx context.Context, home *serverdir.Home,
 	end raft.Index) (answering []raft.ID, err error) {
 	if r.trial { // the real cluster is expected to be running
 		return nil, nil

@@ -13,8 +13,8 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
 	"parley/internal/backup/schedule"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // recover --from restores a backup in place. It keeps the old store and needs no second directory, which a Kubernetes
@@ -22,7 +22,7 @@ import (
 
 // createFromBackup builds the new data directory from a backup. The old store serves only to review that backup.
 func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
-	old, err := realnet.LoadHome(r.data)
+	old, err := serverdir.LoadHome(r.data)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 		if err != nil {
 			return err
 		}
-		birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
+		birth, err := b.BirthAt(old.Name, []serverdir.Member{{ID: old.ID, Address: address}}, time.Now())
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 		if r.trial {
 			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a test recovery never stops the old servers
 		}
-		home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
+		home := serverdir.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
 		r.seal(&home, old, restoredBackup(b))
 		r.review.reportBackup(&r.report, file, r.data)
 		return r.buildDataDir(ctx, b, from, next, old, &home)
@@ -105,7 +105,7 @@ func (r *recovery) reviewBackup(ctx context.Context, file string) error {
 }
 
 // checkBackup fails if a backup must not replace the server's data.
-func (r *recovery) checkBackup(ctx context.Context, old *realnet.Home, b *backup.Backup) error {
+func (r *recovery) checkBackup(ctx context.Context, old *serverdir.Home, b *backup.Backup) error {
 	if !historyOf(r.data, old).has(b.Head.Cluster) {
 		return cli.Fail(cli.ExitNo, errors.New("the backup belongs to another cluster; nothing was changed"),
 			"parleyd backup list shows this server's backups. Any other backup can only be restored into an empty directory: see parleyd backup restore --help")

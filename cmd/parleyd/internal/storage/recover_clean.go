@@ -9,7 +9,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/localdisk"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 func newRecoverClean(std cli.Stdio) *cobra.Command {
@@ -36,7 +36,7 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 	if data == "" {
 		return cli.ErrNoData
 	}
-	dirs, err := realnet.OldDirectories(data)
+	dirs, err := serverdir.OldDirectories(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}

@@ -10,8 +10,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // A recovered server's attachments stay in place. Each attachment only had to be on a majority of servers, though, so
@@ -19,7 +19,7 @@ import (
 
 // checkOwnsFiles fails if a copied data directory shares the original's attachment folder. Each cluster would delete
 // the attachments that only the other refers to.
-func (r *recovery) checkOwnsFiles(old *realnet.Home, address string) error {
+func (r *recovery) checkOwnsFiles(old *serverdir.Home, address string) error {
 	link := filepath.Join(r.data, "files")
 	if to, err := os.Readlink(link); err == nil && (r.trial || !old.IsInPlaceRecovery(address)) {
 		return cli.Misconfigured(
@@ -28,7 +28,7 @@ func (r *recovery) checkOwnsFiles(old *realnet.Home, address string) error {
 			), cli.OwnFilesRemedy,
 		)
 	}
-	return realnet.MayUseFiles(r.data)
+	return serverdir.MayUseFiles(r.data)
 }
 
 // gatherFiles verifies the server's attachments, fetches missing ones where possible and reports the rest.
@@ -48,7 +48,7 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 	}
 	bad := t.missing
 	if t.missing, err = backupfiles.CopyWithRetries(
-		ctx, "fetching files", missingFiles(bad), from.list, realnet.FilesIn(r.data).Put,
+		ctx, "fetching files", missingFiles(bad), from.list, serverdir.FilesIn(r.data).Put,
 	); err != nil {
 		return fmt.Errorf("fetch the missing attachments: %w", err)
 	}
@@ -87,7 +87,7 @@ func missingFiles(missing []backupfiles.MissingFile) (files []chat.File) {
 // otherwise delete. Their rows may have been corrupt, or stored only on the lost servers.
 func (r *recovery) keepUnreferencedFiles(ctx context.Context, b *backup.Backup, next string, epoch uint64) error {
 	name := fmt.Sprint("files-before-recover-", epoch)
-	n, err := realnet.FilesIn(r.data).CopyUnreferenced(ctx, b.Files, filepath.Join(next, name))
+	n, err := serverdir.FilesIn(r.data).CopyUnreferenced(ctx, b.Files, filepath.Join(next, name))
 	if err != nil {
 		return fmt.Errorf("move aside the attachments that no message refers to: %w", err)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/backup/backuplog"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // After an outage of the backup location, the spool of continuous backup may have the only copy of the latest changes.
@@ -21,7 +21,7 @@ import (
 func (r *recovery) withSpools(ctx context.Context, warnings io.Writer) context.Context {
 	access := accessOf(ctx)
 	dirs := []string{r.data}
-	kept, _ := realnet.OldDirectories(r.data) // ReplaceHome reports the error
+	kept, _ := serverdir.OldDirectories(r.data) // ReplaceHome reports the error
 	for _, d := range kept {
 		dirs = append(dirs, d.Path)
 	}

@@ -25,6 +25,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 )
 
 // This file finds the data that is later than a backup, for a review: the rest of the backup's location, a server's old
@@ -60,7 +61,7 @@ func locationOf(file string) string {
 
 func (r *review) readNamed(ctx context.Context, source string) error {
 	info, err := os.Stat(source)
-	_, noServer := realnet.LoadHome(source)
+	_, noServer := serverdir.LoadHome(source)
 	isFile := (err == nil && !info.IsDir()) || strings.HasSuffix(source, ".backup")
 	switch {
 	case err != nil && !bucket.IsURL(source):
@@ -152,7 +153,7 @@ func (r *review) compare(later *backup.Backup, name string) (found chat.Addition
 }
 
 func (r *review) noteUnread(source string, err error) {
-	isFixable := backupcrypt.IsKeyError(err) || objstore.IsServiceError(err) || realnet.DiskFull(err) ||
+	isFixable := backupcrypt.IsKeyError(err) || objstore.IsServiceError(err) || serverdir.DiskFull(err) ||
 		errors.Is(err, fs.ErrPermission)
 	u := unreadData{fmt.Errorf("cannot read the later revocations and erasures in %s: %w", source, err), isFixable}
 	if !slices.ContainsFunc(r.unread, func(known unreadData) bool { return known.err.Error() == u.err.Error() }) {
@@ -244,7 +245,7 @@ func (r *review) readSuccessors(l *backupLocation, wantsNewest bool) {
 	// Only the secret key shows whether another cluster is a successor, or merely shares the location.
 	date := l.coveredUntil(cluster, r.point)
 	for _, b := range slices.Backward(l.skipped) {
-		isKnown := func(a realnet.Ancestor) bool { return strings.HasPrefix(a.Cluster, b.Server.Cluster()) }
+		isKnown := func(a serverdir.Ancestor) bool { return strings.HasPrefix(a.Cluster, b.Server.Cluster()) }
 		if errors.Is(b.err, backupcrypt.ErrNoKey) && b.Date > date && !slices.ContainsFunc(r.backup.Lineage(), isKnown) {
 			r.noteUnread(l.path(b.Name)+", whose cluster may have replaced this one", b.err)
 			return

@@ -18,6 +18,7 @@ import (
 	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -195,7 +196,7 @@ func (r *review) undoneErasures() []chat.PostBackupChange {
 
 // amend makes the restore begin the new cluster's log with the changes that are kept, and an entry in the audit log.
 // All founders get the same commands from the same backup, later data and choices. It must be called only once.
-func (r *review) amend(birth *realnet.Birth, did string) {
+func (r *review) amend(birth *serverdir.Birth, did string) {
 	mark := r.backup.Snapshot.Mark
 	plan := chat.NewRestorePlan(r.history.State, uint64(mark.Index), int64(mark.Time), int64(birth.Epoch))
 	hadAdmin := plan.CanAdminSignIn()
@@ -236,7 +237,7 @@ func (r *review) summarise() (text string) {
 }
 
 // resetCode derives the code of the administrator's reset link from the cluster's secret, which all founders know.
-func resetCode(birth *realnet.Birth) []byte {
+func resetCode(birth *serverdir.Birth) []byte {
 	mac := hmac.New(sha256.New, birth.Secret)
 	mac.Write([]byte("parley reset after a restore\n"))
 	return mac.Sum(nil)[:wire.InviteLen]
@@ -296,7 +297,7 @@ func (r *review) reportLockout(w io.Writer, dir string) error {
 			"or appoint one with:  %s\n", cli.DirOf(dir).Command("parleyd user role NAME admin"))
 		return nil
 	}
-	home, err := realnet.LoadHome(dir)
+	home, err := serverdir.LoadHome(dir)
 	keys, unread := realnet.ReadKeys(dir)
 	if err := errors.Join(err, unread); err != nil {
 		return cli.ExplainDataError(dir, err)

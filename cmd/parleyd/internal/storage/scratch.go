@@ -20,6 +20,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 )
 
 // Some commands need temporary space, for example for a second store. Each uses its own scratch directory, which is
@@ -137,7 +138,7 @@ func RoomForCopies(data string, n int64) int64 {
 // scratchError converts a disk-full error into one that names dir and the space required. need is the total that the
 // command uses there, or 0 if unknown. Other errors are returned unchanged.
 func scratchError(err error, dir string, need int64) error {
-	if errors.As(err, new(*cli.Error)) || !realnet.DiskFull(err) {
+	if errors.As(err, new(*cli.Error)) || !serverdir.DiskFull(err) {
 		return err
 	}
 	free, _ := realnet.FreeSpace(dir)

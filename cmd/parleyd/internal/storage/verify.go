@@ -15,6 +15,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -92,12 +93,12 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	return nil
 }
 
-func describeStore(io cli.Stdio, h *realnet.Home, rec store.Recovered) error {
+func describeStore(io cli.Stdio, h *serverdir.Home, rec store.Recovered) error {
 	if err := checkLog(rec); err != nil {
 		return err
 	}
 	fmt.Fprintf(io.Out, "Server %s of cluster \"%s\" has log entries %d to %d and has applied up to %d (term %d, digest %v).\n",
-		realnet.NodeName(h.ID), h.Name, rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index, rec.Raft.Applied, rec.Raft.Hard.Term, rec.Digest)
+		serverdir.NodeName(h.ID), h.Name, rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index, rec.Raft.Applied, rec.Raft.Hard.Term, rec.Digest)
 	return nil
 }
 

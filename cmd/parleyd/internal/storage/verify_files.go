@@ -14,6 +14,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -41,7 +42,7 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec store.Recovered) 
 // verifyLocalFiles hashes the attachments in a data directory. Attachments stored in the current bucket need no local
 // copy, and are only counted.
 func verifyLocalFiles(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
-	if err := realnet.FilesIn(data).CheckMounted(); err != nil {
+	if err := serverdir.FilesIn(data).CheckMounted(); err != nil {
 		return t, 0, cli.Misconfigured(err, "")
 	}
 	var own fileSources
@@ -59,7 +60,7 @@ func verifyLocalFiles(ctx context.Context, data string, rows *backup.FileRows) (
 }
 
 // checkFiles hashes the attachments of a stopped server.
-func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
+func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *serverdir.Home) error {
 	t, inBucket, err := verifyLocalFiles(ctx, v.data, &v.files)
 	if err != nil {
 		return err
@@ -83,7 +84,7 @@ const filesImportHint = "to import them from a backup, run parleyd files import 
 // ownFiles returns the attachment status of the server running in data, or nil if it isn't running or doesn't report
 // one.
 func ownFiles(ctx context.Context, data string) *wire.FileStatus {
-	home, err := realnet.LoadHome(data)
+	home, err := serverdir.LoadHome(data)
 	keys, unknown := realnet.ReadKeys(data)
 	if err != nil || unknown != nil || !adminsocket.IsOpen(ctx, data) {
 		return nil

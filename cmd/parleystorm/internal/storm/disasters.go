@@ -16,8 +16,8 @@ import (
 	"parley/cmd/internal/exitcode"
 	"parley/cmd/parleystorm/internal/virtual"
 	"parley/internal/sys/bounded"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 )
 
 // The procedures of docs/operating/recovery.md that take the whole cluster back to an earlier state.
@@ -219,7 +219,7 @@ func (c *machines) restoreBackup(v *server, path string, flags ...string) func()
 // resume starts the only server of the new cluster.
 func (d *disaster) resume() error {
 	v := d.victim
-	home, err := realnet.LoadHome(v.dir)
+	home, err := serverdir.LoadHome(v.dir)
 	if err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (d *disaster) resume() error {
 // before new ones take their names, or afterwards.
 func (d *disaster) finish() error {
 	v := d.victim
-	home, err := realnet.LoadHome(v.dir)
+	home, err := serverdir.LoadHome(v.dir)
 	if err != nil {
 		return err
 	}

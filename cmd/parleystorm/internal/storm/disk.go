@@ -20,7 +20,7 @@ import (
 
 	"parley/internal/sys/bounded"
 	"parley/internal/testing/platter"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
 
@@ -173,7 +173,7 @@ func (c *machines) checkStored(f *sharedFile) {
 	}
 	voters := len(dirs)
 	for _, dir := range dirs { // the voters may be changing, so the smallest number counts
-		if home, err := realnet.LoadHome(dir); err == nil {
+		if home, err := serverdir.LoadHome(dir); err == nil {
 			voters = min(voters, len(home.Configuration().Voters))
 		}
 	}

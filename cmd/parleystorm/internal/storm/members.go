@@ -11,6 +11,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -104,7 +105,7 @@ func (s *storm) join(member, old *server) error {
 	); err != nil {
 		return err
 	}
-	home, err := realnet.LoadHome(v.dir)
+	home, err := serverdir.LoadHome(v.dir)
 	if err != nil {
 		return err
 	}
@@ -145,7 +146,7 @@ func (s *storm) awaitMembers() error {
 func formatMembers(status *wire.StatusReply) string {
 	var list []string
 	for _, m := range status.GetMembers() {
-		name := realnet.NodeName(raft.ID(m.GetId()))
+		name := serverdir.NodeName(raft.ID(m.GetId()))
 		if m.GetLearner() {
 			name += ":learner"
 		} else if m.GetLeaving() {

@@ -15,8 +15,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
 
@@ -367,7 +367,7 @@ func (x *correspondence) wantHits(l letter, want int) {
 }
 
 // checkEpoch requires that the clients know that they are in a newer history, and up to where it has the old one.
-func (x *correspondence) checkEpoch(home *realnet.Home) error {
+func (x *correspondence) checkEpoch(home *serverdir.Home) error {
 	old := x.letters[0].at.Epoch
 	if now := x.writer.client.Pos().Epoch; now <= old || now != home.Epoch {
 		return fmt.Errorf("%s was in epoch %d and is in %d after the restore; the server has %d",

@@ -19,7 +19,7 @@ import (
 	"parley/core/raft"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/process"
-	"parley/realnet"
+	"parley/realnet/serverdir"
 )
 
 // platform runs the servers, either as real processes (process.go) or on machines in virtual time
@@ -69,7 +69,7 @@ type server struct {
 	process    *process.Process // only on the processes platform; nil while stopped
 }
 
-func (v *server) String() string         { return realnet.NodeName(v.id) }
+func (v *server) String() string         { return serverdir.NodeName(v.id) }
 func (v *server) endpointID() endpointID { return endpointID(v.number) }
 func (v *server) logPath() string        { return v.dir + ".log" }
 

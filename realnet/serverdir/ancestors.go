@@ -1,20 +1,24 @@
-package realnet
+package serverdir
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"path/filepath"
 	"slices"
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
+	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
+	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/lastcontact"
 	"parley/realnet/internal/succession"
 	"parley/realnet/wire"
 )
 
 // This file records which clusters this one was restored from, and creates the claims that backups and recoveries pass
-// on to a restored cluster. successor.go uses those claims to stop the old servers.
+// on to a restored cluster. realnet/successor.go uses those claims to stop the old servers.
 
 // Ancestor is a cluster from which this one was restored, directly or indirectly.
 type Ancestor struct {
@@ -29,9 +33,9 @@ type Ancestor struct {
 	Amendments uint64 `json:"amendments,omitempty"`
 }
 
-// origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by
+// Origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by
 // it, so that the identity survives a restore.
-func (b *Birth) origin() []byte {
+func (b *Birth) Origin() []byte {
 	if len(b.Ancestors) == 0 {
 		return b.Cluster[:]
 	}
@@ -39,27 +43,28 @@ func (b *Birth) origin() []byte {
 	return id
 }
 
-// fork returns the last log index that the cluster shares with the one that it was restored from, or 0 if it wasn't
+// Fork returns the last log index that the cluster shares with the one that it was restored from, or 0 if it wasn't
 // restored.
-func (b *Birth) fork() uint64 {
+func (b *Birth) Fork() uint64 {
 	if len(b.Ancestors) == 0 {
 		return 0
 	}
 	return b.Ancestors[len(b.Ancestors)-1].Index
 }
 
-// tellAncestors adds the cluster's origin and ancestors to a hello.
-func (b *Birth) tellAncestors(h *wire.ServerHello) {
+// TellAncestors adds the cluster's origin and ancestors to a hello.
+func (b *Birth) TellAncestors(h *wire.ServerHello) {
 	for _, a := range b.Ancestors {
-		h.Origin = b.origin()
+		h.Origin = b.Origin()
 		h.Ancestors = append(h.Ancestors, &wire.Ancestor{Epoch: a.Epoch, Index: a.Index})
 	}
 }
 
-func (b *Birth) id() string { return hex.EncodeToString(b.Cluster[:]) }
+// ClusterID returns the cluster's ID in hexadecimal.
+func (b *Birth) ClusterID() string { return hex.EncodeToString(b.Cluster[:]) }
 
-// ancestor returns the ancestor with the given cluster ID, or nil.
-func (b *Birth) ancestor(cluster string) *Ancestor {
+// FindAncestor returns the ancestor with the given cluster ID, or nil.
+func (b *Birth) FindAncestor(cluster string) *Ancestor {
 	if i := slices.IndexFunc(b.Ancestors, func(a Ancestor) bool { return a.Cluster == cluster }); i >= 0 {
 		return &b.Ancestors[i]
 	}
@@ -81,10 +86,9 @@ func (h *Home) IsInPlaceRecovery(address string) bool {
 }
 
 // RecoveryClaim returns the secret (Ancestor.Claim) that a cluster recovered at address uses to stop the old servers.
-// answering lists the members that are still running. If they form a majority or include this server, the claim can't
-// stop any server and stops is false.
-func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
-	h := w.Home
+// rec was read from a copy of this server's store, and answering lists the members that are still running. If they form
+// a majority or include this server, the claim can't stop any server and stops is false.
+func (h *Home) RecoveryClaim(rec *store.Recovered, address string, answering []raft.ID) (claim string, stops bool) {
 	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
 	inPlace := h.IsInPlaceRecovery(address) && !runs(h.ID)
 	switch {
@@ -93,7 +97,7 @@ func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string
 	case !inPlace:
 		return h.BackupClaim(), true
 	}
-	kept := replica.KeptBy(&w.Found)
+	kept := replica.KeptBy(rec)
 	boot := max(kept.Boot, 1) - 1 // opening the copy incremented the boot counter
 	at := succession.Position{Boot: boot, Term: kept.Hard.Term, Vote: uint64(kept.Hard.Vote), Last: kept.Last}
 	return h.encodeClaim(true, &succession.Grant{InPlace: &at}), true
@@ -106,19 +110,44 @@ const maxClaimVoucherBytes = 4 * voucherLinkBytes
 // encodeClaim returns the claim with which a restored cluster can take over from this one. It lists the members. It
 // also contains the grant, signed with this server's key, unless grant is nil or the server has no private key.
 func (h *Home) encodeClaim(inPlace bool, grant *succession.Grant) string {
-	keys, err := readKeys(disk.System{}, h.dir, h)
+	keys, err := LoadKeys(disk.System{}, h.dir, h)
 	if h.dir == "" || err != nil {
 		return ""
 	}
 	c := succession.Claim{InPlace: inPlace}
 	for _, m := range h.Servers() {
-		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.of(m.ID)})
+		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.Of(m.ID)})
 	}
 	if private, err := readPrivateKey(disk.System{}, filepath.Join(h.dir, keyName)); err == nil && grant != nil {
-		grant.Cluster = h.id()
+		grant.Cluster = h.ClusterID()
 		grant.Signer = h.ID
-		grant.Voucher = h.voucher()[:min(len(h.voucher()), maxClaimVoucherBytes)]
+		grant.Voucher = h.Voucher()[:min(len(h.Voucher()), maxClaimVoucherBytes)]
 		c.Sign(*grant, private)
 	}
 	return c.Encode()
+}
+
+// RestoredThrough returns the last log index that a restored cluster's founders begin with, or 0 if it wasn't restored.
+func (b *Birth) RestoredThrough() uint64 {
+	if len(b.Ancestors) == 0 {
+		return 0
+	}
+	return b.Fork() + b.Ancestors[len(b.Ancestors)-1].Amendments
+}
+
+// ChosenSettings returns the settings whose values are deliberate although the replicated state doesn't say so: those of
+// Birth.Chosen, and those that an operator has set on this server. A restored cluster inherits them.
+func (h *Home) ChosenSettings() []string {
+	var local []string
+	if text, err := disk.ReadFile(disk.System{}, filepath.Join(h.dir, datadir.ChoicesName), bounded.Record); err == nil && h.dir != "" {
+		_ = json.Unmarshal(text, &local) // without them, the safe defaults apply
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.Chosen, local))))
+}
+
+// IdentifyDir returns the inode of a data directory, and reports whether the directory is a copy of the one in which its
+// server first ran. It can't detect a clone of a whole disk.
+func IdentifyDir(dir string) (inode uint64, isCopy bool) {
+	last, _ := lastcontact.Read(disk.System{}, dir) // a missing record just means no evidence
+	return lastcontact.Inode(dir), last.IsCopy(dir)
 }

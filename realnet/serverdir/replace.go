@@ -1,4 +1,4 @@
-package realnet
+package serverdir
 
 import (
 	"errors"
@@ -175,10 +175,12 @@ func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
 
 // serverFiles lists the files that a server creates in its directory, which a recovery moves aside. Other files belong
 // to the operator and stay. Attachments stay too: the new server needs them, and their names contain their hashes.
-var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName,
-	ballastName, witnessName,
-	adminsocket.Name, absentName, lastcontact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName,
-	tenureName, deletedServersName}
+var serverFiles = []string{
+	keyName, keysName, rosterName, deletedServersName,
+	datadir.StoreName, datadir.LivesName, datadir.RestoredName, datadir.SearchName, datadir.BallastName,
+	datadir.WitnessName, datadir.AbsentName, datadir.DNSCacheName, datadir.StartsName, datadir.TenureName,
+	adminsocket.Name, lastcontact.Name, pages.Name, succession.RecordName,
+}
 
 // appendMoves appends a move for each file in from that chosen selects, except node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

@@ -1,6 +1,8 @@
-package realnet
+package serverdir
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +13,9 @@ import (
 	"strings"
 	"syscall"
 
+	"parley/core/chat"
+	"parley/core/row"
+	"parley/core/store"
 	"parley/internal/auth/openid"
 	"parley/internal/server/mailconfig"
 	"parley/internal/sys/disk"
@@ -18,6 +23,7 @@ import (
 	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
+	"parley/realnet/wire"
 )
 
 // This file creates a data directory atomically. The directory may be a mount point, so it can't be renamed into place.
@@ -41,7 +47,7 @@ const fillMarkerName = ".init"
 
 // CreateHome creates a server's files in dir, either all of them or none. An existing directory, symlink or mount point
 // is kept, as is an empty attachments folder inside it. makeStore creates the empty store. If it is nil, CreateHome
-// creates the default store that OpenServer opens.
+// creates the default store that realnet.OpenServer opens.
 func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (err error) {
 	if makeStore == nil {
 		makeStore = createStore
@@ -272,6 +278,21 @@ func writeHome(path string, h *Home) error {
 	return durable.SyncDir(filepath.Dir(path))
 }
 
-// NotOurs finds a file that prevents the current user from running a server in dir, because another user owns it. It
-// returns the file's path, its owner and the current user's name, or empty strings if there is no such file.
-func NotOurs(dir string) (path, owner, us string) { return datadir.FindForeignFile(dir) }
+// FirstInvite returns the code of the initial invite of a cluster founded with InviteOnly. It returns nil for other
+// clusters, and for a restored cluster, which has the invites from its backup.
+func (b *Birth) FirstInvite() []byte {
+	if !b.Settings.InviteOnly || b.Backup != "" {
+		return nil
+	}
+	mac := hmac.New(sha256.New, b.Secret)
+	mac.Write([]byte("parley first invite\n"))
+	return mac.Sum(nil)[:wire.InviteLen]
+}
+
+// Genesis returns the initial rows of every founding server's store.
+func (b *Birth) Genesis() []row.Row {
+	if code := b.FirstInvite(); code != nil {
+		return chat.GenesisWithInvite(b.Settings, wire.HashInvite(code))
+	}
+	return store.Genesis(b.Settings)
+}

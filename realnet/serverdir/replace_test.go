@@ -1,4 +1,4 @@
-package realnet
+package serverdir
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
+	"parley/realnet/trust"
 )
 
 // The copy that a killed recovery has left is removed, unless a recovery is at work or has begun to move files.
@@ -28,7 +29,7 @@ func TestAbandonedRecoveryIsRemoved(t *testing.T) {
 		case "half done":
 			err = errors.Join(err, os.Rename(filepath.Join(dir, homeName), filepath.Join(old, homeName)))
 		}
-		if err := errors.Join(err, removeAbandonedRecovery(dir)); err != nil || isMissing(old) != (state == "abandoned") {
+		if err := errors.Join(err, RemoveAbandonedRecovery(dir)); err != nil || isMissing(old) != (state == "abandoned") {
 			t.Errorf("%s: removed: %t, %v", state, isMissing(old), err)
 		}
 	}
@@ -49,7 +50,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		dir := t.TempDir()
 		err := errors.Join(create(dir, 1), MakeKey(dir),
 			os.MkdirAll(filepath.Join(datadir.FilesPath(dir), "01"), 0o700))
-		before, _ := ReadKeys(dir)
+		before := keysIn(t, dir)
 		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, recoveryWorkDirName), func(next string) error {
 			return create(next, 2)
 		}))
@@ -79,7 +80,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		for dir, epoch := range map[string]uint64{dir: want, kept: 1} {
 			h, err := LoadHome(dir)
 			data, _ := os.ReadFile(filepath.Join(datadir.StorePath(dir), "data"))
-			keys, _ := ReadKeys(dir)
+			keys := keysIn(t, dir)
 			if err != nil || h.Epoch != epoch || string(data) != string(rune(epoch)) ||
 				!keys.Has(before.Servers["127.0.0.1:1"]) {
 				t.Errorf("after %d moves %s has data %v and keys %v, %v; want epoch %d and the old key",
@@ -87,4 +88,17 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 			}
 		}
 	}
+}
+
+func keysIn(t *testing.T, dir string) trust.ClusterKeys {
+	t.Helper()
+	h, err := LoadHome(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys, err := h.ClusterKeys()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return keys
 }

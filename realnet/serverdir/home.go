@@ -1,4 +1,4 @@
-package realnet
+package serverdir
 
 import (
 	"bytes"
@@ -21,9 +21,11 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
+	"parley/core/store"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/pasted"
+	"parley/realnet/sqlite"
 )
 
 // Birth is what all founders of a cluster agree on before there is a log: who they are, and the
@@ -61,7 +63,7 @@ type Home struct {
 
 	joined      *joinedFile   // nil: it is a founder
 	roster      *raft.Members // see Configuration
-	movedListen string        // where it was told to listen when it got its present address; empty: nowhere else
+	MovedListen string        // where it was told to listen when it got its present address; empty: nowhere else
 	dir         string        // that it was loaded from; empty: it was not
 }
 
@@ -128,8 +130,8 @@ func (b *Birth) Chain() raft.Chain {
 	return raft.Chain(h.Sum(nil)[:16])
 }
 
-// seed makes the generator of one life differ from those of all others.
-func (h *Home) seed(boot uint64) uint64 {
+// Seed makes the generator of one life differ from those of all others.
+func (h *Home) Seed(boot uint64) uint64 {
 	sum := sha256.Sum256(fmt.Appendf(nil, "parley seed %x %d %d", h.Cluster, h.ID, boot))
 	return binary.BigEndian.Uint64(sum[:])
 }
@@ -276,9 +278,10 @@ func ParseNode(name string) (raft.ID, error) {
 const homeName = "node.json"
 
 // LoadHome reads a server's directory.
-func LoadHome(dir string) (*Home, error) { return loadHome(disk.System{}, dir) }
+func LoadHome(dir string) (*Home, error) { return LoadHomeOn(disk.System{}, dir) }
 
-func loadHome(d disk.Disk, dir string) (*Home, error) {
+// LoadHomeOn is like LoadHome, but accesses files through d.
+func LoadHomeOn(d disk.Disk, dir string) (*Home, error) {
 	path := filepath.Join(dir, homeName)
 	info, err := d.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -316,18 +319,35 @@ func loadHome(d disk.Disk, dir string) (*Home, error) {
 	if h.Address(h.ID) == "" {
 		return nil, fmt.Errorf("read %s: %s is not among the members %s", path, f.Node, h.memberList())
 	}
-	if h.roster, h.movedListen, err = readRoster(d, dir); err != nil {
+	if h.roster, h.MovedListen, err = readRoster(d, dir); err != nil {
 		return nil, err
 	}
 	return h, nil
 }
 
-func (b *Birth) memberList() string { return listMembers(b.Members) }
+func (b *Birth) memberList() string { return ListMembers(b.Members) }
 
-func listMembers(members []Member) string {
+func ListMembers(members []Member) string {
 	var names []string
 	for _, m := range members {
 		names = append(names, NodeName(m.ID)+"="+m.Address)
 	}
 	return strings.Join(names, ",")
+}
+
+// Identity is what makes a server's store: the same, whoever works it out.
+func (h *Home) Identity() sqlite.Identity {
+	return sqlite.Identity{
+		Cluster: h.Cluster, Node: h.ID, Store: sqlite.FounderStore(h.Cluster, h.ID), Chain: h.Chain(),
+	}
+}
+
+func createStore(dir string, h *Home) error {
+	if h.joined != nil { // it takes a snapshot
+		return sqlite.Init(dir, h.Identity(), nil, store.Catalogue())
+	}
+	if h.Backup != "" { // an empty founder could help others like it to outvote those that remember
+		return errors.New("this cluster was restored from a backup, so each of its first servers must be too: parleyd backup restore FILE --name NAME --cluster -")
+	}
+	return sqlite.Init(dir, h.Identity(), h.Genesis(), store.Catalogue())
 }

@@ -1,4 +1,4 @@
-package realnet
+package serverdir
 
 import (
 	"encoding/json"
@@ -29,7 +29,7 @@ type rosterFile struct {
 	Voters  []raft.ID    `json:"voters"`
 	Old     []raft.ID    `json:"old_voters,omitempty"`
 	Servers []serverFile `json:"servers"`
-	// Listen stores Home.movedListen, the listen address to use after this server has moved to a new advertised
+	// Listen stores Home.MovedListen, the listen address to use after this server has moved to a new advertised
 	// address.
 	Listen string `json:"listen,omitempty"`
 }
@@ -58,7 +58,8 @@ func (f *rosterFile) members() *raft.Members {
 	return c
 }
 
-func writeRoster(d disk.Disk, dir string, c *raft.Members, listen string) error {
+// WriteRoster saves the members and the value of Home.MovedListen in the data directory dir.
+func WriteRoster(d disk.Disk, dir string, c *raft.Members, listen string) error {
 	f := rosterFileOf(c)
 	f.Listen = listen
 	text, _ := json.MarshalIndent(f, "", "  ") // can't fail for this type
@@ -105,8 +106,11 @@ func (h *Home) firstConfiguration() *raft.Members {
 	return c
 }
 
+// HasRosterFile reports whether the members or their addresses had changed when the directory was loaded.
+func (h *Home) HasRosterFile() bool { return h.roster != nil }
+
 // Servers returns the members in Configuration.
-func (h *Home) Servers() []Member { return serversOf(h.Configuration()) }
+func (h *Home) Servers() []Member { return ServersOf(h.Configuration()) }
 
 // Address returns a member's address in Configuration, or "" if there is no such member.
 func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).Address }
@@ -121,8 +125,8 @@ func (h *Home) ListenFor(address string) string {
 	host, port, _ := net.SplitHostPort(h.Listen)
 	_, firstPort, _ := net.SplitHostPort(first)
 	switch _, newPort, _ := net.SplitHostPort(address); {
-	case h.movedListen != "" && address == h.Address(h.ID):
-		return h.movedListen
+	case h.MovedListen != "" && address == h.Address(h.ID):
+		return h.MovedListen
 	case h.Listen == first:
 		return address
 	case port == firstPort:
@@ -131,9 +135,9 @@ func (h *Home) ListenFor(address string) string {
 	return h.Listen
 }
 
-// mayMoveTo returns an error if this server can't advertise address. It may take another member's address only if
+// MayMoveTo returns an error if this server can't advertise address. It may take another member's address only if
 // othersMoved is set, because the stored addresses are then out of date.
-func (h *Home) mayMoveTo(address string, othersMoved bool) error {
+func (h *Home) MayMoveTo(address string, othersMoved bool) error {
 	for _, m := range h.Servers() {
 		if replica.SameAddress(m.Address, address) && !replica.SameAddress(address, h.Address(h.ID)) && !othersMoved {
 			return fmt.Errorf("%s is the address of %v, but this server is %v. Pass its own address with --advertise. If %[2]v has moved too, add --peer HOST:PORT with the new address of any member",
@@ -143,7 +147,8 @@ func (h *Home) mayMoveTo(address string, othersMoved bool) error {
 	return CheckAdvertised(address)
 }
 
-func serversOf(c *raft.Members) (list []Member) {
+// ServersOf returns the IDs and addresses of the servers in a configuration.
+func ServersOf(c *raft.Members) (list []Member) {
 	for _, s := range c.Servers {
 		list = append(list, Member{s.ID, s.Address})
 	}

@@ -1,4 +1,4 @@
-package realnet
+package serverdir
 
 import (
 	"cmp"
@@ -29,33 +29,33 @@ import (
 )
 
 // This file stores a server's Ed25519 key pair and the public keys of the other members. There is no CA: certificates
-// are self-signed and keys are pinned. peer_keys.go describes how servers learn each other's keys.
+// are self-signed and keys are pinned. realnet/peer_keys.go describes how servers learn each other's keys.
 
 const (
 	keyName  = "key.pem"   // the server's private key
 	keysName = "keys.json" // public keys of this server and the founders that it has linked with, by name
 )
 
-// serverKeys holds a server's own key pair and the members' public keys.
-type serverKeys struct {
+// ServerKeys holds a server's own key pair and the members' public keys.
+type ServerKeys struct {
 	disk   disk.Disk
 	dir    string
 	home   *Home
-	cert   tls.Certificate
-	roster func() *raft.Members // supplies the keys of servers that joined later
+	Cert   tls.Certificate      // this server's own; set only by OpenKeys
+	Roster func() *raft.Members // supplies the keys of servers that joined later
 
-	writeMu disk.Mutex                           // serialises set; held during disk I/O
+	writeMu disk.Mutex                           // serialises Pin; held during disk I/O
 	members atomic.Pointer[map[string]trust.Key] // contents of keysName; copied on write
 }
 
-// openKeys loads the keys in a server's directory. It generates a key pair if the server has never had one.
-func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
-	k, err := readKeys(d, dir, h)
+// OpenKeys loads the keys in a server's directory. It generates a key pair if the server has never had one.
+func OpenKeys(d disk.Disk, dir string, h *Home) (*ServerKeys, error) {
+	k, err := LoadKeys(d, dir, h)
 	if err != nil {
 		return nil, err
 	}
 	path := filepath.Join(dir, keyName)
-	had := k.of(h.ID)
+	had := k.Of(h.ID)
 	if h.joined != nil {
 		_ = d.Rename(filepath.Join(dir, joinKeyName), path) // fails harmlessly if it was already renamed
 	}
@@ -64,22 +64,22 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 		private, err = makePrivateKey(d, path)
 	}
 	if err == nil {
-		k.cert, err = selfSignedCert(private, h)
+		k.Cert, err = SelfSignedCert(private, h)
 	}
-	if err == nil && fingerprint.IsSet(had) && had != fingerprint.Of(k.cert.Leaf) {
+	if err == nil && fingerprint.IsSet(had) && had != fingerprint.Of(k.Cert.Leaf) {
 		err = fmt.Errorf("%s contains the key %v, but the other servers expect %v",
-			path, trust.Key(fingerprint.Of(k.cert.Leaf)), had)
+			path, trust.Key(fingerprint.Of(k.Cert.Leaf)), had)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read this server's key: %w (if it is lost: docs/operating/security.md, \"A lost key\")",
 			err)
 	}
-	return k, k.set(h.ID, fingerprint.Of(k.cert.Leaf))
+	return k, k.Pin(h.ID, fingerprint.Of(k.Cert.Leaf))
 }
 
-// readKeys loads the members' public keys, but not the private key.
-func readKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
-	k := &serverKeys{disk: d, dir: dir, home: h, roster: h.Configuration}
+// LoadKeys loads the members' public keys, but not the private key.
+func LoadKeys(d disk.Disk, dir string, h *Home) (*ServerKeys, error) {
+	k := &ServerKeys{disk: d, dir: dir, home: h, Roster: h.Configuration}
 	members := map[string]trust.Key{}
 	text, err := disk.ReadFile(d, filepath.Join(dir, keysName), bounded.Record)
 	if err == nil {
@@ -117,9 +117,9 @@ func makePrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 	return private, datadir.ReplaceFileOn(d, path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
-// selfSignedCert wraps a key in the self-signed certificate that TLS requires. Its validity dates are never checked. Its
+// SelfSignedCert wraps a key in the self-signed certificate that TLS requires. Its validity dates are never checked. Its
 // subject has the server's name and the cluster ID, which identify the server but don't authenticate it.
-func selfSignedCert(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
+func SelfSignedCert(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: NodeName(h.ID), SerialNumber: hex.EncodeToString(h.Cluster[:])},
 		// This NotAfter means "no expiry" (RFC 5280, section 4.1.2.5).
@@ -133,27 +133,27 @@ func selfSignedCert(private ed25519.PrivateKey, h *Home) (tls.Certificate, error
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}, err
 }
 
-// of returns a member's public key, or the zero key if it is unknown.
-func (k *serverKeys) of(id raft.ID) trust.Key {
-	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.roster().Server(id).Key))
+// Of returns a member's public key, or the zero key if it is unknown.
+func (k *ServerKeys) Of(id raft.ID) trust.Key {
+	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.Roster().Server(id).Key))
 }
 
-// hasAllKeys reports whether the keys of all members are known. From then on, clients must use TLS.
-func (k *serverKeys) hasAllKeys() bool {
-	for _, m := range k.roster().Servers {
-		if !fingerprint.IsSet(k.of(m.ID)) {
+// HasAllKeys reports whether the keys of all members are known. From then on, clients must use TLS.
+func (k *ServerKeys) HasAllKeys() bool {
+	for _, m := range k.Roster().Servers {
+		if !fingerprint.IsSet(k.Of(m.ID)) {
 			return false
 		}
 	}
 	return true
 }
 
-// set pins and saves a member's first key, and rejects a different one. A zero key means that the member was downgraded
+// Pin pins and saves a member's first key, and rejects a different one. A zero key means that the member was downgraded
 // to a version without TLS, which is allowed only until all members have keys.
-func (k *serverKeys) set(id raft.ID, key trust.Key) error {
+func (k *ServerKeys) Pin(id raft.ID, key trust.Key) error {
 	k.writeMu.Lock()
 	defer k.writeMu.Unlock()
-	switch had := k.of(id); {
+	switch had := k.Of(id); {
 	case had == key:
 		return nil
 	case fingerprint.IsSet(had):
@@ -176,26 +176,31 @@ func MakeKey(dir string) error {
 	if err != nil {
 		return err
 	}
-	_, err = openKeys(disk.System{}, dir, h)
+	_, err = OpenKeys(disk.System{}, dir, h)
 	return errors.Join(err, datadir.GiveToOwner(dir, dir))
 }
 
-// ReadKeys returns the members' keys that the server in dir knows. It includes the status key, which authorises
-// detailed status requests.
-func ReadKeys(dir string) (trust.ClusterKeys, error) {
-	h, err := LoadHome(dir)
+// ClusterKeys returns the members' keys that the server knows. It includes the status key, which authorises detailed
+// status requests. h must have been loaded from a directory.
+func (h *Home) ClusterKeys() (trust.ClusterKeys, error) {
+	k, err := LoadKeys(disk.System{}, h.dir, h)
 	if err != nil {
 		return trust.ClusterKeys{}, err
 	}
-	k, err := readKeys(disk.System{}, dir, h)
-	if err != nil {
-		return trust.ClusterKeys{}, err
-	}
-	keys := trust.ClusterKeys{Cluster: hex.EncodeToString(h.Cluster[:]), Servers: map[string]trust.Key{},
-		Required: k.hasAllKeys(), UserConfirmed: true}
-	keys.StatusKey = wire.StatusKey(h.Secret)
+	keys := trust.ClusterKeys{Cluster: h.ClusterID(), Servers: map[string]trust.Key{},
+		Required: k.HasAllKeys(), UserConfirmed: true, StatusKey: wire.StatusKey(h.Secret)}
 	for _, m := range h.Servers() {
-		keys.Servers[m.Address] = k.of(m.ID)
+		keys.Servers[m.Address] = k.Of(m.ID)
 	}
 	return keys, nil
+}
+
+// LoadCertificate returns the server's certificate, without generating a missing key. h must have been loaded from a
+// directory.
+func (h *Home) LoadCertificate() (tls.Certificate, error) {
+	private, err := readPrivateKey(disk.System{}, filepath.Join(h.dir, keyName))
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return SelfSignedCert(private, h)
 }

@@ -1,4 +1,4 @@
-package realnet_test
+package serverdir_test
 
 import (
 	"errors"
@@ -11,16 +11,17 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/realnettest"
+	"parley/realnet/serverdir"
 )
 
-func newHome(t *testing.T) realnet.Home {
+func newHome(t *testing.T) serverdir.Home {
 	t.Helper()
-	members := []realnet.Member{{ID: 1, Address: "127.0.0.1:1"}}
-	birth, err := realnet.NewBirth("test", members, realnettest.Settings())
+	members := []serverdir.Member{{ID: 1, Address: "127.0.0.1:1"}}
+	birth, err := serverdir.NewBirth("test", members, realnettest.Settings())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return realnet.Home{Birth: birth, ID: 1, Listen: members[0].Address}
+	return serverdir.Home{Birth: birth, ID: 1, Listen: members[0].Address}
 }
 
 func namesIn(t *testing.T, dir string) (names []string) {
@@ -46,7 +47,7 @@ func TestCreateHomeFillsADirectory(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(dir, newHome(t), nil); err != nil {
+	if err := serverdir.CreateHome(dir, newHome(t), nil); err != nil {
 		t.Fatal(err)
 	}
 	if to, err := os.Readlink(dir); err != nil || to != disk {
@@ -67,7 +68,7 @@ func TestCreateHomeFillsADirectory(t *testing.T) {
 func TestCreateHomeAgain(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "n1")
 	h := newHome(t)
-	if err := realnet.CreateHome(dir, h, nil); err != nil {
+	if err := serverdir.CreateHome(dir, h, nil); err != nil {
 		t.Fatal(err)
 	}
 	draft := filepath.Join(dir, ".init")
@@ -92,10 +93,10 @@ func TestCreateHomeAgain(t *testing.T) {
 		if err := errors.Join(os.Mkdir(draft, 0o700), unfinished.do()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := realnet.LoadHome(dir); err == nil || !strings.Contains(err.Error(), "did not finish") {
+		if _, err := serverdir.LoadHome(dir); err == nil || !strings.Contains(err.Error(), "did not finish") {
 			t.Errorf("%s: %v", unfinished.name, err)
 		}
-		if err := realnet.CreateHome(dir, h, nil); err != nil {
+		if err := serverdir.CreateHome(dir, h, nil); err != nil {
 			t.Errorf("%s: %v", unfinished.name, err)
 		}
 		if names := namesIn(t, dir); !slices.Equal(names, []string{"node.json", "store"}) {
@@ -106,14 +107,14 @@ func TestCreateHomeAgain(t *testing.T) {
 	if err := os.Mkdir(draft, 0o700); err != nil { // the last step was missing
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(dir, h, nil); !errors.Is(err, realnet.ErrExists) ||
+	if err := serverdir.CreateHome(dir, h, nil); !errors.Is(err, serverdir.ErrExists) ||
 		!slices.Equal(before, namesIn(t, filepath.Join(dir, "store"))) {
 		t.Errorf("made over a server: %v", err)
 	}
 	if err := os.Remove(filepath.Join(dir, "node.json")); err != nil { // somebody's, who has to say what became of it
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(dir, h, nil); !errors.Is(err, realnet.ErrExists) {
+	if err := serverdir.CreateHome(dir, h, nil); !errors.Is(err, serverdir.ErrExists) {
 		t.Errorf("made over a store: %v", err)
 	}
 }
@@ -134,7 +135,7 @@ func TestCreateHomeElsewhere(t *testing.T) {
 		link:                           "doesn't exist. Check that its disk is mounted",
 		filepath.Join(root, "a/b/c/d"): "on fire",
 	} {
-		err := realnet.CreateHome(dir, newHome(t), func(string, *realnet.Home) error { return errDisk })
+		err := serverdir.CreateHome(dir, newHome(t), func(string, *serverdir.Home) error { return errDisk })
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", dir, err, want)
 		}
@@ -151,19 +152,19 @@ func TestCreateHomeWithFiles(t *testing.T) {
 	h := newHome(t)
 	files := filepath.Join(dir, "files")
 	draft := filepath.Join(dir, ".init")
-	restore := func(store string, _ *realnet.Home) error {
+	restore := func(store string, _ *serverdir.Home) error {
 		return os.MkdirAll(filepath.Join(filepath.Dir(store), "files", "01"), 0o700)
 	}
 	interrupt := func() error {
 		return errors.Join(os.Mkdir(draft, 0o700),
 			os.Rename(filepath.Join(dir, "node.json"), filepath.Join(draft, "node.json")))
 	}
-	if err := errors.Join(realnet.CreateHome(dir, h, restore), interrupt(),
+	if err := errors.Join(serverdir.CreateHome(dir, h, restore), interrupt(),
 		os.WriteFile(filepath.Join(draft, "had-files"), nil, 0o600),
-		realnet.CreateHome(dir, h, restore), interrupt()); err != nil {
+		serverdir.CreateHome(dir, h, restore), interrupt()); err != nil {
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(dir, h, restore); !errors.Is(err, realnet.ErrExists) ||
+	if err := serverdir.CreateHome(dir, h, restore); !errors.Is(err, serverdir.ErrExists) ||
 		!slices.Equal(namesIn(t, files), []string{"01"}) {
 		t.Errorf("files that no draft has brought: %v", err)
 	}
@@ -182,7 +183,7 @@ func TestCreateHomeWithPreparedFiles(t *testing.T) {
 		tier.Lacks(t, "symbolic links: %v", err)
 	}
 	restore := func(shard string, then func() error) error {
-		return realnet.CreateHome(dir, h, func(store string, _ *realnet.Home) error {
+		return serverdir.CreateHome(dir, h, func(store string, _ *serverdir.Home) error {
 			return errors.Join(os.Mkdir(filepath.Join(filepath.Dir(store), "files", shard), 0o700), then())
 		})
 	}
@@ -197,8 +198,10 @@ func TestCreateHomeWithPreparedFiles(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	if err := realnet.CreateHome(other, h, nil); !errors.Is(err, realnet.ErrExists) ||
+	if err := serverdir.CreateHome(other, h, nil); !errors.Is(err, serverdir.ErrExists) ||
 		!slices.Equal(namesIn(t, disk), []string{"03", "owner.json"}) {
 		t.Errorf("the folder has %q, and a second directory gets %v", namesIn(t, disk), err)
 	}
 }
+
+var errDisk = errors.New("the disk has failed")
