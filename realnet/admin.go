@@ -24,6 +24,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/internal/sys/host"
 	"parley/realnet/internal/transport"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
@@ -151,7 +152,7 @@ var ErrNotRunning = errors.New("the server is not running")
 var ErrNotAnswering = errors.New("the server is running but not responding; nothing was changed")
 
 // TakeBackup asks the server that runs in dir for a snapshot, and gives it to take as it arrives.
-func TakeBackup(ctx context.Context, dir string, take TakeSnapshot) error {
+func TakeBackup(ctx context.Context, dir string, take offline.TakeSnapshot) error {
 	cc, err := adminClient(ctx, dir) // a backup may wait for a server that is slow to begin
 	if err != nil {
 		return err

@@ -36,11 +36,7 @@
 //
 // The store: saves, snapshots, purges, the search index, free space, and which failures may soon be over.
 //
-//	store.go keeper.go snapshots.go purge.go search.go space.go shortage.go
-//
-// A stopped server's data: read whole, salvaged or replayed, for backups, recovery and verification.
-//
-//	offline_read.go salvage.go retrace.go restore_log.go
+//	keeper.go snapshots.go purge.go search.go space.go shortage.go
 //
 // Connections: the port that clients and peers share, and its limits. A guest is here any connection but a peer's.
 //

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/core/store"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
@@ -113,7 +113,7 @@ func (s *erasureScene) search(i int) (found finding, logErr error) {
 	})
 	dir := s.t.TempDir()
 	return found, errors.Join(writeTree(dir,
-		files), realnet.LookInto(dir, func(_ *serverdir.Home, _ *sqlite.Store, r store.Recovered) error {
+		files), offline.LookInto(dir, func(_ *serverdir.Home, _ *sqlite.Store, r store.Recovered) error {
 		for _, e := range r.Raft.Entries {
 			found.search(inLog, e.Data, pieces)
 		}

@@ -9,7 +9,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -30,7 +30,7 @@ func TestADamagedServerHealsItself(t *testing.T) {
 	c.Stop(sick)
 
 	look := func(*serverdir.Home, *sqlite.Store, store.Recovered) error { return nil }
-	if err := realnet.LookInto(c.Dir(sick), look); err != nil { // that copies the WAL into the database
+	if err := offline.LookInto(c.Dir(sick), look); err != nil { // that copies the WAL into the database
 		t.Fatal(err)
 	}
 	path := filepath.Join(c.Dir(sick), "store", "node.db")
@@ -45,7 +45,7 @@ func TestADamagedServerHealsItself(t *testing.T) {
 	if err := os.WriteFile(path, bytes.ReplaceAll(pages, said, []byte("mmMm142")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := realnet.LookInto(c.Dir(sick), look); err == nil {
+	if err := offline.LookInto(c.Dir(sick), look); err == nil {
 		t.Fatal("nobody sees the damage")
 	}
 
@@ -62,7 +62,7 @@ func TestADamagedServerHealsItself(t *testing.T) {
 	})
 	c.Level()
 	c.Stop(sick)
-	if err := realnet.LookInto(c.Dir(sick), look); err != nil {
+	if err := offline.LookInto(c.Dir(sick), look); err != nil {
 		t.Error(err)
 	}
 }

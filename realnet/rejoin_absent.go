@@ -15,6 +15,7 @@ import (
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/offline"
 )
 
 // recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
@@ -25,7 +26,7 @@ func (s *Server) recallAbsent(cfg *replica.Config, rec *store.Recovered) {
 	if err == nil {
 		err = json.Unmarshal(text, &cfg.Absent)
 	}
-	isNew := rec.Verdict == store.Clean && uint64(LogEnd(*rec).Index) <= s.home.RestoredThrough()
+	isNew := rec.Verdict == store.Clean && uint64(offline.LogEnd(*rec).Index) <= s.home.RestoredThrough()
 	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
 		"have responded, for at most ten seconds"
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {

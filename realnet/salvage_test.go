@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/row"
 	"parley/core/store"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/realnettest"
 )
 
@@ -38,7 +38,7 @@ func TestSalvageFailsClosed(t *testing.T) {
 			c.Stop(0)
 			corruptStore(t, c.Dir(0), corrupt)
 
-			err := realnet.ReadCorrupt(m.ctx, c.Dir(0), t.TempDir(), func(w *realnet.Whole, missing []string) error {
+			err := offline.ReadCorrupt(m.ctx, c.Dir(0), t.TempDir(), func(w *offline.Whole, missing []string) error {
 				list := strings.Join(missing, "\n")
 				steps := slices.DeleteFunc(slices.Clone(missing), func(s string) bool { return !strings.Contains(s, "parleyd ") })
 				if !strings.Contains(list, want) || len(steps) != min(len(want), 1) {
@@ -58,7 +58,7 @@ func TestSalvageFailsClosed(t *testing.T) {
 	}
 }
 
-func stateOf(t *testing.T, w *realnet.Whole) *chat.State {
+func stateOf(t *testing.T, w *offline.Whole) *chat.State {
 	spool, err := w.Store.Export()
 	if err != nil {
 		t.Fatal(err)

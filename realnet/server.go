@@ -551,3 +551,15 @@ func (s *Server) Status(ctx context.Context, r *wire.StatusRequest) (*wire.Statu
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 }
+
+// storeOpener returns the default of ServerConfig.OpenStore.
+func storeOpener(d disk.Disk, tasks *longtask.Board) func(dir string, h *serverdir.Home) (store.Store, error) {
+	return func(dir string, h *serverdir.Home) (store.Store, error) {
+		mend := !h.Alone() // else nobody has what is missing
+		s, err := sqlite.OpenTracked(d, dir, h.Identity(), store.Catalogue(), mend, tasks)
+		if err != nil {
+			return nil, err
+		}
+		return s, nil
+	}
+}

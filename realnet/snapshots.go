@@ -2,7 +2,6 @@ package realnet
 
 import (
 	"errors"
-	"io"
 	"sync"
 
 	"parley/core/replica"
@@ -101,20 +100,4 @@ func (p *porter) closed() {
 	for _, spool := range p.spools {
 		p.complain("cannot remove a snapshot", spool.Close())
 	}
-}
-
-// spoolReader reads a spool from its beginning to its end.
-type spoolReader struct {
-	spool store.Spool
-	at    uint64
-}
-
-func (r *spoolReader) Read(b []byte) (int, error) {
-	n := min(uint64(len(b)), r.spool.Snapshot().Size-r.at)
-	if n == 0 && len(b) > 0 {
-		return 0, io.EOF
-	}
-	data, err := r.spool.Load(r.at, int(n))
-	r.at += uint64(len(data))
-	return copy(b, data), err
 }

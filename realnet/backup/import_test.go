@@ -15,6 +15,7 @@ import (
 	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/offline"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
@@ -41,7 +42,7 @@ func TestRestoreDuringAnImport(t *testing.T) {
 		check(err)
 		return r
 	}
-	origin := realnet.Origin{Scratch: t.TempDir()}
+	origin := offline.Origin{Scratch: t.TempDir()}
 	verifyAndRestore := func() {
 		t.Helper()
 		before, err := im.Site(ctx)
@@ -54,9 +55,9 @@ func TestRestoreDuringAnImport(t *testing.T) {
 		}))
 		check(im.Close())
 		c.Stop(0)
-		h, rec, err := realnet.Recover(c.Dir(0))
+		h, rec, err := offline.Recover(c.Dir(0))
 		check(err)
-		if digest, err := realnet.Retrace(h, rec, origin); err != nil || digest != rec.Digest {
+		if digest, err := offline.Retrace(h, rec, origin); err != nil || digest != rec.Digest {
 			t.Fatalf("the log comes to %v, %v; the rows have %v", digest, err, rec.Digest)
 		}
 		b, err := read(text.Bytes())

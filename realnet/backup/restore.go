@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 )
 
@@ -48,11 +48,11 @@ func (b *Backup) RestoreWith(dir string, h serverdir.Home, putFiles func(serverd
 		return fmt.Errorf("restore into %s: cluster %s begins with backup %.12s, this is %.12s", dir, h.Name, h.Backup, b.Sum)
 	}
 	err := serverdir.CreateHome(dir, h, func(store string, h *serverdir.Home) error {
-		if err := realnet.RestoreStore(store, h, b.Snapshot, b.pieces()); err != nil {
+		if err := offline.RestoreStore(store, h, b.Snapshot, b.pieces()); err != nil {
 			return err
 		}
 		if len(b.amendments) > 0 {
-			if err := realnet.AmendStore(store, h, b.amendments); err != nil {
+			if err := offline.AmendStore(store, h, b.amendments); err != nil {
 				return fmt.Errorf("apply the restore's own changes: %w", err)
 			}
 		}
@@ -99,7 +99,7 @@ func (b *Backup) VerifyWithProgress(ctx context.Context, scratch string) (err er
 	if err := b.RestoreWith(home, serverdir.Home{Birth: birth, ID: 1, Listen: "127.0.0.1:1"}, noFiles); err != nil {
 		return fmt.Errorf("verify backup: %w", err)
 	}
-	_, rec, err := realnet.RecoverWithProgress(ctx, home)
+	_, rec, err := offline.RecoverWithProgress(ctx, home)
 	if err != nil {
 		return fmt.Errorf("verify backup: %w", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 )
@@ -59,7 +59,7 @@ func TestCreateHomeFillsADirectory(t *testing.T) {
 	if names := namesIn(t, disk); !slices.Equal(names, []string{"lost+found", "node.json", "store"}) {
 		t.Errorf("the directory has %v", names)
 	}
-	if _, rec, err := realnet.Recover(dir); err != nil || rec.Boot != 1 {
+	if _, rec, err := offline.Recover(dir); err != nil || rec.Boot != 1 {
 		t.Errorf("opened %d times: %v", rec.Boot, err)
 	}
 }

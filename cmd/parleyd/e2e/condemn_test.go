@@ -12,7 +12,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -67,7 +67,7 @@ func (s *servers) killWhenLevel() {
 		}
 		ends := map[raft.Index]bool{}
 		for _, dir := range s.Dirs {
-			err := realnet.LookInto(dir, func(_ *serverdir.Home, _ *sqlite.Store, rec store.Recovered) error {
+			err := offline.LookInto(dir, func(_ *serverdir.Home, _ *sqlite.Store, rec store.Recovered) error {
 				ends[rec.Raft.Applied], ends[rec.Raft.Entries[len(rec.Raft.Entries)-1].Index] = true, true
 				return nil
 			})
@@ -90,7 +90,7 @@ func astray(n uint64) row.Row {
 // goAstray adds an entry that says nothing to a server's log, the same on all, and has its store make a row of it.
 func goAstray(t *testing.T, dir string, n uint64) {
 	t.Helper()
-	err := realnet.LookInto(dir, func(_ *serverdir.Home, s *sqlite.Store, rec store.Recovered) error {
+	err := offline.LookInto(dir, func(_ *serverdir.Home, s *sqlite.Store, rec store.Recovered) error {
 		last := rec.Raft.Entries[len(rec.Raft.Entries)-1]
 		if last.Index != rec.Raft.Applied {
 			t.Fatalf("%d of %d entries are rows", rec.Raft.Applied, last.Index)
@@ -110,7 +110,7 @@ func goAstray(t *testing.T, dir string, n uint64) {
 
 func holdsAstray(t *testing.T, dir string, n uint64) (holds bool) {
 	t.Helper()
-	err := realnet.LookInto(dir, func(_ *serverdir.Home, s *sqlite.Store, _ store.Recovered) error {
+	err := offline.LookInto(dir, func(_ *serverdir.Home, s *sqlite.Store, _ store.Recovered) error {
 		r := astray(n)
 		key := r.Key()[0].Int
 		found, err := s.Rows([]row.Range{{Table: r.Table, From: key, To: key}})

@@ -253,11 +253,13 @@ var rooms = []room{
 		"realnet/internal/filelock realnet/internal/fingerprint realnet/internal/hostport realnet/internal/lastcontact " +
 		"realnet/internal/pages realnet/internal/pasted realnet/internal/succession realnet/sqlite realnet/trust " +
 		"realnet/wire",
-		tests: "realnet realnet/realnettest"},
+		tests: "realnet realnet/offline realnet/realnettest"},
+	{name: "realnet/offline", ours: "core/chat core/raft core/replica core/row core/store realnet/internal/datadir " +
+		"realnet/progress realnet/serverdir realnet/sqlite"},
 	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency internal/server/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
-		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/serverdir realnet/trust " +
+		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/offline realnet/serverdir realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/server/exposure internal/server/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport") + "internal/testing/pushtest internal/testing/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
@@ -279,7 +281,7 @@ var rooms = []room{
 		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/client realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/store core/row", tests: "realnet/trust realnet realnet/realnettest"},
-	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/store core/row realnet realnet/serverdir", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
+	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/store core/row realnet realnet/offline realnet/serverdir", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
 	{name: "realnet/realnettest", ours: machines + " realnet realnet/serverdir realnet/client realnet/loopback realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc"},
 
@@ -289,7 +291,7 @@ var rooms = []room{
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/testing/refpage"},
 	{name: "internal/testing/released", tests: "core/chat core/replica core/store core/session sim/plan internal/auth/totp internal/auth/openid internal/testing/passkeytest " +
 		"core/raft core/replica/storagetest core/row realnet/client " +
-		"realnet/trust realnet/wire linearizability realnet realnet/backup realnet/diary internal/testing/pushtest " +
+		"realnet/trust realnet/wire linearizability realnet realnet/offline realnet/backup realnet/diary internal/testing/pushtest " +
 		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
@@ -413,13 +415,13 @@ var rooms = []room{
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
-		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/serverdir realnet/backup " +
+		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/offline realnet/serverdir realnet/backup " +
 		"internal/text/settingtext realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"internal/terminal/overview internal/terminal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
-		"core/replica core/store core/row core/session realnet realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
+		"core/replica core/store core/row core/session realnet realnet/offline realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "internal/server/sample", ours: "core/chat realnet realnet/serverdir realnet/client realnet/progress"},
@@ -441,7 +443,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
 			"internal/backup/schedule internal/server/remembered " +
-			"internal/sys/durable realnet realnet/serverdir realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
+			"internal/sys/durable realnet realnet/offline realnet/serverdir realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest internal/terminal/invites " +
 			"internal/slack/exporter internal/testing/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/store core/row core/session internal/testing/refpage linearizability " +
@@ -466,7 +468,7 @@ var rooms = []room{
 	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
 	{name: "cmd/parleystorm/internal/storm", ours: "internal/sys/tzdb cmd/internal/exitcode internal/sys/host internal/sys/process " +
 		machines + " linearizability linearizability/transcribe " +
-		"realnet realnet/serverdir realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
+		"realnet realnet/offline realnet/serverdir realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
 		// Only the files for virtual time, which have build tags, import the rest.
 		"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/testing/platter " +
 		"internal/sys/disk realnet/backup realnet/bot realnet/sqlite cmd/parleystorm/internal/socketbot",

@@ -13,6 +13,7 @@ import (
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/realnettest"
 )
 
@@ -95,7 +96,7 @@ func floorCopies(t *testing.T, dir string) []string {
 
 // storedLevel returns the highest feature level in the rows and the log of a stopped server.
 func storedLevel(t *testing.T, dir string) (level uint8) {
-	check(t, realnet.ReadWhole(t.Context(), dir, t.TempDir(), func(w *realnet.Whole) error {
+	check(t, offline.ReadWhole(t.Context(), dir, t.TempDir(), func(w *offline.Whole) error {
 		level = chat.StoredLevel(w.Found.Hot)
 		for _, e := range w.Found.Raft.Entries {
 			if len(e.Data) > 0 {

@@ -13,9 +13,9 @@ import (
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/linearizability"
-	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/diary"
+	"parley/realnet/offline"
 )
 
 // The tests of this file open what the releases stored in this process, and so need no program.
@@ -49,14 +49,14 @@ func (r release) checkStores(t *testing.T) {
 	replayed := 0
 	b := readBackup(t, dir)
 	for _, n := range r.servers {
-		check(t, realnet.ReadWhole(t.Context(), filepath.Join(dir,
-			fmt.Sprint("n", n)), dir, func(w *realnet.Whole) error {
-			digest, err := w.Retrace(t.Context(), realnet.Origin{Scratch: dir})
-			if errors.As(err, new(*realnet.NoLog)) { // the log was compacted
+		check(t, offline.ReadWhole(t.Context(), filepath.Join(dir,
+			fmt.Sprint("n", n)), dir, func(w *offline.Whole) error {
+			digest, err := w.Retrace(t.Context(), offline.Origin{Scratch: dir})
+			if errors.As(err, new(*offline.NoLog)) { // the log was compacted
 				digest, err = w.Retrace(t.Context(),
-					realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
+					offline.Origin{Snapshot: b.Snapshot, Load: b.Load, Scratch: dir})
 			}
-			if errors.As(err, new(*realnet.NoLog)) { // also after the backup
+			if errors.As(err, new(*offline.NoLog)) { // also after the backup
 				return nil
 			}
 			replayed++

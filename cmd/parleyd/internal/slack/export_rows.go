@@ -19,6 +19,7 @@ import (
 	"parley/core/store"
 	"parley/internal/slack/exporter"
 	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -64,7 +65,7 @@ func loadRows(
 	ctx context.Context, dir string, home *serverdir.Home, snapshot store.Snapshot, from store.Pieces,
 ) (*exportRows, error) {
 	end := progress.From(ctx).Start("reading the snapshot", int64(snapshot.Size), progress.Bytes)
-	err := realnet.RestoreStore(dir, home, snapshot, from)
+	err := offline.RestoreStore(dir, home, snapshot, from)
 	end()
 	if err != nil {
 		return nil, err
@@ -82,7 +83,7 @@ func (r *exportRows) amend(ctx context.Context, commands []chat.Command) error {
 		return nil
 	}
 	r.close()
-	if err := realnet.AmendStore(r.dir, r.home, commands); err != nil {
+	if err := offline.AmendStore(r.dir, r.home, commands); err != nil {
 		return fmt.Errorf("apply the later changes: %w", err)
 	}
 	return r.open(ctx)

@@ -16,6 +16,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -32,17 +33,17 @@ const aloneCaveat = "Another server may have newer data, because no majority was
 // fetch passes a snapshot of the server's rows to take. If the snapshot was read from the data directory, end describes
 // where its log ends.
 func (c *creation) fetch(
-	ctx context.Context, home *serverdir.Home, scratch string, take realnet.TakeSnapshot,
+	ctx context.Context, home *serverdir.Home, scratch string, take offline.TakeSnapshot,
 ) (end string, err error) {
-	fromFiles := func(caveat string) func(*realnet.Whole) error {
-		return func(w *realnet.Whole) error {
-			end = describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "in the backup") + caveat
+	fromFiles := func(caveat string) func(*offline.Whole) error {
+		return func(w *offline.Whole) error {
+			end = describeEnd(w.Home, offline.LogEnd(w.Found), w.Committed, "in the backup") + caveat
 			defer ShowSnapshotProgress(ctx, c.data, scratch)()
 			return w.Export(take)
 		}
 	}
 	if c.alone && adminsocket.IsOpen(ctx, c.data) {
-		err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(cli.Either(home.Alone(), "", aloneCaveat)))
+		err = offline.ReadWholeRunning(ctx, c.data, scratch, fromFiles(cli.Either(home.Alone(), "", aloneCaveat)))
 		// A server that keeps writing has a majority, so request the snapshot from it instead.
 		if !errors.Is(err, sqlite.ErrChanging) {
 			return end, c.explainReadError(err)
@@ -53,7 +54,7 @@ func (c *creation) fetch(
 		// A single server's files contain every acknowledged write, and operators want a backup before they erase data
 		// to free space.
 		if home.Alone() {
-			err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(""))
+			err = offline.ReadWholeRunning(ctx, c.data, scratch, fromFiles(""))
 			if !errors.Is(err, sqlite.ErrChanging) {
 				return end, c.explainReadError(err)
 			}
@@ -64,7 +65,7 @@ func (c *creation) fetch(
 	}
 	// A scheduled backup must not lock the store, because the server may be restarting.
 	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled {
-		err = c.explainReadError(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
+		err = c.explainReadError(offline.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
 	}
 	return end, err
 }
@@ -80,7 +81,7 @@ func (c *creation) explainReadError(err error) error {
 
 // requestSnapshot asks the running server for a snapshot and passes it to take. It gives up as soon as it is clear that
 // the server can't provide one.
-func (c *creation) requestSnapshot(ctx context.Context, home *serverdir.Home, take realnet.TakeSnapshot) error {
+func (c *creation) requestSnapshot(ctx context.Context, home *serverdir.Home, take offline.TakeSnapshot) error {
 	defer ShowSnapshotProgress(ctx, c.data, filepath.Join(c.data, "store"))()
 	var watcher sync.WaitGroup
 	defer watcher.Wait()

@@ -12,6 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/store"
 	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
@@ -51,7 +52,7 @@ func condemn(ctx context.Context, io cli.Stdio, data string) error {
 	if err := realnet.MayServe(data); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("no data was discarded, because this server must not run again: %w", err))
 	}
-	err := realnet.LookInto(data, func(h *serverdir.Home, s *sqlite.Store, rec store.Recovered) error {
+	err := offline.LookInto(data, func(h *serverdir.Home, s *sqlite.Store, rec store.Recovered) error {
 		// This store is open, so its server does not run until it is condemned. If each is condemned only while another
 		// runs that is not, the one that was seen running last remains, whoever condemns whom at the same time.
 		if h.Alone() {

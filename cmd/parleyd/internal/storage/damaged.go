@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/progress"
 )
 
@@ -22,9 +22,9 @@ func (c *creation) mustNotExist(file string) error {
 }
 
 // salvage passes the intact data of a stopped, corrupt server to take, and stores the list of lost data in c.missing.
-func (c *creation) salvage(ctx context.Context, scratch string, take realnet.TakeSnapshot) error {
+func (c *creation) salvage(ctx context.Context, scratch string, take offline.TakeSnapshot) error {
 	defer progress.From(ctx).Start("reading what is sound", 0, progress.Percent)()
-	return realnet.ReadCorrupt(ctx, c.data, scratch, func(w *realnet.Whole, missing []string) error {
+	return offline.ReadCorrupt(ctx, c.data, scratch, func(w *offline.Whole, missing []string) error {
 		c.missing = missing
 		return w.Export(take)
 	})

@@ -20,6 +20,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 )
 
@@ -317,7 +318,7 @@ func findMissingFiles(ctx context.Context, data, scratch string, runs bool) (fil
 		}
 		return files, nil
 	}
-	_, rec, err := realnet.RecoverWithProgress(ctx, data)
+	_, rec, err := offline.RecoverWithProgress(ctx, data)
 	if err != nil {
 		return nil, cli.ExplainDataError(data, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/store"
-	"parley/realnet"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 )
 
@@ -49,7 +49,7 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 	case limit < 0:
 		return cli.Usage("--limit must not be negative")
 	}
-	home, rec, err := realnet.Recover(data)
+	home, rec, err := offline.Recover(data)
 	if err != nil {
 		return cli.ExplainDataError(data, err)
 	}
@@ -57,8 +57,8 @@ func inspectLog(io cli.Stdio, data string, from uint64, limit int) error {
 	if err := checkLog(rec); err != nil {
 		return cli.ExplainDataError(data, err)
 	}
-	fmt.Fprintf(io.Out, "The log is intact, from entry %d to %d.\n", rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index)
-	fmt.Fprint(io.Err, describeEnd(home, realnet.LogEnd(rec), rec.Raft.Hard.Commit, "in its log"))
+	fmt.Fprintf(io.Out, "The log is intact, from entry %d to %d.\n", rec.Raft.Compact.Index+1, offline.LogEnd(rec).Index)
+	fmt.Fprint(io.Err, describeEnd(home, offline.LogEnd(rec), rec.Raft.Hard.Commit, "in its log"))
 	return nil
 }
 

@@ -28,6 +28,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/client"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/trust"
@@ -167,8 +168,8 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 	file := filepath.Join(scratch, "backup")
 	var claim string
 	var log ownLog
-	err = r.readOldData(ctx, scratch, func(w *realnet.Whole) error {
-		answering, err := r.checkOtherServers(ctx, w.Home, realnet.LogEnd(w.Found).Index)
+	err = r.readOldData(ctx, scratch, func(w *offline.Whole) error {
+		answering, err := r.checkOtherServers(ctx, w.Home, offline.LogEnd(w.Found).Index)
 		if err := errors.Join(hold(), err); err != nil {
 			return err
 		}
@@ -278,7 +279,7 @@ func (r *recovery) checkServer(old *serverdir.Home, address string) error {
 	return r.checkOwnsFiles(old, address)
 }
 
-func exportBackup(w *realnet.Whole, old *serverdir.Home, file string) error {
+func exportBackup(w *offline.Whole, old *serverdir.Home, file string) error {
 	return w.Export(func(s store.Snapshot, from io.Reader) error {
 		f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
@@ -375,7 +376,7 @@ func (r *recovery) protectDomain(b *backup.Backup) error {
 
 // recoveryClaim returns the claim that makes the old servers stop when they contact the new cluster, and notes its
 // limits in the report. A test recovery has no claim.
-func (r *recovery) recoveryClaim(w *realnet.Whole, address string, answering []raft.ID) string {
+func (r *recovery) recoveryClaim(w *offline.Whole, address string, answering []raft.ID) string {
 	if r.trial {
 		return ""
 	}
@@ -391,16 +392,16 @@ func (r *recovery) recoveryClaim(w *realnet.Whole, address string, answering []r
 }
 
 // readOldData passes all of the server's data to take or, if the store is corrupt, the intact part.
-func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*realnet.Whole) error) error {
+func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*offline.Whole) error) error {
 	if !r.damaged {
-		err := realnet.ReadWhole(ctx, r.data, scratch, take)
+		err := offline.ReadWhole(ctx, r.data, scratch, take)
 		if refused := new(sqlite.Refused); !errors.As(err, &refused) || refused.Reason != sqlite.Damaged {
 			return err
 		}
 		r.damaged = true
 		fmt.Fprintf(&r.report, "The database is corrupt: %v\n", err)
 	}
-	return realnet.ReadCorrupt(ctx, r.data, scratch, func(w *realnet.Whole, missing []string) error {
+	return offline.ReadCorrupt(ctx, r.data, scratch, func(w *offline.Whole, missing []string) error {
 		for _, what := range missing {
 			fmt.Fprintf(&r.report, "Possibly lost: %s\n", what)
 		}
@@ -409,8 +410,8 @@ func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*r
 }
 
 // describeLogEnd adds to the report where the log ends, and lists the entries that weren't known to be committed.
-func (r *recovery) describeLogEnd(w *realnet.Whole) {
-	end := realnet.LogEnd(w.Found)
+func (r *recovery) describeLogEnd(w *offline.Whole) {
+	end := offline.LogEnd(w.Found)
 	r.report.WriteString(describeEnd(w.Home, end, w.Committed, "kept"))
 	if w.Committed < end.Index {
 		found := w.Found

@@ -16,8 +16,8 @@ import (
 	"parley/internal/backup/logtap"
 	"parley/internal/backup/schedule"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/offline"
 )
 
 // The server that survives may have been down for a while, as a standby can be. The backup location then has more than
@@ -29,7 +29,7 @@ type ownLog struct {
 	committed raft.Index
 }
 
-func ownLogOf(w *realnet.Whole) ownLog {
+func ownLogOf(w *offline.Whole) ownLog {
 	log := ownLog{marks: []raft.Mark{w.Found.Raft.Compact}, committed: w.Committed}
 	for _, e := range w.Found.Raft.Entries {
 		log.marks = append(log.marks, raft.Mark{Index: e.Index, Chain: e.Chain})

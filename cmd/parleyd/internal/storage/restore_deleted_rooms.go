@@ -108,7 +108,7 @@ func (v *RoomReview) AddFlags(cmd *cobra.Command) {
 
 // RoomFindings is the result of a RoomReview.
 type RoomFindings struct {
-	// Commands turn the backup into what may be restored. They are for realnet.AmendStore.
+	// Commands turn the backup into what may be restored. They are for offline.AmendStore.
 	Commands []chat.Command
 	// Access and Text are lines for the operator, about the members and about the messages.
 	Access, Text []string

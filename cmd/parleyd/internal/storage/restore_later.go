@@ -23,8 +23,8 @@ import (
 	"parley/internal/server/remembered"
 	"parley/internal/terminal/overview"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 )
 
@@ -91,7 +91,7 @@ func (r *review) readDatabase(ctx context.Context, data string) error {
 }
 
 func exportDatabase(ctx context.Context, data, scratch, file string) error {
-	return realnet.ReadWhole(ctx, data, scratch, func(w *realnet.Whole) error { return exportBackup(w, w.Home, file) })
+	return offline.ReadWhole(ctx, data, scratch, func(w *offline.Whole) error { return exportBackup(w, w.Home, file) })
 }
 
 // readExport compares the backup with the file that exportDatabase has written, unless that has failed with err.

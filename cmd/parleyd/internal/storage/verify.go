@@ -12,8 +12,8 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/internal/terminal/overview"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/offline"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -70,7 +70,7 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	if own := ownFiles(ctx, v.data); own.GetAll().GetFiles() > 0 {
 		return verifyRunning(ctx, io, v.data, own)
 	}
-	home, rec, err := realnet.RecoverWithProgress(ctx, v.data)
+	home, rec, err := offline.RecoverWithProgress(ctx, v.data)
 	if err == nil {
 		err = describeStore(io, home, rec)
 	}
@@ -80,7 +80,7 @@ func (v *verification) run(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return cli.ExplainDataError(v.data, err)
 	}
-	end := realnet.LogEnd(rec)
+	end := offline.LogEnd(rec)
 	if n := end.Index - rec.Raft.Applied; n > 0 {
 		fmt.Fprintf(io.Out, "The server will apply %s when it starts.\n",
 			fmt.Sprint(n, " more log ", cli.Either(n == 1, "entry", "entries")))
@@ -98,21 +98,21 @@ func describeStore(io cli.Stdio, h *serverdir.Home, rec store.Recovered) error {
 		return err
 	}
 	fmt.Fprintf(io.Out, "Server %s of cluster \"%s\" has log entries %d to %d and has applied up to %d (term %d, digest %v).\n",
-		serverdir.NodeName(h.ID), h.Name, rec.Raft.Compact.Index+1, realnet.LogEnd(rec).Index, rec.Raft.Applied, rec.Raft.Hard.Term, rec.Digest)
+		serverdir.NodeName(h.ID), h.Name, rec.Raft.Compact.Index+1, offline.LogEnd(rec).Index, rec.Raft.Applied, rec.Raft.Hard.Term, rec.Digest)
 	return nil
 }
 
 // inDepth looks at all that the server holds, its log applied.
 func (v *verification) inDepth(ctx context.Context, io cli.Stdio) error {
 	return InScratch(ctx, ScratchRemedy, []string{TempDir(v.scratch)}, func(own string) error {
-		err := realnet.ReadWhole(ctx, v.data, own, func(w *realnet.Whole) error {
+		err := offline.ReadWhole(ctx, v.data, own, func(w *offline.Whole) error {
 			if err := describeStore(io, w.Home, w.Found); err != nil {
 				return err
 			}
 			if err := v.rows(ctx, io, w.Store, own); err != nil {
 				return err
 			}
-			end := describeEnd(w.Home, realnet.LogEnd(w.Found), w.Committed, "applied here")
+			end := describeEnd(w.Home, offline.LogEnd(w.Found), w.Committed, "applied here")
 			fmt.Fprint(cli.Remarks(io), end)
 			if err := v.history(ctx, io, w, own); err != nil {
 				return err
@@ -153,10 +153,10 @@ func readRows(ctx context.Context, data string, s *sqlite.Store, scratch string,
 }
 
 // history says whether the rows are what the log makes of an empty cluster, or of a backup.
-func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Whole, scratch string) error {
+func (v *verification) history(ctx context.Context, io cli.Stdio, w *offline.Whole, scratch string) error {
 	if v.since == "" {
-		err := followsFrom(ctx, io, w, realnet.Origin{Scratch: scratch}, "an empty cluster")
-		var cut *realnet.NoLog
+		err := followsFrom(ctx, io, w, offline.Origin{Scratch: scratch}, "an empty cluster")
+		var cut *offline.NoLog
 		if errors.As(err, &cut) {
 			fmt.Fprintf(io.Out, "To check the database against the log, pass --since BACKUP: %v\n", err)
 			return nil
@@ -165,9 +165,9 @@ func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Who
 	}
 	ctx, file := locateBackup(ctx, v.since)
 	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
-		from := realnet.Origin{Snapshot: b.Snapshot, Load: b.Load, Anew: strings.HasPrefix(w.Home.Backup, b.Sum), Scratch: scratch}
+		from := offline.Origin{Snapshot: b.Snapshot, Load: b.Load, Anew: strings.HasPrefix(w.Home.Backup, b.Sum), Scratch: scratch}
 		err := followsFrom(ctx, io, w, from, "the backup")
-		var cut *realnet.NoLog
+		var cut *offline.NoLog
 		if errors.As(err, &cut) {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("the log doesn't continue from %s at entry %d: %w",
 				v.since, from.Snapshot.Mark.Index, err),
@@ -177,7 +177,7 @@ func (v *verification) history(ctx context.Context, io cli.Stdio, w *realnet.Who
 	})
 }
 
-func followsFrom(ctx context.Context, io cli.Stdio, w *realnet.Whole, from realnet.Origin, origin string) error {
+func followsFrom(ctx context.Context, io cli.Stdio, w *offline.Whole, from offline.Origin, origin string) error {
 	end := progress.From(ctx).Start("starting from "+origin, int64(from.Snapshot.Size), progress.Bytes)
 	digest, err := w.Retrace(ctx, from)
 	end()

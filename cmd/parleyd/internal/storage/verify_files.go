@@ -13,6 +13,7 @@ import (
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/offline"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
@@ -21,7 +22,7 @@ import (
 // fileRowsOf returns the attachment rows of a stopped server, whose store was recovered as rec. After a crash, the
 // newest rows are only in the log, which is then applied to a temporary copy of the store.
 func fileRowsOf(ctx context.Context, data, scratch string, rec store.Recovered) (files backup.FileRows, err error) {
-	if realnet.LogEnd(rec).Index == rec.Raft.Applied || !cli.Exists(data, "files") {
+	if offline.LogEnd(rec).Index == rec.Raft.Applied || !cli.Exists(data, "files") {
 		for _, r := range rec.Hot {
 			if err := files.Take(r); err != nil {
 				return files, err
@@ -30,7 +31,7 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec store.Recovered) 
 		return files, nil
 	}
 	err = InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
-		err := realnet.ReadWhole(ctx, data, own, func(w *realnet.Whole) error {
+		err := offline.ReadWhole(ctx, data, own, func(w *offline.Whole) error {
 			_, err := readRows(ctx, data, w.Store, own, files.Take)
 			return err
 		})

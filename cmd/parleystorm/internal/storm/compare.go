@@ -12,7 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/core/store"
-	"parley/realnet"
+	"parley/realnet/offline"
 )
 
 // storeContents is the content of a server's store after applying its whole log.
@@ -73,12 +73,12 @@ func (s *storm) sameLogs() error {
 func (s *storm) readStores() (list []storeContents, err error) {
 	for _, v := range s.members() {
 		c := storeContents{name: v.String()}
-		err := realnet.ReadWhole(s.ctx, v.dir, s.dir, func(w *realnet.Whole) error {
+		err := offline.ReadWhole(s.ctx, v.dir, s.dir, func(w *offline.Whole) error {
 			spool, err := w.Store.Export()
 			if err != nil {
 				return err
 			}
-			c.end = realnet.LogEnd(w.Found)
+			c.end = offline.LogEnd(w.Found)
 			err = store.ReadSnapshot(spool.Snapshot(), spool.Load, store.Catalogue(), func(r row.Row) error {
 				c.rows = append(c.rows, row.Row{Table: r.Table, Values: slices.Clone(r.Values)})
 				return nil

@@ -1,4 +1,4 @@
-package realnet
+package offline
 
 import (
 	"context"
@@ -6,24 +6,10 @@ import (
 	"io"
 
 	"parley/core/store"
-	"parley/internal/server/longtask"
-	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 )
-
-// storeOpener returns the default of ServerConfig.OpenStore.
-func storeOpener(d disk.Disk, tasks *longtask.Board) func(dir string, h *serverdir.Home) (store.Store, error) {
-	return func(dir string, h *serverdir.Home) (store.Store, error) {
-		mend := !h.Alone() // else nobody has what is missing
-		s, err := sqlite.OpenTracked(d, dir, h.Identity(), store.Catalogue(), mend, tasks)
-		if err != nil {
-			return nil, err
-		}
-		return s, nil
-	}
-}
 
 // RestoreStore makes a founder's store that begins with a snapshot, which from reads.
 func RestoreStore(dir string, h *serverdir.Home, s store.Snapshot, from store.Pieces) error {
@@ -67,4 +53,20 @@ func lookInto(ctx context.Context, dir string, look func(*serverdir.Home, *sqlit
 		err = look(h, s, rec)
 	}
 	return errors.Join(err, s.Close(), datadir.GiveToOwner(dir, dir))
+}
+
+// spoolReader reads a spool from its beginning to its end.
+type spoolReader struct {
+	spool store.Spool
+	at    uint64
+}
+
+func (r *spoolReader) Read(b []byte) (int, error) {
+	n := min(uint64(len(b)), r.spool.Snapshot().Size-r.at)
+	if n == 0 && len(b) > 0 {
+		return 0, io.EOF
+	}
+	data, err := r.spool.Load(r.at, int(n))
+	r.at += uint64(len(data))
+	return copy(b, data), err
 }
