@@ -3,17 +3,12 @@ package realnet
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
@@ -22,9 +17,7 @@ import (
 	"parley/core/session"
 	"parley/core/store"
 	"parley/internal/sys/adminsocket"
-	"parley/internal/sys/host"
 	"parley/realnet/internal/transport"
-	"parley/realnet/offline"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
@@ -143,96 +136,4 @@ func (s *Server) barrier(ctx context.Context) (raft.Index, error) {
 		// No leader, or none that a majority follows: there may be one soon. A server that repairs its data says so at once.
 		rest(ctx, askAgain) // if ctx ends, askSelf says so
 	}
-}
-
-// ErrNotRunning says that no server answers on the socket of a directory.
-var ErrNotRunning = errors.New("the server is not running")
-
-// ErrNotAnswering says that a server holds the socket of a directory, but does not answer. The command was not sent.
-var ErrNotAnswering = errors.New("the server is running but not responding; nothing was changed")
-
-// TakeBackup asks the server that runs in dir for a snapshot, and gives it to take as it arrives.
-func TakeBackup(ctx context.Context, dir string, take offline.TakeSnapshot) error {
-	cc, err := adminClient(ctx, dir) // a backup may wait for a server that is slow to begin
-	if err != nil {
-		return err
-	}
-	defer cc.Close()
-	stream, err := wire.NewAdminClient(cc).Backup(ctx, &wire.BackupRequest{})
-	if err != nil {
-		return backupError(err)
-	}
-	first, err := stream.Recv()
-	if err != nil {
-		return backupError(err)
-	}
-	snap, err := wire.DecodeBackupHead(first.GetHead())
-	if err != nil {
-		return err
-	}
-	return take(snap, &backupReader{stream: stream})
-}
-
-// backupError converts the gRPC error with which a server declined to start a backup.
-func backupError(err error) error {
-	s := status.Convert(err)
-	isFullOnVersion08 := s.Code() == codes.Internal && strings.Contains(s.Message(), "not enough disk space for a snapshot")
-	if s.Code() == codes.ResourceExhausted || isFullOnVersion08 {
-		return sqlite.ErrNoRoomForSnapshot
-	}
-	if s.Code() == codes.Canceled {
-		return context.Canceled
-	}
-	return adminError(err, ErrNoMajority)
-}
-
-// greetWithin is how long a server has to greet on its socket. That takes no disk and no other server.
-const greetWithin = 3 * time.Second
-
-// dialAdmin connects to the server that runs in dir, once it has shown that it answers. The system accepts connections also for a
-// frozen process, which would then look like a cluster without a majority.
-func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
-	if probe, err := adminsocket.Dial(ctx, dir); err == nil { // adminClient reports a failure
-		defer probe.Close()
-		defer context.AfterFunc(ctx, func() { _ = probe.Close() })() // the call reports that
-		_ = probe.SetReadDeadline(time.Now().Add(greetWithin))
-		if _, err := probe.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) { // an HTTP/2 server speaks first
-			return nil, ErrNotAnswering
-		}
-	}
-	return adminClient(ctx, dir)
-}
-
-// adminClient connects to the server that runs in dir, whether it answers or not.
-func adminClient(ctx context.Context, dir string) (*grpc.ClientConn, error) {
-	if !adminsocket.IsOpen(ctx, dir) {
-		return nil, ErrNotRunning
-	}
-	on := host.From(ctx)
-	return grpc.NewClient("passthrough:///admin", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return adminsocket.Dial(host.With(ctx, on), dir)
-		}), grpc.WithStaticStreamWindowSize(transport.StreamWindow), grpc.WithStaticConnWindowSize(transport.ConnWindow),
-		grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
-}
-
-// backupReader reads the parts of a backup. That all of it came is for its reader to see.
-type backupReader struct {
-	stream grpc.ServerStreamingClient[wire.BackupPart]
-	rest   []byte
-}
-
-func (r *backupReader) Read(b []byte) (int, error) {
-	for len(r.rest) == 0 {
-		part, err := r.stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return 0, io.EOF
-		} else if err != nil {
-			return 0, fmt.Errorf("receive a backup: %w", err)
-		}
-		r.rest = part.GetData()
-	}
-	n := copy(b, r.rest)
-	r.rest = r.rest[n:]
-	return n, nil
 }

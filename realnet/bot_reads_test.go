@@ -6,8 +6,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -19,7 +19,7 @@ func TestSignedInBotReadsOnlyItsRooms(t *testing.T) {
 	ctx := patient(t)
 	signUpWith(t, c, "ada", nil, chat.OK).must(chat.Send{To: chat.General, Body: "the door code"})
 	token, hash := trust.NewToken()
-	if _, err := realnet.Operate(ctx, c.Dir(0), chat.CreateBot{Name: "ci", Hash: hash}); err != nil {
+	if _, err := operator.Operate(ctx, c.Dir(0), chat.CreateBot{Name: "ci", Hash: hash}); err != nil {
 		t.Fatal(err)
 	}
 	cfg := client.Config{Servers: c.Addresses(), Timeout: realnettest.Patience}

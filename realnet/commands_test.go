@@ -23,6 +23,7 @@ import (
 	"parley/core/session"
 	"parley/realnet"
 	"parley/realnet/diary"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -227,8 +228,8 @@ func wantDecided(t *testing.T) {
 	for _, cmd := range examples(chat.Commands()) {
 		info := chat.InfoOf(cmd)
 		if info.From.Any(chat.FromOperators) {
-			if _, err := realnet.Operate(ctx, c.Dir(0), cmd); err != nil &&
-				!errors.As(err, new(*realnet.RefusedError)) {
+			if _, err := operator.Operate(ctx, c.Dir(0), cmd); err != nil &&
+				!errors.As(err, new(*operator.RefusedError)) {
 				t.Errorf("%T of an operator is not decided: %v", cmd, err)
 			}
 		}
@@ -252,7 +253,7 @@ func wantDecided(t *testing.T) {
 			cmd = own
 		case chat.UseReset:
 			code, create := trust.NewReset(member.Name, time.Hour)
-			if _, err := realnet.Operate(ctx, c.Dir(0), create); err != nil {
+			if _, err := operator.Operate(ctx, c.Dir(0), create); err != nil {
 				t.Fatal(err)
 			}
 			own.Name = member.Name

@@ -2,7 +2,6 @@ package realnet
 
 import (
 	"context"
-	"errors"
 	"math"
 
 	"google.golang.org/grpc/codes"
@@ -13,31 +12,6 @@ import (
 	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
-
-// ErrUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was restored
-// from.
-var ErrUnconfirmed = errors.New("this cluster was restored from another one, which may still use these keys")
-
-// RevokeDomain asks the server running in dir to revoke all of the cluster's certificates and deactivate its CA
-// account. done has a sentence for each step that succeeded, even if there is an error. The cluster keeps its keys, so
-// the call can be retried.
-func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
-	cc, err := dialAdmin(ctx, dir)
-	if err != nil {
-		return nil, err
-	}
-	defer cc.Close()
-	reply, err := wire.NewAdminClient(cc).RevokeDomain(ctx, &wire.RevokeDomainRequest{})
-	switch {
-	case err != nil:
-		err = adminError(err, errors.New("timed out while waiting for the CA"))
-	case reply.GetUnconfirmed():
-		err = ErrUnconfirmed
-	case reply.GetProblem() != "":
-		err = errors.New(reply.GetProblem())
-	}
-	return reply.GetDone(), err
-}
 
 // RevokeDomain implements wire.AdminServer.
 func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (*wire.RevokeDomainReply, error) {

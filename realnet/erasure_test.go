@@ -16,9 +16,9 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -83,8 +83,8 @@ func (s *erasureScene) do(p *realnettest.Person, cmd chat.Command) replica.Reply
 func (s *erasureScene) operate(cmd chat.Command) {
 	s.t.Helper()
 	s.Until("an operator's command", func() bool {
-		_, err := realnet.Operate(patient(s.t), s.Dir(0), cmd)
-		if err != nil && !errors.Is(err, realnet.ErrOutcomeUnknown) {
+		_, err := operator.Operate(patient(s.t), s.Dir(0), cmd)
+		if err != nil && !errors.Is(err, operator.ErrOutcomeUnknown) {
 			s.t.Fatalf("%T: %v", cmd, err)
 		}
 		return err == nil

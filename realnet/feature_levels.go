@@ -2,7 +2,6 @@ package realnet
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -12,7 +11,6 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/session"
-	"parley/internal/sys/adminsocket"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
@@ -120,50 +118,6 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 		return replica.Reply{}, status.Errorf(codes.Unavailable, "%s timed out, possibly because most servers are down",
 			serverdir.NodeName(s.home.ID))
 	}
-}
-
-// UpgradeCluster asks the server running in dir to activate its newest feature level, and returns the active level.
-func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
-	cc, err := dialAdmin(ctx, dir)
-	if err != nil {
-		return 0, err
-	}
-	defer cc.Close()
-	reply, err := wire.NewAdminClient(cc).Upgrade(ctx, &wire.UpgradeRequest{})
-	if err != nil {
-		return 0, adminError(err, ErrOutcomeUnknown)
-	}
-	return reply.GetLevel(), nil
-}
-
-// LevelError means that an operator's command needs a feature level that is not active, or cannot be activated yet.
-type LevelError struct{ Why string }
-
-func (e *LevelError) Error() string { return e.Why }
-
-// adminError converts a gRPC error from the admin socket to an error for the operator. It returns undecided if there
-// was no response.
-func adminError(err, undecided error) error {
-	switch status.Code(err) {
-	case codes.Unimplemented:
-		return errors.New("the running server is too old for this command; restart it with this version")
-	case codes.OutOfRange:
-		return &LevelError{status.Convert(err).Message()}
-	case codes.DeadlineExceeded, codes.Unavailable:
-		return undecided
-	}
-	return errors.New(status.Convert(err).Message())
-}
-
-// socketError is like adminError for a long-lived connection, during which the server in dir may have exited.
-func socketError(ctx context.Context, dir string, err, undecided error) error {
-	switch code := status.Code(err); {
-	case code == codes.Canceled:
-		return context.Canceled
-	case code == codes.Unavailable && !adminsocket.IsOpen(ctx, dir):
-		return ErrNotRunning
-	}
-	return adminError(err, undecided)
 }
 
 // callForClient sends the replica a call on behalf of a client, through the lower-priority client queue, and waits for

@@ -21,6 +21,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -69,7 +70,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	behind(2)
 	for _, i := range []int{0, 2} {
-		if _, err := realnet.UpgradeCluster(context.Background(), c.Dir(i)); err == nil ||
+		if _, err := operator.UpgradeCluster(context.Background(), c.Dir(i)); err == nil ||
 			!strings.Contains(err.Error(), "n2 runs an older version: upgrade it first") {
 			t.Errorf("n%d raises the level, though n2 does not know it: %v", i+1, err)
 		}
@@ -80,7 +81,7 @@ func TestRollingUpgrade(t *testing.T) {
 	behind()
 
 	c.Stop(2)
-	level, err := realnet.UpgradeCluster(context.Background(), c.Dir((c.Leader()+1)%2)) // one that follows
+	level, err := operator.UpgradeCluster(context.Background(), c.Dir((c.Leader()+1)%2)) // one that follows
 	if err != nil || level != uint32(chat.NewestLevel) {
 		t.Fatalf("level %d, %v: n3 had said that it knows the newest", level, err)
 	}
@@ -161,7 +162,7 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	c.Abort(2)
 	ctx, stop := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer stop()
-	if _, err := realnet.UpgradeCluster(ctx, c.Dir(0)); err == nil ||
+	if _, err := operator.UpgradeCluster(ctx, c.Dir(0)); err == nil ||
 		!strings.Contains(err.Error(), "may still take effect") {
 		t.Errorf("without a majority: %v", err)
 	}
@@ -175,7 +176,7 @@ func TestAnUpgradeWithoutAnAnswer(t *testing.T) {
 	wire.RegisterAdminServer(older, wire.UnimplementedAdminServer{})
 	ended := make(chan error)
 	go func() { ended <- older.Serve(l) }()
-	if _, err := realnet.UpgradeCluster(context.Background(), dir); err == nil ||
+	if _, err := operator.UpgradeCluster(context.Background(), dir); err == nil ||
 		!strings.Contains(err.Error(), "too old for this command") {
 		t.Errorf("of a server that does not know what an upgrade is: %v", err)
 	}

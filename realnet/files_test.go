@@ -20,6 +20,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
@@ -413,7 +414,7 @@ func TestHelloFollowsLargestFile(t *testing.T) {
 	}
 	_ = p.Send(&wire.ClientFrame{Hello: &wire.ClientHello{Protocol: wire.Protocol, FollowMembers: true}})
 	await(100 << 20)
-	if _, err := realnet.Operate(patient(t), c.Dir(0), chat.Set{Name: "max-file", Value: "2MiB"}); err != nil {
+	if _, err := operator.Operate(patient(t), c.Dir(0), chat.Set{Name: "max-file", Value: "2MiB"}); err != nil {
 		t.Fatal(err)
 	}
 	await(2 << 20)
@@ -475,13 +476,13 @@ func TestReplacementWaitsForFiles(t *testing.T) {
 		}
 		return c.Status(0).GetFiles().GetChangeWaits()+c.Status(1).GetFiles().GetChangeWaits() != ""
 	})
-	survey, err := realnet.SurveyFiles(patient(t), c.Dir(1), 0)
+	survey, err := operator.SurveyFiles(patient(t), c.Dir(1), 0)
 	if err != nil || len(survey.List) != 1 || survey.List[0].File != file ||
 		!slices.Contains(survey.List[0].Lackers, 2) {
 		t.Errorf("the survey is %+v, %v", survey, err)
 	}
 	if err := errors.Join(
-		os.Rename(unreadable+".away", unreadable), realnet.RescanFiles(patient(t), c.Dir(0)),
+		os.Rename(unreadable+".away", unreadable), operator.RescanFiles(patient(t), c.Dir(0)),
 	); err != nil {
 		t.Fatal(err)
 	}
@@ -505,7 +506,7 @@ func TestCheckFilesRepairs(t *testing.T) {
 	c.damage(1, files[0], someBytes(100))
 	damaged := map[chat.FileKey]bool{}
 	err := errors.Join(os.Remove(c.path(1, files[1])),
-		realnet.CheckFiles(patient(t), c.Dir(1), func(key chat.FileKey, _ int64, bad bool) { damaged[key] = bad }))
+		operator.CheckFiles(patient(t), c.Dir(1), func(key chat.FileKey, _ int64, bad bool) { damaged[key] = bad }))
 	if bad, checked := damaged[files[2].Key()]; err != nil || bad || !checked || !damaged[files[0].Key()] {
 		t.Errorf("found %v, %v", damaged, err)
 	}

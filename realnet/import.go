@@ -16,28 +16,25 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/realnet/operator"
 	"parley/realnet/wire"
 )
 
 // Import is a connection to a server's admin socket that is reused for the many calls of an import. It is safe for
 // concurrent use.
 //
-// Calls wait out elections until their context is done, after which a write fails with ErrOutcomeUnknown. A call fails with
-// ErrNotRunning if the server has exited, and with a *RefusedError if the cluster rejects it. Every call is safe to
-// retry.
-type Import struct {
-	dir   string
-	conn  *grpc.ClientConn
-	admin wire.AdminClient
-}
+// Calls wait out elections until their context is done, after which a write fails with operator.ErrOutcomeUnknown. A
+// call fails with operator.ErrNotRunning if the server has exited, and with an *operator.RefusedError if the cluster
+// rejects it. Every call is safe to retry.
+type Import struct{ conn *operator.Conn }
 
 // OpenImport connects to the server running in dir, which need not be the leader.
 func OpenImport(ctx context.Context, dir string) (*Import, error) {
-	cc, err := dialAdmin(ctx, dir)
+	conn, err := operator.Dial(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	return &Import{dir, cc, wire.NewAdminClient(cc)}, nil
+	return &Import{conn}, nil
 }
 
 // Close closes the connection.
@@ -45,9 +42,9 @@ func (im *Import) Close() error { return im.conn.Close() }
 
 // Site describes the cluster's existing contents for the importer. The read is linearizable.
 func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
-	answer, err := im.admin.ImportSite(ctx, &wire.ImportSiteRequest{}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	answer, err := im.conn.Admin.ImportSite(ctx, &wire.ImportSiteRequest{}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
-		return site, socketError(ctx, im.dir, err, ErrNoMajority)
+		return site, im.conn.ConvertError(ctx, err, operator.ErrNoMajority)
 	}
 	if err := json.Unmarshal(answer.GetJson(), &site); err != nil {
 		return site, fmt.Errorf("read the server's description of the cluster: %w", err)
@@ -65,17 +62,17 @@ func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wir
 	return &wire.ImportSiteReply{Json: text}, err
 }
 
-// Operate is like the function Operate, but uses this connection.
+// Operate is like operator.Operate, but uses this connection.
 func (im *Import) Operate(ctx context.Context, cmd chat.Command) (chat.Result, error) {
-	answer, err := im.admin.Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)})
-	return im.result(ctx, answer, err)
+	answer, err := im.conn.Admin.Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)})
+	return im.conn.DecodeResult(ctx, answer, err)
 }
 
 // Messages stores a batch of messages, which must be within the limits of replica.ImportMessages. If a message is
 // rejected, the result identifies it, and the messages before it are stored. Send only one batch at a time.
 func (im *Import) Messages(ctx context.Context, list []chat.ImportMessage) (chat.Result, error) {
-	answer, err := im.admin.ImportMessages(ctx, wire.EncodeImportBatch(list))
-	return im.result(ctx, answer, err)
+	answer, err := im.conn.Admin.ImportMessages(ctx, wire.EncodeImportBatch(list))
+	return im.conn.DecodeResult(ctx, answer, err)
 }
 
 // ImportMessages implements wire.AdminServer.
@@ -97,11 +94,11 @@ func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.
 func (im *Import) Read(
 	ctx context.Context, id chat.ConversationID, ordinals []uint64,
 ) (list []chat.ImportedMessage, _ error) {
-	answer, err := im.admin.ReadImported(ctx, &wire.ReadImportedRequest{Conversation: uint64(id), Ordinals: ordinals},
+	answer, err := im.conn.Admin.ReadImported(ctx, &wire.ReadImportedRequest{Conversation: uint64(id), Ordinals: ordinals},
 		grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	switch {
 	case err != nil:
-		return nil, socketError(ctx, im.dir, err, ErrNoMajority)
+		return nil, im.conn.ConvertError(ctx, err, operator.ErrNoMajority)
 	case id != 0:
 		err = gob.NewDecoder(bytes.NewReader(answer.GetGob())).Decode(&list)
 	}
@@ -153,18 +150,10 @@ func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[s
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
-func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (chat.Result, error) {
-	if err != nil {
-		return chat.Result{}, socketError(ctx, im.dir, err, ErrOutcomeUnknown)
-	}
-	r, err := replyOf(answer)
-	return r.Result, err
-}
-
 // Upload stores an attachment for an imported message, reading body once. Repeating it with the same key, name and
 // contents returns the same file, until a message refers to that file.
 func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
-	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.SanitizeFileName(name), Size: size}, body)
+	return im.conn.Upload(ctx, &wire.UploadHead{Key: key, Name: chat.SanitizeFileName(name), Size: size}, body)
 }
 
 // UploadEmoji is like Upload, for the image of the named custom emoji. To create the emoji, pass a chat.AddEmoji with
@@ -172,15 +161,5 @@ func (im *Import) Upload(ctx context.Context, key uint64, name string, size int6
 func (im *Import) UploadEmoji(
 	ctx context.Context, key uint64, name string, size int64, body io.Reader,
 ) (chat.File, error) {
-	return im.upload(ctx, &wire.UploadHead{Key: key, Name: name, Size: size, ForEmoji: true}, body)
-}
-
-func (im *Import) upload(ctx context.Context, head *wire.UploadHead, body io.Reader) (chat.File, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := im.admin.UploadFile(ctx)
-	if err != nil {
-		return chat.File{}, socketError(ctx, im.dir, err, ErrOutcomeUnknown)
-	}
-	return sendUpload(im.dir, stream, head, body)
+	return im.conn.Upload(ctx, &wire.UploadHead{Key: key, Name: name, Size: size, ForEmoji: true}, body)
 }

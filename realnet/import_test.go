@@ -16,6 +16,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -61,7 +62,7 @@ func (im *importing) batch(first, n int) (list []chat.ImportMessage) {
 }
 
 func refusalOf(err error) chat.Code {
-	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok {
+	if refused, ok := errors.AsType[*operator.RefusedError](err); ok {
 		return refused.Code
 	}
 	return ""
@@ -100,13 +101,13 @@ func TestImportOutlastsTheLeader(t *testing.T) {
 	if data, err := downloadAll(ctx, c.Dir((leader+2)%3), file); err != nil || string(data) != "hello" {
 		t.Errorf("the third server gives %q, %v", data, err)
 	}
-	if _, err := orphan.Messages(ctx, list); !errors.Is(err, realnet.ErrNotRunning) {
+	if _, err := orphan.Messages(ctx, list); !errors.Is(err, operator.ErrNotRunning) {
 		t.Errorf("at the dead server: %v", err)
 	}
 }
 
 func downloadAll(ctx context.Context, dir string, f chat.File) ([]byte, error) {
-	r, err := realnet.DownloadFile(ctx, dir, f)
+	r, err := operator.DownloadFile(ctx, dir, f)
 	if err != nil {
 		return nil, err
 	}

@@ -10,8 +10,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/store"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -88,19 +88,19 @@ func TestInviteOnlyCluster(t *testing.T) {
 	signUpWith(t, c, "eve", code, chat.NoSuchInvite)
 
 	for i, admin := range []bool{true, false, true} {
-		if _, err := realnet.Operate(ctx, c.Dir(i), chat.SetRole{Name: "bob", Admin: admin}); err != nil {
+		if _, err := operator.Operate(ctx, c.Dir(i), chat.SetRole{Name: "bob", Admin: admin}); err != nil {
 			t.Fatal(err)
 		}
 		bob.isAdmin(admin)
 	}
 	follower := c.Dir((c.Leader() + 1) % 3)
-	code, err := realnet.CreateInvite(ctx, follower, 1, time.Hour, true)
+	code, err := operator.CreateInvite(ctx, follower, 1, time.Hour, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	signUpWith(t, c, "dan", code, chat.OK).isAdmin(true)
-	var refused *realnet.RefusedError
-	if _, err := realnet.Operate(ctx, follower, chat.Send{To: "ada", Body: "hi"}); !errors.As(err, &refused) {
+	var refused *operator.RefusedError
+	if _, err := operator.Operate(ctx, follower, chat.Send{To: "ada", Body: "hi"}); !errors.As(err, &refused) {
 		t.Errorf("an operator sends a message: %v", err)
 	}
 }

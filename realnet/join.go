@@ -3,7 +3,6 @@ package realnet
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,6 +17,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/internal/transport"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -28,19 +28,6 @@ import (
 // The new server generates its key and presents it to a member in TLS, together with the code from a join token. The
 // cluster assigns an ID to that key, and returns the same ID on a retry if the response is lost. Only then does the new
 // server receive the cluster secret.
-
-// InviteServer asks the server running in dir to create a join token for one new server. If insteadOf isn't 0, the new
-// server replaces that member.
-func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (serverdir.JoinToken, error) {
-	code := make([]byte, wire.InviteLen)
-	rand.Read(code) // never fails
-	if _, err := ChangeMembers(
-		ctx, dir, replica.Change{Kind: replica.Invite, Ticket: serverdir.NewTicket(code, 1, insteadOf)},
-	); err != nil {
-		return serverdir.JoinToken{}, err
-	}
-	return serverdir.JoinTokenFor(dir, code)
-}
 
 // ---- The joining server.
 
@@ -94,7 +81,7 @@ func requestJoin(
 		case err == nil:
 			return reply, nil
 		case answer.Code() == codes.FailedPrecondition:
-			return nil, &ChangeRejectedError{answer.Message()}
+			return nil, &operator.ChangeRejectedError{answer.Message()}
 		case ctx.Err() != nil:
 			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no response: %w", t.Servers[i], ctx.Err()))
 		case called:

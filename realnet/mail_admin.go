@@ -7,29 +7,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"parley/core/chat"
-	"parley/realnet/internal/mailworker"
 	"parley/realnet/wire"
 )
-
-// AskMail returns the SMTP relay of the server that runs in dir, and performs the requested tests.
-func AskMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
-	cc, err := dialAdmin(ctx, dir)
-	if err != nil {
-		return chat.MailRelay{}, nil, err
-	}
-	defer cc.Close()
-	ctx, cancel := context.WithTimeout(ctx, adminReadTimeout+mailworker.TestTimeout(request))
-	defer cancel()
-	reply, err := wire.NewAdminClient(cc).Mail(ctx, request)
-	if err != nil {
-		return chat.MailRelay{}, nil, adminError(err, ErrNoMajority)
-	}
-	if request.GetProgress() {
-		return chat.MailRelay{}, reply, nil
-	}
-	relay, err := mailworker.DecodeRelay(reply.GetRelay())
-	return relay, reply, err
-}
 
 // Mail implements wire.AdminServer.
 func (a *admin) Mail(ctx context.Context, r *wire.MailRequest) (*wire.MailReply, error) {

@@ -11,6 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/mailworker"
 	"parley/realnet/internal/transport"
+	"parley/realnet/operator"
 )
 
 func newMailer(s *Server) *mailworker.Worker {
@@ -39,7 +40,7 @@ func (h mailHost) DialMember(id raft.ID) (*grpc.ClientConn, error) {
 func (h mailHost) Operate(ctx context.Context, cmd chat.Command) error {
 	r, err := h.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
 	if err == nil && r.Code != "" {
-		return &RefusedError{chat.Code(r.Code)}
+		return &operator.RefusedError{chat.Code(r.Code)}
 	}
 	return err
 }

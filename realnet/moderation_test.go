@@ -9,8 +9,8 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -35,7 +35,7 @@ func startModerated(t *testing.T) moderated {
 
 func (m moderated) operate(cmd chat.Command) {
 	m.t.Helper()
-	if _, err := realnet.Operate(m.ctx, m.Dir(0), cmd); err != nil {
+	if _, err := operator.Operate(m.ctx, m.Dir(0), cmd); err != nil {
 		m.t.Fatalf("%T: %v", cmd, err)
 	}
 }
@@ -136,12 +136,12 @@ func TestOperatorHandlesAReportAboutTheAdministrator(t *testing.T) {
 	}
 	m.refused(m.root, chat.DismissReport{In: withAda, Seq: 1}, chat.NoSuchReport)
 
-	reports, err := realnet.ReadReports(m.ctx, m.Dir(0))
+	reports, err := operator.ReadReports(m.ctx, m.Dir(0))
 	if err != nil || len(reports) != 1 || reports[0].ReportedText != "a threat" || !reports[0].Message.Unsent() {
 		t.Fatalf("the operator sees %+v, %v", reports, err)
 	}
 	m.operate(chat.DismissReport{In: chat.Where{ID: reports[0].Message.Conversation}, Seq: 1})
-	if reports, err = realnet.ReadReports(m.ctx, m.Dir(0)); err != nil || len(reports) != 0 {
+	if reports, err = operator.ReadReports(m.ctx, m.Dir(0)); err != nil || len(reports) != 0 {
 		t.Errorf("after the dismissal the operator sees %+v, %v", reports, err)
 	}
 }
@@ -158,7 +158,7 @@ func TestDeleteRoomThroughTheClient(t *testing.T) {
 
 	q := replica.PreviewErasure{Kind: replica.PreviewRoom, Name: "#ÄRGER"}
 	p := m.root.ask(q).Preview
-	if same, err := realnet.PreviewErasure(m.ctx, m.Dir(0), q); err != nil || *same != *p ||
+	if same, err := operator.PreviewErasure(m.ctx, m.Dir(0), q); err != nil || *same != *p ||
 		p.Name != "#ärger" || p.Messages == 0 {
 		t.Fatalf("an administrator's preview is %+v, and an operator's %+v, %v", p, same, err)
 	}
@@ -176,8 +176,8 @@ func TestDeleteRoomThroughTheClient(t *testing.T) {
 	if last.Event.Kind != chat.ErasedEvent || last.Message != nil {
 		t.Errorf("eve gets %+v", last)
 	}
-	var refusal *realnet.RefusedError
-	if _, err := realnet.PreviewErasure(m.ctx, m.Dir(0), q); !errors.As(err, &refusal) ||
+	var refusal *operator.RefusedError
+	if _, err := operator.PreviewErasure(m.ctx, m.Dir(0), q); !errors.As(err, &refusal) ||
 		refusal.Code != chat.NoSuchRoom {
 		t.Errorf("a preview of the deleted room: %v", err)
 	}

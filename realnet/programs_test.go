@@ -14,6 +14,7 @@ import (
 	"parley/core/session"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -60,7 +61,7 @@ func (p *posting) want(who *realnettest.Person, cmd chat.Command, code string) r
 
 func (p *posting) operate(cmd chat.Command) {
 	p.t.Helper()
-	if _, err := realnet.Operate(p.ctx, p.Dir(0), cmd); err != nil {
+	if _, err := operator.Operate(p.ctx, p.Dir(0), cmd); err != nil {
 		p.t.Fatal(err)
 	}
 }

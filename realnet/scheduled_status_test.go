@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -65,7 +65,7 @@ func TestScheduledAfterARestore(t *testing.T) {
 	epoch := c.restore()
 	c.ada.Pos = replica.Pos{}
 	c.Leader()
-	outside, err := realnet.ReadExternalServices(c.ctx, c.Dir(0))
+	outside, err := operator.ReadExternalServices(c.ctx, c.Dir(0))
 	if st := c.Status(0); err != nil || !outside.ScheduledInherited ||
 		!slices.Contains(st.GetWarningTopics(), "cluster scheduled messages unconfirmed") {
 		t.Errorf("unconfirmed: the warnings %q, %+v, %v", st.GetWarnings(), outside, err)

@@ -11,6 +11,7 @@ import (
 	"parley/core/session"
 	"parley/internal/auth/totp"
 	"parley/realnet/internal/passkey"
+	"parley/realnet/operator"
 )
 
 // PasskeyChallenge issues a WebAuthn challenge to the web app at origin, for passkeys registered for host. The
@@ -23,7 +24,7 @@ func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origi
 	s := g.server
 	r := s.postUntilDecided(ctx, replica.Call{Query: replica.Barrier{}})
 	if r.Class != session.Applied {
-		return nil, ErrNoMajority
+		return nil, operator.ErrNoMajority
 	}
 	return s.relyingParty().Challenge(origin, host, uint64(r.Pos.Index), time.UnixMilli(s.cfg.WallDate()))
 }

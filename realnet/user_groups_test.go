@@ -9,8 +9,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -25,7 +25,7 @@ func TestUserGroupChangesWhileTheLeaderDies(t *testing.T) {
 	ada := signUpWith(t, c, "ada", nil, chat.OK)
 	bob := signUpWith(t, c, "bob", nil, chat.OK)
 	cy := signUpWith(t, c, "cy", nil, chat.OK)
-	if _, err := realnet.Operate(ctx, c.Dir(0), chat.SetRole{Name: "ada", Admin: true}); err != nil {
+	if _, err := operator.Operate(ctx, c.Dir(0), chat.SetRole{Name: "ada", Admin: true}); err != nil {
 		t.Fatal(err)
 	}
 	ada.must(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", People: "bob"})

@@ -25,6 +25,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/diary"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
@@ -62,7 +63,7 @@ func startPush(t *testing.T, o realnettest.Options) *pushCluster {
 
 func (c *pushCluster) operate(server int, cmd chat.Command) {
 	c.t.Helper()
-	if _, err := realnet.Operate(c.ctx, c.Dir(server), cmd); err != nil {
+	if _, err := operator.Operate(c.ctx, c.Dir(server), cmd); err != nil {
 		c.t.Fatalf("%+v: %v", cmd, err)
 	}
 }
@@ -413,7 +414,7 @@ func TestPushAfterARestore(t *testing.T) {
 	}
 	c.ask(c.bob, replica.TryNotify{}, string(chat.PushOff))
 	c.Until("the message is overdue", func() bool { return c.Status(0).GetLeaderForMs() > 1500 })
-	outside, err := realnet.ReadExternalServices(c.ctx, c.Dir(0))
+	outside, err := operator.ReadExternalServices(c.ctx, c.Dir(0))
 	if st := c.Status(0); err != nil || !outside.PushInherited || c.service.Connections() != 0 ||
 		!slices.Contains(st.GetWarningTopics(), "cluster notifications unconfirmed") {
 		t.Errorf("unconfirmed: %d connections, the warnings %q, %+v, %v",
@@ -429,7 +430,7 @@ func TestPushAfterARestore(t *testing.T) {
 // restore replaces the cluster's only server with that of a new cluster, which begins with a backup of it.
 func (c *pushCluster) restore() (epoch uint64) {
 	var file bytes.Buffer
-	if err := realnet.TakeBackup(c.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
+	if err := operator.TakeBackup(c.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}); err != nil {
 		c.t.Fatal(err)

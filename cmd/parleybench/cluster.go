@@ -16,6 +16,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -108,7 +109,7 @@ func (c *cluster) accounts(ctx context.Context) (n int) {
 // set changes settings, which come as pairs of name and value.
 func (c *cluster) set(ctx context.Context, pairs ...string) error {
 	for pair := range slices.Chunk(pairs, 2) {
-		if _, err := realnet.Operate(ctx, c.replicas[0].dir, chat.Set{Name: pair[0], Value: pair[1]}); err != nil {
+		if _, err := operator.Operate(ctx, c.replicas[0].dir, chat.Set{Name: pair[0], Value: pair[1]}); err != nil {
 			return fmt.Errorf("set %s: %w", pair[0], err)
 		}
 	}

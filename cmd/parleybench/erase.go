@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/wire"
 )
 
@@ -249,7 +249,7 @@ func pollSlowly(ctx context.Context, what string, holds func() bool) error {
 func (c *cluster) operate(ctx context.Context, cmd chat.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	if _, err := realnet.Operate(ctx, c.replicas[0].dir, cmd); err != nil {
+	if _, err := operator.Operate(ctx, c.replicas[0].dir, cmd); err != nil {
 		return fmt.Errorf("%T: %w", cmd, err)
 	}
 	return nil

@@ -13,8 +13,8 @@ import (
 	"parley/cmd/parleybench/gauge"
 	"parley/cmd/parleybench/internal/pushmock"
 	"parley/core/chat"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 )
 
 // floodBenchmark measures other users' sends while one account repeats one kind of command as fast as the default
@@ -87,7 +87,7 @@ func newFlooder(ctx context.Context, d *workday, own *cluster) (*flooder, error)
 		f.members = append(f.members, p.name)
 	}
 	if _, err = c.do(ctx, chat.Login{Name: c.name, Label: "bench"}); err == nil {
-		_, err = realnet.Operate(ctx, own.replicas[0].dir, chat.ManageRoom{Room: room.id, Owner: c.name})
+		_, err = operator.Operate(ctx, own.replicas[0].dir, chat.ManageRoom{Room: room.id, Owner: c.name})
 	}
 	return f, err
 }

@@ -18,7 +18,7 @@ import (
 	"parley/internal/auth/openid"
 	"parley/internal/sys/bounded"
 	"parley/internal/testing/oidctest"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -101,7 +101,7 @@ func (c *ssoSetup) refreshEvery(ctx context.Context, own *cluster, interval time
 	p := c.config
 	p.RefreshSec = int64(interval / time.Second)
 	for _, server := range own.replicas { // each server responds once it has applied the change
-		if _, err := realnet.Operate(ctx, server.dir, chat.SetProvider{Provider: p}); err != nil {
+		if _, err := operator.Operate(ctx, server.dir, chat.SetProvider{Provider: p}); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/server/health"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // Health configures the periodic check of the cluster's health.
@@ -77,8 +77,8 @@ func sendWarning(ctx context.Context, data string, warn chat.Warn) error {
 	ctx, stop := context.WithTimeout(ctx, warnTimeout)
 	defer stop()
 	warn.Date = time.Now().UnixMilli()
-	_, err := realnet.Operate(ctx, data, warn)
-	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoSuchUser {
+	_, err := operator.Operate(ctx, data, warn)
+	if refused, ok := errors.AsType[*operator.RefusedError](err); ok && refused.Code == chat.NoSuchUser {
 		return errors.New("there is no administrator. To appoint one, run parleyd user role NAME admin")
 	}
 	return err

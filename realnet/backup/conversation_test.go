@@ -15,8 +15,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/store"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 )
@@ -59,7 +59,7 @@ func TestRestoreKeepsConversations(t *testing.T) {
 	do(bob, chat.MarkThread{In: ops, Root: 2, Seq: 6},
 		chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: "outage"}})
 	for _, role := range []chat.SetRole{{Name: "gil", Guest: true}, {Name: "ada", Admin: true}} {
-		if _, err := realnet.Operate(ctx, c.Dir(0), role); err != nil {
+		if _, err := operator.Operate(ctx, c.Dir(0), role); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -115,7 +115,7 @@ func TestRestoreKeepsConversations(t *testing.T) {
 	compare("a restart")
 
 	var text bytes.Buffer
-	if err := realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
+	if err := operator.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&text, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}); err != nil {
 		t.Fatal(err)

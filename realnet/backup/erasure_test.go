@@ -15,6 +15,7 @@ import (
 	"parley/core/store"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -74,7 +75,7 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 	take := func(want ...string) *backup.Backup {
 		t.Helper()
 		var text bytes.Buffer
-		err := realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
+		err := operator.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 			return backup.Write(&text, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 		})
 		b, bad := read(text.Bytes())
@@ -142,7 +143,7 @@ func TestBackupsAroundAnErasure(t *testing.T) {
 	defer release()
 	hold.Store(&held)
 	do(eve, chat.DeleteAccount{Erase: true})
-	if _, err := realnet.Operate(ctx, c.Dir(0), chat.DeleteRoom{Room: room, Name: "#ops"}); err != nil {
+	if _, err := operator.Operate(ctx, c.Dir(0), chat.DeleteRoom{Room: room, Name: "#ops"}); err != nil {
 		t.Fatal(err)
 	}
 	unswept := take(inRoom, ofEve, kept)

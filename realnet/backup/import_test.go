@@ -16,6 +16,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/offline"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
@@ -48,7 +49,7 @@ func TestRestoreDuringAnImport(t *testing.T) {
 		before, err := im.Site(ctx)
 		check(err)
 		var text bytes.Buffer
-		check(realnet.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
+		check(operator.TakeBackup(ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 			h, err := serverdir.LoadHome(c.Dir(0))
 			check(err)
 			return backup.Write(&text, h, s, from, time.Now())

@@ -13,8 +13,8 @@ import (
 	"parley/core/replica"
 	"parley/core/store"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -77,7 +77,7 @@ func (w *team) awaitCursor(b *Bot) {
 func (w *team) backUp() (putBack func()) {
 	var file bytes.Buffer
 	c := w.cluster
-	w.must(realnet.TakeBackup(w.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
+	w.must(operator.TakeBackup(w.ctx, c.Dir(0), func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, &serverdir.Home{Birth: c.Birth, ID: 1}, s, from, time.Now())
 	}))
 	return func() {

@@ -13,6 +13,7 @@ import (
 	"parley/core/session"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -80,7 +81,7 @@ func (w *team) say(to, text string) uint64 {
 
 func (w *team) operate(cmd chat.Command) {
 	w.Helper()
-	_, err := realnet.Operate(w.ctx, w.cluster.Dir(0), cmd)
+	_, err := operator.Operate(w.ctx, w.cluster.Dir(0), cmd)
 	w.must(err)
 }
 

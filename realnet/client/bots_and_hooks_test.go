@@ -8,6 +8,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -19,7 +20,7 @@ func TestTokensOfBotsAndHooks(t *testing.T) {
 	invitation := must(realnet.ReadKeys(c.Dir(0))).Invitation(nil).String()
 	ada := signUp(newDevice(invitation), "ada")
 	defer ada.Close()
-	must(realnet.Operate(ctx, c.Dir(0), chat.SetRole{Name: "ada", Admin: true}))
+	must(operator.Operate(ctx, c.Dir(0), chat.SetRole{Name: "ada", Admin: true}))
 	made := func(token string, r replica.Reply, err error) (string, chat.UID) {
 		t.Helper()
 		if err != nil || r.Code != "" {

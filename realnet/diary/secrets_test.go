@@ -17,6 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -62,7 +63,7 @@ func TestServersKeepNoSecrets(t *testing.T) {
 	}
 	ada.Secrets.NewPassword = "assigned-password"
 	do(ada, chat.ResetPassword{Name: "bob"}, "")
-	operators, err := realnet.CreateInvite(t.Context(), c.Dir(0), 1, time.Hour, false)
+	operators, err := operator.CreateInvite(t.Context(), c.Dir(0), 1, time.Hour, false)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,6 +23,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/client"
 	"parley/realnet/loopback"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -186,7 +187,7 @@ func (c *Cluster) Join(i int, insteadOf raft.ID) int {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	added, address := len(c.servers), FreeAddresses(c.t, 1)[0]
-	token, err := realnet.InviteServer(ctx, c.Dir(i), insteadOf)
+	token, err := operator.InviteServer(ctx, c.Dir(i), insteadOf)
 	if err == nil {
 		_, err = realnet.JoinCluster(ctx, c.Dir(added), token, address, address)
 	}

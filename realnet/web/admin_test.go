@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -47,7 +47,7 @@ func TestResetLinkReplacesTheDevice(t *testing.T) {
 	ada := visit(t, c, follower).signUp("ada")
 	bob := visit(t, c, follower).signUp("bob")
 	code := []byte("sixteen of these")
-	_, err := realnet.Operate(t.Context(), c.Dir(0),
+	_, err := operator.Operate(t.Context(), c.Dir(0),
 		chat.CreateReset{Name: "bob", Hash: sha256.Sum256(code), LifeNs: 3600e9})
 	check(t, err)
 	use := fmt.Sprintf(`"useReset":{"name":"bob","code":%q},"password":"another"`,
@@ -76,7 +76,7 @@ func TestEndedDeviceLosesItsSocket(t *testing.T) {
 	s := visit(t, c, 0).signUp("ada").socket()
 	contains(t, s.exchange(`{"attaches":[{"sub":1,"fromCursor":true}],"calls":[{"id":1,"whoami":{}}]}`), `"name":"ada"`)
 	c.Until("a feed", func() bool { return c.Status(0).GetFeeds() == 1 })
-	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.Suspend{Name: "ada"})
+	_, err := operator.Operate(t.Context(), c.Dir(0), chat.Suspend{Name: "ada"})
 	check(t, err)
 	contains(t, s.exchange(`{}`), "this device was signed out")
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -44,7 +44,7 @@ func TestAPIRefusalsAreShown(t *testing.T) {
 	shows := func(want string) {
 		t.Helper()
 		realnettest.Until(t, want, func() bool {
-			for a, err := range realnet.ReadAccounts(t.Context(), room.c.Dir(1), "alerts") {
+			for a, err := range operator.ReadAccounts(t.Context(), room.c.Dir(1), "alerts") {
 				if r := a.LastRefusal; err == nil && fmt.Sprint(r.Error, " ", r.Method, " ", r.Channel) == want {
 					return true
 				}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -58,7 +58,7 @@ func TestAPIReadsPinsAndReactions(t *testing.T) {
 func TestOptionalMethodIsNoRefusal(t *testing.T) {
 	room, b := botInOps(t, 1)
 	lastMethod := func(bot string) string {
-		for a, err := range realnet.ReadAccounts(t.Context(), room.c.Dir(0), bot) {
+		for a, err := range operator.ReadAccounts(t.Context(), room.c.Dir(0), bot) {
 			check(t, err)
 			return a.LastRefusal.Method
 		}

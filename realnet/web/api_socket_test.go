@@ -11,7 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -150,7 +150,7 @@ func TestSocketModePingsWithinABacklog(t *testing.T) {
 }
 
 func botAccount(t *testing.T, room *hookedRoom) chat.Account {
-	for a, err := range realnet.ReadAccounts(room.patient(), room.c.Dir(room.c.Leader()), "echo") {
+	for a, err := range operator.ReadAccounts(room.patient(), room.c.Dir(room.c.Leader()), "echo") {
 		check(t, err)
 		return a
 	}

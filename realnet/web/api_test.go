@@ -15,6 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/web/internal/webapi"
@@ -30,7 +31,7 @@ func operateOn(t testing.TB, c *realnettest.Cluster, cmd chat.Command) chat.Resu
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), realnettest.Patience)
 	defer cancel()
-	result, err := realnet.Operate(ctx, c.Dir(c.Leader()), cmd)
+	result, err := operator.Operate(ctx, c.Dir(c.Leader()), cmd)
 	check(t, err)
 	return result
 }

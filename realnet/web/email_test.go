@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/mailtest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -27,7 +27,7 @@ func startWithEmail(t *testing.T) (*realnettest.Cluster, *mailtest.Relay, *testS
 	contains(t, ada.want(http.StatusForbidden, "POST", "/api/forgot", `{"name":"ada"}`), "E_MAIL_OFF")
 	config := relay.Config(mailURL)
 	config.DelayNs = int64(time.Second)
-	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.SetMailRelay{Relay: config, Epoch: c.Birth.Epoch})
+	_, err := operator.Operate(t.Context(), c.Dir(0), chat.SetMailRelay{Relay: config, Epoch: c.Birth.Epoch})
 	check(t, err)
 	s := ada.socket()
 	contains(t, s.call(`"dseq":2,"prove":{},"password":"right"`), "CLASS_APPLIED")

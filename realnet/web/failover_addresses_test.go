@@ -23,6 +23,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/web/internal/webapi"
 )
@@ -71,7 +72,7 @@ func TestPagesFollowOnLoopback(t *testing.T) {
 	ada.with("Host", "127.0.0.1:1").knows([]string{}...) // through a proxy
 
 	c.Stop(gone)
-	_, err := realnet.ChangeMembers(t.Context(), c.Dir(leader),
+	_, err := operator.ChangeMembers(t.Context(), c.Dir(leader),
 		replica.Change{Kind: replica.Remove, IDs: []raft.ID{raft.ID(gone + 1)}})
 	check(t, err)
 	for told := urls[gone]; !strings.Contains(told, `"servers"`) || strings.Contains(told, urls[gone]); {

@@ -16,7 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/web/internal/webapi"
@@ -177,7 +177,7 @@ func TestBotPostsToChannel(t *testing.T) {
 	room := hookRoom(t, c)
 	v := sender(t, c, 0)
 	token, hash := trust.NewToken()
-	_, err := realnet.Operate(room.patient(), c.Dir(0), chat.CreateBot{Name: "deploy", Hash: hash})
+	_, err := operator.Operate(room.patient(), c.Dir(0), chat.CreateBot{Name: "deploy", Hash: hash})
 	check(t, err)
 	posts := func(channel, want string) {
 		t.Helper()
@@ -194,7 +194,7 @@ func TestBotPostsToChannel(t *testing.T) {
 	posts("@nobody", "404 user_not_found")
 	room.has("#ops", "to #ops", "to ops")
 	room.has("deploy", "to @ada")
-	_, err = realnet.Operate(room.patient(), c.Dir(0), chat.Suspend{Name: "deploy"})
+	_, err = operator.Operate(room.patient(), c.Dir(0), chat.Suspend{Name: "deploy"})
 	check(t, err)
 	posts("#OPS", "403 action_prohibited")
 }

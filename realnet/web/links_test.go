@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -25,7 +25,7 @@ func TestLinkCheckRoute(t *testing.T) {
 		chat.CreateRescue{Name: "ada", Hash: chat.InviteHash{3}, LifeNs: hour},
 		chat.CreateInvite{Hash: chat.InviteHash{4}, Uses: 1, LifeNs: 1}, // no later entry removes it
 	} {
-		_, err := realnet.Operate(t.Context(), c.Dir(0), cmd)
+		_, err := operator.Operate(t.Context(), c.Dir(0), cmd)
 		check(t, err)
 	}
 	ask := func(v *visitor, status int, kind, name string, hash chat.InviteHash) string {

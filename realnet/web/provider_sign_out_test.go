@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/auth/openid"
 	"parley/internal/testing/oidctest"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -31,7 +31,7 @@ func TestSignOutAtTheProvider(t *testing.T) {
 	provider.Add("ada", nil)
 	offersIt := oidctest.Claims{"end_session_endpoint": provider.Issuer + oidctest.SignOutPath}
 	provider.SetBehavior(oidctest.Behavior{Discovery: offersIt})
-	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.SetProvider{Provider: chat.Provider{
+	_, err := operator.Operate(t.Context(), c.Dir(0), chat.SetProvider{Provider: chat.Provider{
 		Issuer: provider.Issuer, ClientID: oidctest.ClientID, Everybody: true, Options: `{"page":"` + page + `"}`}})
 	check(t, err)
 

@@ -20,6 +20,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -221,7 +222,7 @@ func TestClusterViewIsForAdministrators(t *testing.T) {
 	v := visit(t, c, 0)
 	v.want(http.StatusForbidden, "GET", "/api/cluster", "")
 	v.signUp("ada").want(http.StatusForbidden, "GET", "/api/cluster", "")
-	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.SetRole{Name: "ada", Admin: true})
+	_, err := operator.Operate(t.Context(), c.Dir(0), chat.SetRole{Name: "ada", Admin: true})
 	check(t, err)
 	contains(t, v.want(http.StatusOK, "GET", "/api/cluster", ""), c.Addresses()[0])
 }

@@ -15,6 +15,7 @@ import (
 	"parley/internal/testing/oidctest"
 	"parley/internal/testing/passkeytest"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -30,13 +31,13 @@ func TestKeptClaimsWorkOnce(t *testing.T) {
 		check(t, os.WriteFile(filepath.Join(c.Dir(server), openid.SecretFile), []byte(oidctest.ClientSecret), 0o600))
 	}
 	v := visit(t, c, 1-c.Leader())
-	_, err := realnet.Operate(t.Context(), c.Dir(0), chat.SetProvider{Provider: chat.Provider{
+	_, err := operator.Operate(t.Context(), c.Dir(0), chat.SetProvider{Provider: chat.Provider{
 		Issuer: provider.Issuer, ClientID: oidctest.ClientID, Everybody: true, Options: `{"page":"` + v.url + `"}`}})
 	check(t, err)
 	proofOf := func(who string) openid.Proof {
 		provider.Add(who, oidctest.Claims{"preferred_username": "zoë"})
 		p := openid.NewProof()
-		asked, err := realnet.AskProvider(t.Context(), c.Dir(0), &wire.ProviderRequest{Challenge: p.Challenge()})
+		asked, err := operator.AskProvider(t.Context(), c.Dir(0), &wire.ProviderRequest{Challenge: p.Challenge()})
 		check(t, err)
 		p.Code = provider.Code(asked.GetAddress(), who)
 		return p

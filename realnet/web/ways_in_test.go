@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/auth/openid"
 	"parley/internal/testing/oidctest"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/web/internal/webapi"
 	"parley/realnet/wire"
@@ -91,10 +91,10 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 		chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: oidctest.ClientID,
 			RefreshSec: 1, Epoch: 1,
 			Options: `{"page":"` + sharedURL + `"}`}}} {
-		_, err := realnet.Operate(t.Context(), d.Dir(0), cmd)
+		_, err := operator.Operate(t.Context(), d.Dir(0), cmd)
 		check(t, err)
 	}
-	address, err := realnet.AskProvider(t.Context(), d.Dir(0), &wire.ProviderRequest{Challenge: proof.Challenge()})
+	address, err := operator.AskProvider(t.Context(), d.Dir(0), &wire.ProviderRequest{Challenge: proof.Challenge()})
 	check(t, err)
 	proof.Code = provider.Code(address.GetAddress(), "ada")
 

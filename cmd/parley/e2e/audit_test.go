@@ -15,8 +15,8 @@ import (
 	"parley/core/store"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -34,7 +34,7 @@ func backUp(t *testing.T, s *servers) (restore func()) {
 	dir := s.nodes[0].home
 	home, err := serverdir.LoadHome(dir)
 	must(err)
-	must(realnet.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
+	must(operator.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, home, s, from, time.Now())
 	}))
 	b, err := backup.Read(bytes.NewReader(file.Bytes()), int64(file.Len()))

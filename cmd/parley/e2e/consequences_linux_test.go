@@ -8,14 +8,14 @@ import (
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/render"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // A person is asked before a guest reads a room, and before a private room loses its last reader. No changes nothing.
 func TestGuestsAndLastReadersAreAskedAbout(t *testing.T) {
 	tier.Slow(t)
 	r := administered(t, "gil")
-	_, err := realnet.UpgradeCluster(t.Context(), r.nodes[0].home)
+	_, err := operator.UpgradeCluster(t.Context(), r.nodes[0].home)
 	ok(t, err)
 	r.says(exit.OK, "", "ada", "", "user", "role", "gil", "guest")
 	r.says(exit.OK, "", "ada", "", "room", "create", "board", "--private")

@@ -16,8 +16,8 @@ import (
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -50,7 +50,7 @@ func (p *inProcess) until(line, want string) {
 
 func (p *inProcess) operate(cmd chat.Command) {
 	p.Helper()
-	_, err := realnet.Operate(p.Context(), p.servers.nodes[0].home, cmd)
+	_, err := operator.Operate(p.Context(), p.servers.nodes[0].home, cmd)
 	ok(p.T, err)
 }
 

@@ -22,6 +22,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 )
 
 // withFolder plays steps in which $D is a folder with the files a.txt and b.txt, and the empty folder out.
@@ -53,7 +54,7 @@ func (p withFolder) play(steps []step) {
 }
 
 func (p withFolder) operate(cmd chat.Command) {
-	_, err := realnet.Operate(p.Context(), p.servers.nodes[0].home, cmd)
+	_, err := operator.Operate(p.Context(), p.servers.nodes[0].home, cmd)
 	ok(p.T, err)
 }
 

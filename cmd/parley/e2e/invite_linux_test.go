@@ -11,6 +11,7 @@ import (
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -71,7 +72,7 @@ func TestJoinAndInvite(t *testing.T) {
 	r := newRemote(t, 3, false)
 	first := r.invitation()
 	realnettest.Until(t, "an invite, once all servers have met", func() bool {
-		first.Code, _ = realnet.CreateInvite(t.Context(), r.nodes[0].home, 1, time.Hour, true)
+		first.Code, _ = operator.CreateInvite(t.Context(), r.nodes[0].home, 1, time.Hour, true)
 		return first.Code != nil
 	})
 	ada := sit(t, filepath.Join(r.dir, "ada"), nil, "join")

@@ -14,8 +14,8 @@ import (
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -268,7 +268,7 @@ func TestResendScheduleOfEndedSession(t *testing.T) {
 	c := chat.Schedule{Kind: chat.ScheduledMessage, Due: time.Now().Add(time.Hour).UnixMilli(),
 		To: "ada", Body: "in time"}
 	p.leaveInOutbox("ada", chat.Schedule{Kind: chat.Reminder, Due: 1, Body: "too late"}, c)
-	_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.EndDevices{Name: "ada", All: true})
+	_, err := operator.Operate(t.Context(), p.servers.nodes[0].home, chat.EndDevices{Name: "ada", All: true})
 	ok(t, err)
 	p.run("ada login ada", 0, "unsent: send ada --at", "in time", "too late")
 	for range 2 {

@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 func (p *inProcess) says(name string, code int, line, want string) {
@@ -24,10 +24,10 @@ func TestLimitsAndCleaning(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
 	operate := func(cmd chat.Command) {
-		_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, cmd)
+		_, err := operator.Operate(t.Context(), p.servers.nodes[0].home, cmd)
 		ok(t, err)
 	}
-	_, err := realnet.UpgradeCluster(t.Context(), p.servers.nodes[0].home)
+	_, err := operator.UpgradeCluster(t.Context(), p.servers.nodes[0].home)
 	ok(t, err)
 	operate(chat.Set{Name: "max-added-person", Value: "1"})
 	p.as("bob", 0, "room create junk")

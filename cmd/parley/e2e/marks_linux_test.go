@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // Piped tables keep their columns, so further annotations go only to a terminal and into JSON.
@@ -19,7 +19,7 @@ func TestListsInPipesHaveNoNewMarks(t *testing.T) {
 	for _, name := range []string{"ada", "gil", "lea"} {
 		r.says(exit.OK, "", name, "a password\n", "join", "--name", name, "--password-stdin", r.invitation().String())
 	}
-	_, err := realnet.Operate(t.Context(), r.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
+	_, err := operator.Operate(t.Context(), r.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
 	ok(t, err)
 	for _, line := range []string{
 		"lea room create ops", "lea room invite ops gil", "lea room invite ops ada", "lea room owners-only ops on",

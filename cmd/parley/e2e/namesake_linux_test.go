@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // administered is a cluster of one with the administrator ada, and whoever else is named.
@@ -18,7 +18,7 @@ func administered(t *testing.T, others ...string) *remote {
 	for _, name := range append(others, "ada") {
 		r.says(exit.OK, "", name, "", "join", "--name", name, r.invitation().String())
 	}
-	if _, err := realnet.Operate(t.Context(), r.nodes[0].home, chat.SetRole{Name: "ada", Admin: true}); err != nil {
+	if _, err := operator.Operate(t.Context(), r.nodes[0].home, chat.SetRole{Name: "ada", Admin: true}); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -96,7 +96,7 @@ func TestNamesakeIsAskedAbout(t *testing.T) {
 func TestAdministratorListsAndRevokesInvites(t *testing.T) {
 	tier.Slow(t)
 	r := administered(t, "bob")
-	if _, err := realnet.UpgradeCluster(t.Context(), r.nodes[0].home); err != nil {
+	if _, err := operator.UpgradeCluster(t.Context(), r.nodes[0].home); err != nil {
 		t.Fatal(err)
 	}
 	var made struct{ ID, Invite string }

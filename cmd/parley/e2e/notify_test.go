@@ -6,16 +6,16 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // Each verb changes its own setting, and one that is refused changes nothing.
 func TestNotificationSettings(t *testing.T) {
 	tier.Slow(t)
 	p := newInProcess(t)
-	_, err := realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
+	_, err := operator.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
 	ok(t, err)
-	_, err = realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.Set{Name: "push", Value: "off"})
+	_, err = operator.Operate(t.Context(), p.servers.nodes[0].home, chat.Set{Name: "push", Value: "off"})
 	ok(t, err)
 	p.play([]step{
 		{"ada", exit.Data, "mute bob", `only after the first message`},

@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -20,7 +20,7 @@ func TestJoinWithAWrappedInvite(t *testing.T) {
 	r := newRemote(t, 1, false)
 	in := r.invitation()
 	realnettest.Until(t, "an invite", func() bool {
-		in.Code, _ = realnet.CreateInvite(t.Context(), r.nodes[0].home, 3, time.Hour, false)
+		in.Code, _ = operator.CreateInvite(t.Context(), r.nodes[0].home, 3, time.Hour, false)
 		return in.Code != nil
 	})
 	text := in.String()

@@ -7,15 +7,15 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // newTeam is newInProcess at the newest feature level, with ada as an administrator.
 func newTeam(t *testing.T) *inProcess {
 	p := newInProcess(t)
-	_, err := realnet.UpgradeCluster(t.Context(), p.servers.nodes[0].home)
+	_, err := operator.UpgradeCluster(t.Context(), p.servers.nodes[0].home)
 	ok(t, err)
-	_, err = realnet.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
+	_, err = operator.Operate(t.Context(), p.servers.nodes[0].home, chat.SetRole{Name: "ada", Admin: true})
 	ok(t, err)
 	return p
 }

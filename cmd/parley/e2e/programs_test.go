@@ -14,6 +14,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -28,7 +29,7 @@ func (p *inProcess) prints(name string, code int, line, pattern string) {
 
 func (p *inProcess) operator(cmd chat.Command) chat.Result {
 	p.Helper()
-	result, err := realnet.Operate(p.Context(), p.servers.nodes[0].home, cmd)
+	result, err := operator.Operate(p.Context(), p.servers.nodes[0].home, cmd)
 	ok(p.T, err)
 	return result
 }
@@ -137,7 +138,7 @@ func TestImportedConversation(t *testing.T) {
 	p.operator(chat.SetRole{Name: "ada", Admin: true})
 	account := func(c chat.ImportAccount) chat.UID { c.Source = c.Name; return p.operator(c).UID }
 	uids := map[string]chat.UID{}
-	for a, err := range realnet.ReadAccounts(t.Context(), p.servers.nodes[0].home, "") {
+	for a, err := range operator.ReadAccounts(t.Context(), p.servers.nodes[0].home, "") {
 		ok(t, err)
 		uids[a.Name] = account(chat.ImportAccount{Name: a.Name, Role: chat.AsMember, Existing: a.UID})
 	}

@@ -17,8 +17,8 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -122,13 +122,13 @@ func controlServer(ts *testscript.TestScript, args []string) {
 
 func makeAdmin(ts *testscript.TestScript, args []string) {
 	s := ts.Value(scriptServers{}).(*servers)
-	_, err := realnet.Operate(context.Background(), s.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
+	_, err := operator.Operate(context.Background(), s.nodes[0].home, chat.SetRole{Name: args[0], Admin: true})
 	ts.Check(err)
 }
 
 func setAsOperator(ts *testscript.TestScript, args []string) {
 	s := ts.Value(scriptServers{}).(*servers)
-	_, err := realnet.Operate(context.Background(), s.nodes[0].home, chat.Set{Name: args[0], Value: args[1]})
+	_, err := operator.Operate(context.Background(), s.nodes[0].home, chat.Set{Name: args[0], Value: args[1]})
 	ts.Check(err)
 }
 

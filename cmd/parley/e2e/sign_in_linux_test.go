@@ -18,6 +18,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -34,7 +35,7 @@ func newSignInRoom(t *testing.T) signInRoom {
 
 func (r signInRoom) operate(cmd chat.Command) {
 	r.Helper()
-	_, err := realnet.Operate(r.Context(), r.servers.nodes[0].home, cmd)
+	_, err := operator.Operate(r.Context(), r.servers.nodes[0].home, cmd)
 	ok(r.T, err)
 }
 
@@ -212,7 +213,7 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true,
 		Options: options.String(), Epoch: 1}})
 	proof := openid.NewProof()
-	redirect, err := realnet.AskProvider(t.Context(), home, &wire.ProviderRequest{Challenge: proof.Challenge()})
+	redirect, err := operator.AskProvider(t.Context(), home, &wire.ProviderRequest{Challenge: proof.Challenge()})
 	ok(t, err)
 	proof.Code = provider.Code(redirect.GetAddress(), "cy")
 	browser := realnettest.NewPerson("cy", "", r.servers.addresses())

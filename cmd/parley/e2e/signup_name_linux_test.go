@@ -7,7 +7,7 @@ import (
 
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // At a terminal, a signup takes a person's own name, proposes names for the account until one is free, and sets the
@@ -15,7 +15,7 @@ import (
 func TestSignupProposesAName(t *testing.T) {
 	tier.Slow(t)
 	r := newRoom(t, true)
-	_, err := realnet.UpgradeCluster(t.Context(), r.servers.nodes[0].home)
+	_, err := operator.UpgradeCluster(t.Context(), r.servers.nodes[0].home)
 	ok(t, err)
 	r.bob("signup", "zoe.muller")
 	talk := func(who string, args []string, steps ...[2]string) {

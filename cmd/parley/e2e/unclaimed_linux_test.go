@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/exit"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // An imported person is marked in lists, and for whoever writes to them, until the account is claimed.
@@ -19,7 +19,7 @@ func TestUnclaimedPeopleAreMarked(t *testing.T) {
 	r.says(exit.OK, "", "ada", "a password\n", "join", "--name", "ada", "--password-stdin", r.invitation().String())
 	ada := func(line, want string) string { return r.says(exit.OK, want, "ada", "", strings.Fields(line)...) }
 	operate := func(cmd chat.Command) {
-		_, err := realnet.Operate(t.Context(), r.nodes[0].home, cmd)
+		_, err := operator.Operate(t.Context(), r.nodes[0].home, cmd)
 		ok(t, err)
 	}
 	operate(chat.ImportAccount{Source: "U1", Name: "cy", Role: chat.AsMember})

@@ -10,8 +10,8 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -33,7 +33,7 @@ func TestAPIApprovalWithSlackGo(t *testing.T) {
 func tryApprovals(t *testing.T, c *apiCluster, program string, args ...string) {
 	ops := chat.Where{Name: "#ops"}
 	bot := proctest.Start(t, c.asBot("deployer", program, args...))
-	_, err := realnet.Operate(patient(t), c.Dirs[c.leader()],
+	_, err := operator.Operate(patient(t), c.Dirs[c.leader()],
 		chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: "deployer"}})
 	wantNil(t, err)
 	for _, version := range []string{"v1", "v2"} {

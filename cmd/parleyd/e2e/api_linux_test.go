@@ -20,7 +20,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -80,9 +80,9 @@ func (c *apiCluster) pass(client net.Conn) {
 // asBot returns a command that has the token of a new member of #ops, and the cluster's address.
 func (c *apiCluster) asBot(bot, program string, args ...string) *exec.Cmd {
 	token, hash := trust.NewToken()
-	_, err := realnet.Operate(patient(c.t), c.Dirs[c.leader()], chat.CreateBot{Name: bot, Hash: hash})
+	_, err := operator.Operate(patient(c.t), c.Dirs[c.leader()], chat.CreateBot{Name: bot, Hash: hash})
 	if err == nil { // the tests don't wait for the program to connect
-		_, err = realnet.Operate(patient(c.t), c.Dirs[c.leader()], chat.SetBotOption{Name: bot, Option: chat.BotBacklog})
+		_, err = operator.Operate(patient(c.t), c.Dirs[c.leader()], chat.SetBotOption{Name: bot, Option: chat.BotBacklog})
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -119,7 +119,7 @@ func TestAPIWithSlackGo(t *testing.T) {
 		{Op: chat.CreateUserGroup, Name: "oncall"},
 		{Op: chat.SetUserGroupManagers, Name: "oncall", People: "echo"},
 	} {
-		_, err := realnet.Operate(patient(t), c.Dirs[c.leader()], cmd)
+		_, err := operator.Operate(patient(t), c.Dirs[c.leader()], cmd)
 		wantNil(t, err)
 	}
 	proctest.Start(t, bot)
@@ -173,7 +173,7 @@ func TestAPIWithBolt(t *testing.T) {
 		proctest.Start(t,
 			c.asBot(bot, "bolt-js", "-e", regexp.MustCompile(`client_msg_id.*`).ReplaceAllString(source, "")))
 	}
-	_, err := realnet.Operate(patient(t), c.Dirs[c.leader()],
+	_, err := operator.Operate(patient(t), c.Dirs[c.leader()],
 		chat.SetBotOption{Name: "windowed", Option: chat.BotRepeatWindow, Value: 120})
 	wantNil(t, err)
 	answered := map[string]map[uint64]bool{"keyed": {}, "keyless": {}, "windowed": {}}
@@ -254,7 +254,7 @@ func TestAPIInANoisyRoom(t *testing.T) {
 	}
 	t.Logf("how often the bot obeyed each of %d commands: %v", commands, counts)
 	var givenUp chat.GivenUp
-	for a, err := range realnet.ReadAccounts(patient(t), c.Dirs[c.leader()], "deployer") {
+	for a, err := range operator.ReadAccounts(patient(t), c.Dirs[c.leader()], "deployer") {
 		wantNil(t, err)
 		givenUp = a.GivenUp
 		break

@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 )
@@ -28,7 +28,7 @@ func TestLevelRisesWithoutAnOperator(t *testing.T) {
 	const oldLevel = uint32(chat.NewestLevel - 1)
 	old := realnettest.Start(t, realnettest.Options{Older: func(int) bool { return true }})
 	old.Until("the old level", func() bool {
-		level, _ := realnet.UpgradeCluster(t.Context(), old.Dir(old.Leader()))
+		level, _ := operator.UpgradeCluster(t.Context(), old.Dir(old.Leader()))
 		return level == oldLevel
 	})
 	old.Level()

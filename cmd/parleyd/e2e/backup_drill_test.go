@@ -26,7 +26,7 @@ func TestDrillDoesNotDeleteLiveBackups(t *testing.T) {
 		return backups
 	}
 	live := filepath.Base(serve(0)[0])
-	o := operator{t: t, dir: s.Dirs[0]}
+	o := operatorCLI{t: t, dir: s.Dirs[0]}
 	o.sees("upgrade", cli.ExitOK, "")
 	o.sees("backup create "+file, cli.ExitOK, "")
 

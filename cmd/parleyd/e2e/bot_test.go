@@ -15,7 +15,7 @@ import (
 func TestOperatorManagesBots(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	newToken := func(verb string) string {
 		var out, errs strings.Builder
 		if code := run(
@@ -57,7 +57,7 @@ func TestOperatorManagesBots(t *testing.T) {
 func TestOperatorManagesSlashCommands(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	const manifest = " --manifest ../../../internal/terminal/botsetup/testdata/manifest.json"
 	o.sees("bot create deploy --manifest missing.json", cli.ExitUsage, "missing.json")
 	o.sees("bot create deploy"+manifest, cli.ExitOK, "")

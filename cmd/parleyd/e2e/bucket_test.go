@@ -11,8 +11,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/objstore/bucket/buckettest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -44,7 +44,7 @@ func TestFilesBucketCommand(t *testing.T) {
 	credentials := t.TempDir()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	choose := "files bucket " + s3.URL + "?region=test"
 	buckettest.WriteCredentials(t, credentials, "")
 	o.sees(choose, cli.ExitNo, "has no AWS_SECRET_ACCESS_KEY")
@@ -59,7 +59,7 @@ func TestFilesBucketCommand(t *testing.T) {
 	o.sees("confirm-restore", cli.ExitOK, "no restore to confirm")
 
 	inherit := func() {
-		if _, err := realnet.Operate(
+		if _, err := operator.Operate(
 			patient(t), o.dir, chat.SetBucket{URL: s3.URL + "?region=test", Epoch: c.Birth.Epoch + 1},
 		); err != nil {
 			t.Fatal(err)
@@ -89,7 +89,7 @@ func TestRefusedUploadShowsInStatus(t *testing.T) {
 	buckettest.WriteCredentials(t, credentials, buckettest.BucketSecret)
 	c := realnettest.Start(t, realnettest.Options{Size: 1, OpenBucket: storage.BucketOpener(credentials)})
 	c.Until("the newest level", func() bool { return c.Status(0).GetLevel() == uint32(chat.NewestLevel) })
-	operator{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")
+	operatorCLI{t: t, dir: c.Dir(0)}.sees("files bucket "+s3.URL+"?region=test", cli.ExitOK, "")
 	ann, err := client.New(client.Config{Servers: c.Addresses(), Device: [16]byte{1}, Secret: [32]byte{1},
 		Timeout: realnettest.Patience})
 	if err != nil {

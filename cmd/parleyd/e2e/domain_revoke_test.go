@@ -23,7 +23,7 @@ func TestRenamedDrillDoesNotRevoke(t *testing.T) {
 	realnettest.Until(t, "the cluster to take the domain", func() bool {
 		return !cli.Exists(s.Dirs[0], "domain-request.json")
 	})
-	o := operator{t: t, dir: s.Dirs[0]}
+	o := operatorCLI{t: t, dir: s.Dirs[0]}
 	for _, name := range []string{"first.test", "second.test"} {
 		file := filepath.Join(t.TempDir(), "backup")
 		next := s.machine()

@@ -74,11 +74,11 @@ func TestDomainInADrill(t *testing.T) {
 	realnettest.Until(t, "the cluster to take the domain", func() bool {
 		return !cli.Exists(s.Dirs[0], "domain-request.json")
 	})
-	o := operator{t: t, dir: s.Dirs[0]}
+	o := operatorCLI{t: t, dir: s.Dirs[0]}
 	o.sees("domain", cli.ExitOK, "n1 doesn't serve the domain")
 	s.Kill(0)
 	o.sees("backup create "+file, cli.ExitOK, "")
-	operator{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK,
+	operatorCLI{t: t, dir: t.TempDir()}.sees("backup restore "+file+" --name n1", cli.ExitOK,
 		"For a test restore, start it with --web off")
 
 	if err := setup.Remember(o.dir, setup.Remembered{"web": "127.0.0.1:7", "metrics": "127.0.0.1:8"}); err != nil {

@@ -73,7 +73,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 	c := realnettest.Start(t,
 		realnettest.Options{Size: 1, NoSearch: true, Logger: slog.New(slog.NewTextHandler(log, nil))})
 	c.Upgraded()
-	o := operator{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}
+	o := operatorCLI{t: t, dir: c.Dir(0), stdin: "yes\nops\n"}
 	ada := signUp(t, "ada", c.Addresses())
 	eve := signUp(t, "eve", c.Addresses())
 	ada.changes(chat.CreateRoom, "#ops")
@@ -151,7 +151,7 @@ func TestErasingThroughAnOperator(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "backup")
 	o.sees("backup create "+file, cli.ExitOK, "Verified")
-	next := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
+	next := operatorCLI{t: t, dir: filepath.Join(t.TempDir(), "n1")}
 	next.sees("backup restore --name n1 "+file, cli.ExitOK,
 		"and erasures once the server is running warning: the backup's retention periods apply")
 	c.Stop(0)

@@ -19,6 +19,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -62,7 +63,7 @@ func TestToolsDuringSweeps(t *testing.T) {
 		return gate, err
 	}})
 	c.Upgraded()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	ada := writeForSweeps(t, c)
 	gate.shut.Store(true)
 	o.sees("room delete doomed --confirm doomed", cli.ExitOK, "Deleted #doomed")
@@ -101,7 +102,7 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 	eve := signUp(t, "eve", c.Addresses())
 	aged := ada.changes(chat.CreateRoom, "#aged").Result.Conversation
 	retain := func(seconds int64) {
-		if _, err := realnet.Operate(
+		if _, err := operator.Operate(
 			patient(t), c.Dir(0), chat.SetRetention{Room: aged, Seconds: seconds},
 		); err != nil {
 			t.Fatal(err)
@@ -136,15 +137,15 @@ func writeForSweeps(t *testing.T, c *realnettest.Cluster) (ada member) {
 // would leave it.
 func useTools(t *testing.T, c *realnettest.Cluster, ada member) {
 	c.Level()
-	live := operator{t: t, dir: c.Dir(0)}
+	live := operatorCLI{t: t, dir: c.Dir(0)}
 	scratch := t.TempDir()
 	live.sees("files", cli.ExitOK, "All files are present on every")
 	live.sees("verify", cli.ExitOK, "Verified the checksums")
 	live.sees("backup create "+filepath.Join(scratch, "live"), cli.ExitOK, "Verified")
-	operator{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch,
+	operatorCLI{t: t, dir: filepath.Join(scratch, "restored")}.sees("backup restore --name n1 "+filepath.Join(scratch,
 		"live"), cli.ExitOK, "nothing is known about changes after")
 	for i, how := range []string{"", "--damaged"} {
-		o := operator{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}
+		o := operatorCLI{t: t, dir: filepath.Join(scratch, fmt.Sprint("copy", i))}
 		address := realnettest.FreeAddresses(t, 1)
 		copyRunning(t, live.dir, o.dir)
 		if how == "" {

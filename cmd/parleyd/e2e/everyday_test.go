@@ -11,6 +11,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -121,7 +122,7 @@ func TestGroupMentionSurvivesItsLeader(t *testing.T) {
 	s, people := everydayTeam(t, names...)
 	ada := people[0]
 	dan := people[1]
-	if _, err := realnet.Operate(patient(t), s.Dirs[0], chat.SetRole{Name: "ada", Admin: true}); err != nil {
+	if _, err := operator.Operate(patient(t), s.Dirs[0], chat.SetRole{Name: "ada", Admin: true}); err != nil {
 		t.Fatal(err)
 	}
 	onDuty := map[uint64]string{} // from a position on

@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // User groups and emoji survive an export and an import. What waits to be sent is in no operator's export.
@@ -19,7 +20,7 @@ func TestExportHasUserGroupsAndEmoji(t *testing.T) {
 	old := newExportSite(t, 1)
 	ada := signUp(t, "ada", old.Addresses())
 	operate := func(cmd chat.Command) {
-		_, err := realnet.Operate(t.Context(), old.o.dir, cmd)
+		_, err := operator.Operate(t.Context(), old.o.dir, cmd)
 		old.must(err)
 	}
 	operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall", Description: "Who is paged", People: "ada"})

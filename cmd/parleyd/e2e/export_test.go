@@ -26,6 +26,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 )
@@ -41,7 +42,7 @@ var (
 type exportSite struct {
 	*realnettest.Cluster
 	t       *testing.T
-	o       operator
+	o       operatorCLI
 	gateway chan *realnet.Gateway
 	uploads uint64
 }
@@ -54,7 +55,7 @@ func newExportSite(t *testing.T, servers int) *exportSite {
 	s.Cluster = realnettest.Start(t, realnettest.Options{Size: servers, NoSearch: true, Settings: &settings,
 		Web: func(ctx context.Context, g *realnet.Gateway) { s.gateway <- g; <-ctx.Done() }})
 	s.Cluster.Upgraded()
-	s.o = operator{t: t, dir: s.Dir(0)}
+	s.o = operatorCLI{t: t, dir: s.Dir(0)}
 	return s
 }
 
@@ -205,7 +206,7 @@ func TestExportRefusals(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
 	c.Leader()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	dir := t.TempDir()
 
 	c.Stop(0)
@@ -311,7 +312,7 @@ func (s *exportSite) fillForExport() {
 	ada.does(chat.CreateHook{Room: in("#ops"), Name: "alerts", Hash: hook})
 	s.post(hook, "*disk full* on db1")
 	token, hash := trust.NewToken()
-	_, err := realnet.Operate(patient(t), s.Dir(0), chat.CreateBot{Name: "deploy", Hash: hash})
+	_, err := operator.Operate(patient(t), s.Dir(0), chat.CreateBot{Name: "deploy", Hash: hash})
 	s.must(err)
 	bot := s.logIn("deploy", token)
 	bot.changes(chat.JoinRoom, "#ops")
@@ -323,7 +324,7 @@ func (s *exportSite) fillForExport() {
 	s.attach(gil, chat.Send{To: "#plans", Body: "private plan"}, "plan.txt", "the plan")
 	doomed := create("#erased-room", "erased topic", false)
 	say(ada, "#erased-room", "erased with its room")
-	_, err = realnet.Operate(patient(t), s.Dir(0), chat.DeleteRoom{Room: doomed, Name: "#erased-room"})
+	_, err = operator.Operate(patient(t), s.Dir(0), chat.DeleteRoom{Room: doomed, Name: "#erased-room"})
 	s.must(err)
 
 	cy.does(chat.Pin{In: in("ada,Bob"), Seq: say(cy, "ada,Bob", "to the group")})
@@ -480,7 +481,7 @@ func TestExportOfAnImport(t *testing.T) {
 	}
 	first := importedFrom(t, sample)
 	var readers []string
-	for a, err := range realnet.ReadAccounts(patient(t), first.Dir(0), "") {
+	for a, err := range operator.ReadAccounts(patient(t), first.Dir(0), "") {
 		first.must(err)
 		if !a.Bot && !a.Suspended && len(readers) < 8 {
 			readers = append(readers, a.Name)

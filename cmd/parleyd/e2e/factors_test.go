@@ -40,7 +40,7 @@ func TestDomainWarnsOfPasskeys(t *testing.T) {
 	phone.Secrets.Way = chat.ByNewFactor
 	phone.Signup(t)
 
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	ca := " --acme-directory https://" + realnettest.FreeAddresses(t, 1)[0]
 	var said strings.Builder
 	code := run(append(strings.Fields("domain set chat.test"+ca), "--data", o.dir), cli.Stdio{Out: &said, Err: &said})

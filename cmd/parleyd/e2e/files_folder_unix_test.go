@@ -21,6 +21,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -151,7 +152,7 @@ func TestStoredFilesAreMissedAfterBucketOff(t *testing.T) {
 func TestStoredFilesInTheBucketOutlastACopy(t *testing.T) {
 	tier.Slow(t)
 	a, c, s3, f := bucketAlbum(t, replica.Config{FileGrace: 20 * time.Millisecond})
-	outside, err := realnet.ReadExternalServices(patient(t), c.Dir(0))
+	outside, err := operator.ReadExternalServices(patient(t), c.Dir(0))
 	a.must(err)
 	credentials := t.TempDir()
 	buckettest.WriteCredentials(t, credentials, buckettest.BucketSecret)

@@ -91,8 +91,8 @@ func TestFoundFromOneSecret(t *testing.T) {
 		t.Errorf("the directory is open to others, or still has the record of the founding: %v", err)
 	}
 	token := f.on(1, "invite", "server", "--instead-of", "n1")
-	operator{t: t, dir: f.Dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no server is waiting to join")
-	operator{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "Joined as n4")
+	operatorCLI{t: t, dir: f.Dirs[1], stdin: token}.sees("found join", cli.ExitConfig, "no server is waiting to join")
+	operatorCLI{t: t, dir: f.Dirs[0], stdin: token}.sees("found join", cli.ExitOK, "Joined as n4")
 	f.vote(1, 2, 0)
 
 	for keep, want := range map[string]string{
@@ -139,7 +139,7 @@ func TestFounderWaitsForItsSecret(t *testing.T) {
 // Bad flags, secrets and directories are refused at once.
 func TestFoundRefusesBadInput(t *testing.T) {
 	own := realnettest.FreeAddresses(t, 1)[0]
-	o := operator{t: t, dir: t.TempDir()}
+	o := operatorCLI{t: t, dir: t.TempDir()}
 	found := "found --metrics off --advertise " + own + " --founders "
 	o.sees("found", cli.ExitUsage, "requires --founders")
 	o.sees(found+"127.0.0.1:1", cli.ExitUsage, "is not listed in --founders")
@@ -158,7 +158,7 @@ func TestFoundRefusesBadInput(t *testing.T) {
 // A directory with other files does not pass for empty, and keeps its modes.
 func TestFoundLeavesOtherFilesAlone(t *testing.T) {
 	own := realnettest.FreeAddresses(t, 1)[0]
-	o := operator{t: t, dir: t.TempDir()}
+	o := operatorCLI{t: t, dir: t.TempDir()}
 	notes := filepath.Join(o.dir, "notes.txt")
 	if err := os.WriteFile(notes, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -184,7 +184,7 @@ func TestPublicAddresses(t *testing.T) {
 	if err != nil || status.GetMembers()[0].GetAddress() != public {
 		t.Errorf("a client is told %v, %v", status.GetMembers(), err)
 	}
-	o := operator{t: t, dir: f.Dirs[0]}
+	o := operatorCLI{t: t, dir: f.Dirs[0]}
 	o.sees("invite --no-code", cli.ExitOK, "parley://"+public+"/")
 	o.sees("invite server", cli.ExitOK, "parleyd://"+f.Addresses[0]+"/")
 }

@@ -16,7 +16,7 @@ import (
 func TestOperatorMakesGuests(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	gil := realnettest.NewPerson("gil", "password of gil", c.Addresses())
 	defer gil.Close()
 	gil.Signup(t)

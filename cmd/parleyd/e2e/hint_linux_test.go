@@ -14,7 +14,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -65,7 +65,7 @@ func (f *follower) serve(printed string) {
 	f.t.Helper()
 	args := hinttest.Command(f.t, printed, "parleyd serve", nil)
 	f.Launch(0, parleyd(args...))
-	realnettest.Until(f.t, "the server to run", func() bool { return realnet.IsServerRunning(args[len(args)-1]) })
+	realnettest.Until(f.t, "the server to run", func() bool { return operator.IsServerRunning(args[len(args)-1]) })
 }
 
 // Each hint about a server that is stopped, or that refuses a command, leads on as it is printed.

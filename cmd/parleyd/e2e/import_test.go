@@ -20,7 +20,7 @@ func TestImportSlackThroughAServer(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	export := t.TempDir()
 	err := os.CopyFS(export, fstest.MapFS{
 		"users.json": {Data: []byte(
@@ -95,7 +95,7 @@ func TestImportDoesNotLoseDataSilently(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
 		"empty.csv":            {Data: []byte("slack,parley\r\n")},

@@ -6,7 +6,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -40,6 +40,6 @@ func TestHopelessCommandsAreNotRetried(t *testing.T) {
 	s.startAll()
 	removed := (s.leader() + 1) % 3
 	says(t, cli.ExitOK, "Removed", "members", "remove", name(removed), "--data", s.Dirs[removed])
-	realnettest.Until(t, "the removed server to exit", func() bool { return !realnet.IsServerRunning(s.Dirs[removed]) })
+	realnettest.Until(t, "the removed server to exit", func() bool { return !operator.IsServerRunning(s.Dirs[removed]) })
 	says(t, cli.ExitConfig, "cannot be used again", "user", "list", "--data", s.Dirs[removed])
 }

@@ -27,8 +27,8 @@ import (
 )
 
 // operator has the SMTP password on standard input, as an editor on Windows would save it.
-func (m mailTeam) operator(t *testing.T, i int) operator {
-	return operator{t: t, dir: m.Dirs[i], stdin: "\ufeff" + smtpPassword + "\r\n"}
+func (m mailTeam) operator(t *testing.T, i int) operatorCLI {
+	return operatorCLI{t: t, dir: m.Dirs[i], stdin: "\ufeff" + smtpPassword + "\r\n"}
 }
 
 const withLogin = " --user parley --password-file -"
@@ -53,7 +53,7 @@ func TestMailForOperators(t *testing.T) {
 	o.sees(set+withLogin, cli.ExitOK, "Every other server needs it too")
 	o.sees("mail test user@example.test", cli.ExitNo, "n1: the relay accepted the email n2: cannot read the SMTP password")
 	m.AwaitText(1, "cannot read the SMTP password")
-	operator{t: t, dir: o.dir, stdin: "typo"}.sees("mail set --password-file -", cli.ExitNo, "535")
+	operatorCLI{t: t, dir: o.dir, stdin: "typo"}.sees("mail set --password-file -", cli.ExitNo, "535")
 	m.operator(t, 1).sees("mail set --password-file -", cli.ExitOK, "")
 	m.operator(t, 2).sees("mail set --password-file - --password-resets off", cli.ExitOK, "password resets: off")
 	o.sees("mail test user@example.test --json", cli.ExitOK, `{"server":"n3","accepted":true}`)
@@ -158,7 +158,7 @@ func (m mailTeam) exchangeEveryKind(t *testing.T) {
 }
 
 // importBob checks that an import emails its invites only on request, only once, and only to unambiguous addresses.
-func (m mailTeam) importBob(o operator) *realnettest.Person {
+func (m mailTeam) importBob(o operatorCLI) *realnettest.Person {
 	export := m.t.TempDir()
 	if err := os.CopyFS(export, fstest.MapFS{
 		"users.json": {Data: []byte(`[

@@ -16,7 +16,7 @@ func TestOffboardingReportsHeldMessages(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	o.sees("upgrade", cli.ExitOK, "is active")
 	const token = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())

@@ -16,7 +16,7 @@ func TestOperatorOffboards(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{NoSearch: true})
 	leader := c.Leader()
-	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
+	o := operatorCLI{t: t, dir: c.Dir((leader + 1) % 3)}
 	o.sees("upgrade", cli.ExitOK, "is active")
 	anna := realnettest.NewPerson("anna", "password of anna", c.Addresses())
 	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())
@@ -60,7 +60,7 @@ func TestOffboardingNamesWebhooksOfBots(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true})
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	o.sees("upgrade", cli.ExitOK, "is active")
 	const token = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 	lea := realnettest.NewPerson("lea", "password of lea", c.Addresses())

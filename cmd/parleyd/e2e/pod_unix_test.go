@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -83,7 +83,7 @@ func (p pod) awaitHeld() {
 		defer r.Body.Close()
 		return r.StatusCode == http.StatusOK
 	})
-	if realnet.IsServerRunning(p.Dirs[0]) {
+	if operator.IsServerRunning(p.Dirs[0]) {
 		p.t.Fatal("the server runs")
 	}
 }
@@ -235,7 +235,7 @@ func TestImportSlackFromAStream(t *testing.T) {
 	export := buffer.String()
 	sees := func(stdin, command string, code int, want string) {
 		t.Helper()
-		operator{t: t, dir: c.Dir(0), stdin: stdin}.sees("import slack "+command, code, want)
+		operatorCLI{t: t, dir: c.Dir(0), stdin: stdin}.sees("import slack "+command, code, want)
 	}
 	sees("", "-", cli.ExitNo, "it is empty")
 	sees(export[:len(export)/2], "-", cli.ExitNo, "the zip is truncated")
@@ -244,7 +244,7 @@ func TestImportSlackFromAStream(t *testing.T) {
 	sees("U1 lea\r\n"+export, "- --match - --yes", cli.ExitOK, "1 imported")
 	sees("U1 lea"+export, "- --match - --yes", cli.ExitOK, "Already imported")
 	sees(export, "- --verify", cli.ExitOK, "Nothing in this export would be lost")
-	operator{t: t, dir: c.Dir(0)}.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
+	operatorCLI{t: t, dir: c.Dir(0)}.sees("user suspend ada", cli.ExitNo, "no account with that name exists")
 
 	scratch := t.TempDir()
 	cmd := parleyd("import", "slack", "/dev/stdin", "--scratch", scratch, "--data", c.Dir(0))

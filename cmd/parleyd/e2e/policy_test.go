@@ -35,7 +35,7 @@ func TestInitTeam(t *testing.T) {
 			s.BackupKeep = 3
 		},
 	} {
-		o := operator{t: t, dir: t.TempDir()}
+		o := operatorCLI{t: t, dir: t.TempDir()}
 		want := chat.DefaultSettings()
 		change(&want)
 		o.sees("init "+flags, cli.ExitOK, "Created server")
@@ -49,7 +49,7 @@ func TestInitTeam(t *testing.T) {
 			t.Errorf("init %s: the token %.8s has %+v, %v", flags, home.Token(), birth.Settings, err)
 		}
 	}
-	operator{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily",
+	operatorCLI{t: t, dir: t.TempDir()}.sees("init --team --backup-every daily",
 		cli.ExitUsage, `"daily" for backup-every; expected off or 1s to 365d`)
 }
 
@@ -62,8 +62,8 @@ func TestTeamSettingsReachServersThatJoin(t *testing.T) {
 	token := s.on(0, "init", "--team", "--registration", "open", "--listen", s.Addresses[0])
 	s.Launch(0, parleyd("serve", "--data", s.Dirs[0], "--ballast", "0", "--backups", "off", "--min-password", "0"))
 	s.join(token)
-	first := operator{t, s.Dirs[0], "short\n"}
-	joined := operator{t, s.Dirs[1], "short\n"}
+	first := operatorCLI{t, s.Dirs[0], "short\n"}
+	joined := operatorCLI{t, s.Dirs[1], "short\n"}
 	s.AwaitText(1, "backup created")
 	joined.sees("backup schedule", cli.ExitOK, "every day in "+filepath.Join(joined.dir, "backups")+" and keeps at least the latest 7")
 	first.sees("backup schedule", cli.ExitOK, "Backups are off")

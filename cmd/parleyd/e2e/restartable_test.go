@@ -22,7 +22,7 @@ func TestLateAddressIsRestartedBySystemd(t *testing.T) {
 		"": cli.ExitConfig, filepath.Join(t.TempDir(), "notify"): cli.ExitTryAgain,
 	} {
 		t.Setenv("NOTIFY_SOCKET", socket)
-		o := operator{t: t, dir: t.TempDir(), stdin: strings.TrimSpace(token)}
+		o := operatorCLI{t: t, dir: t.TempDir(), stdin: strings.TrimSpace(token)}
 		o.sees("join --advertise "+late, code, servertest.MissingAddress)
 		o.sees("found --metrics off --founders "+late+" --advertise "+late, code, servertest.MissingAddress)
 		o.sees("found --metrics off --founders "+late+" --advertise "+late+" --secret-file "+o.dir, cli.ExitConfig,

@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // After a restore that has found a later backup key, backups wait and the status fails. Every parleyd command that the
@@ -113,7 +113,7 @@ func TestRestoredRoomKeepsWhoCanPost(t *testing.T) {
 	ada := s.newMember("ada")
 	bob := s.newMember("bob")
 	newestRoom := func() chat.RoomOverview {
-		rooms, err := realnet.ReadRooms(patient(t), s.o.dir)
+		rooms, err := operator.ReadRooms(patient(t), s.o.dir)
 		s.must(err)
 		return rooms[len(rooms)-1]
 	}

@@ -14,7 +14,7 @@ func TestMissingCredentialsHintHasThePath(t *testing.T) {
 	url := buckettest.NewFakeS3(t).URL + "/backups"
 	_, key := newBackupKey(t)
 	data := filepath.Join(t.TempDir(), "new")
-	o := operator{t: t, dir: data}
+	o := operatorCLI{t: t, dir: data}
 	for _, command := range []string{
 		"backup verify " + url,
 		"backup history " + url,

@@ -19,7 +19,7 @@ func TestRetentionOfImportedMessages(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	export := t.TempDir()
 	err := os.CopyFS(export, fstest.MapFS{
 		"users.json":    {Data: []byte(`[{"id":"U1","name":"ada"}]`)},

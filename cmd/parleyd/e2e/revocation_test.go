@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/web"
@@ -19,10 +19,10 @@ import (
 
 // startWithLea starts a cluster in which the administrator lea has a scheduled message, a webhook in #ops and the token
 // of a bot. ada is a member of #ops, and there is a shared invite.
-func startWithLea(t *testing.T) (o operator, lea, ada member) {
+func startWithLea(t *testing.T) (o operatorCLI, lea, ada member) {
 	t.Helper()
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true}).Upgraded()
-	o = operator{t: t, dir: c.Dir(0), stdin: "a new password\n"}
+	o = operatorCLI{t: t, dir: c.Dir(0), stdin: "a new password\n"}
 	lea = signUp(t, "lea", c.Addresses())
 	ada = signUp(t, "ada", c.Addresses())
 	o.sees("user role lea admin", cli.ExitOK, "admin")
@@ -59,7 +59,7 @@ func TestOperatorRevocationsNameWhatStops(t *testing.T) {
 			t.Parallel()
 			o, _, _ := startWithLea(t)
 			o.sees(c.command, cli.ExitOK, c.says)
-			b, err := realnet.ReadBelongings(patient(t), o.dir, "lea")
+			b, err := operator.ReadBelongings(patient(t), o.dir, "lea")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,7 +81,7 @@ func TestRefusedWebhookFailsStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Web: site.Serve}).Upgraded()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	lea := signUp(t, "lea", c.Addresses())
 	lea.changes(chat.CreateRoom, "#ops")
 	token, hash := trust.NewToken()
@@ -130,7 +130,7 @@ func TestOffboardingPausesWebhooks(t *testing.T) {
 		o.sees("user offboard lea --yes --to ada "+flag, cli.ExitOK,
 			cli.Either(isPaused, "parley hook take '#ops' ci --new-url", "to replace the revoked invite"))
 		o.sees("invite list --json", cli.ExitOK, `"invites":[]`)
-		b, err := realnet.ReadBelongings(patient(t), o.dir, "ada")
+		b, err := operator.ReadBelongings(patient(t), o.dir, "ada")
 		if err != nil || len(b.Hooks) != 1 || (b.Hooks[0].Paused != 0) != isPaused {
 			t.Errorf("%q: ada has %+v, %v", flag, b, err)
 		}
@@ -147,7 +147,7 @@ func TestGuestKeepsOnlyNamedRooms(t *testing.T) {
 	o.sees("user role ada member --rooms ops", cli.ExitUsage, "only with the guest role")
 	o.sees("user role ada guest --rooms ops,nowhere", cli.ExitNo, `no room named "#nowhere"`)
 	o.sees("user role ada guest --rooms ops --json", cli.ExitOK, `"#plans"`)
-	if b, err := realnet.ReadBelongings(patient(t), o.dir, "ada"); err != nil || fmt.Sprint(b.MemberOf) != "[#ops]" {
+	if b, err := operator.ReadBelongings(patient(t), o.dir, "ada"); err != nil || fmt.Sprint(b.MemberOf) != "[#ops]" {
 		t.Errorf("ada has %+v, %v", b, err)
 	}
 }
@@ -176,7 +176,7 @@ func TestOperatorHandlesReports(t *testing.T) {
 	lea.does(chat.Edit{In: ops, Seq: seq, Body: "a compliment"})
 	o.sees("reports", cli.ExitOK, `reason: "rude" text: "an insult" now: "a compliment"`)
 	o.sees("reports --json", cli.ExitOK, `"text":"a compliment","reported_text":"an insult"`)
-	reports, err := realnet.ReadReports(patient(t), o.dir)
+	reports, err := operator.ReadReports(patient(t), o.dir)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ func TestLimitsAndCleaningThroughAnOperator(t *testing.T) {
 	t.Parallel()
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()
-	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
+	o := operatorCLI{t: t, dir: c.Dir((leader + 1) % 3)}
 	o.sees("upgrade", cli.ExitOK, "is active")
 	o.sees("set", cli.ExitOK, "daily-bytes 67108864")
 	o.sees("set max-rooms 0", cli.ExitUsage, "expected 1 to")

@@ -43,7 +43,7 @@ func TestInitSelectsTeamSettingsOnANetwork(t *testing.T) {
 		network + "--backup-every off":  "invite=true password=10 backups=false chosen=[backup-every]",
 		network + "--backups off":       "invite=true password=10 backups=false chosen=[backup-every]",
 	} {
-		o := operator{t: t, dir: filepath.Join(t.TempDir(), "n1")}
+		o := operatorCLI{t: t, dir: filepath.Join(t.TempDir(), "n1")}
 		o.sees("init "+flags, cli.ExitOK, "")
 		home, err := serverdir.LoadHome(o.dir)
 		if err != nil {
@@ -187,7 +187,7 @@ func TestRaiseKeepsAChosenTrialSetting(t *testing.T) {
 	t.Parallel()
 	isOlder := true
 	c := realnettest.Start(t, realnettest.Options{Size: 1, NoSearch: true, Published: true, Older: func(int) bool { return isOlder }})
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	c.Until("level 13", func() bool { return c.Status(0).GetLevel() == uint32(chat.Level13) })
 	o.sees("set login-policy exclusive", cli.ExitOK, "")
 	c.Stop(0)

@@ -20,7 +20,7 @@ func TestScheduledForOperators(t *testing.T) {
 	t.Parallel()
 	s, _ := alone(t)
 	s.leader()
-	o := operator{t: t, dir: s.Dirs[0]}
+	o := operatorCLI{t: t, dir: s.Dirs[0]}
 	realnettest.Until(t, "the newest level", func() bool {
 		return status.Ask(t.Context(), s.Addresses).Level == uint32(chat.NewestLevel)
 	})

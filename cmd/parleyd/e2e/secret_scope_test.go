@@ -13,7 +13,7 @@ import (
 	"parley/internal/testing/mailtest"
 	"parley/internal/testing/oidctest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/wire"
 )
@@ -56,12 +56,12 @@ func TestClientSecretStaysWithItsIssuer(t *testing.T) {
 		w.WriteHeader(http.StatusBadRequest)
 		_, _ = w.Write([]byte(`{"error": "invalid_grant"}`))
 	})
-	operator{t: t, dir: c.Dirs[0], stdin: "another secret"}.sees(c.setCommand()+"--yes", cli.ExitOK, "")
+	operatorCLI{t: t, dir: c.Dirs[0], stdin: "another secret"}.sees(c.setCommand()+"--yes", cli.ExitOK, "")
 	c.Kill(1)
 	c.start(1)
 	c.awaitWarning(1, "does not send its client secret to "+c.provider.Issuer)
 	before := c.provider.Requests(oidctest.TokenPath)
-	reply, _ := realnet.AskProvider(patient(t), c.Dirs[1], &wire.ProviderRequest{Renew: "a refresh token"})
+	reply, _ := operator.AskProvider(patient(t), c.Dirs[1], &wire.ProviderRequest{Renew: "a refresh token"})
 	if c.provider.Requests(oidctest.TokenPath) != before || !strings.Contains(reply.GetProblem(), "different service") {
 		t.Errorf("n2 contacted the new issuer, or did not say why not: %q", reply.GetProblem())
 	}
@@ -90,7 +90,7 @@ func TestExternalSMTPPasswordStaysWithItsRelay(t *testing.T) {
 		own := status.AskLocal(t.Context(), s.Dirs[0])
 		return own.GetLevel() == uint32(chat.NewestLevel) && own.GetPage() != ""
 	})
-	o := operator{t: t, dir: s.Dirs[0], stdin: "second"}
+	o := operatorCLI{t: t, dir: s.Dirs[0], stdin: "second"}
 	_, set := relayWith("first")
 	o.sees(set, cli.ExitOK, "")
 	o.sees(test, cli.ExitOK, "accepted")

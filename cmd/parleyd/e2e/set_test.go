@@ -15,14 +15,14 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// operator runs commands in this process, with --data.
-type operator struct {
+// operatorCLI runs commands in this process, with --data.
+type operatorCLI struct {
 	t          *testing.T
 	dir, stdin string
 }
 
 // sees demands an exit code, and a text in the output; runs of spaces count as one.
-func (o operator) sees(command string, code int, want string) {
+func (o operatorCLI) sees(command string, code int, want string) {
 	o.t.Helper()
 	var out bytes.Buffer
 	got := run(append(strings.Fields(command), "--data", o.dir),
@@ -39,8 +39,8 @@ func TestSetAndUserThroughAFollower(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{})
 	leader := c.Leader()
 	c.Until("the newest level", func() bool { return c.Status((leader+1)%3).GetLevel() == uint32(chat.NewestLevel) })
-	o := operator{t: t, dir: c.Dir((leader + 1) % 3)}
-	other := operator{t: t, dir: c.Dir(leader)}
+	o := operatorCLI{t: t, dir: c.Dir((leader + 1) % 3)}
+	other := operatorCLI{t: t, dir: c.Dir(leader)}
 	twice := func(command, want string) {
 		t.Helper()
 		o.sees(command, cli.ExitOK, want)
@@ -91,7 +91,7 @@ func TestLongPathEditedFileAndHangup(t *testing.T) {
 	signal.Notify(caught, syscall.SIGHUP) // under nohup the server would inherit that it is ignored
 	defer signal.Stop(caught)
 	s := found(t, 1)
-	o := operator{t: t, dir: s.Dirs[0] + strings.Repeat("-long", 30)}
+	o := operatorCLI{t: t, dir: s.Dirs[0] + strings.Repeat("-long", 30)}
 	if err := os.Rename(s.Dirs[0], o.dir); err != nil {
 		t.Fatal(err)
 	}

@@ -21,6 +21,7 @@ import (
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -55,8 +56,8 @@ func startCompany(t *testing.T, size int) *company {
 }
 
 // operator has the client secret on standard input, as an editor on Windows would save it.
-func (c *company) operator(i int) operator {
-	return operator{t: c.test, dir: c.Dirs[i], stdin: "\ufeff" + oidctest.ClientSecret + "\r\n"}
+func (c *company) operator(i int) operatorCLI {
+	return operatorCLI{t: c.test, dir: c.Dirs[i], stdin: "\ufeff" + oidctest.ClientSecret + "\r\n"}
 }
 
 func (c *company) setCommand() string {
@@ -68,7 +69,7 @@ func (c *company) setCommand() string {
 func (c *company) redirect(i int, name string) string {
 	c.t.Helper()
 	proof := openid.NewProof()
-	reply, err := realnet.AskProvider(patient(c.t), c.Dirs[i], &wire.ProviderRequest{Challenge: proof.Challenge()})
+	reply, err := operator.AskProvider(patient(c.t), c.Dirs[i], &wire.ProviderRequest{Challenge: proof.Challenge()})
 	if reply.GetAddress() == "" {
 		c.t.Fatalf("no address: %v, %s", err, reply.GetProblem())
 	}
@@ -334,7 +335,7 @@ func TestSSOCommands(t *testing.T) {
 	o.sees(c.setCommand()+"--issuer "+c.provider.Issuer+"/", cli.ExitNo, "slash")
 	o.sees("sso test", cli.ExitNo, "SSO is off")
 	o.sees(c.setCommand(), cli.ExitOK, "/signin")
-	operator{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -",
+	operatorCLI{t: t, dir: o.dir, stdin: "mistyped"}.sees("sso set --client-secret-file -",
 		cli.ExitNo, "rejected the client ID or secret")
 	o.sees("set company-sign-in required", cli.ExitNo, "after an administrator has linked")
 
@@ -427,7 +428,7 @@ func TestDomainWarnsOfTheRedirectURI(t *testing.T) {
 	c := realnettest.Start(t, realnettest.Options{Size: 1}).Upgraded()
 	provider := oidctest.Start()
 	defer provider.Close()
-	o := operator{t: t, dir: c.Dir(0), stdin: oidctest.ClientSecret}
+	o := operatorCLI{t: t, dir: c.Dir(0), stdin: oidctest.ClientSecret}
 	ca := " --acme-directory https://" + realnettest.FreeAddresses(t, 1)[0]
 	isSilent := func() {
 		t.Helper()

@@ -55,7 +55,7 @@ func TestSSOTestSaysWhatItHasSeen(t *testing.T) {
 	}
 	c.refuseWith(http.StatusTooManyRequests, "", "")
 	c.trial("ada", cli.ExitOK, "did not clearly reject an invalid token (status 429)")
-	operator{t: t, dir: c.Dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo,
+	operatorCLI{t: t, dir: c.Dirs[0], stdin: "/signin?error=invalid_scope"}.sees("sso test", cli.ExitNo,
 		"keep offline_access")
 }
 

@@ -45,7 +45,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 	s.on(0, "invite", "server", "--token-file", file)
 	later, _ := os.ReadFile(file)
 	s.Kill(0)
-	operator{t: t, dir: s.Dirs[0]}.sees("health", cli.ExitNo, "start it")
+	operatorCLI{t: t, dir: s.Dirs[0]}.sees("health", cli.ExitNo, "start it")
 	s.Launch(0, parleyd(first...))
 	s.Launch(1, parleyd(second...))
 	s.AwaitText(1, "url=http://"+free[2])
@@ -59,7 +59,7 @@ func TestServersWithoutATerminal(t *testing.T) {
 		t.Errorf("a restart has changed the members or the token: %+v, %v, %v", home, err, unread)
 	}
 
-	empty := operator{t: t, dir: t.TempDir()}
+	empty := operatorCLI{t: t, dir: t.TempDir()}
 	empty.sees("init --serve --token-file "+file, cli.ExitConfig, "the token of an existing cluster")
 	empty.sees("join --token-file "+filepath.Join(root, "typo", "token"), cli.ExitConfig, "read the token")
 	empty.sees("join --web :80 --token-file "+file, cli.ExitUsage, "unencrypted")

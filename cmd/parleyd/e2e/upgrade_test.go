@@ -47,7 +47,7 @@ func TestUpgradeWarnsOfServerThatIsDown(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	c := upgradableWithoutN3(t)
-	o := operator{t: t, dir: c.Dir(c.Leader())}
+	o := operatorCLI{t: t, dir: c.Dir(c.Leader())}
 	o.sees("upgrade --ask", cli.ExitNo, "not a terminal")
 	for i := range 2 {
 		code, out, stderr := outcome(t, "upgrade", "--data", o.dir)

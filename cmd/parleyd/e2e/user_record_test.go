@@ -30,7 +30,7 @@ func TestRecordedOperatorIsJudged(t *testing.T) {
 	f, err := os.Create(files[0])
 	must(err)
 	recorder := recording.New(f, lin.LoginExclusive, fmt.Sprintf("%x-%d", c.Birth.Cluster, c.Birth.Epoch))
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	device := func(n byte, cmd chat.Command) {
 		client, err := client.New(client.Config{Servers: c.Addresses(), Device: session.DeviceID{n},
 			Record: recorder.Observe})

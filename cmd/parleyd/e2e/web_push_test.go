@@ -22,7 +22,7 @@ func TestWebPushForOperators(t *testing.T) {
 	t.Parallel()
 	s, _ := alone(t)
 	s.leader()
-	o := operator{t: t, dir: s.Dirs[0]}
+	o := operatorCLI{t: t, dir: s.Dirs[0]}
 	host := "http://" + realnettest.FreeAddresses(t, 1)[0]
 	o.sees("set push maybe", cli.ExitUsage, "expected on or off")
 	o.sees("set push-delay 0s", cli.ExitUsage, "1s to 1h")

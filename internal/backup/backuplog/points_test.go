@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/backup/logtap"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -174,7 +174,7 @@ func TestResumedTapKnowsTheBucket(t *testing.T) {
 		// This server has no OpenBucket, so it never connects.
 		chat.SetBucket{URL: "http://127.0.0.1:1/chat", Folder: "parley-test", Epoch: 99}} {
 		realnettest.Until(t, fmt.Sprint(cmd), func() bool {
-			_, err := realnet.Operate(t.Context(), dir, cmd)
+			_, err := operator.Operate(t.Context(), dir, cmd)
 			return err == nil
 		})
 	}

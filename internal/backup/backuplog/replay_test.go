@@ -21,6 +21,7 @@ import (
 	"parley/internal/backup/logtap"
 	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 	"parley/realnet/serverdir"
 )
@@ -35,7 +36,7 @@ type recording struct {
 
 func operate(t testing.TB, dir string, cmd chat.Command) {
 	realnettest.Until(t, fmt.Sprint(cmd), func() bool {
-		_, err := realnet.Operate(t.Context(), dir, cmd)
+		_, err := operator.Operate(t.Context(), dir, cmd)
 		return err == nil
 	})
 }
@@ -88,11 +89,11 @@ func record(t testing.TB, users, messages int) *recording {
 		})
 	}
 	senders.Wait()
-	_, _ = realnet.Operate(t.Context(), dir, chat.DeleteRoom{Room: room, Name: "#typo"}) // it is rejected
+	_, _ = operator.Operate(t.Context(), dir, chat.DeleteRoom{Room: room, Name: "#typo"}) // it is rejected
 	operate(t, dir, chat.DeleteRoom{Room: room, Name: "#plans"})
 	r.last = takeBackup(t, dir)
 	realnettest.Until(t, "the last digest", func() bool {
-		_, _ = realnet.ReadSettings(t.Context(), dir) // wakes the event loop
+		_, _ = operator.ReadSettings(t.Context(), dir) // wakes the event loop
 		for b := tap.Next(); b != nil; b = tap.Next() {
 			if b.Kind == logtap.SeriesStart && r.entries != nil {
 				t.Fatal("the tap has lost entries")
@@ -130,7 +131,7 @@ func takeBackup(t testing.TB, dir string) *backup.Backup {
 	home, err := serverdir.LoadHome(dir)
 	must(t, err)
 	var file bytes.Buffer
-	must(t, realnet.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
+	must(t, operator.TakeBackup(t.Context(), dir, func(s store.Snapshot, from io.Reader) error {
 		return backup.Write(&file, home, s, from, time.Now())
 	}))
 	b, err := backup.Read(bytes.NewReader(file.Bytes()), int64(file.Len()))

@@ -11,7 +11,7 @@ import (
 	"parley/internal/backup/localdisk"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/server/remembered"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // A location can be the flag of one server, which its replacement or a restored server doesn't have. The cluster
@@ -85,7 +85,7 @@ func (s *Service) watchOffSite(ctx context.Context, isExpected func() bool) {
 func recordOffSite(ctx context.Context, data string) {
 	ctx, cancel := context.WithTimeout(ctx, majorityTimeout)
 	defer cancel()
-	_, _ = realnet.Operate(ctx, data, chat.Set{Name: chat.OffSiteBackupName, Value: "on"})
+	_, _ = operator.Operate(ctx, data, chat.Set{Name: chat.OffSiteBackupName, Value: "on"})
 }
 
 // announceOffSite turns the setting on before the first backup in a location, so that a cluster that is restored from

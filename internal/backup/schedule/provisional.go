@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"parley/internal/server/remembered"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -125,7 +125,7 @@ func isUnconfirmed(ctx context.Context, data string) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()
-	if outside, err := realnet.ReadExternalServices(ctx, data); err != nil || outside.KeysInherited {
+	if outside, err := operator.ReadExternalServices(ctx, data); err != nil || outside.KeysInherited {
 		return true
 	}
 	_ = remembered.Update(data, remembered.Settings{confirmedKey: epoch}) // otherwise the server asks again

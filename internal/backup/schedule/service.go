@@ -26,6 +26,7 @@ import (
 	"parley/internal/backup/backupfiles"
 	"parley/internal/server/remembered"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
@@ -92,7 +93,7 @@ const settingsTimeout = 20 * time.Second
 func awaitSettings(ctx context.Context, data string) error {
 	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
 	defer cancel()
-	_, err := realnet.ReadSettings(ctx, data)
+	_, err := operator.ReadSettings(ctx, data)
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"parley/internal/backup/objstore"
 	"parley/internal/server/remembered"
 	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // parleyd init can't change the replicated settings, because no server is running yet. It leaves the backup location and
@@ -70,7 +71,7 @@ func operateAll(ctx context.Context, data string, commands []chat.Set) error {
 	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
 	defer cancel()
 	for _, set := range commands {
-		if _, err := realnet.Operate(ctx, data, set); err != nil {
+		if _, err := operator.Operate(ctx, data, set); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 )
@@ -111,7 +112,7 @@ func (t *team) addPeople() {
 			Title: titles[i%len(titles)]}
 		t.people = append(t.people, t.operate(account).UID)
 		if t.err == nil && t.password != "" { // otherwise the web app shows the account as unclaimed
-			t.check("set a password", realnet.ResetPassword(t.ctx, t.dir, name, t.password))
+			t.check("set a password", operator.ResetPassword(t.ctx, t.dir, name, t.password))
 		}
 		progress.From(t.ctx).Add(1)
 	}

@@ -17,7 +17,7 @@ import (
 	"parley/core/chat"
 	"parley/core/row"
 	"parley/internal/slack/archive"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // cluster is a chat's state and its rows, without a log.
@@ -158,7 +158,7 @@ func (c *cluster) UploadEmoji(
 ) (chat.File, error) {
 	data, _ := io.ReadAll(body) // upload notices if it is cut off
 	if !bytes.HasPrefix(data, []byte("GIF")) {
-		return chat.File{}, &realnet.RefusedError{Code: chat.BadFile}
+		return chat.File{}, &operator.RefusedError{Code: chat.BadFile}
 	}
 	return c.upload(key, name, size, bytes.NewReader(data), chat.EmojiType("image/gif"))
 }

@@ -12,8 +12,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/slack/archive"
 	"parley/internal/text/emojiname"
-	"parley/realnet"
 	"parley/realnet/emoji"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 )
 
@@ -74,7 +74,7 @@ func (r *importRun) importOneEmoji(name string, f *archive.File, brought map[str
 	if err == nil {
 		_, err = r.operate(chat.AddEmoji{Name: name, File: stored.ID})
 	}
-	if _, isRefused := errors.AsType[*realnet.RefusedError](err); isRefused {
+	if _, isRefused := errors.AsType[*operator.RefusedError](err); isRefused {
 		return err.Error(), nil
 	} else if err != nil {
 		return "", err

@@ -246,7 +246,7 @@ var rooms = []room{
 	{name: "realnet/client", ours: "internal/sys/host " + inRealnet("filelock fingerprint hostport socket transport searchtext") + machines +
 		" internal/sys/durable internal/sys/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
-		tests:   inRealnet("testport") + "realnet realnet/serverdir realnet/loopback realnet/realnettest golang.org/x/net/http2 " + goCmp},
+		tests:   inRealnet("testport") + "realnet realnet/operator realnet/serverdir realnet/loopback realnet/realnettest golang.org/x/net/http2 " + goCmp},
 	{name: "realnet/serverdir", ours: "core/chat core/raft core/replica core/row core/store internal/auth/openid " +
 		"internal/server/mailconfig internal/sys/adminsocket internal/sys/disk internal/sys/durable " +
 		"realnet/internal/attachments realnet/internal/blob realnet/internal/datadir realnet/internal/fdlimit " +
@@ -256,17 +256,22 @@ var rooms = []room{
 		tests: "realnet realnet/offline realnet/realnettest"},
 	{name: "realnet/offline", ours: "core/chat core/raft core/replica core/row core/store realnet/internal/datadir " +
 		"realnet/progress realnet/serverdir realnet/sqlite"},
+	{name: "realnet/operator", ours: "core/chat core/raft core/replica internal/server/longtask " +
+		"internal/sys/adminsocket internal/sys/host realnet/internal/attachments realnet/internal/mailworker " +
+		"realnet/internal/ssoworker realnet/internal/transport realnet/internal/worker realnet/offline realnet/progress " +
+		"realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
+		modules: "google.golang.org/grpc"},
 	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency internal/server/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
-		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/offline realnet/serverdir realnet/trust " +
+		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/operator realnet/offline realnet/serverdir realnet/trust " +
 		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/server/exposure internal/server/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport") + "internal/testing/pushtest internal/testing/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
 	{name: "realnet/bot", ours: "core/chat core/replica core/store core/session internal/sys/host realnet/client " +
 		"realnet/emoji realnet/internal/datadir realnet/trust realnet/wire",
-		tests: "realnet realnet/serverdir realnet/backup realnet/realnettest"},
+		tests: "realnet realnet/operator realnet/serverdir realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
 	{name: "realnet/web/internal/httpbase", ours: "realnet"},
@@ -279,19 +284,19 @@ var rooms = []room{
 		"internal/auth/totp internal/auth/openid realnet realnet/serverdir realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
-		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/client realnet/realnettest " + goja},
-	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/store core/row", tests: "realnet/trust realnet realnet/realnettest"},
-	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/store core/row realnet realnet/offline realnet/serverdir", tests: "realnet/trust realnet/realnettest realnet/sqlite core/session"},
-	{name: "realnet/realnettest", ours: machines + " realnet realnet/serverdir realnet/client realnet/loopback realnet/trust realnet/wire",
+		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/client realnet/operator realnet/realnettest " + goja},
+	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/store core/row", tests: "realnet/trust realnet realnet/operator realnet/realnettest"},
+	{name: "realnet/backup", ours: "core/chat core/raft core/replica core/store core/row realnet realnet/offline realnet/serverdir", tests: "realnet/trust realnet/operator realnet/realnettest realnet/sqlite core/session"},
+	{name: "realnet/realnettest", ours: machines + " realnet realnet/operator realnet/serverdir realnet/client realnet/loopback realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
-	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/client internal/testing/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/operator realnet/client internal/testing/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/server/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/testing/refpage"},
 	{name: "internal/testing/released", tests: "core/chat core/replica core/store core/session sim/plan internal/auth/totp internal/auth/openid internal/testing/passkeytest " +
 		"core/raft core/replica/storagetest core/row realnet/client " +
-		"realnet/trust realnet/wire linearizability realnet realnet/offline realnet/backup realnet/diary internal/testing/pushtest " +
+		"realnet/trust realnet/wire linearizability realnet realnet/operator realnet/offline realnet/backup realnet/diary internal/testing/pushtest " +
 		"realnet/realnettest github.com/johannesboyne/gofakes3 filippo.io/age " + websocket},
 
 	// Each package of the terminal client imports only those that stand above it here.
@@ -305,7 +310,7 @@ var rooms = []room{
 	{name: "internal/slack/archive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/klauspost/compress golang.org/x/text"},
 	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
-		"internal/slack/exporter internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/emoji " +
+		"internal/slack/exporter internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/operator realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/testing/slacktest core/row " + goCmp},
 	{name: "internal/slack/exporter", ours: "internal/slack/slackid internal/text/safename internal/slack/archive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
@@ -316,14 +321,14 @@ var rooms = []room{
 	{name: "internal/backup/backuplog", ours: "core/chat core/raft core/replica core/store core/row internal/backup/backupcrypt internal/backup/backupfiles " +
 		"internal/backup/logtap internal/backup/objstore internal/sys/disk internal/sys/durable realnet/backup " +
 		"realnet/progress realnet/sqlite",
-		tests: "internal/testing/platter realnet realnet/serverdir realnet/realnettest filippo.io/age pgregory.net/rapid"},
+		tests: "internal/testing/platter realnet realnet/operator realnet/serverdir realnet/realnettest filippo.io/age pgregory.net/rapid"},
 	{name: "internal/server/remembered", ours: "internal/sys/durable"},
 	{name: "internal/text/textformat"},
-	{name: "internal/daemon", ours: "core/chat core/store internal/backup/schedule internal/server/health internal/sys/host realnet realnet/serverdir"},
+	{name: "internal/daemon", ours: "core/chat core/store internal/backup/schedule internal/server/health internal/sys/host realnet realnet/operator realnet/serverdir"},
 	{name: "internal/backup/schedule", ours: "internal/text/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/sys/durable internal/server/health internal/sys/host internal/server/remembered " +
-		"internal/text/textformat realnet realnet/serverdir realnet/backup realnet/trust realnet/wire",
+		"internal/text/textformat realnet realnet/operator realnet/serverdir realnet/backup realnet/trust realnet/wire",
 		tests: "core/raft core/store internal/backup/objstore/bucket/buckettest internal/sys/disk " +
 			"internal/testing/platter pgregory.net/rapid"},
 	{name: "internal/backup/localdisk", ours: "core/chat internal/backup/objstore/bucket internal/server/remembered realnet/sqlite"},
@@ -389,49 +394,49 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
 		tests: inTerminal("app cluster exit format profile render") + inParley("verbs demo") + testscript + " " + mcpSDK + " " +
-			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/store core/session linearizability realnet realnet/serverdir realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
+			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/store core/session linearizability realnet realnet/operator realnet/serverdir realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
 	{name: "cmd/parleyd/internal/cli", ours: "internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/text/textio " +
-		"internal/terminal/overview core/chat core/raft core/replica core/store realnet realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
+		"internal/terminal/overview core/chat core/raft core/replica core/store realnet realnet/operator realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
 	{name: "cmd/parleyd/internal/status", ours: "internal/backup/backupcrypt internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
 		"internal/terminal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
-		"realnet realnet/serverdir realnet/client realnet/trust realnet/wire",
+		"realnet realnet/operator realnet/serverdir realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/setup", ours: "internal/backup/localdisk internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable internal/terminal/shell core/chat " +
-		"internal/terminal/overview internal/auth/openid realnet realnet/serverdir realnet/trust realnet/web realnet/wire",
+		"internal/terminal/overview internal/auth/openid realnet realnet/operator realnet/serverdir realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/server/mailconfig " +
 		"internal/server/exposure internal/auth/secretscope " +
 		"internal/text/settingtext internal/backup/backupcrypt internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat core/raft core/replica linearizability " +
-		"internal/backup/objstore/bucket internal/auth/openid linearizability/transcribe realnet realnet/serverdir realnet/trust realnet/web realnet/wire",
+		"internal/backup/objstore/bucket internal/auth/openid linearizability/transcribe realnet realnet/operator realnet/serverdir realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/storage", ours: "internal/sys/process internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
 		"cmd/parleyd/internal/status core/chat core/raft core/replica core/store core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
 		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
-		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/offline realnet/serverdir realnet/backup " +
+		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/operator realnet/offline realnet/serverdir realnet/backup " +
 		"internal/text/settingtext realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"internal/terminal/overview internal/terminal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
-		"core/replica core/store core/row core/session realnet realnet/offline realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
+		"core/replica core/store core/row core/session realnet realnet/operator realnet/offline realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "internal/server/sample", ours: "core/chat realnet realnet/serverdir realnet/client realnet/progress"},
+	{name: "internal/server/sample", ours: "core/chat realnet realnet/operator realnet/serverdir realnet/client realnet/progress"},
 	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/server/health " + inParleyd("cli") +
 		"internal/server/bootstrap core/raft internal/sys/durable realnet realnet/serverdir realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/terminal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
 		"internal/server/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
 		"cmd/parleyd/internal/storage core/chat core/raft core/replica core/store internal/sys/adminsocket " +
 		"internal/backup/schedule internal/daemon internal/server/exposure internal/server/health internal/sys/host " +
-		"internal/server/latency internal/text/textfile realnet realnet/serverdir realnet/client realnet/diary realnet/monitor " +
+		"internal/server/latency internal/text/textfile realnet realnet/operator realnet/serverdir realnet/client realnet/diary realnet/monitor " +
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "cmd/parleyd/internal/servertest realnet/realnettest"},
@@ -443,7 +448,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/e2e",
 		tests: inParleyd("cli program status setup admin storage slack serve servertest") +
 			"internal/backup/schedule internal/server/remembered " +
-			"internal/sys/durable realnet realnet/offline realnet/serverdir realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
+			"internal/sys/durable realnet realnet/operator realnet/offline realnet/serverdir realnet/backup realnet/progress realnet/web github.com/spf13 google.golang.org/grpc " +
 			"internal/backup/localdisk internal/backup/objstore/bucket/buckettest github.com/minio/minio-go/v7 " +
 			"filippo.io/age internal/sys/adminsocket internal/backup/backupfiles internal/backup/objstore/bucket cmd/internal/helppage cmd/internal/hinttest internal/terminal/invites " +
 			"internal/slack/exporter internal/testing/slacktest cmd/parleybench/gauge core/chat core/raft core/replica core/store core/row core/session internal/testing/refpage linearizability " +
@@ -462,13 +467,13 @@ var rooms = []room{
 	{name: "cmd/parleybench/internal/day", ours: "cmd/parleybench/gauge"},
 	{name: "cmd/parleybench", ours: "cmd/internal/suggest internal/testing/webfailover internal/testing/oidctest internal/auth/openid internal/text/textfile internal/testing/slacktest " +
 		"cmd/parleybench/gauge cmd/parleybench/internal/aged cmd/parleybench/internal/day cmd/parleybench/internal/delay " +
-		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/serverdir realnet/client realnet/loopback " +
+		"cmd/parleybench/internal/pushmock " + machines + " linearizability realnet realnet/operator realnet/serverdir realnet/client realnet/loopback " +
 		"internal/sys/process realnet/recording realnet/web realnet/wire",
 		modules: websocket},
 	{name: "cmd/parleystorm", ours: "cmd/parleystorm/internal/storm"},
 	{name: "cmd/parleystorm/internal/storm", ours: "internal/sys/tzdb cmd/internal/exitcode internal/sys/host internal/sys/process " +
 		machines + " linearizability linearizability/transcribe " +
-		"realnet realnet/offline realnet/serverdir realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
+		"realnet realnet/operator realnet/offline realnet/serverdir realnet/client realnet/loopback realnet/recording realnet/trust realnet/wire " +
 		// Only the files for virtual time, which have build tags, import the rest.
 		"cmd/parleyd/parleydtest cmd/parleystorm/internal/webclient cmd/parleystorm/internal/virtual internal/testing/platter " +
 		"internal/sys/disk realnet/backup realnet/bot realnet/sqlite cmd/parleystorm/internal/socketbot",

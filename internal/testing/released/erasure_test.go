@@ -7,6 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/tier"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -36,7 +37,7 @@ func TestUpgradeErasesNothingReadable(t *testing.T) {
 		s.storedPerson(dir, "home-ada").parley("outbox", "retry")
 		before := readAll()
 		realnettest.Until(t, "the upgrade", func() bool { // it is refused until all servers have been heard
-			level, _ := realnet.UpgradeCluster(t.Context(), s.Dirs[0])
+			level, _ := operator.UpgradeCluster(t.Context(), s.Dirs[0])
 			return level >= uint32(chat.Teams)
 		})
 		for i := range s.Dirs {

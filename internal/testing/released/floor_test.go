@@ -12,8 +12,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/testing/proctest"
 	"parley/internal/testing/tier"
-	"parley/realnet"
 	"parley/realnet/offline"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -83,7 +83,7 @@ func TestOldServerWithoutAMajority(t *testing.T) {
 	today.operate(t, "recover", "--data", s.Dirs[0])
 	s.start(0, today)
 	realnettest.Until(t, "the recovered server to raise the level", func() bool {
-		_, err := realnet.Operate(t.Context(), s.Dirs[0], chat.CreateBot{Name: "probe", Hash: chat.InviteHash{1}})
+		_, err := operator.Operate(t.Context(), s.Dirs[0], chat.CreateBot{Name: "probe", Hash: chat.InviteHash{1}})
 		return err == nil
 	})
 }

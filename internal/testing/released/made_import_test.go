@@ -8,7 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // slackFolder writes an export of ada and bob, with the records of #ops and of their direct conversation. files are the
@@ -63,7 +63,7 @@ func continueImport(t *testing.T, r release) {
 		ada.parley("send", "#ops", "written here")
 		ada.parley("unsend", "#ops", "2")
 		if r.Level >= chat.Upkeep {
-			_, err := realnet.Operate(t.Context(), s.Dirs[0], chat.UpdateImport{})
+			_, err := operator.Operate(t.Context(), s.Dirs[0], chat.UpdateImport{})
 			check(t, err)
 			s.killWithRowIn(old, "import_update")
 		}

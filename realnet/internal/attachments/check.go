@@ -14,7 +14,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// CheckFiles serves realnet.CheckFiles and realnet.RescanFiles. It lists the copies on the disk and reports them to the
+// CheckFiles serves operator.CheckFiles and operator.RescanFiles. It lists the copies on the disk and reports them to the
 // replica. Unless the request is ListOnly, it then verifies each copy and streams the results.
 func (s *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
 	ctx := stream.Context()

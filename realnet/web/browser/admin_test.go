@@ -13,7 +13,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -27,7 +27,7 @@ func (c *cluster) awaitLevel() {
 func (c *cluster) give(cmd chat.Command) {
 	c.t.Helper()
 	c.awaitLevel()
-	_, err := realnet.Operate(c.t.Context(), c.dir(1), cmd)
+	_, err := operator.Operate(c.t.Context(), c.dir(1), cmd)
 	check(c.t, err)
 }
 
@@ -36,7 +36,7 @@ func startTeam(t *testing.T, size int) (*cluster, *tab) {
 	c := startCluster(t, size)
 	// not before the servers have told each other their versions
 	realnettest.Until(t, "a setting to be taken", func() bool {
-		_, err := realnet.Operate(t.Context(), c.dir(1), chat.Set{Name: "login-policy", Value: "multi"})
+		_, err := operator.Operate(t.Context(), c.dir(1), chat.Set{Name: "login-policy", Value: "multi"})
 		return err == nil
 	})
 	return c, c.signUpAdmin(c.url)

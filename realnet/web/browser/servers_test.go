@@ -15,6 +15,7 @@ import (
 	"parley/internal/testing/proctest"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -120,7 +121,7 @@ func (c *cluster) leader() (node int) {
 }
 
 func (c *cluster) makeAdmin(name string) {
-	_, err := realnet.Operate(c.t.Context(), c.dir(1), chat.SetRole{Name: name, Admin: true})
+	_, err := operator.Operate(c.t.Context(), c.dir(1), chat.SetRole{Name: name, Admin: true})
 	check(c.t, err)
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )
 
@@ -22,7 +22,7 @@ func TestPushWhileTheLeaderIsKilled(t *testing.T) {
 		t.Helper()
 		// which needs a leader, and the versions of the other servers
 		realnettest.Until(t, name+" to be set", func() bool {
-			_, err := realnet.Operate(t.Context(), c.dir(node), chat.Set{Name: name, Value: value})
+			_, err := operator.Operate(t.Context(), c.dir(node), chat.Set{Name: name, Value: value})
 			return err == nil
 		})
 	}

@@ -16,7 +16,7 @@ import (
 	"parley/internal/terminal/botsetup"
 	"parley/internal/terminal/departure"
 	"parley/internal/terminal/overview"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/trust"
 )
 
@@ -192,7 +192,7 @@ func explainBotError(err error, did chat.Result, name string) error {
 
 func (f *botFlags) list(ctx context.Context, _ string) error {
 	bots := []chat.Account{}
-	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+	for a, err := range operator.ReadAccounts(ctx, f.data, "") {
 		if err != nil {
 			return cli.ExplainCallError(ctx, f.data, err)
 		}

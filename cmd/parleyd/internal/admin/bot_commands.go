@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/terminal/botsetup"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/trust"
 )
 
@@ -33,7 +33,7 @@ func (f *botFlags) slashCommands() *cobra.Command {
 }
 
 func (f *botFlags) readCommands(ctx context.Context) ([]chat.SlashCommand, error) {
-	commands, err := realnet.ReadSlashCommands(ctx, f.data)
+	commands, err := operator.ReadSlashCommands(ctx, f.data)
 	if err != nil {
 		return nil, cli.ExplainCallError(ctx, f.data, err)
 	}

@@ -16,7 +16,7 @@ import (
 	"parley/internal/terminal/overview"
 	"parley/internal/terminal/shell"
 	"parley/linearizability/transcribe"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/wire"
 )
 
@@ -176,7 +176,7 @@ func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string,
 
 func previewErasure(ctx context.Context, data string, q replica.PreviewErasure) (p chat.Preview, err error) {
 	err = cli.AskServer(ctx, data, func(ctx context.Context) error {
-		answer, err := realnet.PreviewErasure(ctx, data, q)
+		answer, err := operator.PreviewErasure(ctx, data, q)
 		if err == nil {
 			p = *answer
 		}
@@ -197,7 +197,7 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 		cli.RejectionCode(err) != chat.NoSuchRoom {
 		return p, err
 	}
-	rooms, _ := realnet.ReadRooms(ctx, data) // used only to improve the hint
+	rooms, _ := operator.ReadRooms(ctx, data) // used only to improve the hint
 	if r, ok := overview.FindRoom(rooms, q.Name); ok && r.Archived {
 		return p, cli.Fail(cli.ExitNo,
 			fmt.Errorf("%s, so its name alone is ambiguous", whyInactive(r)),

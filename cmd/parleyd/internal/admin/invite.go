@@ -18,6 +18,7 @@ import (
 	"parley/internal/terminal/invites"
 	"parley/linearizability/transcribe"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
@@ -278,7 +279,7 @@ func readInviteList(ctx context.Context, data string) (list replica.InviteList, 
 		return list, cli.ErrNoData
 	}
 	err = cli.AskServer(ctx, data, func(ctx context.Context) error {
-		list, err = realnet.ReadInviteList(ctx, data)
+		list, err = operator.ReadInviteList(ctx, data)
 		return err
 	})
 	return list, err

@@ -16,6 +16,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/web"
 )
@@ -138,9 +139,9 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 	for changed := time.Now(); ; {
 		// A rejection takes two seconds, so this loop needs no delay of its own.
 		left, err := changeMembers(ctx, data, replica.Remove, names)
-		refused, is := errors.AsType[*realnet.ChangeRejectedError](err)
+		refused, is := errors.AsType[*operator.ChangeRejectedError](err)
 		switch {
-		case !is || !errors.Is(err, realnet.ErrAwaitingFiles):
+		case !is || !errors.Is(err, operator.ErrAwaitingFiles):
 			return left, err
 		case refused.Why != why:
 			why = refused.Why
@@ -169,7 +170,7 @@ func changeMembers(
 			"run parleyd members to list the servers")
 	}
 	err = requestMemberChange(ctx, data, func(ctx context.Context) (err error) {
-		members, err = realnet.ChangeMembers(ctx, data, change)
+		members, err = operator.ChangeMembers(ctx, data, change)
 		return err
 	})
 	return members, err
@@ -181,15 +182,15 @@ func requestMemberChange(ctx context.Context, data string, call func(context.Con
 	if data == "" {
 		return cli.ErrNoData
 	}
-	var refused *realnet.ChangeRejectedError
+	var refused *operator.ChangeRejectedError
 	switch err := cli.AskServer(ctx, data, call); {
-	case errors.As(err, &refused) && errors.Is(err, realnet.ErrDisksFull):
+	case errors.As(err, &refused) && errors.Is(err, operator.ErrDisksFull):
 		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "to see which disks are full and how to free space, run parleyd status")
 	case errors.As(err, &refused):
 		return refused
-	case errors.Is(err, realnet.ErrOutcomeUnknown) && errors.As(err, new(*cli.FullDisksError)):
+	case errors.Is(err, operator.ErrOutcomeUnknown) && errors.As(err, new(*cli.FullDisksError)):
 		return cli.Fail(cli.ExitNo, err, "to see how to free space, run parleyd status")
-	case errors.Is(err, realnet.ErrOutcomeUnknown):
+	case errors.Is(err, operator.ErrOutcomeUnknown):
 		return cli.Fail(cli.ExitNoServer, err, cli.UnconfirmedHint(ctx, data))
 	default:
 		return err
@@ -227,7 +228,7 @@ soon as the new server has all the data.`,
 				}
 			}
 			return requestMemberChange(cmd.Context(), data, func(ctx context.Context) error {
-				token, err := realnet.InviteServer(ctx, data, old)
+				token, err := operator.InviteServer(ctx, data, old)
 				if err == nil {
 					defer remindOfSecret(ctx, io.Err, data)
 				}

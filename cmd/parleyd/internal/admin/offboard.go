@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/departure"
 	"parley/linearizability/transcribe"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 func (f *userFlags) offboard(ctx context.Context, args []string) error {
@@ -150,7 +150,7 @@ func badHandover(name string) error {
 }
 
 func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belongings, error) {
-	b, err := realnet.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"),
+	b, err := operator.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"),
 		strings.ToValidUTF8(f.offboardOptions.To(), "?"))
 	return b, cli.ExplainCallError(ctx, f.data, err)
 }

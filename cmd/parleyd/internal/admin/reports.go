@@ -15,7 +15,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 type reportFlags struct {
@@ -73,7 +73,7 @@ func (f *reportFlags) read(ctx context.Context) (reports []replica.Report, err e
 		return nil, cli.ErrNoData
 	}
 	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error {
-		reports, err = realnet.ReadReports(ctx, f.data)
+		reports, err = operator.ReadReports(ctx, f.data)
 		return err
 	})
 	return reports, err

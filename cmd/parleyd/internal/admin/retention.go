@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/overview"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 type retentionFlags struct {
@@ -99,7 +99,7 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	all, err := realnet.ReadRooms(ctx, f.data)
+	all, err := operator.ReadRooms(ctx, f.data)
 	if err != nil {
 		return cli.ExplainCallError(ctx, f.data, err)
 	}

@@ -10,7 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/overview"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // importedAge describes how the current retention periods apply to imported messages.
@@ -28,7 +28,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 	if err != nil || cluster.ByDate {
 		return importedAge{ByDate: cluster.ByDate}, err
 	}
-	rooms, err := realnet.ReadRooms(ctx, data)
+	rooms, err := operator.ReadRooms(ctx, data)
 	if err != nil {
 		return age, cli.ExplainCallError(ctx, data, err)
 	}

@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/terminal/overview"
 	"parley/linearizability/transcribe"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
@@ -81,7 +81,7 @@ func (f *roomFlags) read(ctx context.Context) ([]chat.RoomOverview, error) {
 	if f.data == "" {
 		return nil, cli.ErrNoData
 	}
-	rooms, err := realnet.ReadRooms(ctx, f.data)
+	rooms, err := operator.ReadRooms(ctx, f.data)
 	return rooms, cli.ExplainCallError(ctx, f.data, err)
 }
 

@@ -15,7 +15,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/auth/openid"
 	"parley/internal/terminal/overview"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
 )
@@ -71,7 +71,7 @@ func askProvider(ctx context.Context, data string, request *wire.ProviderRequest
 	if data == "" {
 		return nil, cli.ErrNoData
 	}
-	reply, err := realnet.AskProvider(ctx, data, request)
+	reply, err := operator.AskProvider(ctx, data, request)
 	if reply.GetProblem() != "" {
 		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()),
 			"nothing was changed. For common causes, see docs/admin/sso.md")
@@ -177,7 +177,7 @@ func (f *ssoFlags) printRemovedUsers(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	var names []string
-	for a, err := range realnet.ReadAccounts(ctx, f.data, "") {
+	for a, err := range operator.ReadAccounts(ctx, f.data, "") {
 		if err != nil {
 			return cli.ExplainCallError(ctx, f.data, err)
 		}

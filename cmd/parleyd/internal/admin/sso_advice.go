@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // This file prints advice on how a change affects SSO. The change has already been made by then, so an unresponsive
@@ -47,7 +47,7 @@ const everybodyWarning = "some providers check access only at sign-in, so with -
 func unlinkedUsers(ctx context.Context, data string) (claimed, unclaimed []string) {
 	ctx, stop := context.WithTimeout(ctx, adviceTimeout)
 	defer stop()
-	for a, err := range realnet.ReadAccounts(ctx, data, "") {
+	for a, err := range operator.ReadAccounts(ctx, data, "") {
 		if err != nil {
 			continue
 		}

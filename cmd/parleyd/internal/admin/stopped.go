@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/departure"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // Revoking access also pauses, holds or revokes what the distrusted party knows. The response lists it.
@@ -17,7 +17,7 @@ import (
 func changeAccess(ctx context.Context, data, name string, cmd chat.Command) (chat.Result, departure.RevocationEffects, error) {
 	var reply replica.Reply
 	err := cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
-		reply, err = realnet.ChangeAccess(ctx, data, cmd)
+		reply, err = operator.ChangeAccess(ctx, data, cmd)
 		return err
 	})
 	if err != nil {
@@ -34,7 +34,7 @@ func effectsOf(list *chat.StopList, data, name string) departure.RevocationEffec
 func (f *userFlags) tryBelongings(ctx context.Context, name string) *chat.Belongings {
 	ctx, stop := context.WithTimeout(ctx, departure.QueryTimeout)
 	defer stop()
-	b, _ := realnet.ReadBelongings(ctx, f.data, strings.ToValidUTF8(name, "?"))
+	b, _ := operator.ReadBelongings(ctx, f.data, strings.ToValidUTF8(name, "?"))
 	return b
 }
 

@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/internal/sys/adminsocket"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -62,7 +62,7 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 	}
 	var level uint32
 	if err := cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
-		level, err = realnet.UpgradeCluster(ctx, data)
+		level, err = operator.UpgradeCluster(ctx, data)
 		return err
 	}); err != nil {
 		return err

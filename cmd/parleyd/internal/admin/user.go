@@ -20,7 +20,7 @@ import (
 	"parley/internal/terminal/departure"
 	"parley/internal/terminal/overview"
 	lin "parley/linearizability"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/trust"
 )
 
@@ -173,7 +173,7 @@ func (f *userFlags) printChange(name, state string, stopped departure.Revocation
 // readAccounts returns all accounts. The list is never nil, so that JSON shows an empty one as [].
 func readAccounts(ctx context.Context, data string) ([]chat.Account, error) {
 	accounts := []chat.Account{}
-	for a, err := range realnet.ReadAccounts(ctx, data, "") {
+	for a, err := range operator.ReadAccounts(ctx, data, "") {
 		if err != nil {
 			return accounts, cli.ExplainCallError(ctx, data, err)
 		}
@@ -210,7 +210,7 @@ func (f *userFlags) find(ctx context.Context, name string) (chat.Account, error)
 
 // findAccount looks up an account by name. The result has UID 0 if there is no such account.
 func findAccount(ctx context.Context, data, name string) (chat.Account, error) {
-	for a, err := range realnet.ReadAccounts(ctx, data, strings.ToValidUTF8(name, "?")) {
+	for a, err := range operator.ReadAccounts(ctx, data, strings.ToValidUTF8(name, "?")) {
 		if err != nil || !strings.EqualFold(a.Name, name) {
 			return chat.Account{}, cli.ExplainCallError(ctx, data, err)
 		}
@@ -222,7 +222,7 @@ func findAccount(ctx context.Context, data, name string) (chat.Account, error) {
 func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	account, err := f.find(ctx, args[0])
 	if account.UID == 0 { // fail before prompting for a password
-		return cmp.Or(err, cli.ExplainRejection(&realnet.RefusedError{Code: chat.NoSuchUser}))
+		return cmp.Or(err, cli.ExplainRejection(&operator.RefusedError{Code: chat.NoSuchUser}))
 	}
 	password, err := cli.NewPassword(ctx, f.io, args[0])
 	if err != nil {
@@ -231,7 +231,7 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	var stopped *chat.StopList
 	reset := chat.ResetPassword{Name: args[0], Keep: f.keep.Keep()}
 	err = cli.AskServer(ctx, f.data, func(ctx context.Context) (err error) {
-		stopped, err = realnet.ResetPasswordWith(ctx, f.data, reset, password)
+		stopped, err = operator.ResetPasswordWith(ctx, f.data, reset, password)
 		return err
 	})
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 	"parley/internal/terminal/departure"
 	"parley/internal/terminal/overview"
 	"parley/linearizability/transcribe"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/trust"
 )
 
 func (f *userFlags) readDevices(ctx context.Context, name string) (*replica.DeviceList, error) {
-	list, err := realnet.ReadDevices(ctx, f.data, strings.ToValidUTF8(name, "?"))
+	list, err := operator.ReadDevices(ctx, f.data, strings.ToValidUTF8(name, "?"))
 	return list, cli.ExplainCallError(ctx, f.data, err)
 }
 

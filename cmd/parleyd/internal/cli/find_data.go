@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -82,7 +82,7 @@ func ServerDirs() (dirs []string, err error) {
 	return dirs, err
 }
 
-func isStopped(dir string) bool { return !realnet.IsServerRunning(dir) }
+func isStopped(dir string) bool { return !operator.IsServerRunning(dir) }
 
 func clusterOf(dir string) (id [16]byte) {
 	if home, err := serverdir.LoadHome(dir); err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
 	"parley/realnet/wire"
@@ -31,7 +32,7 @@ func FullDiskHint(canErase bool) string {
 func IsSnapshotOutOfSpace(err error) bool { return errors.Is(err, sqlite.ErrNoRoomForSnapshot) }
 
 // noSpaceError explains that the server in data rejected a command for lack of disk space.
-func noSpaceError(data string, refused *realnet.RefusedError) error {
+func noSpaceError(data string, refused *operator.RefusedError) error {
 	text := "a server's disk is too full for this command"
 	if home, err := serverdir.LoadHome(data); err == nil && home.Alone() {
 		free, _ := realnet.FreeSpace(data)
@@ -50,7 +51,7 @@ type FullDisksError struct {
 // Error names the full servers instead of suggesting a lost majority.
 func (e *FullDisksError) Error() string {
 	return "timed out, because the disk is full on " + strings.Join(e.Servers, ", ") +
-		Either(errors.Is(e.Err, realnet.ErrOutcomeUnknown), ". The command may still take effect", "")
+		Either(errors.Is(e.Err, operator.ErrOutcomeUnknown), ". The command may still take effect", "")
 }
 
 // Unwrap returns Err.

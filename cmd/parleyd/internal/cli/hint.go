@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/internal/terminal/shell"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -118,7 +118,7 @@ func CompleteHints(cmd *cobra.Command, err error) error {
 		return err
 	}
 	dir := DirOf(data.Value.String())
-	if refused, ok := errors.AsType[*realnet.ChangeRejectedError](err); ok {
+	if refused, ok := errors.AsType[*operator.ChangeRejectedError](err); ok {
 		return errors.New(dir.Complete(refused.Why))
 	}
 	if exit, ok := errors.AsType[*Error](err); ok {

@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/sys/bounded"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // jsonError is the error of a command that was run with --json. It has the same fields as an error of parley.
@@ -54,9 +54,9 @@ func errorCode(exit *Error) string {
 	switch {
 	case RejectionCode(exit) != chat.OK:
 		return string(RejectionCode(exit))
-	case errors.Is(exit, realnet.ErrNoMajority):
+	case errors.Is(exit, operator.ErrNoMajority):
 		return "E_TIMEOUT"
-	case errors.As(exit, new(*realnet.LevelError)):
+	case errors.As(exit, new(*operator.LevelError)):
 		return string(replica.OlderServer)
 	}
 	return codesByExit[exit.Code]

@@ -5,19 +5,19 @@ import (
 	"errors"
 
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/wire"
 )
 
 // ErrMailUnconfirmed explains why a restored cluster sends no email.
 var ErrMailUnconfirmed = errors.New("this cluster sends no email until its restore is confirmed")
 
-// AskMail is realnet.AskMail with exit codes and hints.
+// AskMail is operator.AskMail with exit codes and hints.
 func AskMail(ctx context.Context, data string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
 	if data == "" {
 		return chat.MailRelay{}, nil, ErrNoData
 	}
-	relay, reply, err := realnet.AskMail(ctx, data, request)
+	relay, reply, err := operator.AskMail(ctx, data, request)
 	return relay, reply, ExplainCallError(ctx, data, err)
 }
 
@@ -27,7 +27,7 @@ func RequireMail(ctx context.Context, data string) error {
 	case err != nil:
 		return err
 	case !relay.IsOn():
-		return ExplainRejection(&realnet.RefusedError{Code: chat.MailOff})
+		return ExplainRejection(&operator.RefusedError{Code: chat.MailOff})
 	case reply.GetUnconfirmed():
 		return Fail(ExitNo, ErrMailUnconfirmed,
 			"if the old cluster has been shut down permanently, run "+DirOf(data).Command("parleyd confirm-restore"))

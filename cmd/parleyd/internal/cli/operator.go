@@ -10,6 +10,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -22,7 +23,7 @@ func SubmitOperatorCommand(ctx context.Context, data string, cmd chat.Command) e
 // SubmitOperatorCommandResult is like Operate, but also returns the command's result, even if the command was rejected.
 func SubmitOperatorCommandResult(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
 	err = AskServer(ctx, data, func(ctx context.Context) error {
-		did, err = realnet.Operate(ctx, data, cmd)
+		did, err = operator.Operate(ctx, data, cmd)
 		return err
 	})
 	return did, err
@@ -37,27 +38,27 @@ func AskServer(ctx context.Context, data string, call func(context.Context) erro
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
 func ExplainCallError(ctx context.Context, data string, err error) error {
-	if errors.Is(err, realnet.ErrNoMajority) {
+	if errors.Is(err, operator.ErrNoMajority) {
 		if full := explainFullDisks(ctx, data, err); full != nil {
 			return full
 		}
 	}
-	var refused *realnet.RefusedError
+	var refused *operator.RefusedError
 	switch {
 	case errors.As(err, &refused) && refused.Code == chat.Code(replica.NoSpace):
 		return noSpaceError(data, refused)
 	case IsSnapshotOutOfSpace(err):
 		return &Error{ExitNo, fmt.Errorf("the disk of %s has no space for a copy of the database", data),
 			FullDiskHint(true)}
-	case errors.Is(err, realnet.ErrNotRunning):
+	case errors.Is(err, operator.ErrNotRunning):
 		return explainNotRunning(data, err)
-	case errors.Is(err, realnet.ErrNotAnswering):
+	case errors.Is(err, operator.ErrNotAnswering):
 		return &Error{ExitNo, err, DirOf(data).frozenRemedy()}
 	case errors.As(err, &refused):
 		return ExplainRejection(refused)
-	case errors.Is(err, realnet.ErrBadPassword):
+	case errors.Is(err, operator.ErrBadPassword):
 		return err
-	case errors.As(err, new(*realnet.LevelError)):
+	case errors.As(err, new(*operator.LevelError)):
 		return &Error{ExitNo, err,
 			"once all servers run this version, run parleyd upgrade. Older versions cannot join the cluster afterwards"}
 	case err != nil:
@@ -81,7 +82,7 @@ func explainNotRunning(data string, stopped error) error {
 // explainedRejection gives a rejected command a readable message. It wraps the original error, so that callers can
 // check its code and provide a more specific message.
 type explainedRejection struct {
-	refused *realnet.RefusedError
+	refused *operator.RefusedError
 	text    string
 }
 
@@ -90,7 +91,7 @@ func (e explainedRejection) Error() string { return e.text }
 func (e explainedRejection) Unwrap() error { return e.refused }
 
 // ExplainRejection converts the cluster's rejection of a command into a readable error, with a hint where there is one.
-func ExplainRejection(err *realnet.RefusedError) error {
+func ExplainRejection(err *operator.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
 		return &Error{ExitNo, explainedRejection{err, "no account with that name exists"},
@@ -133,14 +134,14 @@ func ExplainRejection(err *realnet.RefusedError) error {
 
 // RejectionCode returns the code with which the cluster rejected a request, or chat.OK if err is not a rejection.
 func RejectionCode(err error) chat.Code {
-	refused, _ := errors.AsType[*realnet.RefusedError](err)
-	return cmp.Or(refused, &realnet.RefusedError{}).Code
+	refused, _ := errors.AsType[*operator.RefusedError](err)
+	return cmp.Or(refused, &operator.RefusedError{}).Code
 }
 
 // ReadSettings reads the cluster's settings through the server in data. It requires a majority.
 func ReadSettings(ctx context.Context, data string) (list []chat.Setting, err error) {
 	err = AskServer(ctx, data, func(ctx context.Context) (err error) {
-		list, err = realnet.ReadSettings(ctx, data)
+		list, err = operator.ReadSettings(ctx, data)
 		return err
 	})
 	return list, err

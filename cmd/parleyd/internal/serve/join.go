@@ -19,6 +19,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 )
@@ -129,7 +130,7 @@ func joinAt(
 		home, err = try(joinRetryTimeout)
 	}
 	switch {
-	case errors.As(err, new(*realnet.ChangeRejectedError)):
+	case errors.As(err, new(*operator.ChangeRejectedError)):
 		return nil, err
 	case errors.As(err, new(*trust.TLSError)):
 		return nil, cli.Misconfigured(err,

@@ -17,6 +17,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/web"
@@ -229,7 +230,7 @@ func offCommand(io cli.Stdio, data *string) *cobra.Command {
 }
 
 func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
-	outside, err := realnet.ReadExternalServices(ctx, data)
+	outside, err := operator.ReadExternalServices(ctx, data)
 	if err != nil {
 		return cli.ExplainCallError(ctx, data, err)
 	}
@@ -238,12 +239,12 @@ func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 	}
 	ctx, stop := context.WithTimeout(ctx, 5*time.Minute)
 	defer stop()
-	done, err := realnet.RevokeDomain(ctx, data)
+	done, err := operator.RevokeDomain(ctx, data)
 	for _, line := range done {
 		fmt.Fprintln(io.Out, line)
 	}
 	switch {
-	case errors.Is(err, realnet.ErrUnconfirmed):
+	case errors.Is(err, operator.ErrUnconfirmed):
 		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was revoked: %w", err),
 			"never revoke certificates during a test restore. If this cluster replaces the other one: parleyd confirm-restore")
 	case err != nil:
@@ -258,7 +259,7 @@ func operateDomain(ctx context.Context, data string, cmd chat.Command) error {
 		return cli.ErrNoData
 	}
 	err := cli.SubmitOperatorCommand(ctx, data, cmd)
-	if refused, ok := errors.AsType[*realnet.RefusedError](err); ok && refused.Code == chat.NoDomain {
+	if refused, ok := errors.AsType[*operator.RefusedError](err); ok && refused.Code == chat.NoDomain {
 		return status.ErrNoDomain
 	}
 	return err

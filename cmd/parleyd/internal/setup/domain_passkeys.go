@@ -9,14 +9,14 @@ import (
 	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // warnOfPasskeys lists the users whose passkeys are registered for a host name other than domain, which may be empty.
 // The cluster keeps these passkeys, so they work again if the old name is restored.
 func warnOfPasskeys(ctx context.Context, w io.Writer, data, domain string) {
 	owners := map[string][]string{}
-	for a, err := range realnet.ReadAccounts(ctx, data, "") {
+	for a, err := range operator.ReadAccounts(ctx, data, "") {
 		if err != nil {
 			fmt.Fprintf(w, "parleyd: warning: passkeys stop working when the web app's domain changes, and their owners cannot be listed: %v\n", err)
 		} else if a.Passkeys > 0 && a.PasskeyHost != domain {

@@ -10,13 +10,13 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/auth/openid"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/wire"
 )
 
 // warnOfRedirect prints instructions if the SSO redirect URI uses a host name other than domain, which may be empty.
 func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
-	reply, err := realnet.AskProvider(ctx, data, &wire.ProviderRequest{})
+	reply, err := operator.AskProvider(ctx, data, &wire.ProviderRequest{})
 	if err != nil { // parleyd status shows the same warning
 		return
 	}

@@ -19,7 +19,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/slack/exporter"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 )
@@ -159,7 +159,7 @@ func (e *exportCommand) write(ctx context.Context, draft, scratch string) error 
 // fetch downloads an attachment through the server, which falls back to its peers or the bucket. An attachment that is
 // erased during the export is reported as missing.
 func (e *exportCommand) fetch(ctx context.Context, f chat.File, to io.Writer) (missing string, _ error) {
-	r, err := realnet.DownloadFile(ctx, e.data, f)
+	r, err := operator.DownloadFile(ctx, e.data, f)
 	if err == nil {
 		defer r.Close()
 		buffer := bufio.NewWriterSize(to, 64<<10)
@@ -171,7 +171,7 @@ func (e *exportCommand) fetch(ctx context.Context, f chat.File, to io.Writer) (m
 	if err == nil || ctx.Err() != nil {
 		return "", ctx.Err()
 	}
-	if refused, is := errors.AsType[*realnet.RefusedError](err); is && exporter.MissingReason(refused.Code) != "" {
+	if refused, is := errors.AsType[*operator.RefusedError](err); is && exporter.MissingReason(refused.Code) != "" {
 		return exporter.MissingReason(refused.Code), nil
 	}
 	// The server is unavailable, so every download would fail.

@@ -18,8 +18,8 @@ import (
 	"parley/core/session"
 	"parley/core/store"
 	"parley/internal/slack/exporter"
-	"parley/realnet"
 	"parley/realnet/offline"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -112,7 +112,7 @@ func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot s
 	defer storage.ShowSnapshotProgress(ctx, data, filepath.Join(data, "store"))()
 	ctx, cancel := context.WithTimeout(ctx, status.BackupTimeout)
 	defer cancel()
-	err := realnet.TakeBackup(ctx, data, func(s store.Snapshot, from io.Reader) error {
+	err := operator.TakeBackup(ctx, data, func(s store.Snapshot, from io.Reader) error {
 		snapshot = s
 		_, err := io.Copy(to, from)
 		return err

@@ -26,6 +26,7 @@ import (
 	"parley/internal/slack/importer"
 	"parley/internal/terminal/overview"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/trust"
 )
@@ -304,7 +305,7 @@ func (f *importFlags) options(ctx context.Context, export string) (o importer.Op
 func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
-	_, err := realnet.PreviewErasure(ctx, f.data,
+	_, err := operator.PreviewErasure(ctx, f.data,
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: name, Deleted: true})
 	if cli.RejectionCode(err) == chat.NoSuchUser {
 		return true, nil
@@ -363,7 +364,7 @@ func importHint(err error) string {
 const importResumeHint = "run the same command again to continue without creating duplicates"
 
 func (f *importFlags) explainError(ctx context.Context, err error) error {
-	refused, isRefusal := errors.AsType[*realnet.RefusedError](err)
+	refused, isRefusal := errors.AsType[*operator.RefusedError](err)
 	switch {
 	case ctx.Err() != nil:
 		return cli.Fail(cli.ExitNo, errors.New("interrupted"), importResumeHint)

@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/server/health"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
@@ -87,7 +87,7 @@ func (m *MemberView) backupProblems(add func(topic, text string)) {
 // LossesOfOtherServers returns what the peers of the running server in data report about lost backups. Each server knows
 // only its own.
 func LossesOfOtherServers(ctx context.Context, data string) (texts []string) {
-	if data == "" || !realnet.IsServerRunning(data) {
+	if data == "" || !operator.IsServerRunning(data) {
 		return nil
 	}
 	home, err := serverdir.LoadHome(data)

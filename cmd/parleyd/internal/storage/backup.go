@@ -24,8 +24,8 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/server/longtask"
-	"parley/realnet"
 	"parley/realnet/backup"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 )
@@ -135,7 +135,7 @@ func (c *creation) run(ctx context.Context, io cli.Stdio) error {
 		return cli.ExplainDataError(c.data, err)
 	}
 	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
-	ctx, end := realnet.RelayProgress(ctx, c.data, longtask.Backup)
+	ctx, end := operator.RelayProgress(ctx, c.data, longtask.Backup)
 	defer end()
 	if bucket.IsURL(c.file) {
 		return c.toBucket(ctx, io, home)

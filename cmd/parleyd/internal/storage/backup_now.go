@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/wire"
 )
 
@@ -55,7 +55,7 @@ func backUpNow(ctx context.Context, io cli.Stdio, data string, asJSON bool) erro
 	if data == "" {
 		return cli.ErrNoData
 	}
-	r, err := realnet.BackUpNow(ctx, data)
+	r, err := operator.BackUpNow(ctx, data)
 	if err := explainNoBackup(ctx, data, r, err); err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func explainNoBackup(ctx context.Context, data string, r *wire.BackupResult, err
 		explained := cli.ExplainCallError(ctx, data, err)
 		if exit, is := errors.AsType[*cli.Error](explained); is && exit.Code == cli.ExitNoServer {
 			exit.Hint += "\nTo back up a stopped server:  " + create
-		} else if is && exit.Code == cli.ExitNo && !errors.Is(err, realnet.ErrNotAnswering) {
+		} else if is && exit.Code == cli.ExitNo && !errors.Is(err, operator.ErrNotAnswering) {
 			exit.Hint = "to write a backup to a file instead:  " + create
 		}
 		return explained

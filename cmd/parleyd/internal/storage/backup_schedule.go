@@ -18,7 +18,7 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/text/settingtext"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -176,7 +176,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	bad := slices.IndexFunc(list, func(b schedule.CheckResult) bool {
 		return b.IsNewDamage || (b.Problem != "" && b.Name == list[0].Name)
 	})
-	if bad >= 0 && realnet.IsServerRunning(data) {
+	if bad >= 0 && operator.IsServerRunning(data) {
 		backupProducer{data: data, home: home, plan: plan}.complain(io, schedule.ProblemReport{Command: "parleyd backup schedule",
 			Reason: list[bad].Name + ": " + list[bad].Problem, Files: list[bad].MissingFiles})
 	}

@@ -20,7 +20,7 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 )
@@ -111,7 +111,7 @@ func (s *backupSetup) run(ctx context.Context, location string) error {
 }
 
 // readCluster reads the current settings, and rejects a server on which the location would have no effect.
-func (s *backupSetup) readCluster(ctx context.Context, location string) (outside realnet.ExternalServices, err error) {
+func (s *backupSetup) readCluster(ctx context.Context, location string) (outside operator.ExternalServices, err error) {
 	if location != "" {
 		if s.location, err = setup.ParseBackupLocation(location); err != nil {
 			return outside, err
@@ -156,7 +156,7 @@ func (s *backupSetup) checkServerAccess(ctx context.Context) error {
 	}
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
-	problem, err := realnet.TryBucket(ctx, s.data, s.location, false)
+	problem, err := operator.TryBucket(ctx, s.data, s.location, false)
 	if err == nil && problem != "" {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the server cannot use the bucket: %s", cli.OneLine(problem)),
 			"check the server's environment, such as HTTPS_PROXY and SSL_CERT_FILE")
@@ -212,7 +212,7 @@ const continuousTimeout = 10 * time.Minute
 
 func (s *backupSetup) awaitFirstBackup(ctx context.Context) error {
 	end := progress.From(ctx).Start("taking the first backup", 0, progress.Items)
-	r, err := realnet.BackUpNow(ctx, s.data)
+	r, err := operator.BackUpNow(ctx, s.data)
 	end()
 	switch {
 	case err != nil:

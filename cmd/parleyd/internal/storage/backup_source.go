@@ -17,6 +17,7 @@ import (
 	"parley/internal/terminal/shell"
 	"parley/realnet"
 	"parley/realnet/offline"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/sqlite"
@@ -64,7 +65,7 @@ func (c *creation) fetch(
 			"free up space there, or stop the server and run this command again, which needs no space on that disk")
 	}
 	// A scheduled backup must not lock the store, because the server may be restarting.
-	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled {
+	if errors.Is(err, operator.ErrNotRunning) && !c.scheduled {
 		err = c.explainReadError(offline.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
 	}
 	return end, err
@@ -92,7 +93,7 @@ func (c *creation) requestSnapshot(ctx context.Context, home *serverdir.Home, ta
 	defer cancel()
 	var arriving atomic.Bool
 	watcher.Go(func() { giveUp(c.watchServer(ctx, home, &arriving)) })
-	err := realnet.TakeBackup(ctx, c.data, func(s store.Snapshot, from io.Reader) error {
+	err := operator.TakeBackup(ctx, c.data, func(s store.Snapshot, from io.Reader) error {
 		arriving.Store(true)
 		return take(s, from)
 	})
@@ -109,7 +110,7 @@ func (c *creation) watchServer(ctx context.Context, home *serverdir.Home, arrivi
 	for told := false; ; {
 		begin := time.Now()
 		probe, cancel := context.WithTimeout(ctx, majorityTimeout)
-		_, err := realnet.ReadSettings(probe, c.data)
+		_, err := operator.ReadSettings(probe, c.data)
 		// Only a slow failure counts, because the request for the backup reports an immediate one itself.
 		late := err != nil && time.Since(begin) > majorityTimeout/2
 		<-probe.Done()

@@ -10,7 +10,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/realnet"
+	"parley/realnet/operator"
 )
 
 // ConfirmRestoreCommand returns parleyd confirm-restore.
@@ -81,7 +81,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 }
 
 // hasFeaturesOnHold reports whether the cluster is holding back a feature until the restore is confirmed.
-func hasFeaturesOnHold(o realnet.ExternalServices) bool {
+func hasFeaturesOnHold(o operator.ExternalServices) bool {
 	isBucketReadOnly := o.BucketInherited && o.Bucket.URL != ""
 	holdsBack := o.PushInherited || o.ProviderInherited || o.ScheduledInherited || o.MailInherited
 	return isBucketReadOnly || o.DomainInherited || holdsBack
@@ -90,7 +90,7 @@ func hasFeaturesOnHold(o realnet.ExternalServices) bool {
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
 // if the named flag was passed, which skips the prompt. backups is the line about backups.
 func promptForReplacement(
-	ctx context.Context, io cli.Stdio, backups string, o realnet.ExternalServices, given bool, flag string,
+	ctx context.Context, io cli.Stdio, backups string, o operator.ExternalServices, given bool, flag string,
 ) error {
 	fmt.Fprintln(io.Err, "This cluster was restored from another one. Once you confirm that it replaces the original, it")
 	if o.BucketInherited {

@@ -20,7 +20,7 @@ import (
 	"parley/internal/backup/schedule"
 	"parley/internal/server/remembered"
 	"parley/internal/terminal/shell"
-	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 )
 
@@ -150,7 +150,7 @@ func (r *backupResumption) finish(ctx context.Context) {
 		return
 	}
 	end := progress.From(ctx).Start("taking the first backup", 0, progress.Items)
-	result, err := realnet.BackUpNow(ctx, r.data)
+	result, err := operator.BackUpNow(ctx, r.data)
 	end()
 	problem := result.GetError()
 	if err != nil {

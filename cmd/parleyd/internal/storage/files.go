@@ -19,8 +19,8 @@ import (
 	"parley/core/replica"
 	"parley/internal/backup/backupfiles"
 	"parley/internal/sys/adminsocket"
-	"parley/realnet"
 	"parley/realnet/offline"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -58,7 +58,7 @@ func fetchFileSurvey(ctx context.Context, data string) (s fileSurvey, err error)
 	}
 	for after, more := chat.FileID(0), true; more; {
 		err := cli.AskServer(ctx, data, func(ctx context.Context) error {
-			page, err := realnet.SurveyFiles(ctx, data, after)
+			page, err := operator.SurveyFiles(ctx, data, after)
 			more = err == nil && page.More && len(page.List) > 0
 			if err == nil {
 				s.list = append(s.list, page.List...)
@@ -220,7 +220,7 @@ func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string
 	for some := range slices.Chunk(ids, chat.MaxItems) {
 		err := cli.SubmitOperatorCommand(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
 		// NoSuchFile means that an attachment was just deleted.
-		if refused, is := errors.AsType[*realnet.RefusedError](err); err != nil &&
+		if refused, is := errors.AsType[*operator.RefusedError](err); err != nil &&
 			!(is && refused.Code == chat.NoSuchFile) {
 			return err
 		}
@@ -291,7 +291,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	}
 	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
 	if runs {
-		if err := realnet.RescanFiles(ctx, data); err != nil {
+		if err := operator.RescanFiles(ctx, data); err != nil {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("cannot notify the server of the imported files: %w", err),
 				"the server will find them when it restarts")
 		}

@@ -20,6 +20,7 @@ import (
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/terminal/shell"
 	"parley/realnet"
+	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 )
 
@@ -60,12 +61,12 @@ parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 	return cmd
 }
 
-func readExternalConfig(ctx context.Context, data string) (home *serverdir.Home, o realnet.ExternalServices, err error) {
+func readExternalConfig(ctx context.Context, data string) (home *serverdir.Home, o operator.ExternalServices, err error) {
 	if home, err = serverdir.LoadHome(data); err != nil {
 		return nil, o, cli.ExplainDataError(data, err)
 	}
 	err = cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
-		o, err = realnet.ReadExternalServices(ctx, data)
+		o, err = operator.ReadExternalServices(ctx, data)
 		return err
 	})
 	return home, o, err
@@ -76,7 +77,7 @@ func readExternalConfig(ctx context.Context, data string) (home *serverdir.Home,
 func testBucket(ctx context.Context, data, url string, write bool) error {
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
-	problem, err := realnet.TryBucket(ctx, data, url, write)
+	problem, err := operator.TryBucket(ctx, data, url, write)
 	if err == nil && problem != "" {
 		return cli.Fail(cli.ExitNo, errors.New(cli.OneLine(problem)),
 			"nothing was changed"+cli.Either(bucket.IsCredentialsError(problem), ". "+credentialsAdvice(data), ""))

@@ -14,6 +14,7 @@ import (
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/offline"
+	"parley/realnet/operator"
 	"parley/realnet/progress"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
@@ -106,7 +107,7 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 	line := progress.From(ctx)
 	end := line.Start("checking the files", before.GetHeld().GetBytes(), progress.Bytes)
 	out := line.Above(io.Out)
-	err := realnet.CheckFiles(ctx, data, func(key chat.FileKey, n int64, damaged bool) {
+	err := operator.CheckFiles(ctx, data, func(key chat.FileKey, n int64, damaged bool) {
 		line.Add(n)
 		if damaged {
 			bad++

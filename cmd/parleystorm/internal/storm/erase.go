@@ -14,8 +14,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/sys/bounded"
-	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 )
 
 // testsErasure reports whether the run includes the erasure workload, which the file storage test omits. Users send
@@ -128,7 +128,7 @@ func (s *storm) startModerator() error {
 	t.done.Go(func() { p.moderate(promoted) })
 	defer close(promoted)
 	return s.await("an administrator", func() error { // not recorded: the checker doesn't track roles
-		_, err := realnet.Operate(s.machineContext(s.servers[0]), s.servers[0].dir,
+		_, err := operator.Operate(s.machineContext(s.servers[0]), s.servers[0].dir,
 			chat.SetRole{Name: moderatorName, Admin: true})
 		return err
 	})

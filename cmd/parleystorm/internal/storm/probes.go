@@ -13,6 +13,7 @@ import (
 	"parley/core/replica"
 	"parley/realnet"
 	"parley/realnet/client"
+	"parley/realnet/operator"
 )
 
 // probe repeats one operation through a real client. Together, the probes are the light workload of a degraded run.
@@ -133,7 +134,7 @@ func (p *person) sendAndReceive() bool {
 // has only one URL.
 func (d *degradedRun) probeWebhook(p *person) error {
 	err := d.await("an administrator", func() error {
-		_, err := realnet.Operate(d.machineContext(d.servers[0]), d.servers[0].dir, chat.SetRole{Name: p.name, Admin: true})
+		_, err := operator.Operate(d.machineContext(d.servers[0]), d.servers[0].dir, chat.SetRole{Name: p.name, Admin: true})
 		return err
 	})
 	if err == nil {
