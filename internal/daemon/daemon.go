@@ -1,5 +1,7 @@
 // Package daemon runs a server together with its backups and its health checks, and restarts it within the process after
 // an error that may pass, such as a disk that doesn't respond.
+//
+// It imports realnet, and is never imported by it.
 package daemon
 
 import (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet/operator"
 )
 

@@ -15,8 +15,8 @@ import (
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
+	"parley/internal/server/logtap"
 	"parley/realnet/progress"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 )
 
 func liveHeapMiB() float64 {

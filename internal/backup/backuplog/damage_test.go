@@ -17,7 +17,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 )
 
 // storeFile gives the server an attachment, and returns the function that erases it.

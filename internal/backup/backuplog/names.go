@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 )
 
 // The names alone show how segments connect, so a server can prune them without a key and without downloading them.

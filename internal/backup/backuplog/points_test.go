@@ -10,7 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/raft"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 	"parley/realnet/operator"
 	"parley/realnet/realnettest"
 )

@@ -22,7 +22,7 @@ import (
 	"parley/core/raft"
 	"parley/internal/backup/backupcrypt"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 	"parley/internal/testing/platter"
 )
 

@@ -12,7 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/core/row"
 	"parley/core/store"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 	"parley/realnet/backup"
 	"parley/realnet/progress"
 	"parley/realnet/sqlite"

@@ -18,7 +18,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/store"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 	"parley/realnet"
 	"parley/realnet/backup"
 	"parley/realnet/operator"

@@ -11,7 +11,7 @@ import (
 	"parley/core/raft"
 	"parley/core/store"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 )
 
 // sealer collects the tap's batches into segments, encrypts them and adds them to the spool. After an error it stops

@@ -12,7 +12,7 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 )
 
 // segment is a run of consecutive log entries. It is stored as a plain header followed by an age file, in one object so

@@ -15,7 +15,7 @@ import (
 	"parley/core/raft"
 	"parley/core/row"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files")

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
+	"parley/internal/server/logtap"
 	"parley/internal/sys/disk"
 )
 

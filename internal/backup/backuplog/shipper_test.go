@@ -14,7 +14,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/backup/backupfiles"
-	"parley/internal/backup/logtap"
+	"parley/internal/server/logtap"
 	"parley/internal/sys/disk"
 )
 

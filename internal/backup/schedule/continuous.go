@@ -14,8 +14,8 @@ import (
 
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/localdisk"
-	"parley/internal/backup/logtap"
 	"parley/internal/backup/objstore"
+	"parley/internal/server/logtap"
 	"parley/internal/server/remembered"
 	"parley/internal/sys/host"
 	"parley/internal/text/textformat"

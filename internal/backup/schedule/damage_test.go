@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/internal/testing/tier"
 	"parley/realnet/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"parley/internal/backup/backupfiles"
 	"parley/internal/backup/backuplog"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/internal/text/textformat"
 	"parley/realnet/serverdir"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/internal/server/remembered"
 	"parley/internal/testing/tier"
 	"parley/realnet/serverdir"

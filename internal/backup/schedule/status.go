@@ -11,7 +11,7 @@ import (
 
 	"parley/internal/backup/backuplog"
 	"parley/internal/backup/objstore/bucket"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/internal/text/textformat"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parley/core/chat"
-	"parley/internal/slack/slackid"
 	"parley/internal/text/safename"
+	"parley/internal/text/slackid"
 	"parley/realnet/slack"
 )
 

@@ -14,7 +14,6 @@ import (
 
 	"parley/internal/sys/bounded"
 	"parley/internal/text/textfile"
-	"parley/internal/text/textio"
 )
 
 // Match maps a user in the export to an existing Parley account.
@@ -59,7 +58,7 @@ func ReadMatches(file io.Reader) (matches []Match, err error) {
 		if parsed++; parsed > maxMatchLines {
 			return nil, newImportError(matchHint, "the file has more than %d lines that are not empty", maxMatchLines)
 		}
-		if fault, hint := textio.Check(line); fault != "" {
+		if fault, hint := textfile.Check(line); fault != "" {
 			return nil, newImportError(hint, "line %d %s", n, fault)
 		}
 		line = strings.TrimSpace(spaceNormalizer.Replace(line))

@@ -5,7 +5,8 @@ import (
 	"io"
 
 	"parley/internal/terminal/problem"
-	"parley/internal/text/textio"
+	"parley/internal/terminal/textio"
+	"parley/internal/text/textfile"
 )
 
 // Reader reads messages, passwords and the configuration.
@@ -23,7 +24,7 @@ func UnixLines(s string) string { return textio.UnixLines(s) }
 // Check returns an error that locates the problem if s is not valid text. what names s in the message, such as "the
 // password".
 func Check(what, s string) *problem.Error {
-	fault, hint := textio.Check(s)
+	fault, hint := textfile.Check(s)
 	if fault == "" {
 		return nil
 	}

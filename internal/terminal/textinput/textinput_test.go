@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"parley/internal/terminal/exit"
-	"parley/internal/text/textio"
+	"parley/internal/terminal/textio"
 )
 
 // The first line is read when it is there, and not when more comes.

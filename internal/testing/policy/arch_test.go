@@ -45,18 +45,13 @@ var layers = map[string]int{
 	"internal":                  3,
 	"realnet":                   4,
 	"sim":                       4,
-	"internal/server/health":    5,
+	"internal/health":           5,
 	"internal/backup":           6,
-	"internal/daemon":           7,
-	"internal/server/sample":    5,
 	"internal/slack":            6,
+	"internal/daemon":           7,
 	"internal/terminal":         7,
 	"internal/testing/released": 8,
 	"cmd":                       8,
-
-	"internal/slack/slackid": 3, // the Web API uses it too
-	"internal/text/textio":   5, // it recognises pasted invites
-	"internal/backup/logtap": 3, // the server's event loop feeds it
 }
 
 // testsAgainstLayers lists, by package, what its tests may import against that direction. Nothing can import a test
@@ -74,6 +69,10 @@ var testsAgainstLayers = map[string]string{
 
 // The rooms. A package that is not here may not exist; a line without a package may not stay.
 var rooms = []room{
+	// These contain only the comments that TestInternalEntriesAreOnOneSide reads.
+	{name: "internal/auth"}, {name: "internal/backup"}, {name: "internal/server"}, {name: "internal/slack"},
+	{name: "internal/sys"}, {name: "internal/terminal"}, {name: "internal/testing"}, {name: "internal/text"},
+
 	{name: sharedReader, tests: rapid},
 	{name: "internal/sys/disk"},
 	{name: "internal/sys/tzdb"},
@@ -83,7 +82,7 @@ var rooms = []room{
 	{name: "internal/sys/durable", ours: "internal/sys/disk"},
 	{name: "internal/auth/secretscope", ours: "internal/sys/durable"},
 	{name: "internal/server/latency"},
-	{name: "internal/backup/logtap", ours: "core/chat core/raft core/replica core/row"},
+	{name: "internal/server/logtap", ours: "core/chat core/raft core/replica core/row"},
 	{name: "internal/server/longtask"},
 	{name: "internal/sys/onpanic"},
 	{name: "internal/sys/revision"},
@@ -101,7 +100,7 @@ var rooms = []room{
 	{name: "internal/testing/mentiontest"},
 	{name: "internal/testing/whentest"},
 	{name: "internal/testing/attentiontest", ours: "core/chat core/replica"},
-	{name: "internal/slack/slackid"},
+	{name: "internal/text/slackid"},
 	{name: "internal/testing/webfailover", std: coreStd},
 	{name: "internal/testing/tier"},
 	{name: "internal/testing/tier/choose"},
@@ -261,7 +260,7 @@ var rooms = []room{
 		"realnet/internal/ssoworker realnet/internal/transport realnet/internal/worker realnet/offline realnet/progress " +
 		"realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc"},
-	{name: "realnet", ours: "internal/backup/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency internal/server/mailconfig " +
+	{name: "realnet", ours: "internal/server/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency internal/server/mailconfig " +
 		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
 		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/operator realnet/offline realnet/serverdir realnet/trust " +
@@ -278,7 +277,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/redelivery", ours: "core/chat", tests: rapid},
 	{name: "realnet/web/internal/hookformat", ours: "core/chat internal/text/markup realnet/slack"},
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "realnet/web/internal/hookformat core/chat core/replica core/session " +
-		"internal/slack/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
+		"internal/text/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/store core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/serverdir realnet/emoji realnet/trust realnet/wire " +
@@ -310,24 +309,24 @@ var rooms = []room{
 	{name: "internal/slack/archive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/klauspost/compress golang.org/x/text"},
 	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
-		"internal/slack/exporter internal/text/textio core/chat core/replica internal/text/emojiname realnet realnet/operator realnet/emoji " +
+		"internal/slack/exporter core/chat core/replica internal/text/emojiname realnet realnet/operator realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/testing/slacktest core/row " + goCmp},
-	{name: "internal/slack/exporter", ours: "internal/slack/slackid internal/text/safename internal/slack/archive core/chat realnet/slack",
+	{name: "internal/slack/exporter", ours: "internal/text/slackid internal/text/safename internal/slack/archive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "internal/backup/backupcrypt", ours: "internal/text/textfile", modules: "filippo.io/age"},
 	{name: "internal/backup/backupfiles", ours: "core/chat internal/backup/backupcrypt internal/backup/objstore internal/sys/disk realnet/backup " +
 		"realnet/progress",
 		tests: "filippo.io/age"},
 	{name: "internal/backup/backuplog", ours: "core/chat core/raft core/replica core/store core/row internal/backup/backupcrypt internal/backup/backupfiles " +
-		"internal/backup/logtap internal/backup/objstore internal/sys/disk internal/sys/durable realnet/backup " +
+		"internal/server/logtap internal/backup/objstore internal/sys/disk internal/sys/durable realnet/backup " +
 		"realnet/progress realnet/sqlite",
 		tests: "internal/testing/platter realnet realnet/operator realnet/serverdir realnet/realnettest filippo.io/age pgregory.net/rapid"},
 	{name: "internal/server/remembered", ours: "internal/sys/durable"},
 	{name: "internal/text/textformat"},
-	{name: "internal/daemon", ours: "core/chat core/store internal/backup/schedule internal/server/health internal/sys/host realnet realnet/operator realnet/serverdir"},
+	{name: "internal/daemon", ours: "core/chat core/store internal/backup/schedule internal/health internal/sys/host realnet realnet/operator realnet/serverdir"},
 	{name: "internal/backup/schedule", ours: "internal/text/textfile core/chat internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
-		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
-		"internal/backup/objstore/bucket internal/sys/durable internal/server/health internal/sys/host internal/server/remembered " +
+		"internal/backup/localdisk internal/server/logtap internal/backup/objstore " +
+		"internal/backup/objstore/bucket internal/sys/durable internal/health internal/sys/host internal/server/remembered " +
 		"internal/text/textformat realnet realnet/operator realnet/serverdir realnet/backup realnet/trust realnet/wire",
 		tests: "core/raft core/store internal/backup/objstore/bucket/buckettest internal/sys/disk " +
 			"internal/testing/platter pgregory.net/rapid"},
@@ -337,7 +336,7 @@ var rooms = []room{
 	{name: "internal/testing/slacktest"},
 	{name: "cmd/internal/helppage", ours: "internal/testing/refpage", modules: "github.com/spf13"},
 	{name: "cmd/internal/hinttest", ours: "cmd/internal/suggest internal/testing/tier", modules: "github.com/spf13"},
-	{name: "internal/text/textio", ours: "internal/text/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
+	{name: "internal/terminal/textio", ours: "internal/text/textfile realnet/trust", modules: "golang.org/x/sys golang.org/x/term"},
 	{name: "internal/backup/objstore/bucket", ours: "internal/sys/durable internal/sys/junkfiles internal/backup/objstore internal/sys/host internal/auth/secretscope internal/text/textfile",
 		modules: "github.com/minio/minio-go/v7", tests: "github.com/johannesboyne/gofakes3"},
 	{name: "internal/terminal/departure", ours: "internal/terminal/invites internal/terminal/overview internal/terminal/shell core/chat realnet/wire",
@@ -353,7 +352,7 @@ var rooms = []room{
 	{name: "internal/terminal/format", ours: "internal/sys/tzdb core/chat realnet/wire", modules: "golang.org/x/text", tests: "internal/text/accountname"},
 	{name: "internal/terminal/problem", ours: inTerminal("exit format safe") + "internal/terminal/shell core/replica core/chat core/session realnet/client realnet/trust",
 		modules: "github.com/spf13", tests: "core/replica realnet/loopback"},
-	{name: "internal/terminal/textinput", ours: inTerminal("problem") + "internal/text/textio", tests: inTerminal("exit")},
+	{name: "internal/terminal/textinput", ours: inTerminal("problem textio") + "internal/text/textfile", tests: inTerminal("exit")},
 	{name: "internal/terminal/event", ours: inTerminal("format") + "core/chat core/replica", tests: "internal/testing/mentiontest"},
 	{name: "internal/terminal/attention", ours: inTerminal("event") + "core/chat"},
 	{name: "internal/terminal/render", ours: inTerminal("event format problem safe") + "internal/text/when " +
@@ -378,7 +377,7 @@ var rooms = []room{
 		tests: inParley("verbs") + "core/session internal/testing/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
 	{name: "cmd/parley/internal/tui", ours: inTerminal("app attention cluster editor event exit format problem localfile profile render safe textinput") + "internal/text/when " +
-		inParley("hideterm linemode") + "internal/text/safename internal/text/textio realnet/client " +
+		inParley("hideterm linemode") + "internal/text/safename internal/terminal/textio realnet/client " +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/testing/attentiontest realnet/client realnet/realnettest"},
@@ -399,11 +398,11 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
-	{name: "cmd/parleyd/internal/cli", ours: "internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/text/textio " +
+	{name: "cmd/parleyd/internal/cli", ours: "internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/terminal/textio " +
 		"internal/terminal/overview core/chat core/raft core/replica core/store realnet realnet/operator realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
-	{name: "internal/server/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
-	{name: "cmd/parleyd/internal/status", ours: "internal/backup/backupcrypt internal/backup/objstore/bucket internal/server/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
+	{name: "internal/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
+	{name: "cmd/parleyd/internal/status", ours: "internal/backup/backupcrypt internal/backup/objstore/bucket internal/health " + inParleyd("cli") + "internal/sys/adminsocket internal/server/exposure " +
 		"internal/terminal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
 		"realnet realnet/operator realnet/serverdir realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
@@ -418,9 +417,9 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/storage", ours: "internal/sys/process internal/terminal/overview internal/terminal/shell cmd/parleyd/internal/cli cmd/parleyd/internal/setup " +
 		"cmd/parleyd/internal/status core/chat core/raft core/replica core/store core/row internal/sys/adminsocket " +
 		"internal/backup/backupcrypt internal/backup/backupfiles internal/backup/backuplog " +
-		"internal/backup/localdisk internal/backup/logtap internal/backup/objstore " +
+		"internal/backup/localdisk internal/server/logtap internal/backup/objstore " +
 		"internal/backup/objstore/bucket internal/backup/schedule internal/sys/disk internal/sys/durable " +
-		"internal/server/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/operator realnet/offline realnet/serverdir realnet/backup " +
+		"internal/health internal/sys/host internal/server/longtask internal/server/remembered internal/text/textformat realnet realnet/operator realnet/offline realnet/serverdir realnet/backup " +
 		"internal/text/settingtext realnet/client realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",
 		tests:   "internal/backup/objstore/bucket/buckettest"},
@@ -429,13 +428,13 @@ var rooms = []room{
 		"core/replica core/store core/row core/session realnet realnet/operator realnet/offline realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "internal/server/sample", ours: "core/chat realnet realnet/operator realnet/serverdir realnet/client realnet/progress"},
-	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/server/health " + inParleyd("cli") +
+	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/operator realnet/serverdir realnet/client realnet/progress"},
+	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/health " + inParleyd("cli") +
 		"internal/server/bootstrap core/raft internal/sys/durable realnet realnet/serverdir realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/terminal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +
-		"internal/server/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
+		"cmd/parleyd/internal/sample cmd/parleyd/internal/setup cmd/parleyd/internal/status " +
 		"cmd/parleyd/internal/storage core/chat core/raft core/replica core/store internal/sys/adminsocket " +
-		"internal/backup/schedule internal/daemon internal/server/exposure internal/server/health internal/sys/host " +
+		"internal/backup/schedule internal/daemon internal/server/exposure internal/health internal/sys/host " +
 		"internal/server/latency internal/text/textfile realnet realnet/operator realnet/serverdir realnet/client realnet/diary realnet/monitor " +
 		"internal/sys/process realnet/progress realnet/sqlite realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13",

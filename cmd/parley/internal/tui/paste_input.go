@@ -9,7 +9,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"parley/internal/text/textio"
+	"parley/internal/terminal/textio"
 )
 
 // pasteInput is a terminal's input, with bracketed paste markers added where the terminal sends none. Otherwise each

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/health"
 	"parley/internal/server/bootstrap"
-	"parley/internal/server/health"
 	"parley/realnet"
 	"parley/realnet/wire"
 )

@@ -10,7 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"parley/internal/text/textio"
+	"parley/internal/terminal/textio"
+	"parley/internal/text/textfile"
 )
 
 // TerminalOf returns the file descriptor of standard input, and reports whether it is a terminal.
@@ -106,7 +107,7 @@ func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if fault, hint := textio.Check(password); fault != "" {
+	if fault, hint := textfile.Check(password); fault != "" {
 		return "", &Error{ExitNo, errors.New("the password " + fault), hint}
 	}
 	if _, typed := TerminalOf(io); !typed {

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 
 	"parley/cmd/parleyd/internal/cli"
+	"parley/cmd/parleyd/internal/sample"
 	"parley/core/chat"
-	"parley/internal/server/sample"
 	"parley/internal/sys/bounded"
 	"parley/realnet/serverdir"
 )

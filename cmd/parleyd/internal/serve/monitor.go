@@ -12,7 +12,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/internal/daemon"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/internal/server/latency"
 	"parley/internal/sys/host"
 	"parley/realnet"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"

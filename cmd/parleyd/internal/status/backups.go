@@ -11,7 +11,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/internal/backup/backupcrypt"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet/operator"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/server/health"
+	"parley/internal/health"
 )
 
 // A terminal shows a healthy cluster on one screen. The brief form omits statistics, but never a warning.

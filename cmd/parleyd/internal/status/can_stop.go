@@ -13,7 +13,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet/serverdir"
 	"parley/realnet/trust"
 	"parley/realnet/wire"

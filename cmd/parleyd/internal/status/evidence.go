@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/trust"
 )

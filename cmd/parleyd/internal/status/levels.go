@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
-	"parley/internal/server/health"
+	"parley/internal/health"
 )
 
 // This file reports the progress of an upgrade: which servers support the newest feature level, and which don't support

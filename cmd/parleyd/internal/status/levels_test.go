@@ -10,7 +10,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet/wire"
 )
 

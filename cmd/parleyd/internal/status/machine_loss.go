@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"parley/cmd/parleyd/internal/cli"
-	"parley/internal/server/health"
+	"parley/internal/health"
 )
 
 // machineLossView is the JSON form of a health.MachineLoss. It is never a problem, because the setup may be intended.

@@ -18,7 +18,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/raft"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/internal/sys/adminsocket"
 	"parley/realnet"
 	"parley/realnet/client"

@@ -16,7 +16,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/core/chat"
-	"parley/internal/server/health"
+	"parley/internal/health"
 	"parley/realnet"
 	"parley/realnet/serverdir"
 )

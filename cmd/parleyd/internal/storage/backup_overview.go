@@ -17,7 +17,7 @@ import (
 	"parley/cmd/parleyd/internal/status"
 	"parley/internal/backup/objstore/bucket"
 	"parley/internal/backup/schedule"
-	"parley/internal/server/health"
+	"parley/internal/health"
 )
 
 // backupOverview is the output of parleyd backup list.

@@ -55,7 +55,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
-	"parley/internal/slack/slackid"
+	"parley/internal/text/slackid"
 	"parley/realnet"
 	"parley/realnet/internal/transfer"
 	"parley/realnet/trust"

@@ -11,7 +11,6 @@ import (
 	"os"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -169,30 +168,4 @@ func (r *Reader) Discard(within time.Duration) {
 func UnixLines(s string) string {
 	s = strings.ReplaceAll(s, "\r\n", "\n")
 	return strings.TrimSuffix(strings.TrimSuffix(s, "\n"), "\r")
-}
-
-// Check looks for NUL bytes and invalid UTF-8. fault is empty if there are none, and otherwise completes a sentence
-// such as "the password …".
-func Check(s string) (fault, hint string) {
-	at := len(s)
-	for i, r := range s {
-		if r == 0 || (r == utf8.RuneError && !strings.HasPrefix(s[i:], "\uFFFD")) {
-			at = i
-			break
-		}
-	}
-	if at == len(s) {
-		return "", ""
-	}
-	before := s[:at]
-	column := utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1
-	where := fmt.Sprintf("character %d", column)
-	if strings.Contains(s, "\n") {
-		where = fmt.Sprintf("line %d, %s", strings.Count(before, "\n")+1, where)
-	}
-	if s[at] == 0 {
-		return fmt.Sprintf("has a NUL byte (%s)", where),
-			"if it is UTF-16 without a byte-order mark: iconv -f UTF-16LE -t UTF-8"
-	}
-	return fmt.Sprintf("is not UTF-8: byte 0x%02x (%s)", s[at], where), "if it is Latin-1: iconv -f LATIN1 -t UTF-8"
 }

@@ -4,6 +4,8 @@
 //
 // It uses only public fields, so callers with and without the cluster secret get the same verdict. Older servers either
 // report those fields too or leave them at a value that means healthy.
+//
+// It imports realnet, and is never imported by it.
 package health
 
 import (
