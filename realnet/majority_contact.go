@@ -24,7 +24,7 @@ func (s *Server) recallContact(cfg *replica.Config) {
 }
 
 func (s *Server) staleFor() time.Duration {
-	return cmp.Or(s.cfg.Tuning.StaleFor, replica.DefaultStaleFor)
+	return cmp.Or(max(0, s.cfg.Tuning.StaleFor), replica.DefaultStaleFor)
 }
 
 // watchContact keeps a warning raised while this server has been cut off from a majority for too long to serve stale
