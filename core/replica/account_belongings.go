@@ -24,7 +24,7 @@ func (ListBelongings) price(*Machine) (messages, bytes int) {
 
 func (q ListBelongings) answer(m *Machine, a asking) {
 	// Charge the caller's read quota for every account, because the query scans them all.
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.Len())*costOfName)
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.Len())*costOfName)
 	b, code := m.chat.Belongings(a.uid, q.Name, m.clusterNow(m.now))
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)

@@ -60,25 +60,3 @@ func (m *Machine) readUntil(p *pendingRead) time.Duration {
 	arrived := p.until - m.cfg.HoldCalls
 	return max(p.until, min(arrived, m.contact)+m.raft.ReadTimeout())
 }
-
-// measureLeaderLatency starts a read index only to measure the latency of the path that a forwarded membership change
-// takes.
-func (m *Machine) measureLeaderLatency(out *Output) {
-	if !m.leads() {
-		m.reads.lastID++
-		m.stepRaft(m.now, raft.Read{ID: m.reads.lastID}, out)
-	}
-}
-
-// oldestChangeTimeoutAt returns when the oldest pending membership change times out. Its response can take up to twice
-// as long as a read index.
-func (m *Machine) oldestChangeTimeoutAt() time.Duration {
-	return m.readUntil(&pendingRead{until: m.changes.pending[0].until})
-}
-
-// isOperatorCommandProposed reports whether this leader's log has an unapplied operator command with the sequence
-// number seq. More copies would have no effect, and on slow disks they would reach Limits.OperatorEntries and block the
-// next command.
-func (m *Machine) isOperatorCommandProposed(seq uint64) bool {
-	return len(m.operatorEntries) > 0 && m.operatorSeq == seq
-}

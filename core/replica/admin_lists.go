@@ -90,7 +90,7 @@ func (m *Machine) requireAdmin(a asking) bool {
 }
 
 func (m *Machine) respondWithList(a asking, r Reply) {
-	m.charge(&m.turns.people[a.fetch.place], reading, costOfListItems(&r))
+	m.shares.chargeRead(m, a.fetch.place, costOfListItems(&r))
 	m.respondNow(a, r)
 }
 

@@ -49,7 +49,7 @@ func (m *Machine) chunk(now time.Duration, from raft.ID, ch *Chunk, out *Output)
 		to := from // a word that we live: the store may be at work for long
 		if a.add(ch) {
 			a.at, to = now, 0 // the store answers
-		} else if m.withholdsAck(now) {
+		} else if m.courier.withholdsAck(now) {
 			to = 0
 		} else {
 			a.ackedAt = now
@@ -149,7 +149,7 @@ func (m *Machine) staged(now time.Duration, in Staged, out *Output) {
 	switch {
 	case a == nil || a.snap != in.Snapshot: // another has taken its place
 	case in.Bad:
-		m.noteRejection(a)
+		m.courier.noteRejection(m, a)
 		c.arriving = nil
 		m.endArriving(a.snap, ChunkAck{Refused: true, By: a.from}, out)
 	case in.Next < a.snap.Size:

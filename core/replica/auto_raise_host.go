@@ -44,7 +44,7 @@ func (h raiseHost) MayRaise() (raft.Term, bool) {
 	if !m.leads() || !m.ready || m.resigning || m.unfit() {
 		return 0, false
 	}
-	return m.role.Term, m.chat.Level() < m.knows() && len(m.behind(m.knows())) == 0
+	return m.role.Term, m.chat.Level() < m.knows() && len(m.levels.behind(m, m.knows())) == 0
 }
 
 func (h raiseHost) Send(to raft.ID, p *RaisePoll) { h.send(PeerMessage{To: to, Raise: p}) }

@@ -38,13 +38,13 @@ func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied),
 		Command: string(chat.EncodeCommand(q.Command))}
 	post.AttachmentsLine = q.attachmentsLine(m)
-	caller := &m.turns.people[m.turns.openCalls[key{a.call.Conn, a.call.ID}].place]
+	caller := m.turns.userOf(a.call)
 	switch {
 	case m.chat.Level() < chat.LevelOf(q.Command):
-		m.rejectBelowLevel(chat.LevelOf(q.Command), a.call, a.out)
+		m.levels.rejectBelowLevel(m, chat.LevelOf(q.Command), a.call, a.out)
 	case len(post.Command) > maxBotCommandBytes:
 		m.refuse(a.call, string(chat.TooLarge), a.out)
-	case m.isOverQuota(caller, writing):
+	case m.shares.isOverQuota(m, caller, writing):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	case isExemptFromRate(q.Command):
 		rs.add(m, a.call, Relay{Post: post})
@@ -54,7 +54,7 @@ func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 			return
 		}
 		bytes := len(post.Command) + m.fanOut(bot, new(chat.InfoOf(q.Command)))
-		m.charge(caller, writing, costOfRequest+time.Duration(bytes)*costOfWriting)
+		m.shares.charge(m, caller, writing, costOfRequest+time.Duration(bytes)*costOfWriting)
 		rs.add(m, a.call, Relay{Post: post})
 	}
 }

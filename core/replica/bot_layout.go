@@ -30,7 +30,7 @@ func (q FindAttachments) answer(m *Machine, a asking) {
 // current log position.
 func (*relays) layoutFetched(m *Machine, f fetch, rows []row.Row, out *Output) {
 	m.done(&f)
-	m.charge(&m.turns.people[f.place], reading, costOfMessage)
+	m.shares.chargeRead(m, f.place, costOfMessage)
 	uid, code := m.access(f.call)
 	if code != chat.OK {
 		m.rejectQuery(f.call, code, out)

@@ -81,7 +81,7 @@ func (d *door) answer(m *Machine, req session.Request, cmd chat.Command, r Reply
 			r.Name = m.signedInName(&r)
 		}
 		r.Conn, r.ID = c.conn, c.id
-		m.deliver(r, out)
+		m.turns.deliver(m, r, out)
 		m.countContact(c.origin, cmd, &r)
 		m.noteWrongCode(req.Device, c.origin, cmd, chat.Code(r.Code), out)
 		if r.Code == "" {

@@ -125,10 +125,10 @@ func (m *Machine) moveSnapshots(now time.Duration, out *Output) {
 		case now >= t.heardAt+giveUpAfter || now >= t.movedAt+InstallLimit(t.snap.Size):
 			m.giveUpSnapshot(now, t.peer, out)
 			i--
-		case now >= t.resend && m.needsProbe(t):
-			m.sendProbe(now, t, out)
+		case now >= t.resend && t.needsProbe():
+			t.sendProbe(m, now, out)
 		case now >= t.resend:
-			m.rewind(t)
+			t.rewind()
 			m.sendChunks(now, t, out)
 		case m.takesMore(t) && now >= t.turn:
 			m.sendChunks(now, t, out)
@@ -278,14 +278,14 @@ func (m *Machine) sendChunks(now time.Duration, t *transfer, out *Output) {
 	case m.takesMore(t) && now >= t.turn:
 		t.loading = true
 		m.courier.spoolOf(t.spool).loads++
-		length := min(m.chunkSize(t), size-t.sent)
+		length := min(t.chunkSize(m), size-t.sent)
 		out.Loads = append(out.Loads, Load{Spool: t.spool, Peer: t.peer, Offset: t.sent, Size: int(length)})
 	}
 }
 
 // takesMore says that there is another piece, and that the peer has taken enough of those before.
 func (m *Machine) takesMore(t *transfer) bool {
-	return !t.loading && t.sent < t.snap.Size && t.sent < t.acked+chunksAhead*m.chunkSize(t)
+	return !t.loading && t.sent < t.snap.Size && t.sent < t.acked+chunksAhead*t.chunkSize(m)
 }
 
 // pause is how long the piece after one of n bytes waits: not at all in a cluster at rest, nor when the log has become
@@ -329,7 +329,7 @@ func (m *Machine) loaded(now time.Duration, in Loaded, out *Output) {
 
 func (m *Machine) chunkAck(now time.Duration, from raft.ID, a *ChunkAck, out *Output) {
 	if *a == (ChunkAck{}) {
-		m.resetBackoff()
+		m.courier.resetBackoff()
 	}
 	t := m.courier.find(from)
 	if a.By != 0 && a.By != m.cfg.Raft.ID {

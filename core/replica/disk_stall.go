@@ -44,12 +44,12 @@ const stallChecksPerLimit = 20
 
 func (m *Machine) stallCheckInterval() time.Duration { return m.cfg.StallAfter / stallChecksPerLimit }
 
-func (m *Machine) isStalled() bool { return m.watch.stalled }
+func (w *diskWatch) isStalled() bool { return w.stalled }
 
 // watchSave starts timing a Save that has just been issued. A Save that installs a snapshot gets a longer limit.
-func (m *Machine) watchSave(now time.Duration, save *store.Save) {
+func (w *diskWatch) watchSave(m *Machine, now time.Duration, save *store.Save) {
 	if m.cfg.StallAfter != 0 {
-		m.watch = diskWatch{stallThreshold: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.extraTimeForNextSave,
+		*w = diskWatch{stallThreshold: m.cfg.StallAfter + LimitOf(save) - SaveLimit + w.extraTimeForNextSave,
 			checkedAt: now}
 	}
 }
@@ -57,8 +57,7 @@ func (m *Machine) watchSave(now time.Duration, save *store.Save) {
 // watchDisk runs before each input, and detects the start and end of a stall. If a Step comes much later than the
 // replica requested, the process was suspended, for example in a paused virtual machine. The disk could not have
 // responded then, so that time is not counted.
-func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
-	w := &m.watch
+func (w *diskWatch) watchDisk(m *Machine, now time.Duration, in Input, out *Output) {
 	if w.stallThreshold == 0 {
 		return
 	}
@@ -66,23 +65,23 @@ func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	w.checkedAt = now
 	switch _, answered := in.(Stored); {
 	case answered:
-		m.endStall(now, out)
-		m.watch = diskWatch{extraTimeForNextSave: m.graceAfterSave()}
+		w.endStall(m, now, out)
+		*w = diskWatch{extraTimeForNextSave: w.graceAfterSave()}
 	case w.waited >= w.stallThreshold && !w.stalled:
-		m.beginStall(now, out)
+		w.beginStall(m, now, out)
 	}
 }
 
 // graceAfterSave returns extra time for the next Save if the disk is so slow that a checkpoint would look like a stall.
-func (m *Machine) graceAfterSave() time.Duration {
-	if m.isStalled() {
+func (w *diskWatch) graceAfterSave() time.Duration {
+	if w.isStalled() {
 		return 0
 	}
-	return min(max(0, maxSyncsPerSave*m.watch.waited-SaveLimit), SaveLimit)
+	return min(max(0, maxSyncsPerSave*w.waited-SaveLimit), SaveLimit)
 }
 
-func (m *Machine) beginStall(now time.Duration, out *Output) {
-	m.watch.stalled = true
+func (w *diskWatch) beginStall(m *Machine, now time.Duration, out *Output) {
+	w.stalled = true
 	out.Notes = append(out.Notes, Note{Kind: DiskStalled})
 	// A replica that is repairing its log already neither leads nor serves clients.
 	if m.mending == nil {
@@ -91,8 +90,8 @@ func (m *Machine) beginStall(now time.Duration, out *Output) {
 	}
 }
 
-func (m *Machine) endStall(now time.Duration, out *Output) {
-	if !m.isStalled() {
+func (w *diskWatch) endStall(m *Machine, now time.Duration, out *Output) {
+	if !w.isStalled() {
 		return
 	}
 	out.Notes = append(out.Notes, Note{Kind: DiskBack})
@@ -101,17 +100,17 @@ func (m *Machine) endStall(now time.Duration, out *Output) {
 	}
 }
 
-func (m *Machine) watchDeadline() time.Duration {
-	if m.watch.stallThreshold == 0 {
+func (w *diskWatch) deadline(m *Machine) time.Duration {
+	if w.stallThreshold == 0 {
 		return never
 	}
-	return m.watch.checkedAt + m.stallCheckInterval()
+	return w.checkedAt + m.stallCheckInterval()
 }
 
 // stalledFor returns how long the current Save has been pending, or 0 if the disk is not stalled.
-func (m *Machine) stalledFor() time.Duration {
-	if !m.isStalled() {
+func (w *diskWatch) stalledFor() time.Duration {
+	if !w.isStalled() {
 		return 0
 	}
-	return m.watch.waited
+	return w.waited
 }

@@ -87,7 +87,7 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 	why, known := m.turns.asks(who, key{c.Conn, c.ID}, said(c, &info)+m.fanOut(who.uid, &info), &m.cfg)
 	switch {
 	case known:
-	case m.isStalled():
+	case m.watch.isStalled():
 		m.refuse(c, string(Unavailable), out)
 	case why != "":
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied), AfterMs: busyAfter.Milliseconds(), Why: why}, out)
@@ -96,7 +96,7 @@ func (m *Machine) call(now time.Duration, c *Call, out *Output) {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 	case c.Pos.Epoch != 0 && c.Pos.Epoch != m.cfg.Epoch:
 		m.refuse(c, string(WrongEpoch), out)
-	case m.refuseLost(c, false, out), m.requestsRaise(c, out):
+	case m.refuseLost(c, false, out), m.levels.requestsRaise(m, c, out):
 	case c.Query != nil:
 		m.query(now, c, out)
 	case info.From.Any(chat.FromClients) && !m.lacks(c, out):
@@ -240,7 +240,7 @@ func (m *Machine) propose(now time.Duration, out *Output) {
 		var unread []waiting
 		batch, unread = m.withEvidence(batch, out)
 		served := m.changers(batch)
-		batch, later = m.share(batch)
+		batch, later = m.shares.share(m, batch)
 		later = m.lastInLine(append(later, unread...), served)
 	}
 	if d.batch = later; len(batch) == 0 {
@@ -392,7 +392,7 @@ func (m *Machine) reply(c *Call, r Reply, out *Output) {
 	if r.Class != session.NotApplied && !c.Stale { // only then was the client's anchor judged
 		r.Check = m.checkAt(r.Pos.Index)
 	}
-	m.deliver(r, out)
+	m.turns.deliver(m, r, out)
 	if c.Secret {
 		out.Forget = append(out.Forget, Forget{c.Conn, c.ID})
 	}

@@ -35,23 +35,22 @@ type draining struct {
 // then rejects new feeds.
 func (m *Machine) Draining() bool { return m.draining.interval != 0 }
 
-func (m *Machine) drain(now time.Duration, out *Output) {
+func (d *draining) drain(m *Machine, now time.Duration, out *Output) {
 	switch {
 	case m.resigning || m.Draining():
-	case len(m.feeds.subs) <= m.cfg.DrainAbove || m.role.Leader == 0 || !m.hasQuorumWithoutSelf():
+	case len(m.feeds.subs) <= m.cfg.DrainAbove || m.role.Leader == 0 || !m.losses.hasQuorumWithoutSelf(m):
 		m.resign(now, out)
 	default:
 		inTime := DrainWithin / time.Duration(len(m.feeds.byConn))
-		m.draining = draining{interval: min(m.cfg.DrainEvery, inTime), nextAt: now}
+		*d = draining{interval: min(m.cfg.DrainEvery, inTime), nextAt: now}
 		// Transfer leadership now, while the other servers are still idle enough for a quick election.
 		m.stepRaft(now, raft.Transfer{}, out)
 	}
 }
 
-// drainFeeds closes the event feeds of the connections that are due to move to another server. After the last one, the
+// closeDueFeeds closes the event feeds of the connections that are due to move to another server. After the last one, the
 // replica resigns so that it can shut down.
-func (m *Machine) drainFeeds(now time.Duration, out *Output) {
-	d := &m.draining
+func (d *draining) closeDueFeeds(m *Machine, now time.Duration, out *Output) {
 	f := &m.feeds
 	if !m.Draining() || m.resigning {
 		return
@@ -69,15 +68,15 @@ func (m *Machine) drainFeeds(now time.Duration, out *Output) {
 	}
 }
 
-func (m *Machine) drainDeadline() time.Duration {
+func (d *draining) deadline(m *Machine) time.Duration {
 	if !m.Draining() || m.resigning {
 		return never
 	}
-	return m.draining.nextAt
+	return d.nextAt
 }
 
 // takesNoFeeds reports whether a request to open an event feed (Attach) should be rejected immediately, because
 // waiting would not help it.
 func (m *Machine) takesNoFeeds() bool {
-	return m.resigning || m.Draining() || m.unfit() || m.isStalled()
+	return m.resigning || m.Draining() || m.unfit() || m.watch.isStalled()
 }

@@ -65,7 +65,7 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 		return
 	}
 	if size := f.blocks.Bytes(); size > 0 {
-		m.charge(&m.turns.people[f.place], reading, time.Duration(size)*costOfReading)
+		m.shares.chargeRead(m, f.place, time.Duration(size)*costOfReading)
 	}
 	if f.edits, err = chat.RevisionsOf(rows); err != nil {
 		m.stop("read edits: %v; verify the store", err)

@@ -28,7 +28,7 @@ func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBy
 
 func (q ListErased) answer(m *Machine, a asking) {
 	// Charge the caller's read quota in proportion to the number of erasures, because the query scans them all.
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName)
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.ErasedCount()/8)*costOfName)
 	m.respondWithList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
 		m.chat.Settings().UnsendAlways}})
 }
@@ -131,7 +131,7 @@ func continuePreview(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.nextRanges(m.chat, m.cfg.Limits.ExpiryProbes); len(ranges) > 0 {
 		f.step = readsAges
 		f.survey = &v
-		m.charge(&m.turns.people[f.place], reading, time.Duration(len(ranges))*costOfMessage)
+		m.shares.chargeRead(m, f.place, time.Duration(len(ranges))*costOfMessage)
 		m.fetch(f, ranges, out)
 		return
 	}
@@ -191,7 +191,7 @@ func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 	if n := min(len(pins.remaining), m.cfg.Limits.ExpiryProbes); n > 0 {
 		f.step = readsPins
 		f.pins = &pinCount{pins.remaining[n:], pins.found}
-		m.charge(&m.turns.people[f.place], reading, time.Duration(n)*costOfMessage)
+		m.shares.chargeRead(m, f.place, time.Duration(n)*costOfMessage)
 		m.fetch(f, pins.remaining[:n:n], out)
 		return
 	}

@@ -62,6 +62,12 @@ func (m *Machine) DownMembers(now time.Duration) []raft.ID {
 	return m.losses.lost
 }
 
+// down returns the members that appear to be down. The caller must not modify the result.
+func (l *losses) down() []raft.ID { return l.lost }
+
+// hasNoSpare reports whether the members that are up form a quorum only with this replica.
+func (l *losses) hasNoSpare() bool { return l.noSpare }
+
 func (l *losses) has(id raft.ID) bool { return slices.Contains(l.lost, id) }
 
 // heardAt returns a pointer to the time of a member's last message. The time is initialised to now for a new member.
@@ -75,15 +81,14 @@ func (l *losses) heardAt(id raft.ID, now time.Duration) *time.Duration {
 }
 
 // markLost adds a member to the list of members that appear to be down.
-func (m *Machine) markLost(id raft.ID) {
-	if l := &m.losses; !l.has(id) {
-		m.setLost(append(slices.Clip(l.lost), id))
+func (l *losses) markLost(m *Machine, id raft.ID) {
+	if !l.has(id) {
+		l.setLost(m, append(slices.Clip(l.lost), id))
 	}
 }
 
 // setLost replaces the list of lost members and renews its expiry. It ignores this replica's own ID and non-members.
-func (m *Machine) setLost(ids []raft.ID) {
-	l := &m.losses
+func (l *losses) setLost(m *Machine, ids []raft.ID) {
 	l.lost = nil
 	l.expiresAt = m.now + lostListExpiryTimeouts*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
@@ -94,15 +99,14 @@ func (m *Machine) setLost(ids []raft.ID) {
 }
 
 // noteAlive records that a Raft message has arrived from a member.
-func (m *Machine) noteAlive(from raft.ID) {
-	l := &m.losses
+func (l *losses) noteAlive(m *Machine, from raft.ID) {
 	*l.heardAt(from, m.now) = m.now
 	if l.has(from) {
-		m.setLost(slices.DeleteFunc(slices.Clone(l.lost), func(id raft.ID) bool { return id == from }))
+		l.setLost(m, slices.DeleteFunc(slices.Clone(l.lost), func(id raft.ID) bool { return id == from }))
 	}
 	switch {
 	case m.leads():
-		m.detectLost()
+		l.detectLost(m)
 	case from == m.role.Leader:
 		l.lastLeader = from
 		if m.now >= l.expiresAt {
@@ -113,8 +117,7 @@ func (m *Machine) noteAlive(from raft.ID) {
 
 // detectLost runs on the leader. It marks a member as lost if a quorum has been heard from since that member's timeout
 // expired, so an isolated leader blames nobody.
-func (m *Machine) detectLost() {
-	l := &m.losses
+func (l *losses) detectLost(m *Machine) {
 	self := m.cfg.Raft.ID
 	members := m.raft.Members()
 	for i := range members.Servers {
@@ -125,7 +128,7 @@ func (m *Machine) detectLost() {
 		due := *l.heardAt(id, m.now) + lostAfterTimeouts*m.cfg.Raft.Base
 		heardSince := func(other raft.ID) bool { return other == self || *l.heardAt(other, m.now) >= due }
 		if m.now >= due && members.Quorum(heardSince) {
-			m.markLost(id)
+			l.markLost(m, id)
 		}
 	}
 }
@@ -139,18 +142,17 @@ func (l *losses) elected() {
 }
 
 // lostTold adopts the list of lost members that the leader has sent.
-func (m *Machine) lostTold(from raft.ID, lost []raft.ID) {
+func (l *losses) lostTold(m *Machine, from raft.ID, lost []raft.ID) {
 	if from == m.role.Leader {
-		m.setLost(lost)
+		l.setLost(m, lost)
 	}
 }
 
 // announceLost tells Raft whether the quorum depends on this replica. On the leader, it also sends the followers the
 // list of members that appear to be down, periodically and whenever it changes. It needs no deadline, because a
 // leader's heartbeats trigger a Step often enough.
-func (m *Machine) announceLost(now time.Duration, out *Output) {
-	l := &m.losses
-	if noSpare := m.isNeededForQuorum(); noSpare != l.noSpare {
+func (l *losses) announceLost(m *Machine, now time.Duration, out *Output) {
+	if noSpare := l.isNeededForQuorum(m); noSpare != l.noSpare {
 		l.noSpare = noSpare
 		m.stepRaft(now, raft.NoSpare{On: noSpare}, out)
 	}
@@ -159,7 +161,7 @@ func (m *Machine) announceLost(now time.Duration, out *Output) {
 		return
 	}
 	// Drop any members that have been removed from the cluster.
-	m.setLost(l.lost)
+	l.setLost(m, l.lost)
 	l.lastAnnouncedLost = l.lost
 	l.announceAt = now + announceLostTimeouts*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
@@ -171,21 +173,20 @@ func (m *Machine) announceLost(now time.Duration, out *Output) {
 
 // isNeededForQuorum reports whether some members appear to be down and the rest form a quorum only with this replica.
 // It returns false if they don't form a quorum even then, because this replica is probably the isolated one.
-func (m *Machine) isNeededForQuorum() bool {
-	l := &m.losses
-	return len(l.lost) > 0 && !m.hasQuorumWithoutSelf() && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
+func (l *losses) isNeededForQuorum(m *Machine) bool {
+	return len(l.lost) > 0 && !l.hasQuorumWithoutSelf(m) && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
 }
 
 // hasQuorumWithoutSelf reports whether the other members that are not lost form a quorum.
-func (m *Machine) hasQuorumWithoutSelf() bool {
-	return m.raft.Members().Quorum(func(id raft.ID) bool { return id != m.cfg.Raft.ID && !m.losses.has(id) })
+func (l *losses) hasQuorumWithoutSelf(m *Machine) bool {
+	return m.raft.Members().Quorum(func(id raft.ID) bool { return id != m.cfg.Raft.ID && !l.has(id) })
 }
 
 // feedsEndAt returns when a replica without a leader should close its feeds, so that its clients move to another
 // server.
-func (m *Machine) feedsEndAt() time.Duration {
+func (l *losses) feedsEndAt(m *Machine) time.Duration {
 	at := m.feeds.leaderlessSince + m.cfg.Raft.Base
-	if m.losses.noSpare || m.isElectionUnderWay() {
+	if l.noSpare || l.isElectionUnderWay(m) {
 		return max(at, m.contact+holdFeedsTimeouts*m.cfg.Raft.Base)
 	}
 	return at
@@ -193,8 +194,7 @@ func (m *Machine) feedsEndAt() time.Duration {
 
 // isElectionUnderWay reports whether a quorum has been heard from since shortly before the leader was lost. If so, this
 // replica is not isolated, and a vote may simply be waiting for a slow disk.
-func (m *Machine) isElectionUnderWay() bool {
-	l := &m.losses
+func (l *losses) isElectionUnderWay(m *Machine) bool {
 	since := m.feeds.leaderlessSince - m.cfg.Raft.Base/2
 	return m.raft.Members().Quorum(func(id raft.ID) bool {
 		heardSince := func(h lastHeard) bool { return h.member == id && h.at > since }
@@ -202,6 +202,13 @@ func (m *Machine) isElectionUnderWay() bool {
 	})
 }
 
+func (l *losses) clone() losses {
+	c := *l
+	c.heard = slices.Clone(l.heard)
+	return c
+}
+
+// summary describes the state for Machine.Hash. It is empty until a peer has been heard from or marked as down.
 func (l *losses) summary() string {
 	if len(l.heard)+len(l.lost) == 0 {
 		return ""

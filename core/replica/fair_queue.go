@@ -207,6 +207,24 @@ func (t *turns) line(i int, r turn) {
 	t.enter(i)
 }
 
+func (t *turns) queueCall(i int, c *Call)        { t.line(i, turn{call: c}) }
+func (t *turns) queueLoad(uid chat.UID, l *load) { t.line(t.person(who{uid: uid}), turn{load: l}) }
+func (t *turns) queueRest(f *fetch)              { t.line(f.place, turn{rest: f}) }
+
+// userOf returns the user that an open call is charged to.
+func (t *turns) userOf(c *Call) *userQueue { return &t.people[t.openCalls[key{c.Conn, c.ID}].place] }
+
+// hasReadyReads reports whether any user is in the round-robin list.
+func (t *turns) hasReadyReads() bool { return len(t.ring) > 0 }
+
+// wakeAll makes the next Step reconsider all queued reads, including those that are waiting for a limit.
+func (t *turns) wakeAll() {
+	for i := range t.people {
+		t.enter(i)
+	}
+	t.stuck = false
+}
+
 // enter adds a user to the round-robin list if the user has queued reads and is not already in it.
 func (t *turns) enter(i int) {
 	if p := &t.people[i]; !p.inRing && len(p.queue) > 0 {
@@ -284,8 +302,7 @@ func (m *Machine) who(c *Call) who {
 // serveReads serves the users' queues round-robin until the budget for one Step is spent. Once a user is waiting for
 // memory, the users after them may run only reads that need no new memory. This lets reads that have already started
 // finish and release what they hold.
-func (m *Machine) serveReads(now time.Duration, out *Output) {
-	t := &m.turns
+func (t *turns) serveReads(m *Machine, now time.Duration, out *Output) {
 	short := false
 	// at is the current position in the round-robin list. The users before it are waiting for memory.
 	at := 0
@@ -301,9 +318,9 @@ func (m *Machine) serveReads(now time.Duration, out *Output) {
 		i := t.ring[at]
 		p := &t.people[i]
 		r := p.queue[0]
-		messages, bytes := m.price(&r)
+		messages, bytes := r.price(m)
 		s := memoryAtLimit
-		if p.isOverTimeQuota = m.isOverQuota(p, reading); p.isOverTimeQuota {
+		if p.isOverTimeQuota = m.shares.isOverQuota(m, p, reading); p.isOverTimeQuota {
 			s = userAtLimit
 		} else if !short || bytes == 0 {
 			s = t.decideRead(i, messages, bytes, &m.cfg)
@@ -314,7 +331,7 @@ func (m *Machine) serveReads(now time.Duration, out *Output) {
 			t.blockedOnMemory = short
 			continue
 		case m.resigning && s != readAllowed:
-			m.redirectQueue(i, out)
+			t.redirectQueue(m, i, out)
 			continue
 		case s == memoryAtLimit:
 			short = true
@@ -328,9 +345,9 @@ func (m *Machine) serveReads(now time.Duration, out *Output) {
 		}
 		p.queue = p.queue[1:]
 		effort += 1 + messages/4
-		m.charge(p, reading, costOfRequest)
+		m.shares.charge(m, p, reading, costOfRequest)
 		owed := t.owed
-		m.executeRead(i, &r, messages, bytes, out)
+		r.execute(m, i, messages, bytes, out)
 		t.enter(i)
 		t.releaseIfIdle(i)
 		if t.owed < owed {
@@ -338,19 +355,18 @@ func (m *Machine) serveReads(now time.Duration, out *Output) {
 			at = 0
 		}
 	}
-	m.disconnectSlowReader(now, out)
+	t.disconnectSlowReader(m, now, out)
 }
 
-// serveReadsDeadline returns the current time if a read can be served. Otherwise it returns when the next connection
+// deadline returns the current time if a read can be served. Otherwise it returns when the next connection
 // that isn't consuming its responses should be closed.
-func (m *Machine) serveReadsDeadline() time.Duration {
-	t := &m.turns
+func (t *turns) deadline(m *Machine) time.Duration {
 	if len(t.ring) > 0 && !t.stuck {
 		return m.now
 	}
 	d := never
 	for i := range t.undelivered {
-		d = min(d, m.deliveryDeadline(&t.undelivered[i]))
+		d = min(d, t.deliveryDeadline(m, &t.undelivered[i]))
 	}
 	return d
 }
@@ -358,8 +374,7 @@ func (m *Machine) serveReadsDeadline() time.Duration {
 // deliveryDeadline returns when a client must have consumed a large response. There is no deadline unless another read
 // is waiting for the memory. If only the same user's reads are waiting, the deadline is longer, because the link may
 // just be slow.
-func (m *Machine) deliveryDeadline(u *undeliveredResponse) time.Duration {
-	t := &m.turns
+func (t *turns) deliveryDeadline(m *Machine, u *undeliveredResponse) time.Duration {
 	p := &t.people[u.place]
 	switch {
 	case u.disconnecting:
@@ -374,11 +389,10 @@ func (m *Machine) deliveryDeadline(u *undeliveredResponse) time.Duration {
 
 // disconnectSlowReader closes one connection that has missed its deliveryDeadline. It chooses the user who holds the
 // most memory.
-func (m *Machine) disconnectSlowReader(now time.Duration, out *Output) {
-	t := &m.turns
+func (t *turns) disconnectSlowReader(m *Machine, now time.Duration, out *Output) {
 	worst := -1
 	for i := range t.undelivered {
-		if u := &t.undelivered[i]; m.deliveryDeadline(u) <= now &&
+		if u := &t.undelivered[i]; t.deliveryDeadline(m, u) <= now &&
 			(worst < 0 || t.people[u.place].owed > t.people[t.undelivered[worst].place].owed) {
 			worst = i
 		}
@@ -395,7 +409,7 @@ func (m *Machine) disconnectSlowReader(now time.Duration, out *Output) {
 
 // price estimates how many messages a read will next load from the store, and the maximum size of its response in
 // bytes.
-func (m *Machine) price(r *turn) (messages, bytes int) {
+func (r *turn) price(m *Machine) (messages, bytes int) {
 	switch {
 	case r.rest != nil:
 		// The memory for a read's response was reserved when the read started.
@@ -412,8 +426,8 @@ func (m *Machine) maxMessageBytes() int {
 	return m.chat.LongestBody() + m.chat.LongestBlocks() + perMessage
 }
 
-// executeRead starts or continues a read that has reached its turn.
-func (m *Machine) executeRead(i int, r *turn, messages, bytes int, out *Output) {
+// execute starts or continues a read that has reached its turn.
+func (r *turn) execute(m *Machine, i int, messages, bytes int, out *Output) {
 	f := fetch{place: i, loading: messages, reserved: bytes}
 	switch {
 	case r.rest != nil:
@@ -427,8 +441,7 @@ func (m *Machine) executeRead(i int, r *turn, messages, bytes int, out *Output) 
 
 // deliver passes a response to the shell. A large response counts against the memory limits until the client has
 // consumed it.
-func (m *Machine) deliver(r Reply, out *Output) {
-	t := &m.turns
+func (t *turns) deliver(m *Machine, r Reply, out *Output) {
 	k := key{r.Conn, r.ID}
 	if n := r.size(); n > m.cfg.AnswerBytes/largeResponseDivisor {
 		if c, ok := t.openCalls[k]; ok {
@@ -442,8 +455,7 @@ func (m *Machine) deliver(r Reply, out *Output) {
 }
 
 // taken releases the memory of a large response that the client has consumed.
-func (m *Machine) taken(k key) {
-	t := &m.turns
+func (t *turns) taken(m *Machine, k key) {
 	i := slices.IndexFunc(t.undelivered, func(u undeliveredResponse) bool { return u.key == k })
 	if i < 0 {
 		return
@@ -460,11 +472,10 @@ func (m *Machine) taken(k key) {
 }
 
 // gone drops the pending reads and undelivered responses of a closed connection.
-func (m *Machine) gone(conn Conn) {
-	t := &m.turns
+func (t *turns) gone(m *Machine, conn Conn) {
 	for i := len(t.undelivered) - 1; i >= 0; i-- {
 		if t.undelivered[i].key.conn == conn {
-			m.taken(t.undelivered[i].key)
+			t.taken(m, t.undelivered[i].key)
 		}
 	}
 	theirs := func(c *Call) bool {
@@ -483,7 +494,7 @@ func (m *Machine) gone(conn Conn) {
 		}
 	}
 	for i := range t.people {
-		m.dropLine(i, func(r *turn) bool { return theirs(r.caller()) || m.unread(r) })
+		t.dropLine(i, func(r *turn) bool { return theirs(r.caller()) || r.isForClosedFeed(m) })
 	}
 }
 
@@ -495,8 +506,8 @@ func (r *turn) caller() *Call {
 	return r.call
 }
 
-// unread reports whether a read belongs to a feed that has been closed.
-func (m *Machine) unread(r *turn) bool {
+// isForClosedFeed reports whether a read belongs to a feed that has been closed.
+func (r *turn) isForClosedFeed(m *Machine) bool {
 	l := r.load
 	if r.rest != nil {
 		l = r.rest.load
@@ -504,9 +515,15 @@ func (m *Machine) unread(r *turn) bool {
 	return l != nil && m.feeds.find(l.load.Sub) == nil
 }
 
+// dropClosedFeeds removes the reads for an account's closed feeds from its queue.
+func (t *turns) dropClosedFeeds(m *Machine, uid chat.UID) {
+	if i, ok := t.places[who{uid: uid}]; ok {
+		t.dropLine(i, func(r *turn) bool { return r.isForClosedFeed(m) })
+	}
+}
+
 // dropLine removes the reads for which unwanted returns true from a user's queue, and releases their memory.
-func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
-	t := &m.turns
+func (t *turns) dropLine(i int, unwanted func(*turn) bool) {
 	var kept []turn
 	for _, r := range t.people[i].queue {
 		switch {
@@ -542,10 +559,10 @@ func (t *turns) clone() turns {
 }
 
 // await appends a query to its user's queue.
-func (m *Machine) await(c *Call) {
+func (t *turns) await(c *Call) {
 	call := *c
-	if t, ok := m.turns.openCalls[key{c.Conn, c.ID}]; ok {
-		m.turns.line(t.place, turn{call: &call})
+	if open, ok := t.openCalls[key{c.Conn, c.ID}]; ok {
+		t.queueCall(open.place, &call)
 	}
 }
 
@@ -565,19 +582,36 @@ func (t *turns) restart() {
 }
 
 // turnAwayLines empties all queues and redirects their queries to another server.
-func (m *Machine) turnAwayLines(out *Output) {
-	for i := range m.turns.people {
-		m.redirectQueue(i, out)
+func (t *turns) turnAwayLines(m *Machine, out *Output) {
+	for i := range t.people {
+		t.redirectQueue(m, i, out)
 	}
 }
 
-func (m *Machine) redirectQueue(i int, out *Output) {
-	m.dropLine(i, func(r *turn) bool {
+func (t *turns) redirectQueue(m *Machine, i int, out *Output) {
+	t.dropLine(i, func(r *turn) bool {
 		if c := r.caller(); c != nil {
 			m.redirect(c, out)
 		}
 		return true
 	})
+}
+
+// counts returns the totals that Machine.Hash includes.
+func (t *turns) counts() (openCalls, responseBytes, readyUsers int) {
+	return t.open, t.owed, len(t.ring)
+}
+
+// addUsage adds the open calls in total, and the calls and passwords of the busiest user.
+func (t *turns) addUsage(u *Usages, cfg *Config) {
+	var calls, hashes int
+	for i := range t.people {
+		calls = max(calls, t.people[i].open)
+		hashes = max(hashes, t.people[i].pendingHashes)
+	}
+	u.Add("open calls", t.open, totalCallsFactor*cfg.OpenCalls)
+	u.Add("open calls of one user", calls, cfg.OpenCalls)
+	u.Add("passwords of one user", hashes, cfg.Limits.HashesPerUser)
 }
 
 // check returns an error for the first violated invariant.

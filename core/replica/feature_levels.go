@@ -57,6 +57,20 @@ func (l *levels) supportedBy(id raft.ID) uint8 {
 	return 0
 }
 
+// reporters returns the servers that have reported a feature level.
+func (l *levels) reporters() (ids []raft.ID) {
+	for _, k := range l.known {
+		ids = append(ids, k.Member)
+	}
+	return ids
+}
+
+// elected lets a new leader propose a raise immediately.
+func (l *levels) elected() { l.askAt = 0 }
+
+// request returns the requested level and the time of the next attempt, for Machine.Hash.
+func (l *levels) request() (level uint8, at time.Duration) { return l.asked, l.askAt }
+
 const raiseRetryInterval = time.Second
 
 // OlderProgram is the error for a Parley version that is too old for a cluster or its data.
@@ -110,8 +124,7 @@ func (m *Machine) levelInLog() (level uint8) {
 
 // learn records the feature level that a member supports. The latest report wins even if it is lower, because the
 // server may have been downgraded.
-func (m *Machine) learn(in Knows) {
-	l := &m.levels
+func (l *levels) learn(in Knows) {
 	l.known = append(slices.DeleteFunc(slices.Clone(l.known), func(k Knows) bool { return k.Member == in.Member }), in)
 	if in.Level < l.asked {
 		l.asked = 0
@@ -121,33 +134,33 @@ func (m *Machine) learn(in Knows) {
 // demand records a request to raise the feature level. It ignores the request if some member doesn't support the level,
 // and the caller has to ask again later. Otherwise the irreversible raise could happen unexpectedly, long after the
 // caller received an error.
-func (m *Machine) demand(level uint8) {
-	if level > m.levelIfSupported(m.levels.asked) && len(m.behind(level)) == 0 {
-		m.levels.asked = level
+func (l *levels) demand(m *Machine, level uint8) {
+	if level > l.levelIfSupported(m, l.asked) && len(l.behind(m, level)) == 0 {
+		l.asked = level
 	}
 }
 
 // attainableLevel returns the highest level that is both wanted and supported by all members, or 0 if there is none. A
 // level that is waiting for a member's upgrade doesn't block a lower one.
-func (m *Machine) attainableLevel() uint8 {
+func (l *levels) attainableLevel(m *Machine) uint8 {
 	if m.raiser.ShouldRaise(m.raiseHost()) {
 		return m.knows()
 	}
-	return max(chat.FloorLevel, m.levelIfSupported(m.levels.asked), m.levelIfSupported(m.cfg.Level))
+	return max(chat.FloorLevel, l.levelIfSupported(m, l.asked), l.levelIfSupported(m, m.cfg.Level))
 }
 
 // levelIfSupported returns level if all members support it, and 0 otherwise.
-func (m *Machine) levelIfSupported(level uint8) uint8 {
-	if len(m.behind(level)) > 0 {
+func (l *levels) levelIfSupported(m *Machine, level uint8) uint8 {
+	if len(l.behind(m, level)) > 0 {
 		return 0
 	}
 	return level
 }
 
 // behind returns the members that are not known to support a feature level.
-func (m *Machine) behind(level uint8) (list []raft.ID) {
+func (l *levels) behind(m *Machine, level uint8) (list []raft.ID) {
 	for _, s := range m.raft.Members().Servers {
-		if m.levels.supportedBy(s.ID) < level {
+		if l.supportedBy(s.ID) < level {
 			list = append(list, s.ID)
 		}
 	}
@@ -177,16 +190,16 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 
 // requestsRaise handles a Require for a feature level that is not in effect, and reports whether it did. The caller is
 // told to retry until it is, unless a member doesn't support the level.
-func (m *Machine) requestsRaise(c *Call, out *Output) bool {
+func (l *levels) requestsRaise(m *Machine, c *Call, out *Output) bool {
 	q, _ := c.Query.(Require)
 	if m.unfit() || q.Level <= max(m.chat.Level(), chat.FloorLevel) {
 		return false
 	}
-	if why := m.upgradeBlockers(q.Level); why != "" {
+	if why := l.upgradeBlockers(m, q.Level); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 		return true
 	}
-	m.demand(q.Level)
+	l.demand(m, q.Level)
 	m.refuseFor(c, Busy, busyAfter, out)
 	return true
 }
@@ -195,15 +208,15 @@ func (m *Machine) requestsRaise(c *Call, out *Output) bool {
 // has confirmed that the state is current.
 func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
 	if level := chat.LevelOf(w.call.Command); m.leads() && level > m.chat.Level() {
-		m.rejectBelowLevel(level, &w.call, out)
+		m.levels.rejectBelowLevel(m, level, &w.call, out)
 		return
 	}
 	m.admit(now, held{call: w.call, until: w.until}, out)
 }
 
 // rejectBelowLevel responds to a call that needs a higher feature level. A call never triggers the irreversible raise.
-func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
-	if m.attainableLevel() >= level {
+func (l *levels) rejectBelowLevel(m *Machine, level uint8, c *Call, out *Output) {
+	if l.attainableLevel(m) >= level {
 		if m.leads() {
 			m.refuseFor(c, Busy, busyAfter, out)
 		} else {
@@ -214,17 +227,17 @@ func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
 		return
 	}
 	why := fmt.Sprintf("this requires feature level %d. To enable it, run parleyd upgrade on one of the servers", level)
-	if blockers := m.upgradeBlockers(level); blockers != "" {
+	if blockers := l.upgradeBlockers(m, level); blockers != "" {
 		why = fmt.Sprintf("this requires feature level %d, but parleyd upgrade cannot enable it yet: %s", level, blockers)
 	}
 	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 }
 
 // upgradeBlockers explains which members prevent a level from taking effect, or returns "" if none does.
-func (m *Machine) upgradeBlockers(level uint8) string {
+func (l *levels) upgradeBlockers(m *Machine, level uint8) string {
 	var older, silent []string
-	for _, id := range m.behind(level) {
-		if m.levels.supportedBy(id) != 0 {
+	for _, id := range l.behind(m, level) {
+		if l.supportedBy(id) != 0 {
 			older = append(older, id.String())
 		} else {
 			silent = append(silent, id.String())
@@ -243,12 +256,12 @@ func (m *Machine) upgradeBlockers(level uint8) string {
 
 // raiseLevel proposes a wanted level once all members support it. A follower forwards its request to the leader
 // instead.
-func (m *Machine) raiseLevel(now time.Duration, out *Output) {
-	level, due := m.levelToRaise()
-	if !due || now < m.levels.askAt {
+func (l *levels) raiseLevel(m *Machine, now time.Duration, out *Output) {
+	level, due := l.levelToRaise(m)
+	if !due || now < l.askAt {
 		return
 	}
-	m.levels.askAt = now + raiseRetryInterval
+	l.askAt = now + raiseRetryInterval
 	if m.leads() {
 		m.askForBallast(chat.Raise{}, out)
 		m.proposeOwn(now, chat.Raise{Level: level}, out)
@@ -259,8 +272,8 @@ func (m *Machine) raiseLevel(now time.Duration, out *Output) {
 }
 
 // levelToRaise returns the wanted feature level, and whether this replica should propose or request it now.
-func (m *Machine) levelToRaise() (level uint8, due bool) {
-	level = m.levels.asked
+func (l *levels) levelToRaise(m *Machine) (level uint8, due bool) {
+	level = l.asked
 	switch {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
@@ -268,19 +281,19 @@ func (m *Machine) levelToRaise() (level uint8, due bool) {
 		return m.knows(), true
 	case m.leads() && m.isBelowFloor():
 		applied, _ := m.raft.Mark(m.applied)
-		return m.attainableLevel(), applied.Term == m.role.Term && !m.resigning
+		return l.attainableLevel(m), applied.Term == m.role.Term && !m.resigning
 	case m.leads():
 		if !m.ready || m.resigning || max(level, m.cfg.Level) <= m.chat.Level() {
 			return level, false
 		}
-		return m.attainableLevel(), m.attainableLevel() > m.chat.Level()
+		return l.attainableLevel(m), l.attainableLevel(m) > m.chat.Level()
 	}
 	return level, level > m.chat.Level()
 }
 
-func (m *Machine) raiseDeadline() time.Duration {
-	if _, due := m.levelToRaise(); due {
-		return m.levels.askAt
+func (l *levels) deadline(m *Machine) time.Duration {
+	if _, due := l.levelToRaise(m); due {
+		return l.askAt
 	}
 	return never
 }

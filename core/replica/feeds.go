@@ -137,7 +137,7 @@ func (m *Machine) subscribe(now time.Duration, in Attach, a chat.Attachment, aft
 // retryAttaches answers those who wait, or sends them elsewhere.
 func (m *Machine) retryAttaches(now time.Duration, out *Output) {
 	f := &m.feeds
-	if len(f.subs) > 0 && (m.role.Leader == 0 && now >= m.feedsEndAt() || m.getsNoEntries()) {
+	if len(f.subs) > 0 && (m.role.Leader == 0 && now >= m.losses.feedsEndAt(m) || m.getsNoEntries()) {
 		f.closeAll(m, Resume, out)
 	}
 	if len(f.waiting) == 0 {
@@ -162,7 +162,7 @@ func (f *feeds) deadline(m *Machine) time.Duration {
 		d = f.waiting[0].until
 	}
 	if m.role.Leader == 0 && len(f.subs) > 0 {
-		d = min(d, m.feedsEndAt())
+		d = min(d, m.losses.feedsEndAt(m))
 	}
 	return d
 }
@@ -186,7 +186,7 @@ func (m *Machine) stepHub(in feed.Input, atHand []Push, out *Output) {
 	loads := f.hubOut.Loads
 	f.hubOut.Loads = nil // what is at hand already steps the hub again
 	for _, l := range loads {
-		m.turns.line(m.turns.person(who{uid: chat.UID(l.Account)}), turn{load: &load{load: l}})
+		m.turns.queueLoad(chat.UID(l.Account), &load{load: l})
 	}
 }
 
@@ -329,9 +329,7 @@ func (m *Machine) detach(conn Conn, client uint64) {
 			m.leaves(s)
 			uid, _, _ := m.chat.DeviceState(s.device)
 			m.feeds.remove(sub)
-			if place, ok := m.turns.places[who{uid: uid}]; ok {
-				m.dropLine(place, m.unread)
-			}
+			m.turns.dropClosedFeeds(m, uid)
 		}
 	}
 	m.feeds.waiting = slices.DeleteFunc(m.feeds.waiting, func(a attaching) bool {

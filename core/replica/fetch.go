@@ -134,7 +134,7 @@ func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 			size += chat.BodySize(list[i])
 		}
 	}
-	m.charge(&m.turns.people[f.place], reading, time.Duration(len(rows)+len(f.fresh))*costOfMessage+time.Duration(size)*costOfReading)
+	m.shares.chargeRead(m, f.place, time.Duration(len(rows)+len(f.fresh))*costOfMessage+time.Duration(size)*costOfReading)
 	if len(f.left) == 0 {
 		if !m.fetchEdits(f, out) {
 			m.found(f, f.got, out)
@@ -143,7 +143,7 @@ func (m *Machine) pieceFound(f fetch, rows []row.Row, out *Output) {
 	}
 	f.size += size
 	m.reserve(&f)
-	m.turns.line(f.place, turn{rest: &f})
+	m.turns.queueRest(&f)
 }
 
 func (f *fetch) pending() *storeRead { return &f.storeRead }
@@ -161,7 +161,7 @@ func (f *fetch) needs() need {
 // overtaken gives the query a new turn.
 func (f *fetch) overtaken(m *Machine, _ raft.Index) {
 	m.done(f)
-	m.await(f.call)
+	m.turns.await(f.call)
 }
 
 func (f *fetch) take(m *Machine, v view, out *Output) {
@@ -280,7 +280,7 @@ func (f *fetches) restart(m *Machine) {
 		m.turns.loads(o.place, -o.loading)
 		m.done(o)
 		if o.call != nil {
-			m.turns.line(o.place, turn{call: o.call})
+			m.turns.queueCall(o.place, o.call)
 		}
 	}
 	m.turns.restart()

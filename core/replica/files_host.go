@@ -48,7 +48,7 @@ func (h filesHost) Space() (free int64, short bool) { return h.m.room.free, h.m.
 
 func (h filesHost) RowsAreProven() bool {
 	m := h.m
-	return !m.unfit() && !m.comparing.copy && !m.comparing.split && !m.aside.kept
+	return !m.unfit() && !m.comparing.copy && !m.comparing.split && !m.aside.isKept()
 }
 
 func (h filesHost) Start(j FileJob) { h.m.out.FileJobs = append(h.m.out.FileJobs, j) }
@@ -59,7 +59,7 @@ func (h filesHost) SendReservation(to raft.ID, c *chat.ReserveFile) {
 	h.send(PeerMessage{To: to, Reserve: c})
 }
 
-func (h filesHost) Retry(c files.Call) { h.m.await(c.(*Call)) }
+func (h filesHost) Retry(c files.Call) { h.m.turns.await(c.(*Call)) }
 
 func (h filesHost) Respond(c files.Call, r files.Response) {
 	m := h.m

@@ -34,7 +34,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	}
 	switch list := notImported(m, q.List); {
 	case level > m.chat.Level():
-		m.rejectBelowLevel(level, a.call, a.out)
+		m.levels.rejectBelowLevel(m, level, a.call, a.out)
 	case len(q.List) > MaxImportMessages || size > chat.MaxCommand:
 		m.rejectQuery(a.call, chat.TooLarge, a.out)
 	case len(list) == 0:

@@ -23,7 +23,7 @@ func (ListInvites) answer(m *Machine, a asking) {
 		return
 	}
 	list := m.InviteList()
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(len(list.Open)+len(list.Personal))*costOfName)
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(len(list.Open)+len(list.Personal))*costOfName)
 	m.respondNow(a, Reply{Invites: &list})
 }
 

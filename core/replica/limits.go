@@ -16,29 +16,25 @@ type Usages = part.Usages
 func (m *Machine) Usage(u *Usages) {
 	*u = (*u)[:0]
 	l := &m.cfg.Limits
-	u.Add("open calls", m.turns.open, totalCallsFactor*m.cfg.OpenCalls)
+	m.turns.addUsage(u, &m.cfg)
 	u.Add("rate buckets of accounts", len(m.door.rates), l.RateBuckets)
 	u.Add("rate buckets of addresses", len(m.door.origins), l.RateBuckets)
-	u.Add("time quotas", len(m.shares.full), l.RateBuckets)
-	u.Add("unapplied operator entries", len(m.operatorEntries), l.OperatorEntries)
+	m.shares.addUsage(u, l)
+	m.operators.addUsage(u, l)
 	m.relays.addUsage(u, l)
 	u.Add("compared digests", len(m.comparing.list), l.ComparedDigests)
 	u.Add("waiting feeds", len(m.feeds.waiting), l.WaitingAttaches)
 	u.Add("departed feeds", len(m.heard.left), l.DepartedFeeds)
-	m.addUsersUsage(u)
+	m.addReadUsage(u)
 	m.files.AddUsage(u, l)
 	m.notifier.AddUsage(u, l)
 	m.mailer.AddUsage(u)
 	m.refresher.AddUsage(u, l)
 }
 
-// addUsersUsage adds the limits that apply to each user or feed, with the usage of the busiest.
-func (m *Machine) addUsersUsage(u *Usages) {
-	var calls, hashes, marks, searches int
-	for i := range m.turns.people {
-		calls = max(calls, m.turns.people[i].open)
-		hashes = max(hashes, m.turns.people[i].pendingHashes)
-	}
+// addReadUsage adds the read positions of the busiest feed, and the searches in progress.
+func (m *Machine) addReadUsage(u *Usages) {
+	var marks, searches int
 	for i := range m.feeds.subs {
 		marks = max(marks, len(m.feeds.subs[i].marks))
 	}
@@ -47,8 +43,6 @@ func (m *Machine) addUsersUsage(u *Usages) {
 			searches++
 		}
 	}
-	u.Add("open calls of one user", calls, m.cfg.OpenCalls)
-	u.Add("passwords of one user", hashes, m.cfg.Limits.HashesPerUser)
 	u.Add("read positions of one feed", marks, m.cfg.Limits.FeedMarks)
 	u.Add("searches", searches, m.cfg.Limits.Matches)
 }

@@ -43,7 +43,7 @@ func (m *Machine) notePrematureRestart(in *Entries) {
 // reserveLink reports whether a response with log entries may be sent to a peer that is repairing its log, and
 // records the response if it is large. It returns false while an earlier copy of the same entries may still be in
 // transit.
-func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
+func (c *courier) reserveLink(m *Machine, peer raft.ID, response *Entries) bool {
 	size := 0
 	for i := range response.List {
 		size += len(response.List[i].Data) + entryOverhead
@@ -52,7 +52,6 @@ func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
 	if takes <= askMissing {
 		return true
 	}
-	c := &m.courier
 	c.repairs = slices.DeleteFunc(slices.Clone(c.repairs), func(r sentRepair) bool { return m.now >= r.until })
 	if slices.ContainsFunc(c.repairs, func(r sentRepair) bool { return r.peer == peer && r.from == response.From }) {
 		return false

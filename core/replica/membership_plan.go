@@ -33,7 +33,7 @@ type Change struct {
 
 func (Change) fromShell()                           {}
 func (Change) price(*Machine) (messages, bytes int) { return 0, 0 }
-func (q Change) answer(m *Machine, a asking)        { m.forwardChange(a.call, q, a.out) }
+func (q Change) answer(m *Machine, a asking)        { m.changes.forward(m, a.call, q, a.out) }
 
 // ChangeKind is the operation that a Change performs.
 type ChangeKind uint8

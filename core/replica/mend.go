@@ -390,7 +390,7 @@ func (m *Machine) saveMended(now time.Duration, out *Output) {
 	hard := r.Hard
 	save.Hard = &hard
 	out.Save = save
-	m.watchSave(now, save)
+	m.watch.watchSave(m, now, save)
 }
 
 // mended begins the replica's real life.
@@ -435,7 +435,7 @@ func (m *Machine) missingAsked(from raft.ID, in *Missing, out *Output) {
 			}
 		}
 	}
-	if (len(answer.List) > 0 && m.reserveLink(from, &answer)) || answer.Gone {
+	if (len(answer.List) > 0 && m.courier.reserveLink(m, from, &answer)) || answer.Gone {
 		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, Entries: &answer})
 	}
 }
@@ -448,7 +448,7 @@ func (m *Machine) mendingStatus() Status {
 		Applied: m.applied, Saved: rec.End.Index, Last: rec.End, Compact: rec.Raft.Compact,
 	}
 	return Status{Raft: r, Applied: m.applied, Durable: m.applied, Digest: rec.Digest, Resigning: m.resigning,
-		Mending: m.mending.waits(), Aside: m.aside.kept, Stalled: m.stalledFor()}
+		Mending: m.mending.waits(), Aside: m.aside.isKept(), Stalled: m.watch.stalledFor()}
 }
 
 // waits says what for.

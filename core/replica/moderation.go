@@ -169,6 +169,6 @@ func (m *Machine) actionsFetched(f fetch, rows []row.Row, out *Output) {
 		r.Actions.Next = r.Actions.Actions[limit-1].Index
 	}
 	m.done(&f)
-	m.charge(&m.turns.people[f.place], reading, costOfListItems(&r))
+	m.shares.chargeRead(m, f.place, costOfListItems(&r))
 	m.reply(f.call, r, out)
 }

@@ -143,5 +143,5 @@ func respondToPushTest(m *Machine, caller key, in *NotificationDone, out *Output
 	case Gone:
 		reply.Code = string(NotSubscribed)
 	}
-	m.deliver(reply, out)
+	m.turns.deliver(m, reply, out)
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"time"
 
@@ -33,7 +34,15 @@ type Operate struct{ Command chat.Command }
 
 func (Operate) fromShell()                           {}
 func (Operate) price(*Machine) (messages, bytes int) { return 0, 0 }
-func (q Operate) answer(m *Machine, a asking)        { m.queueOperatorCommand(a.call, q.Command, a.out) }
+func (q Operate) answer(m *Machine, a asking)        { m.operators.enqueue(m, a.call, q.Command, a.out) }
+
+// operatorCommands holds the operators' commands that this replica is forwarding or, as the leader, has proposed.
+type operatorCommands struct {
+	pending []operation
+	// proposed holds the log indexes of the commands that this leader has proposed. Some may already be applied.
+	proposed        []raft.Index
+	lastProposedSeq uint64 // the sequence number of the last command in proposed
+}
 
 // operation is an operator's command that is waiting for its log entry to be applied.
 type operation struct {
@@ -49,9 +58,9 @@ const (
 	operationTimeout = 3 * time.Second
 )
 
-// queueOperatorCommand assigns the next sequence number to an operator's command and queues it for forwarding to the
+// enqueue assigns the next sequence number to an operator's command and queues it for forwarding to the
 // leader. It runs after a read index, so the state is at least as recent as the call.
-func (m *Machine) queueOperatorCommand(c *Call, cmd chat.Command, out *Output) {
+func (oc *operatorCommands) enqueue(m *Machine, c *Call, cmd chat.Command, out *Output) {
 	cmd, _ = chat.WithoutRemovedOption(cmd)
 	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd, Date: c.Date}
 	switch {
@@ -62,41 +71,41 @@ func (m *Machine) queueOperatorCommand(c *Call, cmd chat.Command, out *Output) {
 	case m.comparing.split:
 		m.refuseFor(c, Differ, time.Second, out)
 	case chat.LevelOf(numbered) > m.chat.Level():
-		m.rejectBelowLevel(chat.LevelOf(numbered), c, out)
+		m.levels.rejectBelowLevel(m, chat.LevelOf(numbered), c, out)
 	case m.isReserveExhausted() && !chat.InfoOf(cmd).Background:
 		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
-		m.operations = append(m.operations,
+		oc.pending = append(oc.pending,
 			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardTimeout(), timeoutExtension{}})
 	}
 }
 
-// forwardOperations fails the commands whose outcome this replica can no longer report, and sends the next due command
+// forward fails the commands whose outcome this replica can no longer report, and sends the next due command
 // to the leader.
-func (m *Machine) forwardOperations(now time.Duration, out *Output) {
-	if len(m.operations) == 0 {
+func (oc *operatorCommands) forward(m *Machine, now time.Duration, out *Output) {
+	if len(oc.pending) == 0 {
 		return
 	}
-	for i := range m.operations {
-		o := &m.operations[i]
+	for i := range oc.pending {
+		o := &oc.pending[i]
 		o.until = o.timeoutExtension.deadline(m, o.until)
 	}
-	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
+	oc.pending = slices.DeleteFunc(oc.pending, func(o operation) bool {
 		over := now >= o.until || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
 		if over {
-			m.deliver(Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable),
+			m.turns.deliver(m, Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable),
 				Pos: m.pos(m.applied)}, out)
 		}
 		return over
 	})
-	i := slices.IndexFunc(m.operations, func(o operation) bool { return o.sendAt <= now })
+	i := slices.IndexFunc(oc.pending, func(o operation) bool { return o.sendAt <= now })
 	if i < 0 {
 		return
 	}
-	m.operations[i].sendAt = now + resendInterval
-	switch cmd := m.operations[i].command; {
+	oc.pending[i].sendAt = now + resendInterval
+	switch cmd := oc.pending[i].command; {
 	case m.leads():
-		m.proposeOperation(now, cmd, out)
+		oc.proposeOperation(m, now, cmd, out)
 	case m.role.Leader != 0:
 		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Operator: &cmd})
 	}
@@ -107,25 +116,32 @@ func (m *Machine) isOutOfService() bool { return m.resigning || m.unfit() || m.c
 
 // proposeOperation proposes an operator's command on the leader. It drops a command that it can't accept now, because
 // the sender will resend it.
-func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
-	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
-	if len(m.operatorEntries) >= m.cfg.Limits.OperatorEntries || m.isOperatorCommandProposed(cmd.Seq) {
+func (oc *operatorCommands) proposeOperation(m *Machine, now time.Duration, cmd chat.ByOperator, out *Output) {
+	oc.proposed = slices.DeleteFunc(oc.proposed, func(i raft.Index) bool { return i <= m.applied })
+	if len(oc.proposed) >= m.cfg.Limits.OperatorEntries || oc.isProposed(cmd.Seq) {
 		return
 	}
 	if m.leads() && m.ready && !m.isOutOfService() && chat.LevelOf(cmd) <= m.chat.Level() {
 		m.askForBallast(cmd.Command, out)
 		last := m.raft.Status().Last.Index
 		m.proposeOwn(now, cmd, out)
-		m.operatorEntries = append(m.operatorEntries, m.raft.Status().Last.Index)
+		oc.proposed = append(oc.proposed, m.raft.Status().Last.Index)
 		if m.raft.Status().Last.Index > last {
-			m.operatorSeq = cmd.Seq
+			oc.lastProposedSeq = cmd.Seq
 		}
 	}
 }
 
+// isProposed reports whether this leader's log has an unapplied operator command with the sequence
+// number seq. More copies would have no effect, and on slow disks they would reach Limits.OperatorEntries and block the
+// next command.
+func (oc *operatorCommands) isProposed(seq uint64) bool {
+	return len(oc.proposed) > 0 && oc.lastProposedSeq == seq
+}
+
 // operated responds to the callers that are waiting for the sequence number of the operator entry that was just
 // applied.
-func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
+func (oc *operatorCommands) operated(m *Machine, cmd chat.ByOperator, out *Output) {
 	if m.outcome.Result.Code == chat.Retry { // a late duplicate of the command, which had no effect
 		return
 	}
@@ -134,7 +150,7 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 	} else if did != "" {
 		m.noteAdministered("an operator", did, out)
 	}
-	m.operations = slices.DeleteFunc(m.operations, func(o operation) bool {
+	oc.pending = slices.DeleteFunc(oc.pending, func(o operation) bool {
 		if o.command.Seq != cmd.Seq {
 			return false
 		}
@@ -142,19 +158,42 @@ func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
 			Pos: m.pos(m.applied)}
 		if bytes.Equal(chat.EncodeCommand(o.command.Command), chat.EncodeCommand(cmd.Command)) {
 			r.setResult(m.outcome.Result)
-			r.Stopped = m.reportStops(0, cmd.Command)
+			r.Stopped = m.stopLists.reportStops(m, 0, cmd.Command)
 		}
-		m.deliver(r, out)
+		m.turns.deliver(m, r, out)
 		return true
 	})
 }
 
-func (m *Machine) operationDeadline() time.Duration {
+func (oc *operatorCommands) deadline() time.Duration {
 	d := never
-	for i := range m.operations {
-		d = min(d, m.operations[i].sendAt, m.operations[i].until)
+	for i := range oc.pending {
+		d = min(d, oc.pending[i].sendAt, oc.pending[i].until)
 	}
 	return d
+}
+
+func (oc *operatorCommands) deposed() { oc.proposed = nil }
+
+func (oc *operatorCommands) clone() operatorCommands {
+	return operatorCommands{slices.Clone(oc.pending), slices.Clone(oc.proposed), oc.lastProposedSeq}
+}
+
+// summary describes the state for Machine.Hash. It is empty while no command is in progress.
+func (oc *operatorCommands) summary(applied raft.Index) (s string) {
+	for _, i := range oc.proposed {
+		if i > applied {
+			s += fmt.Sprint(i)
+		}
+	}
+	for _, o := range oc.pending {
+		s += fmt.Sprint(o.command.Seq, o.sendAt, o.until)
+	}
+	return s
+}
+
+func (oc *operatorCommands) addUsage(u *Usages, l *Limits) {
+	u.Add("unapplied operator entries", len(oc.proposed), l.OperatorEntries)
 }
 
 // noteAdministered writes an operator's or administrator's action to the server's log.

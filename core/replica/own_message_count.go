@@ -53,7 +53,7 @@ func (m *Machine) continueCount(w *waiting, out *Output) {
 	for l := &w.lookup; l.count.inProgress() && l.read.id == 0 && m.fatal == ""; {
 		if w.needs().isLost(m.chat) {
 			w.overtaken(m, 0)
-		} else if ranges := m.nextCountRanges(&l.count); len(ranges) > 0 {
+		} else if ranges := l.count.nextRanges(m); len(ranges) > 0 {
 			m.startLookupRead(l, ranges, out)
 		} else {
 			m.handleCountRows(w, nil)
@@ -61,9 +61,9 @@ func (m *Machine) continueCount(w *waiting, out *Output) {
 	}
 }
 
-// nextCountRanges returns the ranges that the next step must read from the store. It puts the rows that are available
+// nextRanges returns the ranges that the next step must read from the store. It puts the rows that are available
 // in memory into c.overlayRows.
-func (m *Machine) nextCountRanges(c *ownMessageCounter) (ranges []row.Range) {
+func (c *ownMessageCounter) nextRanges(m *Machine) (ranges []row.Range) {
 	c.overlayRows = nil
 	for _, index := range c.logIndexes {
 		r := chat.MessageAt(index)
@@ -80,7 +80,7 @@ func (m *Machine) nextCountRanges(c *ownMessageCounter) (ranges []row.Range) {
 	recent := m.chat.Places(c.Conversation, from, to)
 	if uint64(len(recent)) > to-from {
 		c.logIndexes = recent
-		return m.nextCountRanges(c)
+		return c.nextRanges(m)
 	}
 	// End this batch of messages with the last block of log indexes that is in the store. The more recent indexes are
 	// left for the next batch, whether they are still in memory by then or not.
@@ -106,7 +106,7 @@ func (m *Machine) handleCountRows(w *waiting, rows []row.Row) {
 	}
 	if !c.inProgress() {
 		// Charge the account's write quota, so that the cost delays its commands.
-		m.charge(&userQueue{who: who{uid: c.author}}, writing, c.cost)
+		m.shares.chargeWrite(m, c.author, c.cost)
 	}
 }
 

@@ -22,7 +22,7 @@ func (m *Machine) prove(now time.Duration, w *waiting, out *Output) {
 		m.refuse(&w.call, string(Short), out)
 		return
 	}
-	if w.call.Secret && !m.mayHash(&w.call) {
+	if w.call.Secret && !m.shares.mayHash(m, &w.call) {
 		m.busy(w, out)
 		return
 	}

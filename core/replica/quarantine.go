@@ -70,7 +70,7 @@ func (m *Machine) turnAway(out *Output) {
 			m.redirect(f.call, out)
 		}
 	}
-	m.turnAwayLines(out)
+	m.turns.turnAwayLines(m, out)
 }
 
 // text is for people.
@@ -104,7 +104,7 @@ func (m *Machine) refilled(now time.Duration, at raft.Index, out *Output) {
 		return
 	}
 	_, written := m.raft.Stored()
-	m.setAside(now, max(at, written))
+	m.aside.setAside(now, max(at, written))
 	m.quarantined = quarantine{}
 	out.Notes = append(out.Notes, Note{Kind: Refilled, Index: at})
 }

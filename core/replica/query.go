@@ -138,7 +138,7 @@ func (q List) price(m *Machine) (messages, bytes int) { return 0, q.limit(m) * p
 
 func (q List) answer(m *Machine, a asking) {
 	names, more := m.chat.ListFor(a.uid, q.Prefix, q.After, q.limit(m))
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(len(names))*costOfName+m.costOfVisibilityCheck(a.uid))
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(len(names))*costOfName+m.costOfVisibilityCheck(a.uid))
 	m.respondNow(a, Reply{Page: &Page{Names: names, More: more}})
 }
 

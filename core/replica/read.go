@@ -155,7 +155,7 @@ func (m *Machine) serve(now time.Duration, p *pendingRead, out *Output) {
 	case p.query == nil:
 		m.confirmed(now, *p.waiting, p.refusal, out)
 	case !m.refuseLost(p.query, true, out):
-		m.await(p.query)
+		m.turns.await(p.query)
 	}
 }
 

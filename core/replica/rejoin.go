@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -96,7 +97,7 @@ func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 		switch p := in.Message; {
 		case p == nil || p.Survey == nil || p.Survey.Notice != nil:
 		case p.Survey.Report == nil:
-			response := &LogSurvey{ID: p.Survey.ID, Report: m.logReport()}
+			response := &LogSurvey{ID: p.Survey.ID, Report: r.logReport(m)}
 			response.Report.Pledge = m.pledging.previousPledge(p.From, p.Survey.ID, now)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: p.From, Survey: response})
 		case r.active && m.mending == nil && p.Survey.ID == m.cfg.Raft.Seed:
@@ -122,29 +123,29 @@ func (r *rejoining) dialed(m *Machine, in Dialed) {
 	}
 }
 
-func (m *Machine) logReport() *LogReport {
-	var r LogReport
+func (r *rejoining) logReport(m *Machine) *LogReport {
+	var report LogReport
 	if d := m.mending; d != nil {
-		r = LogReport{Term: d.rec.Raft.Hard.Term, Last: d.rec.End, Committed: d.rec.Raft.Compact, Members: d.members}
+		report = LogReport{Term: d.rec.Raft.Hard.Term, Last: d.rec.End, Committed: d.rec.Raft.Compact, Members: d.members}
 		for i := range d.rec.Raft.Entries {
 			if e := &d.rec.Raft.Entries[i]; e.Index <= d.rec.Raft.Hard.Commit {
-				r.Committed = markOf(e)
+				report.Committed = markOf(e)
 			}
 		}
 	} else {
 		status := m.raft.Status()
-		r = LogReport{Term: status.Role.Term, Members: m.raft.Members()}
-		r.Committed, _ = m.raft.Mark(status.Commit)
-		r.Last, _ = m.raft.Mark(max(status.Saved, status.Commit))
+		report = LogReport{Term: status.Role.Term, Members: m.raft.Members()}
+		report.Committed, _ = m.raft.Mark(status.Commit)
+		report.Last, _ = m.raft.Mark(max(status.Saved, status.Commit))
 	}
-	if !r.Members.Votes(m.cfg.Raft.ID) {
-		r.Last = r.Committed
+	if !report.Members.Votes(m.cfg.Raft.ID) {
+		report.Last = report.Committed
 	}
-	if r.Members.Index == 0 {
-		r.Members = nil
+	if report.Members.Index == 0 {
+		report.Members = nil
 	}
-	r.Refusing = m.rejoin.refusingPeers
-	return &r
+	report.Refusing = r.refusingPeers
+	return &report
 }
 
 // admits reports whether Raft may see a peer's message while this replica is still comparing logs after a start.
@@ -226,4 +227,18 @@ func (r *rejoining) deadline() time.Duration {
 		return never
 	}
 	return r.nextRoundAt
+}
+
+func (r *rejoining) clone() rejoining {
+	c := *r
+	c.survey = r.survey.Clone()
+	return c
+}
+
+// summary describes the state for Machine.Hash. It is empty once the survey has ended.
+func (r *rejoining) summary() string {
+	if !r.active {
+		return ""
+	}
+	return fmt.Sprint(*r)
 }

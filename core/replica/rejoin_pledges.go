@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -140,7 +141,7 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 	if at, _ := p.pledges.RoundAt(); now < at {
 		return
 	}
-	lost := m.losses.lost
+	lost := m.losses.down()
 	// Don't promise to ignore any voter while still comparing logs after a start, because this replica's own log may
 	// have been rolled back.
 	if m.rejoin.active {
@@ -180,4 +181,21 @@ func (p *pledging) deadline() time.Duration {
 		return at
 	}
 	return never
+}
+
+// ignores reports whether this replica has promised to ignore a peer's messages.
+func (p *pledging) ignores(peer raft.ID, now time.Duration) bool { return p.pledges.Ignores(peer, now) }
+
+func (p *pledging) clone() pledging {
+	c := *p
+	c.pledges = p.pledges.Clone()
+	return c
+}
+
+// summary describes the state for Machine.Hash. It is empty if Config.AbsentAfter is Off.
+func (p *pledging) summary() string {
+	if !p.on {
+		return ""
+	}
+	return fmt.Sprint(p.pledges.ToStore(), p.deadline(), p.waitedAt)
 }

@@ -157,7 +157,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
 		over := m.now >= w.until || m.isOutOfService() || w.becameDuplicate(m)
 		if over {
-			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable),
+			m.turns.deliver(m, Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable),
 				Pos: m.pos(m.applied)}, out)
 		}
 		return over

@@ -31,51 +31,54 @@ type aside struct {
 const comparisonRequestInterval = 30 * time.Second
 
 // setAside records that the store has kept a copy of itself, whose log ends at or before upTo.
-func (m *Machine) setAside(now time.Duration, upTo raft.Index) {
-	m.aside = aside{kept: true, upTo: max(m.aside.upTo, upTo), askAt: now}
+func (a *aside) setAside(now time.Duration, upTo raft.Index) {
+	*a = aside{kept: true, upTo: max(a.upTo, upTo), askAt: now}
 }
+
+// isKept reports whether the store still has a copy from before a repair.
+func (a *aside) isKept() bool { return a.kept }
 
 // isRepaired reports whether a repair of the store is complete, but the backup copy made before the repair has not been
 // released yet.
-func (m *Machine) isRepaired() bool { return m.aside.kept && !m.unfit() && m.scrubbing.rotten == 0 }
+func (a *aside) isRepaired(m *Machine) bool { return a.kept && !m.unfit() && m.scrubbing.rotten == 0 }
 
 // awaitsComparison reports whether any data is being kept until the replicas have compared digests of their rows. That
 // data is either the copy of the store made before a repair, or attachments that appear unused according to an
 // unverified snapshot.
-func (m *Machine) awaitsComparison() bool {
-	return m.isRepaired() || (m.comparing.copy && !m.unfit() && m.files.HasOrphans())
+func (a *aside) awaitsComparison(m *Machine) bool {
+	return a.isRepaired(m) || (m.comparing.copy && !m.unfit() && m.files.HasOrphans())
 }
 
 // releaseBackup lets the store delete the pre-repair copy once a digest comparison shows that this is safe. Until then,
 // it periodically requests a comparison.
-func (m *Machine) releaseBackup(now time.Duration, out *Output) {
-	if !m.awaitsComparison() {
+func (a *aside) releaseBackup(m *Machine, now time.Duration, out *Output) {
+	if !a.awaitsComparison(m) {
 		return
 	}
 	for i := range m.comparing.list {
-		if d := &m.comparing.list[i]; m.isRepaired() && d.Index >= m.aside.upTo && m.matchesMajority(d) {
-			m.aside = aside{}
+		if d := &m.comparing.list[i]; a.isRepaired(m) && d.Index >= a.upTo && m.matchesMajority(d) {
+			*a = aside{}
 			m.store.release = true
 			return
 		}
 	}
 	switch {
-	case now < m.aside.askAt:
+	case now < a.askAt:
 	case m.leads():
 		m.comparing.asked = true
-		m.aside.askAt = now + comparisonRequestInterval
+		a.askAt = now + comparisonRequestInterval
 	case m.role.Leader != 0:
 		out.Sends = append(out.Sends,
 			PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Refill: &Refill{At: m.store.durable, Done: true}})
-		m.aside.askAt = now + comparisonRequestInterval
+		a.askAt = now + comparisonRequestInterval
 	}
 }
 
-func (m *Machine) releaseBackupDeadline() time.Duration {
-	if !m.awaitsComparison() || m.role.Leader == 0 {
+func (a *aside) deadline(m *Machine) time.Duration {
+	if !a.awaitsComparison(m) || m.role.Leader == 0 {
 		return never
 	}
-	return m.aside.askAt
+	return a.askAt
 }
 
 // matchesMajority reports whether this replica's digest is known to be correct and a majority of the voters share it.

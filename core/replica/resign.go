@@ -13,10 +13,7 @@ func (m *Machine) resign(now time.Duration, out *Output) {
 	}
 	m.resigning = true
 	m.feeds.closeAll(m, Resume, out)
-	for i := range m.turns.people { // whose turn does not come soon is sent away
-		m.turns.enter(i)
-	}
-	m.turns.stuck = false
+	m.turns.wakeAll() // whose turn does not come soon is sent away
 	m.handOver(now, out)
 }
 
@@ -40,6 +37,6 @@ func (m *Machine) handOverDeadline() time.Duration {
 
 // idle tells whether a resigning replica owes nothing any more.
 func (m *Machine) idle() bool {
-	return m.resigning && (m.alone() || !m.leads()) && !m.door.owes() && len(m.reads.pending) == 0 && len(m.turns.ring) == 0 &&
+	return m.resigning && (m.alone() || !m.leads()) && !m.door.owes() && len(m.reads.pending) == 0 && !m.turns.hasReadyReads() &&
 		len(m.fetches.out) == 0 && !m.store.out && m.store.raft.Seq == 0
 }

@@ -64,7 +64,7 @@ func (m *Machine) respondWithListing(a asking, l Listing, code chat.Code) {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(l.size())*costOfReading)
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(l.size())*costOfReading)
 	m.respondNow(a, Reply{Listing: &l})
 }
 

@@ -32,7 +32,7 @@ func (q ListScheduled) price(m *Machine) (messages, bytes int) {
 func (q ListScheduled) answer(m *Machine, a asking) {
 	var l ScheduledList
 	l.List, l.More = m.chat.ScheduledOf(a.uid, q.After, q.limit())
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(l.size())*costOfReading)
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(l.size())*costOfReading)
 	m.respondNow(a, Reply{Scheduled: &l})
 }
 
@@ -66,6 +66,6 @@ func (q ListRoomReminders) answer(m *Machine, a asking) {
 	}
 	l := ScheduledList{List: list, More: more}
 	searching := time.Duration(m.chat.CountRoomReminders()) * costOfName
-	m.charge(&m.turns.people[a.fetch.place], reading, searching+time.Duration(l.size())*costOfReading)
+	m.shares.chargeRead(m, a.fetch.place, searching+time.Duration(l.size())*costOfReading)
 	m.respondNow(a, Reply{Scheduled: &l})
 }

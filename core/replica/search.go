@@ -305,7 +305,7 @@ func (m *Machine) matched(in Matched, out *Output) {
 		return
 	}
 	f := m.fetches.remove(in.ID)
-	m.charge(&m.turns.people[f.place], reading, in.Took)
+	m.shares.chargeRead(m, f.place, in.Took)
 	switch {
 	case f.call == nil: // the caller has disconnected
 		m.done(&f)

@@ -257,9 +257,8 @@ func TestSnapshotIsRetransmittedOnlyAfterALoss(t *testing.T) {
 
 // The acknowledgement of a duplicate is no evidence of a loss, so a needless retransmission doesn't cause another.
 func TestDuplicateChunkCausesNoRetransmission(t *testing.T) {
-	m := &Machine{}
 	tr := transfer{sent: 100, flow: flow{minLatency: time.Second}}
-	m.rewind(&tr)
+	tr.rewind()
 	tr.flow.noteSent(0, 100)
 	tr.noteAck(time.Second, 100) // the original
 	tr.acked = 100
@@ -280,7 +279,7 @@ func TestChunkSizeFollowsQueueingDelay(t *testing.T) {
 	} {
 		tr.flow.noteSent(0, 1)
 		tr.noteAck(time.Duration(step.latencyMs)*time.Millisecond, 1)
-		if got := m.chunkSize(&tr) >> 10; got != step.wantKiB {
+		if got := tr.chunkSize(m) >> 10; got != step.wantKiB {
 			t.Errorf("step %d: chunks of %d KiB, want %d", i, got, step.wantKiB)
 		}
 	}

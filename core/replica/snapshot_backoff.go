@@ -19,20 +19,20 @@ type rejection struct {
 
 // noteRejection starts to wait for more space. Deleting the staged part of the snapshot must not count as a gain, or a
 // large corrupt snapshot would be sent again and again without a pause.
-func (m *Machine) noteRejection(a *arriving) {
-	m.courier.rejection = rejection{a.from, m.room.free + int64(a.snap.Size) + m.cfg.HardSpace}
+func (c *courier) noteRejection(m *Machine, a *arriving) {
+	c.rejection = rejection{a.from, m.room.free + int64(a.snap.Size) + m.cfg.HardSpace}
 }
 
 // announceSpace notifies the sender of a rejected snapshot once there is clearly more space.
-func (m *Machine) announceSpace(out *Output) {
-	if r := m.courier.rejection; r.sender != 0 && m.room.free >= r.retryFree {
-		m.courier.rejection = rejection{}
+func (c *courier) announceSpace(m *Machine, out *Output) {
+	if r := c.rejection; r.sender != 0 && m.room.free >= r.retryFree {
+		c.rejection = rejection{}
 		m.answerChunk(r.sender, store.Snapshot{}, ChunkAck{}, out)
 	}
 }
 
 // resetBackoff allows an export immediately, and makes the pause after the next failure the shortest one.
-func (m *Machine) resetBackoff() {
-	m.courier.retryAt = 0
-	m.courier.refusals = 0
+func (c *courier) resetBackoff() {
+	c.retryAt = 0
+	c.refusals = 0
 }

@@ -58,17 +58,17 @@ const (
 )
 
 // chunkSize returns the current chunk size of a transfer.
-func (m *Machine) chunkSize(t *transfer) uint64 {
+func (t *transfer) chunkSize(m *Machine) uint64 {
 	return uint64(max(m.cfg.Chunk>>(chunkDoublings-t.flow.doublings), min(m.cfg.Chunk, smallestChunk)))
 }
 
 // needsProbe reports whether unacknowledged data may still be in transit, so that the sender should probe instead of
 // retransmitting.
-func (m *Machine) needsProbe(t *transfer) bool {
+func (t *transfer) needsProbe() bool {
 	return t.sent > t.acked && t.flow.state != probeAnswered
 }
 
-func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
+func (t *transfer) sendProbe(m *Machine, now time.Duration, out *Output) {
 	t.flow.state = probing
 	t.flow.probes++
 	t.resend = now + resendAfter
@@ -78,9 +78,9 @@ func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
 // withholdsAck reports whether the receiver should ignore a probe because it is still writing a chunk or checking the
 // sender's history. An acknowledgement without progress would make the sender assume that the chunk was lost. The
 // receiver still responds just often enough to keep the sender from giving up.
-func (m *Machine) withholdsAck(now time.Duration) bool {
-	a := m.courier.arriving
-	return (m.courier.staging || !a.checked) && now < a.ackedAt+maxAckWithholding
+func (c *courier) withholdsAck(now time.Duration) bool {
+	a := c.arriving
+	return (c.staging || !a.checked) && now < a.ackedAt+maxAckWithholding
 }
 
 // noteAck updates the flow control state for an acknowledgement of next bytes. It must be called before t.acked is
@@ -118,7 +118,7 @@ func (f *flow) noteSent(now time.Duration, end uint64) {
 }
 
 // rewind prepares to retransmit the unacknowledged chunks.
-func (m *Machine) rewind(t *transfer) {
+func (t *transfer) rewind() {
 	before := t.flow
 	t.flow.restart()
 	t.flow.probes = before.probes

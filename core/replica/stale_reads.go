@@ -70,5 +70,5 @@ func (m *Machine) readStale(now time.Duration, c *Call, out *Output) {
 			Why: m.cfg.Raft.ID.String() + ": " + why}, out)
 		return
 	}
-	m.await(c)
+	m.turns.await(c)
 }

@@ -23,12 +23,12 @@ type entryStopList struct {
 
 // reportStops returns the list for the entry that was just applied, or nil if its response has none. caller is 0 for an
 // operator.
-func (m *Machine) reportStops(caller chat.UID, cmd chat.Command) *chat.StopList {
+func (lists *recentStopLists) reportStops(m *Machine, caller chat.UID, cmd chat.Command) *chat.StopList {
 	if m.outcome.Result.Code != chat.OK || !chat.ReportsStops(cmd) {
 		return nil
 	}
 	list := m.chat.ReportStops(caller, cmd, &m.outcome)
-	m.stopLists = m.stopLists.with(m.applied, list)
+	*lists = lists.with(m.applied, list)
 	return list
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -68,4 +69,12 @@ func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 	if x.entry = proposeBackgroundStep(m, step, out); x.entry == 0 {
 		x.nextAt = m.now + proposalRetryDelay
 	}
+}
+
+// summary describes the state for Machine.Hash. It is empty if there is no backlog.
+func (x *threadIndexer) summary(m *Machine) string {
+	if !m.chat.ThreadIndex().HasBacklog() {
+		return ""
+	}
+	return fmt.Sprint(x.read.id, x.entry, x.nextAt)
 }

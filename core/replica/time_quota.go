@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"maps"
 	"time"
 
 	"parley/core/chat"
@@ -89,8 +90,7 @@ func (s *shares) isOnlyActiveAccount(uid chat.UID, now time.Duration) bool {
 }
 
 // charge charges the cost of some work to a user's time quota.
-func (m *Machine) charge(p *userQueue, kind workKind, cost time.Duration) {
-	s := &m.shares
+func (s *shares) charge(m *Machine, p *userQueue, kind workKind, cost time.Duration) {
 	u := usage{p.who.uid, kind}
 	small := cost < freeCostBelow && p.open <= 1 && len(p.queue) == 0
 	isUnlimited := m.cfg.Share <= 0 || m.cfg.Share >= 100
@@ -103,10 +103,19 @@ func (m *Machine) charge(p *userQueue, kind workKind, cost time.Duration) {
 	s.full[u] = min(max(s.full[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*quotaWindow)
 }
 
+// chargeRead charges the cost of reading to the user in a slot of the fair queue.
+func (s *shares) chargeRead(m *Machine, slot int, cost time.Duration) {
+	s.charge(m, &m.turns.people[slot], reading, cost)
+}
+
+// chargeWrite charges the cost of writing to an account, whether or not it has a slot in the fair queue.
+func (s *shares) chargeWrite(m *Machine, uid chat.UID, cost time.Duration) {
+	s.charge(m, &userQueue{who: who{uid: uid}}, writing, cost)
+}
+
 // isOverQuota reports whether a user has to wait before doing more work of this kind. If so, it also schedules a
 // wake-up for the end of the wait.
-func (m *Machine) isOverQuota(p *userQueue, kind workKind) bool {
-	s := &m.shares
+func (s *shares) isOverQuota(m *Machine, p *userQueue, kind workKind) bool {
 	until := s.full[usage{p.who.uid, kind}] - quotaWindow
 	if until <= m.now || m.resigning {
 		return false
@@ -124,11 +133,11 @@ func (s *shares) deadline() time.Duration {
 
 // resumeThrottledReads requeues all throttled users' reads once the earliest wait has ended. Commands don't need this,
 // because they are retried in every Step.
-func (m *Machine) resumeThrottledReads() {
-	if m.now < m.shares.deadline() {
+func (s *shares) resumeThrottledReads(m *Machine) {
+	if m.now < s.deadline() {
 		return
 	}
-	m.shares.wakeAt = 0
+	s.wakeAt = 0
 	for i := range m.turns.people {
 		if p := &m.turns.people[i]; p.isOverTimeQuota {
 			p.isOverTimeQuota = false
@@ -140,7 +149,7 @@ func (m *Machine) resumeThrottledReads() {
 // share splits a batch into the commands that can be proposed now and those that must wait. A command waits if its user
 // is over the time quota or already has too many uncommitted bytes in the log. Otherwise, every other user's next
 // message would be delayed until all of those bytes were on disk.
-func (m *Machine) share(batch []waiting) (now, later []waiting) {
+func (s *shares) share(m *Machine, batch []waiting) (now, later []waiting) {
 	t := &m.turns
 	n := 0
 	for i := range batch {
@@ -149,7 +158,7 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 			p := &t.people[c.place]
 			if p.commandsDeferred = p.commandsDeferred ||
 				(p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > m.cfg.Limits.UncommittedBytesPerUser) ||
-				m.isOverQuota(p, writing); p.commandsDeferred {
+				s.isOverQuota(m, p, writing); p.commandsDeferred {
 				later = append(later, batch[i])
 				continue
 			}
@@ -166,7 +175,7 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	// Charge only after the batch is chosen, so that a user's commands stay together and need only one disk sync.
 	for i := range batch[:n] {
 		if c, ok := t.openCalls[key{batch[i].call.Conn, batch[i].call.ID}]; ok {
-			m.charge(&t.people[c.place], writing,
+			s.charge(m, &t.people[c.place], writing,
 				costOfRequest+time.Duration(c.bytes+len(batch[i].evidence.Activity))*costOfWriting)
 		}
 	}
@@ -176,19 +185,27 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 
 // mayHash reports whether a call's password may be hashed now, and charges the user for it if so. Correct passwords are
 // charged too, because they take as long to hash as wrong ones.
-func (m *Machine) mayHash(c *Call) bool {
+func (s *shares) mayHash(m *Machine, c *Call) bool {
 	k := key{c.Conn, c.ID}
 	ticket, ok := m.turns.openCalls[k]
 	if !ok || ticket.hashQueued || m.cfg.Share <= 0 {
 		return true
 	}
 	p := &m.turns.people[ticket.place]
-	if p.pendingHashes >= m.cfg.Limits.HashesPerUser || m.isOverQuota(p, hashing) {
+	if p.pendingHashes >= m.cfg.Limits.HashesPerUser || s.isOverQuota(m, p, hashing) {
 		return false
 	}
-	m.charge(p, hashing, costOfPassword)
+	s.charge(m, p, hashing, costOfPassword)
 	p.pendingHashes++
 	ticket.hashQueued = true
 	m.turns.openCalls[k] = ticket
 	return true
 }
+
+func (s *shares) clone() shares {
+	c := *s
+	c.full = maps.Clone(s.full)
+	return c
+}
+
+func (s *shares) addUsage(u *Usages, l *Limits) { u.Add("time quotas", len(s.full), l.RateBuckets) }

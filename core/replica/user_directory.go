@@ -39,7 +39,7 @@ func (q ListPeople) answer(m *Machine, a asking) {
 			people.List = append(people.List, p)
 		}
 	}
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(people.size())*costOfReading+m.costOfVisibilityCheck(a.uid))
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(people.size())*costOfReading+m.costOfVisibilityCheck(a.uid))
 	m.respondNow(a, Reply{People: &people})
 }
 

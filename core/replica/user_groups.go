@@ -32,7 +32,7 @@ func (ListUserGroups) price(m *Machine) (messages, bytes int) {
 
 func (q ListUserGroups) answer(m *Machine, a asking) {
 	page := q.page(m.chat, a.uid)
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(page.size())*costOfReading+m.costOfVisibilityCheck(a.uid))
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(page.size())*costOfReading+m.costOfVisibilityCheck(a.uid))
 	m.respondNow(a, Reply{UserGroups: &page})
 }
 
