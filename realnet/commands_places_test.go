@@ -63,7 +63,7 @@ func wantPlaces(t *testing.T) {
 		{signIns, "internal/terminal/cluster/login.go", "chat.%s{", ``},
 		{signIns, "sim/internal/check/accounts.go", "chat.%s", ``},
 		{fieldsOf[replica.Reply](), "realnet/wire/wire_test.go", "%s:", `Conn Long Check File Survey`},
-		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/reply_size.go", "r.%s != nil",
+		{fieldsOf[replica.Reply](reflect.Pointer), "core/replica/accounting.go", "r.%s != nil",
 			`Identity Invites Notify File Survey Preview Email`},
 		{fieldsOf[chat.Message](), "realnet/wire/wire_test.go", "%s:", ``},
 		{fieldsOf[chat.Message](), "internal/terminal/event", ".%s", `Index Time Date Chain Program Blocks`},

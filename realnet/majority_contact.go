@@ -10,7 +10,7 @@ import (
 )
 
 // The replica stops serving stale reads some time after its last contact with a majority: see
-// core/replica/stale_reads.go. Its monotonic clock restarts with the process, so the server saves the time of the last
+// core/replica/timeouts.go. Its monotonic clock restarts with the process, so the server saves the time of the last
 // contact in a file.
 
 // recallContact configures the replica with how long it was already cut off before this start.

@@ -10,7 +10,7 @@ import (
 )
 
 // purger physically removes erased data from this server's store and search index when the replica requests it: see
-// core/replica/purge.go. It has one worker goroutine.
+// core/replica/erase_purge.go. It has one worker goroutine.
 type purger struct {
 	server    *Server
 	worker    *storeWorkers

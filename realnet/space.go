@@ -22,7 +22,7 @@ import (
 // done here is to look, and to keep a ballast: a file that holds a place. On a disk that somebody
 // filled to the brim a server could not even start to make room. Then the ballast goes, and what it held
 // is for elections and for copying the log, not for messages: as long as it is missing, the machine is
-// told of so much less. The only voter also asks for parts of it, to erase (core/replica/space_reserve.go).
+// told of so much less. The only voter also asks for parts of it, to erase (core/replica/disk_space.go).
 
 const (
 	softSpace  = 64 << 20 // below this commands are refused …

@@ -18,7 +18,7 @@ import (
 //     content.
 //  2. If more than one message is affected, the leader sweeps: it reads the rows and commits small steps that delete
 //     them (erase_delete.go) or blank them (erase_blank.go).
-//  3. Each server purges the remaining bytes from its own log and files (core/replica/purge.go).
+//  3. Each server purges the remaining bytes from its own log and files (core/replica/erase_purge.go).
 //
 // Only the first stage is visible to clients, so responses do not depend on how far the other stages have progressed.
 // The sweep goes through the log, so all replicas change the same rows at the same position and their digests stay

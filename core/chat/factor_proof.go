@@ -7,7 +7,7 @@ import "cmp"
 // Each of these may be used only once, and guesses must be limited. A server that tracked this in its own memory would
 // accept a code again after a restart or failover. However, Apply has neither a wall clock nor cryptography.
 //
-// The work is therefore split. The leader's shell verifies the proof (core/replica/auth_proof.go) and records the
+// The work is therefore split. The leader's shell verifies the proof (core/replica/admission_proofs.go) and records the
 // result in the entry, such as the time step that a code belongs to. Apply then checks that result against the
 // replicated state. A code must be for a later time step than the last accepted code, a recovery code must still be on
 // the account's list, and a passkey challenge must not predate the account's last use of a passkey.

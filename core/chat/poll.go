@@ -12,7 +12,7 @@ import (
 // such an edit.
 //
 // Apply cannot read the text that an edit replaces, so the leader passes that text's ballot as evidence
-// (core/replica/polls.go). A ballot consists of checksums, which keeps the replaced text out of the log.
+// (core/replica/evidence.go). A ballot consists of checksums, which keeps the replaced text out of the log.
 
 // PollHasVotes means that an edit would change the meaning of a vote. While a message has a number reaction such as
 // 2️⃣, an edit cannot change the poll's question, or add, change or remove the option with that number.

@@ -18,7 +18,7 @@ type arriving struct {
 	waiting []Chunk       // for their turn
 	at      time.Duration // when something new of it last came
 	ackedAt time.Duration // when the sender last got an acknowledgement, or began
-	checked bool          // it may be staged: see snapshot_history_check.go
+	checked bool          // it may be staged: see rollback.go
 }
 
 // Arriving says how many bytes of a snapshot from another replica are staged, and its size. Both are 0 if none is on its way.

@@ -50,7 +50,7 @@ type Config struct {
 
 	BusyDelay time.Duration // is added to EffectDelay after a batch with DigestEvery/4 hot rows or more, such as large rooms make
 
-	BroadcastBytes int // that one message of send-rate may deliver to the members of a room: see broadcast.go. 0: any
+	BroadcastBytes int // that one message of send-rate may deliver to the members of a room: see admission_broadcast.go. 0: any
 
 	TakeBursts bool // no command waits for the pause after a broadcast
 
@@ -69,10 +69,10 @@ type Config struct {
 	Fork uint64
 
 	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go.
-	// 0: DefaultSurveyWait. Off disables the survey and the check in snapshot_history_check.go.
+	// 0: DefaultSurveyWait. Off disables the survey and the check in rollback.go.
 	SurveyWait time.Duration
 
-	// AbsentAfter is how long a voter must be silent before a quick restart stops waiting for it: see rejoin_pledges.go.
+	// AbsentAfter is how long a voter must be silent before a quick restart stops waiting for it: see rejoin_absent_voters.go.
 	// 0: DefaultAbsentAfter. Off disables pledges.
 	AbsentAfter time.Duration
 	Absent      []raft.ID // the last result of Machine.AbsentToStore that the shell saved

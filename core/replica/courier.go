@@ -39,7 +39,7 @@ type courier struct {
 	term     raft.Term       // … in which term, at most
 	tellAt   time.Duration   // when others than the sender hear of it again
 
-	rejection rejection // see snapshot_backoff.go
+	rejection rejection // see transfer_flow_control.go
 }
 
 type spool struct {

@@ -13,10 +13,8 @@
 //
 //   - input.go: every input and output. Read this file first.
 //   - machine.go, config.go: the state, New and Step.
-//   - limits.go: the limits on memory and work, and the current usage.
-//   - duties.go: the background work at the end of each Step, and its deadlines.
-//   - consensus.go, cluster_time.go: Raft's outputs, messages from peers and log compaction.
-//   - apply.go: applying log entries to the state.
+//   - background_tasks.go: the background work at the end of each Step, and its deadlines.
+//   - consensus.go, apply.go: Raft's outputs, messages from peers, log compaction and applying entries.
 //   - status.go, check.go: status for shells and invariants for checkers.
 //
 // # Commands
@@ -25,32 +23,35 @@
 // is correct. It rejects a command based on its state only after a read index has shown that the state is current.
 //
 //   - door.go, callers.go: admission control, and the calls that are waiting for each entry.
-//   - password.go, password_throttle.go, password_reset.go, rate.go, broadcast.go: passwords and rate limits.
-//   - auth_proof.go, two_factor.go: 2FA and authentication methods other than passwords.
-//   - login_address.go: signing in with an email address.
-//   - evidence.go, own_message_count.go: the data that the leader reads from the store before proposing a command.
-//   - interactions.go: the evidence for a click, the list of slash commands, and the duty that expires interactions.
-//   - polls.go: keeps the evidence for an edit current, so that a vote keeps its meaning.
+//   - password.go, admission_passwords.go, admission_proofs.go: passwords, 2FA and other authentication methods.
+//   - rate.go, admission_broadcast.go: rate limits.
+//   - evidence.go, evidence_own_messages.go: the data that the leader reads from the store before proposing a command.
+//   - interactions.go: buttons and slash commands.
 //   - operator.go: operator commands.
+//   - revocation.go: what ending an account's access would stop, and what it has stopped.
 //
 // # Queries
 //
 //   - query.go: the list of queries.
-//   - read.go, stale_reads.go: linearizable reads and stale reads.
-//   - fair_queue.go, reply_size.go, time_quota.go, connection_limits.go: fair sharing of the store, CPU time and connections.
-//   - fetch.go, edits.go, activity.go, mentions.go: loading messages with their edits, activities and mentions.
-//   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
-//   - thread_indexer.go: the duty that indexes unread threads after an upgrade.
-//   - rooms.go, user_directory.go, preferences.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
-//     account_belongings.go: queries that are served from memory.
-//   - stop_lists.go: what a command that ends access has stopped, for its response.
+//   - read.go, timeouts.go: linearizable reads, stale reads, and longer timeouts in a slow cluster.
+//   - fetch.go, fetch_edits.go, fetch_mentions.go: loading messages with their edits, activities and mentions.
+//   - query_history.go, query_history_threads.go, query_message_lists.go, query_search.go, query_moderation.go: queries
+//     that read the store.
+//   - query_rooms.go, query_directory.go, query_personal.go, query_admin.go: queries that are served from memory.
+//   - thread_indexer.go: the task that indexes unread threads after an upgrade.
+//
+// # Sharing a server between users
+//
+//   - accounting.go: whom a call is charged to, what it costs, and the usage of each limit.
+//   - fair_queue.go, fair_reads.go, fair_responses.go, fair_time_quota.go: fair shares of calls, reads, memory and time.
+//   - shell_connections.go: the policies with which a shell limits and paces connections.
 //
 // # Feeds
 //
 //   - feeds.go, load.go: turning the sequence numbers of core/feed into events, either live or from stored rows.
 //   - presence.go: recording devices' acknowledgements in the log.
-//   - typing.go: typing indicators.
-//   - older_client.go: substitutes for events that an older client does not support.
+//   - feeds_live.go: unread counts, reactions and typing indicators, which are not events.
+//   - feeds_older_clients.go: substitutes for events that an older client does not support.
 //
 // # The store
 //
@@ -60,49 +61,48 @@
 //
 //   - save.go, overlay.go: writing to the store.
 //   - store_read.go: reading rows while the state keeps changing. All reads must use this file.
-//   - space.go, space_reserve.go, disk_stall.go, stop.go: handling a full, stalled or failed disk.
-//   - retain_log.go: keeping entries for continuous backup.
-//   - adaptive_timeout.go: extending request timeouts in a slow cluster.
+//   - space.go, disk_space.go: handling a full disk, and keeping entries for continuous backup.
+//   - disk_stall.go, stop.go: handling a stalled or failed disk.
 //
 // # Snapshots
 //
 // A snapshot is streamed from one store to another in chunks, so the state machine never holds all of it in memory.
 //
-//   - restore_log.go: the entries that follow the snapshot with which a restored cluster begins.
-//   - courier.go, snapshot_flow_control.go, snapshot_backoff.go, arriving.go: sending and receiving snapshots.
+//   - courier.go, arriving.go: sending and receiving snapshots.
+//   - transfer_flow_control.go: pacing snapshots and log repairs on slow links.
 //
 // # Corruption and rollbacks
 //
 //   - digests.go, scrub.go: detecting corrupt rows.
-//   - quarantine.go, mend.go, log_repair_backoff.go, repair_backup.go, salvage.go: repairing the rows and the log.
+//   - quarantine.go, mend.go, repair_backup.go: repairing the rows and the log from peers.
+//   - offline.go: building rows and a log for a salvage or a restore, without a running replica.
 //   - witness.go, rollback.go: detecting that one server or the whole cluster was rolled back to an older copy.
-//   - rejoin.go, rejoin_pledges.go, snapshot_history_check.go: surviving a rollback that no peer can prove, and preserving
-//     the last copy of data that the other servers have lost.
+//   - rejoin.go, rejoin_absent_voters.go: surviving a rollback that no peer can prove.
 //
 // # Membership and versions
 //
-//   - members.go, membership_plan.go: membership changes.
-//   - feature_levels.go: feature levels, and the floor below which a replica serves nothing.
+//   - members.go, members_plan.go: membership changes.
+//   - feature_levels.go: feature levels, and the minimum level below which a replica serves nothing.
 //   - drain.go, resign.go: moving clients and transferring leadership before a shutdown.
-//   - failure_detector.go, reconnect_pacing.go: tracking unreachable members, and pacing the arrival of their clients.
+//   - failure_detector.go: tracking unreachable members.
 //
 // # Parts in internal packages
 //
-// The files listed so far define methods of Machine and share its state. A part, in contrast, owns its state and sees
-// the replica only through a host interface, as described in package internal/part. Write every new duty as such a
-// package. Each package comment explains the part's protocol, and these files connect the parts to the replica:
+// A part is a type that owns its state and is stored in one field of Machine. Only the part's own files access its
+// fields. A part in an internal package also sees the replica only through a host interface, as described in package
+// internal/part. Write every new background task as such a package. Each package comment explains the part's protocol,
+// and these files connect the parts to the replica:
 //
-//   - host.go: the host methods that several parts share.
 //   - files_host.go, files_shell.go, files_queries.go: internal/files, which replicates attachments.
-//   - notify_host.go, notify_shell.go, notify_calls.go: internal/notify, which sends push notifications.
+//   - notify_host.go, notify_queries.go: internal/notify, which sends push notifications.
 //   - mail.go: internal/mailer, which sends email.
-//   - clock_host.go: internal/wallclock, which provides dates and time zones.
-//   - refresh_host.go: internal/refresh, which renews SSO sessions.
-//   - auto_raise_host.go: internal/autoraise, which raises the feature level without an operator.
+//   - hosts.go: the host methods that several parts share; internal/wallclock, which provides dates and time zones; and
+//     internal/refresh, which renews SSO sessions.
+//   - feature_levels.go: internal/autoraise, which raises the feature level without an operator.
 //
 // This package re-exports the types that a part exchanges with the shell, mostly as aliases. An Input or a Query must
-// be a defined type instead, because input logs store type names such as "replica.FileDone". To see the fields of a
-// re-exported type, run go doc on the internal package.
+// be a defined type instead, because it needs this package's methods. To see the fields of a re-exported type, run go
+// doc on the internal package.
 //
 // # Parts in this package
 //
@@ -125,31 +125,29 @@
 //
 // # Erasure
 //
-//   - erase.go: the state shared by expiry, sweeping and purging.
+//   - erase.go: the shared state, the list of erased messages, and erasing the addresses of expired invitations.
 //   - erase_expire.go: the leader finds messages that are past their retention period.
 //   - erase_sweep.go: the leader deletes erased rows in small batches.
-//   - purge.go: each replica removes the remaining traces from its log and its files.
-//   - expire_invitations.go: the leader erases the addresses of expired invitations.
-//   - erase_queries.go: erasure previews and the list of erased messages.
+//   - erase_purge.go: each replica removes the remaining traces from its log and its files.
+//   - erase_preview.go: erasure previews.
 //
 // State: erasure.
 //
 // Entry points: expire, expireDeadline, sweep, sweepDeadline, purge, purgeDeadline, purged, applied, installed, status,
 // summary, readers, survey, previewFetched, pinCount, pinsFetched, expireInvitations, invitationsDeadline.
 //
-// Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, store, turns.
+// Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, shares, store.
 //
 // # Relayed posts
 //
-//   - relay.go: forwarding commands without a device to the leader until they are applied.
-//   - webhooks.go, import.go: posts from webhooks and bots, and imported messages.
-//   - bot_commands.go: posts that carry a command.
-//   - bot_layout.go: locating the attachments in a bot's message.
+//   - relay.go: forwarding commands without a device, such as imported messages, to the leader until they are applied.
+//   - relay_posts.go: posts from webhooks and bots.
+//   - relay_bot_commands.go: posts that carry a command, and locating the attachments in a bot's message.
 //
 // State: relays.
 //
 // Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating,
 // entryOf, answer, needsNoRead, layoutFetched, addUsage.
 //
-// Uses: comparing, date, door, raft, role, room, turns.
+// Uses: comparing, date, door, levels, raft, role, room, shares, turns.
 package replica

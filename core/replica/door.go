@@ -50,10 +50,10 @@ type waiting struct {
 	lookup   lookup    // what is still to be read for the evidence
 	// reservesBlocks is set once the command is known to read a message's buttons: see interactions.go.
 	reservesBlocks bool
-	// address is the email address that the client sent in a Login, if any: see login_address.go.
+	// address is the email address that the client sent in a Login, if any: see admission_passwords.go.
 	address string
 
-	post *chat.Post // that carries the command, if no device gives it: see bot_commands.go
+	post *chat.Post // that carries the command, if no device gives it: see relay_bot_commands.go
 	own  ownEntry   // that goes into the log in its place, if no device gives it: see scheduler.go
 }
 

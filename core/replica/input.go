@@ -189,7 +189,7 @@ type Call struct {
 
 	Anchor session.Anchor // the newest that the client got: rollback.go
 
-	Way     chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see auth_proof.go
+	Way     chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see admission_proofs.go
 	Passkey string   // with chat.ByPasskey: the id of the credential that the proof names
 
 	// Bot says that there is no device, and that Token is the hash of a bot's token. Only the shell sets it, for the queries of forBots.
@@ -419,7 +419,7 @@ type PeerMessage struct {
 	Operator *chat.ByOperator // to the leader: see operator.go
 	Change   *ChangeRequest   // to the leader, and …
 	Changed  *ChangeAnswer    // … back: see members.go
-	Typist   *Typist          // to all: see typing.go
+	Typist   *Typist          // to all: see feeds_live.go
 
 	Files   *FileReport       // to all: see internal/files
 	Reserve *chat.ReserveFile // to the leader: see internal/files
@@ -428,7 +428,7 @@ type PeerMessage struct {
 	Clock *ClockMessage // from the leader, and back: see internal/wallclock
 
 	Survey  *LogSurvey    // from a restarted replica, and back: see rejoin.go
-	History *HistoryCheck // to the sender of a snapshot, and back: see snapshot_history_check.go
+	History *HistoryCheck // to the sender of a snapshot, and back: see rollback.go
 
 	Raise *RaisePoll // from the leader, and back: see internal/autoraise
 }
@@ -461,7 +461,7 @@ type Chunk struct {
 }
 
 // ChunkAck says how much of the snapshot at Mark has arrived without gaps. An empty one announces free space: see
-// snapshot_backoff.go.
+// transfer_flow_control.go.
 type ChunkAck struct {
 	Mark    raft.Mark
 	Whole   [32]byte
@@ -545,7 +545,7 @@ const (
 	WrongGuess       // a password, token or reset code for account Name was wrong. Name is empty if there is no such account
 	GuessRefused     // the same for one that was not looked at, after too many wrong ones
 	WrongCode        // the password or reset link for account Name was right, but its one-time or recovery code was refused
-	BallastWanted    // the shell is to release some of its ballast, and then send Disk: see space_reserve.go
+	BallastWanted    // the shell is to release some of its ballast, and then send Disk: see disk_space.go
 	DiskStalled      // a Save has been out for Config.StallAfter, so the replica has stopped serving: see disk_stall.go
 	DiskBack         // that Save is answered, and the replica serves again
 	BackupWanted     // the shell is to take a backup before the feature level rises, and then send BackedUp
@@ -579,12 +579,12 @@ type Output struct {
 
 	FileJobs []FileJob // see files_shell.go
 
-	Notifications []Notification // see notify_shell.go
-	Clock         *ClockQuery    // see clock_host.go
+	Notifications []Notification // see notify_host.go
+	Clock         *ClockQuery    // see hosts.go
 
-	Purge *Purge // see purge.go
+	Purge *Purge // see erase_purge.go
 
-	Proofs    []CheckProof // see auth_proof.go
+	Proofs    []CheckProof // see admission_proofs.go
 	Refreshes []Refresh    // see internal/refresh
 
 	Mails []Mail // see mail.go

@@ -2,7 +2,7 @@
 //
 // The index is derived from the stored rows and nothing else depends on it, so it is deleted and rebuilt if anything
 // goes wrong. It returns only references to entries. The replica then reads the messages from its store and checks
-// permissions again (core/replica/search.go). Erased messages are removed from both the results and the index file
+// permissions again (core/replica/query_search.go). Erased messages are removed from both the results and the index file
 // (erasure.go).
 package search
 

@@ -1,7 +1,7 @@
 // Package ssoworker makes a server's requests to the SSO identity provider.
 //
 // The replica can't use the network or verify signatures, so it asks the worker to exchange a sign-in's authorisation
-// code for claims (core/replica/auth_proof.go) or to use a refresh token (core/replica/internal/refresh). The worker
+// code for claims (core/replica/admission_proofs.go) or to use a refresh token (core/replica/internal/refresh). The worker
 // returns the claims, and the replica decides whether they admit the user. Package openid implements the protocol.
 //
 // The worker also builds the redirects for browsers, handles back-channel logout, and runs the tests of parleyd sso.
