@@ -1,7 +1,7 @@
 // Package realnet is the server: it connects a replica of the core to sockets, disks and clocks, and decides nothing.
-// It also has what operators do with a server's directory.
 //
-// The client is in package realnet/client, and keys and invitations are in realnet/trust.
+// The client is in package realnet/client, and keys and invitations are in realnet/trust. realnet/serverdir creates a
+// server's data directory, realnet/operator administers a running server, and realnet/offline reads a stopped one.
 //
 // # The server
 //
@@ -25,65 +25,66 @@
 //
 // # The parts
 //
-// The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
+// Each part's files share a prefix, except for the oldest ones. Start with server.go and loop.go.
 //
-//	server.go loop.go fatal_error.go gathered.go commit_notices.go loop_keepalive.go loop_notes.go loop_waits.go
-//	settings.go exposure.go safe_defaults.go published_trial.go
+// Server: opens and stops a server, classifies the errors that stop it, and connects its background workers.
 //
-// The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
+//	server.go server_errors.go server_disk_failure.go server_workers.go
 //
-//	recovery_leftovers.go
+// Loop: runs the replica, commits in groups, and takes calls from other goroutines.
 //
-// The store: saves, snapshots, purges, the search index, free space, and which failures may soon be over.
+//	loop.go gathered.go loop_calls.go loop_commit_notices.go loop_events.go loop_keepalive.go loop_waits.go
 //
-//	keeper.go snapshots.go purge.go search.go space.go shortage.go
+// Store: saves, snapshots, free space and purges.
 //
-// Connections: the port that clients and peers share, and its limits. A guest is here any connection but a peer's.
+//	keeper.go snapshots.go space.go store_purge.go
 //
-//	addresses.go public_addresses.go grpc.go tls.go limits.go connection_limits.go buffers.go
+// Settings: publishes the cluster's settings, and overrides unsafe values that nobody chose.
 //
-// Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
+//	settings.go settings_defaults.go settings_trial.go
 //
-//	peers.go detour.go tunnel.go handshake.go accept.go peer_keys.go feature_levels.go majority_contact.go
-//	auto_raise.go floor_copy.go
+// Feature levels: exchanges them with peers, and raises the cluster's level.
 //
-// Members: which servers may link, and how they join and leave.
+//	levels.go levels_auto_raise.go
 //
-//	roster.go dns_cache.go member_change.go join.go join_progress.go
+// Connections: the port that clients and peers share, and its limits. A "guest" is any connection except a peer's.
 //
-// Rollbacks and copies: notices a directory that was rolled back or runs twice, and a cluster that has a successor.
+//	grpc.go conn_addresses.go conn_tls.go conn_limits.go conn_buffers.go
 //
-//	lives.go witness.go rejoin.go rejoin_absent.go clone_detection.go successor.go
+// Peers: both ends of a link between servers, and routes around a broken link.
 //
-// Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
+//	peers.go accept.go peer_handshake.go peer_keys.go peer_detour.go peer_tunnel.go peer_link_quality.go
 //
-//	session.go session_stream.go outbox.go outbox_gate.go push_filter.go heartbeats.go
+// Members: which servers may connect, and how they join and leave.
 //
-// Signing in: checks passwords, 2FA and SSO (realnet/internal/ssoworker) outside the loop, and logs wrong guesses.
+//	member_roster.go member_join.go
 //
-//	passwords.go second_factors.go sso_host.go guess_log.go gateway_links.go
+// Restarts: what a server remembers across them, and detection of a rolled-back, cloned or replaced data directory.
 //
-// The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
+//	lives.go witness.go restart_voting.go restart_records.go restart_clones.go restart_successor.go
 //
-//	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go gateway_bot_errors.go
-//	gateway_delivery.go gateway_reached.go gateway_timeout.go session_forward.go forward_quota.go
-//	gateway_pages.go gateway_sso.go passkey_advice.go
+// Sessions: a client's incoming frames, its outgoing queue, and forwarding its commands to the leader.
 //
-// Attachments: connects realnet/internal/attachments to the server, to peers, to operators and to the gateway.
+//	session.go outbox.go session_stream.go session_pushes.go session_heartbeats.go session_forward.go
 //
-//	file_host.go file_fetch.go gateway_files.go bucket.go file_admin.go file_operator.go file_tools.go emoji_version.go
+// Sign-in: checks passwords and 2FA outside the loop, and limits guessing.
 //
-// Workers: what they need of a server (realnet/internal/worker). Push notifications are in realnet/internal/pushworker.
+//	passwords.go signin_factors.go signin_guesses.go
 //
-//	worker_host.go
+// Gateway: the server's API for the web app, webhooks and the Web API.
 //
-// Email: connects realnet/internal/mailworker to the server, to operators and to the gateway.
+//	gateway.go gateway_session.go gateway_forward.go gateway_bots.go gateway_services.go gateway_readiness.go
+//	gateway_web_addresses.go
 //
-//	mail_host.go mail_admin.go gateway_mail.go
+// Attachments: connects realnet/internal/attachments to the server and its peers.
 //
-// Operators: both ends of the socket in a server's directory, and what a server says of its state.
+//	file_host.go file_fetch.go
 //
-//	admin.go operator.go operator_reads.go operator_reports.go import.go sso_admin.go domain_revoke.go
-//	status.go tasks.go backup_now.go warnings.go send_times.go save_times.go delivery_times.go
-//	link_quality.go crashes.go disk_failure.go scheduled_status.go paused_status.go
+// Admin socket: the handlers for operators' calls, and the client for imports.
+//
+//	admin.go admin_commands.go admin_reads.go admin_services.go admin_import.go
+//
+// Status: what a server reports about its state, its warnings and its latencies.
+//
+//	status.go status_warnings.go status_send_times.go status_save_times.go status_delivery_times.go
 package realnet

@@ -106,3 +106,22 @@ func (c transferConn) SignedIn() {
 func (c transferConn) Consumed(bytes int) {
 	c.conn.account(func(b *buffered) { b.unread -= messageHead + bytes })
 }
+
+// Bucket is a folder in an object store, such as S3. parleyd supplies the implementation, so that other importers of
+// realnet don't have to link one. Methods may be called concurrently and must time out if the store hangs. Errors are
+// shown to users, so they must not contain credentials.
+type Bucket interface {
+	// Put stores size bytes from r under name. It returns nil only after the store has verified and acknowledged all of
+	// them. It wraps any error from r.
+	Put(ctx context.Context, name string, size int64, r io.Reader) error
+
+	// Get reads an object. It returns fs.ErrNotExist only if the store is working and the object doesn't exist.
+	Get(ctx context.Context, name string) (io.ReadCloser, error)
+
+	// Remove deletes an object. Removing an object that doesn't exist is not an error.
+	Remove(ctx context.Context, name string) error
+
+	// List returns the size of every object whose name starts with prefix, keyed by name. It never returns a partial
+	// list.
+	List(ctx context.Context, prefix string) (map[string]int64, error)
+}

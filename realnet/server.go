@@ -119,7 +119,7 @@ type ServerConfig struct {
 	LogTap *logtap.Tap
 
 	// PublicWeb says that other machines can reach the web app, and FollowsBackupSchedule that the cluster's settings
-	// decide whether this server takes backups. Only parleyd sets them: see safe_defaults.go.
+	// decide whether this server takes backups. Only parleyd sets them: see settings_defaults.go.
 	PublicWeb, FollowsBackupSchedule bool
 
 	// BeforeListen is called when the store is open and the server is about to take its port. It may be nil.

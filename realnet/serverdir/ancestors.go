@@ -18,7 +18,7 @@ import (
 )
 
 // This file records which clusters this one was restored from, and creates the claims that backups and recoveries pass
-// on to a restored cluster. realnet/successor.go uses those claims to stop the old servers.
+// on to a restored cluster. realnet/restart_successor.go uses those claims to stop the old servers.
 
 // Ancestor is a cluster from which this one was restored, directly or indirectly.
 type Ancestor struct {

@@ -26,7 +26,7 @@ import (
 )
 
 // This file has the tokens that let servers join, and what a data directory records about a join. The protocol is in
-// realnet/join.go.
+// realnet/member_join.go.
 
 // JoinToken authorises new servers to join. It contains the members' addresses and keys, and a secret code.
 type JoinToken trust.Invitation

@@ -306,7 +306,7 @@ const (
 //
 // Succession is spoken with TLS between the servers of a cluster and those of one that was made from its data.
 type SuccessionClient interface {
-	// Meet asks who is there, or presents a successor's proof: see realnet/successor.go.
+	// Meet asks who is there, or presents a successor's proof: see realnet/restart_successor.go.
 	Meet(ctx context.Context, in *MeetRequest, opts ...grpc.CallOption) (*MeetReply, error)
 }
 
@@ -334,7 +334,7 @@ func (c *successionClient) Meet(ctx context.Context, in *MeetRequest, opts ...gr
 //
 // Succession is spoken with TLS between the servers of a cluster and those of one that was made from its data.
 type SuccessionServer interface {
-	// Meet asks who is there, or presents a successor's proof: see realnet/successor.go.
+	// Meet asks who is there, or presents a successor's proof: see realnet/restart_successor.go.
 	Meet(context.Context, *MeetRequest) (*MeetReply, error)
 	mustEmbedUnimplementedSuccessionServer()
 }

@@ -78,7 +78,7 @@ func (s *Server) hasAddressOf(o *Server) bool {
 			cmp.Or(s.knownMembers.Server(o.ID).Address, machineIdentity(int(o.ID)).Address) == o.Self.Address)
 }
 
-// canDialByDetour reports whether a third member can connect s to a server that has moved, as in realnet/detour.go.
+// canDialByDetour reports whether a third member can connect s to a server that has moved, as in realnet/peer_detour.go.
 func (s *Server) canDialByDetour(o *Server) bool {
 	return o.Moved && s.knownMembers.Has(o.ID) && slices.ContainsFunc(s.w.healthyMembers(), func(relay *Server) bool {
 		return relay.Up && s.hasAddressOf(relay) && relay.hasAddressOf(o)

@@ -1,0 +1,131 @@
+package realnet
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/core/store"
+	"parley/internal/sys/bounded"
+	"parley/internal/sys/disk"
+	"parley/realnet/internal/datadir"
+	"parley/realnet/offline"
+	"parley/realnet/wire"
+)
+
+// dialed tells the replica the result of dialling the peer's main connection, if the result has changed. A restarted
+// replica uses it to decide how long to wait for the peer before it votes: see core/replica/rejoin.go.
+func (p *peer) dialed(result replica.DialResult, bulk bool) {
+	if !bulk && replica.DialResult(p.lastDial.Swap(uint32(result))) != result {
+		p.server.post(happening{input: replica.Dialed{Peer: p.id, Result: result}})
+	}
+}
+
+// dialFailed handles a failed dial of the peer, other than "connection refused". If the peer refused before, it is now
+// reported as silent. A machine that shuts down refuses connections before it falls silent, and the replica won't
+// pledge to ignore an absent peer while it believes that the peer refuses.
+func (p *peer) dialFailed(err error, bulk bool) {
+	if bulk || errors.Is(err, context.Canceled) {
+		return
+	}
+	if p.lastDial.CompareAndSwap(uint32(replica.DialRefused), uint32(replica.DialSilent)) {
+		p.server.post(happening{input: replica.Dialed{Peer: p.id, Result: replica.DialSilent}})
+	}
+}
+
+// noteAwaitedPeers explains in the log why a restarted server is not voting yet.
+func (l *loop) noteAwaitedPeers(isAlone bool) {
+	wait := l.machine.RestartWait(l.now())
+	if wait.NeedsLearner(l.roster.now()) {
+		l.log.Error("this server is missing messages that a learner has, probably because its disk was rolled back. "+
+			"A learner cannot be elected, so start any voter that is down. Otherwise stop all servers, and run "+
+			"parleyd recover --data LEARNER_DIR on the learner: see docs/operating/recovery.md", "learners", wait.Ahead)
+		return
+	}
+	if awaited, _ := l.machine.Rejoining(); len(awaited) > 0 && !isAlone {
+		l.log.Warn("waiting before voting, because other servers may have messages that are missing here. If this "+
+			"lasts over a minute and they are permanently lost, restart this server to continue without those messages",
+			"servers", awaited)
+	}
+}
+
+func (l *loop) describeRestartWait(reply *wire.StatusReply) {
+	wait := l.machine.RestartWait(l.now())
+	for _, id := range wait.Awaited {
+		reply.AwaitedPeers = append(reply.AwaitedPeers, uint64(id))
+	}
+	for _, id := range wait.Ahead {
+		reply.PeersAhead = append(reply.PeersAhead, uint64(id))
+	}
+}
+
+// timeoutLeftAfterRestartWait returns the remainder of a timeout. A restarted server may delay an election to wait for
+// a silent peer, and the timeout starts when the last such wait ended. The result is negative if the timeout has
+// expired, if there was no such wait, or if this server is draining.
+func (s *Server) timeoutLeftAfterRestartWait(timeout time.Duration) time.Duration {
+	at := time.Duration(s.lastRestartWait.Load())
+	if at == 0 || s.draining.Load() {
+		return -1
+	}
+	return at + timeout - s.now()
+}
+
+// recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
+// behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
+func (s *Server) recallAbsent(cfg *replica.Config, rec *store.Recovered) {
+	cfg.StartDate = s.cfg.WallDate()
+	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.AbsentName), bounded.Record)
+	if err == nil {
+		err = json.Unmarshal(text, &cfg.Absent)
+	}
+	isNew := rec.Verdict == store.Clean && uint64(offline.LogEnd(*rec).Index) <= s.home.RestoredThrough()
+	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
+		"have responded, for at most ten seconds"
+	switch isMissing := errors.Is(err, fs.ErrNotExist); {
+	case isMissing && isNew:
+		_ = s.storeAbsent(nil) // without the file, the next start only waits longer
+	case isMissing: // normal at the first start after an upgrade from 0.8 or earlier
+		s.log.Info("there is no " + datadir.AbsentName + consequence)
+		cfg.Absent = []raft.ID{replica.UnknownAbsent}
+	case err != nil:
+		s.log.Warn("cannot read "+datadir.AbsentName+consequence, "err", err)
+		cfg.Absent = []raft.ID{replica.UnknownAbsent}
+	}
+	s.absentAtStart = cfg.Absent
+}
+
+func (s *Server) storeAbsent(absent []raft.ID) error {
+	text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
+	return datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.AbsentName), append(text, '\n'))
+}
+
+// watchAbsent keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
+// which list is stored. It runs until ctx is done.
+func (s *Server) watchAbsent(ctx context.Context) {
+	stored := s.absentAtStart
+	isUncertain := false // a write has failed, so the file's contents are unknown
+	for rest(ctx, time.Second) {
+		var absent []raft.ID
+		s.inspectReplica(func(m *replica.Machine) { absent = m.AbsentToStore() })
+		if isUncertain || !slices.Equal(absent, stored) {
+			if err := s.storeAbsent(absent); err != nil {
+				isUncertain = true
+				if s.refusals.IsNews(datadir.AbsentName, s.now()) {
+					s.log.Warn("cannot save "+datadir.AbsentName+", so a restart will wait for silent servers", "err", err)
+				}
+				continue
+			}
+			stored = absent
+			isUncertain = false
+		}
+		if len(absent) > 0 {
+			s.post(happening{input: replica.AbsentStored{Absent: absent, Date: s.cfg.WallDate()}})
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package realnet
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/internal/server/exposure"
+	"parley/realnet/serverdir"
+)
+
+// A trial that is later published on a network must not keep a trial's settings. settings_defaults.go overrides registration
+// and backups. The other team settings are part of chat.State.Apply, so the leader sets them, as an operator would. That
+// needs feature level 14, which records whether someone has chosen them. Until then, each server requires a team's
+// password length by itself. A choice from before that level is found in the audit log, and is set again to record it.
+
+// trialValues has the values that trialSettings replaces.
+var trialValues = map[string]string{
+	"login-policy": "exclusive", exposure.MinPassword: "0", "hide-names": "off", "guest-daily-files": "off",
+}
+
+// trialSettings returns the team settings that still have a trial's value although nobody has chosen it.
+func (s *Server) trialSettings(state *chat.State) (list []chat.Set) {
+	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
+	born := s.home.Settings
+	wasTeam := (born.HideNames && born.GuestDailyFiles > 0) || slices.ContainsFunc(s.home.Members, isPublic)
+	set := state.Settings()
+	if wasTeam || set.OpenAuth {
+		return nil
+	}
+	hasTrialValue := map[string]bool{
+		"login-policy": !set.MultiLogin, exposure.MinPassword: set.MinPassword == 0,
+		"hide-names": !set.HideNames, "guest-daily-files": set.GuestDailyFiles == 0,
+	}
+	for _, team := range exposure.TeamSettings() {
+		if hasTrialValue[team.Name] && !s.isChosen(state, team.Name) {
+			list = append(list, team)
+		}
+	}
+	return list
+}
+
+// trialCheckEvery is how often a server checks whether a trial has been published.
+const trialCheckEvery = 5 * time.Second
+
+// adoptTeamSettings sets the team settings of a published trial, whenever this server leads, until ctx is done.
+func (s *Server) adoptTeamSettings(ctx context.Context) {
+	for ; ctx.Err() == nil; rest(ctx, trialCheckEvery) {
+		if !s.choices.unchosen.Load().isTrial || !s.isOnNetwork() {
+			continue
+		}
+		var list []chat.Set
+		s.testLocalState(func(state *chat.State) bool {
+			if state.Level() >= chat.Level14 && s.machine.Status().Raft.Role.Kind == raft.Leader {
+				list = s.trialSettings(state)
+			}
+			return true
+		})
+		for _, set := range list {
+			s.adoptSetting(ctx, set)
+		}
+	}
+}
+
+// adoptSetting sets one team setting, unless someone has chosen the trial's value. After an error, the next check tries
+// again.
+func (s *Server) adoptSetting(ctx context.Context, team chat.Set) {
+	wasChosen, err := s.hasAction(ctx, 0, func(action chat.Action) bool {
+		return action.Kind == chat.InfoOf(team).Name && strings.HasPrefix(action.Text, "set "+team.Name+" to ")
+	})
+	switch {
+	case err != nil:
+		return
+	case wasChosen:
+		team.Value = trialValues[team.Name]
+	default:
+		s.log.Warn("applying a team default, because the cluster is on a network and nobody has chosen this setting. To change it, use parleyd set",
+			"setting", team.Name, "value", team.Value)
+	}
+	_, _ = s.askUntilDecided(ctx, replica.Operate{Command: team})
+}

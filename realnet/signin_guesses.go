@@ -1,0 +1,127 @@
+package realnet
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+)
+
+// Unauthenticated clients control the number of wrong passwords, so only maxGuessLines of them are logged per
+// guessPeriod. The per-account limit prevents guesses at one account, or at unknown names, from hiding guesses at
+// another.
+const (
+	guessPeriod             = 10 * time.Minute
+	maxGuessLines           = 200
+	maxGuessLinesPerAccount = 3 // for each kind of note
+)
+
+// guessLog counts and logs wrong passwords, and logs wrong 2FA codes. The loop owns it.
+type guessLog struct {
+	wrong, refused uint64
+	since          time.Duration  // start of the current period
+	logged         []replica.Note // notes logged in the current period
+}
+
+func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
+	write := log.Info
+	text := "wrong password"
+	switch n.Kind {
+	case replica.GuessRefused:
+		write = log.Warn
+		text = "too many wrong passwords; further attempts are delayed"
+		g.refused++
+	case replica.WrongCode:
+		text = "wrong 2FA code after a correct password or reset link"
+		n.Origin = cmp.Or(n.Origin, "(a signed-in device)")
+	default:
+		g.wrong++
+	}
+	if now-g.since >= guessPeriod {
+		g.since = now
+		g.logged = nil
+	}
+	alike := 0
+	for _, other := range g.logged {
+		if other.Kind == n.Kind && other.Name == n.Name {
+			alike++
+		}
+	}
+	if alike < maxGuessLinesPerAccount && len(g.logged) < maxGuessLines && !slices.Contains(g.logged, n) {
+		g.logged = append(g.logged, n)
+		write(text, "name", cmp.Or(n.Name, "(unknown)"), "from", n.Origin)
+	}
+}
+
+// Anyone can ask whether an invite or reset link still works, so the answer must not be a cheaper way to guess links
+// than using them. Each server therefore limits its answers about dead links more tightly than the leader limits failed
+// sign-ups and resets. Past the limit it answers for no link at all, and clients find out when they use the link.
+
+// ErrTooManyLinkChecks means that a link was not checked, because too many recent checks were for dead links.
+var ErrTooManyLinkChecks = errors.New("too many links were checked")
+
+// IsLinkOpen reports whether a link can still be used, without using it.
+func (g *Gateway) IsLinkOpen(ctx context.Context, from netip.Addr, link chat.Link) (bool, error) {
+	s := g.server
+	refund, ok := g.linkChecks.charge(networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))), s.now())
+	if !ok {
+		return false, ErrTooManyLinkChecks
+	}
+	isOpen, err := readChat(ctx, s, func(state *chat.State) bool {
+		return link.IsOpen(state, s.machine.ClusterTime(s.now()))
+	})
+	if isOpen {
+		refund()
+	}
+	return isOpen, err
+}
+
+const (
+	linkCheckWindow     = 10 * time.Minute
+	deadLinksPerNetwork = 10
+	deadLinksPerServer  = 200
+)
+
+// linkChecks counts the checks of the current window that have not found an open link.
+type linkChecks struct {
+	mu        sync.Mutex
+	windowEnd time.Duration
+	networks  []string // the client network of each check; has at most deadLinksPerServer entries
+}
+
+// charge counts a check before it is made, so that concurrent checks can't exceed the limits. ok is false if a limit has
+// been reached.
+func (c *linkChecks) charge(network string, now time.Duration) (refund func(), ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now >= c.windowEnd {
+		c.windowEnd = now + linkCheckWindow
+		c.networks = nil
+	}
+	own := 0
+	for _, other := range c.networks {
+		if other == network {
+			own++
+		}
+	}
+	if own >= deadLinksPerNetwork || len(c.networks) >= deadLinksPerServer {
+		return nil, false
+	}
+	c.networks = append(c.networks, network)
+	window := c.windowEnd
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if i := slices.Index(c.networks, network); i >= 0 && window == c.windowEnd {
+			c.networks = slices.Delete(c.networks, i, i+1)
+		}
+	}, true
+}
