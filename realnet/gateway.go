@@ -87,13 +87,13 @@ func (g *Gateway) Addr() string { return g.server.Addr() }
 func (g *Gateway) Logger() *slog.Logger { return g.server.log }
 
 // Announce publishes the web app's URL in the server's status.
-func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
+func (g *Gateway) Announce(url string) { g.server.web.setURL(url) }
 
 // SetWebOpen records in the server's status whether the web app's port accepts connections.
-func (g *Gateway) SetWebOpen(open bool) { g.server.webIsOpen.Store(open) }
+func (g *Gateway) SetWebOpen(open bool) { g.server.web.setOpen(open) }
 
 // ReportPortInUse records in the server's status that the web app's default address was already in use.
-func (g *Gateway) ReportPortInUse(address string) { g.server.pageTaken.Store(address) }
+func (g *Gateway) ReportPortInUse(address string) { g.server.web.setPortInUse(address) }
 
 // WebAddresses returns the directory of web app addresses that the members have exchanged.
 func (g *Gateway) WebAddresses() *pages.Directory { return g.server.pages }

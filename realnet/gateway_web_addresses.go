@@ -2,6 +2,7 @@ package realnet
 
 import (
 	"context"
+	"sync/atomic"
 
 	"parley/core/chat"
 	"parley/core/raft"
@@ -98,4 +99,26 @@ func (s *Server) certSituation(ctx context.Context) (now certs.ClusterView, ok b
 			certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
 	}
 	return now, true
+}
+
+// webStatus is what the web app has reported about its own port. It is safe for concurrent use.
+type webStatus struct {
+	url          atomic.Value // string
+	addressInUse atomic.Value // string; the default address, if another program was listening there
+	isOpen       atomic.Bool
+}
+
+func (w *webStatus) setURL(url string)           { w.url.Store(url) }
+func (w *webStatus) setPortInUse(address string) { w.addressInUse.Store(address) }
+func (w *webStatus) setOpen(isOpen bool)         { w.isOpen.Store(isOpen) }
+
+func (w *webStatus) currentURL() string {
+	url, _ := w.url.Load().(string)
+	return url
+}
+
+func (w *webStatus) describe(reply *wire.StatusReply, isEnabled bool) {
+	reply.WebPending = isEnabled && !w.isOpen.Load()
+	reply.Page = w.currentURL()
+	reply.PageTaken, _ = w.addressInUse.Load().(string)
 }

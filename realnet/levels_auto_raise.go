@@ -3,19 +3,17 @@ package realnet
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/core/store"
-	"parley/internal/sys/bounded"
-	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -29,8 +27,16 @@ type tenureFile struct {
 	Life  string    `json:"life"`
 }
 
-// autoRaise is the server's state for the automatic raise.
+// autoRaise does the I/O for the automatic upgrade to this server's newest feature level.
 type autoRaise struct {
+	host        worker.Host
+	file        stateFile
+	logFilter   *logfilter.News
+	takeBackup  func(context.Context) (*wire.BackupResult, error) // nil if the server takes no backups
+	newestLevel uint8
+	activeLevel *atomic.Uint32
+	incarnation string // this run's random ID, in hexadecimal
+
 	after time.Duration // the waiting period; 0 if there is nothing to raise
 	// since is when the server began to support its newest level, in the time of Server.now. It may be negative.
 	since time.Duration
@@ -51,38 +57,41 @@ type backupFailure struct {
 // attempts, so a failure disappears only if the raise no longer needs the backup.
 const backupFailureLife = 15 * time.Minute
 
+func (r *autoRaise) init(s *Server) {
+	*r = autoRaise{host: workerHost{s}, file: s.cfg.stateFile(datadir.TenureName), logFilter: &s.refusals,
+		takeBackup: s.cfg.BackUpNow, newestLevel: s.knows(), activeLevel: &s.level, backupWanted: make(chan struct{}, 1)}
+}
+
 // recallTenure configures the replica with the waiting period and the part of it that has passed, and records this
-// start. It must be called after openLives.
-func (s *Server) recallTenure(cfg *replica.Config, rec *store.Recovered) {
-	if chat.StoredLevel(rec.Hot) >= s.knows() || cfg.RaiseAfter < 0 {
+// start.
+func (r *autoRaise) recallTenure(cfg *replica.Config, rec *store.Recovered, lives *lives) {
+	if chat.StoredLevel(rec.Hot) >= r.newestLevel || cfg.RaiseAfter < 0 {
 		cfg.RaiseAfter = replica.Off
 		return
 	}
 	if cfg.RaiseAfter == 0 {
 		cfg.RaiseAfter = replica.DefaultRaiseAfter
 	}
-	tenure, err := readTenure(s.cfg.disk(), s.cfg.Dir)
-	previous, unknown := s.lives.previous()
+	r.incarnation = hex.EncodeToString(lives.life[:])
+	tenure, err := r.readTenure()
+	previous, unknown := lives.previous()
 	if err = errors.Join(err, unknown); err != nil {
-		s.log.Warn("cannot determine how long this version has been running, so the automatic upgrade timer restarts",
+		r.host.Log().Warn("cannot determine how long this version has been running, so the automatic upgrade timer restarts",
 			"err", err)
 	} else {
-		cfg.SupportedFor = tenure.Length(s.knows(), previous, s.cfg.WallDate())
+		cfg.SupportedFor = tenure.Length(r.newestLevel, previous, r.host.WallDate())
 	}
-	s.raise.after = cfg.RaiseAfter
-	s.raise.since = s.now() - cfg.SupportedFor
-	s.storeTenure()
+	r.after = cfg.RaiseAfter
+	r.since = r.host.Now() - cfg.SupportedFor
+	r.storeTenure()
 }
 
 // readTenure returns the zero value if there is no file.
-func readTenure(d disk.Disk, dir string) (replica.Tenure, error) {
-	text, err := disk.ReadFile(d, filepath.Join(dir, datadir.TenureName), bounded.Record)
+func (r *autoRaise) readTenure() (replica.Tenure, error) {
+	var f tenureFile
+	err := r.file.read(&f)
 	if errors.Is(err, fs.ErrNotExist) {
 		return replica.Tenure{}, nil
-	}
-	var f tenureFile
-	if err == nil {
-		err = json.Unmarshal(text, &f)
 	}
 	if err == nil && f.Since.IsZero() {
 		err = errors.New(datadir.TenureName + " has no date")
@@ -96,40 +105,37 @@ func readTenure(d disk.Disk, dir string) (replica.Tenure, error) {
 // storeTenure writes the file, unless it is up to date. The date is derived from the monotonic clock, so it changes if
 // the wall clock is corrected, and a server that started with a wrong date is not taken to be years old at its next
 // start.
-func (s *Server) storeTenure() {
-	since := time.UnixMilli(s.cfg.WallDate()).Add(s.raise.since - s.now()).UTC()
-	if since.Sub(s.raise.storedSince).Abs() < time.Minute {
+func (r *autoRaise) storeTenure() {
+	since := time.UnixMilli(r.host.WallDate()).Add(r.since - r.host.Now()).UTC()
+	if since.Sub(r.storedSince).Abs() < time.Minute {
 		return
 	}
-	text, err := json.Marshal(tenureFile{s.knows(), since, hex.EncodeToString(s.lives.life[:])})
-	if err == nil {
-		err = datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.TenureName), append(text, '\n'))
-	}
-	if err == nil {
-		s.raise.storedSince = since
-	} else if s.refusals.IsNews(datadir.TenureName, s.now()) {
-		s.log.Warn("cannot save "+datadir.TenureName+", so a restart will delay the automatic upgrade", "err", err)
+	if err := r.file.write(tenureFile{r.newestLevel, since, r.incarnation}); err == nil {
+		r.storedSince = since
+	} else if r.logFilter.IsNews(datadir.TenureName, r.host.Now()) {
+		r.host.Log().Warn("cannot save "+datadir.TenureName+", so a restart will delay the automatic upgrade", "err", err)
 	}
 }
 
 // serveAutoRaise takes the backups that the replica asks for and keeps the stored date current, until ctx is done.
-func (s *Server) serveAutoRaise(ctx context.Context) {
-	if s.raise.after == 0 {
+// initialLevel is the level with which the cluster was created.
+func (r *autoRaise) serveAutoRaise(ctx context.Context, initialLevel uint8) {
+	if r.after == 0 {
 		return
 	}
-	if level := s.levelInForce(); level < s.knows() && s.home.Level < s.knows() {
-		s.log.Info("the feature level will rise automatically once all servers have run this version long enough. "+
-			"After that, no server can be downgraded", "from", level, "to", s.knows(),
-			"earliest_in", max(s.raise.since+s.raise.after-s.now(), 0).Round(time.Second))
+	if level := max(uint8(r.activeLevel.Load()), chat.FloorLevel); level < r.newestLevel && initialLevel < r.newestLevel {
+		r.host.Log().Info("the feature level will rise automatically once all servers have run this version long enough. "+
+			"After that, no server can be downgraded", "from", level, "to", r.newestLevel,
+			"earliest_in", max(r.since+r.after-r.host.Now(), 0).Round(time.Second))
 	}
 	again := time.NewTicker(10 * time.Second)
 	defer again.Stop()
 	for {
 		select {
-		case <-s.raise.backupWanted:
-			s.backUpBeforeRaise(ctx)
+		case <-r.backupWanted:
+			r.backUpBeforeRaise(ctx)
 		case <-again.C:
-			s.storeTenure()
+			r.storeTenure()
 		case <-ctx.Done():
 			return
 		}
@@ -144,13 +150,13 @@ func (r *autoRaise) wantBackup() {
 	}
 }
 
-func (s *Server) backUpBeforeRaise(ctx context.Context) {
-	s.raise.backingUp.Store(true)
-	defer s.raise.backingUp.Store(false)
+func (r *autoRaise) backUpBeforeRaise(ctx context.Context) {
+	r.backingUp.Store(true)
+	defer r.backingUp.Store(false)
 	result := &wire.BackupResult{NoLocation: true}
-	if take := s.cfg.BackUpNow; take != nil {
+	if r.takeBackup != nil {
 		var err error
-		if result, err = take(ctx); err != nil { // the server is stopping
+		if result, err = r.takeBackup(ctx); err != nil { // the server is stopping
 			return
 		}
 	}
@@ -158,23 +164,23 @@ func (s *Server) backUpBeforeRaise(ctx context.Context) {
 	switch {
 	case result.GetNoLocation():
 	case result.GetError() != "":
-		failure = &backupFailure{result.GetError(), s.now()}
-		s.log.Error("the automatic upgrade is postponed because the pre-upgrade backup failed. Fix the backup error to let it continue", "err", failure.why)
+		failure = &backupFailure{result.GetError(), r.host.Now()}
+		r.host.Log().Error("the automatic upgrade is postponed because the pre-upgrade backup failed. Fix the backup error to let it continue", "err", failure.why)
 	default:
-		s.log.Info("took a backup before the automatic upgrade", "file", result.GetPath(), "level", s.level.Load())
+		r.host.Log().Info("took a backup before the automatic upgrade", "file", result.GetPath(), "level", r.activeLevel.Load())
 	}
-	s.raise.failure.Store(failure)
-	s.post(happening{input: replica.BackedUp{Failed: failure != nil}})
+	r.failure.Store(failure)
+	r.host.Post(replica.BackedUp{Failed: failure != nil})
 }
 
 // raiseStatus returns nil if the server has no feature level to raise.
-func (l *loop) raiseStatus() *wire.RaiseStatus {
-	if l.raise.after == 0 || l.machine.Level() >= l.knows() {
+func (r *autoRaise) raiseStatus(m *replica.Machine) *wire.RaiseStatus {
+	if r.after == 0 || m.Level() >= r.newestLevel {
 		return nil
 	}
-	st := &wire.RaiseStatus{AfterMs: l.raise.after.Milliseconds(), LeftMs: l.machine.RaiseWait(l.now()).Milliseconds(),
-		BackingUp: l.raise.backingUp.Load()}
-	if f := l.raise.failure.Load(); f != nil && (st.BackingUp || l.now() < f.at+backupFailureLife) {
+	st := &wire.RaiseStatus{AfterMs: r.after.Milliseconds(), LeftMs: m.RaiseWait(r.host.Now()).Milliseconds(),
+		BackingUp: r.backingUp.Load()}
+	if f := r.failure.Load(); f != nil && (st.BackingUp || r.host.Now() < f.at+backupFailureLife) {
 		st.BackupError = f.why
 	}
 	return st

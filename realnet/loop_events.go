@@ -44,7 +44,7 @@ func (l *loop) note(n replica.Note) {
 	case replica.Administered:
 		l.log.Info("administration", "what", n.Name, "index", n.Index)
 	case replica.RollbackReported:
-		l.noteRollback(n.Name)
+		l.rollbacks.add(l.log, l.now(), n.Name)
 	case replica.LeaseEnded:
 		l.log.Info("lease expired", "device", fmt.Sprintf("%.4x", n.Device), "index", n.Index)
 	case replica.SnapshotSent:

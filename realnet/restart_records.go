@@ -11,6 +11,7 @@ import (
 
 	"parley/core/replica"
 	"parley/internal/sys/bounded"
+	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/lastcontact"
 )
@@ -70,27 +71,58 @@ const (
 	maxRecordedStarts = 100
 )
 
-// noteStart appends this start to the file and sets s.crashDates.
-func (s *Server) noteStart() {
-	path := filepath.Join(s.cfg.Dir, datadir.StartsName)
-	var dates []int64
-	if text, err := bounded.ReadFile(path, bounded.Record); err != nil || json.Unmarshal(text, &dates) != nil {
-		dates = nil
-	}
-	dates = append(dates[max(0, len(dates)-maxRecordedStarts):], s.cfg.WallDate())
-	s.crashDates = slices.Clone(dates[1:])
-	text, _ := json.Marshal(dates) // cannot fail for this type
-	_ = os.WriteFile(path, text, 0o600)
+// crashLog counts a server's recent crashes. Its file lists the start times since the last clean exit, so every start
+// but the first followed a crash. The file is used only for status reports, so it isn't synced and errors are ignored.
+type crashLog struct {
+	path  string
+	dates []int64 // the starts that followed a crash, in Unix milliseconds
 }
 
-func (s *Server) noteCleanExit() { _ = os.Remove(filepath.Join(s.cfg.Dir, datadir.StartsName)) }
+// noteStart appends this start to the file.
+func (c *crashLog) noteStart(nowMs int64) {
+	var dates []int64
+	if text, err := bounded.ReadFile(c.path, bounded.Record); err != nil || json.Unmarshal(text, &dates) != nil {
+		dates = nil
+	}
+	dates = append(dates[max(0, len(dates)-maxRecordedStarts):], nowMs)
+	c.dates = slices.Clone(dates[1:])
+	text, _ := json.Marshal(dates) // cannot fail for this type
+	_ = os.WriteFile(c.path, text, 0o600)
+}
 
-func (s *Server) recentCrashes() (n uint32) {
-	now := s.cfg.WallDate()
-	for _, date := range s.crashDates {
-		if date <= now && date > now-crashWindow.Milliseconds() {
+func (c *crashLog) noteCleanExit() { _ = os.Remove(c.path) }
+
+func (c *crashLog) recentCrashes(nowMs int64) (n uint32) {
+	for _, date := range c.dates {
+		if date <= nowMs && date > nowMs-crashWindow.Milliseconds() {
 			n++
 		}
 	}
 	return n
+}
+
+// stateFile is a small JSON file in the data directory, in which one part of the server keeps state across restarts.
+type stateFile struct {
+	disk disk.Disk
+	path string
+}
+
+func (cfg *ServerConfig) stateFile(name string) stateFile {
+	return stateFile{cfg.disk(), filepath.Join(cfg.Dir, name)}
+}
+
+func (f stateFile) read(into any) error {
+	text, err := disk.ReadFile(f.disk, f.path, bounded.Record)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+func (f stateFile) write(value any) error {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return datadir.ReplaceFileOn(f.disk, f.path, append(text, '\n'))
 }

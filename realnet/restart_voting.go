@@ -2,19 +2,17 @@ package realnet
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/store"
-	"parley/internal/sys/bounded"
-	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/worker"
 	"parley/realnet/offline"
 	"parley/realnet/wire"
 )
@@ -76,48 +74,54 @@ func (s *Server) timeoutLeftAfterRestartWait(timeout time.Duration) time.Duratio
 	return at + timeout - s.now()
 }
 
+// absentVoters stores the list of long-silent voters that the replica has promised to ignore, because that promise still
+// applies after a restart.
+type absentVoters struct {
+	host      worker.Host
+	file      stateFile
+	logFilter *logfilter.News
+	atStart   []raft.ID // the list that recallAbsent passed to the replica
+}
+
 // recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
 // behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
-func (s *Server) recallAbsent(cfg *replica.Config, rec *store.Recovered) {
-	cfg.StartDate = s.cfg.WallDate()
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.AbsentName), bounded.Record)
-	if err == nil {
-		err = json.Unmarshal(text, &cfg.Absent)
-	}
-	isNew := rec.Verdict == store.Clean && uint64(offline.LogEnd(*rec).Index) <= s.home.RestoredThrough()
+func (a *absentVoters) recallAbsent(cfg *replica.Config, rec *store.Recovered, restoredThrough uint64) {
+	cfg.StartDate = a.host.WallDate()
+	err := a.file.read(&cfg.Absent)
+	isNew := rec.Verdict == store.Clean && uint64(offline.LogEnd(*rec).Index) <= restoredThrough
 	const consequence = ", which lists the servers that have long been silent, so this server waits until all voters " +
 		"have responded, for at most ten seconds"
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
 	case isMissing && isNew:
-		_ = s.storeAbsent(nil) // without the file, the next start only waits longer
+		_ = a.save(nil) // without the file, the next start only waits longer
 	case isMissing: // normal at the first start after an upgrade from 0.8 or earlier
-		s.log.Info("there is no " + datadir.AbsentName + consequence)
+		a.host.Log().Info("there is no " + datadir.AbsentName + consequence)
 		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	case err != nil:
-		s.log.Warn("cannot read "+datadir.AbsentName+consequence, "err", err)
+		a.host.Log().Warn("cannot read "+datadir.AbsentName+consequence, "err", err)
 		cfg.Absent = []raft.ID{replica.UnknownAbsent}
 	}
-	s.absentAtStart = cfg.Absent
+	a.atStart = cfg.Absent
 }
 
-func (s *Server) storeAbsent(absent []raft.ID) error {
-	text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
-	return datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.AbsentName), append(text, '\n'))
+// save writes the list. An empty one is stored as [] instead of null.
+func (a *absentVoters) save(absent []raft.ID) error {
+	return a.file.write(append([]raft.ID{}, absent...))
 }
 
 // watchAbsent keeps absent.json, the list of voters that have long been silent, up to date, and tells the replica
 // which list is stored. It runs until ctx is done.
-func (s *Server) watchAbsent(ctx context.Context) {
-	stored := s.absentAtStart
+func (a *absentVoters) watchAbsent(ctx context.Context, inspect func(func(*replica.Machine))) {
+	stored := a.atStart
 	isUncertain := false // a write has failed, so the file's contents are unknown
 	for rest(ctx, time.Second) {
 		var absent []raft.ID
-		s.inspectReplica(func(m *replica.Machine) { absent = m.AbsentToStore() })
+		inspect(func(m *replica.Machine) { absent = m.AbsentToStore() })
 		if isUncertain || !slices.Equal(absent, stored) {
-			if err := s.storeAbsent(absent); err != nil {
+			if err := a.save(absent); err != nil {
 				isUncertain = true
-				if s.refusals.IsNews(datadir.AbsentName, s.now()) {
-					s.log.Warn("cannot save "+datadir.AbsentName+", so a restart will wait for silent servers", "err", err)
+				if a.logFilter.IsNews(datadir.AbsentName, a.host.Now()) {
+					a.host.Log().Warn("cannot save "+datadir.AbsentName+", so a restart will wait for silent servers", "err", err)
 				}
 				continue
 			}
@@ -125,7 +129,7 @@ func (s *Server) watchAbsent(ctx context.Context) {
 			isUncertain = false
 		}
 		if len(absent) > 0 {
-			s.post(happening{input: replica.AbsentStored{Absent: absent, Date: s.cfg.WallDate()}})
+			a.host.Post(replica.AbsentStored{Absent: absent, Date: a.host.WallDate()})
 		}
 	}
 }

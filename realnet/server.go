@@ -175,7 +175,7 @@ type Server struct {
 	draining    atomic.Bool  // see replica.Machine.Draining
 
 	lastRestartWait atomic.Int64 // see replica.Machine.LastRestartWait
-	absentAtStart   []raft.ID    // see recallAbsent
+	absent          absentVoters
 	raise           autoRaise
 
 	isCopiedBeforeFloor bool // see copyAndRecover
@@ -202,22 +202,20 @@ type Server struct {
 	abort         context.CancelFunc
 	aborted       context.Context
 
-	pushes    wire.PushEncoder         // the loop's
-	rollbacks map[string]time.Duration // the loop's: when each account last reported a rollback
+	pushes    wire.PushEncoder // the loop's
+	rollbacks rollbackLog
 
-	page      atomic.Value // string: see Gateway.Announce
-	pageTaken atomic.Value // string: see Gateway.ReportPortInUse
-	webIsOpen atomic.Bool  // see Gateway.SetWebOpen
-	pages     *pages.Directory
-	certs     *certs.Cluster
-	diskTest  diskTest
-	provider  *ssoworker.Worker
-	mailer    *mailworker.Worker
-	pauses    *pause.Watch
+	web      webStatus
+	pages    *pages.Directory
+	certs    *certs.Cluster
+	diskTest diskTest
+	provider *ssoworker.Worker
+	mailer   *mailworker.Worker
+	pauses   *pause.Watch
 
-	inputLog   bool                      // it has begun one, which may have ended since
-	oldCopies  atomic.Pointer[oldCopies] // see watchLeftovers
-	crashDates []int64                   // see noteStart
+	inputLog  bool // it has begun one, which may have ended since
+	oldCopies oldCopies
+	crashes   crashLog
 }
 
 // OpenServer opens the directory, recovers the replica and begins to listen. Serve does the rest.
@@ -235,7 +233,7 @@ func OpenServer(cfg ServerConfig) (*Server, error) {
 	cfg.Listen = cmp.Or(cfg.Listen, h.ListenFor(cmp.Or(cfg.Advertise, h.Address(h.ID))))
 	s := newServer(cfg, h)
 	s.loadDNSCache()
-	s.loadChoices()
+	s.choices.loadChoices(&h.Birth, cfg.stateFile(datadir.ChoicesName), s.log)
 	if err := cmp.Or(s.lineage.open(), mayServe(cfg.disk(), cfg.Dir)); err != nil {
 		return nil, err
 	}
@@ -296,7 +294,9 @@ func newServer(cfg ServerConfig, h *serverdir.Home) *Server {
 		taken: takenList{wake: make(chan struct{}, 1)}, fatal: make(chan *FatalError, 1),
 		over: make(chan struct{}), ending: make(chan struct{}),
 	}
-	s.raise.backupWanted = make(chan struct{}, 1)
+	s.raise.init(s)
+	s.absent = absentVoters{host: workerHost{s}, file: cfg.stateFile(datadir.AbsentName), logFilter: &s.refusals}
+	s.crashes = crashLog{path: filepath.Join(cfg.Dir, datadir.StartsName)}
 	s.tasks = longtask.NewBoard(s.log)
 	if cfg.OpenStore == nil {
 		s.cfg.OpenStore = storeOpener(cfg.disk(), s.tasks)
@@ -338,7 +338,7 @@ func (s *Server) recover() error {
 		cfg.Raft.Seed, cfg.Raft.Chain = s.home.Seed(rec.Boot), s.home.Chain()
 		cfg.Raft.Joined, cfg.Raft.Prefer, cfg.Raft.SlowSave = s.home.HasJoined(), true, cmp.Or(cfg.Raft.SlowSave, time.Second)
 		cfg.ShortDelay = cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
-		s.recallAbsent(&cfg, &rec)
+		s.absent.recallAbsent(&cfg, &rec, s.home.RestoredThrough())
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
 		cfg.BroadcastBytes = cmp.Or(cfg.BroadcastBytes, 4<<20) // a short message to 1,000 members
 		cfg.Self = raft.Server{Address: s.roster.address(s.home.ID), Key: raft.Key(s.keys.Of(s.home.ID))}
@@ -354,7 +354,7 @@ func (s *Server) recover() error {
 		now := s.now()
 		s.lives, err = openLives(s.cfg.disk(), s.cfg.Dir, &rec)
 		if err == nil {
-			s.recallTenure(&cfg, &rec)
+			s.raise.recallTenure(&cfg, &rec, s.lives)
 		}
 		if err == nil && s.cfg.Diary != nil {
 			err = s.cfg.Diary.Begin(cfg, rec, now)
@@ -400,7 +400,7 @@ func (s *Server) ID() raft.ID { return s.home.ID }
 // returns, all goroutines have ended and the store is closed, unless the error is ErrHung.
 func (s *Server) Serve(ctx context.Context) error {
 	defer s.abort()
-	s.noteStart()
+	s.crashes.noteStart(s.cfg.WallDate())
 	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.Cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
@@ -415,12 +415,12 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.watchLinks(dialing) })
 	helpers.Go(func() { s.logWaitForSnapshot(dialing) })
 	helpers.Go(func() { s.watchSpace(dialing) })
-	helpers.Go(func() { s.watchLeftovers(dialing) })
+	helpers.Go(func() { s.oldCopies.watchLeftovers(dialing, s.cfg.Dir, s.log) })
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { s.lineage.run(dialing) })
 	helpers.Go(func() { s.watchContact(dialing) })
-	helpers.Go(func() { s.watchAbsent(dialing) })
-	helpers.Go(func() { s.serveAutoRaise(dialing) })
+	helpers.Go(func() { s.absent.watchAbsent(dialing, s.inspectReplica) })
+	helpers.Go(func() { s.raise.serveAutoRaise(dialing, s.home.Level) })
 	helpers.Go(func() { s.adoptTeamSettings(dialing) })
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { s.files.Run(dialing) })
@@ -459,7 +459,7 @@ func (s *Server) Serve(ctx context.Context) error {
 		failed := s.store.Close()
 		l.porter.closed()
 		if gentle && s.aborted.Err() == nil {
-			s.noteCleanExit()
+			s.crashes.noteCleanExit()
 		}
 		s.giveToOwner()
 		return failed
@@ -538,7 +538,7 @@ func (s *Server) Status(ctx context.Context, r *wire.StatusRequest) (*wire.Statu
 	connOf(ctx).account(func(b *buffered) { b.unread -= messageHead })
 	connOf(ctx).keepPace(ctx, 1)
 	if r.GetTestDisk() {
-		s.testDisk(ctx)
+		s.diskTest.testDisk(ctx, &s.streams, s.syncProbeFile)
 	}
 	answer := make(chan *wire.StatusReply, 1)
 	s.post(happening{ask: answer})

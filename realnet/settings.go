@@ -21,7 +21,7 @@ func (s *Server) noteSettings() {
 	if s.machine.Settings() == (chat.Settings{}) {
 		return
 	}
-	s.noteChoices()
+	s.choices.update(s.machine.Chat())
 	s.logExposure()
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
 	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
@@ -90,7 +90,7 @@ func (l *loop) noteLiveSettings() {
 // minPassword returns the minimum length of a new password in characters. The server's own configuration overrides the
 // cluster's setting.
 func (s *Server) minPassword() int {
-	if s.cfg.Password == 0 && s.choices.unchosen.Load().shortPasswords && s.isOnNetwork() {
+	if s.cfg.Password == 0 && s.choices.current().shortPasswords && s.isOnNetwork() {
 		return exposure.TeamPasswordLength
 	}
 	return max(0, cmp.Or(s.cfg.Password, s.settings.Load().MinPassword))

@@ -2,11 +2,10 @@ package realnet
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -16,9 +15,8 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/internal/server/exposure"
-	"parley/internal/sys/bounded"
-	"parley/internal/sys/disk"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/serverdir"
 	"parley/realnet/wire"
 )
 
@@ -32,6 +30,7 @@ import (
 
 // choices tracks which of the unsafe settings are deliberate.
 type choices struct {
+	birth    *serverdir.Birth
 	local    []string                       // names of the settings in datadir.ChoicesName; constant after loadChoices
 	unchosen atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
 }
@@ -43,47 +42,47 @@ type unsafeDefaults struct {
 }
 
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
-func (s *Server) loadChoices() {
-	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, datadir.ChoicesName), bounded.Record)
-	if err == nil {
-		err = json.Unmarshal(text, &s.choices.local)
+func (c *choices) loadChoices(birth *serverdir.Birth, file stateFile, log *slog.Logger) {
+	c.birth = birth
+	if err := file.read(&c.local); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("cannot read "+datadir.ChoicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("cannot read "+datadir.ChoicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
-	}
-	s.choices.unchosen.Store(&unsafeDefaults{openRegistration: !s.home.Settings.OpenAuth})
+	c.unchosen.Store(&unsafeDefaults{openRegistration: !birth.Settings.OpenAuth})
 }
+
+// current returns the unsafe settings as of the last applied entry. The pointer changes only when they do.
+func (c *choices) current() *unsafeDefaults { return c.unchosen.Load() }
 
 // findUnchosen evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
 // to any account, so it keeps its settings on any address.
-func (s *Server) findUnchosen(state *chat.State) unsafeDefaults {
+func (c *choices) findUnchosen(state *chat.State) unsafeDefaults {
 	set := state.Settings()
 	if set.OpenAuth {
 		return unsafeDefaults{}
 	}
-	trial := s.trialSettings(state)
+	trial := c.trialSettings(state)
 	return unsafeDefaults{
-		openRegistration: exposure.AdmitsAnyone(set) && !s.isChosen(state, exposure.Registration),
-		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !s.isChosen(state, exposure.Backups),
+		openRegistration: exposure.AdmitsAnyone(set) && !c.isChosen(state, exposure.Registration),
+		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !c.isChosen(state, exposure.Backups),
 		isTrial:          len(trial) > 0,
 		shortPasswords:   slices.ContainsFunc(trial, func(team chat.Set) bool { return team.Name == exposure.MinPassword }),
 	}
 }
 
-func (s *Server) isChosen(state *chat.State, name string) bool {
-	return state.IsExplicitlySet(name) || slices.Contains(s.home.Chosen, name) || slices.Contains(s.choices.local, name)
+func (c *choices) isChosen(state *chat.State, name string) bool {
+	return state.IsExplicitlySet(name) || slices.Contains(c.birth.Chosen, name) || slices.Contains(c.local, name)
 }
 
-// noteChoices publishes the current result of findUnchosen to other goroutines. The loop calls it.
-func (s *Server) noteChoices() {
-	if now := s.findUnchosen(s.machine.Chat()); now != *s.choices.unchosen.Load() {
-		s.choices.unchosen.Store(new(now))
+// update publishes the current result of findUnchosen to other goroutines. The loop calls it.
+func (c *choices) update(state *chat.State) {
+	if now := c.findUnchosen(state); now != *c.current() {
+		c.unchosen.Store(new(now))
 	}
 }
 
 // safeDefaults returns the names of the settings that this server currently overrides.
 func (s *Server) safeDefaults() (names []string) {
-	now := *s.choices.unchosen.Load()
+	now := *s.choices.current()
 	if now == (unsafeDefaults{}) || !s.isOnNetwork() {
 		return nil
 	}
@@ -132,7 +131,7 @@ func isLoopbackOrigin(origin string) bool {
 // publicHello returns the hello for this session's client, which says whether that client needs an invite.
 func (c *chatSession) publicHello() *wire.ServerHello {
 	h := c.server.publicHello()
-	h.Policy.InviteOnly = h.Policy.InviteOnly || (c.isRemote && c.server.choices.unchosen.Load().openRegistration)
+	h.Policy.InviteOnly = h.Policy.InviteOnly || (c.isRemote && c.server.choices.current().openRegistration)
 	return h
 }
 
@@ -144,13 +143,13 @@ const signupCheckTimeout = 2 * time.Second
 func (c *chatSession) rejectUninvited(call *replica.Call) bool {
 	s := c.server
 	_, isSignup := call.Command.(chat.Signup)
-	if !isSignup || !c.isRemote || call.Invite != (chat.InviteHash{}) || !s.choices.unchosen.Load().openRegistration {
+	if !isSignup || !c.isRemote || call.Invite != (chat.InviteHash{}) || !s.choices.current().openRegistration {
 		return false
 	}
 	// The rejection is final, so it must not rest on settings that another server has just changed.
 	ctx, cancel := context.WithTimeout(c.ctx, signupCheckTimeout)
 	defer cancel()
-	now, err := readChat(ctx, s, s.findUnchosen)
+	now, err := readChat(ctx, s, s.choices.findUnchosen)
 	reply := replica.Reply{ID: call.ID, Class: session.Rejected, Code: string(chat.InviteNeeded)}
 	if err != nil {
 		reply.Class = session.NotApplied
@@ -164,7 +163,7 @@ func (c *chatSession) rejectUninvited(call *replica.Call) bool {
 }
 
 // NeedsInvite reports whether users on other machines need an invite although registration is open.
-func (g *Gateway) NeedsInvite() bool { return g.server.choices.unchosen.Load().openRegistration }
+func (g *Gateway) NeedsInvite() bool { return g.server.choices.current().openRegistration }
 
 // MarkRemote treats the client as being on another machine whatever its address, for example because the request has
 // passed through a proxy. Call it before Send.
@@ -182,9 +181,9 @@ type exposureState struct {
 // logExposure logs a warning when the server starts with a web app that is open to anyone, or when a change opens it.
 // It also logs each safe default when it begins to apply.
 func (s *Server) logExposure() {
-	webURL, _ := s.page.Load().(string)
+	webURL := s.web.currentURL()
 	settings := s.settings.Load()
-	unchosen := s.choices.unchosen.Load()
+	unchosen := s.choices.current()
 	if webURL == s.exposure.webURL && settings == s.exposure.settings && unchosen == s.exposure.unchosen {
 		return
 	}

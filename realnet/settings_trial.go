@@ -24,10 +24,10 @@ var trialValues = map[string]string{
 }
 
 // trialSettings returns the team settings that still have a trial's value although nobody has chosen it.
-func (s *Server) trialSettings(state *chat.State) (list []chat.Set) {
+func (c *choices) trialSettings(state *chat.State) (list []chat.Set) {
 	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
-	born := s.home.Settings
-	wasTeam := (born.HideNames && born.GuestDailyFiles > 0) || slices.ContainsFunc(s.home.Members, isPublic)
+	born := c.birth.Settings
+	wasTeam := (born.HideNames && born.GuestDailyFiles > 0) || slices.ContainsFunc(c.birth.Members, isPublic)
 	set := state.Settings()
 	if wasTeam || set.OpenAuth {
 		return nil
@@ -37,7 +37,7 @@ func (s *Server) trialSettings(state *chat.State) (list []chat.Set) {
 		"hide-names": !set.HideNames, "guest-daily-files": set.GuestDailyFiles == 0,
 	}
 	for _, team := range exposure.TeamSettings() {
-		if hasTrialValue[team.Name] && !s.isChosen(state, team.Name) {
+		if hasTrialValue[team.Name] && !c.isChosen(state, team.Name) {
 			list = append(list, team)
 		}
 	}
@@ -50,13 +50,13 @@ const trialCheckEvery = 5 * time.Second
 // adoptTeamSettings sets the team settings of a published trial, whenever this server leads, until ctx is done.
 func (s *Server) adoptTeamSettings(ctx context.Context) {
 	for ; ctx.Err() == nil; rest(ctx, trialCheckEvery) {
-		if !s.choices.unchosen.Load().isTrial || !s.isOnNetwork() {
+		if !s.choices.current().isTrial || !s.isOnNetwork() {
 			continue
 		}
 		var list []chat.Set
 		s.testLocalState(func(state *chat.State) bool {
 			if state.Level() >= chat.Level14 && s.machine.Status().Raft.Role.Kind == raft.Leader {
-				list = s.trialSettings(state)
+				list = s.choices.trialSettings(state)
 			}
 			return true
 		})

@@ -59,11 +59,11 @@ func TestLinkQualityCountsReconnects(t *testing.T) {
 func TestCrashesAreCounted(t *testing.T) {
 	dir := t.TempDir()
 	date := int64(1e12)
-	s := &Server{cfg: ServerConfig{Dir: dir, WallDate: func() int64 { return date }}}
+	c := &crashLog{path: filepath.Join(dir, datadir.StartsName)}
 	wantAfterStart := func(want uint32) {
 		t.Helper()
-		s.noteStart()
-		if got := s.recentCrashes(); got != want {
+		c.noteStart(date)
+		if got := c.recentCrashes(date); got != want {
 			t.Errorf("%d crashes, want %d", got, want)
 		}
 	}
@@ -72,7 +72,7 @@ func TestCrashesAreCounted(t *testing.T) {
 	}
 	date += crashWindow.Milliseconds()
 	wantAfterStart(1)
-	s.noteCleanExit()
+	c.noteCleanExit()
 	wantAfterStart(0)
 	if err := os.WriteFile(filepath.Join(dir, datadir.StartsName), []byte(`[1, "x"`), 0o600); err != nil {
 		t.Fatal(err)

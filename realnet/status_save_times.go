@@ -135,17 +135,17 @@ type diskTest struct {
 
 const diskTestCacheTime = time.Second
 
-// testDisk starts or joins a disk test, and returns when it has finished or is overdue, or when ctx is done.
-func (s *Server) testDisk(ctx context.Context) {
-	t := &s.diskTest
+// testDisk starts or joins a disk test, and returns when it has finished or is overdue, or when ctx is done. A new test
+// calls syncFile on a goroutine that running tracks.
+func (t *diskTest) testDisk(ctx context.Context, running *sync.WaitGroup, syncFile func()) {
 	t.mu.Lock()
 	isOutdated := !t.ended.IsZero() && time.Since(t.ended) >= diskTestCacheTime
 	if t.done == nil || isOutdated {
 		t.done = make(chan struct{})
 		t.overdueAt = time.Now().Add(latency.SlowSync)
 		t.ended = time.Time{}
-		s.streams.Go(func() {
-			s.syncProbeFile()
+		running.Go(func() {
+			syncFile()
 			t.end()
 		})
 	}

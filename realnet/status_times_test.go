@@ -211,7 +211,7 @@ func TestDiskTestIsSharedAndExpires(t *testing.T) {
 			{60_000, 60_000, false},
 		} {
 			time.Sleep(time.Duration(c.askedMs)*time.Millisecond - s.now()) // moves synctest's clock
-			s.testDisk(t.Context())
+			s.diskTest.testDisk(t.Context(), &s.streams, s.syncProbeFile)
 			if s.now().Milliseconds() != c.answeredMs || s.diskTest.isOverdue() != c.overdue {
 				t.Errorf("asked at %d ms: answered at %v, overdue %t", c.askedMs, s.now(), s.diskTest.isOverdue())
 			}

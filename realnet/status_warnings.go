@@ -3,6 +3,7 @@ package realnet
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -68,29 +69,32 @@ const (
 	maxRollbackReports = 100 // accounts; the oldest report is dropped beyond this
 )
 
-func (l *loop) noteRollback(account string) {
-	if at, known := l.rollbacks[account]; !known || l.now()-at > time.Hour {
-		l.log.Warn("a device reports that the cluster was rolled back", "account", account)
+// rollbackLog records when each account last reported a rollback. The loop owns it.
+type rollbackLog struct{ reportedAt map[string]time.Duration }
+
+func (r *rollbackLog) add(log *slog.Logger, now time.Duration, account string) {
+	if at, known := r.reportedAt[account]; !known || now-at > time.Hour {
+		log.Warn("a device reports that the cluster was rolled back", "account", account)
 	}
-	if l.rollbacks == nil {
-		l.rollbacks = map[string]time.Duration{}
+	if r.reportedAt == nil {
+		r.reportedAt = map[string]time.Duration{}
 	}
-	l.rollbacks[account] = l.now()
-	if len(l.rollbacks) > maxRollbackReports {
-		delete(l.rollbacks, l.rollbackReporters()[maxRollbackReports])
+	r.reportedAt[account] = now
+	if len(r.reportedAt) > maxRollbackReports {
+		delete(r.reportedAt, r.accounts()[maxRollbackReports])
 	}
 }
 
-// rollbackReporters returns the accounts that have reported a rollback, most recent first.
-func (l *loop) rollbackReporters() []string {
-	return slices.SortedFunc(maps.Keys(l.rollbacks), func(a, b string) int {
-		return cmp.Or(cmp.Compare(l.rollbacks[b], l.rollbacks[a]), cmp.Compare(a, b))
+// accounts returns the accounts that have reported a rollback, most recent first.
+func (r *rollbackLog) accounts() []string {
+	return slices.SortedFunc(maps.Keys(r.reportedAt), func(a, b string) int {
+		return cmp.Or(cmp.Compare(r.reportedAt[b], r.reportedAt[a]), cmp.Compare(a, b))
 	})
 }
 
-func (l *loop) rollbackReports() (list []*wire.RollbackReport) {
-	for _, account := range l.rollbackReporters() {
-		if age := l.now() - l.rollbacks[account]; age < rollbackReportTTL {
+func (r *rollbackLog) rollbackReports(now time.Duration) (list []*wire.RollbackReport) {
+	for _, account := range r.accounts() {
+		if age := now - r.reportedAt[account]; age < rollbackReportTTL {
 			list = append(list, &wire.RollbackReport{Account: account, AgeMs: age.Milliseconds()})
 		}
 	}

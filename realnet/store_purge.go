@@ -3,7 +3,9 @@ package realnet
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
+	"sync/atomic"
 
 	"parley/core/raft"
 	"parley/core/replica"
@@ -79,14 +81,18 @@ func (p *purger) close() {
 	p.worker.close()
 }
 
-// oldCopies is what the data directory says about the copies that purges don't reach. It is immutable.
-type oldCopies struct {
+// oldCopies tracks the copies of the data that purges don't reach: those that a recovery or an upgrade has kept, and the
+// directories of removed servers.
+type oldCopies struct{ latest atomic.Pointer[oldCopyList] }
+
+// oldCopyList is the result of one scan of the data directory. It is immutable.
+type oldCopyList struct {
 	directories    []serverdir.OldDirectory
 	deletedServers []raft.ID
 }
 
-func (s *Server) describeOldCopies(e *wire.ErasureStatus) {
-	copies := s.oldCopies.Load()
+func (o *oldCopies) describeOldCopies(e *wire.ErasureStatus, removed []raft.ID) {
+	copies := o.latest.Load()
 	if copies == nil {
 		return
 	}
@@ -95,7 +101,7 @@ func (s *Server) describeOldCopies(e *wire.ErasureStatus) {
 		path := strings.ToValidUTF8(d.Path, "?") // protobuf can't encode invalid UTF-8
 		e.OldDirectories = append(e.OldDirectories, &wire.OldDirectory{Path: path, Expires: d.Expires})
 	}
-	for _, id := range s.home.RemovedIn(s.roster.now()) {
+	for _, id := range removed {
 		e.RemovedServers = append(e.RemovedServers, uint64(id))
 	}
 	for _, id := range copies.deletedServers {
@@ -103,20 +109,20 @@ func (s *Server) describeOldCopies(e *wire.ErasureStatus) {
 	}
 }
 
-// watchLeftovers periodically removes the files of an interrupted recovery, and updates s.oldCopies. It runs until ctx
-// is done.
-func (s *Server) watchLeftovers(ctx context.Context) {
+// watchLeftovers periodically removes the files of an interrupted recovery, and scans dir for old copies. It runs
+// until ctx is done.
+func (o *oldCopies) watchLeftovers(ctx context.Context, dir string, log *slog.Logger) {
 	failed := false
 	for {
-		err := serverdir.RemoveAbandonedRecovery(s.cfg.Dir)
+		err := serverdir.RemoveAbandonedRecovery(dir)
 		if err != nil && !failed {
-			s.log.Warn("cannot remove the files of an interrupted recovery, which may contain erased messages. Delete that folder",
+			log.Warn("cannot remove the files of an interrupted recovery, which may contain erased messages. Delete that folder",
 				"err", err)
 		}
 		failed = err != nil
-		if directories, err := serverdir.OldDirectories(s.cfg.Dir); err == nil {
-			deleted, _ := serverdir.ReadDeletedServers(s.cfg.Dir) // without the list, status names those servers again
-			s.oldCopies.Store(&oldCopies{directories, deleted})
+		if directories, err := serverdir.OldDirectories(dir); err == nil {
+			deleted, _ := serverdir.ReadDeletedServers(dir) // without the list, status names those servers again
+			o.latest.Store(&oldCopyList{directories, deleted})
 		}
 		if !rest(ctx, lookEvery) {
 			return
