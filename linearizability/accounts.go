@@ -44,7 +44,7 @@ func findAccounts(calls []*call) *accounts {
 		}
 	}
 	for _, c := range nameless {
-		c.target = new(*c.target)
+		c.sharedCallFields = new(*c.sharedCallFields)
 		c.Name = a.names[c.answer.UID]
 		a.recordCall(c)
 	}

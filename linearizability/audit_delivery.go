@@ -11,10 +11,10 @@ type seqRange struct{ first, last uint64 }
 
 // inbox is what the feeds of one account have delivered.
 type inbox struct {
-	number    uint64                // the highest event number
-	hasHoles  bool                  // some events were skipped or replaced, or went to no recorded feed
-	delivered map[object][]seqRange // each message that was pushed or named in a catch-up
-	member    map[object][]seqRange // for each room, the messages during which the feeds show a membership
+	lastEventNumber  uint64                // the highest event number
+	hasSkippedEvents bool                  // some events were skipped or replaced, or went to no recorded feed
+	delivered        map[object][]seqRange // each message that was pushed or named in a catch-up
+	member           map[object][]seqRange // for each room, the messages during which the feeds show a membership
 }
 
 // auditDelivery checks that every acknowledged message has reached the accounts that were listening when the history
@@ -34,18 +34,18 @@ func (k *checker) auditDelivery() {
 			reached[p.feed] = max(p.feed.after, p.N)
 		}
 	}
-	owed := k.findOwedMessages()
-	for _, f := range k.listeners() {
+	owed := k.findExpectedDeliveries()
+	for _, f := range k.feedsOpenAtDrain() {
 		listener := push{feed: f, uid: k.uidByDevice[f.device]}
 		box := inboxes[listener.uid]
 		switch {
-		case reached[f] < box.number:
+		case reached[f] < box.lastEventNumber:
 			k.pushViolation(RuleDelivery, listener, nil, "it stopped at event %d, but another feed delivered event %d",
-				reached[f], box.number)
-		case !box.hasHoles:
+				reached[f], box.lastEventNumber)
+		case !box.hasSkippedEvents:
 			if e, in := owed.firstMissing(listener.uid, box); e != nil {
 				k.pushViolation(RuleDelivery, listener, e, "message %d of %s never arrived, although %s",
-					e.number, k.objectName(in), k.action(e))
+					e.seq, k.objectName(in), k.describeCall(e))
 			}
 		}
 	}
@@ -53,18 +53,18 @@ func (k *checker) auditDelivery() {
 
 func (b *inbox) add(p push) {
 	if p.E == Sub {
-		b.hasHoles = b.hasHoles || p.feed.after > b.number
+		b.hasSkippedEvents = b.hasSkippedEvents || p.feed.after > b.lastEventNumber
 		return
 	}
-	if p.N <= b.number {
+	if p.N <= b.lastEventNumber {
 		return
 	}
-	b.number = p.N
+	b.lastEventNumber = p.N
 	spans := b.member[p.in]
 	isMember := len(spans) > 0 && spans[len(spans)-1].last == math.MaxUint64
 	switch p.Kind {
 	case PushSkipped, PushUpgrade:
-		b.hasHoles = true
+		b.hasSkippedEvents = true
 	case PushJoined:
 		b.member[p.in] = append(spans, seqRange{p.Seq + 1, math.MaxUint64})
 	case PushLeft:
@@ -86,8 +86,8 @@ func (b *inbox) add(p push) {
 	}
 }
 
-// owedMessages holds the acknowledged sends that feeds must deliver.
-type owedMessages struct {
+// expectedDeliveries holds the acknowledged sends that feeds must deliver.
+type expectedDeliveries struct {
 	sends    map[object][]*entry // in order of sequence number
 	directs  map[uint64][]object // the DMs of each account
 	rooms    []object
@@ -95,8 +95,8 @@ type owedMessages struct {
 	expiring map[uint64]bool // the IDs of the rooms whose messages may expire; 0 stands for all conversations
 }
 
-func (k *checker) findOwedMessages() owedMessages {
-	o := owedMessages{sends: map[object][]*entry{}, directs: map[uint64][]object{}, blocks: map[uint64]bool{},
+func (k *checker) findExpectedDeliveries() expectedDeliveries {
+	o := expectedDeliveries{sends: map[object][]*entry{}, directs: map[uint64][]object{}, blocks: map[uint64]bool{},
 		expiring: map[uint64]bool{}}
 	for _, c := range k.calls {
 		if c.Op == OpBlock && !c.refused() {
@@ -122,7 +122,7 @@ func (k *checker) findOwedMessages() owedMessages {
 }
 
 // firstMissing returns a send that an account's feeds should have delivered but have not, and its conversation.
-func (o owedMessages) firstMissing(uid uint64, box *inbox) (*entry, object) {
+func (o expectedDeliveries) firstMissing(uid uint64, box *inbox) (*entry, object) {
 	for _, in := range o.directs[uid] {
 		for e := range undelivered(o.sends[in], seqRange{1, math.MaxUint64}, box.delivered[in]) {
 			isOwn := e.messages[0].author == uid // only an account's own messages wait for a catch-up
@@ -148,8 +148,8 @@ func undelivered(sends []*entry, within seqRange, delivered []seqRange) func(yie
 	return func(yield func(*entry) bool) {
 		next := within.first
 		for _, got := range append(slices.Clip(delivered), seqRange{math.MaxUint64, 0}) {
-			i, _ := slices.BinarySearchFunc(sends, next, func(e *entry, n uint64) int { return cmp.Compare(e.number, n) })
-			for ; i < len(sends) && sends[i].number < got.first && sends[i].number <= within.last; i++ {
+			i, _ := slices.BinarySearchFunc(sends, next, func(e *entry, n uint64) int { return cmp.Compare(e.seq, n) })
+			for ; i < len(sends) && sends[i].seq < got.first && sends[i].seq <= within.last; i++ {
 				if !yield(sends[i]) {
 					return
 				}

@@ -10,17 +10,17 @@ func (k *checker) auditErasure() {
 		switch {
 		case !c.ok():
 		case c.Erase:
-			noteErasure(accounts, k.uidByDevice[c.Dev], c)
+			recordErasure(accounts, k.uidByDevice[c.Dev], c)
 		case c.isAdmin(AdminErase):
-			noteErasure(accounts, c.UID, c)
+			recordErasure(accounts, c.UID, c)
 		case c.isAdmin(AdminDeleteRoom):
-			noteErasure(rooms, c.Room, c)
+			recordErasure(rooms, c.Room, c)
 		case c.isPage():
 			for _, m := range c.answer.Rows {
 				for _, erasure := range []*call{accounts[m.author], rooms[c.answer.Room]} {
 					if erasure != nil && erasure.to < c.from && m.text != "" {
 						k.violation(RuleErasure, []*call{c, erasure}, "%s read %s in %s (call %d) after %s had erased it (call %d)",
-							k.caller(c), k.describeMessage(m), k.objectName(k.objectOf(c)), c.ID, k.caller(erasure), erasure.ID)
+							k.describeCaller(c), k.describeMessage(m), k.objectName(k.objectOf(c)), c.ID, k.describeCaller(erasure), erasure.ID)
 					}
 				}
 			}
@@ -28,7 +28,7 @@ func (k *checker) auditErasure() {
 	}
 }
 
-func noteErasure(first map[uint64]*call, id uint64, c *call) {
+func recordErasure(first map[uint64]*call, id uint64, c *call) {
 	if id != 0 && (first[id] == nil || c.to < first[id].to) {
 		first[id] = c
 	}

@@ -20,7 +20,7 @@ func (k *checker) auditFeeds() {
 		case p.E == Sub:
 			feeds[p.feed] = feedProgress{number: p.feed.after}
 			isWatched := k.hasAllClients && p.uid != 0 && !k.integrations[p.uid] // Socket Mode is not recorded
-			if isWatched && p.feed.after > max(highest[p.uid], highest[0], p.feed.had) {
+			if isWatched && p.feed.after > max(highest[p.uid], highest[0], p.feed.storedThrough) {
 				k.pushViolation(RuleFeed, p, nil, "it starts after event %d, but no feed had delivered more than %d",
 					p.feed.after, highest[p.uid])
 			}
@@ -49,7 +49,7 @@ func (k *checker) auditFeeds() {
 	}
 	sends := k.sendsOfTexts(unacknowledged)
 	for _, p := range unacknowledged {
-		k.auditUnacknowledged(p, slices.Concat(sends[textIn{p.in, p.Body}], sends[textIn{in: p.in}]))
+		k.auditUnacknowledged(p, slices.Concat(sends[conversationText{p.in, p.Body}], sends[conversationText{in: p.in}]))
 	}
 }
 
@@ -65,9 +65,9 @@ func (k *checker) auditPushedMessage(p push) bool {
 	case p.Edited && p.Body == "": // an erased message may have lost its author too
 	case !shown.mayBeVersionOf(sent.messages[0]):
 		k.pushViolation(RuleFeed, p, sent, "message %d of %s is %s, but %s",
-			p.Seq, k.objectName(p.in), k.describeMessage(shown), k.action(sent))
+			p.Seq, k.objectName(p.in), k.describeMessage(shown), k.describeCall(sent))
 	case int64(p.T+k.history.Meta.Skew) < sent.from:
-		k.pushViolation(RuleFeed, p, sent, "message %d of %s arrived before %s", p.Seq, k.objectName(p.in), k.action(sent))
+		k.pushViolation(RuleFeed, p, sent, "message %d of %s arrived before %s", p.Seq, k.objectName(p.in), k.describeCall(sent))
 	case p.Pos != 0 && sent.call.answer.Pos != 0 && p.Pos != sent.call.answer.Pos:
 		k.pushViolation(RuleFeed, p, sent, "message %d of %s has log position %d, but its send had %d",
 			p.Seq, k.objectName(p.in), p.Pos, sent.call.answer.Pos)
@@ -90,35 +90,35 @@ func (k *checker) auditUnacknowledged(p push, candidates []*entry) {
 		}
 	}
 	switch {
-	case conversation.mayRepeat[shown.author], conversation.mayBeScheduled(shown), k.stranger != "":
+	case conversation.mayRepeat[shown.author], conversation.mayBeScheduled(shown), k.unrecordedAccountText != "":
 	case original != nil:
 		k.pushViolation(RuleFeed, p, original, "message %d of %s is %s, which was stored as message %d",
-			p.Seq, k.objectName(p.in), k.describeMessage(shown), original.number)
-	case k.hasAllClients && !k.excuseIn(p.in)(shown):
+			p.Seq, k.objectName(p.in), k.describeMessage(shown), original.seq)
+	case k.hasAllClients && !k.unrecordedFilterFor(p.in)(shown):
 		k.pushViolation(RuleFeed, p, nil, "message %d of %s is %s, which nobody sent there",
 			p.Seq, k.objectName(p.in), k.describeMessage(shown))
 	}
 }
 
-// textIn is a text in a conversation. The empty text stands for notices.
-type textIn struct {
+// conversationText is a text in a conversation. The empty text stands for notices.
+type conversationText struct {
 	in   object
 	text string
 }
 
 // sendsOfTexts returns the sends of the pushes' texts, and the notices that may have been posted.
-func (k *checker) sendsOfTexts(pushes []push) map[textIn][]*entry {
-	sends := map[textIn][]*entry{}
+func (k *checker) sendsOfTexts(pushes []push) map[conversationText][]*entry {
+	sends := map[conversationText][]*entry{}
 	for _, p := range pushes {
-		sends[textIn{p.in, p.Body}] = nil
-		sends[textIn{in: p.in}] = nil
+		sends[conversationText{p.in, p.Body}] = nil
+		sends[conversationText{in: p.in}] = nil
 	}
 	for _, p := range k.all.list {
-		if _, isWanted := sends[textIn{in: p.object}]; !isWanted {
+		if _, isWanted := sends[conversationText{in: p.object}]; !isWanted {
 			continue
 		}
 		for _, e := range p.entries {
-			key := textIn{in: p.object}
+			key := conversationText{in: p.object}
 			if e.call.isSend() {
 				key.text = e.call.Body
 			}

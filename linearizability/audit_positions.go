@@ -12,7 +12,7 @@ func (k *checker) auditPositions() {
 	byEnd := slices.Clone(byStart)
 	slices.SortStableFunc(byEnd, func(a, b *call) int { return cmp.Compare(a.to, b.to) })
 	var highest *call                // among the calls that have returned
-	previous := map[uint64]*call{}   // of each process, whose own order no clock skew excuses
+	previous := map[uint64]*call{}   // of each process, whose own calls are ordered whatever the clock skew
 	commands := map[string][]*call{} // of each device, in the order of their numbers
 	for _, c := range byStart {
 		for ; len(byEnd) > 0 && byEnd[0].to < c.from; byEnd = byEnd[1:] {
@@ -31,7 +31,7 @@ func (k *checker) auditPositions() {
 		case sent[i].answer.Pos != c.answer.Pos:
 			first := sent[i]
 			k.violation(RulePositions, []*call{c, first}, "command %d of %s took effect at both %d (call %d) and %d (call %d)",
-				c.Dseq, k.caller(c), first.answer.Pos, first.ID, c.answer.Pos, c.ID)
+				c.Dseq, k.describeCaller(c), first.answer.Pos, first.ID, c.answer.Pos, c.ID)
 		}
 		if !isRetry && c.Dseq != 0 && c.Dev != Operator && !c.isPost() {
 			commands[c.Dev] = slices.Insert(sent, i, c)
@@ -48,6 +48,6 @@ func (k *checker) auditOrder(earlier, later *call) {
 	if later.answer.Pos < earlier.answer.Pos || (later.answer.Pos == earlier.answer.Pos && later.isSend()) {
 		k.violation(RulePositions, []*call{later, earlier},
 			"call %d of %s has log position %d, but started after call %d had returned with %d",
-			later.ID, k.caller(later), later.answer.Pos, earlier.ID, earlier.answer.Pos)
+			later.ID, k.describeCaller(later), later.answer.Pos, earlier.ID, earlier.answer.Pos)
 	}
 }

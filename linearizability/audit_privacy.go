@@ -28,7 +28,7 @@ func (k *checker) auditPrivacy() {
 			in := k.objectOf(c)
 			uid := k.uidByDevice[c.Dev]
 			if v := k.verdictOnAccess(rooms, uid, in, c); v != Pass {
-				k.reportOutsider(v, fmt.Sprintf("%s read %s (call %d)", k.account(uid), k.objectName(in), c.ID), c)
+				k.reportNonMemberRead(v, fmt.Sprintf("%s read %s (call %d)", k.describeAccount(uid), k.objectName(in), c.ID), c)
 			}
 		}
 	}
@@ -39,17 +39,17 @@ func (k *checker) auditPrivacy() {
 			during = sent.call
 		}
 		v := k.verdictOnAccess(rooms, p.uid, p.in, during)
-		if v == Illegal && !k.hasAllClients && p.in.room != 0 && during.target == nil {
+		if v == Illegal && !k.hasAllClients && p.in.room != 0 && during.sharedCallFields == nil {
 			v = Unknown // no response need show the notice of an unrecorded invitation yet
 		}
 		if v != Pass {
-			k.reportOutsider(v, fmt.Sprintf("%s received event %d of feed %d from %s",
-				k.account(p.uid), p.N, p.feed.id, k.objectName(p.in)))
+			k.reportNonMemberRead(v, fmt.Sprintf("%s received event %d of feed %d from %s",
+				k.describeAccount(p.uid), p.N, p.feed.id, k.objectName(p.in)))
 		}
 	}
 }
 
-func (k *checker) reportOutsider(v Verdict, what string, calls ...*call) {
+func (k *checker) reportNonMemberRead(v Verdict, what string, calls ...*call) {
 	if v == Illegal {
 		k.report.add(v, RulePrivacy, what+" without being a member", calls...)
 	} else {
@@ -127,5 +127,5 @@ func (k *checker) verdictOnAccess(r *privateRooms, uid uint64, in object, during
 func (k *checker) mayLackCallsIn(room object) bool {
 	p := k.all.byObject[room]
 	hasUnrecorded := p == nil || p.filled > 0 || p.hasGaps()
-	return !k.hasAllClients && (k.stranger != "" || hasUnrecorded)
+	return !k.hasAllClients && (k.unrecordedAccountText != "" || hasUnrecorded)
 }

@@ -13,7 +13,7 @@ const endOfTime = math.MaxInt64
 // call is a call event from a history, paired with its response. It has only the fields of Event that the checks read,
 // because a history may have millions of calls.
 type call struct {
-	*target
+	*sharedCallFields
 	ID, P, Dseq, Seq, After uint64
 	Body                    string
 
@@ -21,8 +21,8 @@ type call struct {
 	from, to int64 // the interval in which the call took effect, if it did; to is endOfTime without a response
 }
 
-// target holds the fields that many calls have in common, so that those calls can share one copy.
-type target struct {
+// sharedCallFields holds the fields that many calls have in common, so that those calls can share one copy.
+type sharedCallFields struct {
 	Op                     Op
 	Kind, Dev, Name, To    string
 	Room, UID, Limit       uint64
@@ -41,7 +41,7 @@ type response struct {
 
 // serverCall returns a synthetic call for something that the servers did between two times.
 func serverCall(id uint64, from, to int64) *call {
-	return &call{target: &target{Dev: Operator}, ID: id, from: from, to: to}
+	return &call{sharedCallFields: &sharedCallFields{Dev: Operator}, ID: id, from: from, to: to}
 }
 
 func (c *call) unknown() bool { return c.to == endOfTime }
@@ -81,7 +81,7 @@ type recording struct {
 func readRecording(h *History) *recording {
 	r := &recording{history: h, feeds: map[uint64]*feed{}, stats: Stats{Events: h.Len()}}
 	open := map[uint64]*call{}
-	shared := sharedValues{targets: map[target]*target{}, directs: map[object]*object{}, rows: map[[2]uint64]*message{}}
+	shared := sharedValues{targets: map[sharedCallFields]*sharedCallFields{}, directs: map[object]*object{}, rows: map[[2]uint64]*message{}}
 	for e := range h.All() {
 		switch c := open[e.ID]; e.E {
 		case Inv:
@@ -96,24 +96,24 @@ func readRecording(h *History) *recording {
 			c.to = int64(e.T + h.Meta.Skew) // events within the clock skew are concurrent
 			if e.E == Fail || e.Never {
 				r.failed = append(r.failed, new(*c))
-				c.target = nil
+				c.sharedCallFields = nil
 			}
 		default:
-			r.note(&e)
+			r.addEvent(&e)
 		}
 	}
 	r.stats.Operations = len(r.calls)
 	r.stats.Unknown = len(open)
-	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return c.target == nil || (c.unknown() && c.isRead) })
+	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return c.sharedCallFields == nil || (c.unknown() && c.isRead) })
 	r.calls = mergeRetriedPosts(r.calls)
 	return r
 }
 
-// note records an event that is not part of a call.
-func (r *recording) note(e *Event) {
+// addEvent records an event that is not part of a call.
+func (r *recording) addEvent(e *Event) {
 	switch e.E {
 	case Sub:
-		r.feeds[e.Sub] = &feed{id: e.Sub, device: e.Dev, after: e.After, had: e.N, from: int64(e.T), to: endOfTime}
+		r.feeds[e.Sub] = &feed{id: e.Sub, device: e.Dev, after: e.After, storedThrough: e.N, from: int64(e.T), to: endOfTime}
 	case Close:
 		if f := r.feeds[e.Sub]; f != nil {
 			f.to = int64(e.T)
@@ -134,7 +134,7 @@ func (r *recording) note(e *Event) {
 
 // sharedValues converts events, and lets the results share equal values.
 type sharedValues struct {
-	targets map[target]*target
+	targets map[sharedCallFields]*sharedCallFields
 	directs map[object]*object
 	rows    map[[2]uint64]*message // the latest row with each sequence number and log position
 }
@@ -147,10 +147,10 @@ func shareValue[T comparable](values map[T]*T, v T) *T {
 }
 
 func (s sharedValues) call(e *Event) *call {
-	t := target{Op: e.Op, Kind: e.Kind, Dev: e.Dev, Name: e.Name, To: e.To, Room: e.Room, UID: e.UID, Limit: e.Limit,
+	t := sharedCallFields{Op: e.Op, Kind: e.Kind, Dev: e.Dev, Name: e.Name, To: e.To, Room: e.Room, UID: e.UID, Limit: e.Limit,
 		Conv: directObject(e.Conv...), Erase: e.Erase, Repeats: e.Repeats, Edited: e.Edited,
 		isRead: e.IsRead(), expires: e.Seconds != 0}
-	return &call{target: shareValue(s.targets, t), ID: e.ID, P: e.P, Dseq: e.Dseq, Seq: e.Seq, After: e.After,
+	return &call{sharedCallFields: shareValue(s.targets, t), ID: e.ID, P: e.P, Dseq: e.Dseq, Seq: e.Seq, After: e.After,
 		Body: e.Body, from: int64(e.T), to: endOfTime}
 }
 
@@ -162,7 +162,7 @@ func (s sharedValues) response(e *Event) response {
 	}
 	for i, row := range e.Rows {
 		key := [2]uint64{row.Seq, row.Pos}
-		m := message{number: row.Seq, author: row.From, text: row.Body, edited: row.Edited}
+		m := message{seq: row.Seq, author: row.From, text: row.Body, edited: row.Edited}
 		if known := s.rows[key]; known == nil || *known != m {
 			s.rows[key] = new(m)
 		}

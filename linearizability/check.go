@@ -28,11 +28,11 @@ type Options struct {
 type checker struct {
 	*recording
 	*conversations
-	narrator
-	all      *partitions
-	budget   int
-	stranger string // describes an account that took part without being recorded, or is empty
-	report   Report
+	describer
+	all                   *partitions
+	budget                int
+	unrecordedAccountText string // describes an account that took part without being recorded, or is empty
+	report                Report
 }
 
 // Check checks a well-formed history, such as Read returns. It does not validate the history, so the verdict for a
@@ -66,13 +66,13 @@ func newChecker(h *History, o Options) *checker {
 	people := findAccounts(rec.calls)
 	k := &checker{recording: rec, conversations: findConversations(rec.calls, people),
 		all: &partitions{byObject: map[object]*partition{}}, budget: cmp.Or(o.Budget, DefaultBudget)}
-	k.narrator = narrator{k.conversations, o.Rename}
-	k.report = Report{Findings: []Finding{}, Stats: rec.stats, picture: picture{narrator: k.narrator, faults: rec.faults}}
+	k.describer = describer{k.conversations, o.Rename}
+	k.report = Report{Findings: []Finding{}, Stats: rec.stats, picture: visualisation{describer: k.describer, faults: rec.faults}}
 	for _, c := range rec.calls {
 		people.assignToPartition(c, k.all)
 		c.count(&k.report.Counts.Sends, &k.report.Counts.Pages)
-		if k.stranger == "" && !rec.hasAllClients {
-			k.stranger = people.unrecordedAccount(c)
+		if k.unrecordedAccountText == "" && !rec.hasAllClients {
+			k.unrecordedAccountText = people.unrecordedAccount(c)
 		}
 	}
 	k.assign(rec, k.all)
@@ -85,7 +85,7 @@ const joinHint = "Record every client from the start, and pass all recordings to
 func (k *checker) checkObject(p *partition) {
 	s := k.search(p)
 	if s.result == porcupine.Illegal && !k.hasAllClients && p.addUnrecorded(anyMessage) {
-		// A client may be missing. That excuses messages that nobody recorded, but no other conflict.
+		// A client may be missing. That explains messages that nobody recorded, but no other conflict.
 		s = k.search(p)
 		if s.result == porcupine.Ok {
 			k.addUndecided(p, RulePart, "it has messages or edits that this history does not explain. "+joinHint)
@@ -95,8 +95,8 @@ func (k *checker) checkObject(p *partition) {
 	switch {
 	case s.result == porcupine.Unknown:
 		k.addUndecided(p, RuleBudget, "the search gave up. Try a higher budget")
-	case s.result == porcupine.Illegal && k.stranger != "":
-		k.addUndecided(p, RulePart, "no order fits, but "+k.stranger+" has not signed up in this history. "+joinHint)
+	case s.result == porcupine.Illegal && k.unrecordedAccountText != "":
+		k.addUndecided(p, RulePart, "no order fits, but "+k.unrecordedAccountText+" has not signed up in this history. "+joinHint)
 	case s.result == porcupine.Illegal:
 		k.addDecided(p, s)
 		text, calls := k.explain(s)
@@ -111,7 +111,7 @@ func (k *checker) checkObject(p *partition) {
 }
 
 func (k *checker) search(p *partition) *search {
-	s := searchObject(p, k.budget, pieceSize)
+	s := searchObject(p, k.budget, segmentSize)
 	k.report.Counts.Steps += s.steps()
 	return s
 }

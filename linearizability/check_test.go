@@ -171,7 +171,7 @@ func TestSkew(t *testing.T) {
 	}
 }
 
-// What people wrote stays text in the picture.
+// User text is not interpreted as markup in the visualisation.
 func TestPictureHasNoMarkup(t *testing.T) {
 	for _, ending := range []string{"1", "2"} {
 		var page strings.Builder

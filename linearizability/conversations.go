@@ -85,7 +85,7 @@ func (v *conversations) learnIDsFromTexts(calls []*call) {
 	}
 	for _, c := range calls {
 		for _, m := range c.answer.Rows {
-			if s := onlySend[m.text]; s != nil && !m.edited && s.answer.Seq == m.number {
+			if s := onlySend[m.text]; s != nil && !m.edited && s.answer.Seq == m.seq {
 				v.recordConversationID(c.answer.Room, s.answer.direct())
 			}
 		}
@@ -169,7 +169,7 @@ func (v *conversations) assign(r *recording, all *partitions) {
 		}
 	}
 	v.wasSent = v.sentTexts(r)
-	v.assignUnplaced(unplaced, all)
+	v.assignUnlocated(unplaced, all)
 	v.assignScheduledCalls(all)
 	for _, p := range all.list {
 		if p.name != "" {
@@ -180,12 +180,12 @@ func (v *conversations) assign(r *recording, all *partitions) {
 			p.mayRepeat = v.integrations
 		}
 		p.trustEdits(func(page *entry, m *message) bool { return m.text == "" && v.mayBeErased(m.author, page.to) })
-		p.addUnrecorded(v.excuseIn(p.object))
+		p.addUnrecorded(v.unrecordedFilterFor(p.object))
 		v.assignDeliveries(p)
 	}
 }
 
-func (v *conversations) assignUnplaced(unplaced []entry, all *partitions) {
+func (v *conversations) assignUnlocated(unplaced []entry, all *partitions) {
 	byCaller := map[uint64][]entry{} // 0 stands for any account
 	for _, e := range unplaced {
 		caller := v.uidByDevice[e.call.Dev]
@@ -223,7 +223,7 @@ func (c *call) mayWriteNotice() bool {
 func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	posted := func(number uint64, isNotice bool) operation {
 		m := &message{author: v.uidByDevice[c.Dev], text: c.Body, anyText: isNotice}
-		return operation{kind: send, number: number, messages: []*message{m}, unanswered: c.unknown()}
+		return operation{kind: send, seq: number, messages: []*message{m}, unanswered: c.unknown()}
 	}
 	imported := func() *message { return &message{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""} }
 	switch {
@@ -236,19 +236,19 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	case c.inRoom(RoomInvite, RoomRemove, RoomLeave, RoomJoin):
 		return posted(c.answer.Last, true), (c.unknown() && c.Kind != RoomJoin) || c.answer.Last != 0
 	case c.inRoom(RoomEdit, RoomUnsend, RoomRemoveMessage), c.isAdmin(AdminImportEdit):
-		return operation{kind: edit, number: c.Seq, messages: []*message{{text: c.Body}}}, true
+		return operation{kind: edit, seq: c.Seq, messages: []*message{{text: c.Body}}}, true
 	case c.isPage():
 		return v.page(c), !c.isDeniedPage()
 	case c.inRoom(RoomSummary):
-		return operation{kind: read, number: c.answer.Last, filtered: true}, true
+		return operation{kind: read, seq: c.answer.Last, filtered: true}, true
 	case c.isAdmin(AdminImportMessage, AdminImportNotice) && c.Seq == uint64(len(v.imported[c.Room]))+1:
 		v.imported[c.Room] = append(v.imported[c.Room], imported())
 	case c.isAdmin(AdminImportLate):
-		return operation{kind: send, number: c.Seq, messages: []*message{imported()}}, true
+		return operation{kind: send, seq: c.Seq, messages: []*message{imported()}}, true
 	case c.finishesImport() && !v.finishedImports[c.Room]: // all imported messages appear in one step
 		messages := v.imported[c.Room]
 		v.finishedImports[c.Room] = true
-		return operation{kind: send, number: uint64(len(messages)), messages: messages}, len(messages) > 0
+		return operation{kind: send, seq: uint64(len(messages)), messages: messages}, len(messages) > 0
 	}
 	return operation{}, false
 }
@@ -261,14 +261,14 @@ func (c *call) isDeniedPage() bool {
 
 func (v *conversations) page(c *call) operation {
 	a := &c.answer
-	op := operation{kind: read, number: a.Last, filtered: c.inRoom(RoomThread, RoomWithoutReplies),
+	op := operation{kind: read, seq: a.Last, filtered: c.inRoom(RoomThread, RoomWithoutReplies),
 		after: max(c.After+1, a.First) - 1, limit: max(1, min(c.Limit, v.pageSize)),
 		messages: a.Rows}
 	// Older servers don't report where a new member's visible history starts.
 	if a.First == 0 && v.byID[a.Room].room != 0 && !v.publicRooms[a.Room] {
 		hidden := a.Last
 		if len(a.Rows) > 0 {
-			hidden = a.Rows[0].number - 1
+			hidden = a.Rows[0].seq - 1
 		}
 		op.after = max(op.after, hidden)
 	}

@@ -10,7 +10,7 @@
 //	accounts.go, conversations.go,
 //	scheduled.go, partition.go     convert calls into operations on names and conversations
 //	unrecorded.go                  messages that no recorded call posted
-//	search.go, shortcuts.go        run Porcupine on one object, piece by piece
+//	search.go, pruning.go          run Porcupine on one object, segment by segment
 //	explain.go, visualisation.go   describe and draw a failure
 //	feeds.go, audit_*.go           the audits, one per file
 //

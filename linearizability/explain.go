@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// conflict returns the response that does not fit the longest valid order of a failed piece, and the state that it
+// conflict returns the response that does not fit the longest valid order of a failed segment, and the state that it
 // contradicts.
-func (pc *piece) conflict() (*entry, state) {
+func (pc *segment) conflict() (*entry, state) {
 	at := pc.deepest
 	left := slices.DeleteFunc(pc.unordered(at), func(e *entry) bool { return e.optional })
 	if len(left) == 0 { // the budget ran out
@@ -17,13 +17,13 @@ func (pc *piece) conflict() (*entry, state) {
 	}
 	first := slices.MinFunc(left, func(a, b *entry) int { return cmp.Compare(a.call.to, b.call.to) })
 	for _, e := range left { // other operations may only be waiting for a page that is wrong
-		if e.kind == read && e.number == at.count && e.from <= first.to && !at.shows(&e.operation) {
+		if e.kind == read && e.seq == at.count && e.from <= first.to && !at.shows(&e.operation) {
 			return e, at.state
 		}
 	}
 	if first.kind == edit {
 		ok, after := at.step(&first.operation)
-		if page := pc.shortcuts.pageBefore(at, first); ok && page != nil {
+		if page := pc.pruner.pageBefore(at, first); ok && page != nil {
 			return page, after
 		}
 	}
@@ -33,7 +33,7 @@ func (pc *piece) conflict() (*entry, state) {
 // firstDifference returns the first message in a page that differs from the state, or nil.
 func (s state) firstDifference(page *entry) *message {
 	for _, m := range page.page() {
-		if page.number >= s.count && m.number <= s.count && !m.matches(s.messages.at(m.number)) {
+		if page.seq >= s.count && m.seq <= s.count && !m.matches(s.messages.at(m.seq)) {
 			return m
 		}
 	}
@@ -41,29 +41,29 @@ func (s state) firstDifference(page *entry) *message {
 }
 
 // disputedSeq returns the sequence number of the message that the culprit disagrees about.
-func (pc *piece) disputedSeq() uint64 {
+func (pc *segment) disputedSeq() uint64 {
 	e, s := pc.conflict()
 	if m := s.firstDifference(e); m != nil {
-		return m.number
+		return m.seq
 	}
 	if e.kind == edit {
-		return e.number
+		return e.seq
 	}
 	return s.count
 }
 
-// witnesses returns the operations that the culprit of a failed search conflicts with.
-func (s *search) witnesses() []*entry {
-	culprit, at := s.stuck.conflict()
+// conflictingOps returns the operations that the culprit of a failed search conflicts with.
+func (s *search) conflictingOps() []*entry {
+	culprit, at := s.furthestFailure.conflict()
 	if s.partition.name != "" {
-		for at := s.stuck.deepest; at.last != nil; at = at.previous {
+		for at := s.furthestFailure.deepest; at.last != nil; at = at.previous {
 			if at.holder != at.previous.holder {
 				return []*entry{at.last}
 			}
 		}
 		return nil
 	}
-	number := s.stuck.disputedSeq()
+	number := s.furthestFailure.disputedSeq()
 	list := []*entry{s.partition.acked[number]}
 	if want := at.messages.at(number); want.edited {
 		for _, e := range s.partition.entries {
@@ -72,45 +72,45 @@ func (s *search) witnesses() []*entry {
 			}
 		}
 	}
-	if culprit.kind != edit && culprit.number > at.count && at.firstDifference(culprit) == nil {
+	if culprit.kind != edit && culprit.seq > at.count && at.firstDifference(culprit) == nil {
 		list = append(list, s.partition.acked[at.count+1])
 	}
 	return slices.DeleteFunc(list, func(e *entry) bool { return e == nil || e.call == culprit.call || e.call.Op == "" })
 }
 
-// narrator describes operations for a human reader, with names instead of IDs where the history reveals them.
-type narrator struct {
+// describer describes operations for a human reader, with names instead of IDs where the history reveals them.
+type describer struct {
 	known  *conversations
 	rename func(string) string // may be nil
 }
 
 // explain describes why a search failed, and returns the calls that conflict.
-func (n narrator) explain(s *search) (string, []*call) {
-	e, at := s.stuck.conflict()
+func (n describer) explain(s *search) (string, []*call) {
+	e, at := s.furthestFailure.conflict()
 	expected := n.describeState(at, s.partition.name != "")
 	if m := at.firstDifference(e); m != nil {
 		expected = fmt.Sprintf("message %d is %s instead of %s",
-			m.number, n.describeMessage(at.messages.at(m.number)), n.describeMessage(m))
-	} else if e.kind == read && e.number == at.count {
+			m.seq, n.describeMessage(at.messages.at(m.seq)), n.describeMessage(m))
+	} else if e.kind == read && e.seq == at.count {
 		expected += ", and the page skips or misplaces a message"
 	}
-	text := fmt.Sprintf("%s: %s, but at that point %s", n.objectName(s.partition.object), n.action(e), expected)
+	text := fmt.Sprintf("%s: %s, but at that point %s", n.objectName(s.partition.object), n.describeCall(e), expected)
 	calls := []*call{e.call}
-	for _, w := range s.witnesses() {
-		text += "; " + n.action(w)
+	for _, w := range s.conflictingOps() {
+		text += "; " + n.describeCall(w)
 		calls = append(calls, w.call)
 	}
 	return text, calls
 }
 
-func (n narrator) describeState(s state, isName bool) string {
+func (n describer) describeState(s state, isName bool) string {
 	switch {
 	case s.group:
 		return "it belongs to a user group"
 	case s.holder == unknownHolder:
 		return "it is taken"
 	case s.holder != noHolder:
-		return "it belongs to " + n.account(s.holder)
+		return "it belongs to " + n.describeAccount(s.holder)
 	case s.count > 0:
 		return fmt.Sprintf("the latest message is %s (message %d)", n.describeMessage(s.messages.at(s.count)), s.count)
 	case isName:
@@ -119,15 +119,15 @@ func (n narrator) describeState(s state, isName bool) string {
 	return "it is empty"
 }
 
-func (n narrator) shownName(name string) string {
+func (n describer) shownName(name string) string {
 	if n.rename == nil {
 		return name
 	}
 	return n.rename(name)
 }
 
-// account returns an account's name, followed by its uid if several accounts have had that name.
-func (n narrator) account(uid uint64) string {
+// describeAccount returns an account's name, followed by its uid if several accounts have had that name.
+func (n describer) describeAccount(uid uint64) string {
 	switch name := n.known.names[uid]; {
 	case name == "":
 		return fmt.Sprintf("account %d", uid)
@@ -138,28 +138,28 @@ func (n narrator) account(uid uint64) string {
 	}
 }
 
-func (n narrator) objectName(o object) string {
+func (n describer) objectName(o object) string {
 	switch {
 	case n.known.roomNames[o.room] != "":
 		return fmt.Sprintf("%s (room %d)", n.known.roomNames[o.room], o.room)
 	case o.room != 0:
 		return fmt.Sprintf("room %d", o.room)
 	case o.isDirect():
-		return fmt.Sprintf("the conversation of %s and %s", n.account(o.low), n.account(o.high))
+		return fmt.Sprintf("the conversation of %s and %s", n.describeAccount(o.low), n.describeAccount(o.high))
 	}
 	return "the name " + quote(n.shownName(o.name))
 }
 
-func (n narrator) describeMessage(m *message) string {
+func (n describer) describeMessage(m *message) string {
 	if m.author == 0 || m.author == serverAuthor {
 		return m.quoted()
 	}
-	return m.quoted() + " by " + n.account(m.author)
+	return m.quoted() + " by " + n.describeAccount(m.author)
 }
 
 func (m *message) quoted() string {
 	switch {
-	case m.isAbout:
+	case m.isReminderAbout:
 		return quote(aboutPrefix + "…" + m.text)
 	case m.edited && m.text == "":
 		return "a message without text"
@@ -171,7 +171,7 @@ func (m *message) quoted() string {
 	return quote(m.text)
 }
 
-func (n narrator) caller(c *call) string {
+func (n describer) describeCaller(c *call) string {
 	switch names := n.known.deviceNames[c.Dev]; {
 	case len(names) == 1:
 		return n.shownName(names[0])
@@ -187,41 +187,41 @@ func (n narrator) caller(c *call) string {
 	return fmt.Sprintf("device %.12s", strings.Trim(quote(c.Dev), `"`))
 }
 
-// action describes who made a call and what it did.
-func (n narrator) action(e *entry) string {
-	who := n.caller(e.call)
+// describeCall describes who made a call and what it did.
+func (n describer) describeCall(e *entry) string {
+	who := n.describeCaller(e.call)
 	if e.optional {
 		who += " perhaps"
 	}
 	if e.call.Op == "" {
-		return who + " " + n.deed(&e.operation)
+		return who + " " + n.describeAction(&e.operation)
 	}
-	return fmt.Sprintf("%s %s (call %d)", who, n.deed(&e.operation), e.call.ID)
+	return fmt.Sprintf("%s %s (call %d)", who, n.describeAction(&e.operation), e.call.ID)
 }
 
-func (n narrator) deed(o *operation) string {
+func (n describer) describeAction(o *operation) string {
 	switch {
 	case o.kind < send:
-		return n.nameDeed(o)
+		return n.describeNameAction(o)
 	case o.kind >= schedule:
-		return itemDeed(o)
+		return describeItemAction(o)
 	case o.kind == fill:
-		return fmt.Sprintf("posts messages %d to %d, which have no recorded call", o.after+1, o.number)
+		return fmt.Sprintf("posts messages %d to %d, which have no recorded call", o.after+1, o.seq)
 	case o.kind == send && o.unanswered:
 		return "sends " + o.messages[0].quoted()
 	case o.kind == send:
-		return fmt.Sprintf("sends %s, which is stored as message %d", o.messages[len(o.messages)-1].quoted(), o.number)
+		return fmt.Sprintf("sends %s, which is stored as message %d", o.messages[len(o.messages)-1].quoted(), o.seq)
 	case o.kind == edit && o.messages[0].text == "":
-		return fmt.Sprintf("deletes message %d", o.number)
+		return fmt.Sprintf("deletes message %d", o.seq)
 	case o.kind == edit:
-		return fmt.Sprintf("changes message %d to %s", o.number, quote(o.messages[0].text))
-	case o.number == 0 && len(o.messages) == 0:
+		return fmt.Sprintf("changes message %d to %s", o.seq, quote(o.messages[0].text))
+	case o.seq == 0 && len(o.messages) == 0:
 		return "sees no messages"
 	}
-	return fmt.Sprintf("sees a history that ends at message %d", o.number)
+	return fmt.Sprintf("sees a history that ends at message %d", o.seq)
 }
 
-func (n narrator) nameDeed(o *operation) string {
+func (n describer) describeNameAction(o *operation) string {
 	account := "an account"
 	if o.uid != 0 {
 		account = fmt.Sprintf("account %d", o.uid)
@@ -241,17 +241,18 @@ func (n narrator) nameDeed(o *operation) string {
 	return "deletes " + account
 }
 
-// itemDeed describes an operation on a scheduled message or reminder, identifying it by the call that created it.
-func itemDeed(o *operation) string {
+// describeItemAction describes an operation on a scheduled message or reminder, identifying it by the call that created
+// it.
+func describeItemAction(o *operation) string {
 	switch {
 	case o.kind == schedule:
 		return "schedules " + o.messages[0].quoted()
 	case o.kind == change && len(o.messages) > 0:
 		return fmt.Sprintf("changes what call %d scheduled to %s", o.item, o.messages[0].quoted())
 	case o.kind == deliver && !o.unanswered:
-		return fmt.Sprintf("delivers what call %d scheduled, as message %d", o.item, o.number)
+		return fmt.Sprintf("delivers what call %d scheduled, as message %d", o.item, o.seq)
 	}
-	verbs := map[kind]string{change: "moves", cancel: "cancels", deliver: "delivers", putOff: "snoozes",
+	verbs := map[kind]string{change: "moves", cancel: "cancels", deliver: "delivers", snooze: "snoozes",
 		markDone: "marks as done"}
 	return fmt.Sprintf("%s what call %d scheduled", verbs[o.kind], o.item)
 }

@@ -3,16 +3,16 @@ package linearizability
 // feed is one subscription of a device to its account's events. Each event of an account has a number, and a feed
 // delivers those after the number at which it starts.
 type feed struct {
-	id       uint64
-	device   string
-	after    uint64 // the number after which the feed starts
-	had      uint64 // the number up to which the device says that it has stored the events
-	from, to int64  // when the feed was opened and closed; to is endOfTime if it stayed open
+	id            uint64
+	device        string
+	after         uint64 // the number after which the feed starts
+	storedThrough uint64 // the number up to which the device says that it has stored the events
+	from, to      int64  // when the feed was opened and closed; to is endOfTime if it stayed open
 }
 
-// listeners returns the feeds that were open when the history was drained, except those whose device may have been
-// signed out since it was last heard from.
-func (k *checker) listeners() (list []*feed) {
+// feedsOpenAtDrain returns the feeds that were open when the history was drained, except those whose device may have
+// been signed out since it was last heard from.
+func (k *checker) feedsOpenAtDrain() (list []*feed) {
 	heard := map[string]int64{}     // when each device last started a call that succeeded
 	signedOut := map[string]int64{} // when a call may last have signed out a device, by account name; "" stands for all
 	for _, c := range k.calls {
@@ -76,7 +76,7 @@ func (k *checker) pushes(yield func(push) bool) {
 func (p push) isMessage() bool { return p.Kind == PushMessage || p.Kind == PushRoomMessage }
 
 func (p push) message() *message {
-	return &message{number: p.Seq, author: p.From, text: p.Body, edited: p.Edited}
+	return &message{seq: p.Seq, author: p.From, text: p.Body, edited: p.Edited}
 }
 
 // pushViolation reports that an audit has failed at a push. send is the call that the push contradicts, or nil.
@@ -85,5 +85,5 @@ func (k *checker) pushViolation(rule string, p push, send *entry, format string,
 	if send != nil {
 		calls = []*call{send.call}
 	}
-	k.violation(rule, calls, "feed %d of %s: "+format, append([]any{p.feed.id, k.account(p.uid)}, args...)...)
+	k.violation(rule, calls, "feed %d of %s: "+format, append([]any{p.feed.id, k.describeAccount(p.uid)}, args...)...)
 }

@@ -30,15 +30,15 @@ const (
 	change   // a pending scheduled message got a new text or time
 	cancel   // a pending scheduled message was cancelled
 	deliver  // a pending scheduled message was appended with the sequence number
-	putOff   // a reminder was snoozed and is pending again
+	snooze   // a reminder was snoozed and is pending again
 	markDone // a reminder was completed and is gone, unless it recurs
 )
 
 // operation is a call together with its response.
 type operation struct {
-	uid      uint64 // 0 if no response reveals it
+	uid      uint64 // 0 if it appears in no response
 	item     uint64 // identifies a scheduled message or reminder
-	number   uint64
+	seq      uint64
 	messages []*message
 
 	// A page must contain every message whose sequence number is greater than after, or at least limit of them.
@@ -53,13 +53,13 @@ type operation struct {
 }
 
 type message struct {
-	number  uint64 // set only in a page or a fill
-	author  uint64 // 0 if no response reveals it
-	text    string
-	edited  bool
-	anyText bool // the history does not determine the text, as for a notice
-	isAbout bool // the message is aboutPrefix, then words that the server generated, and then text
-	renamed bool // the message was scheduled, and user groups that it mentions may have been renamed
+	seq             uint64 // set only in a page or a fill
+	author          uint64 // 0 if it appears in no response
+	text            string
+	edited          bool
+	anyText         bool // the history does not determine the text, as for a notice
+	isReminderAbout bool // the message is aboutPrefix, then words that the server generated, and then text
+	renamed         bool // the message was scheduled, and user groups that it mentions may have been renamed
 }
 
 // aboutPrefix starts a reminder about another message.
@@ -84,7 +84,7 @@ type item struct {
 
 const (
 	noHolder      = 0
-	unknownHolder = math.MaxUint64    // an account whose uid no response has revealed yet
+	unknownHolder = math.MaxUint64    // the account's uid has not appeared in a response yet
 	serverAuthor  = unknownHolder - 1 // author of personal reminders, which pages show with author 0
 )
 
@@ -125,7 +125,7 @@ func (s state) isHeldBy(uid uint64) bool {
 
 // send appends the messages, giving each the next sequence number.
 func (s state) send(o *operation) (bool, state) {
-	if !o.unanswered && o.number != s.count+uint64(len(o.messages)) {
+	if !o.unanswered && o.seq != s.count+uint64(len(o.messages)) {
 		return false, s
 	}
 	for _, m := range o.messages {
@@ -140,20 +140,20 @@ func (s state) fill(o *operation) (bool, state) {
 	if s.count != o.after {
 		return false, s
 	}
-	s.count = o.number
+	s.count = o.seq
 	for _, m := range o.messages {
-		s.messages = s.messages.with(m.number, m)
+		s.messages = s.messages.with(m.seq, m)
 	}
 	return true, s
 }
 
 // edit replaces the text of a message, which must exist and must not be deleted.
 func (s state) edit(o *operation) (bool, state) {
-	was := s.messages.at(o.number)
-	if o.number == 0 || o.number > s.count || (was.edited && was.text == "") {
+	was := s.messages.at(o.seq)
+	if o.seq == 0 || o.seq > s.count || (was.edited && was.text == "") {
 		return false, s
 	}
-	s.messages = s.messages.with(o.number, &message{author: was.author, text: o.messages[0].text, edited: true})
+	s.messages = s.messages.with(o.seq, &message{author: was.author, text: o.messages[0].text, edited: true})
 	return true, s
 }
 
@@ -173,7 +173,7 @@ func (s state) changeItem(o *operation) (ok bool, _ state) {
 		}
 	case cancel:
 		there = false
-	case putOff:
+	case snooze:
 		ok = there
 		it.reminded = false
 	case markDone:
@@ -183,7 +183,7 @@ func (s state) changeItem(o *operation) (ok bool, _ state) {
 		if !ok {
 			break
 		}
-		ok, s = s.send(&operation{number: o.number, messages: []*message{it.message}, unanswered: o.unanswered})
+		ok, s = s.send(&operation{seq: o.seq, messages: []*message{it.message}, unanswered: o.unanswered})
 		ok = ok && (len(o.messages) == 0 || it.hasText(o.messages[0].text))
 		it.reminded = !it.repeats
 		there = it.repeats || it.author == serverAuthor
@@ -203,15 +203,15 @@ func (s state) changeItem(o *operation) (ok bool, _ state) {
 
 // shows reports whether a page contains only messages of this state, in order and with their current text.
 func (s state) shows(page *operation) bool {
-	if page.number != s.count || (!page.filtered && !page.isComplete()) {
+	if page.seq != s.count || (!page.filtered && !page.isComplete()) {
 		return false
 	}
 	previous := uint64(0)
 	for _, m := range page.messages {
-		if m.number <= previous || m.number > s.count || !m.matches(s.messages.at(m.number)) {
+		if m.seq <= previous || m.seq > s.count || !m.matches(s.messages.at(m.seq)) {
 			return false
 		}
-		previous = m.number
+		previous = m.seq
 	}
 	return true
 }
@@ -221,11 +221,11 @@ func (o *operation) isComplete() bool {
 	last := o.after
 	for _, m := range o.messages {
 		last++
-		if m.number != last {
+		if m.seq != last {
 			return false
 		}
 	}
-	return last >= o.number || last >= o.after+o.limit
+	return last >= o.seq || last >= o.after+o.limit
 }
 
 // matches reports whether a message in a page matches the expected one.
@@ -243,7 +243,7 @@ func (m message) hasText(text string) bool {
 		m.text = mentions.ReplaceAllString(m.text, "@")
 		text = mentions.ReplaceAllString(text, "@")
 	}
-	if m.isAbout {
+	if m.isReminderAbout {
 		return strings.HasPrefix(text, aboutPrefix) && strings.HasSuffix(text, m.text)
 	}
 	return text == m.text

@@ -42,7 +42,7 @@ type entry struct {
 	from, to int64 // the call's interval, unless the responses narrow it
 	optional bool  // the operation may take effect at any time after its call, or never
 
-	// For a page, these are set by newShortcuts.
+	// For a page, these are set by newPruner.
 	blocksSends bool
 	rank        int32
 }
@@ -69,13 +69,13 @@ func (p *partition) add(c *call, op operation, optional bool) {
 		e.to = endOfTime
 		return
 	}
-	p.highestSeq = max(p.highestSeq, op.number)
+	p.highestSeq = max(p.highestSeq, op.seq)
 	switch op.kind {
 	case deliver:
-		p.acked[op.number] = cmp.Or(p.acked[op.number], e)
+		p.acked[op.seq] = cmp.Or(p.acked[op.seq], e)
 	case send:
 		for i := range op.messages {
-			number := op.number - uint64(i)
+			number := op.seq - uint64(i)
 			p.acked[number] = cmp.Or(p.acked[number], e)
 		}
 	}
@@ -102,15 +102,15 @@ func (p *partition) shownGaps() map[uint64]*message {
 	}
 	for _, e := range p.entries {
 		for _, m := range e.page() {
-			if known := shown[m.number]; p.acked[m.number] == nil && (known == nil || known.edited) {
-				shown[m.number] = m
+			if known := shown[m.seq]; p.acked[m.seq] == nil && (known == nil || known.edited) {
+				shown[m.seq] = m
 			}
 		}
 	}
 	for _, e := range p.entries {
 		if e.kind == fill {
 			for _, m := range e.messages {
-				delete(shown, m.number)
+				delete(shown, m.seq)
 			}
 		}
 	}

@@ -48,7 +48,7 @@ type Report struct {
 	Stats    Stats     `json:"stats"`
 	Counts   Counts    `json:"porcupine"`
 
-	picture picture
+	picture visualisation
 }
 
 // Finding is a violation, or a limit of the check.

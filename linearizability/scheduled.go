@@ -148,7 +148,7 @@ func (v *conversations) message(it *scheduledItem, text string) *message {
 	case text != "":
 		text = ": " + text
 	}
-	return &message{author: serverAuthor, isAbout: true, text: text}
+	return &message{author: serverAuthor, isReminderAbout: true, text: text}
 }
 
 func (v *conversations) mayBeDeliveredAs(it *scheduledItem, shown *message) bool {
@@ -173,7 +173,7 @@ func (v *conversations) addScheduledCalls(it *scheduledItem, p *partition) {
 		switch {
 		case c.delivers():
 			op.kind = deliver
-			op.number = c.answer.Seq
+			op.seq = c.answer.Seq
 			op.unanswered = c.unknown()
 			if c.inRoom(RoomDeliver) && c.Body != "" {
 				op.messages = []*message{{text: c.Body}}
@@ -182,7 +182,7 @@ func (v *conversations) addScheduledCalls(it *scheduledItem, p *partition) {
 		case c.changesText():
 			op.messages = []*message{v.message(it, c.Body)}
 		case c.inRoom(RoomPutOff):
-			op.kind = putOff
+			op.kind = snooze
 		case c.inRoom(RoomCancel):
 			op.kind = cancel
 		case c.inRoom(RoomDone):
@@ -251,7 +251,7 @@ func (v *conversations) explainMessage(p *partition, shown *message, by int64) {
 	it := sources[0]
 	v.addScheduledCalls(it, p)
 	it.delivered++
-	p.add(serverCall(it.ID, it.from, by), operation{kind: deliver, item: it.ID, number: shown.number}, false)
+	p.add(serverCall(it.ID, it.from, by), operation{kind: deliver, item: it.ID, seq: shown.seq}, false)
 }
 
 // isUnlocatedDelivery reports whether a call may have delivered a scheduled message to a conversation that the history

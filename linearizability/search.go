@@ -7,73 +7,73 @@ import (
 )
 
 // Porcupine stores one bit per operation with every state that it visits, so its memory grows quadratically. This file
-// therefore cuts a long conversation at points in time, and has Porcupine search one piece after another.
+// therefore cuts a long conversation at points in time, and has Porcupine search one segment after another.
 //
-// A piece is finished once it has ordered every operation that returned before the cut. The next piece starts from the
-// resulting state, and inherits the operations that are still pending. Every valid order passes through such a
-// boundary, so cutting changes no verdict as long as the search backtracks: if a piece has no valid order, the previous
-// piece must find another boundary. That is rare, because the responses usually fix the state.
+// A segment is finished once it has ordered every operation that returned before the cut. The next segment starts from
+// the resulting state, and inherits the operations that are still pending. Every valid order passes through such a
+// boundary, so cutting changes no verdict as long as the search backtracks: if a segment has no valid order, the
+// previous segment must find another boundary. That is rare, because the responses usually fix the state.
 
-// pieceSize is the number of calls that start in one piece.
-const pieceSize = 500
+// segmentSize is the number of calls that start in one segment.
+const segmentSize = 500
 
 // The search measures its work in units of a rejected step, which is much cheaper than an accepted one.
 const (
-	stepCost = 16
-	maxFuel  = 1 << 30 // for one piece
+	stepCost       = 16
+	maxSegmentWork = 1 << 30 // for one segment
 )
 
-// position is a state of the model, and the order of operations that led there from the start of a piece.
-type position struct {
+// searchNode is a state of the model, and the order of operations that led there from the start of a segment.
+type searchNode struct {
 	state
-	progress
-	previous *position
+	pageProgress
+	previous *searchNode
 	last     *entry
 	depth    int // the number of operations since the start of the history
-	due      int // the number of operations that the piece must still order
+	due      int // the number of operations that the segment must still order
 }
 
-// boundary is where one piece ends and the next starts.
+// boundary is where one segment ends and the next starts.
 type boundary struct {
-	position
+	searchNode
 	pending []*entry
 }
 
-// piece is one run of Porcupine.
-type piece struct {
-	shortcuts *shortcuts
-	start     position
-	entries   []*entry
-	cut       int64      // the operations that return before this time are due
-	isLast    bool       // all operations that are not optional are due
-	deadEnds  []boundary // from which the next piece has failed
+// segment is one run of Porcupine.
+type segment struct {
+	pruner   *pruner
+	start    searchNode
+	entries  []*entry
+	cut      int64      // the operations that return before this time are due
+	isLast   bool       // all operations that are not optional are due
+	deadEnds []boundary // from which the next segment has failed
 
-	fuel    int
-	end     *boundary // the result, or nil if there is no valid order
-	deepest *position
+	remainingWork int
+	end           *boundary // the result, or nil if there is no valid order
+	deepest       *searchNode
 }
 
 // search is the result of searching one object's operations for a valid order.
 type search struct {
-	partition *partition
-	result    porcupine.CheckResult
-	first     *piece
-	stuck     *piece // the failed piece that got furthest
-	cost      int
+	partition       *partition
+	result          porcupine.CheckResult
+	first           *segment
+	furthestFailure *segment // the failed segment that got furthest
+	cost            int
 }
 
 func (s *search) steps() int { return s.cost / stepCost }
 
-// searchObject searches for a valid order, in pieces of the given size.
+// searchObject searches for a valid order, in segments of the given size.
 func searchObject(p *partition, budget, size int) *search {
-	s := searchPieces(p, budget, size)
+	s := searchSegments(p, budget, size)
 	if s.result != porcupine.Unknown {
 		return s
 	}
 	// Concurrent edits leave many boundaries to rule out. Ignoring those of other messages can only remove conflicts,
 	// so a conflict that remains is real.
-	if simpler := p.withoutEditsExcept(s.stuck.disputedSeq()); simpler != nil {
-		again := searchPieces(simpler, budget, size)
+	if simpler := p.withoutEditsExcept(s.furthestFailure.disputedSeq()); simpler != nil {
+		again := searchSegments(simpler, budget, size)
 		again.cost += s.cost
 		s.cost = again.cost
 		if again.result == porcupine.Illegal {
@@ -83,11 +83,11 @@ func searchObject(p *partition, budget, size int) *search {
 	return s
 }
 
-func searchPieces(p *partition, budget, size int) *search {
+func searchSegments(p *partition, budget, size int) *search {
 	s := &search{partition: p, result: porcupine.Illegal}
-	shortcuts := newShortcuts(p)
+	shortcuts := newPruner(p)
 	count := max(1, (len(shortcuts.entries)+size-1)/size)
-	budget = min(budget, maxFuel/stepCost) * stepCost
+	budget = min(budget, maxSegmentWork/stepCost) * stepCost
 	allowance := int64(budget) + int64(budget/50)*int64(count-1)
 	deadEnds := make([][]boundary, count+1)
 	for path := []boundary{{}}; len(path) > 0; {
@@ -96,23 +96,23 @@ func searchPieces(p *partition, budget, size int) *search {
 			s.result = porcupine.Ok
 			break
 		}
-		pc := newPiece(shortcuts, path[i], i*size, size)
+		pc := newSegment(shortcuts, path[i], i*size, size)
 		pc.deadEnds = deadEnds[i+1]
 		if s.first == nil {
 			s.first = pc
 		}
 		fuel := int(min(int64(budget), allowance))
 		pc.run(fuel)
-		allowance -= int64(fuel - pc.fuel)
-		s.cost += fuel - pc.fuel
+		allowance -= int64(fuel - pc.remainingWork)
+		s.cost += fuel - pc.remainingWork
 		if pc.end != nil {
 			path = append(path, *pc.end)
 			continue
 		}
-		if s.stuck == nil || pc.deepest.depth > s.stuck.deepest.depth {
-			s.stuck = pc
+		if s.furthestFailure == nil || pc.deepest.depth > s.furthestFailure.deepest.depth {
+			s.furthestFailure = pc
 		}
-		if pc.fuel < 0 {
+		if pc.remainingWork < 0 {
 			s.result = porcupine.Unknown
 			break
 		}
@@ -122,11 +122,11 @@ func searchPieces(p *partition, budget, size int) *search {
 	return s
 }
 
-// newPiece returns the piece that starts at a boundary and adds up to size entries, from the index first on.
-func newPiece(shortcuts *shortcuts, from boundary, first, size int) *piece {
+// newSegment returns the segment that starts at a boundary and adds up to size entries, from the index first on.
+func newSegment(shortcuts *pruner, from boundary, first, size int) *segment {
 	all := shortcuts.entries
 	next := min(first+size, len(all))
-	pc := &piece{shortcuts: shortcuts, start: from.position, entries: slices.Concat(from.pending, all[first:next]),
+	pc := &segment{pruner: shortcuts, start: from.searchNode, entries: slices.Concat(from.pending, all[first:next]),
 		isLast: next == len(all)}
 	if !pc.isLast {
 		pc.cut = all[next].from
@@ -139,12 +139,12 @@ func newPiece(shortcuts *shortcuts, from boundary, first, size int) *piece {
 	return pc
 }
 
-func (pc *piece) isDue(e *entry) bool { return !e.optional && (pc.isLast || e.to < pc.cut) }
+func (pc *segment) isDue(e *entry) bool { return !e.optional && (pc.isLast || e.to < pc.cut) }
 
-// run has Porcupine search the piece. Porcupine supports only a time limit, so the steps are counted here. Once the
-// fuel is used up, every step fails and the search unwinds.
-func (pc *piece) run(fuel int) {
-	pc.fuel = fuel
+// run has Porcupine search the segment. Porcupine supports only a time limit, so the steps are counted here. Once the
+// work limit is used up, every step fails and the search unwinds.
+func (pc *segment) run(fuel int) {
+	pc.remainingWork = fuel
 	pc.deepest = &pc.start
 	if pc.start.due == 0 {
 		pc.finish(&pc.start)
@@ -153,9 +153,9 @@ func (pc *piece) run(fuel int) {
 	porcupine.CheckOperations(porcupineModel, pc.history())
 }
 
-// history returns the piece in Porcupine's format. An operation's input is its entry, which includes the response, and
-// its output is the piece.
-func (pc *piece) history() []porcupine.Operation {
+// history returns the segment in Porcupine's format. An operation's input is its entry, which includes the response,
+// and its output is the segment.
+func (pc *segment) history() []porcupine.Operation {
 	ops := make([]porcupine.Operation, len(pc.entries))
 	for i, e := range pc.entries {
 		ops[i] = porcupine.Operation{Input: e, Output: pc, Call: e.from, Return: e.to}
@@ -163,45 +163,45 @@ func (pc *piece) history() []porcupine.Operation {
 	return ops
 }
 
-// finished is Porcupine's state once a piece has reached a boundary. It accepts the operations that remain pending.
+// finished is Porcupine's state once a segment has reached a boundary. It accepts the operations that remain pending.
 type finished struct{}
 
-// porcupineModel adapts model.go to Porcupine. Its state is nil at the start of a piece, then a *position, and finally
-// finished.
+// porcupineModel adapts model.go to Porcupine. Its state is nil at the start of a segment, then a *position, and
+// finally finished.
 var porcupineModel = porcupine.Model{
 	Init: func() any { return nil },
 	Step: func(from, input, output any) (bool, any) {
-		pc := output.(*piece)
+		pc := output.(*segment)
 		switch at := from.(type) {
 		case nil:
 			return pc.step(&pc.start, input.(*entry))
-		case *position:
+		case *searchNode:
 			return pc.step(at, input.(*entry))
 		}
 		return true, finished{}
 	},
 	Equal: func(a, b any) bool {
-		s, sRunning := a.(*position)
-		t, tRunning := b.(*position)
+		s, sRunning := a.(*searchNode)
+		t, tRunning := b.(*searchNode)
 		return sRunning == tRunning && (!sRunning || s.equal(t.state))
 	},
 }
 
-func (pc *piece) step(at *position, e *entry) (bool, any) {
-	pc.fuel--
-	if pc.fuel < 0 || !pc.shortcuts.allow(at, e) {
+func (pc *segment) step(at *searchNode, e *entry) (bool, any) {
+	pc.remainingWork--
+	if pc.remainingWork < 0 || !pc.pruner.allow(at, e) {
 		return false, nil
 	}
 	ok, after := at.step(&e.operation)
 	if !ok {
 		return false, nil
 	}
-	pc.fuel -= stepCost
+	pc.remainingWork -= stepCost
 	if e.kind >= schedule { // the new state has its own copy of the scheduled messages
-		pc.fuel -= stepCost * len(after.items)
+		pc.remainingWork -= stepCost * len(after.items)
 	}
-	pc.fuel -= stepCost * (len(pc.entries) / 1024) // Porcupine's bits
-	next := &position{state: after, progress: at.after(e), previous: at, last: e, depth: at.depth + 1, due: at.due}
+	pc.remainingWork -= stepCost * (len(pc.entries) / 1024) // the bits that Porcupine stores
+	next := &searchNode{state: after, pageProgress: at.after(e), previous: at, last: e, depth: at.depth + 1, due: at.due}
 	if next.depth > pc.deepest.depth {
 		pc.deepest = next
 	}
@@ -214,14 +214,15 @@ func (pc *piece) step(at *position, e *entry) (bool, any) {
 	return pc.finish(next), finished{}
 }
 
-// finish makes a position the end of the piece, unless the next piece has already failed from there.
-func (pc *piece) finish(at *position) bool {
-	end := boundary{position: *at, pending: pc.unordered(at)}
-	end.previous = nil // lets the rest of the piece be collected
+// finish makes a position the end of the segment, unless the next segment has already failed from there.
+func (pc *segment) finish(at *searchNode) bool {
+	end := boundary{searchNode: *at, pending: pc.unordered(at)}
+	end.previous = nil // lets the rest of the segment be collected
 	end.last = nil
-	pc.fuel -= len(pc.entries) + len(pc.deadEnds)
-	pc.fuel -= stepCost * min(len(end.pending)*(len(pc.entries)/1024), maxFuel/stepCost) // Porcupine's bits for those
-	if pc.fuel < 0 {
+	pc.remainingWork -= len(pc.entries) + len(pc.deadEnds)
+	// Count the bits that Porcupine stores for the pending operations.
+	pc.remainingWork -= stepCost * min(len(end.pending)*(len(pc.entries)/1024), maxSegmentWork/stepCost)
+	if pc.remainingWork < 0 {
 		return false
 	}
 	for _, dead := range pc.deadEnds {
@@ -233,8 +234,8 @@ func (pc *piece) finish(at *position) bool {
 	return true
 }
 
-// unordered returns the piece's entries that have not taken effect at a position.
-func (pc *piece) unordered(at *position) (left []*entry) {
+// unordered returns the segment's entries that have not taken effect at a position.
+func (pc *segment) unordered(at *searchNode) (left []*entry) {
 	ordered := map[*entry]bool{}
 	for p := at; p.last != nil; p = p.previous {
 		if at.due > 0 || !pc.isDue(p.last) {
@@ -254,11 +255,11 @@ func (pc *piece) unordered(at *position) (left []*entry) {
 func (p *partition) withoutEditsExcept(number uint64) *partition {
 	simpler := *p
 	simpler.entries = slices.DeleteFunc(slices.Clone(p.entries), func(e *entry) bool {
-		return e.kind == edit && e.number != number
+		return e.kind == edit && e.seq != number
 	})
 	if len(simpler.entries) == len(p.entries) {
 		return nil
 	}
-	simpler.trustEdits(func(_ *entry, m *message) bool { return m.number != number })
+	simpler.trustEdits(func(_ *entry, m *message) bool { return m.seq != number })
 	return &simpler
 }

@@ -11,7 +11,7 @@ import (
 	"parley/internal/testing/tier"
 )
 
-// Neither the shortcuts nor cutting, into pieces of any size, change a verdict: the search agrees with trying every
+// Neither pruning nor cutting, into segments of any size, change a verdict: the search agrees with trying every
 // subset of the optional operations in every order. Ignoring edits never makes a valid history illegal.
 func TestSearchAgreesWithBruteForce(t *testing.T) {
 	tier.Again(t, "sweeps")
@@ -21,7 +21,7 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 		p := randomPartition(r)
 		want := hasOrder(state{}, p.entries)
 		verdicts[want]++
-		for _, size := range []int{1, 2, 3, pieceSize} {
+		for _, size := range []int{1, 2, 3, segmentSize} {
 			s := searchObject(p, DefaultBudget, size)
 			if want != (s.result == porcupine.Ok) {
 				t.Fatalf("seed %d: in pieces of %d, the search says %v", seed, size, s.result)
@@ -29,7 +29,7 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 			if want {
 				continue
 			}
-			if culprit, _ := s.stuck.conflict(); culprit.call.unknown() {
+			if culprit, _ := s.furthestFailure.conflict(); culprit.call.unknown() {
 				t.Fatalf("seed %d: in pieces of %d, an operation without a response is blamed", seed, size)
 			}
 		}
@@ -48,24 +48,24 @@ func randomPartition(r *rand.Rand) *partition {
 	p := (&partitions{byObject: map[object]*partition{}}).of(object{room: 1})
 	var texts []*message
 	for i := range int64(8) {
-		m := &message{number: uint64(len(texts) + 1), author: 1 + r.Uint64N(2), text: fmt.Sprint(r.IntN(3))}
+		m := &message{seq: uint64(len(texts) + 1), author: 1 + r.Uint64N(2), text: fmt.Sprint(r.IntN(3))}
 		optional := r.IntN(2) == 0
 		op := operation{kind: []kind{send, edit, read}[r.IntN(3)]}
 		switch happens := !optional || r.IntN(3) > 0; {
 		case op.kind == read:
-			op.number = uint64(len(texts))
-			op.after = r.Uint64N(m.number)
+			op.seq = uint64(len(texts))
+			op.after = r.Uint64N(m.seq)
 			optional = false
 			op.messages = slices.Clone(texts[op.after:])
 		case op.kind == edit && len(texts) > 0:
-			op.number = 1 + r.Uint64N(m.number-1)
-			m = &message{number: op.number, author: texts[op.number-1].author, text: m.text[r.IntN(2):], edited: true}
+			op.seq = 1 + r.Uint64N(m.seq-1)
+			m = &message{seq: op.seq, author: texts[op.seq-1].author, text: m.text[r.IntN(2):], edited: true}
 			op.messages = []*message{m}
 			if happens {
-				texts[m.number-1] = m
+				texts[m.seq-1] = m
 			}
 		default:
-			op = operation{kind: send, number: m.number, messages: []*message{m}, unanswered: optional && r.IntN(4) > 0}
+			op = operation{kind: send, seq: m.seq, messages: []*message{m}, unanswered: optional && r.IntN(4) > 0}
 			if happens {
 				texts = append(texts, m)
 			}

@@ -62,8 +62,8 @@ func TestReadRefusesWhatIsNotUnicode(t *testing.T) {
 	}
 }
 
-// In UTF-16, half of a surrogate pair is refused with its line. A whole pair is read, also in pieces, and a cut file is
-// a cut history.
+// In UTF-16, half of a surrogate pair is refused with its line. A whole pair is read, also in segments, and a cut file
+// is a cut history.
 func TestReadRefusesHalfAPairInUTF16(t *testing.T) {
 	whole := utf16.Encode([]rune("\ufeff" + strings.NewReplacer("SENT", "😀", "READ", "😀").Replace(sentAndRead(t))))
 	at := slices.Index(whole, 0xd83d)

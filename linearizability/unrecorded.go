@@ -7,8 +7,9 @@ import "slices"
 // accepts such a message under its sequence number if anything in the history may have caused it, and checks all other
 // messages as usual. The text of a user's recorded send is never taken for a notice.
 
-// excuse reports whether a message may have been posted or edited without a call. m is nil if no page shows it.
-type excuse func(m *message) bool
+// unrecordedFilter reports whether a message may have been posted or edited without a call. m is nil if no page shows
+// it.
+type unrecordedFilter func(m *message) bool
 
 func anyMessage(*message) bool { return true }
 
@@ -46,8 +47,8 @@ func (v *conversations) sentTexts(r *recording) func(*message) bool {
 	}
 }
 
-// excuseIn returns the excuse for a conversation's messages in a history that has every client.
-func (v *conversations) excuseIn(o object) excuse {
+// unrecordedFilterFor returns the filter for a conversation's messages in a history that has every client.
+func (v *conversations) unrecordedFilterFor(o object) unrecordedFilter {
 	return func(m *message) bool {
 		switch {
 		case m == nil && o.isSelfDM():
@@ -67,9 +68,9 @@ func (v *conversations) excuseIn(o object) excuse {
 	}
 }
 
-// addUnrecorded makes a conversation accept the messages and edits that have no call but have an excuse. It reports
+// addUnrecorded makes a conversation accept the messages and edits that have no call but pass the filter. It reports
 // whether there are any.
-func (p *partition) addUnrecorded(isExcused excuse) bool {
+func (p *partition) addUnrecorded(isExcused unrecordedFilter) bool {
 	before := p.unrecorded
 	if p.hasGaps() {
 		p.addFills(isExcused)
@@ -82,9 +83,9 @@ func (p *partition) addUnrecorded(isExcused excuse) bool {
 	}
 	trusted := map[uint64]bool{}
 	p.trustEdits(func(_ *entry, m *message) bool {
-		trust := !isRecorded[editedRow{m.number, m.text}] && !p.importedAs(m) && isExcused(m)
+		trust := !isRecorded[editedRow{m.seq, m.text}] && !p.importedAs(m) && isExcused(m)
 		if trust {
-			trusted[m.number] = true
+			trusted[m.seq] = true
 		}
 		return trust
 	})
@@ -94,12 +95,12 @@ func (p *partition) addUnrecorded(isExcused excuse) bool {
 
 // importedAs reports whether a message was already edited when it was imported.
 func (p *partition) importedAs(m *message) bool {
-	e := p.acked[m.number]
-	return e != nil && e.kind == send && m.matches(e.messages[len(e.messages)-1-int(e.number-m.number)])
+	e := p.acked[m.seq]
+	return e != nil && e.kind == send && m.matches(e.messages[len(e.messages)-1-int(e.seq-m.seq)])
 }
 
-// addFills adds a fill operation for each run of excused messages that no page ends in.
-func (p *partition) addFills(isExcused excuse) {
+// addFills adds a fill operation for each run of accepted unrecorded messages that no page ends in.
+func (p *partition) addFills(isExcused unrecordedFilter) {
 	shown := p.shownGaps()
 	hasSource := p.recordedTexts(shown)
 	isPageEnd := map[uint64]bool{}
@@ -108,11 +109,11 @@ func (p *partition) addFills(isExcused excuse) {
 	for _, e := range p.entries {
 		switch e.kind {
 		case read:
-			isPageEnd[e.number] = true
-			stops = append(stops, e.number)
+			isPageEnd[e.seq] = true
+			stops = append(stops, e.seq)
 		case fill:
-			fillEnds[e.after+1] = e.number
-			stops = append(stops, e.after, e.number)
+			fillEnds[e.after+1] = e.seq
+			stops = append(stops, e.after, e.seq)
 		}
 	}
 	slices.Sort(stops)
@@ -127,7 +128,7 @@ func (p *partition) addFills(isExcused excuse) {
 			run = &entry{operation: operation{kind: fill, after: done}, call: serverCall(0, 0, endOfTime), to: endOfTime}
 			p.entries = append(p.entries, run)
 		}
-		run.number = last
+		run.seq = last
 		if m != nil {
 			run.messages = append(run.messages, m.original())
 		}
@@ -158,7 +159,7 @@ func (m *message) original() *message {
 	if m == nil || !m.edited {
 		return m
 	}
-	return &message{number: m.number, author: m.author, anyText: true}
+	return &message{seq: m.seq, author: m.author, anyText: true}
 }
 
 // recordedTexts returns a function that reports whether a recorded call sent or scheduled the text of one of the given
@@ -181,11 +182,11 @@ func (p *partition) recordedTexts(shown map[uint64]*message) func(*message) bool
 
 // editedRow is a message with an edited text.
 type editedRow struct {
-	number uint64
-	text   string
+	seq  uint64
+	text string
 }
 
-func editOf(e *entry) editedRow { return editedRow{e.number, e.messages[0].text} }
+func editOf(e *entry) editedRow { return editedRow{e.seq, e.messages[0].text} }
 
 // editedRows returns the edited messages that pages show.
 func (p *partition) editedRows() map[editedRow]bool {
@@ -193,7 +194,7 @@ func (p *partition) editedRows() map[editedRow]bool {
 	for _, e := range p.entries {
 		for _, m := range e.page() {
 			if m.edited {
-				rows[editedRow{m.number, m.text}] = true
+				rows[editedRow{m.seq, m.text}] = true
 			}
 		}
 	}
@@ -214,7 +215,7 @@ func (p *partition) trustEdits(trust func(page *entry, m *message) bool) {
 				p.entries[i].messages = slices.Clone(e.messages)
 			}
 			if trusted[m] == nil {
-				trusted[m] = &message{number: m.number, author: m.author, text: m.text, edited: true, anyText: true}
+				trusted[m] = &message{seq: m.seq, author: m.author, text: m.text, edited: true, anyText: true}
 			}
 			p.entries[i].messages[j] = trusted[m]
 		}

@@ -13,28 +13,28 @@ import (
 // always drawn.
 const maxDrawnOps = 2000
 
-// picture holds what Report.HTML draws: the failed piece of each failed object or, if none failed, the first piece of
-// each object.
-type picture struct {
-	narrator
+// visualisation holds what Report.HTML draws: the failed segment of each failed object or, if none failed, the first
+// segment of each object.
+type visualisation struct {
+	describer
 	faults    []Event
-	pieces    []*piece
+	segments  []*segment
 	drawn     int
 	isFailure bool
 }
 
-func (p *picture) add(s *search) {
+func (p *visualisation) add(s *search) {
 	pc := s.first
 	if s.result == porcupine.Illegal {
-		pc = s.stuck
+		pc = s.furthestFailure
 		if !p.isFailure {
-			*p = picture{narrator: p.narrator, faults: p.faults, isFailure: true}
+			*p = visualisation{describer: p.describer, faults: p.faults, isFailure: true}
 		}
 	} else if p.isFailure {
 		return
 	}
 	if pc.start.due > 0 && (p.drawn+len(pc.entries) <= maxDrawnOps || (p.isFailure && p.drawn == 0)) {
-		p.pieces = append(p.pieces, pc)
+		p.segments = append(p.segments, pc)
 		p.drawn += len(pc.entries)
 	}
 }
@@ -48,9 +48,9 @@ func (r Report) HTML(w io.Writer) error {
 	p := r.picture
 	var histories [][]porcupine.Operation
 	end := int64(0)
-	for _, pc := range p.pieces {
+	for _, pc := range p.segments {
 		again := *pc
-		again.fuel = maxFuel // the same search has already finished within the budget
+		again.remainingWork = maxSegmentWork // the same search has already finished within the budget
 		histories = append(histories, again.history())
 		for _, e := range pc.entries {
 			end = max(end, e.from+1)
@@ -79,12 +79,12 @@ func (r Report) HTML(w io.Writer) error {
 	return porcupine.Visualize(model, info, w)
 }
 
-func (p *picture) describedModel() porcupine.Model {
+func (p *visualisation) describedModel() porcupine.Model {
 	model := porcupineModel
-	model.DescribeOperation = func(input, _ any) string { return plainText(p.action(input.(*entry))) }
-	model.DescribeOperationMetadata = func(pc any) string { return plainText(p.objectName(pc.(*piece).shortcuts.object)) }
+	model.DescribeOperation = func(input, _ any) string { return plainText(p.describeCall(input.(*entry))) }
+	model.DescribeOperationMetadata = func(pc any) string { return plainText(p.objectName(pc.(*segment).pruner.object)) }
 	model.DescribeState = func(from any) string {
-		if at, isRunning := from.(*position); isRunning {
+		if at, isRunning := from.(*searchNode); isRunning {
 			return plainText(p.describeState(at.state, false))
 		}
 		return "every response so far is explained; later operations took effect afterwards, or never"
@@ -111,7 +111,7 @@ func assignLanes(ops []porcupine.Operation, first int) int {
 }
 
 // faultBars returns annotations that draw the faults in separate rows, without overlaps.
-func (p *picture) faultBars() (bars []porcupine.Annotation) {
+func (p *visualisation) faultBars() (bars []porcupine.Annotation) {
 	var spans []porcupine.Operation
 	for _, f := range p.faults {
 		spans = append(spans, porcupine.Operation{Call: int64(f.T), Return: int64(max(f.T, f.Until))})

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The picture calls people by their names, keeps what they have written, and marks the faults.
+// The visualisation shows user names and texts, and marks the faults.
 func TestPictureHasNamesAndFaults(t *testing.T) {
 	h := shorthand("ann send bob m1 = 1")
 	for i := range h.Events {

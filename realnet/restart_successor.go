@@ -100,7 +100,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		own := l.decider.Status()
-		return &wire.MeetReply{Running: own.Running, Checked: own.Checked}, nil
+		return &wire.MeetReply{Running: own.HasLeader, Checked: own.StartupCheckDone}, nil
 	case len(r.GetProof()) == 0 || l.home.FindAncestor(hex.EncodeToString(r.GetCluster())) != nil:
 		return &wire.MeetReply{Proof: l.proofForAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
 	}
@@ -247,7 +247,7 @@ func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.O
 		l.saveRecord()
 		l.fail("serve as "+serverdir.NodeName(l.home.ID), supersededBy(p))
 	}
-	if (out.Begin || out.Stop) && !l.isStartupCheckDone() {
+	if (out.MayConnect || out.Stop) && !l.isStartupCheckDone() {
 		close(l.checked)
 	}
 	return out
@@ -356,7 +356,7 @@ func (l *lineage) probeMember(ctx context.Context, p *peer) successor.ProbeResul
 		l.evaluateProof(ctx, proof, true)
 	}
 	return successor.ProbeResult{Member: p.id, Present: m.cluster == l.home.ClusterID() && m.key == cmp.Or(l.keys.Of(p.id), m.key),
-		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
+		Status: successor.Status{HasLeader: m.reply.GetRunning(), StartupCheckDone: m.reply.GetChecked()}}
 }
 
 // annotateProof converts a proof of succession to the state machine's form, and adds what this server knows about its
@@ -365,8 +365,8 @@ func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Pr
 	g := &p.Grant
 	member := (l.roster.now().Has(g.Signer) && l.keys.Of(g.Signer) == g.SignerKey()) ||
 		l.keys.VerifyVoucher(g.Voucher, g.Signer, g.SignerKey())
-	return successor.Proof{OldCluster: g.Cluster, NewCluster: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
-		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
+	return successor.Proof{OldCluster: g.Cluster, NewCluster: p.Successor.Cluster, Signer: g.Signer, RecoveredProgress: g.InPlace.Kept(),
+		IsSignedByMember: member, Seen: l.witness.of(g.Signer), IsAtMemberAddress: atMember}
 }
 
 func (l *lineage) saveRecord() {
@@ -378,7 +378,7 @@ func (l *lineage) saveRecord() {
 // evaluateProof decides whether a replacement cluster's proof of succession must stop this server, polling the other
 // members if the state machine asks for that. It reports whether this server has stopped as a result.
 func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMember bool) bool {
-	polled := successor.PollResult{Poll: l.step(successor.Shown(l.annotateProof(p, atMember)), p).Poll}
+	polled := successor.PollResult{Poll: l.step(successor.ProofReceived(l.annotateProof(p, atMember)), p).Poll}
 	if polled.Poll == 0 {
 		return false
 	}

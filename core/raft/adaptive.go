@@ -49,13 +49,13 @@ const (
 const peakDecayTime = 50 * time.Second
 
 // peakDelay is the longest recent measurement of a delay. Its value decays linearly to zero within peakDecayTime.
-type peakDelay struct{ took, at time.Duration }
+type peakDelay struct{ duration, at time.Duration }
 
 func (p peakDelay) value(now time.Duration) time.Duration {
-	return p.took / (peakDecayTime / time.Second) * (max(0, peakDecayTime-(now-p.at)) / time.Second)
+	return p.duration / (peakDecayTime / time.Second) * (max(0, peakDecayTime-(now-p.at)) / time.Second)
 }
 
-func (p *peakDelay) note(now, took time.Duration) {
+func (p *peakDelay) record(now, took time.Duration) {
 	if took > p.value(now) {
 		*p = peakDelay{took, now}
 	}
@@ -64,9 +64,9 @@ func (p *peakDelay) note(now, took time.Duration) {
 // stopwatch measures the latency of one request at a time.
 type stopwatch struct {
 	peakDelay
-	request uint64 // the log index or read ID being timed; 0 if the stopwatch is stopped
-	since   time.Duration
-	latest  time.Duration // the last measurement
+	request   uint64 // the log index or read ID being timed; 0 if the stopwatch is stopped
+	startedAt time.Duration
+	latest    time.Duration // the last measurement
 	// isLowerBound is true if a period in which the peer was unreachable has been subtracted from the running
 	// measurement.
 	isLowerBound bool
@@ -79,16 +79,16 @@ func (s *stopwatch) estimate(now time.Duration) time.Duration { return min(s.val
 func (s *stopwatch) start(now time.Duration, request uint64) {
 	if s.request == 0 {
 		s.request = request
-		s.since = now
+		s.startedAt = now
 	}
 }
 
 func (s *stopwatch) finish(now time.Duration) {
-	took := now - s.since
+	took := now - s.startedAt
 	if !s.isLowerBound || took > s.latest {
 		s.latest = took
 	}
-	s.note(now, took)
+	s.record(now, took)
 	s.cancel()
 }
 
@@ -96,7 +96,7 @@ func (s *stopwatch) cancel() { *s = stopwatch{peakDelay: s.peakDelay, latest: s.
 
 func (s *stopwatch) hash(h *hasher) {
 	h.add(s.request)
-	h.times(s.took, s.at, s.since, s.latest)
+	h.times(s.duration, s.at, s.startedAt, s.latest)
 	h.bools(s.isLowerBound)
 }
 
@@ -160,7 +160,7 @@ func (m *Machine) timeVote(msg *Message) {
 	if m.role == Candidate && msg.Term == m.hard.Term && m.election.votes != 0 {
 		took := min(m.now-m.delays.votedAt, mostPatience*m.cfg.Base)
 		m.note(&m.delays.rounds, took)
-		m.delays.quorum.note(m.now, took)
+		m.delays.quorum.record(m.now, took)
 	}
 }
 
@@ -168,7 +168,7 @@ func (m *Machine) timeVote(msg *Message) {
 // let a minority's responses keep extending the timeout. A wait that outlasts the timeout counts as the timeout.
 func (m *Machine) timeQuorum(lastHeard time.Duration) {
 	silence := m.now - lastHeard
-	m.delays.quorum.note(m.now, min(silence, m.quorumPatience()))
+	m.delays.quorum.record(m.now, min(silence, m.quorumPatience()))
 	m.ignoreOutage(silence)
 }
 
@@ -177,7 +177,7 @@ func (m *Machine) timeQuorum(lastHeard time.Duration) {
 func (m *Machine) timeStall(p *peer) {
 	silence := m.now - p.heard
 	if silence >= m.cfg.Base && silence < mostPatience*m.cfg.Base && m.Members().Votes(p.id) {
-		m.delays.quorum.note(m.now, m.cfg.Base)
+		m.delays.quorum.record(m.now, m.cfg.Base)
 	}
 }
 
@@ -240,7 +240,7 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 		silence = 0
 	}
 	if p.latency.request != 0 && silence >= mostPatience*m.cfg.Base {
-		p.latency.since = min(p.latency.since+silence, m.now)
+		p.latency.startedAt = min(p.latency.startedAt+silence, m.now)
 		p.latency.isLowerBound = true
 	}
 	switch {
@@ -307,9 +307,9 @@ func (m *Machine) isSlow(p *peer) bool {
 	})
 }
 
-// outpacedByPeerAt returns the time at which the leader's pending disk write will have taken so long that the given
+// slowerThanPeerAt returns the time at which the leader's pending disk write will have taken so long that the given
 // peer would be a better leader.
-func (m *Machine) outpacedByPeerAt(p *peer) time.Duration {
+func (m *Machine) slowerThanPeerAt(p *peer) time.Duration {
 	if p.match <= m.disk.saved || p.full || !m.Members().Votes(p.id) {
 		return never
 	}
@@ -320,7 +320,7 @@ func (m *Machine) outpacedByPeerAt(p *peer) time.Duration {
 func (m *Machine) firstOutpacedAt() time.Duration {
 	at := m.disk.since + longestSaveWait*m.cfg.Base
 	for i := range m.leading.peers {
-		at = min(at, m.outpacedByPeerAt(&m.leading.peers[i]))
+		at = min(at, m.slowerThanPeerAt(&m.leading.peers[i]))
 	}
 	return at
 }
@@ -330,7 +330,7 @@ func (m *Machine) firstOutpacedAt() time.Duration {
 func (m *Machine) fasterHeir() ID {
 	var faster []ID
 	for i := range m.leading.peers {
-		if p := &m.leading.peers[i]; m.now >= m.outpacedByPeerAt(p) {
+		if p := &m.leading.peers[i]; m.now >= m.slowerThanPeerAt(p) {
 			faster = append(faster, p.id)
 		}
 	}
@@ -368,11 +368,11 @@ func (m *Machine) ReadTimeout() time.Duration {
 func (m *Machine) hashDelays(h *hasher) {
 	d := &m.delays
 	h.add(uint64(m.election.polls))
-	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.took, d.quorum.at)
+	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.duration, d.quorum.at)
 	d.reads.hash(h)
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
 	h.add(uint64(d.gaps.count))
-	h.times(d.gaps.took, d.gaps.at, d.gaps.steadyAt)
+	h.times(d.gaps.duration, d.gaps.at, d.gaps.steadyAt)
 	h.bools(d.lag.wasLate, m.leading.transfer.declined, m.leading.remote, m.leading.waited)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {

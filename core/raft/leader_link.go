@@ -43,7 +43,7 @@ func (m *Machine) timeHeartbeat(from ID) {
 	s.steadyAt = m.now + 2*paceWindow*m.cfg.Base
 	if silence >= mostPatience*m.cfg.Base {
 		s.count++
-		s.note(m.now, min(silence, longestQuorumWait*m.cfg.Base))
+		s.record(m.now, min(silence, longestQuorumWait*m.cfg.Base))
 	}
 	// noteSilence ignores gaps this long, so record repeated gaps here.
 	if s.count > 1 {

@@ -47,16 +47,16 @@ func DecodeMembers(b []byte) (*Members, error) {
 		return nil, nil
 	}
 	r := fieldReader(b[1:])
-	c := &Members{Level: b[0], Index: Index(r.number()), Next: ID(r.number()), Voters: r.readIDs(), Old: r.readIDs()}
+	c := &Members{Level: b[0], Index: Index(r.readUvarint()), Next: ID(r.readUvarint()), Voters: r.readIDs(), Old: r.readIDs()}
 	for range r.readLength(MaxServers) {
 		c.Servers = append(c.Servers,
-			Server{ID(r.number()), string(r.readBytes(r.readLength(MaxAddress))), r.key(), ID(r.number())})
+			Server{ID(r.readUvarint()), string(r.readBytes(r.readLength(MaxAddress))), r.readKey(), ID(r.readUvarint())})
 	}
 	for range r.readLength(MaxTickets) {
-		t := Ticket{Hash: [32]byte(r.readBytes(32)), UntilMs: int64(r.number()), InsteadOf: ID(r.number()),
-			Uses: uint8(r.number())}
+		t := Ticket{Hash: [32]byte(r.readBytes(32)), UntilMs: int64(r.readUvarint()), InsteadOf: ID(r.readUvarint()),
+			Uses: uint8(r.readUvarint())}
 		for range r.readLength(255) {
-			t.UsedBy = append(t.UsedBy, r.key())
+			t.UsedBy = append(t.UsedBy, r.readKey())
 		}
 		c.Tickets = append(c.Tickets, t)
 	}
@@ -82,13 +82,13 @@ func MembersOf(e *Entry) (*Members, error) {
 // truncated input by encoding the result again and comparing the bytes.
 type fieldReader []byte
 
-func (r *fieldReader) number() uint64 {
+func (r *fieldReader) readUvarint() uint64 {
 	n, size := binary.Uvarint(*r)
 	*r = (*r)[max(size, 0):]
 	return n
 }
 
-func (r *fieldReader) readLength(most uint64) int { return int(min(r.number(), most)) }
+func (r *fieldReader) readLength(most uint64) int { return int(min(r.readUvarint(), most)) }
 
 func (r *fieldReader) readBytes(n int) []byte {
 	b := make([]byte, n)
@@ -96,11 +96,11 @@ func (r *fieldReader) readBytes(n int) []byte {
 	return b
 }
 
-func (r *fieldReader) key() Key { return Key(r.readBytes(len(Key{}))) }
+func (r *fieldReader) readKey() Key { return Key(r.readBytes(len(Key{}))) }
 
 func (r *fieldReader) readIDs() (ids []ID) {
 	for range r.readLength(MaxVoters) {
-		ids = append(ids, ID(r.number()))
+		ids = append(ids, ID(r.readUvarint()))
 	}
 	return ids
 }

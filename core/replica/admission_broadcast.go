@@ -95,9 +95,9 @@ func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
 	return m.admitBroadcast(uid, pause, func() time.Duration { return m.rateSend(now, c) })
 }
 
-// pacePost applies the broadcast and rate limits to a post, and returns how long the post must wait. It runs on the
+// postDelay applies the broadcast and rate limits to a post, and returns how long the post must wait. It runs on the
 // replica that receives the post, because only that replica can be sure that no copy is in flight.
-func (m *Machine) pacePost(post *chat.Post, rate func() time.Duration) time.Duration {
+func (m *Machine) postDelay(post *chat.Post, rate func() time.Duration) time.Duration {
 	payer, pause := m.broadcastPauseForPost(post)
 	return m.admitBroadcast(payer, pause, rate)
 }

@@ -101,7 +101,7 @@ func TestRefreshThroughAnOutage(t *testing.T) {
 	}{
 		{"first", replica.RefreshDone{Trouble: "no answer"}, ""},
 		{"first", replica.RefreshDone{Claims: chat.Claims{RefreshToken: "second"}}, ""},
-		{"second", replica.RefreshDone{Revoked: true}, ""}, // without witnesses, it may be an outage
+		{"second", replica.RefreshDone{Revoked: true}, ""}, // without other accounts, it may be an outage
 	} {
 		a.wait(11 * time.Second)
 		if asked := a.provider.refreshes; len(asked) != i+1 || asked[i].Token != step.token {

@@ -8,17 +8,17 @@ import (
 	"parley/core/replica/internal/part"
 )
 
-// This file lists the replica's duties. A duty is background work that is not the response to a particular input, but
+// This file lists the replica's background tasks. A task is work that is not the response to a particular input, but
 // becomes possible or due as the state changes and time passes. Examples are proposing a batch, compacting the log and
 // saving.
 //
-// Each duty has a function that does the work and one that returns its next deadline. Both are registered in one place,
-// so that Step and Deadline can't disagree about which duties exist.
+// Each task has a function that does the work and one that returns its next deadline. Both are registered in one place,
+// so that Step and Deadline can't disagree about which tasks exist.
 
-// settle runs all background duties, such as proposing, compacting and saving. It is called at the end of every Step,
+// settle runs all background tasks, such as proposing, compacting and saving. It is called at the end of every Step,
 // unless the log is being repaired or the replica has already stopped.
 func (m *Machine) settle(now time.Duration, out *Output) {
-	w := dutyPass{m: m, now: now, out: out}
+	w := taskPass{m: m, now: now, out: out}
 	w.visitAll()
 	out.Idle = m.idle()
 	if m.fatal != "" {
@@ -31,33 +31,33 @@ func (m *Machine) Deadline() time.Duration {
 	if m.mending != nil {
 		return min(m.mending.deadline(m), m.watch.deadline(m))
 	}
-	w := dutyPass{m: m, earliestDeadline: min(m.raft.Deadline(), m.watch.deadline(m))}
+	w := taskPass{m: m, earliestDeadline: min(m.raft.Deadline(), m.watch.deadline(m))}
 	w.visitAll()
 	return w.earliestDeadline
 }
 
-// visitAll visits every background duty in execution order. Where a duty's position matters, a comment gives the
-// reason. Any other reordering may still change the order of outputs, which input logs record.
+// visitAll visits every background task in execution order. Where a background task's position matters, a comment gives
+// the reason. Any other reordering may still change the order of outputs, which input logs record.
 //
 // The list is a function rather than a slice so that the compiler can inline the calls (see BenchmarkIdleStep).
-func (w *dutyPass) visitAll() {
+func (w *taskPass) visitAll() {
 	w.visit(
 		func(m *Machine, now time.Duration, out *Output) { m.rejoin.tend(m, now, out) },
 		func(m *Machine) time.Duration { return m.rejoin.deadline() },
 	)
 	w.visit(
-		func(m *Machine, now time.Duration, out *Output) { m.pledging.tend(m, now, out) },
+		func(m *Machine, now time.Duration, out *Output) { m.pledging.runDue(m, now, out) },
 		func(m *Machine) time.Duration { return m.pledging.deadline() },
 	)
 	// Updating the failure detector must precede retryAttaches and save, which depend on whether the other members can
 	// form a quorum without this one.
-	w.visit(func(m *Machine, now time.Duration, out *Output) { m.losses.announceLost(m, now, out) }, noDeadline)
+	w.visit(func(m *Machine, now time.Duration, out *Output) { m.losses.announceDownMembers(m, now, out) }, noDeadline)
 	w.visit(
 		func(m *Machine, now time.Duration, out *Output) { m.draining.closeDueFeeds(m, now, out) },
 		func(m *Machine) time.Duration { return m.draining.deadline(m) },
 	)
 
-	// The next three duties retry waiting reads, commands and event feeds. They come early so that propose and
+	// The next three tasks retry waiting reads, commands and event feeds. They come early so that propose and
 	// serveReads can handle the admitted requests in the same Step.
 	w.visit((*Machine).retryReads, (*Machine).readDeadline)
 	w.visit((*Machine).retryCalls, func(m *Machine) time.Duration { return m.door.deadline() })
@@ -81,10 +81,10 @@ func (w *dutyPass) visitAll() {
 	w.visit((*Machine).bearLog, noDeadline)
 	w.visit((*Machine).repeatDigests, (*Machine).digestDeadline)
 	w.visit(
-		func(m *Machine, now time.Duration, out *Output) { m.aside.releaseBackup(m, now, out) },
+		func(m *Machine, now time.Duration, out *Output) { m.aside.releaseIfSafe(m, now, out) },
 		func(m *Machine) time.Duration { return m.aside.deadline(m) },
 	)
-	// This must follow releaseBackup, which may request a digest comparison.
+	// This must follow releaseIfSafe, which may request a digest comparison.
 	w.visit((*Machine).punctuate, (*Machine).punctuateDeadline)
 	w.visit((*Machine).scrub, (*Machine).scrubDeadline)
 	// Resuming throttled reads must precede propose and serveReads. It clears the quota deadline, and those two set it
@@ -95,12 +95,12 @@ func (w *dutyPass) visitAll() {
 	)
 	// This must precede propose, which proposes the entries that the scheduler queues.
 	w.visit(
-		func(m *Machine, _ time.Duration, _ *Output) { m.scheduler.tend(m) },
+		func(m *Machine, _ time.Duration, _ *Output) { m.scheduler.runDue(m) },
 		func(m *Machine) time.Duration { return m.scheduler.deadline(m) },
 	)
 	w.visit((*Machine).propose, noDeadline)
-	// Serving reads must precede the duties for attachments, operator commands and relayed posts, because it hands
-	// those duties their queries.
+	// Serving reads must precede the tasks for attachments, operator commands and relayed posts, because it hands
+	// those tasks their queries.
 	w.visit(
 		func(m *Machine, now time.Duration, out *Output) { m.turns.serveReads(m, now, out) },
 		func(m *Machine) time.Duration { return m.turns.deadline(m) },
@@ -132,7 +132,7 @@ func (w *dutyPass) visitAll() {
 		func(m *Machine) time.Duration { return m.erasure.invitationsDeadline(m) },
 	)
 	w.visit(
-		func(m *Machine, _ time.Duration, out *Output) { m.interactions.tend(m, out) },
+		func(m *Machine, _ time.Duration, out *Output) { m.interactions.runDue(m, out) },
 		func(m *Machine) time.Duration { return m.interactions.deadline(m) },
 	)
 	w.visit(
@@ -140,7 +140,7 @@ func (w *dutyPass) visitAll() {
 		func(m *Machine) time.Duration { return m.refresher.Deadline(m.refreshHost()) },
 	)
 	w.visit(
-		func(m *Machine, _ time.Duration, out *Output) { m.threads.tend(m, out) },
+		func(m *Machine, _ time.Duration, out *Output) { m.threads.runDue(m, out) },
 		func(m *Machine) time.Duration { return m.threads.deadline(m) },
 	)
 	w.visit(
@@ -148,7 +148,7 @@ func (w *dutyPass) visitAll() {
 		func(m *Machine) time.Duration { return m.operators.deadline() },
 	)
 	w.visit(
-		func(m *Machine, _ time.Duration, out *Output) { m.relays.tend(m, out) },
+		func(m *Machine, _ time.Duration, out *Output) { m.relays.runDue(m, out) },
 		func(m *Machine) time.Duration { return m.relays.deadline() },
 	)
 	w.visit(
@@ -166,23 +166,23 @@ func (w *dutyPass) visitAll() {
 		func(m *Machine, _ time.Duration, out *Output) { m.erasure.purge(m, out) },
 		func(m *Machine) time.Duration { return m.erasure.purgeDeadline(m) },
 	)
-	// Saving comes last, because it writes what the other duties have proposed and compacted.
+	// Saving comes last, because it writes what the other tasks have proposed and compacted.
 	w.visit((*Machine).save, (*Machine).saveDeadline)
 }
 
-// dutyPass is one pass over the duties, which either runs them or finds their earliest deadline.
-type dutyPass struct {
+// taskPass is one pass over the tasks, which either runs them or finds their earliest deadline.
+type taskPass struct {
 	m   *Machine
 	now time.Duration
-	// out receives the outputs of the duties. It is nil if the pass only computes the earliest deadline.
+	// out receives the outputs of the tasks. It is nil if the pass only computes the earliest deadline.
 	out              *Output
 	earliestDeadline time.Duration
 }
 
-// visit runs one background duty or collects its deadline. The do function runs at the end of every Step, so it must be
+// visit runs one background task or collects its deadline. The do function runs at the end of every Step, so it must be
 // cheap when there is nothing to do. The deadline function returns when there will be work even without further input,
 // and must have no side effects.
-func (w *dutyPass) visit(do func(*Machine, time.Duration, *Output), deadline func(*Machine) time.Duration) {
+func (w *taskPass) visit(do func(*Machine, time.Duration, *Output), deadline func(*Machine) time.Duration) {
 	if w.out != nil {
 		do(w.m, w.now, w.out)
 	} else {
@@ -190,7 +190,7 @@ func (w *dutyPass) visit(do func(*Machine, time.Duration, *Output), deadline fun
 	}
 }
 
-// noDeadline is the deadline function of a duty that gets work only from an input or from another duty.
+// noDeadline is the deadline function of a background task that gets work only from an input or from another task.
 func noDeadline(*Machine) time.Duration { return never }
 
 // never is the deadline of something that is not scheduled.

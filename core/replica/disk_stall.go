@@ -13,7 +13,7 @@ import (
 // Exiting would not help, because a new process would block on the same disk. But the replica cannot continue normally
 // either, since its clients would wait indefinitely and unsaved entries would accumulate in memory.
 //
-// Once a Save has been pending for Config.StallAfter, the replica closes its feeds and turns calls away, so that
+// Once a Save has been pending for Config.StallAfter, the replica closes its feeds and rejects calls, so that
 // clients move to another server. It also steps down and drops messages from peers (core/raft/stall.go). Only time
 // during which the process was running counts towards the limit, so pausing a virtual machine does not look like a
 // stall. If the previous Save was slow, the limit is up to twice as long.
@@ -66,14 +66,15 @@ func (w *diskWatch) watchDisk(m *Machine, now time.Duration, in Input, out *Outp
 	switch _, answered := in.(Stored); {
 	case answered:
 		w.endStall(m, now, out)
-		*w = diskWatch{extraTimeForNextSave: w.graceAfterSave()}
+		*w = diskWatch{extraTimeForNextSave: w.extraTimeAfterSave()}
 	case w.waited >= w.stallThreshold && !w.stalled:
 		w.beginStall(m, now, out)
 	}
 }
 
-// graceAfterSave returns extra time for the next Save if the disk is so slow that a checkpoint would look like a stall.
-func (w *diskWatch) graceAfterSave() time.Duration {
+// extraTimeAfterSave returns extra time for the next Save if the disk is so slow that a checkpoint would look like a
+// stall.
+func (w *diskWatch) extraTimeAfterSave() time.Duration {
 	if w.isStalled() {
 		return 0
 	}

@@ -119,7 +119,7 @@
 //
 // State: scheduler.
 //
-// Entry points: tend, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf.
+// Entry points: runDue, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf.
 //
 // Uses: date, door, role, room, wall.
 //
@@ -146,8 +146,8 @@
 //
 // State: relays.
 //
-// Entry points: tend, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied, updating,
-// entryOf, answer, needsNoRead, layoutFetched, addUsage.
+// Entry points: runDue, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied,
+// isUpdatingImport, entryOf, answer, needsNoRead, layoutFetched, addUsage.
 //
 // Uses: comparing, date, door, levels, raft, role, room, shares, turns.
 package replica

@@ -9,7 +9,7 @@ import (
 
 // Draining moves clients to other servers gradually before a planned shutdown.
 //
-// Each client that reconnects costs its new server a handshake and several queries. If all clients moved at once, they
+// Each client that reconnects costs its new server a handshake and several queries. If all clients moved together, they
 // would all wait for seconds. A draining replica therefore first transfers leadership, while the other servers are
 // still idle enough for a quick election. It then rejects new feeds and closes the existing ones one connection at a
 // time, fast enough to finish within DrainWithin, and serves the remaining clients in the meantime. After the last

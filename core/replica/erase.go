@@ -42,7 +42,7 @@ func (e *erasure) summary(m *Machine) string {
 	if m.chat.LastErasure() == 0 && (x.nextSurveyAt == 0 || x.nextSurveyAt == never) {
 		return ""
 	}
-	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.proposedIndex, x.nextSurveyAt, w.piece, w.read.id,
+	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.proposedIndex, x.nextSurveyAt, w.batch, w.read.id,
 		w.proposedIndex, w.nextAt, w.lastSkipped)
 }
 
@@ -78,8 +78,8 @@ func notifyFeedsOfErasure(m *Machine, out *Output) {
 	}
 }
 
-// invitationExpirer is the leader's duty to erase the addresses of expired invitations. Any entry erases them, so it
-// has work only in an idle cluster.
+// invitationExpirer is the leader's background task to erase the addresses of expired invitations. Any entry erases
+// them, so it has work only in an idle cluster.
 type invitationExpirer struct {
 	retryAt time.Duration // the earliest time for another proposal
 }

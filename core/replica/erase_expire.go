@@ -95,7 +95,7 @@ func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.with
 // within a conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
 	unsearched []chat.RetentionCandidate // conversations whose search hasn't started
-	probes     []expirySearch
+	searches   []expirySearch
 	expiries   []chat.Expiry
 	// importedExpiries holds the results for imported messages, which expire by their dates instead of cluster time.
 	importedExpiries []chat.Expiry
@@ -119,7 +119,7 @@ type expirySearch struct {
 }
 
 func (v *survey) isFinished() bool {
-	return len(v.unsearched)+len(v.probes)+len(v.expiries)+len(v.importedExpiries) == 0
+	return len(v.unsearched)+len(v.searches)+len(v.expiries)+len(v.importedExpiries) == 0
 }
 
 // nextCommand removes as many results as one entry should erase, and returns the command that erases them. It returns
@@ -139,11 +139,11 @@ func (v *survey) nextCommand(s *chat.State) chat.Command {
 // nextRanges collects the results of the conversations whose search has finished, starts searching further ones, and
 // returns one row range to read for each active search. It returns no ranges once all conversations have been searched.
 func (v *survey) nextRanges(s *chat.State, maxProbes int) (ranges []row.Range) {
-	probes := v.probes
-	v.probes = nil
+	probes := v.searches
+	v.searches = nil
 	v.expiries = slices.Clip(v.expiries)
 	v.importedExpiries = slices.Clip(v.importedExpiries)
-	for len(probes) > 0 || (len(v.unsearched) > 0 && len(v.probes) < maxProbes) {
+	for len(probes) > 0 || (len(v.unsearched) > 0 && len(v.searches) < maxProbes) {
 		var p expirySearch
 		if len(probes) > 0 {
 			p = probes[0]
@@ -160,7 +160,7 @@ func (v *survey) nextRanges(s *chat.State, maxProbes int) (ranges []row.Range) {
 			if places := s.Places(p.Conversation, p.seq, p.seq); len(places) > 0 {
 				p.index = places[0]
 			}
-			v.probes = append(v.probes, p)
+			v.searches = append(v.searches, p)
 			ranges = append(ranges, p.nextRange())
 		} else if p.lastExpired.Through != 0 && p.ByDate {
 			v.importedExpiries = append(v.importedExpiries, p.lastExpired)
@@ -180,9 +180,9 @@ func (p expirySearch) nextRange() row.Range {
 
 // withResults returns a copy of the survey that has been advanced with the rows read for nextRanges.
 func (v survey) withResults(m *Machine, answer view) survey {
-	v.probes = slices.Clone(v.probes)
-	for i := range v.probes {
-		p := &v.probes[i]
+	v.searches = slices.Clone(v.searches)
+	for i := range v.searches {
+		p := &v.searches[i]
 		own, ok := answer.splitOffRanges(m, 1, need{conversation: p.Conversation, from: p.seq})
 		// The message was erased during the read, and nextRanges will restart the search in this conversation.
 		if !ok {
@@ -213,12 +213,12 @@ func (p *expirySearch) handleRows(rows []row.Row, erases bool) error {
 	if err != nil {
 		return err
 	}
-	said := msg.Time
+	sentAt := msg.Time
 	if p.ByDate {
-		said = msg.Date
+		sentAt = msg.Date
 	}
-	if said <= p.Cutoff {
-		p.lastExpired = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: max(said, p.lastExpired.Time)}
+	if sentAt <= p.Cutoff {
+		p.lastExpired = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: max(sentAt, p.lastExpired.Time)}
 	} else {
 		p.firstRetained = p.seq
 		if p.lastExpired.Through == 0 {

@@ -124,14 +124,14 @@ type pinnedMessage struct {
 
 // pinRanges returns a range of pins for each conversation that would lose messages.
 func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
-	going := slices.Clone(v.expiries)
+	expiries := slices.Clone(v.expiries)
 	if byDate {
-		going = append(going, v.importedExpiries...)
+		expiries = append(expiries, v.importedExpiries...)
 	}
-	slices.SortFunc(going, func(a, b chat.Expiry) int {
+	slices.SortFunc(expiries, func(a, b chat.Expiry) int {
 		return cmp.Or(cmp.Compare(a.Conversation, b.Conversation), cmp.Compare(b.Through, a.Through))
 	})
-	for _, e := range slices.CompactFunc(going, func(a, b chat.Expiry) bool {
+	for _, e := range slices.CompactFunc(expiries, func(a, b chat.Expiry) bool {
 		return a.Conversation == b.Conversation
 	}) {
 		r := chat.PinList(chat.Summary{ID: e.Conversation, First: 1})

@@ -12,7 +12,7 @@ func TestSweeperRests(t *testing.T) {
 	for worked, want := range rests {
 		w := sweeper{startedAt: time.Second}
 		now := w.startedAt + worked
-		w.delayNextPiece(now)
+		w.delayNextBatch(now)
 		if got := w.nextAt - now; got != want {
 			t.Errorf("after %v of work it rests for %v, want %v", worked, got, want)
 		}

@@ -12,26 +12,26 @@ import (
 
 // This file deletes the rows of erased messages in the background (see core/chat/erase.go).
 //
-// Erasing only hides messages, and Apply can't read the store to find their rows. The leader therefore reads a piece of
+// Erasing only hides messages, and Apply can't read the store to find their rows. The leader therefore reads a batch of
 // a conversation, proposes an entry (a step) that lists the rows to change, and waits until that step is stored. It
-// then pauses for as long as the piece took, up to maxSweepPause, to leave disk time for other work. A walk is a sweep
+// then pauses for as long as the batch took, up to maxSweepPause, to leave disk time for other work. A walk is a sweep
 // that scans conversations to blank out the data of erased accounts.
 
 // sweeper is the leader's state for deleting the database rows of erased messages in the background. It works on one
-// piece, a short range of a conversation's messages, at a time.
+// batch, a short range of a conversation's messages, at a time.
 type sweeper struct {
-	piece chat.SweepBatch
-	// logIndexes holds the log index of each message in the current piece. Until they have all been read, it covers
+	batch chat.SweepBatch
+	// logIndexes holds the log index of each message in the current batch. Until they have all been read, it covers
 	// only the last messages.
 	logIndexes []uint64
 	read       storeRead
 	// proposedIndex is the log index of the sweep entry that has been proposed but not stored yet, or 0 if there is
 	// none.
 	proposedIndex raft.Index
-	startedAt     time.Duration // when work on the current piece started
+	startedAt     time.Duration // when work on the current batch started
 	nextAt        time.Duration
-	// nextPieceSize is the number of messages to sweep next. 0 means firstPieceSize.
-	nextPieceSize uint64
+	// nextBatchSize is the number of messages to sweep next. 0 means firstSweepBatchSize.
+	nextBatchSize uint64
 
 	// lastSkipped is the last range of messages that was scanned for erased content and needed no log entry.
 	lastSkipped chat.SweepBatch
@@ -40,14 +40,14 @@ type sweeper struct {
 }
 
 const (
-	firstPieceSize = 64
-	maxPieceSize   = 256
-	maxSweepPause  = 250 * time.Millisecond
+	firstSweepBatchSize = 64
+	maxSweepBatchSize   = 256
+	maxSweepPause       = 250 * time.Millisecond
 )
 
-// canStartPiece reports whether the sweeper can start on the next range of messages. This replica must be the leader,
+// canStartBatch reports whether the sweeper can start on the next range of messages. This replica must be the leader,
 // have rows to sweep, and have no read or proposal in progress.
-func (w *sweeper) canStartPiece(m *Machine) bool {
+func (w *sweeper) canStartBatch(m *Machine) bool {
 	toDelete, walking := m.chat.PendingSweeps()
 	isIdle := w.read.id == 0 && w.proposedIndex == 0
 	return (toDelete > 0 || walking) && m.decides() && isIdle
@@ -57,13 +57,13 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 	if !m.decides() {
 		*w = sweeper{}
 	} else if w.proposedIndex != 0 && m.store.durable >= w.proposedIndex {
-		w.delayNextPiece(m.now)
+		w.delayNextBatch(m.now)
 	}
-	if !w.canStartPiece(m) || m.now < w.nextAt {
+	if !w.canStartBatch(m) || m.now < w.nextAt {
 		return
 	}
-	p := m.chat.NextSweepBatch(w.lastSkipped, cmp.Or(w.nextPieceSize, firstPieceSize))
-	w.piece = p
+	p := m.chat.NextSweepBatch(w.lastSkipped, cmp.Or(w.nextBatchSize, firstSweepBatchSize))
+	w.batch = p
 	w.startedAt = m.now
 	if p.Conversation == 0 {
 		w.propose(m, chat.BlankErased{Walk: p.Walk}, out)
@@ -74,38 +74,38 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 		w.read = m.startRead([]row.Range{chat.ThreadRange(p.Conversation, p.From, w.lastWithoutIndex())}, out)
 		return
 	}
-	w.readPiece(m, out)
+	w.readBatch(m, out)
 }
 
-// lastWithoutIndex returns the sequence number of the piece's last message whose log index is not known yet.
-func (w *sweeper) lastWithoutIndex() uint64 { return w.piece.To - uint64(len(w.logIndexes)) }
+// lastWithoutIndex returns the sequence number of the batch's last message whose log index is not known yet.
+func (w *sweeper) lastWithoutIndex() uint64 { return w.batch.To - uint64(len(w.logIndexes)) }
 
-// delayNextPiece makes the sweep wait for as long as the last range of messages took, up to maxSweepPause. It waits
+// delayNextBatch makes the sweep wait for as long as the last range of messages took, up to maxSweepPause. It waits
 // even if the clock has not advanced, because a range that must be reread would otherwise be retried in a busy loop.
-func (w *sweeper) delayNextPiece(now time.Duration) {
+func (w *sweeper) delayNextBatch(now time.Duration) {
 	w.proposedIndex = 0
 	w.nextAt = now + min(cmp.Or(now-w.startedAt, time.Millisecond), maxSweepPause)
 }
 
 func (w *sweeper) sweepDeadline(m *Machine) time.Duration {
-	if w.canStartPiece(m) {
+	if w.canStartBatch(m) {
 		return w.nextAt
 	}
 	return never
 }
 
-func (w *sweeper) readPiece(m *Machine, out *Output) {
+func (w *sweeper) readBatch(m *Machine, out *Output) {
 	ranges := make([]row.Range, len(w.logIndexes))
 	for i, index := range w.logIndexes {
 		ranges[i] = chat.MessageAt(index)
 	}
-	w.read = m.startRead(append(ranges, m.chat.SweepRanges(w.piece)...), out)
+	w.read = m.startRead(append(ranges, m.chat.SweepRanges(w.batch)...), out)
 }
 
 func (w *sweeper) pending() *storeRead { return &w.read }
 
 func (w *sweeper) needs() need {
-	return need{conversation: w.piece.Conversation, from: w.piece.From, allowErased: true}
+	return need{conversation: w.batch.Conversation, from: w.batch.From, allowErased: true}
 }
 
 // overtaken is called if an earlier sweep entry has deleted rows that the read needed. step is that entry's log index.
@@ -113,13 +113,13 @@ func (w *sweeper) needs() need {
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 	w.proposedIndex = step
 	if step == 0 {
-		w.delayNextPiece(m.now)
+		w.delayNextBatch(m.now)
 	}
 }
 
-// take handles the result of a read, which contains either the log indexes of the piece's messages or their rows.
+// take handles the result of a read, which contains either the log indexes of the batch's messages or their rows.
 func (w *sweeper) take(m *Machine, v view, out *Output) {
-	p := w.piece
+	p := w.batch
 	var err error
 	if w.lastWithoutIndex() < p.From {
 		err = w.processRows(m, v, out)
@@ -127,7 +127,7 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 		err = bad
 	} else {
 		w.logIndexes = slices.Concat(stored, w.logIndexes)
-		w.readPiece(m, out)
+		w.readBatch(m, out)
 	}
 	if err != nil {
 		m.stop("sweep messages %d to %d of conversation %d: %v; verify the store", p.From, p.To, p.Conversation, err)
@@ -137,13 +137,13 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 // processRows builds and proposes the log entry that sweeps the current range of messages, and adapts the size of the
 // next range.
 func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) {
-	p := w.piece
+	p := w.batch
 	messages := make([]chat.Message, len(w.logIndexes))
 	bytes := 0
 	for i, index := range w.logIndexes {
 		rows := answer.stored(i)
-		if said, ok := m.overlay.find(chat.MessageAt(index), raft.Index(index)); ok && len(rows) == 0 {
-			rows = []row.Row{said}
+		if unsaved, ok := m.overlay.find(chat.MessageAt(index), raft.Index(index)); ok && len(rows) == 0 {
+			rows = []row.Row{unsaved}
 		}
 		if messages[i], err = decodeExpectedMessage(rows, p.Conversation, p.From+uint64(i)); err != nil {
 			return err
@@ -157,19 +157,19 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 			bytes += len(v.Str)
 		}
 	}
-	w.nextPieceSize = max(min(uint64(m.cfg.Limits.PieceBytes*len(messages)/bytes), 2*cmp.Or(w.nextPieceSize, firstPieceSize),
-		maxPieceSize), uint64(m.cfg.Limits.PieceMessages))
+	w.nextBatchSize = max(min(uint64(m.cfg.Limits.PieceBytes*len(messages)/bytes), 2*cmp.Or(w.nextBatchSize, firstSweepBatchSize),
+		maxSweepBatchSize), uint64(m.cfg.Limits.PieceMessages))
 	if p.Walk != 0 {
 		return w.proposeBlanking(m, messages, others, out)
 	}
-	if w.piece.SkipReferences(messages, others) {
-		w.readPiece(m, out)
+	if w.batch.SkipReferences(messages, others) {
+		w.readBatch(m, out)
 		return nil
 	}
 	step, err := chat.BuildDeleteErased(p, messages, others)
 	// The entry deletes only some of the messages that were read, so read fewer next time.
 	if step.To < p.To {
-		w.nextPieceSize = max(min(w.nextPieceSize, uint64(len(messages))/2), uint64(m.cfg.Limits.PieceMessages))
+		w.nextBatchSize = max(min(w.nextBatchSize, uint64(len(messages))/2), uint64(m.cfg.Limits.PieceMessages))
 	}
 	if err == nil {
 		w.propose(m, step, out)
@@ -181,18 +181,18 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 // the current range of messages. The reactions and threads in the entry must still be current when it is applied, so
 // the range is reread if an unapplied entry may change one of them.
 func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
-	step, err := m.chat.BuildBlankErased(w.piece, messages, others)
+	step, err := m.chat.BuildBlankErased(w.batch, messages, others)
 	changing := m.door.messagesBeingChanged()
 	switch {
 	case err != nil:
 	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool {
 		return b.Activity != "" && changing[b.Message.Index]
 	}):
-		w.delayNextPiece(m.now)
+		w.delayNextBatch(m.now)
 	case len(step.Messages) == 0 && w.consecutiveSkips < m.cfg.Limits.SweepSkips:
-		w.lastSkipped = w.piece
+		w.lastSkipped = w.batch
 		w.consecutiveSkips++
-		w.delayNextPiece(m.now)
+		w.delayNextBatch(m.now)
 	default:
 		w.consecutiveSkips = 0
 		w.propose(m, step, out)

@@ -303,7 +303,7 @@ func TestRetentionErasesWhatIsTooOld(t *testing.T) {
 	a.wantRows(map[string]int{"ancient": 0, "\nmessage ": 62})
 
 	a.store.Close()
-	a.open() // the next life goes on by itself
+	a.open() // the sweep continues after a restart
 	a.wait(70 * time.Second)
 	a.wantRows(map[string]int{"young": 0, "spared": 1})
 	a.apply(cat, chat.SetRetention{Room: general})
@@ -373,7 +373,7 @@ func TestSweepOvertakesReaders(t *testing.T) {
 }
 
 // The log is compacted past an erasure once a server that was briefly away has had its time. Then the files are purged,
-// and again in the next life.
+// and again after a restart.
 func TestPurgeFollowsCompaction(t *testing.T) {
 	a, ada, _, _ := withAdmin(t)
 	a.apply(ada, toOps("secret"))

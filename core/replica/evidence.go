@@ -121,7 +121,7 @@ func (w *waiting) needsNoEvidence() bool {
 type evidencePass struct {
 	// These count the commands that are waiting for a message to be read, and those that are waiting for a count of the
 	// account's own messages.
-	fetches, countsInProgress int
+	lookupsInProgress, countsInProgress int
 	// messagesBeingChanged is the set of messages whose reactions, pin or thread may be changed by earlier commands or
 	// unapplied entries. It is built on first use.
 	messagesBeingChanged map[uint64]bool
@@ -131,11 +131,11 @@ type evidencePass struct {
 // be proposed now. deviceWaits means that an earlier command from the same device is blocked, in which case the message
 // is only prefetched.
 func (p *evidencePass) gatherEvidence(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
-	if p.fetches < m.cfg.Limits.Lookups {
+	if p.lookupsInProgress < m.cfg.Limits.Lookups {
 		m.continueLookup(w, out)
 	}
 	if w.lookup.seq != 0 {
-		p.fetches++
+		p.lookupsInProgress++
 		return false
 	}
 	if deviceWaits {
@@ -158,7 +158,7 @@ func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	if message == 0 {
 		return true
 	}
-	if m.relays.updating(m, w.evidence.Message.Conversation) {
+	if m.relays.isUpdatingImport(m, w.evidence.Message.Conversation) {
 		return false
 	}
 	if p.messagesBeingChanged == nil {

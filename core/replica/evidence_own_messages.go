@@ -16,7 +16,7 @@ import (
 // user's messages in the store before it proposes the command (see evidence.go).
 
 // ownMessageCounter tracks the leader's progress in counting a user's own messages, which don't count as unread. It
-// counts one batch of messages (a piece) at a time, with two reads: first the log indexes of the messages, then the
+// counts one batch of messages at a time, with two reads: first the log indexes of the messages, then the
 // messages. The counted data is immutable, so later entries can't invalidate it.
 type ownMessageCounter struct {
 	chat.OwnCount
@@ -42,8 +42,8 @@ func (m *Machine) ownMessageCounterFor(c *Call) ownMessageCounter {
 
 func (c *ownMessageCounter) inProgress() bool { return c.countedThrough < c.To }
 
-// pieceEnd returns the sequence number of the last message in the next batch to count.
-func (c *ownMessageCounter) pieceEnd(l *Limits) uint64 {
+// batchEnd returns the sequence number of the last message in the next batch to count.
+func (c *ownMessageCounter) batchEnd(l *Limits) uint64 {
 	return min(c.To, c.countedThrough+uint64(l.LoadingPerUser))
 }
 
@@ -67,8 +67,8 @@ func (c *ownMessageCounter) nextRanges(m *Machine) (ranges []row.Range) {
 	c.overlayRows = nil
 	for _, index := range c.logIndexes {
 		r := chat.MessageAt(index)
-		if said, ok := m.overlay.find(r, raft.Index(index)); ok {
-			c.overlayRows = append(c.overlayRows, said)
+		if unsaved, ok := m.overlay.find(r, raft.Index(index)); ok {
+			c.overlayRows = append(c.overlayRows, unsaved)
 		} else {
 			ranges = append(ranges, r)
 		}
@@ -76,7 +76,7 @@ func (c *ownMessageCounter) nextRanges(m *Machine) (ranges []row.Range) {
 	if c.logIndexes != nil {
 		return ranges
 	}
-	from, to := c.countedThrough+1, c.pieceEnd(&m.cfg.Limits)
+	from, to := c.countedThrough+1, c.batchEnd(&m.cfg.Limits)
 	recent := m.chat.Places(c.Conversation, from, to)
 	if uint64(len(recent)) > to-from {
 		c.logIndexes = recent

@@ -13,39 +13,40 @@ import (
 // also gets no more than the amount that is still free, so there is room for the next user whoever came first.
 
 // turns shares the server fairly between users. It holds a read queue for each user, and counts the calls and memory
-// that each user has in use. A user's index in the people slice is called their place.
+// that each user has in use. A user's index in the users slice is called their slot.
 type turns struct {
-	// people holds the queue and counters of each active user. A slot is reused once its user has nothing in progress.
-	people        []userQueue
-	freeUserSlots []int // unused indexes in people
-	// places maps each user to their index in people. It is never iterated, so map order can't affect determinism.
-	places map[who]int
+	// users holds the queue and counters of each active user. A slot is reused once its user has nothing in progress.
+	users         []userQueue
+	freeUserSlots []int // unused indexes in users
+	// slotByUser maps each user to their index in users. It is never iterated, so map order can't affect determinism.
+	slotByUser map[who]int
 	// openCalls holds the calls that have no response yet. It is never iterated, so map order can't affect determinism.
-	openCalls map[key]openCall
-	ring      []int // the users with a read to serve, in round-robin order
+	openCalls  map[key]openCall
+	roundRobin []int // the users with a read to serve, in round-robin order
 
-	open         int // the number of calls that have no response yet
-	commandBytes int // the total size of the commands in those calls
-	loading      int // the number of messages being read from the store
-	// owed is the memory for large responses, in bytes. It includes both reads in progress and undelivered responses.
-	owed int
+	numOpenCalls    int // the number of calls that have no response yet
+	commandBytes    int // the total size of the commands in those calls
+	loadingMessages int // the number of messages being read from the store
+	// responseBytes is the memory for large responses, in bytes. It includes both reads in progress and undelivered
+	// responses.
+	responseBytes int
 
 	undelivered []undeliveredResponse // large responses that clients haven't consumed, oldest first
-	// stuck is true while no queued read can start until the store or the response memory has capacity again.
-	stuck bool
+	// isBlocked is true while no queued read can start until the store or the response memory has capacity again.
+	isBlocked bool
 	// blockedOnMemory is true if reads are stuck and at least one queued user is waiting for response memory.
 	blockedOnMemory bool
 }
 
 // userQueue holds one user's queued reads and resource counters.
 type userQueue struct {
-	who who
+	user who
 	// These fields count this user's open calls, the bytes of their commands, the messages being read and the reserved
 	// response memory.
-	open, commandBytes, loading, owed int
-	queue                             []turn
-	// inRing is true if the user is in the round-robin list of users with a read to serve (turns.ring).
-	inRing           bool
+	numOpenCalls, commandBytes, loadingMessages, responseBytes int
+	queue                                                      []queuedRead
+	// inRoundRobin is true if the user is in the round-robin list of users with a read to serve (turns.roundRobin).
+	inRoundRobin     bool
 	uncommittedBytes int // the size of the user's proposed commands that have no response yet
 	// commandsDeferred is used while the leader decides which commands of a batch to propose now. Once one of the
 	// user's commands has to wait, their later commands wait too.
@@ -58,7 +59,7 @@ type userQueue struct {
 
 // openCall is the accounting record of a call that has no response yet.
 type openCall struct {
-	place int
+	userSlot int
 	// bytes is the size of the call's command, if it has one, including the cost of delivering it to its recipients
 	// (fanOut).
 	bytes      int
@@ -75,40 +76,40 @@ const (
 	commandMemoryDivisor = 4  // open commands get this fraction of Config.AnswerBytes
 )
 
-// person returns a user's index in t.people, and allocates one if necessary.
-func (t *turns) person(w who) int {
-	if i, ok := t.places[w]; ok {
+// findOrAddUser returns a user's index in t.users, and allocates one if necessary.
+func (t *turns) findOrAddUser(w who) int {
+	if i, ok := t.slotByUser[w]; ok {
 		return i
 	}
-	if t.places == nil {
-		t.places = map[who]int{}
+	if t.slotByUser == nil {
+		t.slotByUser = map[who]int{}
 		t.openCalls = map[key]openCall{}
 	}
-	i := len(t.people)
+	i := len(t.users)
 	if n := len(t.freeUserSlots); n > 0 {
 		i = t.freeUserSlots[n-1]
 		t.freeUserSlots = t.freeUserSlots[:n-1]
-		t.people[i] = userQueue{who: w}
+		t.users[i] = userQueue{user: w}
 	} else {
-		t.people = append(t.people, userQueue{who: w})
+		t.users = append(t.users, userQueue{user: w})
 	}
-	t.places[w] = i
+	t.slotByUser[w] = i
 	return i
 }
 
 // releaseIfIdle frees the slot of the user at index i if the user has nothing queued or in progress.
 func (t *turns) releaseIfIdle(i int) {
-	p := &t.people[i]
-	isIdle := p.open == 0 && len(p.queue) == 0 && !p.hasReadUnderWay() && !p.inRing
-	if at, ok := t.places[p.who]; ok && at == i && isIdle {
-		delete(t.places, p.who)
-		t.people[i] = userQueue{}
+	p := &t.users[i]
+	isIdle := p.numOpenCalls == 0 && len(p.queue) == 0 && !p.hasReadInProgress() && !p.inRoundRobin
+	if at, ok := t.slotByUser[p.user]; ok && at == i && isIdle {
+		delete(t.slotByUser, p.user)
+		t.users[i] = userQueue{}
 		t.freeUserSlots = append(t.freeUserSlots, i)
 	}
 }
 
-// hasReadUnderWay reports whether the store is reading for the user, or a large response has not been consumed yet.
-func (p *userQueue) hasReadUnderWay() bool { return p.loading != 0 || p.owed != 0 }
+// hasReadInProgress reports whether the store is reading for the user, or a large response has not been consumed yet.
+func (p *userQueue) hasReadInProgress() bool { return p.loadingMessages != 0 || p.responseBytes != 0 }
 
 // asks registers a new call against its user's limits. If the user is at a limit, it returns the reason instead. The
 // result known means that the call is already open, so that one response will serve both attempts.
@@ -116,21 +117,21 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	if _, known = t.openCalls[k]; known {
 		return "", true
 	}
-	i := t.person(w)
-	p := &t.people[i]
-	saidInAll := cfg.AnswerBytes / commandMemoryDivisor
+	i := t.findOrAddUser(w)
+	p := &t.users[i]
+	maxCommandBytes := cfg.AnswerBytes / commandMemoryDivisor
 	switch {
-	case p.open >= min(cfg.OpenCalls, totalCallsFactor*cfg.OpenCalls-t.open):
-		why = fmt.Sprintf("too many requests are pending: %d for this account and %d in total (--requests)", p.open, t.open)
-	case p.open > 0 && p.commandBytes+bytes > min(saidInAll/perUserMemoryDivisor, saidInAll-t.commandBytes):
+	case p.numOpenCalls >= min(cfg.OpenCalls, totalCallsFactor*cfg.OpenCalls-t.numOpenCalls):
+		why = fmt.Sprintf("too many requests are pending: %d for this account and %d in total (--requests)", p.numOpenCalls, t.numOpenCalls)
+	case p.numOpenCalls > 0 && p.commandBytes+bytes > min(maxCommandBytes/perUserMemoryDivisor, maxCommandBytes-t.commandBytes):
 		why = fmt.Sprintf("too many messages are waiting to be stored: %d bytes for this account and %d in total (--answers)",
 			p.commandBytes, t.commandBytes)
 	default:
-		p.open++
+		p.numOpenCalls++
 		p.commandBytes += bytes
-		t.open++
+		t.numOpenCalls++
 		t.commandBytes += bytes
-		t.openCalls[k] = openCall{place: i, bytes: bytes}
+		t.openCalls[k] = openCall{userSlot: i, bytes: bytes}
 		return "", false
 	}
 	t.releaseIfIdle(i)
@@ -144,99 +145,99 @@ func (t *turns) closeCall(k key) {
 		return
 	}
 	delete(t.openCalls, k)
-	p := &t.people[c.place]
+	p := &t.users[c.userSlot]
 	if c.proposed {
 		p.uncommittedBytes -= c.bytes
 	}
 	if c.hashQueued {
 		p.pendingHashes--
 	}
-	p.open--
+	p.numOpenCalls--
 	p.commandBytes -= c.bytes
-	t.open--
+	t.numOpenCalls--
 	t.commandBytes -= c.bytes
-	t.releaseIfIdle(c.place)
+	t.releaseIfIdle(c.userSlot)
 }
 
 // userOf returns the user that an open call is charged to.
-func (t *turns) userOf(c *Call) *userQueue { return &t.people[t.openCalls[key{c.Conn, c.ID}].place] }
+func (t *turns) userOf(c *Call) *userQueue { return &t.users[t.openCalls[key{c.Conn, c.ID}].userSlot] }
 
 // owes adjusts the response memory that is reserved for a user. Releasing memory lets blocked reads try again.
 func (t *turns) owes(i, bytes int) {
-	t.people[i].owed += bytes
-	t.owed += bytes
+	t.users[i].responseBytes += bytes
+	t.responseBytes += bytes
 	if bytes < 0 {
-		t.stuck = false
-		t.enter(i)
+		t.isBlocked = false
+		t.markReady(i)
 		t.releaseIfIdle(i)
 	}
 }
 
 // loads adjusts the number of messages being read for a user. A decrease lets blocked reads try again.
 func (t *turns) loads(i, messages int) {
-	t.people[i].loading += messages
-	t.loading += messages
+	t.users[i].loadingMessages += messages
+	t.loadingMessages += messages
 	if messages < 0 {
-		t.stuck = false
-		t.enter(i)
+		t.isBlocked = false
+		t.markReady(i)
 		t.releaseIfIdle(i)
 	}
 }
 
 func (t *turns) clone() turns {
 	c := *t
-	c.people = slices.Clone(t.people)
+	c.users = slices.Clone(t.users)
 	c.freeUserSlots = slices.Clone(t.freeUserSlots)
-	c.ring = slices.Clone(t.ring)
+	c.roundRobin = slices.Clone(t.roundRobin)
 	c.undelivered = slices.Clone(t.undelivered)
-	c.places = maps.Clone(t.places)
+	c.slotByUser = maps.Clone(t.slotByUser)
 	c.openCalls = maps.Clone(t.openCalls)
-	for i := range c.people {
-		c.people[i].queue = slices.Clone(t.people[i].queue)
+	for i := range c.users {
+		c.users[i].queue = slices.Clone(t.users[i].queue)
 	}
 	return c
 }
 
 // counts returns the totals that Machine.Hash includes.
 func (t *turns) counts() (openCalls, responseBytes, readyUsers int) {
-	return t.open, t.owed, len(t.ring)
+	return t.numOpenCalls, t.responseBytes, len(t.roundRobin)
 }
 
 // addUsage adds the open calls in total, and the calls and passwords of the busiest user.
 func (t *turns) addUsage(u *Usages, cfg *Config) {
 	var calls, hashes int
-	for i := range t.people {
-		calls = max(calls, t.people[i].open)
-		hashes = max(hashes, t.people[i].pendingHashes)
+	for i := range t.users {
+		calls = max(calls, t.users[i].numOpenCalls)
+		hashes = max(hashes, t.users[i].pendingHashes)
 	}
-	u.Add("open calls", t.open, totalCallsFactor*cfg.OpenCalls)
+	u.Add("open calls", t.numOpenCalls, totalCallsFactor*cfg.OpenCalls)
 	u.Add("open calls of one user", calls, cfg.OpenCalls)
 	u.Add("passwords of one user", hashes, cfg.Limits.HashesPerUser)
 }
 
 // check returns an error for the first violated invariant.
 func (t *turns) check() error {
-	var open, said, loading, owed, waiting int
-	for i := range t.people {
-		p := &t.people[i]
-		open += p.open
-		said += p.commandBytes
-		loading += p.loading
-		owed += p.owed
-		if p.inRing {
+	var open, commandBytes, loading, responseBytes, waiting int
+	for i := range t.users {
+		p := &t.users[i]
+		open += p.numOpenCalls
+		commandBytes += p.commandBytes
+		loading += p.loadingMessages
+		responseBytes += p.responseBytes
+		if p.inRoundRobin {
 			waiting++
 		}
-		if len(p.queue) > 0 && !p.inRing && !p.isOverTimeQuota && !p.hasReadUnderWay() {
+		if len(p.queue) > 0 && !p.inRoundRobin && !p.isOverTimeQuota && !p.hasReadInProgress() {
 			return fmt.Errorf("replica: %d reads of person %d wait for nothing", len(p.queue), i)
 		}
 	}
-	if len(t.places)+len(t.freeUserSlots) != len(t.people) {
-		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.places), len(t.freeUserSlots), len(t.people))
+	if len(t.slotByUser)+len(t.freeUserSlots) != len(t.users) {
+		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.slotByUser), len(t.freeUserSlots), len(t.users))
 	}
-	sumsAgree := open == t.open && said == t.commandBytes && loading == t.loading && owed == t.owed
-	if !sumsAgree || waiting != len(t.ring) || open != len(t.openCalls) {
+	sumsAgree := open == t.numOpenCalls && commandBytes == t.commandBytes && loading == t.loadingMessages && responseBytes == t.responseBytes
+	if !sumsAgree || waiting != len(t.roundRobin) || open != len(t.openCalls) {
 		return fmt.Errorf("replica: people have %d calls, %d bytes, %d messages, %d bytes owed and %d turns; counted were %d, %d, %d, %d and %d",
-			open, said, loading, owed, waiting, t.open, t.commandBytes, t.loading, t.owed, len(t.ring))
+			open, commandBytes, loading, responseBytes, waiting, t.numOpenCalls, t.commandBytes, t.loadingMessages, t.responseBytes, len(t.roundRobin))
 	}
 	return nil
 }

@@ -12,46 +12,48 @@ import (
 // Reads wait in one queue per user, and the queues are served round-robin in small pieces. A user with a single query
 // therefore waits for a few milliseconds of other users' reads, not for their whole backlog.
 
-// turn is a read that is waiting in a user's queue. Exactly one field is set: call for a query, load for the stored
-// events of an event feed, or rest for the remainder of a read that has started.
-type turn struct {
-	call *Call
-	load *load
-	rest *fetch
+// queuedRead is a read that is waiting in a user's queue. Exactly one field is set: call for a query, load for the
+// stored events of an event feed, or remainder for the rest of a read that has started.
+type queuedRead struct {
+	call      *Call
+	load      *load
+	remainder *fetch
 }
 
-// line appends a read to a user's queue. The remainder of a read that has already started goes to the front instead.
-func (t *turns) line(i int, r turn) {
-	p := &t.people[i]
-	if r.rest != nil {
-		p.queue = append([]turn{r}, p.queue...)
+// enqueue appends a read to a user's queue. The remainder of a read that has already started goes to the front instead.
+func (t *turns) enqueue(i int, r queuedRead) {
+	p := &t.users[i]
+	if r.remainder != nil {
+		p.queue = append([]queuedRead{r}, p.queue...)
 	} else {
 		p.queue = append(p.queue, r)
 	}
-	t.enter(i)
+	t.markReady(i)
 }
 
-func (t *turns) queueCall(i int, c *Call)        { t.line(i, turn{call: c}) }
-func (t *turns) queueLoad(uid chat.UID, l *load) { t.line(t.person(who{uid: uid}), turn{load: l}) }
-func (t *turns) queueRest(f *fetch)              { t.line(f.place, turn{rest: f}) }
+func (t *turns) queueCall(i int, c *Call) { t.enqueue(i, queuedRead{call: c}) }
+func (t *turns) queueLoad(uid chat.UID, l *load) {
+	t.enqueue(t.findOrAddUser(who{uid: uid}), queuedRead{load: l})
+}
+func (t *turns) queueRest(f *fetch) { t.enqueue(f.place, queuedRead{remainder: f}) }
 
 // hasReadyReads reports whether any user is in the round-robin list.
-func (t *turns) hasReadyReads() bool { return len(t.ring) > 0 }
+func (t *turns) hasReadyReads() bool { return len(t.roundRobin) > 0 }
 
 // wakeAll makes the next Step reconsider all queued reads, including those that are waiting for a limit.
 func (t *turns) wakeAll() {
-	for i := range t.people {
-		t.enter(i)
+	for i := range t.users {
+		t.markReady(i)
 	}
-	t.stuck = false
+	t.isBlocked = false
 }
 
-// enter adds a user to the round-robin list if the user has queued reads and is not already in it.
-func (t *turns) enter(i int) {
-	if p := &t.people[i]; !p.inRing && len(p.queue) > 0 {
-		p.inRing = true
-		t.stuck = false
-		t.ring = append(t.ring, i)
+// markReady adds a user to the round-robin list if the user has queued reads and is not already in it.
+func (t *turns) markReady(i int) {
+	if p := &t.users[i]; !p.inRoundRobin && len(p.queue) > 0 {
+		p.inRoundRobin = true
+		t.isBlocked = false
+		t.roundRobin = append(t.roundRobin, i)
 	}
 }
 
@@ -70,14 +72,14 @@ const (
 // decideRead decides whether a user may start a read of the given size. A read that exceeds a limit by itself is
 // allowed when nothing else counts towards that limit.
 func (t *turns) decideRead(i, messages, bytes int, cfg *Config) readDecision {
-	p := &t.people[i]
+	p := &t.users[i]
 	switch {
-	case p.loading > 0 && p.loading+messages > cfg.Limits.LoadingPerUser,
-		p.owed > 0 && bytes > 0 && p.owed+bytes > min(cfg.AnswerBytes/perUserMemoryDivisor, cfg.AnswerBytes-t.owed):
+	case p.loadingMessages > 0 && p.loadingMessages+messages > cfg.Limits.LoadingPerUser,
+		p.responseBytes > 0 && bytes > 0 && p.responseBytes+bytes > min(cfg.AnswerBytes/perUserMemoryDivisor, cfg.AnswerBytes-t.responseBytes):
 		return userAtLimit
-	case t.owed > 0 && bytes > 0 && t.owed+bytes > cfg.AnswerBytes:
+	case t.responseBytes > 0 && bytes > 0 && t.responseBytes+bytes > cfg.AnswerBytes:
 		return memoryAtLimit
-	case t.loading > 0 && t.loading+messages > cfg.Limits.Loading:
+	case t.loadingMessages > 0 && t.loadingMessages+messages > cfg.Limits.Loading:
 		return storeAtLimit
 	}
 	return readAllowed
@@ -87,55 +89,55 @@ func (t *turns) decideRead(i, messages, bytes int, cfg *Config) readDecision {
 // memory, the users after them may run only reads that need no new memory. This lets reads that have already started
 // finish and release what they hold.
 func (t *turns) serveReads(m *Machine, now time.Duration, out *Output) {
-	short := false
+	isMemoryShort := false
 	// at is the current position in the round-robin list. The users before it are waiting for memory.
 	at := 0
-	for effort := 0; !t.stuck && m.fatal == ""; {
-		if at == len(t.ring) {
-			t.stuck = short
-			t.blockedOnMemory = short
+	for effort := 0; !t.isBlocked && m.fatal == ""; {
+		if at == len(t.roundRobin) {
+			t.isBlocked = isMemoryShort
+			t.blockedOnMemory = isMemoryShort
 			break
 		}
 		if effort >= m.cfg.Limits.ReadEffort {
 			break
 		}
-		i := t.ring[at]
-		p := &t.people[i]
+		i := t.roundRobin[at]
+		p := &t.users[i]
 		r := p.queue[0]
 		messages, bytes := r.price(m)
 		s := memoryAtLimit
 		if p.isOverTimeQuota = m.shares.isOverQuota(m, p, reading); p.isOverTimeQuota {
 			s = userAtLimit
-		} else if !short || bytes == 0 {
+		} else if !isMemoryShort || bytes == 0 {
 			s = t.decideRead(i, messages, bytes, &m.cfg)
 		}
 		switch {
 		case s == storeAtLimit:
-			t.stuck = true
-			t.blockedOnMemory = short
+			t.isBlocked = true
+			t.blockedOnMemory = isMemoryShort
 			continue
 		case m.resigning && s != readAllowed:
 			t.redirectQueue(m, i, out)
 			continue
 		case s == memoryAtLimit:
-			short = true
+			isMemoryShort = true
 			at++
 			continue
 		}
-		t.ring = slices.Delete(t.ring, at, at+1)
-		p.inRing = false
+		t.roundRobin = slices.Delete(t.roundRobin, at, at+1)
+		p.inRoundRobin = false
 		if s == userAtLimit {
 			continue
 		}
 		p.queue = p.queue[1:]
 		effort += 1 + messages/4
 		m.shares.charge(m, p, reading, costOfRequest)
-		owed := t.owed
+		reservedBefore := t.responseBytes
 		r.execute(m, i, messages, bytes, out)
-		t.enter(i)
+		t.markReady(i)
 		t.releaseIfIdle(i)
-		if t.owed < owed {
-			short = false
+		if t.responseBytes < reservedBefore {
+			isMemoryShort = false
 			at = 0
 		}
 	}
@@ -145,7 +147,7 @@ func (t *turns) serveReads(m *Machine, now time.Duration, out *Output) {
 // deadline returns the current time if a read can be served. Otherwise it returns when the next connection
 // that isn't consuming its responses should be closed.
 func (t *turns) deadline(m *Machine) time.Duration {
-	if len(t.ring) > 0 && !t.stuck {
+	if len(t.roundRobin) > 0 && !t.isBlocked {
 		return m.now
 	}
 	d := never
@@ -157,11 +159,11 @@ func (t *turns) deadline(m *Machine) time.Duration {
 
 // price estimates how many messages a read will next load from the store, and the maximum size of its response in
 // bytes.
-func (r *turn) price(m *Machine) (messages, bytes int) {
+func (r *queuedRead) price(m *Machine) (messages, bytes int) {
 	switch {
-	case r.rest != nil:
+	case r.remainder != nil:
 		// The memory for a read's response was reserved when the read started.
-		return min(len(r.rest.left), r.rest.atOnce(&m.cfg.Limits)), 0
+		return min(len(r.remainder.left), r.remainder.atOnce(&m.cfg.Limits)), 0
 	case r.load != nil:
 		n := int(r.load.load.To - r.load.load.From + 1)
 		return min(n, m.cfg.Limits.LoadingPerUser), n * m.maxMessageBytes()
@@ -170,11 +172,11 @@ func (r *turn) price(m *Machine) (messages, bytes int) {
 }
 
 // execute starts or continues a read that has reached its turn.
-func (r *turn) execute(m *Machine, i int, messages, bytes int, out *Output) {
+func (r *queuedRead) execute(m *Machine, i int, messages, bytes int, out *Output) {
 	f := fetch{place: i, loading: messages, reserved: bytes}
 	switch {
-	case r.rest != nil:
-		m.fetchMore(*r.rest, out)
+	case r.remainder != nil:
+		m.fetchMore(*r.remainder, out)
 	case r.load != nil:
 		m.loadEvents(f, r.load.load, out)
 	default:
@@ -189,67 +191,67 @@ func (t *turns) gone(m *Machine, conn Conn) {
 			t.taken(m, t.undelivered[i].key)
 		}
 	}
-	theirs := func(c *Call) bool {
+	closeIfOnConn := func(c *Call) bool {
 		if c == nil || c.Conn != conn {
 			return false
 		}
 		t.closeCall(key{c.Conn, c.ID})
 		return true
 	}
-	m.reads.pending = slices.DeleteFunc(m.reads.pending, func(p pendingRead) bool { return theirs(p.query) })
+	m.reads.pending = slices.DeleteFunc(m.reads.pending, func(p pendingRead) bool { return closeIfOnConn(p.query) })
 	for i := range m.fetches.out {
-		if f := &m.fetches.out[i]; theirs(f.call) {
+		if f := &m.fetches.out[i]; closeIfOnConn(f.call) {
 			f.call = nil
 			f.reply = nil
 			f.got = nil
 		}
 	}
-	for i := range t.people {
-		t.dropLine(i, func(r *turn) bool { return theirs(r.caller()) || r.isForClosedFeed(m) })
+	for i := range t.users {
+		t.dropReads(i, func(r *queuedRead) bool { return closeIfOnConn(r.caller()) || r.isForClosedFeed(m) })
 	}
 }
 
 // caller returns the call that a read belongs to, or nil if the read is for a feed.
-func (r *turn) caller() *Call {
-	if r.rest != nil {
-		return r.rest.call
+func (r *queuedRead) caller() *Call {
+	if r.remainder != nil {
+		return r.remainder.call
 	}
 	return r.call
 }
 
 // isForClosedFeed reports whether a read belongs to a feed that has been closed.
-func (r *turn) isForClosedFeed(m *Machine) bool {
+func (r *queuedRead) isForClosedFeed(m *Machine) bool {
 	l := r.load
-	if r.rest != nil {
-		l = r.rest.load
+	if r.remainder != nil {
+		l = r.remainder.load
 	}
 	return l != nil && m.feeds.find(l.load.Sub) == nil
 }
 
 // dropClosedFeeds removes the reads for an account's closed feeds from its queue.
 func (t *turns) dropClosedFeeds(m *Machine, uid chat.UID) {
-	if i, ok := t.places[who{uid: uid}]; ok {
-		t.dropLine(i, func(r *turn) bool { return r.isForClosedFeed(m) })
+	if i, ok := t.slotByUser[who{uid: uid}]; ok {
+		t.dropReads(i, func(r *queuedRead) bool { return r.isForClosedFeed(m) })
 	}
 }
 
-// dropLine removes the reads for which unwanted returns true from a user's queue, and releases their memory.
-func (t *turns) dropLine(i int, unwanted func(*turn) bool) {
-	var kept []turn
-	for _, r := range t.people[i].queue {
+// dropReads removes the reads for which unwanted returns true from a user's queue, and releases their memory.
+func (t *turns) dropReads(i int, unwanted func(*queuedRead) bool) {
+	var kept []queuedRead
+	for _, r := range t.users[i].queue {
 		switch {
 		case !unwanted(&r):
 			kept = append(kept, r)
-		case r.rest != nil:
-			t.owes(i, -r.rest.reserved)
+		case r.remainder != nil:
+			t.owes(i, -r.remainder.reserved)
 		}
 	}
-	if p := &t.people[i]; len(kept) < len(p.queue) {
+	if p := &t.users[i]; len(kept) < len(p.queue) {
 		p.queue = kept
-		if len(kept) == 0 && p.inRing {
-			p.inRing = false
-			t.ring = slices.DeleteFunc(t.ring, func(j int) bool { return j == i })
-			t.stuck = false
+		if len(kept) == 0 && p.inRoundRobin {
+			p.inRoundRobin = false
+			t.roundRobin = slices.DeleteFunc(t.roundRobin, func(j int) bool { return j == i })
+			t.isBlocked = false
 		}
 		t.releaseIfIdle(i)
 	}
@@ -259,20 +261,20 @@ func (t *turns) dropLine(i int, unwanted func(*turn) bool) {
 func (t *turns) await(c *Call) {
 	call := *c
 	if open, ok := t.openCalls[key{c.Conn, c.ID}]; ok {
-		t.queueCall(open.place, &call)
+		t.queueCall(open.userSlot, &call)
 	}
 }
 
 // restart resets partly completed reads after a snapshot has replaced the rows, so that queries start again from the
 // beginning. Feeds restart separately.
 func (t *turns) restart() {
-	for i := range t.people {
-		line := t.people[i].queue
-		for j := range line {
-			if f := line[j].rest; f != nil {
+	for i := range t.users {
+		queue := t.users[i].queue
+		for j := range queue {
+			if f := queue[j].remainder; f != nil {
 				t.owes(i, -f.reserved)
 				// If this read was loading events for an event feed, that feed has already been closed.
-				line[j] = turn{call: f.call, load: f.load}
+				queue[j] = queuedRead{call: f.call, load: f.load}
 			}
 		}
 	}
@@ -280,13 +282,13 @@ func (t *turns) restart() {
 
 // turnAwayLines empties all queues and redirects their queries to another server.
 func (t *turns) turnAwayLines(m *Machine, out *Output) {
-	for i := range t.people {
+	for i := range t.users {
 		t.redirectQueue(m, i, out)
 	}
 }
 
 func (t *turns) redirectQueue(m *Machine, i int, out *Output) {
-	t.dropLine(i, func(r *turn) bool {
+	t.dropReads(i, func(r *queuedRead) bool {
 		if c := r.caller(); c != nil {
 			m.redirect(c, out)
 		}

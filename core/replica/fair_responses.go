@@ -11,9 +11,9 @@ import (
 // undeliveredResponse is a large response that the client has not consumed yet.
 type undeliveredResponse struct {
 	key           key
-	place         int
+	userSlot      int
 	bytes         int
-	since         time.Duration
+	waitingSince  time.Duration
 	disconnecting bool // the shell has been told to close the connection
 }
 
@@ -24,8 +24,8 @@ func (t *turns) deliver(m *Machine, r Reply, out *Output) {
 	if n := r.size(); n > m.cfg.AnswerBytes/largeResponseDivisor {
 		if c, ok := t.openCalls[k]; ok {
 			r.Long = true
-			t.owes(c.place, n)
-			t.undelivered = append(t.undelivered, undeliveredResponse{key: k, place: c.place, bytes: n, since: m.now})
+			t.owes(c.userSlot, n)
+			t.undelivered = append(t.undelivered, undeliveredResponse{key: k, userSlot: c.userSlot, bytes: n, waitingSince: m.now})
 		}
 	}
 	t.closeCall(k)
@@ -43,24 +43,24 @@ func (t *turns) taken(m *Machine, k key) {
 	// Restart the timers of the connection's other responses, which were queued behind this one.
 	for j := range t.undelivered {
 		if t.undelivered[j].key.conn == k.conn {
-			t.undelivered[j].since = m.now
+			t.undelivered[j].waitingSince = m.now
 		}
 	}
-	t.owes(u.place, -u.bytes)
+	t.owes(u.userSlot, -u.bytes)
 }
 
 // deliveryDeadline returns when a client must have consumed a large response. There is no deadline unless another read
 // is waiting for the memory. If only the same user's reads are waiting, the deadline is longer, because the link may
 // just be slow.
 func (t *turns) deliveryDeadline(m *Machine, u *undeliveredResponse) time.Duration {
-	p := &t.people[u.place]
+	p := &t.users[u.userSlot]
 	switch {
 	case u.disconnecting:
 		return never
-	case len(t.ring) > 0 && t.stuck && t.blockedOnMemory:
-		return u.since + m.cfg.TakeWithin
-	case len(p.queue) > 0 && !p.inRing && !p.isOverTimeQuota && p.loading == 0:
-		return u.since + 6*m.cfg.TakeWithin
+	case len(t.roundRobin) > 0 && t.isBlocked && t.blockedOnMemory:
+		return u.waitingSince + m.cfg.TakeWithin
+	case len(p.queue) > 0 && !p.inRoundRobin && !p.isOverTimeQuota && p.loadingMessages == 0:
+		return u.waitingSince + 6*m.cfg.TakeWithin
 	}
 	return never
 }
@@ -71,7 +71,7 @@ func (t *turns) disconnectSlowReader(m *Machine, now time.Duration, out *Output)
 	worst := -1
 	for i := range t.undelivered {
 		if u := &t.undelivered[i]; t.deliveryDeadline(m, u) <= now &&
-			(worst < 0 || t.people[u.place].owed > t.people[t.undelivered[worst].place].owed) {
+			(worst < 0 || t.users[u.userSlot].responseBytes > t.users[t.undelivered[worst].userSlot].responseBytes) {
 			worst = i
 		}
 	}

@@ -18,8 +18,8 @@ import (
 
 // shares holds the token buckets of the per-account time quotas.
 type shares struct {
-	// full records when each bucket will be full again. It is never iterated, so map order can't affect determinism.
-	full            map[usage]time.Duration
+	// fullAt records when each bucket will be full again. It is never iterated, so map order can't affect determinism.
+	fullAt          map[usage]time.Duration
 	lastTwoAccounts [2]lastRequest // the last two distinct accounts to make a request, latest first
 	wakeAt          time.Duration  // when the first throttled account may continue, or 0 if there is none
 }
@@ -60,32 +60,32 @@ func (s *shares) isOnlyActiveAccount(uid chat.UID, now time.Duration) bool {
 
 // charge charges the cost of some work to a user's time quota.
 func (s *shares) charge(m *Machine, p *userQueue, kind workKind, cost time.Duration) {
-	u := usage{p.who.uid, kind}
-	small := cost < freeCostBelow && p.open <= 1 && len(p.queue) == 0
+	u := usage{p.user.uid, kind}
+	small := cost < freeCostBelow && p.numOpenCalls <= 1 && len(p.queue) == 0
 	isUnlimited := m.cfg.Share <= 0 || m.cfg.Share >= 100
 	if isUnlimited || u.uid == 0 || small || s.isOnlyActiveAccount(u.uid, m.now) {
 		return
 	}
-	if s.full == nil || len(s.full) >= m.cfg.Limits.RateBuckets {
-		s.full = map[usage]time.Duration{}
+	if s.fullAt == nil || len(s.fullAt) >= m.cfg.Limits.RateBuckets {
+		s.fullAt = map[usage]time.Duration{}
 	}
-	s.full[u] = min(max(s.full[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*quotaWindow)
+	s.fullAt[u] = min(max(s.fullAt[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*quotaWindow)
 }
 
 // chargeRead charges the cost of reading to the user in a slot of the fair queue.
 func (s *shares) chargeRead(m *Machine, slot int, cost time.Duration) {
-	s.charge(m, &m.turns.people[slot], reading, cost)
+	s.charge(m, &m.turns.users[slot], reading, cost)
 }
 
 // chargeWrite charges the cost of writing to an account, whether or not it has a slot in the fair queue.
 func (s *shares) chargeWrite(m *Machine, uid chat.UID, cost time.Duration) {
-	s.charge(m, &userQueue{who: who{uid: uid}}, writing, cost)
+	s.charge(m, &userQueue{user: who{uid: uid}}, writing, cost)
 }
 
 // isOverQuota reports whether a user has to wait before doing more work of this kind. If so, it also schedules a
 // wake-up for the end of the wait.
 func (s *shares) isOverQuota(m *Machine, p *userQueue, kind workKind) bool {
-	until := s.full[usage{p.who.uid, kind}] - quotaWindow
+	until := s.fullAt[usage{p.user.uid, kind}] - quotaWindow
 	if until <= m.now || m.resigning {
 		return false
 	}
@@ -107,10 +107,10 @@ func (s *shares) resumeThrottledReads(m *Machine) {
 		return
 	}
 	s.wakeAt = 0
-	for i := range m.turns.people {
-		if p := &m.turns.people[i]; p.isOverTimeQuota {
+	for i := range m.turns.users {
+		if p := &m.turns.users[i]; p.isOverTimeQuota {
 			p.isOverTimeQuota = false
-			m.turns.enter(i)
+			m.turns.markReady(i)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func (s *shares) share(m *Machine, batch []waiting) (now, later []waiting) {
 	for i := range batch {
 		k := key{batch[i].call.Conn, batch[i].call.ID}
 		if c, ok := t.openCalls[k]; ok && !c.proposed {
-			p := &t.people[c.place]
+			p := &t.users[c.userSlot]
 			if p.commandsDeferred = p.commandsDeferred ||
 				(p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > m.cfg.Limits.UncommittedBytesPerUser) ||
 				s.isOverQuota(m, p, writing); p.commandsDeferred {
@@ -139,12 +139,12 @@ func (s *shares) share(m *Machine, batch []waiting) (now, later []waiting) {
 		n++
 	}
 	for i := range later {
-		t.people[t.openCalls[key{later[i].call.Conn, later[i].call.ID}].place].commandsDeferred = false
+		t.users[t.openCalls[key{later[i].call.Conn, later[i].call.ID}].userSlot].commandsDeferred = false
 	}
 	// Charge only after the batch is chosen, so that a user's commands stay together and need only one disk sync.
 	for i := range batch[:n] {
 		if c, ok := t.openCalls[key{batch[i].call.Conn, batch[i].call.ID}]; ok {
-			s.charge(m, &t.people[c.place], writing,
+			s.charge(m, &t.users[c.userSlot], writing,
 				costOfRequest+time.Duration(c.bytes+len(batch[i].evidence.Activity))*costOfWriting)
 		}
 	}
@@ -156,25 +156,25 @@ func (s *shares) share(m *Machine, batch []waiting) (now, later []waiting) {
 // charged too, because they take as long to hash as wrong ones.
 func (s *shares) mayHash(m *Machine, c *Call) bool {
 	k := key{c.Conn, c.ID}
-	ticket, ok := m.turns.openCalls[k]
-	if !ok || ticket.hashQueued || m.cfg.Share <= 0 {
+	call, ok := m.turns.openCalls[k]
+	if !ok || call.hashQueued || m.cfg.Share <= 0 {
 		return true
 	}
-	p := &m.turns.people[ticket.place]
+	p := &m.turns.users[call.userSlot]
 	if p.pendingHashes >= m.cfg.Limits.HashesPerUser || s.isOverQuota(m, p, hashing) {
 		return false
 	}
 	s.charge(m, p, hashing, costOfPassword)
 	p.pendingHashes++
-	ticket.hashQueued = true
-	m.turns.openCalls[k] = ticket
+	call.hashQueued = true
+	m.turns.openCalls[k] = call
 	return true
 }
 
 func (s *shares) clone() shares {
 	c := *s
-	c.full = maps.Clone(s.full)
+	c.fullAt = maps.Clone(s.fullAt)
 	return c
 }
 
-func (s *shares) addUsage(u *Usages, l *Limits) { u.Add("time quotas", len(s.full), l.RateBuckets) }
+func (s *shares) addUsage(u *Usages, l *Limits) { u.Add("time quotas", len(s.fullAt), l.RateBuckets) }

@@ -24,7 +24,7 @@ import (
 // survives restarts and snapshots.
 //
 // A report can be out of date, because a server may be downgraded just after sending it. This is safe because each
-// entry names the level that it needs. An older program stops at such an entry instead of misinterpreting it, and
+// entry names the level that it needs. An older version stops at such an entry instead of misinterpreting it, and
 // refuses to open a store that contains one (see mayOpen).
 //
 // Raising the level rules out a downgrade, so only the level that the cluster was created with (Config.Level) takes
@@ -34,23 +34,23 @@ import (
 // The exception is chat.FloorLevel. A new cluster, or one with old data, starts below it. Its replicas vote, replicate
 // and apply the log under the rules of each entry's level, but serve nothing: calls and feeds wait as they do during an
 // election. Once the leader has applied the log, it raises the level. It needs no reports for that, because the shell
-// refuses peers that don't support the floor. No code outside Apply has to handle a lower level.
+// refuses peers that don't support that level. No code outside Apply has to handle a lower level.
 
 // levels tracks the feature levels that the members support, and any pending request to raise the level.
 type levels struct {
-	// known holds the highest feature level that each member has most recently reported supporting. It is never
+	// reported holds the highest feature level that each member has most recently reported supporting. It is never
 	// modified in place, so clones can share it.
-	known []Knows
-	// asked is the feature level that the cluster has been asked to move to, or 0 if there is no request.
-	asked uint8
-	// askAt is when the leader next proposes raising the feature level, or when a follower next repeats its request to
-	// the leader.
-	askAt time.Duration
+	reported []Knows
+	// requestedLevel is the feature level that the cluster has been asked to move to, or 0 if there is no request.
+	requestedLevel uint8
+	// nextAttemptAt is when the leader next proposes raising the feature level, or when a follower next repeats its
+	// request to the leader.
+	nextAttemptAt time.Duration
 }
 
 // supportedBy returns the highest feature level that a member supports, or 0 if it has not reported one.
 func (l *levels) supportedBy(id raft.ID) uint8 {
-	for _, k := range l.known {
+	for _, k := range l.reported {
 		if k.Member == id {
 			return k.Level
 		}
@@ -60,17 +60,17 @@ func (l *levels) supportedBy(id raft.ID) uint8 {
 
 // reporters returns the servers that have reported a feature level.
 func (l *levels) reporters() (ids []raft.ID) {
-	for _, k := range l.known {
+	for _, k := range l.reported {
 		ids = append(ids, k.Member)
 	}
 	return ids
 }
 
 // elected lets a new leader propose a raise immediately.
-func (l *levels) elected() { l.askAt = 0 }
+func (l *levels) elected() { l.nextAttemptAt = 0 }
 
 // request returns the requested level and the time of the next attempt, for Machine.Hash.
-func (l *levels) request() (level uint8, at time.Duration) { return l.asked, l.askAt }
+func (l *levels) request() (level uint8, at time.Duration) { return l.requestedLevel, l.nextAttemptAt }
 
 const raiseRetryInterval = time.Second
 
@@ -126,9 +126,9 @@ func (m *Machine) levelInLog() (level uint8) {
 // learn records the feature level that a member supports. The latest report wins even if it is lower, because the
 // server may have been downgraded.
 func (l *levels) learn(in Knows) {
-	l.known = append(slices.DeleteFunc(slices.Clone(l.known), func(k Knows) bool { return k.Member == in.Member }), in)
-	if in.Level < l.asked {
-		l.asked = 0
+	l.reported = append(slices.DeleteFunc(slices.Clone(l.reported), func(k Knows) bool { return k.Member == in.Member }), in)
+	if in.Level < l.requestedLevel {
+		l.requestedLevel = 0
 	}
 }
 
@@ -136,8 +136,8 @@ func (l *levels) learn(in Knows) {
 // and the caller has to ask again later. Otherwise the irreversible raise could happen unexpectedly, long after the
 // caller received an error.
 func (l *levels) demand(m *Machine, level uint8) {
-	if level > l.levelIfSupported(m, l.asked) && len(l.behind(m, level)) == 0 {
-		l.asked = level
+	if level > l.levelIfSupported(m, l.requestedLevel) && len(l.behind(m, level)) == 0 {
+		l.requestedLevel = level
 	}
 }
 
@@ -147,7 +147,7 @@ func (l *levels) attainableLevel(m *Machine) uint8 {
 	if m.raiser.ShouldRaise(m.raiseHost()) {
 		return m.knows()
 	}
-	return max(chat.FloorLevel, l.levelIfSupported(m, l.asked), l.levelIfSupported(m, m.cfg.Level))
+	return max(chat.FloorLevel, l.levelIfSupported(m, l.requestedLevel), l.levelIfSupported(m, m.cfg.Level))
 }
 
 // levelIfSupported returns level if all members support it, and 0 otherwise.
@@ -259,10 +259,10 @@ func (l *levels) upgradeBlockers(m *Machine, level uint8) string {
 // instead.
 func (l *levels) raiseLevel(m *Machine, now time.Duration, out *Output) {
 	level, due := l.levelToRaise(m)
-	if !due || now < l.askAt {
+	if !due || now < l.nextAttemptAt {
 		return
 	}
-	l.askAt = now + raiseRetryInterval
+	l.nextAttemptAt = now + raiseRetryInterval
 	if m.leads() {
 		m.askForBallast(chat.Raise{}, out)
 		m.proposeOwn(now, chat.Raise{Level: level}, out)
@@ -274,7 +274,7 @@ func (l *levels) raiseLevel(m *Machine, now time.Duration, out *Output) {
 
 // levelToRaise returns the wanted feature level, and whether this replica should propose or request it now.
 func (l *levels) levelToRaise(m *Machine) (level uint8, due bool) {
-	level = l.asked
+	level = l.requestedLevel
 	switch {
 	case m.unfit() || m.role.Leader == 0:
 		return level, false
@@ -294,7 +294,7 @@ func (l *levels) levelToRaise(m *Machine) (level uint8, due bool) {
 
 func (l *levels) deadline(m *Machine) time.Duration {
 	if _, due := l.levelToRaise(m); due {
-		return l.askAt
+		return l.nextAttemptAt
 	}
 	return never
 }

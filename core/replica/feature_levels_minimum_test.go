@@ -13,7 +13,8 @@ import (
 	"parley/core/store"
 )
 
-// A majority raises a cluster to the floor without any report of the members' versions, and a late server follows.
+// A majority raises a cluster to chat.FloorLevel without any report of the members' versions, and a late server
+// follows.
 func TestMajorityRaisesToTheFloor(t *testing.T) {
 	c := newTrio(t, 0, func(cfg *replica.Config) { cfg.Level = chat.NewestLevel })
 	levels := func() [3]uint8 {

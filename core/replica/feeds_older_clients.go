@@ -65,13 +65,13 @@ func (p *Push) isDirectMessageRange() bool {
 }
 
 // asDirectMessage replaces an event with a direct message with the given text, which every client can display.
-func (m *Machine) asDirectMessage(p Push, words string) Push {
+func (m *Machine) asDirectMessage(p Push, text string) Push {
 	e := p.Event
 	// The made-up sender can't collide with an account, because no account has a conversation's ID, a room's name or
 	// the name "system".
 	from := chat.UID(e.Conversation)
 	name := cmp.Or(p.Room, "system")
-	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: words}
+	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: text}
 	if p.Message != nil {
 		msg.Time = p.Message.Time
 		msg.Date = p.Message.Date

@@ -42,11 +42,11 @@ func (m *Machine) filesHost() filesHost { return filesHost{host{m}} }
 func (h filesHost) Raft() *raft.Machine             { return h.m.raft }
 func (h filesHost) Applied() raft.Index             { return h.m.applied }
 func (h filesHost) Leader() raft.ID                 { return h.m.role.Leader }
-func (h filesHost) Leads() bool                     { return h.m.leads() }
-func (h filesHost) Unfit() bool                     { return h.m.unfit() }
+func (h filesHost) IsLeader() bool                  { return h.m.leads() }
+func (h filesHost) IsQuarantined() bool             { return h.m.unfit() }
 func (h filesHost) Space() (free int64, short bool) { return h.m.room.free, h.m.room.short }
 
-func (h filesHost) RowsAreProven() bool {
+func (h filesHost) RowsAreVerified() bool {
 	m := h.m
 	return !m.unfit() && !m.comparing.copy && !m.comparing.split && !m.aside.isKept()
 }

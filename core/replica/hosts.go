@@ -19,7 +19,7 @@ func (h host) ClusterNow() int64  { return h.m.clusterNow(h.m.now) }
 func (h host) Epoch() uint64      { return h.m.cfg.Epoch }
 func (h host) Chat() *chat.State  { return h.m.chat }
 func (h host) Limits() *Limits    { return &h.m.cfg.Limits }
-func (h host) Decides() bool      { return h.m.decides() }
+func (h host) MayPropose() bool   { return h.m.decides() }
 func (h host) Resigning() bool    { return h.m.resigning }
 
 func (h host) Propose(cmd chat.Command) raft.Placed {
@@ -117,8 +117,8 @@ func (RefreshDone) isInput() {}
 // refreshApplied tells the SSO session refresher that one of its entries was applied, and logs what the entry changed.
 func (m *Machine) refreshApplied(cmd chat.Command, out *Output) {
 	m.refresher.Applied(m.refreshHost())
-	if did := chat.Audit(cmd, &m.outcome); did != "" {
-		m.noteAdministered("the identity provider", did, out)
+	if action := chat.Audit(cmd, &m.outcome); action != "" {
+		m.noteAdministered("the identity provider", action, out)
 	}
 }
 

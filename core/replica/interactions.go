@@ -101,12 +101,13 @@ func isExemptFromRate(cmd chat.Command) bool {
 	return exempt
 }
 
-// interactionExpirer is the leader's duty to delete expired interactions, which tells their users if they have failed.
+// interactionExpirer is the leader's background task to delete expired interactions, which tells their users if they
+// have failed.
 type interactionExpirer struct {
 	retryAt time.Duration // the earliest time for another proposal
 }
 
-func (e *interactionExpirer) tend(m *Machine, out *Output) {
+func (e *interactionExpirer) runDue(m *Machine, out *Output) {
 	if m.now >= e.deadline(m) {
 		e.retryAt = m.now + proposalRetryDelay
 		proposeBackgroundStep(m, chat.ExpireInteractions{}, out)

@@ -11,7 +11,7 @@ import (
 // responds with a MailDone, and leaves retries to the replica.
 type Mail = mailer.Mail
 
-// MaxMailsInFlight is the maximum number of email delivery attempts in progress at once. One more may start for an
+// MaxMailsInFlight is the maximum number of email delivery attempts in progress at a time. One more may start for an
 // urgent email, such as a password reset.
 const MaxMailsInFlight = mailer.MaxInFlight
 

@@ -14,8 +14,8 @@ import (
 )
 
 // This file salvages what it can from a corrupt store. SalvageRows rebuilds a consistent set of rows from those that are
-// still intact, and Behind rebuilds the log that follows them. Once that log is applied, FailClosed shuts out whoever may
-// have gained access through a lost row.
+// still intact, and RechainEntries rebuilds the log that follows them. Once that log is applied, FailClosed revokes the
+// access of anyone who may have gained access through a lost row.
 
 // SalvageRows turns the intact rows of a corrupt store into a consistent set that can be loaded, in Catalogue order, and
 // lists what was lost. applied is the log index that the rows correspond to. Missing messages up to that index are
@@ -37,8 +37,8 @@ func SalvageRows(settings chat.Settings, rows []row.Row, log []raft.Entry, appli
 		}
 		left.Level = max(left.Level, e.Level)
 		if cmd, err := chat.DecodeCommand(e.Command); err == nil {
-			if said, ok := chat.LoggedMessageOf(cmd, chat.DeviceID(e.Request.Device), int64(log[i].Time), e.Date); ok {
-				left.LoggedMessages[uint64(log[i].Index)] = said
+			if msg, ok := chat.LoggedMessageOf(cmd, chat.DeviceID(e.Request.Device), int64(log[i].Time), e.Date); ok {
+				left.LoggedMessages[uint64(log[i].Index)] = msg
 			}
 		}
 	}

@@ -38,24 +38,24 @@ func (q Operate) answer(m *Machine, a asking)        { m.operators.enqueue(m, a.
 
 // operatorCommands holds the operators' commands that this replica is forwarding or, as the leader, has proposed.
 type operatorCommands struct {
-	pending []operation
+	pending []pendingOperatorCommand
 	// proposed holds the log indexes of the commands that this leader has proposed. Some may already be applied.
 	proposed        []raft.Index
 	lastProposedSeq uint64 // the sequence number of the last command in proposed
 }
 
-// operation is an operator's command that is waiting for its log entry to be applied.
-type operation struct {
+// pendingOperatorCommand is an operator's command that is waiting for its log entry to be applied.
+type pendingOperatorCommand struct {
 	caller           key
 	command          chat.ByOperator
 	sendAt           time.Duration
-	until            time.Duration
+	timeoutAt        time.Duration
 	timeoutExtension timeoutExtension
 }
 
 const (
-	resendInterval   = 250 * time.Millisecond
-	operationTimeout = 3 * time.Second
+	resendInterval    = 250 * time.Millisecond
+	minForwardTimeout = 3 * time.Second
 )
 
 // enqueue assigns the next sequence number to an operator's command and queues it for forwarding to the
@@ -76,7 +76,7 @@ func (oc *operatorCommands) enqueue(m *Machine, c *Call, cmd chat.Command, out *
 		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
 		oc.pending = append(oc.pending,
-			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardTimeout(), timeoutExtension{}})
+			pendingOperatorCommand{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardTimeout(), timeoutExtension{}})
 	}
 }
 
@@ -88,17 +88,17 @@ func (oc *operatorCommands) forward(m *Machine, now time.Duration, out *Output) 
 	}
 	for i := range oc.pending {
 		o := &oc.pending[i]
-		o.until = o.timeoutExtension.deadline(m, o.until)
+		o.timeoutAt = o.timeoutExtension.deadline(m, o.timeoutAt)
 	}
-	oc.pending = slices.DeleteFunc(oc.pending, func(o operation) bool {
-		over := now >= o.until || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
+	oc.pending = slices.DeleteFunc(oc.pending, func(o pendingOperatorCommand) bool {
+		over := now >= o.timeoutAt || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
 		if over {
 			m.turns.deliver(m, Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable),
 				Pos: m.pos(m.applied)}, out)
 		}
 		return over
 	})
-	i := slices.IndexFunc(oc.pending, func(o operation) bool { return o.sendAt <= now })
+	i := slices.IndexFunc(oc.pending, func(o pendingOperatorCommand) bool { return o.sendAt <= now })
 	if i < 0 {
 		return
 	}
@@ -145,12 +145,12 @@ func (oc *operatorCommands) operated(m *Machine, cmd chat.ByOperator, out *Outpu
 	if m.outcome.Result.Code == chat.Retry { // a late duplicate of the command, which had no effect
 		return
 	}
-	if did := chat.Audit(cmd.Command, &m.outcome); did != "" && chat.InfoOf(cmd.Command).Background {
-		m.noteAdministered("a server", did, out)
-	} else if did != "" {
-		m.noteAdministered("an operator", did, out)
+	if action := chat.Audit(cmd.Command, &m.outcome); action != "" && chat.InfoOf(cmd.Command).Background {
+		m.noteAdministered("a server", action, out)
+	} else if action != "" {
+		m.noteAdministered("an operator", action, out)
 	}
-	oc.pending = slices.DeleteFunc(oc.pending, func(o operation) bool {
+	oc.pending = slices.DeleteFunc(oc.pending, func(o pendingOperatorCommand) bool {
 		if o.command.Seq != cmd.Seq {
 			return false
 		}
@@ -168,7 +168,7 @@ func (oc *operatorCommands) operated(m *Machine, cmd chat.ByOperator, out *Outpu
 func (oc *operatorCommands) deadline() time.Duration {
 	d := never
 	for i := range oc.pending {
-		d = min(d, oc.pending[i].sendAt, oc.pending[i].until)
+		d = min(d, oc.pending[i].sendAt, oc.pending[i].timeoutAt)
 	}
 	return d
 }
@@ -187,7 +187,7 @@ func (oc *operatorCommands) summary(applied raft.Index) (s string) {
 		}
 	}
 	for _, o := range oc.pending {
-		s += fmt.Sprint(o.command.Seq, o.sendAt, o.until)
+		s += fmt.Sprint(o.command.Seq, o.sendAt, o.timeoutAt)
 	}
 	return s
 }
@@ -197,6 +197,6 @@ func (oc *operatorCommands) addUsage(u *Usages, l *Limits) {
 }
 
 // noteAdministered writes an operator's or administrator's action to the server's log.
-func (m *Machine) noteAdministered(who, did string, out *Output) {
-	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + chat.CurrentWording(did), Index: m.applied})
+func (m *Machine) noteAdministered(who, action string, out *Output) {
+	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + chat.CurrentWording(action), Index: m.applied})
 }

@@ -152,7 +152,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		f.overtaken(m, 0)
 		return
 	}
-	if len(rows) != len(f.places) && !m.mayHaveSwept(q, uid) {
+	if len(rows) != len(f.places) && !m.mayReferToErased(q, uid) {
 		m.stop("read a list of messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
@@ -175,9 +175,9 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	m.reply(f.call, r, out)
 }
 
-// mayHaveSwept reports whether a message that the list refers to may have been erased and deleted from the database.
-// Per-account lists don't record the conversation, so any erasure counts for them.
-func (m *Machine) mayHaveSwept(q ListMessages, uid chat.UID) bool {
+// mayReferToErased reports whether a message that the list refers to may have been erased and deleted from the
+// database. Per-account lists don't record the conversation, so any erasure counts for them.
+func (m *Machine) mayReferToErased(q ListMessages, uid chat.UID) bool {
 	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
 		return in.Erased > 0
 	}

@@ -148,7 +148,7 @@ func TestRenewalIsJudgedBesideOthers(t *testing.T) {
 	}
 }
 
-// An outage that ends before the witnesses are asked, or for one account after another, signs nobody out.
+// An outage that ends before the canaries are asked, or for one account after another, signs nobody out.
 func TestEndOfAnOutageSignsNobodyOut(t *testing.T) {
 	c := startCompany(t, 4, 0)
 	c.fails = func(int) chat.TokenFailure { return failFirst(2, chat.TokenInvalid)(c.asked) }

@@ -98,12 +98,12 @@ func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 		case p == nil || p.Survey == nil || p.Survey.Notice != nil:
 		case p.Survey.Report == nil:
 			response := &LogSurvey{ID: p.Survey.ID, Report: r.logReport(m)}
-			response.Report.Pledge = m.pledging.previousPledge(p.From, p.Survey.ID, now)
+			response.Report.Pledge = m.pledging.previousPromise(p.From, p.Survey.ID, now)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: p.From, Survey: response})
 		case r.active && m.mending == nil && p.Survey.ID == m.cfg.Raft.Seed:
 			r.survey.Record(p.From, p.Survey.Report, m.raft.Members())
-			if pledge := p.Survey.Report.Pledge; m.pledging.pledges.OutlastedRun(pledge) {
-				r.survey.RecordPledge(p.From, pledge)
+			if pledge := p.Survey.Report.Pledge; m.pledging.pledges.WasInForceAtStart(pledge) {
+				r.survey.RecordPromise(p.From, pledge)
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"parley/core/replica/internal/logsurvey"
 )
 
-// This file connects logsurvey.Pledges to the replica, so that a quick restart needn't wait for a voter that has long
+// This file connects logsurvey.Promises to the replica, so that a quick restart needn't wait for a voter that has long
 // been absent. It also tells the shells of all servers when such a wait does delay an election.
 
 // DefaultAbsentAfter is how long a voter must be silent by default before other servers promise to ignore it
@@ -45,21 +45,21 @@ type RestartWait struct {
 // part of every normal start.
 const reportWaitAfter = 500 * time.Millisecond
 
-// pledging holds the replica's pledges to ignore absent voters, and tracks delayed elections.
+// pledging holds the replica's promises to ignore absent voters, and tracks delayed elections.
 type pledging struct {
-	on      bool
-	pledges logsurvey.Pledges
+	isEnabled bool
+	pledges   logsurvey.Promises
 
 	hadLeaderAt time.Duration // when this replica last had a leader, or started
-	// waitedAt is when this or another server was last known to be delaying an election after a restart.
-	waitedAt time.Duration
+	// lastRestartWaitAt is when this or another server was last known to be delaying an election after a restart.
+	lastRestartWaitAt time.Duration
 }
 
 func newPledging(cfg *Config, now time.Duration) pledging {
 	if cfg.SurveyWait == 0 || cfg.AbsentAfter == 0 {
 		return pledging{}
 	}
-	return pledging{on: true, hadLeaderAt: now, pledges: logsurvey.NewPledges(logsurvey.PledgeConfig{
+	return pledging{isEnabled: true, hadLeaderAt: now, pledges: logsurvey.NewPromises(logsurvey.PromiseConfig{
 		Self: cfg.Raft.ID, Run: cfg.Raft.Seed, AbsentAfter: cfg.AbsentAfter, Duration: cfg.SurveyWait,
 		Inherited: cfg.Absent, StartedMs: cfg.StartDate,
 	}, now)}
@@ -71,7 +71,7 @@ func (m *Machine) AbsentToStore() []raft.ID { return m.pledging.pledges.ToStore(
 
 // RestartWait returns the servers that this replica is waiting for before it takes part in an election. These are the
 // peers that keep it from campaigning after a start, provided that the servers that respond could form a quorum with
-// it. Otherwise they are the peers that have yet to release it from a pledge about a voter that has returned.
+// it. Otherwise they are the peers that have yet to release it from a promise about a voter that has returned.
 func (m *Machine) RestartWait(now time.Duration) RestartWait {
 	if m.mending != nil || m.role.Leader != 0 || now < m.pledging.hadLeaderAt+reportWaitAfter {
 		return RestartWait{}
@@ -87,12 +87,12 @@ func (m *Machine) RestartWait(now time.Duration) RestartWait {
 
 // LastRestartWait returns when this or another server was last in a RestartWait that can end without an operator, or 0.
 // Requests that their senders can't retry should count their timeouts from then.
-func (m *Machine) LastRestartWait() time.Duration { return m.pledging.waitedAt }
+func (m *Machine) LastRestartWait() time.Duration { return m.pledging.lastRestartWaitAt }
 
-// take handles the inputs that concern promises to ignore absent voters (pledges). It also runs while the disk is
+// take handles the inputs that concern promises to ignore absent voters. It also runs while the disk is
 // stalled.
 func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
-	if !p.on {
+	if !p.isEnabled {
 		return
 	}
 	switch in := in.(type) {
@@ -103,7 +103,7 @@ func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
 		if msg == nil {
 			return
 		}
-		p.pledges.Heard(msg.From, now)
+		p.pledges.RecordMessage(msg.From, now)
 		if msg.Survey != nil && msg.Survey.Notice != nil {
 			p.receive(m, now, msg.From, msg.Survey, out)
 		}
@@ -113,26 +113,26 @@ func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
 func (p *pledging) receive(m *Machine, now time.Duration, from raft.ID, s *LogSurvey, out *Output) {
 	p.pledges.Receive(from, s.ID, s.Notice, now)
 	if len(s.Notice.Awaited) > 0 {
-		p.waitedAt = now
+		p.lastRestartWaitAt = now
 	}
 	if !s.Notice.Response {
 		response := p.pledges.Notice(from, now)
 		response.Response = true
-		m.sendNotice(from, response, out)
+		m.sendPledgeNotice(from, response, out)
 	}
 }
 
-// previousPledge returns the promise to ignore absent voters that a restarted peer made in its previous run, or nil.
-func (p *pledging) previousPledge(to raft.ID, run uint64, now time.Duration) *Pledge {
-	if !p.on {
+// previousPromise returns the promise to ignore absent voters that a restarted peer made in its previous run, or nil.
+func (p *pledging) previousPromise(to raft.ID, run uint64, now time.Duration) *Pledge {
+	if !p.isEnabled {
 		return nil
 	}
-	return p.pledges.Return(to, run, now)
+	return p.pledges.PreviousPromise(to, run, now)
 }
 
-// tend sends peers the notices that are due, which renew or withdraw this replica's promise to ignore absent voters.
-func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
-	if !p.on {
+// runDue sends peers the notices that are due, which renew or withdraw this replica's promise to ignore absent voters.
+func (p *pledging) runDue(m *Machine, now time.Duration, out *Output) {
+	if !p.isEnabled {
 		return
 	}
 	if m.role.Leader != 0 {
@@ -153,13 +153,13 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 	if wait := m.RestartWait(now); len(wait.Awaited) > 0 && !wait.NeedsLearner(members) {
 		awaited = wait.Awaited
 		notify = members.IDs()
-		p.waitedAt = now
+		p.lastRestartWaitAt = now
 	}
 	for _, id := range notify {
 		if id != m.cfg.Raft.ID {
 			notice := p.pledges.Notice(id, now)
 			notice.Awaited = awaited
-			m.sendNotice(id, notice, out)
+			m.sendPledgeNotice(id, notice, out)
 		}
 	}
 }
@@ -170,8 +170,8 @@ func (w RestartWait) NeedsLearner(members *raft.Members) bool {
 	return len(w.Ahead) > 0 && !slices.ContainsFunc(w.Ahead, members.Votes)
 }
 
-// sendNotice sends a PledgeNotice to a peer, wrapped in a LogSurvey message.
-func (m *Machine) sendNotice(to raft.ID, n *PledgeNotice, out *Output) {
+// sendPledgeNotice sends a PledgeNotice to a peer, wrapped in a LogSurvey message.
+func (m *Machine) sendPledgeNotice(to raft.ID, n *PledgeNotice, out *Output) {
 	survey := &LogSurvey{ID: m.cfg.Raft.Seed, Notice: n}
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, Survey: survey})
 }
@@ -194,8 +194,8 @@ func (p *pledging) clone() pledging {
 
 // summary describes the state for Machine.Hash. It is empty if Config.AbsentAfter is Off.
 func (p *pledging) summary() string {
-	if !p.on {
+	if !p.isEnabled {
 		return ""
 	}
-	return fmt.Sprint(p.pledges.ToStore(), p.deadline(), p.waitedAt)
+	return fmt.Sprint(p.pledges.ToStore(), p.deadline(), p.lastRestartWaitAt)
 }

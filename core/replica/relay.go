@@ -43,7 +43,7 @@ type relayWaiter struct {
 	Relay
 	call             *Call
 	sendAt           time.Duration
-	until            time.Duration
+	timeoutAt        time.Duration
 	timeoutExtension timeoutExtension
 	resends          resendBackoff
 }
@@ -110,9 +110,9 @@ func (r *Relay) updatedConversations() (list []chat.ConversationID) {
 	return list
 }
 
-// updating reports whether unapplied import entries may change the reactions, pin or thread of any
+// isUpdatingImport reports whether unapplied import entries may change the reactions, pin or thread of any
 // message in a conversation.
-func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
+func (rs *relays) isUpdatingImport(m *Machine, id chat.ConversationID) bool {
 	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool {
 		return p.index > m.applied && slices.Contains(p.updatedConversations, id)
 	})
@@ -141,21 +141,21 @@ func (rs *relays) add(m *Machine, c *Call, r Relay) {
 		relayWaiter{r, new(*c), m.now, m.now + m.forwardTimeout(), timeoutExtension{}, resendBackoff{}})
 }
 
-// tend fails the forwarded posts and imports whose outcome this replica can no longer report, and sends those that are
-// due to the leader.
-func (rs *relays) tend(m *Machine, out *Output) {
+// runDue fails the forwarded posts and imports whose outcome this replica can no longer report, and sends those that
+// are due to the leader.
+func (rs *relays) runDue(m *Machine, out *Output) {
 	if len(rs.waiting) == 0 {
 		return
 	}
 	for i := range rs.waiting {
 		w := &rs.waiting[i]
-		w.until = w.timeoutExtension.deadline(m, w.until)
+		w.timeoutAt = w.timeoutExtension.deadline(m, w.timeoutAt)
 		if w.resends.isForFormerLeader(m) {
 			w.sendAt = m.now
 		}
 	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
-		over := m.now >= w.until || m.isOutOfService() || w.becameDuplicate(m)
+		over := m.now >= w.timeoutAt || m.isOutOfService() || w.becameDuplicate(m)
 		if over {
 			m.turns.deliver(m, Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable),
 				Pos: m.pos(m.applied)}, out)
@@ -169,7 +169,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 			w.sendAt = m.now + w.resends.nextDelay(m)
 		}
 	}
-	inLine := len(m.door.batch)
+	queuedBefore := len(m.door.batch)
 	// This is a separate loop, because proposing may apply entries and so modify rs.waiting.
 	for i := range due {
 		if m.leads() {
@@ -179,7 +179,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 		}
 	}
 	// The loop above queued bot commands after this Step had already proposed its batch, so propose again.
-	if len(m.door.batch) > inLine {
+	if len(m.door.batch) > queuedBefore {
 		m.propose(m.now, out)
 	}
 }
@@ -189,9 +189,9 @@ func (rs *relays) tend(m *Machine, out *Output) {
 func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	isEmpty := r.Post == nil && len(r.Messages) == 0
-	hasRoom := !m.room.short && len(rs.proposed) < m.cfg.Limits.Relays
-	hasSameName := func(p proposedRelay) bool { return p.id == r.id() }
-	if isEmpty || !m.decides() || !hasRoom || slices.ContainsFunc(rs.proposed, hasSameName) {
+	hasCapacity := !m.room.short && len(rs.proposed) < m.cfg.Limits.Relays
+	hasSameID := func(p proposedRelay) bool { return p.id == r.id() }
+	if isEmpty || !m.decides() || !hasCapacity || slices.ContainsFunc(rs.proposed, hasSameID) {
 		return
 	}
 	if r.Post != nil && r.Post.Command != "" {
@@ -238,9 +238,9 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	return list
 }
 
-// answer calls decided for each waiting post or import. If decided returns true, it sends the returned response and
-// removes the waiter. Otherwise it keeps the waiter, including any changes that decided made.
-func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Reply, bool)) {
+// respondToWaiters calls decided for each waiting post or import. If decided returns true, it sends the returned
+// response and removes the waiter. Otherwise it keeps the waiter, including any changes that decided made.
+func (rs *relays) respondToWaiters(m *Machine, out *Output, decided func(*relayWaiter) (Reply, bool)) {
 	left := rs.waiting[:0]
 	for _, w := range rs.waiting {
 		if r, ok := decided(&w); ok {
@@ -260,14 +260,14 @@ func (rs *relays) deposed() { rs.proposed = nil }
 // would then never apply. The callers will retry.
 func (rs *relays) installed(now time.Duration) {
 	for i := range rs.waiting {
-		rs.waiting[i].until = now
+		rs.waiting[i].timeoutAt = now
 	}
 }
 
 func (rs *relays) deadline() time.Duration {
 	d := never
 	for i := range rs.waiting {
-		d = min(d, rs.waiting[i].sendAt, rs.waiting[i].until)
+		d = min(d, rs.waiting[i].sendAt, rs.waiting[i].timeoutAt)
 	}
 	return d
 }
@@ -277,7 +277,7 @@ func (rs *relays) clone() relays { return relays{slices.Clone(rs.waiting), slice
 // summary describes the state for Machine.Hash. It is empty while no relay is in progress.
 func (rs *relays) summary(m *Machine) (s string) {
 	for _, w := range rs.waiting {
-		s += fmt.Sprint(w.id(), w.sendAt, w.until)
+		s += fmt.Sprint(w.id(), w.sendAt, w.timeoutAt)
 	}
 	for _, p := range rs.proposed {
 		if p.index > m.applied {
@@ -343,7 +343,7 @@ func notImported(m *Machine, list []chat.ImportMessage) []chat.ImportMessage {
 // importApplied responds to the callers whose last message was just applied, or whose next message was rejected.
 func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Output) {
 	result := m.outcome.Result
-	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
+	rs.respondToWaiters(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		if w.Post != nil {
 			return r, false
 		}

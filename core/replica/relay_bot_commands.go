@@ -50,7 +50,7 @@ func (rs *relays) relayBotCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	case isExemptFromRate(q.Command):
 		rs.add(m, a.call, Relay{Post: post})
 	default:
-		if after := m.pacePost(post, func() time.Duration { return rs.commandRateDelay(m, bot, q.Hash) }); after > 0 {
+		if after := m.postDelay(post, func() time.Duration { return rs.commandRateDelay(m, bot, q.Hash) }); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
@@ -100,15 +100,15 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true,
 			Command: post.InnerCommand()}}
 	known, stored := m.chat.FindPost(post.Hash, post.Key)
-	_, underWay := m.door.waiting[w.ask()]
-	if underWay || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.isStoreBehind() {
+	_, isInProgress := m.door.waiting[w.ask()]
+	if isInProgress || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.isStoreBehind() {
 		return
 	}
-	inLine := 0
+	queued := 0
 	for i := range m.door.batch {
-		inLine += int(flag(m.door.batch[i].post != nil))
+		queued += int(flag(m.door.batch[i].post != nil))
 	}
-	if inLine >= m.cfg.Limits.Relays {
+	if queued >= m.cfg.Limits.Relays {
 		return
 	}
 	if !rs.wasReceivedHere(post) && !isExemptFromRate(w.call.Command) {

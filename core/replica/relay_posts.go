@@ -65,7 +65,7 @@ const maxPostRecipientBytes = 1 << 10
 func (q Post) answer(m *Machine, a asking) {
 	known, stored := m.chat.FindPost(q.Hash, q.Key)
 	if !a.call.Stale && (known.Code != chat.OK || stored != 0 || q.CheckOnly) {
-		m.reply(a.call, postReply(m, known, stored, true), a.out)
+		m.reply(a.call, responseToPost(m, known, stored, true), a.out)
 		return
 	}
 	if !m.relays.canAccept(m, a) {
@@ -81,7 +81,7 @@ func (q Post) answer(m *Machine, a asking) {
 		Date: a.call.Date, Since: uint64(m.applied),
 		AttachmentsLine: q.attachmentsLine(m), Files: q.Files,
 	}
-	if after := m.pacePost(post, func() time.Duration { return postRateDelay(m, known.UID) }); after > 0 {
+	if after := m.postDelay(post, func() time.Duration { return postRateDelay(m, known.UID) }); after > 0 {
 		m.refuseFor(a.call, Rate, after, a.out)
 		return
 	}
@@ -90,12 +90,12 @@ func (q Post) answer(m *Machine, a asking) {
 
 // postRateDelay charges a post from a bot or webhook to this replica's send-rate bucket. It returns how long the sender
 // must wait, or 0 if the post may proceed.
-func postRateDelay(m *Machine, program chat.UID) time.Duration {
+func postRateDelay(m *Machine, sender chat.UID) time.Duration {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
 		return 0
 	}
-	return m.door.spend(m.now, usage{program, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
+	return m.door.spend(m.now, usage{sender, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
 }
 
 // postApplied responds to the callers that are waiting for the post that was just applied. A rejection applies only to
@@ -104,8 +104,8 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.pauseAfterRemotePost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" && !isExemptFromRate(c.InnerCommand()) {
 		chargeAdmittedCommand(m, time.Duration(m.clusterNow(m.now)), usage{bot, clusterBotCommands})
-		if did := chat.Audit(c.InnerCommand(), &m.outcome); did != "" {
-			m.noteAdministered(m.chat.ShownName(bot), did, out)
+		if action := chat.Audit(c.InnerCommand(), &m.outcome); action != "" {
+			m.noteAdministered(m.chat.ShownName(bot), action, out)
 		}
 	}
 	// Clear the data that the leader added to the post (its evidence), so that it can be compared with the waiting
@@ -113,13 +113,13 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	c.Evidence = ""
 	result := m.outcome.Result
 	_, stored := m.chat.FindPost(c.Hash, c.Key)
-	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
+	rs.respondToWaiters(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
 		case w.Post != nil && m.chat.IsDuplicatePost(w.Post, c):
 			// The waiting post duplicates the applied one under another idempotency key, so the leader drops it once
 			// the applied one is stored.
 			known, at := m.chat.FindPost(w.Post.Hash, w.Post.Key)
-			return postReply(m, known, at, true), at == uint64(m.applied)
+			return responseToPost(m, known, at, true), at == uint64(m.applied)
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key:
 			return r, false
 		case result.Code != chat.OK && *w.Post != *c:
@@ -130,11 +130,11 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 		case result.Code == chat.Retry:
 			return Reply{Class: session.Unknown, Code: string(Unavailable), Pos: m.pos(m.applied)}, true
 		case c.Command != "":
-			return postReply(m, result, stored, stored != uint64(m.applied) || *w.Post != *c), true
+			return responseToPost(m, result, stored, stored != uint64(m.applied) || *w.Post != *c), true
 		}
 		// A post with the same key but a different text may have been applied first.
 		overtaken := w.Post.Body != c.Body
-		return postReply(m, result, stored, m.outcome.Message == nil || overtaken), true
+		return responseToPost(m, result, stored, m.outcome.Message == nil || overtaken), true
 	})
 }
 
@@ -158,8 +158,8 @@ func (rs *relays) pauseAfterRemotePost(m *Machine, post *chat.Post) {
 	}
 }
 
-// postReply builds the response to a post. If the post is stored, the response carries the message's log position.
-func postReply(m *Machine, result chat.Result, stored uint64, repeated bool) Reply {
+// responseToPost builds the response to a post. If the post is stored, the response carries the message's log position.
+func responseToPost(m *Machine, result chat.Result, stored uint64, repeated bool) Reply {
 	r := Reply{Pos: m.pos(cmp.Or(raft.Index(stored), m.applied)), Replayed: repeated && stored != 0}
 	r.setResult(result)
 	return r

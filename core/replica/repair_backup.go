@@ -21,9 +21,9 @@ import (
 
 // aside describes the copy of the store that was set aside before a repair.
 type aside struct {
-	kept  bool
-	upTo  raft.Index    // an upper bound on the last index of the copy's log
-	askAt time.Duration // when to ask the leader for the next digest comparison
+	kept          bool
+	maxLogIndex   raft.Index    // an upper bound on the last index of the copy's log
+	nextRequestAt time.Duration // when to ask the leader for the next digest comparison
 }
 
 // comparisonRequestInterval is the time between requests for a digest comparison. It is long because a server may be
@@ -32,7 +32,7 @@ const comparisonRequestInterval = 30 * time.Second
 
 // setAside records that the store has kept a copy of itself, whose log ends at or before upTo.
 func (a *aside) setAside(now time.Duration, upTo raft.Index) {
-	*a = aside{kept: true, upTo: max(a.upTo, upTo), askAt: now}
+	*a = aside{kept: true, maxLogIndex: max(a.maxLogIndex, upTo), nextRequestAt: now}
 }
 
 // isKept reports whether the store still has a copy from before a repair.
@@ -49,28 +49,28 @@ func (a *aside) awaitsComparison(m *Machine) bool {
 	return a.isRepaired(m) || (m.comparing.copy && !m.unfit() && m.files.HasOrphans())
 }
 
-// releaseBackup lets the store delete the pre-repair copy once a digest comparison shows that this is safe. Until then,
+// releaseIfSafe lets the store delete the pre-repair copy once a digest comparison shows that this is safe. Until then,
 // it periodically requests a comparison.
-func (a *aside) releaseBackup(m *Machine, now time.Duration, out *Output) {
+func (a *aside) releaseIfSafe(m *Machine, now time.Duration, out *Output) {
 	if !a.awaitsComparison(m) {
 		return
 	}
 	for i := range m.comparing.list {
-		if d := &m.comparing.list[i]; a.isRepaired(m) && d.Index >= a.upTo && m.matchesMajority(d) {
+		if d := &m.comparing.list[i]; a.isRepaired(m) && d.Index >= a.maxLogIndex && m.matchesMajority(d) {
 			*a = aside{}
 			m.store.release = true
 			return
 		}
 	}
 	switch {
-	case now < a.askAt:
+	case now < a.nextRequestAt:
 	case m.leads():
 		m.comparing.asked = true
-		a.askAt = now + comparisonRequestInterval
+		a.nextRequestAt = now + comparisonRequestInterval
 	case m.role.Leader != 0:
 		out.Sends = append(out.Sends,
 			PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Refill: &Refill{At: m.store.durable, Done: true}})
-		a.askAt = now + comparisonRequestInterval
+		a.nextRequestAt = now + comparisonRequestInterval
 	}
 }
 
@@ -78,7 +78,7 @@ func (a *aside) deadline(m *Machine) time.Duration {
 	if !a.awaitsComparison(m) || m.role.Leader == 0 {
 		return never
 	}
-	return a.askAt
+	return a.nextRequestAt
 }
 
 // matchesMajority reports whether this replica's digest is known to be correct and a majority of the voters share it.

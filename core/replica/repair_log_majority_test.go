@@ -120,10 +120,10 @@ func (c *survivors) applies(after raft.Index) bool {
 	return false
 }
 
-// While a replica that the majority needs mends its log, nobody leads, so its peers never learn that more is committed.
-// What they have must do: however far each has committed, applied and compacted, all go on if a peer's log reaches to
-// the end of the damage. Nothing of the damaged log is lost. Without such a peer the replica waits, unless it has
-// applied what follows the damage.
+// While a replica that the majority needs repairs its log, nobody leads, so its peers never learn that more is
+// committed. What they have must do: however far each has committed, applied and compacted, all go on if a peer's log
+// reaches to the end of the damage. Nothing of the damaged log is lost. Without such a peer the replica waits, unless
+// it has applied what follows the damage.
 func TestMendingNeedsNoLeader(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -161,7 +161,7 @@ func TestMendingNeedsNoLeader(t *testing.T) {
 	}
 }
 
-// markAt is what the store of n1 has at an index.
+// entryMarkAt is what the store of n1 has at an index.
 func (c *survivors) markAt(i raft.Index) (raft.Mark, bool) {
 	rec, err := c.stores[0].Recover()
 	c.must(err)

@@ -18,8 +18,8 @@ import (
 //
 // Devices therefore keep the evidence. Responses include a check, which is a short checksum of the log up to their
 // position. A device sends its newest position and check, called its anchor, with each request. The replica compares
-// the check with the entry's hash chain or, if the entry is compacted, with its stretch (core/chat/log_summary.go). It
-// rejects a mismatch with E_OTHER_HISTORY, and the device recovers as described in core/session/epoch.go.
+// the check with the entry's hash chain or, if the entry is compacted, with its log summary (core/chat/log_summary.go).
+// It rejects a mismatch with E_OTHER_HISTORY, and the device recovers as described in core/session/epoch.go.
 //
 // A replica that is merely lagging must not report a rollback. It therefore treats a checksum as a mismatch only at a
 // position that it has applied. An anchor beyond that position counts as lost only after the replica has applied a read
@@ -33,19 +33,19 @@ import (
 // used when the entry has been compacted.
 type logChecksum struct {
 	entry   uint64 // derived from the entry's hash chain, or 0 if unknown
-	stretch uint64 // the checksum of a log summary (stretch), or 0 if unknown
-	// stretchOffset is the distance from the last entry of that log summary to the position that is being checked.
-	stretchOffset uint64
+	summary uint64 // the checksum of a log summary, or 0 if unknown
+	// summaryOffset is the distance from the last entry of that log summary to the position that is being checked.
+	summaryOffset uint64
 }
 
 const (
 	sumBits          = 20
 	sumMask          = 1<<sumBits - 1
-	maxStretchOffset = 1<<12 - 1
+	maxSummaryOffset = 1<<12 - 1
 )
 
 func (c logChecksum) pack() uint64 {
-	return c.stretchOffset<<(2*sumBits) | c.stretch<<sumBits | c.entry
+	return c.summaryOffset<<(2*sumBits) | c.summary<<sumBits | c.entry
 }
 
 func unpackLogChecksum(n uint64) logChecksum {
@@ -66,22 +66,22 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	}
 	var c logChecksum
 	if entry, sum := m.chat.LogSummaryAt(uint64(i)); entry != 0 {
-		c.stretch = sum
-		c.stretchOffset = uint64(i) - entry
+		c.summary = sum
+		c.summaryOffset = uint64(i) - entry
 	}
-	if mark, ok := m.markAt(i); ok {
+	if mark, ok := m.entryMarkAt(i); ok {
 		c.entry = shortChainChecksum(mark.Chain)
 	}
-	if c.stretchOffset > maxStretchOffset {
+	if c.summaryOffset > maxSummaryOffset {
 		return 0
 	}
 	return c.pack()
 }
 
-// markAt returns the index, term and hash of the log entry at an index, if they are known. Calls are served from an
-// installed snapshot's state just before Raft discards its old log. That log may end with entries that were never
-// committed, so markAt returns false during that window.
-func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
+// entryMarkAt returns the index, term and hash of the log entry at an index, if they are known. Calls are served from
+// an installed snapshot's state just before Raft discards its old log. That log may end with entries that were never
+// committed, so entryMarkAt returns false during that window.
+func (m *Machine) entryMarkAt(i raft.Index) (raft.Mark, bool) {
 	if m.store.install != nil && !m.store.out {
 		return raft.Mark{}, false
 	}
@@ -114,7 +114,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	if index == 0 || m.unfit() {
 		return anchorHolds
 	}
-	mark, inLog := m.markAt(index)
+	mark, inLog := m.entryMarkAt(index)
 	switch {
 	case inLog && c.entry == shortChainChecksum(mark.Chain):
 		return anchorHolds
@@ -122,19 +122,19 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 		return anchorAhead
 	case inLog && c.entry != 0:
 		return anchorLost
-	case m.summaryMayReach(a.Index-c.stretchOffset, c.stretch):
+	case m.summaryMayReach(a.Index-c.summaryOffset, c.summary):
 		return anchorHolds
 	}
-	if c.stretch != 0 && m.chat.LogSummaryExcludes(a.Index-c.stretchOffset, c.stretch) {
+	if c.summary != 0 && m.chat.LogSummaryExcludes(a.Index-c.summaryOffset, c.summary) {
 		return anchorLost
 	}
 	return anchorHolds
 }
 
 // summaryMayReach reports whether this replica's log summary may only lag behind the one from which a checksum came. A
-// query's response can have an older position than the state of its server, whose stretch has grown since.
+// query's response can have an older position than the state of its server, whose log summary has grown since.
 func (m *Machine) summaryMayReach(index, sum uint64) bool {
-	applied, isKnown := m.markAt(m.applied)
+	applied, isKnown := m.entryMarkAt(m.applied)
 	return isKnown && m.chat.LogSummaryMayReach(index, sum, uint64(applied.Term))
 }
 
@@ -155,7 +155,7 @@ func (m *Machine) refuseLost(c *Call, current bool, out *Output) bool {
 	if !m.sawLostEntries(c.Anchor, c.Pos, current) {
 		return false
 	}
-	m.noteRollback(c.Device, c.Token, out)
+	m.logRollback(c.Device, c.Token, out)
 	m.refuse(c, string(WrongEpoch), out)
 	return true
 }
@@ -165,7 +165,7 @@ func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 	if !m.sawLostEntries(in.Anchor, in.Pos, current) {
 		return false
 	}
-	m.noteRollback(in.Device, in.Token, out)
+	m.logRollback(in.Device, in.Token, out)
 	out.Closings = append(out.Closings,
 		Closing{Conn: in.Conn, Sub: in.Sub, Why: OtherHistory, Pos: m.pos(m.applied), WentBack: true})
 	return true
@@ -189,8 +189,8 @@ func (m *Machine) attachConfirmed(in Attach, out *Output) {
 	}
 }
 
-// noteRollback logs whose device has seen a different history. It ignores unauthenticated devices.
-func (m *Machine) noteRollback(dev session.DeviceID, token session.Token, out *Output) {
+// logRollback logs whose device has seen a different history. It ignores unauthenticated devices.
+func (m *Machine) logRollback(dev session.DeviceID, token session.Token, out *Output) {
 	if m.sessions.Authenticate(dev, token) != session.Known {
 		return
 	}
@@ -205,18 +205,18 @@ func (m *Machine) noteRollback(dev session.DeviceID, token session.Token, out *O
 // copy. Raft normally detects the conflict when it compares logs, but it cannot once the sender has compacted its log,
 // and installing the sender's snapshot would replace all rows.
 //
-// Before it stages a snapshot, the replica therefore sends the position and checksum of its latest stretch (see
+// Before it stages a snapshot, the replica therefore sends the position and checksum of its latest log summary (see
 // core/chat/log_summary.go). The sender responds once it has applied that position. If the sender's history differs
 // there, the replica stops and keeps its data for the operator. Applied entries are committed, so the histories cannot
 // differ unless commits were lost, and the check never stops a replica in a healthy cluster.
 //
-// The check is skipped if the replica has no stretch, if it is being repaired, or if the sender's version cannot
-// respond. It also passes if the sender has already dropped stretches that old.
+// The check is skipped if the replica has no log summary, if it is being repaired, or if the sender's version cannot
+// respond. It also passes if the sender has already dropped log summaries that old.
 
 // HistoryCheck asks whether a peer's history includes an applied entry, or responds to that request.
 type HistoryCheck struct {
 	Entry    uint64
-	Sum      uint64 // the checksum of the log summary (stretch) for Entry
+	Sum      uint64 // the checksum of the log summary for Entry
 	Response bool
 	// Missing is set in a response if the peer's history has a different entry at that position.
 	Missing bool

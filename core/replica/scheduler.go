@@ -71,16 +71,16 @@ func (s *scheduler) deadline(m *Machine) time.Duration {
 
 func (s *scheduler) checkBy(at time.Duration) { s.nextCheckAt = min(s.nextCheckAt, at) }
 
-// tend queues the scheduled messages and reminders that are due, and polls the voters' wall clocks when more may be
+// runDue queues the scheduled messages and reminders that are due, and polls the voters' wall clocks when more may be
 // due.
-func (s *scheduler) tend(m *Machine) {
+func (s *scheduler) runDue(m *Machine) {
 	if m.now < s.deadline(m) {
 		return
 	}
 	s.nextCheckAt = never
 	s.inFlight = slices.DeleteFunc(s.inFlight, func(f pendingDelivery) bool {
-		_, underWay := m.door.waiting[f.ask]
-		return !underWay
+		_, isInProgress := m.door.waiting[f.ask]
+		return !isInProgress
 	})
 	date, usableIn := m.wall.MajorityDate(m.clockHost())
 	if usableIn == 0 {
@@ -114,31 +114,31 @@ func (s *scheduler) enqueueDue(m *Machine, date int64) {
 		return
 	}
 	busy := map[chat.UID]bool{}
-	room := deliveryBudget{m.chat.Schedules().MaxInFlight(), m.cfg.Limits.ScheduledWeight}
+	budget := deliveryBudget{m.chat.Schedules().MaxInFlight(), m.cfg.Limits.ScheduledWeight}
 	for _, f := range s.inFlight {
 		busy[f.account] = true
-		room.consume(f)
+		budget.consume(f)
 	}
-	s.notifyAuthors(m, date, busy, &room)
+	s.notifyAuthors(m, date, busy, &budget)
 	for uid := range m.chat.Schedules().DueAuthors(date) {
-		if room.isFull() {
+		if budget.isFull() {
 			return
 		}
 		if !busy[uid] {
-			s.enqueueForAccount(m, uid, date, &room)
+			s.enqueueForAccount(m, uid, date, &budget)
 		}
 	}
-	s.rewindReminders(m, busy, &room)
+	s.rewindReminders(m, busy, &budget)
 }
 
 // rewindReminders reschedules recurring reminders after the wall clocks have jumped forward and been corrected. It uses
 // an upper bound on the date that a majority of the voters has reached, so that a slow clock in a minority can't cause
 // a reminder to repeat.
-func (s *scheduler) rewindReminders(m *Machine, busy map[chat.UID]bool, room *deliveryBudget) {
+func (s *scheduler) rewindReminders(m *Machine, busy map[chat.UID]bool, budget *deliveryBudget) {
 	date := m.wall.MajorityDateAtMost(m.clockHost())
 	for c, repeat := range m.chat.Schedules().Rewinds(date) {
 		zone, known := m.wall.Zone(repeat.Zone, date)
-		if room.isFull() {
+		if budget.isFull() {
 			return
 		}
 		if !known || busy[c.Account] {
@@ -149,7 +149,7 @@ func (s *scheduler) rewindReminders(m *Machine, busy map[chat.UID]bool, room *de
 		}
 		w := waiting{own: ownEntry{c, date}}
 		w.call.DSeq = uint64(c.ID)
-		room.consume(s.enqueue(m, c.Account, w, 1))
+		budget.consume(s.enqueue(m, c.Account, w, 1))
 	}
 }
 
@@ -166,7 +166,7 @@ func (r *deliveryBudget) consume(f pendingDelivery) {
 // notifyAuthors queues a chat.TellWriter for each account that must be told about its scheduled messages, for example
 // that one has failed. It waits up to maxNotifyDelay until the account has no more messages due, so that one
 // notification covers them all.
-func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool, room *deliveryBudget) {
+func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool, budget *deliveryBudget) {
 	l := m.chat.Schedules()
 	if len(l.Untold()) == 0 {
 		s.notifyBy = 0
@@ -174,11 +174,11 @@ func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool
 		s.notifyBy = m.now + maxNotifyDelay
 	}
 	for _, uid := range l.Untold() {
-		if room.isFull() {
+		if budget.isFull() {
 			return
 		}
 		if !busy[uid] && (m.now >= s.notifyBy || !l.HasDue(uid, date)) {
-			room.consume(s.enqueue(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
+			budget.consume(s.enqueue(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
 			busy[uid] = true
 		}
 	}
@@ -189,7 +189,7 @@ func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool
 
 // enqueueForAccount queues an account's scheduled messages and reminders that are due, in order, as far as its rate
 // limit and the in-flight budget allow.
-func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, room *deliveryBudget) {
+func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, budget *deliveryBudget) {
 	l := m.chat.Schedules()
 	for c, repeat := range l.DueOf(uid, date, m.cfg.Limits.ScheduledPerAccount) {
 		c.Fork = m.cfg.Fork
@@ -205,12 +205,12 @@ func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, room
 		send := l.SendOf(uid, c.ID)
 		info := chat.InfoOf(send)
 		members := m.fanOut(uid, &info) / perEvent
-		if room.isFull() || (send != nil && !s.admitSend(m, uid, m.broadcastPause(members, info.Bytes))) {
+		if budget.isFull() || (send != nil && !s.admitSend(m, uid, m.broadcastPause(members, info.Bytes))) {
 			return
 		}
 		w := waiting{own: ownEntry{c, date}, lookup: m.lookupOfMessage(uid, send)}
 		w.call.DSeq = uint64(c.ID)
-		room.consume(s.enqueue(m, uid, w, 1+members+info.Bytes/bytesPerRow))
+		budget.consume(s.enqueue(m, uid, w, 1+members+info.Bytes/bytesPerRow))
 	}
 }
 

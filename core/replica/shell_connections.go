@@ -45,7 +45,7 @@ const (
 
 // Add adds a client. If that exceeds a limit, it evicts a client and returns it, together with the limit that was
 // exceeded. The new client itself is evicted if all other candidates are authenticated.
-func (c *ConnLimiter[T]) Add(g *LimitedConn[T], origin string) (goes *LimitedConn[T], why ExceededLimit) {
+func (c *ConnLimiter[T]) Add(g *LimitedConn[T], origin string) (evicted *LimitedConn[T], why ExceededLimit) {
 	if c.countByOrigin == nil {
 		c.countByOrigin = map[string]int{}
 	}
@@ -54,22 +54,22 @@ func (c *ConnLimiter[T]) Add(g *LimitedConn[T], origin string) (goes *LimitedCon
 	c.total++
 	c.countByOrigin[origin]++
 	c.append(g)
-	ofOne := c.countByOrigin[origin] > c.MaxPerSource
+	isOverSourceLimit := c.countByOrigin[origin] > c.MaxPerSource
 	switch {
 	case c.total > c.MaxTotal:
 		why = TotalLimitExceeded
-	case ofOne:
+	case isOverSourceLimit:
 		why = SourceLimitExceeded
 	default:
 		return nil, WithinLimits
 	}
-	goes = c.oldest
+	evicted = c.oldest
 	// Find the oldest client from the same address. The loop terminates, because the new client is last in the list.
-	for ofOne && goes.origin != origin {
-		goes = goes.next
+	for isOverSourceLimit && evicted.origin != origin {
+		evicted = evicted.next
 	}
-	c.Remove(goes)
-	return goes, why
+	c.Remove(evicted)
+	return evicted, why
 }
 
 // MarkAuthenticated marks a client as authenticated, which protects it from eviction.
@@ -134,19 +134,19 @@ type ConnMemory[T any] struct {
 // ConnsToEvict returns the connections to close so that the rest hold at most keep bytes. It starts with the address that holds
 // the most memory, and with that address's largest connection. Unauthenticated connections are closed first, for as
 // long as they hold more than a quarter of keep. ConnsToEvict modifies the slice all.
-func ConnsToEvict[T any](all []ConnMemory[T], keep int) (goes []ConnMemory[T]) {
+func ConnsToEvict[T any](all []ConnMemory[T], keep int) (evicted []ConnMemory[T]) {
 	type group struct {
 		origin string
 		known  bool
 	}
 	total := 0
-	strangers := 0
+	unauthenticatedBytes := 0
 	sums := map[group]int{}
 	all = slices.DeleteFunc(all, func(h ConnMemory[T]) bool { return h.Bytes <= 0 })
 	for _, h := range all {
 		total += h.Bytes
 		if !h.IsAuthenticated {
-			strangers += h.Bytes
+			unauthenticatedBytes += h.Bytes
 		}
 		sums[group{h.Origin, h.IsAuthenticated}] += h.Bytes
 	}
@@ -155,22 +155,22 @@ func ConnsToEvict[T any](all []ConnMemory[T], keep int) (goes []ConnMemory[T]) {
 	})
 	var rest []ConnMemory[T]
 	for _, h := range all {
-		if h.IsAuthenticated || total <= keep || strangers <= keep/4 {
+		if h.IsAuthenticated || total <= keep || unauthenticatedBytes <= keep/4 {
 			rest = append(rest, h)
 			continue
 		}
-		goes = append(goes, h)
+		evicted = append(evicted, h)
 		total -= h.Bytes
-		strangers -= h.Bytes
+		unauthenticatedBytes -= h.Bytes
 	}
 	for ; total > keep; rest = rest[1:] {
-		goes = append(goes, rest[0])
+		evicted = append(evicted, rest[0])
 		total -= rest[0].Bytes
 	}
-	return goes
+	return evicted
 }
 
-// TokenBucket is a token bucket that allows Burst calls at once, and then one call per Every.
+// TokenBucket is a token bucket that allows Burst calls at a time, and then one call per Every.
 type TokenBucket struct {
 	Burst  int
 	Every  time.Duration

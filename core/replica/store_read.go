@@ -149,7 +149,7 @@ func (n need) isLost(s *chat.State) bool {
 }
 
 // restartReads cancels all reads after a snapshot has replaced the rows. Queries are queued again. The other readers
-// are driven by duties, which start a new read when they find none in progress.
+// are driven by tasks, which start a new read when they find none in progress.
 func (m *Machine) restartReads() {
 	m.fetches.restart(m)
 	for r := range m.readers {

@@ -13,18 +13,18 @@ import (
 // ms, to leave time for other work.
 type threadIndexer struct {
 	read storeRead
-	// entry is the log index of the entry that has been proposed but not applied yet, or 0 if there is none.
-	entry     raft.Index
-	startedAt time.Duration // when the current read of rows to index started
-	nextAt    time.Duration
+	// proposedIndex is the log index of the entry that has been proposed but not applied yet, or 0 if there is none.
+	proposedIndex raft.Index
+	startedAt     time.Duration // when the current read of rows to index started
+	nextAt        time.Duration
 }
 
-func (x *threadIndexer) tend(m *Machine, out *Output) {
+func (x *threadIndexer) runDue(m *Machine, out *Output) {
 	if !m.chat.ThreadIndex().HasBacklog() || !m.decides() {
 		*x = threadIndexer{}
 		return
 	}
-	if x.entry != 0 && m.applied >= x.entry {
+	if x.proposedIndex != 0 && m.applied >= x.proposedIndex {
 		x.delayNextWindow(m.now)
 	}
 	if m.now >= x.deadline(m) {
@@ -34,7 +34,7 @@ func (x *threadIndexer) tend(m *Machine, out *Output) {
 }
 
 func (x *threadIndexer) deadline(m *Machine) time.Duration {
-	isIdle := x.read.id == 0 && x.entry == 0
+	isIdle := x.read.id == 0 && x.proposedIndex == 0
 	if m.chat.ThreadIndex().HasBacklog() && isIdle && m.decides() && !m.needsReserve() {
 		return x.nextAt
 	}
@@ -43,7 +43,7 @@ func (x *threadIndexer) deadline(m *Machine) time.Duration {
 
 func (x *threadIndexer) delayNextWindow(now time.Duration) {
 	const longest = 250 * time.Millisecond
-	x.entry = 0
+	x.proposedIndex = 0
 	x.nextAt = now + min(max(now-x.startedAt, time.Millisecond), longest)
 }
 
@@ -66,7 +66,7 @@ func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 		m.stop("read activities: %v; verify the store", err)
 		return
 	}
-	if x.entry = proposeBackgroundStep(m, step, out); x.entry == 0 {
+	if x.proposedIndex = proposeBackgroundStep(m, step, out); x.proposedIndex == 0 {
 		x.nextAt = m.now + proposalRetryDelay
 	}
 }
@@ -76,5 +76,5 @@ func (x *threadIndexer) summary(m *Machine) string {
 	if !m.chat.ThreadIndex().HasBacklog() {
 		return ""
 	}
-	return fmt.Sprint(x.read.id, x.entry, x.nextAt)
+	return fmt.Sprint(x.read.id, x.proposedIndex, x.nextAt)
 }

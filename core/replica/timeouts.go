@@ -48,7 +48,7 @@ func (o *timeoutExtension) deadline(m *Machine, until time.Duration) time.Durati
 
 // forwardTimeout returns the timeout of a forwarded command, before any extension. The command takes the same network
 // path as a read index, so the timeout is at least as long as that of a read.
-func (m *Machine) forwardTimeout() time.Duration { return max(operationTimeout, m.raft.ReadTimeout()) }
+func (m *Machine) forwardTimeout() time.Duration { return max(minForwardTimeout, m.raft.ReadTimeout()) }
 
 // readUntil returns when a request for a read index times out. The push notifier uses its read index to start a leader
 // lease, which must not be extended, so that request waits only until the lease would expire.

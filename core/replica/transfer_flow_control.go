@@ -27,19 +27,19 @@ import (
 
 // flow is the sender's flow control state for one snapshot transfer.
 type flow struct {
-	state     flowState
-	doublings int // how often the chunk size has doubled, from 0 to chunkDoublings
-	probes    int // the number of unacknowledged probes
+	state         flowState
+	sizeDoublings int // how often the chunk size has doubled, from 0 to chunkDoublings
+	unackedProbes int // the number of unacknowledged probes
 	// oldProbes counts the unacknowledged probes that were sent before the last progress. Their acknowledgements say
 	// nothing about later chunks.
 	oldProbes int
-	// repeatEnd is the offset up to which chunks had been sent before a retransmission.
-	repeatEnd uint64
+	// retransmitEnd is the offset up to which chunks had been sent before a retransmission.
+	retransmitEnd uint64
 
-	// timedEnd is the end offset of the chunk whose latency is being measured, or 0 if there is none.
-	timedEnd   uint64
-	timedAt    time.Duration // when the measured chunk was sent
-	minLatency time.Duration // the lowest latency so far, which approximates that of an empty queue
+	// measuredChunkEnd is the end offset of the chunk whose latency is being measured, or 0 if there is none.
+	measuredChunkEnd    uint64
+	measuredChunkSentAt time.Duration // when the measured chunk was sent
+	minLatency          time.Duration // the lowest latency so far, which approximates that of an empty queue
 }
 
 type flowState uint8
@@ -65,7 +65,7 @@ const (
 
 // chunkSize returns the current chunk size of a transfer.
 func (t *transfer) chunkSize(m *Machine) uint64 {
-	return uint64(max(m.cfg.Chunk>>(chunkDoublings-t.flow.doublings), min(m.cfg.Chunk, smallestChunk)))
+	return uint64(max(m.cfg.Chunk>>(chunkDoublings-t.flow.sizeDoublings), min(m.cfg.Chunk, smallestChunk)))
 }
 
 // needsProbe reports whether unacknowledged data may still be in transit, so that the sender should probe instead of
@@ -76,7 +76,7 @@ func (t *transfer) needsProbe() bool {
 
 func (t *transfer) sendProbe(m *Machine, now time.Duration, out *Output) {
 	t.flow.state = probing
-	t.flow.probes++
+	t.flow.unackedProbes++
 	t.resend = now + resendAfter
 	m.sendChunk(t, t.acked, nil, out)
 }
@@ -95,15 +95,15 @@ func (t *transfer) noteAck(now time.Duration, next uint64) {
 	f := &t.flow
 	if next > t.acked {
 		f.state = flowing
-		f.oldProbes = f.probes
-		if f.timedEnd != 0 && next >= f.timedEnd {
-			f.resize(now - f.timedAt)
-			f.timedEnd = 0
+		f.oldProbes = f.unackedProbes
+		if f.measuredChunkEnd != 0 && next >= f.measuredChunkEnd {
+			f.resize(now - f.measuredChunkSentAt)
+			f.measuredChunkEnd = 0
 		}
 		return
 	}
 	isOld := f.oldProbes > 0 && now < t.movedAt+min(probeRoundTrips*f.minLatency, giveUpAfter)
-	f.probes = max(0, f.probes-1)
+	f.unackedProbes = max(0, f.unackedProbes-1)
 	f.oldProbes = max(0, f.oldProbes-1)
 	if f.state == probing && !isOld {
 		f.state = probeAnswered
@@ -114,12 +114,12 @@ func (t *transfer) noteAck(now time.Duration, next uint64) {
 // noteSent starts measuring the latency of the chunk that ends at end, unless an earlier chunk is being measured
 // or the chunk may be a duplicate.
 func (f *flow) noteSent(now time.Duration, end uint64) {
-	if end <= f.repeatEnd {
-		f.probes++
+	if end <= f.retransmitEnd {
+		f.unackedProbes++
 		f.oldProbes++
-	} else if f.timedEnd == 0 {
-		f.timedEnd = end
-		f.timedAt = now
+	} else if f.measuredChunkEnd == 0 {
+		f.measuredChunkEnd = end
+		f.measuredChunkSentAt = now
 	}
 }
 
@@ -127,14 +127,14 @@ func (f *flow) noteSent(now time.Duration, end uint64) {
 func (t *transfer) rewind() {
 	before := t.flow
 	t.flow.restart()
-	t.flow.probes = before.probes
-	t.flow.oldProbes = before.probes
-	t.flow.repeatEnd = max(before.repeatEnd, t.sent)
+	t.flow.unackedProbes = before.unackedProbes
+	t.flow.oldProbes = before.unackedProbes
+	t.flow.retransmitEnd = max(before.retransmitEnd, t.sent)
 	t.sent = t.acked
 }
 
 // restart resets the state for a retransmission, but keeps the chunk size and the lowest latency.
-func (f *flow) restart() { *f = flow{doublings: f.doublings, minLatency: f.minLatency} }
+func (f *flow) restart() { *f = flow{sizeDoublings: f.sizeDoublings, minLatency: f.minLatency} }
 
 func (f *flow) resize(latency time.Duration) {
 	if f.minLatency == 0 || latency < f.minLatency {
@@ -142,9 +142,9 @@ func (f *flow) resize(latency time.Duration) {
 	}
 	switch queued := latency - f.minLatency; {
 	case queued < shortQueueDelay:
-		f.doublings = min(f.doublings+1, chunkDoublings)
+		f.sizeDoublings = min(f.sizeDoublings+1, chunkDoublings)
 	case queued > longQueueDelay:
-		f.doublings = max(f.doublings-1, 0)
+		f.sizeDoublings = max(f.sizeDoublings-1, 0)
 	}
 }
 
@@ -156,8 +156,8 @@ func (f *flow) resize(latency time.Duration) {
 
 // rejection is the last snapshot that this replica's store failed to stage.
 type rejection struct {
-	sender    raft.ID // 0 if there is none, or the sender has been notified
-	retryFree int64   // the free space in bytes at which the sender is notified
+	sender           raft.ID // 0 if there is none, or the sender has been notified
+	retryAtFreeBytes int64   // the free space in bytes at which the sender is notified
 }
 
 // noteRejection starts to wait for more space. Deleting the staged part of the snapshot must not count as a gain, or a
@@ -168,7 +168,7 @@ func (c *courier) noteRejection(m *Machine, a *arriving) {
 
 // announceSpace notifies the sender of a rejected snapshot once there is clearly more space.
 func (c *courier) announceSpace(m *Machine, out *Output) {
-	if r := c.rejection; r.sender != 0 && m.room.free >= r.retryFree {
+	if r := c.rejection; r.sender != 0 && m.room.free >= r.retryAtFreeBytes {
 		c.rejection = rejection{}
 		m.answerChunk(r.sender, store.Snapshot{}, ChunkAck{}, out)
 	}
@@ -198,9 +198,9 @@ const (
 
 // sentRepair records a large response to a Missing request that may still be in transit.
 type sentRepair struct {
-	peer  raft.ID
-	from  raft.Index
-	until time.Duration // when the response will have crossed even the slowest link
+	peer           raft.ID
+	from           raft.Index
+	inTransitUntil time.Duration // when the response will have crossed even the slowest link
 }
 
 // notePrematureRestart doubles the time that log repair waits for a peer, if this response shows that the repair
@@ -225,7 +225,7 @@ func (c *courier) reserveLink(m *Machine, peer raft.ID, response *Entries) bool 
 	if takes <= askMissing {
 		return true
 	}
-	c.repairs = slices.DeleteFunc(slices.Clone(c.repairs), func(r sentRepair) bool { return m.now >= r.until })
+	c.repairs = slices.DeleteFunc(slices.Clone(c.repairs), func(r sentRepair) bool { return m.now >= r.inTransitUntil })
 	if slices.ContainsFunc(c.repairs, func(r sentRepair) bool { return r.peer == peer && r.from == response.From }) {
 		return false
 	}

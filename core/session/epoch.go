@@ -277,7 +277,7 @@ func (c *Client) renumberPending(free uint64, rollback bool, out *ClientOutput) 
 				continue
 			}
 			c.fillWithVoids(min(n.DSeq, safe), n.persist)
-			mayRun := c.keepNumber(&n, free, rollback)
+			mayRun := c.keepsOldNumber(&n, free, rollback)
 			if bound := c.cfg.BoundToHistory; bound != nil && bound(n.Command) {
 				c.abandonCommand(&n, mayRun)
 				if !mayRun {
@@ -297,13 +297,13 @@ func (c *Client) renumberPending(free uint64, rollback bool, out *ClientOutput) 
 	c.fillWithVoids(safe, true)
 }
 
-// keepNumber reports whether a pending command must keep its number after a rollback, because the cluster may still
+// keepsOldNumber reports whether a pending command must keep its number after a rollback, because the cluster may still
 // accept one of its earlier attempts. If so, it fills the numbers before it with no-op commands (Voids).
 //
 // Such an attempt is from the same epoch and was sent before any of the lost commands completed, so its anchor may
 // still be valid. Its number is less than MaxAhead above free. For attempts that are not listed individually, such as
 // those before a restart, only that distance can be checked.
-func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
+func (c *Client) keepsOldNumber(n *number, free uint64, rollback bool) (kept bool) {
 	unlisted := rollback && n.maybe && n.DSeq < free+MaxAhead
 	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool {
 		return a.pos.Epoch == c.pos.Epoch && a.floor < free

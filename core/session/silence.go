@@ -6,7 +6,8 @@ import "time"
 //
 // If a cluster needs longer than ClientConfig.Silence to commit, a fixed timeout makes the client retry every command,
 // which adds load to servers that are already slow. The client therefore doubles a server's timeout whenever an attempt
-// times out there, and halves it again when responses arrive quickly enough. The increase expires after slownessLasts.
+// times out there, and halves it again when responses arrive quickly enough. The increase expires after
+// slownessLifetime.
 //
 // The timeout only determines when the client retries. A retry carries the same command number, so the session table
 // applies the command at most once however early or late the retry is sent.
@@ -21,8 +22,8 @@ type slowness struct {
 const (
 	// maxDoublings turns the default of 2 s into 16 s. A longer wait is unnecessary, because a late reply still counts.
 	maxDoublings = 3
-	// slownessLasts is how long a timeout or a slow response affects later attempts.
-	slownessLasts = 30 * time.Second
+	// slownessLifetime is how long a timeout or a slow response affects later attempts.
+	slownessLifetime = 30 * time.Second
 )
 
 func (s slowness) doublingsAt(sent time.Duration) int {
@@ -40,7 +41,7 @@ func (c *Client) silentAt(sent time.Duration) time.Duration {
 // growSilence doubles the timeout for the current server after an attempt has timed out there.
 func (c *Client) growSilence() {
 	s := &c.route.servers[c.route.server].slow
-	*s = slowness{min(s.doublingsAt(c.now)+1, maxDoublings), c.now + slownessLasts}
+	*s = slowness{min(s.doublingsAt(c.now)+1, maxDoublings), c.now + slownessLifetime}
 }
 
 // shrinkSilence halves a server's timeout for as long as the result is at least twice the latency of the command that
@@ -53,6 +54,6 @@ func (c *Client) shrinkSilence(server int, sent time.Duration) {
 	}
 	*s = slowness{}
 	if doublings > 0 {
-		*s = slowness{doublings, c.now + slownessLasts}
+		*s = slowness{doublings, c.now + slownessLifetime}
 	}
 }

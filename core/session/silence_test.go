@@ -32,7 +32,7 @@ func TestAttemptTimeoutGrowsAndShrinks(t *testing.T) {
 		{5 * time.Second, 0, 8 * time.Second},
 		{time.Second, 0, 2 * time.Second},
 		{time.Millisecond, 0, time.Second},
-		{5 * time.Second, slownessLasts, time.Second},
+		{5 * time.Second, slownessLifetime, time.Second},
 	} {
 		r := slowRig(t)
 		r.now += row.took

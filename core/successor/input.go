@@ -17,21 +17,22 @@ type Proof struct {
 	OldCluster, NewCluster string
 	Signer                 raft.ID // the old member from whose data the successor was created
 
-	// InPlace is the progress of the signer's store at the time when its own data directory was recovered. It is nil if
-	// the successor was created from a backup or a copy.
-	InPlace *replica.Kept
+	// RecoveredProgress is the progress of the signer's store at the time when its own data directory was recovered. It
+	// is nil if the successor was created from a backup or a copy.
+	RecoveredProgress *replica.Kept
 
-	Member bool         // the signer is a member, and has signed with its own key
-	Seen   replica.Seen // the progress of the signer's store that this server has seen
-	// AtMember is true if the replacement cluster responds at the address of one of this cluster's members.
-	AtMember bool
+	IsSignedByMember bool         // the signer is a member, and has signed with its own key
+	Seen             replica.Seen // the progress of the signer's store that this server has seen
+	// IsAtMemberAddress is true if the replacement cluster responds at the address of one of this cluster's members.
+	IsAtMemberAddress bool
 }
 
 // Status is a server's response to a member that probes its address.
 type Status struct {
-	Running bool // the server knows a leader
-	// Checked is true if the server has finished checking, at startup, whether another cluster has replaced its own.
-	Checked bool
+	HasLeader bool // the server knows a leader
+	// StartupCheckDone is true if the server has finished checking, at startup, whether another cluster has replaced
+	// its own.
+	StartupCheckDone bool
 }
 
 // ObjectionResponse is a member's response when asked whether it objects to shutting down in favour of a replacement cluster. A
@@ -57,16 +58,16 @@ type (
 	DialResult struct{ RoundTrip time.Duration }
 
 	// ProbeResult is the result of probing a member's address. If a replacement cluster responded there, the caller must first
-	// deliver Shown and the result of the poll that it triggers.
+	// deliver ProofReceived and the result of the poll that it triggers.
 	ProbeResult struct {
 		Member  raft.ID
 		Present bool // the member itself responded
 		Status  Status
 	}
 
-	// Shown delivers a claim that another cluster has replaced this one. It comes either from that cluster or from a
-	// member that has shut down because of the claim.
-	Shown Proof
+	// ProofReceived delivers a claim that another cluster has replaced this one. It comes either from that cluster or
+	// from a member that has shut down because of the claim.
+	ProofReceived Proof
 
 	// ObjectionRequest delivers a member's question whether this server objects to its shutting down because another cluster
 	// claims to replace this one.
@@ -84,7 +85,7 @@ func (Tick) isInput()             {}
 func (LeaderStatus) isInput()     {}
 func (DialResult) isInput()       {}
 func (ProbeResult) isInput()      {}
-func (Shown) isInput()            {}
+func (ProofReceived) isInput()    {}
 func (ObjectionRequest) isInput() {}
 func (PollResult) isInput()       {}
 
@@ -93,16 +94,16 @@ type Output struct {
 	// Probe is set after Tick. It asks the shell to probe each unconnected member and to deliver a ProbeResult for it. Once the
 	// server has started, the shell also delivers a LeaderStatus.
 	Probe bool
-	// Begin means that the startup check has found no cluster that replaces this one, so the server may connect to its
-	// peers.
-	Begin bool
+	// MayConnect means that the startup check has found no cluster that replaces this one, so the server may connect to
+	// its peers.
+	MayConnect bool
 
 	// Dismiss means that the claiming cluster is only a test restore. The caller must add its ID (Proof.NewCluster) to
 	// Config.Dismissed, and persist that before it responds.
 	Dismiss bool
 	// Objects is the response to ObjectionRequest. It is true if this server objects to the shutdown.
 	Objects bool
-	// Poll may be set after Shown. If it is not 0, the caller must ask all other members whether they object to
+	// Poll may be set after ProofReceived. If it is not 0, the caller must ask all other members whether they object to
 	// shutting down, and then deliver their responses in a PollResult with this ID.
 	Poll uint64
 	// Stop means that another cluster has replaced this one, and may be set after PollResult. The caller must store the

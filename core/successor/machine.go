@@ -114,7 +114,9 @@ func New(cfg Config) *Machine {
 func (m *Machine) Deadline() time.Duration { return m.nextProbeAt }
 
 // Status returns this server's response to other members' probes.
-func (m *Machine) Status() Status { return Status{Running: m.hasLeader, Checked: m.phase == serving} }
+func (m *Machine) Status() Status {
+	return Status{HasLeader: m.hasLeader, StartupCheckDone: m.phase == serving}
+}
 
 // Step handles one input. It never blocks and never fails.
 func (m *Machine) Step(now time.Duration, in Input, out *Output) {
@@ -139,7 +141,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		m.roundTrip = max(m.roundTrip, in.RoundTrip)
 	case ProbeResult:
 		m.probes = append(slices.DeleteFunc(m.probes, func(old ProbeResult) bool { return old.Member == in.Member }), in)
-	case Shown:
+	case ProofReceived:
 		if m.justifiesShutdown(now, Proof(in), out) {
 			m.beginPoll(Proof(in), out)
 		}
@@ -154,7 +156,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	}
 	if m.phase == deciding && (len(m.polls) == 0 || m.polls[0].id > m.lastStartupPoll) {
 		m.phase = serving
-		out.Begin = true
+		out.MayConnect = true
 	}
 }
 
@@ -172,8 +174,8 @@ func (m *Machine) isStartupCheckOver(waited time.Duration) bool {
 	for _, met := range m.probes {
 		if met.Present {
 			present++
-			running = running || met.Status.Running
-			checked = checked || met.Status.Checked
+			running = running || met.Status.HasLeader
+			checked = checked || met.Status.StartupCheckDone
 		}
 	}
 	call := min(callRoundTrips*m.roundTrip, maxCallWait)
@@ -190,14 +192,14 @@ func (m *Machine) isStartupCheckOver(waited time.Duration) bool {
 // address and the old cluster is not running.
 func (m *Machine) justifiesShutdown(now time.Duration, p Proof, out *Output) bool {
 	switch {
-	case p.OldCluster != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.NewCluster):
-	case p.InPlace != nil && p.Signer == m.cfg.Self:
+	case p.OldCluster != m.cfg.Cluster || !p.IsSignedByMember || slices.Contains(m.cfg.Dismissed, p.NewCluster):
+	case p.RecoveredProgress != nil && p.Signer == m.cfg.Self:
 		// This server is still running, so the recovered directory was a clone of its disk.
 		m.dismissAsTestRestore(p, out)
-	case p.InPlace != nil && p.InPlace.Forgot(m.cfg.Self, &p.Seen, nil) == "":
+	case p.RecoveredProgress != nil && p.RecoveredProgress.Forgot(m.cfg.Self, &p.Seen, nil) == "":
 		// This server has not seen the signer progress beyond the recovered state, which would indicate a clone.
 		return true
-	case !p.AtMember:
+	case !p.IsAtMemberAddress:
 	case m.hasLeader:
 		m.dismissAsTestRestore(p, out)
 	default:
@@ -214,7 +216,7 @@ func (m *Machine) dismissAsTestRestore(p Proof, out *Output) {
 func (m *Machine) beginPoll(p Proof, out *Output) {
 	m.lastPoll++
 	next := poll{id: m.lastPoll}
-	if p.InPlace != nil {
+	if p.RecoveredProgress != nil {
 		next.recovered = p.Signer
 	}
 	m.polls = append(m.polls, next)

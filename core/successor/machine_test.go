@@ -33,37 +33,37 @@ func TestWhichProofsStopAServer(t *testing.T) {
 		{"recovered behind a partition", recovered, running, func(*Proof) {}, stop},
 		{"of another cluster", recovered, nil, func(p *Proof) { p.OldCluster = "other" }, ignore},
 		{"signed by a removed server", recovered, nil, func(p *Proof) {
-			p.Member = false
-			p.AtMember = true
+			p.IsSignedByMember = false
+			p.IsAtMemberAddress = true
 		}, ignore},
 		{"dismissed before", recovered, nil, func(p *Proof) {
 			p.NewCluster = "drill"
-			p.AtMember = true
+			p.IsAtMemberAddress = true
 		}, ignore},
 		{"a clone of this server", recovered, nil, func(p *Proof) { p.Signer = 1 }, dismiss},
 		{"a clone of one that has restarted", recovered, nil, func(p *Proof) { p.Seen.Boot++ }, ignore},
 		{"a clone of one that has acknowledged more", recovered, nil, func(p *Proof) { p.Seen.Acked++ }, ignore},
 		{"an older image at its old address", recovered, nil, func(p *Proof) {
 			p.Seen.Boot = 7
-			p.AtMember = true
+			p.IsAtMemberAddress = true
 		}, stop},
 		{"a backup elsewhere", nil, nil, func(*Proof) {}, ignore},
-		{"a backup at a member's address", nil, nil, func(p *Proof) { p.AtMember = true }, stop},
+		{"a backup at a member's address", nil, nil, func(p *Proof) { p.IsAtMemberAddress = true }, stop},
 		{"this server's backup there", nil, nil, func(p *Proof) {
-			p.AtMember = true
+			p.IsAtMemberAddress = true
 			p.Signer = 1
 		}, stop},
-		{"a backup there during an election", nil, electing, func(p *Proof) { p.AtMember = true }, ignore},
-		{"a backup there while the cluster runs", nil, running, func(p *Proof) { p.AtMember = true }, dismiss},
+		{"a backup there during an election", nil, electing, func(p *Proof) { p.IsAtMemberAddress = true }, ignore},
+		{"a backup there while the cluster runs", nil, running, func(p *Proof) { p.IsAtMemberAddress = true }, dismiss},
 	} {
 		m := New(Config{Cluster: "old", Self: 1, Dismissed: []string{"drill"}})
 		for _, in := range c.leaders {
 			step(m, 0, in)
 		}
-		p := Proof{OldCluster: "old", NewCluster: "new", Signer: 3, InPlace: c.at, Member: true,
+		p := Proof{OldCluster: "old", NewCluster: "new", Signer: 3, RecoveredProgress: c.at, IsSignedByMember: true,
 			Seen: replica.Seen{Boot: 2, Term: 5, In: 5, Acked: 9}}
 		c.alter(&p)
-		if got := step(m, time.Second, Shown(p)); got != c.want {
+		if got := step(m, time.Second, ProofReceived(p)); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}
@@ -74,14 +74,14 @@ func TestWhichProofsStopAServer(t *testing.T) {
 func TestStartWaitsForItsPolls(t *testing.T) {
 	m := New(Config{Self: 1})
 	tick := Tick{Peers: 2, WasConnected: true}
-	shown := Shown{Member: true, AtMember: true}
+	shown := ProofReceived{IsSignedByMember: true, IsAtMemberAddress: true}
 	step(m, 0, tick)
 	first := step(m, 0, shown).Poll
-	if step(m, startupCheckTimeout, tick).Begin {
+	if step(m, startupCheckTimeout, tick).MayConnect {
 		t.Error("it begins while it polls")
 	}
 	step(m, startupCheckTimeout, shown)
-	if got := step(m, startupCheckTimeout, PollResult{first, []ObjectionResponse{{Member: 2, Objects: true}}}); got != (Output{Begin: true}) {
+	if got := step(m, startupCheckTimeout, PollResult{first, []ObjectionResponse{{Member: 2, Objects: true}}}); got != (Output{MayConnect: true}) {
 		t.Errorf("after an objection: %+v", got)
 	}
 }
@@ -105,7 +105,7 @@ func TestStartupCheckFollowsTheRoundTrip(t *testing.T) {
 		if c.refused {
 			step(m, c.roundTrip, ProbeResult{Member: 2})
 		}
-		if step(m, c.want-1, tick).Begin || !step(m, c.want, tick).Begin {
+		if step(m, c.want-1, tick).MayConnect || !step(m, c.want, tick).MayConnect {
 			t.Errorf("%+v: the check ended at another time", c)
 		}
 	}

@@ -57,8 +57,9 @@ type feedState struct {
 	// deadline is when the current subscription attempt times out, or when the backoff before the next one ends.
 	deadline time.Duration
 
-	// hasBegun is true once a server has granted the subscription in this epoch, so that the reader's cursor is valid.
-	hasBegun     bool
+	// wasGranted is true once a server has granted the subscription in this epoch, so that the reader's cursor is
+	// valid.
+	wasGranted   bool
 	reader       feed.Reader
 	skips        feed.Skips
 	ackedThrough uint64
@@ -106,7 +107,7 @@ func (m *Machine) attach(f *feedState, out *Output) {
 }
 
 // isAwaitingCursor reports whether the feed is still waiting for the cluster to supply its starting cursor.
-func (f *feedState) isAwaitingCursor() bool { return f.from.Cursor && !f.hasBegun }
+func (f *feedState) isAwaitingCursor() bool { return f.from.Cursor && !f.wasGranted }
 
 func (m *Machine) handleAttached(f *feedState, a replica.Attached, out *Output) {
 	m.advancePos(a.Pos)
@@ -123,10 +124,10 @@ func (m *Machine) handleAttached(f *feedState, a replica.Attached, out *Output) 
 	f.serversTried = 0
 	f.timeouts = 0
 	f.deadline = session.Never
-	if f.hasBegun {
+	if f.wasGranted {
 		f.notifyResumed(&a, out)
 	} else {
-		f.hasBegun = true
+		f.wasGranted = true
 		f.emitNote(Note{Kind: Began, Attached: &a}, out)
 	}
 	if f.ackedThrough > 0 {

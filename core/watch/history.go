@@ -102,7 +102,7 @@ func (m *Machine) handleOtherEpoch(f *feedState, pos replica.Pos, out *Output) {
 func (m *Machine) restartInEpoch(f *feedState, pos replica.Pos, out *Output) {
 	f.pos = pos
 	f.followedRestore = true
-	f.hasBegun = false
+	f.wasGranted = false
 	f.from.Cursor = true
 	f.reader = feed.Reader{}
 	f.skips = feed.Skips{}

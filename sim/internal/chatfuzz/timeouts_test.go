@@ -29,7 +29,7 @@ var leapedPackages = []string{"chat", "mailer", "notify", "refresh"}
 
 // otherTimeouts lists the long timeouts that are not lifetimes, by what the generator draws for them.
 var otherTimeouts = map[string][]string{
-	"Degraded.Lasts":      {"raft.peakDecayTime", "raft.rateLifetime", "session.slownessLasts"},
+	"Degraded.Lasts":      {"raft.peakDecayTime", "raft.rateLifetime", "session.slownessLifetime"},
 	"Degraded.WriteStall": {"replica.giveUpAfter", "replica.maxAckWithholding"},
 	"Config, which the simulator also sets to shorter values": {
 		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultStaleFor", "replica.DefaultSurveyWait",
@@ -52,7 +52,7 @@ var otherTimeouts = map[string][]string{
 	// One such fault in eight lasts until the fault phase ends, which is after 40 s in a std run.
 	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "store.maxRestartDelay"},
 	"FaultSpec.Lasting, for crashes and partitions": {
-		"autoraise.responseLife", "files.changeStallTimeout", "replica.comparisonRequestInterval", "replica.maxTimeoutExtension",
+		"autoraise.responseLifetime", "files.changeStallTimeout", "replica.comparisonRequestInterval", "replica.maxTimeoutExtension",
 		"replica.splitEvery", "watch.attachTimeout"},
 	"the fault phase of a std run, in which this periodic timer fires repeatedly": {"replica.renewEvery"},
 	"the fault phase of a long run, because healing resets the backoff":           {"store.stableRunTime"},
@@ -60,7 +60,7 @@ var otherTimeouts = map[string][]string{
 	// The simulator stays on the near side of the remaining timeouts.
 	"nothing, because the limits begin after 100 to 1,000 first contacts from one address": {
 		"replica.contactEvery", "replica.refusedEvery"},
-	"nothing, because no run waits ten minutes to raise its feature level":   {"autoraise.backupLife", "autoraise.maxRetryDelay"},
+	"nothing, because no run waits ten minutes to raise its feature level":   {"autoraise.backupLifetime", "autoraise.maxRetryDelay"},
 	"nothing, because this cap applies only above 2,850 feeds on one server": {"replica.maxReconnectWindow"},
 	"nothing, because this takes seconds of one account's backlog, and rooms and schedules are small": {
 		"replica.maxBroadcastDebt", "replica.maxNotifyDelay"},

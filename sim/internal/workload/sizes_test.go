@@ -41,7 +41,7 @@ var constantLimits = map[string]string{
 		chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords chat.MaxKeywordLength`,
 	"they are part of a stored format or of the protocol": `
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block store.SnapshotPiece store.pieceBody
-		replica.maxStretchOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions chat.firstDeviceRecord`,
+		replica.maxSummaryOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions chat.firstDeviceRecord`,
 	"they only limit what a response lists, and unit tests cover both sides": `
 		chat.MaxListedStops chat.maxListedAccounts replica.maxRecentStopLists`,
 	"they are the defaults of settings that runs lower": `
@@ -53,7 +53,7 @@ var constantLimits = map[string]string{
 		notify.summaryAfterDelays raft.highestRate raft.lowestRate raft.limit raft.longestCampaign
 		raft.longestQuorumWait raft.longestReadWait raft.longestSaveWait raft.mostPatience raft.paceWindow
 		raft.receiptsPerWindow raft.skipFailedLeaderFor replica.attemptsPerAddress replica.batchOfRoom
-		replica.feedsShare replica.largeResponseDivisor replica.lostAfterTimeouts replica.maxAckWithholding
+		replica.feedsShare replica.largeResponseDivisor replica.downAfterTimeouts replica.maxAckWithholding
 		replica.maxBroadcastDebt replica.maxListingBytes replica.maxSyncsPerSave replica.minBroadcastDivisor
 		replica.perUserMemoryDivisor replica.probeRoundTrips replica.reserveFloorDivisor replica.silentAfter
 		replica.smallestChunk replica.surveysPerRetention replica.totalCallsFactor replica.transferRetryTimeouts
@@ -62,14 +62,14 @@ var constantLimits = map[string]string{
 		chat.confirmBurst chat.failuresBeforeLock chat.mailResetBurst chat.maxConcurrentWitnesses
 		chat.maxMissedReasons chat.maxNamedAccounts chat.maxNoticeItems chat.maxNotifiedManagers chat.maxResetRequests
 		chat.minLossesForRuleChange files.maxRecheckDoublings mailer.MaxInFlight mailer.maxEagerResets
-		mailer.maxStrikes mailer.suspectWeight notify.maxSeparateConversations refresh.maxFailedWitnesses
-		refresh.minWitnesses replica.chunkDoublings replica.chunksAhead replica.maxRepairBackoff replica.maxRepeats
+		mailer.maxSoleFailures mailer.suspectWeight notify.maxSeparateConversations refresh.maxFailedCanaries
+		refresh.minCanaries replica.chunkDoublings replica.chunksAhead replica.maxRepairBackoff replica.maxRepeats
 		store.maxRestarts replica.mostYields replica.nearby replica.pushTestBurst replica.typingBurst
 		session.maxDoublings session.maxOpen session.maxSlowReads watch.maxAttachDoublings`,
 	"most logs are longer": `
 		raft.chunkLen`,
 	"Sizes.SweptMessages cuts a piece shorter": `
-		replica.firstPieceSize replica.maxPieceSize`,
+		replica.firstSweepBatchSize replica.maxSweepBatchSize`,
 	"they pace a server's new connections, which only the load profile simulates": `
 		replica.busyQueued replica.busyRunnable replica.floodRunnable replica.paceAboveSessions`,
 

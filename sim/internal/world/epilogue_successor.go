@@ -103,7 +103,7 @@ func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 		sc.servers = slices.Insert(sc.servers, r.UpTo(i+1), &oldServer{server: s, scene: sc})
 	}
 	sc.signer = sc.servers[0]
-	sc.proof = successor.Proof{OldCluster: oldCluster, NewCluster: "new", Signer: sc.signer.server.ID, Member: true}
+	sc.proof = successor.Proof{OldCluster: oldCluster, NewCluster: "new", Signer: sc.signer.server.ID, IsSignedByMember: true}
 	return sc
 }
 
@@ -114,7 +114,7 @@ func (w *World) newSuccessorScene(story string, r *plan.Roll) *successorScene {
 func (sc *successorScene) recoveryBesideCluster() {
 	sc.wait(0, time.Second)
 	sc.loseServer(sc.signer)
-	sc.proof.InPlace = new(sc.signer.server.kept)
+	sc.proof.RecoveredProgress = new(sc.signer.server.kept)
 	sc.replaced = true
 	for _, o := range sc.servers[2:] {
 		o.cutOffFromSuccessor = sc.coin()
@@ -131,9 +131,9 @@ func (sc *successorScene) replacedWhileDown() {
 	sc.restart(sc.servers[lost:])
 	sc.replaced = true
 	if sc.roll.UpTo(3) > 0 {
-		sc.proof.InPlace = new(sc.signer.server.kept)
+		sc.proof.RecoveredProgress = new(sc.signer.server.kept)
 	}
-	sc.startOtherCluster(sc.proof.InPlace == nil || sc.roll.UpTo(4) == 0)
+	sc.startOtherCluster(sc.proof.RecoveredProgress == nil || sc.roll.UpTo(4) == 0)
 }
 
 // restoreBesideMinority restores a backup while one old server still runs. For a few seconds, that server can't
@@ -168,14 +168,14 @@ func (sc *successorScene) testRestoreAtAddress() {
 
 // cloneOfRunningMember recovers a clone of a running member. Only that member can tell that it isn't a real recovery.
 func (sc *successorScene) cloneOfRunningMember() {
-	sc.proof.InPlace = new(sc.signer.server.kept)
+	sc.proof.RecoveredProgress = new(sc.signer.server.kept)
 	sc.startOtherCluster(false)
 }
 
 // outdatedClone recovers a clone whose original has run since. It looks like a real recovery to a server that was down
 // during that time.
 func (sc *successorScene) outdatedClone() {
-	sc.proof.InPlace = new(sc.signer.server.kept)
+	sc.proof.RecoveredProgress = new(sc.signer.server.kept)
 	sc.servers[1].crash()
 	sc.restart(sc.servers[:1])
 	sc.wait(time.Second, 1500*time.Millisecond)
@@ -196,7 +196,7 @@ func (sc *successorScene) startUnrelatedCluster() {
 	case 1:
 		sc.proof.OldCluster = "another"
 	default:
-		sc.proof.Member = false
+		sc.proof.IsSignedByMember = false
 	}
 	sc.startOtherCluster(true)
 }

@@ -55,7 +55,7 @@ func (o *oldServer) step(in successor.Input) (out successor.Output) {
 		sc.w.say(tape.Node(o.server.ID), "takes the other cluster for a drill")
 		o.dismissed = append(o.dismissed, sc.proof.NewCluster)
 	}
-	if out.Begin {
+	if out.MayConnect {
 		sc.checkBegin(o)
 		o.server.start()
 	}
@@ -121,14 +121,14 @@ func (o *oldServer) answerDelay() time.Duration {
 func (o *oldServer) proof(atMember bool) successor.Proof {
 	p := o.scene.proof
 	p.Seen = o.server.knows(p.Signer).Seen
-	p.AtMember = atMember
+	p.IsAtMemberAddress = atMember
 	return p
 }
 
 // handleProof passes the successor's proof to the machine, and performs the poll of peers that it requests. It calls
 // then unless the server has stopped.
 func (o *oldServer) handleProof(atMember bool, then func()) {
-	in := successor.PollResult{Poll: o.step(successor.Shown(o.proof(atMember))).Poll}
+	in := successor.PollResult{Poll: o.step(successor.ProofReceived(o.proof(atMember))).Poll}
 	if in.Poll == 0 {
 		then()
 		return

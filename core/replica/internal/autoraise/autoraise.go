@@ -14,10 +14,10 @@ type Raiser struct {
 	enabled bool
 	dueAt   time.Duration // when this server's waiting period ends
 
-	backup     backupState
-	retryAt    time.Duration // the earliest time for the next backup, after a failure
-	retryDelay time.Duration
-	wantedAt   time.Duration // when a leader last asked for the backup
+	backup            backupState
+	retryAt           time.Duration // the earliest time for the next backup, after a failure
+	retryDelay        time.Duration
+	backupRequestedAt time.Duration // when a leader last asked for the backup
 
 	nextPollAt time.Duration
 	responses  []response // never modified in place, so copies of a Raiser can share it
@@ -55,7 +55,7 @@ const (
 	Ready                    // it has one, or its backups are off
 )
 
-// response is the latest word from a member.
+// response is a member's latest response to a poll.
 type response struct {
 	from    raft.ID
 	askedAt time.Duration
@@ -71,13 +71,13 @@ const (
 )
 
 const (
-	pollInterval = time.Second
-	responseLife = 10 * time.Second
-	// backupLife is how long a backup counts after a leader last asked for it. It spans a change of leader, but if a
-	// server that is down holds up the raise for longer, the others take a new backup when it returns.
-	backupLife    = 10 * time.Minute
-	minRetryDelay = 2 * time.Second
-	maxRetryDelay = 10 * time.Minute
+	pollInterval     = time.Second
+	responseLifetime = 10 * time.Second
+	// backupLifetime is how long a backup counts after a leader last asked for it. It spans a change of leader, but if
+	// a server that is down delays the raise for longer, the others take a new backup when it returns.
+	backupLifetime = 10 * time.Minute
+	minRetryDelay  = 2 * time.Second
+	maxRetryDelay  = 10 * time.Minute
 )
 
 // New returns the state of a server that starts now, and has already supported its newest level for supportedFor. A
@@ -105,7 +105,7 @@ func (r *Raiser) mayPoll(h Host) bool {
 
 func (r *Raiser) allReached(h Host, stage Stage) bool {
 	for _, id := range h.Members() {
-		if last := r.responseOf(id); last.stage < stage || h.Now() >= last.askedAt+responseLife {
+		if last := r.responseOf(id); last.stage < stage || h.Now() >= last.askedAt+responseLifetime {
 			return false
 		}
 	}
@@ -123,7 +123,7 @@ func (r *Raiser) RunDue(h Host) {
 	poll := &Poll{Term: term, AskedAt: now, BackUp: r.allReached(h, Due)}
 	for _, id := range h.Members() {
 		if id == h.Self() {
-			r.record(response{id, now, r.advance(h, poll)})
+			r.record(response{id, now, r.advanceStage(h, poll)})
 		} else {
 			h.Send(id, poll)
 		}
@@ -143,7 +143,7 @@ func (r *Raiser) Hear(h Host, from raft.ID, p *Poll) {
 	switch term, may := h.MayRaise(); {
 	case !r.enabled:
 	case p.Stage == 0:
-		h.Send(from, &Poll{Term: p.Term, AskedAt: p.AskedAt, Stage: r.advance(h, p)})
+		h.Send(from, &Poll{Term: p.Term, AskedAt: p.AskedAt, Stage: r.advanceStage(h, p)})
 	case may && p.Term == term && p.AskedAt > r.responseOf(from).askedAt:
 		r.record(response{from, p.AskedAt, p.Stage})
 	}
@@ -157,17 +157,17 @@ func (r *Raiser) Forget(id raft.ID, now time.Duration) {
 	}
 }
 
-// advance starts a backup if the request calls for one, and returns this server's stage.
-func (r *Raiser) advance(h Host, request *Poll) Stage {
+// advanceStage starts a backup if the request calls for one, and returns this server's stage.
+func (r *Raiser) advanceStage(h Host, request *Poll) Stage {
 	now := h.Now()
 	if now < r.dueAt {
 		return Waiting
 	}
-	if r.backup == backupTaken && now >= r.wantedAt+backupLife {
+	if r.backup == backupTaken && now >= r.backupRequestedAt+backupLifetime {
 		r.backup = noBackup
 	}
 	if request.BackUp {
-		r.wantedAt = now
+		r.backupRequestedAt = now
 	}
 	if request.BackUp && r.backup == noBackup && now >= r.retryAt {
 		r.backup = backupRunning

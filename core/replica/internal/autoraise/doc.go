@@ -18,8 +18,8 @@
 //
 // # Why a response is current
 //
-// A response repeats the leader's term and the time of the poll on the leader's own clock. It counts for responseLife
-// from that time, and not at all if the member has stopped or connected again since, because it may have been
-// downgraded. A member that is down therefore delays the raise. A downgrade in the moment between a response and the
-// raise can't be ruled out, and locks that server out as it would after parleyd upgrade.
+// A response repeats the leader's term and the time of the poll on the leader's own clock. It counts for
+// responseLifetime from that time, and not at all if the member has stopped or connected again since, because it may
+// have been downgraded. A member that is down therefore delays the raise. A downgrade in the moment between a response
+// and the raise can't be ruled out, and locks that server out as it would after parleyd upgrade.
 package autoraise

@@ -13,8 +13,8 @@ const (
 	scrubRate           = 256 << 10 // bytes per second
 )
 
-// MarkCorrupt notes that a reader has found a copy corrupt or missing. The copy does not count until it passes a check.
-// Like HandleListing, Damaged may be called while the log is being repaired.
+// MarkCorrupt records that a reader has found a copy corrupt or missing. The copy does not count until it passes a
+// check. Like HandleListing, MarkCorrupt may be called while the log is being repaired.
 func (fs *State) MarkCorrupt(h Host, key chat.FileKey) {
 	fs.queueCheck(key)
 	for i := range fs.jobs {

@@ -11,7 +11,7 @@
 //
 // The server that receives an upload asks the leader to commit a reservation, whose log index becomes the file's ID
 // (calls.go). Every replica compares its rows with its disk, and fetches the files that it is missing from a peer
-// (pull.go). This one loop handles replication, repair, joining and restore. Each replica reports its synced copies to
+// (fetch.go). This one loop handles replication, repair, joining and restore. Each replica reports its synced copies to
 // all other replicas once a second, and immediately if an upload may be waiting (reports.go). When a quorum has
 // reported a copy, the leader commits that the file is stored. Only then is the upload acknowledged.
 //
@@ -35,7 +35,7 @@
 // Only two kinds of bytes are deleted (remove.go): orphans, which no row refers to, and cached copies of files that
 // are in the bucket. An orphan is deleted once the replica has applied the log past the file's ID and Config.FileGrace
 // has passed since. IDs are never reused within one history, so no later row can refer to the orphan. Both decisions
-// depend on correct rows, so a replica deletes nothing unless Host.RowsAreProven is true.
+// depend on correct rows, so a replica deletes nothing unless Host.RowsAreVerified is true.
 //
 // # Buckets
 //

@@ -16,7 +16,7 @@
 // # Why it is safe
 //
 // Every commit and every election involved a quorum. Unless this server was a quorum by itself, another member of that
-// quorum still remembers it, and that member's report stands in for the lost memory. The server need not wait for peers
+// quorum still remembers it, and that member's report replaces the lost memory. The server need not wait for peers
 // that can't form a quorum with it, because then a member of every earlier quorum has already reported. The survey only
 // withholds votes and ignores messages, so it cannot harm a cluster in which no disk was rolled back.
 //
@@ -33,48 +33,50 @@
 //
 // With one of three voters switched off, every restart would wait for it. A peer's failure to reach that voter proves
 // nothing: the voter may have been talking to the restarted server all along, or may have returned and committed with it
-// just before the rollback. Only the restarted server's previous run could know, so that run leaves its testimony with
-// its peers in advance (see Pledges).
+// just before the rollback. Only the restarted server's previous run could know, so that run leaves a record with
+// its peers in advance (see Promises).
 //
-// Once enough voters have been silent for long enough, a server sends every other voter a pledge: "I have heard nothing
-// from these voters since my log ended here, and I will ignore them for the next ten seconds." It renews the pledge
-// several times a second. When an absent voter returns, the server withdraws the pledge, and ignores that voter until
-// every holder has confirmed the withdrawal or the pledge has expired. A holder returns the pledge with its report, but
-// only to the next run of the sender that it hears, and only if the pledge has not expired by then.
+// Once enough voters have been silent for long enough, a server sends every other voter a promise: "I have heard
+// nothing from these voters since my log ended here, and I will ignore them for the next ten seconds." It renews the
+// promise several times a second. When an absent voter returns, the server withdraws the promise, and ignores that
+// voter until every holder has confirmed the withdrawal or the promise has expired. A holder returns the promise with
+// its report, but only to the next run of the sender that it hears, and only if the promise has not expired by then.
 //
-// The survey skips the silent peers if all other voters have reported and returned a pledge about every silent voter,
-// and if the candidate's log is as recent as each report and each pledge. This is safe for the following reasons:
+// The survey skips the silent peers if all other voters have reported and returned a promise about every silent voter,
+// and if the candidate's log is as recent as each report and each promise. This is safe for the following reasons:
 //
 //   - A quorum that includes a reporter is covered by that report, as above. Any other quorum consists of this server
 //     and absent voters, one of which leads, so this server must have accepted a message from an absent voter.
-//   - If it did so before the pledge, the pledge's term and log position cover the result. The length of the silence
+//   - If it did so before the promise, the promise's term and log position cover the result. The length of the silence
 //     is irrelevant to safety, and so is whether this server was the leader.
-//   - It can't have done so later, because the pledge was still in force when the current run contacted the holder. The
-//     holder counts from a time of its own that the pledge echoes, so delays only shorten the pledge. A holder's clock
-//     stops if its machine is suspended, so the restarted server also checks the pledge's age on its own wall clock.
-//   - A run in between would have voided the pledge by contacting any holder. A server saves the list of absent voters
-//     before it pledges, so a run that reaches no holder still ignores those voters until the pledge has expired. If
-//     the list is missing or unreadable, the run ignores all peers until every voter has responded or the pledge has
-//     expired.
+//   - It can't have done so later, because the promise was still in force when the current run contacted the holder.
+//     The holder counts from a time of its own that the promise echoes, so delays only shorten the promise. A holder's
+//     clock stops if its machine is suspended, so the restarted server also checks the promise's age on its own wall
+//     clock.
+//   - A run in between would have voided the promise by contacting any holder. A server saves the list of absent voters
+//     before it makes a promise, so a run that reaches no holder still ignores those voters until the promise has
+//     expired. If the list is missing or unreadable, the run ignores all peers until every voter has responded or the
+//     promise has expired.
 //   - The set of voters can't have changed unnoticed, because a change needs a quorum of the old set. If a report has a
-//     newer configuration, the wait stays. Learners belong to no quorum, so they neither hold pledges nor appear in them.
+//     newer configuration, the wait stays. Learners belong to no quorum, so they neither hold promises nor appear in
+//     them.
 //
 // In every other case the wait stays: if a holder has restarted or was cut off, if the
-// restart outlasts the pledge, or if this server is a quorum by itself. A slow restart can't be distinguished from a
+// restart outlasts the promise, or if this server is a quorum by itself. A slow restart can't be distinguished from a
 // partition in which the absent voter returned.
 //
 // The price is that an absent voter is ignored for up to ten seconds if it returns just after a holder has stopped or
-// failed. A server therefore makes no pledge while all absent voters refuse its connections, because the survey doesn't
-// wait for those anyway. Nor does it pledge unless it forms a quorum with the holders, which rules out an even number of
-// voters. Otherwise a run that has lost the saved list could finish its survey without any holder.
+// failed. A server therefore makes no promise while all absent voters refuse its connections, because the survey
+// doesn't wait for those anyway. Nor does it make a promise unless it forms a quorum with the holders, which rules out
+// an even number of voters. Otherwise a run that has lost the saved list could finish its survey without any holder.
 //
 // # Limits
 //
 // These time limits favour availability. A commit can still be lost if every server that remembers it is down or stays
 // unreachable, or if those servers don't know that it is committed and fail to win an election in time.
 //
-// A pledge can be broken only by a run that doesn't inherit it, because the saved list was rolled back or because
-// the server was downgraded. That run must also start and be rolled back within the pledge's ten seconds, and
+// A promise can be broken only by a run that doesn't inherit it, because the saved list was rolled back or because
+// the server was downgraded. That run must also start and be rolled back within the promise's ten seconds, and
 // must skip its own wait for the holders without contacting them. A server does that only if a firewall makes
-// every holder appear to be down. Without pledges, the following run would have waited for the absent voters.
+// every holder appear to be down. Without promises, the following run would have waited for the absent voters.
 package logsurvey

@@ -57,9 +57,9 @@ type peer struct {
 	configIndex raft.Index
 	// refusingPeers lists the servers that refuse this peer's connections, according to its latest report.
 	refusingPeers []raft.ID
-	// pledge is the promise to ignore absent voters that this server made before its restart, as returned by the peer.
+	// promise is the promise to ignore absent voters that this server made before its restart, as returned by the peer.
 	// Its Absent list is empty if there is none.
-	pledge Pledge
+	promise Pledge
 }
 
 // New starts a survey that waits the given time for a silent peer.
@@ -143,11 +143,11 @@ func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	}
 }
 
-// RecordPledge records a promise to ignore absent voters that this server made before its restart, and that a peer has
+// RecordPromise records a promise to ignore absent voters that this server made before its restart, and that a peer has
 // returned with its report.
-func (s *Survey) RecordPledge(id raft.ID, pledge *Pledge) {
+func (s *Survey) RecordPromise(id raft.ID, pledge *Pledge) {
 	p := s.peer(id)
-	p.pledge = *pledge
+	p.promise = *pledge
 	p.term = max(p.term, pledge.Term)
 }
 
@@ -190,7 +190,7 @@ func (s *Survey) PeersBlockingVote(candidate raft.Mark, members *raft.Members) (
 	if !outdated && !members.Quorum(mayHoldMore) {
 		return nil
 	}
-	skipsSilent := !outdated && s.pledgesCover(candidate, members)
+	skipsSilent := !outdated && s.promisesCover(candidate, members)
 	for i := range s.peers {
 		if p := &s.peers[i]; (p.hasReported || !skipsSilent) && s.mayHoldMissingCommit(p, candidate) {
 			ids = append(ids, p.id)
@@ -199,9 +199,9 @@ func (s *Survey) PeersBlockingVote(candidate raft.Mark, members *raft.Members) (
 	return ids
 }
 
-// pledgesCover reports whether this server's promises to ignore absent voters, made before its restart, prove that the
+// promisesCover reports whether this server's promises to ignore absent voters, made before its restart, prove that the
 // silent peers hold no commit that the candidate is missing.
-func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
+func (s *Survey) promisesCover(candidate raft.Mark, members *raft.Members) bool {
 	var silent []raft.ID
 	var holders []peer
 	for _, id := range members.IDs() {
@@ -215,10 +215,10 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 		}
 	}
 	for _, p := range holders {
-		if len(p.pledge.Absent) == 0 || !containsAll(p.pledge.Absent, silent) {
+		if len(p.promise.Absent) == 0 || !containsAll(p.promise.Absent, silent) {
 			return false
 		}
-		if !p.isCoveredBy(candidate) || isOlder(candidate, p.pledge.Last) {
+		if !p.isCoveredBy(candidate) || isOlder(candidate, p.promise.Last) {
 			return false
 		}
 	}

@@ -15,8 +15,8 @@
 // A failure can concern the relay or only one email, and the relay's response is no more than a hint. When the relay
 // throttles or fails, the whole queue slows down (pace.go). When it refuses one email, only that email backs off
 // (results.go). When it refuses one recipient after another, its rejections are not believed until it has accepted an
-// email again (refusals.go), and even a bounce that is believed is put to the test later (refusals.go). results.go
-// commits the results, and the reasons that administrators see.
+// email again (refusals.go), and even a bounce that is believed is retested later (refusals.go). results.go also
+// commits the results and the reasons that administrators see.
 //
 // # Safety
 //

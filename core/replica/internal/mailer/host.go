@@ -11,8 +11,8 @@ import (
 type Host interface {
 	part.Host
 
-	// Decides reports whether this replica believes that it is the leader, and may propose entries.
-	Decides() bool
+	// MayPropose reports whether this replica believes that it is the leader, and may propose entries.
+	MayPropose() bool
 	// HoldsLease reports whether a majority has recently confirmed this leader. If not, the host requests a
 	// confirmation and later calls Wake.
 	HoldsLease() bool

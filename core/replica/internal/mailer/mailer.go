@@ -28,13 +28,13 @@ type leaderState struct {
 	attempts map[chat.LetterID]deliveryState
 	// readyEmails lists the emails to attempt, as of the last scan of the queue. Its elements are never modified, so
 	// clones can share it.
-	readyEmails []chat.LetterID
-	isYielding  bool // readyEmails has an urgent email behind others
-	nextScanAt  time.Duration
-	sendAt      time.Duration // when to continue sending readyEmails
+	readyEmails           []chat.LetterID
+	hasDelayedUrgentEmail bool // readyEmails has an urgent email behind others
+	nextScanAt            time.Duration
+	sendAt                time.Duration // when to continue sending readyEmails
 	// proposedIndex is the log index of the last entry that this leader proposed to record delivery progress.
-	proposedIndex uint64
-	resume        []chat.UID // accounts whose bounce is to be retracted
+	proposedIndex    uint64
+	accountsToResume []chat.UID // accounts whose bounce is to be retracted
 
 	nextReviewAt time.Duration // see reviewBounces
 	// onProbation holds the accounts that reviewBounces has resumed, until the relay accepts an email for them. They are
@@ -56,27 +56,29 @@ type relayState struct {
 	pace sendPacer
 	// onlyFailure is the email that has slowed the pace since the last accepted one, or zero if there are several.
 	onlyFailure chat.LetterID
-	// workedAt is the start of the latest accepted attempt, and lastAcceptedAt is when an attempt was last accepted.
-	workedAt, lastAcceptedAt time.Duration
-	// domainWorkedAt is workedAt for each recipient domain. It is cleared while no email has a result.
-	domainWorkedAt map[string]time.Duration
+	// lastSuccessStart is the start of the latest accepted attempt, and lastAcceptedAt is when an attempt was last
+	// accepted.
+	lastSuccessStart, lastAcceptedAt time.Duration
+	// domainSuccessStart is lastSuccessStart for each recipient domain. It is cleared while no email has a result.
+	domainSuccessStart map[string]time.Duration
 }
 
 type request struct {
-	id        uint64
-	letter    chat.LetterID
-	kind      chat.MailKind
-	to        string
-	startedAt time.Duration
-	others    int // how many attempts were active when this one started
-	// workedAt and domainWorkedAt are the values in relayState when the attempt started.
-	workedAt, domainWorkedAt time.Duration
+	id                 uint64
+	emailID            chat.LetterID
+	kind               chat.MailKind
+	to                 string
+	startedAt          time.Duration
+	concurrentAttempts int // how many attempts were active when this one started
+	// lastSuccessStart and domainSuccessStart are the values in relayState when the attempt started.
+	lastSuccessStart, domainSuccessStart time.Duration
 	// isOutdated is true if the configuration or the leader has changed, so a failure says nothing about the relay.
 	isOutdated bool
 }
 
 const (
-	// MaxInFlight limits the email delivery attempts that are in progress at once. An urgent email may exceed it by one.
+	// MaxInFlight limits the email delivery attempts that are in progress at a time. An urgent email may exceed it by
+	// one.
 	MaxInFlight = 8
 
 	scanEvery = time.Second
@@ -92,7 +94,7 @@ const (
 
 // Deadline returns the time at which RunDue next has work.
 func (m *Mailer) Deadline(h Host) time.Duration {
-	isIdle := h.Chat().Mail().IsIdle() && len(m.resume) == 0
+	isIdle := h.Chat().Mail().IsIdle() && len(m.accountsToResume) == 0
 	if isIdle || !maySend(h) {
 		return part.Never
 	}
@@ -101,7 +103,7 @@ func (m *Mailer) Deadline(h Host) time.Duration {
 
 func maySend(h Host) bool {
 	mail := h.Chat().Mail()
-	return mail.Relay().IsOn() && h.Decides() && !mail.IsUnconfirmed(h.Epoch())
+	return mail.Relay().IsOn() && h.MayPropose() && !mail.IsUnconfirmed(h.Epoch())
 }
 
 // Wake schedules a scan, because an email was queued or something that emails were waiting for has arrived.
@@ -132,7 +134,7 @@ func (m *Mailer) scanQueue(h Host) (p scanResults) {
 		m.relay = mail.Relay()
 		m.relayState = relayState{}
 		m.retryAllAt = h.Now()
-		m.outdateRequests()
+		m.markRequestsOutdated()
 	}
 	previous := m.attempts
 	m.attempts = map[chat.LetterID]deliveryState{}
@@ -143,7 +145,7 @@ func (m *Mailer) scanQueue(h Host) (p scanResults) {
 	var retries []chat.LetterID
 	isUrgentFirst := m.pace.refusals%3 != 2
 	isWaiting := false
-	m.isYielding = false
+	m.hasDelayedUrgentEmail = false
 	for _, id := range mail.Queued() {
 		a, attempted := previous[id]
 		if attempted {
@@ -156,12 +158,12 @@ func (m *Mailer) scanQueue(h Host) (p scanResults) {
 		case a.failures == 0 || (isUrgentFirst && mail.IsUrgent(id)):
 			m.readyEmails = append(m.readyEmails, id)
 		default:
-			m.isYielding = m.isYielding || mail.IsUrgent(id)
+			m.hasDelayedUrgentEmail = m.hasDelayedUrgentEmail || mail.IsUrgent(id)
 			retries = append(retries, id)
 		}
 	}
-	if len(m.attempts) == 0 || m.domainWorkedAt == nil {
-		m.domainWorkedAt = map[string]time.Duration{}
+	if len(m.attempts) == 0 || m.domainSuccessStart == nil {
+		m.domainSuccessStart = map[string]time.Duration{}
 	}
 	if !isWaiting && !m.streak.isOverdue {
 		m.streak = failureStreak{} // no email is waiting, so the failures are over
@@ -190,7 +192,7 @@ func (m *Mailer) sendReadyEmails(h Host) {
 		}
 		id := m.readyEmails[0]
 		a := m.attempts[id]
-		if m.isOpen(id) || !m.isDue(&a, h.Now()) {
+		if m.isInFlight(id) || !m.isDue(&a, h.Now()) {
 			m.readyEmails = m.readyEmails[1:]
 			continue
 		}
@@ -209,14 +211,14 @@ func (m *Mailer) sendReadyEmails(h Host) {
 	}
 }
 
-func (m *Mailer) isOpen(id chat.LetterID) bool {
-	return slices.ContainsFunc(m.inFlight, func(r request) bool { return r.letter == id })
+func (m *Mailer) isInFlight(id chat.LetterID) bool {
+	return slices.ContainsFunc(m.inFlight, func(r request) bool { return r.emailID == id })
 }
 
 // longestPause limits how long an email waits after the relay has refused another one.
 func (m *Mailer) longestPause(a *deliveryState, isUrgent bool) time.Duration {
 	switch {
-	case m.isYielding && !isUrgent:
+	case m.hasDelayedUrgentEmail && !isUrgent:
 		return minPause
 	case a.failures == 0 && (isUrgent || !m.pace.isDown):
 		return maxUntriedPause
@@ -254,17 +256,17 @@ func (m *Mailer) startAttempt(h Host, id chat.LetterID) bool {
 		m.readyEmails = nil
 	default:
 		m.lastID++
-		m.isYielding = false
+		m.hasDelayedUrgentEmail = false
 		m.pace.start(h.Now())
-		m.inFlight = append(m.inFlight, request{id: m.lastID, letter: id, kind: letter.Kind, to: letter.To,
-			startedAt: h.Now(), others: m.activeAttempts(h.Now()),
-			workedAt: m.workedAt, domainWorkedAt: m.domainWorkedAt[domainOf(letter.To)]})
+		m.inFlight = append(m.inFlight, request{id: m.lastID, emailID: id, kind: letter.Kind, to: letter.To,
+			startedAt: h.Now(), concurrentAttempts: m.activeAttempts(h.Now()),
+			lastSuccessStart: m.lastSuccessStart, domainSuccessStart: m.domainSuccessStart[domainOf(letter.To)]})
 		h.Send(Mail{ID: m.lastID, Relay: h.Chat().Mail().Relay(), Team: h.Chat().TeamName(), Letter: letter})
 	}
 	return true
 }
 
-func (m *Mailer) outdateRequests() {
+func (m *Mailer) markRequestsOutdated() {
 	for i := range m.inFlight {
 		m.inFlight[i].isOutdated = true
 	}
@@ -289,7 +291,7 @@ func (m *Mailer) Status(h Host) Status {
 // Deposed discards the state that only a leader needs. Requests remain open until the shell responds to them.
 func (m *Mailer) Deposed() {
 	m.leaderState = leaderState{}
-	m.outdateRequests()
+	m.markRequestsOutdated()
 }
 
 // Clone returns a copy that shares no mutable state with m.
@@ -297,9 +299,9 @@ func (m *Mailer) Clone() Mailer {
 	c := *m
 	c.inFlight = slices.Clone(m.inFlight)
 	c.attempts = maps.Clone(m.attempts)
-	c.domainWorkedAt = maps.Clone(m.domainWorkedAt)
+	c.domainSuccessStart = maps.Clone(m.domainSuccessStart)
 	c.refusals = slices.Clone(m.refusals)
-	c.resume = slices.Clone(m.resume)
+	c.accountsToResume = slices.Clone(m.accountsToResume)
 	c.onProbation = maps.Clone(m.onProbation)
 	return c
 }
@@ -310,7 +312,7 @@ func (m *Mailer) Summary() string {
 		return ""
 	}
 	return fmt.Sprint(m.lastID, m.inFlight, len(m.attempts), m.readyEmails, m.nextScanAt, m.sendAt,
-		m.proposedIndex, m.pace, m.refusals, m.resume)
+		m.proposedIndex, m.pace, m.refusals, m.accountsToResume)
 }
 
 // AddUsage adds the attempts and refusals, which have a limit.

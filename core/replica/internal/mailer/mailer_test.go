@@ -28,7 +28,7 @@ func (l *fakeLeader) Limits() *part.Limits   { return new(part.Limits{}.WithDefa
 func (l *fakeLeader) ClusterNow() int64      { return int64(l.now) }
 func (l *fakeLeader) Epoch() uint64          { return 1 + l.restores }
 func (l *fakeLeader) Chat() *chat.State      { return l.state }
-func (l *fakeLeader) Decides() bool          { return true }
+func (l *fakeLeader) MayPropose() bool       { return true }
 func (l *fakeLeader) HoldsLease() bool       { return !l.isCutOff }
 func (l *fakeLeader) Applied() uint64        { return l.applied }
 func (l *fakeLeader) IsSilent(chat.UID) bool { return false }

@@ -11,10 +11,10 @@ import (
 
 // sendPacer decides when the next attempt may start. Its zero value is full speed.
 type sendPacer struct {
-	withheld  int           // how many of the MaxInFlight connections are not to be used
-	gap       time.Duration // the minimum time between the starts of two attempts
-	accepted  int           // emails accepted since the last refusal
-	slowdowns int           // how many runs of refusals there have been
+	unusedConnections int           // how many of the MaxInFlight connections are not to be used
+	minStartGap       time.Duration // the minimum time between the starts of two attempts
+	accepted          int           // emails accepted since the last refusal
+	slowdowns         int           // how many runs of refusals there have been
 
 	lastStart time.Duration
 	// lastAcceptedStart is the start of the latest attempt that was accepted, and durations is how long the last two
@@ -56,7 +56,7 @@ func (p *sendPacer) stalledAfter() time.Duration {
 	return max(4*min(p.durations[0], p.durations[1]), 2*time.Second)
 }
 
-func (p *sendPacer) connections() int { return MaxInFlight - p.withheld }
+func (p *sendPacer) connections() int { return MaxInFlight - p.unusedConnections }
 
 // nextStart returns the earliest time for the next attempt. isBusy means that other attempts are in progress, and
 // longestPause limits the wait after a refusal.
@@ -67,11 +67,11 @@ func (p *sendPacer) nextStart(isBusy bool, longestPause time.Duration) time.Dura
 		spacing = min(p.durations[0], p.durations[1]) / time.Duration(p.connections()+1)
 	}
 	if p.refusals == 0 {
-		return p.lastStart + max(p.gap, spacing)
+		return p.lastStart + max(p.minStartGap, spacing)
 	}
 	// Pausing for a third of the wait so far finds the end of a limit's window soon after it has passed, whether the
 	// window lasts a second or several minutes.
-	pause := min(max((p.lastRefusedAt-p.firstRefusedAt)/3, p.gap/8, minPause), longestPause)
+	pause := min(max((p.lastRefusedAt-p.firstRefusedAt)/3, p.minStartGap/8, minPause), longestPause)
 	return max(p.lastRefusedAt+pause, p.lastStart+max(pause, spacing))
 }
 
@@ -83,7 +83,7 @@ func (p *sendPacer) start(now time.Duration) {
 }
 
 func (p *sendPacer) slowDown(now time.Duration, r *request, isDown bool) {
-	p.withheld = max(p.withheld, MaxInFlight-max(r.others, 1))
+	p.unusedConnections = max(p.unusedConnections, MaxInFlight-max(r.concurrentAttempts, 1))
 	p.accepted = 0
 	if p.refusals == 0 {
 		p.firstRefusedAt = now
@@ -101,16 +101,16 @@ func (p *sendPacer) speedUp(now, startedAt time.Duration) {
 	if p.refusals > 1 && startedAt > p.firstRefusedAt {
 		// The relay needed this much time between two emails. The gap only doubles, because the wait may have been for a
 		// window that admits many emails.
-		p.gap = min(startedAt-p.lastAcceptedStart, 2*p.gap+gapStep, maxGap)
+		p.minStartGap = min(startedAt-p.lastAcceptedStart, 2*p.minStartGap+gapStep, maxGap)
 	} else {
-		p.gap -= p.gap * time.Duration(min(p.accepted, 8)) / 32
+		p.minStartGap -= p.minStartGap * time.Duration(min(p.accepted, 8)) / 32
 	}
-	if p.gap < time.Millisecond {
-		p.gap = 0
+	if p.minStartGap < time.Millisecond {
+		p.minStartGap = 0
 	}
-	// The first slowdown overreacts, because all connections started at once.
+	// The first slowdown overreacts, because all connections started together.
 	if p.slowdowns == 1 || p.accepted%emailsPerConnection == 0 {
-		p.withheld = max(p.withheld-1, 0)
+		p.unusedConnections = max(p.unusedConnections-1, 0)
 	}
 	p.refusals = 0
 	p.lastAcceptedStart = max(p.lastAcceptedStart, startedAt)

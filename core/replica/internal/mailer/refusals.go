@@ -16,7 +16,7 @@ type rejectedRecipients []rejectedRecipient
 
 type rejectedRecipient struct {
 	recipient string // an address, or a domain
-	letter    chat.LetterID
+	emailID   chat.LetterID
 	outcome   Outcome
 	weight    int
 	at        time.Duration
@@ -30,7 +30,7 @@ const (
 )
 
 func (l *rejectedRecipients) add(now time.Duration, r *request, outcome Outcome) {
-	next := rejectedRecipient{recipient: r.to, letter: r.letter, outcome: outcome, weight: 2, at: now}
+	next := rejectedRecipient{recipient: r.to, emailID: r.emailID, outcome: outcome, weight: 2, at: now}
 	switch {
 	case r.kind != chat.InviteMail && r.kind != chat.ConfirmMail:
 		next.weight = 3
@@ -103,7 +103,7 @@ func (m *Mailer) reviewBounces(h Host) {
 		// The age is zero if the bounce has no record, for example because it predates feature level 12.
 		if age := time.Duration(f.AgeNs); age >= resumeDelays[earlier[f.Name]] && age < maxResumedAge {
 			uid, _ := h.Chat().Lookup(f.Name)
-			m.resume = append(m.resume, uid)
+			m.accountsToResume = append(m.accountsToResume, uid)
 			if m.onProbation == nil {
 				m.onProbation = map[chat.UID]bool{}
 			}
@@ -118,12 +118,12 @@ func (m *Mailer) retractBounces() {
 		if r.outcome != Bounced {
 			continue
 		}
-		if a := m.attempts[r.letter]; a.finalOutcome == Bounced {
+		if a := m.attempts[r.emailID]; a.finalOutcome == Bounced {
 			a.finalOutcome = 0
-			m.attempts[r.letter] = a
+			m.attempts[r.emailID] = a
 		}
-		if r.letter.Account != 0 { // the bounce may already be in the log
-			m.resume = append(m.resume, r.letter.Account)
+		if r.emailID.Account != 0 { // the bounce may already be in the log
+			m.accountsToResume = append(m.accountsToResume, r.emailID.Account)
 		}
 	}
 }

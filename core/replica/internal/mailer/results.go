@@ -22,10 +22,10 @@ type deliveryState struct {
 	lastFailure                 Outcome
 	reason                      string
 	firstFailedAt, lastFailedAt time.Duration
-	notedFailure                Outcome // the last failure that was proposed for the log
-	// strikes counts how often this was the only email to fail between two accepted ones.
-	strikes     int
-	unconfirmed int // how many attempts were Unconfirmed
+	reportedFailure             Outcome // the last failure that was proposed for the log
+	// soleFailures counts how often this was the only email to fail between two accepted ones.
+	soleFailures int
+	unconfirmed  int // how many attempts were Unconfirmed
 
 	backoff time.Duration // the time from the last failure until the next attempt
 }
@@ -37,8 +37,8 @@ const (
 	// limit. That allows nine copies in a week.
 	firstUnconfirmedBackoff = 10 * time.Second
 
-	// maxStrikes is how often an email may fail while others succeed, before its failures stop slowing the queue.
-	maxStrikes = 3
+	// maxSoleFailures is how often an email may fail while others succeed, before its failures stop slowing the queue.
+	maxSoleFailures = 3
 	// maxEagerResets is how many deferrals of a password reset are assumed to be caused by a rate limit.
 	maxEagerResets = 10
 
@@ -51,7 +51,7 @@ const (
 // Done handles the result of a Mail.
 func (m *Mailer) Done(now time.Duration, in MailDone) {
 	if in.ID == 0 {
-		m.noteTestEmail(now, in.Outcome)
+		m.recordTestEmail(now, in.Outcome)
 		return
 	}
 	i := slices.IndexFunc(m.inFlight, func(r request) bool { return r.id == in.ID })
@@ -60,29 +60,29 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 	}
 	r := m.inFlight[i]
 	m.inFlight = slices.Delete(m.inFlight, i, i+1)
-	m.count(in.Outcome)
+	m.countOutcome(in.Outcome)
 	if m.attempts == nil { // this replica lost leadership during the attempt
 		return
 	}
 	m.sendAt = now
-	a := m.attempts[r.letter]
+	a := m.attempts[r.emailID]
 	a.isInvitation = r.kind == chat.InviteMail
 	switch {
 	case in.Outcome == Accepted:
 		a.finalOutcome = Accepted
-		m.noteAccepted(now, &r, &a)
+		m.recordAccepted(now, &r, &a)
 	case in.Outcome == Dropped:
 		a.finalOutcome = Dropped
 		a.reason = in.Why
 	case r.isOutdated:
 	default:
 		a.addFailure(now, in)
-		m.noteFailure(now, &r, &a)
+		m.recordFailure(now, &r, &a)
 	}
-	m.attempts[r.letter] = a
+	m.attempts[r.emailID] = a
 }
 
-func (m *Mailer) count(outcome Outcome) {
+func (m *Mailer) countOutcome(outcome Outcome) {
 	switch outcome {
 	case Accepted:
 		m.accepted++
@@ -94,19 +94,19 @@ func (m *Mailer) count(outcome Outcome) {
 	}
 }
 
-// noteTestEmail treats an accepted test email as evidence that the relay works. Operators send one after a repair, so it
-// also casts doubt on the latest bounces.
-func (m *Mailer) noteTestEmail(now time.Duration, outcome Outcome) {
+// recordTestEmail treats an accepted test email as evidence that the relay works. Operators send one after a repair, so
+// it also casts doubt on the latest bounces.
+func (m *Mailer) recordTestEmail(now time.Duration, outcome Outcome) {
 	if outcome != Accepted || m.attempts == nil {
 		return
 	}
 	m.pace.refusals = 0
 	m.retractBounces()
-	m.noteRelayWorks(now, now)
+	m.recordRelayWorks(now, now)
 	m.retryAll(now)
 }
 
-func (m *Mailer) noteAccepted(now time.Duration, r *request, a *deliveryState) {
+func (m *Mailer) recordAccepted(now time.Duration, r *request, a *deliveryState) {
 	if a.lastFailure == Deferred && !m.pace.throttlesByDeferring {
 		m.pace.throttlesByDeferring = true
 		m.retryAll(now)
@@ -115,19 +115,19 @@ func (m *Mailer) noteAccepted(now time.Duration, r *request, a *deliveryState) {
 		m.retryAll(now)
 	}
 	if failed, isQueued := m.attempts[m.onlyFailure]; isQueued && m.pace.refusals > 0 {
-		failed.strikes++
+		failed.soleFailures++
 		m.attempts[m.onlyFailure] = failed
 	}
 	m.pace.speedUp(now, r.startedAt)
-	m.noteRelayWorks(now, r.startedAt)
-	m.domainWorkedAt[domainOf(r.to)] = r.startedAt
-	delete(m.onProbation, r.letter.Account)
+	m.recordRelayWorks(now, r.startedAt)
+	m.domainSuccessStart[domainOf(r.to)] = r.startedAt
+	delete(m.onProbation, r.emailID.Account)
 }
 
-func (m *Mailer) noteRelayWorks(now, startedAt time.Duration) {
+func (m *Mailer) recordRelayWorks(now, startedAt time.Duration) {
 	m.streak = failureStreak{}
 	m.refusals = m.refusals.since(startedAt + 1)
-	m.workedAt = max(m.workedAt, startedAt)
+	m.lastSuccessStart = max(m.lastSuccessStart, startedAt)
 	m.lastAcceptedAt = now
 }
 
@@ -147,15 +147,15 @@ func (a *deliveryState) addFailure(now time.Duration, in MailDone) {
 	a.reason = cmp.Or(in.Why, "unknown error")
 }
 
-func (m *Mailer) noteFailure(now time.Duration, r *request, a *deliveryState) {
+func (m *Mailer) recordFailure(now time.Duration, r *request, a *deliveryState) {
 	var affectsAll bool
 	backoff := min(max(2*a.backoff, firstBackoff), maxEmailBackoff)
 	switch a.lastFailure {
 	case Deferred, Rejected, Bounced, Unrecognized:
-		affectsAll = m.noteRefusal(now, r, a)
+		affectsAll = m.recordRefusal(now, r, a)
 		// A password reset can't wait for evidence, because the rest of the queue would use up the relay's limit meanwhile.
 		assumesLimit := m.pace.throttlesByDeferring || (r.kind == chat.ResetMail && a.failures <= maxEagerResets)
-		isThrottled := a.lastFailure == Deferred && assumesLimit && a.strikes < maxStrikes
+		isThrottled := a.lastFailure == Deferred && assumesLimit && a.soleFailures < maxSoleFailures
 		if affectsAll || isThrottled {
 			m.slowDown(now, r, false)
 		} else if m.pace.isDown {
@@ -167,7 +167,7 @@ func (m *Mailer) noteFailure(now time.Duration, r *request, a *deliveryState) {
 			backoff = min(backoff, maxPause) // so that a repair is noticed soon
 		}
 	default:
-		affectsAll = a.strikes < maxStrikes
+		affectsAll = a.soleFailures < maxSoleFailures
 		if affectsAll {
 			m.slowDown(now, r, a.lastFailure != Throttled)
 			backoff = 0 // the pace decides
@@ -192,21 +192,21 @@ func (m *Mailer) noteFailure(now time.Duration, r *request, a *deliveryState) {
 
 func (m *Mailer) slowDown(now time.Duration, r *request, isDown bool) {
 	if m.pace.refusals == 0 {
-		m.onlyFailure = r.letter
-	} else if m.onlyFailure != r.letter {
+		m.onlyFailure = r.emailID
+	} else if m.onlyFailure != r.emailID {
 		m.onlyFailure = chat.LetterID{}
 	}
 	m.pace.slowDown(now, r, isDown)
 }
 
-// noteRefusal handles a response that objects to one email or its recipient, and decides whether the response is final.
-// It reports whether the relay seems to refuse everyone.
-func (m *Mailer) noteRefusal(now time.Duration, r *request, a *deliveryState) (affectsAll bool) {
+// recordRefusal handles a response that objects to one email or its recipient, and decides whether the response is
+// final. It reports whether the relay seems to refuse everyone.
+func (m *Mailer) recordRefusal(now time.Duration, r *request, a *deliveryState) (affectsAll bool) {
 	// An email is singled out if the relay has accepted another one between two refusals of it.
-	isSingledOut := r.workedAt > a.firstFailedAt
+	isSingledOut := r.lastSuccessStart > a.firstFailedAt
 	if !isSingledOut {
 		wasSuspect := m.refusals.areSuspect()
-		if !m.onProbation[r.letter.Account] {
+		if !m.onProbation[r.emailID.Account] {
 			m.refusals.add(now, r, a.lastFailure)
 		}
 		if m.refusals.areSuspect() {
@@ -219,7 +219,7 @@ func (m *Mailer) noteRefusal(now time.Duration, r *request, a *deliveryState) (a
 	failingFor := now - a.firstFailedAt
 	switch {
 	case a.lastFailure == Deferred:
-	case a.lastFailure == Bounced, a.lastFailure == Unrecognized && r.domainWorkedAt > a.firstFailedAt:
+	case a.lastFailure == Bounced, a.lastFailure == Unrecognized && r.domainSuccessStart > a.firstFailedAt:
 		a.finalOutcome = Bounced
 	case failingFor >= retryUnexplainedFor, isSingledOut && failingFor >= retryRejectedFor:
 		a.finalOutcome = Dropped
@@ -287,7 +287,7 @@ func (p *scanResults) add(h Host, id chat.LetterID, a *deliveryState) {
 	if isRetractable || len(p.mailed.Done) == chat.MaxItems {
 		return
 	}
-	if a.needsNote(h.Chat().Mail().HasFailed(id)) {
+	if a.needsFailureReport(h.Chat().Mail().HasFailed(id)) {
 		if len(p.failures) == h.Limits().EmailFailuresPerEntry {
 			return
 		}
@@ -300,28 +300,28 @@ func (p *scanResults) add(h Host, id chat.LetterID, a *deliveryState) {
 	}
 }
 
-// needsNote reports whether administrators have yet to be told about the email's failure. An email that was merely
-// throttled once or twice is not worth a log entry.
-func (a *deliveryState) needsNote(isRecorded bool) bool {
+// needsFailureReport reports whether administrators have yet to be told about the email's failure. An email that was
+// merely throttled once or twice is not worth a log entry.
+func (a *deliveryState) needsFailureReport(isRecorded bool) bool {
 	switch a.finalOutcome {
 	case Accepted:
 		return false
 	case Bounced, Dropped:
 		return isRecorded || a.reason != ""
 	}
-	return a.notedFailure != a.lastFailure && (a.backoff > 0 || a.failures >= 3)
+	return a.reportedFailure != a.lastFailure && (a.backoff > 0 || a.failures >= 3)
 }
 
 func (m *Mailer) propose(h Host, p *scanResults) {
-	if len(p.failures)+len(m.resume) > 0 {
+	if len(p.failures)+len(m.accountsToResume) > 0 {
 		for _, item := range p.failures {
 			a := m.attempts[item.Letter]
-			a.notedFailure = a.lastFailure
+			a.reportedFailure = a.lastFailure
 			m.attempts[item.Letter] = a
 		}
-		m.proposedIndex = uint64(h.Propose(chat.NoteMailFailures{Failures: p.failures, Resume: m.resume}).First)
+		m.proposedIndex = uint64(h.Propose(chat.NoteMailFailures{Failures: p.failures, Resume: m.accountsToResume}).First)
 	}
-	m.resume = nil
+	m.accountsToResume = nil
 	if len(p.mailed.Done)+len(p.mailed.Due) > 0 {
 		m.proposedIndex = uint64(h.Propose(p.mailed).First)
 	}

@@ -12,8 +12,8 @@ import (
 type Host interface {
 	part.Host
 
-	// Decides reports whether this replica believes that it is the leader, and may propose entries.
-	Decides() bool
+	// MayPropose reports whether this replica believes that it is the leader, and may propose entries.
+	MayPropose() bool
 	// ConfirmLead requests a read index. The host later calls LeadConfirmed or LeadUnconfirmed.
 	ConfirmLead()
 	// Broadcasting reports whether the server is busy delivering a message to many clients.

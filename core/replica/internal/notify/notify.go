@@ -12,9 +12,9 @@ import (
 
 // Notifier decides which notifications to send, and when. Its state is not persisted.
 type Notifier struct {
-	// holdCalls is how long the replica lets a call wait (replica.Config.HoldCalls). The leader lease lasts twice as
+	// callTimeout is how long the replica lets a call wait (replica.Config.HoldCalls). The leader lease lasts twice as
 	// long.
-	holdCalls time.Duration
+	callTimeout time.Duration
 
 	spareKey chat.PushKey
 	lastID   uint64
@@ -38,7 +38,7 @@ type leaderState struct {
 }
 
 // New returns a Notifier whose leadership lease lasts twice holdCalls.
-func New(holdCalls time.Duration) Notifier { return Notifier{holdCalls: holdCalls} }
+func New(holdCalls time.Duration) Notifier { return Notifier{callTimeout: holdCalls} }
 
 // request is a push notification that has been passed to the I/O layer and has no result yet.
 type request struct {
@@ -49,7 +49,7 @@ type request struct {
 	conversation   chat.ConversationID // 0 for a summary or a test
 	message        uint64
 	isShortPayload bool
-	testers        []TestCaller // the calls that are waiting for the result of a test
+	testCallers    []TestCaller // the calls that are waiting for the result of a test
 }
 
 // subscriptionState is the leader's delivery progress for one subscription.
@@ -94,7 +94,7 @@ const (
 
 // isSender reports whether this replica is responsible for sending notifications.
 func isSender(h Host) bool {
-	return h.Decides() && !h.Chat().WebPush().Off && !IsUnconfirmed(h)
+	return h.MayPropose() && !h.Chat().WebPush().Off && !IsUnconfirmed(h)
 }
 
 // IsUnconfirmed reports whether the cluster was restored from a backup and the operator has not yet confirmed that.
@@ -223,7 +223,7 @@ func (t *subscriptionState) hasAccepted(alert *chat.Alert) bool {
 // before the lease expires. Without the lease, a partitioned leader with stale state could notify a device that has
 // been signed out.
 func (n *Notifier) HoldsLease(h Host) bool {
-	if !n.isRenewingLease && h.Now()+n.holdCalls >= n.leaseUntil {
+	if !n.isRenewingLease && h.Now()+n.callTimeout >= n.leaseUntil {
 		n.isRenewingLease = true
 		h.ConfirmLead()
 	}
@@ -234,7 +234,7 @@ func (n *Notifier) HoldsLease(h Host) bool {
 func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
 	if n.isRenewingLease {
 		n.isRenewingLease = false
-		n.leaseUntil = askedAt + 2*n.holdCalls
+		n.leaseUntil = askedAt + 2*n.callTimeout
 		n.nextRoundAt = 0
 	}
 }
@@ -278,7 +278,7 @@ func (n *Notifier) Done(h Host, in NotificationDone) []TestCaller {
 		n.subs[i].recordResult(&r, &in, h.Now())
 	}
 	n.runRoundBy(nextRoundTime(h))
-	return r.testers
+	return r.testCallers
 }
 
 // recordResult updates the subscription's progress and backoff from the result of its request.
@@ -376,7 +376,7 @@ func (n *Notifier) AddUsage(u *part.Usages, l *part.Limits) {
 		requests = max(requests, n.services[i].inFlight)
 	}
 	for i := range n.requests {
-		testers = max(testers, len(n.requests[i].testers))
+		testers = max(testers, len(n.requests[i].testCallers))
 	}
 	u.Add("requests to one push service", requests, l.PushesPerService)
 	u.Add("calls that wait for one test notification", testers, l.PushTesters)
@@ -401,11 +401,11 @@ type TestCaller struct{ Conn, ID uint64 }
 // JoinTest adds a call to the test that is already running for a subscription. It returns false if there is no such
 // test, or if too many calls are waiting for it.
 func (n *Notifier) JoinTest(h Host, sub *chat.Subscription, t TestCaller) bool {
-	i := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testers != nil })
-	if i < 0 || len(n.requests[i].testers) >= h.Limits().PushTesters {
+	i := slices.IndexFunc(n.requests, func(r request) bool { return r.subscription == sub.ID && r.testCallers != nil })
+	if i < 0 || len(n.requests[i].testCallers) >= h.Limits().PushTesters {
 		return false
 	}
-	n.requests[i].testers = append(slices.Clip(n.requests[i].testers), t)
+	n.requests[i].testCallers = append(slices.Clip(n.requests[i].testCallers), t)
 	return true
 }
 

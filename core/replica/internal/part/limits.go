@@ -22,7 +22,8 @@ type Limits struct {
 	HashesPerUser int `json:"hashes_per_user,omitempty"`
 	// RateBuckets is the size at which a table of rate limits is cleared, which only ever admits more calls.
 	RateBuckets int `json:"rate_buckets,omitempty"`
-	// Contacts is how many first contacts one address may make at once, and VainContacts is how many of them may fail.
+	// Contacts is how many first contacts one address may make at a time, and VainContacts is how many of them may
+	// fail.
 	Contacts     int `json:"contacts,omitempty"`
 	VainContacts int `json:"vain_contacts,omitempty"`
 	// MarkedAtOnce is how many conversations an account may mark as read in a burst, so that marking them all doesn't
@@ -141,7 +142,7 @@ type Limits struct {
 	// PushesPerRound limits the requests that one round starts per service, because encrypting a burst of notifications
 	// would delay chat messages.
 	PushesPerRound int `json:"pushes_per_round,omitempty"`
-	// PushTexts limits the message texts that are cached for notifications, and those that are fetched at once.
+	// PushTexts limits the message texts that are cached for notifications, and those that are fetched at a time.
 	PushTexts int `json:"push_texts,omitempty"`
 	// PushTesters is how many calls can wait for the same test notification.
 	PushTesters int `json:"push_testers,omitempty"`

@@ -21,22 +21,22 @@
 // A cluster that was restored from a backup sends no requests until an operator confirms the restore, because a test
 // restore must not use up the tokens of the live cluster.
 //
-// # Inquiries
+// # Outage checks
 //
-// A rejection does not end a session. It starts an inquiry, in which the leader renews the tokens of other accounts
-// early. These accounts are the witnesses. If their renewals succeed, the leader requests the rejected token again, and
-// only this second rejection is final. If no witness succeeds, or if several rejected accounts outnumber the
-// witnesses, the leader assumes an outage and tries again later. Errors other than invalid_grant, and all rejections
+// A rejection does not end a session. It starts an outage check, in which the leader renews the tokens of other
+// accounts early. These accounts are the canaries. If their renewals succeed, the leader requests the rejected token
+// again, and only this second rejection is final. If no canary succeeds, or if several rejected accounts outnumber the
+// canaries, the leader assumes an outage and tries again later. Errors other than invalid_grant, and all rejections
 // that began during an outage, must normally also persist for a whole refresh interval.
 //
 // # Safety
 //
 // One outage cannot cause both rejections, because the provider demonstrably worked between them. The order is
-// established by request IDs instead of clocks: a witness counts only if its request started after the inquiry began,
-// and a rejection is final only if its request started after the witnesses had responded. Evidence is not replicated,
-// so a new leader holds its own inquiry. This is the SSO guarantee (G22).
+// established by request IDs instead of clocks: a canary counts only if its request started after the outage check
+// began, and a rejection is final only if its request started after the canaries had responded. Evidence is not
+// replicated, so a new leader runs its own outage check. This is the SSO guarantee (G22).
 //
-// Three cases need no witness. The provider may have announced the end of the session, through a logout or an expiry.
-// A team's only linked account cannot have a witness, so it is signed out after a whole interval of invalid_grant.
+// Three cases need no canary. The provider may have announced the end of the session, through a logout or an expiry.
+// A team's only linked account cannot have a canary, so it is signed out after a whole interval of invalid_grant.
 // Finally, the setting unconfirmed-max limits how long any session survives without a successful renewal.
 package refresh

@@ -105,7 +105,7 @@ type clockRound struct {
 	// poll.
 	id        uint64
 	startedAt time.Duration
-	answers   []clockResponse
+	responses []clockResponse
 }
 
 type clockResponse struct {
@@ -281,29 +281,29 @@ func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 		if !slices.ContainsFunc(others, func(a dateRequest) bool { return a.leader == from }) {
 			c.nextQueryNeeds.requests = append(others, dateRequest{from, msg.Round})
 		}
-	case msg.Round == r.id && h.Now() < r.startedAt+c.roundLifetime() && !r.hasAnswered(from):
-		r.answers = append(slices.Clip(r.answers), clockResponse{from, msg.Date})
-		if c.timing.quorumLatency == 0 && h.Members().Quorum(r.hasAnswered) {
+	case msg.Round == r.id && h.Now() < r.startedAt+c.roundLifetime() && !r.hasResponded(from):
+		r.responses = append(slices.Clip(r.responses), clockResponse{from, msg.Date})
+		if c.timing.quorumLatency == 0 && h.Members().Quorum(r.hasResponded) {
 			c.timing.quorumLatency = max(h.Now()-r.startedAt, 1)
 			c.timing.lifetime = min(c.timing.lifetime, 2*c.timing.quorumLatency)
 		}
 		h.DatesChanged()
-	case !r.hasAnswered(from):
+	case !r.hasResponded(from):
 		c.timing.hadLateResponse = true
 	}
 }
 
-func (r *clockRound) hasAnswered(voter raft.ID) bool {
-	return slices.ContainsFunc(r.answers, func(a clockResponse) bool { return a.from == voter })
+func (r *clockRound) hasResponded(voter raft.ID) bool {
+	return slices.ContainsFunc(r.responses, func(a clockResponse) bool { return a.from == voter })
 }
 
 func (r *clockRound) hasReached(voter raft.ID, date int64) bool {
-	return slices.ContainsFunc(r.answers, func(a clockResponse) bool { return a.from == voter && a.date >= date })
+	return slices.ContainsFunc(r.responses, func(a clockResponse) bool { return a.from == voter && a.date >= date })
 }
 
 // quorumDate returns the highest date that the clocks of a quorum have reached in this round, or 0.
 func (r *clockRound) quorumDate(members *raft.Members) (date int64) {
-	for _, a := range r.answers {
+	for _, a := range r.responses {
 		if a.date > date && members.Quorum(func(id raft.ID) bool { return r.hasReached(id, a.date) }) {
 			date = a.date
 		}
@@ -313,7 +313,7 @@ func (r *clockRound) quorumDate(members *raft.Members) (date int64) {
 
 func (r *clockRound) isComplete(members *raft.Members) bool {
 	return !slices.ContainsFunc(members.Servers, func(s raft.Server) bool {
-		return members.Votes(s.ID) && !r.hasAnswered(s.ID)
+		return members.Votes(s.ID) && !r.hasResponded(s.ID)
 	})
 }
 
@@ -337,8 +337,8 @@ func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 // and a minority of slow clocks cannot lower it.
 func (c *Clock) MajorityDateAtMost(h Host) (date int64) {
 	r := &c.round
-	for _, a := range r.answers {
-		isBehind := func(id raft.ID) bool { return r.hasAnswered(id) && !r.hasReached(id, a.date+1) }
+	for _, a := range r.responses {
+		isBehind := func(id raft.ID) bool { return r.hasResponded(id) && !r.hasReached(id, a.date+1) }
 		if (date == 0 || a.date < date) && h.Members().Quorum(isBehind) {
 			date = a.date
 		}
@@ -365,7 +365,7 @@ func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 	}
 	wait := max(until(agreed), roundWait)
 	// If the missing voters responded, this clock could be part of the majority, so ask again when it reaches the date.
-	for _, a := range r.answers {
+	for _, a := range r.responses {
 		wait = min(wait, max(until(min(a.date, date)), c.roundLifetime()))
 	}
 	return r.startedAt + wait

@@ -9,8 +9,8 @@ import (
 // Porcupine the orders that are bound to fail, and those that are no better than another. None of it changes a verdict,
 // which TestSearchAgreesWithBruteForce verifies.
 
-// shortcuts holds what the search of one partition needs.
-type shortcuts struct {
+// pruner holds what the search of one partition needs.
+type pruner struct {
 	*partition
 	entries []*entry // in order of start time, without the optional ones that no response needs
 	order   numberedOps
@@ -18,20 +18,20 @@ type shortcuts struct {
 	pages   map[uint64]int32    // the number of pages that block sends, by their last sequence number
 
 	// lastShown holds, for a text that an edit can replace but none can restore, the latest page that shows it.
-	lastShown map[version]*entry
+	lastShown map[textVersion]*entry
 }
 
-// version is one text of a message. The original text is not spelled out.
-type version struct {
+// textVersion is one text of a message. The original text is not spelled out.
+type textVersion struct {
 	editedRow
 	edited bool
 }
 
-func versionOf(number uint64, m *message) version {
+func versionOf(number uint64, m *message) textVersion {
 	if !m.edited {
-		return version{editedRow{number: number}, false}
+		return textVersion{editedRow{seq: number}, false}
 	}
-	return version{editedRow{number, m.text}, true}
+	return textVersion{editedRow{number, m.text}, true}
 }
 
 // numberedOps lists operations in the order that their sequence numbers require.
@@ -47,11 +47,11 @@ type numberedOp struct {
 func sendKey(number uint64) uint64 { return 2 * number }
 func pageKey(last uint64) uint64   { return 2*last + 1 }
 
-// progress counts the pages that have been ordered since the last message.
-type progress struct{ pages, ranked int32 }
+// pageProgress counts the pages that have been ordered since the last message.
+type pageProgress struct{ pages, ranked int32 }
 
-func newShortcuts(p *partition) *shortcuts {
-	s := &shortcuts{partition: p, order: sortNumbered(p), shown: p.shownGaps(), pages: map[uint64]int32{}}
+func newPruner(p *partition) *pruner {
+	s := &pruner{partition: p, order: sortNumbered(p), shown: p.shownGaps(), pages: map[uint64]int32{}}
 	editedRows := p.editedRows()
 	var unknownSends []*entry
 	for _, e := range p.entries {
@@ -59,14 +59,14 @@ func newShortcuts(p *partition) *shortcuts {
 		case e.mayPost():
 			unknownSends = append(unknownSends, e)
 		case e.kind == fill:
-			s.entries = append(s.entries, s.pinned(e, e.after+1, e.number))
+			s.entries = append(s.entries, s.withFixedSeq(e, e.after+1, e.seq))
 		case !e.optional || e.kind != edit || editedRows[editOf(e)]:
 			s.entries = append(s.entries, e)
 		}
 	}
 	if p.hasGaps() {
 		slices.SortStableFunc(unknownSends, byStart)
-		s.placeUnknownSends(unknownSends)
+		s.addUnknownSends(unknownSends)
 	}
 	slices.SortStableFunc(s.entries, byStart)
 	s.rankPages(s.findLastShown())
@@ -80,9 +80,9 @@ func sortNumbered(p *partition) (list numberedOps) {
 		switch {
 		case e.optional:
 		case e.kind == send, e.kind == deliver:
-			list = append(list, numberedOp{sendKey(e.number), e.from, e.to})
+			list = append(list, numberedOp{sendKey(e.seq), e.from, e.to})
 		case e.kind == read:
-			list = append(list, numberedOp{pageKey(e.number), e.from, e.to})
+			list = append(list, numberedOp{pageKey(e.seq), e.from, e.to})
 		}
 	}
 	slices.SortFunc(list, func(a, b numberedOp) int { return cmp.Compare(a.key, b.key) })
@@ -109,12 +109,12 @@ func (list numberedOps) window(number uint64) (from, to int64) {
 	return from, to
 }
 
-// pinned returns a copy of an entry that definitely posted the messages first to last.
-func (s *shortcuts) pinned(e *entry, first, last uint64) *entry {
+// withFixedSeq returns a copy of an entry that definitely posted the messages first to last.
+func (s *pruner) withFixedSeq(e *entry, first, last uint64) *entry {
 	pin := *e
 	pin.optional = false
 	pin.unanswered = false
-	pin.number = last
+	pin.seq = last
 	from, _ := s.order.window(first)
 	_, to := s.order.window(last)
 	pin.from = max(e.from, from)
@@ -123,9 +123,9 @@ func (s *shortcuts) pinned(e *entry, first, last uint64) *entry {
 }
 
 // mayFill reports whether an optional send may have posted the message with a sequence number.
-func (s *shortcuts) mayFill(e *entry, m *message, number uint64) bool {
+func (s *pruner) mayFill(e *entry, m *message, number uint64) bool {
 	shown := s.shown[number]
-	return (e.unanswered || e.number == number) && (shown == nil || shown.mayBeVersionOf(m))
+	return (e.unanswered || e.seq == number) && (shown == nil || shown.mayBeVersionOf(m))
 }
 
 // mayBeVersionOf reports whether a message in a page may be the original message, or that message after an edit.
@@ -136,30 +136,30 @@ func (m *message) mayBeVersionOf(original *message) bool {
 	return m.matches(original)
 }
 
-// maxPlacedSends limits the work of placeUnknownSends, which can be quadratic and is not part of the budget.
-const maxPlacedSends = 30_000
+// maxUnknownSends limits the work of addUnknownSends, which can be quadratic and is not part of the budget.
+const maxUnknownSends = 30_000
 
-// placeUnknownSends adds the sends without a known outcome to the entries. They would be pending in every later piece,
+// addUnknownSends adds the sends without a known outcome to the entries. They would be pending in every later segment,
 // so it gives them sequence numbers wherever the choice is forced or makes no difference.
-func (s *shortcuts) placeUnknownSends(sends []*entry) {
+func (s *pruner) addUnknownSends(sends []*entry) {
 	hasDeliveries := slices.ContainsFunc(sends, func(e *entry) bool { return e.kind == deliver }) // their text may vary
-	if hasDeliveries || len(sends) > maxPlacedSends {
+	if hasDeliveries || len(sends) > maxUnknownSends {
 		s.entries = append(s.entries, sends...)
 		return
 	}
 	sends = slices.DeleteFunc(sends, func(e *entry) bool {
-		return !e.unanswered && (s.acked[e.number] != nil || e.number > s.highestSeq)
+		return !e.unanswered && (s.acked[e.seq] != nil || e.seq > s.highestSeq)
 	})
-	gaps, sends := s.pinOnlyCandidates(s.firstGaps(len(sends)), sends)
-	if pins := s.pinEarliest(gaps, sends); pins != nil {
+	gaps, sends := s.assignOnlyCandidates(s.firstGaps(len(sends)), sends)
+	if pins := s.assignEarliestSends(gaps, sends); pins != nil {
 		sends = pins
 	}
 	s.entries = append(s.entries, sends...)
 }
 
-// pinEarliest gives each gap the earliest send that fits it. It returns nil unless that is as good as any other choice,
-// which holds if all sends fit all gaps, or if no other choice would let a gap be filled sooner.
-func (s *shortcuts) pinEarliest(gaps []uint64, sends []*entry) []*entry {
+// assignEarliestSends gives each gap the earliest send that fits it. It returns nil unless that is as good as any other
+// choice, which holds if all sends fit all gaps, or if no other choice would let a gap be filled sooner.
+func (s *pruner) assignEarliestSends(gaps []uint64, sends []*entry) []*entry {
 	var selective, open []uint64
 	for _, gap := range gaps {
 		if slices.ContainsFunc(sends, func(e *entry) bool { return !s.mayFill(e, e.messages[0], gap) }) {
@@ -180,7 +180,7 @@ func (s *shortcuts) pinEarliest(gaps []uint64, sends []*entry) []*entry {
 		case len(selective) > 0 && (i < 0 || unused[i].from > max(soonest, sends[first].from)):
 			return nil
 		}
-		pins = append(pins, s.pinned(unused[i], gap, gap))
+		pins = append(pins, s.withFixedSeq(unused[i], gap, gap))
 		unused = slices.Delete(unused, i, i+1)
 	}
 	return pins
@@ -191,7 +191,7 @@ func (p *partition) firstGaps(limit int) (gaps []uint64) {
 	fillEnds := map[uint64]uint64{}
 	for _, e := range p.entries {
 		if e.kind == fill {
-			fillEnds[e.after+1] = e.number
+			fillEnds[e.after+1] = e.seq
 		}
 	}
 	for n := uint64(1); n <= p.highestSeq && len(gaps) < limit; n++ {
@@ -204,9 +204,9 @@ func (p *partition) firstGaps(limit int) (gaps []uint64) {
 	return gaps
 }
 
-// pinOnlyCandidates pins each send that is the only explanation of a message in a page. It returns the gaps and sends
-// that remain.
-func (s *shortcuts) pinOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, []*entry) {
+// assignOnlyCandidates fixes the sequence number of each send that is the only explanation of a message in a page. It
+// returns the gaps and sends that remain.
+func (s *pruner) assignOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, []*entry) {
 	byText := map[string][]*entry{}
 	var notices []*entry
 	for _, e := range sends {
@@ -231,7 +231,7 @@ func (s *shortcuts) pinOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, 
 		})
 		if len(candidates) == 1 {
 			isPinned[candidates[0]] = true
-			s.entries = append(s.entries, s.pinned(candidates[0], gap, gap))
+			s.entries = append(s.entries, s.withFixedSeq(candidates[0], gap, gap))
 		}
 		return len(candidates) == 1
 	})
@@ -239,24 +239,24 @@ func (s *shortcuts) pinOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, 
 }
 
 // findLastShown sets lastShown, and returns the sequence numbers of the messages that are ever edited.
-func (s *shortcuts) findLastShown() (isEdited map[uint64]bool) {
+func (s *pruner) findLastShown() (isEdited map[uint64]bool) {
 	isEdited = map[uint64]bool{}
 	writers := map[editedRow]int{}
 	for _, e := range s.entries {
 		if e.kind == edit {
-			isEdited[e.number] = true
+			isEdited[e.seq] = true
 			writers[editOf(e)]++
 		}
 	}
-	s.lastShown = map[version]*entry{}
+	s.lastShown = map[textVersion]*entry{}
 	for _, e := range s.entries {
 		for _, m := range e.page() {
-			if !isEdited[m.number] || m.anyText {
+			if !isEdited[m.seq] || m.anyText {
 				continue
 			}
-			v := versionOf(m.number, m)
+			v := versionOf(m.seq, m)
 			canRecur := m.edited && (writers[v.editedRow] > 1 || s.importedAs(m))
-			if last := s.lastShown[v]; !canRecur && (last == nil || last.number < e.number) {
+			if last := s.lastShown[v]; !canRecur && (last == nil || last.seq < e.seq) {
 				s.lastShown[v] = e
 			}
 		}
@@ -265,9 +265,9 @@ func (s *shortcuts) findLastShown() (isEdited map[uint64]bool) {
 }
 
 // pageBefore returns a later page that shows the text which an edit would replace, or nil.
-func (s *shortcuts) pageBefore(at *position, e *entry) *entry {
-	page := s.lastShown[versionOf(e.number, at.messages.at(e.number))]
-	if page == nil || page.number <= at.count {
+func (s *pruner) pageBefore(at *searchNode, e *entry) *entry {
+	page := s.lastShown[versionOf(e.seq, at.messages.at(e.seq))]
+	if page == nil || page.seq <= at.count {
 		return nil
 	}
 	return page
@@ -275,39 +275,39 @@ func (s *shortcuts) pageBefore(at *position, e *entry) *entry {
 
 // rankPages prepares two rules. A message waits for the pages that end just before it. Pages with the same last
 // message take effect in the order of their calls, unless they show a message that is ever edited.
-func (s *shortcuts) rankPages(isEdited map[uint64]bool) {
+func (s *pruner) rankPages(isEdited map[uint64]bool) {
 	ranked := map[uint64]int32{}
 	for _, e := range s.entries {
 		if e.kind != read {
 			continue
 		}
 		// A stale page blocks nothing, so that the search fails at that page rather than long before it.
-		_, deadline := s.order.window(e.number + 1)
+		_, deadline := s.order.window(e.seq + 1)
 		e.blocksSends = e.from <= deadline
 		e.rank = 0
 		if !e.blocksSends {
 			continue
 		}
-		s.pages[e.number]++
-		if !slices.ContainsFunc(e.messages, func(m *message) bool { return isEdited[m.number] }) {
-			ranked[e.number]++
-			e.rank = ranked[e.number]
+		s.pages[e.seq]++
+		if !slices.ContainsFunc(e.messages, func(m *message) bool { return isEdited[m.seq] }) {
+			ranked[e.seq]++
+			e.rank = ranked[e.seq]
 		}
 	}
 }
 
 // allow reports whether it is worth trying an entry at a position.
-func (s *shortcuts) allow(at *position, e *entry) bool {
+func (s *pruner) allow(at *searchNode, e *entry) bool {
 	next := at.count + 1
 	switch {
 	case e.kind == read:
-		return e.number == at.count && (e.rank == 0 || e.rank == at.ranked+1)
+		return e.seq == at.count && (e.rank == 0 || e.rank == at.ranked+1)
 	case e.kind == edit:
 		return s.pageBefore(at, e) == nil
 	case e.kind != send && e.kind != deliver && e.kind != fill:
 		return true
 	case !e.optional:
-		return (e.kind == fill || len(e.messages) > 1 || e.number == next) && at.pages == s.pages[at.count]
+		return (e.kind == fill || len(e.messages) > 1 || e.seq == next) && at.pages == s.pages[at.count]
 	case next > s.highestSeq || s.acked[next] != nil || at.pages != s.pages[at.count]:
 		return false
 	case e.kind == deliver:
@@ -318,12 +318,12 @@ func (s *shortcuts) allow(at *position, e *entry) bool {
 }
 
 // after returns the progress once an entry has taken effect.
-func (p progress) after(e *entry) progress {
+func (p pageProgress) after(e *entry) pageProgress {
 	switch {
 	case e.kind == send, e.kind == deliver, e.kind == fill:
-		return progress{}
+		return pageProgress{}
 	case e.blocksSends:
-		return progress{p.pages + 1, max(p.ranked, e.rank)}
+		return pageProgress{p.pages + 1, max(p.ranked, e.rank)}
 	}
 	return p
 }

@@ -10,17 +10,17 @@ import (
 
 const pledgeFor = 10 * time.Second
 
-// pair is server 1, which makes pledges about server 3, and server 2, which holds them.
+// pair is server 1, which makes promises about server 3, and server 2, which holds them.
 type pair struct {
 	now            time.Duration
-	sender, holder Pledges
+	sender, holder Promises
 	refusing       []raft.ID
 }
 
 var threeVoters = raft.Founders([]raft.ID{1, 2, 3})
 
-func newPledges(self raft.ID, run uint64, now time.Duration, inherited ...raft.ID) Pledges {
-	return NewPledges(PledgeConfig{Self: self, Run: run, AbsentAfter: time.Minute, Duration: pledgeFor,
+func newPledges(self raft.ID, run uint64, now time.Duration, inherited ...raft.ID) Promises {
+	return NewPromises(PromiseConfig{Self: self, Run: run, AbsentAfter: time.Minute, Duration: pledgeFor,
 		Inherited: inherited, StartedMs: now.Milliseconds()}, now)
 }
 
@@ -43,7 +43,7 @@ func (p *pair) run(d time.Duration, linked bool) {
 	}
 }
 
-// A holder returns a pledge only while it binds its sender, and the sender is bound no longer than necessary.
+// A holder returns a promise only while it binds its sender, and the sender is bound no longer than necessary.
 func TestPledgeIsReturnedOnlyWhileItBinds(t *testing.T) {
 	const long = time.Minute + 2*time.Second
 	for _, c := range []struct {
@@ -57,8 +57,8 @@ func TestPledgeIsReturnedOnlyWhileItBinds(t *testing.T) {
 		{"holder briefly cut off", long, func(p *pair) { p.run(8*time.Second, false) }, true, true},
 		{"almost expired", long, func(p *pair) { p.run(9*time.Second, false) }, false, true},
 		{"expired", long, func(p *pair) { p.run(pledgeFor, false) }, false, false},
-		{"withdrawn", long, func(p *pair) { p.sender.Heard(3, p.now); p.run(time.Second, true) }, false, false},
-		{"withdrawal lost", long, func(p *pair) { p.sender.Heard(3, p.now); p.run(time.Second, false) }, true, true},
+		{"withdrawn", long, func(p *pair) { p.sender.RecordMessage(3, p.now); p.run(time.Second, true) }, false, false},
+		{"withdrawal lost", long, func(p *pair) { p.sender.RecordMessage(3, p.now); p.run(time.Second, false) }, true, true},
 		{"refuses connections", long, func(p *pair) { p.refusing = []raft.ID{3}; p.run(time.Second, true) }, false, false},
 		{"refuses, then is silent", 0, func(p *pair) {
 			p.refusing = []raft.ID{3}
@@ -67,23 +67,23 @@ func TestPledgeIsReturnedOnlyWhileItBinds(t *testing.T) {
 			p.run(time.Second, true)
 		}, true, true},
 		{"holder restarted", long, func(p *pair) { p.holder = newPledges(2, 21, p.now) }, false, true},
-		{"another run came first", long, func(p *pair) { p.holder.Return(1, 11, p.now) }, false, true},
+		{"another run came first", long, func(p *pair) { p.holder.PreviousPromise(1, 11, p.now) }, false, true},
 		{"late notice after another run", long, func(p *pair) {
 			late := p.sender.Notice(2, p.now)
-			p.holder.Return(1, 11, p.now)
+			p.holder.PreviousPromise(1, 11, p.now)
 			p.holder.Receive(1, 10, late, p.now)
 		}, false, true},
 	} {
 		p := newPair(c.silence)
 		c.then(p)
-		returned := p.holder.Return(1, 12, p.now) != nil
+		returned := p.holder.PreviousPromise(1, 12, p.now) != nil
 		if ignores := p.sender.Ignores(3, p.now); returned != c.returned || ignores != c.ignores {
 			t.Errorf("%s: returned %t, ignores %t, want %t and %t", c.name, returned, ignores, c.returned, c.ignores)
 		}
 	}
 }
 
-// Nothing is pledged before the next run is sure to inherit it.
+// Nothing is promised before the next run is sure to inherit it.
 func TestPledgeWaitsForTheDisk(t *testing.T) {
 	p := newPair(2 * time.Minute)
 	p.sender.Stored(nil, p.now.Milliseconds())
@@ -92,7 +92,7 @@ func TestPledgeWaitsForTheDisk(t *testing.T) {
 	}
 }
 
-// The next run ignores the absent voter until the holder responds or the pledge has expired.
+// The next run ignores the absent voter until the holder responds or the promise has expired.
 func TestPledgeBindsTheNextRun(t *testing.T) {
 	for linked, want := range map[bool]time.Duration{true: 500 * time.Millisecond, false: pledgeFor} {
 		p := newPair(2 * time.Minute)
@@ -107,7 +107,7 @@ func TestPledgeBindsTheNextRun(t *testing.T) {
 	}
 }
 
-// A peer that never sends a notice, such as version 0.7, gets no pledge, so the next run has nothing to inherit.
+// A peer that never sends a notice, such as version 0.7, gets no promise, so the next run has nothing to inherit.
 func TestUnsentPledgeIsNotStored(t *testing.T) {
 	p := newPair(0)
 	p.run(2*time.Minute, false)
@@ -116,7 +116,7 @@ func TestUnsentPledgeIsNotStored(t *testing.T) {
 	}
 }
 
-// A server pledges only if it forms a quorum both with the absent voters and with the holders.
+// A server promises only if it forms a quorum both with the absent voters and with the holders.
 func TestPledgeNeedsBothQuorums(t *testing.T) {
 	ids := []raft.ID{1, 2, 3, 4, 5}
 	for _, c := range []struct {
@@ -172,10 +172,10 @@ func TestPledgesMustCoverEverySilentVoter(t *testing.T) {
 		s := New(1, wait)
 		s.Include(members)
 		s.Record(2, &Report{Term: 1, Last: at(10)}, members)
-		s.RecordPledge(2, full)
+		s.RecordPromise(2, full)
 		s.Record(3, &Report{Term: 1, Last: at(c.last)}, members)
 		if c.pledge != nil {
-			s.RecordPledge(3, c.pledge)
+			s.RecordPromise(3, c.pledge)
 		}
 		if got := s.PeersBlockingVote(at(10), members); !slices.Equal(got, c.want) {
 			t.Errorf("%s: waiting for %v, want %v", c.name, got, c.want)

@@ -8,42 +8,42 @@ import (
 	"parley/core/chat"
 )
 
-// An inquiry decides whether a rejected refresh token means that the user was removed or that the provider has an
-// outage. It renews the tokens of other accounts, called witnesses, and compares the results. The package comment
+// An outage check decides whether a rejected refresh token means that the user was removed or that the provider has an
+// outage. It renews the tokens of other accounts, called canaries, and compares the results. The package comment
 // describes the protocol.
 
-// minWitnesses is the minimum number of other accounts whose tokens are renewed to check that the identity provider
+// minCanaries is the minimum number of other accounts whose tokens are renewed to check that the identity provider
 // works, if that many exist. If at least this many accounts are rejected and they outnumber the successful ones, an
 // outage is assumed, because the provider may have served the successful ones from a cache.
-const minWitnesses = 3
+const minCanaries = 3
 
-// maxFailedWitnesses is the number of failed renewals after which the leader stops testing the identity provider with
+// maxFailedCanaries is the number of failed renewals after which the leader stops testing the identity provider with
 // other accounts' tokens, if most of them fail. Otherwise one rejection would make it query a struggling provider for
 // the whole team, and mark every account as unconfirmed.
-const maxFailedWitnesses = 16
+const maxFailedCanaries = 16
 
-// outageCheck decides whether rejected SSO refresh tokens mean removed users or a provider outage, by renewing the tokens
-// of other accounts (witnesses). It is not replicated, so a new leader starts its own inquiry.
+// outageCheck decides whether rejected SSO refresh tokens mean removed users or a provider outage, by renewing the
+// tokens of other accounts (canaries). It is not replicated, so a new leader starts its own outage check.
 type outageCheck struct {
-	isNeeded bool // a token has been rejected since the last inquiry began
-	// nextAt is the earliest time at which a repeated rejection may start another inquiry.
+	isNeeded bool // a token has been rejected since the last outage check began
+	// nextAt is the earliest time at which a repeated rejection may start another outage check.
 	nextAt time.Duration
-	// afterID is the ID of the last renewal request before the inquiry began. Only later requests count as evidence. It
-	// is 0 if no inquiry is open.
+	// afterID is the ID of the last renewal request before the outage check began. Only later requests count as
+	// evidence. It is 0 if no outage check is open.
 	afterID uint64
-	// renewedAccounts lists the accounts whose tokens were renewed successfully during the inquiry, sorted.
+	// renewedAccounts lists the accounts whose tokens were renewed successfully during the outage check, sorted.
 	renewedAccounts []chat.UID
-	lastOutageAt    int64 // cluster time at which an inquiry last found an outage
+	lastOutageAt    int64 // cluster time at which an outage check last found an outage
 	lastAdvancedAt  time.Duration
 
-	failedTokens int // number of tokens that have started to fail since the inquiry began
+	failedTokens int // number of tokens that have started to fail since the outage check began
 	// unansweredTokens is how many of the failing tokens got no response from the provider.
 	unansweredTokens int
-	wasInconclusive  bool // the last inquiry did not show that the provider works
+	wasInconclusive  bool // the last outage check did not show that the provider works
 }
 
-// noteFirstFailure counts the failure of a token that had worked until now.
-func (q *outageCheck) noteFirstFailure(f chat.TokenFailure) {
+// recordFirstFailure counts the failure of a token that had worked until now.
+func (q *outageCheck) recordFirstFailure(f chat.TokenFailure) {
 	q.failedTokens++
 	if !f.IsRejection() {
 		q.unansweredTokens++
@@ -53,7 +53,7 @@ func (q *outageCheck) noteFirstFailure(f chat.TokenFailure) {
 // isFutile reports whether so many renewals have failed that trying more accounts' tokens would only add to the
 // identity provider's load.
 func (q *outageCheck) isFutile() bool {
-	return q.failedTokens > len(q.renewedAccounts) && (q.failedTokens >= maxFailedWitnesses || q.unansweredTokens >= minWitnesses)
+	return q.failedTokens > len(q.renewedAccounts) && (q.failedTokens >= maxFailedCanaries || q.unansweredTokens >= minCanaries)
 }
 
 // tokenFailures is a job's record of the failed renewals of its token.
@@ -80,7 +80,7 @@ func (r *Refresher) recordFailure(h Host, j *refreshJob, in RefreshDone) bool {
 	d.finalAfterID = 0
 	d.retryAt = j.nextActionAt
 	if was.since == 0 && !j.token.IsSuperseded {
-		r.inquiry.noteFirstFailure(d.failure)
+		r.outageCheck.recordFirstFailure(d.failure)
 	}
 	if !d.failure.IsRejection() {
 		return false
@@ -101,23 +101,23 @@ func (r *Refresher) recordFailure(h Host, j *refreshJob, in RefreshDone) bool {
 		r.scheduleFinalAttempt(j) // this request predates the proof that the provider works
 		return false
 	}
-	switch q := &r.inquiry; {
+	switch q := &r.outageCheck; {
 	case t.IsSuperseded:
 	case was.refusedID == 0 && !q.wasInconclusive:
 		q.isNeeded = true
 		q.nextAt = 0
 	case q.wasInconclusive || r.mayFinalise(h, j):
-		// Start an inquiry only in these cases. Otherwise, renewing other accounts' tokens could not decide anything
-		// about this one.
+		// Start an outage check only in these cases. Otherwise, renewing other accounts' tokens could not decide
+		// anything about this one.
 		q.isNeeded = true
 	}
 	return false
 }
 
-// noteSuccess records a successful renewal. It is evidence that the identity provider works, both for the open inquiry
-// and for the account's other tokens.
-func (r *Refresher) noteSuccess(h Host, j *refreshJob, id uint64) {
-	q := &r.inquiry
+// recordSuccess records a successful renewal. It is evidence that the identity provider works, both for the open outage
+// check and for the account's other tokens.
+func (r *Refresher) recordSuccess(h Host, j *refreshJob, id uint64) {
+	q := &r.outageCheck
 	account := j.token.Account
 	j.failures = tokenFailures{}
 	if i, found := slices.BinarySearch(q.renewedAccounts, account); !found && q.afterID != 0 && id > q.afterID {
@@ -139,12 +139,12 @@ func (r *Refresher) mayFinalise(h Host, j *refreshJob) bool {
 	expires := j.token.Expires
 	expiresSoon := expires != 0 && time.Duration(expires-h.ClusterNow()) <= 2*retryPause(h.Chat().Provider())
 	needsNoTime := d.failure >= chat.TokenInvalid || (d.failure.IsRejection() && expiresSoon)
-	return (needsNoTime && d.refusedSince > r.inquiry.lastOutageAt) || r.rejectedForInterval(h, d)
+	return (needsNoTime && d.refusedSince > r.outageCheck.lastOutageAt) || r.rejectedForInterval(h, d)
 }
 
 // rejectedForInterval reports whether a token has been rejected for a whole refresh interval without an outage.
 func (r *Refresher) rejectedForInterval(h Host, d tokenFailures) bool {
-	from := max(d.refusedSince, r.inquiry.lastOutageAt)
+	from := max(d.refusedSince, r.outageCheck.lastOutageAt)
 	return d.failure.IsRejection() && h.ClusterNow()-from >= h.Chat().Provider().RefreshNs()
 }
 
@@ -158,10 +158,10 @@ func (r *Refresher) scheduleFinalAttempt(j *refreshJob) {
 	}
 }
 
-// advanceInquiry advances the check of whether rejected tokens are due to a provider outage. It starts the check,
+// advanceOutageCheck advances the check of whether rejected tokens are due to a provider outage. It starts the check,
 // schedules early renewals of other accounts' tokens, or concludes it. The jobs must have been updated by findDue.
-func (r *Refresher) advanceInquiry(h Host) {
-	q := &r.inquiry
+func (r *Refresher) advanceOutageCheck(h Host) {
+	q := &r.outageCheck
 	pause := retryPause(h.Chat().Provider())
 	// Another server has probably been the leader in the meantime, so the evidence is stale.
 	if h.Now()-q.lastAdvancedAt > 2*pause {
@@ -181,14 +181,14 @@ func (r *Refresher) advanceInquiry(h Host) {
 	}
 	if q.afterID != 0 {
 		c := r.countAccounts(h)
-		missing := max(c.refused, minWitnesses) - len(q.renewedAccounts)
+		missing := max(c.refused, minCanaries) - len(q.renewedAccounts)
 		if q.isFutile() {
 			q.nextAt = h.Now() + pause
 		} else if c.refused > 0 && missing > 0 && c.renewing+len(c.idle) > 0 {
-			r.renewWitnesses(c.idle, min(missing, h.Limits().Refreshes)-c.renewing)
+			r.renewCanaries(c.idle, min(missing, h.Limits().Refreshes)-c.renewing)
 			return
 		}
-		r.concludeInquiry(h, c)
+		r.concludeOutageCheck(h, c)
 	}
 	if q.isNeeded {
 		r.nextRoundAt = min(r.nextRoundAt, max(q.nextAt, h.Now()+minRoundGap))
@@ -213,7 +213,7 @@ func (r *Refresher) countAccounts(h Host) (c accountCounts) {
 		}
 		c.all++
 		i, hasJob := slices.BinarySearchFunc(r.jobs, refreshJob{token: t}, compareJobs)
-		switch _, renewed := slices.BinarySearch(r.inquiry.renewedAccounts, t.Account); {
+		switch _, renewed := slices.BinarySearch(r.outageCheck.renewedAccounts, t.Account); {
 		case hasJob && r.jobs[i].failures.refusedSince != 0:
 			c.refused++
 		case renewed:
@@ -226,9 +226,9 @@ func (r *Refresher) countAccounts(h Host) (c accountCounts) {
 	return c
 }
 
-// renewWitnesses schedules early renewals for up to n tokens, to test whether the identity provider works. It chooses
+// renewCanaries schedules early renewals for up to n tokens, to test whether the identity provider works. It chooses
 // the tokens that are due soonest.
-func (r *Refresher) renewWitnesses(idle []chat.RefreshToken, n int) {
+func (r *Refresher) renewCanaries(idle []chat.RefreshToken, n int) {
 	slices.SortStableFunc(idle, func(a, b chat.RefreshToken) int { return cmp.Compare(a.Due, b.Due) })
 	for _, t := range idle[:max(0, min(n, len(idle)))] {
 		r.jobs = append(r.jobs, refreshJob{token: t})
@@ -236,11 +236,11 @@ func (r *Refresher) renewWitnesses(idle []chat.RefreshToken, n int) {
 	slices.SortFunc(r.jobs, compareJobs)
 }
 
-// concludeInquiry ends an inquiry. If the provider works, it schedules a final attempt for the tokens that were
-// rejected before the inquiry began.
-func (r *Refresher) concludeInquiry(h Host, c accountCounts) {
-	q := &r.inquiry
-	outnumbered := c.refused >= minWitnesses && c.refused > len(q.renewedAccounts)
+// concludeOutageCheck ends an outage check. If the provider works, it schedules a final attempt for the tokens that
+// were rejected before the outage check began.
+func (r *Refresher) concludeOutageCheck(h Host, c accountCounts) {
+	q := &r.outageCheck
+	outnumbered := c.refused >= minCanaries && c.refused > len(q.renewedAccounts)
 	works := len(q.renewedAccounts) > 0 && !outnumbered
 	if !works && c.refused > 1 {
 		q.lastOutageAt = h.ClusterNow()
