@@ -77,7 +77,7 @@ func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageR
 func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 	r := s.room(Where{ID: c.Room})
 	user := s.recipient(c.Owner)
-	if at.Level >= Level13 && c.Owner != "" && r.isAdoptableBy(user) {
+	if at.Level >= levelRoomAdoption && c.Owner != "" && r.isAdoptableBy(user) {
 		return s.adoptRoom(at, r, user, out)
 	}
 	switch appoints := c.Owner != ""; {

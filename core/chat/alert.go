@@ -123,7 +123,7 @@ func (s *State) createAlerts(msg *Message, out *Outcome) {
 			accounts = append(accounts, v.viewer.uid)
 		}
 	}
-	if len(accounts) > 1 && s.level >= Upkeep {
+	if len(accounts) > 1 && s.level >= levelSharedAlerts {
 		slices.Sort(accounts)
 		s.shareAlert(msg.Index, accounts)
 	}

@@ -21,7 +21,7 @@ type Action struct {
 // record appends a command to the audit log if Audit describes it. Background commands are omitted.
 func record(at Stamp, by string, cmd Command, out *Outcome) {
 	text := Audit(cmd, out)
-	if at.Level < Teams || text == "" || cmd.info().Background {
+	if at.Level < levelAuditLog || text == "" || cmd.info().Background {
 		return
 	}
 	r := numberRow(actionTable, at.Index, uint64(at.Date))
@@ -62,7 +62,7 @@ var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: 
 
 // actorName returns the name under which the audit log records a device's command.
 func (s *State) actorName(x execution) string {
-	if s.level >= Level13 && x.device != nil { // a bot's command may have paused that bot
+	if s.level >= levelRevocation && x.device != nil { // a bot's command may have paused that bot
 		return x.caller().name
 	}
 	return s.Whoami(x.id).Name

@@ -53,13 +53,13 @@ func checkBackupRecipient(value string) error {
 
 func (s *State) setBackupRecipient(x execution, value string) Code {
 	switch {
-	case x.at.Level < Upkeep:
+	case x.at.Level < levelBackupEncryption:
 		return BadSetting
 	case x.device != nil:
 		return NotAllowed
 	case checkBackupRecipient(value) != nil, value == "off" && s.settings.ContinuousBackup:
 		return BadSetting
-	case x.at.Level < Level14 && strings.Contains(value, postQuantumPrefix):
+	case x.at.Level < LevelPostQuantumKeys && strings.Contains(value, postQuantumPrefix):
 		return BadSetting
 	case value == "off":
 		value = ""

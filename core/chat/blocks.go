@@ -207,7 +207,7 @@ func dropBlocks(s *State, msg *Message, out *Outcome) {
 // MayHaveBlocks reports whether a message's author is or was a bot. Readers can skip BlocksRanges for other messages.
 func (s *State) MayHaveBlocks(msg *Message) bool {
 	p := s.program(msg.Author)
-	return s.level >= Level13 && p != nil && !p.account.isLabel()
+	return s.level >= levelInteractions && p != nil && !p.account.isLabel()
 }
 
 // LongestBlocks returns the size of the blocks that a read must expect with each message.

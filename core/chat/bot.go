@@ -135,12 +135,12 @@ func (s *State) recordTokenHolder(x execution, bot *program) {
 	holder := cmp.Or(x.by(), bot.account.uid)
 	switch caller := s.program(x.by()); {
 	case caller == nil:
-	case s.level < Level13:
+	case s.level < levelRevocation:
 		holder = cmp.Or(caller.responsible, holder)
 	case s.descendsFrom(caller, bot):
 		return // two bots that held each other's tokens would escape the revocation of their real holder
 	}
-	if x.at.Level >= Upkeep {
+	if x.at.Level >= levelTokenHolders {
 		s.setResponsibleUser(bot, holder)
 	}
 }

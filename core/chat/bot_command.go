@@ -30,7 +30,7 @@ func (s *State) UploaderOf(hash InviteHash) (UID, Code) {
 
 func (s *State) isUploadingHook(uid UID) bool {
 	p := s.program(uid)
-	return s.level >= Level13 && p != nil && p.isHook() && s.pauseOf(uid) == 0
+	return s.level >= levelHookUploads && p != nil && p.isHook() && s.pauseOf(uid) == 0
 }
 
 // InnerCommand decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the
@@ -47,17 +47,17 @@ func isBotCommand(cmd Command, level uint8) bool {
 	case Send, Edit, Unsend, React:
 		return true
 	case Schedule:
-		return level >= Level10 && c.Kind == ScheduledMessage
+		return level >= levelScheduling && c.Kind == ScheduledMessage
 	case ChangeScheduled, ManageScheduled:
-		return level >= Level10
+		return level >= levelScheduling
 	case HandleInteraction:
-		return level >= Level13
+		return level >= levelInteractions
 	case Pin:
-		return level >= Level9
+		return level >= levelBotRoomCommands
 	case ChangeUserGroup:
-		return level >= Level10
+		return level >= LevelUserGroups
 	case ChangeRoom:
-		return c.Op == JoinRoom || (level >= Level9 && c.Op != RemoveMember && c.Op != SetMemberRole)
+		return c.Op == JoinRoom || (level >= levelBotRoomCommands && c.Op != RemoveMember && c.Op != SetMemberRole)
 	}
 	return false
 }

@@ -38,7 +38,7 @@ type writingDay struct {
 // an account at its limit can still delete messages, leave rooms and archive them. Other limits bound what those
 // commands store. The exception is an invitation to a private room (see announcementCost).
 func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
-	if at.Level < Teams || info.Rate != Writing || s.settings.SendPerSec == 0 {
+	if at.Level < levelDailyLimit || info.Rate != Writing || s.settings.SendPerSec == 0 {
 		return 0
 	}
 	if c, ok := cmd.(ChangeRoom); info.Bytes == 0 && !(ok && c.Op == SetTopic) { // removing a topic posts a notice

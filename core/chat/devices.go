@@ -98,7 +98,7 @@ func (c EndDevices) apply(s *State, x execution) {
 			s.endDevice(x.at, d, x.signOutActor(a), x.out)
 		}
 	}
-	revokes := len(x.out.Closed) > 0 || (c.All && s.level >= Level13)
+	revokes := len(x.out.Closed) > 0 || (c.All && s.level >= levelRevocation)
 	if a.uid != x.by() && revokes {
 		x.out.Name = a.name
 	}
@@ -167,7 +167,7 @@ func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
 // nothing below feature level 13.
 func (s *State) endOtherDevices(x execution, a *account, by string) {
 	for _, d := range slices.Clone(a.devices) {
-		if d.id != x.id && s.level >= Level13 {
+		if d.id != x.id && s.level >= levelRevocation {
 			s.endDevice(x.at, d, by, x.out)
 		}
 	}

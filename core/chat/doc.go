@@ -31,7 +31,8 @@
 // The framework applies entries and defines how commands are described and encoded. It accesses commands only through
 // the list in command.go.
 //
-//	doc.go state.go types.go outcome.go command.go encode.go decode.go level.go operator.go
+//	doc.go state.go types.go outcome.go command.go encode.go decode.go level.go level_rules.go
+//	operator.go
 //
 // Storage converts the state to rows and back. It accesses the tables of later features through the list in tables.go.
 //

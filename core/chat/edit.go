@@ -122,12 +122,12 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		})
 	if msg.Unsent() {
 		s.unsend(x, v, msg)
-	} else if at.Level >= Teams {
+	} else if at.Level >= LevelErasure {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
 	}
-	if at.Level >= Teams {
+	if at.Level >= LevelErasure {
 		s.noteErasure(at)
-	} else if s.level >= Teams {
+	} else if s.level >= LevelErasure {
 		// This edit was proposed before the feature level was raised to Teams. The background pass that blanks old
 		// message texts started then and may miss it, so start another.
 		s.startBlankingWalk(at)
@@ -136,7 +136,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	saveBlocks(s, at, &msg, out)
 	v.thread.edited = true
 	var mentions []mentionChange
-	if v.room != nil && (msg.Unsent() || at.Level >= Teams) {
+	if v.room != nil && (msg.Unsent() || at.Level >= levelMentionLists) {
 		mentions = s.reviseMentions(at, v.room, v.viewer, &msg, x.evidence.userGroups(), out)
 	} else if v.room == nil {
 		mentionPartner(s, at, v, &msg, x.evidence.userGroups(), out)
@@ -158,7 +158,7 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 	s.removeFilesOf(msg.Index, x.out)
 	u := unsent{msg.Index, msg.Time}
-	if x.at.Level >= Teams {
+	if x.at.Level >= LevelErasure {
 		u.time = x.at.Time
 		sub := s.targetFromEvidence(v, x.evidence)
 		sub.reactions = nil
@@ -220,13 +220,13 @@ func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Cod
 }
 
 func (s *State) ignoresEditWindow(at Stamp, author *account, unsend bool) bool {
-	if author.program && at.Level >= Level13 { // or a bot could never remove its old buttons
+	if author.program && at.Level >= levelInteractions { // or a bot could never remove its old buttons
 		return true
 	}
 	if unsend {
-		return s.settings.UnsendAlways && at.Level >= Teams
+		return s.settings.UnsendAlways && at.Level >= levelUnsendAlways
 	}
-	return s.settings.EditAlways && at.Level >= Upkeep
+	return s.settings.EditAlways && at.Level >= levelEditAlways
 }
 
 // refuseEvidence returns an error code unless the leader attached message seq to the log entry and that message has not
@@ -260,7 +260,7 @@ func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentio
 		for _, m := range v.room.members {
 			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
 				own := e.datedFor(m.account, at)
-				own.NewMention = at.Level >= Level13 && m.account.program && isNewMention(mentions, m, msg.Seq)
+				own.NewMention = at.Level >= levelEditMentionEvents && m.account.program && isNewMention(mentions, m, msg.Seq)
 				s.tell(m.account, own, out)
 			}
 		}
@@ -281,7 +281,7 @@ func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentio
 
 // datedFor adds the date to a bot's edit event, because its backlog setting applies to the age of the edit.
 func (e Event) datedFor(reader *account, at Stamp) Event {
-	if at.Level >= Level13 && reader.program {
+	if at.Level >= levelBotBacklog && reader.program {
 		e.Date = at.Date
 	}
 	return e

@@ -341,7 +341,7 @@ func (s *State) loadErasure(v []row.Value) error {
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	salvagedAtTeams((*State).loadErasure)(m, rows)
-	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || (s.level >= Teams && s.anyEdited())
+	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || (s.level >= LevelErasure && s.anyEdited())
 	if needed && (m.rebuiltMessage || s.erasure.last == 0) {
 		s.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})
 	}

@@ -58,7 +58,7 @@ func (EraseUser) audit(out *Outcome) string {
 // reminder. The placeholder for a lost message also has no author, and below feature level 10 it must be treated
 // as older servers treat it.
 func (s *State) erasureOwner(msg *Message) UID {
-	if msg.Author != 0 || s.level < Level10 {
+	if msg.Author != 0 || s.level < levelScheduling {
 		return msg.Author
 	}
 	if c := s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {

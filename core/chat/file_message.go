@@ -98,7 +98,7 @@ func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 	}
 	for i, f := range list {
 		s.changeFile(f, out, func() {
-			if s.level < Level9 || !s.IsProgram(f.owner) {
+			if s.level < levelBotFileKeys || !s.IsProgram(f.owner) {
 				f.upload = 0
 			}
 			f.use = inMessage

@@ -34,7 +34,7 @@ func (s *State) roomsNamed(list string) (rooms []*room, unknown string) {
 // endMemberAccess takes from a member who is about to become a guest what a guest would never have been given: the
 // rooms that nobody chose, the shared invites and the tokens. Group DMs stay, because their members chose each other.
 func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
-	if s.level < Level13 {
+	if s.level < levelRevocation {
 		return
 	}
 	s.credentials().revoke(x, revocation{event: OnGuestRole, account: a})
@@ -58,7 +58,7 @@ func (s *State) checkGuests() error {
 // isGuestOf reports whether this room member is a guest whom the given account invited, and may therefore remove. The
 // membership may be nil.
 func (m *membership) isGuestOf(a *account, level uint8) bool {
-	if level < Upkeep || m == nil {
+	if level < levelGuestControls || m == nil {
 		return false
 	}
 	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
@@ -67,7 +67,7 @@ func (m *membership) isGuestOf(a *account, level uint8) bool {
 // publishGuestCount pushes the room's summary to its members when the number of guests has changed. Public rooms post
 // no notice for that, and users need to know before they write.
 func (r *room) publishGuestCount(at Stamp, before int, out *Outcome) {
-	if at.Level < Upkeep || r.guests == before || out.Message != nil {
+	if at.Level < levelGuestControls || r.guests == before || out.Message != nil {
 		return
 	}
 	for _, m := range r.members {
@@ -89,7 +89,7 @@ const maxGuestUploads = 1000
 // it.
 func (s *State) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, Result) {
 	most := s.settings.GuestDailyFiles
-	if at.Level < Upkeep || most == 0 || owner == 0 || !s.IsGuest(owner) {
+	if at.Level < levelGuestControls || most == 0 || owner == 0 || !s.IsGuest(owner) {
 		return writingDay{}, Result{}
 	}
 	day := s.currentDailyUsage(owner|uploadUsageBit, at.Time)

@@ -126,7 +126,7 @@ func (c BeginImport) apply(s *State, x execution) {
 		x.out.Result.Conversation = known.id
 	case !validSource(c.Source):
 		x.out.Result.Code = BadImport
-	case !validRoomName(c.Name, Teams):
+	case !validRoomName(c.Name, levelLongRoomNames):
 		x.out.Result.Code = BadName
 	case direct && !s.canBeMembers(c.Pair[:]...):
 		x.out.Result.Code = NoSuchUser

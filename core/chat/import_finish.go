@@ -61,7 +61,7 @@ func (c FinishImport) apply(s *State, x execution) {
 }
 
 func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome) Result {
-	if !validRoomName(c.Name, Teams) {
+	if !validRoomName(c.Name, levelLongRoomNames) {
 		return Result{Code: BadName}
 	}
 	if code := refuseTopic(c.Topic); code != OK {

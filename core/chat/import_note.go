@@ -69,7 +69,7 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 // noteDeletedRoom stores a note that tells importers that a room was deleted. Deleting an unfinished import only
 // abandons it, and leaves no note.
 func (s *State) noteDeletedRoom(at Stamp, r *room) {
-	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= Upkeep {
+	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= levelDeletedRoomNotes {
 		s.touchRow(importNoteTable,
 			rowKey{s.putImportNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
 	}

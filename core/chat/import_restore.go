@@ -299,7 +299,7 @@ func (s *State) loadRestoredMember(v []row.Value) error {
 	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
 	earlier := uint64(v[3].Int)
 	isRestored := lookup(s.imports.restored, ConversationID(v[0].Int), compareRestored) != nil
-	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= Level13)
+	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= levelLimitedHistory)
 	if !mayHaveRow || m.joined != uint64(v[2].Int) || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)
 	}

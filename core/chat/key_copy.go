@@ -47,14 +47,14 @@ func (c keyCopy) salvage(m *mender, keys []row.Row) {
 }
 
 func (c keyCopy) put(at Stamp, msg *Message, out *Outcome) {
-	if at.Level >= Level11 {
+	if at.Level >= levelKeyCopies {
 		key := numberRow(c.keys, uint64(msg.Conversation), msg.Seq, msg.Index)
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: key})
 	}
 }
 
 func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
-	if s.level >= Level11 {
+	if s.level >= levelKeyCopies {
 		s.deleteRow(c.keys, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 	}
 }
@@ -62,7 +62,7 @@ func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
 // sweepCounterpart completes the deletion of an erased row by also deleting its duplicated key, or the other way round.
 // The deletion command does not list that counterpart if the leader's store has lost it.
 func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
-	if s.level < Level11 {
+	if s.level < levelKeyCopies {
 		return
 	}
 	for _, c := range keyCopies {

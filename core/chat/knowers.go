@@ -113,7 +113,7 @@ func (cs credentials) store(v knowledge, list []knower) {
 
 // setKnowers replaces the knowers of a credential. It does nothing below feature level 14.
 func (cs credentials) setKnowers(c credential, list ...knower) {
-	if cs.s.level >= Level14 {
+	if cs.s.level >= LevelRevocationTable {
 		cs.store(knowledge{prefix: c.key()[0], id: c.id, device: c.device}, list)
 	}
 }
@@ -148,7 +148,7 @@ func (cs credentials) recordUse(x execution, a *account, id uint64) {
 	caller := cs.callerAs(x, a.uid)
 	passkey := a.credential(PasskeyCredential, id)
 	switch others := cs.knowersOf(passkey); {
-	case cs.s.level < Level14:
+	case cs.s.level < LevelRevocationTable:
 		cs.s.recordCredentialDevice(x, a, id)
 	case id == addressID:
 		cs.setKnowers(a.credential(AddressCredential, id), caller...)

@@ -91,19 +91,19 @@ func (Raise) decode(r *reader) Command {
 
 func (c Raise) apply(s *State, x execution) {
 	before := s.level
-	if before < Level10 && c.Level >= Level10 {
+	if before < levelLegacyBotOptions && c.Level >= levelLegacyBotOptions {
 		s.botOptions.storeLegacy(s, c)
 	}
-	s.raise(x.at, min(c.Level, Level13))
+	s.raise(x.at, min(c.Level, levelRevocation))
 	// Administrators who were demoted below level 9 may still be members of WarningRoom.
-	if before < Level9 {
+	if before < levelWarningsForAdmins {
 		s.dismissFromWarningRooms(x)
 	}
-	if before < Level13 && c.Level >= Level13 {
+	if before < levelRevocation && c.Level >= levelRevocation {
 		s.pauseAbandoned(x)
 	}
 	s.raise(x.at, c.Level)
-	if before < Level14 && c.Level >= Level14 {
+	if before < LevelRevocationTable && c.Level >= LevelRevocationTable {
 		s.credentials().recordEarlier()
 	}
 }
@@ -117,10 +117,10 @@ func (s *State) raise(at Stamp, level uint8) {
 	}
 	// From feature level Teams on, edited and deleted text must be erased from the servers' files, so start blanking
 	// what earlier levels left there.
-	if level >= Teams && s.level < Teams && s.anyEdited() {
+	if level >= LevelErasure && s.level < LevelErasure && s.anyEdited() {
 		s.startBlankingWalk(at)
 	}
-	if level >= Level11 && s.level < Level11 {
+	if level >= levelThreadIndex && s.level < levelThreadIndex {
 		s.ThreadIndex().startBacklog()
 	}
 	if level > s.Level() {

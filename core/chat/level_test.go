@@ -1,7 +1,11 @@
 package chat
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/core/row"
@@ -62,4 +66,27 @@ func TestTheLevelIsKept(t *testing.T) {
 		t.Error("a state of a later version is loaded")
 	}
 	equal(t, "stored level without rows", StoredLevel([]row.Row{}), FirstLevel)
+}
+
+// A guard compares a level with a constant from level_rules.go. Files from 0.1 are exempt.
+func TestGuardsNameTheirRule(t *testing.T) {
+	numbered := regexp.MustCompile(`.*(<|<=|>|>=|==|!=) (Teams|Upkeep|Level\d+)\b.*`)
+	equal(t, "a planted guard is found", numbered.MatchString("if at.Level < Level13 {"), true)
+	exempt, err := os.ReadFile("../../.ci/old-files.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, _ := filepath.Glob("*.go") // the pattern is valid
+	for _, name := range files {
+		if strings.HasSuffix(name, "_test.go") || slices.Contains(strings.Fields(string(exempt)), "core/chat/"+name) {
+			continue
+		}
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range numbered.FindAllString(string(source), -1) {
+			t.Errorf("%s: name the rule in level_rules.go: %s", name, strings.TrimSpace(line))
+		}
+	}
 }

@@ -46,7 +46,7 @@ const (
 // called for each client command and each entry that produces events, before the result is published. at.Date is 0
 // unless a client submitted the entry. sum is the checksum of the log up to the entry.
 func (s *State) RecordInLogSummary(at Stamp, term, sum uint64) {
-	if s.Level() < Teams {
+	if s.Level() < levelLogSummary {
 		return
 	}
 	next := stretch{first: at.Index, last: at.Index, term: term, sum: sum}

@@ -44,7 +44,7 @@ func mentionOffsets(body string, level uint8) func(yield func(int, string) bool)
 			}
 			name := body[at+1 : end]
 			short := strings.TrimRight(name, ".-_")
-			isName := short != "" && (level < Level9 || !ContinuesWord(body[end:]))
+			isName := short != "" && (level < levelWholeWordMentions || !ContinuesWord(body[end:]))
 			if isName && (!yield(at+1, name) || (short != name && !yield(at+1, short))) {
 				return
 			}
@@ -69,7 +69,7 @@ func codeOrLinkLength(body string, at int, level uint8) int {
 		before = body[at-1]
 	}
 	switch {
-	case level < Teams:
+	case level < levelMentionsSkipCode:
 	case rest[0] == '`':
 		return codeLength(rest)
 	case rest[0] == '[':

@@ -25,7 +25,7 @@ const (
 func MentionScopeOf(body string) MentionScope { return reachOf(body, NewestLevel) }
 
 func reachOf(body string, level uint8) (reach MentionScope) {
-	if level < Teams {
+	if level < levelRoomMentions {
 		return ScopeNamed
 	}
 	for name := range mentionedNames(body, level) {
@@ -61,7 +61,7 @@ func (s *State) reachedMembers(out *Outcome) int {
 	if msg == nil || msg.Notice || s.roomByID(msg.Conversation) == nil {
 		return 0
 	}
-	if reachOf(msg.Body, max(s.level, Teams)) == ScopeNamed && len(out.Mentions.userGroups()) == 0 {
+	if reachOf(msg.Body, max(s.level, levelRoomMentions)) == ScopeNamed && len(out.Mentions.userGroups()) == 0 {
 		return 0
 	}
 	return len(s.roomByID(msg.Conversation).members)
@@ -71,7 +71,7 @@ func (s *State) reachedMembers(out *Outcome) int {
 func (s *State) mentionQuoted(x execution) {
 	msg := x.out.Message
 	quoted := x.evidence.Message
-	if x.at.Level < Teams || msg == nil || quoted == nil {
+	if x.at.Level < levelMentionLists || msg == nil || quoted == nil {
 		return
 	}
 	answersQuoted := quoted.Conversation == msg.Conversation && quoted.Seq == msg.ReplyTo
@@ -89,12 +89,12 @@ func (s *State) mentionQuoted(x execution) {
 // message quotes another or uses @here.
 func keepsMentions(msg *Message, level uint8) bool {
 	quotes := msg.ReplyTo != 0 && msg.Placement == InConversation
-	return level >= Teams && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ScopeOnline)
+	return level >= levelMentionLists && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ScopeOnline)
 }
 
 // writeMention adds a message to a member's own mention list, or removes it.
 func writeMention(at Stamp, m *membership, msg *Message, mentions bool, out *Outcome) {
-	if at.Level < Teams {
+	if at.Level < levelMentionLists {
 		return
 	}
 	e := row.Effect{Op: row.Delete, Row: numberRow(mentionTable, uint64(m.account.uid), msg.Index)}
@@ -123,7 +123,7 @@ func (s *State) updateMentionLists(at Stamp, msg *Message, changes []mentionChan
 			mentioned = append(mentioned, c.membership)
 		}
 	}
-	shares := at.Level >= Upkeep && len(mentioned) >= s.sizes.ManyMentioned
+	shares := at.Level >= levelSharedMentions && len(mentioned) >= s.sizes.ManyMentioned
 	unshares := !shares && slices.ContainsFunc(changes, func(c mentionChange) bool {
 		return !c.mentioned && c.account.mentionSource(msg.Conversation) != nil
 	})

@@ -135,8 +135,8 @@ func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 			accounts = append(accounts, uint64(c.account.uid))
 		}
 	}
-	isByKeyword := at.Level >= Level13 && len(accounts) > 0
-	if at.Level >= Level10 && (isByKeyword || msg.MayMention()) {
+	isByKeyword := at.Level >= levelKeywords && len(accounts) > 0
+	if at.Level >= levelStoredMentions && (isByKeyword || msg.MayMention()) {
 		saveMentions(at, msg, accounts, groups, out)
 	}
 }
@@ -145,7 +145,7 @@ func saveRoomMentions(at Stamp, msg *Message, changes []mentionChange, groups gr
 // Such a mention is reported and notifies, but is not counted or added to a mention list. For an edit, earlier holds
 // the user groups in the previous text.
 func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMentions, out *Outcome) {
-	if at.Level < Level10 || !containsAtName(msg.Body) {
+	if at.Level < levelStoredMentions || !containsAtName(msg.Body) {
 		return
 	}
 	groups := s.userGroups.mentionedIn(s, at, v, msg.Body, earlier, &out.Result)
@@ -171,7 +171,7 @@ func (t *StoredMentions) add(uid UID, out *Outcome) {
 // dropMentions deletes the row that lists whom an edited or deleted message mentioned, unless the log entry has written
 // a replacement.
 func dropMentions(s *State, msg *Message, out *Outcome) {
-	if s.level >= Level10 && out.Mentions == nil {
+	if s.level >= levelStoredMentions && out.Mentions == nil {
 		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		groupMentionKeys.drop(s, msg, out)
 	}

@@ -43,7 +43,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	s.rewrite(x, v, msg)
 	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
 	s.closeReports(func(r *report) bool {
-		return r.message == msg.Index && (x.at.Level < Level13 || r.isHandledBy(x.at.Level, caller))
+		return r.message == msg.Index && (x.at.Level < levelReportProtection || r.isHandledBy(x.at.Level, caller))
 	})
 	if caller.admin {
 		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)

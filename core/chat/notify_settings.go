@@ -184,7 +184,7 @@ func (c SetNotify) apply(s *State, x execution) {
 // refusal validates the command. next holds the settings that it would result in.
 func (c SetNotify) refusal(x execution, next NotifySettings) Result {
 	known := NotifyPause | NotifyQuiet | NotifyText
-	if x.at.Level >= Level13 {
+	if x.at.Level >= levelKeywords {
 		known |= NotifyKeywords
 	}
 	switch {

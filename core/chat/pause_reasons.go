@@ -145,7 +145,7 @@ func (cs credentials) dropReasons(p *program, matches func(pause) bool) {
 
 // resume ends the pause of a bot or webhook because the caller has decided that its token is safe.
 func (cs credentials) resume(x execution, p *program) {
-	if cs.s.level < Level14 {
+	if cs.s.level < levelPauseReasons {
 		cs.s.endPause(p)
 		return
 	}
@@ -158,7 +158,7 @@ func (cs credentials) resume(x execution, p *program) {
 
 // lift ends the pauses that these events of an account have caused, because the account has access again.
 func (cs credentials) lift(a *account, events ...RevocationEvent) {
-	if cs.s.level < Level14 {
+	if cs.s.level < levelPauseReasons {
 		cs.s.endSuspensionPauses(a)
 		return
 	}

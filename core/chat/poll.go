@@ -111,7 +111,7 @@ func voteEmoji(i int) string {
 // refuseChangedVotes returns an error code if replacing a message's text with body would change what one of its number
 // reactions means. That includes turning a reaction into a vote.
 func (s *State) refuseChangedVotes(x execution, v view, body string) Code {
-	if x.at.Level < Level13 {
+	if x.at.Level < levelPolls {
 		return OK
 	}
 	target := s.targetFromEvidence(v, x.evidence)

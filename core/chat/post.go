@@ -155,7 +155,7 @@ func (c Post) apply(s *State, x execution) {
 	switch answerable := s.byUID(p.quotaKey() &^ hookUsageBit); {
 	case c.Since < p.lastEvictedPost:
 		x.out.Result = Result{Code: Retry}
-	case answerable.suspended && (!p.isHook() || s.level < Level13):
+	case answerable.suspended && (!p.isHook() || s.level < levelRevocation):
 		x.out.Result = Result{Code: Suspended}
 	case s.pauseOf(p.account.uid) != 0:
 		x.out.Result = Result{Code: Paused}

@@ -101,7 +101,7 @@ func (c SetProfile) apply(s *State, x execution) {
 	if c.Parts&ProfileStatus != 0 {
 		p.status = strings.Clone(c.Status)
 	}
-	setsZone := c.Parts&ProfileZone != 0 && x.at.Level >= Level13
+	setsZone := c.Parts&ProfileZone != 0 && x.at.Level >= levelProfileZones
 	if setsZone && (!validZoneName(c.Zone) || x.evidence.UnknownZone) {
 		x.out.Result = Result{Code: BadText, Label: ZoneLabel}
 		return

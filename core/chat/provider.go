@@ -223,7 +223,7 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 			}
 		}
 	}
-	staysRequired := linksMove || (s.level >= Level13 && next.isOn())
+	staysRequired := linksMove || (s.level >= levelSSOStaysRequired && next.isOn())
 	if next.Issuer != was.Issuer && s.settings.RequireProvider && !staysRequired {
 		s.set(x.at, Set{requireProviderName, "optional"}, x.out)
 	}

@@ -25,7 +25,7 @@ func (cs credentials) doubt(x execution, a *account, since int64, kept kindSet) 
 }
 
 func (cs credentials) startDoubt(a *account, since int64) {
-	if cs.s.level >= Level14 {
+	if cs.s.level >= LevelRevocationTable {
 		putRow(cs.s, &cs.s.access.doubts, ssoDoubt{a.uid, since})
 	}
 }

@@ -68,7 +68,7 @@ func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 // announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity
 // needs review.
 func (s *State) announceAdmission(x execution, a *account, who signInTarget) {
-	if s.level < Level9 {
+	if s.level < levelAdmissionReview {
 		return
 	}
 	if who.account == nil {
@@ -101,7 +101,7 @@ func (s *State) reviewReason(a *account, who signInTarget, c Claims) string {
 		return "It may be somebody who is suspended and not linked: " + strings.Join(leavers, ", ") + "."
 	case a.recreated != 0 && !who.invited:
 		return "A deleted account had that name."
-	case s.level >= Level13 && s.numbersDeletedName(a.key) && !who.invited:
+	case s.level >= levelReservedNames && s.numbersDeletedName(a.key) && !who.invited:
 		return "A deleted account had that name, without the number."
 	}
 	return ""

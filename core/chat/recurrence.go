@@ -133,7 +133,7 @@ func (r *reader) repeat() Repeat {
 // appendInterval encodes Interval and Phase at the end of a command that contains this recurrence. It appends nothing
 // if both are zero, so the encoding of older commands is unchanged.
 func (r Repeat) appendInterval(b []byte) []byte {
-	if r.level() < Level11 {
+	if r.Interval == 0 && r.Phase == 0 {
 		return b
 	}
 	return append(b, r.Interval, r.Phase)

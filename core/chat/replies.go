@@ -186,11 +186,13 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 
 // NamedIn returns the @names in a message body, like State.NamedIn, but with the parsing rules that applied below
 // feature level 9.
-func NamedIn(body string) string { return namedIn(body, Teams) }
+func NamedIn(body string) string { return namedIn(body, levelMentionsSkipCode) }
 
 // NamedIn returns the @names in the body of a thread's first message, under the rules of the current feature level. The
 // leader attaches them to a reply as Evidence.Named, so that the mentioned users follow the thread.
-func (s *State) NamedIn(body string) string { return namedIn(body, max(s.level, Teams)) }
+func (s *State) NamedIn(body string) string {
+	return namedIn(body, max(s.level, levelMentionsSkipCode))
+}
 
 func namedIn(body string, level uint8) string {
 	const most = 2000 // bytes

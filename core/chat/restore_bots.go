@@ -105,7 +105,7 @@ func (c *historyComparison) lossSince(deleted *room, uid UID) PauseReason {
 func (c *historyComparison) notePause(p *program, cause PauseReason, change PostBackupChange) {
 	uid := p.account.uid
 	reasons := c.laterReasons(p)
-	if reasons != nil && c.restored.level >= Level14 {
+	if reasons != nil && c.restored.level >= levelPauseReasons {
 		known := c.restored.credentials().reasonsOf(p)
 		missing := slices.DeleteFunc(reasons, func(why pause) bool { return slices.Contains(known, why) })
 		if len(missing) > 0 {
@@ -145,7 +145,7 @@ func (c *historyComparison) compareWatchedBots() {
 		bot := c.restored.program(w.bot)
 		_, isWatched := findRow(c.restored.access.watched, w.key())
 		isSameToken := bot != nil && bot.hash == c.later.program(w.bot).hash
-		if isSameToken && !isWatched && c.restored.level >= Level14 {
+		if isSameToken && !isWatched && c.restored.level >= levelWatchedBots {
 			c.note(PostBackupChange{Kind: PostBackupUnlisted}, RestrictRestore{Op: restrictWatch, Account: w.knower, ID: uint64(w.bot)})
 		}
 	}

@@ -19,8 +19,8 @@ type RestorePlan struct {
 // its state. date is the time of the restore.
 func NewRestorePlan(restored *State, index uint64, timeNs, date int64) *RestorePlan {
 	p := &RestorePlan{state: restored, at: Stamp{Index: index, Time: timeNs, Date: date}}
-	if restored.Level() < Teams { // earlier levels have no audit log and no erasure
-		p.add(Raise{Level: Teams})
+	if restored.Level() < levelAuditLog { // earlier levels have no audit log and no erasure
+		p.add(Raise{Level: levelAuditLog})
 	}
 	return p
 }

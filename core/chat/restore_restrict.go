@@ -112,7 +112,7 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 
 func (c RestrictRestore) pause(s *State, x execution, p *program) {
 	cause := PauseReason(min(c.Value, uint64(PausedByDeparture)))
-	if s.level >= Level14 {
+	if s.level >= levelPauseReasons {
 		reasons := pauseReasons{reasons: c.Text}
 		if !reasons.isWellFormed() {
 			s.credentials().restorePause(x, p, cause)
@@ -175,7 +175,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 			s.changed.blocks = append(s.changed.blocks, [2]UID{a.uid, other.uid})
 		}
 	case restrictWatch:
-		if s.level >= Level14 && s.HasToken(UID(c.ID)) {
+		if s.level >= levelWatchedBots && s.HasToken(UID(c.ID)) {
 			putRow(s, &s.access.watched, watchedBot{UID(c.ID), a.uid})
 		}
 	case restrictSchedule:

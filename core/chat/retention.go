@@ -61,7 +61,7 @@ func (c SetRetention) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= Level13 && s.shortensReported(x.by(), r, c.Seconds) {
+	if x.at.Level >= levelReportProtection && s.shortensReported(x.by(), r, c.Seconds) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}

@@ -100,7 +100,7 @@ func distrustOthers(event RevocationEvent, a *account, caller *device, keep Keep
 func (cs credentials) revoke(x execution, r revocation) { cs.carryOut(x, cs.planIfNeeded(r)) }
 
 func (cs credentials) planIfNeeded(r revocation) revocation {
-	if cs.s.level >= Level14 {
+	if cs.s.level >= LevelRevocationTable {
 		cs.plan(&r)
 	}
 	return r
@@ -251,10 +251,10 @@ func (p *planner) givesLostRight(c credential) bool {
 
 // carryOut takes the steps of a planned revocation.
 func (cs credentials) carryOut(x execution, r revocation) {
-	if cs.s.level == Level13 {
+	if cs.s.level == levelRevocation {
 		cs.s.revokeAtLevel13(x, r)
 	}
-	if cs.s.level < Level14 {
+	if cs.s.level < LevelRevocationTable {
 		return
 	}
 	// A pending confirmation or emailed reset link is short-lived, and isn't tied to a device.
@@ -344,7 +344,7 @@ func (cs credentials) revokeToken(x execution, bot *program) {
 func (cs credentials) noteRoomLoss(x execution, a *account, room *room, isForced bool) {
 	r := revocation{event: OnRoomLoss, account: a, room: room, sparesOthersInvites: !isForced}
 	switch {
-	case cs.s.level < Level14:
+	case cs.s.level < LevelRevocationTable:
 		cs.carryOut(x, r)
 	case room.key != WarningRoom && (room.private || a.isGuest()): // access to WarningRoom ends with a demotion
 		cs.s.access.roomLosses = append(cs.s.access.roomLosses, r)

@@ -112,7 +112,7 @@ func (s *State) pauseWhere(x execution, cause PauseReason, matches func(*program
 
 // pause stops a bot or webhook, and everything that was created with a bot's token.
 func (s *State) pause(x execution, p *program, cause PauseReason) {
-	if s.level >= Level14 { // a restore or a salvage
+	if s.level >= LevelRevocationTable { // a restore or a salvage
 		s.credentials().restorePause(x, p, cause)
 	} else {
 		s.pauseTree(x, p, p, cause)
@@ -222,7 +222,7 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 		switch {
 		case p.isHook() && c.EndHooks:
 			s.endHooks(func(other *program) bool { return other == p })
-		case p.isHook() && !c.KeepHooks && s.level >= Level13:
+		case p.isHook() && !c.KeepHooks && s.level >= levelRevocation:
 			s.pause(x, p, PausedByDeparture)
 			if successor != nil && notices < s.sizes.NamedPrograms {
 				notices++
@@ -251,7 +251,7 @@ func (s *State) handoverNotice(hook *program, successor *account) string {
 
 // endSharedInvites revokes the invites that a user who loses access may know.
 func (s *State) endSharedInvites(a *account) {
-	for i := len(s.invites) - 1; i >= 0 && s.level == Level13; i-- {
+	for i := len(s.invites) - 1; i >= 0 && s.level == levelRevocation; i-- {
 		if s.mayKnow(a, &s.invites[i]) {
 			s.revokeInvite(i)
 		}
@@ -261,7 +261,7 @@ func (s *State) endSharedInvites(a *account) {
 // announceSharedInvites tells the administrators that shared invites are about to be revoked, for a departure that none
 // of them has caused.
 func (s *State) announceSharedInvites(x execution, a *account) {
-	if s.level == Level13 && len(s.sharedInvites(a, x.at.Time)) > 0 {
+	if s.level == levelRevocation && len(s.sharedInvites(a, x.at.Time)) > 0 {
 		s.Schedules().queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
 			"because a user who may know them was removed at the identity provider. Create a new one with `parley invite --uses N`.")
 	}

@@ -9,7 +9,7 @@ const maxSignalledMembers = 200
 
 // signalRole tells an account and all administrators that the account's role has changed.
 func (s *State) signalRole(at Stamp, changed *account, out *Outcome) {
-	if at.Level < Level13 {
+	if at.Level < levelRoleSignals {
 		return
 	}
 	for _, a := range s.byKey {
@@ -21,7 +21,7 @@ func (s *State) signalRole(at Stamp, changed *account, out *Outcome) {
 
 // signalOwners tells a room's members that one of them has become or ceased to be an owner.
 func (s *State) signalOwners(at Stamp, r *room, changed *membership, out *Outcome) {
-	if at.Level < Level13 {
+	if at.Level < levelRoleSignals {
 		return
 	}
 	for _, m := range r.members {

@@ -128,7 +128,7 @@ func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s
 // countsAsOwner reports whether a member is an effective owner of the room. From feature level Upkeep on, an owner does
 // not count while suspended.
 func (s *State) countsAsOwner(m *membership) bool {
-	return m.owner && (!m.account.suspended || s.level < Upkeep)
+	return m.owner && (!m.account.suspended || s.level < levelSuspendedOwners)
 }
 
 func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
@@ -234,7 +234,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
-	if at.Level >= Teams && c.Op.needsManager() && !r.ownedBy(caller) && s.managesRoom(caller, r) {
+	if at.Level >= levelAuditLog && c.Op.needsManager() && !r.ownedBy(caller) && s.managesRoom(caller, r) {
 		out.Name = r.name
 	}
 	wasMember := r.member(user) != nil
@@ -327,7 +327,7 @@ func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 	r.private = c.Private
 	s.join(r, caller).owner = true
 	s.postToRoom(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
-	if at.Level >= Teams && r.key == General { // audited, because only an administrator may create #general
+	if at.Level >= levelAuditLog && r.key == General { // audited, because only an administrator may create #general
 		out.Name = r.name
 	}
 }

@@ -23,7 +23,7 @@ func (s *State) skipNotice(at Stamp, m *membership) {
 	m.read = m.room.thread.last + 1
 	m.olderOwnCount = 0
 	s.touchMark(m.account, m.room.thread.id)
-	if at.Level >= Level13 && wasNew && !m.isNewlyAdded() {
+	if at.Level >= levelAddedMembers && wasNew && !m.isNewlyAdded() {
 		m.onlyNoticesRead = true
 		s.touchRow(addedMemberTable, m.key())
 	}

@@ -13,15 +13,15 @@ import "slices"
 // a new member sees the notice and a former member does not. The command's result is unchanged, except that it gets the
 // notice's date.
 func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
-	isBotJoining := at.Level >= Level13 && user == caller && user.program && !wasMember
-	isAnnounced := at.Level >= Teams && (r.private || isBotJoining)
+	isBotJoining := at.Level >= levelJoinNotices && user == caller && user.program && !wasMember
+	isAnnounced := at.Level >= levelMembershipNotices && (r.private || isBotJoining)
 	if !isAnnounced || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}
 	// Below feature level 13, a notice needs a third member to inform. That left the first added member out of the
 	// room's history.
 	isThird := func(m *membership) bool { return m.account != caller && m.account != user }
-	if (at.Level < Level13 || !r.private) && !slices.ContainsFunc(r.members, isThird) {
+	if (at.Level < levelJoinNotices || !r.private) && !slices.ContainsFunc(r.members, isThird) {
 		return
 	}
 	text := "added " + user.name
@@ -47,7 +47,7 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 // notice and the notice that will end the membership. Leaving and removing are therefore free but still bounded.
 // Non-members are not charged, because a limit error would reveal the room. A bot pays for the notice about its join.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
-	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= Level13 {
+	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= levelJoinNotices {
 		if r := s.room(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isOutsideBot() {
 			return rowBytes
 		}

@@ -70,7 +70,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchUser
 		return
 	}
-	spares := x.at.Level >= Upkeep && !c.Spam
+	spares := x.at.Level >= levelCleanupSparesGroups && !c.Spam
 	spared := uint64(0)
 	archived := s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
 		return r.createdBy(bearers) && !(spares && r.isGroup())
@@ -124,7 +124,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 	} else {
 		x.out.Result.Code = NoSuchUser
 	}
-	if all := len(unwanted); x.at.Level >= Upkeep {
+	if all := len(unwanted); x.at.Level >= levelCleanupSparesGroups {
 		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isOpenGroup() })
 		x.out.Result.Queued = uint64(all - len(unwanted))
 	}
@@ -201,7 +201,7 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 // possible when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because
 // users can read them without joining.
 func (s *State) archiveExcessRooms(d deletion) {
-	if uid := d.account.uid; d.at.Level >= Teams && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
+	if uid := d.account.uid; d.at.Level >= levelAccountLimits && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
 		s.archiveWhere(uint64(s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}
 }

@@ -39,7 +39,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= Level13 && s.isReportedIn(c.Room, x.by()) {
+	if x.at.Level >= levelReportProtection && s.isReportedIn(c.Room, x.by()) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
@@ -48,7 +48,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 		x.out.Name = r.name
 		x.out.Result.Discarded = r.thread.kept()
 		s.noteDeletedRoom(x.at, r)
-		if x.at.Level >= Level14 {
+		if x.at.Level >= levelDeletedRoomAccess {
 			keepLastAccess(s, r)
 		}
 		s.deleteRoom(x.at, r, x.out)

@@ -38,7 +38,7 @@ func count[T any](list []T, counts func(T) bool) (n int) {
 // checkCreateLimits returns an error result if creating a room would exceed a limit of the caller or the cluster.
 func (s *State) checkCreateLimits(at Stamp, caller *account) Result {
 	switch t := s.rooms.tallies[caller.uid]; {
-	case at.Level < Teams:
+	case at.Level < levelAccountLimits:
 		if len(s.rooms.live) >= MaxRooms {
 			return Result{Code: TooManyRooms}
 		}
@@ -55,7 +55,7 @@ func (s *State) checkCreateLimits(at Stamp, caller *account) Result {
 // checkJoinLimits returns an error result if the caller would exceed a limit by adding a user, who may be the caller,
 // to a room.
 func (s *State) checkJoinLimits(at Stamp, r *room, caller, user *account) Result {
-	if at.Level < Teams {
+	if at.Level < levelAccountLimits {
 		switch {
 		case len(r.members) >= MaxMembers:
 			return Result{Code: RoomFull}
@@ -137,7 +137,7 @@ func (s *State) setCreator(r *room, uid UID) {
 
 // recordAddedBy records who created a new membership.
 func (s *State) recordAddedBy(at Stamp, m *membership, by *account) {
-	if at.Level >= Teams {
+	if at.Level >= levelAccountLimits {
 		m.by = by.uid
 		s.addToTally(m.inviter(), tally{added: 1})
 		s.touchMembershipMaker(m)
@@ -152,7 +152,7 @@ func (s *State) recordMemberLeft(at Stamp, m *membership) {
 		s.addToTally(m.inviter(), tally{added: -1})
 		s.touchMembershipMaker(m)
 	}
-	if at.Level >= Teams && r.creator == m.account.uid {
+	if at.Level >= levelAccountLimits && r.creator == m.account.uid {
 		r.hasCreatorRow = true
 		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}

@@ -26,7 +26,7 @@ const TooManyNames Code = "E_TOO_MANY_NAMES"
 // validRoomName reports whether name is a valid room name. From feature level Teams on, it may be longer than an
 // account name and contain any visible non-ASCII character.
 func validRoomName(name string, level uint8) bool {
-	if !IsRoom(name) || level < Teams {
+	if !IsRoom(name) || level < levelLongRoomNames {
 		return IsRoom(name) && validName(name[1:])
 	}
 	name = name[1:]
@@ -153,7 +153,7 @@ func (n *oldName) row() row.Row {
 func (s *State) loadOldName(v []row.Value) error {
 	r := s.roomByID(ConversationID(v[0].Int))
 	name := strings.Clone(v[2].Str)
-	if r == nil || r.archived || !validRoomName(name, Teams) || s.room(Where{Name: name}) != nil {
+	if r == nil || r.archived || !validRoomName(name, levelLongRoomNames) || s.room(Where{Name: name}) != nil {
 		return fmt.Errorf("no active room %d, or its old name %q is bad or taken", v[0].Int, name)
 	}
 	s.addOldName(r, uint64(v[1].Int), name)

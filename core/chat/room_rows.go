@@ -156,7 +156,7 @@ func (s *State) checkRooms() error {
 
 func (r *room) check() error {
 	t := &r.thread
-	hasValidName := validRoomName(r.name, Teams) || r.name == WarningRoom || (r.private && validGroupName(r.name))
+	hasValidName := validRoomName(r.name, levelLongRoomNames) || r.name == WarningRoom || (r.private && validGroupName(r.name))
 	switch {
 	case !hasValidName || refuseTopic(r.topic) != OK:
 		return errors.New("bad name or topic")

@@ -131,7 +131,7 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 // announceHold tells the given users if a bot has scheduled messages that are withheld for review, because the bot
 // itself receives no notices.
 func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
-	if at.Level < Level12 {
+	if at.Level < levelHoldNotices {
 		return
 	}
 	if held := count(l.agenda(bot.uid).items, (*scheduledItem).isInReview); held > 0 {

@@ -59,7 +59,7 @@ func (c ManageScheduled) apply(s *State, x execution) {
 		it.setState(Pending)
 		l.put(it, x.out)
 		x.out.Result.Seq = uint64(c.ID)
-	case c.Op == ReminderDone && it.repeats() && it.isInReview() && x.at.Level >= Level12:
+	case c.Op == ReminderDone && it.repeats() && it.isInReview() && x.at.Level >= levelDoneKeepsHold:
 		l.put(it, x.out) // it stays held, because only a new time ends the review
 		x.out.Result.Seq = uint64(c.ID)
 	default:

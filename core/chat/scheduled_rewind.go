@@ -32,7 +32,7 @@ func (it *scheduledItem) clockJumpAfter(at Stamp) clockJump {
 	switch {
 	case it.suspectedJump != clockJump{}:
 		return clockJump{it.suspectedJump.before, at.Date}
-	case at.Level < Level11 || !it.repeats() || at.Date-it.Due < clockJumpMs:
+	case at.Level < levelClockRewind || !it.repeats() || at.Date-it.Due < clockJumpMs:
 		return clockJump{}
 	case it.LastDue < it.Due:
 		return clockJump{max(it.Created, it.LastDue), at.Date}

@@ -139,7 +139,7 @@ func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 // read the notice.
 func (l Schedules) notifyRoomManagers(at Stamp, it *scheduledItem, why string) {
 	r := l.targetRoom(it)
-	if at.Level < Level11 || !it.belongsToRoom() || r == nil || r.archived {
+	if at.Level < levelFailureNotices || !it.belongsToRoom() || r == nil || r.archived {
 		return
 	}
 	writer := l.s.byUID(it.account)

@@ -114,7 +114,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 	if s.leaverWithAddress(c) != nil {
 		return signInTarget{}, Result{Code: NotAdmitted, Label: refusedAddress}
 	}
-	if s.level >= Level9 && s.ResetEvadesRules(c, code, now) {
+	if s.level >= levelResetsObeySSORules && s.ResetEvadesRules(c, code, now) {
 		return signInTarget{}, p.notAdmitted(c)
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {

@@ -124,7 +124,7 @@ func passkeyNotice(a *account, names []string) string {
 
 // noteRefused records that a device of a paused bot was refused. It does nothing below feature level 14.
 func (cs credentials) noteRefused(at Stamp, bot *account, method string) {
-	if b := cs.s.botRecord(bot.uid); cs.s.level >= Level14 && b.refusal.Error != PausedRefusal {
+	if b := cs.s.botRecord(bot.uid); cs.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
 		b.refusal = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
 		putRow(cs.s, &cs.s.bots, b)
 	}
@@ -134,7 +134,7 @@ func (cs credentials) noteRefused(at Stamp, bot *account, method string) {
 func (cs credentials) announceRefusal(before botRecord, refusal BotRefusal) {
 	p := cs.s.program(before.account)
 	isFirst := refusal.Error == PausedRefusal && before.refusal.Error != PausedRefusal
-	if isFirst && p.isHook() && cs.s.isPaused(p.account) && cs.s.level >= Level14 {
+	if isFirst && p.isHook() && cs.s.isPaused(p.account) && cs.s.level >= levelPauseNotices {
 		cs.s.Schedules().queueNotice(cs.stewardsOf(p),
 			cs.describeProgram(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
 	}
@@ -152,7 +152,7 @@ func (s *State) RefusedPrograms() (list []Stop) {
 		p := s.program(stopped.account)
 		last := s.botRecord(stopped.account).refusal
 		// Below level 14, a new pause doesn't clear the refusals of an earlier one.
-		isCurrent := last.Error == PausedRefusal && (s.level >= Level14 || last.Date >= p.lastDate)
+		isCurrent := last.Error == PausedRefusal && (s.level >= levelPauseNotices || last.Date >= p.lastDate)
 		if isCurrent && !(p.isHook() && s.roomByID(p.room).archived) {
 			list = append(list, s.credentials().describeProgram(p, StopPaused))
 		}

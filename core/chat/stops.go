@@ -82,7 +82,7 @@ func (cs credentials) noteProgram(p *program, state StopState, again bool) {
 func (cs credentials) takeStops(x execution) []Stop {
 	list := cs.s.access.stops
 	cs.s.access.stops = nil
-	if cs.s.level >= Level14 {
+	if cs.s.level >= levelPauseNotices {
 		cs.announce(x, list)
 	}
 	return list
@@ -241,7 +241,7 @@ func (s *State) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEve
 	var stops []Stop
 	for _, st := range r.steps {
 		changes := st.verdict == paused || st.verdict == revoked
-		if !changes || (s.level < Level14 && !r.isTakenAtLevel13(s, st)) || cs.hasExpired(st.credential, now) {
+		if !changes || (s.level < LevelRevocationTable && !r.isTakenAtLevel13(s, st)) || cs.hasExpired(st.credential, now) {
 			continue
 		}
 		stop := cs.describe(st, &r)

@@ -77,7 +77,7 @@ func CurrentWording(stored string) string {
 
 // noticeText returns the text that Apply stores for a notice at the current feature level.
 func (s *State) noticeText(text string) string {
-	if s.level < Level13 {
+	if s.level < levelRewordedNotices {
 		return text
 	}
 	return CurrentWording(text)
@@ -85,7 +85,7 @@ func (s *State) noticeText(text string) string {
 
 // scheduledNoticeText is like noticeText, for the notices about scheduled messages and reminders.
 func (s *State) scheduledNoticeText(text string) string {
-	if s.level < Level13 {
+	if s.level < levelRewordedNotices {
 		return text
 	}
 	for _, r := range scheduledRewordings {

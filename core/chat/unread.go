@@ -129,7 +129,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 		m = &v.thread.marks[v.thread.sideOf(a)]
 	}
 	if seq := v.clamp(c.Seq); c.Back == (seq < m.read) {
-		if at.Level < Teams {
+		if at.Level < levelOwnMessageCounts {
 			m.read = seq
 		} else if seq != m.read && !s.moveReadMark(v, m, seq, c.Back, own) {
 			out.Result.Code = Retry
@@ -198,7 +198,7 @@ func (s *State) namedMembers(at Stamp, r *room, from *account, body string) (lis
 func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) bool {
 	list := m.mentions.appendTo(make([]uint64, 0, keptMentions+1))
 	kept := s.sizes.KeptNumbers
-	if at.Level >= Teams {
+	if at.Level >= levelMentionLists {
 		kept = s.sizes.KeptMentions
 	}
 	switch i, found := slices.BinarySearch(list, seq); {

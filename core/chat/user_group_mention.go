@@ -44,7 +44,7 @@ func (l groupMentions) reached() (uids []uint64) {
 func (u userGroups) mentionedIn(
 	s *State, at Stamp, v view, body string, earlier groupMentions, result *Result,
 ) (list groupMentions) {
-	if at.Level < Level10 || len(u)+len(earlier) == 0 {
+	if at.Level < LevelUserGroups || len(u)+len(earlier) == 0 {
 		return nil
 	}
 	var unreached []uint64

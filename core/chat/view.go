@@ -16,7 +16,7 @@ type view struct {
 // view resolves a conversation on behalf of an account. A conversation that the account may not read yields the same
 // error as one that does not exist.
 func (s *State) view(a *account, w Where) (view, Code) {
-	if w.ID == 0 && IsGroup(w.Name) && s.level >= Teams {
+	if w.ID == 0 && IsGroup(w.Name) && s.level >= LevelGroupDMs {
 		return s.groupView(a, w.Name)
 	}
 	if w.ID == 0 && !IsRoom(w.Name) {

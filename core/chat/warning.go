@@ -122,7 +122,7 @@ func (s *State) endWarning(at Stamp, i int, out *Outcome) {
 // the warning room hides its history from new members. A log entry writes at most one message, so warnings that do not
 // fit are only counted.
 func (s *State) repeatWarnings(x execution, a *account) {
-	if x.at.Level < Upkeep || !a.receivesWarnings() || len(s.warnings) == 0 {
+	if x.at.Level < levelRepeatedWarnings || !a.receivesWarnings() || len(s.warnings) == 0 {
 		return
 	}
 	text := "Still open, repeated for a new administrator:"
@@ -176,7 +176,7 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 // dismissFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from feature
 // level 9 on. It removes all of them because a demoted user may have invited a second account or a bot.
 func (s *State) dismissFromWarningRooms(x execution) {
-	if s.level < Level9 {
+	if s.level < levelWarningsForAdmins {
 		return
 	}
 	for _, r := range s.rooms.all {

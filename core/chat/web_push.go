@@ -251,7 +251,7 @@ func parsePushHosts(value string) (string, error) {
 func (s *State) setWebPush(x execution, c Set) Code {
 	next, err := s.webPush.with(c.Name, c.Value)
 	switch {
-	case err != nil || x.at.Level < Teams:
+	case err != nil || x.at.Level < levelWebPush:
 		return BadSetting
 	case c.Name != pushDelayName && x.device != nil:
 		return NotAllowed

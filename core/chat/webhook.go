@@ -153,7 +153,7 @@ func (s *State) managedHook(a *account, id UID) *program {
 // on, the responsible user manages it too while able to read the room, so that a successor can get a new URL.
 func (s *State) managesHook(a *account, hook *program) bool {
 	r := s.roomByID(hook.room)
-	isHolder := s.level >= Level13 && hook.isHeldBy(a) && r.readableBy(a)
+	isHolder := s.level >= levelRevocation && hook.isHeldBy(a) && r.readableBy(a)
 	return a.admin || r.ownedBy(a) || isHolder
 }
 

@@ -22,7 +22,7 @@ func (a *Attach) knows() uint8 {
 // level returns the feature level that a client must support to understand the event.
 func (p *Push) level() uint8 {
 	if chat.IsGroup(p.Room) {
-		return max(p.Event.Kind.Level(), chat.Teams)
+		return max(p.Event.Kind.Level(), chat.LevelGroupDMs)
 	}
 	if p.Room != "" {
 		return max(p.Event.Kind.Level(), chat.Rooms)
@@ -41,7 +41,7 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 	}
 	// For clients older than feature level Teams, exclude erased messages from the event's range. Those clients fetch
 	// each message by sequence number, and stop permanently if one is missing.
-	if e := &p.Event; knows < chat.Teams && p.isDirectMessageRange() {
+	if e := &p.Event; knows < chat.LevelErasure && p.isDirectMessageRange() {
 		first := m.chat.ErasedThrough(e.Conversation) + 1
 		if first > e.To {
 			return m.asDirectMessage(p,

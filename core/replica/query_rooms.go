@@ -132,3 +132,45 @@ func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 	}
 	return perEvent * room.Members
 }
+<<<<<<< HEAD:core/replica/query_rooms.go
+=======
+
+// pushReads pushes the unread counts that the last applied entry may have changed.
+func (m *Machine) pushReads(out *Output) {
+	o := &m.outcome
+	if !m.feeds.anyReads {
+		return
+	}
+	caller := o.Reader
+	if o.Message != nil {
+		caller = o.Message.Author
+	}
+	for _, e := range o.Events {
+		if e.Kind == chat.InteractionEvent { // it has no conversation
+			continue
+		}
+		m.pushUnreadCount(e.Account, e.Conversation, out)
+		if e.Account == caller {
+			caller = 0
+		}
+	}
+	m.pushUnreadCount(caller, o.Result.Conversation, out)
+	for _, uid := range o.Joined {
+		m.pushUnreadCount(uid, o.Result.Conversation, out)
+	}
+}
+
+func (m *Machine) pushUnreadCount(uid chat.UID, id chat.ConversationID, out *Output) {
+	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
+		if s := m.feeds.find(sub); s.reads {
+			state, _ := m.chat.Describe(uid, chat.Where{ID: id})
+			if state.Group && s.level < chat.LevelGroupDMs {
+				continue
+			}
+			// For a private room that the account has left, the ID is the only field that is set.
+			state.ID = id
+			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), Read: &state})
+		}
+	}
+}
+>>>>>>> 0f88c9590 (chat: name the rule that each level guard enables):core/replica/rooms.go

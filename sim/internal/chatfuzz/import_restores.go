@@ -52,7 +52,7 @@ func (c *fuzzer) restoreRoom(name string) {
 
 func (c *fuzzer) finishRestoreCommand(v, former *chatmodel.Conversation) chat.FinishRestore {
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: v.ID, Name: v.Name}, Former: former.ID, Backup: 1}
-	cmd.OwnersOnly = c.model.Level() >= chat.Level14 && v.Last()%2 == 0
+	cmd.OwnersOnly = c.model.Level() >= chat.LevelRestoredOwnersOnly && v.Last()%2 == 0
 	limited := v.Private != c.oneIn(6)
 	for _, name := range c.names {
 		a := c.account(name)

@@ -99,7 +99,7 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	last := p.lastRejection.now()
 	isPaused := p.pausedAt(Now) != 0
 	r.expect("IsPausedToken", a.Name, r.state.IsPausedToken(token), isPaused)
-	if r.state.Level() >= chat.Level14 {
+	if r.state.Level() >= levelPauseNotices {
 		isListed := slices.ContainsFunc(r.state.RefusedPrograms(), func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
 		isInUse := last.Error == chat.PausedRefusal && (p.Room == nil || p.Room.Active(Now))
 		r.expect("RefusedPrograms", a.Name, isListed, isPaused && isInUse)

@@ -78,7 +78,7 @@ func (a *Account) confirmedNonSSOAddress(pos uint64) string {
 
 // addressConfirmedBy returns the device that confirmed the account's address, or zero if that is unknown.
 func (a *Account) addressConfirmedBy(pos uint64, level uint8) chat.DeviceID {
-	return valueIf(a.confirmedNonSSOAddress(pos) != "" && level < chat.Level14, a.mail.confirmedBy.at(pos))
+	return valueIf(a.confirmedNonSSOAddress(pos) != "" && level < levelRevocationTable, a.mail.confirmedBy.at(pos))
 }
 
 // recordAddressDevice attributes the account's address to the device that sent the entry.

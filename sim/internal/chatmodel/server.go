@@ -211,7 +211,7 @@ func (s *Server) checkAttached(a *replica.Attached) {
 }
 
 // supports reports whether the feed's client is new enough to receive the state of a conversation.
-func (f *observedFeed) supports(v *Conversation) bool { return f.Level >= chat.Teams || !v.IsGroup() }
+func (f *observedFeed) supports(v *Conversation) bool { return f.Level >= levelGroupDMs || !v.IsGroup() }
 
 // findEnd returns the index of the first entry that ends a granted feed, and the reason. The index is 0 if there is
 // none.
@@ -321,7 +321,7 @@ func (s *Server) checkPush(p *replica.Push) {
 		if v, code := m.Find(a, chat.Where{ID: want.ID}, pos); code == chat.OK {
 			want = m.summary(v, a, pos)
 		}
-		if !f.Reads || (want.Group && f.Level < chat.Teams) ||
+		if !f.Reads || (want.Group && f.Level < levelGroupDMs) ||
 			!slices.Contains(cmp.Or(m.entry(pos), &appliedEntry{}).changedCounts, unreadKey{a, want.ID}) {
 			s.reportFeedViolation(f, "pushed an unexpected conversation summary to a device",
 				pos, m.summaryText(p.Read), "nothing")
@@ -382,7 +382,7 @@ func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) 
 	a := f.device.Account
 	pos := at.pos
 	if e.Kind == chat.InteractionEvent {
-		if f.Level < chat.Level13 {
+		if f.Level < levelBotEvents {
 			return m.legacySubstitute(a, &visiblePush{event: *e}, "to see this", pos)
 		}
 		return visiblePush{event: *e, interaction: m.shownInteraction(e.Index, pos)}
@@ -410,7 +410,7 @@ func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) 
 		}
 	}
 	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
-		f.Level < chat.Teams {
+		f.Level < levelErasure {
 		// An older client would request the erased messages and then stall.
 		if e.To <= v.ErasedThrough(pos) {
 			return m.asMessage(a, &want, fmt.Sprintf("messages %d to %d of a direct conversation are erased",
@@ -422,7 +422,7 @@ func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) 
 		m.observer.RecordMark(coverage.GroupAsText)
 		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
-	if (e.Kind == chat.ErasedEvent && f.Level < chat.Teams) || (e.Actor != 0 && f.Level < chat.Level13) {
+	if (e.Kind == chat.ErasedEvent && f.Level < levelErasure) || (e.Actor != 0 && f.Level < levelBotEvents) {
 		return m.legacySubstitute(a, &want, "to see this", pos)
 	}
 	if knowsRooms := f.Rooms || f.Level >= chat.Rooms; !knowsRooms && (!v.IsDirect() || e.Kind == chat.EditEvent) {
@@ -430,7 +430,7 @@ func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) 
 	}
 	showsNotice := want.message.Notice && want.message.Body != ""
 	// A client at level Rooms doesn't support renames, so it gets a rename notice under the room's previous name.
-	if said := want.message.Index; f.Level < chat.Teams && showsNotice && v.exists(said-1) &&
+	if said := want.message.Index; f.Level < levelRoomRenames && showsNotice && v.exists(said-1) &&
 		v.name.at(said-1) != v.name.at(said) {
 		want.room = v.name.at(said - 1)
 	}

@@ -15,7 +15,7 @@ import (
 // it is announced.
 
 // usesStopList reports whether core's list decides what stops.
-func (m *Model) usesStopList() bool { return m.Level() >= chat.Level14 }
+func (m *Model) usesStopList() bool { return m.Level() >= levelRevocationTable }
 
 // applyStops applies the entry's list, unless that has been done. It reports whether it has held a scheduled item.
 func (m *Model) applyStops() (hasHeld bool) {

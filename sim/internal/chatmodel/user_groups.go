@@ -256,7 +256,7 @@ func userGroupsDifference(got, want *replica.UserGroupList) *difference {
 
 // wantsGroupPush reports whether a feed must be notified that the entry at pos changed a user group.
 func (m *Model) wantsGroupPush(f *observedFeed, pos uint64) bool {
-	return f.Live && f.Level >= chat.Level10 && cmp.Or(m.entry(pos), &appliedEntry{}).changesUserGroup
+	return f.Live && f.Level >= levelUserGroups && cmp.Or(m.entry(pos), &appliedEntry{}).changesUserGroup
 }
 
 // checkGroupPushes checks that a feed is notified of all user group changes in the current step.

@@ -27,8 +27,9 @@ func (w *simulation) findPostBackupChanges() ([]chat.PostBackupChange, error) {
 	diff := chat.NewHistoryDiff(w.backup.history())
 	_, err := diff.Add(w.live.history(), w.backup.stamp.Index, 0)
 	for _, d := range w.deletions {
-		// From feature level 14 on, the state itself has what a continuous backup would show.
-		if err == nil && w.undoesErasures && d.before.state.Level() < chat.Level14 {
+		// From this feature level on, the state itself has what a continuous backup would show.
+		const levelDeletedRoomAccess = chat.Level14
+		if err == nil && w.undoesErasures && d.before.state.Level() < levelDeletedRoomAccess {
 			_, err = diff.Add(d.before.history(), w.backup.stamp.Index, d.room)
 		}
 	}

@@ -55,7 +55,7 @@ func (v *revocation) atRisk(ctx context.Context, s *cluster.Session) []chat.Stop
 
 // atRiskAtLevel13 completes an empty preview, which is all that a server of release 0.9 sends.
 func (v *revocation) atRiskAtLevel13(ctx context.Context, s *cluster.Session, b *chat.Belongings) []chat.Stop {
-	if server, err := s.AnyServerOf(ctx, s.Link); err != nil || server.Level >= chat.Level14 {
+	if server, err := s.AnyServerOf(ctx, s.Link); err != nil || server.Level >= chat.LevelRevocationTable {
 		return nil
 	}
 	list := departure.AtRiskAtLevel13(b, chat.DeviceID(s.Profile.Device.ID))

@@ -34,7 +34,7 @@ type restoredMember struct {
 func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (restoredAccess, error) {
 	var who restoredAccess
 	then := r.backupRows.state.RoomAccess(r.room.ID)
-	who.ownersOnly = then.OwnersOnly && r.liveRows.state.Level() >= chat.Level14
+	who.ownersOnly = then.OwnersOnly && r.liveRows.state.Level() >= chat.LevelRestoredOwnersOnly
 	who.losesOwnersOnly = then.OwnersOnly && !who.ownersOnly
 	if r.withMembers {
 		who.archived = r.room.Archived

@@ -189,9 +189,9 @@ func CheckBackupKeys(ctx context.Context, data, keys string) error {
 	if !backupcrypt.IsPostQuantum(keys) {
 		return nil
 	}
-	if level := AskLocal(ctx, data).GetLevel(); level == 0 || level >= uint32(chat.Level14) {
+	if level := AskLocal(ctx, data).GetLevel(); level == 0 || level >= uint32(chat.LevelPostQuantumKeys) {
 		return nil
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("post-quantum keys need feature level %d", chat.Level14),
+	return cli.Fail(cli.ExitNo, fmt.Errorf("post-quantum keys need feature level %d", chat.LevelPostQuantumKeys),
 		"upgrade all servers and run parleyd upgrade, or create another key with age-keygen -pq=false")
 }
