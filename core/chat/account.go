@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat/internal/codec"
 )
 
 // account is one account, living or deleted. A deleted one has its uid, name and end; the rest is
@@ -117,12 +119,10 @@ func (c Signup) info() Info {
 	}
 }
 
-func (c Signup) appendTo(b []byte) []byte {
-	return append(appendText(appendText(b, c.Name), c.Label), c.Token[:]...)
-}
-
-func (Signup) decode(r *reader) Command {
-	return Signup{Name: r.text(), Label: r.text(), Token: r.token()}
+func (c Signup) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name, &c.Label)
+	v.Array(c.Token[:])
+	return c
 }
 
 func (c Signup) apply(s *State, x execution) { s.signup(x.at, x.id, c, x.evidence, x.out) }
@@ -254,9 +254,11 @@ func (c Passwd) info() Info {
 	}
 }
 
-func (c Passwd) appendTo(b []byte) []byte { return c.Keep.appendTo(appendFlag(b, c.CloseOthers)) }
-
-func (Passwd) decode(r *reader) Command { return Passwd{CloseOthers: r.flag(), Keep: r.keep()} }
+func (c Passwd) fields(v *codec.Visitor) Command {
+	v.Flag(&c.CloseOthers)
+	c.Keep.fields(v)
+	return c
+}
 
 func (c Passwd) apply(s *State, x execution) {
 	s.passwd(x.at, x.device, c, x.evidence, x.out)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -197,10 +198,19 @@ func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
 	return list
 }
 
-// appendTo encodes the log index of the last change, the reactions, the pinning user and the thread.
 func (a *activity) appendTo(b []byte) []byte {
-	b = appendReactions(appendNumber(b, a.changed), a.reactions)
-	return a.threadOfReplies.appendTo(appendNumber(b, uint64(a.pinnedBy)))
+	v := codec.Encoder(b)
+	a.fields(v)
+	return v.Out
+}
+
+func (a *activity) fields(v *codec.Visitor) {
+	v.Number(&a.changed)
+	for i := range v.List(&a.reactions, 2) {
+		a.reactions[i].fields(v)
+	}
+	v.Number(&a.pinnedBy)
+	a.threadOfReplies.fields(v)
 }
 
 // decodeActivity decodes an activity. An empty string stands for a message without an activity row.
@@ -208,10 +218,10 @@ func decodeActivity(bytes string) (activity, error) {
 	if bytes == "" {
 		return activity{}, nil
 	}
-	r := reader{rest: []byte(bytes)}
-	a := activity{changed: r.number(), reactions: r.reactions(), pinnedBy: UID(r.number()),
-		threadOfReplies: r.threadOfReplies()}
-	return a, r.end()
+	var a activity
+	v := codec.Decoder([]byte(bytes))
+	a.fields(v)
+	return a, v.In.End()
 }
 
 var (

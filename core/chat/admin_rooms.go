@@ -1,6 +1,10 @@
 package chat
 
-import "fmt"
+import (
+	"fmt"
+
+	"parley/core/chat/internal/codec"
+)
 
 // RoomOverview is the view that administrators and operators have of any room. It contains no content, not even the
 // topic.
@@ -64,12 +68,10 @@ func (ManageRoom) info() Info {
 	return Info{Kind: 22, Name: "manageroom", Level: Teams, From: FromOperators, Rate: Unlimited}
 }
 
-func (c ManageRoom) appendTo(b []byte) []byte {
-	return appendText(appendNumber(b, uint64(c.Room)), c.Owner)
-}
-
-func (ManageRoom) decode(r *reader) Command {
-	return ManageRoom{Room: ConversationID(r.number()), Owner: r.text()}
+func (c ManageRoom) fields(v *codec.Visitor) Command {
+	v.Number(&c.Room)
+	v.Text(&c.Owner)
+	return c
 }
 
 func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageRoom(x.at, c, x.out) }

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -27,50 +28,50 @@ func tailStart(length uint64) uint64 { return length / blockEvents * blockEvents
 
 func appendEvent(b []byte, e *Event) []byte {
 	isDatedEdit := e.Kind == EditEvent && !e.NewMention && e.Date != 0
-	b = appendNumber(append(b, byte(e.Kind)|byte(newMentionBit*bit(e.NewMention)|datedEditBit*bit(isDatedEdit))), e.Index)
-	b = appendNumber(b, uint64(e.Conversation))
-	b = appendNumber(appendNumber(b, e.From), e.To-e.From)
+	b = codec.AppendNumber(append(b, byte(e.Kind)|byte(newMentionBit*bit(e.NewMention)|datedEditBit*bit(isDatedEdit))), e.Index)
+	b = codec.AppendNumber(b, uint64(e.Conversation))
+	b = codec.AppendNumber(codec.AppendNumber(b, e.From), e.To-e.From)
 	if e.Kind == EditEvent {
-		b = appendNumber(b, e.Said)
+		b = codec.AppendNumber(b, e.Said)
 	}
 	if e.Kind.isReaction() {
-		b = appendText(appendNumber(b, uint64(e.Actor)), e.Emoji)
+		b = codec.AppendText(codec.AppendNumber(b, uint64(e.Actor)), e.Emoji)
 	}
 	if e.Kind.isReaction() || e.NewMention || isDatedEdit {
-		b = appendNumber(b, zigzag(e.Date))
+		b = codec.AppendNumber(b, codec.Zigzag(e.Date))
 	}
 	return b
 }
 
 // decodeEvents reads the events of an account from after+1 on, and demands that there are n.
 func decodeEvents(uid UID, after uint64, n int, bytes string) ([]Event, error) {
-	r := reader{rest: []byte(bytes)}
+	r := codec.Reader{Rest: []byte(bytes)}
 	list := make([]Event, n)
 	for i := range list {
 		e := &list[i]
-		*e = Event{Account: uid, N: after + uint64(i) + 1, Kind: EventKind(r.byte()), Index: r.number(),
-			Conversation: ConversationID(r.number()), From: r.number()}
-		e.To = e.From + r.number()
+		*e = Event{Account: uid, N: after + uint64(i) + 1, Kind: EventKind(r.Byte()), Index: r.Number(),
+			Conversation: ConversationID(r.Number()), From: r.Number()}
+		e.To = e.From + r.Number()
 		e.NewMention = e.Kind == EditEvent|newMentionBit
 		isDatedEdit := e.Kind == EditEvent|datedEditBit
 		if e.NewMention || isDatedEdit {
 			e.Kind = EditEvent
 		}
 		if e.Kind == EditEvent {
-			e.Said = r.number()
+			e.Said = r.Number()
 		}
 		if e.Kind.isReaction() {
-			e.Actor = UID(r.number())
-			e.Emoji = r.text()
+			e.Actor = UID(r.Number())
+			e.Emoji = r.Text()
 		}
 		if e.Kind.isReaction() || e.NewMention || isDatedEdit {
-			e.Date = unzigzag(r.number())
+			e.Date = codec.Unzigzag(r.Number())
 		}
 		if e.Kind.Level() == 0 {
-			r.fail(errKind)
+			r.Fail(codec.ErrUnknownKind)
 		}
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("events of account %d after %d: %w", uid, after, err)
 	}
 	return list, nil
@@ -79,7 +80,7 @@ func decodeEvents(uid UID, after uint64, n int, bytes string) ([]Event, error) {
 // insertBlock makes a row of the tail, which has just become a whole block.
 func (s *State) insertBlock(a *account) row.Effect {
 	v := s.cut(len(feedTable.Columns))
-	v[0].Int, v[1].Int, v[2].Str = int64(a.uid), int64(a.length/blockEvents-1), s.texts.cut(a.tail)
+	v[0].Int, v[1].Int, v[2].Str = int64(a.uid), int64(a.length/blockEvents-1), s.texts.Copy(a.tail)
 	return row.Effect{Op: row.Insert, Row: row.Row{Table: feedTable, Values: v}}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -26,9 +27,10 @@ func (Block) info() Info {
 	return Info{Kind: 8, Name: "block", Level: InboxIsKept, From: FromAccounts, Rate: Unlimited}
 }
 
-func (c Block) appendTo(b []byte) []byte { return appendText(b, c.Name) }
-
-func (Block) decode(r *reader) Command { return Block{Name: r.text()} }
+func (c Block) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	return c
+}
 
 func (c Block) apply(s *State, x execution) { s.block(x.device, c.Name, x.out) }
 
@@ -60,9 +62,10 @@ func (Unblock) info() Info {
 	return Info{Kind: 9, Name: "unblock", Level: InboxIsKept, From: FromAccounts, Rate: Unlimited}
 }
 
-func (c Unblock) appendTo(b []byte) []byte { return appendText(b, c.Name) }
-
-func (Unblock) decode(r *reader) Command { return Unblock{Name: r.text()} }
+func (c Unblock) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	return c
+}
 
 func (c Unblock) apply(s *State, x execution) { s.unblock(x.device, c.Name, x.out) }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -109,11 +110,7 @@ func (b Blocks) Encode() EncodedBlocks {
 	if b.JSON == "" && len(b.Buttons) == 0 {
 		return ""
 	}
-	bytes := appendNumber(appendText(nil, b.JSON), uint64(len(b.Buttons)))
-	for _, button := range b.Buttons {
-		bytes = button.appendTo(bytes)
-	}
-	return EncodedBlocks(bytes)
+	return EncodedBlocks(codec.Encode(b.fields))
 }
 
 // Decode is the inverse of Blocks.Encode. It returns false for a malformed or oversized encoding.
@@ -121,25 +118,24 @@ func (e EncodedBlocks) Decode() (Blocks, bool) {
 	if e == "" || len(e) > MaxBlocksBytes {
 		return Blocks{}, e == ""
 	}
-	r := reader{rest: []byte(e)}
-	b := Blocks{JSON: r.text(), Buttons: readList(&r, 10, r.button)}
-	if r.end() != nil || (b.JSON == "" && b.Buttons == nil) {
+	var b Blocks
+	if codec.Decode(string(e), b.fields) != nil || (b.JSON == "" && b.Buttons == nil) {
 		return Blocks{}, false
 	}
 	return b, true
 }
 
-func (b Button) appendTo(bytes []byte) []byte {
-	c := b.Confirm
-	for _, text := range [...]string{b.BlockID, b.ActionID, b.Label, b.Value, b.URL, c.Title, c.Text, c.Yes, c.No} {
-		bytes = appendText(bytes, text)
+func (b *Blocks) fields(v *codec.Visitor) {
+	v.Text(&b.JSON)
+	for i := range v.List(&b.Buttons, 10) {
+		b.Buttons[i].fields(v)
 	}
-	return append(bytes, byte(b.Style))
 }
 
-func (r *reader) button() Button {
-	return Button{BlockID: r.text(), ActionID: r.text(), Label: r.text(), Value: r.text(), URL: r.text(),
-		Confirm: Confirmation{r.text(), r.text(), r.text(), r.text()}, Style: ButtonStyle(r.byte())}
+func (b *Button) fields(v *codec.Visitor) {
+	v.Text(&b.BlockID, &b.ActionID, &b.Label, &b.Value, &b.URL, &b.Confirm.Title, &b.Confirm.Text, &b.Confirm.Yes)
+	v.Text(&b.Confirm.No)
+	v.Byte(&b.Style)
 }
 
 // Buttons returns the buttons of a message.
@@ -313,17 +309,17 @@ func (f FetchedBlocks) ClickEvidence(message uint64, c Interact) string {
 	if stored.encoded == "" {
 		return ""
 	}
-	evidence := appendNumber(nil, stored.version)
+	evidence := codec.AppendNumber(nil, stored.version)
 	if b, _ := EncodedBlocks(stored.encoded).Decode(); c.Button < uint64(len(b.Buttons)) {
-		evidence = b.Buttons[c.Button].appendTo(evidence)
+		evidence = append(evidence, codec.Encode(b.Buttons[c.Button].fields)...)
 	}
 	return string(evidence)
 }
 
 // clickedButton decodes the result of ClickEvidence. The version is 0 if the message has no blocks.
 func (ev Evidence) clickedButton() (version uint64, b Button, exists bool) {
-	r := reader{rest: []byte(ev.Text)}
-	version = r.number()
-	b = r.button()
-	return version, b, r.end() == nil
+	v := codec.Decoder([]byte(ev.Text))
+	v.Number(&version)
+	b.fields(v)
+	return version, b, v.In.End() == nil
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // A bot has one token, which serves as its password. It signs in like a user, and all account rules apply to it.
@@ -44,10 +46,10 @@ func (CreateBot) info() Info {
 	return Info{Kind: 60, Name: "createbot", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
-func (c CreateBot) appendTo(b []byte) []byte { return append(appendText(b, c.Name), c.Hash[:]...) }
-
-func (CreateBot) decode(r *reader) Command {
-	return CreateBot{Name: r.text(), Hash: InviteHash(r.token())}
+func (c CreateBot) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Array(c.Hash[:])
+	return c
 }
 
 func (c CreateBot) apply(s *State, x execution) {
@@ -88,12 +90,11 @@ func (c SetBotToken) info() Info {
 		Rate: Unlimited, WhenDiskIsShort: true}
 }
 
-func (c SetBotToken) appendTo(b []byte) []byte {
-	return c.Keep.appendTo(append(appendText(b, c.Name), c.Hash[:]...))
-}
-
-func (SetBotToken) decode(r *reader) Command {
-	return SetBotToken{Name: r.text(), Hash: InviteHash(r.token()), Keep: r.keep()}
+func (c SetBotToken) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Array(c.Hash[:])
+	c.Keep.fields(v)
+	return c
 }
 
 func (c SetBotToken) apply(s *State, x execution) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -40,12 +41,10 @@ func (SetBucket) info() Info {
 	return Info{Kind: 52, Name: "setbucket", Level: Teams, From: FromOperators, Rate: Unlimited}
 }
 
-func (c SetBucket) appendTo(b []byte) []byte {
-	return appendNumber(appendText(appendText(b, c.URL), c.Folder), c.Epoch)
-}
-
-func (SetBucket) decode(r *reader) Command {
-	return SetBucket{URL: r.text(), Folder: r.text(), Epoch: r.number()}
+func (c SetBucket) fields(v *codec.Visitor) Command {
+	v.Text(&c.URL, &c.Folder)
+	v.Number(&c.Epoch)
+	return c
 }
 
 func (c SetBucket) apply(s *State, x execution) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -112,16 +113,14 @@ func (c BeginOrder) info() Info {
 		WhenDiskIsShort: true, Background: true}
 }
 
-func (c BeginOrder) appendTo(b []byte) []byte {
-	b = appendNumber(appendNumber(appendText(b, c.Name), c.Server), c.Order)
-	b = appendNumber(appendText(appendNumber(b, zigzag(c.DateMs)), c.Addresses), c.Up)
-	return appendFlag(appendNumber(b, c.Down), c.BadRecords)
-}
-
-func (BeginOrder) decode(r *reader) Command {
-	return BeginOrder{Name: r.text(), Server: r.number(), Order: r.number(), DateMs: unzigzag(r.number()),
-		Addresses: r.text(),
-		Up:        r.number(), Down: r.number(), BadRecords: r.flag()}
+func (c BeginOrder) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Number(&c.Server, &c.Order)
+	v.Signed(&c.DateMs)
+	v.Text(&c.Addresses)
+	v.Number(&c.Up, &c.Down)
+	v.Flag(&c.BadRecords)
+	return c
 }
 
 func (c BeginOrder) audit(*Outcome) string {
@@ -271,16 +270,15 @@ func (c UpdateOrder) info() Info {
 		Bytes: len(c.Chain) + len(c.Key) + len(c.Error)}
 }
 
-func (c UpdateOrder) appendTo(b []byte) []byte {
-	b = appendText(appendText(appendText(appendNumber(appendText(b, c.Name), c.Order), c.Token), c.Chain), c.Key)
-	b = appendNumber(appendNumber(b, zigzag(c.NotBeforeMs)), zigzag(c.NotAfterMs))
-	return appendNumber(appendFlag(appendText(b, c.Error), c.Away), zigzag(c.HoldNs))
-}
-
-func (UpdateOrder) decode(r *reader) Command {
-	return UpdateOrder{Name: r.text(), Order: r.number(), Token: r.text(), Chain: r.text(), Key: r.text(),
-		NotBeforeMs: unzigzag(r.number()), NotAfterMs: unzigzag(r.number()), Error: r.text(), Away: r.flag(),
-		HoldNs: unzigzag(r.number())}
+func (c UpdateOrder) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Number(&c.Order)
+	v.Text(&c.Token, &c.Chain, &c.Key)
+	v.Signed(&c.NotBeforeMs, &c.NotAfterMs)
+	v.Text(&c.Error)
+	v.Flag(&c.Away)
+	v.Signed(&c.HoldNs)
+	return c
 }
 
 func (c UpdateOrder) audit(*Outcome) string {
@@ -351,9 +349,9 @@ func (RenewCertificates) info() Info {
 	return Info{Kind: 47, Name: "renewcertificates", Level: Teams, From: FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true}
 }
-func (RenewCertificates) appendTo(b []byte) []byte { return b }
-func (RenewCertificates) decode(*reader) Command   { return RenewCertificates{} }
-func (RenewCertificates) audit(*Outcome) string    { return "asked for new certificates" }
+func (c RenewCertificates) fields(*codec.Visitor) Command { return c }
+
+func (RenewCertificates) audit(*Outcome) string { return "asked for new certificates" }
 
 func (RenewCertificates) apply(s *State, x execution) {
 	if s.domain == nil {

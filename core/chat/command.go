@@ -3,6 +3,8 @@ package chat
 import (
 	"fmt"
 	"slices"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Command is a request from a client, an operator or the leader. The set of commands is closed. EncodeCommand and
@@ -11,10 +13,9 @@ import (
 // Each command is defined in its feature's file. Input logs store the type names, so they must never change.
 type Command interface {
 	info() Info
-	// appendTo appends the encoding that follows the kind byte, and decode parses it. See encode.go for the value
-	// formats.
-	appendTo(b []byte) []byte
-	decode(r *reader) Command
+	// fields passes each field to v in the order of the encoding, and returns the command. It encodes the bytes that follow
+	// the kind, or decodes them when it is called on the zero value.
+	fields(v *codec.Visitor) Command
 	// apply executes the command. It is called only for a sender that Info.From allows.
 	apply(s *State, x execution)
 }
@@ -170,6 +171,6 @@ type Void struct{}
 func (Void) info() Info {
 	return Info{Kind: 7, Name: "void", Level: FirstLevel, From: FromAccounts, Rate: Unlimited, WhenDiskIsShort: true}
 }
-func (Void) appendTo(b []byte) []byte { return b }
-func (Void) decode(*reader) Command   { return Void{} }
-func (Void) apply(*State, execution)  {}
+func (c Void) fields(*codec.Visitor) Command { return c }
+
+func (Void) apply(*State, execution) {}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat/internal/codec"
 )
 
 // A custom emoji is a file with its own fileUse, like a profile photo. The file's name is the emoji's name, and its
@@ -79,11 +81,11 @@ func (AddEmoji) info() Info {
 	return Info{Kind: 241, Name: "addemoji", Level: Level10, From: FromAccounts | FromOperators, Rate: Marking}
 }
 
-func (c AddEmoji) appendTo(b []byte) []byte {
-	return appendNumber(appendText(b, c.Name), uint64(c.File))
+func (c AddEmoji) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Number(&c.File)
+	return c
 }
-
-func (AddEmoji) decode(r *reader) Command { return AddEmoji{Name: r.text(), File: FileID(r.number())} }
 
 func (c AddEmoji) apply(s *State, x execution) {
 	by := x.by()
@@ -121,9 +123,10 @@ func (RemoveEmoji) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c RemoveEmoji) appendTo(b []byte) []byte { return appendText(b, c.Name) }
-
-func (RemoveEmoji) decode(r *reader) Command { return RemoveEmoji{r.text()} }
+func (c RemoveEmoji) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	return c
+}
 
 func (c RemoveEmoji) apply(s *State, x execution) {
 	switch f := s.files.emoji.findByName(c.Name); {

@@ -1,5 +1,7 @@
 package chat
 
+import "parley/core/chat/internal/codec"
+
 // DeleteAccount ends the account (chat semantics: "Deleting an account").
 type DeleteAccount struct {
 	Erase bool // its messages, reactions and files go too: see EraseUser
@@ -16,9 +18,10 @@ func (c DeleteAccount) info() Info {
 	return info
 }
 
-func (c DeleteAccount) appendTo(b []byte) []byte { return appendLater(b, byte(bit(c.Erase))) }
-
-func (DeleteAccount) decode(r *reader) Command { return DeleteAccount{Erase: r.later(1) != 0} }
+func (c DeleteAccount) fields(v *codec.Visitor) Command {
+	v.OptionalBits(&c.Erase)
+	return c
+}
 
 func (c DeleteAccount) apply(s *State, x execution) {
 	a := x.caller()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -73,12 +74,12 @@ func (c EndDevices) info() Info {
 		Rate: Unlimited, WhenDiskIsShort: true}
 }
 
-func (c EndDevices) appendTo(b []byte) []byte {
-	return c.Keep.appendTo(appendFlag(append(appendText(b, c.Name), c.Device[:]...), c.All))
-}
-
-func (EndDevices) decode(r *reader) Command {
-	return EndDevices{Name: r.text(), Device: r.device(), All: r.flag(), Keep: r.keep()}
+func (c EndDevices) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Array(c.Device[:])
+	v.Flag(&c.All)
+	c.Keep.fields(v)
+	return c
 }
 
 func (c EndDevices) apply(s *State, x execution) {

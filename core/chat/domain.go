@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -59,12 +60,9 @@ func (c SetDomain) info() Info {
 		Bytes: len(c.Directory) + len(c.Root) + len(c.AccountKey)}
 }
 
-func (c SetDomain) appendTo(b []byte) []byte {
-	return appendText(appendText(appendText(appendText(b, c.Name), c.Directory), c.Root), c.AccountKey)
-}
-
-func (SetDomain) decode(r *reader) Command {
-	return SetDomain{Name: r.text(), Directory: r.text(), Root: r.text(), AccountKey: r.text()}
+func (c SetDomain) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name, &c.Directory, &c.Root, &c.AccountKey)
+	return c
 }
 
 func (c SetDomain) audit(*Outcome) string {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -32,19 +33,11 @@ func (c Edit) info() Info {
 	return info
 }
 
-func (c Edit) appendTo(b []byte) []byte {
-	b = appendText(appendNumber(appendWhere(b, c.In), c.Seq), c.Body)
-	if c.Blocks != "" {
-		b = appendText(b, string(c.Blocks))
-	}
-	return b
-}
-
-func (Edit) decode(r *reader) Command {
-	c := Edit{In: r.where(), Seq: r.number(), Body: r.text()}
-	if len(r.rest) > 0 {
-		c.Blocks = EncodedBlocks(r.nonEmptyText())
-	}
+func (c Edit) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	v.Text(&c.Body)
+	v.OptionalText(&c.Blocks)
 	return c
 }
 
@@ -65,9 +58,11 @@ func (c Unsend) info() Info {
 	}
 }
 
-func (c Unsend) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
-
-func (Unsend) decode(r *reader) Command { return Unsend{In: r.where(), Seq: r.number()} }
+func (c Unsend) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	return c
+}
 
 func (c Unsend) apply(s *State, x execution) {
 	s.applyRevision(x, Edit{In: c.In, Seq: c.Seq}, true)

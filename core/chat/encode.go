@@ -1,20 +1,15 @@
 package chat
 
 import (
-	"encoding/binary"
-
+	"parley/core/chat/internal/codec"
 	"parley/core/checksum"
 )
 
 // # Bytes
 //
-// A number is a uvarint in its shortest form; a signed one is zigzagged first. A text is its length
-// in bytes, a number, then the bytes, which may be any. A flag is one byte, 0 or 1. Ids of devices,
-// tokens and chains are as they are. What a decoder takes is what the encoder gives for some value:
-// one value, one encoding, and nothing behind it.
+// Package codec defines numbers, texts, flags and lists. Ids of devices, tokens and chains are as they are.
 //
-// A command is its kind (Info.Kind), one byte, then what its method appendTo writes. A list is its length, then its items. A Where
-// is its name, then its id.
+// A command is its kind (Info.Kind), one byte, then what its method fields lists.
 //
 // Evidence is nothing at all when empty, else hash text, version number. With an invite, two zeros and the 32
 // bytes of its hash stand before that. With a message they do, too, and behind it come index, conversation, seq, author
@@ -44,16 +39,14 @@ func EncodeCommand(cmd Command) []byte {
 }
 
 // AppendCommand appends the bytes of a command.
-func AppendCommand(b []byte, cmd Command) []byte { return cmd.appendTo(append(b, cmd.info().Kind)) }
-
-func appendWhere(b []byte, w Where) []byte { return appendNumber(appendText(b, w.Name), uint64(w.ID)) }
-
-func appendUIDs(b []byte, list []UID) []byte {
-	b = appendNumber(b, uint64(len(list)))
-	for _, uid := range list {
-		b = appendNumber(b, uint64(uid))
+func AppendCommand(b []byte, cmd Command) []byte {
+	b = append(b, cmd.info().Kind)
+	if c, ok := cmd.(Send); ok {
+		return c.appendTo(b)
 	}
-	return b
+	v := codec.Encoder(b)
+	cmd.fields(v)
+	return v.Out
 }
 
 // endsWithToken has Info.FirstContact for each kind of command.
@@ -76,7 +69,7 @@ func Fingerprint(command []byte) uint64 {
 // AppendEvidence appends the bytes of ev.
 func AppendEvidence(b []byte, ev Evidence) []byte {
 	if ev.Text != "" {
-		b = appendText(append(b, evidenceTextMark...), ev.Text)
+		b = codec.AppendText(append(b, evidenceTextMark...), ev.Text)
 		ev.Text = ""
 	}
 	if ev.UnknownZone {
@@ -84,7 +77,9 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 		ev.UnknownZone = false
 	}
 	if ev.Proof != nil {
-		b, ev.Proof = ev.Proof.appendTo(append(b, proofMark...)), nil
+		v := codec.Encoder(append(b, proofMark...))
+		ev.Proof.fields(v)
+		b, ev.Proof = v.Out, nil
 	}
 	if ev == (Evidence{}) {
 		return b
@@ -93,33 +88,47 @@ func AppendEvidence(b []byte, ev Evidence) []byte {
 	if ev.Invite != (InviteHash{}) || m != nil || ev.Own != (OwnCount{}) {
 		b = append(append(b, 0, 0), ev.Invite[:]...)
 	}
-	b = appendNumber(appendText(b, ev.Hash), ev.Version)
+	b = codec.AppendNumber(codec.AppendText(b, ev.Hash), ev.Version)
 	if ev.Own != (OwnCount{}) {
-		return ev.Own.appendTo(append(b, 0))
+		v := codec.Encoder(append(b, 0))
+		ev.Own.fields(v)
+		return v.Out
 	}
 	if m == nil {
 		return b
 	}
-	b = appendMessage(b, m, ev.Unsent)
+	v := codec.Encoder(b)
+	m.fields(v, &ev.Unsent)
+	b = v.Out
 	if ev.Activity+ev.Named+ev.UserGroups == "" {
 		return b
 	}
-	b = appendText(appendText(b, ev.Activity), ev.Named)
+	b = codec.AppendText(codec.AppendText(b, ev.Activity), ev.Named)
 	if ev.UserGroups == "" {
 		return b
 	}
-	return appendText(b, ev.UserGroups)
+	return codec.AppendText(b, ev.UserGroups)
 }
 
 // markedFlag is the bit among a message's flags that its container may use.
 const markedFlag = 8
 
-// appendMessage appends what never changes of a message, and one bit more.
-func appendMessage(b []byte, m *Message, marked bool) []byte {
-	for _, n := range [...]uint64{m.Index, uint64(m.Conversation), m.Seq, uint64(m.Author), zigzag(m.Time), zigzag(m.Date), m.ReplyTo} {
-		b = appendNumber(b, n)
+// fields visits what never changes of a message, and one bit more.
+func (m *Message) fields(v *codec.Visitor, marked *bool) {
+	v.Number(&m.Index)
+	v.Number(&m.Conversation)
+	v.Number(&m.Seq)
+	v.Number(&m.Author)
+	v.Signed(&m.Time, &m.Date)
+	v.Number(&m.ReplyTo)
+	flags := byte(m.flags() | markedFlag*bit(*marked))
+	v.Byte(&flags)
+	if v.IsDecoding() {
+		m.setFlags(uint64(flags))
+		*marked = flags&markedFlag != 0
+		v.Require(m.flags() == uint64(flags&^markedFlag) && m.Placement.Known(), codec.ErrNotCanonical)
 	}
-	return append(append(b, byte(m.flags()|markedFlag*bit(marked))), m.Chain[:]...)
+	v.Array(m.Chain[:])
 }
 
 // The bits of a result's mask, in the order of the fields.
@@ -161,30 +170,30 @@ func mask(r *Result) (m uint64) {
 // AppendResult appends the bytes of r.
 func AppendResult(b []byte, r Result) []byte {
 	m := mask(&r)
-	b = appendNumber(b, m)
+	b = codec.AppendNumber(b, m)
 	if m&hasCode != 0 {
-		b = appendText(b, string(r.Code))
+		b = codec.AppendText(b, string(r.Code))
 	}
 	b = appendSome(b, m&hasUID, uint64(r.UID))
-	b = appendSome(b, m&hasRecreated, zigzag(r.Recreated))
+	b = appendSome(b, m&hasRecreated, codec.Zigzag(r.Recreated))
 	b = appendSome(b, m&hasEpoch, r.Epoch)
 	b = appendSome(b, m&hasCursor, r.Cursor)
 	b = appendSome(b, m&hasQueued, r.Queued)
 	if m&hasLabel != 0 {
-		b = appendText(b, r.Label)
+		b = codec.AppendText(b, r.Label)
 	}
-	b = appendSome(b, m&hasSince, zigzag(r.Since))
+	b = appendSome(b, m&hasSince, codec.Zigzag(r.Since))
 	b = appendSome(b, m&hasConversation, uint64(r.Conversation))
 	b = appendSome(b, m&hasMembers, uint64(r.Members[0]))
 	b = appendSome(b, m&hasMembers, uint64(r.Members[1]))
 	b = appendSome(b, m&hasSeq, r.Seq)
-	b = appendSome(b, m&hasDate, zigzag(r.Date))
+	b = appendSome(b, m&hasDate, codec.Zigzag(r.Date))
 	if m&hasChain != 0 {
 		b = append(b, r.Chain[:]...)
 	}
 	b = appendSome(b, m&hasDiscarded, r.Discarded)
 	if m&hasUnreached != 0 {
-		b = appendText(b, r.Unreached)
+		b = codec.AppendText(b, r.Unreached)
 	}
 	return appendSome(b, m&hasUnreachedCount, r.UnreachedCount)
 }
@@ -193,35 +202,5 @@ func appendSome(b []byte, has, n uint64) []byte {
 	if has == 0 {
 		return b
 	}
-	return appendNumber(b, n)
+	return codec.AppendNumber(b, n)
 }
-
-func appendNumber(b []byte, n uint64) []byte { return binary.AppendUvarint(b, n) }
-
-func appendText(b []byte, s string) []byte { return append(appendNumber(b, uint64(len(s))), s...) }
-
-func appendFlag(b []byte, v bool) []byte {
-	if v {
-		return append(b, 1)
-	}
-	return append(b, 0)
-}
-
-// appendLater appends a field that a command has gained, as its last. A zero is left out, so the command's older bytes stay.
-func appendLater(b []byte, v byte) []byte {
-	if v == 0 {
-		return b
-	}
-	return append(b, v)
-}
-
-// appendLaterText appends a trailing optional text field, which is omitted if it is empty.
-func appendLaterText(b []byte, text string) []byte {
-	if text == "" {
-		return b
-	}
-	return appendText(b, text)
-}
-
-func zigzag(v int64) uint64   { return uint64(v)<<1 ^ uint64(v>>63) }
-func unzigzag(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }

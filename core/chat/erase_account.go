@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -23,10 +24,11 @@ func (EraseUser) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c EraseUser) appendTo(b []byte) []byte {
-	return appendNumber(appendText(b, c.Name), uint64(c.UID))
+func (c EraseUser) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Number(&c.UID)
+	return c
 }
-func (EraseUser) decode(r *reader) Command { return EraseUser{Name: r.text(), UID: UID(r.number())} }
 
 func (c EraseUser) apply(s *State, x execution) {
 	a := s.byUID(c.UID)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -117,23 +118,16 @@ func (BlankErased) info() Info {
 	return Info{Kind: 76, Name: "blankerased", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c BlankErased) appendTo(b []byte) []byte {
-	b = appendNumber(appendNumber(appendNumber(b, c.Walk), uint64(c.Done.Conversation)), c.Done.Seq)
-	b = appendNumber(b, uint64(len(c.Messages)))
-	for i := range c.Messages {
-		m := &c.Messages[i]
-		b = appendText(appendMessage(b, &m.Message, m.Text), m.Activity)
+func (c BlankErased) fields(v *codec.Visitor) Command {
+	v.Number(&c.Walk)
+	v.Number(&c.Done.Conversation)
+	v.Number(&c.Done.Seq)
+	for i := range v.List(&c.Messages, 25) {
+		item := &c.Messages[i]
+		item.Message.fields(v, &item.Text)
+		v.Text(&item.Activity)
 	}
-	return b
-}
-
-func (BlankErased) decode(r *reader) Command {
-	one := func() Blanked {
-		msg, text := r.message()
-		return Blanked{*msg, text, r.text()}
-	}
-	return BlankErased{Walk: r.number(), Done: Cursor{ConversationID(r.number()), r.number()},
-		Messages: readList(r, 25, one)}
+	return c
 }
 
 func (c BlankErased) apply(s *State, x execution) {

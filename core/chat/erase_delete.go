@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -119,19 +120,14 @@ func (DeleteErased) info() Info {
 	return Info{Kind: 75, Name: "deleteerased", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c DeleteErased) appendTo(b []byte) []byte {
-	b = appendNumber(appendNumber(appendNumber(b, uint64(c.Conversation)), c.From), c.To)
-	b = appendNumber(b, uint64(len(c.Rows)))
-	for _, k := range c.Rows {
-		b = appendNumber(appendNumber(append(b, k.Table), k.Key[0]), k.Key[1])
+func (c DeleteErased) fields(v *codec.Visitor) Command {
+	v.Number(&c.Conversation)
+	v.Number(&c.From, &c.To)
+	for i := range v.List(&c.Rows, 3) {
+		v.Byte(&c.Rows[i].Table)
+		v.Number(&c.Rows[i].Key[0], &c.Rows[i].Key[1])
 	}
-	return b
-}
-
-func (DeleteErased) decode(r *reader) Command {
-	key := func() RowKey { return RowKey{r.byte(), [2]uint64{r.number(), r.number()}} }
-	return DeleteErased{Conversation: ConversationID(r.number()), From: r.number(), To: r.number(),
-		Rows: readList(r, 3, key)}
+	return c
 }
 
 func (c DeleteErased) apply(s *State, x execution) {
@@ -259,15 +255,15 @@ func (c *DeleteErased) addReferencedRows(r row.Row) error {
 	if entry != message {
 		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{entry}))
 	}
-	accounts := reader{rest: []byte(r.Values[3].Str)}
-	for len(accounts.rest) > 0 {
-		if uid := accounts.number(); uid != 0 {
+	accounts := codec.Reader{Rest: []byte(r.Values[3].Str)}
+	for len(accounts.Rest) > 0 {
+		if uid := accounts.Number(); uid != 0 {
 			c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{uid, message}))
 		} else {
 			c.Rows = append(c.Rows, sweptKey(sharedMentionTable, rowKey{keyOf(r)[0], message}))
 		}
 	}
-	if err := accounts.end(); err != nil {
+	if err := accounts.End(); err != nil {
 		return fmt.Errorf("the accounts that entry %d has mentioned: %w", entry, err)
 	}
 	return nil
@@ -350,9 +346,9 @@ func noteReferences(at Stamp, out *Outcome) {
 	var accounts []byte
 	for i := range out.Effects {
 		if e := &out.Effects[i]; e.Row.Table == mentionTable && e.Op == row.Put {
-			accounts = appendNumber(accounts, uint64(e.Row.Values[0].Int))
+			accounts = codec.AppendNumber(accounts, uint64(e.Row.Values[0].Int))
 		} else if e.Row.Table == sharedMentionTable && e.Op == row.Put {
-			accounts = appendNumber(accounts, 0)
+			accounts = codec.AppendNumber(accounts, 0)
 		}
 	}
 	if accounts != nil || out.Edited != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -22,11 +23,11 @@ func (RecordExport) info() Info {
 	return Info{Kind: 132, Name: "export", Level: Teams, From: FromOperators, Rate: Unlimited, WhenDiskIsShort: true}
 }
 
-func (c RecordExport) appendTo(b []byte) []byte {
-	return appendNumber(appendFlag(b, c.Private), c.Conversations)
+func (c RecordExport) fields(v *codec.Visitor) Command {
+	v.Flag(&c.Private)
+	v.Number(&c.Conversations)
+	return c
 }
-
-func (RecordExport) decode(r *reader) Command { return RecordExport{r.flag(), r.number()} }
 
 func (RecordExport) apply(*State, execution) {}
 

@@ -1,6 +1,10 @@
 package chat
 
-import "slices"
+import (
+	"slices"
+
+	"parley/core/chat/internal/codec"
+)
 
 // feedBlock is how many events are dropped at a time: a feed is a queue, not an archive.
 const feedBlock = 16 * blockEvents
@@ -42,25 +46,17 @@ func (Heard) info() Info {
 	return Info{Kind: 64, Name: "heard", Level: FirstLevel, From: FromLeader, Rate: Unlimited}
 }
 
-func (c Heard) appendTo(b []byte) []byte {
-	b = appendNumber(b, uint64(len(c.Items)))
-	for i := range c.Items {
+func (c Heard) fields(v *codec.Visitor) Command {
+	for i := range v.List(&c.Items, 19) {
 		item := &c.Items[i]
-		b = append(b, item.Device[:]...)
-		b = appendNumber(appendNumber(b, item.Epoch), item.Cursor)
-		b = appendNumber(b, uint64(len(item.Marks)))
-		for _, m := range item.Marks {
-			b = appendNumber(appendNumber(b, uint64(m.Conversation)), m.Seq)
+		v.Array(item.Device[:])
+		v.Number(&item.Epoch, &item.Cursor)
+		for j := range v.List(&item.Marks, 2) {
+			v.Number(&item.Marks[j].Conversation)
+			v.Number(&item.Marks[j].Seq)
 		}
 	}
-	return b
-}
-
-func (Heard) decode(r *reader) Command {
-	mark := func() Mark { return Mark{Conversation: ConversationID(r.number()), Seq: r.number()} }
-	return Heard{Items: readList(r, 19, func() HeardItem {
-		return HeardItem{Device: r.device(), Epoch: r.number(), Cursor: r.number(), Marks: readList(r, 2, mark)}
-	})}
+	return c
 }
 
 func (c Heard) apply(s *State, x execution) {

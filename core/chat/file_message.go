@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -159,9 +160,10 @@ func (SetPhoto) info() Info {
 	return Info{Kind: 33, Name: "setphoto", Level: Teams, From: FromAccounts, Rate: Writing}
 }
 
-func (c SetPhoto) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.File)) }
-
-func (SetPhoto) decode(r *reader) Command { return SetPhoto{FileID(r.number())} }
+func (c SetPhoto) fields(v *codec.Visitor) Command {
+	v.Number(&c.File)
+	return c
+}
 
 func (c SetPhoto) apply(s *State, x execution) {
 	old := s.files.photos[x.caller().uid]

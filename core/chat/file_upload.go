@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // This file takes an upload from its reservation to a stored, unattached file. Servers submit these commands, because
@@ -61,19 +63,17 @@ func (ReserveFile) info() Info {
 	return Info{Kind: 69, Name: "reservefile", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c ReserveFile) appendTo(b []byte) []byte {
-	b = append(appendNumber(appendNumber(appendNumber(b, uint64(c.Owner)), c.Key), zigzag(c.Size)), c.Sum[:]...)
-	b = appendText(appendText(b, c.Name), c.Type)
-	return appendNumber(appendNumber(b, uint64(c.Width)<<32|uint64(c.Height)), zigzag(c.LifeNs))
-}
-
-func (ReserveFile) decode(r *reader) Command {
-	c := ReserveFile{Upload: Upload{UID(r.number()), r.number(), unzigzag(r.number()), r.token(), r.text()},
-		Type: r.text()}
-	pixels := r.number()
-	c.Width = uint32(pixels >> 32)
-	c.Height = uint32(pixels)
-	c.LifeNs = unzigzag(r.number())
+func (c ReserveFile) fields(v *codec.Visitor) Command {
+	v.Number(&c.Owner)
+	v.Number(&c.Key)
+	v.Signed(&c.Size)
+	v.Array(c.Sum[:])
+	v.Text(&c.Name, &c.Type)
+	dimensions := uint64(c.Width)<<32 | uint64(c.Height)
+	v.Number(&dimensions)
+	c.Width = uint32(dimensions >> 32)
+	c.Height = uint32(dimensions)
+	v.Signed(&c.LifeNs)
 	return c
 }
 
@@ -187,12 +187,11 @@ func (StoreFiles) info() Info {
 	return Info{Kind: 70, Name: "storefiles", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c StoreFiles) appendTo(b []byte) []byte {
-	return appendNumber(appendNumber(appendText(b, string(c.Files)), c.Bucket), zigzag(c.LifeNs))
-}
-
-func (StoreFiles) decode(r *reader) Command {
-	return StoreFiles{Files: FileIDs(r.text()), Bucket: r.number(), LifeNs: unzigzag(r.number())}
+func (c StoreFiles) fields(v *codec.Visitor) Command {
+	v.Text(&c.Files)
+	v.Number(&c.Bucket)
+	v.Signed(&c.LifeNs)
+	return c
 }
 
 func (c StoreFiles) apply(s *State, x execution) {
@@ -232,11 +231,11 @@ func (LoseFiles) info() Info {
 	return Info{Kind: 51, Name: "losefiles", Level: Teams, From: FromOperators | FromLeader, Rate: Unlimited}
 }
 
-func (c LoseFiles) appendTo(b []byte) []byte {
-	return appendFlag(appendText(b, string(c.Files)), c.GiveUp)
+func (c LoseFiles) fields(v *codec.Visitor) Command {
+	v.Text(&c.Files)
+	v.Flag(&c.GiveUp)
+	return c
 }
-
-func (LoseFiles) decode(r *reader) Command { return LoseFiles{FileIDs(r.text()), r.flag()} }
 
 func (c LoseFiles) apply(s *State, x execution) {
 	for _, id := range c.Files.List() {
@@ -264,8 +263,7 @@ type ExpireFiles struct{}
 func (ExpireFiles) info() Info {
 	return Info{Kind: 71, Name: "expirefiles", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
-func (ExpireFiles) appendTo(b []byte) []byte { return b }
-func (ExpireFiles) decode(*reader) Command   { return ExpireFiles{} }
+func (c ExpireFiles) fields(*codec.Visitor) Command { return c }
 
 func (ExpireFiles) apply(s *State, x execution) {
 	for n := 0; n < MaxItems && s.HasExpiredUploads(x.at.Time); n++ {
@@ -286,9 +284,10 @@ func (DropFile) info() Info {
 	return Info{Kind: 32, Name: "dropfile", Level: Teams, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
 }
 
-func (c DropFile) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.File)) }
-
-func (DropFile) decode(r *reader) Command { return DropFile{FileID(r.number())} }
+func (c DropFile) fields(v *codec.Visitor) Command {
+	v.Number(&c.File)
+	return c
+}
 
 func (c DropFile) apply(s *State, x execution) {
 	if f := s.files.byID(c.File); f != nil && f.owner == x.caller().uid && f.use == unattached {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -83,11 +84,10 @@ func (RecordImport) info() Info {
 	return Info{Kind: 128, Name: "import", Level: Teams, From: FromOperators, Rate: Unlimited}
 }
 
-func (c RecordImport) appendTo(b []byte) []byte {
-	return appendNumber(appendNumber(b, c.Accounts), c.Conversations)
+func (c RecordImport) fields(v *codec.Visitor) Command {
+	v.Number(&c.Accounts, &c.Conversations)
+	return c
 }
-
-func (RecordImport) decode(r *reader) Command { return RecordImport{r.number(), r.number()} }
 
 func (RecordImport) apply(*State, execution) {}
 
@@ -109,14 +109,11 @@ func (BeginImport) info() Info {
 	return Info{Kind: 130, Name: "beginimport", Level: Teams, From: FromOperators, Rate: Unlimited}
 }
 
-func (c BeginImport) appendTo(b []byte) []byte {
-	b = appendFlag(appendText(appendText(b, c.Source), c.Name), c.Private)
-	return appendNumber(appendNumber(b, uint64(c.Pair[0])), uint64(c.Pair[1]))
-}
-
-func (BeginImport) decode(r *reader) Command {
-	return BeginImport{Source: r.text(), Name: r.text(), Private: r.flag(),
-		Pair: [2]UID{UID(r.number()), UID(r.number())}}
+func (c BeginImport) fields(v *codec.Visitor) Command {
+	v.Text(&c.Source, &c.Name)
+	v.Flag(&c.Private)
+	v.Number(&c.Pair[0], &c.Pair[1])
+	return c
 }
 
 func (c BeginImport) apply(s *State, x execution) {

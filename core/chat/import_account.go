@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -49,13 +50,12 @@ func (ImportAccount) info() Info {
 	return Info{Kind: 129, Name: "importaccount", Level: Teams, From: FromOperators, Rate: Unlimited}
 }
 
-func (c ImportAccount) appendTo(b []byte) []byte {
-	b = append(appendText(appendText(b, c.Source), c.Name), byte(c.Role))
-	return appendNumber(appendText(appendText(b, c.DisplayName), c.Title), uint64(c.Existing))
-}
-
-func (ImportAccount) decode(r *reader) Command {
-	return ImportAccount{r.text(), r.text(), ImportRole(r.byte()), r.text(), r.text(), UID(r.number())}
+func (c ImportAccount) fields(v *codec.Visitor) Command {
+	v.Text(&c.Source, &c.Name)
+	v.Byte(&c.Role)
+	v.Text(&c.DisplayName, &c.Title)
+	v.Number(&c.Existing)
+	return c
 }
 
 func (c ImportAccount) apply(s *State, x execution) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // AdjustImport updates an imported room to match a later export. It posts no notice and is idempotent.
@@ -34,12 +36,12 @@ func (AdjustImport) info() Info {
 	return Info{Kind: 192, Name: "adjustimport", Level: Upkeep, From: FromOperators, Rate: Unlimited}
 }
 
-func (c AdjustImport) appendTo(b []byte) []byte {
-	return appendText(appendNumber(appendNumber(append(b, byte(c.Op)), uint64(c.Room)), uint64(c.User)), c.Text)
-}
-
-func (AdjustImport) decode(r *reader) Command {
-	return AdjustImport{AdjustOp(r.byte()), ConversationID(r.number()), UID(r.number()), r.text()}
+func (c AdjustImport) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Op)
+	v.Number(&c.Room)
+	v.Number(&c.User)
+	v.Text(&c.Text)
+	return c
 }
 
 func (c AdjustImport) apply(s *State, x execution) {
@@ -171,11 +173,11 @@ func (RematchImport) info() Info {
 	return Info{Kind: 193, Name: "rematchimport", Level: Upkeep, From: FromOperators, Rate: Unlimited}
 }
 
-func (c RematchImport) appendTo(b []byte) []byte {
-	return appendNumber(appendText(b, c.Source), uint64(c.UID))
+func (c RematchImport) fields(v *codec.Visitor) Command {
+	v.Text(&c.Source)
+	v.Number(&c.UID)
+	return c
 }
-
-func (RematchImport) decode(r *reader) Command { return RematchImport{r.text(), UID(r.number())} }
 
 func (c RematchImport) apply(s *State, x execution) {
 	i := slices.IndexFunc(s.imports.accounts, func(a importedAccount) bool { return a.source == c.Source })

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // FinishImport makes an imported conversation visible to its members. It is marked as read and produces no feed events.
@@ -25,13 +27,13 @@ func (FinishImport) info() Info {
 	return Info{Kind: 131, Name: "finishimport", Level: Teams, From: FromOperators, Rate: Unlimited}
 }
 
-func (c FinishImport) appendTo(b []byte) []byte {
-	b = appendFlag(appendText(appendText(appendNumber(b, uint64(c.Conversation)), c.Name), c.Topic), c.Archived)
-	return appendUIDs(appendUIDs(b, c.Members), c.Owners)
-}
-
-func (FinishImport) decode(r *reader) Command {
-	return FinishImport{ConversationID(r.number()), r.text(), r.text(), r.flag(), r.uids(), r.uids()}
+func (c FinishImport) fields(v *codec.Visitor) Command {
+	v.Number(&c.Conversation)
+	v.Text(&c.Name, &c.Topic)
+	v.Flag(&c.Archived)
+	v.NumberList(&c.Members)
+	v.NumberList(&c.Owners)
+	return c
 }
 
 func (c FinishImport) apply(s *State, x execution) {

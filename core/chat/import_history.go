@@ -1,6 +1,10 @@
 package chat
 
-import "slices"
+import (
+	"slices"
+
+	"parley/core/chat/internal/codec"
+)
 
 // FinishLimitedImport is like FinishImport, for a private room that does not share its history. It preserves what each
 // member could read in the cluster that the room was exported from.
@@ -13,12 +17,10 @@ func (FinishLimitedImport) info() Info {
 	return Info{Kind: 254, Name: "finishlimitedimport", Level: Level13, From: FromOperators, Rate: Unlimited}
 }
 
-func (c FinishLimitedImport) appendTo(b []byte) []byte {
-	return appendSeqs(c.Finish.appendTo(b), c.First)
-}
-
-func (FinishLimitedImport) decode(r *reader) Command {
-	return FinishLimitedImport{FinishImport{}.decode(r).(FinishImport), readList(r, 1, r.number)}
+func (c FinishLimitedImport) fields(v *codec.Visitor) Command {
+	c.Finish = c.Finish.fields(v).(FinishImport)
+	v.NumberList(&c.First)
+	return c
 }
 
 func (c FinishLimitedImport) apply(s *State, x execution) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -97,43 +98,36 @@ func (c ImportMessage) info() Info {
 	return info
 }
 
-func (c ImportMessage) appendTo(b []byte) []byte {
-	b = appendText(appendNumber(appendNumber(b, uint64(c.Conversation)), c.Seq), c.Mark)
-	b = appendText(appendNumber(appendNumber(b, uint64(c.Author)), zigzag(c.Date)), c.Body)
-	b = appendNumber(appendFlag(appendFlag(b, c.Notice), c.Edited), c.Quote)
-	b = appendFlag(appendFlag(append(appendNumber(b, c.Root), byte(c.Placement)), c.OpensThread), c.EndsThread)
-	b = appendText(appendNumber(appendImportedReactions(b, c.Reactions), uint64(c.PinnedBy)), string(c.Files))
-	if c.hasUpkeepFields() {
-		b = c.Late.appendTo(appendNumber(appendText(appendLater(b, 1), c.Note), zigzag(c.Time)))
+func (c ImportMessage) fields(v *codec.Visitor) Command {
+	v.Number(&c.Conversation)
+	v.Number(&c.Seq)
+	v.Text(&c.Mark)
+	v.Number(&c.Author)
+	v.Signed(&c.Date)
+	v.Text(&c.Body)
+	v.Flag(&c.Notice, &c.Edited)
+	v.Number(&c.Quote, &c.Root)
+	v.Byte(&c.Placement)
+	v.Flag(&c.OpensThread, &c.EndsThread)
+	for i := range v.List(&c.Reactions, 2) {
+		c.Reactions[i].fields(v)
 	}
-	return b
-}
-
-func appendImportedReactions(b []byte, list []ImportedReaction) []byte {
-	b = appendNumber(b, uint64(len(list)))
-	for _, r := range list {
-		b = appendReaction(b, reaction{r.Emoji, r.By})
-	}
-	return b
-}
-
-func (ImportMessage) decode(r *reader) Command {
-	c := ImportMessage{
-		Conversation: ConversationID(r.number()), Seq: r.number(), Mark: r.text(),
-		Author: UID(r.number()), Date: unzigzag(r.number()), Body: r.text(), Notice: r.flag(),
-		Edited: r.flag(), Quote: r.number(),
-		Root: r.number(), Placement: Placement(r.byte()), OpensThread: r.flag(), EndsThread: r.flag(),
-		Reactions: importedReactions(r.reactions()), PinnedBy: UID(r.number()), Files: FileIDs(r.text()),
-	}
-	if r.later(1) != 0 {
-		c.Note = r.text()
-		c.Time = unzigzag(r.number())
-		c.Late = r.lateImport()
-		if !c.hasUpkeepFields() {
-			r.fail(errCanonical)
-		}
+	v.Number(&c.PinnedBy)
+	v.Text(&c.Files)
+	hasMore := c.hasUpkeepFields()
+	v.OptionalBits(&hasMore)
+	if hasMore {
+		v.Text(&c.Note)
+		v.Signed(&c.Time)
+		c.Late.fields(v)
+		v.Require(c.hasUpkeepFields(), codec.ErrNotCanonical)
 	}
 	return c
+}
+
+func (r *ImportedReaction) fields(v *codec.Visitor) {
+	v.Text(&r.Emoji)
+	v.NumberList(&r.By)
 }
 
 func importedReactions(reactions []reaction) (list []ImportedReaction) {

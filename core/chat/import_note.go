@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -37,9 +38,10 @@ func (c NoteImport) info() Info {
 	return Info{Kind: 191, Name: "noteimport", Level: Upkeep, From: FromOperators, Rate: Unlimited, Bytes: len(c.Note)}
 }
 
-func (c NoteImport) appendTo(b []byte) []byte { return appendText(appendText(b, c.Key), c.Note) }
-
-func (NoteImport) decode(r *reader) Command { return NoteImport{r.text(), r.text()} }
+func (c NoteImport) fields(v *codec.Visitor) Command {
+	v.Text(&c.Key, &c.Note)
+	return c
+}
 
 func (c NoteImport) apply(s *State, x execution) {
 	validKey := c.Key != "" && len(c.Key) <= 2*maxSource && validText(c.Key)

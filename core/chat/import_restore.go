@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -53,26 +54,17 @@ func (c FinishRestore) info() Info {
 	return info
 }
 
-func (c FinishRestore) appendTo(b []byte) []byte {
-	b = appendSeqs(appendNumber(appendNumber(c.Finish.appendTo(b), uint64(c.Former)), c.Backup), c.First)
-	b = appendNumber(appendText(appendText(b, c.Origin.Source), c.Origin.Mark), c.Origin.Messages)
-	b = appendNumber(appendSeqs(b, c.Origin.Late), zigzag(c.Origin.Newest))
-	return appendLater(b, byte(bit(c.OwnersOnly)))
-}
-
-func appendSeqs(b []byte, list []uint64) []byte {
-	b = appendNumber(b, uint64(len(list)))
-	for _, seq := range list {
-		b = appendNumber(b, seq)
-	}
-	return b
-}
-
-func (FinishRestore) decode(r *reader) Command {
-	return FinishRestore{
-		FinishImport{}.decode(r).(FinishImport), ConversationID(r.number()), r.number(), readList(r, 1, r.number),
-		ImportOrigin{r.text(), r.text(), r.number(), readList(r, 1, r.number), unzigzag(r.number())}, r.later(1) != 0,
-	}
+func (c FinishRestore) fields(v *codec.Visitor) Command {
+	c.Finish = c.Finish.fields(v).(FinishImport)
+	v.Number(&c.Former)
+	v.Number(&c.Backup)
+	v.NumberList(&c.First)
+	v.Text(&c.Origin.Source, &c.Origin.Mark)
+	v.Number(&c.Origin.Messages)
+	v.NumberList(&c.Origin.Late)
+	v.Signed(&c.Origin.Newest)
+	v.OptionalBits(&c.OwnersOnly)
+	return c
 }
 
 func (c FinishRestore) apply(s *State, x execution) {

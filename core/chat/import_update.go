@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -39,9 +40,10 @@ func (UpdateImport) info() Info {
 	return Info{Kind: 190, Name: "updateimport", Level: Upkeep, From: FromOperators, Rate: Unlimited}
 }
 
-func (c UpdateImport) appendTo(b []byte) []byte { return appendNumber(b, c.End) }
-
-func (UpdateImport) decode(r *reader) Command { return UpdateImport{r.number()} }
+func (c UpdateImport) fields(v *codec.Visitor) Command {
+	v.Number(&c.End)
+	return c
+}
 
 func (c UpdateImport) apply(s *State, x execution) {
 	if c.End == 0 || c.End == s.imports.update.since {
@@ -148,28 +150,21 @@ type ImportBasis struct {
 	Unsent   bool   // the message has no text
 }
 
-func (l *LateImport) appendTo(b []byte) []byte {
-	b = appendNumber(b, l.Update)
+func (l *LateImport) fields(v *codec.Visitor) {
+	v.Number(&l.Update)
 	if l.Update == 0 {
-		return b
+		return
 	}
-	b = appendFlag(appendImportedReactions(appendFlag(appendNumber(b, l.Step), l.Amends), l.Withdrawn), l.Unpins)
-	b = appendText(appendMessage(appendFlag(b, l.Shows), &l.Basis.Message, l.Basis.Unsent), l.Basis.Activity)
-	return appendFlag(appendNumber(b, l.Basis.Written), l.Basis.Revised)
-}
-
-func (r *reader) lateImport() (l LateImport) {
-	if l.Update = r.number(); l.Update == 0 {
-		return l
+	v.Number(&l.Step)
+	v.Flag(&l.Amends)
+	for i := range v.List(&l.Withdrawn, 2) {
+		l.Withdrawn[i].fields(v)
 	}
-	l.Step = r.number()
-	l.Amends = r.flag()
-	l.Withdrawn = importedReactions(r.reactions())
-	l.Unpins = r.flag()
-	l.Shows = r.flag()
-	msg, unsent := r.message()
-	l.Basis = ImportBasis{*msg, r.text(), r.number(), r.flag(), unsent}
-	return l
+	v.Flag(&l.Unpins, &l.Shows)
+	l.Basis.Message.fields(v, &l.Basis.Unsent)
+	v.Text(&l.Basis.Activity)
+	v.Number(&l.Basis.Written)
+	v.Flag(&l.Basis.Revised)
 }
 
 // HasApplied reports whether an ImportMessage is a retry, because its message or update step has already been applied.
@@ -514,7 +509,7 @@ func (c *imported) continuedRow() (row.Row, bool) {
 	r := numberRow(continuedTable, uint64(c.id), uint64(c.newest), bit(c.wasPublic))
 	b := []byte(nil)
 	for _, late := range c.lateRuns {
-		b = appendNumber(appendNumber(b, late.first), late.last)
+		b = codec.AppendNumber(codec.AppendNumber(b, late.first), late.last)
 	}
 	r.Values[3].Str = string(b)
 	return r, true
@@ -526,8 +521,8 @@ func (s *State) loadContinued(v []row.Value) error {
 	if c == nil || (loaded.wasPublic && s.roomByID(c.id) == nil) {
 		return fmt.Errorf("no imported conversation %d", v[0].Int)
 	}
-	for r, before := (reader{rest: []byte(v[3].Str)}), c.messages; len(r.rest) > 0; {
-		late := threadOnlyRun{r.number(), r.number()}
+	for r, before := (codec.Reader{Rest: []byte(v[3].Str)}), c.messages; len(r.Rest) > 0; {
+		late := threadOnlyRun{r.Number(), r.Number()}
 		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
 		}

@@ -3,6 +3,7 @@ package chat
 import (
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -41,19 +42,14 @@ type knowledge struct {
 // approval or single-use password, whose record passes to the device that uses it.
 const firstDeviceRecord = 16
 
-func (v knowledge) list() (list []knower) {
-	for r := (reader{rest: []byte(v.knowers)}); len(r.rest) > 0 && r.err == nil; {
-		list = append(list, knower{UID(r.number()), r.device(), r.flag()})
-	}
-	return list
-}
+func (v knowledge) list() []knower { return codec.DecodeAll(v.knowers, (*knower).fields) }
 
-func encodeKnowers(list []knower) string {
-	var b []byte
-	for _, k := range list {
-		b = appendFlag(append(appendNumber(b, uint64(k.account)), k.device[:]...), k.isApprover)
-	}
-	return string(b)
+func encodeKnowers(list []knower) string { return codec.EncodeAll(list, (*knower).fields) }
+
+func (k *knower) fields(v *codec.Visitor) {
+	v.Number(&k.account)
+	v.Array(k.device[:])
+	v.Flag(&k.isApprover)
 }
 
 func (cs credentials) knowersOf(c credential) []knower {

@@ -3,6 +3,8 @@ package chat
 import (
 	"bytes"
 	"slices"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Times of leases and devices, in nanoseconds of cluster time.
@@ -116,16 +118,12 @@ func (Expire) info() Info {
 	return Info{Kind: 65, Name: "expire", Level: FirstLevel, From: FromLeader, Rate: Unlimited}
 }
 
-func (c Expire) appendTo(b []byte) []byte {
-	b = appendNumber(b, uint64(len(c.Leases)))
-	for i := range c.Leases {
-		b = appendNumber(append(b, c.Leases[i].Device[:]...), c.Leases[i].Epoch)
+func (c Expire) fields(v *codec.Visitor) Command {
+	for i := range v.List(&c.Leases, 17) {
+		v.Array(c.Leases[i].Device[:])
+		v.Number(&c.Leases[i].Epoch)
 	}
-	return b
-}
-
-func (Expire) decode(r *reader) Command {
-	return Expire{Leases: readList(r, 17, func() Lapse { return Lapse{Device: r.device(), Epoch: r.number()} })}
+	return c
 }
 
 func (c Expire) apply(s *State, x execution) {
@@ -151,15 +149,12 @@ func (CloseIdle) info() Info {
 	return Info{Kind: 66, Name: "closeidle", Level: FirstLevel, From: FromLeader, Rate: Unlimited}
 }
 
-func (c CloseIdle) appendTo(b []byte) []byte {
-	b = appendNumber(b, uint64(len(c.Devices)))
-	for i := range c.Devices {
-		b = append(b, c.Devices[i][:]...)
+func (c CloseIdle) fields(v *codec.Visitor) Command {
+	for i := range v.List(&c.Devices, 16) {
+		v.Array(c.Devices[i][:])
 	}
-	return b
+	return c
 }
-
-func (CloseIdle) decode(r *reader) Command { return CloseIdle{Devices: readList(r, 16, r.device)} }
 
 func (c CloseIdle) apply(s *State, x execution) {
 	for _, dev := range c.Devices {

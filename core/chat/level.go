@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -81,12 +82,13 @@ func (c Raise) info() Info {
 	return Info{Kind: 67, Name: "raise", Level: level, From: FromLeader, Rate: Unlimited}
 }
 
-func (c Raise) appendTo(b []byte) []byte {
-	return appendLater(appendNumber(b, uint64(c.Level)), byte(c.NoLegacy))
-}
-
-func (Raise) decode(r *reader) Command {
-	return Raise{Level: r.level(), NoLegacy: LegacySet(r.later(byte(allLegacy)))}
+func (c Raise) fields(v *codec.Visitor) Command {
+	level := uint64(c.Level)
+	v.Number(&level)
+	v.Require(level <= 255, codec.ErrTooLong)
+	c.Level = uint8(level)
+	v.OptionalByte(&c.NoLegacy, allLegacy)
+	return c
 }
 
 func (c Raise) apply(s *State, x execution) {

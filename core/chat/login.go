@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Login opens the calling device, or renews it. First contact when the device is new.
@@ -22,13 +24,11 @@ func (c Login) info() Info {
 	}
 }
 
-func (c Login) appendTo(b []byte) []byte {
-	b = appendText(appendText(b, c.Name), c.Label)
-	return append(appendFlag(b, c.Takeover), c.Token[:]...)
-}
-
-func (Login) decode(r *reader) Command {
-	return Login{Name: r.text(), Label: r.text(), Takeover: r.flag(), Token: r.token()}
+func (c Login) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name, &c.Label)
+	v.Flag(&c.Takeover)
+	v.Array(c.Token[:])
+	return c
 }
 
 func (c Login) apply(s *State, x execution) {
@@ -180,9 +180,7 @@ func (Logout) info() Info {
 	}
 }
 
-func (Logout) appendTo(b []byte) []byte { return b }
-
-func (Logout) decode(*reader) Command { return Logout{} }
+func (c Logout) fields(*codec.Visitor) Command { return c }
 
 func (Logout) apply(s *State, x execution) {
 	x.out.Name = x.caller().name

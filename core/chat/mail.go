@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -113,14 +114,12 @@ func (SetMailRelay) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c SetMailRelay) appendTo(b []byte) []byte {
-	r := &c.Relay
-	b = appendText(appendText(appendText(appendText(b, r.Server), r.From), r.PublicURL), r.Options)
-	return appendNumber(appendNumber(appendFlag(b, r.NoResets), zigzag(r.DelayNs)), c.Epoch)
-}
-
-func (SetMailRelay) decode(r *reader) Command {
-	return SetMailRelay{MailRelay{r.text(), r.text(), r.text(), r.text(), r.flag(), unzigzag(r.number())}, r.number()}
+func (c SetMailRelay) fields(v *codec.Visitor) Command {
+	v.Text(&c.Relay.Server, &c.Relay.From, &c.Relay.PublicURL, &c.Relay.Options)
+	v.Flag(&c.Relay.NoResets)
+	v.Signed(&c.Relay.DelayNs)
+	v.Number(&c.Epoch)
+	return c
 }
 
 func (c SetMailRelay) apply(s *State, x execution) {

@@ -1,6 +1,10 @@
 package chat
 
-import "strings"
+import (
+	"strings"
+
+	"parley/core/chat/internal/codec"
+)
 
 // The commands in this file manage an account's email address.
 
@@ -32,8 +36,11 @@ func (SetEmail) info() Info {
 	return Info{Kind: 151, Name: "setemail", Level: Level11, From: FromAccounts, Rate: Writing}
 }
 
-func (c SetEmail) appendTo(b []byte) []byte { return c.Link.appendTo(appendText(b, c.Address)) }
-func (SetEmail) decode(r *reader) Command   { return SetEmail{r.text(), r.mailLink()} }
+func (c SetEmail) fields(v *codec.Visitor) Command {
+	v.Text(&c.Address)
+	c.Link.fields(v)
+	return c
+}
 
 func (c SetEmail) apply(s *State, x execution) {
 	m := s.Mail()
@@ -71,8 +78,10 @@ func (ConfirmEmail) info() Info {
 	return Info{Kind: 152, Name: "confirmemail", Level: Level11, From: FromAccounts, Rate: Writing}
 }
 
-func (c ConfirmEmail) appendTo(b []byte) []byte { return append(b, c.Hash[:]...) }
-func (ConfirmEmail) decode(r *reader) Command   { return ConfirmEmail{InviteHash(r.token())} }
+func (c ConfirmEmail) fields(v *codec.Visitor) Command {
+	v.Array(c.Hash[:])
+	return c
+}
 
 func (c ConfirmEmail) apply(s *State, x execution) {
 	e := x.caller().email()
@@ -107,8 +116,10 @@ func (RemoveEmail) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c RemoveEmail) appendTo(b []byte) []byte { return appendText(b, c.Name) }
-func (RemoveEmail) decode(r *reader) Command   { return RemoveEmail{r.text()} }
+func (c RemoveEmail) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	return c
+}
 
 func (c RemoveEmail) apply(s *State, x execution) {
 	a, code := s.deviceOwner(x.device, c.Name)
@@ -192,8 +203,11 @@ func (SetEmailNotify) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c SetEmailNotify) appendTo(b []byte) []byte { return appendFlag(b, c.On) }
-func (SetEmailNotify) decode(r *reader) Command   { return SetEmailNotify{r.flag()} }
+func (c SetEmailNotify) fields(v *codec.Visitor) Command {
+	v.Flag(&c.On)
+	return c
+}
+
 func (c SetEmailNotify) apply(s *State, x execution) {
 	s.Mail().setMissedEmails(x.caller(), c.On, x.out)
 }
@@ -223,11 +237,11 @@ func (StopMail) info() Info {
 		WhenDiskIsShort: true, Background: true}
 }
 
-func (c StopMail) appendTo(b []byte) []byte {
-	return appendNumber(appendNumber(b, uint64(c.Account)), c.Version)
+func (c StopMail) fields(v *codec.Visitor) Command {
+	v.Number(&c.Account)
+	v.Number(&c.Version)
+	return c
 }
-
-func (StopMail) decode(r *reader) Command { return StopMail{UID(r.number()), r.number()} }
 
 func (c StopMail) apply(s *State, x execution) {
 	if e := s.Mail().Email(c.Account); e.Address != "" && e.Version == c.Version {

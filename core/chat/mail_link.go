@@ -1,5 +1,7 @@
 package chat
 
+import "parley/core/chat/internal/codec"
+
 // MailLink identifies the secret code in an emailed link without revealing it. Servers derive the code from Seed, the
 // recipient and the cluster secret, so any leader can send the email, but a reader of the log or a backup cannot use
 // the link. Only servers set it, because the client protocol has no such field.
@@ -8,9 +10,10 @@ type MailLink struct {
 	Hash InviteHash // hash of the code
 }
 
-func (l MailLink) appendTo(b []byte) []byte { return append(append(b, l.Seed[:]...), l.Hash[:]...) }
-
-func (r *reader) mailLink() MailLink { return MailLink{r.token(), InviteHash(r.token())} }
+func (l *MailLink) fields(v *codec.Visitor) {
+	v.Array(l.Seed[:])
+	v.Array(l.Hash[:])
+}
 
 // emailedLink is an account's newest link of one kind. A token bucket that gains one token per hour limits new links.
 type emailedLink struct {
@@ -54,12 +57,11 @@ func (RequestReset) info() Info {
 		Background: true}
 }
 
-func (c RequestReset) appendTo(b []byte) []byte {
-	return c.Link.appendTo(appendText(appendNumber(b, uint64(c.Account)), c.Address))
-}
-
-func (RequestReset) decode(r *reader) Command {
-	return RequestReset{UID(r.number()), r.text(), r.mailLink()}
+func (c RequestReset) fields(v *codec.Visitor) Command {
+	v.Number(&c.Account)
+	v.Text(&c.Address)
+	c.Link.fields(v)
+	return c
 }
 
 func (c RequestReset) apply(s *State, x execution) {
@@ -152,13 +154,13 @@ func (c MailInvite) info() Info {
 		Bytes: len(c.Rooms)}
 }
 
-func (c MailInvite) appendTo(b []byte) []byte {
-	b = appendNumber(appendText(appendText(b, c.Address), c.Name), zigzag(c.LifeNs))
-	return appendLaterText(c.Link.appendTo(appendFlag(appendFlag(appendFlag(b, c.Admin), c.Guest), c.KeepOpen)), c.Rooms)
-}
-
-func (MailInvite) decode(r *reader) Command {
-	return MailInvite{r.text(), r.text(), unzigzag(r.number()), r.flag(), r.flag(), r.flag(), r.mailLink(), r.laterText()}
+func (c MailInvite) fields(v *codec.Visitor) Command {
+	v.Text(&c.Address, &c.Name)
+	v.Signed(&c.LifeNs)
+	v.Flag(&c.Admin, &c.Guest, &c.KeepOpen)
+	c.Link.fields(v)
+	v.OptionalText(&c.Rooms)
+	return c
 }
 
 func (c MailInvite) apply(s *State, x execution) {

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -22,8 +23,11 @@ func (c RemoveMessage) info() Info {
 	}
 }
 
-func (c RemoveMessage) appendTo(b []byte) []byte { return appendNumber(appendWhere(b, c.In), c.Seq) }
-func (RemoveMessage) decode(r *reader) Command   { return RemoveMessage{In: r.where(), Seq: r.number()} }
+func (c RemoveMessage) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	return c
+}
 
 func (c RemoveMessage) apply(s *State, x execution) {
 	caller := x.caller()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -127,30 +128,18 @@ func (c SetNotify) info() Info {
 	return info
 }
 
-func (c SetNotify) appendTo(b []byte) []byte {
+func (c SetNotify) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Parts)
 	n := &c.Settings
-	b = append(b, byte(c.Parts))
-	for _, v := range [...]int64{n.PausedUntil, int64(n.QuietFrom), int64(n.QuietTo), int64(n.OffsetMin)} {
-		b = appendNumber(b, zigzag(v))
+	v.Signed(&n.PausedUntil)
+	v.Signed(&n.QuietFrom, &n.QuietTo, &n.OffsetMin)
+	v.Text(&n.Zone)
+	v.Flag(&n.HideText)
+	if rest := v.In.Rest; n.Keywords != "" || (len(rest) > 1 && rest[0] == 0) {
+		v.Byte(new(byte)) // a zero marks the keywords, because it is never the encoding of QuietDays
+		v.NonEmptyText(&n.Keywords)
 	}
-	b = appendFlag(appendText(b, n.Zone), n.HideText)
-	if n.Keywords != "" { // a zero marks them, because it is never the encoding of QuietDays
-		b = appendText(append(b, 0), n.Keywords)
-	}
-	return appendLater(b, n.QuietDays)
-}
-
-func (SetNotify) decode(r *reader) Command {
-	signed := func() int64 { return unzigzag(r.number()) }
-	c := SetNotify{NotifyParts(r.byte()), NotifySettings{
-		PausedUntil: signed(), QuietFrom: int(signed()), QuietTo: int(signed()), OffsetMin: int(signed()),
-		Zone: r.text(), HideText: r.flag(),
-	}}
-	if len(r.rest) > 1 && r.rest[0] == 0 {
-		r.byte()
-		c.Settings.Keywords = r.nonEmptyText()
-	}
-	c.Settings.QuietDays = r.later(255)
+	v.OptionalByte(&n.QuietDays, 255)
 	return c
 }
 
@@ -269,10 +258,10 @@ func (c SetNotifyLevel) info() Info {
 		In: c.In, Quiet: true}
 }
 
-func (c SetNotifyLevel) appendTo(b []byte) []byte { return append(appendWhere(b, c.In), byte(c.Level)) }
-
-func (SetNotifyLevel) decode(r *reader) Command {
-	return SetNotifyLevel{In: r.where(), Level: NotifyLevel(r.byte())}
+func (c SetNotifyLevel) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Byte(&c.Level)
+	return c
 }
 
 func (c SetNotifyLevel) apply(s *State, x execution) {

@@ -1,6 +1,10 @@
 package chat
 
-import "slices"
+import (
+	"slices"
+
+	"parley/core/chat/internal/codec"
+)
 
 // numberSet is a delta-encoded ascending list of numbers, such as sequence numbers or UIDs. It uses about one byte per
 // number.
@@ -11,15 +15,15 @@ func encodeNumberSet(list []uint64, n int) numberSet {
 	b := make([]byte, 0, 2*keptMentions)
 	before := uint64(0)
 	for _, seq := range list[max(len(list)-n, 0):] {
-		b = appendNumber(b, seq-before)
+		b = codec.AppendNumber(b, seq-before)
 		before = seq
 	}
 	return numberSet(b)
 }
 
 func (n numberSet) appendTo(list []uint64) []uint64 {
-	for r, seq := (reader{rest: []byte(n)}), uint64(0); len(r.rest) > 0; {
-		seq += r.number()
+	for r, seq := (codec.Reader{Rest: []byte(n)}), uint64(0); len(r.Rest) > 0; {
+		seq += r.Number()
 		list = append(list, seq)
 	}
 	return list
@@ -30,10 +34,10 @@ func (n numberSet) list() []uint64 {
 }
 
 func (n numberSet) has(seq uint64) bool {
-	r := reader{rest: []byte(n)}
+	r := codec.Reader{Rest: []byte(n)}
 	at := uint64(0)
-	for at < seq && len(r.rest) > 0 {
-		at += r.number()
+	for at < seq && len(r.Rest) > 0 {
+		at += r.Number()
 	}
 	return at == seq
 }

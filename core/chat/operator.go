@@ -1,6 +1,11 @@
 package chat
 
-import "cmp"
+import (
+	"bytes"
+	"cmp"
+
+	"parley/core/chat/internal/codec"
+)
 
 // ByOperator is the leader command that wraps an operator's command. Operator commands are numbered consecutively
 // across the cluster, and only the next number is applied, so a delayed duplicate cannot undo a later command.
@@ -27,29 +32,22 @@ func (c ByOperator) info() Info {
 	return Info{Kind: 68, Name: "byoperator", Level: level, From: FromLeader, Rate: Unlimited}
 }
 
-func (c ByOperator) appendTo(b []byte) []byte {
-	b = appendNumber(b, c.Seq)
-	if c.Date != 0 {
-		b = appendNumber(append(b, 0), zigzag(c.Date)) // 0 marks the date, because no command has kind 0
+func (c ByOperator) fields(v *codec.Visitor) Command {
+	v.Number(&c.Seq)
+	if c.Date != 0 || bytes.HasPrefix(v.In.Rest, []byte{0}) {
+		v.Byte(new(byte)) // a zero marks the date, because no command has kind 0
+		v.Signed(&c.Date)
+		v.Require(c.Date != 0, codec.ErrNotCanonical)
 	}
-	return AppendCommand(b, c.Command)
-}
-
-func (ByOperator) decode(r *reader) Command {
-	c := ByOperator{Seq: r.number()}
-	kind := r.byte()
-	if kind == 0 {
-		c.Date = unzigzag(r.number())
-		kind = r.byte()
-		if c.Date == 0 {
-			r.fail(errCanonical)
-		}
+	if !v.IsDecoding() {
+		v.Out = AppendCommand(v.Out, c.Command)
+		return c
 	}
 	// This also rejects a nested ByOperator, so the input cannot control the recursion depth.
-	if inner := byKind[kind]; IsOperatorCommand(inner) {
-		c.Command = inner.decode(r)
+	if inner := byKind[v.In.Byte()]; IsOperatorCommand(inner) {
+		c.Command = inner.fields(v)
 	} else {
-		r.fail(errKind)
+		v.In.Fail(codec.ErrUnknownKind)
 	}
 	return c
 }

@@ -3,6 +3,7 @@ package chat
 import (
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -23,12 +24,7 @@ type pauseReasons struct {
 	reasons string
 }
 
-func (v pauseReasons) list() (list []pause) {
-	for r := (reader{rest: []byte(v.reasons)}); len(r.rest) > 0 && r.err == nil; {
-		list = append(list, pause{RevocationEvent(r.byte()), UID(r.number()), UID(r.number())})
-	}
-	return list
-}
+func (v pauseReasons) list() []pause { return codec.DecodeAll(v.reasons, (*pause).fields) }
 
 func (v pauseReasons) isWellFormed() bool {
 	list := v.list()
@@ -36,12 +32,11 @@ func (v pauseReasons) isWellFormed() bool {
 	return list != nil && encodePauses(list) == v.reasons && !slices.ContainsFunc(list, isInvalid)
 }
 
-func encodePauses(list []pause) string {
-	var b []byte
-	for _, why := range list {
-		b = appendNumber(appendNumber(append(b, byte(why.event)), uint64(why.account)), uint64(why.root))
-	}
-	return string(b)
+func encodePauses(list []pause) string { return codec.EncodeAll(list, (*pause).fields) }
+
+func (p *pause) fields(v *codec.Visitor) {
+	v.Byte(&p.event)
+	v.Number(&p.account, &p.root)
 }
 
 func (cs credentials) reasonsOf(p *program) []pause {

@@ -1,6 +1,9 @@
 package chat
 
-import "parley/core/row"
+import (
+	"parley/core/chat/internal/codec"
+	"parley/core/row"
+)
 
 // Pin pins or unpins a message. Any member may do either. The command is idempotent.
 type Pin struct {
@@ -14,11 +17,12 @@ func (c Pin) info() Info {
 		NeedsMessage: true, NeedsActivity: true}
 }
 
-func (c Pin) appendTo(b []byte) []byte {
-	return appendFlag(appendNumber(appendWhere(b, c.In), c.Seq), c.Remove)
+func (c Pin) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	v.Flag(&c.Remove)
+	return c
 }
-
-func (Pin) decode(r *reader) Command { return Pin{In: r.where(), Seq: r.number(), Remove: r.flag()} }
 
 func (c Pin) apply(s *State, x execution) {
 	sub, code := s.findWritableTarget(x, c.In, c.Seq)

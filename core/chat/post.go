@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -59,13 +60,6 @@ type Post struct {
 	Files FileIDs
 }
 
-// The bits that indicate which optional fields an encoded Post has.
-const (
-	postHasCommand = 1 << iota
-	postHasLayout
-	postHasFiles
-)
-
 // postRecord is the deduplication record of a successful Post.
 type postRecord struct {
 	index        uint64
@@ -89,44 +83,26 @@ func (c Post) info() Info {
 	return info
 }
 
-func (c Post) appendTo(b []byte) []byte {
-	b = appendText(appendText(append(append(b, c.Hash[:]...), c.Key[:]...), c.To), c.Body)
-	b = appendNumber(appendNumber(b, zigzag(c.Date)), c.Since)
-	later := c.optionalFieldBits()
-	b = appendLater(b, later)
-	if later&postHasCommand != 0 {
-		b = appendText(appendText(b, c.Command), c.Evidence)
+func (c Post) fields(v *codec.Visitor) Command {
+	v.Array(c.Hash[:])
+	v.Array(c.Key[:])
+	v.Text(&c.To, &c.Body)
+	v.Signed(&c.Date)
+	v.Number(&c.Since)
+	hasCommand := c.Command != "" || c.Evidence != ""
+	hasLayout := c.AttachmentsLine != 0
+	hasFiles := c.Files != ""
+	v.OptionalBits(&hasCommand, &hasLayout, &hasFiles)
+	if hasCommand {
+		v.Text(&c.Command, &c.Evidence)
+		v.Require(c.Command != "" || c.Evidence != "", codec.ErrNotCanonical)
 	}
-	if later&postHasLayout != 0 {
-		b = appendNumber(b, c.AttachmentsLine)
+	if hasLayout {
+		v.Number(&c.AttachmentsLine)
+		v.Require(c.AttachmentsLine != 0, codec.ErrNotCanonical)
 	}
-	if later&postHasFiles != 0 {
-		b = appendText(b, string(c.Files))
-	}
-	return b
-}
-
-func (c Post) optionalFieldBits() byte {
-	return byte(postHasCommand*bit(c.Command != "" || c.Evidence != "") | postHasLayout*bit(c.AttachmentsLine != 0) |
-		postHasFiles*bit(c.Files != ""))
-}
-
-func (Post) decode(r *reader) Command {
-	c := Post{Hash: InviteHash(r.token()), Key: PostKey(r.device()), To: r.text(), Body: r.text(),
-		Date: unzigzag(r.number()), Since: r.number()}
-	later := r.later(postHasCommand | postHasLayout | postHasFiles)
-	if later&postHasCommand != 0 {
-		c.Command = r.text()
-		c.Evidence = r.text()
-	}
-	if later&postHasLayout != 0 {
-		c.AttachmentsLine = r.number()
-	}
-	if later&postHasFiles != 0 {
-		c.Files = FileIDs(r.text())
-	}
-	if later != c.optionalFieldBits() {
-		r.fail(errCanonical)
+	if hasFiles {
+		v.NonEmptyText(&c.Files)
 	}
 	return c
 }

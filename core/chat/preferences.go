@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -51,9 +52,10 @@ func (SetChoice) info() Info {
 	return Info{Kind: 175, Name: "setchoice", Level: Upkeep, From: FromAccounts, Rate: Marking}
 }
 
-func (c SetChoice) appendTo(b []byte) []byte { return appendText(appendText(b, c.Key), c.Value) }
-
-func (SetChoice) decode(r *reader) Command { return SetChoice{Key: r.text(), Value: r.text()} }
+func (c SetChoice) fields(v *codec.Visitor) Command {
+	v.Text(&c.Key, &c.Value)
+	return c
+}
 
 func (c SetChoice) apply(s *State, x execution) {
 	a := x.caller()

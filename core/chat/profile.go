@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -80,14 +81,11 @@ func (c SetProfile) info() Info {
 	return Info{Kind: 27, Name: "setprofile", Level: level, From: FromAccounts, Rate: Writing}
 }
 
-func (c SetProfile) appendTo(b []byte) []byte {
-	b = appendText(appendText(appendText(append(b, byte(c.Parts)), c.DisplayName), c.Title), c.Status)
-	return appendLaterText(b, c.Zone)
-}
-
-func (SetProfile) decode(r *reader) Command {
-	return SetProfile{Parts: ProfileParts(r.byte()), DisplayName: r.text(), Title: r.text(), Status: r.text(),
-		Zone: r.laterText()}
+func (c SetProfile) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Parts)
+	v.Text(&c.DisplayName, &c.Title, &c.Status)
+	v.OptionalText(&c.Zone)
+	return c
 }
 
 func (c SetProfile) apply(s *State, x execution) {

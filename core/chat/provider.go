@@ -1,13 +1,13 @@
 package chat
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -189,9 +189,10 @@ func (SetProvider) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c SetProvider) appendTo(b []byte) []byte { return c.Provider.appendTo(b) }
-
-func (SetProvider) decode(r *reader) Command { return SetProvider{r.provider()} }
+func (c SetProvider) fields(v *codec.Visitor) Command {
+	c.Provider.fields(v)
+	return c
+}
 
 func (c SetProvider) apply(s *State, x execution) { s.setProvider(x, c.Provider, false) }
 
@@ -209,7 +210,7 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	case next.Check() != nil:
 		x.out.Result.Code = BadSetting
 		return
-	case !next.isOn() && !was.isOn(), bytes.Equal(next.appendTo(nil), was.appendTo(nil)):
+	case !next.isOn() && !was.isOn(), codec.Encode(next.fields) == codec.Encode(was.fields):
 		return
 	case s.settings.OpenAuth:
 		x.out.Result.Code = NoPasswords
@@ -231,7 +232,9 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 	if !next.isOn() {
 		next = Provider{}
 	}
-	s.provider = (&reader{rest: next.appendTo(nil)}).provider() // copy it, so that it shares no memory with the entry
+	// Copy the provider, so that it shares no memory with the entry.
+	s.provider = Provider{}
+	s.provider.fields(codec.Decoder([]byte(codec.Encode(next.fields))))
 	s.touchRow(providerTable, rowKey{})
 	s.initSessionAges(x.at)
 	x.out.Name = cmp.Or(next.Issuer, was.Issuer)
@@ -273,69 +276,33 @@ func (s *State) refuseMandatorySSO(next Settings) Code {
 	return OK
 }
 
-func appendTextList(b []byte, list []string) []byte {
-	b = appendNumber(b, uint64(len(list)))
-	for _, text := range list {
-		b = appendText(b, text)
-	}
-	return b
+func (p *Provider) fields(v *codec.Visitor) {
+	v.Text(&p.Issuer, &p.ClientID, &p.Name)
+	v.TextList(&p.Domains)
+	v.TextList(&p.Groups)
+	v.Flag(&p.Everybody)
+	v.Text(&p.Options)
+	v.Signed(&p.RefreshSec)
+	v.Number(&p.Epoch, &p.Version)
 }
 
-func (p *Provider) appendTo(b []byte) []byte {
-	b = appendText(appendText(appendText(b, p.Issuer), p.ClientID), p.Name)
-	b = appendFlag(appendTextList(appendTextList(b, p.Domains), p.Groups), p.Everybody)
-	return appendNumber(appendNumber(appendNumber(appendText(b, p.Options), zigzag(p.RefreshSec)), p.Epoch), p.Version)
-}
-
-func (r *reader) provider() Provider {
-	return Provider{
-		r.text(), r.text(), r.text(), readList(r, 1, r.text), readList(r, 1, r.text), r.flag(),
-		r.text(), unzigzag(r.number()), r.number(), r.number(),
-	}
-}
-
-func (c *Claims) appendTo(b []byte) []byte {
-	b = appendText(appendText(appendText(b, c.Subject), c.Address), c.Domain)
-	b = appendFlag(appendTextList(b, c.Groups), c.GroupsOmitted)
-	flags := len(b) - 1 // the flags share the byte of GroupsOmitted
-	if c.OldSession {
-		b[flags] |= 2
-	}
-	if c.TokenLifeSec != 0 {
-		b[flags] |= 4
-		b = appendNumber(b, c.TokenLifeSec)
-	}
-	if len(c.Aliases) > 0 {
-		b[flags] |= 8
-		b = appendTextList(b, c.Aliases)
-	}
-	b = appendText(appendText(b, c.Username), c.DisplayName)
-	return appendText(appendNumber(appendText(b, c.Session), zigzag(c.IssuedAt)), c.RefreshToken)
-}
-
-func (r *reader) claims() Claims {
-	c := Claims{Subject: r.text(), Address: r.text(), Domain: r.text(), Groups: readList(r, 1, r.text)}
-	flags := r.byte()
-	c.GroupsOmitted = flags&1 != 0
-	c.OldSession = flags&2 != 0
-	hasLife := flags&4 != 0
-	hasAliases := flags&8 != 0
-	if hasLife {
-		c.TokenLifeSec = r.number()
+func (c *Claims) fields(v *codec.Visitor) {
+	v.Text(&c.Subject, &c.Address, &c.Domain)
+	v.TextList(&c.Groups)
+	hasTokenLife := c.TokenLifeSec != 0
+	hasAliases := len(c.Aliases) > 0
+	v.Bits(&c.GroupsOmitted, &c.OldSession, &hasTokenLife, &hasAliases)
+	if hasTokenLife {
+		v.Number(&c.TokenLifeSec)
+		v.Require(c.TokenLifeSec != 0, codec.ErrNotCanonical)
 	}
 	if hasAliases {
-		c.Aliases = readList(r, 1, r.text)
+		v.TextList(&c.Aliases)
+		v.Require(len(c.Aliases) > 0, codec.ErrNotCanonical)
 	}
-	flagsEmptyField := (hasLife && c.TokenLifeSec == 0) || (hasAliases && len(c.Aliases) == 0)
-	if flags > 15 || flagsEmptyField {
-		r.fail(errCanonical)
-	}
-	c.Username = r.text()
-	c.DisplayName = r.text()
-	c.Session = r.text()
-	c.IssuedAt = unzigzag(r.number())
-	c.RefreshToken = r.text()
-	return c
+	v.Text(&c.Username, &c.DisplayName, &c.Session)
+	v.Signed(&c.IssuedAt)
+	v.Text(&c.RefreshToken)
 }
 
 var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
@@ -350,13 +317,13 @@ var providerState = &table{
 }
 
 func (s *State) providerRow(rowKey) (row.Row, bool) {
-	return withTextColumns(numberRow(providerTable), string(s.provider.appendTo(nil))), s.provider.isOn()
+	return withTextColumns(numberRow(providerTable), codec.Encode(s.provider.fields)), s.provider.isOn()
 }
 
 func (s *State) loadProvider(v []row.Value) error {
-	r := reader{rest: []byte(v[1].Str)}
-	p := r.provider()
-	if err := errors.Join(r.end(), p.Check()); err != nil {
+	var p Provider
+	malformed := codec.Decode(v[1].Str, p.fields)
+	if err := errors.Join(malformed, p.Check()); err != nil {
 		return fmt.Errorf("the identity provider: %w", err)
 	}
 	s.provider = p

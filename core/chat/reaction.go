@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat/internal/codec"
 )
 
 // React adds or removes the caller's reaction to a message. It is idempotent.
@@ -24,12 +26,12 @@ func (c React) info() Info {
 	return info
 }
 
-func (c React) appendTo(b []byte) []byte {
-	return appendFlag(appendText(appendNumber(appendWhere(b, c.In), c.Seq), c.Emoji), c.Remove)
-}
-
-func (React) decode(r *reader) Command {
-	return React{In: r.where(), Seq: r.number(), Emoji: r.text(), Remove: r.flag()}
+func (c React) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	v.Text(&c.Emoji)
+	v.Flag(&c.Remove)
+	return c
 }
 
 func (c React) apply(s *State, x execution) {
@@ -138,20 +140,9 @@ func (s *State) showReactions(viewer UID, reactions []reaction, maxNames int) (l
 	return list
 }
 
-func appendReactions(b []byte, list []reaction) []byte {
-	b = appendNumber(b, uint64(len(list)))
-	for _, r := range list {
-		b = appendReaction(b, r)
-	}
-	return b
-}
-
-func appendReaction(b []byte, r reaction) []byte { return appendUIDs(appendText(b, r.emoji), r.by) }
-
-func (r *reader) reactions() []reaction {
-	return readList(r, 2, func() reaction {
-		return reaction{emoji: r.text(), by: r.uids()}
-	})
+func (r *reaction) fields(v *codec.Visitor) {
+	v.Text(&r.emoji)
+	v.NumberList(&r.by)
 }
 
 // The code points that modify or combine emoji (Unicode Technical Standard 51).

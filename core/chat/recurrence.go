@@ -1,6 +1,10 @@
 package chat
 
-import "time"
+import (
+	"time"
+
+	"parley/core/chat/internal/codec"
+)
 
 // Repeat is a recurrence rule: a time of day in a named zone, on certain weekdays or on one day of the month. The zero
 // value means no recurrence.
@@ -120,32 +124,21 @@ func firstDateAt(local int64, offsetMs func(date int64) int64) int64 {
 	return max(late, local-offsetMs(late))
 }
 
-func (r Repeat) appendTo(b []byte) []byte {
-	b = appendNumber(appendText(b, r.Zone), zigzag(int64(r.Minute)))
-	return appendNumber(append(b, byte(r.Days)), zigzag(int64(r.MonthDay)))
+func (r *Repeat) fields(v *codec.Visitor) {
+	v.Text(&r.Zone)
+	v.Signed(&r.Minute)
+	v.Byte(&r.Days)
+	v.Signed(&r.MonthDay)
 }
 
-func (r *reader) repeat() Repeat {
-	return Repeat{Zone: r.text(), Minute: int(unzigzag(r.number())), Days: Weekdays(r.byte()),
-		MonthDay: int(unzigzag(r.number()))}
-}
-
-// appendInterval encodes Interval and Phase at the end of a command that contains this recurrence. It appends nothing
-// if both are zero, so the encoding of older commands is unchanged.
-func (r Repeat) appendInterval(b []byte) []byte {
-	if r.Interval == 0 && r.Phase == 0 {
-		return b
+// intervalFields visits Interval and Phase at the end of a command that contains this recurrence. They are omitted if both
+// are zero, so the encoding of older commands is unchanged.
+func (r *Repeat) intervalFields(v *codec.Visitor) {
+	if r.Interval != 0 || r.Phase != 0 || len(v.In.Rest) > 0 {
+		v.Byte(&r.Interval)
+		v.Byte(&r.Phase)
+		v.Require(r.Interval != 0 || r.Phase != 0, codec.ErrNotCanonical)
 	}
-	return append(b, r.Interval, r.Phase)
-}
-
-// withInterval decodes the output of appendInterval into a copy of repeat.
-func (r *reader) withInterval(repeat Repeat) Repeat {
-	if len(r.rest) >= 2 && (r.rest[0] != 0 || r.rest[1] != 0) { // reader.end rejects any leftover bytes
-		repeat.Interval = r.byte()
-		repeat.Phase = r.byte()
-	}
-	return repeat
 }
 
 // ZoneOf returns the time zone of a command's recurrence or profile, or "". The leader checks that the zone exists

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -220,12 +221,11 @@ func (c Follow) info() Info {
 	}
 }
 
-func (c Follow) appendTo(b []byte) []byte {
-	return appendFlag(appendNumber(appendWhere(b, c.In), c.Seq), c.Stop)
-}
-
-func (Follow) decode(r *reader) Command {
-	return Follow{In: r.where(), Seq: r.number(), Stop: r.flag()}
+func (c Follow) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	v.Flag(&c.Stop)
+	return c
 }
 
 func (c Follow) apply(s *State, x execution) {
@@ -274,16 +274,11 @@ func (c MarkThread) info() Info {
 	}
 }
 
-func (c MarkThread) appendTo(b []byte) []byte {
-	b = appendNumber(appendNumber(appendWhere(b, c.In), c.Root), c.Seq)
-	if c.Back {
-		return appendLater(b, 1)
-	}
-	return b
-}
-
-func (MarkThread) decode(r *reader) Command {
-	return MarkThread{In: r.where(), Root: r.number(), Seq: r.number(), Back: r.later(1) != 0}
+func (c MarkThread) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Root, &c.Seq)
+	v.OptionalBits(&c.Back)
+	return c
 }
 
 func (c MarkThread) apply(s *State, x execution) {
@@ -336,29 +331,20 @@ func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
 	}
 }
 
-func (t *threadOfReplies) appendTo(b []byte) []byte {
-	b = appendNumber(appendNumber(appendNumber(b, t.replies), t.lastIndex), zigzag(t.lastDate))
-	b = appendNumber(b, uint64(len(t.recent)))
-	for _, r := range t.recent {
-		b = appendNumber(appendNumber(b, r.seq), uint64(r.author))
+func (t *threadOfReplies) fields(v *codec.Visitor) {
+	v.Number(&t.replies, &t.lastIndex)
+	v.Signed(&t.lastDate)
+	for i := range v.List(&t.recent, 2) {
+		v.Number(&t.recent[i].seq)
+		v.Number(&t.recent[i].author)
 	}
-	b = appendNumber(b, uint64(len(t.followers)))
-	for _, f := range t.followers {
-		b = appendFlag(appendNumber(appendNumber(b, uint64(f.uid)), f.read), f.stopped)
+	for i := range v.List(&t.followers, 3) {
+		f := &t.followers[i]
+		v.Number(&f.uid)
+		v.Number(&f.read)
+		v.Flag(&f.stopped)
+		v.Require(i == 0 || t.followers[i-1].uid < f.uid, codec.ErrNotCanonical)
 	}
-	return b
-}
-
-func (r *reader) threadOfReplies() threadOfReplies {
-	t := threadOfReplies{replies: r.number(), lastIndex: r.number(), lastDate: unzigzag(r.number())}
-	t.recent = readList(r, 2, func() reply { return reply{r.number(), UID(r.number())} })
-	t.followers = readList(r, 3, func() follower { return follower{UID(r.number()), r.number(), r.flag()} })
-	for i := 1; i < len(t.followers); i++ {
-		if t.followers[i-1].uid >= t.followers[i].uid {
-			r.fail(errCanonical)
-		}
-	}
-	return t
 }
 
 var (

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -167,7 +168,7 @@ func (c *conversation) activeRow() row.Row {
 	b := []byte(nil)
 	before := uint64(0)
 	for _, r := range c.active.runs {
-		b = appendNumber(appendNumber(b, r.first-before), r.last-r.first)
+		b = codec.AppendNumber(codec.AppendNumber(b, r.first-before), r.last-r.first)
 		before = r.last
 	}
 	made := numberRow(activeTable, uint64(c.id))
@@ -181,10 +182,10 @@ func (s *State) loadActive(v []row.Value) error {
 		return fmt.Errorf("no conversation %d", v[0].Int)
 	}
 	a := &active{}
-	r := reader{rest: []byte(v[1].Str)}
-	for before := uint64(0); len(r.rest) > 0; {
-		distance := r.number()
-		more := r.number()
+	r := codec.Reader{Rest: []byte(v[1].Str)}
+	for before := uint64(0); len(r.Rest) > 0; {
+		distance := r.Number()
+		more := r.Number()
 		if distance < 2 || distance > c.last-before || more > c.last-before-distance ||
 			len(a.runs) == s.sizes.KeptRuns {
 			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages",
@@ -193,7 +194,7 @@ func (s *State) loadActive(v []row.Value) error {
 		a.runs = append(a.runs, threadOnlyRun{before + distance, before + distance + more})
 		before += distance + more
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return fmt.Errorf("runs of conversation %d: %w", c.id, err)
 	}
 	c.active = a

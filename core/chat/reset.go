@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -45,12 +46,11 @@ func (CreateReset) info() Info {
 	return Info{Kind: 20, Name: "createreset", Level: Teams, From: FromAdmins | FromOperators, Rate: Unlimited}
 }
 
-func (c CreateReset) appendTo(b []byte) []byte {
-	return appendNumber(append(appendText(b, c.Name), c.Hash[:]...), zigzag(c.LifeNs))
-}
-
-func (CreateReset) decode(r *reader) Command {
-	return CreateReset{Name: r.text(), Hash: InviteHash(r.token()), LifeNs: unzigzag(r.number())}
+func (c CreateReset) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Array(c.Hash[:])
+	v.Signed(&c.LifeNs)
+	return c
 }
 
 func (c CreateReset) apply(s *State, x execution) {
@@ -106,12 +106,10 @@ func (c UseReset) info() Info {
 	}
 }
 
-func (c UseReset) appendTo(b []byte) []byte {
-	return append(appendText(appendText(b, c.Name), c.Label), c.Token[:]...)
-}
-
-func (UseReset) decode(r *reader) Command {
-	return UseReset{Name: r.text(), Label: r.text(), Token: r.token()}
+func (c UseReset) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name, &c.Label)
+	v.Array(c.Token[:])
+	return c
 }
 
 func (c UseReset) apply(s *State, x execution) {

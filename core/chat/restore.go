@@ -1,5 +1,7 @@
 package chat
 
+import "parley/core/chat/internal/codec"
+
 // A restored cluster must be confirmed before it uses the external resources that it has inherited.
 //
 // Operators test restores next to the live cluster, and a backup contains that cluster's bucket, domain, push
@@ -21,8 +23,12 @@ func (ConfirmRestore) info() Info {
 	return Info{Kind: 48, Name: "confirmrestore", Level: Teams, From: FromOperators, Rate: Unlimited,
 		WhenDiskIsShort: true}
 }
-func (c ConfirmRestore) appendTo(b []byte) []byte { return appendNumber(b, c.Epoch) }
-func (ConfirmRestore) decode(r *reader) Command   { return ConfirmRestore{Epoch: r.number()} }
+
+func (c ConfirmRestore) fields(v *codec.Visitor) Command {
+	v.Number(&c.Epoch)
+	return c
+}
+
 func (ConfirmRestore) audit(*Outcome) string {
 	return "confirmed that this cluster replaces the one that it was restored from"
 }

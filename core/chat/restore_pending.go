@@ -3,6 +3,8 @@ package chat
 import (
 	"fmt"
 	"slices"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Whatever was pending in a backup may have happened since, and no later state reliably shows whether it has. A restore
@@ -83,7 +85,8 @@ func (w pendingWork) hasEnvelopes(p *program) bool {
 func (w pendingWork) skipEnvelopes(at Stamp, bot *account) {
 	s := w.s
 	r := s.deliveryRecord(bot.uid)
-	r.delivery = string(BotDelivery{Through: EnvelopePlace{After: bot.length}}.appendTo(nil))
+	skipped := BotDelivery{Through: EnvelopePlace{After: bot.length}}
+	r.delivery = codec.Encode(skipped.fields)
 	putRow(s, &s.deliveries, r)
 	// This also covers the messages for which the feed had no space.
 	backlog := backlogOf(s, bot.uid)

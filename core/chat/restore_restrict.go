@@ -3,6 +3,8 @@ package chat
 import (
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // RestrictRestore takes one right away in the state that a cluster was restored with, without the side effects that an
@@ -62,13 +64,12 @@ func (RestrictRestore) info() Info {
 	return Info{Kind: 120, Name: "restrictrestore", Level: Level14, From: FromLeader, Rate: Unlimited}
 }
 
-func (c RestrictRestore) appendTo(b []byte) []byte {
-	b = appendNumber(append(b, byte(c.Op)), uint64(c.Account))
-	return appendText(appendNumber(appendNumber(b, c.ID), c.Value), c.Text)
-}
-
-func (RestrictRestore) decode(r *reader) Command {
-	return RestrictRestore{RestrictOp(r.byte()), UID(r.number()), r.number(), r.number(), r.text()}
+func (c RestrictRestore) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Op)
+	v.Number(&c.Account)
+	v.Number(&c.ID, &c.Value)
+	v.Text(&c.Text)
+	return c
 }
 
 func (c RestrictRestore) apply(s *State, x execution) {

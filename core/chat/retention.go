@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -47,12 +48,11 @@ func (SetRetention) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c SetRetention) appendTo(b []byte) []byte {
-	return appendNumber(appendNumber(appendFlag(b, c.Cluster), uint64(c.Room)), zigzag(c.Seconds))
-}
-
-func (SetRetention) decode(r *reader) Command {
-	return SetRetention{Cluster: r.flag(), Room: ConversationID(r.number()), Seconds: unzigzag(r.number())}
+func (c SetRetention) fields(v *codec.Visitor) Command {
+	v.Flag(&c.Cluster)
+	v.Number(&c.Room)
+	v.Signed(&c.Seconds)
+	return c
 }
 
 func (c SetRetention) apply(s *State, x execution) {
@@ -214,18 +214,14 @@ func (ExpireMessages) info() Info {
 	return Info{Kind: 74, Name: "expiremessages", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c ExpireMessages) appendTo(b []byte) []byte {
-	b = appendNumber(b, uint64(len(c.Items)))
-	for _, e := range c.Items {
-		b = appendNumber(appendNumber(appendNumber(b, uint64(e.Conversation)), e.Through), zigzag(e.Time))
+func (c ExpireMessages) fields(v *codec.Visitor) Command {
+	for i := range v.List(&c.Items, 3) {
+		item := &c.Items[i]
+		v.Number(&item.Conversation)
+		v.Number(&item.Through)
+		v.Signed(&item.Time)
 	}
-	return b
-}
-
-func (ExpireMessages) decode(r *reader) Command {
-	return ExpireMessages{readList(r, 3, func() Expiry {
-		return Expiry{ConversationID(r.number()), r.number(), unzigzag(r.number())}
-	})}
+	return c
 }
 
 func (c ExpireMessages) apply(s *State, x execution) {

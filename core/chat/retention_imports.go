@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -26,9 +27,10 @@ func (AgeImports) info() Info {
 		WhenDiskIsShort: true}
 }
 
-func (c AgeImports) appendTo(b []byte) []byte { return appendNumber(b, zigzag(c.DateMs)) }
-
-func (AgeImports) decode(r *reader) Command { return AgeImports{unzigzag(r.number())} }
+func (c AgeImports) fields(v *codec.Visitor) Command {
+	v.Signed(&c.DateMs)
+	return c
+}
 
 func (c AgeImports) audit(*Outcome) string {
 	if c.DateMs == 0 {
@@ -111,10 +113,8 @@ func (ExpireImported) info() Info {
 	return Info{Kind: 92, Name: "expireimported", Level: Upkeep, From: FromLeader, Rate: Unlimited}
 }
 
-func (c ExpireImported) appendTo(b []byte) []byte { return ExpireMessages(c).appendTo(b) }
-
-func (ExpireImported) decode(r *reader) Command {
-	return ExpireImported(ExpireMessages{}.decode(r).(ExpireMessages))
+func (c ExpireImported) fields(v *codec.Visitor) Command {
+	return ExpireImported(ExpireMessages(c).fields(v).(ExpireMessages))
 }
 
 func (c ExpireImported) apply(s *State, x execution) {

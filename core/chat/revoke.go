@@ -3,6 +3,8 @@ package chat
 import (
 	"cmp"
 	"slices"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Signing out a thief is not enough, because the thief may have scheduled a message, created a webhook, an invite or a
@@ -36,10 +38,11 @@ func (k Keep) level(otherwise uint8) uint8 {
 	return otherwise
 }
 
-// appendTo drops unknown bits, because no replica could decode them.
-func (k Keep) appendTo(b []byte) []byte { return appendLater(b, byte(k&KeepAll)) }
-
-func (r *reader) keep() Keep { return Keep(r.later(byte(KeepAll))) }
+// fields drops unknown bits, because no replica could decode them.
+func (k *Keep) fields(v *codec.Visitor) {
+	*k &= KeepAll
+	v.OptionalByte(k, KeepAll)
+}
 
 // auditSuffix records an opt-out in the audit log.
 func (k Keep) auditSuffix() string {

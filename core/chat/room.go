@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // room is a conversation with a name and a list of members.
@@ -172,17 +174,12 @@ func (c ChangeRoom) info() Info {
 	return info
 }
 
-func (c ChangeRoom) appendTo(b []byte) []byte {
-	b = appendText(appendText(appendWhere(append(b, byte(c.Op)), c.Room), c.User), c.Topic)
-	return appendFlag(appendFlag(b, c.Private), c.Owner)
-}
-
-func (ChangeRoom) decode(r *reader) Command {
-	c := ChangeRoom{Op: RoomOp(r.byte()), Room: r.where(), User: r.text(), Topic: r.text(),
-		Private: r.flag(), Owner: r.flag()}
-	if !c.Op.IsValid() {
-		r.fail(errKind)
-	}
+func (c ChangeRoom) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Op)
+	c.Room.fields(v)
+	v.Text(&c.User, &c.Topic)
+	v.Flag(&c.Private, &c.Owner)
+	v.Require(c.Op.IsValid(), codec.ErrUnknownKind)
 	return c
 }
 

@@ -3,6 +3,8 @@ package chat
 import (
 	"fmt"
 	"slices"
+
+	"parley/core/chat/internal/codec"
 )
 
 // This file cleans up after an account that created too many rooms or invitations. It never removes messages.
@@ -36,12 +38,11 @@ func (c CleanRooms) info() Info {
 	return info
 }
 
-func (c CleanRooms) appendTo(b []byte) []byte {
-	return appendLater(appendFlag(appendText(b, c.Name), c.Deleted), byte(bit(c.Spam)))
-}
-
-func (CleanRooms) decode(r *reader) Command {
-	return CleanRooms{Name: r.text(), Deleted: r.flag(), Spam: r.later(1) != 0}
+func (c CleanRooms) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	v.Flag(&c.Deleted)
+	v.OptionalBits(&c.Spam)
+	return c
 }
 
 func (c CleanRooms) audit(out *Outcome) string {
@@ -108,9 +109,10 @@ func (LeaveRooms) info() Info {
 	return Info{Kind: 31, Name: "leaverooms", Level: Teams, From: FromAccounts, Rate: Writing}
 }
 
-func (c LeaveRooms) appendTo(b []byte) []byte { return appendText(b, c.InvitedBy) }
-
-func (LeaveRooms) decode(r *reader) Command { return LeaveRooms{InvitedBy: r.text()} }
+func (c LeaveRooms) fields(v *codec.Visitor) Command {
+	v.Text(&c.InvitedBy)
+	return c
+}
 
 func (c LeaveRooms) apply(s *State, x execution) {
 	var unwanted []*membership

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -41,15 +42,11 @@ func (c ConfigureRoom) info() Info {
 	return info
 }
 
-func (c ConfigureRoom) appendTo(b []byte) []byte {
-	return appendText(appendWhere(append(b, byte(c.Op)), c.Room), c.Name)
-}
-
-func (ConfigureRoom) decode(r *reader) Command {
-	c := ConfigureRoom{Op: ConfigureOp(r.byte()), Room: r.where(), Name: r.text()}
-	if !c.Op.IsValid() {
-		r.fail(errKind)
-	}
+func (c ConfigureRoom) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Op)
+	c.Room.fields(v)
+	v.Text(&c.Name)
+	v.Require(c.Op.IsValid(), codec.ErrUnknownKind)
 	return c
 }
 

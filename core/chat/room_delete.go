@@ -1,6 +1,10 @@
 package chat
 
-import "fmt"
+import (
+	"fmt"
+
+	"parley/core/chat/internal/codec"
+)
 
 // DeleteRoom removes all members of a room and erases all its messages. Result.Discarded counts the messages. The
 // room's ID and name are kept, because feed events may still refer to it. The command is idempotent.
@@ -21,12 +25,10 @@ func (c DeleteRoom) info() Info {
 	}
 }
 
-func (c DeleteRoom) appendTo(b []byte) []byte {
-	return appendText(appendNumber(b, uint64(c.Room)), c.Name)
-}
-
-func (DeleteRoom) decode(r *reader) Command {
-	return DeleteRoom{Room: ConversationID(r.number()), Name: r.text()}
+func (c DeleteRoom) fields(v *codec.Visitor) Command {
+	v.Number(&c.Room)
+	v.Text(&c.Name)
+	return c
 }
 
 func (c DeleteRoom) apply(s *State, x execution) {

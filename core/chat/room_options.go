@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -47,12 +48,11 @@ func (c SetRoomOption) info() Info {
 	return info
 }
 
-func (c SetRoomOption) appendTo(b []byte) []byte {
-	return appendFlag(append(appendWhere(b, c.Room), byte(c.Option)), c.On)
-}
-
-func (SetRoomOption) decode(r *reader) Command {
-	return SetRoomOption{Room: r.where(), Option: RoomOption(r.byte()), On: r.flag()}
+func (c SetRoomOption) fields(v *codec.Visitor) Command {
+	c.Room.fields(v)
+	v.Byte(&c.Option)
+	v.Flag(&c.On)
+	return c
 }
 
 func (c SetRoomOption) apply(s *State, x execution) {

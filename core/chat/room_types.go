@@ -3,6 +3,8 @@ package chat
 import (
 	"strconv"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // This file defines the names, limits, events and summaries of rooms. docs/internals/rules/rooms.md specifies the rules.
@@ -83,6 +85,11 @@ const (
 
 // IsRoom reports whether a name has the syntax of a room name.
 func IsRoom(name string) bool { return name != "" && name[0] == '#' }
+
+func (w *Where) fields(v *codec.Visitor) {
+	v.Text(&w.Name)
+	v.Number(&w.ID)
+}
 
 // Summary is a conversation as one account sees it.
 type Summary struct {

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"fmt"
-	"strings"
 
 	"parley/core/row"
 )
@@ -18,27 +17,9 @@ func (s *State) cut(n int) []row.Value {
 	return v
 }
 
-// texts makes strings of bytes, many in a block for the same reason. A block lives for as long as one of
-// its strings does: they are for rows, which go when they are stored. What stays is to be cloned.
-type texts struct{ block strings.Builder }
-
-// textBlock is how long a block is, unless a single text is longer.
-const textBlock = 16 << 10
-
-// cut copies b. A Builder only ever writes behind what it has given away.
-func (t *texts) cut(b []byte) string {
-	if t.block.Cap()-t.block.Len() < len(b) {
-		t.block.Reset() // the block is left to those who hold its strings
-		t.block.Grow(max(textBlock, len(b)))
-	}
-	at := t.block.Len()
-	t.block.Write(b)
-	return t.block.String()[at:]
-}
-
 func (s *State) insertMessage(m *Message) row.Effect {
 	r := row.Row{Table: messageTable, Values: s.cut(len(messageTable.Columns))}
-	fillMessage(r.Values, m, s.texts.cut(m.Chain[:]))
+	fillMessage(r.Values, m, s.texts.Copy(m.Chain[:]))
 	return row.Effect{Op: row.Insert, Row: r}
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -415,7 +416,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 	// These erased messages have no rows any more, but their log indexes are still needed because they share a row with
 	// those of later messages.
 	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ {
-		places = appendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
+		places = codec.AppendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
 	}
 	if swept > 0 {
 		before.Chain = before.Chain.Next(swept, 0, "") // the real chain value is unknown
@@ -439,7 +440,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 			m.messages[index] = msg
 		}
 		before = *msg
-		places = appendNumber(places, index-uint64(c.id))
+		places = codec.AppendNumber(places, index-uint64(c.id))
 		if seq%threadBlock == 0 && seq <= placesStart(t.last) {
 			m.cold = append(m.cold, row.Row{Table: threadTable,
 				Values: []row.Value{row.I(int64(c.id)), row.I(int64(seq/threadBlock - 1)), row.S(string(places))}})

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // A scheduled item is a message, reminder or status expiry that is waiting for its due time (see docs/internals/rules/later.md). Only
@@ -143,20 +145,19 @@ func (c Schedule) info() Info {
 	return info
 }
 
-func (c Schedule) appendTo(b []byte) []byte {
-	b = c.Repeat.appendTo(appendNumber(append(b, byte(c.Kind)), zigzag(c.Due)))
-	b = appendNumber(appendText(appendNumber(appendText(b, c.To), uint64(c.ToUID)), c.Body), c.ReplyTo)
-	b = appendNumber(appendWhere(appendText(append(b, byte(c.Placement)), string(c.Files)), c.About), c.AboutSeq)
-	return c.Repeat.appendInterval(b)
-}
-
-func (Schedule) decode(r *reader) Command {
-	c := Schedule{
-		Kind: ScheduledKind(r.byte()), Due: unzigzag(r.number()), Repeat: r.repeat(),
-		To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number(),
-		Placement: Placement(r.byte()), Files: FileIDs(r.text()), About: r.where(), AboutSeq: r.number(),
-	}
-	c.Repeat = r.withInterval(c.Repeat)
+func (c Schedule) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Kind)
+	v.Signed(&c.Due)
+	c.Repeat.fields(v)
+	v.Text(&c.To)
+	v.Number(&c.ToUID)
+	v.Text(&c.Body)
+	v.Number(&c.ReplyTo)
+	v.Byte(&c.Placement)
+	v.Text(&c.Files)
+	c.About.fields(v)
+	v.Number(&c.AboutSeq)
+	c.Repeat.intervalFields(v)
 	return c
 }
 
@@ -422,14 +423,15 @@ func (c ChangeScheduled) info() Info {
 		Rate: Writing, Bytes: len(c.Body)}
 }
 
-func (c ChangeScheduled) appendTo(b []byte) []byte {
-	b = appendText(appendText(append(appendNumber(b, uint64(c.ID)), byte(c.Parts)), c.Body), string(c.Files))
-	return c.Repeat.appendInterval(c.Repeat.appendTo(appendNumber(b, zigzag(c.Due))))
-}
-
-func (ChangeScheduled) decode(r *reader) Command {
-	return ChangeScheduled{ScheduledID(r.number()), ScheduledParts(r.byte()), r.text(), FileIDs(r.text()),
-		unzigzag(r.number()), r.withInterval(r.repeat())}
+func (c ChangeScheduled) fields(v *codec.Visitor) Command {
+	v.Number(&c.ID)
+	v.Byte(&c.Parts)
+	v.Text(&c.Body)
+	v.Text(&c.Files)
+	v.Signed(&c.Due)
+	c.Repeat.fields(v)
+	c.Repeat.intervalFields(v)
+	return c
 }
 
 func (c ChangeScheduled) apply(s *State, x execution) {

@@ -3,6 +3,8 @@ package chat
 import (
 	"fmt"
 	"slices"
+
+	"parley/core/chat/internal/codec"
 )
 
 // ReviewLabel is the Scheduled.Label of a scheduled message that is withheld for review because someone's access to the
@@ -26,9 +28,10 @@ func (HoldScheduled) info() Info {
 	}
 }
 
-func (c HoldScheduled) appendTo(b []byte) []byte { return appendText(b, c.Name) }
-
-func (HoldScheduled) decode(r *reader) Command { return HoldScheduled{Name: r.text()} }
+func (c HoldScheduled) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name)
+	return c
+}
 
 func (c HoldScheduled) apply(s *State, x execution) {
 	a, code := s.deviceOwner(x.device, c.Name)

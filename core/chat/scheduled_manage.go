@@ -1,5 +1,7 @@
 package chat
 
+import "parley/core/chat/internal/codec"
+
 // ManageScheduled cancels a scheduled message or reminder, sends it now, snoozes it or marks it as done. The result of
 // SendScheduledNow is the same as for Send. Otherwise Result.Seq is its ScheduledID.
 type ManageScheduled struct {
@@ -27,12 +29,11 @@ func (c ManageScheduled) info() Info {
 	}
 }
 
-func (c ManageScheduled) appendTo(b []byte) []byte {
-	return appendNumber(append(appendNumber(b, uint64(c.ID)), byte(c.Op)), zigzag(c.Due))
-}
-
-func (ManageScheduled) decode(r *reader) Command {
-	return ManageScheduled{ScheduledID(r.number()), ScheduledOp(r.byte()), unzigzag(r.number())}
+func (c ManageScheduled) fields(v *codec.Visitor) Command {
+	v.Number(&c.ID)
+	v.Byte(&c.Op)
+	v.Signed(&c.Due)
+	return c
 }
 
 func (c ManageScheduled) apply(s *State, x execution) {

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -62,15 +63,12 @@ func (Rewind) info() Info {
 	return Info{Kind: 112, Name: "rewind", Level: Level11, From: FromLeader, Rate: Unlimited}
 }
 
-func (c Rewind) appendTo(b []byte) []byte {
-	for _, n := range [...]uint64{uint64(c.Account), uint64(c.ID), c.Version, zigzag(c.Due), zigzag(c.Next)} {
-		b = appendNumber(b, n)
-	}
-	return b
-}
-
-func (Rewind) decode(r *reader) Command {
-	return Rewind{UID(r.number()), ScheduledID(r.number()), r.number(), unzigzag(r.number()), unzigzag(r.number())}
+func (c Rewind) fields(v *codec.Visitor) Command {
+	v.Number(&c.Account)
+	v.Number(&c.ID)
+	v.Number(&c.Version)
+	v.Signed(&c.Due, &c.Next)
+	return c
 }
 
 func (c Rewind) apply(s *State, x execution) {

@@ -1,6 +1,10 @@
 package chat
 
-import "fmt"
+import (
+	"fmt"
+
+	"parley/core/chat/internal/codec"
+)
 
 // A recurring reminder belongs to its room once it has posted there (see docs/internals/rules/later.md). The room's managers can then
 // list it, cancel it, skip an occurrence or take it over. They never see its Body, which the author may have changed
@@ -41,13 +45,13 @@ func (c ManageReminder) info() Info {
 		Bytes: len(c.Body), WhenDiskIsShort: c.Op == CancelReminder}
 }
 
-func (c ManageReminder) appendTo(b []byte) []byte {
-	b = appendText(append(appendNumber(b, uint64(c.ID)), byte(c.Op)), c.Room)
-	return appendText(appendNumber(b, zigzag(c.Due)), c.Body)
-}
-
-func (ManageReminder) decode(r *reader) Command {
-	return ManageReminder{ScheduledID(r.number()), ReminderOp(r.byte()), r.text(), unzigzag(r.number()), r.text()}
+func (c ManageReminder) fields(v *codec.Visitor) Command {
+	v.Number(&c.ID)
+	v.Byte(&c.Op)
+	v.Text(&c.Room)
+	v.Signed(&c.Due)
+	v.Text(&c.Body)
+	return c
 }
 
 func (c ManageReminder) apply(s *State, x execution) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/checksum"
 )
 
@@ -54,33 +55,38 @@ const (
 )
 
 func (c Send) appendTo(b []byte) []byte {
-	b = appendNumber(appendText(appendNumber(appendText(b, c.To), uint64(c.ToUID)), c.Body), c.ReplyTo)
-	b = appendLater(b, byte(c.Placement)|byte(filesFollow*bit(c.Files != "")|blocksFollow*bit(c.Blocks != "")))
+	b = codec.AppendNumber(codec.AppendText(codec.AppendNumber(codec.AppendText(b, c.To), uint64(c.ToUID)), c.Body), c.ReplyTo)
+	b = codec.AppendOptionalByte(b, byte(c.Placement)|byte(filesFollow*bit(c.Files != "")|blocksFollow*bit(c.Blocks != "")))
 	if c.Files != "" {
-		b = appendText(b, string(c.Files))
+		b = codec.AppendText(b, string(c.Files))
 	}
 	if c.Blocks != "" {
-		b = appendText(b, string(c.Blocks))
+		b = codec.AppendText(b, string(c.Blocks))
 	}
 	return b
 }
 
-func (Send) decode(r *reader) Command {
-	c := Send{To: r.text(), ToUID: UID(r.number()), Body: r.text(), ReplyTo: r.number()}
-	last := r.later(byte(InBoth) | filesFollow | blocksFollow)
+// fields uses the hand-written encoding, which AppendCommand and State.Decode call directly because it allocates nothing.
+func (c Send) fields(v *codec.Visitor) Command {
+	if v.IsDecoding() {
+		return readSend(&v.In)
+	}
+	v.Out = c.appendTo(v.Out)
+	return c
+}
+
+func readSend(r *codec.Reader) Send {
+	c := Send{To: r.Text(), ToUID: UID(r.Number()), Body: r.Text(), ReplyTo: r.Number()}
+	last := r.OptionalByte(byte(InBoth) | filesFollow | blocksFollow)
 	c.Placement = Placement(last &^ (filesFollow | blocksFollow))
 	if last&filesFollow != 0 {
-		c.Files = FileIDs(r.nonEmptyText())
+		c.Files = FileIDs(r.NonEmptyText())
 	}
 	if last&blocksFollow != 0 {
-		c.Blocks = EncodedBlocks(r.nonEmptyText())
+		c.Blocks = EncodedBlocks(r.NonEmptyText())
 	}
 	if !c.Placement.Known() {
-		r.fail(errCanonical)
-	}
-	if r.lender != nil { // see State.Decode
-		r.lender.lent = c
-		return &r.lender.lent
+		r.Fail(codec.ErrNotCanonical)
 	}
 	return c
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Set changes a setting, for an administrator or operator. Name and Value are as in State.DescribeSettings.
@@ -50,9 +52,10 @@ func (c Set) LimitsWriting() bool {
 	return ok && limitRules[l].onWriting
 }
 
-func (c Set) appendTo(b []byte) []byte { return appendText(appendText(b, c.Name), c.Value) }
-
-func (Set) decode(r *reader) Command { return Set{Name: r.text(), Value: r.text()} }
+func (c Set) fields(v *codec.Visitor) Command {
+	v.Text(&c.Name, &c.Value)
+	return c
+}
 
 func (c Set) apply(s *State, x execution) {
 	if c.Name == backupRecipientName {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // SignIn signs a device in without a password. The credential (SSO, passkey, approval or rescue link) identifies the
@@ -29,9 +31,9 @@ func (c SignIn) info() Info {
 	}
 }
 
-func (c SignIn) appendTo(b []byte) []byte { return Login(c).appendTo(b) }
-
-func (SignIn) decode(r *reader) Command { return SignIn(Login{}.decode(r).(Login)) }
+func (c SignIn) fields(v *codec.Visitor) Command {
+	return SignIn(Login(c).fields(v).(Login))
+}
 
 func (c SignIn) apply(s *State, x execution) {
 	who, refusal := s.identifySignIn(c, x.evidence, x.at.Time)

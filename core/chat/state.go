@@ -1,6 +1,9 @@
 package chat
 
-import "parley/core/row"
+import (
+	"parley/core/chat/internal/codec"
+	"parley/core/row"
+)
 
 // State is the chat at one index of the log. One goroutine owns it.
 type State struct {
@@ -108,11 +111,11 @@ type State struct {
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
 	changed changes
-	chained []byte      // scratch of Chain
-	values  []row.Value // what is left of the block that rows are cut from …
-	texts   texts       // … and the blocks of their texts
-	reader  reader      // of Decode: one on the stack would escape through Command
-	lent    Send        // what Decode gave last
+	chained []byte            // scratch of Chain
+	values  []row.Value       // what is left of the block that rows are cut from …
+	texts   codec.StringArena // … and the blocks of their texts
+	reader  codec.Visitor     // of Decode: one on the stack would escape through Command
+	lent    Send              // what Decode gave last
 }
 
 // New makes the state of a cluster in which nothing was said yet.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -57,15 +58,9 @@ func (c Subscribe) info() Info {
 	}
 }
 
-func (c Subscribe) appendTo(b []byte) []byte {
-	for _, text := range [...]string{c.Endpoint, c.PublicKey, c.Auth, c.ServerKey, c.Page} {
-		b = appendText(b, text)
-	}
-	return b
-}
-
-func (Subscribe) decode(r *reader) Command {
-	return Subscribe{Endpoint: r.text(), PublicKey: r.text(), Auth: r.text(), ServerKey: r.text(), Page: r.text()}
+func (c Subscribe) fields(v *codec.Visitor) Command {
+	v.Text(&c.Endpoint, &c.PublicKey, &c.Auth, &c.ServerKey, &c.Page)
+	return c
 }
 
 func (c Subscribe) apply(s *State, x execution) {
@@ -174,8 +169,8 @@ func (Unsubscribe) info() Info {
 	return Info{Kind: 57, Name: "unsubscribe", Level: Teams, From: FromAccounts, Rate: Unlimited, WhenFenced: true,
 		WhenDiskIsShort: true}
 }
-func (Unsubscribe) appendTo(b []byte) []byte    { return b }
-func (Unsubscribe) decode(*reader) Command      { return Unsubscribe{} }
+func (c Unsubscribe) fields(*codec.Visitor) Command { return c }
+
 func (Unsubscribe) apply(s *State, x execution) { s.unsubscribe(x.device, x.out) }
 
 // Notified is the leader command that records the delivery progress of subscriptions. Items for removed subscriptions
@@ -195,19 +190,14 @@ func (Notified) info() Info {
 	return Info{Kind: 73, Name: "notified", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c Notified) appendTo(b []byte) []byte {
-	b = appendNumber(b, uint64(len(c.Items)))
-	for _, item := range c.Items {
-		b = appendFlag(appendNumber(appendNumber(appendNumber(b, uint64(item.Account)), item.Subscription),
-			item.Through), item.Gone)
+func (c Notified) fields(v *codec.Visitor) Command {
+	for i := range v.List(&c.Items, 4) {
+		item := &c.Items[i]
+		v.Number(&item.Account)
+		v.Number(&item.Subscription, &item.Through)
+		v.Flag(&item.Gone)
 	}
-	return b
-}
-
-func (Notified) decode(r *reader) Command {
-	return Notified{readList(r, 4, func() NotifiedItem {
-		return NotifiedItem{UID(r.number()), r.number(), r.number(), r.flag()}
-	})}
+	return c
 }
 
 func (c Notified) apply(s *State, x execution) {

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -21,7 +22,7 @@ func placesStart(last uint64) uint64 { return max(last/threadBlock, 1)*threadBlo
 
 // place notes where the last message of c is, and gives the block that has become whole by it, if any.
 func (s *State) place(c *conversation, index uint64, out *Outcome) {
-	c.places = appendNumber(c.places, index-uint64(c.id))
+	c.places = codec.AppendNumber(c.places, index-uint64(c.id))
 	if c.last%threadBlock != 0 || c.last == threadBlock {
 		return
 	}
@@ -33,7 +34,7 @@ func (s *State) place(c *conversation, index uint64, out *Outcome) {
 	}
 	if end := placesStart(c.last); end > c.erasedPart().swept {
 		v := s.cut(len(threadTable.Columns))
-		v[0].Int, v[1].Int, v[2].Str = int64(c.id), int64(end/threadBlock-1), s.texts.cut(c.places[:size])
+		v[0].Int, v[1].Int, v[2].Str = int64(c.id), int64(end/threadBlock-1), s.texts.Copy(c.places[:size])
 		out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: row.Row{Table: threadTable, Values: v}})
 	}
 	c.places = append(c.places[:0], c.places[size:]...)
@@ -41,12 +42,12 @@ func (s *State) place(c *conversation, index uint64, out *Outcome) {
 
 // decodePlaces gives the indexes of the entries of n messages.
 func decodePlaces(id ConversationID, n int, bytes []byte) ([]uint64, error) {
-	r := reader{rest: bytes}
+	r := codec.Reader{Rest: bytes}
 	list := make([]uint64, n)
 	for i := range list {
-		list[i] = uint64(id) + r.number()
+		list[i] = uint64(id) + r.Number()
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return nil, fmt.Errorf("places of conversation %d: %w", id, err)
 	}
 	return list, nil
@@ -62,8 +63,8 @@ func (c *conversation) lastIndex() uint64 {
 	for start > 0 && c.places[start-1] >= 0x80 {
 		start--
 	}
-	r := reader{rest: c.places[start:]}
-	return uint64(c.id) + r.number()
+	r := codec.Reader{Rest: c.places[start:]}
+	return uint64(c.id) + r.Number()
 }
 
 // placesColumn is the places of a direct conversation, then authors and edited as one number, unless that is 0.
@@ -72,26 +73,26 @@ func (c *conversation) placesColumn() string {
 	if more == 0 {
 		return string(c.places)
 	}
-	b := appendNumber(c.places, more)
+	b := codec.AppendNumber(c.places, more)
 	c.places = b[:len(c.places)] // keep the capacity
 	return string(b)
 }
 
 // loadPlaces reads what placesColumn wrote. c.last is set.
 func (c *conversation) loadPlaces(column string) error {
-	r := reader{rest: []byte(column)}
+	r := codec.Reader{Rest: []byte(column)}
 	for range c.last - placesStart(c.last) {
-		r.number()
+		r.Number()
 	}
-	c.places = []byte(column[:len(column)-len(r.rest)])
-	if len(r.rest) > 0 {
-		more := r.number()
+	c.places = []byte(column[:len(column)-len(r.Rest)])
+	if len(r.Rest) > 0 {
+		more := r.Number()
 		c.authors, c.edited = more>>1, more&1 != 0
 		if n := c.notedAuthors(); more == 0 || c.authors == 1 || n >= maxAuthors || n > c.last {
-			r.fail(errTrailing)
+			r.Fail(codec.ErrTrailing)
 		}
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return fmt.Errorf("places of conversation %d: %w", c.id, err)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -103,12 +104,11 @@ func (c MarkRead) info() Info {
 		Quiet: true, Background: true}
 }
 
-func (c MarkRead) appendTo(b []byte) []byte {
-	return appendFlag(appendNumber(appendWhere(b, c.In), c.Seq), c.Back)
-}
-
-func (MarkRead) decode(r *reader) Command {
-	return MarkRead{In: r.where(), Seq: r.number(), Back: r.flag()}
+func (c MarkRead) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	v.Flag(&c.Back)
+	return c
 }
 
 func (c MarkRead) apply(s *State, x execution) {
@@ -269,7 +269,7 @@ func markRow(a *account, id ConversationID, m readMark) row.Row {
 	r.Values[3].Str = string(m.own)
 	r.Values[4].Str = string(m.mentions)
 	if m.olderOwnCount > 0 {
-		r.Values[3].Str = string(appendNumber([]byte{0}, m.olderOwnCount)) + string(m.own)
+		r.Values[3].Str = string(codec.AppendNumber([]byte{0}, m.olderOwnCount)) + string(m.own)
 	}
 	return r
 }
@@ -287,11 +287,11 @@ func (s *State) loadMark(v []row.Value) error {
 	m := readMark{read: uint64(v[2].Int), own: numberSet(v[3].Str), mentions: numberSet(v[4].Str)}
 	t := in.thread
 	if rest, counts := strings.CutPrefix(v[3].Str, "\x00"); counts {
-		r := reader{rest: []byte(rest)}
-		if m.olderOwnCount = r.number(); m.olderOwnCount == 0 {
+		r := codec.Reader{Rest: []byte(rest)}
+		if m.olderOwnCount = r.Number(); m.olderOwnCount == 0 {
 			return fmt.Errorf("kept numbers %x begin with no count", v[3].Str)
 		}
-		m.own = numberSet(r.rest)
+		m.own = numberSet(r.Rest)
 	}
 	if err := m.check(in.firstUnread(), t.last-t.notedAuthors()); err != nil {
 		return err

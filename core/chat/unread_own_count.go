@@ -1,5 +1,7 @@
 package chat
 
+import "parley/core/chat/internal/codec"
+
 // A read marker stores the sequence numbers of only the user's last KeptNumbers own messages, and none from before the
 // user joined. When the mark is moved to before those, the leader counts the user's own messages after it in the store,
 // and the mark keeps that count.
@@ -77,17 +79,8 @@ func (s *State) knowsOwnMessagesSince(v view, m *readMark, seq uint64) bool {
 	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)
 }
 
-func (c OwnCount) appendTo(b []byte) []byte {
-	for _, n := range [...]uint64{uint64(c.Conversation), c.After, c.To, c.Own} {
-		b = appendNumber(b, n)
-	}
-	return b
-}
-
-func (r *reader) ownCount() OwnCount {
-	c := OwnCount{ConversationID(r.number()), r.number(), r.number(), r.number()}
-	if c == (OwnCount{}) {
-		r.fail(errCanonical)
-	}
-	return c
+func (c *OwnCount) fields(v *codec.Visitor) {
+	v.Number(&c.Conversation)
+	v.Number(&c.After, &c.To, &c.Own)
+	v.Require(*c != OwnCount{}, codec.ErrNotCanonical)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat/internal/codec"
 )
 
 // A user group is a name for several accounts, such as @oncall. User groups and accounts share one namespace, so an
@@ -74,16 +76,13 @@ func (c ChangeUserGroup) info() Info {
 	}
 }
 
-func (c ChangeUserGroup) appendTo(b []byte) []byte {
-	b = appendNumber(appendText(append(b, byte(c.Op)), c.Name), uint64(c.ID))
-	return appendFlag(appendText(appendText(appendText(b, c.NewName), c.Description), c.People), c.MembersManage)
-}
-
-func (ChangeUserGroup) decode(r *reader) Command {
-	return ChangeUserGroup{
-		Op: UserGroupOp(r.byte()), Name: r.text(), ID: UserGroupID(r.number()),
-		NewName: r.text(), Description: r.text(), People: r.text(), MembersManage: r.flag(),
-	}
+func (c ChangeUserGroup) fields(v *codec.Visitor) Command {
+	v.Byte(&c.Op)
+	v.Text(&c.Name)
+	v.Number(&c.ID)
+	v.Text(&c.NewName, &c.Description, &c.People)
+	v.Flag(&c.MembersManage)
+	return c
 }
 
 func (c ChangeUserGroup) apply(s *State, x execution) {

@@ -3,6 +3,8 @@ package chat
 import (
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // Mentioning a user group reaches the group's members who are in the conversation at that time. The message's
@@ -105,21 +107,21 @@ func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 func (l groupMentions) encode() string {
 	var b []byte
 	for _, g := range l {
-		b = appendText(appendText(b, g.name), string(encodeNumberSet(g.reached, len(g.reached))))
+		b = codec.AppendText(codec.AppendText(b, g.name), string(encodeNumberSet(g.reached, len(g.reached))))
 	}
 	return string(b)
 }
 
 func decodeGroupMentions(bytes string) (list groupMentions, err error) {
-	r := reader{rest: []byte(bytes)}
-	for len(r.rest) > 0 {
-		g := groupMention{r.text(), sortedSet(numberSet(r.text()).appendTo(nil))}
+	r := codec.Reader{Rest: []byte(bytes)}
+	for len(r.Rest) > 0 {
+		g := groupMention{r.Text(), sortedSet(numberSet(r.Text()).appendTo(nil))}
 		if !validName(g.name) {
-			r.fail(errCanonical)
+			r.Fail(codec.ErrNotCanonical)
 		}
 		list = append(list, g)
 	}
-	if err := r.end(); err != nil {
+	if err := r.End(); err != nil {
 		return nil, err
 	}
 	return list, nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -49,12 +50,10 @@ func (Warn) info() Info {
 		WhenDiskIsShort: true, Background: true}
 }
 
-func (c Warn) appendTo(b []byte) []byte {
-	return appendNumber(appendText(appendText(b, c.Topic), c.Text), zigzag(c.Date))
-}
-
-func (Warn) decode(r *reader) Command {
-	return Warn{Topic: r.text(), Text: r.text(), Date: unzigzag(r.number())}
+func (c Warn) fields(v *codec.Visitor) Command {
+	v.Text(&c.Topic, &c.Text)
+	v.Signed(&c.Date)
+	return c
 }
 
 func (c Warn) apply(s *State, x execution) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -63,8 +64,7 @@ type AskPushKey struct{}
 func (AskPushKey) info() Info {
 	return Info{Kind: 55, Name: "askpushkey", Level: Teams, From: FromAccounts, Rate: Writing}
 }
-func (AskPushKey) appendTo(b []byte) []byte { return b }
-func (AskPushKey) decode(*reader) Command   { return AskPushKey{} }
+func (c AskPushKey) fields(*codec.Visitor) Command { return c }
 
 func (AskPushKey) apply(s *State, x execution) {
 	switch w := &s.webPush; {
@@ -88,12 +88,10 @@ func (SetPushKey) info() Info {
 	return Info{Kind: 72, Name: "setpushkey", Level: Teams, From: FromLeader, Rate: Unlimited}
 }
 
-func (c SetPushKey) appendTo(b []byte) []byte {
-	return appendNumber(appendText(appendText(b, c.Key.Private), c.Key.Public), c.Epoch)
-}
-
-func (SetPushKey) decode(r *reader) Command {
-	return SetPushKey{PushKey{r.text(), r.text()}, r.number()}
+func (c SetPushKey) fields(v *codec.Visitor) Command {
+	v.Text(&c.Key.Private, &c.Key.Public)
+	v.Number(&c.Epoch)
+	return c
 }
 
 func (c SetPushKey) apply(s *State, x execution) {

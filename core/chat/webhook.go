@@ -3,6 +3,8 @@ package chat
 import (
 	"fmt"
 	"strings"
+
+	"parley/core/chat/internal/codec"
 )
 
 // A webhook is a token that can post to one room. It is paused when the access of someone who knows its URL
@@ -41,12 +43,11 @@ func (c CreateHook) info() Info {
 		Bytes: len(hookNotice) + len(c.Name)}
 }
 
-func (c CreateHook) appendTo(b []byte) []byte {
-	return append(appendText(appendWhere(b, c.Room), c.Name), c.Hash[:]...)
-}
-
-func (CreateHook) decode(r *reader) Command {
-	return CreateHook{Room: r.where(), Name: r.text(), Hash: InviteHash(r.token())}
+func (c CreateHook) fields(v *codec.Visitor) Command {
+	c.Room.fields(v)
+	v.Text(&c.Name)
+	v.Array(c.Hash[:])
+	return c
 }
 
 func (c CreateHook) apply(s *State, x execution) {
@@ -115,9 +116,10 @@ func (RevokeHook) info() Info {
 	return Info{Kind: 59, Name: "revokehook", Level: Teams, From: FromAccounts, Rate: Unlimited, WhenDiskIsShort: true}
 }
 
-func (c RevokeHook) appendTo(b []byte) []byte { return appendNumber(b, uint64(c.ID)) }
-
-func (RevokeHook) decode(r *reader) Command { return RevokeHook{UID(r.number())} }
+func (c RevokeHook) fields(v *codec.Visitor) Command {
+	v.Number(&c.ID)
+	return c
+}
 
 func (c RevokeHook) apply(s *State, x execution) {
 	p := s.managedHook(x.caller(), c.ID)
@@ -169,12 +171,10 @@ func (TakeHook) info() Info {
 	return Info{Kind: 141, Name: "takehook", Level: Upkeep, From: FromAccounts, Rate: Writing, WhenDiskIsShort: true}
 }
 
-func (c TakeHook) appendTo(b []byte) []byte {
-	return append(appendNumber(b, uint64(c.ID)), c.Hash[:]...)
-}
-
-func (TakeHook) decode(r *reader) Command {
-	return TakeHook{ID: UID(r.number()), Hash: InviteHash(r.token())}
+func (c TakeHook) fields(v *codec.Visitor) Command {
+	v.Number(&c.ID)
+	v.Array(c.Hash[:])
+	return c
 }
 
 func (c TakeHook) apply(s *State, x execution) {
@@ -238,12 +238,11 @@ func (SetHookOption) info() Info {
 	return Info{Kind: 146, Name: "sethookoption", Level: Level11, From: FromAccounts, Rate: Writing}
 }
 
-func (c SetHookOption) appendTo(b []byte) []byte {
-	return appendNumber(append(appendNumber(b, uint64(c.ID)), byte(c.Option)), c.Value)
-}
-
-func (SetHookOption) decode(r *reader) Command {
-	return SetHookOption{UID(r.number()), BotOption(r.byte()), r.number()}
+func (c SetHookOption) fields(v *codec.Visitor) Command {
+	v.Number(&c.ID)
+	v.Byte(&c.Option)
+	v.Number(&c.Value)
+	return c
 }
 
 func (c SetHookOption) apply(s *State, x execution) {
