@@ -227,7 +227,7 @@ func decodeActivity(bytes string) (activity, error) {
 var (
 	activityTable = &row.Table{
 		Name: "activity", Key: 2, Later: true,
-		Columns: append(numberColumns("conversation", "seq", "message"), blobColumns("bytes")...),
+		Columns: columnsOf(new(StoredActivity)),
 	}
 	// activityKeyTable duplicates the keys of activityTable. Most messages have no activity, so a reader could not
 	// otherwise detect a lost row.
@@ -241,11 +241,14 @@ var (
 		restore: restoresAsInBackup}
 )
 
-func (a *StoredActivity) row() row.Row {
-	r := numberRow(activityTable, uint64(a.Conversation), a.Seq, a.Message)
-	r.Values[3].Str = a.Bytes
-	return r
+func (a *StoredActivity) columns(c *columnVisitor) {
+	c.number("conversation", &a.Conversation)
+	c.number("seq", &a.Seq)
+	c.number("message", &a.Message)
+	c.blob("bytes", &a.Bytes)
 }
+
+func (a *StoredActivity) row() row.Row { return rowOf(activityTable, a) }
 
 func (a *StoredActivity) keyRow() row.Row {
 	return numberRow(activityKeyTable, uint64(a.Conversation), a.Seq)
@@ -255,9 +258,7 @@ func activityOf(r row.Row) (a StoredActivity, err error) {
 	if err := fits(r, activityTable); err != nil {
 		return a, err
 	}
-	v := r.Values
-	a = StoredActivity{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int),
-		Message: uint64(v[2].Int), Bytes: v[3].Str}
+	readRow(r.Values, &a)
 	if a.activity, err = decodeActivity(a.Bytes); err != nil {
 		return a, fmt.Errorf("activity of message %d of conversation %d: %w", a.Seq, a.Conversation, err)
 	}
@@ -294,7 +295,7 @@ func ActivitiesOf(rows []row.Row) (list []StoredActivity, others []row.Row, err 
 		}
 	}
 	for _, r := range wanted {
-		if key := (rowKey{uint64(r.Values[0].Int), uint64(r.Values[1].Int)}); !there[key] {
+		if key := keyOf(r); !there[key] {
 			return nil, nil, fmt.Errorf("the activity of message %d of conversation %d is missing", key[1], key[0])
 		}
 	}

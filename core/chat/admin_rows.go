@@ -31,14 +31,10 @@ func settingRow(name string, value int64) row.Row {
 	return row.Row{Table: settingTable, Values: []row.Value{row.S(name), row.I(value)}}
 }
 
-func compareSettings(a, b row.Row) int { return strings.Compare(a.Values[0].Str, b.Values[0].Str) }
+func compareSettings(a, b row.Row) int { return strings.Compare(settingName(a), settingName(b)) }
 
 func flagRow(prefix string, uid UID, set bool) row.Row {
-	r := settingRow(fmt.Sprintf("%s%016x", prefix, uint64(uid)), 0)
-	if set {
-		r.Values[1].Int = 1
-	}
-	return r
+	return settingRow(fmt.Sprintf("%s%016x", prefix, uint64(uid)), int64(bit(set)))
 }
 
 func (v *invite) name() string {
@@ -69,7 +65,7 @@ func (s *State) change(r row.Row) {
 func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
 	for _, r := range s.changed.admin {
 		e := row.Effect{Op: row.Put, Row: r}
-		if r.Values[1].Int == 0 && isAdminRow(r) {
+		if settingValue(r) == 0 && isAdminRow(r) {
 			e.Op = row.Delete
 			e.Row.Values = r.Values[:settingTable.Key]
 		}
@@ -108,7 +104,7 @@ func (s *State) adminRows() (rows []row.Row) {
 func isAdminRow(r row.Row) bool {
 	prefixes := []string{invitePrefix, inviteOnlyName, longestBodyName, operatorSeqName, rolePrefix, suspendedPrefix}
 	return fits(r, settingTable) == nil && slices.ContainsFunc(prefixes, func(p string) bool {
-		return strings.HasPrefix(r.Values[0].Str, p)
+		return strings.HasPrefix(settingName(r), p)
 	})
 }
 
@@ -129,8 +125,8 @@ func splitAdmin(settings []row.Row) (admin, rest []row.Row) {
 // loaded. It continues after an invalid row, so that salvaging a corrupt store keeps the valid ones.
 func (s *State) loadAdmin(rows []row.Row) (err error) {
 	for _, r := range slices.Backward(rows) { // invites load last because they refer to administrators
-		if bad := s.loadAdminRow(r.Values[0].Str, r.Values[1].Int); bad != nil {
-			err = fmt.Errorf("setting %q: %w", r.Values[0].Str, bad)
+		if bad := s.loadAdminRow(settingName(r), settingValue(r)); bad != nil {
+			err = fmt.Errorf("setting %q: %w", settingName(r), bad)
 		}
 	}
 	if err == nil && !slices.EqualFunc(rows, s.adminRows(), func(a, b row.Row) bool {

@@ -306,13 +306,13 @@ type storedAlert struct {
 }
 
 func (a *storedAlert) columns(c *columnVisitor) {
-	numberColumn(c, "message", &a.Message)
-	numberColumn(c, "account", &a.account)
-	numberColumn(c, "time", &a.Time)
-	numberColumn(c, "conversation", &a.Conversation)
-	numberColumn(c, "seq", &a.Seq)
-	numberColumn(c, "root", &a.Root)
-	numberColumn(c, "author", &a.Author)
+	c.number("message", &a.Message)
+	c.number("account", &a.account)
+	c.number("time", &a.Time)
+	c.number("conversation", &a.Conversation)
+	c.number("seq", &a.Seq)
+	c.number("root", &a.Root)
+	c.number("author", &a.Author)
 	c.flag("mentioned", &a.Reasons.Mentioned)
 	c.flag("followed", &a.Reasons.Followed)
 	c.flag("in_thread", &a.Reasons.InThread)

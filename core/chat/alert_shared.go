@@ -46,12 +46,12 @@ type storedSharedAlert struct {
 }
 
 func (a *storedSharedAlert) columns(c *columnVisitor) {
-	numberColumn(c, "message", &a.Message)
-	numberColumn(c, "time", &a.Time)
-	numberColumn(c, "conversation", &a.Conversation)
-	numberColumn(c, "seq", &a.Seq)
-	numberColumn(c, "root", &a.Root)
-	numberColumn(c, "author", &a.Author)
+	c.number("message", &a.Message)
+	c.number("time", &a.Time)
+	c.number("conversation", &a.Conversation)
+	c.number("seq", &a.Seq)
+	c.number("root", &a.Root)
+	c.number("author", &a.Author)
 	c.flag("in_thread", &a.Reasons.InThread)
 	c.blob("accounts", &a.accounts)
 }

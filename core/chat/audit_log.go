@@ -24,10 +24,7 @@ func record(at Stamp, by string, cmd Command, out *Outcome) {
 	if at.Level < levelAuditLog || text == "" || cmd.info().Background {
 		return
 	}
-	r := numberRow(actionTable, at.Index, uint64(at.Date))
-	r.Values[2].Str = by
-	r.Values[3].Str = cmd.info().Name
-	r.Values[4].Str = strings.ToValidUTF8(text, "?")
+	r := rowOf(actionTable, &Action{at.Index, at.Date, by, cmd.info().Name, strings.ToValidUTF8(text, "?")})
 	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: r})
 }
 
@@ -45,16 +42,22 @@ func ActionRange(before uint64, n int) row.Range {
 }
 
 // ActionOf decodes a row of an ActionRange.
-func ActionOf(r row.Row) Action {
-	v := r.Values
-	return Action{uint64(v[0].Int), v[1].Int, v[2].Str, v[3].Str, v[4].Str}
+func ActionOf(r row.Row) (a Action) {
+	readRow(r.Values, &a)
+	return a
 }
 
 var actionTable = &row.Table{
 	Name: "admin_action", Key: 1, Sequential: true, Later: true,
-	Columns: append(numberColumns("entry", "date"),
-		row.Column{Name: "account", Kind: row.Text}, row.Column{Name: "kind", Kind: row.Text},
-		row.Column{Name: "text", Kind: row.Text}),
+	Columns: columnsOf(new(Action)),
+}
+
+func (a *Action) columns(c *columnVisitor) {
+	c.number("entry", &a.Index)
+	c.number("date", &a.Date)
+	c.text("account", &a.By)
+	c.text("kind", &a.Kind)
+	c.text("text", &a.Text)
 }
 
 var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams,

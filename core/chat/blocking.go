@@ -138,12 +138,11 @@ func (s *State) Blocked(uid UID) []string {
 const blockPrefix = "block:"
 
 func blockRow(a, other UID) row.Row {
-	return row.Row{Table: settingTable,
-		Values: []row.Value{row.S(fmt.Sprintf("%s%016x:%016x", blockPrefix, uint64(a), uint64(other))), row.I(1)}}
+	return settingRow(fmt.Sprintf("%s%016x:%016x", blockPrefix, uint64(a), uint64(other)), 1)
 }
 
 func isBlock(r row.Row) bool {
-	return len(r.Values) == len(settingTable.Columns) && strings.HasPrefix(r.Values[0].Str, blockPrefix)
+	return len(r.Values) == len(settingTable.Columns) && strings.HasPrefix(settingName(r), blockPrefix)
 }
 
 func (s *State) flushBlocks(eff []row.Effect) []row.Effect {
@@ -178,17 +177,17 @@ func splitBlocks(settings []row.Row) (blocks, rest []row.Row) {
 func (s *State) loadBlocks(rows []row.Row) error {
 	for i, r := range rows {
 		var pair [2]uint64
-		if _, err := fmt.Sscanf(r.Values[0].Str, blockPrefix+"%16x:%16x", &pair[0], &pair[1]); err != nil {
-			return fmt.Errorf("block %q: %w", r.Values[0].Str, err)
+		if _, err := fmt.Sscanf(settingName(r), blockPrefix+"%16x:%16x", &pair[0], &pair[1]); err != nil {
+			return fmt.Errorf("block %q: %w", settingName(r), err)
 		}
 		a := s.byUID(UID(pair[0]))
 		other := s.byUID(UID(pair[1]))
 		switch {
 		case !slices.Equal(r.Values, blockRow(UID(pair[0]), UID(pair[1])).Values) ||
-			(i > 0 && rows[i-1].Values[0].Str >= r.Values[0].Str):
-			return fmt.Errorf("block %q of %d is not in its form or place", r.Values[0].Str, r.Values[1].Int)
+			(i > 0 && settingName(rows[i-1]) >= settingName(r)):
+			return fmt.Errorf("block %q of %d is not in its form or place", settingName(r), settingValue(r))
 		case !a.isLiving() || !other.isLiving() || a == other:
-			return fmt.Errorf("block %q is not between two living accounts", r.Values[0].Str)
+			return fmt.Errorf("block %q is not between two living accounts", settingName(r))
 		}
 		s.addBlock(a, other)
 	}

@@ -224,10 +224,10 @@ type storedBlocks struct {
 }
 
 func (b *storedBlocks) columns(c *columnVisitor) {
-	numberColumn(c, "conversation", &b.conversation)
-	numberColumn(c, "seq", &b.seq)
-	numberColumn(c, "message", &b.message)
-	numberColumn(c, "version", &b.version)
+	c.number("conversation", &b.conversation)
+	c.number("seq", &b.seq)
+	c.number("message", &b.message)
+	c.number("version", &b.version)
 	c.blob("blocks", &b.encoded)
 }
 
@@ -239,7 +239,7 @@ var blocksState = &table{
 		m.keepRowsWithMessage(rowsWhere(rows, func(b storedBlocks) bool {
 			msg := m.messages[b.message]
 			return msg != nil && !msg.Unsent() && msg.Body != lostBody // it may have been deleted or erased
-		}), 2)
+		}))
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Level13)
 		}
@@ -271,7 +271,7 @@ func BlocksOf(rows []row.Row) (fetched FetchedBlocks, others []row.Row, err erro
 		}
 	}
 	for _, r := range keys {
-		if fetched.find(uint64(r.Values[2].Int)).encoded == "" {
+		if fetched.find(uint64(column(r, "message").Int)).encoded == "" {
 			key := keyOf(r)
 			return FetchedBlocks{}, nil, fmt.Errorf("the blocks of message %d of conversation %d are missing", key[1], key[0])
 		}

@@ -90,8 +90,14 @@ func (s *State) BucketSince(since uint64) Bucket {
 // bucketTable also stores former buckets, because a file is read from its old bucket until it has been moved.
 var bucketTable = &row.Table{
 	Name: "bucket", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("since", "epoch"), row.Column{Name: "url", Kind: row.Text},
-		row.Column{Name: "folder", Kind: row.Text}),
+	Columns: columnsOf(new(Bucket)),
+}
+
+func (b *Bucket) columns(c *columnVisitor) {
+	c.number("since", &b.Since)
+	c.number("epoch", &b.Epoch)
+	c.text("url", &b.URL)
+	c.text("folder", &b.Folder)
 }
 
 var bucketState = &table{
@@ -107,12 +113,7 @@ var bucketState = &table{
 	restore: restoresOnceConfirmed,
 }
 
-func (b Bucket) row() row.Row {
-	r := numberRow(bucketTable, b.Since, b.Epoch)
-	r.Values[2].Str = b.URL
-	r.Values[3].Str = b.Folder
-	return r
-}
+func (b Bucket) row() row.Row { return rowOf(bucketTable, &b) }
 
 // BucketsOf decodes the object storage buckets from a list of database rows, ignoring rows of other tables.
 func BucketsOf(rows []row.Row) ([]Bucket, error) {
@@ -123,7 +124,8 @@ func BucketsOf(rows []row.Row) ([]Bucket, error) {
 }
 
 func (s *State) loadBucket(v []row.Value) error {
-	b := Bucket{uint64(v[0].Int), strings.Clone(v[2].Str), strings.Clone(v[3].Str), uint64(v[1].Int)}
+	var b Bucket
+	readRow(v, &b)
 	if b.Since <= s.Bucket().Since || !b.wellFormed() {
 		return fmt.Errorf("the bucket of entry %d is out of order, or has a bad URL", b.Since)
 	}

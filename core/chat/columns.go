@@ -13,7 +13,7 @@ import (
 // To store a type, add a method that lists each column once, starting with the key:
 //
 //	func (r *report) columns(c *columnVisitor) {
-//		numberColumn(c, "entry", &r.index)
+//		c.number("entry", &r.index)
 //		c.text("reason", &r.reason)
 //	}
 //
@@ -26,16 +26,17 @@ import (
 type columnVisitor struct {
 	pass        columnPass
 	list        []row.Column // the columns collected by the describing pass
-	values      []row.Value  // the values that remain to be written or read
-	wrongLength bool         // a stored value had the wrong length for its array
+	row         row.Row      // the row that is being written or read
+	position    int          // the index of the next column
+	isMalformed bool         // a value that was read does not fit its array, or a zero column is not zero
 }
 
 type columnPass uint8
 
 const (
-	describingColumns columnPass = iota
-	writingColumns               // does not modify fields, so concurrent readers are safe
+	writingColumns columnPass = iota // does not modify fields, so concurrent readers are safe
 	readingColumns
+	describingColumns
 )
 
 // storedValue is a pointer to a value that is stored as one row.
@@ -54,19 +55,34 @@ func columnsOf(v storedValue) []row.Column {
 	return c.list
 }
 
-// rowOf returns v as a row of its table.
+// rowOf returns v as a row of its table. It must stay small enough to be inlined, because only then do the visitor and v
+// stay on the stack.
 func rowOf(t *row.Table, v storedValue) row.Row {
-	values := make([]row.Value, len(t.Columns))
-	v.columns(&columnVisitor{pass: writingColumns, values: values})
-	return row.Row{Table: t, Values: values}
+	c := columnVisitor{row: row.Row{Table: t}}
+	v.columns(&c)
+	return c.row
 }
 
 // readRow sets the stored fields of v from a row, without aliasing the row's memory. It reports whether all array
-// values had the right length. A value of the wrong length is copied as far as it fits.
-func readRow(values []row.Value, v storedValue) (arraysFit bool) {
-	c := columnVisitor{pass: readingColumns, values: values}
+// values had the right length and any zero column was zero. A value of the wrong length is copied as far as it fits.
+func readRow(values []row.Value, v storedValue) bool {
+	c := columnVisitor{pass: readingColumns, row: row.Row{Values: values}}
 	v.columns(&c)
-	return !c.wrongLength
+	return !c.isMalformed
+}
+
+// column returns a row's value in the named column, which must exist. It is for code that handles rows of several
+// tables, and for the tables in schema.go, which have no columns method.
+func column(r row.Row, name string) *row.Value {
+	return &r.Values[slices.IndexFunc(r.Table.Columns, func(c row.Column) bool { return c.Name == name })]
+}
+
+// keyOfValues returns the key of a row in a table that has only key columns.
+func keyOfValues(values []row.Value) (key rowKey) {
+	for i, v := range values {
+		key[i] = uint64(v.Int)
+	}
+	return key
 }
 
 // validatingDecoder returns a function that decodes a database row for a rowSet. The function also reports whether
@@ -94,17 +110,26 @@ func (c *columnVisitor) next(name string, kind row.Kind) *row.Value {
 		c.list = append(c.list, row.Column{Name: name, Kind: kind})
 		return new(row.Value)
 	}
-	v := &c.values[0]
-	c.values = c.values[1:]
-	return v
+	if c.row.Values == nil {
+		c.row.Values = make([]row.Value, len(c.row.Table.Columns))
+	}
+	c.position++
+	return &c.row.Values[c.position-1]
 }
 
-// numberColumn visits an integer column. It is a function because a method cannot have a type parameter.
-func numberColumn[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](c *columnVisitor, name string, field *N) {
+// number visits an integer column.
+func (c *columnVisitor) number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](name string, field *N) {
 	if v := c.next(name, row.Int); c.pass == readingColumns {
 		*field = N(v.Int)
 	} else {
 		v.Int = int64(*field)
+	}
+}
+
+// zero visits the key column of a table that has at most one row.
+func (c *columnVisitor) zero(name string) {
+	if c.next(name, row.Int).Int != 0 {
+		c.isMalformed = true
 	}
 }
 
@@ -145,7 +170,7 @@ func (c *columnVisitor) bytes(name string, field *[]byte) {
 func (c *columnVisitor) array(name string, field []byte) {
 	if v := c.next(name, row.Blob); c.pass == readingColumns {
 		copy(field, v.Str)
-		c.wrongLength = c.wrongLength || len(v.Str) != len(field)
+		c.isMalformed = c.isMalformed || len(v.Str) != len(field)
 	} else {
 		v.Str = string(field)
 	}

@@ -19,9 +19,9 @@ type sampleRow struct {
 }
 
 func (v *sampleRow) columns(c *columnVisitor) {
-	numberColumn(c, "group", &v.group)
-	numberColumn(c, "place", &v.place)
-	numberColumn(c, "offset", &v.offset)
+	c.number("group", &v.group)
+	c.number("place", &v.place)
+	c.number("offset", &v.offset)
 	c.flag("on", &v.on)
 	c.text("name", &v.name)
 	c.blob("secret", &v.secret)
@@ -109,4 +109,12 @@ func TestRowSetHoldsUnownedRows(t *testing.T) {
 		ops = append(ops, e.Op)
 	}
 	equal(t, "a deletion and a put are flushed", slices.Equal(ops, []row.Op{row.Delete, row.Put}), true)
+}
+
+// Writing a row allocates only its values. This fails if rowOf grows too large to be inlined.
+func TestWritingARowAllocatesOnce(t *testing.T) {
+	if testing.CoverMode() != "" {
+		t.Skip("coverage counters count towards the inlining budget")
+	}
+	equal(t, "allocations", testing.AllocsPerRun(10, func() { stretch{first: 1}.row() }), 1)
 }

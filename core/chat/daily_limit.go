@@ -85,7 +85,19 @@ func (s *State) saveDailyUsage(uid UID, day writingDay, out *Outcome) {
 }
 
 var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("account", "since", "bytes")}
+	Columns: columnsOf(new(storedDailyUsage))}
+
+// storedDailyUsage is a row of writingDayTable.
+type storedDailyUsage struct {
+	account UID
+	writingDay
+}
+
+func (v *storedDailyUsage) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("since", &v.start)
+	c.number("bytes", &v.bytes)
+}
 
 var writingDayState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
@@ -116,15 +128,17 @@ func (s *State) dayAt(key rowKey) (row.Row, bool) {
 	if !begun {
 		return row.Row{}, false
 	}
-	return numberRow(writingDayTable, key[0], uint64(day.start), uint64(day.bytes)), true
+	return rowOf(writingDayTable, &storedDailyUsage{UID(key[0]), day}), true
 }
 
 func (s *State) loadDay(v []row.Value) error {
-	uid := UID(v[0].Int)
+	var stored storedDailyUsage
+	readRow(v, &stored)
+	uid := stored.account
 	kind := cmp.Or(uid&hookUsageBit, uid&uploadUsageBit)
-	if a := s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != hookUsageBit) || v[2].Int < 1 {
-		return fmt.Errorf("no living account %d that can have written %d bytes", v[0].Int, v[2].Int)
+	if a := s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != hookUsageBit) || stored.bytes < 1 {
+		return fmt.Errorf("no living account %d that can have written %d bytes", stored.account, stored.bytes)
 	}
-	s.days[uid] = writingDay{v[1].Int, v[2].Int}
+	s.days[uid] = stored.writingDay
 	return nil
 }

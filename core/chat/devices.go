@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
@@ -204,8 +203,16 @@ func compareEndedDevice(e endedDevice, key rowKey) int { return slices.Compare(e
 
 var endedDeviceTable = &row.Table{
 	Name: "ended_device", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("entry", "place", "account", "time"),
-		row.Column{Name: "device", Kind: row.Blob}, row.Column{Name: "ended_by", Kind: row.Text}),
+	Columns: columnsOf(new(endedDevice)),
+}
+
+func (e *endedDevice) columns(c *columnVisitor) {
+	c.number("entry", &e.key[0])
+	c.number("place", &e.key[1])
+	c.number("account", &e.owner)
+	c.number("time", &e.time)
+	c.array("device", e.id[:])
+	c.text("ended_by", &e.by)
 }
 
 var endedDeviceState = &table{
@@ -234,21 +241,15 @@ var endedDeviceState = &table{
 	restore: restoresDevices,
 }
 
-func (e *endedDevice) row() row.Row {
-	r := numberRow(endedDeviceTable, e.key[0], e.key[1], uint64(e.owner), uint64(e.time))
-	r.Values[4] = row.S(string(e.id[:]))
-	r.Values[5] = row.S(e.by)
-	return r
-}
+func (e *endedDevice) row() row.Row { return rowOf(endedDeviceTable, e) }
 
 func (s *State) loadEndedDevice(v []row.Value) error {
-	e := endedDevice{key: rowKey{uint64(v[0].Int), uint64(v[1].Int)}, owner: UID(v[2].Int), time: v[3].Int,
-		by: strings.Clone(v[5].Str)}
+	var e endedDevice
+	idFits := readRow(v, &e)
 	i, found := slices.BinarySearchFunc(s.ended, e.key, compareEndedDevice)
-	if found || !s.byUID(e.owner).isLiving() || len(v[4].Str) != len(e.id) || len(e.by) > 2*maxLabel {
-		return fmt.Errorf("no living account %d whose device entry %d can have ended", v[2].Int, v[0].Int)
+	if found || !s.byUID(e.owner).isLiving() || !idFits || len(e.by) > 2*maxLabel {
+		return fmt.Errorf("no living account %d whose device entry %d can have ended", e.owner, e.key[0])
 	}
-	copy(e.id[:], v[4].Str)
 	s.ended = slices.Insert(s.ended, i, e)
 	return nil
 }

@@ -169,15 +169,16 @@ func (s *State) putDomain(next *Domain) {
 // domainTable has one row while the cluster has a domain.
 var domainTable = &row.Table{
 	Name: "domain", Key: 1, Hot: true, Later: true,
-	Columns: slices.Concat(numberColumns("id"), blobColumns("name", "directory", "root", "account_key"),
-		numberColumns("since")),
+	Columns: columnsOf(new(Domain)),
 }
 
-func blobColumns(names ...string) (list []row.Column) {
-	for _, name := range names {
-		list = append(list, row.Column{Name: name, Kind: row.Blob})
-	}
-	return list
+func (d *Domain) columns(c *columnVisitor) {
+	c.zero("id")
+	c.blob("name", &d.Name)
+	c.blob("directory", &d.Directory)
+	c.blob("root", &d.Root)
+	c.blob("account_key", &d.AccountKey)
+	c.number("since", &d.Since)
 }
 
 var domainState = &table{
@@ -189,20 +190,18 @@ var domainState = &table{
 }
 
 func (s *State) domainRow(rowKey) (row.Row, bool) {
-	d := s.domain
-	if d == nil {
+	if s.domain == nil {
 		return row.Row{}, false
 	}
-	values := []row.Value{row.I(0), row.S(d.Name), row.S(d.Directory), row.S(d.Root), row.S(d.AccountKey),
-		row.I(int64(d.Since))}
-	return row.Row{Table: domainTable, Values: values}, true
+	return rowOf(domainTable, s.domain), true
 }
 
 func (s *State) loadDomain(v []row.Value) error {
-	d := &Domain{Name: v[1].Str, Directory: v[2].Str, Root: v[3].Str, AccountKey: v[4].Str, Since: uint64(v[5].Int)}
+	d := new(Domain)
+	hasZeroKey := readRow(v, d)
 	isComplete := d.Name != "" && d.Directory != "" && d.AccountKey != ""
-	if v[0].Int != 0 || !isComplete || (SetDomain{Name: d.Name}).Check() != nil {
-		return fmt.Errorf("row %d is no domain with a CA and a key", v[0].Int)
+	if !hasZeroKey || !isComplete || (SetDomain{Name: d.Name}).Check() != nil {
+		return fmt.Errorf("the row of the domain %q has a bad key or name, or no CA or account key", d.Name)
 	}
 	s.domain = d
 	return nil

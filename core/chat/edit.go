@@ -112,9 +112,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	out.Result = Result{Conversation: msg.Conversation, Seq: msg.Seq, Date: at.Date}
 
 	out.Effects = append(appendEdit(out.Effects, at, &msg),
-		row.Effect{
-			Op: row.Insert, Row: numberRow(editLogTable, at.Index, msg.Index, uint64(msg.Conversation), msg.Seq),
-		})
+		row.Effect{Op: row.Insert, Row: editLogRow(at, &msg)})
 	if msg.Unsent() {
 		s.unsend(x, v, msg)
 	} else if at.Level >= LevelErasure {
@@ -142,9 +140,8 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 
 // appendEdit appends the rows that store a message's current text.
 func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
-	edit := numberRow(editTable, uint64(msg.Conversation), msg.Seq, at.Index, msg.Index)
-	edit.Values[4].Str = msg.Body
-	return append(effects, row.Effect{Op: row.Put, Row: edit},
+	edit := Revision{Index: at.Index, Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, Body: msg.Body}
+	return append(effects, row.Effect{Op: row.Put, Row: rowOf(editTable, &edit)},
 		row.Effect{Op: row.Put, Row: editedRow(edit, msg.RemovedBy != "")})
 }
 
@@ -176,12 +173,12 @@ func (m Message) Replaced() Message {
 	return m
 }
 
-func editedRow(edit row.Row, removed bool) row.Row {
-	r := row.Row{Table: editedTable, Values: slices.Clone(edit.Values[:len(editedTable.Columns)])}
+func editedRow(edit Revision, removed bool) row.Row {
+	key := editedKey{edit.Conversation, edit.Seq, int64(edit.Index), edit.Message}
 	if removed {
-		r.Values[2].Int *= -1
+		key.index *= -1
 	}
-	return r
+	return rowOf(editedTable, &key)
 }
 
 func (s *State) refuseEdit(v view, body string) Code {
@@ -321,7 +318,12 @@ func (s *State) HasEdits(id ConversationID) bool {
 	return t != nil && t.edited
 }
 
-var unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: numberColumns("message", "time")}
+var unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(unsent))}
+
+func (u *unsent) columns(c *columnVisitor) {
+	c.number("message", &u.index)
+	c.number("time", &u.time)
+}
 
 var unsentState = &table{
 	// The order of the rows is validated on load, so the consistency check skips this table.
@@ -338,30 +340,31 @@ var unsentState = &table{
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
-		s.unsent = append(s.unsent, unsent{uint64(v[0].Int), v[1].Int})
+		var u unsent
+		readRow(v, &u)
+		s.unsent = append(s.unsent, u)
 		return nil
 	},
 	restore: restoresAsInBackup,
 }
 
-func (u unsent) row() row.Row { return numberRow(unsentTable, u.index, uint64(u.time)) }
+func (u unsent) row() row.Row { return rowOf(unsentTable, &u) }
 
 func (s *State) touchUnsent(index uint64) { s.touchRow(unsentTable, rowKey{index}) }
 
 var (
 	editTable = &row.Table{
 		Name: "edit", Key: 2, Later: true,
-		Columns: append(numberColumns("conversation", "seq", "index", "message"),
-			row.Column{Name: "body", Kind: row.Text}),
+		Columns: columnsOf(new(Revision)),
 	}
 	// editedTable duplicates the keys of editTable. Most messages have no edit, so a reader could not otherwise detect
 	// a lost row. For the same reason, the index column is negated if the message must have a row in removalTable.
 	editedTable = &row.Table{Name: "edited", Key: 2, Later: true,
-		Columns: numberColumns("conversation", "seq", "index", "message")}
+		Columns: columnsOf(new(editedKey))}
 	// editLogTable lets the search index find what has changed since a log index.
 	editLogTable = &row.Table{
 		Name: "edit_log", Key: 1, Sequential: true, Later: true,
-		Columns: numberColumns("index", "message", "conversation", "seq"),
+		Columns: columnsOf(new(editLogEntry)),
 	}
 
 	editState = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
@@ -372,6 +375,29 @@ var (
 		restore: restoresErasures} // salvaged with the edits
 )
 
+func (r *Revision) columns(c *columnVisitor) {
+	c.number("conversation", &r.Conversation)
+	c.number("seq", &r.Seq)
+	c.number("index", &r.Index)
+	c.number("message", &r.Message)
+	c.text("body", &r.Body)
+}
+
+// editedKey is a row of editedTable.
+type editedKey struct {
+	conversation ConversationID
+	seq          uint64
+	index        int64
+	message      uint64
+}
+
+func (v *editedKey) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("seq", &v.seq)
+	c.number("index", &v.index)
+	c.number("message", &v.message)
+}
+
 func (m *mender) learnRevision(r row.Row) {
 	if rev, err := RevisionOf(r); err == nil {
 		t := m.thread(rev.Conversation)
@@ -380,11 +406,25 @@ func (m *mender) learnRevision(r row.Row) {
 	}
 }
 
+// editLogEntry is a row of editLogTable.
+type editLogEntry Revision
+
+func (v *editLogEntry) columns(c *columnVisitor) {
+	c.number("index", &v.Index)
+	c.number("message", &v.Message)
+	c.number("conversation", &v.Conversation)
+	c.number("seq", &v.Seq)
+}
+
+func editLogRow(at Stamp, msg *Message) row.Row {
+	return rowOf(editLogTable, &editLogEntry{Index: at.Index, Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq})
+}
+
 // revisions salvages the edit rows of the salvaged conversations.
 func (m *mender) revisions(rows []row.Row) {
 	removed := map[uint64]bool{}
-	for _, r := range m.withSalvagedMessage(m.rowsByTable[removalTable], 2) {
-		removed[uint64(r.Values[2].Int)] = true
+	for _, r := range m.withSalvagedMessage(m.rowsByTable[removalTable]) {
+		removed[removalOf(r).message] = true
 	}
 	for _, r := range rows {
 		rev, err := RevisionOf(r)
@@ -398,7 +438,7 @@ func (m *mender) revisions(rows []row.Row) {
 		m.s.threadOf(rev.Conversation).edited = true
 		m.cold = append(m.cold, r)
 		if r.Table == editTable { // rebuild the key row, because a key without its edit would make reads fail
-			m.cold = append(m.cold, editedRow(r, removed[rev.Message]))
+			m.cold = append(m.cold, editedRow(rev, removed[rev.Message]))
 		}
 		if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
 			msg.Body = "" // a deleted text must not be restored from the log
@@ -443,12 +483,13 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	for _, r := range rows {
 		switch rev, err := RevisionOf(r); {
 		case r.Table == removalTable:
-			removedBy[uint64(r.Values[2].Int)] = UID(r.Values[3].Int)
+			stored := removalOf(r)
+			removedBy[stored.message] = stored.moderator
 		case err != nil:
 			return nil, err
 		case r.Table == editedTable:
 			wanted = append(wanted, rev)
-			if r.Values[2].Int < 0 {
+			if column(r, "index").Int < 0 {
 				removed = append(removed, rev)
 			}
 		default:
@@ -499,20 +540,20 @@ func EditLogRange(from, to uint64) row.Range {
 }
 
 // RevisionOf decodes a row of an EditRange, an EditedRange or an EditLogRange.
-func RevisionOf(r row.Row) (Revision, error) {
-	n := func(i int) uint64 { return uint64(r.Values[i].Int) }
-	if r.Table == editLogTable && fits(r, editLogTable) == nil {
-		return Revision{Index: n(0), Message: n(1), Conversation: ConversationID(n(2)), Seq: n(3)}, nil
+func RevisionOf(r row.Row) (rev Revision, err error) {
+	switch {
+	case r.Table == editLogTable && fits(r, editLogTable) == nil:
+		readRow(r.Values, (*editLogEntry)(&rev))
+	case r.Table == editedTable && fits(r, editedTable) == nil:
+		var key editedKey
+		readRow(r.Values, &key)
+		rev = Revision{Conversation: key.conversation, Seq: key.seq, Index: uint64(max(key.index, -key.index)), Message: key.message}
+	default:
+		if err = fits(r, editTable); err == nil {
+			readRow(r.Values, &rev)
+		}
 	}
-	if r.Table == editedTable && fits(r, editedTable) == nil {
-		return Revision{Conversation: ConversationID(n(0)), Seq: n(1),
-			Index: uint64(max(r.Values[2].Int, -r.Values[2].Int)), Message: n(3)}, nil
-	}
-	if err := fits(r, editTable); err != nil {
-		return Revision{}, err
-	}
-	return Revision{Conversation: ConversationID(n(0)), Seq: n(1), Index: n(2), Message: n(3), Body: r.Values[4].Str},
-		nil
+	return rev, err
 }
 
 // MessageIndex returns the log index of the message that an event refers to, or 0.

@@ -198,11 +198,11 @@ func ErasureRanges() []row.Range {
 func ErasuresOf(rows []row.Row) (list Erasures, err error) {
 	for _, r := range rows {
 		if fits(r, erasedAccountTable) == nil {
-			list.Accounts = append(list.Accounts, UID(r.Values[0].Int))
+			list.Accounts = append(list.Accounts, UID(keyOf(r)[0]))
 		} else if err := fits(r, erasedTable); err != nil {
 			return Erasures{}, err
 		} else {
-			list.add(ConversationID(r.Values[0].Int), erasedPartOf(r.Values))
+			list.add(erasedPartOf(r.Values))
 		}
 	}
 	return list, nil
@@ -216,12 +216,26 @@ func LastErasureOf(rows []row.Row) uint64 {
 	if len(rows) == 0 {
 		return 0
 	}
-	return uint64(rows[0].Values[1].Int)
+	return uint64(column(rows[0], "last_entry").Int)
 }
 
 var erasedTable = &row.Table{
 	Name: "erased_messages", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("conversation", "through", "swept", "changed", "deleted"),
+	Columns: columnsOf(new(storedErasedPart)),
+}
+
+// storedErasedPart is a row of erasedTable.
+type storedErasedPart struct {
+	conversation ConversationID
+	erasedPart
+}
+
+func (v *storedErasedPart) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("through", &v.through)
+	c.number("swept", &v.swept)
+	c.number("changed", &v.changed)
+	c.flag("deleted", &v.deleted)
 }
 
 var erasedState = &table{
@@ -239,17 +253,17 @@ var erasedState = &table{
 }
 
 func (c *conversation) erasedRow() row.Row {
-	p := c.erased
-	return numberRow(erasedTable, uint64(c.id), p.through, p.swept, p.changed, bit(p.deleted))
+	return rowOf(erasedTable, &storedErasedPart{c.id, *c.erased})
 }
 
-func erasedPartOf(v []row.Value) erasedPart {
-	return erasedPart{uint64(v[1].Int), uint64(v[2].Int), uint64(v[3].Int), v[4].Int != 0}
+func erasedPartOf(v []row.Value) (ConversationID, erasedPart) {
+	var stored storedErasedPart
+	readRow(v, &stored)
+	return stored.conversation, stored.erasedPart
 }
 
 func (s *State) loadErased(v []row.Value) error {
-	id := ConversationID(v[0].Int)
-	p := erasedPartOf(v)
+	id, p := erasedPartOf(v)
 	c := s.threadOf(id)
 	if c == nil || !s.isValidErasedPart(c, p) {
 		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d",
@@ -281,8 +295,9 @@ func (s *State) checkErased() error {
 }
 
 func (m *mender) learnErased(r row.Row) {
-	t := m.thread(ConversationID(r.Values[0].Int))
-	t.erased = erasedPartOf(r.Values)
+	id, p := erasedPartOf(r.Values)
+	t := m.thread(id)
+	t.erased = p
 	t.isRoom = t.isRoom || t.erased.deleted
 	m.noteMessage(t, t.erased.through, 0)
 }
@@ -295,8 +310,8 @@ func (m *mender) isSwept(id ConversationID, seq uint64) bool {
 
 func (m *mender) erasedParts(rows []row.Row) {
 	for _, stored := range rows {
-		if r := m.s.roomByID(ConversationID(stored.Values[0].Int)); r != nil && !r.archived &&
-			erasedPartOf(stored.Values).deleted {
+		id, p := erasedPartOf(stored.Values)
+		if r := m.s.roomByID(id); r != nil && !r.archived && p.deleted {
 			m.s.archive(r) // the room's own row was lost
 		}
 	}
@@ -306,7 +321,16 @@ func (m *mender) erasedParts(rows []row.Row) {
 // erasureTable has a single row, which the first erasure creates.
 var erasureTable = &row.Table{
 	Name: "erasure", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("zero", "last_entry", "walk", "conversation", "seq", "again"),
+	Columns: columnsOf(new(erasure)),
+}
+
+func (e *erasure) columns(c *columnVisitor) {
+	c.zero("zero")
+	c.number("last_entry", &e.last)
+	c.number("walk", &e.walk.began)
+	c.number("conversation", &e.walk.cursor.Conversation)
+	c.number("seq", &e.walk.cursor.Seq)
+	c.flag("again", &e.walk.needsAnotherWalk)
 }
 
 var erasureState = &table{
@@ -322,17 +346,15 @@ var erasureState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (e *erasure) row() row.Row {
-	w := &e.walk
-	return numberRow(erasureTable, 0, e.last, w.began, uint64(w.cursor.Conversation), w.cursor.Seq, bit(w.needsAnotherWalk))
-}
+func (e *erasure) row() row.Row { return rowOf(erasureTable, e) }
 
 func (s *State) loadErasure(v []row.Value) error {
-	if v[0].Int != 0 || v[1].Int <= 0 {
-		return fmt.Errorf("key %d and last erasure %d, want 0 and a position", v[0].Int, v[1].Int)
+	var stored erasure
+	if hasZeroKey := readRow(v, &stored); !hasZeroKey || int64(stored.last) <= 0 {
+		return fmt.Errorf("the key is not 0, or the last erasure %d is not a log index", stored.last)
 	}
-	s.erasure.last = uint64(v[1].Int)
-	s.erasure.walk = blankingPass{uint64(v[2].Int), Cursor{ConversationID(v[3].Int), uint64(v[4].Int)}, v[5].Int != 0}
+	s.erasure.last = stored.last
+	s.erasure.walk = stored.walk
 	return nil
 }
 
@@ -350,7 +372,7 @@ func (m *mender) erasure(rows []row.Row) {
 // mayHoldErasedAuthors reports whether the rows of an erased account may not all be blanked yet.
 func (m *mender) mayHoldErasedAuthors() bool {
 	rows := m.rowsByTable[erasureTable]
-	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || rows[0].Values[2].Int != 0)
+	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || column(rows[0], "walk").Int != 0)
 }
 
 func (s *State) anyEdited() bool {

@@ -147,27 +147,34 @@ func (s *State) prunedActivity(a activity, owner UID) activity {
 }
 
 var erasedAccountTable = &row.Table{Name: "erased_account", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("account", "entry")}
+	Columns: columnsOf(new(erasedAccount))}
+
+func (e *erasedAccount) columns(c *columnVisitor) {
+	c.number("account", &e.uid)
+	c.number("entry", &e.index)
+}
 
 var erasedAccountState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: (*State).loadErasedAccount, salvage: salvagedAtTeams((*State).loadErasedAccount),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return numberRow(erasedAccountTable, key[0], s.erasedAt(UID(key[0]))), true
+		return rowOf(erasedAccountTable, &erasedAccount{UID(key[0]), s.erasedAt(UID(key[0]))}), true
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, e := range s.erasure.accounts {
-			each(numberRow(erasedAccountTable, uint64(e.uid), e.index))
+			each(rowOf(erasedAccountTable, &e))
 		}
 	},
 	restore: restoresErasures,
 }
 
 func (s *State) loadErasedAccount(v []row.Value) error {
-	if a := s.byUID(UID(v[0].Int)); a == nil || a.ended == 0 || v[1].Int <= 0 {
-		return fmt.Errorf("no deleted account %d that entry %d can have erased", v[0].Int, v[1].Int)
+	var e erasedAccount
+	readRow(v, &e)
+	if a := s.byUID(e.uid); a == nil || a.ended == 0 || int64(e.index) <= 0 {
+		return fmt.Errorf("no deleted account %d that entry %d can have erased", e.uid, e.index)
 	}
-	s.erasure.accounts = append(s.erasure.accounts, erasedAccount{UID(v[0].Int), uint64(v[1].Int)})
+	s.erasure.accounts = append(s.erasure.accounts, e)
 	return nil
 }

@@ -183,7 +183,7 @@ func BuildDeleteErased(p SweepBatch, messages []Message, rows []row.Row) (Delete
 			err = cmp.Or(err, d.addRelatedRows(r))
 		} else {
 			references++
-			if len(c.Rows) < p.maxRows() && uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
+			if len(c.Rows) < p.maxRows() && referenceOf(r).message <= messages[len(messages)-1].Index {
 				err = cmp.Or(err, c.addReferencedRows(r))
 			}
 		}
@@ -225,11 +225,11 @@ func (p *SweepBatch) SkipReferences(messages []Message, rows []row.Row) bool {
 	for _, r := range rows {
 		switch r.Table {
 		case referenceTable:
-			if uint64(r.Values[2].Int) <= messages[len(messages)-1].Index {
+			if referenceOf(r).message <= messages[len(messages)-1].Index {
 				return false
 			}
 			references++
-			lastRead = max(lastRead, uint64(r.Values[1].Int))
+			lastRead = max(lastRead, referenceOf(r).entry)
 		case editedTable, editTable:
 			rev, _ := RevisionOf(r) // BuildDeleteErased reports a corrupt row
 			lastEdit = max(lastEdit, rev.Index)
@@ -249,22 +249,21 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 // addReferencedRows schedules the deletion of a referenceTable row, and of the edit log and mention rows that it points
 // to.
 func (c *DeleteErased) addReferencedRows(r row.Row) error {
-	entry := uint64(r.Values[1].Int)
-	message := uint64(r.Values[2].Int)
+	ref := referenceOf(r)
 	c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r)))
-	if entry != message {
-		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{entry}))
+	if ref.entry != ref.message {
+		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{ref.entry}))
 	}
-	accounts := codec.Reader{Rest: []byte(r.Values[3].Str)}
+	accounts := codec.Reader{Rest: []byte(ref.mentioned)}
 	for len(accounts.Rest) > 0 {
 		if uid := accounts.Number(); uid != 0 {
-			c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{uid, message}))
+			c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{uid, ref.message}))
 		} else {
-			c.Rows = append(c.Rows, sweptKey(sharedMentionTable, rowKey{keyOf(r)[0], message}))
+			c.Rows = append(c.Rows, sweptKey(sharedMentionTable, rowKey{uint64(ref.conversation), ref.message}))
 		}
 	}
 	if err := accounts.End(); err != nil {
-		return fmt.Errorf("the accounts that entry %d has mentioned: %w", entry, err)
+		return fmt.Errorf("the accounts that entry %d has mentioned: %w", ref.entry, err)
 	}
 	return nil
 }
@@ -313,9 +312,9 @@ func (d *deletionBatch) addRelatedRows(r row.Row) error {
 			d.addRow(a.Message, listed)
 		}
 	case messageNoteTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable, blocksTable, blocksKeyTable:
-		d.addRow(uint64(r.Values[2].Int), r)
+		d.addRow(uint64(column(r, "message").Int), r)
 	case runTable:
-		if last := max(uint64(r.Values[2].Int), first) - first; last < uint64(len(d.messages)) {
+		if last := max(runOf(r).last, first) - first; last < uint64(len(d.messages)) {
 			d.addRow(d.messages[last].Index, r)
 		}
 	}
@@ -327,12 +326,31 @@ func (d *deletionBatch) addRelatedRows(r row.Row) error {
 // the room's shared mention list.
 var referenceTable = &row.Table{
 	Name: "reference", Key: 2, Later: true,
-	Columns: append(numberColumns("conversation", "entry", "message"), blobColumns("mentioned")...),
+	Columns: columnsOf(new(reference)),
+}
+
+// reference is a row of referenceTable.
+type reference struct {
+	conversation   ConversationID
+	entry, message uint64
+	mentioned      string // the encoded UIDs
+}
+
+func referenceOf(r row.Row) (v reference) {
+	readRow(r.Values, &v)
+	return v
+}
+
+func (v *reference) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("entry", &v.entry)
+	c.number("message", &v.message)
+	c.blob("mentioned", &v.mentioned)
 }
 
 var referenceState = &table{
 	Table: referenceTable, forget: outlivesAccounts,
-	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows, 2) },
+	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows) },
 	restore: restoresAsInBackup,
 }
 
@@ -346,14 +364,13 @@ func noteReferences(at Stamp, out *Outcome) {
 	var accounts []byte
 	for i := range out.Effects {
 		if e := &out.Effects[i]; e.Row.Table == mentionTable && e.Op == row.Put {
-			accounts = codec.AppendNumber(accounts, uint64(e.Row.Values[0].Int))
+			accounts = codec.AppendNumber(accounts, keyOf(e.Row)[0])
 		} else if e.Row.Table == sharedMentionTable && e.Op == row.Put {
 			accounts = codec.AppendNumber(accounts, 0)
 		}
 	}
 	if accounts != nil || out.Edited != nil {
-		r := numberRow(referenceTable, uint64(msg.Conversation), at.Index, msg.Index)
-		r.Values[3].Str = string(accounts)
+		r := rowOf(referenceTable, &reference{msg.Conversation, at.Index, msg.Index, string(accounts)})
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 	}
 }

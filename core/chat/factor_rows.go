@@ -34,14 +34,14 @@ type storedFactors struct {
 }
 
 func (f *storedFactors) columns(c *columnVisitor) {
-	numberColumn(c, "account", &f.account)
-	numberColumn(c, "entry", &f.app.id)
-	numberColumn(c, "added", &f.app.added)
-	numberColumn(c, "used", &f.app.used)
-	numberColumn(c, "step", &f.app.counter)
-	numberColumn(c, "failures", &f.failures)
-	numberColumn(c, "locked_until", &f.lockedUntil)
-	numberColumn(c, "challenged", &f.lastChallengeIndex)
+	c.number("account", &f.account)
+	c.number("entry", &f.app.id)
+	c.number("added", &f.app.added)
+	c.number("used", &f.app.used)
+	c.number("step", &f.app.counter)
+	c.number("failures", &f.failures)
+	c.number("locked_until", &f.lockedUntil)
+	c.number("challenged", &f.lastChallengeIndex)
 	c.blob("seed", &f.app.seed)
 	c.blob("recovery", &f.recoveryHashes)
 }
@@ -94,11 +94,11 @@ type ownedPasskey struct {
 }
 
 func (k *ownedPasskey) columns(c *columnVisitor) {
-	numberColumn(c, "account", &k.account)
-	numberColumn(c, "entry", &k.id)
-	numberColumn(c, "added", &k.added)
-	numberColumn(c, "used", &k.used)
-	numberColumn(c, "counter", &k.counter)
+	c.number("account", &k.account)
+	c.number("entry", &k.id)
+	c.number("added", &k.added)
+	c.number("used", &k.used)
+	c.number("counter", &k.counter)
 	c.blob("credential", &k.Credential)
 	c.blob("public_key", &k.Key)
 	c.blob("host", &k.Host)

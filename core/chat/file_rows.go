@@ -11,7 +11,7 @@ var (
 	fileTable = &row.Table{Name: "file", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(file))}
 	// sharedFileTable lists each conversation's messages that have attachments.
 	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true,
-		Columns: numberColumns("conversation", "seq", "message")}
+		Columns: columnsOf(new(messageRef))}
 
 	// A corrupt store's rows of this table are not kept, because recovering the files rebuilds them.
 	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
@@ -36,21 +36,21 @@ var fileState = &table{
 }
 
 func (f *file) columns(c *columnVisitor) {
-	numberColumn(c, "id", &f.ID)
-	numberColumn(c, "size", &f.Size)
-	numberColumn(c, "width", &f.Width)
-	numberColumn(c, "height", &f.Height)
-	numberColumn(c, "state", &f.State)
-	numberColumn(c, "changed", &f.Changed)
-	numberColumn(c, "bucket", &f.Bucket)
-	numberColumn(c, "owner", &f.owner)
-	numberColumn(c, "use", &f.use)
-	numberColumn(c, "upload", &f.upload)
-	numberColumn(c, "until", &f.until)
-	numberColumn(c, "conversation", &f.conversation)
-	numberColumn(c, "seq", &f.seq)
-	numberColumn(c, "message", &f.message)
-	numberColumn(c, "place", &f.place)
+	c.number("id", &f.ID)
+	c.number("size", &f.Size)
+	c.number("width", &f.Width)
+	c.number("height", &f.Height)
+	c.number("state", &f.State)
+	c.number("changed", &f.Changed)
+	c.number("bucket", &f.Bucket)
+	c.number("owner", &f.owner)
+	c.number("use", &f.use)
+	c.number("upload", &f.upload)
+	c.number("until", &f.until)
+	c.number("conversation", &f.conversation)
+	c.number("seq", &f.seq)
+	c.number("message", &f.message)
+	c.number("place", &f.place)
 	c.flag("given_up", &f.declaredLost)
 	c.array("sha256", f.Sum[:])
 	c.text("name", &f.Name)
@@ -60,7 +60,7 @@ func (f *file) columns(c *columnVisitor) {
 func (f *file) row() row.Row { return rowOf(fileTable, f) }
 
 func (f *file) listRow() row.Row {
-	return numberRow(sharedFileTable, uint64(f.conversation), f.seq, f.message)
+	return rowOf(sharedFileTable, &messageRef{f.conversation, f.seq, f.message})
 }
 
 func fileOf(v []row.Value) (*file, error) {

@@ -208,11 +208,11 @@ var importedState = &table{
 func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, rowKey{uint64(id)}) }
 
 func (im *imported) columns(c *columnVisitor) {
-	numberColumn(c, "conversation", &im.id)
+	c.number("conversation", &im.id)
 	c.flag("done", &im.done)
-	numberColumn(c, "messages", &im.messages)
-	numberColumn(c, "low", &im.directMembers[0])
-	numberColumn(c, "high", &im.directMembers[1])
+	c.number("messages", &im.messages)
+	c.number("low", &im.directMembers[0])
+	c.number("high", &im.directMembers[1])
 	c.text("source", &im.source)
 	c.text("mark", &im.mark)
 }

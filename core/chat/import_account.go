@@ -128,7 +128,13 @@ func (s *State) addImportedAccount(a importedAccount) {
 
 var importedAccountTable = &row.Table{
 	Name: "imported_account", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("entry", "account"), row.Column{Name: "source", Kind: row.Text}),
+	Columns: columnsOf(new(importedAccount)),
+}
+
+func (a *importedAccount) columns(c *columnVisitor) {
+	c.number("entry", &a.entry)
+	c.number("account", &a.uid)
+	c.text("source", &a.source)
 }
 
 var importedAccountState = &table{
@@ -151,14 +157,11 @@ var importedAccountState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (a importedAccount) row() row.Row {
-	r := numberRow(importedAccountTable, a.entry, uint64(a.uid))
-	r.Values[2].Str = a.source
-	return r
-}
+func (a importedAccount) row() row.Row { return rowOf(importedAccountTable, &a) }
 
 func (s *State) loadImportedAccount(v []row.Value) error {
-	a := importedAccount{uint64(v[0].Int), UID(v[1].Int), strings.Clone(v[2].Str)}
+	var a importedAccount
+	readRow(v, &a)
 	if s.byUID(a.uid) == nil || s.imports.accountBySource[a.source] != 0 {
 		return fmt.Errorf("no account %d, or its source %q has another", a.uid, a.source)
 	}

@@ -334,7 +334,15 @@ func (s *State) pruneOpenThreads() {
 
 var openThreadTable = &row.Table{
 	Name: "imported_thread", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("conversation", "seq", "message", "author"), blobColumns("activity")...),
+	Columns: columnsOf(new(openThread)),
+}
+
+func (t *openThread) columns(c *columnVisitor) {
+	c.number("conversation", &t.root.Conversation)
+	c.number("seq", &t.root.Seq)
+	c.number("message", &t.root.Index)
+	c.number("author", &t.root.Author)
+	c.blob("activity", &t.activity)
 }
 
 var openThreadState = &table{
@@ -363,20 +371,17 @@ func (s *State) touchOpenThread(t *openThread) {
 	s.touchRow(openThreadTable, rowKey{uint64(t.root.Conversation), t.root.Seq})
 }
 
-func (t *openThread) row() row.Row {
-	r := numberRow(openThreadTable, uint64(t.root.Conversation), t.root.Seq, t.root.Index, uint64(t.root.Author))
-	r.Values[4].Str = t.activity
-	return r
-}
+func (t *openThread) row() row.Row { return rowOf(openThreadTable, t) }
 
 func (s *State) loadOpenThread(v []row.Value) error {
-	root := Message{Conversation: ConversationID(v[0].Int), Seq: uint64(v[1].Int), Index: uint64(v[2].Int),
-		Author: UID(v[3].Int)}
+	t := new(openThread)
+	readRow(v, t)
+	root := &t.root
 	c := s.imported(root.Conversation)
-	if _, err := decodeActivity(v[4].Str); err != nil || c == nil || root.Seq == 0 || root.Seq > s.threadOf(c.id).last {
+	if _, err := decodeActivity(t.activity); err != nil || c == nil || root.Seq == 0 || root.Seq > s.threadOf(c.id).last {
 		return fmt.Errorf("no import of conversation %d that can have a thread at message %d",
 			root.Conversation, root.Seq)
 	}
-	c.threads = append(c.threads, &openThread{root, strings.Clone(v[4].Str)})
+	c.threads = append(c.threads, t)
 	return nil
 }

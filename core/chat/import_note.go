@@ -79,8 +79,13 @@ func (s *State) noteDeletedRoom(at Stamp, r *room) {
 
 var importNoteTable = &row.Table{
 	Name: "import_note", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("entry"), row.Column{Name: "name", Kind: row.Text},
-		row.Column{Name: "note", Kind: row.Text}),
+	Columns: columnsOf(new(importNote)),
+}
+
+func (n *importNote) columns(c *columnVisitor) {
+	c.number("entry", &n.entry)
+	c.text("name", &n.Key)
+	c.text("note", &n.Note)
 }
 
 var importNoteState = &table{
@@ -100,18 +105,15 @@ var importNoteState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (n *importNote) row() row.Row {
-	r := numberRow(importNoteTable, n.entry)
-	r.Values[1].Str = n.Key
-	r.Values[2].Str = n.Note
-	return r
-}
+func (n *importNote) row() row.Row { return rowOf(importNoteTable, n) }
 
 func (s *State) loadImportNote(v []row.Value) error {
-	if s.imports.noteByKey[v[1].Str] != nil {
-		return fmt.Errorf("two notes have the key %q", v[1].Str)
+	var n importNote
+	readRow(v, &n)
+	if s.imports.noteByKey[n.Key] != nil {
+		return fmt.Errorf("two notes have the key %q", n.Key)
 	}
-	s.putImportNote(uint64(v[0].Int), NoteImport{v[1].Str, v[2].Str})
+	s.putImportNote(n.entry, n.NoteImport)
 	return nil
 }
 
@@ -119,13 +121,26 @@ func (s *State) loadImportNote(v []row.Value) error {
 // its text. Most messages need no row.
 var messageNoteTable = &row.Table{
 	Name: "imported_message", Key: 2, Later: true,
-	Columns: append(numberColumns("conversation", "seq", "message", "written"), blobColumns("note")...),
+	Columns: columnsOf(new(messageNote)),
+}
+
+// messageNote is a row of messageNoteTable.
+type messageNote struct {
+	messageRef
+	written uint64
+	note    string
+}
+
+func (v *messageNote) columns(c *columnVisitor) {
+	v.messageRef.columns(c)
+	c.number("written", &v.written)
+	c.blob("note", &v.note)
 }
 
 var messageNoteState = &table{
 	Table: messageNoteTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepRowsWithMessage(rows, 2)
+		m.keepRowsWithMessage(rows)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}
@@ -134,8 +149,7 @@ var messageNoteState = &table{
 }
 
 func saveMessageNote(msg *Message, written uint64, note string, out *Outcome) {
-	r := numberRow(messageNoteTable, uint64(msg.Conversation), msg.Seq, msg.Index, written)
-	r.Values[4].Str = note
+	r := rowOf(messageNoteTable, &messageNote{msg.ref(), written, note})
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 }
 

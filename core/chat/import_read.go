@@ -153,8 +153,10 @@ func (r *importReader) applyChangeRows(bySeq map[uint64]*ImportedMessage, rows [
 	}
 	revisions, err := RevisionsOf(slices.DeleteFunc(rows, func(stored row.Row) bool {
 		if m := bySeq[keyOf(stored)[1]]; stored.Table == messageNoteTable {
-			m.Basis.Written = uint64(stored.Values[3].Int)
-			m.Note = stored.Values[4].Str
+			var n messageNote
+			readRow(stored.Values, &n)
+			m.Basis.Written = n.written
+			m.Note = n.note
 		}
 		return stored.Table == messageNoteTable
 	}))

@@ -223,7 +223,13 @@ func (s *State) originalOf(id ConversationID) ConversationID {
 }
 
 var restoredRoomTable = &row.Table{
-	Name: "restored_room", Key: 1, Hot: true, Later: true, Columns: numberColumns("room", "former", "backup"),
+	Name: "restored_room", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(RestoredRoom)),
+}
+
+func (r *RestoredRoom) columns(c *columnVisitor) {
+	c.number("room", &r.ID)
+	c.number("former", &r.Former)
+	c.number("backup", &r.Backup)
 }
 
 var restoredRoomState = &table{
@@ -241,12 +247,11 @@ var restoredRoomState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (r *RestoredRoom) row() row.Row {
-	return numberRow(restoredRoomTable, uint64(r.ID), uint64(r.Former), r.Backup)
-}
+func (r *RestoredRoom) row() row.Row { return rowOf(restoredRoomTable, r) }
 
 func (s *State) loadRestoredRoom(v []row.Value) error {
-	r := &RestoredRoom{ConversationID(v[0].Int), ConversationID(v[1].Int), uint64(v[2].Int)}
+	r := new(RestoredRoom)
+	readRow(v, r)
 	if room := s.roomByID(r.ID); room == nil || room.importing || r.Former >= r.ID {
 		return fmt.Errorf("no room %d that can be a copy of room %d", r.ID, r.Former)
 	}
@@ -259,7 +264,19 @@ func (s *State) loadRestoredRoom(v []row.Value) error {
 // duplicates membership.joined, so that salvaging a corrupt store cannot apply it to a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
-	Columns: numberColumns("room", "account", "joined", "earlier"),
+	Columns: columnsOf(new(restoredMember)),
+}
+
+// restoredMember is a row of restoredMemberTable.
+type restoredMember struct {
+	memberKey
+	joined, earlier uint64
+}
+
+func (v *restoredMember) columns(c *columnVisitor) {
+	v.memberKey.columns(c)
+	c.number("joined", &v.joined)
+	c.number("earlier", &v.earlier)
 }
 
 var restoredMemberState = &table{
@@ -284,16 +301,18 @@ func (m *membership) restoredRow() (row.Row, bool) {
 	if m == nil || m.restoredHistory == 0 {
 		return row.Row{}, false
 	}
-	return numberRow(restoredMemberTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.restoredHistory), true
+	return rowOf(restoredMemberTable, &restoredMember{m.memberKey(), m.joined, m.restoredHistory}), true
 }
 
 func (s *State) loadRestoredMember(v []row.Value) error {
-	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
-	earlier := uint64(v[3].Int)
-	isRestored := lookup(s.imports.restored, ConversationID(v[0].Int), compareRestored) != nil
+	var stored restoredMember
+	readRow(v, &stored)
+	m := s.membership(stored.key())
+	earlier := stored.earlier
+	isRestored := lookup(s.imports.restored, stored.room, compareRestored) != nil
 	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= levelLimitedHistory)
-	if !mayHaveRow || m.joined != uint64(v[2].Int) || earlier > m.joined {
-		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", v[1].Int, earlier, v[0].Int)
+	if !mayHaveRow || m.joined != stored.joined || earlier > m.joined {
+		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", stored.account, earlier, stored.room)
 	}
 	m.restoredHistory = earlier
 	return nil

@@ -413,9 +413,9 @@ func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code
 // rewriteQuietly replaces a message's text without creating feed events or mentions.
 func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 	x.out.Effects = append(appendEdit(x.out.Effects, x.at, msg),
-		row.Effect{Op: row.Insert, Row: numberRow(editLogTable, x.at.Index, msg.Index, uint64(t.id), msg.Seq)},
+		row.Effect{Op: row.Insert, Row: editLogRow(x.at, msg)},
 		row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())},
-		row.Effect{Op: row.Put, Row: numberRow(referenceTable, uint64(t.id), x.at.Index, msg.Index)})
+		row.Effect{Op: row.Put, Row: rowOf(referenceTable, &reference{t.id, x.at.Index, msg.Index, ""})})
 	s.noteErasure(x.at)
 	t.edited = true
 	if r := s.roomByID(t.id); r != nil {
@@ -484,7 +484,22 @@ func (c *imported) seqOfOrdinal(ordinal uint64) uint64 {
 
 var continuedTable = &row.Table{
 	Name: "import_continued", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("conversation", "newest", "was_public"), blobColumns("late")...),
+	Columns: columnsOf(new(storedImportUpdates)),
+}
+
+// storedImportUpdates is a row of continuedTable.
+type storedImportUpdates struct {
+	conversation ConversationID
+	newest       int64
+	wasPublic    bool
+	lateRuns     string // the first and last sequence number of each run
+}
+
+func (v *storedImportUpdates) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("newest", &v.newest)
+	c.flag("was_public", &v.wasPublic)
+	c.blob("late", &v.lateRuns)
 }
 
 var continuedState = &table{
@@ -506,22 +521,22 @@ func (c *imported) continuedRow() (row.Row, bool) {
 	if c == nil || (c.lateRuns == nil && c.newest == 0 && !c.wasPublic) {
 		return row.Row{}, false
 	}
-	r := numberRow(continuedTable, uint64(c.id), uint64(c.newest), bit(c.wasPublic))
 	b := []byte(nil)
 	for _, late := range c.lateRuns {
 		b = codec.AppendNumber(codec.AppendNumber(b, late.first), late.last)
 	}
-	r.Values[3].Str = string(b)
-	return r, true
+	return rowOf(continuedTable, &storedImportUpdates{c.id, c.newest, c.wasPublic, string(b)}), true
 }
 
 func (s *State) loadContinued(v []row.Value) error {
-	c := s.imported(ConversationID(v[0].Int))
-	loaded := importUpdates{newest: v[1].Int, wasPublic: v[2].Int != 0}
+	var stored storedImportUpdates
+	readRow(v, &stored)
+	c := s.imported(stored.conversation)
+	loaded := importUpdates{newest: stored.newest, wasPublic: stored.wasPublic}
 	if c == nil || (loaded.wasPublic && s.roomByID(c.id) == nil) {
-		return fmt.Errorf("no imported conversation %d", v[0].Int)
+		return fmt.Errorf("no imported conversation %d", stored.conversation)
 	}
-	for r, before := (codec.Reader{Rest: []byte(v[3].Str)}), c.messages; len(r.Rest) > 0; {
+	for r, before := (codec.Reader{Rest: []byte(stored.lateRuns)}), c.messages; len(r.Rest) > 0; {
 		late := threadOnlyRun{r.Number(), r.Number()}
 		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
@@ -535,7 +550,13 @@ func (s *State) loadContinued(v []row.Value) error {
 
 // updateTable stores the progress of the running import update in a single row. It is empty if none is running.
 var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("zero", "since", "steps")}
+	Columns: columnsOf(new(importUpdateProgress))}
+
+func (u *importUpdateProgress) columns(c *columnVisitor) {
+	c.zero("zero")
+	c.number("since", &u.since)
+	c.number("steps", &u.appliedSteps)
+}
 
 var updateState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
@@ -543,7 +564,7 @@ var updateState = &table{
 	salvage: salvagedElsewhere, // salvage closes the open update
 	rowAt:   (*State).updateRow, rows: singleRow((*State).updateRow),
 	loadRow: func(s *State, v []row.Value) error {
-		s.imports.update = importUpdateProgress{uint64(v[1].Int), uint64(v[2].Int)}
+		readRow(v, &s.imports.update)
 		return nil
 	},
 	restore: restoresAsInBackup,
@@ -551,5 +572,5 @@ var updateState = &table{
 
 func (s *State) updateRow(rowKey) (row.Row, bool) {
 	u := s.imports.update
-	return numberRow(updateTable, 0, u.since, u.appliedSteps), u.since != 0
+	return rowOf(updateTable, &u), u.since != 0
 }

@@ -16,7 +16,7 @@ import (
 type keyCopy struct{ keys, original *row.Table }
 
 var (
-	keyCopyColumns    = numberColumns("conversation", "seq", "message")
+	keyCopyColumns    = columnsOf(new(messageRef))
 	layoutKeyTable    = &row.Table{Name: "message_layout_key", Key: 2, Later: true, Columns: keyCopyColumns}
 	mentionedKeyTable = &row.Table{Name: "mentioned_key", Key: 2, Later: true, Columns: keyCopyColumns}
 	blocksKeyTable    = &row.Table{Name: "message_blocks_key", Key: 2, Later: true, Columns: keyCopyColumns}
@@ -40,7 +40,7 @@ func (c keyCopy) salvage(m *mender, keys []row.Row) {
 			salvaged[keyOf(r)] = true
 		}
 	}
-	m.keepRowsWithMessage(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }), 2)
+	m.keepRowsWithMessage(slices.DeleteFunc(slices.Clone(keys), func(r row.Row) bool { return !salvaged[keyOf(r)] }))
 	if len(keys) > 0 {
 		m.s.level = max(m.s.level, Level11)
 	}
@@ -48,7 +48,7 @@ func (c keyCopy) salvage(m *mender, keys []row.Row) {
 
 func (c keyCopy) put(at Stamp, msg *Message, out *Outcome) {
 	if at.Level >= levelKeyCopies {
-		key := numberRow(c.keys, uint64(msg.Conversation), msg.Seq, msg.Index)
+		key := rowOf(c.keys, new(msg.ref()))
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: key})
 	}
 }

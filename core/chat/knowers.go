@@ -256,8 +256,8 @@ func (cs credentials) devicesSoFar(a *account) []knower {
 }
 
 func (v *knowledge) columns(c *columnVisitor) {
-	numberColumn(c, "account_and_kind", &v.prefix)
-	numberColumn(c, "credential", &v.id)
+	c.number("account_and_kind", &v.prefix)
+	c.number("credential", &v.id)
 	c.array("device", v.device[:])
 	c.blob("knowers", &v.knowers)
 }

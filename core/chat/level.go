@@ -135,16 +135,14 @@ func (s *State) raise(at Stamp, level uint8) {
 // find the rows they expect and compute the same digests.
 const levelName = "feature_level"
 
-func levelRow(level uint8) row.Row {
-	return row.Row{Table: settingTable, Values: []row.Value{row.S(levelName), row.I(int64(level))}}
-}
+func levelRow(level uint8) row.Row { return settingRow(levelName, int64(level)) }
 
 // StoredLevel returns the feature level that is recorded in a store's in-memory (hot) rows. The other rows may come
 // from an unknown version.
 func StoredLevel(hot []row.Row) uint8 {
 	for _, r := range hot {
-		if r.Table == settingTable && len(r.Values) == len(settingTable.Columns) && r.Values[0].Str == levelName {
-			return uint8(min(max(r.Values[1].Int, int64(FirstLevel)), 255))
+		if r.Table == settingTable && len(r.Values) == len(settingTable.Columns) && settingName(r) == levelName {
+			return uint8(min(max(settingValue(r), int64(FirstLevel)), 255))
 		}
 	}
 	return FirstLevel
@@ -153,12 +151,12 @@ func StoredLevel(hot []row.Row) uint8 {
 // loadLevel loads the level from the setting rows, and returns the remaining rows.
 func (s *State) loadLevel(settings []row.Row) ([]row.Row, error) {
 	i := slices.IndexFunc(settings, func(r row.Row) bool {
-		return len(r.Values) == len(settingTable.Columns) && r.Values[0].Str == levelName
+		return len(r.Values) == len(settingTable.Columns) && settingName(r) == levelName
 	})
 	if i < 0 {
 		return settings, nil
 	}
-	level := settings[i].Values[1].Int
+	level := settingValue(settings[i])
 	if level <= int64(FirstLevel) || level > int64(NewestLevel) {
 		return nil, fmt.Errorf("feature level %d stored, want %d to %d", level, FirstLevel+1, NewestLevel)
 	}

@@ -170,7 +170,15 @@ func (s *State) ConversationCount(uid UID) int {
 }
 
 // limitTable has a row for each limit that was set.
-var limitTable = &row.Table{Name: "limit_value", Key: 1, Hot: true, Later: true, Columns: numberColumns("id", "value")}
+var limitTable = &row.Table{Name: "limit_value", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(numericSetting))}
+
+// numericSetting is a row of limitTable or teamSettingTable.
+type numericSetting struct{ id, value int64 }
+
+func (v *numericSetting) columns(c *columnVisitor) {
+	c.number("id", &v.id)
+	c.number("value", &v.value)
+}
 
 var limitState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -178,27 +186,29 @@ var limitState = &table{
 	rows: func(s *State, each func(row.Row)) {
 		for l, n := range s.limits {
 			if n != 0 {
-				each(numberRow(limitTable, uint64(l), uint64(n)))
+				each(rowOf(limitTable, &numericSetting{int64(l), n}))
 			}
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return numberRow(limitTable, key[0], uint64(s.limits[key[0]])), true
+		return rowOf(limitTable, &numericSetting{int64(key[0]), s.limits[key[0]]}), true
 	},
 	loadRow: (*State).loadLimit,
 	salvage: func(m *mender, rows []row.Row) {
 		for i, r := range rows {
-			salvagedAt(limit(r.Values[0].Int).level(), (*State).loadLimit)(m, rows[i:i+1])
+			salvagedAt(limit(keyOf(r)[0]).level(), (*State).loadLimit)(m, rows[i:i+1])
 		}
 	},
 	restore: restoresSettings,
 }
 
 func (s *State) loadLimit(v []row.Value) error {
-	if id := v[0].Int; id < 0 || id >= int64(limitCount) || !limit(id).allows(v[1].Int) {
-		return fmt.Errorf("there is no limit %d that can be %d", id, v[1].Int)
+	var stored numericSetting
+	readRow(v, &stored)
+	if id := stored.id; id < 0 || id >= int64(limitCount) || !limit(id).allows(stored.value) {
+		return fmt.Errorf("there is no limit %d that can be %d", id, stored.value)
 	}
-	s.limits[v[0].Int] = v[1].Int
+	s.limits[stored.id] = stored.value
 	return nil
 }
 

@@ -6,6 +6,21 @@ import "parley/core/row"
 // position in the list, and its last column is the log index of a message. A row does not grant access to that message,
 // so readers must check permissions.
 
+// messageRef identifies a message. Its columns start most rows that belong to one message.
+type messageRef struct {
+	conversation ConversationID
+	seq          uint64
+	message      uint64 // log index
+}
+
+func (v *messageRef) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("seq", &v.seq)
+	c.number("message", &v.message)
+}
+
+func (m *Message) ref() messageRef { return messageRef{m.Conversation, m.Seq, m.Index} }
+
 func listRange(t *row.Table, owner, from uint64) row.Range {
 	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: maxKey, Desc: true}
 }
@@ -13,5 +28,5 @@ func listRange(t *row.Table, owner, from uint64) row.Range {
 // DecodeListRow decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list and the
 // message's log index.
 func DecodeListRow(r row.Row) (place, message uint64) {
-	return uint64(r.Values[1].Int), uint64(r.Values[len(r.Values)-1].Int)
+	return keyOf(r)[1], uint64(column(r, "message").Int)
 }

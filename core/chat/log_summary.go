@@ -111,7 +111,15 @@ func (s *State) LogSummaryMayReach(index, sum, term uint64) bool {
 func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
 
 var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("first_entry", "last_entry", "term", "ahead_ms", "chain")}
+	Columns: columnsOf(new(stretch))}
+
+func (a *stretch) columns(c *columnVisitor) {
+	c.number("first_entry", &a.first)
+	c.number("last_entry", &a.last)
+	c.number("term", &a.term)
+	c.number("ahead_ms", &a.offset)
+	c.number("chain", &a.sum)
+}
 
 var stretchState = &table{
 	// The order of the rows is validated on load, so the consistency check skips this table.
@@ -128,7 +136,8 @@ var stretchState = &table{
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
-		a := stretch{uint64(v[0].Int), uint64(v[1].Int), uint64(v[2].Int), v[3].Int, uint64(v[4].Int)}
+		var a stretch
+		readRow(v, &a)
 		if n := len(s.stretches); n == s.sizes.KeptStretches || (n > 0 && s.stretches[n-1].last >= a.first) ||
 			a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
@@ -139,6 +148,4 @@ var stretchState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (a stretch) row() row.Row {
-	return numberRow(stretchTable, a.first, a.last, a.term, uint64(a.offset), a.sum)
-}
+func (a stretch) row() row.Row { return rowOf(stretchTable, &a) }

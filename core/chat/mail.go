@@ -178,10 +178,10 @@ func (m Mail) confirmRestore(epoch uint64) {
 }
 
 func (r *mailConfig) columns(c *columnVisitor) {
-	numberColumn(c, "id", new(uint64))
-	numberColumn(c, "since", &r.since)
-	numberColumn(c, "epoch", &r.epoch)
-	numberColumn(c, "delay", &r.DelayNs)
+	c.number("id", new(uint64))
+	c.number("since", &r.since)
+	c.number("epoch", &r.epoch)
+	c.number("delay", &r.DelayNs)
 	c.flag("no_resets", &r.NoResets)
 	c.text("server", &r.Server)
 	c.text("sender", &r.From)

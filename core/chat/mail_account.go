@@ -96,20 +96,20 @@ func (m Mail) add(a *account, e *emailAccount) {
 }
 
 func (e *emailAccount) columns(c *columnVisitor) {
-	numberColumn(c, "account", &e.account)
-	numberColumn(c, "version", &e.Version)
-	numberColumn(c, "batch", &e.batch)
-	numberColumn(c, "next_at", &e.nextBatchAt)
+	c.number("account", &e.account)
+	c.number("version", &e.Version)
+	c.number("batch", &e.batch)
+	c.number("next_at", &e.nextBatchAt)
 	c.flag("from_sso", &e.FromSSO)
 	c.flag("unsubscribed", &e.Off)
 	c.flag("bounced", &e.Bounced)
 	c.text("address", &e.Address)
 	c.text("pending", &e.Pending)
-	numberColumn(c, "confirm_expires", &e.confirm.expires)
-	numberColumn(c, "confirm_refilled", &e.confirm.bucketFullAt)
+	c.number("confirm_expires", &e.confirm.expires)
+	c.number("confirm_refilled", &e.confirm.bucketFullAt)
 	c.array("confirm_hash", e.confirm.hash[:])
-	numberColumn(c, "reset_expires", &e.reset.expires)
-	numberColumn(c, "reset_refilled", &e.reset.bucketFullAt)
+	c.number("reset_expires", &e.reset.expires)
+	c.number("reset_refilled", &e.reset.bucketFullAt)
 	c.array("reset_hash", e.reset.hash[:])
 }
 

@@ -149,4 +149,4 @@ var (
 // includes the lists that rooms share.
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
-func (m *mender) mentions(rows []row.Row) { m.keepRowsWithMessage(rows, 1) }
+func (m *mender) mentions(rows []row.Row) { m.keepRowsWithMessage(rows) }

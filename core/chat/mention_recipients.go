@@ -184,10 +184,10 @@ type mentionedRow struct {
 }
 
 func (r *mentionedRow) columns(c *columnVisitor) {
-	numberColumn(c, "conversation", &r.conversation)
-	numberColumn(c, "seq", &r.seq)
-	numberColumn(c, "message", &r.Message)
-	numberColumn(c, "written", &r.written)
+	c.number("conversation", &r.conversation)
+	c.number("seq", &r.seq)
+	c.number("message", &r.Message)
+	c.number("written", &r.written)
 	c.blob("accounts", &r.accountSet)
 	c.blob("user_groups", &r.groupBytes)
 }
@@ -200,7 +200,7 @@ var mentionedState = &table{
 		m.keepRowsWithMessage(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 			_, err := storedMentionsOf(r)
 			return err != nil
-		}), 2)
+		}))
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Level10)
 		}

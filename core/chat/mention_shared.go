@@ -53,8 +53,7 @@ func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) 
 		}
 		s.touchMentionSource(m.account, msg.Conversation)
 	}
-	r := numberRow(sharedMentionTable, uint64(msg.Conversation), msg.Index)
-	r.Values[2].Str = string(encodeNumberSet(uids, len(uids)))
+	r := rowOf(sharedMentionTable, &sharedMention{msg.Conversation, msg.Index, string(encodeNumberSet(uids, len(uids)))})
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 }
 
@@ -85,8 +84,10 @@ func DecodeMentionListRow(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {
 		return DecodeListRow(r)
 	}
-	place = uint64(r.Values[1].Int)
-	if numberSet(r.Values[2].Str).has(uint64(uid)) {
+	var stored sharedMention
+	readRow(r.Values, &stored)
+	place = stored.message
+	if numberSet(stored.mentioned).has(uint64(uid)) {
 		message = place
 	}
 	return place, message
@@ -94,13 +95,26 @@ func DecodeMentionListRow(uid UID, r row.Row) (place, message uint64) {
 
 var sharedMentionTable = &row.Table{
 	Name: "shared_mention", Key: 2, Later: true,
-	Columns: append(numberColumns("room", "message"), blobColumns("mentioned")...),
+	Columns: columnsOf(new(sharedMention)),
+}
+
+// sharedMention is a row of sharedMentionTable.
+type sharedMention struct {
+	room      ConversationID
+	message   uint64
+	mentioned string // a numberSet of UIDs
+}
+
+func (v *sharedMention) columns(c *columnVisitor) {
+	c.number("room", &v.room)
+	c.number("message", &v.message)
+	c.blob("mentioned", &v.mentioned)
 }
 
 var sharedMentionState = &table{
 	Table: sharedMentionTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepRowsWithMessage(rows, 1)
+		m.keepRowsWithMessage(rows)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Upkeep)
 		}
@@ -109,7 +123,20 @@ var sharedMentionState = &table{
 }
 
 var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, Later: true,
-	Columns: numberColumns("account", "room", "since", "until")}
+	Columns: columnsOf(new(storedMentionSource))}
+
+// storedMentionSource is a row of mentionSourceTable.
+type storedMentionSource struct {
+	account UID
+	mentionSource
+}
+
+func (v *storedMentionSource) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("room", &v.room)
+	c.number("since", &v.from)
+	c.number("until", &v.to)
+}
 
 var mentionSourceState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
@@ -138,16 +165,18 @@ var mentionSourceState = &table{
 }
 
 func (src *mentionSource) row(uid UID) row.Row {
-	return numberRow(mentionSourceTable, uint64(uid), uint64(src.room), src.from, src.to)
+	return rowOf(mentionSourceTable, &storedMentionSource{uid, *src})
 }
 
 func (s *State) loadMentionSource(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	src := mentionSource{ConversationID(v[1].Int), uint64(v[2].Int), uint64(v[3].Int)}
-	validEntries := 1 <= v[2].Int && v[2].Int <= v[3].Int
+	var stored storedMentionSource
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	src := stored.mentionSource
+	validEntries := 1 <= src.from && src.from <= src.to && src.to <= maxKey
 	if !a.isLiving() || s.roomByID(src.room) == nil || a.mentionSource(src.room) != nil || !validEntries {
 		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d",
-			v[1].Int, v[0].Int, v[2].Int, v[3].Int)
+			src.room, stored.account, src.from, src.to)
 	}
 	a.addMentionSource(src)
 	return nil

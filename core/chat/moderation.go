@@ -56,8 +56,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 
 // removalEffect records who removed a message.
 func removalEffect(msg *Message, by *account) row.Effect {
-	return row.Effect{Op: row.Put,
-		Row: numberRow(removalTable, uint64(msg.Conversation), msg.Seq, msg.Index, uint64(by.uid))}
+	return row.Effect{Op: row.Put, Row: rowOf(removalTable, &removal{msg.ref(), by.uid})}
 }
 
 // audit describes only removals by administrators.
@@ -121,11 +120,27 @@ func (s *State) ConversationName(id ConversationID) string {
 
 // removalTable records who removed a message.
 var removalTable = &row.Table{Name: "removal", Key: 2, Later: true,
-	Columns: numberColumns("conversation", "seq", "message", "account")}
+	Columns: columnsOf(new(removal))}
+
+// removal is a row of removalTable.
+type removal struct {
+	messageRef
+	moderator UID
+}
+
+func removalOf(r row.Row) (v removal) {
+	readRow(r.Values, &v)
+	return v
+}
+
+func (v *removal) columns(c *columnVisitor) {
+	v.messageRef.columns(c)
+	c.number("account", &v.moderator)
+}
 
 var removalState = &table{
 	Table: removalTable, forget: outlivesAccounts,
-	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows, 2) },
+	salvage: func(m *mender, rows []row.Row) { m.keepRowsWithMessage(rows) },
 	restore: restoresErasures,
 }
 

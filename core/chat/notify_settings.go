@@ -362,11 +362,11 @@ type storedNotifySettings struct {
 }
 
 func (n *storedNotifySettings) columns(c *columnVisitor) {
-	numberColumn(c, "account", &n.account)
-	numberColumn(c, "paused_until", &n.PausedUntil)
-	numberColumn(c, "quiet_from", &n.QuietFrom)
-	numberColumn(c, "quiet_to", &n.QuietTo)
-	numberColumn(c, "offset_min", &n.OffsetMin)
+	c.number("account", &n.account)
+	c.number("paused_until", &n.PausedUntil)
+	c.number("quiet_from", &n.QuietFrom)
+	c.number("quiet_to", &n.QuietTo)
+	c.number("offset_min", &n.OffsetMin)
 	c.flag("hide_text", &n.HideText)
 	c.text("zone", &n.Zone)
 }
@@ -391,7 +391,20 @@ func (s *State) loadNotifySettings(v []row.Value) error {
 }
 
 var notifyLevelTable = &row.Table{Name: "notify_level", Key: 2, Hot: true, Later: true,
-	Columns: numberColumns("account", "conversation", "level")}
+	Columns: columnsOf(new(storedNotifyLevel))}
+
+// storedNotifyLevel is a row of notifyLevelTable.
+type storedNotifyLevel struct {
+	account      UID
+	conversation ConversationID
+	level        int64
+}
+
+func (v *storedNotifyLevel) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("conversation", &v.conversation)
+	c.number("level", &v.level)
+}
 
 var notifyLevelState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -404,12 +417,12 @@ var notifyLevelState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		level := s.byUID(UID(key[0])).notifyLevel(ConversationID(key[1]))
-		return numberRow(notifyLevelTable, key[0], key[1], uint64(level)), level != NotifyDefault
+		return rowOf(notifyLevelTable, &storedNotifyLevel{UID(key[0]), ConversationID(key[1]), int64(level)}), level != NotifyDefault
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
 			for _, l := range a.notifying().levels {
-				each(numberRow(notifyLevelTable, uint64(a.uid), uint64(l.Conversation), uint64(l.Level)))
+				each(rowOf(notifyLevelTable, &storedNotifyLevel{a.uid, l.Conversation, int64(l.Level)}))
 			}
 		}
 	},
@@ -417,11 +430,13 @@ var notifyLevelState = &table{
 }
 
 func (s *State) loadNotifyLevel(v []row.Value) error {
-	l := ConversationLevel{ConversationID(v[1].Int), NotifyLevel(v[2].Int)}
-	in, ok := s.livingMember(UID(v[0].Int), l.Conversation)
-	if !ok || v[2].Int < int64(NotifyEverything) || v[2].Int > int64(NotifyNothing) ||
+	var stored storedNotifyLevel
+	readRow(v, &stored)
+	l := ConversationLevel{stored.conversation, NotifyLevel(stored.level)}
+	in, ok := s.livingMember(stored.account, l.Conversation)
+	if !ok || stored.level < int64(NotifyEverything) || stored.level > int64(NotifyNothing) ||
 		in.viewer.notifyLevel(l.Conversation) != NotifyDefault {
-		return fmt.Errorf("account %d cannot have the level %d in conversation %d", v[0].Int, v[2].Int, v[1].Int)
+		return fmt.Errorf("account %d cannot have the level %d in conversation %d", stored.account, stored.level, stored.conversation)
 	}
 	n := in.viewer.editNotifying()
 	n.levels = insert(n.levels, l, l.Conversation, compareConversationLevel)

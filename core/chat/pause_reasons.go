@@ -187,7 +187,7 @@ func (cs credentials) tokenEnded(p *program, old knower) {
 }
 
 func (v *pauseReasons) columns(c *columnVisitor) {
-	numberColumn(c, "account", &v.program)
+	c.number("account", &v.program)
 	c.blob("reasons", &v.reasons)
 }
 

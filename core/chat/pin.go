@@ -40,15 +40,13 @@ func (c Pin) apply(s *State, x execution) {
 }
 
 var (
-	pinTable = &row.Table{Name: "pin", Key: 2, Later: true, Columns: numberColumns("conversation", "seq", "message")}
+	pinTable = &row.Table{Name: "pin", Key: 2, Later: true, Columns: columnsOf(new(messageRef))}
 	// Recovery from a corrupt store rebuilds the pin rows from the activity rows.
 	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
 		restore: restoresAsInBackup}
 )
 
-func pinRow(msg *Message) row.Row {
-	return numberRow(pinTable, uint64(msg.Conversation), msg.Seq, msg.Index)
-}
+func pinRow(msg *Message) row.Row { return rowOf(pinTable, new(msg.ref())) }
 
 // PinList returns the database range of the pinned messages that an account may read in a conversation, newest first.
 func PinList(in Summary) row.Range { return listRange(pinTable, uint64(in.ID), in.First) }

@@ -241,7 +241,21 @@ func TruncateText(text string, most int) string {
 
 var postTable = &row.Table{
 	Name: "post", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "entry", "conversation", "seq"), blobColumns("post_key")...),
+	Columns: columnsOf(new(storedPost)),
+}
+
+// storedPost is a row of postTable.
+type storedPost struct {
+	account UID
+	postRecord
+}
+
+func (v *storedPost) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("entry", &v.index)
+	c.number("conversation", &v.conversation)
+	c.number("seq", &v.seq)
+	c.array("post_key", v.key[:])
 }
 
 var postState = &table{
@@ -270,18 +284,16 @@ var postState = &table{
 }
 
 func (p *program) postRow(i int) row.Row {
-	known := &p.posts[i]
-	r := numberRow(postTable, uint64(p.account.uid), known.index, uint64(known.conversation), known.seq)
-	r.Values[4].Str = string(known.key[:])
-	return r
+	return rowOf(postTable, &storedPost{p.account.uid, p.posts[i]})
 }
 
 func (s *State) loadPost(v []row.Value) error {
-	p := s.program(UID(v[0].Int))
-	if p == nil || len(p.posts) == s.sizes.KeptPosts || v[3].Int < 1 || len(v[4].Str) != len(PostKey{}) {
-		return fmt.Errorf("no program %d that can have made the post of entry %d", v[0].Int, v[1].Int)
+	var stored storedPost
+	keyFits := readRow(v, &stored)
+	p := s.program(stored.account)
+	if p == nil || len(p.posts) == s.sizes.KeptPosts || int64(stored.seq) < 1 || !keyFits {
+		return fmt.Errorf("no program %d that can have made the post of entry %d", stored.account, stored.index)
 	}
-	p.posts = append(p.posts,
-		postRecord{uint64(v[1].Int), ConversationID(v[2].Int), uint64(v[3].Int), PostKey([]byte(v[4].Str))})
+	p.posts = append(p.posts, stored.postRecord)
 	return nil
 }

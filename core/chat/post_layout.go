@@ -22,13 +22,26 @@ type Layout struct {
 
 var layoutTable = &row.Table{
 	Name: "message_layout", Key: 2, Later: true,
-	Columns: numberColumns("conversation", "seq", "message", "author", "written", "attachments_line"),
+	Columns: columnsOf(new(storedLayout)),
+}
+
+// storedLayout is a row of layoutTable.
+type storedLayout struct {
+	messageRef
+	Layout
+}
+
+func (v *storedLayout) columns(c *columnVisitor) {
+	v.messageRef.columns(c)
+	c.number("author", &v.Author)
+	c.number("written", &v.Written)
+	c.number("attachments_line", &v.AttachmentsLine)
 }
 
 var layoutState = &table{
 	Table: layoutTable, forget: outlivesAccounts,
 	salvage: func(m *mender, rows []row.Row) {
-		m.keepRowsWithMessage(rows, 2)
+		m.keepRowsWithMessage(rows)
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Level9)
 		}
@@ -43,8 +56,7 @@ func saveLayout(x execution, attachmentsLine uint64) {
 	if attachmentsLine == 0 || msg == nil || msg.Unsent() || msg.Notice {
 		return
 	}
-	r := numberRow(layoutTable,
-		uint64(msg.Conversation), msg.Seq, msg.Index, uint64(msg.Author), x.at.Index, attachmentsLine)
+	r := rowOf(layoutTable, &storedLayout{msg.ref(), Layout{msg.Author, x.at.Index, attachmentsLine}})
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: r})
 	layoutKeys.put(x.at, msg, x.out)
 }
@@ -64,5 +76,7 @@ func LayoutRange(id ConversationID, from, to uint64) row.Range {
 
 // LayoutOf decodes a row of a LayoutRange.
 func LayoutOf(r row.Row) Layout {
-	return Layout{UID(r.Values[3].Int), uint64(r.Values[4].Int), uint64(r.Values[5].Int)}
+	var stored storedLayout
+	readRow(r.Values, &stored)
+	return stored.Layout
 }

@@ -104,8 +104,20 @@ func (s *State) Preferences(uid UID) (list []Choice) {
 
 var choiceTable = &row.Table{
 	Name: "choice", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "entry"), row.Column{Name: "name", Kind: row.Text},
-		row.Column{Name: "value", Kind: row.Text}),
+	Columns: columnsOf(new(ownedChoice)),
+}
+
+// ownedChoice is a row of choiceTable.
+type ownedChoice struct {
+	account UID
+	storedChoice
+}
+
+func (v *ownedChoice) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("entry", &v.entry)
+	c.text("name", &v.Key)
+	c.text("value", &v.Value)
 }
 
 var choiceState = &table{
@@ -134,20 +146,17 @@ var choiceState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (c *storedChoice) row(uid UID) row.Row {
-	r := numberRow(choiceTable, uint64(uid), c.entry)
-	r.Values[2].Str = c.Key
-	r.Values[3].Str = c.Value
-	return r
-}
+func (c *storedChoice) row(uid UID) row.Row { return rowOf(choiceTable, &ownedChoice{uid, *c}) }
 
 func (s *State) loadChoice(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	c := Choice{v[2].Str, v[3].Str}
-	isChoice := v[1].Int > 0 && c.wellFormed() && c.Value != ""
+	var stored ownedChoice
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	c := stored.Choice
+	isChoice := int64(stored.entry) > 0 && c.wellFormed() && c.Value != ""
 	if !a.isLiving() || !isChoice || a.choice(c.Key).entry != 0 {
-		return fmt.Errorf("account %d cannot have the choice of entry %d", v[0].Int, v[1].Int)
+		return fmt.Errorf("account %d cannot have the choice of entry %d", stored.account, stored.entry)
 	}
-	a.putChoice(uint64(v[1].Int), c)
+	a.putChoice(stored.entry, c)
 	return nil
 }

@@ -237,9 +237,21 @@ func (s *State) AuthorLabel(uid UID) string {
 // profileTable has a row for each live account whose profile is not empty.
 var profileTable = &row.Table{
 	Name: "profile", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "guest"),
-		row.Column{Name: "display_name", Kind: row.Text}, row.Column{Name: "title", Kind: row.Text},
-		row.Column{Name: "status", Kind: row.Text}),
+	Columns: columnsOf(new(storedProfile)),
+}
+
+// storedProfile is a row of profileTable.
+type storedProfile struct {
+	account UID
+	profile
+}
+
+func (v *storedProfile) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.flag("guest", &v.guest)
+	c.text("display_name", &v.displayName)
+	c.text("title", &v.title)
+	c.text("status", &v.status)
 }
 
 var profileState = &table{
@@ -262,18 +274,16 @@ func (a *account) profileRow() (row.Row, bool) {
 	if p == (profile{}) {
 		return row.Row{}, false
 	}
-	r := numberRow(profileTable, uint64(a.uid), bit(p.guest))
-	r.Values[2].Str = p.displayName
-	r.Values[3].Str = p.title
-	r.Values[4].Str = p.status
-	return r, true
+	return rowOf(profileTable, &storedProfile{a.uid, p}), true
 }
 
 func (s *State) loadProfile(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	p := profile{strings.Clone(v[2].Str), strings.Clone(v[3].Str), strings.Clone(v[4].Str), v[1].Int != 0}
+	var stored storedProfile
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	p := stored.profile
 	if a == nil || a.ended != 0 || p.refusal().Code != OK {
-		return fmt.Errorf("no living account %d, or a bad text in its profile", v[0].Int)
+		return fmt.Errorf("no living account %d, or a bad text in its profile", stored.account)
 	}
 	a.setProfile(p)
 	return nil

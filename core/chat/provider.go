@@ -306,7 +306,15 @@ func (c *Claims) fields(v *codec.Visitor) {
 }
 
 var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("id"), blobColumns("config")...)}
+	Columns: columnsOf(new(storedProvider))}
+
+// storedProvider is a row of providerTable.
+type storedProvider struct{ config string }
+
+func (v *storedProvider) columns(c *columnVisitor) {
+	c.zero("id")
+	c.blob("config", &v.config)
+}
 
 var providerState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -317,12 +325,14 @@ var providerState = &table{
 }
 
 func (s *State) providerRow(rowKey) (row.Row, bool) {
-	return withTextColumns(numberRow(providerTable), codec.Encode(s.provider.fields)), s.provider.isOn()
+	return rowOf(providerTable, &storedProvider{codec.Encode(s.provider.fields)}), s.provider.isOn()
 }
 
 func (s *State) loadProvider(v []row.Value) error {
+	var stored storedProvider
+	readRow(v, &stored)
 	var p Provider
-	malformed := codec.Decode(v[1].Str, p.fields)
+	malformed := codec.Decode(stored.config, p.fields)
 	if err := errors.Join(malformed, p.Check()); err != nil {
 		return fmt.Errorf("the identity provider: %w", err)
 	}

@@ -78,8 +78,8 @@ func (cs credentials) describeSparedHooks(a *account) string {
 }
 
 func (v *ssoDoubt) columns(c *columnVisitor) {
-	numberColumn(c, "account", &v.account)
-	numberColumn(c, "since", &v.since)
+	c.number("account", &v.account)
+	c.number("since", &v.since)
 }
 
 func (v ssoDoubt) key() rowKey  { return rowKey{uint64(v.account)} }

@@ -116,21 +116,23 @@ func (s *State) numbersDeletedName(key string) bool {
 
 var refusedAddressTable = &row.Table{
 	Name: "refused_address", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account"), blobColumns("addresses")...),
+	Columns: columnsOf(new(refusedAddresses)),
+}
+
+func (r *refusedAddresses) columns(c *columnVisitor) {
+	c.number("account", &r.account)
+	c.blob("addresses", &r.list)
 }
 
 var refusedAddressState = func() *table {
 	t := rowSetTable(refusedAddressTable, func(s *State) *rowSet[refusedAddresses] { return &s.refused },
-		func(_ *State, v []row.Value) (refusedAddresses, bool) {
-			r := refusedAddresses{UID(v[0].Int), strings.Clone(v[1].Str)}
-			return r, r.list != "" && Offboard{Refuse: r.list}.CheckAddresses() == nil
-		})
+		validatingDecoder(func(_ *State, r refusedAddresses) bool {
+			return r.list != "" && Offboard{Refuse: r.list}.CheckAddresses() == nil
+		}))
 	t.salvage = salvagedAt(Level9, t.loadRow)
 	return t.onRestore(restoresAccounts)
 }()
 
 func (r refusedAddresses) key() rowKey { return rowKey{uint64(r.account)} }
 
-func (r refusedAddresses) row() row.Row {
-	return withTextColumns(numberRow(refusedAddressTable, uint64(r.account)), r.list)
-}
+func (r refusedAddresses) row() row.Row { return rowOf(refusedAddressTable, &r) }

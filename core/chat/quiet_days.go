@@ -35,7 +35,18 @@ func (n NotifySettings) isQuietDay(minute int64) bool {
 
 // quietDaysTable has a row for each account whose NotifySettings.QuietDays is not 0.
 var quietDaysTable = &row.Table{Name: "quiet_days", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("account", "days")}
+	Columns: columnsOf(new(storedQuietDays))}
+
+// storedQuietDays is a row of quietDaysTable.
+type storedQuietDays struct {
+	account UID
+	days    int64
+}
+
+func (v *storedQuietDays) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("days", &v.days)
+}
 
 var quietDaysState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -43,12 +54,12 @@ var quietDaysState = &table{
 	loadRow: (*State).loadQuietDays, salvage: salvagedAt(Upkeep, (*State).loadQuietDays),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		days := s.NotifySettings(UID(key[0])).QuietDays
-		return numberRow(quietDaysTable, key[0], uint64(days)), days != 0
+		return rowOf(quietDaysTable, &storedQuietDays{UID(key[0]), int64(days)}), days != 0
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
 			if days := a.notifying().settings.QuietDays; days != 0 {
-				each(numberRow(quietDaysTable, uint64(a.uid), uint64(days)))
+				each(rowOf(quietDaysTable, &storedQuietDays{a.uid, int64(days)}))
 			}
 		}
 	},
@@ -56,10 +67,12 @@ var quietDaysState = &table{
 }
 
 func (s *State) loadQuietDays(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	days := v[1].Int
+	var stored storedQuietDays
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	days := stored.days
 	if a == nil || a.ended != 0 || days < 1 || days > allDays {
-		return fmt.Errorf("account %d cannot have the quiet days %d", v[0].Int, days)
+		return fmt.Errorf("account %d cannot have the quiet days %d", stored.account, days)
 	}
 	a.editNotifying().settings.QuietDays = uint8(days)
 	return nil

@@ -351,11 +351,11 @@ var (
 	// replyTable indexes the replies of each thread. place is root<<32 | seq. ordinal numbers the replies from 1, so a
 	// reader can detect a gap.
 	replyTable = &row.Table{Name: "reply", Key: 2, Later: true,
-		Columns: numberColumns("conversation", "place", "ordinal", "message")}
+		Columns: columnsOf(new(storedReply))}
 	// followedTable lists the roots of the threads that an account follows, ordered by the log index of each thread's
 	// last message.
 	followedTable = &row.Table{Name: "followed", Key: 2, Later: true,
-		Columns: numberColumns("account", "last_entry", "message")}
+		Columns: columnsOf(new(followedThread))}
 
 	// Recovery from a corrupt store rebuilds these rows from the messages.
 	replyState = &table{Table: replyTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
@@ -365,14 +365,41 @@ var (
 		restore: restoresAsInBackup}
 )
 
+// storedReply is a row of replyTable.
+type storedReply struct {
+	conversation ConversationID
+	rootAndSeq   uint64
+	ordinal      int64
+	message      uint64
+}
+
+func (v *storedReply) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("place", &v.rootAndSeq)
+	c.number("ordinal", &v.ordinal)
+	c.number("message", &v.message)
+}
+
+// followedThread is a row of followedTable.
+type followedThread struct {
+	account            UID
+	lastEntry, message uint64
+}
+
+func (v *followedThread) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("last_entry", &v.lastEntry)
+	c.number("message", &v.message)
+}
+
 func replyRow(msg *Message, ordinal uint64) row.Row {
-	return numberRow(replyTable, uint64(msg.Conversation), msg.ReplyTo<<32|msg.Seq, ordinal, msg.Index)
+	return rowOf(replyTable, &storedReply{msg.Conversation, msg.ReplyTo<<32 | msg.Seq, int64(ordinal), msg.Index})
 }
 
 func (t *threadOfReplies) followedRows(root *Message) (rows []row.Row) {
 	for _, f := range t.followers {
 		if !f.stopped {
-			rows = append(rows, numberRow(followedTable, uint64(f.uid), max(t.lastIndex, root.Index), root.Index))
+			rows = append(rows, rowOf(followedTable, &followedThread{f.uid, max(t.lastIndex, root.Index), root.Index}))
 		}
 	}
 	return rows
@@ -390,16 +417,17 @@ func ReplyRange(id ConversationID, root, from, to uint64) row.Range {
 // RepliesOf returns the log indexes of the replies in the rows of a ReplyRange, in row order. It returns an error if
 // there is a gap.
 func RepliesOf(rows []row.Row) (entries []uint64, err error) {
+	var stored storedReply
 	for i, r := range rows {
 		if err := fits(r, replyTable); err != nil {
 			return nil, err
 		}
-		if i > 0 {
-			if a, b := rows[i-1].Values[2].Int, r.Values[2].Int; max(a-b, b-a) != 1 {
-				return nil, fmt.Errorf("reply %d of a thread stands beside reply %d", a, b)
-			}
+		previous := stored.ordinal
+		readRow(r.Values, &stored)
+		if step := stored.ordinal - previous; i > 0 && max(step, -step) != 1 {
+			return nil, fmt.Errorf("reply %d of a thread stands beside reply %d", previous, stored.ordinal)
 		}
-		entries = append(entries, uint64(r.Values[3].Int))
+		entries = append(entries, stored.message)
 	}
 	return entries, nil
 }

@@ -74,15 +74,30 @@ func (c *conversation) unreadReplies(m readMark) (n uint64) {
 
 var (
 	runTable = &row.Table{Name: "reply_run", Key: 2, Later: true,
-		Columns: numberColumns("conversation", "first", "last")}
+		Columns: columnsOf(new(storedRun))}
 	// Recovery from a corrupt store rebuilds these rows from the messages.
 	runState = &table{Table: runTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
 		restore: restoresAsInBackup}
 )
 
-func (r threadOnlyRun) row(id ConversationID) row.Row {
-	return numberRow(runTable, uint64(id), r.first, r.last)
+// storedRun is a row of runTable.
+type storedRun struct {
+	conversation ConversationID
+	threadOnlyRun
 }
+
+func runOf(r row.Row) (v storedRun) {
+	readRow(r.Values, &v)
+	return v
+}
+
+func (v *storedRun) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("first", &v.first)
+	c.number("last", &v.last)
+}
+
+func (r threadOnlyRun) row(id ConversationID) row.Row { return rowOf(runTable, &storedRun{id, r}) }
 
 // A PageWindow selects a page among messages From…To of a conversation: the first Limit matching messages, or the last
 // Limit if Last is set.
@@ -110,7 +125,7 @@ func (w PageWindow) RunRanges(id ConversationID) []row.Range {
 func (w PageWindow) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	runs := make([]threadOnlyRun, len(rows))
 	for i, r := range rows {
-		runs[i] = threadOnlyRun{uint64(r.Values[1].Int), uint64(r.Values[2].Int)}
+		runs[i] = runOf(r).threadOnlyRun
 	}
 	slices.SortFunc(runs, func(a, b threadOnlyRun) int { return cmp.Compare(a.first, b.first) })
 	seq := w.From
@@ -138,7 +153,18 @@ func (w PageWindow) WithoutReplies(rows []row.Row) (seqs []uint64) {
 // two numbers for each run of thread-only replies: its distance from the previous run, and its length minus one.
 var activeTable = &row.Table{
 	Name: "active_conversation", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("conversation"), blobColumns("runs")...),
+	Columns: columnsOf(new(storedActive)),
+}
+
+// storedActive is a row of activeTable.
+type storedActive struct {
+	conversation ConversationID
+	runs         string
+}
+
+func (v *storedActive) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.blob("runs", &v.runs)
 }
 
 var activeState = &table{
@@ -171,25 +197,25 @@ func (c *conversation) activeRow() row.Row {
 		b = codec.AppendNumber(codec.AppendNumber(b, r.first-before), r.last-r.first)
 		before = r.last
 	}
-	made := numberRow(activeTable, uint64(c.id))
-	made.Values[1].Str = string(b)
-	return made
+	return rowOf(activeTable, &storedActive{c.id, string(b)})
 }
 
 func (s *State) loadActive(v []row.Value) error {
-	c := s.threadOf(ConversationID(v[0].Int))
+	var stored storedActive
+	readRow(v, &stored)
+	c := s.threadOf(stored.conversation)
 	if c == nil {
-		return fmt.Errorf("no conversation %d", v[0].Int)
+		return fmt.Errorf("no conversation %d", stored.conversation)
 	}
 	a := &active{}
-	r := codec.Reader{Rest: []byte(v[1].Str)}
+	r := codec.Reader{Rest: []byte(stored.runs)}
 	for before := uint64(0); len(r.Rest) > 0; {
 		distance := r.Number()
 		more := r.Number()
 		if distance < 2 || distance > c.last-before || more > c.last-before-distance ||
 			len(a.runs) == s.sizes.KeptRuns {
 			return fmt.Errorf("the runs of replies %x do not fit conversation %d with %d messages",
-				v[1].Str, c.id, c.last)
+				stored.runs, c.id, c.last)
 		}
 		a.runs = append(a.runs, threadOnlyRun{before + distance, before + distance + more})
 		before += distance + more

@@ -215,7 +215,14 @@ func (s *State) deleteResets(matches func(*resetLink) bool) {
 
 var resetLinkTable = &row.Table{
 	Name: "reset_link", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "maker", "expires"), row.Column{Name: "hash", Kind: row.Blob}),
+	Columns: columnsOf(new(resetLink)),
+}
+
+func (l *resetLink) columns(c *columnVisitor) {
+	c.number("account", &l.account)
+	c.number("maker", &l.by)
+	c.number("expires", &l.expires)
+	c.array("hash", l.hash[:])
 }
 
 var resetLinkState = &table{
@@ -236,19 +243,14 @@ var resetLinkState = &table{
 	restore: restoresLinks,
 }
 
-func (l *resetLink) row() row.Row {
-	r := numberRow(resetLinkTable, uint64(l.account), uint64(l.by), uint64(l.expires))
-	r.Values[3] = row.S(string(l.hash[:]))
-	return r
-}
+func (l *resetLink) row() row.Row { return rowOf(resetLinkTable, l) }
 
 // loadReset loads a reset link. It leaves roles and suspensions for checkResets to validate, because they are loaded
 // after all tables.
 func (s *State) loadReset(v []row.Value) error {
-	l := &resetLink{account: UID(v[0].Int), by: UID(v[1].Int), expires: v[2].Int}
-	copy(l.hash[:], v[3].Str)
-	if len(v[3].Str) != len(l.hash) || l.hash == (InviteHash{}) {
-		return fmt.Errorf("the reset link of account %d has no hash", v[0].Int)
+	l := new(resetLink)
+	if hashFits := readRow(v, l); !hashFits || l.hash == (InviteHash{}) {
+		return fmt.Errorf("the reset link of account %d has no hash", l.account)
 	}
 	s.putReset(l)
 	return nil
@@ -278,8 +280,7 @@ func (m *mender) resets(rows []row.Row) {
 		a := m.s.byUID(uid)
 		return a != nil && a.ended == 0 && !is(suspendedPrefix, uid)
 	}
-	salvagedAtTeams((*State).loadReset)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		by := UID(r.Values[1].Int)
-		return !active(UID(r.Values[0].Int)) || (by != 0 && !(active(by) && is(rolePrefix, by)))
+	salvagedAtTeams((*State).loadReset)(m, rowsWhere(rows, func(l resetLink) bool {
+		return active(l.account) && (l.by == 0 || (active(l.by) && is(rolePrefix, l.by)))
 	}))
 }

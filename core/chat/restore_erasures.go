@@ -162,32 +162,31 @@ func (d *HistoryDiff) revisionCommands() (commands []Command) {
 }
 
 func (c *historyComparison) takeLaterRow(r row.Row, revisions map[uint64]*postBackupRevision) {
-	revisionOf := func(message row.Value) *postBackupRevision {
-		index := uint64(message.Int)
+	revisionOf := func(index uint64) *postBackupRevision {
 		if revisions[index] == nil {
 			revisions[index] = new(postBackupRevision)
 		}
 		return revisions[index]
 	}
-	v := r.Values
 	switch r.Table {
 	case editTable:
-		if uint64(v[2].Int) > c.shared && uint64(v[3].Int) <= c.shared {
-			revisionOf(v[3]).index = uint64(v[2].Int)
-			revisionOf(v[3]).body = v[4].Str
+		var edit Revision
+		readRow(r.Values, &edit)
+		if edit.Index > c.shared && edit.Message <= c.shared {
+			revisionOf(edit.Message).index = edit.Index
+			revisionOf(edit.Message).body = edit.Body
 		}
 	case removalTable:
-		if uint64(v[2].Int) <= c.shared {
-			rev := revisionOf(v[2])
-			if uint64(v[3].Int) <= c.shared {
-				rev.moderator = UID(v[3].Int)
+		if stored := removalOf(r); stored.message <= c.shared {
+			rev := revisionOf(stored.message)
+			if uint64(stored.moderator) <= c.shared {
+				rev.moderator = stored.moderator
 			}
 		}
 	}
 }
 
 func takeRestoredRow(r row.Row, revisions map[uint64]*postBackupRevision) error {
-	v := r.Values
 	switch r.Table {
 	case messageTable:
 		msg, err := MessageOf(r)
@@ -198,12 +197,16 @@ func takeRestoredRow(r row.Row, revisions map[uint64]*postBackupRevision) error 
 		}
 		return err
 	case editTable:
-		if rev := revisions[uint64(v[3].Int)]; rev != nil {
-			rev.isKnown = v[4].Str == rev.body
+		var edit Revision
+		readRow(r.Values, &edit)
+		if rev := revisions[edit.Message]; rev != nil {
+			rev.isKnown = edit.Body == rev.body
 		}
 	case activityTable:
-		if rev := revisions[uint64(v[2].Int)]; rev != nil {
-			rev.restored.Activity = v[3].Str
+		var stored StoredActivity
+		readRow(r.Values, &stored)
+		if rev := revisions[stored.Message]; rev != nil {
+			rev.restored.Activity = stored.Bytes
 		}
 	}
 	return nil

@@ -199,15 +199,15 @@ func keepLastAccess(s *State, r *room) {
 }
 
 func (v *roomAccess) columns(c *columnVisitor) {
-	numberColumn(c, "account", &v.account)
-	numberColumn(c, "room", &v.room)
+	c.number("account", &v.account)
+	c.number("room", &v.room)
 	c.flag("member", &v.isMember)
 	c.flag("owner", &v.isOwner)
 	c.flag("guest", &v.isGuest)
-	numberColumn(c, "first_seq", &v.first)
-	numberColumn(c, "token", &v.token)
+	c.number("first_seq", &v.first)
+	c.number("token", &v.token)
 	c.flag("archived", &v.isArchived)
-	numberColumn(c, "retention", &v.retention)
+	c.number("retention", &v.retention)
 }
 
 func (v roomAccess) key() rowKey  { return rowKey{uint64(v.account), uint64(v.room)} }

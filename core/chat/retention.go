@@ -252,7 +252,18 @@ func (s *State) FirstExpiries(list []Expiry) []Expiry {
 
 // retentionTable has a row for each room with its own retention period. The cluster's period, if set, has key 0.
 var retentionTable = &row.Table{Name: "retention", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("room", "seconds")}
+	Columns: columnsOf(new(storedRetention))}
+
+// storedRetention is a row of retentionTable.
+type storedRetention struct {
+	room    ConversationID
+	seconds int64
+}
+
+func (v *storedRetention) columns(c *columnVisitor) {
+	c.number("room", &v.room)
+	c.number("seconds", &v.seconds)
+}
 
 var retentionState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -262,15 +273,15 @@ var retentionState = &table{
 		r := s.roomByID(ConversationID(key[0]))
 		seconds := *s.ownRetention(r)
 		// An import may have turned the room into a direct conversation (see roomAt).
-		return numberRow(retentionTable, key[0], uint64(seconds)), seconds != 0 && (r != nil || key[0] == 0)
+		return rowOf(retentionTable, &storedRetention{ConversationID(key[0]), seconds}), seconds != 0 && (r != nil || key[0] == 0)
 	},
 	rows: func(s *State, each func(row.Row)) {
 		if seconds := s.erasure.retention; seconds != 0 {
-			each(numberRow(retentionTable, 0, uint64(seconds)))
+			each(rowOf(retentionTable, &storedRetention{0, seconds}))
 		}
 		for _, r := range s.rooms.all {
 			if r.retention != 0 {
-				each(numberRow(retentionTable, uint64(r.thread.id), uint64(r.retention)))
+				each(rowOf(retentionTable, &storedRetention{r.thread.id, r.retention}))
 			}
 		}
 	},
@@ -278,11 +289,13 @@ var retentionState = &table{
 }
 
 func (s *State) loadRetention(v []row.Value) error {
-	r, code := s.retentionTarget(SetRetention{v[0].Int == 0, ConversationID(v[0].Int), v[1].Int})
-	if code != OK || v[1].Int == 0 {
-		return fmt.Errorf("no room %d, or it cannot have a retention of %d seconds", v[0].Int, v[1].Int)
+	var stored storedRetention
+	readRow(v, &stored)
+	r, code := s.retentionTarget(SetRetention{stored.room == 0, stored.room, stored.seconds})
+	if code != OK || stored.seconds == 0 {
+		return fmt.Errorf("no room %d, or it cannot have a retention of %d seconds", stored.room, stored.seconds)
 	}
-	*s.ownRetention(r) = v[1].Int
+	*s.ownRetention(r) = stored.seconds
 	return nil
 }
 

@@ -132,7 +132,13 @@ func (c ExpireImported) apply(s *State, x execution) {
 
 // calendarTable has one row while the age of imported messages is measured from their original dates.
 var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("id", "date", "time")}
+	Columns: columnsOf(new(dateMapping))}
+
+func (v *dateMapping) columns(c *columnVisitor) {
+	c.zero("id")
+	c.number("date", &v.dateMs)
+	c.number("time", &v.time)
+}
 
 var calendarState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -144,13 +150,14 @@ var calendarState = &table{
 
 func (s *State) calendarRow(rowKey) (row.Row, bool) {
 	c := s.erasure.calendar
-	return numberRow(calendarTable, 0, uint64(c.dateMs), uint64(c.time)), c.dateMs != 0
+	return rowOf(calendarTable, &c), c.dateMs != 0
 }
 
 func (s *State) loadCalendar(v []row.Value) error {
-	if v[0].Int != 0 || v[1].Int <= 0 || v[1].Int > maxDateMs {
-		return fmt.Errorf("row %d of the calendar cannot have the date %d", v[0].Int, v[1].Int)
+	var c dateMapping
+	if hasZeroKey := readRow(v, &c); !hasZeroKey || c.dateMs <= 0 || c.dateMs > maxDateMs {
+		return fmt.Errorf("the key of the calendar is not 0, or its date %d is invalid", c.dateMs)
 	}
-	s.erasure.calendar = dateMapping{v[1].Int, v[2].Int}
+	s.erasure.calendar = c
 	return nil
 }

@@ -39,7 +39,7 @@ func (s *State) clearOnlyNoticesRead(m *membership) {
 
 // addedMemberTable has a row for each membership whose onlyNoticesRead is set.
 var addedMemberTable = &row.Table{Name: "added_member", Key: 2, Hot: true, Later: true,
-	Columns: numberColumns("room", "account")}
+	Columns: columnsOf(new(memberKey))}
 
 var addedMemberState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
@@ -54,7 +54,7 @@ var addedMemberState = &table{
 		for _, r := range s.rooms.all {
 			for _, m := range r.members {
 				if m.onlyNoticesRead {
-					each(numberRow(addedMemberTable, uint64(r.thread.id), uint64(m.account.uid)))
+					each(rowOf(addedMemberTable, new(m.memberKey())))
 				}
 			}
 		}
@@ -63,9 +63,11 @@ var addedMemberState = &table{
 }
 
 func (s *State) loadAddedMember(v []row.Value) error {
-	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
+	var stored memberKey
+	readRow(v, &stored)
+	m := s.membership(stored.key())
 	if m == nil || m.inviter() == 0 {
-		return fmt.Errorf("account %d was not added to room %d", v[1].Int, v[0].Int)
+		return fmt.Errorf("account %d was not added to room %d", stored.account, stored.room)
 	}
 	m.onlyNoticesRead = true
 	return nil

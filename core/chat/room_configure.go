@@ -169,9 +169,10 @@ var sharedHistoryState = &table{
 }
 
 func (s *State) loadSharedHistory(v []row.Value) error {
-	r := s.roomByID(ConversationID(v[0].Int))
+	id := ConversationID(keyOfValues(v)[0])
+	r := s.roomByID(id)
 	if r == nil || !r.private {
-		return fmt.Errorf("no private room %d", v[0].Int)
+		return fmt.Errorf("no private room %d", id)
 	}
 	r.sharesHistory = true
 	return nil

@@ -187,7 +187,7 @@ func (s *State) checkTallies() error {
 // roomCreatorTable has a row for each room whose creator left it at feature level Teams or later, and for each group DM
 // that a message created. A room that was imported without messages has a row with account 0.
 var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("room", "account")}
+	Columns: columnsOf(new(memberKey))}
 
 var roomCreatorState = &table{
 	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcessRooms,
@@ -206,14 +206,16 @@ var roomCreatorState = &table{
 }
 
 func (r *room) creatorRow() row.Row {
-	return numberRow(roomCreatorTable, uint64(r.thread.id), uint64(r.creator))
+	return rowOf(roomCreatorTable, &memberKey{r.thread.id, r.creator})
 }
 
 func (s *State) loadCreator(v []row.Value) error {
-	r := s.roomByID(ConversationID(v[0].Int))
-	uid := UID(v[1].Int)
+	var stored memberKey
+	readRow(v, &stored)
+	r := s.roomByID(stored.room)
+	uid := stored.account
 	if r == nil || (uid != 0 && s.byUID(uid) == nil) {
-		return fmt.Errorf("no room %d, or no account %d", v[0].Int, v[1].Int)
+		return fmt.Errorf("no room %d, or no account %d", stored.room, stored.account)
 	}
 	r.hasCreatorRow = true
 	s.setCreator(r, uid)
@@ -222,7 +224,18 @@ func (s *State) loadCreator(v []row.Value) error {
 
 // membershipMakerTable has a row for each membership that a join or invitation created at feature level Teams or later.
 var membershipMakerTable = &row.Table{
-	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: numberColumns("room", "account", "maker"),
+	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedMaker)),
+}
+
+// storedMaker is a row of membershipMakerTable.
+type storedMaker struct {
+	memberKey
+	maker UID
+}
+
+func (v *storedMaker) columns(c *columnVisitor) {
+	v.memberKey.columns(c)
+	c.number("maker", &v.maker)
 }
 
 var membershipMakerState = &table{
@@ -250,14 +263,16 @@ var membershipMakerState = &table{
 func (s *State) touchMembershipMaker(m *membership) { s.touchRow(membershipMakerTable, m.key()) }
 
 func (m *membership) makerRow() row.Row {
-	return numberRow(membershipMakerTable, uint64(m.room.thread.id), uint64(m.account.uid), uint64(m.by))
+	return rowOf(membershipMakerTable, &storedMaker{m.memberKey(), m.by})
 }
 
 func (s *State) loadMembershipMaker(v []row.Value) error {
-	m := s.membership(rowKey{uint64(v[0].Int), uint64(v[1].Int)})
-	by := s.byUID(UID(v[2].Int))
+	var stored storedMaker
+	readRow(v, &stored)
+	m := s.membership(stored.key())
+	by := s.byUID(stored.maker)
 	if m == nil || m.by != 0 || by == nil {
-		return fmt.Errorf("no membership of %d in room %d that account %d can have made", v[1].Int, v[0].Int, v[2].Int)
+		return fmt.Errorf("no membership of %d in room %d that account %d can have made", stored.account, stored.room, stored.maker)
 	}
 	m.by = by.uid
 	s.addToTally(m.inviter(), tally{added: 1})

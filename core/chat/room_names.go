@@ -115,7 +115,20 @@ func (s *State) OldNames(id ConversationID) (names []string) {
 
 var oldNameTable = &row.Table{
 	Name: "old_room_name", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("room", "since"), row.Column{Name: "name", Kind: row.Text}),
+	Columns: columnsOf(new(storedOldName)),
+}
+
+// storedOldName is a row of oldNameTable.
+type storedOldName struct {
+	room  ConversationID
+	since uint64
+	name  string
+}
+
+func (v *storedOldName) columns(c *columnVisitor) {
+	c.number("room", &v.room)
+	c.number("since", &v.since)
+	c.text("name", &v.name)
 }
 
 var oldNameState = &table{
@@ -145,17 +158,17 @@ func (s *State) touchOldName(n *oldName) {
 }
 
 func (n *oldName) row() row.Row {
-	r := numberRow(oldNameTable, uint64(n.room.thread.id), n.since)
-	r.Values[2].Str = n.name
-	return r
+	return rowOf(oldNameTable, &storedOldName{n.room.thread.id, n.since, n.name})
 }
 
 func (s *State) loadOldName(v []row.Value) error {
-	r := s.roomByID(ConversationID(v[0].Int))
-	name := strings.Clone(v[2].Str)
+	var stored storedOldName
+	readRow(v, &stored)
+	r := s.roomByID(stored.room)
+	name := stored.name
 	if r == nil || r.archived || !validRoomName(name, levelLongRoomNames) || s.room(Where{Name: name}) != nil {
-		return fmt.Errorf("no active room %d, or its old name %q is bad or taken", v[0].Int, name)
+		return fmt.Errorf("no active room %d, or its old name %q is bad or taken", stored.room, name)
 	}
-	s.addOldName(r, uint64(v[1].Int), name)
+	s.addOldName(r, stored.since, name)
 	return nil
 }

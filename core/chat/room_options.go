@@ -151,12 +151,13 @@ var roomOptionState = &table{
 }
 
 func (s *State) loadRoomOption(v []row.Value) error {
-	r := s.roomByID(ConversationID(v[0].Int))
-	o := RoomOption(v[1].Int)
+	key := keyOfValues(v)
+	r := s.roomByID(ConversationID(key[0]))
+	o := RoomOption(key[1])
 	takesOptions := r != nil && !r.importing && !r.isGroup()
-	isOption := int64(o) == v[1].Int && o.known()
+	isOption := uint64(o) == key[1] && o.known()
 	if !takesOptions || !isOption || (o == AutoJoin && r.private) {
-		return fmt.Errorf("room %d cannot have the option %d", v[0].Int, v[1].Int)
+		return fmt.Errorf("room %d cannot have the option %d", key[0], key[1])
 	}
 	r.options[o] = true
 	return nil

@@ -17,9 +17,39 @@ var roomState = &table{
 	restore: restoresRooms,
 }
 
+// memberKey identifies an account in a room. Its columns start the rows that belong to one membership.
+type memberKey struct {
+	room    ConversationID
+	account UID
+}
+
+func (v *memberKey) columns(c *columnVisitor) {
+	c.number("room", &v.room)
+	c.number("account", &v.account)
+}
+
+func (v memberKey) key() rowKey { return rowKey{uint64(v.room), uint64(v.account)} }
+
+func (m *membership) memberKey() memberKey { return memberKey{m.room.thread.id, m.account.uid} }
+
 var membershipTable = &row.Table{
 	Name: "membership", Key: 2, Hot: true, Later: true,
-	Columns: numberColumns("room", "account", "joined", "deferred", "unannounced", "owner"),
+	Columns: columnsOf(new(storedMembership)),
+}
+
+// storedMembership is a row of membershipTable.
+type storedMembership struct {
+	memberKey
+	joined, deferred   uint64
+	unannounced, owner bool
+}
+
+func (v *storedMembership) columns(c *columnVisitor) {
+	v.memberKey.columns(c)
+	c.number("joined", &v.joined)
+	c.number("deferred", &v.deferred)
+	c.flag("unannounced", &v.unannounced)
+	c.flag("owner", &v.owner)
 }
 
 var membershipState = &table{
@@ -74,8 +104,8 @@ func (s *State) membershipAt(key rowKey) (row.Row, bool) {
 }
 
 func (r *room) columns(c *columnVisitor) {
-	numberColumn(c, "id", &r.thread.id)
-	numberColumn(c, "last", &r.thread.last)
+	c.number("id", &r.thread.id)
+	c.number("last", &r.thread.last)
 	c.flag("private", &r.private)
 	c.flag("archived", &r.archived)
 	c.flag("edited", &r.thread.edited)
@@ -88,8 +118,7 @@ func (r *room) columns(c *columnVisitor) {
 func (r *room) row() row.Row { return rowOf(roomTable, r) }
 
 func (m *membership) row() row.Row {
-	return numberRow(membershipTable, uint64(m.room.thread.id), uint64(m.account.uid), m.joined, m.deferred,
-		bit(m.unannounced), bit(m.owner))
+	return rowOf(membershipTable, &storedMembership{m.memberKey(), m.joined, m.deferred, m.unannounced, m.owner})
 }
 
 func (s *State) loadRoom(v []row.Value) error {
@@ -109,15 +138,17 @@ func roomOf(v []row.Value) *room {
 }
 
 func (s *State) loadMembership(v []row.Value) error {
-	r := s.roomByID(ConversationID(v[0].Int))
-	a := s.byUID(UID(v[1].Int))
+	var stored storedMembership
+	readRow(v, &stored)
+	r := s.roomByID(stored.room)
+	a := s.byUID(stored.account)
 	if r == nil || a == nil || a.ended != 0 {
-		return fmt.Errorf("no room %d, or no living account %d", v[0].Int, v[1].Int)
+		return fmt.Errorf("no room %d, or no living account %d", stored.room, stored.account)
 	}
-	m := s.addMembership(r, a, uint64(v[2].Int))
-	m.deferFrom(uint64(v[3].Int))
-	m.unannounced = v[4].Int != 0
-	m.owner = v[5].Int != 0
+	m := s.addMembership(r, a, stored.joined)
+	m.deferFrom(stored.deferred)
+	m.unannounced = stored.unannounced
+	m.owner = stored.owner
 	return nil
 }
 

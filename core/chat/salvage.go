@@ -156,14 +156,18 @@ func MinAppliedIndex(rows []row.Row) (at uint64) {
 	at = max(at, messages, m.lastFileChange)
 	for _, r := range slices.Concat(by[accountTable], by[mailboxTable], by[editLogTable], by[bucketTable],
 		by[reportTable], by[actionTable], by[importedAccountTable]) {
-		at = max(at, uint64(r.Values[0].Int))
+		at = max(at, keyOf(r)[0])
 	}
-	for _, r := range slices.Concat(by[deviceTable], by[oldNameTable], by[erasureTable], by[confirmationTable]) {
-		at = max(at, uint64(r.Values[1].Int))
-	}
-	for _, r := range by[scheduledTable] {
-		// This column holds the log index of the last change to the scheduled message or reminder.
-		at = max(at, uint64(r.Values[2].Int))
+	for _, c := range []struct {
+		table *row.Table
+		name  string // a column that contains a log index
+	}{
+		{deviceTable, "account"}, {oldNameTable, "since"}, {erasureTable, "last_entry"},
+		{confirmationTable, "entry"}, {scheduledTable, "version"},
+	} {
+		for _, r := range by[c.table] {
+			at = max(at, uint64(column(r, c.name).Int))
+		}
 	}
 	for _, r := range by[activityTable] {
 		stored, _ := activityOf(r)
@@ -213,7 +217,7 @@ type mender struct {
 
 // salvagedConversation is what the surviving rows show about one conversation.
 type salvagedConversation struct {
-	row     []row.Value // the conversation's row; nil if lost
+	row     *row.Row // the conversation's row; nil if lost
 	last    uint64
 	places  map[uint64]uint64 // log index of each message, by sequence number
 	members []UID             // accounts that wrote in it or have feed events for it
@@ -248,15 +252,14 @@ func (m *mender) noteMessage(t *salvagedConversation, seq, index uint64) {
 }
 
 func (m *mender) learnConversation(r row.Row) {
-	v := r.Values
-	id := ConversationID(r.Values[0].Int)
+	id := ConversationID(keyOf(r)[0])
 	t := m.thread(id)
-	last := uint64(v[3].Int)
-	t.row = v
+	last := uint64(column(r, "last").Int)
+	t.row = &r
 	m.noteMessage(t, last, 0)
 	start := placesStart(last)
 	c := conversation{id: id, last: last}
-	if c.loadPlaces(v[9].Str) == nil {
+	if c.loadPlaces(column(r, "places").Str) == nil {
 		t.authors = c.authors
 		t.edited = c.edited
 	}
@@ -267,10 +270,10 @@ func (m *mender) learnConversation(r row.Row) {
 }
 
 func (m *mender) learnPlaces(r row.Row) {
-	id := ConversationID(r.Values[0].Int)
-	places, err := decodePlaces(id, threadBlock, []byte(r.Values[2].Str))
+	id := ConversationID(keyOf(r)[0])
+	places, err := decodePlaces(id, threadBlock, []byte(column(r, "places").Str))
 	for i := 0; i < len(places) && err == nil; i++ {
-		m.noteMessage(m.thread(id), uint64(r.Values[1].Int)*threadBlock+uint64(i)+1, places[i])
+		m.noteMessage(m.thread(id), keyOf(r)[1]*threadBlock+uint64(i)+1, places[i])
 	}
 }
 
@@ -296,12 +299,12 @@ func (m *mender) learnEvents(r row.Row) {
 	if err != nil {
 		return
 	}
-	uid := UID(r.Values[0].Int)
+	uid := UID(keyOf(r)[0])
 	if r.Table == feedTable {
 		if m.feeds[uid] == nil {
 			m.feeds[uid] = map[uint64]row.Row{}
 		}
-		m.feeds[uid][uint64(r.Values[1].Int)] = r
+		m.feeds[uid][keyOf(r)[1]] = r
 	}
 	for _, e := range events {
 		t := m.thread(e.Conversation)
@@ -373,11 +376,14 @@ func (m *mender) conversation(id ConversationID, t *salvagedConversation) {
 		m.accountOrPlaceholder(uid)
 	}
 	c := &conversation{id: id, members: [2]*account{m.s.byUID(t.members[0]), m.s.byUID(t.members[1])}, last: t.last}
-	if v := t.row; v != nil {
-		c.chain = Chain([]byte(v[4].Str))
+	if t.row != nil {
+		number := func(name string) uint64 { return uint64(column(*t.row, name).Int) }
+		c.chain = Chain([]byte(column(*t.row, "chain").Str))
 		c.authors = t.authors
 		c.edited = t.edited
-		c.sides = [2]side{{uint64(v[5].Int), uint64(v[7].Int)}, {uint64(v[6].Int), uint64(v[8].Int)}}
+		c.sides = [2]side{
+			{number("low_delivered"), number("low_deferred")}, {number("high_delivered"), number("high_deferred")},
+		}
 		for i, a := range c.members {
 			if a.ended != 0 || slices.Contains(m.brokenFeeds, a) {
 				c.sides[i].deferred = 0
@@ -407,7 +413,7 @@ func (c *conversation) names() [2]string { return [2]string{c.members[0].name, c
 // rebuildMessages rebuilds a conversation's messages and their log indexes.
 func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 	end := c.chain // known only if the row survived and is up to date
-	if t.row == nil || uint64(t.row[3].Int) != t.last {
+	if t.row == nil || uint64(column(*t.row, "last").Int) != t.last {
 		end = Chain{}
 	}
 	var before Message
@@ -531,15 +537,15 @@ func (m *mender) announceUndelivered() {
 	}
 }
 
-// withSalvagedMessage returns the rows whose message was salvaged. The given column contains the message's log index.
-func (m *mender) withSalvagedMessage(rows []row.Row, column int) []row.Row {
+// withSalvagedMessage returns the rows whose message was salvaged. Their table must have a message column.
+func (m *mender) withSalvagedMessage(rows []row.Row) []row.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		return m.salvagedMessage(uint64(r.Values[column].Int)) == nil
+		return m.salvagedMessage(uint64(column(r, "message").Int)) == nil
 	})
 }
 
-func (m *mender) keepRowsWithMessage(rows []row.Row, column int) {
-	m.keepAtTeams(m.withSalvagedMessage(rows, column))
+func (m *mender) keepRowsWithMessage(rows []row.Row) {
+	m.keepAtTeams(m.withSalvagedMessage(rows))
 }
 
 // keepAtTeams keeps the surviving rows of an on-disk table that was introduced at feature level Teams. Any such row

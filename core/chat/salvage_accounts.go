@@ -16,19 +16,19 @@ func (m *mender) accounts(rows []row.Row) {
 	l := loader{s: m.s}
 	for _, r := range slices.Backward(rows) { // if two accounts share a name, the later one keeps it
 		if l.account(r.Values) != nil {
-			v := slices.Clone(r.Values)
-			v[3] = row.I(0)
-			v[4] = row.I(0)
-			v[5] = row.S("")
-			v[6] = row.I(int64(m.remains.Applied))
-			_ = l.account(v) // loading a deleted account never fails
+			r.Values = slices.Clone(r.Values)
+			column(r, "epoch").Int = 0
+			column(r, "version").Int = 0
+			column(r, "hash").Str = ""
+			column(r, "ended").Int = int64(m.remains.Applied)
+			_ = l.account(r.Values) // loading a deleted account never fails
 		}
 	}
 	slices.SortFunc(m.s.accounts, byUID)
 	for _, id := range m.conversationIDs {
 		t := m.threads[id]
 		if t.row != nil {
-			t.members = []UID{UID(t.row[1].Int), UID(t.row[2].Int)}
+			t.members = []UID{UID(column(*t.row, "low").Int), UID(column(*t.row, "high").Int)}
 		}
 		slices.Sort(t.members)
 		if t.row == nil {
@@ -39,10 +39,10 @@ func (m *mender) accounts(rows []row.Row) {
 		}
 	}
 	for _, r := range m.rowsByTable[mailboxTable] {
-		m.accountOrPlaceholder(UID(r.Values[0].Int))
+		m.accountOrPlaceholder(UID(keyOf(r)[0]))
 	}
 	for _, r := range m.rowsByTable[deviceTable] {
-		m.accountOrPlaceholder(UID(r.Values[1].Int))
+		m.accountOrPlaceholder(UID(column(r, "account").Int))
 	}
 }
 
@@ -66,7 +66,7 @@ func (m *mender) mailboxes(rows []row.Row) {
 	has := map[UID]bool{}
 	for _, r := range rows {
 		if l.mailbox(r.Values) == nil {
-			has[UID(r.Values[0].Int)] = true
+			has[UID(keyOf(r)[0])] = true
 		}
 	}
 	m.leases = l.leases

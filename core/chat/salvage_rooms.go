@@ -23,13 +23,14 @@ func (m *mender) learnRoom(stored row.Row) {
 }
 
 func (m *mender) learnMembership(r row.Row) {
-	v := r.Values
-	t := m.thread(ConversationID(v[0].Int))
+	var stored storedMembership
+	readRow(r.Values, &stored)
+	t := m.thread(stored.room)
 	t.isRoom = true
-	t.members = append(t.members, UID(v[1].Int))
+	t.members = append(t.members, stored.account)
 	// If the member's join event is still held back, the deferred column names a message that may not exist yet, so
 	// subtract one.
-	m.noteMessage(t, uint64(max(v[2].Int, v[3].Int-v[4].Int)), 0)
+	m.noteMessage(t, uint64(max(int64(stored.joined), int64(stored.deferred-bit(stored.unannounced)))), 0)
 }
 
 // isRoom reports whether a conversation is known to be a room, or cannot be a valid direct conversation.

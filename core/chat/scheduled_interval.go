@@ -17,10 +17,10 @@ type storedInterval struct {
 }
 
 func (v *storedInterval) columns(c *columnVisitor) {
-	numberColumn(c, "account", &v.account)
-	numberColumn(c, "id", &v.id)
-	numberColumn(c, "interval", &v.interval)
-	numberColumn(c, "phase", &v.phase)
+	c.number("account", &v.account)
+	c.number("id", &v.id)
+	c.number("interval", &v.interval)
+	c.number("phase", &v.phase)
 }
 
 var intervalTable = &row.Table{Name: "scheduled_interval", Key: 2, Hot: true, Later: true,

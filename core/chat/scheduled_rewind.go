@@ -110,10 +110,10 @@ type storedClockJump struct {
 }
 
 func (v *storedClockJump) columns(c *columnVisitor) {
-	numberColumn(c, "account", &v.account)
-	numberColumn(c, "id", &v.id)
-	numberColumn(c, "earlier", &v.before)
-	numberColumn(c, "latest", &v.latest)
+	c.number("account", &v.account)
+	c.number("id", &v.id)
+	c.number("earlier", &v.before)
+	c.number("latest", &v.latest)
 }
 
 var clockJumpTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedClockJump))}

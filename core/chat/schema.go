@@ -12,6 +12,9 @@ var settingTable = &row.Table{
 	Key:     1, Hot: true,
 }
 
+func settingName(r row.Row) string { return r.Values[0].Str }
+func settingValue(r row.Row) int64 { return r.Values[1].Int }
+
 var settingState = &table{
 	Table: settingTable, rows: (*State).settingRows, check: (*State).checkInvites,
 	salvage: (*mender).settings,

@@ -37,12 +37,11 @@ func AudienceRanges(ids []ConversationID) (ranges []row.Range) {
 
 // AudienceOf decodes a row of AudienceRanges.
 func AudienceOf(r row.Row) (ConversationID, Audience) {
-	v := r.Values
 	if r.Table == roomTable {
-		stored := roomOf(v)
+		stored := roomOf(r.Values)
 		return stored.thread.id, Audience{Public: !stored.private}
 	}
-	return ConversationID(v[0].Int), Audience{Pair: [2]UID{UID(v[1].Int), UID(v[2].Int)}}
+	return ConversationID(keyOf(r)[0]), Audience{Pair: [2]UID{UID(column(r, "low").Int), UID(column(r, "high").Int)}}
 }
 
 // PrivateRooms returns the ranges of private rooms that an account may read. It includes the account's imported direct

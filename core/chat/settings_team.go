@@ -184,7 +184,7 @@ func parsePeriod(text string) (seconds int64, err error) {
 
 // teamSettingTable has a row for each team setting whose value is not 0.
 var teamSettingTable = &row.Table{Name: "team_setting", Key: 1, Hot: true, Later: true,
-	Columns: numberColumns("id", "value")}
+	Columns: columnsOf(new(numericSetting))}
 
 var teamSettingState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
@@ -196,7 +196,7 @@ var teamSettingState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		value := s.settings.teamList()[key[0]].value()
-		return numberRow(teamSettingTable, key[0], uint64(value)), value != 0
+		return rowOf(teamSettingTable, &numericSetting{int64(key[0]), value}), value != 0
 	},
 	loadRow: func(s *State, v []row.Value) error { return s.settings.loadTeamSetting(v) },
 	restore: restoresSettings,
@@ -205,16 +205,18 @@ var teamSettingState = &table{
 func teamRows(settings Settings) (rows []row.Row) {
 	for id, f := range settings.teamList() {
 		if f.value() != 0 {
-			rows = append(rows, numberRow(teamSettingTable, uint64(id), uint64(f.value())))
+			rows = append(rows, rowOf(teamSettingTable, &numericSetting{int64(id), f.value()}))
 		}
 	}
 	return rows
 }
 
 func (s *Settings) loadTeamSetting(v []row.Value) error {
+	var stored numericSetting
+	readRow(v, &stored)
 	list := s.teamList()
-	id := v[0].Int
-	value := v[1].Int
+	id := stored.id
+	value := stored.value
 	if id < 0 || id >= int64(len(list)) || value == 0 || list[id].bound(value) != nil {
 		return fmt.Errorf("there is no setting %d that can be %d", id, value)
 	}

@@ -91,7 +91,15 @@ func (t *textSetting) describe(s *State) Setting {
 	return Setting{t.name, cmp.Or(*t.value(s), t.unset), allowed, t.meaning}
 }
 
-var textColumns = append(numberColumns("id"), row.Column{Name: "text", Kind: row.Text})
+// storedTextSetting is the only row of a textSetting's table.
+type storedTextSetting struct{ text string }
+
+func (v *storedTextSetting) columns(c *columnVisitor) {
+	c.zero("id")
+	c.text("text", &v.text)
+}
+
+var textColumns = columnsOf(new(storedTextSetting))
 
 func (t *textSetting) state() *table {
 	return &table{
@@ -102,13 +110,15 @@ func (t *textSetting) state() *table {
 }
 
 func (t *textSetting) row(s *State, _ rowKey) (row.Row, bool) {
-	return row.Row{Table: t.table, Values: []row.Value{row.I(0), row.S(*t.value(s))}}, *t.value(s) != ""
+	return rowOf(t.table, &storedTextSetting{*t.value(s)}), *t.value(s) != ""
 }
 
 func (t *textSetting) load(s *State, v []row.Value) error {
-	err := t.check(v[1].Str)
+	var stored storedTextSetting
+	readRow(v, &stored)
+	err := t.check(stored.text)
 	if err == nil {
-		*t.value(s) = strings.Clone(v[1].Str)
+		*t.value(s) = stored.text
 	}
 	return err
 }

@@ -16,7 +16,7 @@ func (s *Settings) Take(r row.Row) {
 		return
 	}
 	list := append(s.list(), setting{name: inviteOnlyName, flag: &s.InviteOnly})
-	if i := slices.IndexFunc(list, func(f setting) bool { return f.name == r.Values[0].Str }); i >= 0 {
-		list[i].set(r.Values[1].Int)
+	if i := slices.IndexFunc(list, func(f setting) bool { return f.name == settingName(r) }); i >= 0 {
+		list[i].set(settingValue(r))
 	}
 }

@@ -272,9 +272,9 @@ type storedSubscription struct {
 }
 
 func (sub *storedSubscription) columns(c *columnVisitor) {
-	numberColumn(c, "account", &sub.account)
-	numberColumn(c, "entry", &sub.ID)
-	numberColumn(c, "through", &sub.Through)
+	c.number("account", &sub.account)
+	c.number("entry", &sub.ID)
+	c.number("through", &sub.Through)
 	c.array("device", sub.Device[:])
 	c.blob("endpoint", &sub.Endpoint)
 	c.blob("public_key", &sub.PublicKey)

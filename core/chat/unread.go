@@ -218,8 +218,23 @@ func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) b
 // is not 0, the own column starts with a 0, which is never a valid delta, followed by that count.
 var readMarkTable = &row.Table{
 	Name: "read_mark", Key: 2, Hot: true, Later: true,
-	Columns: append(numberColumns("account", "conversation", "read"),
-		row.Column{Name: "own", Kind: row.Blob}, row.Column{Name: "mentions", Kind: row.Blob}),
+	Columns: columnsOf(new(storedReadMark)),
+}
+
+// storedReadMark is a row of readMarkTable.
+type storedReadMark struct {
+	account       UID
+	conversation  ConversationID
+	read          uint64
+	own, mentions string
+}
+
+func (v *storedReadMark) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("conversation", &v.conversation)
+	c.number("read", &v.read)
+	c.blob("own", &v.own)
+	c.blob("mentions", &v.mentions)
 }
 
 var readMarkState = &table{
@@ -265,31 +280,31 @@ func (s *State) markAt(key rowKey) (row.Row, bool) {
 func (m *membership) hasMarkRow() bool { return m.readMark != readMark{read: m.joined} }
 
 func markRow(a *account, id ConversationID, m readMark) row.Row {
-	r := numberRow(readMarkTable, uint64(a.uid), uint64(id), m.read)
-	r.Values[3].Str = string(m.own)
-	r.Values[4].Str = string(m.mentions)
+	own := string(m.own)
 	if m.olderOwnCount > 0 {
-		r.Values[3].Str = string(codec.AppendNumber([]byte{0}, m.olderOwnCount)) + string(m.own)
+		own = string(codec.AppendNumber([]byte{0}, m.olderOwnCount)) + own
 	}
-	return r
+	return rowOf(readMarkTable, &storedReadMark{a.uid, id, m.read, own, string(m.mentions)})
 }
 
 func (s *State) loadMark(v []row.Value) error {
-	a := s.byUID(UID(v[0].Int))
-	id := ConversationID(v[1].Int)
+	var stored storedReadMark
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	id := stored.conversation
 	if a == nil {
-		return fmt.Errorf("no account %d", v[0].Int)
+		return fmt.Errorf("no account %d", stored.account)
 	}
 	in, code := s.memberView(a, Where{ID: id})
 	if code != OK {
 		return fmt.Errorf("account %d is no member of conversation %d", a.uid, id)
 	}
-	m := readMark{read: uint64(v[2].Int), own: numberSet(v[3].Str), mentions: numberSet(v[4].Str)}
+	m := readMark{read: stored.read, own: numberSet(stored.own), mentions: numberSet(stored.mentions)}
 	t := in.thread
-	if rest, counts := strings.CutPrefix(v[3].Str, "\x00"); counts {
+	if rest, counts := strings.CutPrefix(stored.own, "\x00"); counts {
 		r := codec.Reader{Rest: []byte(rest)}
 		if m.olderOwnCount = r.Number(); m.olderOwnCount == 0 {
-			return fmt.Errorf("kept numbers %x begin with no count", v[3].Str)
+			return fmt.Errorf("kept numbers %x begin with no count", stored.own)
 		}
 		m.own = numberSet(r.Rest)
 	}

@@ -195,15 +195,15 @@ func (v userGroupViewer) visibleMembers(uids []uint64) (list []UserGroupMember) 
 }
 
 func (g *userGroup) columns(c *columnVisitor) {
-	numberColumn(c, "id", &g.id)
+	c.number("id", &g.id)
 	c.text("name", &g.name)
 	c.text("description", &g.description)
 	c.blob("members", (*string)(&g.members))
 	c.blob("managers", (*string)(&g.managers))
 	c.flag("members_manage", &g.membersManage)
-	numberColumn(c, "changed", &g.changed)
-	numberColumn(c, "created", &g.created)
-	numberColumn(c, "updated", &g.updated)
+	c.number("changed", &g.changed)
+	c.number("created", &g.created)
+	c.number("updated", &g.updated)
 }
 
 var userGroupTable = &row.Table{Name: "user_group", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(userGroup))}
@@ -232,8 +232,8 @@ func loadUserGroup(s *State, values []row.Value) error {
 	readRow(values, &g)
 	g.key = fold(g.name)
 	g = g.filtered(func(uid UID) bool { return s.byUID(uid).isLiving() })
-	if values[0].Int < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
-		return fmt.Errorf("user group %d cannot have the name %q, or its description", values[0].Int, g.name)
+	if int64(g.id) < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
+		return fmt.Errorf("user group %d cannot have the name %q, or its description", g.id, g.name)
 	}
 	s.userGroups = insert(s.userGroups, &g, g.key, compareUserGroup)
 	return nil

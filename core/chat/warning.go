@@ -193,8 +193,13 @@ func (s *State) dismissFromWarningRooms(x execution) {
 
 var warningTable = &row.Table{
 	Name: "warning", Key: 1, Hot: true, Later: true,
-	Columns: append(numberColumns("told"), row.Column{Name: "topic", Kind: row.Text},
-		row.Column{Name: "text", Kind: row.Text}),
+	Columns: columnsOf(new(warning)),
+}
+
+func (w *warning) columns(c *columnVisitor) {
+	c.number("told", &w.index)
+	c.text("topic", &w.topic)
+	c.text("text", &w.text)
 }
 
 var warningState = &table{
@@ -219,12 +224,11 @@ var warningState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (w warning) row() row.Row {
-	return row.Row{Table: warningTable, Values: []row.Value{row.I(int64(w.index)), row.S(w.topic), row.S(w.text)}}
-}
+func (w warning) row() row.Row { return rowOf(warningTable, &w) }
 
 func (s *State) loadWarning(v []row.Value) error {
-	w := warning{uint64(v[0].Int), strings.Clone(v[1].Str), strings.Clone(v[2].Str)}
+	var w warning
+	readRow(v, &w)
 	if s.refuseWarning(w) != OK || s.findWarning(w.topic) >= 0 {
 		return fmt.Errorf("the warning of entry %d has a bad text or another's topic, or is one too many", w.index)
 	}

@@ -60,8 +60,8 @@ func (cs credentials) watchEarlier(p *program) {
 }
 
 func (v *watchedBot) columns(c *columnVisitor) {
-	numberColumn(c, "bot", &v.bot)
-	numberColumn(c, "knower", &v.knower)
+	c.number("bot", &v.bot)
+	c.number("knower", &v.knower)
 }
 
 func (v watchedBot) key() rowKey  { return rowKey{uint64(v.bot), uint64(v.knower)} }

@@ -285,10 +285,10 @@ type storedWebPush struct {
 }
 
 func (w *storedWebPush) columns(c *columnVisitor) {
-	numberColumn(c, "id", &w.id)
-	numberColumn(c, "epoch", &w.Epoch)
+	c.number("id", &w.id)
+	c.number("epoch", &w.Epoch)
 	c.flag("turned_off", &w.Off)
-	numberColumn(c, "delay_sec", &w.delaySec)
+	c.number("delay_sec", &w.delaySec)
 	c.blob("hosts", &w.hosts)
 	c.blob("private_key", &w.Key.Private)
 	c.blob("public_key", &w.Key.Public)
