@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -164,7 +165,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 
 // newAccount makes a living account. Its name must be free.
 func (s *State) newAccount(at Stamp, name, credential string) *account {
-	key := fold(name)
+	key := chars.Fold(name)
 	a := &account{uid: UID(at.Index), name: name, key: key, recreated: s.deleted[key], epoch: 1, version: at.Index, hash: credential}
 	s.addAccount(a)
 	s.touch(a)

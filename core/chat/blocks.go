@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -95,7 +96,7 @@ func (b Button) check() error {
 		}
 	}
 	switch {
-	case b.Label == "" || strings.ContainsFunc(b.Label, isControl):
+	case b.Label == "" || strings.ContainsFunc(b.Label, chars.IsControl):
 		return errors.New("the label must be one line of text")
 	case b.URL != "" && !strings.HasPrefix(b.URL, "https://") && !strings.HasPrefix(b.URL, "http://"):
 		return errors.New("the URL must start with https:// or http://")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -66,7 +67,7 @@ func (c SetBucket) audit(*Outcome) string {
 }
 
 func (b *Bucket) wellFormed() bool {
-	return b.Folder != "" && len(b.URL)+len(b.Folder) <= maxBucketURL && validLine(b.URL) && validLine(b.Folder)
+	return b.Folder != "" && len(b.URL)+len(b.Folder) <= maxBucketURL && chars.ValidLine(b.URL) && chars.ValidLine(b.Folder)
 }
 
 // Bucket returns the most recently set bucket.

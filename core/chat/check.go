@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"parley/core/chat/internal/chars"
 )
 
 // Check looks at the whole state and says the first thing that is wrong with it. Each condition is
@@ -84,7 +86,7 @@ func (s *State) checkNames() error {
 
 func (s *State) checkAccount(a *account) error {
 	switch {
-	case !validName(a.name) || fold(a.name) != a.key:
+	case !validName(a.name) || chars.Fold(a.name) != a.key:
 		return fmt.Errorf("bad name, key %q", a.key)
 	case a.ended != 0:
 		return a.checkEnded()

@@ -3,6 +3,8 @@ package chat
 import (
 	"strings"
 	"testing"
+
+	"parley/core/chat/internal/chars"
 )
 
 // A signed-up account has a uid, which is the index of its entry, and its device is open at once.
@@ -43,7 +45,7 @@ func TestNames(t *testing.T) {
 	} {
 		equal(t, name, validName(name), want)
 	}
-	equal(t, "key", fold("aZ@[`{ÄÉ"), "az@[`{ÄÉ")
+	equal(t, "key", chars.Fold("aZ@[`{ÄÉ"), "az@[`{ÄÉ")
 }
 
 // Login gives uid, epoch, cursor and what is queued; under exclusive it raises the epoch.

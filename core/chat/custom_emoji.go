@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -57,7 +58,7 @@ func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
 func ValidEmojiName(name string) bool {
 	isForeign := func(r rune) bool {
 		if r >= utf8.RuneSelf {
-			return !isVisibleRune(r)
+			return !chars.IsVisible(r)
 		}
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789_-+'", r)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -45,7 +46,7 @@ func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, 
 // deviceOwner resolves the account whose devices the caller wants to list or sign out, and checks permission. caller is
 // nil for an operator.
 func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
-	a := s.names[fold(name)]
+	a := s.names[chars.Fold(name)]
 	switch {
 	case caller != nil && (name == "" || a == caller.owner):
 		return caller.owner, OK

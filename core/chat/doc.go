@@ -28,6 +28,9 @@
 // call each other, which is why they form a single package. Every feature may use the framework, storage, settings and
 // reads. Other dependencies are listed below.
 //
+// Code that needs nothing of State is in the packages under internal: chars (character rules), textscan (mentions, code
+// and links), keyword (the keyword index) and codec (the binary encoding).
+//
 // The framework applies entries and defines how commands are described and encoded. It accesses commands only through
 // the list in command.go.
 //
@@ -53,7 +56,7 @@
 // Accounts cover names, devices, leases, profiles and blocking. They may use feeds, and they use rooms for #general and
 // to determine what a guest can see. Deleting an account reaches all other features through their tables.
 //
-//	account.go name.go namesake.go characters.go login.go lease.go devices.go reset.go profile.go guest.go blocking.go
+//	account.go name.go namesake.go login.go lease.go devices.go reset.go profile.go guest.go blocking.go
 //	preferences.go sidebar.go delete.go name_reuse.go profile_zone.go
 //
 // Authentication covers credentials other than passwords, SSO, 2FA and session expiry. It may use accounts, invites and
@@ -68,7 +71,7 @@
 // and reports.
 //
 //	admin.go admin_rooms.go admin_rows.go invite.go audit_log.go warning.go warning_watch.go offboard_preview.go
-//	offboard.go invite_shared.go invite_rooms.go invite_arrival.go stored_text.go quote.go role_signals.go
+//	offboard.go invite_shared.go invite_rooms.go invite_arrival.go stored_text.go role_signals.go
 //
 // Revocation stops the credentials that someone knows once their access has ended. It may use accounts,
 // authentication, administration, bots, email and scheduling, and the commands that end access call it.
@@ -80,7 +83,7 @@
 // they keep activities, files, notifications and erasure up to date.
 //
 //	send.go edit.go thread.go feed.go block.go unread.go unread_own_count.go mention.go mention_list.go
-//	mention_shared.go mention_escape.go mention_recipients.go key_copy.go keyword.go keyword_text.go
+//	mention_shared.go mention_escape.go mention_recipients.go key_copy.go keyword.go
 //
 // User groups are named sets of accounts that can be mentioned together. They may use accounts and rooms.
 //

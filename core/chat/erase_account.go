@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -33,7 +34,7 @@ func (c EraseUser) fields(v *codec.Visitor) Command {
 func (c EraseUser) apply(s *State, x execution) {
 	a := s.byUID(c.UID)
 	switch {
-	case a == nil || a.key != fold(c.Name):
+	case a == nil || a.key != chars.Fold(c.Name):
 		x.out.Result.Code = NoSuchUser
 		return
 	case a.uid == x.by():

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat/internal/chars"
 )
 
 // An attachment consists of a row in this package and content on the servers' disks or in a bucket. Apply never sees
@@ -111,7 +113,7 @@ func SanitizeFileName(raw string) string {
 		switch {
 		case r == '\t' || r == '\n' || r == '\r':
 			return ' '
-		case hiddenRunes.has(r):
+		case chars.IsHidden(r):
 			return -1
 		}
 		return r

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -236,7 +237,7 @@ func FuzzFileName(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, raw string) {
 		name := SanitizeFileName(raw)
-		isShortLine := len(name) <= maxFileName && utf8.ValidString(name) && !strings.ContainsFunc(name, hiddenRunes.has)
+		isShortLine := len(name) <= maxFileName && utf8.ValidString(name) && !strings.ContainsFunc(name, chars.IsHidden)
 		if SanitizeFileName(name) != name || !isShortLine || strings.ContainsAny(name, `/\`) {
 			t.Fatalf("%q becomes %q, and then %q", raw, name, SanitizeFileName(name))
 		}

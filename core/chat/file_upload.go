@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -103,7 +104,7 @@ func fileExpiryTime(at Stamp, lifeNs int64) int64 {
 
 func (f *File) wellFormed() bool {
 	validSize := f.Size > 0 && f.Size <= maxFileSize
-	validType := len(f.Type) <= maxFileType && printableASCII(f.Type)
+	validType := len(f.Type) <= maxFileType && chars.PrintableASCII(f.Type)
 	return validSize && validType && f.Name == SanitizeFileName(f.Name)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -129,7 +130,7 @@ func (c BeginImport) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchUser
 	default:
 		name := strings.Clone(c.Name)
-		r := &room{thread: conversation{id: ConversationID(x.at.Index)}, name: name, key: fold(name),
+		r := &room{thread: conversation{id: ConversationID(x.at.Index)}, name: name, key: chars.Fold(name),
 			private: c.Private || direct, archived: true}
 		s.addRoom(r)
 		s.touchRoom(r)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -81,7 +82,7 @@ func (c ImportAccount) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("gave %s the history of %s in an import", out.Name, quote(c.Source))
+	return fmt.Sprintf("gave %s the history of %s in an import", out.Name, chars.Quote(c.Source))
 }
 
 func (s *State) refuseImportedAccount(at Stamp, c ImportAccount, p profile) Result {

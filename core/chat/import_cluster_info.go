@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // ImportSite describes a cluster to an importer, which uses it to plan an import.
@@ -237,8 +239,8 @@ func ValidRoomName(name string) bool { return validRoomName(name, NewestLevel) }
 // characters.
 func SanitizeLine(text string, most int) string {
 	runes := []rune(strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " "))
-	runes = slices.DeleteFunc(runes, hiddenRunes.has)
-	line := strings.TrimLeftFunc(string(runes), func(r rune) bool { return !isVisibleRune(r) })
+	runes = slices.DeleteFunc(runes, chars.IsHidden)
+	line := strings.TrimLeftFunc(string(runes), func(r rune) bool { return !chars.IsVisible(r) })
 	if runes = []rune(line); len(runes) > most {
 		line = string(runes[:most])
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -150,7 +151,7 @@ func (s *State) checkImportLimits(members []*account) Result {
 
 func (s *State) publishImportedRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
 	r.name = name
-	r.key = fold(name)
+	r.key = chars.Fold(name)
 	r.archived = archived
 	r.sharesHistory = r.private
 	if !archived {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -73,8 +74,8 @@ const (
 func ValidImportedEmoji(emoji string) bool {
 	name := strings.TrimSuffix(strings.TrimPrefix(emoji, ":"), ":")
 	betweenColons := name != "" && len(name) == len(emoji)-2
-	custom := betweenColons && len(emoji) <= maxReactionBytes && validLine(name) &&
-		!strings.ContainsFunc(name, func(r rune) bool { return !isVisibleRune(r) || r == ':' })
+	custom := betweenColons && len(emoji) <= maxReactionBytes && chars.ValidLine(name) &&
+		!strings.ContainsFunc(name, func(r rune) bool { return !chars.IsVisible(r) || r == ':' })
 	return custom || validEmoji(emoji)
 }
 

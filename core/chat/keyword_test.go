@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"unicode"
 
 	"parley/core/row"
 )
@@ -33,15 +32,6 @@ func TestKeywordMatching(t *testing.T) {
 		for text := range strings.SplitSeq(c.misses, "|") {
 			w.send("ada", General, text)
 			equal(t, text, w.told(), "untold")
-		}
-	}
-}
-
-// The fixed case table agrees with Unicode wherever it changes a letter.
-func TestFoldKeyword(t *testing.T) {
-	for r := range rune(0x2000) {
-		if folded := foldKeyword(string(r)); folded != string(r) {
-			equal(t, string(r), folded, string(unicode.ToLower(unicode.ToUpper(r))))
 		}
 	}
 }
@@ -99,7 +89,7 @@ func TestSetKeywords(t *testing.T) {
 	w.send("ada", General, "on call")
 	msg := *w.out.Message
 	w.must(dev("bob"), keywordsAre(""))
-	equal(t, "index", len(w.s.keywords.index), 0)
+	equal(t, "the index is empty", w.s.keywords.index.IsEmpty(), true)
 	equal(t, "read for bob", w.reload().MayMentionReader(w.uid("bob"), &msg), true)
 	equal(t, "read for eve", w.s.MayMentionReader(w.uid("eve"), &msg), false)
 }
@@ -109,9 +99,9 @@ func TestKeywordsFollowTheirAccount(t *testing.T) {
 	w := withNewestLevel(t)
 	w.must(dev("bob"), keywordsAre("deploy"))
 	salvaged, _ := w.salvage(keywordTable, func(row.Row) bool { return false })
-	equal(t, "salvaged", len(salvaged.keywords.accountsIn("deploy")), 1)
+	equal(t, "salvaged", len(salvaged.keywords.index.AccountsIn("deploy")), 1)
 	w.must(dev("bob"), DeleteAccount{})
-	equal(t, "index", len(w.s.keywords.index)+len(w.s.keywords.indexed), 0)
+	equal(t, "the index is empty", w.s.keywords.index.IsEmpty(), true)
 }
 
 // Any valid keyword is found between spaces, and removing it leaves nothing behind.
@@ -125,12 +115,12 @@ func FuzzKeywords(f *testing.F) {
 		s := New(Settings{})
 		s.keywords.set(s, 1, list)
 		for _, word := range SplitKeywords(list) {
-			if !strings.Contains(foldKeyword(word), "://") {
-				equal(t, word, len(s.keywords.accountsIn(body+" "+word+" ")), 1)
+			if !strings.Contains(word, "://") {
+				equal(t, word, len(s.keywords.index.AccountsIn(body+" "+word+" ")), 1)
 			}
 		}
 		s.keywords.set(s, 1, "")
-		equal(t, "index", len(s.keywords.index), 0)
+		equal(t, "the index is empty", s.keywords.index.IsEmpty(), true)
 	})
 }
 

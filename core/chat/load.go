@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -111,7 +112,7 @@ func (l *loader) accounts(rows []row.Row) error {
 func (l *loader) account(v []row.Value) error {
 	name := strings.Clone(v[1].Str) // among the rows' other texts it would keep their memory from the system
 	a := &account{
-		uid: UID(v[0].Int), name: name, key: fold(name), recreated: v[2].Int,
+		uid: UID(v[0].Int), name: name, key: chars.Fold(name), recreated: v[2].Int,
 		epoch: uint64(v[3].Int), version: uint64(v[4].Int), hash: v[5].Str,
 		ended: uint64(v[6].Int),
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -32,7 +33,7 @@ func (c Login) fields(v *codec.Visitor) Command {
 }
 
 func (c Login) apply(s *State, x execution) {
-	a := s.names[fold(c.Name)]
+	a := s.names[chars.Fold(c.Name)]
 	if x.out.Result = s.refuseLogin(x, a, c); x.out.Result.Code == OK {
 		s.enter(x, a, c.Label)
 		recordFirstSocket(s, x.at, a, c.Label)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -74,7 +75,7 @@ func (r MailRelay) intervalNs() int64 { return 4 * r.delayNs() }
 // Check returns an error if the cluster would reject the configuration.
 func (r MailRelay) Check() error {
 	isWord := func(text string) bool {
-		return text != "" && len(text) <= maxMailURL && validLine(text) && !strings.Contains(text, " ")
+		return text != "" && len(text) <= maxMailURL && chars.ValidLine(text) && !strings.Contains(text, " ")
 	}
 	isWeb := strings.HasPrefix(r.PublicURL, "https://") || strings.HasPrefix(r.PublicURL, "http://")
 	switch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -43,10 +44,10 @@ func (m Mail) Email(uid UID) Email {
 // OwnerOf returns the name of the account that signs in with a confirmed address, or "" if there is none. An address
 // that several accounts share identifies one only if all the others are suspended.
 func (m Mail) OwnerOf(address string) string {
-	address = fold(address)
+	address = chars.Fold(address)
 	var active, suspended []string
 	for _, e := range m.s.mail.accounts {
-		if address == "" || len(e.Address) != len(address) || fold(e.Address) != address {
+		if address == "" || len(e.Address) != len(address) || chars.Fold(e.Address) != address {
 			continue
 		}
 		if a := m.s.byUID(e.account); a.suspended {

@@ -1,6 +1,9 @@
 package chat
 
-import "parley/core/chat/internal/codec"
+import (
+	"parley/core/chat/internal/chars"
+	"parley/core/chat/internal/codec"
+)
 
 // MailLink identifies the secret code in an emailed link without revealing it. Servers derive the code from Seed, the
 // recipient and the cluster secret, so any leader can send the email, but a reader of the log or a backup cannot use
@@ -118,9 +121,9 @@ const maxResetRequests = 5
 // log.
 func (m Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
 	uid, _ := m.s.Lookup(nameOrAddress)
-	address := fold(nameOrAddress)
+	address := chars.Fold(nameOrAddress)
 	for _, e := range m.s.mail.accounts {
-		matches := e.account == uid || fold(e.Address) == address
+		matches := e.account == uid || chars.Fold(e.Address) == address
 		if matches && m.mayReset(e) && len(list) < maxResetRequests {
 			list = append(list, RequestReset{Account: e.account, Address: e.Address})
 		}
@@ -166,7 +169,7 @@ func (c MailInvite) fields(v *codec.Visitor) Command {
 func (c MailInvite) apply(s *State, x execution) {
 	result := &x.out.Result
 	result.Code = s.Mail().refuseLetter(c.Address, c.Link)
-	a := s.names[fold(c.Name)]
+	a := s.names[chars.Fold(c.Name)]
 	switch {
 	case result.Code != OK:
 	case a != nil && !s.isUnclaimed(a), c.Name != "" && c.Rooms != "":

@@ -3,6 +3,8 @@ package chat
 import (
 	"fmt"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // BadEmail means that the email address is invalid.
@@ -43,7 +45,7 @@ func emailProblem(address string) string {
 // isDotSeparated reports whether an ASCII string consists of words separated by single dots. The words may contain only
 // letters, digits and the given symbols.
 func isDotSeparated(text, symbols string) bool {
-	isInvalid := func(r rune) bool { return !alphanumeric(byte(r)) && !strings.ContainsRune(symbols, r) }
+	isInvalid := func(r rune) bool { return !chars.IsAlphanumeric(byte(r)) && !strings.ContainsRune(symbols, r) }
 	for word := range strings.SplitSeq(text, ".") {
 		if word == "" || strings.ContainsFunc(word, isInvalid) {
 			return false

@@ -4,7 +4,12 @@ package chat
 // where it would mention someone, so that a command such as "npm install @acme/widgets" can still be copied. Servers do
 // this before the text enters the log.
 
-import "strings"
+import (
+	"strings"
+
+	"parley/core/chat/internal/chars"
+	"parley/core/chat/internal/textscan"
+)
 
 // EscapeMentions keeps text that is meant literally from mentioning anyone, and truncates it to "most" bytes like TruncateText.
 // literals holds the ascending offsets of the @ signs to check. Each is replaced with a full-width ＠ if mentions
@@ -30,11 +35,11 @@ func escapeMentionsOnce(text string, literals []int, mentions func(string) bool)
 			break
 		}
 		for at < literal {
-			at += max(mentionLength(text, at), codeOrLinkLength(text, at, NewestLevel), 1)
+			at += max(textscan.MentionLength(text, at), textscan.CodeOrLinkLength(text, at, mentionSyntax(NewestLevel)), 1)
 		}
 		reaches := false
 		if at == literal {
-			for name := range mentionedNames(text[at:at+mentionLength(text, at)], NewestLevel) {
+			for name := range mentionedNames(text[at:at+textscan.MentionLength(text, at)], NewestLevel) {
 				reaches = reaches || mentions(name)
 			}
 		}
@@ -47,18 +52,6 @@ func escapeMentionsOnce(text string, literals []int, mentions func(string) bool)
 		}
 	}
 	return out.String() + text[done:], kept
-}
-
-// mentionLength returns the length of the @ and the name that begin at text[at], or 0.
-func mentionLength(text string, at int) int {
-	if text[at] != '@' || (at > 0 && alphanumeric(text[at-1])) {
-		return 0
-	}
-	end := at + 1
-	for end < len(text) && (alphanumeric(text[end]) || oneOf(text[end], ".-_")) {
-		end++
-	}
-	return end - at
 }
 
 // Mentionable returns a predicate that reports whether @name would notify anyone, in a message that the bot or webhook
@@ -76,7 +69,7 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 		}
 	} else { // a direct conversation or a new group DM
 		for name := range strings.SplitSeq(to, ",") {
-			keys[fold(name)] = true
+			keys[chars.Fold(name)] = true
 		}
 	}
 	for _, g := range s.userGroups {
@@ -84,6 +77,6 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 	}
 	hasMembers := r != nil || IsGroup(to)
 	return func(name string) bool {
-		return keys[fold(name)] || (hasMembers && MentionScopeOf("@"+name) != ScopeNamed)
+		return keys[chars.Fold(name)] || (hasMembers && MentionScopeOf("@"+name) != ScopeNamed)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -29,7 +30,7 @@ func reachOf(body string, level uint8) (reach MentionScope) {
 		return ScopeNamed
 	}
 	for name := range mentionedNames(body, level) {
-		switch fold(name) {
+		switch chars.Fold(name) {
 		case "here":
 			reach = ScopeOnline
 		case "channel", "everyone":

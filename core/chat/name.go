@@ -3,6 +3,8 @@ package chat
 import (
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // maxName is how long a name may be, in bytes.
@@ -12,45 +14,23 @@ const maxName = 32
 // digits, '.', '_', '-'. That shuts out look-alikes, control characters, and the day on which two
 // binaries with different Unicode tables disagree.
 func validName(name string) bool {
-	if len(name) == 0 || len(name) > maxName || !alphanumeric(name[0]) {
+	if len(name) == 0 || len(name) > maxName || !chars.IsAlphanumeric(name[0]) {
 		return false
 	}
 	for i := range len(name) {
-		if c := name[i]; !alphanumeric(c) && c != '.' && c != '_' && c != '-' {
+		if c := name[i]; !chars.IsAlphanumeric(c) && c != '.' && c != '_' && c != '-' {
 			return false
 		}
 	}
 	return !reservedName(name)
 }
 
-func reservedName(name string) bool { return fold(name) == "parley" || fold(name) == "system" }
-
-func alphanumeric(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+func reservedName(name string) bool {
+	return chars.Fold(name) == "parley" || chars.Fold(name) == "system"
 }
 
 // Key is what a name is unique by: two spellings of one name have the same.
-func Key(name string) string { return fold(name) }
-
-// fold gives the key of a name: A–Z become a–z, every other byte stays.
-func fold(name string) string {
-	i := 0
-	for i < len(name) && !upper(name[i]) {
-		i++
-	}
-	if i == len(name) {
-		return name
-	}
-	b := []byte(name)
-	for ; i < len(b); i++ {
-		if upper(b[i]) {
-			b[i] += 'a' - 'A'
-		}
-	}
-	return string(b)
-}
-
-func upper(c byte) bool { return 'A' <= c && c <= 'Z' }
+func Key(name string) string { return chars.Fold(name) }
 
 func (s *State) removeKey(key string) {
 	if i, found := slices.BinarySearchFunc(s.byKey, key, compareKey); found {
@@ -60,7 +40,7 @@ func (s *State) removeKey(key string) {
 
 // Lookup finds the account now called name.
 func (s *State) Lookup(name string) (UID, bool) {
-	if a := s.names[fold(name)]; a != nil {
+	if a := s.names[chars.Fold(name)]; a != nil {
 		return a.uid, true
 	}
 	return 0, false
@@ -83,7 +63,7 @@ func (s *State) List(prefix, after string, limit int) (names []string, more bool
 // ListFor is List with only the accounts that the viewer sees. No account has the uid 0, which sees all.
 func (s *State) ListFor(viewer UID, prefix, after string, limit int) (names []string, more bool) {
 	by := s.byUID(viewer)
-	prefix, after = fold(prefix), fold(after)
+	prefix, after = chars.Fold(prefix), chars.Fold(after)
 	if limit <= 0 || limit > s.settings.PageAccounts {
 		limit = s.settings.PageAccounts
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -33,7 +34,7 @@ const (
 
 func (c Choice) wellFormed() bool {
 	return c.Key != "" && len(c.Key) <= maxChoiceKey && len(c.Value) <= maxChoiceValue &&
-		printableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
+		chars.PrintableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
 }
 
 // storedChoice is a preference with the log index of the entry that added its key. It is immutable.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -121,7 +122,7 @@ func (p profile) refusal() Result {
 		switch label := fmt.Sprintf("%s=%d", name, most); {
 		case utf8.RuneCountInString(text) > most:
 			return Result{Code: TooLarge, Label: label}
-		case !validLine(text):
+		case !chars.ValidLine(text):
 			return Result{Code: BadText, Label: label}
 		}
 		return Result{}
@@ -201,7 +202,7 @@ func (s *State) directoryEntry(a *account) Person {
 // People returns a page of the accounts that the viewer may see, sorted by name.
 func (s *State) People(viewer UID, after string, limit int) (list []Person, more bool) {
 	a := s.byUID(viewer)
-	for _, other := range sortedAfter(s.byKey, fold(after), compareKey) {
+	for _, other := range sortedAfter(s.byKey, chars.Fold(after), compareKey) {
 		if !s.sees(a, other) {
 			continue
 		}
@@ -228,7 +229,7 @@ func (s *State) AuthorLabel(uid UID) string {
 	if a == nil || a.profile().displayName == "" {
 		return s.ShownName(uid)
 	}
-	if fold(a.profile().displayName) == a.key {
+	if chars.Fold(a.profile().displayName) == a.key {
 		return a.profile().displayName
 	}
 	return a.profile().displayName + " (@" + a.name + ")"

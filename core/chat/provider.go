@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -88,16 +89,16 @@ func (p *Provider) isOn() bool { return p.Issuer != "" }
 // Check returns an error if the cluster would reject the configuration.
 func (p Provider) Check() error {
 	badDomain := func(d string) bool {
-		return d == "" || len(d) > maxClaim || strings.Trim(fold(d), "abcdefghijklmnopqrstuvwxyz0123456789.-") != ""
+		return d == "" || len(d) > maxClaim || strings.Trim(chars.Fold(d), "abcdefghijklmnopqrstuvwxyz0123456789.-") != ""
 	}
-	badGroup := func(g string) bool { return g == "" || len(g) > maxClaim || !validLine(g) }
+	badGroup := func(g string) bool { return g == "" || len(g) > maxClaim || !chars.ValidLine(g) }
 	switch {
 	case !p.isOn():
-	case len(p.Issuer) > 1000 || !printableASCII(p.Issuer):
+	case len(p.Issuer) > 1000 || !chars.PrintableASCII(p.Issuer):
 		return errors.New("the issuer must be a URL of at most 1000 bytes, in ASCII without spaces")
-	case p.ClientID == "" || len(p.ClientID) > maxClaim || !validLine(p.ClientID):
+	case p.ClientID == "" || len(p.ClientID) > maxClaim || !chars.ValidLine(p.ClientID):
 		return fmt.Errorf("the client id must be one line of 1 to %d bytes", maxClaim)
-	case len(p.Name) > maxLabel || !validLine(p.Name):
+	case len(p.Name) > maxLabel || !chars.ValidLine(p.Name):
 		return fmt.Errorf("the provider's name must be one line of at most %d bytes", maxLabel)
 	case len(p.Domains)+len(p.Groups) > maxRules:
 		return fmt.Errorf("there are more than %d domains and groups", maxRules)
@@ -116,7 +117,7 @@ func (p Provider) Check() error {
 // matches reports whether an admission rule matches the claims.
 func (p *Provider) matches(c Claims) bool {
 	return p.Everybody ||
-		slices.ContainsFunc(p.Domains, func(d string) bool { return fold(d) == fold(c.Domain) }) ||
+		slices.ContainsFunc(p.Domains, func(d string) bool { return chars.Fold(d) == chars.Fold(c.Domain) }) ||
 		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) })
 }
 

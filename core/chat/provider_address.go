@@ -1,6 +1,10 @@
 package chat
 
-import "slices"
+import (
+	"slices"
+
+	"parley/core/chat/internal/chars"
+)
 
 // NeedsAddress reports whether a first sign-in must wait for a verified address that the provider failed to supply.
 // unverified is the known address, if any. The address matters if it might be blocked, or might claim an imported
@@ -11,7 +15,7 @@ func (s *State) NeedsAddress(c Claims, unverified string, invited bool) bool {
 		return false
 	}
 	mayClaim := slices.ContainsFunc(s.addresses, func(a claimAddress) bool {
-		return (unverified == "" || a.address == fold(unverified)) && s.accountClaimableBy(a.address) != nil
+		return (unverified == "" || a.address == chars.Fold(unverified)) && s.accountClaimableBy(a.address) != nil
 	})
 	mayBeRefused := unverified == "" && len(s.refused) > 0 // Apply checks a known address through Claims.Aliases
 	return mayBeRefused || (mayClaim && !invited)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -50,7 +51,7 @@ func (c Claims) allIdentifiers() []string {
 func (s *State) leaverWithAddress(c Claims) *account {
 	for _, address := range c.allIdentifiers() {
 		for _, r := range s.refused {
-			if slices.Contains(strings.Split(r.list, ","), fold(address)) {
+			if slices.Contains(strings.Split(r.list, ","), chars.Fold(address)) {
 				return s.byUID(r.account)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -373,7 +374,7 @@ func FuzzParseApproval(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, typed string) {
 		code, _ := ParseApprovalCode(typed)
-		for _, form := range []string{code.String(), fold(code.String())} {
+		for _, form := range []string{code.String(), chars.Fold(code.String())} {
 			if again, ok := ParseApprovalCode(form); !ok || again != code {
 				t.Errorf("%q is read as %v, and %q as %v", typed, code, form, again)
 			}

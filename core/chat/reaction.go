@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -162,7 +163,7 @@ func validEmoji(emoji string) bool {
 	if emoji == "" || len(emoji) > maxReactionBytes || !utf8.ValidString(emoji) {
 		return false
 	}
-	if oneOf(emoji[0], "#*0123456789") {
+	if chars.OneOf(emoji[0], "#*0123456789") {
 		return emojiKey(emoji[1:]) == string(keycap)
 	}
 	for part := range strings.SplitSeq(emoji, string(zeroWidthJoiner)) {
@@ -179,16 +180,16 @@ func isSingleEmoji(runes []rune) bool {
 	if len(runes) == 2 && flagLetter(runes[0]) && flagLetter(runes[1]) {
 		return true
 	}
-	return len(runes) > 0 && emojiSymbols.has(runes[0]) && !slices.ContainsFunc(runes[1:], func(r rune) bool {
-		return !emojiModifiers.has(r)
+	return len(runes) > 0 && emojiSymbols.Has(runes[0]) && !slices.ContainsFunc(runes[1:], func(r rune) bool {
+		return !emojiModifiers.Has(r)
 	})
 }
 
 var (
-	emojiSymbols = runeRanges{
+	emojiSymbols = chars.Ranges{
 		{0xa9, 0xa9}, {0xae, 0xae}, {0x203c, 0x203c}, {0x2049, 0x2049}, {0x2122, 0x2122}, {0x2139, 0x2139},
 		{0x2190, 0x27bf}, {0x2900, 0x2bff},
 		{0x3030, 0x3030}, {0x303d, 0x303d}, {0x3297, 0x3297}, {0x3299, 0x3299}, {0x1f000, 0x1faff},
 	}
-	emojiModifiers = runeRanges{{emojiStyle, emojiStyle}, {0x1f3fb, 0x1f3ff}, {0xe0020, 0xe007f}}
+	emojiModifiers = chars.Ranges{{emojiStyle, emojiStyle}, {0x1f3fb, 0x1f3ff}, {0xe0020, 0xe007f}}
 )

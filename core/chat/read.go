@@ -1,5 +1,7 @@
 package chat
 
+import "parley/core/chat/internal/chars"
+
 // Access says whose device it is, and whether it may read: Fenced if it is fenced or not open, and Paused if
 // its bot is paused.
 func (s *State) Access(dev DeviceID) (UID, Code) {
@@ -59,7 +61,7 @@ func (s *State) Cursor(uid UID) uint64 {
 
 // Credential is what a password for the account now called name is checked against.
 func (s *State) Credential(name string) (uid UID, hash string, version uint64, ok bool) {
-	a := s.names[fold(name)]
+	a := s.names[chars.Fold(name)]
 	if a == nil {
 		return 0, "", 0, false
 	}

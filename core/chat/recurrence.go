@@ -3,6 +3,7 @@ package chat
 import (
 	"time"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -46,7 +47,7 @@ const (
 // isValid reports whether the recurrence is well formed. It cannot check that the time zone exists, so the server does
 // that outside the state machine.
 func (r Repeat) isValid() bool {
-	validZone := r.Zone != "" && len(r.Zone) <= maxZone && printableASCII(r.Zone)
+	validZone := r.Zone != "" && len(r.Zone) <= maxZone && chars.PrintableASCII(r.Zone)
 	weekly := r.MonthDay == 0 && 0 < r.Days && r.Days <= EveryDay && r.Interval <= MaxWeeksApart
 	monthly := r.Days == 0 && 1 <= r.MonthDay && r.MonthDay <= 31 && r.Interval <= MaxMonthsApart
 	validTime := 0 <= r.Minute && r.Minute < dayMin && r.Interval != 1 && r.Phase < max(r.Interval, 1)

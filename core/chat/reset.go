@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -121,7 +122,7 @@ func (c UseReset) apply(s *State, x execution) {
 		x.out.Result.Code = DeviceInUse
 		return
 	}
-	a := s.names[fold(c.Name)]
+	a := s.names[chars.Fold(c.Name)]
 	if x.out.Result = a.refusal(x.at, s.refuseEntry(x, a)); x.out.Result.Code != OK {
 		return
 	}

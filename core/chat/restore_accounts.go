@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // This file has the restore rules for accounts and their credentials. In each, a is the account as it would be
@@ -173,7 +175,7 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 	claim, isClaimable := findRow(c.restored.addresses, rowKey{uint64(a.uid)})
 	kept, _ := findRow(c.later.addresses, rowKey{uint64(a.uid)})
 	link, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
-	hasClaimed := after.FromSSO && fold(after.Address) == claim.address && link.issuer == c.restored.provider.Issuer
+	hasClaimed := after.FromSSO && chars.Fold(after.Address) == claim.address && link.issuer == c.restored.provider.Issuer
 	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
 	if isClaimable && !isKept && !mayBeNewer {
 		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // This file has the restore rules for settings, SSO, email and retention. An operator can undo each restriction, but
@@ -150,7 +152,7 @@ func (c *historyComparison) compareProvider() {
 		undo.Command = append(undo.Command, "--allow-everybody")
 	}
 	for _, domain := range was.Domains {
-		undo.Command = append(undo.Command, "--allow-domain", fold(domain))
+		undo.Command = append(undo.Command, "--allow-domain", chars.Fold(domain))
 	}
 	for _, group := range was.Groups {
 		undo.Command = append(undo.Command, "--allow-group", group)

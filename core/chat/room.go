@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -103,7 +104,7 @@ func (s *State) room(w Where) *room {
 		}
 		return nil
 	}
-	key := fold(w.Name)
+	key := chars.Fold(w.Name)
 	if old := lookup(s.rooms.oldNames, key, compareOldName); old != nil {
 		return old.room
 	}
@@ -337,14 +338,14 @@ func (s *State) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {
 		return Result{Code: BadName}
 	case s.room(Where{Name: name}) != nil:
 		return Result{Code: NameTaken}
-	case fold(name) == General && !caller.admin: // its owner would reach every new user
+	case chars.Fold(name) == General && !caller.admin: // its owner would reach every new user
 		return Result{Code: NotAllowed}
 	}
 	return cmp.Or(s.checkCreateLimits(at, caller), Result{Code: refuseTopic(c.Topic)})
 }
 
 func (s *State) openRoom(at Stamp, name string) *room {
-	r := &room{thread: conversation{id: ConversationID(at.Index)}, name: name, key: fold(name)}
+	r := &room{thread: conversation{id: ConversationID(at.Index)}, name: name, key: chars.Fold(name)}
 	s.addRoom(r)
 	s.touchRoom(r)
 	return r

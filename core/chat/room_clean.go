@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -136,7 +137,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 // accountsNamed returns the existing and deleted accounts with this name, sorted by UID. It omits placeholder accounts
 // that only appear as message authors.
 func (s *State) accountsNamed(name string) (list []*account) {
-	key := fold(name)
+	key := chars.Fold(name)
 	for _, a := range s.accounts {
 		if a.key == key && !a.neverLived() {
 			list = append(list, a)

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -118,7 +119,7 @@ func (s *State) configureRoom(at Stamp, r *room, c ConfigureRoom) (notice string
 	case c.Op == RenameRoom:
 		return s.rename(at, r, c.Name)
 	case c.Op == FreeRoomName:
-		s.freeOldName(r, fold(c.Name))
+		s.freeOldName(r, chars.Fold(c.Name))
 	case c.Op == UnarchiveRoom:
 		return s.unarchive(r)
 	case shared != r.sharesHistory:

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -34,7 +35,7 @@ func (c DeleteRoom) fields(v *codec.Visitor) Command {
 func (c DeleteRoom) apply(s *State, x execution) {
 	r := s.roomByID(c.Room)
 	code := refuseDeletion(r)
-	if code == OK && fold(c.Name) != r.key {
+	if code == OK && chars.Fold(c.Name) != r.key {
 		code = NotConfirmed
 	}
 	x.out.Result.Code = code

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -31,9 +32,9 @@ func validRoomName(name string, level uint8) bool {
 	}
 	name = name[1:]
 	foreign := func(r rune) bool {
-		return !isVisibleRune(r) || (r < utf8.RuneSelf && !alphanumeric(byte(r)) && !oneOf(byte(r), "._-"))
+		return !chars.IsVisible(r) || (r < utf8.RuneSelf && !chars.IsAlphanumeric(byte(r)) && !chars.OneOf(byte(r), "._-"))
 	}
-	beginsWell := name != "" && !oneOf(name[0], "._-")
+	beginsWell := name != "" && !chars.OneOf(name[0], "._-")
 	return beginsWell && utf8.RuneCountInString(name) <= MaxRoomName &&
 		!strings.ContainsFunc(name, foreign) && !reservedName(name)
 }
@@ -48,7 +49,7 @@ type oldName struct {
 func compareOldName(n *oldName, key string) int { return strings.Compare(n.key, key) }
 
 func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal Result) {
-	key := fold(name)
+	key := chars.Fold(name)
 	bearer := s.room(Where{Name: name})
 	switch {
 	case name == r.name:
@@ -69,7 +70,7 @@ func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal R
 	}
 	s.rooms.live = without(s.rooms.live, r.key, compareRoomKey)
 	r.name = strings.Clone(name)
-	r.key = fold(r.name)
+	r.key = chars.Fold(r.name)
 	s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
 	s.touchRoom(r)
 	return notice, Result{}
@@ -88,7 +89,7 @@ func (m *Message) RenamedFrom() string {
 }
 
 func (s *State) addOldName(r *room, since uint64, name string) *oldName {
-	n := &oldName{r, since, name, fold(name)}
+	n := &oldName{r, since, name, chars.Fold(name)}
 	r.oldNames = append(r.oldNames, n)
 	s.rooms.oldNames = insert(s.rooms.oldNames, n, n.key, compareOldName)
 	return n

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -133,7 +134,7 @@ func (s *State) loadRoom(v []row.Value) error {
 func roomOf(v []row.Value) *room {
 	r := new(room)
 	readRow(v, r) // Load detects a wrong chain length because the row does not round-trip
-	r.key = fold(r.name)
+	r.key = chars.Fold(r.name)
 	return r
 }
 

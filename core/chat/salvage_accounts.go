@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -52,7 +53,7 @@ func (m *mender) accountOrPlaceholder(uid UID) *account {
 		return a
 	}
 	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.remains.Applied, uint64(uid)+1)}
-	a.key = fold(a.name)
+	a.key = chars.Fold(a.name)
 	m.s.accounts = insert(m.s.accounts, a, uid, compareUID)
 	m.reportLoss(LostData{Kind: LostAccount, Account: a.name})
 	return a

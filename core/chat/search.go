@@ -3,6 +3,7 @@ package chat
 import (
 	"slices"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -113,7 +114,7 @@ func (s *State) lastAccountNamed(name string) (UID, bool) {
 // authorsNamed returns all accounts with a name: first webhooks and imported integrations, then other author-only
 // placeholders, then real accounts. Callers pick the last, so a webhook cannot displace a user.
 func (s *State) authorsNamed(name string) (list []*account) {
-	key := fold(name)
+	key := chars.Fold(name)
 	for _, labels := range [...]bool{true, false} {
 		for _, a := range s.accounts {
 			if a.neverLived() && a.key == key && a.program == labels {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/checksum"
 )
@@ -209,7 +210,7 @@ func noteSuspended(at Stamp, to *account, r *Result) {
 }
 
 // recipient is the account now called name, nil if there is none.
-func (s *State) recipient(name string) *account { return s.names[fold(name)] }
+func (s *State) recipient(name string) *account { return s.names[chars.Fold(name)] }
 
 func (s *State) refuseSend(at Stamp, from, to *account, c *Send) Result {
 	switch {

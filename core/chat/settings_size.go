@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // The file settings are sizes, written like 100MiB or off.
@@ -41,7 +43,7 @@ func parseSize(text string) (bytes int64, err error) {
 	}
 	unit := int64(1)
 	for _, u := range sizeUnits {
-		if number, found := strings.CutSuffix(fold(text), fold(u.name)); found {
+		if number, found := strings.CutSuffix(chars.Fold(text), chars.Fold(u.name)); found {
 			text = strings.TrimSuffix(number, " ")
 			unit = u.bytes
 			break

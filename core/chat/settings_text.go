@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -63,7 +64,7 @@ func (t *textSetting) check(text string) error {
 	// bidirectional controls.
 	controls := func(r rune) bool {
 		endsOrTurnsLine := (0x2028 <= r && r <= 0x202e) || (0x2066 <= r && r <= 0x2069)
-		return isControl(r) || endsOrTurnsLine
+		return chars.IsControl(r) || endsOrTurnsLine
 	}
 	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
 		return fmt.Errorf("invalid value %.40q for %s; expected one line of at most %d bytes", text, t.name, t.maxBytes)

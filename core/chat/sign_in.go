@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -145,15 +146,15 @@ const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
 // match never grants access. It only defers the decision to an administrator, who can invite the user.
 func (s *State) suspendedNamesake(c Claims) *account {
 	names := c.allIdentifiers()
-	shown := fold(c.DisplayName)
+	shown := chars.Fold(c.DisplayName)
 	for i, text := range names {
-		names[i] = fold(accountNameFrom(text))
+		names[i] = chars.Fold(accountNameFrom(text))
 	}
 	for _, a := range s.byKey {
 		if !a.suspended || a.program || s.isLinked(a) {
 			continue
 		}
-		if slices.Contains(names, a.key) || (shown != "" && fold(a.profile().displayName) == shown) {
+		if slices.Contains(names, a.key) || (shown != "" && chars.Fold(a.profile().displayName) == shown) {
 			return a
 		}
 	}
@@ -213,7 +214,7 @@ func (s *State) pickAccountName(level uint8, wish string, c Claims) string {
 func accountNameFrom(text string) string {
 	var name []byte
 	for i := 0; i < len(text) && text[i] != '@' && len(name) < maxName; i++ {
-		if c := text[i]; alphanumeric(c) || (len(name) > 0 && oneOf(c, "._-")) {
+		if c := text[i]; chars.IsAlphanumeric(c) || (len(name) > 0 && chars.OneOf(c, "._-")) {
 			name = append(name, c)
 		}
 	}

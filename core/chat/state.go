@@ -138,7 +138,6 @@ func (s *State) empty() {
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
 		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{}, passkeyOwners: map[string]*account{},
-		keywords: keywords{index: map[string]*keywordEntry{}, indexed: map[UID]string{}},
 	}
 }
 

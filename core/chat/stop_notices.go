@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // Nothing that a team relies on stops silently. From feature level 14 on, each stop is announced to the people who can
@@ -29,7 +31,7 @@ func (cs credentials) announce(x execution, stops []Stop) {
 		case stop.Kind == InviteCredential:
 			to = cs.replacersOf(x, stop, admins)
 		case stop.Kind == PasskeyCredential:
-			passkeys = append(passkeys, quote(stop.Name))
+			passkeys = append(passkeys, chars.Quote(stop.Name))
 			passkeyOwner = s.byUID(stop.Account)
 		}
 		if stop.State == StopResumed {

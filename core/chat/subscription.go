@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -101,7 +102,7 @@ func (s *State) refuseSubscription(sub *Subscription) Result {
 func validOrigin(page string) bool {
 	scheme, host, _ := strings.Cut(page, "://")
 	isHTTP := scheme == "https" || scheme == "http"
-	isOnlyHost := host != "" && printableASCII(host) && !strings.ContainsAny(host, `/\?#@"<>`)
+	isOnlyHost := host != "" && chars.PrintableASCII(host) && !strings.ContainsAny(host, `/\?#@"<>`)
 	return isHTTP && isOnlyHost && len(page) <= maxPageOriginBytes
 }
 

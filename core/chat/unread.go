@@ -147,7 +147,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 // recordMentions records the mentions in the room message that the log entry has just written.
 func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 	isPlain := !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0
-	if isPlain && len(s.keywords.index) == 0 { // fast path for most messages
+	if isPlain && s.keywords.index.IsEmpty() { // fast path for most messages
 		return
 	}
 	groups := s.userGroups.mentionedIn(s, at, r.view(from), out.Message.Body, nil, &out.Result)

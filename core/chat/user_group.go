@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -219,7 +220,7 @@ func (c ChangeUserGroup) resolvePeople(s *State) (uids []uint64, refusal Result)
 
 func (g *userGroup) setName(name string) {
 	g.name = strings.Clone(name)
-	g.key = fold(g.name)
+	g.key = chars.Fold(g.name)
 }
 
 func (g *userGroup) refuseName(s *State) Code {
@@ -236,7 +237,7 @@ func (g *userGroup) refuseDescription() Result {
 	switch label := fmt.Sprintf("description=%d", MaxUserGroupDescription); {
 	case utf8.RuneCountInString(g.description) > MaxUserGroupDescription:
 		return Result{Code: TooLarge, Label: label}
-	case !validLine(g.description):
+	case !chars.ValidLine(g.description):
 		return Result{Code: BadText, Label: label}
 	}
 	return Result{}
@@ -253,7 +254,7 @@ func (g *userGroup) mayBeChangedBy(a *account) bool {
 
 // isTaken reports whether a live account or a user group has a name.
 func (s *State) isTaken(name string) bool {
-	return s.recipient(name) != nil || s.userGroups.findByKey(fold(name)) != nil
+	return s.recipient(name) != nil || s.userGroups.findByKey(chars.Fold(name)) != nil
 }
 
 func (ChangeUserGroup) audit(out *Outcome) string { return out.Name }

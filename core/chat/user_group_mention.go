@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -51,7 +52,7 @@ func (u userGroups) mentionedIn(
 	}
 	var unreached []uint64
 	for word := range mentionedNames(body, at.Level) {
-		name := fold(word)
+		name := chars.Fold(word)
 		switch kept, g := earlier.index(name), u.findByKey(name); {
 		case len(list) == s.sizes.MentionedUserGroups || list.index(name) >= 0:
 		case kept >= 0:

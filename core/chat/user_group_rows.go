@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/row"
 )
 
@@ -31,7 +32,7 @@ func (u userGroups) findByKey(key string) *userGroup { return lookup(u, key, com
 // find returns the group with this ID, or with this name if id is 0. It returns nil if there is none.
 func (u userGroups) find(id UserGroupID, name string) *userGroup {
 	if id == 0 {
-		return u.findByKey(fold(name))
+		return u.findByKey(chars.Fold(name))
 	}
 	if i := slices.IndexFunc(u, func(g *userGroup) bool { return g.id == id }); i >= 0 {
 		return u[i]
@@ -105,7 +106,7 @@ type UserGroupMember struct {
 func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
-		for _, g := range sortedAfter(s.userGroups, fold(after), compareUserGroup) {
+		for _, g := range sortedAfter(s.userGroups, chars.Fold(after), compareUserGroup) {
 			if v.seesGroup(g) && !yield(v.show(g)) {
 				return
 			}
@@ -230,7 +231,7 @@ var userGroupState = &table{
 func loadUserGroup(s *State, values []row.Value) error {
 	var g userGroup
 	readRow(values, &g)
-	g.key = fold(g.name)
+	g.key = chars.Fold(g.name)
 	g = g.filtered(func(uid UID) bool { return s.byUID(uid).isLiving() })
 	if int64(g.id) < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
 		return fmt.Errorf("user group %d cannot have the name %q, or its description", g.id, g.name)

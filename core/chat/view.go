@@ -3,6 +3,8 @@ package chat
 import (
 	"slices"
 	"strings"
+
+	"parley/core/chat/internal/chars"
 )
 
 // view is a conversation together with an account that may read or manage it.
@@ -233,7 +235,7 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 
 // ListRooms returns a page of the unarchived rooms that an account may read, sorted by name.
 func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
-	return s.listRooms(s.byUID(uid), sortedAfter(s.rooms.live, fold(after), compareRoomKey), limit)
+	return s.listRooms(s.byUID(uid), sortedAfter(s.rooms.live, chars.Fold(after), compareRoomKey), limit)
 }
 
 // ListArchivedRooms is like ListRooms, but returns archived rooms, sorted by ID.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -68,9 +69,9 @@ func (c Warn) apply(s *State, x execution) {
 
 func (c Warn) audit(*Outcome) string {
 	if c.Text == "" {
-		return "ended the warning " + quote(c.Topic)
+		return "ended the warning " + chars.Quote(c.Topic)
 	}
-	return "warned the administrators: " + quote(c.Text)
+	return "warned the administrators: " + chars.Quote(c.Text)
 }
 
 // Warnings returns the topics of the open warnings.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
@@ -104,7 +105,7 @@ func (c SetPushKey) apply(s *State, x execution) {
 }
 
 func (k PushKey) wellFormed() bool {
-	return k.Private != "" && k.Public != "" && len(k.Private+k.Public) <= 200 && printableASCII(k.Private+k.Public)
+	return k.Private != "" && k.Public != "" && len(k.Private+k.Public) <= 200 && chars.PrintableASCII(k.Private+k.Public)
 }
 
 // confirmWebPush allows a restored cluster to use the key and subscriptions that it inherited.
@@ -166,7 +167,7 @@ func pushHostOf(endpoint string) (host string, ok bool) {
 		host = strings.TrimSuffix(host, ":443")
 	}
 	isHTTP := scheme == "https" || scheme == "http"
-	isUnambiguous := hasPath && printableASCII(endpoint) && !strings.ContainsAny(endpoint, `\#`)
+	isUnambiguous := hasPath && chars.PrintableASCII(endpoint) && !strings.ContainsAny(endpoint, `\#`)
 	return host, isHTTP && isUnambiguous && len(endpoint) <= maxEndpointBytes && validPushHost(host)
 }
 
@@ -228,7 +229,7 @@ func (w WebPush) with(name, value string) (WebPush, error) {
 }
 
 func parsePushHosts(value string) (string, error) {
-	hosts := strings.FieldsFunc(fold(value), func(r rune) bool { return r == ',' || r == ' ' })
+	hosts := strings.FieldsFunc(chars.Fold(value), func(r rune) bool { return r == ',' || r == ' ' })
 	if len(hosts) > maxPushHosts || len(value) > maxPushHostsBytes {
 		return "", fmt.Errorf("%s is too long, want at most %d hosts in %d bytes",
 			pushHostsName, maxPushHosts, maxPushHostsBytes)

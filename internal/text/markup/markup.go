@@ -3,7 +3,7 @@
 // FuzzPageAgrees compares the two.
 //
 // Parsing has two layers. The outer layer finds the elements that determine who is mentioned: code, links and @names.
-// It must agree with core/chat/mention.go, so it uses no Unicode tables. The inner layer parses the prose between those
+// It must agree with core/chat/internal/textscan, so it uses no Unicode tables. The inner layer parses the prose between those
 // elements and may use Unicode tables.
 //
 // Parsing takes linear time, because no scan goes past the point where the next scan of the same kind would start.

@@ -9,7 +9,7 @@ import { closesStyle, opensStyle } from './style_edges.js';
  */
 /** @typedef {{kind: string, marker: string, spans: Span[]}} Line */
 
-// PIECES matches the tokens that determine who is mentioned, as in core/chat/mention.go: code block, inline code,
+// PIECES matches the tokens that determine who is mentioned, as in core/chat/internal/textscan: code block, inline code,
 // [label](url), URL and @name.
 const PIECES =
   /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;

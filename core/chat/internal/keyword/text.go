@@ -1,16 +1,18 @@
-package chat
+package keyword
 
 import (
 	"strings"
 	"unicode/utf8"
+
+	"parley/core/chat/internal/chars"
 )
 
-// This file defines how keywords are compared with a text. Apply depends on the result, so it uses fixed ranges instead
+// This file defines how keywords are compared with a text. The chat depends on the result, so it uses fixed ranges instead
 // of the Unicode tables, and any change needs a new feature level.
 
 // spacedRunes contains the letters and digits of the other scripts that put spaces between words: Greek, Cyrillic,
 // Armenian, Hebrew, Arabic, the Indic scripts and Georgian.
-var spacedRunes = runeRanges{
+var spacedRunes = chars.Ranges{
 	{0x386, 0x386}, {0x388, 0x52f}, {0x531, 0x556}, {0x560, 0x588}, {0x5d0, 0x5ea}, {0x620, 0x669}, {0x66e, 0x6d3},
 	{0x900, 0x963}, {0x966, 0xdff}, {0x10a0, 0x10fa},
 }
@@ -32,9 +34,9 @@ func tokenLength(text string) int {
 
 func isWordRune(r rune) bool {
 	if r < utf8.RuneSelf {
-		return alphanumeric(byte(r))
+		return chars.IsAlphanumeric(byte(r))
 	}
-	return latinRunes.has(r) || spacedRunes.has(r)
+	return chars.IsLatin(r) || spacedRunes.Has(r)
 }
 
 // capitals lists the upper-case letters of the common Latin, Greek and Cyrillic alphabets. Adding offset to one gives
@@ -48,8 +50,8 @@ var capitals = []struct{ first, last, offset rune }{
 	{0x1e00, 0x1e94, 1}, {0x1ea0, 0x1efe, 1},
 }
 
-// foldKeyword returns a keyword or a message body in lower case.
-func foldKeyword(text string) string {
+// fold returns a keyword or a message body in lower case.
+func fold(text string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {
 			return r + 'a' - 'A'

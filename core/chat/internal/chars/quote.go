@@ -1,4 +1,4 @@
-package chat
+package chars
 
 import (
 	"strconv"
@@ -6,10 +6,10 @@ import (
 )
 
 // The verb %q escapes the characters that the toolchain's Unicode tables don't know, so servers that were built with
-// different Go versions would store different text. Apply therefore quotes with its own table.
+// different Go versions would store different text. Quote therefore has its own table.
 
-// quote is strconv.Quote with the tables of Unicode 15, which all stored text was written with.
-func quote(text string) string {
+// Quote is strconv.Quote with the tables of Unicode 15, which all stored text was written with.
+func Quote(text string) string {
 	b := []byte{'"'}
 	for text != "" {
 		r, size := utf8.DecodeRuneInString(text)
