@@ -34,7 +34,7 @@ type columnVisitor struct {
 type columnPass uint8
 
 const (
-	writingColumns columnPass = iota // does not modify fields, so concurrent readers are safe
+	writingColumns columnPass = iota // the zero value; does not modify fields, so concurrent readers are safe
 	readingColumns
 	describingColumns
 )
@@ -110,7 +110,7 @@ func (c *columnVisitor) next(name string, kind row.Kind) *row.Value {
 		c.list = append(c.list, row.Column{Name: name, Kind: kind})
 		return new(row.Value)
 	}
-	if c.row.Values == nil {
+	if c.pass == writingColumns && c.position == 0 {
 		c.row.Values = make([]row.Value, len(c.row.Table.Columns))
 	}
 	c.position++

@@ -417,7 +417,8 @@ func (v *editLogEntry) columns(c *columnVisitor) {
 }
 
 func editLogRow(at Stamp, msg *Message) row.Row {
-	return rowOf(editLogTable, &editLogEntry{Index: at.Index, Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq})
+	return rowOf(editLogTable, &editLogEntry{Index: at.Index, Message: msg.Index,
+		Conversation: msg.Conversation, Seq: msg.Seq})
 }
 
 // revisions salvages the edit rows of the salvaged conversations.
@@ -547,7 +548,8 @@ func RevisionOf(r row.Row) (rev Revision, err error) {
 	case r.Table == editedTable && fits(r, editedTable) == nil:
 		var key editedKey
 		readRow(r.Values, &key)
-		rev = Revision{Conversation: key.conversation, Seq: key.seq, Index: uint64(max(key.index, -key.index)), Message: key.message}
+		rev = Revision{Conversation: key.conversation, Seq: key.seq,
+			Index: uint64(max(key.index, -key.index)), Message: key.message}
 	default:
 		if err = fits(r, editTable); err == nil {
 			readRow(r.Values, &rev)

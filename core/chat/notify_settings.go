@@ -417,7 +417,8 @@ var notifyLevelState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		level := s.byUID(UID(key[0])).notifyLevel(ConversationID(key[1]))
-		return rowOf(notifyLevelTable, &storedNotifyLevel{UID(key[0]), ConversationID(key[1]), int64(level)}), level != NotifyDefault
+		stored := storedNotifyLevel{UID(key[0]), ConversationID(key[1]), int64(level)}
+		return rowOf(notifyLevelTable, &stored), level != NotifyDefault
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
@@ -436,7 +437,8 @@ func (s *State) loadNotifyLevel(v []row.Value) error {
 	in, ok := s.livingMember(stored.account, l.Conversation)
 	if !ok || stored.level < int64(NotifyEverything) || stored.level > int64(NotifyNothing) ||
 		in.viewer.notifyLevel(l.Conversation) != NotifyDefault {
-		return fmt.Errorf("account %d cannot have the level %d in conversation %d", stored.account, stored.level, stored.conversation)
+		return fmt.Errorf("account %d cannot have the level %d in conversation %d",
+			stored.account, stored.level, stored.conversation)
 	}
 	n := in.viewer.editNotifying()
 	n.levels = insert(n.levels, l, l.Conversation, compareConversationLevel)

@@ -273,7 +273,8 @@ var retentionState = &table{
 		r := s.roomByID(ConversationID(key[0]))
 		seconds := *s.ownRetention(r)
 		// An import may have turned the room into a direct conversation (see roomAt).
-		return rowOf(retentionTable, &storedRetention{ConversationID(key[0]), seconds}), seconds != 0 && (r != nil || key[0] == 0)
+		stored := storedRetention{ConversationID(key[0]), seconds}
+		return rowOf(retentionTable, &stored), seconds != 0 && (r != nil || key[0] == 0)
 	},
 	rows: func(s *State, each func(row.Row)) {
 		if seconds := s.erasure.retention; seconds != 0 {

@@ -204,7 +204,8 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 // possible when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because
 // users can read them without joining.
 func (s *State) archiveExcessRooms(d deletion) {
-	if uid := d.account.uid; d.at.Level >= levelAccountLimits && int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
+	if uid := d.account.uid; d.at.Level >= levelAccountLimits &&
+		int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
 		s.archiveWhere(uint64(s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}
 }

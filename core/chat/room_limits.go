@@ -272,7 +272,8 @@ func (s *State) loadMembershipMaker(v []row.Value) error {
 	m := s.membership(stored.key())
 	by := s.byUID(stored.maker)
 	if m == nil || m.by != 0 || by == nil {
-		return fmt.Errorf("no membership of %d in room %d that account %d can have made", stored.account, stored.room, stored.maker)
+		return fmt.Errorf("no membership of %d in room %d that account %d can have made",
+			stored.account, stored.room, stored.maker)
 	}
 	m.by = by.uid
 	s.addToTally(m.inviter(), tally{added: 1})

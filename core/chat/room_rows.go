@@ -188,7 +188,8 @@ func (s *State) checkRooms() error {
 
 func (r *room) check() error {
 	t := &r.thread
-	hasValidName := validRoomName(r.name, levelLongRoomNames) || r.name == WarningRoom || (r.private && validGroupName(r.name))
+	hasValidName := validRoomName(r.name, levelLongRoomNames) || r.name == WarningRoom ||
+		(r.private && validGroupName(r.name))
 	switch {
 	case !hasValidName || refuseTopic(r.topic) != OK:
 		return errors.New("bad name or topic")
