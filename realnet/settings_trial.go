@@ -55,13 +55,8 @@ func (s *Server) adoptTeamSettings(ctx context.Context) {
 		}
 		var list []chat.Set
 		s.testLocalState(func(state *chat.State) bool {
-<<<<<<< HEAD:realnet/settings_trial.go
 			if state.Level() >= chat.LevelMoreChosenSettings && s.machine.Status().Raft.Role.Kind == raft.Leader {
 				list = s.choices.trialSettings(state)
-=======
-			if state.Level() >= chat.LevelMoreChosenSettings && s.machine.Status().Raft.Role.Kind == raft.Leader {
-				list = s.trialSettings(state)
->>>>>>> 0f88c9590 (chat: name the rule that each level guard enables):realnet/published_trial.go
 			}
 			return true
 		})

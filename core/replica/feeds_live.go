@@ -79,7 +79,7 @@ func (m *Machine) pushUnreadCount(uid chat.UID, id chat.ConversationID, out *Out
 	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
 		if s := m.feeds.find(sub); s.reads {
 			state, _ := m.chat.Describe(uid, chat.Where{ID: id})
-			if state.Group && s.level < chat.Teams {
+			if state.Group && s.level < chat.LevelGroupDMs {
 				continue
 			}
 			// For a private room that the account has left, the ID is the only field that is set.
@@ -95,7 +95,7 @@ func pushUserGroups(m *Machine, out *Output) {
 		return
 	}
 	for i := range m.feeds.subs {
-		if s := &m.feeds.subs[i]; s.live && s.level >= chat.Level10 {
+		if s := &m.feeds.subs[i]; s.live && s.level >= chat.LevelUserGroups {
 			out.Pushes = append(out.Pushes,
 				Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), UserGroupsChanged: true})
 		}
