@@ -68,9 +68,11 @@ func IsControl(r rune) bool { return r < ' ' || (0x7f <= r && r < 0xa0) }
 
 // IsAlphanumeric reports whether c is an ASCII letter or digit.
 func IsAlphanumeric(c byte) bool {
-	return ('0' <= c && c <= '9') || ('a' <= c && c <= 'z') || isUpper(c)
+	return isDigit(c) || isLower(c) || isUpper(c)
 }
 
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
 func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }
 
 // OneOf reports whether list contains the byte c.
