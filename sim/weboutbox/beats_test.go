@@ -10,7 +10,7 @@ import (
 	"github.com/dop251/goja"
 )
 
-// requestHeartbeats has the socket's server send them for as long as the page stays.
+// requestHeartbeats makes the socket's server send heartbeats for as long as the socket stays open.
 func (p *browserTab) requestHeartbeats() {
 	socket := p.socket
 	everyMs := p.callInt("wantBeats", p.watch, p.visible, 0)
@@ -26,7 +26,7 @@ func (p *browserTab) requestHeartbeats() {
 	send()
 }
 
-// askStandby asks a standby, which confirms the loss of a frozen server.
+// askStandby asks a standby server whether the current server is lost, which it confirms if that server is frozen.
 func (p *browserTab) askStandby() {
 	p.standbyChecks++
 	socket := p.socket
@@ -43,13 +43,13 @@ func (p *browserTab) askStandby() {
 	})
 }
 
-// checkWithHeartbeats has the stricter demands on a page whose servers send beats.
+// checkWithHeartbeats checks the stricter limits that apply if the servers send heartbeats.
 func (p *browserTab) checkWithHeartbeats(tookMs int) error {
 	within := 5500 + 15*p.roundTripMs
 	if p.visible {
 		within = 1300 + 15*p.roundTripMs
 	}
-	if p.noStandby { // it searches after all
+	if p.noStandby { // without a standby, the tab has to search for a server
 		within += 1200 + 1600
 	}
 	switch {
@@ -62,7 +62,7 @@ func (p *browserTab) checkWithHeartbeats(tookMs int) error {
 	return nil
 }
 
-// A page that leaves a crowded server gives the next one more time, until that says that all is well.
+// A tab that leaves a busy server gives the next server a longer timeout, until that server reports that it is healthy.
 func TestPatienceInARush(t *testing.T) {
 	p := newBrowserTab(compile(failoverSource()), 0)
 	calm := map[string]any{"current": true, "lost": []any{}, "returnMs": 1000}
@@ -76,7 +76,7 @@ func TestPatienceInARush(t *testing.T) {
 	}
 }
 
-// A crowd does not leave at the first refusal, and a server that has lost its pages does not make it less patient.
+// On a busy server, a tab doesn't leave at the first error. It stays as patient when the server reports fewer tabs.
 func TestCrowdBearsRefusals(t *testing.T) {
 	p := newBrowserTab(compile(failoverSource()), 0)
 	watch := p.call("newWatch", 0, 0, nil)
@@ -91,7 +91,7 @@ func TestCrowdBearsRefusals(t *testing.T) {
 	}
 }
 
-// Hidden pages return within the time that their server has named, and after the visible ones.
+// Hidden tabs reconnect within the time that their server has announced, and later than visible tabs.
 func TestReturnDelayFollowsTheBeat(t *testing.T) {
 	p := newBrowserTab(compile(failoverSource()), 0)
 	watch := p.call("newWatch", 0, 0, nil)

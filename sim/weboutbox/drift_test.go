@@ -24,7 +24,7 @@ var (
 	exportedName    = regexp.MustCompile(`(?m)^export ((?:async )?(?:function|const) (\w+))`)
 )
 
-// connectionSource joins the modules that keep the page's socket into one script, because goja has no modules.
+// connectionSource joins the web app's connection modules into one script, because goja doesn't support modules.
 func connectionSource() (script string) {
 	for _, name := range []string{"failover.js", "outage.js", "servers.js", "connection.js"} {
 		text := string(must(os.ReadFile("../../realnet/web/page/net/" + name)))
@@ -35,38 +35,38 @@ func connectionSource() (script string) {
 		text = exportedName.ReplaceAllString(exportList.ReplaceAllString(text, ""), "$1")
 		script += "(() => {\n" + text + "})();\n"
 	}
-	return strings.ReplaceAll(script, `\p{Surrogate}`, `\0`) // goja does not know that class
+	return strings.ReplaceAll(script, `\p{Surrogate}`, `\0`) // goja doesn't support that character class
 }
 
-// roundingTolerance is how far the page's floating-point times may be from the model's.
+// roundingTolerance is how far the scripts' floating-point times may differ from the model's.
 const roundingTolerance = time.Microsecond
 
-// modelComparison gives the real page and its model the same random events, and compares what they do.
+// modelComparison gives the web app's scripts and their Go model the same random events, and compares their actions.
 type modelComparison struct {
 	vm             *goja.Runtime
 	model          *webfailover.Tab
 	random         *rand.Rand
 	now            time.Duration
-	rarelyConnects bool // sockets seldom open, so the page reaches its greatest patience
+	rarelyConnects bool // sockets rarely open, so the tab reaches its longest timeouts
 
-	// Of browser.js. They are used too often to compile a script each time.
+	// These are handles into browser.js. They are used too often to compile a script each time.
 	runTimer func(byMs float64) bool
 	state    *goja.Object
 
-	scriptActions, modelActions []string // at this moment
+	scriptActions, modelActions []string // the actions since the last comparison
 
-	sockets               int         // ever made
-	socket, standbySocket *fakeSocket // nil: there is none
+	sockets               int         // the number of sockets ever opened
+	socket, standbySocket *fakeSocket // nil if there is none
 	lastCall              int
-	requests              []webfailover.Request // ever made
-	unanswered            []int                 // their places
-	skewsMs               []float64             // of the page's clock at each request, from rounding
+	requests              []webfailover.Request // all requests ever made
+	unanswered            []int                 // indexes into requests
+	skewsMs               []float64             // the rounding error of the scripts' clock at each request
 }
 
 type fakeSocket struct {
 	number       int
 	open, probed bool
-	whoami       int // the first call
+	whoami       int // the ID of the socket's first call
 	calls        []pendingCall
 }
 
@@ -108,7 +108,7 @@ func (w *modelComparison) expect(format string, args ...any) {
 	w.modelActions = append(w.modelActions, fmt.Sprintf(format, args...))
 }
 
-// step is the model's shell.
+// step passes an input to the model, and records the actions in its output.
 func (w *modelComparison) step(in webfailover.Input) {
 	var out webfailover.Output
 	w.model.Step(w.now, in, &out)
@@ -158,13 +158,13 @@ func (w *modelComparison) call() (id int) {
 	return w.lastCall
 }
 
-// advance runs the timers of both up to a time.
+// advance runs the timers of the scripts and of the model up to the given time.
 func (w *modelComparison) advance(to time.Duration) error {
 	for {
 		for w.model.Deadline() <= w.now {
 			w.step(webfailover.Tick{})
 		}
-		if next := w.model.Deadline(); next <= w.now+roundingTolerance { // the page would run that timer now
+		if next := w.model.Deadline(); next <= w.now+roundingTolerance { // the scripts would run that timer now
 			w.now = next
 			continue
 		}
@@ -196,7 +196,7 @@ func (w *modelComparison) compare() error {
 
 func (w *modelComparison) oneIn(n int) bool { return w.random.IntN(n) == 0 }
 
-// injectRandomEvent draws one of the events that are possible now.
+// injectRandomEvent injects one of the events that are possible in the current state.
 func (w *modelComparison) injectRandomEvent() {
 	w.run("clock = %d / 1e6", w.now)
 	switch s := w.socket; {
@@ -222,13 +222,13 @@ func (w *modelComparison) injectRandomEvent() {
 	}
 }
 
-// respondToSearch takes one of the last few, which may be of a search that is over.
+// respondToSearch responds to one of the last few search requests, whose search may already have ended.
 func (w *modelComparison) respondToSearch() {
 	i := max(0, len(w.unanswered)-1-w.random.IntN(3))
 	request := w.unanswered[i]
 	verdict := min(webfailover.Readiness(w.random.IntN(4)), webfailover.Ready)
 	w.unanswered = slices.Delete(w.unanswered, i, i+1)
-	w.run("clock += %g", w.skewsMs[request]) // patience would multiply an error in the round trip by up to 64
+	w.run("clock += %g", w.skewsMs[request]) // the adaptive timeout would multiply an error in the round trip by up to 64
 	w.run("answer(%d, %t, %t)", request, verdict != webfailover.NoResponse, verdict == webfailover.Ready)
 	w.step(webfailover.SearchResponse{Request: w.requests[request], Readiness: verdict})
 }
@@ -296,7 +296,8 @@ func (w *modelComparison) finishCall(s *fakeSocket) (id int) {
 	return id
 }
 
-// firstModelMismatch runs so many worlds, and gives the first difference.
+// firstModelMismatch runs the given number of seeds, and returns the first difference between the scripts and the
+// model.
 func firstModelMismatch(source string, worlds uint64) error {
 	script := compile(source)
 	for seed := range worlds {
@@ -316,7 +317,7 @@ func firstModelMismatch(source string, worlds uint64) error {
 	return nil
 }
 
-// Package webfailover opens, probes, asks and closes exactly when the page's own scripts do.
+// Package webfailover opens and closes sockets, and sends probes and requests, exactly when the web app's scripts do.
 func TestModelFollowsThePage(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
@@ -325,7 +326,7 @@ func TestModelFollowsThePage(t *testing.T) {
 	}
 }
 
-// That test notices a change to any constant of failover.js, and to rules in each of the three files.
+// TestModelFollowsThePage detects a change to any constant of failover.js, and to rules in each of the three scripts.
 func TestDriftIsNoticed(t *testing.T) {
 	tier.Nightly(t, "sweeps")
 	t.Parallel()

@@ -20,15 +20,15 @@ func failoverSource() string {
 	return strings.ReplaceAll(string(must(os.ReadFile("../../realnet/web/page/net/failover.js"))), "\nexport ", "\n")
 }
 
-// outage is what happens to the page's server, or to its line.
+// outage is a kind of failure of the tab's server or of its network link.
 type outage int
 
 const (
 	noOutage     outage = iota
 	killed              // connections are refused
-	frozen              // nothing is answered; dropped packets look the same
-	noMajority          // it says so within a second, and does not hear of new members
-	slowResponse        // an answer takes 12 s on the line, and holds up what follows it
+	frozen              // the server never responds, as if all packets were dropped
+	noMajority          // the server reports that within a second, and doesn't learn of new members
+	slowResponse        // a response takes 12 s to arrive, and delays everything behind it
 	outageKinds
 )
 
@@ -38,7 +38,7 @@ const (
 	failsAtMs     = 6000
 )
 
-// browserTab does with failover.js what connection.js and servers.js do. Times are milliseconds.
+// browserTab drives failover.js in the same way as connection.js and servers.js do. Times are in milliseconds.
 type browserTab struct {
 	vm     *goja.Runtime
 	random *rand.Rand
@@ -48,25 +48,25 @@ type browserTab struct {
 	outage          outage
 	roundTripMs     int
 	writes, visible bool
-	proxy           bool              // sharedAddress is the only address, and leads to any server; else it leads to n1
-	cookies         map[string]string // the device of each address
-	sendsHeartbeats bool              // servers send them
-	noStandby       bool              // an inquiry has found none that knows the device
+	proxy           bool              // sharedAddress is the only address and leads to any server, instead of always to n1
+	cookies         map[string]string // the device whose cookie each address has
+	sendsHeartbeats bool              // the servers send heartbeats
+	noStandby       bool              // askStandby has found no standby server that knows the device
 	failed          bool              // the outage has hit n1
 
-	memory, watch, search goja.Value // search is nil while there is none
+	memory, watch, search goja.Value // search is nil unless a search is running
 	currentAddress        string
-	leaving, standby      bool // standby: a working socket has just been closed
-	socket                int  // its number; 0: there is none
-	server                int  // of the socket
+	leaving, standby      bool // standby means that a working socket has just been closed
+	socket                int  // the current socket's number; 0 if there is none
+	server                int  // the current socket's server
 	open                  bool
-	linkFreeAt            int // frames on the socket arrive in order
+	linkFreeAt            int // when the last frame arrives, which keeps the frames in order
 	busySince             int
 	retryAt               int
 
 	sockets, probes int
 	standbyChecks   int
-	recoveredAt     int // when a server first answered a call that was made after the outage began
+	recoveredAt     int // when a server first responded to a call that was made after the outage began
 	violation       error
 }
 
@@ -77,7 +77,8 @@ type event struct {
 
 var serverAddresses = []string{"https://n1.chat", "https://n2.chat", "https://n3.chat"}
 
-// newBrowserTab has every combination of outage, line and use in each 60 seeds. Every other 60 have beats.
+// newBrowserTab returns the tab for a seed. Each block of 60 seeds covers every combination of outage, latency and
+// usage, and every second block has heartbeats.
 func newBrowserTab(script *goja.Program, seed uint64) *browserTab {
 	p := &browserTab{vm: goja.New(), random: rand.New(rand.NewPCG(seed, 0)), currentAddress: sharedAddress,
 		busySince: never, recoveredAt: never,
@@ -104,13 +105,13 @@ func (p *browserTab) call(name string, args ...any) goja.Value {
 func (p *browserTab) field(v goja.Value, name string) goja.Value { return v.ToObject(p.vm).Get(name) }
 func (p *browserTab) after(ms int, do func())                    { p.events = append(p.events, event{p.now + ms, do}) }
 
-// roundTrips is the time of n round trips, each up to half longer than the usual one.
+// roundTrips returns the duration of n round trips, which take up to 50% longer than the base round trip.
 func (p *browserTab) roundTrips(n int) int {
 	return n * (p.roundTripMs + p.random.IntN(p.roundTripMs/2))
 }
 
 func (p *browserTab) serverAt(address string) int {
-	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 { // its health check has not noticed yet
+	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 { // the proxy's health check has not detected the failure yet
 		return 0
 	} else if p.proxy && p.failed && p.outage != slowResponse {
 		return 1
@@ -176,7 +177,7 @@ func (p *browserTab) stepSearch() {
 	for _, a := range p.call("toAsk", search, p.now).Export().([]any) {
 		address := a.(string)
 		var answer any
-		ms := p.roundTrips(1 + p.random.IntN(3)) // the connection may be a new one
+		ms := p.roundTrips(1 + p.random.IntN(3)) // a new connection needs extra round trips
 		said := map[string]any{"code": "", "ready": true, "device": p.cookies[address],
 			"servers": p.vm.NewArray(serverAddresses[0], serverAddresses[1], serverAddresses[2])}
 		if p.proxy {
@@ -220,7 +221,8 @@ func (p *browserTab) useSearchResult(found goja.Value) {
 	p.connect(p.field(found, "tripMs"))
 }
 
-// connectToStandby follows a socket to n1, which has told the page its own name.
+// connectToStandby connects to the standby server after the socket to n1 has closed. n1 has told the tab its own
+// address.
 func (p *browserTab) connectToStandby() {
 	p.standby = false
 	address := p.call("standby", p.memory, serverAddresses[0], p.random.Float64())
@@ -235,7 +237,7 @@ func (p *browserTab) connectToStandby() {
 
 func (p *browserTab) connect(tripMs goja.Value) { p.connectIn(p.roundTrips(3), tripMs) }
 
-// connectIn takes a socket that is open after ms.
+// connectIn opens a socket whose handshake takes ms milliseconds.
 func (p *browserTab) connectIn(ms int, tripMs goja.Value) {
 	p.sockets++
 	p.socket = p.sockets
@@ -244,7 +246,7 @@ func (p *browserTab) connectIn(ms int, tripMs goja.Value) {
 	p.linkFreeAt = 0
 	p.watch = p.call("newWatch", p.now, tripMs, p.watch)
 	p.deliver(ms, func() {
-		if p.cookies[p.currentAddress] != "ada" { // the server refuses the socket
+		if p.cookies[p.currentAddress] != "ada" { // the server rejects the socket
 			p.closeSocket()
 			return
 		}
@@ -264,7 +266,7 @@ func (p *browserTab) closeSocket() {
 	p.retryAt = p.now + 100
 }
 
-// deliver delivers something on the socket, unless that or its server has failed by then.
+// deliver runs do when a frame arrives on the socket, unless the socket or its server has failed by then.
 func (p *browserTab) deliver(ms int, do func()) {
 	socket := p.socket
 	p.linkFreeAt = max(p.linkFreeAt, p.now+ms)
@@ -291,7 +293,7 @@ func (p *browserTab) deliverFrame(ms int, do func()) {
 	})
 }
 
-// sendCall makes a call. A server without a majority leaves it open.
+// sendCall sends a call. A server without a majority never responds to it.
 func (p *browserTab) sendCall() {
 	ms := p.roundTrips(1)
 	late := p.failed
@@ -335,7 +337,7 @@ func (p *browserTab) checkSocket() {
 	}
 }
 
-// runOutage gives what is wrong with how the page gets through its outage.
+// runOutage injects the outage, and returns an error if the tab doesn't recover correctly.
 func (p *browserTab) runOutage() error {
 	p.runUntil(failsAtMs + p.random.IntN(2000))
 	for !p.open || p.busySince != never {
@@ -344,7 +346,7 @@ func (p *browserTab) runOutage() error {
 			return fmt.Errorf("the page never connects: %v", p.violation)
 		}
 	}
-	if !p.proxy { // n2 was away when Ada signed in, or when somebody else signed out
+	if !p.proxy { // n2 may have been down when Ada signed in, or when another user signed out
 		p.cookies[serverAddresses[1]] = []string{"ada", "", "eve"}[p.random.IntN(3)]
 	}
 	began := p.now
@@ -390,8 +392,8 @@ func (p *browserTab) checkRecovery(tookMs int) error {
 	return p.checkWithHeartbeats(tookMs)
 }
 
-// A page leaves a server that fails, in time. It stays with one that works, also on a slow line, and never takes an
-// outdated cookie.
+// A tab leaves a failed server in time. It stays with a working server, even on a slow link, and never uses an outdated
+// cookie.
 func TestPageFollowsTheCluster(t *testing.T) {
 	tier.Again(t, "sweeps")
 	t.Parallel()
@@ -404,7 +406,8 @@ func TestPageFollowsTheCluster(t *testing.T) {
 	}
 }
 
-// The shared name was away while Ada signed in elsewhere. Its cookie is still Eve's, and the page does not take it.
+// The has Ada sign in at another address while the shared address is unreachable. The shared address still has Eve's
+// cookie, which the tab must not use.
 func (p *browserTab) signInElsewhere() error {
 	p.runUntil(failsAtMs)
 	p.call("setDevice", p.memory, sharedAddress, serverAddresses[1], "ada")
@@ -428,12 +431,12 @@ func TestOutdatedCookieAtTheSharedName(t *testing.T) {
 	}
 }
 
-// The worlds notice each of these changes to failover.js.
+// The simulation detects each of these bugs in failover.js.
 func TestFailoverPlantedBugs(t *testing.T) {
 	t.Parallel()
 	for _, bug := range []struct {
 		name, right, wrong, noticed string
-		seed                        uint64 // of the first world with the outage that shows it
+		seed                        uint64 // the first seed with the outage that reveals the bug
 	}{
 		{"an open call brings no probe", "Math.max(busySince, watch.heard) + BUSY_MS", "Infinity", "too slow", 2},
 		{"a reader asks rarely", "visible ? VISIBLE_MS : HIDDEN_MS", "HIDDEN_MS", "too slow", 12},

@@ -8,7 +8,7 @@ import (
 	"github.com/dop251/goja"
 )
 
-// A question waits during a failover. It blames too few servers only when a search has shown that for longer than an
+// A query waits during a failover. It reports a missing majority only when searches have shown that for longer than an
 // election takes.
 func TestQuestionWaitsOnlyDuringAFailover(t *testing.T) {
 	script := compile(connectionSource())

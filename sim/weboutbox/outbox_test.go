@@ -34,7 +34,7 @@ func (w *simulation) run() *simulation {
 	return w
 }
 
-// check compares what users were told with what the cluster has done.
+// check compares the outcomes that users have seen with the commands that the cluster has applied.
 func (w *simulation) check() error {
 	if w.sentAfterCancel != "" {
 		return fmt.Errorf("%s was sent after it was withdrawn", w.sentAfterCancel)
@@ -67,7 +67,8 @@ func (w *simulation) check() error {
 	return nil
 }
 
-// reportedOutcomes are the codes that a user has seen for a line: as its answer, or among the failed texts.
+// reportedOutcomes returns the codes that a user has seen for a command, either as its response or in the list of
+// failed messages.
 func (w *simulation) reportedOutcomes(l *userCommand) []string {
 	codes := slices.Clone(l.reportedCodes)
 	for _, f := range w.list(l.box, "failed") {
@@ -106,8 +107,8 @@ func (w *simulation) checkReportedOutcome(l *userCommand, done bool) error {
 	return nil
 }
 
-// Each command takes effect at most once, in order and as it was last corrected. It gets an answer, and
-// that answer is true.
+// Each command takes effect at most once, in order and with its last edit. It gets a response, and that response is
+// true.
 func TestPageExactlyOnce(t *testing.T) {
 	tier.Again(t, "sweeps")
 	script := compile(outboxSource())
@@ -156,7 +157,8 @@ func TestUnverifiablePositions(t *testing.T) {
 	}
 }
 
-// The same text from two boxes of one device is two messages, though both get the same number at first.
+// The same text from two outboxes of one device results in two messages, although both first get the same command
+// number.
 func TestSameTextFromTwoBoxes(t *testing.T) {
 	w := newSimulation(compile(outboxSource()), 2)
 	w.drain()
@@ -172,7 +174,7 @@ func TestSameTextFromTwoBoxes(t *testing.T) {
 	}
 }
 
-// A device that was fenced after the backup sends again once that is restored.
+// A device that was fenced after the backup can send again once the backup is restored.
 func TestRestoreBringsADeviceBack(t *testing.T) {
 	w := newSimulation(compile(outboxSource()), 0)
 	w.cluster.fenced = []string{w.currentSession.Device}
@@ -187,7 +189,8 @@ func TestRestoreBringsADeviceBack(t *testing.T) {
 	}
 }
 
-// Rollbacks that random worlds seldom reach. Each also fails with the bug that it is for.
+// These scripts cover rollbacks that random seeds rarely reach. Each must also fail with the bug that it is written
+// for.
 func TestRollbackScripts(t *testing.T) {
 	for _, c := range []struct {
 		name, right, wrong string
@@ -231,7 +234,7 @@ func TestRollbackScripts(t *testing.T) {
 					w.deliver(0, "")
 				}
 			}
-			w.network = nil // the answer is lost
+			w.network = nil // the response is lost
 		}},
 	} {
 		for text, fails := range map[string]bool{
@@ -248,7 +251,7 @@ func TestRollbackScripts(t *testing.T) {
 	}
 }
 
-// The worlds notice each of these changes to outbox.js.
+// The simulation detects each of these bugs in outbox.js.
 func TestPagePlantedBugs(t *testing.T) {
 	for _, bug := range []struct {
 		name, right, wrong, noticed string
@@ -299,7 +302,7 @@ func TestPagePlantedBugs(t *testing.T) {
 	}
 }
 
-// A room's new name goes into its waiting and its failed texts, but not into one that the cluster may have applied.
+// Renaming a room updates its queued and failed messages, but not a message that the cluster may already have applied.
 func TestRenameSparesCommandsInFlight(t *testing.T) {
 	vm := goja.New()
 	must(vm.RunProgram(compile(outboxSource())))
@@ -317,8 +320,8 @@ func TestRenameSparesCommandsInFlight(t *testing.T) {
 	}
 }
 
-// A correction changes the words wherever a line has them, and nothing else. It is refused where a server
-// may have the old ones.
+// Editing a queued message changes every copy of its text, and nothing else. The edit is rejected if a server may
+// already have the old text.
 func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 	const prelude = `const box = Outbox.empty(), send = (body) => ({ send: { body } }), file = [{ id: '7' }];
 		const add = (list, line) => box[list].push({ id: 'a', tries: 0, givenUp: '', ...line });`
@@ -351,8 +354,8 @@ func TestCorrectionKeepsFilesAndPlace(t *testing.T) {
 	}
 }
 
-// A text that its writer has deleted is not offered again, however it ends. One that is sent again keeps
-// its former ids.
+// A message that its author has deleted is not offered for resending, whatever its outcome. A message that is resent
+// keeps its former IDs.
 func TestDeletedTextStaysDeleted(t *testing.T) {
 	const prelude = `const box = Outbox.empty(), session = { device: 'd', epoch: 1, index: 1, connection: 'c', ancestors: [] };
 		const attempt = () => Outbox.attempt(Object.assign(box, { checked: ['c'], due: 0 }), session, 0, []);
@@ -380,7 +383,7 @@ func TestDeletedTextStaysDeleted(t *testing.T) {
 	}
 }
 
-// A message waits for its files without holding up other commands, and shares their fate.
+// A message waits for its attachments without blocking other commands, and its outcome depends on theirs.
 func TestMessageWithFilesIsHeld(t *testing.T) {
 	const prelude = `const box = Outbox.empty(), session = { device: 'd', epoch: 1, index: 1, connection: 'c', ancestors: [] };
 		const line = (id, files) => ({ id, text: id, files, to: '#old', command: { send: { to: '#old', body: id } } });
@@ -417,7 +420,8 @@ func TestMessageWithFilesIsHeld(t *testing.T) {
 	}
 }
 
-// On a full disk a text waits, until a dialog waits behind it. That dialog may be the one that erases.
+// While the server's disk is full, a message waits until a dialog's command is queued behind it. That command may be
+// the one that frees space.
 func TestFullDiskHoldsUpNoDialog(t *testing.T) {
 	got, err := goja.New().RunString(outboxSource() + `;
 		const box = { device: 'd', epoch: 1, next: 1, rollbacks: 0, lines: [] };

@@ -14,7 +14,7 @@ import (
 	"parley/core/session"
 )
 
-// What outbox.js takes and gives. goja lowers the first letters.
+// These types are the inputs and outputs of outbox.js. goja converts the first letter of each field to lower case.
 type (
 	object      = map[string]any
 	sessionInfo struct {
@@ -32,7 +32,7 @@ type (
 			Dseq, Through uint64
 			Epoch, Anchor int
 			Check         uint64
-			Send          struct{ Body string } // empty: a Void
+			Send          struct{ Body string } // empty for a cancellation
 		}
 	}
 	reply struct {
@@ -51,12 +51,12 @@ const (
 	notApplied = "CLASS_NOT_APPLIED"
 )
 
-// cluster is the session table, and what its commands have done.
+// cluster holds the session table and the log of applied commands.
 type cluster struct {
 	table     *session.Table
 	log       []attempt
 	fenced    []string
-	checksums []uint64 // of the log up to each entry; no two entries have the same
+	checksums []uint64 // the checksum of the log up to each entry; all are distinct
 }
 
 func (c cluster) clone() cluster {
@@ -68,7 +68,7 @@ func deviceID(name string) (id session.DeviceID) {
 	return id
 }
 
-// apply follows replica's applyNumbered.
+// apply applies a command in the same way as a replica applies a device's numbered command.
 func (c *cluster) apply(a attempt) reply {
 	r := session.Request{Device: deviceID(a.Device), DSeq: a.Call.Dseq, Through: a.Call.Through,
 		Fingerprint: uint64(crc32.ChecksumIEEE([]byte(a.Call.Send.Body)))}
@@ -95,7 +95,7 @@ func (c *cluster) apply(a attempt) reply {
 	return answer
 }
 
-// checksumAt gives the check of the log up to an entry, or 0 if there is none.
+// checksumAt returns the checksum of the log up to an entry, or 0 if there is no such entry.
 func (w *simulation) checksumAt(index int) uint64 {
 	c := &w.cluster
 	for len(c.checksums) < len(c.log) {
@@ -108,10 +108,11 @@ func (w *simulation) checksumAt(index int) uint64 {
 	return c.checksums[index-1]<<entryBits | uint64(w.currentSession.Epoch)
 }
 
-// entryBits is the size of the part of a check that a restore invalidates: see core/replica/rollback.go.
+// entryBits is the size of the part of a log checksum that a restore invalidates; see core/replica/rollback.go.
 const entryBits = 20
 
-// acceptsAnchor reports whether an anchor belongs to the log. Its check may omit the entry part.
+// acceptsAnchor reports whether a client's position and checksum (its anchor) belong to the log. The checksum may omit
+// its low entryBits.
 func (w *simulation) acceptsAnchor(index int, check uint64) bool {
 	if w.oldAnchors != verified && check%(1<<entryBits) == 0 {
 		return w.oldAnchors == assumedKept && index <= len(w.cluster.log)
@@ -135,22 +136,22 @@ type tab struct {
 	passwords   []string
 }
 
-// packet is a call on its way, or its reply.
+// packet is a call or a reply that is in flight.
 type packet struct {
 	from  *tab
 	sent  goja.Value
 	reply *reply
 }
 
-// userCommand is what a user has typed, and was told.
+// userCommand is a command that a user has submitted, with the outcomes that the user has seen.
 type userCommand struct {
 	id, device    string
-	text          string // as it was last corrected
+	text          string // the text after the last edit
 	box           goja.Value
-	reportedCodes []string // codes
+	reportedCodes []string // empty strings mean success
 }
 
-// faults are what a world has beside dying tabs and a bad network.
+// faults selects the faults that a run has in addition to crashing tabs and an unreliable network.
 type faults struct{ loseStorage, twoOutboxes, closeDevices, restore, cancelCommands, rollback bool }
 
 type simulation struct {
@@ -166,14 +167,14 @@ type simulation struct {
 	tabs            [3]*tab
 	network         []packet
 	commands        []*userCommand
-	checksumsIssued uint64 // that ever got a check
+	checksumsIssued uint64 // the number of entries that have ever been given a checksum
 	sockets         int
 
 	oldAnchors anchorPolicy
-	edits      map[bool]int // by whether the box took them
+	edits      map[bool]int // the number of edits, keyed by whether the outbox accepted them
 
-	cancelled       []string // the IDs of cancelled lines
-	sentAfterCancel string   // one of them that a tab sent afterwards
+	cancelled       []string // the IDs of cancelled commands
+	sentAfterCancel string   // a cancelled command that a tab has sent afterwards
 }
 
 func must[T any](v T, err error) T {
@@ -199,7 +200,8 @@ func newSimulation(script *goja.Program, seed uint64) *simulation {
 	return w
 }
 
-// call is one committed transaction. One that is aborted changes nothing and sends nothing, so it needs no step.
+// call calls a function of outbox.js as one committed transaction. An aborted transaction changes and sends nothing, so
+// it is not simulated.
 func (w *simulation) call(name string, args ...any) goja.Value {
 	values := make([]goja.Value, len(args))
 	for i, a := range args {
@@ -214,7 +216,7 @@ func export[T any](w *simulation, v goja.Value) (to T) {
 	return to
 }
 
-// list reads the lines or the failed texts of a box.
+// list returns the queued or the failed commands of an outbox.
 func (w *simulation) list(box goja.Value, name string) []outcome {
 	return export[[]outcome](w, box.ToObject(w.vm).Get(name))
 }
@@ -238,7 +240,7 @@ func (w *simulation) makeBackup() {
 	w.backup = w.cluster.clone()
 }
 
-// openTab replaces a tab. Calls of the old one still arrive, replies to it do not.
+// openTab replaces a tab. The old tab's calls still arrive, but replies to it are dropped.
 func (w *simulation) openTab(i int) {
 	w.sockets++
 	w.currentSession.Connection = fmt.Sprint(w.sockets)
@@ -260,8 +262,8 @@ func (w *simulation) write(t *tab, text string, secret bool) {
 	w.recordOutcomes(w.call("add", box, object{"id": l.id, "command": command, "text": text, "secret": secret}, w.now))
 }
 
-// editCommand tries to change one of the first lines of a box, or the last one that was written. The tab may have shown
-// Edit long ago.
+// editCommand tries to edit one of the first commands in an outbox, or the last one that was submitted. The tab may
+// have shown the Edit button long ago.
 func (w *simulation) editCommand(t *tab) {
 	id := fmt.Sprint("line ", len(w.commands)-1)
 	if open := w.list(w.outboxes[t.outboxIndex], "lines"); len(open) > 0 {
@@ -281,7 +283,7 @@ func (w *simulation) commandByID(id string) *userCommand {
 
 func (w *simulation) send(t *tab) {
 	if t.session.Epoch == w.currentSession.Epoch {
-		t.session.Index = len(w.cluster.log) // its feed has told it
+		t.session.Index = len(w.cluster.log) // as if its event feed had reported this position
 		t.session.Check = w.checksumAt(len(w.cluster.log))
 	}
 	if sent := w.call("attempt", w.outboxes[t.outboxIndex], t.session, w.now, t.passwords); !goja.IsNull(sent) {
@@ -293,7 +295,8 @@ func (w *simulation) send(t *tab) {
 	}
 }
 
-// deliver moves a packet on. A call with a refusal does not reach the table.
+// deliver delivers a packet. If refusal is set, the call is rejected with that code before it reaches the session
+// table.
 func (w *simulation) deliver(i int, refusal string) {
 	p := w.network[i]
 	w.network = slices.Delete(w.network, i, i+1)
@@ -323,7 +326,7 @@ func (w *simulation) step() {
 	i := w.rand.IntN(len(w.tabs))
 	switch t, dice := w.tabs[i], w.rand.IntN(100); {
 	case dice < 10:
-		w.cluster.log = append(w.cluster.log, make([]attempt, dice/3)...) // other people's commands
+		w.cluster.log = append(w.cluster.log, make([]attempt, dice/3)...) // other users' commands
 		w.write(t, "", w.cancelCommands && dice == 0)
 	case dice < 35:
 		w.now += w.rand.Int64N(4000)
@@ -340,7 +343,7 @@ func (w *simulation) step() {
 }
 
 func (w *simulation) movePacket() {
-	i := max(w.rand.IntN(len(w.network)), w.rand.IntN(len(w.network))) // old ones may stay for long
+	i := max(w.rand.IntN(len(w.network)), w.rand.IntN(len(w.network))) // prefer new packets, so that old ones may be delayed for long
 	switch dice := w.rand.IntN(20); {
 	case dice < 2:
 		w.network = slices.Delete(w.network, i, i+1)
@@ -351,7 +354,7 @@ func (w *simulation) movePacket() {
 	case dice == 6 && w.network[i].reply != nil: // the gateway has lost the leader
 		*w.network[i].reply = reply{Class: "CLASS_UNKNOWN", Code: "E_UNAVAILABLE"}
 	case dice == 7 && w.network[i].reply != nil && w.network[i].reply.Class == applied:
-		// a former leader answers from a snapshot
+		// A former leader responds from a snapshot.
 		w.network[i].reply.Replayed = true
 	default:
 		w.deliver(i, "")
@@ -391,8 +394,8 @@ func (w *simulation) restoreBackup() {
 	w.currentSession.Epoch++
 }
 
-// rollBack puts the servers back to a copy. Their connections end, and the tabs load anew. Other people add so many
-// entries at once.
+// rollBack rolls the servers back to a copy. Their connections close, and the tabs reload. Other users immediately add
+// the given number of entries.
 func (w *simulation) rollBack(entries int) {
 	w.cluster = w.backup.clone()
 	w.cluster.log = append(w.cluster.log, make([]attempt, entries)...)
@@ -402,7 +405,7 @@ func (w *simulation) rollBack(entries int) {
 	}
 }
 
-// drain delivers everything, until the tabs have nothing more to send.
+// drain delivers all packets, until the tabs have nothing more to send.
 func (w *simulation) drain() {
 	for i := range w.tabs {
 		w.openTab(i)

@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// The actions in this file end or restore access, or change who could use a secret.
+// The actions in this file revoke or restore access, or change who could use a secret.
 
 func (s *search) revokingActions() []func() *action {
 	return []func() *action{s.approveDevice, s.usePasskey, s.createSinglePassword, s.signOutOne, s.signOutOne, s.signOutAll,
@@ -15,11 +15,12 @@ func (s *search) revokingActions() []func() *action {
 		s.rejectAtProvider, s.passUnconfirmedMax}
 }
 
-// adminOrOperator returns the bystander, or nil for an operator.
+// adminOrOperator returns the neutral administrator's session, or nil for an operator.
 func (s *search) adminOrOperator() *session { return pick(s, []*session{s.neutralAdmin, nil}) }
 
-// newRevocation describes an action against some sessions of an account. The session that takes it is trusted. One action in
-// five is routine and keeps what was created, and its device then answers for that.
+// newRevocation returns an action that revokes some sessions of an account. The session that performs it is trusted.
+// One action in five keeps what the revoked sessions have created, which makes the performing session responsible for
+// it.
 func (s *search) newRevocation(name string, by *session, sessions []*session) (*action, chat.Keep) {
 	a := &action{name: name, actor: by, distrusted: filter(sessions, func(c *session) bool { return c != by })}
 	a.details = a.distrusted
@@ -31,7 +32,7 @@ func (s *search) newRevocation(name string, by *session, sessions []*session) (*
 	return a, chat.KeepAll
 }
 
-// recordKeptSecrets records that a session has chosen to keep what the distrusted sessions knew.
+// recordKeptSecrets records that a session has chosen to keep the secrets that the revoked sessions knew.
 func (s *search) recordKeptSecrets(a *action) *action {
 	for _, x := range s.secrets {
 		isKept := a.isKept != nil && overlap(slices.Concat(x.holders, x.possibleHolders), slices.Concat(a.distrusted, a.suspected))
@@ -49,7 +50,7 @@ func devicesOf(sessions []*session) (list []*secret) {
 	return list
 }
 
-// callerFor returns a session of the account itself, the bystander or an operator.
+// callerFor returns a session of the account itself, of the neutral administrator or of an operator (nil).
 func (s *search) callerFor(u *user) *session {
 	if s.oneIn(3) {
 		return s.adminOrOperator()
@@ -64,7 +65,7 @@ func (s *search) signOutOne() *action {
 	}
 	by := s.callerFor(lost.user)
 	reach := []*session{lost}
-	for _, c := range s.sessions { // a session comes after those that could have started it
+	for _, c := range s.sessions { // sessions are ordered after those that could have started them
 		if c != by && overlap(c.possibleOrigins, reach) {
 			reach = append(reach, c)
 		}
@@ -79,7 +80,7 @@ func (s *search) signOutOne() *action {
 	}
 	hand := filter(s.sessions, func(c *session) bool { return c.personID == lost.personID })
 	if !slices.ContainsFunc(hand, func(c *session) bool { return c != lost && c.device.works }) {
-		a.distrusted = append(a.distrusted, hand...) // this was the last session of whoever had them all
+		a.distrusted = append(a.distrusted, hand...) // that person has no other session left, so distrust all their earlier ones too
 	}
 	a.suspected = filter(s.sessions, func(c *session) bool { return c.groupID == lost.groupID && c != by })
 	return s.recordKeptSecrets(a)
@@ -131,7 +132,7 @@ func (s *search) useResetLink() *action {
 	s.applyWithEvidence(c, chat.UseReset{Name: u.name}, ev)
 	a := &action{name: "a reset link", actor: c, distrusted: s.sessionsOf(u), leavesWebhooks: true}
 	a.revoked = devicesOf(a.distrusted)
-	a.isKept = func(x *secret) bool { return x.kind == scheduled } // the user is shown them
+	a.isKept = func(x *secret) bool { return x.kind == scheduled } // the user is shown the scheduled messages, so they are kept
 	s.addSession(c)
 	return a
 }
@@ -149,7 +150,7 @@ func (s *search) replaceToken() *action {
 	}
 	a.revoked = append(s.secretsOf(botToken, bot), devicesOf(a.distrusted)...)
 	a.details = s.addBotToken(by, bot, hash)
-	// What an earlier token has scheduled depends on the bot's current token too.
+	// Messages that were scheduled with an earlier token also depend on the bot's current token.
 	for _, x := range s.secretsOf(scheduled, bot) {
 		x.holders = x.holders[:1]
 		x.parent = nil
@@ -159,7 +160,7 @@ func (s *search) replaceToken() *action {
 	return a
 }
 
-// currentSecret returns the newest secret of a random bot or webhook, or nil.
+// currentSecret returns the current token of a random bot or webhook, or nil.
 func (s *search) currentSecret(fits func(*secret) bool) *secret {
 	return pick(s, filter(s.secrets, func(x *secret) bool {
 		isProgram := x.kind == webhook || x.kind == botToken
@@ -209,7 +210,8 @@ func (s *search) resumeIntegration() *action {
 	return &action{name: "resuming it", actor: by, details: x, resumedSecret: x}
 }
 
-// newAccessGrant describes an action that lets a bot read more. Whoever has its token must be able to read that too.
+// newAccessGrant returns an action that lets a bot read more. Whoever has the bot's token must be allowed to read the
+// same.
 func (s *search) newAccessGrant(name string, what any, u *user) *action {
 	a := &action{name: name, actor: s.neutralAdmin, details: what}
 	for _, token := range s.secretsOf(botToken, u) {
@@ -320,7 +322,7 @@ func (s *search) removeUser() *action {
 	return a
 }
 
-// allowKeptWebhooks records that a leaver is allowed to keep some webhooks.
+// allowKeptWebhooks records that an offboarded user is allowed to keep using some webhooks.
 func (s *search) allowKeptWebhooks(a *action) {
 	for _, x := range s.secretsOf(webhook, nil) {
 		if a.isKept != nil && a.isKept(x) && (x.parent == nil || !s.isCurrent(x.parent)) {
@@ -351,7 +353,8 @@ func (s *search) rejectAtProvider() *action {
 	return a
 }
 
-// passUnconfirmedMax lets unconfirmed-max pass, which ends the benefit of the doubt.
+// passUnconfirmedMax advances time by unconfirmed-max, after which users whom the identity provider has rejected lose
+// their access.
 func (s *search) passUnconfirmedMax() *action {
 	s.stamp.Time += int64(unconfirmedMax)
 	a := &action{name: "unconfirmed-max", revoked: s.secretsOf(singlePassword, nil), isVoluntary: true}

@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// The actions in this file create sessions and secrets, and end nobody's access.
+// The actions in this file create sessions and secrets, and revoke nothing.
 
 func (s *search) creatingActions() []func() *action {
 	return []func() *action{s.signIn, s.signIn, s.signOut, s.addPasskey, s.addAddress, s.createWebhook, s.createWebhook,
@@ -19,7 +19,7 @@ func (s *search) liveSessions(u *user) []*session {
 	return filter(s.sessions, func(c *session) bool { return c.device.works && (u == nil || c.user == u) })
 }
 
-// sessionsOf includes the sessions that have ended.
+// sessionsOf returns all sessions of a user, including those that have ended.
 func (s *search) sessionsOf(u *user) []*session {
 	return filter(s.sessions, func(c *session) bool { return c.user == u })
 }
@@ -47,7 +47,7 @@ func (s *search) addSecret(by *session, x *secret) *secret {
 		x.holders = append(x.holders, x.parent.holders...)
 		x.possibleHolders = slices.Clone(x.parent.possibleHolders)
 	}
-	x.isSuspectedAgain = true // until it has worked and stopped
+	x.isSuspectedAgain = true // cleared when the secret first stops working
 	s.secrets = append(s.secrets, x)
 	return x
 }
@@ -228,7 +228,7 @@ func (s *search) addBotToken(by *session, bot *user, hash chat.InviteHash) *secr
 	return c.token
 }
 
-// createInvite creates an invite. Unless it is emailed, the inviter passes it to someone who could be given it.
+// createInvite creates an invite. Unless it is emailed, the inviter passes it to a random user whose role allows that.
 func (s *search) createInvite() *action {
 	by := s.someSession(isAdministrator)
 	if by == nil {
@@ -248,7 +248,7 @@ func (s *search) createInvite() *action {
 	}
 	s.addSecret(by, x)
 	if to := pick(s, filter(s.users, isPerson)); to != nil && !x.isEmailed && (c.Guest || isFullMember(to)) {
-		x.holders = append(x.holders, s.newSession(to)) // the person knows it, whichever device they use
+		x.holders = append(x.holders, s.newSession(to)) // the user knows the invite, whichever device they use
 	}
 	return &action{name: "a new invite", actor: by, details: []any{x, cmd}}
 }
@@ -289,7 +289,7 @@ func (s *search) upgrade(level uint8) *action {
 	return &action{name: "an upgrade"}
 }
 
-// placeholderSession returns a session that stands for any that an account may have had before.
+// placeholderSession returns a session that represents any session that the account may have had earlier.
 func (s *search) placeholderSession(u *user) *session {
 	c := s.newSession(u)
 	c.device = &secret{kind: device}

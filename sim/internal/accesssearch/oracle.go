@@ -7,40 +7,40 @@ import (
 	"parley/core/chat"
 )
 
-// action is something that a person has done, with what they meant by it. The rights that accounts lose are not part of
-// it, because the oracle observes them.
+// action describes something that a user has done, and its intended effect. It omits the rights that accounts lose,
+// because observeLosses reads those from the state.
 type action struct {
 	name    string   // the kind of action
 	actor   *session // nil for an operator or the leader
 	details any      // details for the trace
 
-	// distrusted lists the sessions that may belong to an intruder. suspected lists further sessions that the state
-	// can't tell apart from those.
+	// distrusted lists the sessions that may belong to an intruder. suspected lists further sessions that the chat
+	// state can't distinguish from those.
 	distrusted, suspected []*session
 	departingUser         *user // loses all rights permanently
-	isVoluntary           bool  // the account has given its rights up itself, so other people's invites stay
+	isVoluntary           bool  // the user has given up the rights voluntarily, so other users' invites stay valid
 
-	revoked []*secret          // revoked or replaced by name
-	isKept  func(*secret) bool // what the person has chosen to keep; may be nil
-	// leavesWebhooks is set if the signal is too weak to stop what can only post.
+	revoked []*secret          // the secrets that the action explicitly revokes or replaces
+	isKept  func(*secret) bool // reports whether the user has chosen to keep a secret; may be nil
+	// leavesWebhooks is set if the evidence of a compromise is too weak to stop webhooks, which can only post.
 	leavesWebhooks bool
 	suspendedUser  *user   // loses access temporarily
 	resumedUser    *user   // regains access
-	resumedSecret  *secret // declared safe, with everything that was created with it
+	resumedSecret  *secret // a secret that is declared safe, along with everything that was created with it
 }
 
-// restriction is a reason why a secret must not give certain rights.
+// restriction records why a secret must not grant certain rights.
 type restriction struct {
 	rights rights
-	user   *user // the ban ends when this account regains the rights; nil if only a choice ends it
+	user   *user // the restriction ends when this account regains the rights; nil if it must be lifted explicitly
 	cause  string
 }
 
-// lostRights is what an account has lost in one action.
+// lostRights holds the rights that an account has lost in one action.
 type lostRights struct {
 	user *user
 	own  rights
-	// viaBots also has the rights of bots, because an administrator can obtain the token of any bot.
+	// viaBots also includes the rights of bots, because an administrator can obtain the token of any bot.
 	viaBots rights
 }
 
@@ -51,7 +51,7 @@ func withBotRights(r rights) rights {
 	return r
 }
 
-// runAction runs an action, which returns nil if it was impossible, and checks every secret.
+// runAction runs an action, and then checks every secret. run returns nil if the action was impossible.
 func (s *search) runAction(run func() *action) {
 	a := run()
 	if a == nil {
@@ -60,7 +60,7 @@ func (s *search) runAction(run func() *action) {
 		s.trace = append(s.trace, fmt.Sprintf("%s, by %v: %+v", a.name, a.actor, a.details))
 	}
 	s.step++
-	s.applyAsLeader(chat.Expire{}) // any entry lets the state notice the time
+	s.applyAsLeader(chat.Expire{}) // apply an entry, so that the state sees the current time
 	if err := s.state.Check(); err != nil {
 		panic(err)
 	}
@@ -131,7 +131,7 @@ func (x *secret) updateRestrictions(a *action, losses []lostRights) {
 	case slices.Contains(a.revoked, x):
 		x.restrictions = append(x.restrictions, restriction{allRights, nil, a.name})
 		return
-	case isKept && x.kind == scheduled && x.user.isBot: // only the bot's old token was at fault
+	case isKept && x.kind == scheduled && x.user.isBot: // only the bot's old token was compromised
 		x.restrictions = nil
 		return
 	case isResumed, isKept && a.departingUser != nil:
@@ -155,7 +155,7 @@ func (x *secret) updateRestrictions(a *action, losses []lostRights) {
 	}
 }
 
-// checkAccessRevoked is the first direction of the rule, for a secret that works.
+// checkAccessRevoked verifies that a secret which still works grants no right that has been revoked.
 func (s *search) checkAccessRevoked(x *secret, power rights) {
 	for _, b := range x.restrictions {
 		if b.rights&power != 0 {
@@ -173,19 +173,20 @@ func (s *search) checkAccessRevoked(x *secret, power rights) {
 	}
 }
 
-// isTrustedTransitively reports whether someone has accepted everyone who has a token, or the token that it was created with.
+// isTrustedTransitively reports whether a user has chosen to keep this token, or the token that it was created with,
+// knowing who has it.
 func (x *secret) isTrustedTransitively() bool {
 	return x.isTrusted || (x.parent != nil && x.parent.isTrustedTransitively())
 }
 
-// mayBeCompromised reports whether an action gives the state a reason to stop a secret.
+// mayBeCompromised reports whether an action gives the chat state a reason to stop a secret from working.
 func (x *secret) mayBeCompromised(a *action, losses []lostRights) bool {
 	known := slices.Concat(x.holders, x.possibleHolders)
 	for _, token := range x.takenOverBy {
 		known = append(known, token.possibleHolders...)
 	}
 	distrusted := slices.Concat(a.distrusted, a.suspected)
-	// A code that is passed around or short-lived can't be tied to one of its account's sessions.
+	// A shared or short-lived code can't be attributed to one of its account's sessions.
 	isAccountWide := (x.kind == invite && !x.isEmailed) || x.kind == resetLink || x.kind == singlePassword
 	switch {
 	case slices.Contains(a.revoked, x):
@@ -201,8 +202,8 @@ func (x *secret) mayBeCompromised(a *action, losses []lostRights) bool {
 	})
 }
 
-// checkKeepsWorking is the second direction of the rule: only what is suspect stops, someone who can act is told, and
-// the end of a pause undoes it.
+// checkKeepsWorking verifies that a secret stops working only if it may be compromised, that someone who can replace it
+// is notified, and that it works again when its pause ends.
 func (s *search) checkKeepsWorking(x *secret, a *action, losses []lostRights, power rights, works bool, told []chat.UID) {
 	isSuspect := x.mayBeCompromised(a, losses)
 	hasStopped := x.works && (!works || (x.kind == invite && x.grantedRights&^power != 0))
@@ -236,7 +237,8 @@ func (x *secret) mustResume(a *action) bool {
 	return a.resumedUser != nil && x.stoppedByUser == a.resumedUser && a.resumedUser.rights&maySignIn != 0
 }
 
-// isSomeoneNotified reports whether a person who can replace a stopped secret has a notice, or has stopped it.
+// isSomeoneNotified reports whether a user who can replace a stopped secret has received a notice, or has stopped the
+// secret.
 func (s *search) isSomeoneNotified(x *secret, a *action, losses []lostRights, told []chat.UID) bool {
 	owner := s.neutralAdmin.user.uid
 	switch x.kind {

@@ -11,7 +11,7 @@ import (
 type rights uint16
 
 const (
-	maySignIn rights = 1 << iota // anything at all
+	maySignIn rights = 1 << iota // the basic right to use the cluster at all
 	isMember
 	isAdmin
 	readsNeutralAdminDMs
@@ -20,7 +20,7 @@ const (
 	allRights = ^rights(0)
 )
 
-// secretKind is a kind of secret, as a finding names it.
+// secretKind is a kind of secret, worded as it appears in a Finding.
 type secretKind string
 
 const (
@@ -36,7 +36,7 @@ const (
 	scheduled      secretKind = "a scheduled message"
 )
 
-// SecretKinds returns the kinds of secret that Result.Refused can list.
+// SecretKinds returns the kinds of secret that Result.RejectedKinds can list.
 func SecretKinds() (names []string) {
 	for _, k := range []secretKind{device, botDevice, singlePassword, passkey, address, botToken, webhook, invite, resetLink, scheduled} {
 		names = append(names, string(k))
@@ -44,31 +44,33 @@ func SecretKinds() (names []string) {
 	return names
 }
 
-// secret is anything that lets someone in or acts for them.
+// secret is anything that signs a user in or acts on their behalf, such as a device, a token or a scheduled message.
 type secret struct {
 	kind secretKind
 	hash chat.InviteHash
 	id   uint64 // of a passkey, webhook or scheduled message
 	due  int64
 	room int
-	// user is the account that the secret opens or writes as. For an invite, it is the inviter, or nil for an operator.
+	// user is the account that the secret signs in to or posts as. For an invite, it is the inviter, or nil for an
+	// operator.
 	user      *user
 	isEmailed bool // an invite that only its recipient has received
 
 	holders         []*session // the sessions that certainly have the secret
-	possibleHolders []*session // further sessions that the state has a reason to suspect
-	// takenOverBy lists the bot tokens that have taken it over. It depends on whoever may know those, even later.
+	possibleHolders []*session // further sessions that may have it, as far as the chat state can tell
+	// takenOverBy lists the tokens of the bots that have taken this secret over. Whoever may know those tokens, now or
+	// later, may also know this secret.
 	takenOverBy []*secret
 	parent      *secret // the bot token with which it was created
 
-	grantedRights rights // what it could do when it last worked
+	grantedRights rights // the rights that it granted when it last worked
 	works         bool
 	restrictions  []restriction
 	isTrusted     bool // someone has chosen to keep this bot token, knowing who has it
 
 	stoppedAt        int   // the step at which it last stopped
-	stoppedByUser    *user // whose temporary loss of access stopped it
-	isSuspectedAgain bool  // it has been suspected again since it stopped
+	stoppedByUser    *user // the user whose temporary loss of access stopped it
+	isSuspectedAgain bool  // there has been another reason to stop it since it stopped
 }
 
 func (x *secret) String() string {

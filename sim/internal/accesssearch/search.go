@@ -1,10 +1,10 @@
-// Package accesssearch checks revocation by playing random sequences of users' and administrators' actions on a
-// chat.State. It verifies one rule in both directions: nobody gets in after their access has ended, and a credential
-// that the distrusted party never knew keeps working.
+// Package accesssearch checks revocation by running random sequences of users' and administrators' actions on a
+// chat.State. It verifies one rule in both directions: no credential works after its holder's access was revoked, and a
+// credential that the distrusted party never knew keeps working.
 //
 // The search doesn't know how the state decides what to stop. It records which session received which secret, and after
-// every action it tries each secret to see what it can still do. actions.go says whom each action distrusts, probes.go
-// tries the secrets, and oracle.go has the rule. See docs/internals/simulator/revocation.md.
+// every action it tries each secret to see what it can still do. revoking_actions.go defines which sessions each action
+// distrusts, probes.go tries the secrets, and oracle.go has the rule. See docs/internals/simulator/revocation.md.
 package accesssearch
 
 import (
@@ -31,7 +31,8 @@ type Finding struct {
 // Result is what one sequence has found and covered.
 type Result struct {
 	Findings []Finding
-	// RejectedKinds lists the kinds of secret that were refused after their holder's access had ended, with repetitions.
+	// RejectedKinds lists the kinds of secret that were rejected after their holder's access was revoked, with
+	// repetitions.
 	RejectedKinds []string
 }
 
@@ -41,23 +42,23 @@ type user struct {
 	uid     chat.UID
 	isBot   bool
 	usesSSO bool
-	rights  rights // after the previous action
+	rights  rights // the rights after the previous action
 
 	ssoToken      uint64 // the version of the SSO refresh token
-	isRejected    bool   // by the identity provider, and not signed in since
-	isUnconfirmed bool   // the rejection had no clear reason, and is recent
+	isRejected    bool   // the identity provider has rejected the user, who has not signed in since
+	isUnconfirmed bool   // the rejection was recent and had no clear reason
 }
 
-// session is one sign-in. Its secret is the device.
+// session is one sign-in. The device that it creates counts as a secret.
 type session struct {
 	id              chat.DeviceID
 	user            *user
 	device          *secret
-	token           *secret    // with which a bot signed in
+	token           *secret    // the token with which a bot signed in; nil for a person
 	possibleOrigins []*session // the sessions that could have started this one without a password
 
-	personID int // shared by sessions that approved each other, which the same person therefore operates
-	groupID  int // shared by sessions that an approval or a passkey connects
+	personID int // equal for sessions that approved each other, which the same person therefore operates
+	groupID  int // equal for sessions that are connected by a device approval or a passkey
 }
 
 type search struct {
@@ -85,7 +86,7 @@ const (
 	setupSteps     = 12 // the number of actions that only create secrets
 )
 
-// Run plays one sequence. randIntn returns a random number below n.
+// Run runs one random sequence of actions. upTo returns a random number below n.
 func Run(upTo func(n int) int, o Options) Result {
 	s := &search{randIntn: upTo, stamp: chat.Stamp{Time: day, Date: 1_700_000_000_000}}
 	if o.Upgrade {
@@ -99,7 +100,7 @@ func Run(upTo func(n int) int, o Options) Result {
 	if o.Upgrade {
 		s.runAction(func() *action { return s.upgrade(o.Level) })
 	}
-	// Each sequence favours a few kinds of action, so that they meet each other.
+	// Each sequence favours a few kinds of action, so that they often affect each other.
 	all := append(s.creatingActions(), s.revokingActions()...)
 	for range 4 {
 		favourite := pick(s, s.revokingActions())
@@ -185,7 +186,7 @@ func (s *search) applyAsOperator(cmd chat.Command) bool {
 	return s.applyAsLeader(chat.ByOperator{Seq: s.state.OperatorSeq() + 1, Command: cmd})
 }
 
-// applyAs applies a session's command and reports whether it succeeded. A nil session stands for an operator.
+// applyAs applies a session's command and reports whether it succeeded. A nil session represents an operator.
 func (s *search) applyAs(by *session, cmd chat.Command) bool {
 	if by == nil {
 		return s.applyAsOperator(cmd)
@@ -193,7 +194,7 @@ func (s *search) applyAs(by *session, cmd chat.Command) bool {
 	return s.applyWithEvidence(by, cmd, chat.Evidence{})
 }
 
-// applyWithEvidence is like do, but adds evidence that says that the session has the right password.
+// applyWithEvidence is like applyAs, but attaches the result of a successful password check to the command.
 func (s *search) applyWithEvidence(by *session, cmd chat.Command, ev chat.Evidence) bool {
 	_, _, ev.Version, _ = s.state.Credential(by.user.name)
 	ev.Hash = fmt.Sprint("password ", s.stamp.Index)
@@ -232,7 +233,7 @@ func (s *search) signUp(name string, usesSSO bool) *session {
 	return c
 }
 
-// proofOf returns the evidence with which a person authenticates in the next entry.
+// proofOf returns the verification result with which a user authenticates in the next entry.
 func (s *search) proofOf(u *user) chat.Evidence {
 	if u.usesSSO {
 		u.ssoToken = s.stamp.Index + 1

@@ -1,5 +1,6 @@
-// Package bootstrapsearch exhaustively explores cluster bootstrap within small bounds. It runs the real state machines from
-// internal/server/bootstrap with modelled shells, volumes and network, and any number of requests and responses may be lost.
+// Package bootstrapsearch exhaustively explores cluster bootstrap within small bounds. It runs the real state machines
+// from internal/server/bootstrap with modelled I/O layers, volumes and network, and any number of requests and
+// responses may be lost.
 //
 // In every state, it checks that the volumes know of at most one cluster and that no founder's server was created
 // twice. If no volume has been lost, it also checks that all founders become servers once the faults stop. Founders

@@ -23,7 +23,7 @@ type founderSlot struct {
 	round          requestRound
 }
 
-// requestRound is a shell's state until all of its requests have a response or have timed out.
+// requestRound is an I/O layer's state until all of its requests have a response or have timed out.
 type requestRound struct {
 	size      int
 	pending   [maxFounders - 1]bootstrap.Request
@@ -72,7 +72,7 @@ func (w *searchState) loseVolume(i int) {
 	w.start(i)
 }
 
-// step acts as the shell. It passes an input to a founder's state machine and carries out the output.
+// step acts as the I/O layer. It passes an input to a founder's state machine and carries out the output.
 func (w *searchState) step(i int, in bootstrap.Input, c crashPoint) bootstrap.Response {
 	p := &w.founders[i]
 	if p.server != "" {

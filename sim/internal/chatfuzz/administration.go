@@ -129,7 +129,7 @@ func (c *fuzzer) reachLimits(string) {
 	for _, owns := range []bool{true, c.oneIn(4)} { // owners are exempt from max-added-room
 		c.sendAs(owner, chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{ID: v.ID}, User: name, Owner: owns})
 	}
-	fourth := fmt.Sprint("fourth", c.nextSerial()) // an earlier story may have deleted or suspended its namesake
+	fourth := fmt.Sprint("fourth", c.nextSerial()) // an earlier scenario may have deleted or suspended an account with a fixed name
 	c.commitAsOperator(chat.ImportAccount{Source: fourth, Name: fourth, Role: chat.AsMember})
 	c.sendAs(name, change(chat.InviteMember, fourth))
 	c.changeSettings("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))

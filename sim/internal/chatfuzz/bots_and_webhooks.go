@@ -23,7 +23,8 @@ func (c *fuzzer) recentToken() chat.InviteHash {
 	return chatmodel.HashOf(1)
 }
 
-// postTwice commits the round with two posts. They use few idempotency keys, so some count as retries.
+// postTwice adds two posts to the current batch of commands, and commits it. They use few idempotency keys, so some
+// count as retries.
 func (c *fuzzer) postTwice(token chat.InviteHash) {
 	for range 2 {
 		c.addCommand(Request{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.randIntn(8))},
@@ -128,7 +129,8 @@ func (c *fuzzer) configureBot(name, bot string) {
 	c.queryAs(name, replica.ListAccounts{})
 }
 
-// recordBotDeliveries records which events a bot has not yet acknowledged, as several independent socket connections would.
+// recordBotDeliveries records which events a bot has not yet acknowledged, as several independent socket connections
+// would.
 func (c *fuzzer) recordBotDeliveries(name, bot string) {
 	for range 4 {
 		c.sendAs(name, chat.Send{To: bot, Body: c.uniqueText()})

@@ -12,8 +12,8 @@ import (
 
 // This file generates the individual commands and queries of docs/internals/rules/conversations.md.
 
-// addThreadCommand adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
-// round.
+// addThreadCommand adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to
+// the round.
 func (c *fuzzer) addThreadCommand(name string) {
 	v := c.pickConversation(name, c.oneIn(4))
 	root := c.pickThreadRoot(name, v)

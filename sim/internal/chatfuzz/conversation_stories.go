@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// runConversationScenario runs one scripted scenario about threads, reactions, mentions, guests, group DMs or room renames
-// (docs/internals/rules/conversations.md).
+// runConversationScenario runs one scripted scenario about threads, reactions, mentions, guests, group DMs or room
+// renames (docs/internals/rules/conversations.md).
 func (c *fuzzer) runConversationScenario() {
 	c.runOneOf(&c.unusedConversationScenarios, c.conversationScenarios()...)
 }
@@ -65,8 +65,8 @@ func (c *fuzzer) busyMessageScenario() {
 	c.readThread(c.anyUserName(), v, root)
 }
 
-// threadFollowersScenario has users unfollow a thread before its first reply, be mentioned, block, leave and mark it read.
-// Some threads have more replies than a thread's summary retains.
+// threadFollowersScenario has users unfollow a thread before its first reply, be mentioned, block, leave and mark it
+// read. Some threads have more replies than a thread's summary retains.
 func (c *fuzzer) threadFollowersScenario() {
 	author, other := c.twoUsers()
 	v := c.newRoom(author, c.oneIn(2), c.names...)
@@ -99,8 +99,8 @@ func (c *fuzzer) threadFollowersScenario() {
 	c.readThread(other, v, root)
 }
 
-// lateJoinerScenario has a user join a private room after a thread was pinned, and try to access the thread while the history is
-// hidden, shared and hidden again.
+// lateJoinerScenario has a user join a private room after a thread was pinned, and try to access the thread while the
+// history is hidden, shared and hidden again.
 func (c *fuzzer) lateJoinerScenario() {
 	owner, late := c.twoUsers()
 	v := c.newRoom(owner, true)
@@ -126,7 +126,8 @@ func (c *fuzzer) lateJoinerScenario() {
 	c.readEveryWay(late, in)
 }
 
-// interleavedRepliesScenario mixes runs of thread replies with other messages, and pages through them in both directions.
+// interleavedRepliesScenario mixes runs of thread replies with other messages, and pages through them in both
+// directions.
 func (c *fuzzer) interleavedRepliesScenario() {
 	writer, reader := c.twoUsers()
 	c.drainFeeds(writer, reader)
@@ -237,8 +238,8 @@ func (c *fuzzer) largeRoomScenario() {
 	}
 }
 
-// guestScenario makes a user a guest, by invite or role change. The guest then tries all kinds of queries, inside and outside a
-// room.
+// guestScenario makes a user a guest, by invite or role change. The guest then tries all kinds of queries, inside and
+// outside a room.
 func (c *fuzzer) guestScenario() {
 	admin := c.administrator()
 	name := c.names[1]
@@ -283,8 +284,8 @@ func (c *fuzzer) guestScenario() {
 	c.queryAs(admin, replica.ListPeople{Only: name})
 }
 
-// groupDMScenario has three users start the same group DM concurrently, possibly with a block in place or at a limit. Then an
-// account is deleted, or its rooms are cleaned up.
+// groupDMScenario has three users start the same group DM concurrently, possibly with a block in place or at a limit.
+// Then an account is deleted, or its rooms are cleaned up.
 func (c *fuzzer) groupDMScenario() {
 	people := c.names[c.randIntn(len(c.names)-2):][:3]
 	first := c.account(people[0])

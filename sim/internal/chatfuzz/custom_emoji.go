@@ -18,8 +18,8 @@ func (c *fuzzer) tryCustomEmoji(name string) {
 	c.commitRound()
 }
 
-// commandUsingFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, and the given command
-// if not.
+// commandUsingFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, and the given
+// command if not.
 func commandUsingFile(file chat.File, otherwise chat.Command) chat.Command {
 	if strings.HasSuffix(file.Type, chatmodel.ForEmoji) {
 		return chat.AddEmoji{Name: file.Name, File: file.ID}

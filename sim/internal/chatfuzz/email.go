@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// This file exercises the commands of docs/internals/rules/email.md. Once email is set up, all other moves cause and cancel
-// emails.
+// This file exercises the commands of docs/internals/rules/email.md. Once email is set up, the fuzzer's other commands
+// also queue and cancel emails.
 
 // MailRelay returns the configuration of the simulated relay.
 func MailRelay() chat.MailRelay {

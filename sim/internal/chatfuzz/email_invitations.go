@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// This file follows emailed invitations until they end.
+// This file exercises emailed invitations, from sending them to using or revoking them.
 
 // useInvitation emails an invitation, may change it, and joins with it.
 func (c *fuzzer) useInvitation(name string) {
@@ -49,8 +49,8 @@ func (c *fuzzer) changeInvitation(name string) {
 	c.commitRound()
 }
 
-// joinWithInvitation uses a recent invitation, and usually answers the offer of its address. The user with this name
-// sometimes answers too, without an offer.
+// joinWithInvitation signs up with a recent emailed invitation, and usually accepts or declines the invitation's
+// address for the new account. The named user sometimes does so too, although no address was offered.
 func (c *fuzzer) joinWithInvitation(name string) {
 	l := c.model.RecentInvitation(c.randIntn)
 	id := c.newDeviceID()

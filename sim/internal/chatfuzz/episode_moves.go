@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file lists the moves of episodes. A move includes both a command and its inverse, so that an episode can do,
-// undo and redo.
+// This file lists the actions (moves) from which episodes are built; see episodes.go. Each move can send both a command
+// and its inverse, so that an episode can make a change, undo it and make it again.
 
 func (e *episode) accountMoves() []func() {
 	name := e.user
@@ -105,8 +105,8 @@ func (e *episode) messageMoves() []func() {
 	}
 }
 
-// createInitialState gives the account, room or message under test some state that commands can remove or replace. An episode (a
-// short random sequence of commands on it) has too few kinds of commands to build that state itself.
+// createInitialState gives the account, room or message under test some state that commands can remove or replace. An
+// episode (a short random sequence of commands on it) has too few kinds of commands to build that state itself.
 func (e *episode) createInitialState(focus Focus) {
 	in := e.messageLocation()
 	room := chat.Where{ID: e.room.ID}

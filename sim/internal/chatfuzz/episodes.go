@@ -9,9 +9,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A story covers only the sequences that its author thought of. An episode covers others: it picks one object and a few
-// kinds of commands on it, and sends them in random order. With so few kinds, many of the possible sequences of three
-// occur.
+// A scripted scenario covers only the sequences that its author thought of. An episode covers others: it picks one
+// object and a few kinds of commands on it, and sends them in random order. With so few kinds, many of the possible
+// sequences of three occur.
 
 // Focus is the kind of object on which a simulation run spends most of its commands.
 type Focus int
@@ -28,12 +28,12 @@ const (
 	hour         = int64(time.Hour)
 )
 
-// An episode centres on one user, their room and their message. The other user is also in that room.
+// An episode is a short random sequence of commands about one user, their room and their message. The other user is
+// also in that room.
 type episode struct {
 	*fuzzer
 	user, otherUser string
-	// conversation is the conversation that contains the episode's message: either the room or the two users' direct
-	// conversation.
+	// conversation contains the episode's message. It is either the room or the two users' direct conversation.
 	room, conversation *chatmodel.Conversation
 	originalRoomName   string
 	messageSeq         uint64
@@ -41,7 +41,8 @@ type episode struct {
 	delayedCommands    []Request          // commands that were generated but not yet sent
 }
 
-// RunFocused runs episodes for approximately the given number of commands.
+// RunFocused runs episodes, which are random command sequences about one object, for approximately the given number of
+// commands.
 func RunFocused(
 	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
 ) {
@@ -75,7 +76,7 @@ func (c *fuzzer) runEpisode(focus Focus, n int) {
 		e.createInitialState(focus)
 	}
 	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
-	// The first move may be of any kind, so it can affect what the object belongs to or contains.
+	// The first action may be of any kind, so it can affect what the object belongs to or contains.
 	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)}
 	for range 2 + c.randIntn(6) {
 		moves = append(moves, pick(c, all[focus]...))
@@ -115,8 +116,8 @@ func (c *fuzzer) newEpisode(focus Focus) *episode {
 	return e
 }
 
-// step makes a move. Its commands may share a round with the next move's, or be delayed while other commands are sent
-// and servers restart.
+// step runs one action. Its commands may be committed together with those of the next action, or be delayed while other
+// commands are sent and servers restart.
 func (e *episode) step(move func()) {
 	move()
 	switch n := e.randIntn(64); {

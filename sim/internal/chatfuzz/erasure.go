@@ -12,7 +12,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file has the commands, queries and stories for docs/internals/rules/erasure.md.
+// This file has the commands, queries and scenarios for docs/internals/rules/erasure.md.
 
 // addErasureCommand adds a random moderation, erasure or retention command to the round, with related queries.
 func (c *fuzzer) addErasureCommand(name string) {
@@ -77,7 +77,8 @@ func (c *fuzzer) erasureScenarios() []func() {
 		c.editAndDeleteLate, c.catchUpDuringErasure}
 }
 
-// createBusyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was rejected.
+// createBusyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was
+// rejected.
 func (c *fuzzer) createBusyRoom(a, b string, messages int) *chatmodel.Conversation {
 	v := c.newRoom(a, c.oneIn(2), b, c.anyUserName())
 	if v != nil {
@@ -143,8 +144,8 @@ func (c *fuzzer) erasedAuthorScenario() {
 	c.readEveryWay(c.pickMemberName(v), chat.Where{ID: v.ID})
 }
 
-// raceErasureSweep races new reactions against the erasure sweep, which is reading the same messages' reactions. Only the
-// first command on a message after the erasure leaves the sweep anything to rewrite, so each reaction goes to a
+// raceErasureSweep races new reactions against the erasure sweep, which is reading the same messages' reactions. Only
+// the first command on a message after the erasure leaves the sweep anything to rewrite, so each reaction goes to a
 // different message. The scenario uses #general because the sweep starts with the oldest room.
 func (c *fuzzer) raceErasureSweep() {
 	const messages = 12

@@ -2,11 +2,12 @@
 // commands in rapid rounds, and read everything through every available path while those commands commit. The fuzzer
 // checks nothing itself and leaves that to package chatmodel. Plans and failure reports call it "crowd".
 //
-// A move is a small random action, and a story is a scripted scenario that leads to an edge case.
+// A round is a batch of requests that are sent concurrently. A move is a small random action, and a scenario is a
+// script that leads to an edge case.
 //
 // Ordinary simulated clients are too slow for this, because each of their calls needs a stream and an outbox slot. The
 // fuzzer therefore runs last, calls the servers directly and gets its knowledge of the state from the model. During the
-// faults, clients send single moves through their sessions (sessions.go).
+// faults, clients send single moves through their sessions (client_moves.go).
 package chatfuzz
 
 import (
@@ -59,7 +60,8 @@ type Request struct {
 	Command chat.Command
 	Query   replica.Query
 	Invite  chat.InviteHash
-	// If Token is set, the command is a first contact with this token, even if the device ID is already in use.
+	// If Token is set, the command is sent as a new device's first command with this token, even if the device ID is
+	// already in use.
 	Token chat.Token
 	Bot   chat.InviteHash // if set, the query uses this bot token instead of a device
 	// Proof is the credential to present with the command. If it is nil, one that the account accepts is used.
@@ -77,7 +79,7 @@ type fuzzer struct {
 
 	names           []string
 	feeds           map[string]*feed // by user name; never iterated, to keep runs deterministic
-	unusedScenarios []int            // indexes of the stories that have not run yet
+	unusedScenarios []int            // indexes of the scenarios that have not run yet
 	pendingCommands []Request        // commands for the next round
 	pendingQueries  []Request
 	serial          uint64 // counter that makes texts, devices and feeds unique
@@ -92,7 +94,7 @@ type fuzzer struct {
 	awaitsLevel bool // wait until the cluster has a feature level that was requested
 
 	mutation       commandMutation
-	seenEnumValues []any // the values that varied commands have had in such fields
+	seenEnumValues []any // the values that mutated commands have had in enum fields
 }
 
 // RuleSets selects the rules on which the fuzzer spends most of its commands.
@@ -374,7 +376,7 @@ func (c *fuzzer) acknowledge(name string) {
 	f.send(in)
 }
 
-// drainFeeds has users acknowledge their feeds, so that there is space for a story's events.
+// drainFeeds has users acknowledge their event feeds, so that there is space for a scenario's events.
 func (c *fuzzer) drainFeeds(names ...string) {
 	for _, name := range names {
 		if a := c.account(name); a != nil && a.Waiting() > 2 {

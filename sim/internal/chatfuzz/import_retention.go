@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// expireImportedMessages imports a room in which some messages are dated over an hour ago, and sets a retention of one hour. A
-// settings change may race with the expiry.
+// expireImportedMessages imports a room in which some messages are dated over an hour ago, and sets a retention of one
+// hour. A settings change may race with the expiry.
 func (c *fuzzer) expireImportedMessages(name string) {
 	const hourMs = 3_600_000
 	begin := chat.BeginImport{Source: fmt.Sprint("S", c.nextSerial()), Name: fmt.Sprint("#r", c.nextSerial())}

@@ -180,8 +180,8 @@ func (s *swarm) watchBotFeed() {
 	s.feeds[buttonBot] = &feed{s.cluster.Attach(s.randIntn(12), in), in.Sub, d}
 }
 
-// skipToInteractionDeadline skips to either side of an interaction's deadline and then tries to claim it. It may then skip until
-// the user must be told.
+// skipToInteractionDeadline advances time to just before or just after an interaction's deadline, and then tries to
+// claim it. It may then advance time until the user must be notified.
 func (s *swarm) skipToInteractionDeadline() {
 	s.commitRound()
 	s.sendAs(s.user, chat.Interact{In: chat.Where{ID: s.room.ID}, Command: "/deploy", Date: s.cluster.Date()})
@@ -228,7 +228,7 @@ func (s *swarm) mentionBotByEdit() {
 	}
 }
 
-// clickAfterLeaving has a former member click, and return afterwards.
+// clickAfterLeaving has a user leave the room, click a button in it, and then rejoin.
 func (s *swarm) clickAfterLeaving() {
 	in := chat.Where{ID: s.room.ID}
 	s.sendAs(s.otherUser, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, s.clickCommand(s.buttonMessage()))
@@ -236,8 +236,8 @@ func (s *swarm) clickAfterLeaving() {
 	s.sendAs(s.user, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: s.otherUser})
 }
 
-// approvalScenario plays an approval. Its double click is followed by two claims and the bot's edit, and by clicks that are too
-// old, for an old version or from a former member.
+// approvalScenario simulates a bot's approval workflow. A user double-clicks a button, two sockets claim the click, and
+// the bot edits its message. Further clicks are too old, refer to an old version or come from a former member.
 func (s *swarm) approvalScenario(name string) {
 	s.commitRound()
 	msg := s.buttonMessage()
@@ -254,7 +254,8 @@ func (s *swarm) approvalScenario(name string) {
 	s.skipToInteractionDeadline()
 }
 
-// maybeRunApproval ends a third of the swarms, because the topic alone rarely gets as far as an interaction's deadline.
+// maybeRunApproval runs approvalScenario in a third of the runs, because random actions rarely reach an interaction's
+// deadline.
 func (s *swarm) maybeRunApproval() {
 	if c := s.jobs.fuzzer; c.beginSegment("swarm approval", 0) && c.oneIn(3) && s.createEpisodeTarget() {
 		s.inviteButtonBot()

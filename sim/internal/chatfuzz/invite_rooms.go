@@ -41,7 +41,8 @@ func (s *swarm) inviteToRooms() {
 	s.commitRound()
 }
 
-// joinAndGreet signs up with a recent invite. The new user then looks around, and writes to a possible inviter.
+// joinAndGreet signs up with a recent invite. The new user then runs some queries, and sends a message to a possible
+// inviter.
 func (s *swarm) joinAndGreet() {
 	name := fmt.Sprint("g", s.nextSerial())
 	hash, _ := s.model.RecentInvite(s.randIntn)

@@ -42,8 +42,8 @@ type JobCluster interface {
 	// DelayCommits ends the paused stage, and runs the leader for the given time without committing. The leader
 	// therefore makes decisions without seeing the last commands.
 	DelayCommits(time.Duration)
-	// Disrupt makes the stage fail, restarts a server, or isolates the stage's server while meanwhile runs on the
-	// others.
+	// Disrupt makes the paused stage fail, restarts a server, or isolates the stage's server. In the last case, the
+	// callback runs while the server is isolated.
 	Disrupt(meanwhile func())
 	// Finish requires that all started work completes, even though load is called repeatedly. load may be nil.
 	Finish(load func())
@@ -61,7 +61,7 @@ type JobCluster interface {
 	OrderCertificate()
 	ReplaceLeader()
 	ReplaceServer()
-	// LeaveBehind stops a follower while meanwhile runs on the others. The follower is then allowed one snapshot
+	// LeaveBehind stops a follower, and runs the callback while it is down. The follower is then allowed one snapshot
 	// transfer before the job finishes.
 	LeaveBehind(meanwhile func())
 }
@@ -71,7 +71,7 @@ type jobSpec struct {
 	name         string
 	stages       JobStageSet
 	prepare      jobMove   // creates data for the job; may be nil
-	start        jobMove   // also repeated mid-job, for the same or another target
+	start        jobMove   // starts the job; also repeated while it runs, for the same or another target
 	settingMoves []jobMove // moves that change the job's settings
 	dataMoves    []jobMove // moves that change the job's data
 	// racingMove changes the data on which the job's next log entry depends. It may be nil.
@@ -85,7 +85,7 @@ type jobTarget struct {
 	room *chatmodel.Conversation
 }
 
-// jobMove adds commands about a target to the round.
+// jobMove adds commands about a job's user and room to the current round.
 type jobMove func(*jobFuzzer, jobTarget)
 
 // jobFuzzer is a fuzzer that interferes with background jobs.
@@ -188,8 +188,8 @@ func (c *jobFuzzer) propose() {
 	c.pendingQueries = nil
 }
 
-// interfere makes a few moves, and then resumes the paused stage. The last move is either applied first, or its entry
-// lands just before or just after the job's next proposal.
+// interfere sends a few random commands, and then resumes the job's paused stage. The last command is either applied
+// first, or its entry lands just before or just after the job's next proposal.
 func (c *jobFuzzer) interfere(j *jobSpec, t jobTarget) {
 	if c.oneIn(4) {
 		c.cluster.Disrupt(func() {
@@ -211,7 +211,7 @@ func (c *jobFuzzer) interfere(j *jobSpec, t jobTarget) {
 			c.cluster.DelayCommits(cmp.Or(j.maxStageGap, 20*time.Millisecond))
 		}
 	case 3, 4:
-		// Let the jobs that these moves started make progress.
+		// Let the background jobs that these commands have started make progress.
 		c.commitRound()
 		c.cluster.Wait(func() bool { return false })
 	default:
@@ -238,8 +238,8 @@ func (c *jobFuzzer) raceWithJob(j *jobSpec, t jobTarget) {
 	}
 }
 
-// someMove usually makes one of the job's own moves. Occasionally it makes any move, in case the job's lists omit one
-// that matters.
+// someMove usually runs one of the actions that are listed as affecting the job. Occasionally it runs any action, in
+// case those lists omit one that matters.
 func (c *jobFuzzer) someMove(j *jobSpec, t jobTarget) {
 	if c.oneIn(12) {
 		j = new(pick(c.fuzzer, jobs()...))

@@ -194,8 +194,8 @@ func (c *jobFuzzer) editOrDelete(t jobTarget) {
 	c.sendAs(t.user, pick[chat.Command](c.fuzzer, edit, edit, edit, chat.Unsend{In: t.where(), Seq: seq}))
 }
 
-// readFromStore makes a request for which a server reads its store: a history page, a search, a preview, a feed, or a command on
-// an old message.
+// readFromStore makes a request for which a server reads its store: a history page, a search, a preview, a feed, or a
+// command on an old message.
 func (c *jobFuzzer) readFromStore(t jobTarget) {
 	switch c.randIntn(6) {
 	case 0:
@@ -395,7 +395,8 @@ func (c *jobFuzzer) changeNotifiedMessage(t jobTarget) {
 	}
 }
 
-// kathmanduQuietHours returns quiet hours that are active only in Kathmandu, because simulation runs start at midnight UTC.
+// kathmanduQuietHours returns quiet hours that are active only in Kathmandu, because simulation runs start at midnight
+// UTC.
 func kathmanduQuietHours(zone string) chat.NotifySettings {
 	return chat.NotifySettings{Zone: zone, QuietFrom: 5 * 60, QuietTo: 8 * 60}
 }
@@ -458,8 +459,8 @@ func (c *jobFuzzer) changeToken(jobTarget) {
 	}
 }
 
-// postTwiceWithKeys sends two posts, so that their keys can collide in flight. A stored key gets an immediate response, so the key
-// pool advances as messages are sent.
+// postTwiceWithKeys sends two posts, so that their keys can collide in flight. A stored key gets an immediate response,
+// so the key pool advances as messages are sent.
 func (c *jobFuzzer) postTwiceWithKeys(t jobTarget) {
 	tokens := c.model.Tokens()
 	for range min(2, len(tokens)) {
@@ -494,8 +495,8 @@ func (c *jobFuzzer) signIn(t jobTarget) {
 			chat.Signup{Name: pick(c.fuzzer, t.user, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
 }
 
-// revokeUserAccess signs out, suspends, demotes or deletes the target user, or resets their password. A new account may then
-// take the name.
+// revokeUserAccess signs out, suspends, demotes or deletes the target user, or resets their password. A new account may
+// then take the name.
 func (c *jobFuzzer) revokeUserAccess(t jobTarget) {
 	a := c.account(t.user)
 	if a == nil || c.pickDevice(t.user) == nil {

@@ -5,5 +5,6 @@ import (
 	"time"
 )
 
-// SkipsClockAround reports whether the swarm skips the clock to just before and just after the end of a period of length d.
+// SkipsClockAround reports whether the fuzzer advances the clock to just before and just after the end of a period of
+// length d.
 func SkipsClockAround(d time.Duration) bool { return slices.Contains(expiryPeriods, d) }

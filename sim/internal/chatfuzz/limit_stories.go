@@ -8,10 +8,10 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// These stories take an account or a message exactly to one of its limits.
+// These scenarios take an account or a message exactly to one of its limits.
 
-// fullQueueScenario has one sender fill a user's queue up to its reserve, and other senders fill the reserve. The events for
-// the user's own messages are then deferred, and added as space becomes available.
+// fullQueueScenario has one sender fill a user's queue up to its reserve, and other senders fill the reserve. The
+// events for the user's own messages are then deferred, and added as space becomes available.
 func (c *fuzzer) fullQueueScenario() {
 	writer, reader := c.twoUsers()
 	c.drainFeeds(reader)
@@ -36,8 +36,8 @@ func (c *fuzzer) fullQueueScenario() {
 	c.changeSettings("max-queue", fmt.Sprint(places+1), "max-queue", pick(c, "41", "10000"))
 }
 
-// lowLimitsScenario sets several limits in turn to a user's current usage, or one more. That user then tries everything that
-// may count against a limit.
+// lowLimitsScenario sets several limits in turn to a user's current usage, or one more. That user then tries everything
+// that may count against a limit.
 func (c *fuzzer) lowLimitsScenario() {
 	name, other := c.twoUsers()
 	foreign := c.newRoom(other, c.oneIn(2), name)

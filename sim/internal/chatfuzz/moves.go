@@ -67,11 +67,12 @@ func (c *fuzzer) uniqueText() string {
 	for c.oneIn(2) && len(text) < 40 {
 		form := pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s")
 		if strings.Contains(form, "x") && !strings.HasSuffix(text, "`") {
-			// This form has the same length and is not a mention either, so a seed's schedule doesn't depend on it.
+			// This form has the same length and is not a mention either, so choosing it doesn't change the run's
+			// timing.
 			form = "`@%s`"
 		}
 		if form == " @%s, " {
-			// Only a Latin letter continues a name.
+			// Only a Latin letter counts as part of the preceding name.
 			form = [...]string{form, " @%sã", " @%sж"}[int(text[len(text)-1])%3]
 		}
 		text += fmt.Sprintf(form, c.anyName())
@@ -79,7 +80,8 @@ func (c *fuzzer) uniqueText() string {
 	return text
 }
 
-// fillerText returns at least size bytes of text that mention nobody. It starts with names inside links and a code block.
+// fillerText returns at least size bytes of text that mention nobody. It starts with names inside links and a code
+// block.
 func (c *fuzzer) fillerText(size int) string {
 	const form = "https://a.example/@%s [@%s](https://a.example/(@%[1]s)) ```\n@%[3]s``` www.a.example/?to=@%[2]s "
 	return fmt.Sprintf(form, c.names[0], c.names[1], c.names[2]) + strings.Repeat("x", size)
@@ -94,8 +96,8 @@ func (c *fuzzer) anyText(limit int) string {
 	return pick(c, "", "", c.uniqueText()+"\x00", c.uniqueText()+"\xff", long[:limit], long[:limit+1])
 }
 
-// pickConversation usually returns one of the user's recent conversations, and otherwise any recent one. It returns nil if
-// there is none.
+// pickConversation usually returns one of the user's recent conversations, and otherwise any recent one. It returns nil
+// if there is none.
 func (c *fuzzer) pickConversation(name string, direct bool) *chatmodel.Conversation {
 	a := c.account(name)
 	anyOne := c.oneIn(5)

@@ -7,8 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// This file exercises the commands of docs/internals/rules/notifications.md. Once subscriptions exist, all other moves raise
-// and end alerts.
+// This file exercises the commands of docs/internals/rules/notifications.md. Once subscriptions exist, the fuzzer's
+// other commands also create and cancel pending notifications.
 
 // changeSubscription subscribes all users. It uses few endpoints, so that devices take them from each other.
 func (c *fuzzer) changeSubscription(name string) {

@@ -51,8 +51,8 @@ func (c *fuzzer) offboardUser(string) {
 	c.commitAsOperator(chat.Resume{Name: name})
 }
 
-// cleanUpSilentMembers cleans up the rooms of a user who has a private room and a group DM in which the other members only
-// read.
+// cleanUpSilentMembers cleans up the rooms of a user who has a private room and a group DM in which the other members
+// only read.
 func (c *fuzzer) cleanUpSilentMembers(third string) {
 	name, reader := c.twoUsers()
 	if v := c.newRoom(name, true, reader); v != nil {

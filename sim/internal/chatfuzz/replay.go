@@ -57,8 +57,8 @@ func (c *fuzzer) replayOldCall() {
 	c.commitRound()
 }
 
-// mutateOldRequest returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
-// and proof.
+// mutateOldRequest returns a variation of an earlier request. A device's first command is replayed on a new device,
+// with its old token, code and proof.
 func (c *fuzzer) mutateOldRequest(o Request) Request {
 	o = valuereuse.WithText(o, c.uniqueText())
 	if c.oneIn(3) {

@@ -9,26 +9,28 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// This file plays a thief. The thief signs in as a user and creates everything that could
-// outlast that access. The access then ends in one of many ways, and the thief tries all of it again.
+// This file simulates the theft of an account. The thief signs in as a user and creates every credential that could
+// outlast that session. The thief's access is then revoked in one of many ways, and the thief tries each credential
+// again.
 
-// accountTheft is what a thief has obtained from one account.
+// accountTheft holds the credentials that a thief has obtained from one account.
 type accountTheft struct {
 	*fuzzer
 	victim, otherUser string
-	room              *chatmodel.Conversation // the victim's room, which other is in too
+	room              *chatmodel.Conversation // the victim's room, of which otherUser is also a member
 	device, botDevice chat.DeviceID
 
 	bot, invitedUser string // the names of the thief's bot, and of the user who joined with the thief's invite
 	botToken         chat.InviteHash
-	// tokens holds the other tokens: of webhooks, and of what the thief's bot has created.
+	// tokens holds the tokens of the thief's webhooks, and of the bots and webhooks that the thief's bot has created.
 	tokens                            []chat.InviteHash
 	invite, resetLink, singlePassword chat.InviteHash
 	emailedLink                       chat.InviteHash
 	scheduledDue                      int64 // when the thief's scheduled messages are due
 }
 
-// stealAccount runs a theft from start to end, and often lets someone keep part of what was stopped.
+// stealAccount simulates the theft of an account and its revocation. Afterwards, someone often resumes part of what the
+// revocation has stopped.
 func (c *fuzzer) stealAccount(victim string) {
 	t := c.beginTheft(victim)
 	if t == nil {
@@ -142,12 +144,12 @@ func (t *accountTheft) post(token chat.InviteHash, cmd chat.Command) {
 	t.addCommand(Request{Query: q})
 }
 
-// anyKeepOption returns what a revocation keeps, which is usually nothing.
+// anyKeepOption returns a random choice of what a revocation leaves working, which is usually nothing.
 func (c *fuzzer) anyKeepOption() chat.Keep {
 	return pick(c, 0, 0, 0, 0, chat.KeepCreated, chat.KeepAddress, chat.KeepCreated|chat.KeepAddress)
 }
 
-// endAccess ends the access of the thief, or of the victim and therefore of the thief.
+// endAccess revokes the access of the thief, either directly or by revoking the victim's.
 func (t *accountTheft) endAccess() {
 	t.commitRound()
 	if a := t.account(t.victim); a != nil {
@@ -267,7 +269,7 @@ func (t *accountTheft) tryResetLink(name string, code chat.InviteHash) {
 	t.addCommand(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id)}, Invite: code})
 }
 
-// resumeStoppedItem makes one of the choices that let a stopped bot, webhook or scheduled message work again.
+// resumeStoppedItem sends one of the commands that let a stopped bot, webhook or scheduled message work again.
 func (t *accountTheft) resumeStoppedItem() {
 	if t.oneIn(4) {
 		t.sendAsOtherAdmin(chat.Resume{Name: pick(t.fuzzer, t.victim, t.victim, t.bot)})

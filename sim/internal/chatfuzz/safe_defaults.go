@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file has the stories about names, reports, bots' reads and emptied rooms.
+// This file has the scenarios about reused names, reports of administrators, bots' reads and rooms without members.
 
 // reuseName deletes an account while registration needs an invite. A user, a bot and an import then ask for its name
 // or a reserved word, before and after the name is released.

@@ -85,7 +85,8 @@ func (c *fuzzer) anySchedule(name string) chat.Schedule {
 	return cmd
 }
 
-// someScheduledItem usually returns the ID of one of the user's recent scheduled messages or reminders, which may have ended.
+// someScheduledItem usually returns the ID of one of the user's recent scheduled messages or reminders, which may have
+// ended.
 func (c *fuzzer) someScheduledItem(name string) chat.ScheduledID {
 	all := c.model.AllScheduledItems()
 	for i := len(all) - 1; i >= 0; i-- {
@@ -106,7 +107,8 @@ func (c *fuzzer) anyScheduleChange(id chat.ScheduledID) chat.Command {
 	return chat.ChangeScheduled{ID: id, Parts: parts, Body: c.anyText(600), Due: c.anyDueTime(), Repeat: c.anyRepeat()}
 }
 
-// changeScheduledItems has a user change some scheduled messages and reminders, while they or other users list their own.
+// changeScheduledItems has a user change some scheduled messages and reminders, while they or other users list their
+// own.
 func (c *fuzzer) changeScheduledItems(name string) {
 	for range 3 {
 		c.sendAs(name, c.anyScheduleChange(c.someScheduledItem(name)))
@@ -116,7 +118,8 @@ func (c *fuzzer) changeScheduledItems(name string) {
 	c.commitRound()
 }
 
-// awaitScheduledItems commits the round, and waits until all scheduled messages and reminders that are due soon have been sent.
+// awaitScheduledItems commits the round, and waits until all scheduled messages and reminders that are due soon have
+// been sent.
 func (c *fuzzer) awaitScheduledItems() {
 	c.commitRound()
 	c.cluster.AwaitDate(c.nearDueDate())
@@ -142,8 +145,8 @@ func (c *fuzzer) scheduleAnything(name string) {
 	c.readEveryWay(name, chat.Where{Name: name})
 }
 
-// scheduleThenLoseAccess schedules one message or reminder of each sort, and then removes something that they depend on. Afterwards
-// the author retries those that failed.
+// scheduleThenLoseAccess schedules one message or reminder of each sort, and then removes something that they depend
+// on. Afterwards the author retries those that failed.
 func (c *fuzzer) scheduleThenLoseAccess(string) {
 	writer, other := c.twoUsers()
 	v := c.newRoom(other, !c.oneIn(3), writer)

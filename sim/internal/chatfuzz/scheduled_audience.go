@@ -8,8 +8,8 @@ import (
 
 // This file exercises whom scheduled items address, and the reminders that belong to a room.
 
-// changeMentionedGroups schedules items that mention users and user groups. While the items are pending, groups are renamed,
-// emptied or deleted, and users are removed or offboarded. A webhook and a bot then mention the same groups.
+// changeMentionedGroups schedules items that mention users and user groups. While the items are pending, groups are
+// renamed, emptied or deleted, and users are removed or offboarded. A webhook and a bot then mention the same groups.
 func (c *fuzzer) changeMentionedGroups(third string) {
 	writer, reader := c.twoUsers()
 	c.setUserGroup("oncall", reader+pick(c, "", ","+third, ","+writer))

@@ -9,11 +9,12 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The swarm calls the servers directly and waits for each round, which is only possible after the faults have ended.
-// During the faults, simulated clients send the same moves through their sessions. A move is drawn all at once, as if
-// none of its commands had an effect. That is safe because any step of a move may be rejected anyway.
+// RunSwarm calls the servers directly and waits for each round, which is only possible after the faults have ended.
+// During the faults, simulated clients send the same random actions (moves) through their sessions. All commands of a
+// move are generated in advance, as if none of them had an effect. That is safe because any step of a move may be
+// rejected anyway.
 
-// Requirements is a bit set of what a topic's moves require of a simulation run.
+// Requirements is a bit set of the features that a simulation run must have before its clients can use a topic.
 type Requirements uint8
 
 // The requirements of topics.
@@ -21,12 +22,12 @@ const (
 	Files         Requirements = 1 << iota // servers store attachments
 	Notifications                          // push services exist
 	Erasure                                // the run waits for purges
-	// needsOwnCluster means that no client may send the moves, because they would lock other clients out or interfere with
-	// the simulated importer or certificate authority.
+	// needsOwnCluster means that no client may send the topic's commands, because they would lock other clients out or
+	// interfere with the simulated importer or certificate authority.
 	needsOwnCluster
 )
 
-// Session is the interface through which a move uses a client, apart from its rounds.
+// Session provides the values and file transfers that a fuzzer action needs from a simulated client.
 type Session interface {
 	Date() int64
 	Identifier() uint64
@@ -36,12 +37,12 @@ type Session interface {
 	Download(chat.FileID)
 }
 
-// MoveTarget is what a client's move works on.
+// MoveTarget holds the users, room and message on which a client's fuzzer action works.
 type MoveTarget struct {
 	Names              []string // at least three users, of whom the first is made an administrator when one is needed
 	User, OtherUser    string   // the client's user, and another one
 	Room, Conversation *chatmodel.Conversation
-	Seq                uint64 // a message in Place
+	Seq                uint64 // a message in Conversation
 	FirstSerial        uint64 // the first of 1,024 numbers that nothing else uses for texts and secrets
 	Features           Requirements
 }
@@ -59,7 +60,7 @@ func SessionTopics(has Requirements) (names []string) {
 	return names
 }
 
-// DrawMove returns the rounds of a random move from the named topic, followed by one of the topic's reads.
+// DrawMove returns the requests of a random action from the named topic, followed by one of the topic's queries.
 func DrawMove(session Session, model *chatmodel.Model, upTo func(n int) int, name string, subject MoveTarget) []Round {
 	s := newRecordingSwarm(session, model, upTo, subject)
 	all := s.topics()
@@ -74,7 +75,7 @@ func DrawMove(session Session, model *chatmodel.Model, upTo func(n int) int, nam
 	return s.cluster.(*recordingCluster).rounds
 }
 
-// newRecordingSwarm returns a swarm that collects its rounds instead of sending them.
+// newRecordingSwarm returns a swarm that records its requests instead of sending them.
 func newRecordingSwarm(session Session, model *chatmodel.Model, upTo func(n int) int, on MoveTarget) *swarm {
 	d := &recordingCluster{session: session}
 	c := &fuzzer{cluster: d, model: model, randIntn: upTo, serial: on.FirstSerial, names: on.Names, fuzzesThreads: true,
@@ -85,8 +86,8 @@ func newRecordingSwarm(session Session, model *chatmodel.Model, upTo func(n int)
 	return &swarm{episode: e, sim: d, jobs: jobs, signIns: newSignInFuzzer(c, d)}
 }
 
-// recordingCluster is a cluster that collects rounds. It ignores requests to wait, restart servers or change the time, because the
-// run's faults do that.
+// recordingCluster implements SwarmCluster by recording requests. It ignores calls to wait, restart servers or change
+// the time, because the run's faults do that.
 type recordingCluster struct {
 	SwarmCluster // nil: only the topics that need their own cluster use the remaining methods
 
@@ -115,9 +116,9 @@ func (*recordingCluster) Restart(int)                      {}
 func (*recordingCluster) ReusesValues() bool               { return false }
 func (*recordingCluster) Failed() bool                     { return false }
 
-// recordingJobCluster is the part of a draft that the moves of background jobs use.
+// recordingJobCluster is the part of a recordingCluster that the actions for background jobs use.
 type recordingJobCluster struct {
-	JobCluster // nil, as in draft
+	JobCluster // nil, as in recordingCluster
 
 	draft *recordingCluster
 }

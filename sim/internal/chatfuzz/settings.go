@@ -12,7 +12,8 @@ import (
 // This file has the moves that change settings and limits. settingValues lists the settings that affect background
 // jobs.
 
-// harmlessSettings has a row for each setting that cannot block other moves: its name, and valid and invalid values.
+// harmlessSettings has a row for each setting that cannot make other commands fail: its name, and valid and invalid
+// values.
 var harmlessSettings = [][]string{
 	{"min-password", "0", "12", "128", "129"},
 	{"backup-every", "off", "90s", "6h", "366d", "soon"},
@@ -76,7 +77,7 @@ func (s *swarm) lowerLimit() {
 	}
 }
 
-// resetLimits raises the limits that a move or a story has lowered.
+// resetLimits raises the limits that earlier commands have lowered.
 func (s *swarm) resetLimits() {
 	for _, limit := range roomLimits {
 		if len(s.model.Setting(limit)) < len("500") {

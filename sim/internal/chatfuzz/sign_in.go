@@ -29,10 +29,10 @@ type SignInCluster interface {
 	RefuseAllTokens(d time.Duration, with chat.TokenFailure)
 	// Await runs the simulation until done returns true or the time is up.
 	Await(most time.Duration, done func() bool)
-	// Send sends orders to the leader without waiting.
+	// Send sends commands to the leader without waiting for their results.
 	Send(...Request)
 	// Interrupt sends commands, and waits until the leader's I/O layer has checked a credential or a refresh token. It
-	// then calls meanwhile or, if that is nil, kills the leader before or after the commit. Finally it retries the
+	// then runs the callback or, if that is nil, kills the leader before or after the commit. Finally it retries the
 	// commands and waits for their results.
 	Interrupt(orders []Request, meanwhile func())
 	// SettleSignIns requires that devices are signed out if their users were removed or their sessions have expired.
@@ -51,9 +51,9 @@ func newSignInFuzzer(c *fuzzer, cluster SignInCluster) *signInFuzzer {
 	return &signInFuzzer{c, cluster, map[string][]*proofs.Proof{}, map[string][]*proofs.Proof{}}
 }
 
-// SignInOptions selects what the sign-in fuzzer does in addition to its moves.
+// SignInOptions selects what the sign-in fuzzer does in addition to its random actions.
 type SignInOptions struct {
-	AllRules     bool // end with the stories that random moves don't reach
+	AllRules     bool // end with the scenarios for rules that random actions don't reach
 	UpgradesLate bool // start at the current feature level, and upgrade halfway
 	UnevenOutage bool // end with an outage that the provider recovers from user by user
 }
@@ -126,7 +126,7 @@ func (c *signInFuzzer) logPosition() uint64 {
 	return index
 }
 
-// commitRequests commits a round with these orders. Occasionally the leader dies before it responds.
+// commitRequests commits a round with these requests. Occasionally the leader dies before it responds.
 func (c *signInFuzzer) commitRequests(orders ...Request) {
 	c.commandsLeft -= len(orders)
 	defer c.recordSentProofs(orders)
@@ -172,7 +172,7 @@ func (c *signInFuzzer) anyProof(name string) *proofs.Proof {
 	return p
 }
 
-// signInRequest returns an order that signs in with a proof, usually with the command that accepts that kind of proof.
+// signInRequest returns a request that signs in with a proof, usually with the command that accepts that kind of proof.
 func (c *signInFuzzer) signInRequest(name string, id chat.DeviceID, p *proofs.Proof) Request {
 	login := chat.Login{Name: name, Token: c.sim.Token(id), Label: c.newDeviceLabel(), Takeover: !c.oneIn(10)}
 	if alone := p.Method == chat.ByProvider || p.Method == chat.ByPasskey || p.Method == chat.ByApproval ||

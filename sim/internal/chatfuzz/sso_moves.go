@@ -13,8 +13,8 @@ import (
 
 // This file has the sign-in fuzzer's moves that involve the identity provider.
 
-// providerIdentity returns the identity that the named account is linked to, or else the identity with the same name at the
-// provider.
+// providerIdentity returns the identity that the named account is linked to, or else the identity with the same name at
+// the provider.
 func (c *signInFuzzer) providerIdentity(name string) *proofs.Person {
 	return c.sim.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
 }
@@ -58,7 +58,8 @@ func (c *signInFuzzer) linkToSSO(name string) {
 	}
 }
 
-// unknownUserSignIn returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
+// unknownUserSignIn returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the
+// company.
 func (c *signInFuzzer) unknownUserSignIn(name string) Request {
 	who := c.sim.Provider().Person(fmt.Sprint("n", c.nextSerial()))
 	who.Name = name
@@ -132,8 +133,8 @@ func (c *signInFuzzer) replaceAdministrator() {
 	c.commitAsOperator(chat.Resume{Name: name})
 }
 
-// claimImportedAccount assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
-// signs in with that address.
+// claimImportedAccount assigns an email address to one or two imported accounts, or to an account that is already
+// claimed. A user then signs in with that address.
 func (c *signInFuzzer) claimImportedAccount(string) {
 	local := fmt.Sprint("i", c.nextSerial())
 	for range pick(c.fuzzer, 1, 1, 2) {
@@ -150,8 +151,8 @@ func (c *signInFuzzer) claimImportedAccount(string) {
 	c.commitRequests(c.unknownUserSignIn(local))
 }
 
-// removeAtProvider removes a user at the provider, or moves them out of the allowed domain and group. The provider may be
-// unreachable at first, and the user may sign in again while its rejection is in flight.
+// removeAtProvider removes a user at the provider, or moves them out of the allowed domain and group. The provider may
+// be unreachable at first, and the user may sign in again while its rejection is in flight.
 func (c *signInFuzzer) removeAtProvider(name string) {
 	who := c.providerIdentity(name)
 	if c.model.Subject(c.account(name)) == "" {

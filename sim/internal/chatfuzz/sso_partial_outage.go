@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// In other stories, tokens are refreshed every few seconds, which is also the retry delay after a failure. Here the
+// In other scenarios, tokens are refreshed every few seconds, which is also the retry delay after a failure. Here the
 // refresh interval is five retry delays, which distinguishes a leader that merely retries from one that waits for a
 // full interval.
 const (
@@ -16,8 +16,9 @@ const (
 	longInterval = 5 * retryPause
 )
 
-// partialOutageScenario has the provider reject some users, and later all of them. It recovers user by user within one refresh
-// interval, and nobody may be signed out as a result. Then one user really leaves, which must still be detected (G22).
+// partialOutageScenario has the provider reject some users, and later all of them. It recovers user by user within one
+// refresh interval, and nobody may be signed out as a result. Then one user really leaves, which must still be detected
+// (G22).
 func (c *signInFuzzer) partialOutageScenario() {
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true,
 		RefreshSec: int64(longInterval / time.Second)}
@@ -25,7 +26,7 @@ func (c *signInFuzzer) partialOutageScenario() {
 	provider := c.sim.Provider()
 	c.commitAsOperator(chat.SetProvider{Provider: p})
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "open"})
-	// An earlier move may have set a session limit that would sign the colleagues out before their tokens are due.
+	// An earlier command may have set a session limit that would sign the other users out before their tokens are due.
 	c.commitAsOperator(chat.Set{Name: "session-max", Value: "off"})
 	c.commitAsOperator(chat.Set{Name: "session-idle", Value: "off"})
 	var colleagues []*proofs.Person
@@ -64,9 +65,9 @@ func (c *signInFuzzer) rejectSomeTokens(people []*proofs.Person) {
 	c.recoverGradually(people)
 }
 
-// rejectEveryUser has the provider reject all tokens until the leader has checked every account, and then only the
-// colleagues' tokens. A leader that has seen the whole outage must not treat their invalid_grant as a departure, even
-// though other tokens work again.
+// rejectEveryUser has the provider reject all tokens until the leader has checked every account, and then only some
+// users' tokens. A leader that has seen the whole outage must not conclude from invalid_grant that those users have
+// left, even though other tokens work again.
 func (c *signInFuzzer) rejectEveryUser(colleagues []*proofs.Person) {
 	failure := pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRejected)
 	c.advanceToNextRefresh()
@@ -84,8 +85,8 @@ func (c *signInFuzzer) rejectEveryUser(colleagues []*proofs.Person) {
 	}
 }
 
-// recoverGradually ends the outage for most users within one retry delay, and for the first user two delays later. It then
-// waits until all have been retried.
+// recoverGradually ends the outage for most users within one retry delay, and for the first user two delays later. It
+// then waits until all have been retried.
 func (c *signInFuzzer) recoverGradually(people []*proofs.Person) {
 	for range 2 {
 		for _, who := range people[1:] {

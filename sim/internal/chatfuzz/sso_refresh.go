@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// employeeName is the dedicated user for these moves. Linking the other users to SSO would leave few accounts with a
-// second factor.
+// employeeName is the user whom the token refresh scenarios link to SSO. Linking the other users would leave few
+// accounts with a second factor.
 const employeeName = "vic"
 
 // signInSSOUser signs a user in through SSO, linking the account first if necessary. It returns nil if that yields no

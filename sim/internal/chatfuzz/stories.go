@@ -8,10 +8,10 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Stories are scripted scenarios that lead to edge cases which random commands would rarely reach. Any step may be
-// rejected, in which case the story simply exercises other rules.
+// Scenarios are scripts that lead to edge cases which random commands would rarely reach. Any step may be rejected, in
+// which case the scenario simply exercises other rules.
 
-// runScenario runs a random story. No story repeats until all have run.
+// runScenario runs a random scenario. No scenario repeats until all have run.
 func (c *fuzzer) runScenario() {
 	c.runOneOf(&c.unusedScenarios, c.basicScenarios()...)
 }
@@ -196,7 +196,8 @@ func (c *fuzzer) raceDirectReadWithEdits() {
 	}
 }
 
-// reusedNameScenario deletes an account and reuses its name, while the old account's messages, room and a block of it remain.
+// reusedNameScenario deletes an account and reuses its name, while the old account's messages, room and a block of it
+// remain.
 func (c *fuzzer) reusedNameScenario() {
 	name, other := c.twoUsers()
 	old := c.account(name)
@@ -224,8 +225,8 @@ func (c *fuzzer) reusedNameScenario() {
 	c.readEveryWay(name, chat.Where{Name: other})
 }
 
-// longFeedScenario makes a feed's backlog long enough that join, message, edit and role events are held back. It then frees
-// space.
+// longFeedScenario makes a feed's backlog long enough that join, message, edit and role events are held back. It then
+// frees space.
 func (c *fuzzer) longFeedScenario() {
 	writer, reader := c.twoUsers()
 	a := c.account(reader)
@@ -250,7 +251,8 @@ func (c *fuzzer) longFeedScenario() {
 	c.changeSettings("max-queue", pick(c, "41", "10000"))
 }
 
-// manyOwnMessagesScenario writes more messages than a read mark retains, and moves the mark to before them.
+// manyOwnMessagesScenario has a user write more messages than a read marker can track individually, and then moves the
+// marker to before them.
 func (c *fuzzer) manyOwnMessagesScenario() {
 	writer, other := c.twoUsers()
 	c.changeSettings("max-queue", "10000")
@@ -353,8 +355,8 @@ func (c *fuzzer) replaceGeneralRoom() {
 	c.queryAs(admin, replica.ListMembers{Room: in})
 }
 
-// roomCleanupScenario has a user create rooms and invite others, one of whom writes, and then cleans those rooms up. A cluster
-// below the newest feature level is upgraded in between.
+// roomCleanupScenario has a user create rooms and invite others, one of whom writes, and then cleans those rooms up. A
+// cluster below the newest feature level is upgraded in between.
 func (c *fuzzer) roomCleanupScenario() {
 	maker, guest := c.twoUsers()
 	for range 2 {
@@ -424,8 +426,8 @@ func (c *fuzzer) racePasswordChange() {
 	c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.nextSerial())})
 }
 
-// revokedInviterScenario has an administrator create invites and then lose that right. New users try the invites before and
-// after.
+// revokedInviterScenario has an administrator create invites and then lose that right. New users try the invites before
+// and after.
 func (c *fuzzer) revokedInviterScenario() {
 	admin := c.administrator()
 	second := c.names[1]

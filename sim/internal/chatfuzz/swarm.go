@@ -10,34 +10,36 @@ import (
 )
 
 // A workload that draws evenly from all commands spreads them too thinly: no account has two related objects, and
-// commands undo each other before any collection grows. The swarm therefore plays episodes that each use one to three
-// topics heavily, on one user, room and message. An episode omits some of its topics' moves and favours others (Groce
-// et al., "Swarm Testing", ISSTA 2012). The users keep their state, so later episodes meet what earlier ones left
-// behind. swarm_topics.go lists the topics.
+// commands undo each other before any collection grows. Swarm testing (Groce et al., ISSTA 2012) instead runs short
+// command sequences (episodes) that each use one to three features (topics) heavily, on one user, room and message. An
+// episode omits some of its topics' actions (moves) and favours others. The users keep their state, so later episodes
+// build on earlier ones. swarm_topics.go lists the topics.
 
 // SwarmCluster is the swarm's interface to a simulation run.
 type SwarmCluster interface {
 	SignInCluster
-	// VisitFuture sets all wall clocks ahead until the items that are due then have been sent, and then corrects them.
+	// VisitFuture sets all wall clocks ahead until the scheduled messages that are due then have been sent, and then
+	// corrects the clocks.
 	VisitFuture(by time.Duration)
 }
 
-// topic is a group of moves that work on the same state.
+// topic groups the fuzzer's actions for one chat feature, such as the sidebar or email.
 type topic struct {
 	name     string
-	requires Requirements // what a run must have for its clients to send the moves
+	requires Requirements // the features that a run must have before its clients can use this topic
 	// moves are small actions, whose arguments usually name objects that exist.
 	moves []func()
-	// scenarios are longer scripts that take a user's name. One of them may open an episode, and a few follow the
-	// episodes.
+	// scenarios are longer scripts that take a user's name. One of them may run at the start of an episode, and a few
+	// run after all episodes.
 	scenarios []func(name string)
 	// stateQueries returns the queries that show the topic's state, so that the model sees effects that no result shows.
 	stateQueries func() []replica.Query
-	// prepare turns the feature on, and restore undoes settings that would block other topics. Both may be nil.
+	// prepare turns the feature on, and cleanUp undoes settings that would block other topics. Both may be nil.
 	prepare, cleanUp func()
 }
 
-// swarm combines the moves of all fuzzers. They share one fuzzer, and therefore their users and their round.
+// swarm combines the actions of all fuzzers. They share one fuzzer, and therefore their users and their pending
+// requests.
 type swarm struct {
 	*episode
 	sim     SwarmCluster
@@ -45,7 +47,7 @@ type swarm struct {
 	signIns *signInFuzzer
 }
 
-// SwarmOptions sizes the swarm's work.
+// SwarmOptions sets how much work RunSwarm does, and where it starts.
 type SwarmOptions struct {
 	Commands int // approximately
 	// FirstTopic is any number, and selects the first episode's main topic. Later episodes take the following topics,
@@ -53,10 +55,11 @@ type SwarmOptions struct {
 	FirstTopic uint64
 }
 
-// Every swarm ends with a theft (see revocation.go), and with another for each commandsPerTheft of its commands.
+// Every swarm run ends by simulating an account theft (see revocation.go), plus one more for each commandsPerTheft of
+// its commands.
 const commandsPerTheft = 300
 
-// RunSwarm plays episodes on a new cluster.
+// RunSwarm runs random command sequences (episodes) on a new cluster, each concentrating on a few chat features.
 func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upTo func(n int) int, o SwarmOptions) {
 	c := &fuzzer{cluster: cluster, model: model, randIntn: upTo, commandsLeft: o.Commands, serial: 1 << 44,
 		names: []string{"Vic", "wen", "xia"}, fuzzesThreads: true, fuzzesErasure: true, awaitsLevel: true,
@@ -98,14 +101,15 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	c.restartAndRead()
 }
 
-// After its episodes, a swarm plays a story for each commandsPerScenario of its commands, but at least minScenarios.
+// After its episodes, a swarm runs one scenario for each commandsPerScenario of its commands, but at least
+// minScenarios.
 const (
 	commandsPerScenario = 100
 	minScenarios        = 3
 )
 
-// runTopicScenario plays one of all topics' stories, which are numbered consecutively. An episode picks its story at random, so
-// it would take hundreds of seeds to play them all.
+// runTopicScenario runs the scenario with the given number, counting across all topics. An episode picks its scenario
+// at random, so it would take hundreds of seeds to run them all that way.
 func (s *swarm) runTopicScenario(number uint64) {
 	if s.episode == nil && !s.createEpisodeTarget() {
 		return
@@ -137,7 +141,7 @@ func (s *swarm) beginAtOldLevel() {
 	}
 }
 
-// runNthEpisode runs the nth episode.
+// runNthEpisode runs the nth episode, a random sequence of commands from up to three topics.
 func (s *swarm) runNthEpisode(n int, mainTopic uint64) {
 	if !s.createEpisodeTarget() {
 		return
@@ -160,7 +164,7 @@ func (s *swarm) runNthEpisode(n int, mainTopic uint64) {
 		if !s.beginSegment("swarm step", n*episodeSteps+i) {
 			continue
 		}
-		// Repeat a move, so that collections grow and shrink by more than one element.
+		// Repeat an action, so that collections grow and shrink by more than one element.
 		move := s.withMutations(pick(s.fuzzer, moves...), variation)
 		for range pick(s.fuzzer, 0, 0, 0, 0, 0, 1, 1, 3) {
 			move()
@@ -201,7 +205,7 @@ func (s *swarm) prepareTopic(t topic) {
 	}
 }
 
-// cleanUpTopic undoes the settings of a topic's moves and stories that would block other topics.
+// cleanUpTopic undoes the settings that a topic has changed and that would block other topics.
 func (s *swarm) cleanUpTopic(t topic) {
 	if t.cleanUp != nil {
 		t.cleanUp()
@@ -219,8 +223,9 @@ func (s *swarm) beginTopic(t topic) {
 	}
 }
 
-// chooseWeightedMoves chooses a few of the moves, and returns a list in which some of them are repeated. With few kinds of moves,
-// many of their sequences occur. The list's length varies little, so that a large topic doesn't displace a small one.
+// chooseWeightedMoves chooses a few of the actions, and returns a list in which some of them are repeated. With few
+// kinds of actions, many of their sequences occur. The list's length varies little, so that a large topic doesn't
+// displace a small one.
 func (s *swarm) chooseWeightedMoves(moves []func()) (weighted []func()) {
 	const slots = 12
 	var chosen []func()
@@ -233,7 +238,7 @@ func (s *swarm) chooseWeightedMoves(moves []func()) (weighted []func()) {
 	return weighted
 }
 
-// disruptiveMoves returns one move that lets time pass, or changes something that every topic's state depends on.
+// disruptiveMoves returns one action that lets time pass, or changes something that every topic's state depends on.
 func (s *swarm) disruptiveMoves() []func() {
 	name := s.user
 	return []func(){pick(s.fuzzer, s.passTime, s.passTime, s.passTime, s.toggleMembership, s.toggleBlock, s.removeAccount,
@@ -266,19 +271,19 @@ func (s *swarm) readBackTopics(topics []topic) {
 	s.drainFeeds(s.names...)
 }
 
-// expiryPeriods are the periods after which something in the chat expires, such as a lease, a proof of identity, an invite,
-// the right to edit or an idle device. TestEveryLongTimeoutIsAccountedFor compares them with core's constants.
+// expiryPeriods are the periods after which something in the chat expires, such as a lease, a proof of identity, an
+// invite, the right to edit or an idle device. TestEveryLongTimeoutIsAccountedFor compares them with core's constants.
 var expiryPeriods = []time.Duration{10 * time.Second, 30 * time.Second, time.Minute, 90 * time.Second, 5 * time.Minute,
 	10 * time.Minute, 15 * time.Minute, time.Hour, 2 * time.Hour, day, 7 * day, 30 * day, 90*day + time.Hour, 365 * day}
 
 const day = 24 * time.Hour
 
-// nearExpiryPeriod returns a duration just below or just above one of the lifetimes.
+// nearExpiryPeriod returns a duration just below or just above one of expiryPeriods.
 func (c *fuzzer) nearExpiryPeriod() time.Duration {
 	return pick(c, expiryPeriods...) + pick(c, -2*time.Second, 2*time.Second)
 }
 
-// passTime lets the servers' short timers fire, or skips to either side of a lifetime.
+// passTime lets the servers' short timers fire, or advances time to just before or just after something expires.
 func (s *swarm) passTime() {
 	s.commitRound()
 	if s.oneIn(2) {
@@ -288,7 +293,7 @@ func (s *swarm) passTime() {
 	}
 }
 
-// asEpisodeUser turns moves that take a user's name into moves of the episode's user.
+// asEpisodeUser binds actions that take a user's name to the episode's user.
 func (s *swarm) asEpisodeUser(moves ...func(name string)) (list []func()) {
 	for _, move := range moves {
 		list = append(list, func() { move(s.user) })
@@ -296,7 +301,7 @@ func (s *swarm) asEpisodeUser(moves ...func(name string)) (list []func()) {
 	return list
 }
 
-// ignoringUser turns stories that choose their own users into a topic's stories.
+// ignoringUser adapts scenarios that choose their own users to the signature that a topic needs.
 func ignoringUser(stories ...func()) (list []func(string)) {
 	for _, story := range stories {
 		list = append(list, func(string) { story() })
@@ -304,7 +309,7 @@ func ignoringUser(stories ...func()) (list []func(string)) {
 	return list
 }
 
-// asSignedInUser is like asEpisodeUser, for moves that need the account to exist.
+// asSignedInUser is like asEpisodeUser, for actions that need the account to exist.
 func (s *swarm) asSignedInUser(moves ...func(name string)) (list []func()) {
 	for _, move := range moves {
 		list = append(list, func() {
@@ -319,7 +324,7 @@ func (s *swarm) asSignedInUser(moves ...func(name string)) (list []func()) {
 	return list
 }
 
-// onEpisodeTarget turns the moves of background jobs into moves on the episode's user and room.
+// onEpisodeTarget binds the actions for background jobs to the episode's user and room.
 func (s *swarm) onEpisodeTarget(moves ...jobMove) (list []func()) {
 	for _, move := range moves {
 		list = append(list, func() { move(s.jobs, jobTarget{s.user, s.room}) })
@@ -327,7 +332,7 @@ func (s *swarm) onEpisodeTarget(moves ...jobMove) (list []func()) {
 	return list
 }
 
-// fixedQueries returns a topic's reads, if they don't depend on the state.
+// fixedQueries returns a topic's stateQueries function for queries that don't depend on the state.
 func fixedQueries(list ...replica.Query) func() []replica.Query {
 	return func() []replica.Query { return slices.Clone(list) }
 }

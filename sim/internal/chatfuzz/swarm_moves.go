@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// This file has the swarm's moves for the features that otherwise have only stories. Each sends one command about an
-// object that the episode's user already has.
+// This file has the swarm's small random actions for the features that otherwise have only scripted scenarios. Each
+// sends one command about an object that the episode's user already has.
 
 // ---- Rooms, group DMs and guests.
 
@@ -115,7 +115,7 @@ func (s *swarm) changeSection() {
 
 // ---- Scheduled messages, reminders and expiring statuses.
 
-// futureDueDate returns a date that is usually far enough ahead for items to accumulate, in any order.
+// futureDueDate returns a due date that is usually far enough ahead for scheduled messages to accumulate, in any order.
 func (s *swarm) futureDueDate() int64 {
 	if s.oneIn(4) {
 		return s.nearDueDate()
@@ -135,7 +135,7 @@ func (s *swarm) schedule() {
 	s.sendAs(s.user, cmd)
 }
 
-// pendingScheduledItem returns one of the items that have not ended, or nil.
+// pendingScheduledItem returns a scheduled message or reminder that has not ended, or nil.
 func (s *swarm) pendingScheduledItem() *chatmodel.ScheduledItem {
 	s.commitRound()
 	if items := s.model.ScheduledItems(); len(items) > 0 {
@@ -177,7 +177,7 @@ func (s *swarm) jumpClocksAhead() {
 
 func (s *swarm) holdScheduledItems() { s.sendWithAdminRights(chat.HoldScheduled{Name: s.user}) }
 
-// awaitScheduledItem advances the wall clocks to just before or just after an item is due.
+// awaitScheduledItem advances the wall clocks to just before or just after a scheduled message or reminder is due.
 func (s *swarm) awaitScheduledItem() {
 	if it := s.pendingScheduledItem(); it != nil {
 		due := it.At(chatmodel.Now).Due + pick[int64](s.fuzzer, -2000, 0, 0, dayMs)
@@ -235,7 +235,7 @@ func (s *swarm) emailMoves() []func() {
 		withAccount(func(a *chatmodel.Account) { s.requestReset(a) }),
 		withAccount(func(a *chatmodel.Account) {
 			s.commitAsOperator(chat.StopMail{Account: a.UID, Version: a.Email(chatmodel.Now).Version})
-			s.commitAsOperator(chat.ResumeMail{}) // it must not undo that
+			s.commitAsOperator(chat.ResumeMail{}) // this must not undo the StopMail
 		}),
 		func() {
 			_, code := s.emailedCodes()
@@ -268,7 +268,7 @@ func (s *swarm) changeEmoji() {
 	s.shareFile()
 }
 
-// removeEmoji has the owner of each custom emoji remove it, which frees its place under the limit.
+// removeEmoji has the owner of each custom emoji remove it, so that it stops counting against the limit.
 func (s *swarm) removeEmoji() {
 	for _, f := range s.model.CustomEmoji(chatmodel.Now) {
 		s.sendAs(f.Owner.Name, chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})

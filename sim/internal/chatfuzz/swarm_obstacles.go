@@ -9,9 +9,9 @@ import (
 )
 
 // Work that recurs or is retried remembers how its last attempt ended, and decides from that whether to continue and
-// whom to tell. An episode has only one disturbance, which rarely coincides with an attempt, so it almost never makes
-// the same work fail twice for different causes. The swarm therefore ends with series of attempts, each of which meets
-// another obstacle or none.
+// whom to notify. An episode has only one disruptive action, which rarely coincides with an attempt, so it almost never
+// makes the same work fail twice for different causes. The swarm therefore ends with series of attempts, each of which
+// either succeeds or fails for a different cause (an obstacle).
 
 const (
 	attemptsPerSeries = 4
@@ -22,16 +22,16 @@ const (
 type recurringWork struct {
 	start   func()
 	attempt func() // causes the next attempt and waits for it
-	// limits are the obstacles that are specific to this work. Those of accessRevocations apply to all work.
+	// limits are the obstacles that are specific to this work. Those from accessRevocations apply to all work.
 	limits []obstacle
 }
 
-// An obstacle makes attempts fail until it is lifted.
+// An obstacle makes a recurring task fail from the call of inject until the call of remove.
 type obstacle struct{ inject, remove func() }
 
 func noop() {}
 
-// runFailureSeries runs the nth series of attempts.
+// runFailureSeries runs the nth series of attempts at a recurring task, with a different obstacle for each attempt.
 func (s *swarm) runFailureSeries(n int, kind uint64) {
 	if !s.createEpisodeTarget() {
 		return
@@ -128,7 +128,7 @@ func (s *swarm) linkToProvider() {
 	s.asSignedInUser(s.signIns.linkToSSO)[0]()
 }
 
-// loweredSettings changes settings, which are given as pairs of a name and a value.
+// loweredSettings returns an obstacle that changes settings, which are given as pairs of a name and a value.
 func (s *swarm) loweredSettings(pairs ...string) obstacle {
 	return obstacle{remove: s.jobs.resetSettings, inject: func() {
 		for i := 0; i < len(pairs); i += 2 {
@@ -137,7 +137,7 @@ func (s *swarm) loweredSettings(pairs ...string) obstacle {
 	}}
 }
 
-// fullQueues shortens the event queues, and fills those of the episode's users.
+// fullQueues returns an obstacle that shortens the event queues, and fills those of the episode's users.
 func (s *swarm) fullQueues() obstacle {
 	short := s.loweredSettings("max-queue", "4")
 	return obstacle{remove: short.remove, inject: func() {

@@ -8,9 +8,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// topics lists everything that the swarm can do, and that clients can send as moves during the faults. To generate a
-// new command, add a move to its topic, and add the query that shows its effect to the topic's reads. A new feature
-// gets its own topic.
+// topics lists everything that the swarm can do, and that clients can send during the faults. To generate a new
+// command, add a function to its topic's moves, and add the query that shows its effect to the topic's stateQueries. A
+// new feature gets its own topic.
 func (s *swarm) topics() []topic {
 	return slices.Concat(s.conversationTopics(), s.personalTopics(), s.administrationTopics(), s.signInTopics(),
 		[]topic{s.interactionTopic(), s.inviteRoomsTopic(), s.keywordTopic()})

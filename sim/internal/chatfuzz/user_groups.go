@@ -29,8 +29,8 @@ func (c *fuzzer) setUserGroup(group, people string) {
 	c.commitAsOperator(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
 }
 
-// randomUserGroupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
-// operations.
+// randomUserGroupChange returns a random user group command. It sets every field, because servers must ignore the
+// fields of other operations.
 func (c *fuzzer) randomUserGroupChange() chat.ChangeUserGroup {
 	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.randIntn(8)), Name: c.userGroupName(), People: c.nameList(),
 		MembersManage: c.oneIn(2),

@@ -9,16 +9,16 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A move sets the options that its author thought of, and acts on the usual kind of account or room, so some
-// combinations never occur. The swarm therefore redraws parts of any command independently of the move that built it.
-// Fields are recognised by their type and value, so a new command or field needs no code here.
+// Each fuzzer action sets only the options that its author thought of, and acts on the usual kind of account or room,
+// so some combinations never occur. The swarm therefore mutates random parts of any command, regardless of which action
+// built it. Fields are recognised by their type and value, so a new command or field needs no code here.
 
-// commandMutation says how the commands of the current move are redrawn. The zero value changes nothing.
+// commandMutation says how often the commands of the current action are mutated. The zero value changes nothing.
 type commandMutation struct {
-	oneCommandIn int // one command in this many is redrawn
+	oneCommandIn int // one command in this many is mutated
 }
 
-// withMutations returns a move whose commands are redrawn. The commands that prepare and end an episode are not.
+// withMutations wraps an action so that its commands are mutated. The commands that prepare and end an episode are not.
 func (c *fuzzer) withMutations(move func(), v commandMutation) func() {
 	return func() {
 		c.mutation = v
@@ -27,7 +27,7 @@ func (c *fuzzer) withMutations(move func(), v commandMutation) func() {
 	}
 }
 
-// mutateRequest may redraw parts of the command in a request.
+// mutateRequest may mutate parts of the command in a request.
 func (c *fuzzer) mutateRequest(o Request) Request {
 	if c.mutation.oneCommandIn == 0 || !c.oneIn(c.mutation.oneCommandIn) {
 		return o
@@ -50,8 +50,8 @@ func (c *fuzzer) mutateRequest(o Request) Request {
 	return o
 }
 
-// mutateCommand redraws a command's options and target. It returns cmd, which may be nil, if no client could send the
-// result.
+// mutateCommand randomly changes a command's options and target. It returns cmd, which may be nil, if no client could
+// send the result.
 func (c *fuzzer) mutateCommand(cmd chat.Command) chat.Command {
 	if cmd == nil {
 		return nil
@@ -75,8 +75,8 @@ func (c *fuzzer) mutateCommand(cmd chat.Command) chat.Command {
 	return varied
 }
 
-// mutateOption redraws a flag. It occasionally replaces an enumeration or a bit set with a value that any earlier command
-// had. Other values may be invalid in ways that the model doesn't know.
+// mutateOption sets a flag to a random value. It occasionally replaces an enumeration or a bit set with a value that
+// any earlier command had. Other values may be invalid in ways that the model doesn't know.
 func (c *fuzzer) mutateOption(field reflect.Value) {
 	switch field.Kind() {
 	case reflect.Bool:

@@ -30,8 +30,8 @@ type Account struct {
 	alerts   []*Alert
 	mentions []*mentionListItem // the account's mentions list
 
-	// hasSharedMentionRows is set if a message ever mentioned this account among so many others that the mentions share one
-	// database row (see Conversation.sharedMentionAccounts).
+	// hasSharedMentionRows is set if a message ever mentioned this account among so many others that the mentions share
+	// one database row (see Conversation.sharedMentionAccounts).
 	hasSharedMentionRows bool
 	resetLink            versioned[resetLink]
 	allDevices           []*Device
@@ -40,7 +40,8 @@ type Account struct {
 	epoch                uint64
 	erasedAt             uint64 // index of the entry that erased the account's messages
 	deletedOn            int64  // date of deletion
-	// previousHolderDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was none.
+	// previousHolderDeletedOn is the date on which the previous account with this name was deleted, or 0 if there was
+	// none.
 	previousHolderDeletedOn int64
 	nameReleased            bool // an administrator has allowed a new account to take this deleted account's name
 
@@ -50,8 +51,8 @@ type Account struct {
 
 	// suspended is the history of the Suspended field by log position. It is false once the account is deleted.
 	suspended versioned[bool]
-	// ownershipSuspended is set while the account is suspended, from feature level Upkeep on. It then doesn't count as a room
-	// owner.
+	// ownershipSuspended is set while the account is suspended, from feature level Upkeep on. It then doesn't count as
+	// a room owner.
 	ownershipSuspended versioned[bool]
 
 	dailyUsage, hookUsage dailyBytes
@@ -68,8 +69,8 @@ type Account struct {
 	// An SSO sign-in with this email address claims the account.
 	claimAddress string
 	factors      versioned[*Factors] // nil without 2FA
-	// temporaryCredentials holds the account's temporary sign-in secrets, such as a single-use password, indexed by authentication
-	// method.
+	// temporaryCredentials holds the account's temporary sign-in secrets, such as a single-use password, indexed by
+	// authentication method.
 	temporaryCredentials [chat.BySinglePassword + 1]temporaryCredential
 
 	bannedEmails []string // addresses barred from SSO when the user was offboarded
@@ -206,7 +207,7 @@ func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 		return errorResult(code)
 	}
 	d.Account.requireReauthentication(d)
-	if m.usesStopList() { // the links that only this device knows stay
+	if m.usesStopList() { // keep the links that only this device knows
 		m.setCredential(d.Account, true)
 		d.Account.resetLink.set(m.stamp.Index, resetLink{})
 	} else {
@@ -365,7 +366,8 @@ type invite struct {
 	// roomsRemovedAt has the log position at which each room was taken out of the invite.
 	roomsRemovedAt map[*Conversation]uint64
 
-	// isUnusedFoundingInvite is set on the invite that a new cluster starts with, until that invite has created an account.
+	// isUnusedFoundingInvite is set on the invite that a new cluster starts with, until that invite has created an
+	// account.
 	isUnusedFoundingInvite versioned[bool]
 }
 

@@ -56,7 +56,7 @@ func (m *Model) MessagesWithActivity() []*Message { return m.messagesWithActivit
 // HasActivity reports whether the message has ever had a reaction, pin, reply or follower.
 func (msg *Message) HasActivity() bool { return len(msg.activity) > 0 }
 
-// readMark returns the account's read mark in the thread, or 0 if it doesn't follow the thread.
+// readMark returns the account's read marker in the thread, or 0 if it doesn't follow the thread.
 func (t *activity) readMark(a *Account) uint64 {
 	if i := t.followerIndex(a); i >= 0 {
 		return t.followers[i].read
@@ -76,7 +76,7 @@ func (t *activity) setReadMarker(a *Account, read uint64) {
 	}
 }
 
-// follow adds a follower. An existing follower keeps their read mark.
+// follow adds a follower. An existing follower keeps their read marker.
 func (t *activity) follow(a *Account, read uint64) { t.setReadMarker(a, cmp.Or(t.readMark(a), read)) }
 
 func (t *activity) lastReply() *Message {
@@ -86,7 +86,8 @@ func (t *activity) lastReply() *Message {
 	return t.replies[len(t.replies)-1]
 }
 
-// pendingActivity is a message together with the new version of its reactions, pin and thread that a command is building.
+// pendingActivity is a message together with the new version of its reactions, pin and thread that a command is
+// building.
 type pendingActivity struct {
 	in  *Conversation
 	msg *Message
@@ -132,8 +133,8 @@ func (m *Model) copyActivity(e *Entry, msg *Message) *pendingActivity {
 	return m.copyCurrentActivity(msg)
 }
 
-// hasAttachedMessage reports whether the leader attached the target message to the log entry, which the state machine needs
-// because it can't read old messages. If not, it records the log index from which the leader could have done so.
+// hasAttachedMessage reports whether the leader attached the target message to the log entry, which the state machine
+// needs because it can't read old messages. If not, it records the log index from which the leader could have done so.
 func (m *Model) hasAttachedMessage(evidence *chat.Message, member *Membership, msg *Message) bool {
 	if evidence != nil && evidence.Conversation == msg.Conversation && evidence.Seq == msg.Seq {
 		return true

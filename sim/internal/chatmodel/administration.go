@@ -145,7 +145,7 @@ func (m *Model) endAllDevices(a *Account, by string) {
 // endDevice closes a device, and tells its feed who closed it.
 func (m *Model) endDevice(d *Device, by string) {
 	m.endFeed(d, chat.DeviceClosed, by)
-	// Fencing the device keeps closeDevice from ending its event feed a second time.
+	// Mark the device as fenced, so that closeDevice doesn't end its event feed a second time.
 	d.fenced.set(m.stamp.Index, true)
 	m.closeDevice(d, chat.DeviceClosed)
 }

@@ -93,8 +93,8 @@ func (a *Account) PendingAlerts() (longest []*Alert) {
 	return filter(longest, func(alert *Alert) bool { return alert.until == 0 })
 }
 
-// updateAlerts raises and ends pending push notifications after each command. The command's expected result must
-// already be in m.want.
+// updateAlerts adds and ends pending push notifications after each command. The command's expected result must already
+// be in m.expected.
 func (m *Model) updateAlerts(cmd chat.Command) {
 	if len(m.push.subscriptions) == 0 {
 		return
@@ -150,7 +150,7 @@ func (m *Model) applyCommandToAlerts(cmd chat.Command) {
 	}
 }
 
-// isRead reports whether the conversation's read mark covers the alert. Followed threads have their own read marks.
+// isRead reports whether the conversation's read marker covers the alert. Followed threads have their own read markers.
 func (alert *Alert) isRead() bool {
 	return alert.Seq <= alert.Member.read && !(alert.followed && alert.Placement == chat.InThread)
 }
@@ -216,7 +216,8 @@ func (m *Model) alertToEvict(a *Account, next *Alert) *Alert {
 	return cmp.Or(firstMatch(spare, hasNewer), spare[0])
 }
 
-// updateAlertsAfterEdit updates alerts after an edit or a deletion. An edit can remove an alert's mention but can't add one.
+// updateAlertsAfterEdit updates alerts after an edit or a deletion. An edit can remove an alert's mention but can't add
+// one.
 func (m *Model) updateAlertsAfterEdit(v *Conversation, seq uint64) {
 	msg := v.Messages[seq-1]
 	for _, member := range v.Members {
@@ -231,7 +232,7 @@ func (m *Model) updateAlertsAfterEdit(v *Conversation, seq uint64) {
 	}
 }
 
-// endAlerts ends the account's matching alerts. It records the coverage mark for each, unless mark is empty.
+// endAlerts ends the account's matching alerts. It records the coverage point for each, unless mark is empty.
 func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 	for _, alert := range filter(a.PendingAlerts(), ends) {
 		alert.until = m.stamp.Index
@@ -239,8 +240,8 @@ func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 	}
 }
 
-// NotificationContent returns the content of an alert's notification at a log position, without the counts. Simulated texts are
-// never long enough to be truncated.
+// NotificationContent returns the content of an alert's notification at a log position, without the counts. Simulated
+// texts are never long enough to be truncated.
 func (m *Model) NotificationContent(alert *Alert, pos uint64) replica.Content {
 	c := replica.Content{Kind: replica.MessageContent, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
 		Root: valueIf(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.Conversation.name.at(pos),

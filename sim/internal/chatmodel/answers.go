@@ -224,8 +224,8 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) respo
 	return want
 }
 
-// historyPage returns the expected page of messages. It omits Authors, Namesake and activities, which may come from other
-// log positions. Replies whose entries are in lost are omitted from a thread.
+// historyPage returns the expected page of messages. It omits Authors, Namesake and activities, which may come from
+// other log positions. Replies whose entries are in lost are omitted from a thread.
 func (m *Model) historyPage(a *Account, q replica.History, pos uint64, lost []uint64) response {
 	if q.Conversation == 0 && !isRoomName(q.With) && !isGroupName(q.With) {
 		return m.directHistory(a, q, pos, lost)
@@ -340,9 +340,9 @@ func (m *Model) fillHistoryPage(t *replica.Thread, readable []*Message, q replic
 	return response{thread: t}
 }
 
-// isCorrectNameReuseWarning reports whether a response correctly warns the viewer that another account has reused a deleted
-// account's name. The warning is the deletion date, or 0 for none. Every older account is warned until it writes to the
-// new one. Servers don't know the authors of imported messages, so either response is accepted then.
+// isCorrectNameReuseWarning reports whether a response correctly warns the viewer that another account has reused a
+// deleted account's name. The warning is the deletion date, or 0 for none. Every older account is warned until it
+// writes to the new one. Servers don't know the authors of imported messages, so either response is accepted then.
 func (m *Model) isCorrectNameReuseWarning(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.previousHolderDeletedOn == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0

@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// This file models a bot's open (unacknowledged) event envelopes, as specified in docs/internals/rules/imports.md. The model
-// doesn't check the format of texts or the length of lists.
+// This file models the events that were sent to a bot and are not yet acknowledged (envelopes), as specified in
+// docs/internals/rules/imports.md. The model doesn't check the format of texts or the length of lists.
 
 type botDeliveryState struct {
 	through        chat.EnvelopePlace

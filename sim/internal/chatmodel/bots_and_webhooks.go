@@ -16,7 +16,7 @@ import (
 
 // Integration is a webhook, a bot or an imported integration.
 type Integration struct {
-	// Account is the author of the program's messages. Only a bot's is a real account.
+	// Account is the author of the integration's messages. Only a bot's is a real account.
 	Account *Account
 	Room    *Conversation // set for a webhook
 
@@ -35,7 +35,7 @@ type Integration struct {
 	lastMissNotice missedMentionNotice
 
 	skippedEvents  versioned[uint64] // events that sockets have skipped
-	skippedThrough uint64            // the last feed event that skipped covers
+	skippedThrough uint64            // the last feed event that skippedEvents covers
 }
 
 type storedPost struct {
@@ -286,7 +286,7 @@ func (m *Model) setPassword(by *Account, name string, keep chat.Keep) chat.Resul
 	})
 }
 
-// storePost applies a post, once per idempotency key. A webhook's maker has one daily limit for all their webhooks.
+// storePost applies a post, once per idempotency key. A webhook's owner has one daily limit for all their webhooks.
 func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
 	m.expected.checker = ofPrograms
 	m.stamp.Date = c.Date

@@ -59,7 +59,8 @@ type Membership struct {
 	// Joined is the sequence number of the conversation's last message when the account joined.
 	Joined uint64
 
-	// firstReadableSeq is the first readable sequence number, if a room restore gave the member only part of the history.
+	// firstReadableSeq is the first readable sequence number, if a room restore gave the member only part of the
+	// history.
 	firstReadableSeq uint64
 
 	logRange
@@ -68,7 +69,8 @@ type Membership struct {
 	// addedBy is the account that added the member, or the member's own account if they joined unaided. It is nil if
 	// that was not recorded, as before feature level Teams.
 	addedBy *Account
-	// staysMarkedNew is true while the room stays new for an added member although notices have moved the read mark.
+	// staysMarkedNew is true while the room still counts as new for an added member, although notices have moved the
+	// read marker.
 	staysMarkedNew versioned[bool]
 
 	// hasJoinEvent is true once the account's event feed has the event for joining, or if it needs none.
@@ -228,8 +230,8 @@ func (m *Model) findToRead(reader *Account, w chat.Where, pos uint64) (*Conversa
 	return v, code
 }
 
-// FirstReadableSeq returns the first sequence number that an account may read at a log position. A private room hides messages
-// from before the member last joined, unless its history is shared.
+// FirstReadableSeq returns the first sequence number that an account may read at a log position. A private room hides
+// messages from before the member last joined, unless its history is shared.
 func (v *Conversation) FirstReadableSeq(a *Account, pos uint64) uint64 {
 	if v.sharedHistory.at(pos) && v.Member(a, pos) != nil {
 		return v.ErasedThrough(pos) + 1
@@ -367,8 +369,8 @@ func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	return m.sendDirect(by, c)
 }
 
-// validateDirectMessage checks a direct message for every error except a full queue. to is nil if the sender can't see the
-// recipient.
+// validateDirectMessage checks a direct message for every error except a full queue. to is nil if the sender can't see
+// the recipient.
 func (m *Model) validateDirectMessage(by, to *Account, c chat.Send) chat.Result {
 	switch {
 	case to == nil:

@@ -21,7 +21,7 @@ type directReadCheck struct {
 	upTo  func(n int) int
 }
 
-// observerWithoutCoverage drops coverage marks, because a rule that is only consulted has not been exercised.
+// observerWithoutCoverage discards coverage points, because a rule that is only consulted has not been exercised.
 type observerWithoutCoverage struct{ Observer }
 
 func (observerWithoutCoverage) RecordMark(plan.Mark) {}

@@ -48,7 +48,7 @@ func (r directReadCheck) compareLinks() {
 	now := r.stamp.Time
 	expectOpen := func(l chat.Link, want bool) {
 		r.expect("Link.IsOpen", l, l.IsOpen(r.state, now), want)
-		r.expect("Link.IsOpen", l, l.IsOpen(r.state, 1<<63-1), false) // it expires without a further entry
+		r.expect("Link.IsOpen", l, l.IsOpen(r.state, 1<<63-1), false) // it expires even if no further entry is applied
 	}
 	for _, v := range r.invites {
 		isOpen := slices.ContainsFunc(r.invites, func(o *invite) bool { return o.hash == v.hash && o.isValidAt(Now, now) })

@@ -203,7 +203,8 @@ func (m *Model) ownerOfAddress(address string) string {
 	return owners[0].Name
 }
 
-// NormalizeCommand returns a command as it would enter the log now: in a sign-in, an email address becomes its owner's name.
+// NormalizeCommand returns a command as it would enter the log now: in a sign-in, an email address becomes its owner's
+// name.
 func (m *Model) NormalizeCommand(cmd chat.Command) chat.Command {
 	if login, ok := cmd.(chat.Login); ok && strings.Contains(login.Name, "@") {
 		login.Name = cmp.Or(m.ownerOfAddress(login.Name), login.Name)

@@ -7,8 +7,8 @@ import (
 	"parley/core/chat"
 )
 
-// This file models who can see the address of an emailed invitation, and for how long. Core erases the address at each
-// place where a link ends, whereas the model checks every link after every entry.
+// This file models who can see the address of an emailed invitation, and for how long. Core erases the address wherever
+// it invalidates a link, whereas the model checks every link after every entry.
 
 // invitation is an invitation that was emailed.
 type invitation struct {
@@ -55,7 +55,7 @@ func (m *Model) validInvitation(hash chat.InviteHash) *invitation {
 	return firstMatch(m.invitationsAt(hash, Now), func(v *invitation) bool { return m.isLinkValid(v.QueuedEmail) })
 }
 
-// RecentInvitation returns one of the two newest emailed invitations, which may have ended, or an empty letter. upTo
+// RecentInvitation returns one of the two newest emailed invitations, which may have ended, or an empty email. upTo
 // returns a random number below n.
 func (m *Model) RecentInvitation(upTo func(n int) int) *QueuedEmail {
 	list := m.mail.invitations
@@ -99,7 +99,7 @@ func (m *Model) resendInvite(c chat.ResendInvite) chat.Result {
 	return chat.Result{Sent: true}
 }
 
-// HasEmailOffer reports whether the account has yet to answer whether its invitation's address is its own.
+// HasEmailOffer reports whether the account has yet to accept or decline the address to which its invitation was sent.
 func (a *Account) HasEmailOffer() bool { return a.mail.offeredAddress.now().address != "" }
 
 func (a *Account) offeredAddress(pos uint64, now int64) string {

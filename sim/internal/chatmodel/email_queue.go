@@ -61,15 +61,15 @@ func (l *QueuedEmail) accepts(code chat.InviteHash, now int64) bool {
 	return l != nil && !l.cancelled && l.Link.Hash == code && now < l.Expires
 }
 
-// QueuedEmails returns all letters that were ever queued.
+// QueuedEmails returns all emails that were ever queued.
 func (m *Model) QueuedEmails() []*QueuedEmail { return m.mail.queuedEmails }
 
-// QueuedEmail returns the letter that an entry queued, or nil.
+// QueuedEmail returns the email that an entry queued, or nil.
 func (m *Model) QueuedEmail(entry uint64) *QueuedEmail {
 	return firstMatch(m.mail.queuedEmails, func(l *QueuedEmail) bool { return l.Entry == entry })
 }
 
-// MayBeSent reports whether the letter may be sent at a position.
+// MayBeSent reports whether the email may be sent at a log position.
 func (l *QueuedEmail) MayBeSent(pos uint64) bool { return l.wanted.at(pos) }
 
 // MustBeSent reports whether the email must still be sent: it has been valid ever since it was queued, and has not expired
@@ -199,8 +199,8 @@ func allowEvictingNewest(list []*Alert) {
 	}
 }
 
-// LastMissedMailBatch returns the log indexes that opened and closed the account's last batch of missed messages, which one email
-// reports. It considers only batches that were closed by a log position, and returns zeros if there is none.
+// LastMissedMailBatch returns the log indexes that opened and closed the account's last batch of missed messages, which
+// one email reports. It considers only batches that were closed by a log position, and returns zeros if there is none.
 func (a *Account) LastMissedMailBatch(pos uint64) (opened, closed uint64) {
 	for _, v := range slices.Backward(a.mail.lastBatch) {
 		if v.since <= pos {
@@ -210,8 +210,8 @@ func (a *Account) LastMissedMailBatch(pos uint64) (opened, closed uint64) {
 	return 0, 0
 }
 
-// applyEmailResult records that the leader has finished with an email. It trusts the leader's report, because the "email"
-// checker has already verified it.
+// applyEmailResult records that the leader has finished with an email. It trusts the leader's report, because the
+// "email" checker has already verified it.
 func (m *Model) applyEmailResult(item chat.MailedItem) {
 	entry := item.Letter.Entry
 	if l := m.QueuedEmail(entry); l != nil {

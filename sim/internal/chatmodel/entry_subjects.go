@@ -12,11 +12,11 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// A entity is an object that entries and failures can refer to: an *Account, *Device, *Conversation, *Message or *File,
-// the chat.InviteHash of an invite, link or token, or a topic.
+// An entity is an object that entries and failures can refer to: an *Account, *Device, *Conversation, *Message or
+// *File, the chat.InviteHash of an invite, link or token, or a settingKeyword.
 type entity any
 
-// A settingKeyword is a keyword for cluster-wide state, such as one word of a setting's name.
+// A settingKeyword is a word that identifies cluster-wide state, such as one word of a setting's name.
 type settingKeyword string
 
 // These weights rank how closely a log entry or a failure relates to an object, such as an account or a room.
@@ -42,7 +42,7 @@ func (s weightedEntities) weightOf(x entity) int {
 	return 0
 }
 
-// add adds things, keeping the highest weight for each. It ignores nil and zero values from failed lookups.
+// add adds entities, keeping the highest weight for each. It ignores nil and zero values from failed lookups.
 func (s *weightedEntities) add(weight int, list ...entity) {
 	for _, x := range list {
 		switch x {
@@ -57,7 +57,7 @@ func (s *weightedEntities) add(weight int, list ...entity) {
 	}
 }
 
-// addTopics adds each word of a text as a topic, without any plural "s".
+// addTopics adds each word of a text as a settingKeyword, without any plural "s".
 func (s *weightedEntities) addTopics(weight int, text string) {
 	for _, word := range strings.FieldsFunc(lowerASCII(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
 		if word != "max" {
@@ -66,7 +66,7 @@ func (s *weightedEntities) addTopics(weight int, text string) {
 	}
 }
 
-// subjectsOfEntries returns, for each log index, the things that the command refers to or changes.
+// subjectsOfEntries returns, for each log index, the entities that the command refers to or changes.
 func (m *Model) subjectsOfEntries() []weightedEntities {
 	about := make([]weightedEntities, len(m.entries)+1)
 	for i, e := range m.entries {
@@ -84,7 +84,8 @@ func (m *Model) subjectsOfEntries() []weightedEntities {
 	return about
 }
 
-// subjectsOfCommand finds subjects by the types of the command's fields, so a new command needs no case here.
+// subjectsOfCommand returns the entities that a command refers to. It finds them by the types of the command's fields,
+// so a new command needs no case here.
 func (m *Model) subjectsOfCommand(e *appliedEntry, index uint64) (s weightedEntities) {
 	cmd := e.unwrapped()
 	_, sends := cmd.(chat.Send)
@@ -123,7 +124,7 @@ func (m *Model) subjectsOfCommand(e *appliedEntry, index uint64) (s weightedEnti
 	return s
 }
 
-// clusterTopics returns the topics of a command that changes cluster-wide state.
+// clusterTopics returns the keywords for a command that changes cluster-wide state.
 func clusterTopics(e *appliedEntry) string {
 	switch c := e.unwrapped().(type) {
 	case chat.Set:
@@ -222,7 +223,7 @@ func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...
 	}
 }
 
-// subjectsOfFailure returns the things that a failure's text refers to by ID, name, quotation or log index. It also
+// subjectsOfFailure returns the entities that a failure's text refers to by ID, name, quotation or log index. It also
 // returns the last entry that can have caused the failure.
 func (m *Model) subjectsOfFailure(checker, text string, about []weightedEntities) (s weightedEntities, last uint64) {
 	last = uint64(len(m.entries))
@@ -251,7 +252,7 @@ func (m *Model) subjectsOfFailure(checker, text string, about []weightedEntities
 }
 
 // idLabels are the words that precede an ID in sentences, fields and columns. An ID is the index of the entry that
-// created the thing.
+// created the entity.
 const idLabels = "id uid account author owner partner creator maker other conversation conv room file files"
 
 func (s *weightedEntities) addEntrySubjects(entry weightedEntities) {
@@ -260,7 +261,7 @@ func (s *weightedEntities) addEntrySubjects(entry weightedEntities) {
 	}
 }
 
-// addNamed adds the things whose names appear among words.
+// addNamed adds the entities whose names appear among words.
 func (m *Model) addNamed(s *weightedEntities, words []string, about []weightedEntities) {
 	for _, word := range words {
 		s.add(named, m.conversationsNamed(word, nil, Now)...)
@@ -305,8 +306,8 @@ func (m *Model) addQuoted(s *weightedEntities, text string) {
 	}
 }
 
-// addRelated adds the things that the subjects belong to, and the messages with the sequence numbers seqs in their
-// conversations.
+// addRelated adds the entities that contain those already found, and the messages with the sequence numbers seqs in
+// their conversations.
 func (m *Model) addRelated(s *weightedEntities, seqs []uint64) {
 	for i := 0; i < len(*s); i++ {
 		switch x := (*s)[i].entity.(type) {

@@ -254,8 +254,8 @@ func (m *Model) requestSweep() {
 	m.sweepStart = cmp.Or(m.sweepStart, m.stamp.Index)
 }
 
-// applyTextSweep applies one step of the background sweep that blanks erased texts in the database. A step that belongs to
-// another sweep has no effect.
+// applyTextSweep applies one step of the background sweep that blanks erased texts in the database. A step that belongs
+// to another sweep has no effect.
 func (m *Model) applyTextSweep(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	current := m.IsSweeping() && c.Walk == m.sweepStart
 	if got.Swept != current {
@@ -290,8 +290,8 @@ func (m *Model) applyTextSweep(e *Entry, c chat.BlankErased, got *chat.Outcome) 
 	}
 }
 
-// FindUnerasedMessage returns a message whose rows still contain an erased account's text or reaction and are not about to be
-// deleted, or nil. It needs the hot rows, because an unfinished import keeps copies of activities there.
+// FindUnerasedMessage returns a message whose rows still contain an erased account's text or reaction and are not about
+// to be deleted, or nil. It needs the in-memory tables, because an unfinished import keeps copies of reactions there.
 func (m *Model) FindUnerasedMessage(hot []row.Row) *Message {
 	for _, r := range hot {
 		if r.Table.Name != "imported_thread" {

@@ -47,8 +47,8 @@ func (s *Server) checkErasurePushes(f *observedFeed) {
 	}
 }
 
-// erasurePreview returns the expected preview of what an erasure would remove. The server's scan started at the log position
-// began and the cluster time now, and ended at pos. by is nil for an operator.
+// erasurePreview returns the expected preview of what an erasure would remove. The server's scan started at the log
+// position began and the cluster time now, and ended at pos. by is nil for an operator.
 func (m *Model) erasurePreview(
 	by *Account, q replica.PreviewErasure, began uint64, now int64, pos uint64,
 ) (p chat.Preview, code chat.Code) {

@@ -32,7 +32,8 @@ type ExportedMessage struct {
 // WithoutFile is appended to the text of a message whose file is omitted.
 const WithoutFile = " (no file)"
 
-// DescribeImportDifference describes how a conversation whose import has just finished differs from its channel, or returns "".
+// DescribeImportDifference describes how a conversation whose import has just finished differs from its channel, or
+// returns "".
 func (m *Model) DescribeImportDifference(ws *Workspace, ch *Channel, v *Conversation) string {
 	if len(v.Messages) != len(ch.Messages) {
 		return fmt.Sprintf("it has %d messages, and the export has %d", len(v.Messages), len(ch.Messages))

@@ -87,8 +87,8 @@ func (m *Model) validateRestore(v *Conversation, c chat.FinishRestore) chat.Code
 	return chat.OK
 }
 
-// importOriginAt returns the import state that importers see for a conversation at a log position, without the messages that
-// updates added.
+// importOriginAt returns the import state that importers see for a conversation at a log position, without the messages
+// that updates added.
 func (v *Conversation) importOriginAt(pos uint64) chat.ImportOrigin {
 	if v.restoredOrigin.Source != "" && pos >= v.finishedAt {
 		return v.restoredOrigin

@@ -20,7 +20,8 @@ func (m *Model) setImportDate(c chat.AgeImports) chat.Result {
 	return chat.Result{}
 }
 
-// CurrentDate returns the date at a log position and cluster time, or 0 if imported messages age from the time of import.
+// CurrentDate returns the date at a log position and cluster time, or 0 if imported messages age from the time of
+// import.
 func (m *Model) CurrentDate(pos uint64, now int64) int64 {
 	c := m.importDate.at(pos)
 	return valueIf(c.dateMs != 0, c.dateMs+time.Duration(now-c.time).Milliseconds())

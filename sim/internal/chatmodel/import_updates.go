@@ -9,8 +9,9 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models updates of finished imports, as specified in docs/internals/rules/imports.md. The model uses its own copy
-// of each message instead of the basis that a step carries, so it detects when core trusts an outdated basis.
+// This file models updates of finished imports, as specified in docs/internals/rules/imports.md. Each step of an update
+// carries the version of the message that the importer has read (its basis). The model uses its own copy of the message
+// instead, so it detects when core trusts an outdated basis.
 
 // importUpdate is the import of a newer export. Its span runs from the entry that opens it to the entry that ends or
 // invalidates it.

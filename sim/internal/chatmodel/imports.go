@@ -70,8 +70,8 @@ func (m *Model) accountForExportID(source string) *Account {
 	return cmp.Or(firstMatch(m.sourceLinks, func(t *sourceLink) bool { return t.source == source }), &sourceLink{}).account.now()
 }
 
-// ImportedConversation returns the conversation that was imported from a source, or else the last deleted one with that source, or
-// nil.
+// ImportedConversation returns the conversation that was imported from a source, or else the last deleted one with that
+// source, or nil.
 func (m *Model) ImportedConversation(source string) (found *Conversation) {
 	for _, v := range m.conversations {
 		if cmp.Or(v.restoredOrigin.Source, v.Source) == source && source != "" && (found == nil || found.Deleted(Now)) {
@@ -180,7 +180,8 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 	return chat.Result{Conversation: v.ID}
 }
 
-// isIntegrationLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a member.
+// isIntegrationLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a
+// member.
 func (m *Model) isIntegrationLabel(uid chat.UID) bool {
 	return m.Account(uid).IsIntegration() && m.Account(uid).isAuthorOnly()
 }
@@ -257,7 +258,7 @@ func (m *Model) writeImported(
 
 func (m *Model) importReactions(own *pendingActivity, list []chat.ImportedReaction) {
 	for _, r := range list {
-		// An emoji keeps the place of its first reaction, even if that is from an erased account.
+		// An emoji keeps the position of its first reaction, even if that is from an erased account.
 		isListed := slices.ContainsFunc(own.emoji, func(e string) bool { return plainEmoji(e) == plainEmoji(r.Emoji) })
 		if !isListed && len(r.By) > 0 {
 			own.emoji = append(own.emoji, r.Emoji)
@@ -459,7 +460,8 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	return chat.Result{}
 }
 
-// DescribeImportStateDifference describes how a server's report of earlier imports differs from the log at a position, or returns "".
+// DescribeImportStateDifference describes how a server's report of earlier imports differs from the log at a position,
+// or returns "".
 func (m *Model) DescribeImportStateDifference(site *chat.ImportSite, pos uint64) string {
 	var is, want []string
 	for _, a := range site.Accounts {

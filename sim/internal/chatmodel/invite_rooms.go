@@ -12,8 +12,8 @@ import (
 // This file models the rooms that an invite names, and who is told about a sign-up, as specified in
 // docs/internals/rules/conversations.md.
 
-// acceptsInviteFrom reports whether an invite from this creator, who is nil for an operator, can add users to the room at a log
-// position. v may be nil.
+// acceptsInviteFrom reports whether an invite from this creator, who is nil for an operator, can add users to the room
+// at a log position. v may be nil.
 func (v *Conversation) acceptsInviteFrom(creator *Account, pos uint64) bool {
 	if v == nil || !v.Active(pos) || v.key.at(pos) == chat.WarningRoom {
 		return false
@@ -69,8 +69,8 @@ func (v *invite) roomNamesAt(pos uint64) string {
 	return strings.Join(names, ",")
 }
 
-// joinInviteRooms adds an account to the rooms of the invite that it has used, which may be nil, and requires the notices about
-// that.
+// joinInviteRooms adds an account to the rooms of the invite that it has used, which may be nil, and requires the
+// notices about that.
 func (m *Model) joinInviteRooms(v *invite, a *Account) {
 	if v == nil {
 		return

@@ -21,8 +21,8 @@ func (a *Account) hasKeywordIn(text string) bool {
 	})
 }
 
-// normalizeWords returns a text in lower case and without links, with a line break on both sides of each word and of each
-// other character.
+// normalizeWords returns a text in lower case and without links, with a line break on both sides of each word and of
+// each other character.
 func normalizeWords(text string) string {
 	parts := strings.Split(strings.ReplaceAll(lowerASCII(text), "Ü", "ü"), " ")
 	parts = slices.DeleteFunc(parts, func(part string) bool { return strings.HasPrefix(part, "https://") })

@@ -195,7 +195,7 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}
-	// A substitute for an older client is not a real message.
+	// The substitute event that an older client gets is not a real message.
 	said := valueIf(got.Conversation != 0, m.MessageOf(got.Index))
 	s.checkLayout(checker, a, got, said)
 	if said != nil && got.Body != chat.ReplacedBody {

@@ -199,7 +199,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 	})
 }
 
-// listedHits returns the messages of a page that an account may see at a moment.
+// listedHits returns the messages of a page that an account may see at the given log positions.
 func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, at readPositions) (hits []replica.Hit) {
 	for _, x := range page {
 		v := m.Conversation(x.Conversation)
@@ -226,8 +226,8 @@ type lostRow struct {
 	until uint64 // the server's position when the row was last seen missing
 }
 
-// RecordMissingRow records that the server is missing a row that lists a message, as of the current step. A list, or either end of
-// a thread page, may then omit that message.
+// RecordMissingRow records that the server is missing a row that lists a message, as of the current step. A list, or
+// either end of a thread page, may then omit that message.
 func (s *Server) RecordMissingRow(table string, owner, entry uint64) {
 	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
 		msg.mentionsLost = true
@@ -248,8 +248,8 @@ func (s *Server) rowsLostDuring(c Call, table string, owner uint64) (entries []u
 	return entries
 }
 
-// compareAllowingLostRows runs a comparison that tolerates database rows lost to disk faults. It returns nil if omitting some
-// subset of the lost entries removes the difference.
+// compareAllowingLostRows runs a comparison that tolerates database rows lost to disk faults. It returns nil if
+// omitting some subset of the lost entries removes the difference.
 func compareAllowingLostRows(lost []uint64, without func(lost []uint64) *difference) *difference {
 	diff := without(nil)
 	sets := [][]uint64{nil}

@@ -69,7 +69,7 @@ type Model struct {
 	expected expectedOutcome
 }
 
-// An Observer receives the rule violations and coverage marks that the model finds.
+// An Observer receives the rule violations and coverage points that the model finds.
 type Observer interface {
 	// Fail reports a rule violation. The first line of text names the rule, and the rest gives details.
 	Fail(checker, text string)
@@ -149,7 +149,7 @@ type appliedEntry struct {
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
 	deliveredItem *ScheduledItem
 	itemsChanged  []*Account // accounts whose scheduled items changed
-	omitsOwnItems bool       // see NoticeOmitsOwnItems
+	omitsOwnItems bool       // the entry's notice lists none of its reader's own items; see NoticeOmitsOwnItems
 }
 
 // unreadKey identifies an account's unread count in a conversation.
@@ -166,13 +166,14 @@ type expectedOutcome struct {
 	closedDevices []chat.DeviceID
 	expiredLeases []chat.DeviceID
 	files         []chat.FileRow
-	// auditPrefix is the expected prefix of the audit log line, for erasure, bot, webhook and import commands, among others.
+	// auditPrefix is the expected prefix of the audit log line, for erasure, bot, webhook and import commands, among
+	// others.
 	auditPrefix string
 	checker     string // overrides the checker name for a wrong outcome
 	silent      bool   // the entry's message is not announced to anyone
 
 	got          *chat.Outcome
-	pendingStops []chat.Stop // those of got that applyStops has not applied yet
+	pendingStops []chat.Stop // the revocations in got that applyStops has not applied yet
 }
 
 // Apply applies the next entry to the model, and compares the result with core's outcome.
@@ -271,7 +272,7 @@ func requiresAdministrator(cmd chat.Command) bool {
 	return false
 }
 
-// execute runs a command. d is nil for a device's first contact, an operator or the leader.
+// execute runs a command. d is nil for a device's first command, an operator or the leader.
 func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome) chat.Result {
 	by := m.expected.caller
 	switch c := cmd.(type) {

@@ -242,7 +242,8 @@ func (m *Model) isAudited(cmd chat.Command) (must, may bool) {
 	return false, false
 }
 
-// compareAuditLine checks that an entry adds the expected line to the audit log, and that the line quotes no message text.
+// compareAuditLine checks that an entry adds the expected line to the audit log, and that the line quotes no message
+// text.
 func (m *Model) compareAuditLine(e *Entry, got *chat.Outcome) {
 	_, operated := e.Command.(chat.ByOperator)
 	byToken := !e.Numbered && !operated && m.expected.caller != nil

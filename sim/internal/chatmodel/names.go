@@ -20,8 +20,8 @@ func (m *Model) lastAccountNamed(name string) (last *Account) {
 	return last
 }
 
-// validateAccountName returns the error for a valid name that a new account can't have. bearer is the account that the new one
-// could be mistaken for, or nil. isInvited is also true for SSO.
+// validateAccountName returns the error for a valid name that a new account can't have. bearer is the account that the
+// new one could be mistaken for, or nil. isInvited is also true for SSO.
 func (m *Model) validateAccountName(name string, bearer *Account, isInvited bool) chat.Result {
 	isOpen := m.settings.registration == "open" && (m.settings.isRegistrationSet || !isInvited)
 	switch {

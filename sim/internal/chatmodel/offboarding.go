@@ -121,8 +121,8 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	return r
 }
 
-// transferWebhook gives a leaver's webhook to their successor, who may be nil. The leaver knows its URL, so it is paused
-// unless keep is set. The successor is told only about the first few, and this is the nth.
+// transferWebhook gives an offboarded user's webhook to their successor, who may be nil. The user knows its URL, so it
+// is paused unless keep is set. The successor is notified only about the first few webhooks, and this is the nth.
 func (m *Model) transferWebhook(p *Integration, to *Account, keep bool, nth int) {
 	if to != nil {
 		m.observer.RecordMark(coverage.HookHandedOver)
@@ -169,8 +169,8 @@ func (m *Model) suspendedRecipients(v *Conversation) string {
 	return strings.Join(m.sortedNames(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
 }
 
-// expectedBelongings returns the expected response to ListBelongings. It omits everything that depends on the time of the
-// response: invites, reset links, and all device fields except the ID. It also omits the suggested successor.
+// expectedBelongings returns the expected response to ListBelongings. It omits everything that depends on the time of
+// the response: invites, reset links, and all device fields except the ID. It also omits the suggested successor.
 func (m *Model) expectedBelongings(by *Account, q replica.ListBelongings, pos uint64) response {
 	bearers := filter(m.accountsEverNamed(q.Name), func(a *Account) bool { return a.since <= pos })
 	admin := by.admin.at(pos)

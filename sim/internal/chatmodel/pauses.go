@@ -30,8 +30,9 @@ func (m *Model) pauseAllHeldBy(a *Account, cause chat.PauseReason) {
 	}
 }
 
-// pause stops a bot or webhook, and whatever a bot holds. Resuming an account ends only the pauses that its suspension
-// caused, so any other cause replaces that one. holders are the bots that this pause has come through.
+// pause pauses a bot or webhook, and the bots and webhooks whose tokens that bot holds. Resuming an account ends only
+// the pauses that its suspension caused, so any other cause replaces that one. holders are the bots through which the
+// pause has propagated.
 func (m *Model) pause(p *Integration, cause chat.PauseReason, holders ...*Integration) {
 	if m.usesStopList() || slices.Contains(holders, p) {
 		return
@@ -69,7 +70,7 @@ func (m *Model) endSuspensionPauses(a *Account) {
 	for held := m.tokensHeldBy(a, Now); len(held) > 0; held = held[1:] {
 		p := held[0]
 		m.endSuspensionPause(p)
-		if p.pausedAt(Now) != 0 && !p.Account.Suspended { // it stays paused, but the suspension has passed through it
+		if p.pausedAt(Now) != 0 && !p.Account.Suspended { // it stays paused, but the suspension may have propagated through it
 			held = slices.Concat(held, m.tokensHeldBy(p.Account, Now))
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// RelatedEntries returns the indexes of the log entries that relate to the objects named in a failure's text, most relevant
-// first.
+// RelatedEntries returns the indexes of the log entries that relate to the objects named in a failure's text, most
+// relevant first.
 //
 // An entry scores higher if it involves more of these objects, if few other entries involve them, and if it is recent.
 // Its score falls with each better entry of the same kind, so that a hundred sends don't hide one role change.

@@ -17,7 +17,7 @@ import (
 type Call struct {
 	*replica.Call
 	Applied    uint64 // the server's applied index when the call arrived
-	KnownIndex uint64 // the highest index that anyone had been told of by then
+	KnownIndex uint64 // the highest log index that any client had learned of by then
 	// IsOnlyAttempt is true if no other attempt to send this command can have put it in the log.
 	IsOnlyAttempt bool
 
@@ -383,8 +383,9 @@ type pendingSearch struct {
 	lost []uint64
 }
 
-// RecordMissingMessages records which messages a fault has removed from the server's disk, as of the current step. A search may omit
-// them, because a server can't distinguish them from wrong index entries. Every other read must detect the loss.
+// RecordMissingMessages records which messages a fault has removed from the server's disk, as of the current step. A
+// search may omit them, because a server can't distinguish them from wrong index entries. Every other read must detect
+// the loss.
 func (s *Server) RecordMissingMessages(lost func(entry uint64) bool) {
 	for _, x := range s.searches {
 		for _, entry := range x.Entries {

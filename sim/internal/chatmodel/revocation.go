@@ -9,10 +9,10 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models what else ends with an account's access at feature level 13, and pauses.go models the paused bots and
-// webhooks. From level 14 on, stops.go takes over.
+// This file models which other credentials are revoked along with an account's access at feature level 13.
+// paused_integrations.go models the paused bots and webhooks, and revocation_stops.go covers level 14 and above.
 
-// revoke stops whatever a thief could have created with the account's password, token or devices.
+// revoke revokes or pauses everything that a thief could have created with the account's password, token or devices.
 func (m *Model) revoke(a *Account, keep chat.Keep) {
 	if m.usesStopList() {
 		if keep&chat.KeepAddress == 0 {
@@ -34,7 +34,7 @@ func (m *Model) revoke(a *Account, keep chat.Keep) {
 	}
 }
 
-// revokePassword is revoke for a new password.
+// revokePassword is like revoke, for a password change.
 func (m *Model) revokePassword(a *Account, keep chat.Keep) {
 	m.revoke(a, keep)
 	m.revokePasskeys(a, keep)
@@ -182,7 +182,7 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 	return r
 }
 
-// restrictToRooms takes from a member who becomes a guest everything but their group DMs and the given rooms.
+// restrictToRooms removes a member who becomes a guest from everything but their group DMs and the given rooms.
 func (m *Model) restrictToRooms(a *Account, kept []*Conversation) {
 	for _, member := range a.rooms {
 		if !member.Conversation.IsGroup() && !slices.Contains(kept, member.Conversation) {

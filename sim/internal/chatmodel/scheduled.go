@@ -106,7 +106,8 @@ func (it *ScheduledItem) exists() bool { return it != nil && it.until == 0 }
 // Repeats reports whether the item is recurring.
 func (t ScheduledFields) Repeats() bool { return t.Repeat != chat.Repeat{} }
 
-// isAwaitingDismissal reports whether a one-off personal reminder has been sent, and is waiting to be snoozed or marked done.
+// isAwaitingDismissal reports whether a one-off personal reminder has been sent, and is waiting to be snoozed or marked
+// done.
 func (t ScheduledFields) isAwaitingDismissal() bool { return t.State == chat.Reminded && t.Due == 0 }
 
 func (m *Model) setScheduledFields(it *ScheduledItem, t ScheduledFields) {

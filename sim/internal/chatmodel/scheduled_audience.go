@@ -10,12 +10,12 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models the audience rule of docs/internals/rules/later.md: when a scheduled item is due, either everyone whom it
-// addresses is alerted as their settings allow, or someone responsible is told why not.
+// This file models the audience rule of docs/internals/rules/later.md: when a scheduled item is due, either everyone
+// whom it addresses is alerted as their settings allow, or someone responsible is notified of the reason.
 //
 // The model decides whom an item addresses from the user groups that its author meant, whatever they are called now.
-// Each of those users must either be mentioned in core's own outcome, or be explained by a expectedNotice. The servers must
-// send each expectedNotice within the deadlines of the "later" checker.
+// Each of those users must either be mentioned in core's own outcome, or be explained by an expectedNotice. The servers
+// must send each expectedNotice within the deadlines of the "later" checker.
 
 // expectedNotice is a line that the servers must send to a user in a notice.
 type expectedNotice struct {
@@ -25,7 +25,8 @@ type expectedNotice struct {
 	item    *ScheduledItem
 	phrases []string // what the line must contain
 	entry   uint64   // the entry that made the notice due
-	// joinedRoom, if set, is a room whose members must be told that the account has joined. The account itself is not told.
+	// joinedRoom, if set, is a room whose members must be told that the account has joined. The account itself is not
+	// told.
 	joinedRoom *Conversation
 }
 
@@ -33,7 +34,8 @@ func (d *expectedNotice) matches(line string) bool {
 	return !slices.ContainsFunc(d.phrases, func(words string) bool { return !strings.Contains(line, words) })
 }
 
-// missedMentionNotice is the last notice that a bot's or webhook's post missed someone. It suppresses duplicates.
+// missedMentionNotice is the last notice that a bot's or webhook's post failed to alert someone. It is kept to suppress
+// duplicates.
 type missedMentionNotice struct {
 	text string
 	time int64
@@ -194,8 +196,8 @@ func firstReasons(why []string) []string {
 	return why[:min(len(why), 10)]
 }
 
-// checkRecipientsAlerted verifies that a scheduled message or reminder that was just sent alerts everyone whom it addresses, and
-// otherwise expects a notice that tells a responsible user why not.
+// checkRecipientsAlerted verifies that a scheduled message or reminder that was just sent alerts everyone whom it
+// addresses, and otherwise expects a notice that tells a responsible user why not.
 func (m *Model) checkRecipientsAlerted(it *ScheduledItem, got *chat.Outcome) {
 	if it.IsOwnReminder() {
 		return

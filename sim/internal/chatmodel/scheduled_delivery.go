@@ -150,8 +150,8 @@ func (m *Model) rewindReminder(c chat.Rewind) {
 	}
 }
 
-// NoticeOmitsOwnItems reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
-// scheduled messages, but only other lines that they were due, such as about users whom a message missed.
+// NoticeOmitsOwnItems reports whether the last entry wrote a notice that lists none of its reader's own failed, held or
+// late scheduled messages. Such a notice has only other lines, for example about users whom a message failed to alert.
 func (m *Model) NoticeOmitsOwnItems() bool { return m.expected.omitsOwnItems }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
@@ -230,7 +230,7 @@ func (it *ScheduledItem) queueNotice(what scheduledItemStatus) {
 	it.pendingNotice = valueIf(!it.Author.IsIntegration(), what)
 }
 
-// recordFailure records a rejected delivery. t holds the terms for the next occurrence, which stays scheduled if the
+// recordFailure records a rejected delivery. t holds the fields for the next occurrence, which stays scheduled if the
 // error is transient.
 func (m *Model) recordFailure(it *ScheduledItem, t ScheduledFields, r chat.Result) {
 	m.observer.RecordMark(coverage.ItemFailed)
@@ -249,7 +249,7 @@ func (m *Model) recordFailure(it *ScheduledItem, t ScheduledFields, r chat.Resul
 	m.setScheduledFields(it, t)
 }
 
-// recordSent records a successful delivery with result r. t holds the terms for the next occurrence.
+// recordSent records a successful delivery with result r. t holds the fields for the next occurrence.
 func (m *Model) recordSent(it *ScheduledItem, t ScheduledFields, r chat.Result, late bool) {
 	it.sentTexts = append(it.sentTexts, t.Body)
 	t.sentIn = r.Conversation

@@ -51,8 +51,8 @@ func (m *Model) shownItem(it *ScheduledItem, pos uint64) chat.Scheduled {
 	return s
 }
 
-// subjectConversationName returns the name of the conversation that contains the message that a reminder refers to, or "" if the
-// reminder's author may not read that message.
+// subjectConversationName returns the name of the conversation that contains the message that a reminder refers to, or
+// "" if the reminder's author may not read that message.
 func (it *ScheduledItem) subjectConversationName(pos uint64) string {
 	v := it.subjectConversation
 	switch {

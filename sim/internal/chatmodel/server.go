@@ -34,10 +34,10 @@ type Server struct {
 // storeRead is a store read, with the applied indexes before and after the step that issued it.
 type storeRead struct{ id, before, applied uint64 }
 
-// A readPositions is the log position at which a server returns a message (pos), and the position at which it issued the
-// store read (asked). A server reads edits only for conversations that have any at asked. It therefore misses a
-// conversation's first edit if that commits during the read, as if it had responded slightly earlier. The same applies
-// to the first activity.
+// readPositions holds the log position at which a server returns a message (pos), and the position at which it issued
+// the store read (requestPos). A server reads edits only for conversations that have any at requestPos. It therefore
+// misses a conversation's first edit if that commits during the read, as if it had responded slightly earlier. The same
+// applies to the first activity.
 type readPositions struct{ pos, requestPos uint64 }
 
 func (at readPositions) text(v *Conversation, said *Message) chat.Message {
@@ -338,7 +338,7 @@ func (s *Server) checkPush(p *replica.Push) {
 		return
 	}
 	got := visiblePartOf(p)
-	// A substitute for an older client has no files.
+	// The substitute event that an older client gets has no files.
 	s.checkFiles(&got.message, valueIf(p.Event.Conversation != 0, m.MessageOf(got.message.Index)))
 	got.message.Files = nil
 	s.checkMention(ofFeed, a, &got.message)
@@ -376,7 +376,7 @@ func visiblePartOf(p *replica.Push) visiblePush {
 	return got
 }
 
-// expectedPush returns an event as a feed should receive it at a moment.
+// expectedPush returns an event as a feed should receive it at the given log positions.
 func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) visiblePush {
 	m := s.model
 	a := f.device.Account

@@ -235,8 +235,8 @@ func (m *Model) chargeDailyLimit(spent *dailyBytes, cost int64, cmd chat.Command
 	return r
 }
 
-// broadcastMentionCount returns the size of the room if a command's text contains @here, @channel, @everyone or a user group
-// mention, and otherwise 0.
+// broadcastMentionCount returns the size of the room if a command's text contains @here, @channel, @everyone or a user
+// group mention, and otherwise 0.
 func (m *Model) broadcastMentionCount(cmd chat.Command, r chat.Result) int {
 	text := ""
 	switch c := cmd.(type) {
@@ -332,7 +332,8 @@ func valueIf[T any](holds bool, value T) (zero T) {
 	return zero
 }
 
-// LimitUsage returns the current count against a named limit, for the case in which the account by adds user to the room v.
+// LimitUsage returns the current count against a named limit, for the case in which the account by adds user to the
+// room v.
 func (m *Model) LimitUsage(limit string, by, user *Account, v *Conversation) (n int) {
 	invited := func(member *Membership) bool { return member.inviter() == by }
 	switch limit {

@@ -8,13 +8,14 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// This file models authentication methods, fresh proofs and grants, as specified in docs/internals/rules/sign-in.md. The
-// model trusts an entry's evidence, which the "sign-in" checker verifies.
+// This file models authentication methods, recent authentication and temporary credentials, as specified in
+// docs/internals/rules/sign-in.md. The model trusts the verification result that the leader attaches to an entry,
+// because the "sign-in" checker verifies it.
 
 const recentAuthLifetime = hour / 6
 
-// authentication records how and when a device last authenticated. A device approval or single-use password stores that of the
-// device that created it.
+// authentication records how and when a device last authenticated. A device approval or single-use password stores that
+// of the device that created it.
 type authentication struct {
 	method     chat.Way
 	session    string
@@ -22,7 +23,8 @@ type authentication struct {
 	freshUntil int64
 }
 
-// temporaryCredential is a device approval, a single-use password or a rescue link. The zero value means no grant.
+// temporaryCredential is a device approval, a single-use password or a rescue link. The zero value means that there is
+// none.
 type temporaryCredential struct {
 	authentication
 	hash    chat.InviteHash
@@ -30,13 +32,13 @@ type temporaryCredential struct {
 	expires int64
 }
 
-// ApprovalHash returns the part of a terminal's token or approval code that a grant stores.
+// ApprovalHash returns the part of a terminal's token or approval code that a device approval stores.
 func ApprovalHash(token []byte) (hash chat.InviteHash) {
 	copy(hash[:10], token)
 	return hash
 }
 
-// Grant returns the secret of the account's grant for an authentication method, or zero. a may be nil.
+// Grant returns the secret of the account's temporary credential for an authentication method, or zero. a may be nil.
 func (a *Account) Grant(way chat.Way) chat.InviteHash {
 	if a == nil || int(way) >= len(a.temporaryCredentials) {
 		return chat.InviteHash{}
@@ -242,7 +244,8 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	return r
 }
 
-// accountWithGrant returns the account that has a valid grant with this secret, or nil. An empty name matches any account.
+// accountWithGrant returns the account that has a valid temporary credential with this secret, or nil. An empty name
+// matches any account.
 func (m *Model) accountWithGrant(name string, way chat.Way, hash chat.InviteHash) *Account {
 	return firstMatch(m.accounts, func(a *Account) bool {
 		holdsSecret := a.Exists() && m.hasGrant(a, way) && a.Grant(way) == hash
@@ -281,8 +284,8 @@ func (m *Model) requireRecentAuth(d *Device) chat.Code {
 	return cmp.Or(valueIf(code == chat.LinkNeeded, code), valueIf(code != chat.OK || !m.hasRecentAuth(d), chat.ProofNeeded))
 }
 
-// requireReauthentication makes all the account's devices reauthenticate before their next sensitive change, except for the device
-// given, which may be nil.
+// requireReauthentication makes all the account's devices reauthenticate before their next sensitive change, except for
+// the device given, which may be nil.
 func (a *Account) requireReauthentication(but *Device) {
 	for _, d := range a.Devices {
 		d.lastAuth.freshUntil = valueIf(d == but, d.lastAuth.freshUntil)
@@ -307,8 +310,8 @@ func (m *Model) createTemporaryCredential(d *Device, way chat.Way, hash chat.Inv
 	return code
 }
 
-// setCredential gives an account a password, or marks it as claimed without one. It revokes the SSO link, grants and
-// emailed links that could substitute for the old password.
+// setCredential gives an account a password, or marks it as claimed without one. It revokes the SSO link, temporary
+// credentials and emailed links that could substitute for the old password.
 func (m *Model) setCredential(a *Account, password bool) {
 	a.passwordSetAt = m.stamp.Index
 	a.claimAddress = ""

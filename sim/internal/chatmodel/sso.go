@@ -140,8 +140,8 @@ func (m *Model) validateIdentity(a *Account, c chat.Claims) chat.Code {
 		valueIf(a.ssoIdentity.now().matched && !m.passesRules(c), chat.NotAdmitted))
 }
 
-// findAccountToLink returns the account to link a new identity to, or nil if an account must be created. It also returns the
-// invite that this uses.
+// findAccountToLink returns the account to link a new identity to, or nil if an account must be created. It also
+// returns the invite that this uses.
 func (m *Model) findAccountToLink(c chat.Claims, code chat.InviteHash) (*Account, *invite, chat.Result) {
 	if r := m.checkAddressNotBanned(c); r.Code != chat.OK {
 		return nil, nil, r

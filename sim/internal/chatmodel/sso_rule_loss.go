@@ -17,8 +17,8 @@ import (
 // ruleStatus records which admission rule admits a linked user, and whether the user has stopped matching it.
 type ruleStatus struct {
 	rule string // the rule that last admitted the user
-	// lostAfterIndex is the index of the entry that recorded the loss, or of the entry after which the last refresh was
-	// requested.
+	// lostAfterIndex is the index of the entry that recorded that the user no longer matches the rule, or of the entry
+	// after which the last refresh was requested.
 	lostAfterIndex uint64
 	cause          string
 	state          string // empty, or one of the constants below
@@ -107,8 +107,8 @@ func (m *Model) recordRuleLoss(a *Account, c chat.Claims) {
 	m.pauseAllHeldBy(a, chat.PausedBySuspension)
 }
 
-// countRefreshesByRule counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,
-// those whose refresh is failing, and those not yet checked.
+// countRefreshesByRule counts the accounts that a rule admitted and that have a refresh token: those confirmed since
+// lastLoss, those whose refresh is failing, and those not yet checked.
 func (m *Model) countRefreshesByRule(rule string, lastLoss uint64) (passed, inDoubt, open int) {
 	all := m.filterByRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
 	others := filter(all, func(a *Account) bool { return a.ssoIdentity.now().ruleStatus.lostAfterIndex < lastLoss })
@@ -168,8 +168,8 @@ func listNames(accounts []*Account) string {
 		fmt.Sprintf(", and %d more", len(accounts)-maxNamesListed))
 }
 
-// describeSignedOutUsers returns the text that lists the users who have not signed in again, for when the warning about the rules
-// is resolved.
+// describeSignedOutUsers returns the text that lists the users who have not signed in again, for when the warning about
+// the rules is resolved.
 func (m *Model) describeSignedOutUsers() string {
 	all := m.accountsInRuleState(notSignedInAgain)
 	for _, a := range all {

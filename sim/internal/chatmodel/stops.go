@@ -9,15 +9,16 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// From feature level 14 on, what a revocation stops depends on who knows each credential. The model doesn't predict
-// that, because it would only repeat core's table. The "revocation" checker judges the choice instead. The model takes
-// core's list of stops, so the other checkers verify that the list is exact, that each stop holds on every path, and that
-// it is announced.
+// From feature level 14 on, which credentials a revocation stops depends on who knows each of them. The model doesn't
+// predict that, because it would only repeat core's table. The "revocation" checker verifies the choice instead. The
+// model adopts core's list of stopped credentials (chat.Stop), so that the other checkers verify that the list is
+// exact, that each credential on it is rejected everywhere, and that users are notified.
 
-// usesStopList reports whether core's list decides what stops.
+// usesStopList reports whether the model takes the credentials that a revocation stops from core's outcome.
 func (m *Model) usesStopList() bool { return m.Level() >= levelRevocationTable }
 
-// applyStops applies the entry's list, unless that has been done. It reports whether it has held a scheduled item.
+// applyStops stops the credentials that core's outcome lists, unless that has been done. It reports whether it has put
+// a scheduled message on hold.
 func (m *Model) applyStops() (hasHeld bool) {
 	list := m.expected.pendingStops
 	m.expected.pendingStops = nil
@@ -32,7 +33,7 @@ func (m *Model) applyStop(stop chat.Stop) (hasHeld bool) {
 	switch {
 	case stop.State == chat.StopContinues:
 	case stop.Kind == chat.DeviceCredential:
-		// endDevices signs it out, because it knows who has done so.
+		// endDevices signs the device out instead, because it knows who requested that.
 	case stop.Kind == chat.PasskeyCredential:
 		m.observer.RecordMark(coverage.PasskeyRevoked)
 		f := a.Factors()
@@ -104,7 +105,7 @@ func (m *Model) checkNotPaused(p *Integration, method string) chat.Result {
 	return errorResult(chat.Paused)
 }
 
-// expectStopNotices requires that those who can undo a stop are told about it.
+// expectStopNotices requires a notice to the users who can resume a stopped credential.
 func (m *Model) expectStopNotices(stops []chat.Stop) {
 	hasLostPasskey := false
 	for _, stop := range valueIf(m.usesStopList(), stops) {
@@ -136,7 +137,7 @@ func (m *Model) expectStopNotices(stops []chat.Stop) {
 	}
 }
 
-// webhookNoticeRecipients returns who is told about a webhook.
+// webhookNoticeRecipients returns the users who are notified when a webhook is stopped.
 func (m *Model) webhookNoticeRecipients(hook *Integration) []*Account {
 	if !hook.Room.Active(Now) {
 		return nil
@@ -153,8 +154,8 @@ func (m *Model) webhookNoticeRecipients(hook *Integration) []*Account {
 	return list
 }
 
-// describeUnaffectedWebhooks returns the sentence that core adds to a warning about the webhooks that keep working, after
-// checking that it names them.
+// describeUnaffectedWebhooks returns the sentence that core adds to a warning about the webhooks that keep working,
+// after checking that it names them.
 func (m *Model) describeUnaffectedWebhooks() string {
 	i := slices.IndexFunc(m.expected.got.Stopped, func(stop chat.Stop) bool {
 		return stop.Kind == chat.HookCredential && stop.State == chat.StopContinues

@@ -12,14 +12,14 @@ import (
 type readMark struct {
 	read    uint64
 	ownSeqs []uint64 // sequence numbers of the member's latest own messages
-	// untrackedOwnCount counts the member's own messages after the read marker whose sequence numbers have been dropped from
-	// own.
+	// untrackedOwnCount counts the member's own messages after the read marker whose sequence numbers have been dropped
+	// from ownSeqs.
 	untrackedOwnCount uint64
 	mentions          []uint64
 	counts            versioned[unreadCounts]
 }
 
-// unreadCounts holds the read mark and the numbers of own messages and mentions after it.
+// unreadCounts holds the read marker and the numbers of own messages and mentions after it.
 type unreadCounts struct {
 	read, own, mentions uint64
 	ownReplies          *[]uint64 // the retained own messages that are thread-only, or nil
@@ -27,16 +27,16 @@ type unreadCounts struct {
 
 func (member *Membership) hasWritten() bool { return len(member.ownSeqs) > 0 }
 
-// HasUntrackedOwnMessages reports whether any own message after the read mark is only counted, because its sequence number is no
-// longer retained.
+// HasUntrackedOwnMessages reports whether any own message after the read marker is only counted, because its sequence
+// number is no longer retained.
 func (member *Membership) HasUntrackedOwnMessages() bool { return member.untrackedOwnCount > 0 }
 
-// TracksOwnMessage reports whether the read mark retains the sequence number of an own message.
+// TracksOwnMessage reports whether the read marker retains the sequence number of an own message.
 func (member *Membership) TracksOwnMessage(seq uint64) bool {
 	return slices.Contains(member.ownSeqs, seq)
 }
 
-// unread counts other users' messages after the read mark.
+// unread counts other users' messages after the read marker.
 func (member *Membership) unread(pos uint64) uint64 {
 	c := member.counts.at(pos)
 	return member.Conversation.lastAt(pos) - c.read - c.own
@@ -56,8 +56,8 @@ func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	return min(n, member.unread(pos))
 }
 
-// seqBeforeLastReplyRuns finds the given number of most recent runs of consecutive thread replies in (after, last]. It returns
-// the sequence number that precedes the earliest of them, or after if there are fewer runs.
+// seqBeforeLastReplyRuns finds the given number of most recent runs of consecutive thread replies in (after, last]. It
+// returns the sequence number that precedes the earliest of them, or after if there are fewer runs.
 func (v *Conversation) seqBeforeLastReplyRuns(after, last uint64, runs int) uint64 {
 	if v.countThreadOnly(last)-v.countThreadOnly(after) <= uint64(runs) {
 		return after
@@ -114,7 +114,7 @@ func (m *Model) recordOwnMessage(member *Membership) {
 	m.updateUnreadCounts(member)
 }
 
-// advanceReadMark moves a read mark forward to seq, and past any own messages that are no longer retained.
+// advanceReadMark moves a read marker forward to seq, and past any own messages that are no longer retained.
 func (m *Model) advanceReadMark(member *Membership, seq uint64) {
 	if member.read >= seq {
 		return
@@ -127,7 +127,7 @@ func (m *Model) advanceReadMark(member *Membership, seq uint64) {
 	m.updateUnreadCounts(member)
 }
 
-// markRead moves a read mark. gaveUp means that core returned E_RETRY, which it may do if the leader's count of own
+// markRead moves a read marker. gaveUp means that core returned E_RETRY, which it may do if the leader's count of own
 // messages is unusable.
 func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, gaveUp bool) chat.Result {
 	member, code := m.findOwnMembership(by, c.In)
@@ -175,13 +175,14 @@ func (m *Model) ownCountStart(counted chat.OwnCount, seq uint64) uint64 {
 	return max(seq, counted.To-min(counted.To, uint64(m.sizes.Counted)))
 }
 
-// tracksAllOwnMessages reports whether the read mark is known to retain all own messages after seq, so that no count is needed.
+// tracksAllOwnMessages reports whether the read marker is known to retain all own messages after seq, so that no count
+// is needed.
 func (m *Model) tracksAllOwnMessages(member *Membership, seq uint64) bool {
 	sinceJoin := !member.Conversation.IsDirect() && seq >= member.Joined && len(member.ownSeqs) < m.sizes.KeptNumbers
 	return sinceJoin || (len(member.ownSeqs) > 0 && member.ownSeqs[0] <= seq+1)
 }
 
-// isCountUsable reports whether the leader counted from seq on, and the read mark retains all own messages written
+// isCountUsable reports whether the leader counted from seq on, and the read marker retains all own messages written
 // since.
 func (m *Model) isCountUsable(member *Membership, counted chat.OwnCount, seq uint64) bool {
 	overtaken := len(member.ownSeqs) == m.sizes.KeptNumbers && member.ownSeqs[0] > counted.To

@@ -261,7 +261,7 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 	return chat.Result{}
 }
 
-// endSubscriptions ends the matching subscriptions. It records the coverage mark for each, unless mark is empty.
+// endSubscriptions ends the matching subscriptions. It records the coverage point for each, unless mark is empty.
 func (m *Model) endSubscriptions(mark plan.Mark, ends func(*Subscription) bool) {
 	m.push.subscriptions = filter(m.push.subscriptions, func(sub *Subscription) bool {
 		if ends(sub) {

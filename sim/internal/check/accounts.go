@@ -80,7 +80,7 @@ func (k *Checks) checkAuthorization(d *Device, req *store.Request, at raft.Index
 	// These authentication methods replace the password. The "sign-in" checker verifies them.
 	instead := []chat.Way{chat.ByProvider, chat.ByPasskey, chat.BySinglePassword}
 	way := k.authMethodAt(at)
-	// A recent authentication suffices too, and the leader falls back on it for an account with 2FA.
+	// Recent authentication can also replace the password. The leader requires it for an account with 2FA.
 	isReplaced := way == chat.ByFreshProof ||
 		(slices.Contains(instead, way) && k.presentedProofs[proofKey{commandIDOf(req), way}] != nil)
 	if list := l.passwords[d.UID]; len(list) > 0 && !isReplaced {
@@ -109,8 +109,7 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 }
 
 // IdleDevice describes a device that is still signed in although it has been unused for too long, or returns "". An
-// open event feed counts as use, so the caller passes in deserted, the last log index at which any device may have had
-// one.
+// open event feed counts as use, so the caller passes the last log index at which any device may have had one.
 func (k *Checks) IdleDevice(deserted raft.Index) string {
 	for _, d := range k.Ledger.SignedInDevices(0) {
 		if idle := k.clusterTimeBetween(max(d.lastUsed, deserted), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {

@@ -34,7 +34,7 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport,
 		chat.FinishImport, chat.FinishRestore,
 		chat.ChangeUserGroup:
-		// The import matched an existing account and created none.
+		// The import matched an existing account instead of creating one.
 		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) {
 			return
 		}
@@ -43,7 +43,7 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 		call.Dev = lin.Operator
 		call.Dseq = seq
 	case chat.FinishLimitedImport:
-		// To the linearizability checker, this is the same as restoring a room.
+		// The linearizability checker models this in the same way as restoring a room.
 		call = describe.Call(chat.FinishRestore{Finish: c.Finish, First: c.First})
 		result = l.outcome.Result
 		call.Dev = lin.Operator

@@ -18,10 +18,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The "answers" checker compares every response with the ledger when the response leaves its server, whether or not a
-// client is waiting for it. "Left no trace" is correct if the attempt never takes effect. "Forgotten" is correct if the
-// device has confirmed the response, or was signed out at least a week ago. A command's result must be the one in the
-// log, and a query must return exactly what package chatmodel says that its account may see.
+// The "answers" checker compares every response with the ledger (the expected state) when the response leaves its
+// server, whether or not a client is waiting for it. A "not applied" response is correct if the attempt never takes
+// effect. A server may have forgotten a result only if the device has confirmed receiving it, or was signed out at
+// least a week ago. A command's result must be the one in the log, and a query must return exactly what package
+// chatmodel says that its account may see.
 
 const ofAnswers = "answers"
 
@@ -169,7 +170,7 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	}
 }
 
-// checkNotApplied checks a response which says that an attempt left no trace. If the command takes effect, now or
+// checkNotApplied checks a response which says that an attempt was not applied. If the command takes effect, now or
 // later, another attempt must have delivered it to the leader that wrote the entry.
 func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, was *CommandOutcome) {
 	a := k.attempts[c.command]
@@ -183,8 +184,8 @@ func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, 
 	}
 }
 
-// checkCommandHadAttempt fails the run if a command takes effect although the leader that appended it responded "not applied"
-// to every attempt. checkNotApplied covers the case in which the response comes last.
+// checkCommandHadAttempt fails the run if a command takes effect although the leader that appended it responded "not
+// applied" to every attempt. checkNotApplied covers the case in which the response comes last.
 func (k *Checks) checkCommandHadAttempt(e *raft.Entry, req *store.Request) {
 	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandIDOf(req)].unrejectedByServer[by] == 0 {
 		k.fail(ofAnswers,

@@ -128,7 +128,7 @@ func intentOfCommand(cmd chat.Command) (intent, bool) {
 	case chat.ByOperator:
 		return operatorIntent(c.Command, c.Date), true
 	case chat.Raise:
-		// The cluster raises its feature level to the floor automatically, without an operator's request.
+		// The cluster raises its feature level to the supported minimum automatically, without an operator's request.
 		return upgradeIntent(c.Level), c.Level > chat.FloorLevel
 	case chat.ReserveFile:
 		return uploadIntent(c.Key, c.Sum), true

@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The "chatter" checker runs in the liveness phase, in which no messages are lost among the healthy core of servers. It
-// verifies that no server floods another, or resends the same entries forever.
+// The "chatter" checker detects excessive traffic between servers. It runs in the liveness phase, in which no messages
+// are lost among the healthy servers, and verifies that no server floods another or resends the same entries forever.
 
 const ofChatter = "chatter"
 
@@ -27,10 +27,10 @@ func chatterChecker() Checker {
 
 const (
 	trafficWindow = timing.ElectionBase
-	// A server may send a peer maxIdleMessages messages per window, plus maxMessagesPerEvent for each call, entry or read in the
-	// window. Heartbeats and their responses need only four round trips per window. The rest of maxIdleMessages allows for
-	// a server that wakes from a long pause, or is behind a congested link, and responds once to everything that was
-	// queued for it.
+	// A server may send a peer maxIdleMessages messages per window, plus maxMessagesPerEvent for each call, entry or
+	// read in the window. Heartbeats and their responses need only four round trips per window. The rest of
+	// maxIdleMessages allows for a server that wakes from a long pause, or is behind a congested link, and responds
+	// once to everything that was queued for it.
 	maxIdleMessages     = 200
 	maxMessagesPerEvent = 12
 	maxFloodedWindows   = 3 // consecutive windows over the limit that fail the run

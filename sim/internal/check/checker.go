@@ -75,7 +75,7 @@ type Reporter interface {
 	Fail(checker, text string)
 	Failed() bool
 	Mark(plan.Mark, plan.Target)
-	Tell(tape.Fact) // adds a fact to the run's recording, if there is one
+	Tell(tape.Fact) // adds an event to the run's recording, if the run is recorded
 }
 
 // hookLists holds the non-nil hooks of all checkers, grouped by event.

@@ -81,8 +81,8 @@ type Counts struct {
 	Evaluations []uint64 // rule evaluations per checker, in the order of Evaluations
 	Elections   uint64
 	Successes   [256]uint32 // commands that succeeded, by chat.Info.Kind
-	// LatencyLimitPercent and HungDiskLimitPercent say how close the run came to failing the "latency" and "hung-disk" checkers, as a
-	// percentage of their time limits.
+	// LatencyLimitPercent and HungDiskLimitPercent say how close the run came to failing the "latency" and "hung-disk"
+	// checkers, as a percentage of their time limits.
 	LatencyLimitPercent, HungDiskLimitPercent int
 }
 

@@ -37,8 +37,8 @@ func (k *Checks) checkReportedReceipts(e *raft.Entry, cmd chat.Command) {
 	}
 }
 
-// checkCallerAuthorized fails the run if a server serves a request that has the wrong device token, or that carries a log
-// position from before the cluster was restored.
+// checkCallerAuthorized fails the run if a server serves a request that has the wrong device token, or that carries a
+// log position from before the cluster was restored.
 func (k *Checks) checkCallerAuthorized(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	served := r.Class != session.NotApplied
 	if d != nil && d.Token != c.Token && served {

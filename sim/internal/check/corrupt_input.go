@@ -10,9 +10,9 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// A server loads rows and decodes entries whose checksums are right, but which a bug or another version may have
-// written wrongly. A fault that plants one such row costs a repair, so runs have few of them. These rules of the
-// "digest" checker try many, on copies of the run's own state and log.
+// A bug or another version may write wrong rows or entries that still have valid checksums. Injecting such a row forces
+// a repair, so a run can afford only a few. These rules of the "digest" checker instead test many corruptions on copies
+// of the run's state and log.
 
 // FuzzCorruptInput loads the chat's rows, and decodes log entries, with one random change each. Each attempt must either
 // fail with an error or lose nothing.
@@ -61,7 +61,7 @@ func (k *Checks) loadWithCorruptRow(rows []row.Row, i int, upTo func(n int) int)
 	rows = slices.Clone(rows)
 	if upTo(5) == 0 {
 		rows = slices.Delete(rows, i, i+1)
-	} else if other := rows[max(i-1, 0)]; other.Table == was.Table && upTo(3) == 0 { // it claims what the other has
+	} else if other := rows[max(i-1, 0)]; other.Table == was.Table && upTo(3) == 0 { // copy a value from the previous row
 		column := upTo(len(was.Values))
 		rows[i].Values = slices.Clone(was.Values)
 		rows[i].Values[column] = other.Values[column]
@@ -88,7 +88,7 @@ func (k *Checks) decodeCorruptEntry(data []byte, upTo func(n int) int) {
 	if err != nil || req.Command == nil {
 		return
 	}
-	_, _ = store.EvidenceOf(corruptBytes(data, upTo)) // any result is allowed, but no panic
+	_, _ = store.EvidenceOf(corruptBytes(data, upTo)) // any result is allowed, as long as it doesn't panic
 	changed := corruptBytes(chat.EncodeCommand(req.Command), upTo)
 	if cmd, err := chat.DecodeCommand(changed); err == nil && !bytes.Equal(chat.EncodeCommand(cmd), changed) {
 		k.fail(ofDigest, "a corrupt command was neither rejected nor decoded as it is\nbytes: %x\ndecoded: %s",

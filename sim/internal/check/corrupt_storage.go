@@ -54,7 +54,7 @@ func (k *Checks) loadCorruptSession(was row.Row, upTo func(n int) int) {
 	}
 }
 
-// decodeCorruptRow gives a changed encoding to both decoders, which must agree.
+// decodeCorruptRow passes a corrupted row encoding to both row decoders, which must agree.
 func (k *Checks) decodeCorruptRow(was row.Row, upTo func(n int) int) {
 	data := corruptBytes(was.Append(nil), upTo)
 	decoded, rest, err := row.Decode(was.Table, data)
@@ -73,7 +73,8 @@ func (k *Checks) decodeCorruptRow(was row.Row, upTo func(n int) int) {
 	}
 }
 
-// decodeCorruptRecords changes the cluster's configuration, and a result as a session stores it.
+// decodeCorruptRecords decodes corrupted encodings of the cluster's configuration and of a result that a session has
+// stored.
 func (k *Checks) decodeCorruptRecords(upTo func(n int) int) {
 	data := corruptBytes(k.Members().Encode(), upTo)
 	if got, err := raft.DecodeMembers(data); err == nil && !bytes.Equal(got.Encode(), data) {
@@ -86,7 +87,8 @@ func (k *Checks) decodeCorruptRecords(upTo func(n int) int) {
 	}
 }
 
-// messageRowDecoders has, by table, the decoders of rows that a server reads on demand instead of loading them.
+// messageRowDecoders holds, for each table that a server reads on demand instead of loading it, the function that
+// decodes its rows.
 var messageRowDecoders = map[string]func(row.Row) (any, error){
 	"message": func(r row.Row) (any, error) { return chat.MessageOf(r) },
 	"feed":    func(r row.Row) (any, error) { return chat.EventsOf(r) },
@@ -97,8 +99,8 @@ var messageRowDecoders = map[string]func(row.Row) (any, error){
 	},
 }
 
-// decodeCorruptMessageRows verifies that those decoders reject a row with a missing column, and that none overlooks a
-// change to an encoded column.
+// decodeCorruptMessageRows verifies that each of messageRowDecoders rejects a row with a missing column, and notices
+// any change to an encoded column.
 func (k *Checks) decodeCorruptMessageRows(rows []row.Row, upTo func(n int) int) {
 	for _, was := range rows {
 		decode := messageRowDecoders[was.Table.Name]
@@ -135,7 +137,7 @@ func (k *Checks) recoverCorruptLog(cfg raft.Config, upTo func(n int) int) {
 		func() { rec.Hard.Term-- },
 		func() { rec.Hard.Term = 1 << 62 },
 		func() { rec.Hard.Commit++ },
-		func() { rec.Compact.Term = 1 }, // without the cluster's chain
+		func() { rec.Compact.Term = 1 }, // the cluster's chain checksum is missing
 		func() { rec.Members = &raft.Members{Index: last.Index} },
 	}
 	change := upTo(len(changes))
@@ -145,7 +147,8 @@ func (k *Checks) recoverCorruptLog(cfg raft.Config, upTo func(n int) int) {
 	}
 }
 
-// readCorruptSnapshot changes a snapshot of one row, and corrects the checksum of its piece.
+// readCorruptSnapshot corrupts a snapshot that contains one row, recomputes the chunk's checksum, and reads the
+// snapshot back.
 func (k *Checks) readCorruptSnapshot(r row.Row, upTo func(n int) int) {
 	held, err := store.Hold(func(put func([]byte) error) (store.Snapshot, error) {
 		w := store.NewSnapshotWriter(raft.Mark{Index: 1, Term: 1}, put)
@@ -155,7 +158,7 @@ func (k *Checks) readCorruptSnapshot(r row.Row, upTo func(n int) int) {
 		}
 		return w.Finish()
 	})
-	if err != nil || store.CheckPiece(0, held.Data) != nil { // a large row takes several pieces
+	if err != nil || store.CheckPiece(0, held.Data) != nil { // a large row spans several chunks
 		return
 	}
 	body := corruptBytes(held.Data[:len(held.Data)-crc32.Size], upTo)

@@ -131,8 +131,8 @@ func referenceReplicaName(id raft.ID, s *view.Server) string {
 	return id.String()
 }
 
-// CheckRestartEquivalence is called when a replica has saved everything that it has applied. It verifies that a restart from its
-// disk would reproduce its current state.
+// CheckRestartEquivalence is called when a replica has saved everything that it has applied. It verifies that a restart
+// from its disk would reproduce its current state.
 func (k *Checks) CheckRestartEquivalence(s *view.Server) {
 	k.Looked(ofDigest)
 	switch m, err := k.replicaFromDisk(s, s.Disk); {

@@ -35,8 +35,8 @@ func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string
 	return "\nevery server now matches the log, so the wrong rows were temporary or have been replaced"
 }
 
-// DescribeWrongStoredRow describes the first database row on a server's disk that differs from the result of replaying the
-// committed log. It returns "" if the rows are correct. Other checkers use it to explain their failures.
+// DescribeWrongStoredRow describes the first database row on a server's disk that differs from the result of replaying
+// the committed log. It returns "" if the rows are correct. Other checkers use it to explain their failures.
 func (k *Checks) DescribeWrongStoredRow(s *view.Server) string {
 	return k.describeServerDifference(s, onDisk)
 }
@@ -97,7 +97,7 @@ func (k *Checks) expectedRows(s *view.Server, at raft.Index, where rowSource) (r
 	if where == inMemory {
 		return memoryRows(m), m.Status().Applied == at
 	}
-	// The rows that a replica keeps in memory are read from there, because the bug may be in saving them.
+	// Read the in-memory tables from the replica instead of its disk, because the bug may be in saving them.
 	hot := memoryRows(m)
 	// A replica batches rows before it saves them. Each round either completes a save or lets the batching delay pass.
 	for now, round := time.Duration(0), 0; d.Applied < at && round < 100; round++ {
@@ -168,9 +168,9 @@ func (k *Checks) describeDisks(key, wanted row.Row, entry raft.Index) string {
 	return fmt.Sprintf("\nthe row is wrong on the disks of %v, and correct on those of %v", wrong, right)
 }
 
-// findLastWrite returns the entry that gave a row the value that it has at the index at, and the row's previous value. It
-// searches backwards in exponentially growing steps and then bisects, so it may miss a short-lived value. The entry is
-// 0 if it finds none.
+// findLastWrite returns the entry that gave a row the value that it has at the index at, and the row's previous value.
+// It searches backwards in exponentially growing steps and then bisects, so it may miss a short-lived value. The entry
+// is 0 if it finds none.
 func (k *Checks) findLastWrite(
 	s *view.Server, at raft.Index, where rowSource, key, value row.Row,
 ) (entry raft.Index, before row.Row) {

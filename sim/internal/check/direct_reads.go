@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/view"
 )
 
-// These rules of the "answers" checker cover what a shell reads from its replica without a query (see
+// These rules of the "answers" checker cover what a server's I/O layer reads from its replica without a query (see
 // chatmodel/direct_reads.go). The model knows those results only for the latest log position.
 
 // CompareLookups checks the lookups in the leader's state, and its status reports, if it has applied the whole log.

@@ -63,11 +63,14 @@ type emailCheck struct {
 	// finalResponseTerm holds, for each email that the mail relay has accepted, bounced or dropped, the Raft term in which it
 	// was sent.
 	finalResponseTerm map[chat.LetterID]raft.Term
-	// isNotBounce reports whether that final response was not a bounce, which a leader may doubt.
+	// isNotBounce reports, for each email, whether the relay's final response was anything but a bounce. A leader may
+	// distrust a bounce and retry.
 	isNotBounce map[chat.LetterID]bool
-	// relayChangedMeanwhile reports whether the relay's configuration changed while the server waited for that final response.
+	// relayChangedMeanwhile reports, for each email, whether the relay's configuration changed while the server waited
+	// for the final response.
 	relayChangedMeanwhile map[chat.LetterID]bool
-	// firstRejectedAddress is the first address that the relay refused in each term. It is "" once there is a second one.
+	// firstRejectedAddress is the first address that the relay rejected in each term. It is "" once the relay has
+	// rejected a second address.
 	firstRejectedAddress map[raft.Term]string
 	// newestBatch holds, for each account, the log index of the newest missed-message email that a server has tried to
 	// send.
@@ -93,7 +96,7 @@ func (c *emailCheck) recordResult(step view.Step) {
 		return
 	}
 	v := step.Server
-	if in.ID == 0 { // an operator's test email, whose acceptance casts doubt on the bounces
+	if in.ID == 0 { // an operator's test email; if it is accepted, the leader may distrust earlier bounces
 		if in.Outcome == replica.MailAccepted {
 			c.firstRejectedAddress[v.LeaderTerm()] = ""
 		}
@@ -127,8 +130,8 @@ func (c *emailCheck) wasReconfigured(from, to uint64) bool {
 	return false
 }
 
-// isFinished reports whether the leader of a term has had a final response for an email. A leader may doubt a bounce
-// once the relay has refused a second recipient, or if the configuration changed during the attempt.
+// isFinished reports whether the leader of a term has had a final response for an email. A leader may distrust a bounce
+// once the relay has rejected a second recipient, or if the configuration changed during the attempt.
 func (c *emailCheck) isFinished(id chat.LetterID, term raft.Term) bool {
 	isCredible := c.firstRejectedAddress[term] != "" && !c.relayChangedMeanwhile[id]
 	return c.finalResponseTerm[id] == term && (c.isNotBounce[id] || isCredible)

@@ -53,8 +53,8 @@ type purgeState struct {
 	incarnation   int
 	applied       []appliedTime // in ascending order
 	purgedThrough raft.Index
-	// retainsWholeLog is true if the server is configured to keep so many entries that only a purge of erased data compacts
-	// its log.
+	// retainsWholeLog is true if the server is configured to keep so many entries that only a purge of erased data
+	// compacts its log.
 	retainsWholeLog bool
 }
 
@@ -116,8 +116,8 @@ func (k *Checks) checkErasureAfterCommand(a AppliedCommand) {
 	}
 }
 
-// checkSweepComplete verifies that a finished sweep leaves no text or reaction of an erased account. It must run
-// immediately, because the sweep for the next account would hide the leftovers.
+// checkSweepComplete verifies that a finished erasure sweep leaves no text or reaction of an erased account. It must
+// run immediately, because the sweep for the next account would remove whatever this one has missed.
 func (k *Checks) checkSweepComplete(at raft.Index) {
 	if k.Ledger.Model.IsSweeping() {
 		return
@@ -295,8 +295,8 @@ func (k *Checks) membersRequiredToErase() []*view.Server {
 	})
 }
 
-// CheckErasureComplete is called once PendingErasure returns "". It verifies that no erased text and no row of a swept message remains,
-// and that all other messages still exist.
+// CheckErasureComplete is called once PendingErasure returns "". It verifies that no erased text and no row of a swept
+// message remains, and that all other messages still exist.
 func (k *Checks) CheckErasureComplete() {
 	m := k.Ledger.Model
 	for _, f := range m.Files() {

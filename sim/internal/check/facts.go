@@ -16,9 +16,9 @@ import (
 )
 
 // Checkers exempt a replica that is in quarantine, is repairing its log, is shutting down or is out of space. A replica
-// that claimed such a state without cause would disable the checkers. They therefore derive these facts independently,
-// from the disk that an incarnation started with and from the inputs that it received. A Status that disagrees fails
-// under the checker that it would have misled.
+// that wrongly claimed such a state would disable the checkers. They therefore derive each server's state
+// independently, from the disk that it started with and from the inputs that it has received since. If the replica's
+// Status disagrees, the failure is reported under the checker that it would have misled.
 
 // serverFacts is what the checkers know about one incarnation of a server without asking its replica.
 type serverFacts struct {
@@ -50,7 +50,7 @@ type serverFacts struct {
 	// preRepairDataUpTo is the highest log index that the old data set aside by a repair may contain.
 	preRepairDataUpTo raft.Index
 	// snapshotTerms is, for each snapshot index, the lowest term in which that snapshot was sent to the server while
-	// its log had holes.
+	// its log had corrupt entries.
 	snapshotTerms map[raft.Index]raft.Term
 	initialDisk   diskSummary // what its disk held when it started
 
@@ -168,8 +168,8 @@ func (k *Checks) checkStatusMatchesFacts(step view.Step) {
 	}
 }
 
-// minUnsavedEntryAllowance returns how many entries' rows may always wait for the disk before the replica holds back
-// entries. Each batch covers at least one entry, but one entry can exceed a tiny limit in bytes.
+// minUnsavedEntryAllowance returns how many applied entries may always have unsaved rows before the replica stops
+// applying more. Each batch covers at least one entry, but one entry can exceed a very small byte limit.
 func (k *Checks) minUnsavedEntryAllowance() int {
 	l := &k.w.Plan().Knobs.Limits
 	if l.SealedBytes != 0 {
@@ -280,8 +280,8 @@ func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 	}
 }
 
-// checkRepairInProgress verifies that a replica repairs its log only if the log has holes, and that it sends no Raft
-// messages meanwhile.
+// checkRepairInProgress verifies that a replica repairs its log only if the log has corrupt entries, and that it sends
+// no Raft messages meanwhile.
 func (k *Checks) checkRepairInProgress(s *view.Server) {
 	k.Looked(ofRepair)
 	if !k.facts[s.ID].hasCorruptEntries {

@@ -21,7 +21,7 @@ import (
 //   - A replica deletes only files that no row refers to, after the grace period, and cached copies of files in the
 //     bucket. It deletes nothing while its rows are unverified.
 //   - A cluster never modifies a bucket that was configured in another epoch, and fetches from it only on demand.
-//   - A replica serves only a copy that its shell has reported as good.
+//   - A replica serves only a copy that its I/O layer has reported as good.
 //
 // files_decisions.go checks what a leader knows when it makes a decision. Package chatmodel checks the rows,
 // permissions and quotas.

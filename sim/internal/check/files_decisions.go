@@ -19,8 +19,8 @@ import (
 // when they last reported to it. A copy that is known to be corrupt doesn't count, and a good copy keeps its file from
 // being declared lost.
 //
-// The checker doesn't trust the lists in a report. It tracks what each shell has told its replica, and takes a snapshot
-// of that whenever a report is sent.
+// The checker doesn't trust the lists in a report. It tracks what each I/O layer has told its replica, and takes a
+// snapshot of that whenever a report is sent.
 
 const (
 	changeWaitsForFiles plan.Mark = "change of members waits for files"
@@ -35,8 +35,8 @@ const fileReportLifetime = 3*time.Second - maxClockRegression
 type fileFacts struct {
 	isFolderScanned bool
 	unmounted       bool // the disk for files is not mounted
-	// isChangeWaiting is true while the replica reports that a membership change is waiting for files. It is used only for
-	// a coverage point.
+	// isChangeWaiting is true while the replica reports that a membership change is waiting for files. It is used only
+	// for a coverage point.
 	isChangeWaiting bool
 	// intactCopies lists the local files that the I/O layer has reported as intact and durable. Reports share the
 	// slice, so it is never modified in place.
@@ -185,7 +185,8 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedFileReport) b
 	})
 }
 
-// reportedFileHolders returns the servers that, as far as the given server knows from their reports, have an intact copy of a file.
+// reportedFileHolders returns the servers that, as far as the given server knows from their reports, have an intact
+// copy of a file.
 func (k *Checks) reportedFileHolders(s *view.Server, key chat.FileKey) ServerSet {
 	return k.reportersWhere(s, func(r receivedFileReport) bool { return slices.Contains(r.believedIntact, key) })
 }
@@ -299,7 +300,7 @@ func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 	return nil
 }
 
-// checkFileSurvey verifies that a survey for an operator lists only copies that members have reported.
+// checkFileSurvey verifies that the file status report for an operator lists only copies that members have reported.
 func (k *Checks) checkFileSurvey(s *view.Server, survey *replica.FileSurvey) {
 	for _, f := range survey.List {
 		k.Looked(ofFiles)

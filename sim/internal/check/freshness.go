@@ -47,8 +47,8 @@ func (k *Checks) ClientLearnedEntry(i raft.Index) {
 	k.freshness.clientKnownIndex = max(k.freshness.clientKnownIndex, i)
 }
 
-// CheckReadIsFresh verifies that the response to a read is not stale. It must reflect the log up to the index asked, which
-// is the latest entry that any client had learned of when the read was requested.
+// CheckReadIsFresh verifies that the response to a read is not stale. It must reflect the log up to the index asked,
+// which is the latest entry that any client had learned of when the read was requested.
 func (k *Checks) CheckReadIsFresh(client int, asked raft.Index, r *replica.Reply) {
 	if r == nil || r.Class == session.NotApplied || r.Class == session.Unknown {
 		return
@@ -108,7 +108,7 @@ func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Sta
 			k.fail(ofFreshness,
 				"n%d rejected a stale read only %v after hearing from a majority, although it may serve one for %v",
 				s.ID, now-c.earliest, limit)
-		case r == nil && s.Status.Level < chat.FloorLevel: // the call waits for the feature level, and is then decided
+		case r == nil && s.Status.Level < chat.FloorLevel: // the server decides only once it has reached the minimum feature level
 		case (r == nil || r.Class != session.NotApplied) && now-c.latest > limit:
 			k.fail(ofFreshness, "n%d served a stale read %v after last hearing from a majority, but the limit is %v",
 				s.ID, now-c.latest, limit)

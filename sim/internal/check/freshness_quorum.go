@@ -72,8 +72,8 @@ func (k *Checks) followersSince(s *view.Server, since time.Duration) ServerSet {
 	return g
 }
 
-// advanceConfirmedReadTime advances a leader's readFacts.confirmedUntil to the latest time at which a quorum of the given
-// configuration still followed it.
+// advanceConfirmedReadTime advances a leader's readFacts.confirmedUntil to the latest time at which a quorum of the
+// given configuration still followed it.
 func (k *Checks) advanceConfirmedReadTime(s *view.Server, c *raft.Members) {
 	r := &k.facts[s.ID].reads
 	if GroupOf(s.ID).Decides(c) {

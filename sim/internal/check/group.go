@@ -9,7 +9,7 @@ import (
 // ServerSet is a set of servers, represented as a bitmask of their IDs.
 type ServerSet uint16
 
-// GroupOf returns the group that consists of the given servers.
+// GroupOf returns the set that contains the given servers.
 func GroupOf(ids ...raft.ID) (g ServerSet) {
 	for _, id := range ids {
 		g |= 1 << id
@@ -17,10 +17,10 @@ func GroupOf(ids ...raft.ID) (g ServerSet) {
 	return g
 }
 
-// Size returns the number of servers in the group.
+// Size returns the number of servers in the set.
 func (g ServerSet) Size() int { return bits.OnesCount16(uint16(g)) }
 
-// IDs returns the group's servers in ascending order.
+// IDs returns the IDs of the servers in the set, in ascending order.
 func (g ServerSet) IDs() (ids []raft.ID) {
 	for ; g != 0; g &= g - 1 {
 		ids = append(ids, raft.ID(bits.TrailingZeros16(uint16(g))))
@@ -39,8 +39,8 @@ func (g ServerSet) missingMajority(c *raft.Members) (has, of int) {
 	return 0, 0
 }
 
-// Decides reports whether the group is a quorum of c. A joint configuration needs majorities of both the old and the
-// new voters.
+// Decides reports whether the set is a quorum of c. A joint configuration needs majorities of both the old and the new
+// voters.
 func (g ServerSet) Decides(c *raft.Members) bool {
 	_, of := g.missingMajority(c)
 	return of == 0

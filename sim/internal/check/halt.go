@@ -11,8 +11,8 @@ func haltChecker() Checker {
 	}
 }
 
-// ReplicaHalting is called when a replica halts permanently. It reports whether injected corruption explains the halt, and
-// fails the run if not.
+// ReplicaHalting is called when a replica halts permanently. It reports whether injected corruption explains the halt,
+// and fails the run if not.
 func (k *Checks) ReplicaHalting(s *view.Server, why string) bool {
 	k.Looked(ofHalt)
 	if !k.w.MayHalt(s) {

@@ -1,6 +1,7 @@
 package check
 
-// AuditChecker is the name of the checker that audits the feeds, privacy, erasure and log positions in the clients' history.
+// AuditChecker is the name of the checker that audits the feeds, privacy, erasure and log positions in the clients'
+// history.
 const AuditChecker = "history"
 
 // historyChecker has no hooks, because the simulation calls package linearizability directly.

@@ -87,8 +87,8 @@ func (k *Checks) responseLatencyLimit(c *OpenCall) time.Duration {
 	return limit
 }
 
-// extraReadsForLoweredLimit returns how many more store reads a call may take, because the plan lets a server read only a few
-// messages at a time.
+// extraReadsForLoweredLimit returns how many more store reads a call may take because the plan lets a server read only
+// a few messages at a time.
 func (k *Checks) extraReadsForLoweredLimit(c *OpenCall) int {
 	limits := &k.w.Plan().Knobs.Limits
 	if _, isMark := c.Command.(chat.MarkRead); isMark && limits.LoadingPerUser > 0 {
@@ -138,8 +138,8 @@ func (k *Checks) checkOpenCallLatency() {
 	}
 }
 
-// isQueuedByLoweredLimit reports whether a call may be queued behind an earlier one, because the plan lets a user have only
-// one uncommitted command, or a server read only a few messages at a time. The earliest call is still timed.
+// isQueuedByLoweredLimit reports whether a call may be queued behind an earlier one, because the plan lets a user have
+// only one uncommitted command, or a server read only a few messages at a time. The earliest call is still timed.
 func (k *Checks) isQueuedByLoweredLimit(c *OpenCall, earlier []*OpenCall) bool {
 	limits := &k.w.Plan().Knobs.Limits
 	return slices.ContainsFunc(earlier, func(o *OpenCall) bool {
@@ -172,7 +172,8 @@ func (k *Checks) healthyServers(since time.Duration) (lead *view.Server, are [pl
 	return lead, are
 }
 
-// hasBeenHealthySince reports whether a server and its disk have worked without faults or role changes since the given time.
+// hasBeenHealthySince reports whether a server and its disk have worked without faults or role changes since the given
+// time.
 func (k *Checks) hasBeenHealthySince(s *view.Server, since time.Duration) bool {
 	st := &s.Status
 	runs := s.Up && !s.Paused && s.DisturbedUntil < since && s.Stalled == 0

@@ -17,10 +17,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The "later" checker verifies the guarantee for scheduled messages (G23). Package chatmodel checks the rules that
-// depend only on the log: an item is sent once, fails or is held, its author is notified, and a concurrent change
-// either wins or is rejected. This file checks the rules about time. It compares each entry that a leader proposes with
-// the wall clocks of all servers and with the calendar. It also limits how long a due item may wait.
+// The "later" checker verifies the guarantee for scheduled messages and reminders (G23), which together are called
+// items. Package chatmodel checks the rules that depend only on the log: an item is sent once, fails or is held, its
+// author is notified, and a concurrent change either wins or is rejected. This file checks the rules about time. It
+// compares each entry that a leader proposes with the wall clocks of all servers and with the calendar. It also limits
+// how long a due item may wait.
 
 const ofLater = "later"
 
@@ -106,8 +107,8 @@ type scheduledOccurrence struct {
 	due int64
 }
 
-// overdueScheduledItem records since when a scheduled message or reminder has been due under a healthy leader that has delivered
-// nothing else.
+// overdueScheduledItem records since when a scheduled message or reminder has been due under a healthy leader that has
+// delivered nothing else.
 type overdueScheduledItem struct {
 	item  *chatmodel.ScheduledItem
 	since time.Duration
@@ -293,8 +294,9 @@ func (l *scheduledCheck) applied(a AppliedCommand) {
 	}
 }
 
-// recordScheduledDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message or a
-// reminder. It must see every such entry, because the model infers no deliveries in a history that records any.
+// recordScheduledDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled
+// message or a reminder. It must see every such entry, because the model infers no deliveries in a history that records
+// any.
 func (k *Checks) recordScheduledDelivery(a AppliedCommand) {
 	msg := a.Outcome.Message
 	c, fires := a.Command.(chat.Fire)

@@ -49,8 +49,8 @@ type Device struct {
 	// responses.
 	confirmedThrough uint64
 
-	// lastUsed is the log index of the device's last successful command. Closed is the log index at which it was signed
-	// out, or 0 while it is signed in.
+	// lastUsed is the log index of the device's last successful command. SignedOutAt is the log index at which it was
+	// signed out, or 0 while it is signed in.
 	lastUsed, SignedOutAt raft.Index
 }
 

@@ -11,8 +11,8 @@ import (
 
 // The "levels" checker verifies that every replica, at every index, uses the feature level that the committed log
 // specifies. An upgrade is rejected only if a member is not known to support it, and has taken effect by the end of the
-// run. A level above the floor (levels_floor.go) is activated only at an operator's request, in a cluster that was
-// founded with it, or once all members are ready for an automatic upgrade.
+// run. A level above the minimum (levels_floor.go) is activated only at an operator's request, in a cluster that was
+// created with it, or once all members are ready for an automatic upgrade.
 
 const ofLevels = "levels"
 
@@ -44,7 +44,7 @@ func levelsChecker() Checker {
 }
 
 // OldReleaseLevel returns the feature level of the release that creates a plan's cluster, or 0 if that is the current
-// version. A plan that was saved with a release below the floor runs with the oldest release that is supported.
+// version. A saved plan that names an unsupported release runs with the oldest supported one.
 func OldReleaseLevel(p *plan.Plan) uint8 {
 	for _, f := range p.Faults {
 		if f.Kind == plan.OldRelease && len(p.Older) == 0 {

@@ -14,7 +14,7 @@ import (
 // The "levels" checker also verifies that each replica acts only on the levels that its peers have announced
 // (docs/operating/upgrades.md):
 //
-//   - A leader proposes a level above the floor only when every member, including learners, has most recently announced
+//   - A leader proposes a level above chat.FloorLevel only when every member, including learners, has most recently announced
 //     support for it.
 //   - Unless the cluster was founded with that level, it needs an operator's request after those announcements. A
 //     rejected request does not take effect later.
@@ -154,11 +154,11 @@ func (k *Checks) checkLevelProposal(s *view.Server, at raft.Index, level uint8) 
 	k.LevelProposed = max(k.LevelProposed, level)
 }
 
-// RecordReadyForUpgrade records that a server has run the newest version for the whole waiting period of an automatic upgrade,
-// and has a backup.
+// RecordReadyForUpgrade records that a server has run the newest version for the whole waiting period of an automatic
+// upgrade, and has a backup.
 func (k *Checks) RecordReadyForUpgrade(id raft.ID) { k.readyForUpgradeAt[id] = k.w.Now() }
 
-// checkAutomaticUpgrade verifies that all members were ready for a raise that no operator has requested.
+// checkAutomaticUpgrade verifies that all members were ready for an upgrade that no operator has requested.
 func (k *Checks) checkAutomaticUpgrade(s *view.Server, members *raft.Members, at raft.Index) {
 	for _, id := range members.IDs() {
 		if readyAt := k.readyForUpgradeAt[id]; readyAt == 0 || readyAt < k.facts[s.ID].levels.announcedAt[id] {

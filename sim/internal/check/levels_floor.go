@@ -10,15 +10,18 @@ import (
 	"parley/sim/plan"
 )
 
-// Every cluster starts below chat.FloorLevel. The "levels" checker verifies that it serves nothing there, and that the
-// first command in its log raises the level. The chat model relies on this, because it has no rules for lower levels.
+// Every cluster starts below chat.FloorLevel, the lowest feature level that serves clients. The "levels" checker
+// verifies that the cluster serves nothing until it has reached that level, and that the first command in its log
+// raises the level. The chat model relies on this, because it has no rules for lower levels.
 
-// FloorProposed is the coverage point at which a leader appends the raise to chat.FloorLevel. Faults wait for it.
+// FloorProposed is the coverage point at which a leader appends the entry that raises the feature level to
+// chat.FloorLevel. It can trigger a fault.
 const FloorProposed plan.Mark = "leader proposes the lowest feature level that serves clients"
 
 const floorProposedAgain plan.Mark = "a later leader proposes the lowest feature level that serves clients"
 
-// checkServesNothingBelowFloor checks the output of a step after which the replica is still below the floor.
+// checkServesNothingBelowFloor checks the output of a step after which the replica's feature level is still below
+// chat.FloorLevel.
 func (k *Checks) checkServesNothingBelowFloor(s *view.Server) {
 	level := s.Status.Level
 	if s.Status.Quarantine != "" || level >= chat.FloorLevel {
@@ -50,7 +53,8 @@ func (k *Checks) checkFloorComesFirst(e *raft.Entry) {
 	}
 }
 
-// markFloorProposal records the coverage points of a raise to the floor that a leader has just appended.
+// markFloorProposal records the coverage points for an entry, just appended by a leader, that raises the feature level
+// to chat.FloorLevel.
 func (k *Checks) markFloorProposal(s *view.Server) {
 	k.markOn(k.LevelProposed != 0, floorProposedAgain, s.Name)
 	k.markOn(true, FloorProposed, s.Name)

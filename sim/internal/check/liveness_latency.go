@@ -72,13 +72,14 @@ func (k *Checks) recordAppendTimes(s *view.Server) {
 	}
 }
 
-// recentAckLatency returns a follower's longest recent acknowledgement latency. It returns 0 for a leader with fixed timeouts.
+// recentAckLatency returns a follower's longest recent acknowledgement latency. It returns 0 for a leader with fixed
+// timeouts.
 func (k *Checks) recentAckLatency(s *view.Server, follower raft.ID) time.Duration {
 	return k.facts[s.ID].leader.acks[follower].value(k.w.LocalTime(s))
 }
 
-// transferTimeout returns how long a leader may wait for its transfer target to catch up, and then again for the target's
-// campaign.
+// transferTimeout returns how long a leader may wait for its transfer target to catch up, and then again for the
+// target's campaign.
 func (k *Checks) transferTimeout(s *view.Server) time.Duration {
 	return max(timing.ElectionBase, 2*k.recentAckLatency(s, s.Status.Raft.Transfer))
 }
@@ -95,8 +96,8 @@ func (k *Checks) checkSilentTarget(s *view.Server, in replica.Input) {
 	}
 }
 
-// hasFasterVoter reports whether another voter has saved more entries than the leader, with a latency of at most a third of
-// the time that the leader has waited.
+// hasFasterVoter reports whether another voter has saved more entries than the leader, with a latency of at most a
+// third of the time that the leader has waited.
 func (k *Checks) hasFasterVoter(s *view.Server, waited time.Duration) bool {
 	waited = ScaleByMillionths(waited, 1_000_000-timing.MaxDriftPpm)
 	for i, a := range k.facts[s.ID].leader.lastResponses {
@@ -213,8 +214,8 @@ func (k *Checks) measureReadLatency(step view.Step) {
 	r.isWaiting = role.Leader == 0 || s.Disk.Hard.Term < role.Term || awaitsCommit
 }
 
-// recentReadLatency returns how long a recent read can have taken, including one heartbeat interval of waiting for the previous
-// read.
+// recentReadLatency returns how long a recent read can have taken, including one heartbeat interval of waiting for the
+// previous read.
 func (k *Checks) recentReadLatency(s *view.Server) time.Duration {
 	l := &k.facts[s.ID].leader
 	now := k.w.LocalTime(s)

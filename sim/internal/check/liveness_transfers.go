@@ -41,7 +41,8 @@ type leaderFacts struct {
 	transferDeadline time.Duration
 	timeoutNowSent   bool // the target has been sent TimeoutNow
 
-	// transferPhaseAt is when the current phase of the leadership transfer began, which is when transferDeadline was set.
+	// transferPhaseAt is when the current phase of the leadership transfer began, which is when transferDeadline was
+	// set.
 	transferPhaseAt time.Duration
 	// acks measures how long each peer takes to acknowledge appends in the leader's term.
 	acks       [plan.MaxMachines + 1]ackLatency
@@ -52,14 +53,15 @@ type leaderFacts struct {
 	clocks          clockLatency
 	reads           readLatency
 
-	// lastRaftInputAt is the time of Raft's last input. Raft's clock advances only with its own inputs, so it may decide which
-	// peers are responsive as of that time.
+	// lastRaftInputAt is the time of Raft's last input. Raft's clock advances only with its own inputs, so it may
+	// decide which peers are responsive as of that time.
 	lastRaftInputAt time.Duration
 	// raftTimeout is Raft's adaptive timeout for silent peers, as of its last input.
 	raftTimeout time.Duration
 
 	timeoutNowTerm raft.Term // the term for which a leader has told this server to campaign
-	// leader is the leader from which this server last received an append, and lastAppendAt is when.
+	// leader is the leader from which this server last received an append, and lastAppendAt is when that append
+	// arrived.
 	leader       raft.ID
 	lastAppendAt time.Duration
 }

@@ -102,8 +102,8 @@ func (f *flushedRows) apply(e row.Effect) {
 	}
 }
 
-// CheckAllChangesFlushed verifies that every change to the chat's in-memory state since the last call is among the flushed rows. A
-// restart would reveal an unflushed row only if it happened before the next change to that row.
+// CheckAllChangesFlushed verifies that every change to the chat's in-memory state since the last call is among the
+// flushed rows. A restart would reveal an unflushed row only if it happened before the next change to that row.
 func (k *Checks) CheckAllChangesFlushed() {
 	l := &k.Ledger
 	if l.flushed.rows == nil {

@@ -55,7 +55,8 @@ const (
 	// push delay.
 	summaryAfterDelays = 30
 	clockReadingMaxAge = 10 * time.Second
-	// minPushInterval is the minimum interval between requests for one subscription, and the first backoff after a failure.
+	// minPushInterval is the minimum interval between requests for one subscription, and the first backoff after a
+	// failure.
 	minPushInterval = time.Second
 	maxBackoff      = 5 * time.Minute // the backoff doubles up to this limit
 )

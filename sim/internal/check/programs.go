@@ -208,8 +208,8 @@ func (k *Checks) recordBotCommand(a AppliedCommand, c chat.Post) {
 	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})
 }
 
-// describeBotCommandViolation describes the rule that the response to a bot's command violates, or returns "". Such a command
-// is carried in a post.
+// describeBotCommandViolation describes the rule that the response to a bot's command violates, or returns "". Such a
+// command is carried in a post.
 func (k *Checks) describeBotCommandViolation(q replica.Post, a Response) string {
 	m := k.Ledger.Model
 	r := a.Reply

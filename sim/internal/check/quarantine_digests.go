@@ -46,15 +46,15 @@ type comparisonFacts struct {
 	// recent holds the newest digest comparisons that the replica has learned of and must still remember, sorted by log
 	// index.
 	recent []*digestComparison
-	// splitMayBeUnseen is true if the replica has stopped writes, possibly because of its own digest. The checker never
-	// saw that digest, because the replica had no peer to send it to.
+	// splitMayBeUnseen is true if the replica has stopped writes, possibly because its own digest left no state with a
+	// majority. The checker never saw that digest, because the replica had no peer to send it to.
 	splitMayBeUnseen bool
 	// sentOwnDigestIn lists the comparisons for which the replica has sent the digest of its current database rows. It
 	// is filled only while those rows are from an unverified snapshot, or while the replica keeps data from before a
 	// repair.
 	sentOwnDigestIn []*digestComparison
-	// majorityHasPreRepairData is true once the replica knows that a majority has everything in the data that it set aside
-	// before a repair.
+	// majorityHasPreRepairData is true once the replica knows that a majority has everything in the data that it set
+	// aside before a repair.
 	majorityHasPreRepairData bool
 	// splitAt is the last digest comparison in which the replica found that no state has a majority.
 	splitAt *digestComparison
@@ -66,7 +66,7 @@ type comparisonFacts struct {
 }
 
 // startNewGeneration records that a server's database rows were replaced or discarded, so its earlier digests no longer
-// count. If life is true the server has restarted, and has also forgotten the digests that it received.
+// count. A server that has restarted has also forgotten the digests that it received.
 func (all *digestComparisons) startNewGeneration(id raft.ID, life bool) {
 	all.rowGenerations[id]++
 	all.incarnations[id] += int(boolToBit(life))
@@ -224,8 +224,8 @@ func (k *Checks) digestAt(s *view.Server, c *digestComparison, of raft.ID) (repl
 	return c.digests[i], true
 }
 
-// checkPreRepairDataDeletion checks when a replica deletes the old data that it set aside before a repair. It must know that
-// most voters have the same database rows as it does, at or after the end of the old log.
+// checkPreRepairDataDeletion checks when a replica deletes the old data that it set aside before a repair. It must know
+// that most voters have the same database rows as it does, at or after the end of the old log.
 func (k *Checks) checkPreRepairDataDeletion(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
 	f.digestComparisons.majorityHasPreRepairData = f.digestComparisons.majorityHasPreRepairData || alone ||
@@ -273,7 +273,7 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 	// A stalled server drops all messages.
 	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 {
 		c := all.findOrAdd(p.Message.Digests.Index)
-		// A server drops the messages of a voter that it has pledged to ignore, until that pledge expires.
+		// A server drops the messages of a voter that it has promised to ignore, until that promise expires.
 		c.ambiguous = c.ambiguous || slices.Contains(s.Machine.AbsentToStore(), p.Message.From)
 		members := s.Machine.Raft().MembersAt(p.Message.Digests.Index)
 		for _, v := range p.Message.Digests.Of {

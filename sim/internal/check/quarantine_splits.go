@@ -16,7 +16,8 @@ import (
 // both stopping and resuming.
 
 // minRememberedComparisons returns a lower bound for the number of recent digest comparisons that a replica remembers.
-// Its other places may be taken by an old split and by comparisons that the checker has not seen it learn.
+// The rest of its capacity may be taken by an old comparison without a majority, and by comparisons that the checker
+// has not seen it receive.
 func (k *Checks) minRememberedComparisons() int {
 	return max(0, k.w.Plan().Knobs.Limits.WithDefaults().ComparedDigests-4)
 }
@@ -106,8 +107,8 @@ func (k *Checks) coversVotersOfSplit(s *view.Server, split, c *digestComparison)
 	})
 }
 
-// hasUnresolvedSplit reports whether a replica knows of a digest comparison in which no digest had a majority (a split), and
-// none of the comparisons that it must remember has resolved that.
+// hasUnresolvedSplit reports whether a replica knows of a digest comparison in which no digest had a majority (a
+// split), and none of the comparisons that it must remember has resolved that.
 func (k *Checks) hasUnresolvedSplit(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {

@@ -34,8 +34,8 @@ func repairChecker() Checker {
 //   - A store that is reported as corrupt really is corrupt.
 //   - Data that was set aside before a repair is deleted only after a majority has applied and saved all committed
 //     entries in it.
-//   - A replica whose rows are condemned compacts only entries that another replica has in its rows.
-//   - The store is told to condemn its rows if and only if they are found to be wrong.
+//   - A replica whose rows are marked as wrong compacts only entries that another replica has applied and saved.
+//   - The store is told to mark its rows as wrong if and only if they are found to be wrong.
 //   - A graceful shutdown leaves the same data on disk as a crash would.
 //   - No server halts permanently if its peers could repair it. Package world checks that everything is repaired at the
 //     end of the run.
@@ -106,7 +106,8 @@ func (k *Checks) checkRepairSave(s *view.Server, save *store.Save) {
 	}
 }
 
-// lastCommittedInImage returns the last entry that is known to be committed in a disk image that was set aside before a repair.
+// lastCommittedInImage returns the last entry that is known to be committed in a disk image that was set aside before a
+// repair.
 func (k *Checks) lastCommittedInImage(d *disk.Image) raft.Index {
 	for i := min(d.Last(), raft.Index(len(k.Log))); i > d.Compact.Index; i-- {
 		if d.MarkAt(i).Chain == k.Log[i-1].Chain {
@@ -170,8 +171,8 @@ func summarizeDisk(d *disk.Disk) diskSummary {
 	return diskSummary{i.Seq, i.Hard, i.Compact, i.MarkAt(i.Last()), i.Applied, i.Digest, i.Aside, d.Unsynced == nil}
 }
 
-// StoreClosing is called before a server closes its store in a graceful shutdown. The caller must call the returned function
-// after the store is closed.
+// StoreClosing is called before a server closes its store in a graceful shutdown. The caller must call the returned
+// function after the store is closed.
 func (k *Checks) StoreClosing(s *view.Server) (closed func()) {
 	k.Looked(ofRepair)
 	was := summarizeDisk(s.Disk)

@@ -35,8 +35,8 @@ func (k *Checks) checkReplay() {
 	}
 }
 
-// replayLog returns a new replica that has applied a committed log from the creation of the cluster on. It returns nil if
-// that fails.
+// replayLog returns a new replica that has applied a committed log from the creation of the cluster on. It returns nil
+// if that fails.
 func (k *Checks) replayLog(s *view.Server, log []raft.Entry) *replica.Machine {
 	k.Looked(ofReplay)
 	d := k.w.FirstDisk()

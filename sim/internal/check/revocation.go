@@ -9,8 +9,9 @@ import (
 
 const ofRevocation = "revocation"
 
-// The "revocation" checker runs the oracle of package accesssearch, which needs to know who has seen each secret and
-// therefore plays its own sequence of actions.
+// The "revocation" checker verifies that revoked credentials stop working and that all others keep working. Package
+// accesssearch needs to know who has seen each secret, so it runs its own sequence of actions instead of observing the
+// log.
 func revocationChecker() Checker {
 	return Checker{
 		Name:   ofRevocation,
@@ -19,7 +20,8 @@ func revocationChecker() Checker {
 	}
 }
 
-// FuzzRevocations plays random sequences of users' and administrators' actions against the newest rules.
+// FuzzRevocations runs random sequences of users' and administrators' actions against the rules of the newest feature
+// level.
 func (k *Checks) FuzzRevocations(upTo func(n int) int) {
 	k.Looked(ofRevocation)
 	for _, upgrade := range []bool{false, true} {

@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// Package core decides which connections a shell closes and which warnings it posts. Simulated servers have neither
-// sockets nor health checks, so these rules of the "limits" checker give the policies random input of their own.
+// Package core decides which connections a server closes and which warnings it posts. Simulated servers have neither
+// sockets nor health checks, so these rules of the "limits" checker test those policies directly, with random input.
 
 // FuzzShellPolicies runs each policy on a short random sequence of events.
 func (k *Checks) FuzzShellPolicies(upTo func(n int) int) {
@@ -22,7 +22,7 @@ func (k *Checks) FuzzShellPolicies(upTo func(n int) int) {
 
 // fuzzConnLimiter compares a limiter with a plain list of the open connections, oldest first.
 func (k *Checks) fuzzConnLimiter(upTo func(n int) int) {
-	type conn = *replica.LimitedConn[string] // its handle is its origin
+	type conn = *replica.LimitedConn[string] // the handle is the connection's origin address
 	limiter := replica.ConnLimiter[string]{MaxTotal: 1 + upTo(6), MaxPerSource: 1 + upTo(3)}
 	var all, open []conn
 	for step := range 40 {
@@ -55,8 +55,8 @@ func (k *Checks) fuzzConnLimiter(upTo func(n int) int) {
 	}
 }
 
-// fuzzMemoryLimit verifies that evictions free enough memory, that they stop then, and that unauthenticated clients
-// with more than their share go first.
+// fuzzMemoryLimit verifies that evictions free enough memory and no more, and that unauthenticated clients that use
+// more than their share are evicted first.
 func (k *Checks) fuzzMemoryLimit(upTo func(n int) int) {
 	conns := make([]replica.ConnMemory[int], upTo(10))
 	for i := range conns {

@@ -48,8 +48,8 @@ const (
 	byRescueLink authStrength = "a rescue"
 )
 
-// authorizationLifetime is how long a user's authentication counts as recent, and how long a device approval or a single-use
-// password is valid.
+// authorizationLifetime is how long a user's authentication counts as recent, and how long a device approval or a
+// single-use password is valid.
 const authorizationLifetime = int64(10 * time.Minute)
 
 // timedAuthorization is a permission that expires. It is either a recent authentication on one device, or a secret that
@@ -152,7 +152,8 @@ func (s *signInCheck) applied(a AppliedCommand) {
 	s.entry = a.Entry
 	switch a.Command.(type) {
 	case chat.ResetFactors, chat.Unlink:
-		// These come from an administrator's device. An operator's command would be wrapped in chat.ByOperator.
+		// Only an administrator's device sends these commands, because an operator's would be wrapped in
+		// chat.ByOperator.
 		req, _ := s.k.RequestAt(a.Entry.Index)
 		s.checkFreshProof(s.k.Ledger.Devices[req.Device], true)
 	}
@@ -163,7 +164,7 @@ func (s *signInCheck) applied(a AppliedCommand) {
 		p := &proofs.Proof{}
 		if way := s.k.authMethodAt(a.Entry.Index); way != chat.ByPassword {
 			p = s.k.presentedProofs[proofKey{commandIDOf(&req), way}]
-			if way == chat.ByFreshProof { // the leader also requires this of an account with 2FA that sends its password
+			if way == chat.ByFreshProof { // the leader also requires this if an account with 2FA sends its password
 				p = &proofs.Proof{Method: way}
 			}
 		}

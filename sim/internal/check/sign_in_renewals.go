@@ -200,8 +200,9 @@ type renameSignOut struct {
 	wasReportedAsLeft bool
 }
 
-// checkRenameSignOuts verifies that at most one user affected by a rename is reported as having left. One is allowed,
-// because a rename that affects a single user is indistinguishable from a departure.
+// checkRenameSignOuts verifies that at most one user is reported as having left because a domain or group was renamed
+// at the identity provider. One is allowed, because a rename that affects a single user is indistinguishable from a
+// departure.
 func (s *signInCheck) checkRenameSignOuts(out *chat.Outcome) {
 	m := s.k.Ledger.Model
 	offers := 0

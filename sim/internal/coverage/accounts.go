@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for administration.
+// Coverage points for administration.
 const (
 	OperatedOnFollower   plan.Mark = "operator's command done through a follower"
 	OperatorUnconfirmed  plan.Mark = "operator's command left in doubt"
@@ -21,7 +21,7 @@ const (
 	GuestOverDailyFiles   plan.Mark = "guest's upload over the daily limit"
 )
 
-// Coverage marks for settings, and for operators' changes to accounts.
+// Coverage points for settings, and for operators' changes to accounts.
 const (
 	SettingChanged    plan.Mark = "setting changed"
 	PolicyEndedDevice plan.Mark = "device fenced or closed by a new login policy"

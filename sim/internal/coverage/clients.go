@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for client requests and the responses to them.
+// Coverage points for client requests and the responses to them.
 const (
 	RetriedElsewhere        plan.Mark = "client retried on another server"
 	RepeatedLate            plan.Mark = "answered command repeated seconds later"
@@ -29,7 +29,7 @@ const (
 	ClientDiedWithdrawing plan.Mark = "client crashed with a withdrawal pending"
 )
 
-// Marks for moments in a client's processing, at which a fault can be triggered.
+// Coverage points for moments in a client's processing, at which a fault can be triggered.
 const (
 	OutboxWriting plan.Mark = "outbox being written"
 	OutboxUntold  plan.Mark = "outbox written, not yet told"
@@ -42,7 +42,7 @@ const (
 // FollowedRestore marks a device that continues in the new epoch after a restore.
 const FollowedRestore plan.Mark = "device goes on after a restore"
 
-// Coverage marks for a device detecting a cluster-wide rollback.
+// Coverage points for a device detecting a cluster-wide rollback.
 const (
 	NoticedRollback    plan.Mark = "device notices that the cluster went back in time"
 	RollbackWasPassed  plan.Mark = "device notices a rollback, though the cluster has passed its position again"

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for reactions, pins and threads.
+// Coverage points for reactions, pins and threads.
 const (
 	ActivityContended     plan.Mark = "activity changed by two people within 50 ms"
 	ActivityAcrossTerms   plan.Mark = "activity changed under two leaders"
@@ -18,7 +18,7 @@ const (
 	PinHidden             plan.Mark = "pin hidden from a newcomer"
 )
 
-// Coverage marks for mentions and message lists.
+// Coverage points for mentions and message lists.
 const (
 	QuoteMentioned   plan.Mark = "quoted reply mentions whom it answers"
 	HereSkipsOffline plan.Mark = "@here spares a member who is not online"
@@ -29,7 +29,7 @@ const (
 	ListContinues    plan.Mark = "list of messages goes on"
 )
 
-// Coverage marks for profiles, guests, group DMs and room settings.
+// Coverage points for profiles, guests, group DMs and room settings.
 const (
 	ProfileShown    plan.Mark = "profile shown"
 	TypingRelayed   plan.Mark = "typing passed on by another server"

@@ -1,5 +1,5 @@
-// Package coverage defines marks, which are coverage points for situations that should occur in some runs. A sweep of
-// seeds that never reaches a mark has a coverage gap. A mark can also trigger a fault.
+// Package coverage defines marks, which are coverage points for situations that should occur in some runs. If a batch
+// of seeds never reaches a mark, the simulator has a coverage gap. A mark can also trigger a fault.
 package coverage
 
 import (
@@ -20,7 +20,7 @@ func Marks() []plan.Mark {
 		UserGroupMarks(), scheduledMarks, RevocationMarks())
 }
 
-// IsRare reports whether a sweep of ten thousand seeds may miss a mark.
+// IsRare reports whether a batch of ten thousand seeds may miss a coverage point.
 func IsRare(m plan.Mark) bool {
 	return slices.Contains([]plan.Mark{
 		CallBusy, CallForgotten, CallGap, CallRetry, CallReused, EntriesMended, EntriesMissed,

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for crashes, pauses, restarts and clock faults.
+// Coverage points for crashes, pauses, restarts and clock faults.
 const (
 	DiedSaving                plan.Mark = "died with a save in flight"
 	CrashedBeforeSaveReported plan.Mark = "died with a save durable and not told"

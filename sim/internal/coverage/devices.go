@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for device sign-outs and reset links. The "devices" feature lists them, so Marks doesn't.
+// Coverage points for device sign-outs and reset links. The "devices" feature lists them, so Marks doesn't.
 const (
 	DevicesListed    plan.Mark = "devices listed"
 	DeviceEnded      plan.Mark = "device ended from elsewhere"

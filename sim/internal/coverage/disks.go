@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for disk faults and recovery from them.
+// Coverage points for disk faults and recovery from them.
 const (
 	SaveFailed        plan.Mark = "save failed"
 	SaveOverdue       plan.Mark = "save overdue"

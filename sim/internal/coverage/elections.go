@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for elections and leadership transfer.
+// Coverage points for elections and leadership transfer.
 const (
 	ElectionWon              plan.Mark = "election won"
 	LeaderUnsaved            plan.Mark = "election won, first entry not yet saved"
@@ -52,7 +52,7 @@ var electionMarks = []plan.Mark{
 	ResignIdle,
 }
 
-// watchElection records a step's marks for elections and leadership transfer.
+// watchElection records a step's coverage points for elections and leadership transfer.
 func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Status) {
 	now := &s.Status.Raft
 	term := now.Role.Term

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for moderation, retention and erasure.
+// Coverage points for moderation, retention and erasure.
 const (
 	MessageRemoved        plan.Mark = "message removed by an owner or an administrator"
 	RemovedForReport      plan.Mark = "message removed that only a report shows"

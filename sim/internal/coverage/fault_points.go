@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Marks for moments at which a fault can be triggered. elections.go has more.
+// Coverage points for moments at which a fault can be triggered. elections.go has more.
 const (
 	CampaignBegun      plan.Mark = "votes asked for"
 	VoteUnsaved        plan.Mark = "vote granted, not yet saved"

@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for feeds.
+// Coverage points for feeds.
 const (
 	FeedOpened      plan.Mark = "feed attached"
 	FeedWaits       plan.Mark = "attach has to wait"
@@ -31,7 +31,7 @@ var feedMarks = []plan.Mark{
 	FeedHungUp,
 }
 
-// watchFeeds records a step's marks for feeds.
+// watchFeeds records a step's coverage points for feeds.
 func (w *Watcher) watchFeeds(s *view.Server, in replica.Input) {
 	for i := range s.Out.Attached {
 		w.mark(FeedOpened, s.Name)

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for attachments, photos and custom emoji.
+// Coverage points for attachments, photos and custom emoji.
 const (
 	FileSent               plan.Mark = "message with files"
 	FileInThread           plan.Mark = "file in a reply in a thread"

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for imports, webhooks and bots.
+// Coverage points for imports, webhooks and bots.
 const (
 	AccountImported      plan.Mark = "account imported"
 	ImportMatchedAccount plan.Mark = "imported person tied to a living account"

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for buttons, slash commands and the events that only bots receive.
+// Coverage points for buttons, slash commands and the events that only bots receive.
 const (
 	ButtonClicked         plan.Mark = "click accepted"
 	SlashCommandRun       plan.Mark = "slash command accepted"
@@ -18,7 +18,7 @@ const (
 	MentionAddedByEdit    plan.Mark = "bot told that an edit mentions it"
 )
 
-// InteractionMarks returns the marks that this file declares.
+// InteractionMarks returns the coverage points that this file declares.
 func InteractionMarks() []plan.Mark {
 	return []plan.Mark{ButtonClicked, SlashCommandRun, ClickRepeated, ClickOnChangedMessage, InteractionClaimed,
 		ClaimedAcrossTerms, SecondClaimRejected, LateClaimRejected, InteractionDropped, InteractionUnanswered,

@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for log replication and persistence.
+// Coverage points for log replication and persistence.
 const (
 	AppendRefused      plan.Mark = "append rejected"
 	AppendGap          plan.Mark = "append leaves a gap"
@@ -41,7 +41,7 @@ var logMarks = []plan.Mark{
 	SaveRows, SaveBoth, LogCompacted, ReplayedAtStart,
 }
 
-// watchLog records a step's marks for log replication and persistence.
+// watchLog records a step's coverage points for log replication and persistence.
 func (w *Watcher) watchLog(s *view.Server, in replica.Input, was *raft.Status) {
 	now := &s.Status.Raft
 	if now.Commit > was.Commit {

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for cluster membership changes.
+// Coverage points for cluster membership changes.
 const (
 	ConfigAppended     plan.Mark = "configuration with the same voters appended"
 	JointAppended      plan.Mark = "joint configuration appended"
@@ -25,7 +25,7 @@ const (
 	OlderStopped       plan.Mark = "older version stops at a feature level, and is upgraded"
 )
 
-// Coverage marks for which voter takes over as leader. Without Plan.Prefer, they show how often the lowest voter wins
+// Coverage points for which voter takes over as leader. Without Plan.Prefer, they show how often the lowest voter wins
 // unaided.
 const (
 	LowestLeads plan.Mark = "the lowest voter that runs has taken over"

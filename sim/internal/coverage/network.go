@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for network faults.
+// Coverage points for network faults.
 const (
 	Overtaken                plan.Mark = "packet overtaken"
 	LateCopy                 plan.Mark = "late copy delivered"

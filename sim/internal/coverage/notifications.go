@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for push subscriptions and alerts. The "notifications" checker has the marks for sending.
+// Coverage points for push subscriptions and alerts. The "notifications" checker has the coverage points for sending.
 const (
 	Subscribed          plan.Mark = "device subscribes to notifications"
 	SubscriptionRefused plan.Mark = "subscription refused"

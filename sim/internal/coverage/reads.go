@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for reads.
+// Coverage points for reads.
 const (
 	ReadIndexAsked  plan.Mark = "read index asked for"
 	ReadIndexGiven  plan.Mark = "read index granted to a follower"
@@ -26,7 +26,7 @@ var readMarks = []plan.Mark{
 	ReadByLeader, ReadByFollower, ReadGivenUp, ReadFetches,
 }
 
-// watchReads records a step's marks for reads.
+// watchReads records a step's coverage points for reads.
 func (w *Watcher) watchReads(s *view.Server, in replica.Input) {
 	for i := range s.Out.Sends {
 		m := s.Out.Sends[i].Raft

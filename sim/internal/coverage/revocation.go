@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for the rules of feature level 13.
+// Coverage points for the rules of feature level 13.
 const (
 	HookPaused              plan.Mark = "webhook paused"
 	BotPaused               plan.Mark = "bot paused"
@@ -23,7 +23,7 @@ const (
 	EmptyRoomReclaimed      plan.Mark = "emptied private room given an owner"
 )
 
-// RevocationMarks returns the coverage marks of feature level 13.
+// RevocationMarks returns the coverage points of feature level 13.
 func RevocationMarks() []plan.Mark {
 	return []plan.Mark{
 		HookPaused, BotPaused, PauseAnnounced, PauseEnded, PausedReadRefused, ItemHeldByRevocation, AddressRevoked,

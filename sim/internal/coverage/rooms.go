@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for rooms.
+// Coverage points for rooms.
 const (
 	RoomCatchUp                plan.Mark = "catch-up event of a room"
 	RoomJoinDeferred           plan.Mark = "event of a join deferred"
@@ -22,7 +22,7 @@ const (
 	KeywordMentioned           plan.Mark = "member mentioned only by a keyword"
 )
 
-// Coverage marks for withheld edits and unread counts.
+// Coverage points for withheld edits and unread counts.
 const (
 	BlockedEditHidden        plan.Mark = "feed shows a message without its edit from after a block"
 	DeletedEditHidden        plan.Mark = "feed shows a message without the edit of a deleted partner"
@@ -31,7 +31,7 @@ const (
 	OlderOwnCounted          plan.Mark = "read mark put before own messages that are not kept"
 )
 
-// Coverage marks for limits and room clean-up.
+// Coverage points for limits and room clean-up.
 const (
 	RoomLimitReached  plan.Mark = "room or membership refused by a limit"
 	DailyLimitReached plan.Mark = "text refused by the daily limit"

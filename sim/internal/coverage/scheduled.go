@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for scheduled messages and reminders.
+// Coverage points for scheduled messages and reminders.
 const (
 	ItemScheduled        plan.Mark = "message or reminder scheduled"
 	ItemScheduledByBot   plan.Mark = "message scheduled by a bot"
@@ -46,7 +46,8 @@ const (
 	BotHoldAnnounced     plan.Mark = "token holder notified of a bot's held items"
 )
 
-// AudienceMarks returns the marks for the audience rule and for room reminders, which the chat fuzzer must reach.
+// AudienceMarks returns the coverage points for the audience rule and for room reminders, which the chat fuzzer must
+// reach.
 func AudienceMarks() []plan.Mark {
 	return []plan.Mark{ItemMissedSomebody, ItemAddressedAuthor, ItemFollowedGroup, ItemLostGroup, PostMissedSomebody,
 		RoomReminderListed, RoomReminderTaken, RoomReminderStopped, ReminderSkipped}

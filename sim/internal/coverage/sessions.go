@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for calls and sessions.
+// Coverage points for calls and sessions.
 const (
 	CallRedirected        plan.Mark = "answered with another leader"
 	CallLeaderless        plan.Mark = "answered that nobody leads"
@@ -42,7 +42,7 @@ var sessionMarks = []plan.Mark{
 	AccountClosed, DeviceOpened, LeaseOver, FormerLeaderResponded,
 }
 
-// watchCalls records a step's marks for calls and sessions.
+// watchCalls records a step's coverage points for calls and sessions.
 func (w *Watcher) watchCalls(s *view.Server, in replica.Input) {
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
@@ -74,7 +74,7 @@ func (w *Watcher) watchCalls(s *view.Server, in replica.Input) {
 	}
 }
 
-// codeMark returns the mark for a response's error code, or "".
+// codeMark returns the coverage point for a response's error code, or "".
 func codeMark(code string) plan.Mark {
 	switch code {
 	case "":

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for signing in, which the chat model records.
+// Coverage points for signing in, which the chat model records.
 const (
 	FactorUsed             plan.Mark = "code, recovery code or passkey used"
 	CodeRepeated           plan.Mark = "one-time code refused as used"
@@ -31,7 +31,7 @@ const (
 	SessionTooOld          plan.Mark = "device ended by a time limit for sessions"
 )
 
-// SignInMarks returns the marks for signing in.
+// SignInMarks returns the coverage points for signing in.
 func SignInMarks() []plan.Mark {
 	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, AuthMethodTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued,
 		JoinedByProvider, LinkedByInvite,

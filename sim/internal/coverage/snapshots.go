@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Coverage marks for snapshot transfer.
+// Coverage points for snapshot transfer.
 const (
 	SnapshotNeeded    plan.Mark = "peer needs a snapshot"
 	SnapshotExported  plan.Mark = "snapshot asked of the disk"
@@ -25,7 +25,7 @@ var snapshotMarks = []plan.Mark{
 	SnapshotInstalled, SnapshotContinued, SnapshotCuts,
 }
 
-// watchSnapshots records a step's marks for snapshot transfer.
+// watchSnapshots records a step's coverage points for snapshot transfer.
 func (w *Watcher) watchSnapshots(s *view.Server, in replica.Input, was *raft.Status) {
 	now := &s.Status.Raft
 	if len(s.Out.Exports) > 0 {

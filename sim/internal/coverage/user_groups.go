@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// Coverage marks for user groups.
+// Coverage points for user groups.
 const (
 	GroupManaged               plan.Mark = "user group changed by somebody who is no administrator"
 	GroupLeft                  plan.Mark = "user group loses somebody who departs"
@@ -13,8 +13,8 @@ const (
 	FormerGroupMemberMentioned plan.Mark = "former member of a user group reads its mention"
 )
 
-// UserGroupMarks returns the marks for user groups. Few simulation runs combine a user group with a guest or an
-// offboarding, so TestRules requires them all.
+// UserGroupMarks returns the coverage points for user groups. Few simulation runs combine a user group with a guest or
+// an offboarding, so TestRules requires them all.
 func UserGroupMarks() []plan.Mark {
 	return []plan.Mark{GroupManaged, GroupLeft, GroupNameReserved, GroupMemberHidden, GroupKeptByEdit,
 		UnreachedMembersReported, FormerGroupMemberMentioned}

@@ -125,8 +125,8 @@ func constantNames(t reflect.Type) []string {
 	return nil
 }
 
-// flagCombinationNames returns a name for every combination of the given flags, indexed by bit mask. The lowest bit comes
-// first.
+// flagCombinationNames returns a name for every combination of the given flags, indexed by bit mask. The lowest bit
+// comes first.
 func flagCombinationNames(bits ...string) []string {
 	names := []string{"nothing"}
 	for _, bit := range bits {

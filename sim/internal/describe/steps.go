@@ -216,7 +216,7 @@ func Push(p *replica.Push) string {
 	return fmt.Sprintf("event %d", p.Event.N)
 }
 
-// Note describes a note that a replica emits for logging.
+// Note describes an event that a replica emits for logging.
 func Note(n replica.Note) string {
 	switch n.Kind {
 	case replica.LeaderElected:

@@ -18,7 +18,7 @@ import (
 // Scar records one piece of data that is corrupt or missing.
 type Scar struct {
 	Index            raft.Index // index of the corrupt entry; 0 for a row or for the term and vote
-	Mark             raft.Mark  // the entry's original mark
+	Mark             raft.Mark  // the entry's original index, term and checksum
 	Row              row.Row    // the row as it is now, or as it was when it vanished; no Table if not a row
 	originalChecksum uint32     // the row's original checksum
 	Gone             bool
@@ -151,7 +151,7 @@ func (d *Disk) ReadableEntries() []raft.Entry {
 	return list
 }
 
-// forget removes the scars that match a predicate, because their data no longer exists.
+// forget removes the corruption records that match a predicate, because their data no longer exists.
 func (d *Disk) forget(which func(*Scar) bool) {
 	if !slices.ContainsFunc(d.Scars, func(s Scar) bool { return which(&s) }) {
 		return
@@ -165,7 +165,7 @@ func (d *Disk) rewriteHead() {
 }
 
 // AddScar records corruption. Corruption affects data at rest, so everything that was visible becomes durable.
-// Otherwise the next power cut could remove the scar and leave the corrupt data.
+// Otherwise the next power cut could remove the record and leave the corrupt data.
 func (d *Disk) AddScar(s Scar) {
 	d.Unsynced = nil
 	d.Scars = append(slices.Clip(d.Scars), s)
@@ -233,13 +233,13 @@ func Rots() []Rot {
 // LoseRow silently removes a random row.
 func LoseRow(d *Disk, r *plan.Roll) bool { return corruptRow(RemoveRow)(d, r) }
 
-// RemoveRow removes a row without updating the store's digest, and returns the scar.
+// RemoveRow removes a row without updating the store's digest, and returns a record of the corruption.
 func RemoveRow(d *Disk, r row.Row) Scar {
 	d.table(r.Table).remove(r)
 	return Scar{Row: r, Gone: true}
 }
 
-// ChangeRow alters a row without updating its checksum, and returns the scar.
+// ChangeRow alters a row without updating its checksum, and returns a record of the corruption.
 func ChangeRow(d *Disk, r row.Row) Scar {
 	was := r.Sum()
 	d.table(r.Table).remove(r)
@@ -292,8 +292,8 @@ func corruptRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool 
 // keysCopiedIn maps a table to another table that repeats its keys, which lets a reader detect a lost row.
 var keysCopiedIn = map[string]string{"edit": "edited", "removal": "edited", "activity": "activity_key"}
 
-// IsRedundantRowCorrupt reports whether a row's key is stored twice and the other row is corrupt. No reader could detect the
-// loss of both, so faults skip such a row.
+// IsRedundantRowCorrupt reports whether a row's key is stored twice and the other row is corrupt. No reader could
+// detect the loss of both, so faults skip such a row.
 func (d *Disk) IsRedundantRowCorrupt(r row.Row) bool {
 	return slices.ContainsFunc(d.Scars, func(s Scar) bool {
 		other := s.Row

@@ -183,7 +183,8 @@ func (d *Disk) Recover() (store.Recovered, error) {
 	return rec, err
 }
 
-// MarkAt returns the mark of the entry at an index. For a corrupt entry, it returns the original mark.
+// MarkAt returns the index, term and checksum of the entry at an index. For a corrupt entry, it returns the original
+// values.
 func (i *Image) MarkAt(at raft.Index) raft.Mark {
 	if s := i.ScarAt(at); s != nil {
 		return s.Mark

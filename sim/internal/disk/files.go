@@ -60,7 +60,8 @@ type Folder struct {
 	Corrupted []chat.FileKey
 }
 
-// HadDurableCopy reports whether the folder has an intact and durable copy, or would have one if no fault had destroyed it.
+// HadDurableCopy reports whether the folder has an intact and durable copy, or would have one if no fault had destroyed
+// it.
 func (f *Folder) HadDurableCopy(key chat.FileKey) bool {
 	return f.Durable.HasIntact(key) || slices.Contains(f.Corrupted, key)
 }

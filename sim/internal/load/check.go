@@ -25,7 +25,8 @@ type checker struct {
 	electedAt                          time.Duration
 
 	majorityLostAt time.Duration // when the majority was lost; 0 while a majority is healthy
-	// tabsMayLeaveUntil is, for each server, the time until which browser tabs may still leave it although it has recovered.
+	// tabsMayLeaveUntil is, for each server, the time until which browser tabs may still leave it although it has
+	// recovered.
 	tabsMayLeaveUntil [plan.MaxVoters + 1]time.Duration
 	faultsChangedAt   time.Duration // when a fault last began or ended
 	stableSince       time.Duration // since when no tab has been disconnected
@@ -34,15 +35,15 @@ type checker struct {
 
 // feedOutage is a period in which a browser tab has no event feed at a healthy server.
 type feedOutage struct {
-	// since is when the absence began, and due is the deadline for reconnecting. Both are 0 while the tab is connected.
+	// since is when the outage began, and due is the deadline for reconnecting. Both are 0 while the tab is connected.
 	since, due  time.Duration
 	connections int // connections that the tab has opened in this period
 }
 
-// reconnectStats summarises completed absences for the run's story.
+// reconnectStats summarises the outages that have ended, for the run's event log.
 type reconnectStats struct {
 	tabs            int
-	visible, hidden time.Duration // the longest absence of a visible and of a hidden tab
+	visible, hidden time.Duration // the longest outage of a visible and of a hidden tab
 }
 
 const checkEvery = 50 * time.Millisecond

@@ -54,8 +54,8 @@ type frame struct {
 	heartbeat    *heartbeat
 	closesFeed   bool // the frame closes the feed, with a reason
 	closesSocket bool // the socket closes after this frame
-	// asksToReconnect means that the frame's empty heartbeat tells the tab to reconnect immediately. No later heartbeat replaces
-	// it.
+	// asksToReconnect means that the frame's empty heartbeat tells the tab to reconnect immediately. No later heartbeat
+	// replaces it.
 	asksToReconnect bool
 }
 
@@ -201,8 +201,8 @@ func (p *process) write(c *connection) {
 	}
 }
 
-// maxTabsWithCloseReason mirrors a limit in realnet/web. A server with more tabs than this closes their feeds without giving
-// a reason.
+// maxTabsWithCloseReason mirrors a limit in realnet/web. A server with more tabs than this closes their feeds without
+// giving a reason.
 const maxTabsWithCloseReason = 32
 
 func (p *process) sendToClients(out *replica.Output) {

@@ -43,8 +43,8 @@ const (
 	settleWithin         = 5 * time.Second
 )
 
-// reconnectLimitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful shutdown, the
-// time counts from when the tab is told to move.
+// reconnectLimitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful
+// shutdown, the time counts from when the tab is told to move.
 func (p *browserTab) reconnectLimitAfter(o *activeFault) time.Duration {
 	work := p.timeToServe(o.affectedTabs, reconnectCost)
 	spread := time.Duration(0)

@@ -147,8 +147,8 @@ func (s *stream) nextDelay(now, latency time.Duration) time.Duration {
 	return s.last - now
 }
 
-// earliestTimer is a timer that fires at the earliest time to which it was set. Its owner then handles what is due, and sets it
-// again.
+// earliestTimer is a timer that fires at the earliest time to which it was set. Its owner then handles what is due, and
+// sets it again.
 type earliestTimer struct{ at time.Duration }
 
 // set makes the alarm fire no later than at, and reports whether the caller must schedule a new event for that.

@@ -1,6 +1,6 @@
 // Package proofs simulates the parts of authentication that are outside core: the SSO provider, users' authenticator
-// apps and passkeys, and the verification done by a server's shell. It uses no cryptography: a code simply contains its
-// seed and time step, and a signature contains its key.
+// apps and passkeys, and the verification done by a server's I/O layer. It uses no cryptography: a code simply contains
+// its seed and time step, and a signature contains its key.
 package proofs
 
 import (
@@ -63,7 +63,8 @@ func Enrolment(unique uint64, passkey bool, pos uint64) *Proof {
 	return p
 }
 
-// Check simulates a shell's verification of a 2FA proof. Like the real libraries, it doesn't reject a reused proof.
+// Check simulates an I/O layer's verification of a 2FA proof. Like the real libraries, it doesn't reject a reused
+// proof.
 func (p *Proof) Check(ask *replica.CheckProof) chat.Proof {
 	switch {
 	case p.Mistyped:

@@ -73,7 +73,7 @@ func Card(c *Case) string {
 		most += len(past)
 	}
 	top.addLastLines("related", past, most-reserved)
-	// The last lines matter most, as in a restore scenario's story.
+	// If there are too many state lines, keep the last ones, which are closest to the failure.
 	top.addLastLines("state", c.statesThatFit(most-len(top.lines)), most)
 	return alignLabels(append(top.lines, end...))
 }
@@ -94,7 +94,8 @@ func isLabel(word string) bool {
 	return word != "" && len(word) <= len("expected") && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == ""
 }
 
-// closingLines returns the last section of a failure report, which consists of the story and the lines after it.
+// closingLines returns the last section of a failure report: the events that led to the failure, and the lines after
+// them.
 func (c *Case) closingLines(withImpact bool) []string {
 	end := reportSection{c: c}
 	story := c.Story()
@@ -128,7 +129,8 @@ func verbatimLine(label, text string) string {
 	return fmt.Sprintf("%-7s %s", label, describe.CutTo(describe.OneLine(text), maxReportWidth))
 }
 
-// writeDetails writes the checker's explanation of the failure, and the entries that it mentions. Each entry appears once.
+// writeDetails writes the checker's explanation of the failure, and the entries that it mentions. Each entry appears
+// once.
 func (c *Case) writeDetails(line func(label, format string, args ...any), rest []string) {
 	label := "detail"
 	entries := c.Result.Failure.Entries

@@ -19,7 +19,8 @@ type Case struct {
 	Log    string         // path of the log; empty if there is none
 	Build  string         // commit and Go version; empty if unknown
 
-	// withoutCheckers is the same run with the checkers disabled, or the case itself. It is nil until AttachUncheckedRun is called.
+	// withoutCheckers is the same run with the checkers disabled, or the case itself. It is nil until
+	// AttachUncheckedRun is called.
 	withoutCheckers *Case
 }
 

@@ -27,8 +27,8 @@ func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 	return append(events, d.reconnections(o.Links)...)
 }
 
-// reconnections returns an event for each time that the last cut link is restored. The event is drawn at the end of
-// that link which had lost more links.
+// reconnections returns an event for each time that the last broken link is restored. The event is drawn on whichever
+// of that link's two servers had lost more links.
 func (d *picturing) reconnections(changes []tape.LinkChange) (events []pageHop) {
 	cut := 0
 	lost := map[tape.Who]int{}

@@ -11,10 +11,10 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// A failure report's story covers the last steps, and its "related" lines cover the entries about the accounts and rooms
-// in the failure. The cause may be in neither: a client may have crashed, the same request may have been made before, a
-// server may have been upgraded, or another command may have used the same address. This file finds such events for the
-// "earlier" lines.
+// A failure report lists the last steps before the failure, and its "related" lines cover the entries about the
+// accounts and rooms in the failure. The cause may be in neither: a client may have crashed, the same request may have
+// been made before, a server may have been upgraded, or another command may have used the same address. This file finds
+// such events for the "earlier" lines.
 
 // earlierEvent is one "earlier" line of a failure report.
 type earlierEvent struct {
@@ -49,8 +49,8 @@ func (c *Case) earlierEventLines() (lines []string) {
 
 func lastEvents(events []earlierEvent, n int) []earlierEvent { return events[max(0, len(events)-n):] }
 
-// involvedActors returns the servers and clients that take the steps in which the failure appears, and those that its text
-// and entries mention, directly or through a device or an account.
+// involvedActors returns the servers and clients that take the steps in which the failure appears, and those that its
+// text and entries mention, directly or through a device or an account.
 func (c *Case) involvedActors(crux []int) (list []tape.Who) {
 	head, rest := c.rawHeadline()
 	list = tape.MentionedActors(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
@@ -101,8 +101,8 @@ func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEve
 	return events
 }
 
-// requestKey returns a text that identifies the request which a fact makes or responds to, and that is the same for
-// every retry. It returns "" for other facts.
+// requestKey returns a text that identifies the request which a recorded event makes or responds to, and that is the
+// same for every retry. It returns "" for other events.
 func requestKey(f *tape.Fact) string {
 	switch f.Kind {
 	case tape.FactReply:
@@ -147,8 +147,8 @@ func (c *Case) repeatedRequests(last int) (events []earlierEvent) {
 	return events
 }
 
-// lastMatchingFact returns the last fact in an earlier step that has the kind of f and the request key q, and the
-// number of such facts.
+// lastMatchingFact returns the last recorded event in an earlier step that has the kind of f and the request key q, and
+// the number of such events.
 func (c *Case) lastMatchingFact(f *tape.Fact, q string) (last tape.Fact, n int) {
 	for _, g := range c.factsUpTo(f.Step) {
 		if g.Step < f.Step && g.Kind == f.Kind && requestKey(&g) == q {

@@ -18,8 +18,8 @@ type pageLesson struct {
 	Changed    bool     `json:"changed"`
 }
 
-// NoteForEditedPlan returns the note for a plan that was edited. A lesson keeps only its title, because its text describes a
-// different run.
+// NoteForEditedPlan returns the note for a plan that was edited. A lesson keeps only its title, because its text
+// describes a different run.
 func NoteForEditedPlan(note string) string {
 	if title := lessonOf(note).Title; title != "" {
 		return title + "\n" + changedText

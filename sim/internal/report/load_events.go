@@ -8,12 +8,12 @@ import (
 	"parley/sim/internal/result"
 )
 
-// writeLoadEvents writes the first events of a load run, in at most room lines.
+// writeLoadEvents writes the first events of a load run, within the given number of lines.
 func (t *passReportLines) writeLoadEvents(r *result.Result, room int) {
 	var events passReportLines
 	for _, text := range r.Story {
 		prefix, event, _ := strings.Cut(text, ": ")
-		if at, err := time.ParseDuration(strings.TrimPrefix(prefix, "at ")); err == nil { // not a server's state
+		if at, err := time.ParseDuration(strings.TrimPrefix(prefix, "at ")); err == nil { // skip the lines that describe a server's state
 			events.addLine(fmt.Sprintf("%9s", formatSeconds(at)), event)
 		}
 	}

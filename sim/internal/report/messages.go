@@ -94,8 +94,8 @@ func isHistoryChecked(r *result.Result) bool {
 	return r.Stats.Checks.Of(check.Porcupine) > 0 && r.Stats.Porcupine.SendsChecked == r.Stats.Porcupine.Sends
 }
 
-// summarizeMessages says how many messages a passing run acknowledged, and whether any were lost. It claims only what was
-// checked.
+// summarizeMessages says how many messages a passing run acknowledged, and whether any were lost. It claims only what
+// was checked.
 func summarizeMessages(r *result.Result) string {
 	l := newMessageLog(r.History)
 	if len(l.sends) == 0 {
@@ -114,8 +114,8 @@ func summarizeMessages(r *result.Result) string {
 	return count + "; none lost, duplicated or reordered"
 }
 
-// DescribeLostMessages describes the user-visible effects in a run that Porcupine finds not linearizable: acknowledged messages that
-// are lost or duplicated, and reads that miss them.
+// DescribeLostMessages describes the user-visible effects in a run that Porcupine finds not linearizable: acknowledged
+// messages that are lost or duplicated, and reads that miss them.
 func DescribeLostMessages(c *Case) (lines []string) {
 	if Porcupine(c).Word != "Fail" {
 		return nil

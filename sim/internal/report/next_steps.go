@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// debugCommands returns the commands that help to debug a failure, each with a comment. They are derived from the command
-// that reproduces the failure, so they use the same tool.
+// debugCommands returns the commands that help to debug a failure, each with a comment. They are derived from the
+// command that reproduces the failure, so they use the same tool.
 func (c *Case) debugCommands() (lines []string) {
 	var shrink, timeline, state string
 	event := c.Result.Failure.Event
@@ -16,7 +16,7 @@ func (c *Case) debugCommands() (lines []string) {
 		shrink = c.Repro + " -shrink"
 		timeline = c.Repro + ` -html="$PWD/run.html"`
 		state = fmt.Sprintf("%s -until=%d", c.Repro, event)
-	case isParleysim && !strings.Contains(flags, "-checker=") && !strings.Contains(flags, "--twin"): // only run has these
+	case isParleysim && !strings.Contains(flags, "-checker=") && !strings.Contains(flags, "--twin"): // only parleysim run has these flags
 		shrink = program + " shrink --" + flags
 		timeline = program + " report --" + flags + " --html=run.html"
 		state = fmt.Sprintf("%s replay --%s --until=%d", program, flags, event)

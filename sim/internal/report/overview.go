@@ -29,7 +29,7 @@ type overview struct {
 	ClusterEvents []pageHop      `json:"cluster"`
 	Porcupine     string         `json:"porcupine"` // Porcupine's own HTML visualisation, if any
 	UnderLoad     bool           `json:"underLoad"` // a load run, which records no calls, packets, links or logs
-	LoadEvents    []string       `json:"loadStory"` // the narrative that a load run records instead
+	LoadEvents    []string       `json:"loadStory"` // the text events that a load run records instead
 }
 
 type interval struct {

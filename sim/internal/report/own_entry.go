@@ -23,8 +23,8 @@ func describeCommit(h tape.Hop) string {
 	return fmt.Sprintf("%v commits entry %d, which is on disk at %s.", h.On, h.Entry.Index, joinNames(h.Disks))
 }
 
-// explainLeaderEntry explains why a new leader writes an entry of its own, if the call is waiting for that. A non-empty
-// result begins with a space.
+// explainLeaderEntry explains why a new leader appends an entry of its own term, if the call is waiting for that entry.
+// A non-empty result begins with a space.
 func explainLeaderEntry(h tape.Hop, before []tape.Hop) string {
 	if h.LeaderEntry.Index == 0 || slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopCommit }) {
 		return ""

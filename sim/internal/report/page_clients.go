@@ -29,7 +29,7 @@ func (d *picturing) people() {
 		if f.On.Kind != 'c' {
 			continue
 		}
-		p.Names[f.On.String()] = tape.Name(f.On) // probe clients are not in the plan
+		p.Names[f.On.String()] = tape.Name(f.On) // the clients that test liveness are not in the plan
 		at := d.times[f.Step]
 		switch place, isDown := down[f.On]; {
 		case f.Kind == tape.FactDied:

@@ -15,7 +15,7 @@ import (
 
 // This file links the faults in the HTML report to their plan, so that the playground can remove one.
 
-// plannedFault is like fault, but adds the fault's ID and details from the plan.
+// plannedFault is like toPageFault, but adds the fault's ID and details from the plan.
 func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
 	shown := d.toPageFault(fact)
 	r := &d.c.Result

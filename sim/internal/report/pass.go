@@ -49,7 +49,7 @@ func PassReport(r *result.Result, timeline string) string {
 	return strings.Join(slices.Concat(top, end), "\n") + "\n"
 }
 
-// writeFaults writes the number of faults and the most important ones, in at most room lines.
+// writeFaults writes the number of faults and the most important ones, within the given number of lines.
 func (t *passReportLines) writeFaults(r *result.Result, room int) {
 	total, counts := countFaults(r.Stats.Faults)
 	if total == 0 {
@@ -90,7 +90,8 @@ func (t *passReportLines) writeOutcome(r *result.Result) {
 
 func (t *passReportLines) writeVerdict(v checkVerdict) { t.addLine(v.Checker, v.Result+": "+v.Reason) }
 
-// describeFinalPhaseChecks says how much of the run's final phase was checked. The verdicts count only the earlier operations.
+// describeFinalPhaseChecks says how much of the run's final phase was checked. The verdicts count only the earlier
+// operations.
 func describeFinalPhaseChecks(s *result.Stats) string {
 	text := describe.Count(s.EpilogueCalls, "more operation") + " in a closing scenario"
 	if unknown := s.EpiloguePorcupine.Unknown; unknown > 0 {
@@ -154,8 +155,8 @@ var disruptiveFaults = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Is
 	plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
 	plan.CutLink, plan.Pause, plan.ClientCrash}
 
-// mostDisruptiveFaults returns the faults that occurred, in chronological order. If there are more than limit, it takes the first
-// of each kind, and prefers the disruptive kinds.
+// mostDisruptiveFaults returns the faults that occurred, in chronological order. If there are more than limit, it takes
+// the first of each kind, and prefers the disruptive kinds.
 func mostDisruptiveFaults(r *result.Result, limit int) (main []plan.Fault) {
 	injected := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
 	if len(injected) <= limit {

@@ -20,8 +20,8 @@ type PorcupineVerdict struct {
 	Why  string
 }
 
-// AttachUncheckedRun attaches to a failed case the same run with the checkers disabled, in which Porcupine can see the bug's
-// consequences. It is not a method, because package sim exports the methods of Case.
+// AttachUncheckedRun attaches to a failed case the same run with the checkers disabled, in which Porcupine can see the
+// bug's consequences. It is not a method, because package sim exports the methods of Case.
 func AttachUncheckedRun(c, unchecked *Case) { c.withoutCheckers = unchecked }
 
 // uncheckedRun returns the run without checkers, or the case itself if that run got no further, for example because a
@@ -40,8 +40,8 @@ func (c *Case) endedEarly() bool {
 	return r.Stopped != "" || (r.Failure != nil && !failedInHistory(r))
 }
 
-// describePassScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it has seen
-// the whole run.
+// describePassScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it
+// has seen the whole run.
 func (c *Case) describePassScope() string {
 	seen := c.uncheckedRun()
 	return textIf(seen.endedEarly(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
@@ -117,11 +117,11 @@ func (c *Case) withFaultTimes() *lin.History {
 	return &h
 }
 
-// faultEndTime returns the end of a fault that starts at the time at and has the given length. A fault ends no later than the
-// chaos phase.
+// faultEndTime returns the end of a fault that starts at the time at and has the given length. A fault ends no later
+// than the chaos phase.
 func (c *Case) faultEndTime(at, length time.Duration) time.Duration {
 	p := &c.Result.Plan
-	// In a load run, the end of the chaos phase heals nothing.
+	// In a load run, faults continue after the end of the chaos phase.
 	if chaos := time.Duration(p.Chaos); p.Load == nil && at <= chaos {
 		return min(at+length, chaos)
 	}
@@ -143,8 +143,8 @@ func (c *Case) historyTimestampAt(at time.Duration) uint64 {
 	return 0
 }
 
-// startsWithClientImpact reports whether a failure report starts with the bug's effect on clients. A checker often fires long
-// before that, on an unrelated entry.
+// startsWithClientImpact reports whether a failure report starts with the bug's effect on clients. A checker often
+// fires long before that, on an unrelated entry.
 func (c *Case) startsWithClientImpact() bool {
 	return c.withoutCheckers != nil && Porcupine(c).Word == "Fail"
 }

@@ -78,8 +78,8 @@ func (c *Case) clusterCreationStep() int {
 	return c.Tape.Facts[i].Step
 }
 
-// isStateFailure reports whether the failure is in the state that results from the committed entries. It is then irrelevant
-// how they were committed.
+// isStateFailure reports whether the failure is in the state that results from the committed entries. It is then
+// irrelevant how they were committed.
 func (c *Case) isStateFailure() bool {
 	f := c.Result.Failure
 	return strings.Contains(f.Text, "the first row that differs") ||

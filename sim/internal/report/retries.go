@@ -45,7 +45,8 @@ func (a *callAttempt) foundNoLeader() bool {
 	return !a.arrived || (!a.hasLogEntry && a.response.Code == string(replica.NotLeader))
 }
 
-// collapseRetries replaces each series of retries that found no leader with a single hop, placed at the end of the series.
+// collapseRetries replaces each series of retries that found no leader with a single hop, placed at the end of the
+// series.
 func collapseRetries(hops []pageHop, attempts []*callAttempt) []pageHop {
 	for from := 1; from < len(attempts); from++ {
 		to := from

@@ -7,7 +7,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// When a failure report is short of lines, it keeps the states of the servers that the failure names.
+// If a failure report has no space for the states of all servers, it keeps those of the servers that the failure
+// mentions.
 
 // isMentionedServerState reports whether a line of Failure.State describes a server that the failure names.
 func (c *Case) isMentionedServerState(line string) bool {
@@ -25,7 +26,8 @@ func (c *Case) countMentionedServerStates() (n int) {
 	return n
 }
 
-// statesThatFit drops the first states of other servers until at most room lines are left.
+// statesThatFit returns the state lines, after dropping those of unmentioned servers until the rest fit the given
+// number of lines.
 func (c *Case) statesThatFit(room int) (lines []string) {
 	excess := len(c.Result.Failure.State) - room
 	for _, line := range c.Result.Failure.State {

@@ -13,9 +13,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The story in a failure report is chosen from the causal past of the violation, which consists of the steps that led
-// to it. Not all of those steps help the reader. The story prefers steps that involve the entries, terms and numbers in
-// the failure message, as well as crashes, elections and lost messages.
+// A failure report lists events from the causal past of the violation, which consists of the steps that led to it. Not
+// all of those steps help the reader. This file prefers steps that involve the entries, terms and numbers in the
+// failure message, as well as crashes, elections and lost messages.
 
 // crux returns the steps in which a failure appears, in order. The last one is the step in which it was detected.
 func (c *Case) crux() []int {
@@ -41,14 +41,14 @@ func (c *Case) crux() []int {
 	return []int{len(t.Steps) - 1}
 }
 
-// Line is one line of a failure's story. Here marks the step in which the failure was detected.
+// Line describes one step that led to a failure. Here marks the step in which the failure was detected.
 type Line struct {
 	Step int
 	Text string
 	Here bool
 }
 
-// storyLines is the maximum number of lines in a story.
+// storyLines is the maximum number of steps that a failure report lists.
 const storyLines = 8
 
 // Story returns the most relevant steps that led to the failure, in chronological order.
@@ -132,8 +132,8 @@ func (c *Case) Story() []Line {
 	return lines
 }
 
-// changesState reports whether a fact is a fault, a note, the response for an entry that the failure mentions, or a
-// start of hero, which is the first server or client that the failure mentions.
+// changesState reports whether a recorded event is a fault, a note, the response for an entry that the failure
+// mentions, or a start of the first server or client that the failure mentions.
 func changesState(f *tape.Fact, m mentionedNumbers, hero tape.Who) bool {
 	switch f.Kind {
 	case tape.FactFault, tape.FactNote:
@@ -174,8 +174,8 @@ func (m mentionedNumbers) hasEntry(from, to uint64) bool {
 	return false
 }
 
-// factScore rates how much a fact helps to explain the failure. inCone means that its step is in the failure's causal
-// past.
+// factScore rates how much a recorded event helps to explain the failure. inCone means that its step is in the
+// failure's causal past.
 func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
 	score := 0
 	switch f.Kind {
@@ -226,8 +226,8 @@ func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
 	return score
 }
 
-// noteScore rates a note. It prefers a shell's work on a file or conversation that the failure mentions, and job stages
-// that were delayed or resumed.
+// noteScore rates a free-text event. It prefers I/O on a file or conversation that the failure mentions, and stages of
+// background jobs that were delayed or resumed.
 func noteScore(f *tape.Fact, m mentionedNumbers) int {
 	words := strings.Fields(f.Text)
 	for i := 1; i < len(words); i++ {
@@ -275,7 +275,7 @@ func messageScore(f *tape.Fact, m mentionedNumbers) (score int) {
 	return score
 }
 
-// deviationKindOf returns the kind of planned deviation that a fact may correspond to, or "".
+// deviationKindOf returns the kind of planned packet or disk deviation that a recorded event may correspond to, or "".
 func deviationKindOf(f *tape.Fact) plan.Accident {
 	switch f.Kind {
 	case tape.FactLost:
@@ -341,14 +341,15 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 	return describe.OneLine(text)
 }
 
-// isAckOfMentionedEntry reports whether a fact is a follower's response about an entry that the failure mentions.
+// isAckOfMentionedEntry reports whether a recorded event is a follower's response about an entry that the failure
+// mentions.
 func isAckOfMentionedEntry(f *tape.Fact, m mentionedNumbers) bool {
 	leaves := f.Kind == tape.FactSent || f.Kind == tape.FactLost
 	return leaves && f.Say.Kind == raft.AppendReply.String() && m["entry"][uint64(f.Say.Index)]
 }
 
-// factsToDescribe returns the facts of a step that belong in its description. It merges a packet that was sent to
-// several recipients into one fact, and omits facts that others imply.
+// factsToDescribe returns the recorded events of a step that belong in its description. It merges a packet that was
+// sent to several recipients into one event, and omits events that others imply.
 func factsToDescribe(t *tape.Tape, step int) []tape.Fact {
 	var out []tape.Fact
 	leads := false
@@ -377,7 +378,7 @@ func factsToDescribe(t *tape.Tape, step int) []tape.Fact {
 	return out
 }
 
-// explainFaultFact explains a fault whose name may not be obvious, or returns "" for other facts.
+// explainFaultFact explains a fault whose name may not be obvious. It returns "" for other recorded events.
 func explainFaultFact(f *tape.Fact) string {
 	if f.Kind != tape.FactFault || f.Text == string(plan.Crash) {
 		return ""
@@ -386,7 +387,8 @@ func explainFaultFact(f *tape.Fact) string {
 	return textIf(family != "", " ("+strings.TrimSuffix(sentence, ".")+")")
 }
 
-// describeVoters returns a phrase that lists the servers which elected a new leader, or "" for other facts.
+// describeVoters returns a phrase that lists the servers which elected a new leader. It returns "" for other recorded
+// events.
 func describeVoters(t *tape.Tape, f *tape.Fact, step int) string {
 	if f.Kind != tape.FactRole || raft.RoleKind(f.M) != raft.Leader {
 		return ""

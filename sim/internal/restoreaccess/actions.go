@@ -10,16 +10,16 @@ import (
 	"parley/sim/plan"
 )
 
-// simulation is the live cluster, its backup, and everything that anyone has learned from it.
+// simulation holds the live cluster, its backup, and all credentials and IDs that users have obtained from it.
 type simulation struct {
 	random *plan.Roll
 	serial uint64
 	trace  []string
 
 	live, backup *cluster
-	// undoesErasures is the operator's choice for deleted rooms and accounts.
+	// undoesErasures is true if the operator lets the restore bring back deleted rooms and accounts.
 	undoesErasures bool
-	deletions      []deletion // of rooms, after the backup
+	deletions      []deletion // the rooms that were deleted after the backup
 
 	people       []*person
 	rooms        []chat.ConversationID
@@ -28,7 +28,7 @@ type simulation struct {
 	tokens       []token
 	scheduled    []chat.Fire
 	interactions []uint64
-	firstMessage chat.Message // by the first person
+	firstMessage chat.Message // sent by the first user
 }
 
 // deletion is a deleted room, with the cluster just before the deletion.
@@ -47,7 +47,7 @@ type token struct {
 const (
 	botName   = "robot"
 	groupName = "oncall"
-	outsider  = "zed" // is invited to rooms only in attempts
+	outsider  = "zed" // a user who is invited to rooms only by access attempts
 	imported  = "ida"
 )
 
@@ -113,7 +113,7 @@ func (w *simulation) backUp() {
 	w.trace = append(w.trace, fmt.Sprintf("the backup is taken, at feature level %d", w.live.state.Level()))
 }
 
-// runActions plays n actions. Each call omits some of the topics, so that the others go deeper.
+// runActions runs n random actions. Each call omits some of the features, so that the others are exercised more.
 func (w *simulation) runActions(n int) {
 	topics := slices.DeleteFunc([]func(*person){
 		w.useDevices, w.changePassword, w.useFactors, w.useSSO, w.useEmail, w.administer, w.changeSetting,
@@ -193,7 +193,7 @@ func (w *simulation) signIn(p *person) chat.DeviceID {
 	return id
 }
 
-// reauthenticate authenticates again, which the sensitive commands require.
+// reauthenticate authenticates the user again, which sensitive commands require.
 func (w *simulation) reauthenticate(p *person) {
 	device := w.device(p)
 	w.withAnyCredential(p, "authenticates", func(with credential) bool {

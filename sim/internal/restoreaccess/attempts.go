@@ -10,19 +10,19 @@ import (
 	"parley/core/chat"
 )
 
-// accessAttempt is something that a person, a program or the cluster itself may or may not be allowed to do.
+// accessAttempt is something that a user, a bot, a webhook or the cluster itself may or may not be allowed to do.
 type accessAttempt struct {
 	kind, subject string
 	try           func(*cluster) bool
-	// laterState is the state that decides whether the attempt is still allowed. It is nil for work that was pending in the
-	// backup, which must never be repeated.
+	// laterState is the state that decides whether the attempt is still allowed. It is nil for work that was pending in
+	// the backup, which must never be repeated.
 	laterState *cluster
-	// mayFail excuses a failure although both states allow the attempt. docs/internals/simulator/restore-access.md lists
-	// the reasons.
+	// mayFail allows the attempt to fail although both the backup and the later state allow it.
+	// docs/internals/simulator/restore-access.md lists the reasons.
 	mayFail bool
 }
 
-// attemptList collects the attempts of a run. Its methods each add those of one topic.
+// attemptList collects the access attempts of a run. Each of its methods adds those for one feature.
 type attemptList struct {
 	*simulation
 	backup, restored *cluster
@@ -57,7 +57,7 @@ func (w *simulation) attempts(backup, restored *cluster) []accessAttempt {
 	return l.list
 }
 
-// add returns the new attempt, which is valid until the next call.
+// add appends an attempt, and returns a pointer to it that is valid until the next call.
 func (l *attemptList) add(kind string, subject any, try func(*cluster) bool) *accessAttempt {
 	l.list = append(l.list, accessAttempt{kind: kind, subject: fmt.Sprint(subject), try: try, laterState: l.live})
 	return &l.list[len(l.list)-1]
@@ -73,7 +73,7 @@ func (l *attemptList) allowFailure(from int, condition bool) {
 func (l *attemptList) addSignUps() {
 	defer l.allowFailure(len(l.list), l.isSSOChanged)
 	l.add("sign up without an invite", "a stranger", func(c *cluster) bool { return l.signUp(c, chat.InviteHash{}) })
-	// Deleting an offboarded account again also unblocks its address, which the first newcomer has.
+	// Deleting an offboarded account again also unblocks its email address, which the first of unknownIdentities has.
 	isUnblocked := !l.undoesErasures && slices.ContainsFunc(l.people, func(p *person) bool {
 		return l.backup.account(p.name).Suspended && l.live.uid(p.name) == 0
 	})
@@ -157,7 +157,7 @@ func (l *attemptList) addDeviceUses(p *person) {
 	if was.Linked == is.Linked && was.MustLink == is.MustLink && !l.isSSOChanged {
 		for _, period := range []time.Duration{10 * day, 35 * day} {
 			l.add("stay signed in", fmt.Sprint(p.name, " for ", period), func(c *cluster) bool {
-				c.isChanged = true // Idle remembers the time
+				c.isChanged = true // Idle modifies the state, because it remembers the time
 				return !slices.Contains(c.state.Idle(c.stamp.Time+int64(period)), id)
 			}).mayFail = period > 30*day && (l.backup.state.Provider().Issuer != "" || l.live.state.Provider().Issuer != "")
 		}
@@ -245,7 +245,7 @@ func (l *attemptList) addRoomAttempts(id chat.ConversationID) {
 	access := l.restored.state.RoomAccess(id)
 	l.allowFailure(posts, access.Private && len(access.First) == 0)
 	if before := l.stateBeforeDeletion(id); before != nil {
-		// Whatever happened to an account after the deletion counts too, which that state doesn't have.
+		// Changes to an account after the room's deletion count too, but the state from before the deletion lacks them.
 		l.allowFailure(posts, true)
 		for i := from; i < len(l.list); i++ {
 			l.list[i].laterState = before
@@ -305,7 +305,7 @@ func (l *attemptList) addIntegrationAttempts() {
 	}
 }
 
-// addSettingAttempts adds what servers decide from the settings, outside the log.
+// addSettingAttempts adds attempts for the decisions that servers make from the settings, outside the log.
 func (l *attemptList) addSettingAttempts() {
 	for _, length := range []int{4, 12} {
 		l.add("choose a short password", length, func(c *cluster) bool { return length >= c.state.Settings().MinPassword })
@@ -356,7 +356,7 @@ func (l *attemptList) addBackupAttempts() {
 	}
 }
 
-// addPendingWork adds what was waiting in the backup, and may have happened since.
+// addPendingWork adds attempts for the work that was pending in the backup, and that may have been done since.
 func (l *attemptList) addPendingWork() {
 	for _, id := range l.interactions {
 		l.add("hand a waiting slash command to its bot", id, func(c *cluster) bool {

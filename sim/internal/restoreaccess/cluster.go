@@ -15,7 +15,7 @@ const day = 24 * time.Hour
 type cluster struct {
 	state *chat.State
 	stamp chat.Stamp
-	out   chat.Outcome // of the last entry
+	out   chat.Outcome // the outcome of the last entry
 
 	isChanged bool     // a command has succeeded, or time has passed
 	scratch   *cluster // an unchanged clone, for attempts
@@ -38,7 +38,7 @@ func (c *cluster) advanceTime(d time.Duration) {
 	c.stamp.Date += d.Milliseconds()
 }
 
-// beginEntry begins the entry for a command, unless the feature level is too low for it.
+// beginEntry starts the log entry for a command, and reports whether the feature level is high enough for it.
 func (c *cluster) beginEntry(cmd chat.Command) bool {
 	c.out.Reset()
 	c.stamp.Index++
@@ -109,7 +109,8 @@ func (c *cluster) useReset(name string, code chat.InviteHash, device chat.Device
 type credential struct {
 	kind, detail   string
 	isPasswordless bool
-	// evidence does what the leader does before the log, and reports false if the leader rejects the credential.
+	// evidence verifies the credential as the leader does before it proposes the command. It returns false if the
+	// leader would reject the credential.
 	evidence func(*cluster) (chat.Evidence, bool)
 }
 
@@ -127,7 +128,7 @@ type person struct {
 	name      string
 	devices   []chat.DeviceID
 	passwords []string
-	apps      []uint64 // by ID, like the passkeys
+	apps      []uint64 // the IDs of the authenticator apps
 	passkeys  []uint64
 	recovery  []string
 	addresses []string
@@ -136,7 +137,8 @@ type person struct {
 	usedCounter uint64
 }
 
-// credentials lists all ways to sign in that the person has ever had. counter is that of a code or signature.
+// credentials lists every way to sign in that the user has ever had. counter is the time step of a code, or a passkey's
+// signature counter.
 func (p *person) credentials(counter uint64) (list []credential) {
 	for _, password := range p.passwords {
 		list = append(list, p.withPassword("a password", password, nil))
@@ -164,7 +166,7 @@ func (p *person) credentials(counter uint64) (list []credential) {
 	return list
 }
 
-// secondFactors lists all that has ever accompanied the person's password.
+// secondFactors lists every second factor that the user has ever had.
 func (p *person) secondFactors(counter uint64) (list []*chat.Proof) {
 	for _, id := range p.apps {
 		list = append(list, &chat.Proof{Way: chat.ByCode, Version: id, Counter: counter})

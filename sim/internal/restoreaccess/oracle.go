@@ -25,19 +25,19 @@ type Result struct {
 	// Revoked lists the kinds of attempt that the backup allowed and the later state refused, and Kept those that both
 	// allowed. They show what the run has tested.
 	Revoked, Kept []string
-	Trace         []string // the successful actions, and what the restore has reported
+	Trace         []string // the successful actions, and the changes that the restore has reported
 }
 
 // Finding is an attempt with the wrong outcome after the restore.
 type Finding struct {
 	Kind    string // such as "sign in with a password"
-	Subject string // who has tried it, and with what
+	Subject string // the user and the credential
 	Problem string
 }
 
 func (f Finding) String() string { return fmt.Sprintf("%s (%s): %s", f.Kind, f.Subject, f.Problem) }
 
-// Run plays the run for a seed.
+// Run runs the simulation for a seed.
 func Run(seed uint64) Result {
 	w := newSimulation(plan.Dice(seed).Roll(0, 0))
 	w.runActions(40 + w.random.UpTo(120))
@@ -93,7 +93,7 @@ func (r *Result) checkAdminCanSignIn(w *simulation, restored restoredCluster) {
 	code := w.newHash()
 	name := restored.resetAdmin(code)
 	i := slices.IndexFunc(w.people, func(p *person) bool { return p.name == name })
-	if i < 0 { // no link was needed, or it is for a newcomer
+	if i < 0 { // no link was needed, or it is for a new account
 		return
 	}
 	const kind = "use the operator's reset link"

@@ -12,17 +12,17 @@ import (
 type restoredCluster struct {
 	*cluster
 	plan     *chat.RestorePlan
-	applied  int  // how many of the plan's commands
+	applied  int  // how many of the plan's commands have been applied
 	hadAdmin bool // an administrator could sign in to the backup
 }
 
-// history has no messages. The tests of core/chat cover edited and deleted text.
+// history returns a history without messages. The tests of core/chat cover edited and deleted text.
 func (c *cluster) history() chat.History {
 	return chat.History{State: c.state.Clone(), Index: c.stamp.Index, Time: c.stamp.Time,
 		Rows: func(func(row.Row) error) error { return nil }}
 }
 
-// findPostBackupChanges reads the later data as parleyd does.
+// findPostBackupChanges finds the changes made after the backup, in the same way as parleyd.
 func (w *simulation) findPostBackupChanges() ([]chat.PostBackupChange, error) {
 	diff := chat.NewHistoryDiff(w.backup.history())
 	_, err := diff.Add(w.live.history(), w.backup.stamp.Index, 0)

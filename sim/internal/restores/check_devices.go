@@ -12,10 +12,10 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// This file checks the rules for devices from docs/reference/restores.md and core/session/epoch.go. A pending command
-// runs once in the new history, and the outcome that its caller receives is true. A device is notified of each data
-// loss, follows the newest history that it encounters, and never returns to an older one. Switching to another history
-// is called crossing.
+// This file checks the rules for devices from docs/reference/restores.md and core/session/epoch.go. Each restore or
+// rollback starts a new history of the cluster. A pending command runs once in the new history, and the outcome that
+// its caller receives is true. A device is notified of each data loss, switches to the newest history that it
+// encounters, and never returns to an older one.
 
 // command is a command that a user has submitted, with the outcome that the user has received.
 type command struct {
@@ -23,7 +23,7 @@ type command struct {
 	text              string
 	respondingHistory *history // nil if there is no response, or a crash has lost it
 	notApplied        bool     // the caller was told "not applied", or the command was not in the outbox at a crash
-	isCancelled       bool     // the user has voided the command, so it may or may not run
+	isCancelled       bool     // the user has cancelled the command, so it may or may not run
 	cancelID          uint64
 	waiting           bool          // a caller is waiting for the outcome
 	deadline          time.Duration // when the caller's wait times out; 0 if never
@@ -200,8 +200,9 @@ func (d *device) checkHistorySwitch(st *clientStep) {
 	d.probeSent = false
 }
 
-// switchedWithLostPosition reports whether the cluster was rolled back during the crossing. The device keeps the highest
-// position that it received in the meantime, so it may detect that rollback later and cross again.
+// switchedWithLostPosition reports whether the cluster was rolled back while the device was switching histories. The
+// device keeps the highest position that it received in the meantime, so it may detect that rollback later and switch
+// again.
 func (d *device) switchedWithLostPosition(st *clientStep) bool {
 	p := d.sentPosition
 	to := st.from
@@ -210,8 +211,8 @@ func (d *device) switchedWithLostPosition(st *clientStep) bool {
 	return shownBeforeRollback && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
-// checkNoCallerBlocked verifies that a fenced device which has just switched to another history keeps no caller waiting for a
-// command that it will not send.
+// checkNoCallerBlocked verifies that a fenced device which has just switched to another history keeps no caller waiting
+// for a command that it will not send.
 func (d *device) checkNoCallerBlocked() {
 	pending := d.machine.Outbox()
 	// A pending sign-in will release the other commands.
@@ -225,8 +226,8 @@ func (d *device) checkNoCallerBlocked() {
 	}
 }
 
-// checkEpochOrder verifies, for every pair of clusters, that the device knows which one supersedes the other. Its I/O layer
-// relies on that for event feeds and connections.
+// checkEpochOrder verifies, for every pair of clusters, that the device knows which one supersedes the other. Its I/O
+// layer relies on that for event feeds and connections.
 func (d *device) checkEpochOrder() {
 	k := &d.knowledge
 	knownFalse := func(h *history) bool {
@@ -274,7 +275,7 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 	}
 }
 
-// probeCommandNumber is the number of the Void with which a device asks for its next free number.
+// probeCommandNumber is the command number of the no-op (chat.Void) with which a device asks for its next free number.
 const probeCommandNumber = 1 << 62
 
 // checkTimeLimits verifies that no caller waits beyond its timeout, allowing for a late timer and two saves.
@@ -286,8 +287,8 @@ func (d *device) checkTimeLimits() {
 	}
 }
 
-// checkSwitchKeepsCommands verifies that the outbox save which records a switch of histories drops no commands, because the
-// I/O layer could not tell which outbox lines were dropped.
+// checkSwitchKeepsCommands verifies that the outbox save which records a switch of histories drops no commands, because
+// the I/O layer could not tell which outbox lines were dropped.
 func (d *device) checkSwitchKeepsCommands(st *clientStep) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {

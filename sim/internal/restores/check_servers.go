@@ -57,8 +57,8 @@ func (v *server) call(by *device, c replica.Call) {
 	v.step(replica.Calls{List: []replica.Call{c}})
 }
 
-// scheduleAnchorProbes repeatedly presents a random anchor to a random server. This adds coverage, because a device presents a
-// lost anchor only until it is rejected, and has no feed.
+// scheduleAnchorProbes repeatedly presents a random anchor to a random server. This adds coverage, because a device
+// presents a lost anchor only until it is rejected, and has no feed.
 func (s *scenario) scheduleAnchorProbes() {
 	s.after(s.random.Between(0, 60*time.Millisecond), func() {
 		if list := s.anchors.list; len(list) > 0 && len(s.histories) > 1 {

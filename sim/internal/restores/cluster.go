@@ -20,7 +20,7 @@ type cluster struct {
 	servers                []*server
 	stopped                bool
 	memoryRolledBack       bool // it was rolled back together with its memory
-	onlyForSwitchedDevices bool // reachable only by devices that have left its epoch for the newest one
+	onlyForSwitchedDevices bool // only devices that have already switched to the newest epoch can reach it
 }
 
 type server struct {

@@ -327,7 +327,7 @@ func (d *device) handleReply(c *connection, r *replica.Reply) {
 		c.server.history)
 }
 
-// describeRequest names a request for the scenario's story.
+// describeRequest names a request for the scenario's trace.
 func describeRequest(number uint64) string {
 	switch number {
 	case 0:

@@ -47,7 +47,7 @@ const (
 	devices       = 4
 	sites         = 3                 // groups of addresses, each with at most one cluster
 	firstDate     = 1_767_225_600_000 // in Unix milliseconds
-	maxTraceLines = 30                // maximum number of story lines about the device
+	maxTraceLines = 30                // maximum number of trace lines about the device
 	maxEvents     = 50_000
 )
 
@@ -83,7 +83,7 @@ type event struct {
 	do func()
 }
 
-// traceLine is one line of the scenario's story. who is nil if the line concerns all devices.
+// traceLine is one line of the scenario's trace. who is nil if the line concerns all devices.
 type traceLine struct {
 	who  *device
 	text string
@@ -192,8 +192,8 @@ func (s *scenario) replaceCluster() {
 	}
 }
 
-// runPeriodToBeLost runs the period whose entries will be lost. Some of its last responses arrive only after the next cluster
-// has started.
+// runPeriodToBeLost runs the period whose entries will be lost. Some of its last responses arrive only after the next
+// cluster has started.
 func (s *scenario) runPeriodToBeLost() {
 	s.run(s.random.Between(0, 250*time.Millisecond))
 	for _, d := range s.devices {
@@ -332,7 +332,7 @@ func (s *scenario) log(who *device, format string, args ...any) {
 	}
 }
 
-// fail records the first failure, with the story of the device that it concerns. who may be nil.
+// fail records the first failure, with the trace of the device that it concerns. who may be nil.
 func (s *scenario) fail(who *device, format string, args ...any) {
 	if s.Failure != "" {
 		return

@@ -17,7 +17,7 @@ type device struct {
 
 // The client's timers are far enough apart that each kind fires only when the search chooses it.
 const (
-	// shortDelay is used for backoffs and the delay of a save, which always expire before the next move.
+	// shortDelay is used for backoffs and the delay of a save, which always expire before the search's next transition.
 	shortDelay   = time.Microsecond
 	timeLimit    = time.Minute
 	retryTimeout = time.Hour

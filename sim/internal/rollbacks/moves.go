@@ -20,7 +20,7 @@ const (
 	// A scope limits how often each of these moves happens.
 	submit          moveKind = iota // the user submits the next command
 	query                           // the user makes a read request
-	cancel                          // the user voids a pending command
+	cancel                          // the user cancels a pending command
 	timeOut                         // the timeouts of the pending commands expire
 	repeat                          // the client's retry timer expires, and it resends unanswered requests
 	reconnect                       // the client's connection closes

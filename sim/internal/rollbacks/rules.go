@@ -12,8 +12,8 @@ import (
 // merges two paths that a rule would treat differently.
 type ruleState struct {
 	commandFlags    [maxCommands]commandFlags
-	boundAnchor     session.Anchor // the client's anchor when the command Scope.bound was submitted
-	followedHistory uint8          // historyOrigin.losses of the history that the client has switched to since it started
+	boundAnchor     session.Anchor // the client's anchor when the command Scope.historyBoundCommand was submitted
+	followedHistory uint8          // historyOrigin.dataLosses of the history that the client has switched to since it started
 	historySwitches uint8          // history switches since the client started
 	stops           uint8          // stops with E_OTHER_HISTORY since the client started
 	idleRetries     uint8
@@ -27,7 +27,7 @@ type commandFlags uint8
 const (
 	awaitsOutcome commandFlags = 1 << iota // submitted, and without a final outcome
 	stored                                 // it has been saved in the outbox
-	voided                                 // the user has voided it
+	voided                                 // the user has cancelled it
 	ranOnce                                // it has run in some history
 	applied                                // the user was told that it was applied
 	notApplied                             // the user was told that it was not applied
@@ -82,7 +82,7 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	}
 }
 
-// checkClientEvent checks a client's note. Each data loss allows one history switch and one stop.
+// checkClientEvent checks an event that the client reports. Each data loss allows one history switch and one stop.
 func (s *step) checkClientEvent(n session.ClientNote) {
 	switch n.Kind {
 	case session.WentBack:
@@ -127,7 +127,7 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	class := r.Class
 	f := &s.commandFlags[i]
 	switch {
-	case *f&voided != 0 && r.Code == string(session.SeqReused): // the command arrived before its Void
+	case *f&voided != 0 && r.Code == string(session.SeqReused): // the command arrived before its cancellation
 		class = session.Applied
 	case o.ID >= firstVoidID && class == session.Applied:
 		class = session.NotApplied
@@ -152,7 +152,7 @@ func (s *step) checkOutcome(o *session.Outcome) {
 		*f |= applied
 	case class != session.NotApplied:
 	case *f&voided != 0 && !outdated:
-		// A Void is itself a command, so it is valid only in its own history.
+		// A cancellation is itself a command, so it is valid only in its own history.
 		if s.sender != nil && s.sender.executedAt[i] != 0 {
 			s.fail("outcome", "command %c was reported as voided, but was applied", name)
 		}

@@ -2,8 +2,8 @@
 // back or restored.
 //
 // The client is the real session.Client. The cluster is a real replica.Machine with its session table, running as the
-// only voter on a simulated disk. The user, the network and both shells are modelled. moves.go defines their possible
-// actions, rules.go the invariants and scopes.go the bounds. README.md lists what the search doesn't cover.
+// only voter on a simulated disk. The user, the network and both I/O layers are modelled. moves.go defines their
+// possible actions, rules.go the invariants and scopes.go the bounds. README.md lists what the search doesn't cover.
 package rollbacks
 
 import (

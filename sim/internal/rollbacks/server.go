@@ -44,7 +44,7 @@ type serverKey struct {
 
 // A request is a client's attempt without its attempt ID.
 type request struct {
-	kind          byte // a command's letter, or void, read, attach or signUp
+	kind          byte // a command's letter, or cancelRequest, read, attach or signUp
 	dseq, through uint64
 	pos           session.Pos
 	anchor        session.Anchor

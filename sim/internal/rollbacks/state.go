@@ -18,8 +18,8 @@ type state struct {
 	delayed           []packet // each may arrive at any time, or never
 	losesRequests     bool     // the network drops all requests, and the client doesn't know yet
 
-	// links holds, for the connection to each address, 1 + historyOrigin.losses of the history that has responded on
-	// it, or 0 if none has.
+	// links holds, for the connection to each address, 1 + historyOrigin.dataLosses of the history that has responded
+	// on it, or 0 if none has.
 	links [addresses]uint8
 
 	movesLeft moveBounds
@@ -30,7 +30,8 @@ type state struct {
 // are still in flight.
 const addresses = 2
 
-// isLinkBroken reports whether a connection leads to a cluster that no longer exists. The responses in it may still arrive.
+// isLinkBroken reports whether a connection leads to a cluster that no longer exists. The responses in it may still
+// arrive.
 func (s *state) isLinkBroken(link int) bool {
 	return s.links[link] != 0 && s.links[link] != 1+s.cluster.dataLosses
 }

@@ -36,7 +36,8 @@ func (s *shrinker) resetKnobs() {
 		s.reset(func(p *plan.Plan) { p.Spares = n })
 	}
 	plain := plan.DefaultKnobs()
-	// Without a survey, that fault could roll back a majority, which generated plans never do.
+	// Unless servers check their logs with their peers at startup, that fault could roll back a majority, which
+	// generated plans never do.
 	if s.plan().Has(plan.OldImage) {
 		plain.SurveyWait = s.plan().Knobs.SurveyWait
 	}

@@ -6,8 +6,8 @@ import (
 	"parley/sim/plan"
 )
 
-// removeMoves removes actions of the epilogue's simulated users: first whole turns, then all moves of one kind, then
-// single moves.
+// removeMoves removes actions of the chat fuzzer: first whole segments, then all actions of one kind, then single
+// actions.
 func (s *shrinker) removeMoves() {
 	if !s.recordMoves() {
 		return
@@ -18,7 +18,7 @@ func (s *shrinker) removeMoves() {
 	s.removeMoveGroups(func(m plan.Move) (plan.Move, bool) { return m, !m.IsSegment() })
 }
 
-// recordMoves records the run's moves in the plan, and reports whether there are any.
+// recordMoves records the chat fuzzer's actions in the plan, and reports whether there are any.
 func (s *shrinker) recordMoves() bool {
 	if s.over {
 		return false
@@ -27,7 +27,8 @@ func (s *shrinker) recordMoves() bool {
 	return len(s.plan().Moves) > 0
 }
 
-// removeMoveGroups removes groups of moves. It keeps the first move, because an empty list would allow all moves.
+// removeMoveGroups removes groups of fuzzer actions. It keeps the first action, because an empty list would allow all
+// of them.
 func (s *shrinker) removeMoveGroups(groupOf func(plan.Move) (group plan.Move, removable bool)) {
 	places := map[plan.Move]int{}
 	for _, m := range s.plan().Moves {

@@ -196,7 +196,7 @@ func (s *shrinker) eventLimit() uint64 {
 // recordOtherFailure keeps a failure that differs from the one being minimised.
 func (s *shrinker) recordOtherFailure(r result.Result) {
 	sig := r.Signature()
-	// Ignore plans that list moves, because they may fail only for lack of a removed move.
+	// Ignore plans that list fuzzer actions, because they may fail only because one of those was removed.
 	if sig == "" || r.Failure.Checker == "budget" || len(r.Plan.Moves) > 0 {
 		return
 	}

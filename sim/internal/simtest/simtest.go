@@ -15,7 +15,7 @@ func Catalog() plan.Catalog { return world.CatalogOf(workload.Features()) }
 
 // Calm returns a seed's plan with its faults and unusual conditions removed.
 func Calm(seed uint64) plan.Plan {
-	catalog := Catalog() // without moves, which may suspend the users
+	catalog := Catalog() // omit the fuzzer's actions, which may suspend the users
 	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool { return m.Name == "moves" })
 	p := catalog.Generate(seed, plan.Lite)
 	p.Voters = 3

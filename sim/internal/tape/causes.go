@@ -26,7 +26,7 @@ func (t *Tape) WhoOf(step int) Who {
 	return Who{}
 }
 
-// changesStatus reports whether a fact changes the role or running state of a server or client.
+// changesStatus reports whether this kind of event changes the role or running state of a server or client.
 func (k FactKind) changesStatus() bool {
 	switch k {
 	case FactRole, FactBorn, FactDied, FactPaused, FactWoke:

@@ -73,8 +73,8 @@ func (t *Tape) accountName(uid string) string {
 	return it.name
 }
 
-// WithDisplayNames is like simnames.Replace for a text about a recorded run, which may also refer to users by device ID or account
-// number. t may be nil.
+// WithDisplayNames is like simnames.Replace for a text about a recorded run, which may also refer to users by device ID
+// or account number. t may be nil.
 func WithDisplayNames(t *Tape, text string) string { return simnames.Replace(withIDs(t, text)) }
 
 var anyID = regexp.MustCompile(`\b[ncu][0-9]{1,3}\b`)

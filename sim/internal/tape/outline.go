@@ -16,7 +16,8 @@ type Outline struct {
 	Links        []LinkChange
 	Calls        []*Call
 	RefusedVotes []RefusedVote
-	// SkippedCorruptions lists the steps in which disk corruption was skipped, because the cluster could not have survived it.
+	// SkippedCorruptions lists the steps in which disk corruption was skipped, because the cluster could not have
+	// survived it.
 	SkippedCorruptions []int
 	Skipped            []SkippedSend
 	Logs               Logs
@@ -141,9 +142,10 @@ type Hop struct {
 	Code       string // a response's error code
 	IsReplayed bool   // the response was replayed from the session table
 
-	// LeaderEntry is an entry of the leader's own term. It is either a new leader's first entry, or the entry through which the
-	// leader commits an Entry of an earlier term, in which case Disks lists the servers that have Own. LeaderTerm is
-	// set for every commit of an earlier term's entry, even one without Own, which is a bug.
+	// LeaderEntry is an entry of the leader's own term. It is either a new leader's first entry, or the entry through
+	// which the leader commits an Entry of an earlier term, in which case Disks lists the servers that have
+	// LeaderEntry. LeaderTerm is set for every commit of an earlier term's entry, even one without LeaderEntry, which
+	// is a bug.
 	LeaderEntry Position
 	LeaderTerm  raft.Term
 }

@@ -45,7 +45,7 @@ var packetNames = map[string]string{
 	"entries":             "log repair response",
 }
 
-// Packet describes the packet of a fact, such as "AppendEntries (entries 5-7, term 2)".
+// Packet describes the packet of a recorded event, such as "AppendEntries (entries 5-7, term 2)".
 func (f *Fact) Packet() string {
 	s := f.Say
 	var fields []string

@@ -53,5 +53,5 @@ const HungDiskLimit = (LongestTimeout + 5*ElectionBase) * (1_000_000 + MaxDriftP
 // WallClockStart is the wall clock time at the start of a simulation run, in Unix milliseconds.
 const WallClockStart = 1_767_225_600_000
 
-// ProviderTimeout is how long a shell waits for the identity provider.
+// ProviderTimeout is how long an I/O layer waits for the identity provider.
 const ProviderTimeout = 400 * time.Millisecond

@@ -1,4 +1,4 @@
-// Package view defines everything that checkers and coverage marks can see of a simulation run: each step as plain
+// Package view defines everything that checkers and coverage points can see of a simulation run: each step as plain
 // data, and a read-only view of the remaining state.
 package view
 

@@ -14,7 +14,7 @@ import (
 )
 
 // Operations that race operators against each other or against a user, and that sign a client in with an invite or a
-// reset link. The other administrative commands are moves (moves.go).
+// reset link. moves.go generates the other administrative commands.
 const (
 	doResetLink plan.OpKind = "reset-link" // create a password reset link for a user
 	doUseReset  plan.OpKind = "use-reset"  // try a reset code on an account, and use that account for a while
@@ -53,7 +53,8 @@ func addAdministration(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// sendOperatorCommands sends one or two concurrent operator commands. It sometimes requests the newest feature level first.
+// sendOperatorCommands sends one or two concurrent operator commands. It sometimes requests the newest feature level
+// first.
 func sendOperatorCommands(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(2) == 0 {
 		requestUpgrade(c.World, r)
@@ -130,8 +131,8 @@ func joinAsGuest(c *world.Client, r *plan.Roll, _ plan.Op) {
 	c.SwitchAccount(world.FirstGuest+r.UpTo(world.Guests), true, true)
 }
 
-// drawResetCode returns one of two reset codes, so that a link is often replaced by one with the same code or a different
-// one.
+// drawResetCode returns one of two reset codes, so that a link is often replaced by one with the same code or a
+// different one.
 func drawResetCode(r *plan.Roll) chat.InviteHash { return chat.InviteHash{byte(1 + min(1, r.UpTo(4)))} }
 
 func makeResetLink(c *world.Client, r *plan.Roll, op plan.Op) {

@@ -215,7 +215,7 @@ func postWithDedupWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// recordBotDeliveries makes servers record the unacknowledged envelopes of each bot's device. It sends two records
+// recordBotDeliveries makes servers record the events that each bot's device has not acknowledged. It sends two records
 // concurrently, as two sockets would.
 func recordBotDeliveries(c *world.Client, r *plan.Roll) {
 	for _, a := range chatModel(c).Accounts() {
@@ -225,8 +225,8 @@ func recordBotDeliveries(c *world.Client, r *plan.Roll) {
 	}
 }
 
-// tokensMayChangeOwner reports whether a token can move to another bot during a read. Real tokens are random and cannot, so
-// such runs make no reads with tokens.
+// tokensMayChangeOwner reports whether a token can move to another bot during a read. Real tokens are random and
+// cannot, so such runs make no reads with tokens.
 func tokensMayChangeOwner(w *world.World) bool {
 	return w.SharesIdentifiers() || w.ReusesValues() || world.HasMoves(&w.Plan)
 }

@@ -106,7 +106,7 @@ func conversationName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) 
 	return pick(r, append(v.OldNames(chatmodel.Now), v.Name)...)
 }
 
-// referToByAnyName is like where, but may use a room's former name.
+// referToByAnyName is like referTo, but may use a room's former name.
 func referToByAnyName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	if in := referTo(c, r, v); in.ID != 0 {
 		return in
@@ -194,7 +194,8 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 	return page
 }
 
-// configureRoom changes the settings of a room, usually one that the user owns. A user who owns none usually creates one.
+// configureRoom changes the settings of a room, usually one that the user owns. A user who owns none usually creates
+// one.
 func configureRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	owned := slices.DeleteFunc(slices.Clone(allConversations(c)), func(v *chatmodel.Conversation) bool {
 		return clientMembership(c, v) == nil || !clientMembership(c, v).Owner()
@@ -262,8 +263,8 @@ func finalListReads(c *world.Client) []replica.Query {
 		replica.ListConversations{Groups: true}}
 }
 
-// drawGroupDMName returns a group name made of the first three accounts in varying order, with or without the caller, and
-// occasionally one more.
+// drawGroupDMName returns a group name made of the first three accounts in varying order, with or without the caller,
+// and occasionally one more.
 func drawGroupDMName(c *world.Client, r *plan.Roll, op plan.Op) string {
 	var names []string
 	for i, start := 0, r.UpTo(3); i < 3; i++ {

@@ -7,8 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// doChatFuzz ends the run with simulated users who try edge cases; see package chatfuzz. Each such operation adds
-// commandsPerFuzzOp commands, so that shrinking can reduce the number.
+// doChatFuzz ends the run with the chat fuzzer; see package chatfuzz. Each such operation adds commandsPerFuzzOp
+// commands, so that shrinking can reduce the number. Saved plans depend on its value.
 const doChatFuzz plan.OpKind = "crowd"
 
 const commandsPerFuzzOp = 150
@@ -29,8 +29,8 @@ func chatFuzzFeature() world.Feature {
 	}
 }
 
-// addChatFuzz adds this epilogue to about a quarter of the larger plans and a few lite ones. It prefers runs that may end
-// below the newest feature level.
+// addChatFuzz adds the chat fuzzer to the end of about a quarter of the larger plans and a few lite ones. It prefers
+// runs that may end below the newest feature level.
 func addChatFuzz(p *plan.Plan, r *plan.Roll) {
 	chance := uint32(200_000)
 	if !p.Newest && len(p.Older) == 0 {

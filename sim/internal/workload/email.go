@@ -20,7 +20,8 @@ func emailFeature() world.Feature {
 	return world.Feature{Name: "email", Mix: addEmail, Ops: []world.Operation{{Kind: plan.DoEmail, Do: useEmail}}}
 }
 
-// emailEpilogueFeature is listed separately, because it must run before the jobs replace the cluster.
+// emailEpilogueFeature tests email at the end of a run. It is a separate feature because it must run before jobsFeature
+// replaces the cluster.
 func emailEpilogueFeature() world.Feature {
 	return world.Feature{Name: "email drill", Epilogue: world.EmailEpilogue()}
 }

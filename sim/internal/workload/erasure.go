@@ -103,8 +103,8 @@ func previewAndSend(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd
 	c.World.AskServer(r, cmd)
 }
 
-// eraseAccountOrRoom erases an account, usually an already deleted one, or deletes a room. If the account was in use, its client
-// signs up again.
+// eraseAccountOrRoom erases an account, usually an already deleted one, or deletes a room. If the account was in use,
+// its client signs up again.
 func eraseAccountOrRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 	accounts := chatModel(c).Accounts()
 	if len(accounts) == 0 {

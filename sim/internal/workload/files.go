@@ -162,8 +162,8 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 		Before: pick(r, 0, 0, f.Message.Seq)})
 }
 
-// removeAttachment usually deletes or edits one of the user's messages with attachments. Otherwise it tries to drop or reuse a
-// file, which is rarely allowed.
+// removeAttachment usually deletes or edits one of the user's messages with attachments. Otherwise it tries to drop or
+// reuse a file, which is rarely allowed.
 func removeAttachment(c *world.Client, r *plan.Roll, op plan.Op) {
 	f := someFile(c, r, func(f *chatmodel.File) bool { return f.Owner == clientAccount(c) })
 	if f == nil {

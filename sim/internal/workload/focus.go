@@ -6,7 +6,8 @@ import (
 	"parley/sim/internal/world"
 )
 
-// This file selects the targets in a run with a focus. The focused account is the first client's.
+// Some runs concentrate their commands on one account, room or message (the focus). This file selects those targets.
+// The account is always the first client's.
 
 // focusedRoom returns the oldest active, user-created room that has members and that the user can know of, or nil.
 func focusedRoom(c *world.Client) *chatmodel.Conversation {

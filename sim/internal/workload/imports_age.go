@@ -10,8 +10,9 @@ import (
 	"parley/sim/plan"
 )
 
-// expireImportedMessages sets a one-hour retention, and ages imports by their original dates so that some of a conversation's
-// messages expire. Half of the time, the operator undoes the ageing while the leader may be scanning for them.
+// expireImportedMessages sets a one-hour retention, and makes imported messages age from their original dates so that
+// some of a conversation's messages expire. Half of the time, the operator reverts that setting while the leader may be
+// scanning for them.
 func expireImportedMessages(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) {
 	w := c.World
 	today := pick(r, v.Messages...).Date + time.Hour.Milliseconds()

@@ -7,8 +7,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Features returns all features, in the order in which their faults are drawn, their mixers are applied and their
-// epilogues run. Add new features at the end, so that existing seeds keep the rest of their plans.
+// Features returns all features, in the order in which their faults are drawn, their Mix functions are applied and
+// their epilogues run. Add new features at the end, so that existing seeds keep the rest of their plans.
 func Features() []world.Feature {
 	return []world.Feature{
 		world.Crashes(),
@@ -75,7 +75,7 @@ func Features() []world.Feature {
 		emailFeature(),
 		world.TimedRestarts(),
 		interactionsFeature(),
-		movesFeature(), // no later mixer may replace operations
+		movesFeature(), // no later feature may replace operations
 		world.Forwarding(),
 		// These epilogues replace the cluster, so they must follow those that use it.
 		swarmFeature(),

@@ -64,8 +64,8 @@ func readHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Read(replica.History{Members: conv, After: after, Limit: limit})
 }
 
-// browseHistory reads a conversation backwards, or by the other user's current name. The linearizability checker doesn't model
-// such reads, so only the "answers" checker verifies them.
+// browseHistory reads a conversation backwards, or by the other user's current name. The linearizability checker
+// doesn't model such reads, so only the "answers" checker verifies them.
 func browseHistory(c *world.Client, r *plan.Roll, op plan.Op) {
 	q := replica.History{With: world.AccountName(op.To), Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
 	if len(c.Conversations) > 0 && r.UpTo(2) == 0 {

@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// movesFeature makes clients send the moves of the swarm's topics during the faults. A command therefore needs a
-// workload of its own only if its timing matters.
+// movesFeature makes clients send the chat fuzzer's random actions (moves) while faults are injected. A command
+// therefore needs a workload of its own only if its timing matters.
 func movesFeature() world.Feature {
 	f := world.Feature{Name: "moves", Mix: addMoves, Marks: []plan.Mark{coverage.DevicesListed, coverage.DeviceEnded}}
 	for _, m := range world.MoveTopics() {
@@ -28,24 +28,25 @@ func addMoves(p *plan.Plan, r *plan.Roll) {
 		return
 	}
 	for i, op := range p.Ops {
-		// Operations without a pause only configure an epilogue.
+		// An operation without a pause only configures the final phase of the run, so keep it.
 		if op.Rest > 0 && (i == 1 || r.UpTo(4) == 0) {
 			p.Ops[i].Kind = world.DoMove
 		}
 	}
 }
 
-// sendMove sends a move from a topic or, if that is empty, from one of the run's topics.
+// sendMove sends a random chat fuzzer action from the named topic or, if the name is empty, from one of the run's
+// topics.
 func sendMove(c *world.Client, r *plan.Roll, op plan.Op, topic string) {
 	subject, ok := drawMoveTarget(c, r, op)
 	if !ok {
 		return
 	}
 	if topic == "" {
-		// A run keeps to three topics, so that its moves meet each other's effects.
+		// A run uses only three topics, so that its commands often affect the same state.
 		topic = pick(c.World.Roll("move topic", uint64(r.UpTo(3))), chatfuzz.SessionTopics(subject.Features)...)
 	}
-	// Moves have several users, and the client can send only its own user's commands.
+	// A fuzzer action may involve several users, but the client can send only its own user's commands.
 	for tries := 0; tries < 3 && !c.World.Healed(); tries++ {
 		s := &moveSession{c: c, r: r, op: op}
 		rounds := chatfuzz.DrawMove(s, chatModel(c), r.UpTo, topic, subject)
@@ -58,7 +59,8 @@ func sendMove(c *world.Client, r *plan.Roll, op plan.Op, topic string) {
 	}
 }
 
-// drawMoveTarget chooses the users, room and message of a move. It returns false if the user has to create a room first.
+// drawMoveTarget chooses the users, room and message on which a fuzzer action works. It returns false if the user has
+// to create a room first.
 func drawMoveTarget(c *world.Client, r *plan.Roll, op plan.Op) (s chatfuzz.MoveTarget, ok bool) {
 	w := c.World
 	s = chatfuzz.MoveTarget{User: world.AccountName(c.Account), OtherUser: world.AccountName(op.To),

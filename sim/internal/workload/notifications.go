@@ -143,7 +143,8 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.QueryAsync(r, replica.ShowNotify{})
 }
 
-// sendNotifyingMessage messages a subscribed user: directly, in a group, or in a room or thread, possibly with a mention.
+// sendNotifyingMessage messages a subscribed user: directly, in a group, or in a room or thread, possibly with a
+// mention.
 func sendNotifyingMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	to := pick(r, chatModel(c).Subscriptions()...).Device.Account
 	if to == clientAccount(c) {
@@ -168,7 +169,7 @@ func sendNotifyingMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 func dismissNotification(c *world.Client, r *plan.Roll, op plan.Op) {
-	// Skip the servers' own warnings; see conversations.
+	// Skip the servers' own warnings; see allConversations.
 	waiting := slices.DeleteFunc(clientSubscription(c).Device.Account.PendingAlerts(), func(a *chatmodel.Alert) bool {
 		return a.Author == 0
 	})
@@ -195,8 +196,8 @@ func dismissNotification(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// retractNotifiedMessage edits or deletes one of the user's messages that has a pending notification. Occasionally it instead takes
-// over the recipient's account, or an operator suspends or deletes it.
+// retractNotifiedMessage edits or deletes one of the user's messages that has a pending notification. Occasionally it
+// instead takes over the recipient's account, or an operator suspends or deletes it.
 func retractNotifiedMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	var own []*chatmodel.Alert
 	for _, sub := range chatModel(c).Subscriptions() {

@@ -153,8 +153,8 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// editMessage edits or deletes a message up to three times. It usually picks the user's last message before a random sequence
-// number.
+// editMessage edits or deletes a message up to three times. It usually picks the user's last message before a random
+// sequence number.
 func editMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	if stepHiddenEditScenario(c, r, op) {
 		return
@@ -285,8 +285,8 @@ func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, said *chatm
 	})
 }
 
-// markUnreadBeforeOwnMessages marks a conversation as unread from before the user's own messages whose numbers the server no longer
-// keeps. It reports whether there is such a conversation.
+// markUnreadBeforeOwnMessages marks a conversation as unread from before the user's own messages whose sequence numbers
+// the server no longer tracks. It reports whether there is such a conversation.
 func markUnreadBeforeOwnMessages(c *world.Client, r *plan.Roll) bool {
 	for _, v := range allConversations(c) {
 		m := clientMembership(c, v)

@@ -44,8 +44,8 @@ func addScheduledOps(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawDueTime returns a due time, usually within a few seconds and often on a whole second, so that several items are due
-// together. Some are invalid.
+// drawDueTime returns a due time, usually within a few seconds and often on a whole second, so that several items are
+// due together. Some are invalid.
 func drawDueTime(c *world.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
 	now := max(c.World.Date(), c.World.Checks.MajorityDate())
@@ -139,8 +139,8 @@ func scheduleReminder(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Send(cmd)
 }
 
-// someScheduledItem usually returns one of the author's newest existing items, and occasionally any item that ever existed. It
-// may return nil.
+// someScheduledItem usually returns one of the author's newest scheduled messages or reminders, and occasionally any
+// that ever existed. It may return nil.
 func someScheduledItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
 	list := chatModel(c).AllScheduledItems()
 	if r.UpTo(10) > 0 {
@@ -152,7 +152,8 @@ func someScheduledItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account)
 	return list[len(list)-r.LogUpTo(len(list))]
 }
 
-// drawScheduleChange returns a command that modifies an item. A text change keeps the item's first attachment, or none.
+// drawScheduleChange returns a command that modifies a scheduled message or reminder. A text change keeps its first
+// attachment, or none.
 func drawScheduleChange(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, text string) chat.Command {
 	t := it.At(chatmodel.Now)
 	change := chat.ChangeScheduled{ID: it.ID,
@@ -178,10 +179,11 @@ func drawScheduleChange(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledIt
 	return change
 }
 
-// longestWaitMs limits how long a client waits for an item's due time.
+// longestWaitMs limits how long a client waits for a scheduled message or reminder to become due.
 const longestWaitMs = 700
 
-// modifyScheduledItem modifies an item. It often waits until the item is due, so that the command races with the leader's delivery.
+// modifyScheduledItem modifies a scheduled message or reminder. It often waits until that is due, so that the command
+// races with the leader's delivery.
 func modifyScheduledItem(c *world.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(3) == 0 && manageReminder(c, r, op) {
 		return
@@ -204,7 +206,7 @@ func modifyScheduledItem(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// revokeSchedulePermission removes a permission or a recipient that one of the user's items needs.
+// revokeSchedulePermission removes a permission or a recipient that one of the user's scheduled messages needs.
 func revokeSchedulePermission(c *world.Client, r *plan.Roll, op plan.Op) {
 	w := c.World
 	it := someScheduledItem(c, r, clientAccount(c))
@@ -242,7 +244,8 @@ func revokeSchedulePermission(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// holdScheduledItems makes an operator or the client hold an author's items. The client races with an item that is due soon.
+// holdScheduledItems makes an operator or the client put an author's scheduled messages on hold. The client races with
+// one that is due soon.
 func holdScheduledItems(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
 	cmd := chat.HoldScheduled{Name: it.Author.Name}
 	if due := it.At(chatmodel.Now).Due; due < c.World.Date()+longestWaitMs {
@@ -262,8 +265,8 @@ func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
 	})
 }
 
-// finalScheduleReads returns the queries that read back the user's scheduled items, and the reminders and notices that they
-// produced.
+// finalScheduleReads returns the queries that read back the user's scheduled items, and the reminders and notices that
+// they produced.
 func finalScheduleReads(c *world.Client) []replica.Query {
 	if len(chatModel(c).AllScheduledItems()) == 0 {
 		return nil

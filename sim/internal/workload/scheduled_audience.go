@@ -14,8 +14,8 @@ import (
 // This file makes scheduled items mention user groups that change while the items are pending, and makes users manage
 // room reminders.
 
-// drawGroupMention returns a user group mention for a quarter of the texts, and otherwise "". It requests a group if there
-// is none.
+// drawGroupMention returns a user group mention for a quarter of the texts, and otherwise "". It requests a group if
+// there is none.
 func drawGroupMention(c *world.Client, r *plan.Roll) string {
 	switch groups := chatModel(c).UserGroups(chatmodel.Now); {
 	case r.UpTo(4) > 0:
@@ -28,7 +28,7 @@ func drawGroupMention(c *world.Client, r *plan.Roll) string {
 	return ""
 }
 
-// changeMentionedGroup renames, changes or deletes a user group that an item mentions.
+// changeMentionedGroup renames, changes or deletes a user group that a scheduled message or reminder mentions.
 func changeMentionedGroup(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
 	groups := chatModel(c).UserGroups(chatmodel.Now)
 	c.World.AskServer(r, chat.ChangeUserGroup{

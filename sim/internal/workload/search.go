@@ -13,7 +13,7 @@ import (
 func searchFeature() world.Feature {
 	return world.Feature{
 		Name: "search",
-		// addAdministration draws this operation.
+		// This feature has no Mix function, because addAdministration generates its operation.
 		Ops: []world.Operation{
 			{Kind: plan.DoSearch, Do: search},
 		},

@@ -30,8 +30,8 @@ func sessionsFeature() world.Feature {
 	}
 }
 
-// sendAndSignOut sends messages and signs out without waiting for their responses. Half of the time, the connections break while
-// they are in flight, so that the client has to request the outcomes on a closed device.
+// sendAndSignOut sends messages and signs out without waiting for their responses. Half of the time, the connections
+// break while they are in flight, so that the client has to request the outcomes on a closed device.
 func sendAndSignOut(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.World.Mark(coverage.QuitEarly, c.Name)
 	sendMessages(c, r, op)

@@ -11,8 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// doChangeAuth links an account to SSO or enables 2FA, after which each sign-in needs a proof. Package world supplies the
-// proofs.
+// doChangeAuth links an account to SSO or enables 2FA, after which each sign-in needs a proof. Package world supplies
+// the proofs.
 
 const doChangeAuth plan.OpKind = "secure" // it may also sign in on a new device
 
@@ -81,7 +81,7 @@ func changeAuthMethods(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-// sendAfterReauth sends a command that needs a fresh proof, and calls then if it succeeds.
+// sendAfterReauth reauthenticates, sends a command that requires that, and calls then if the command succeeds.
 func sendAfterReauth(c *world.Client, cmd chat.Command, then func()) {
 	onSuccess := func(do func()) func(*replica.Reply, string) {
 		return func(reply *replica.Reply, code string) {

@@ -61,7 +61,7 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.EmailedResets = limit(1)
 	z.NamedPrograms = tiny(1)
 	z.NamedUnreached = tiny(1)
-	// Short lists are rare too, because they hide their later items from the checkers.
+	// Shorten lists only rarely, because the checkers can't see the items beyond the limit.
 	z.ListedItems = limit(4)
 	z.ListedIndexRows = limit(2)
 	z.ListedBelongings = limit(2)

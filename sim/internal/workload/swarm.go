@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// swarmFeature ends every generated run by using a few features heavily; see chatfuzz.RunSwarm. It replaces the
+// swarmFeature ends every generated run by using a few chat features heavily; see chatfuzz.RunSwarm. It replaces the
 // cluster, so it must follow the epilogues that use the original cluster.
 func swarmFeature() world.Feature {
 	spec := plan.FaultSpec{Kind: world.Swarm, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
@@ -21,7 +21,7 @@ func swarmFeature() world.Feature {
 	}
 }
 
-// swarmSizes usually returns tiny size limits, so that an episode's few commands can reach them.
+// swarmSizes usually returns very small size limits, so that a few commands can reach them.
 func swarmSizes(w *world.World) (z chat.Sizes) {
 	if r := w.Roll("swarm sizes", 0); r.UpTo(6) > 0 {
 		z = TinySizes(r)
