@@ -11,7 +11,7 @@ import (
 
 var rollbacksFlag = flag.String("rollbacks", tier.Size("quick", "all"), "how much TestRollbacks explores: quick or all")
 
-// Client and cluster keep their rules in every state that the scopes of rollbacks and restores allow.
+// The client and the cluster follow their rules in every state that the scopes of rollbacks and restores allow.
 func TestRollbacks(t *testing.T) {
 	tier.Slow(t)
 	tier.Again(t, "sweeps")

@@ -64,25 +64,25 @@ func (s *search) runAction(run func() *action) {
 	if err := s.state.Check(); err != nil {
 		panic(err)
 	}
-	told := s.deliverNotices()
+	notified := s.deliverNotices()
 	losses := s.observeLosses(a)
 	p := &secretProber{search: s, copy: s.state.Clone(), stamp: s.stamp}
 	for _, x := range s.secrets {
-		power, works := p.try(x)
+		granted, works := p.try(x)
 		if x.belongsToBot() {
-			x.grantedRights = power // a bot keeps its rooms while it is paused
+			x.grantedRights = granted // a bot keeps its rooms while it is paused
 		}
 		x.updateRestrictions(a, losses)
 		if works {
-			s.checkAccessRevoked(x, power)
+			s.checkAccessRevoked(x, granted)
 		}
-		s.checkKeepsWorking(x, a, losses, power, works, told)
+		s.checkKeepsWorking(x, a, losses, granted, works, notified)
 		if x.works && !works && len(x.restrictions) > 0 {
 			s.RejectedKinds = append(s.RejectedKinds, string(x.kind))
 		}
 		x.works = works
 		if works {
-			x.grantedRights = power
+			x.grantedRights = granted
 		}
 	}
 }
@@ -156,9 +156,9 @@ func (x *secret) updateRestrictions(a *action, losses []lostRights) {
 }
 
 // checkAccessRevoked verifies that a secret which still works grants no right that has been revoked.
-func (s *search) checkAccessRevoked(x *secret, power rights) {
+func (s *search) checkAccessRevoked(x *secret, granted rights) {
 	for _, b := range x.restrictions {
-		if b.rights&power != 0 {
+		if b.rights&granted != 0 {
 			s.addFinding(x, "works after "+b.cause)
 			x.restrictions = nil
 			return
@@ -166,7 +166,7 @@ func (s *search) checkAccessRevoked(x *secret, power rights) {
 	}
 	for _, c := range x.holders {
 		has := withBotRights(c.user.rights)
-		if x.kind == botToken && !x.isTrustedTransitively() && !c.user.isBot && power&^has&^maySignIn != 0 {
+		if x.kind == botToken && !x.isTrustedTransitively() && !c.user.isBot && granted&^has&^maySignIn != 0 {
 			s.addFinding(x, "reads more than someone who has it")
 			x.isTrusted = true
 		}
@@ -204,13 +204,13 @@ func (x *secret) mayBeCompromised(a *action, losses []lostRights) bool {
 
 // checkKeepsWorking verifies that a secret stops working only if it may be compromised, that someone who can replace it
 // is notified, and that it works again when its pause ends.
-func (s *search) checkKeepsWorking(x *secret, a *action, losses []lostRights, power rights, works bool, told []chat.UID) {
+func (s *search) checkKeepsWorking(x *secret, a *action, losses []lostRights, granted rights, works bool, notified []chat.UID) {
 	isSuspect := x.mayBeCompromised(a, losses)
-	hasStopped := x.works && (!works || (x.kind == invite && x.grantedRights&^power != 0))
+	hasStopped := x.works && (!works || (x.kind == invite && x.grantedRights&^granted != 0))
 	switch {
 	case hasStopped && !isSuspect:
 		s.addFinding(x, "stops although it is not at risk, after "+a.name)
-	case hasStopped && !slices.Contains(a.revoked, x) && !s.isSomeoneNotified(x, a, losses, told):
+	case hasStopped && !slices.Contains(a.revoked, x) && !s.isSomeoneNotified(x, a, losses, notified):
 		s.addFinding(x, "stops and nobody is told, after "+a.name)
 	case !x.works && !works && x.mustResume(a):
 		s.addFinding(x, "stays stopped after "+a.name)
@@ -239,19 +239,19 @@ func (x *secret) mustResume(a *action) bool {
 
 // isSomeoneNotified reports whether a user who can replace a stopped secret has received a notice, or has stopped the
 // secret.
-func (s *search) isSomeoneNotified(x *secret, a *action, losses []lostRights, told []chat.UID) bool {
+func (s *search) isSomeoneNotified(x *secret, a *action, losses []lostRights, notified []chat.UID) bool {
 	owner := s.neutralAdmin.user.uid
 	switch x.kind {
 	case webhook: // a notice from the webhook itself appears in its room
-		return slices.Contains(told, owner) || slices.Contains(told, chat.UID(x.id))
+		return slices.Contains(notified, owner) || slices.Contains(notified, chat.UID(x.id))
 	case botToken:
-		return slices.Contains(told, owner) || a.departingUser != nil || a.suspendedUser == x.user
+		return slices.Contains(notified, owner) || a.departingUser != nil || a.suspendedUser == x.user
 	case invite:
 		inviter := x.user
 		if inviter == nil || inviter.isBot || (a.actor != nil && a.actor.user == inviter) {
 			return true
 		}
-		return slices.Contains(told, inviter.uid) || inviter.rights&(isAdmin|maySignIn) != isAdmin|maySignIn
+		return slices.Contains(notified, inviter.uid) || inviter.rights&(isAdmin|maySignIn) != isAdmin|maySignIn
 	}
 	return true
 }

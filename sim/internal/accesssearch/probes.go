@@ -166,9 +166,9 @@ func addressOf(hash chat.InviteHash) string { return fmt.Sprintf("a%x@example.ne
 
 // deliverNotices delivers the pending notices, and returns their recipients.
 func (s *search) deliverNotices() []chat.UID {
-	told := slices.Clone(s.state.Schedules().Untold())
+	notified := slices.Clone(s.state.Schedules().Untold())
 	for len(s.state.Schedules().Untold()) > 0 {
 		s.applyAsLeader(chat.TellWriter{Account: s.state.Schedules().Untold()[0]})
 	}
-	return told
+	return notified
 }

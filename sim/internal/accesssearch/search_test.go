@@ -17,8 +17,8 @@ var (
 	seeds = flag.Uint64("seeds", 0, "how many sequences TestRevocationRule plays (default: a few)")
 )
 
-// findings plays sequences, and returns the shortest trace of each class of violation, and the kinds of secret that
-// were refused.
+// findings runs sequences, and returns the shortest trace of each class of violation, and the kinds of secret that
+// were rejected.
 func findings(level uint8, seeds uint64) (shortest map[string][]string, refused []string) {
 	shortest = map[string][]string{}
 	for seed := range seeds {
@@ -34,7 +34,7 @@ func findings(level uint8, seeds uint64) (shortest map[string][]string, refused 
 	return shortest, refused
 }
 
-// Nobody gets in after their access has ended, and a credential that the distrusted party never knew keeps working.
+// No credential works after its holder's access was revoked, and one that the distrusted party never knew keeps working.
 func TestRevocationRule(t *testing.T) {
 	tier.Again(t, "slow")
 	tier.Again(t, "sweeps")

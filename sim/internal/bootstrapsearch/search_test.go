@@ -16,7 +16,7 @@ func searchAll(t *testing.T, scopes ...Scope) {
 	}
 }
 
-// Founders make one cluster, and never a second, whatever fails. The guards named founding-… plant bugs for this test.
+// Founders create exactly one cluster, whatever fails. The guards named founding-… plant bugs for this test.
 func TestFoundersMakeOneCluster(t *testing.T) {
 	searchAll(t,
 		Scope{Founders: 1, Crashes: 2, Losses: 2},

@@ -27,7 +27,7 @@ import (
 type Cluster interface {
 	segmentFilter
 	// Commit concurrently sends commands to the leader and queries to a server, and waits for the commands' results.
-	Commit(orders []Request, server int, queries []Request)
+	Commit(requests []Request, server int, queries []Request)
 	// Attach requests a device's feed from a server, and returns a function that sends further inputs for that feed.
 	Attach(server int, in replica.Attach) func(replica.Input)
 	// Wait runs the simulation until the condition holds, or for a short time at most.

@@ -38,7 +38,7 @@ type JobCluster interface {
 	// Held waits until a stage is paused, and reports whether that happened in time.
 	Held(within time.Duration) bool
 	// Propose is like Commit, but waits only until the leader has appended an entry.
-	Propose(orders []Request, server int, queries []Request)
+	Propose(requests []Request, server int, queries []Request)
 	// DelayCommits ends the paused stage, and runs the leader for the given time without committing. The leader
 	// therefore makes decisions without seeing the last commands.
 	DelayCommits(time.Duration)

@@ -20,11 +20,11 @@ type callHistory struct {
 	queries  []Request
 }
 
-func (c *fuzzer) recordCalls(orders, queries []Request) {
+func (c *fuzzer) recordCalls(requests, queries []Request) {
 	if !c.cluster.ReusesValues() {
 		return
 	}
-	for _, o := range orders {
+	for _, o := range requests {
 		// An enrolment carries its own secrets, so a replay could legitimately succeed. See proofFromEnrolment.
 		if o.Proof != nil && o.Proof.Method == chat.ByNewFactor {
 			continue
@@ -126,8 +126,8 @@ func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
 }
 
 // recordSentProofs records the credentials that were sent with commands, by account name, so that they can be replayed.
-func (c *signInFuzzer) recordSentProofs(orders []Request) {
-	for _, o := range orders {
+func (c *signInFuzzer) recordSentProofs(requests []Request) {
+	for _, o := range requests {
 		d := c.model.Device(o.Device)
 		if c.sim.ReusesValues() && d != nil && o.Proof != nil && o.Proof.Method != chat.ByPassword {
 			c.sentProofs[d.Account.Name] = append(c.sentProofs[d.Account.Name], o.Proof)

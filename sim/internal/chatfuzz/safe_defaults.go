@@ -25,14 +25,14 @@ func (c *fuzzer) reuseName(by string) {
 	c.commitAsOperator(chat.Set{Name: "registration", Value: "invite"})
 	c.commitAsOperator(chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.nextSerial())})
 	for range 2 {
-		wish := c.varyCase(pick(c, name, name, name, "channel", "here"))
+		wantedName := c.varyCase(pick(c, name, name, name, "channel", "here"))
 		switch c.randIntn(3) {
 		case 0:
-			c.sendAdminCommand(by, chat.CreateBot{Name: wish, Hash: chatmodel.HashOf(c.nextSerial())})
+			c.sendAdminCommand(by, chat.CreateBot{Name: wantedName, Hash: chatmodel.HashOf(c.nextSerial())})
 		case 1:
-			c.commitAsOperator(chat.ImportAccount{Source: c.exportID(), Name: wish, Role: chat.AsMember})
+			c.commitAsOperator(chat.ImportAccount{Source: c.exportID(), Name: wantedName, Role: chat.AsMember})
 		default:
-			c.signup(wish, invite.Hash)
+			c.signup(wantedName, invite.Hash)
 		}
 		c.sendAdminCommand(by, chat.ReleaseName{Name: pick(c, name, name, name, c.anyName(), "nobody")})
 		c.commitRound()

@@ -34,7 +34,7 @@ type SignInCluster interface {
 	// Interrupt sends commands, and waits until the leader's I/O layer has checked a credential or a refresh token. It
 	// then runs the callback or, if that is nil, kills the leader before or after the commit. Finally it retries the
 	// commands and waits for their results.
-	Interrupt(orders []Request, meanwhile func())
+	Interrupt(requests []Request, meanwhile func())
 	// SettleSignIns requires that devices are signed out if their users were removed or their sessions have expired.
 	SettleSignIns()
 }
@@ -127,14 +127,14 @@ func (c *signInFuzzer) logPosition() uint64 {
 }
 
 // commitRequests commits a round with these requests. Occasionally the leader dies before it responds.
-func (c *signInFuzzer) commitRequests(orders ...Request) {
-	c.commandsLeft -= len(orders)
-	defer c.recordSentProofs(orders)
+func (c *signInFuzzer) commitRequests(requests ...Request) {
+	c.commandsLeft -= len(requests)
+	defer c.recordSentProofs(requests)
 	if c.oneIn(12) && !c.sim.Failed() {
-		c.sim.Interrupt(orders, nil)
+		c.sim.Interrupt(requests, nil)
 		return
 	}
-	c.pendingCommands = append(c.pendingCommands, orders...)
+	c.pendingCommands = append(c.pendingCommands, requests...)
 	c.commitRound()
 }
 

@@ -77,10 +77,10 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 			s.runNthEpisode(n, o.FirstTopic+uint64(n))
 		}
 	}
-	stories := max(minScenarios, o.Commands/commandsPerScenario)
-	for n := 0; n < stories && !cluster.Failed(); n++ {
+	scenarios := max(minScenarios, o.Commands/commandsPerScenario)
+	for n := 0; n < scenarios && !cluster.Failed(); n++ {
 		if c.beginSegment("swarm story", n) {
-			s.runTopicScenario(o.FirstTopic*uint64(stories) + uint64(n))
+			s.runTopicScenario(o.FirstTopic*uint64(scenarios) + uint64(n))
 		}
 	}
 	series := 1 + o.Commands/commandsPerSeries
@@ -114,19 +114,19 @@ func (s *swarm) runTopicScenario(number uint64) {
 	if s.episode == nil && !s.createEpisodeTarget() {
 		return
 	}
-	var stories []func()
+	var scenarios []func()
 	for _, t := range s.topics() {
-		for _, story := range t.scenarios {
-			stories = append(stories, func() {
+		for _, scenario := range t.scenarios {
+			scenarios = append(scenarios, func() {
 				s.signInUsers()
 				s.prepareTopic(t)
-				story(s.user)
+				scenario(s.user)
 				s.commitRound()
 				s.cleanUpTopic(t)
 			})
 		}
 	}
-	stories[number%uint64(len(stories))]()
+	scenarios[number%uint64(len(scenarios))]()
 	s.drainFeeds(s.names...)
 }
 
@@ -302,9 +302,9 @@ func (s *swarm) asEpisodeUser(moves ...func(name string)) (list []func()) {
 }
 
 // ignoringUser adapts scenarios that choose their own users to the signature that a topic needs.
-func ignoringUser(stories ...func()) (list []func(string)) {
-	for _, story := range stories {
-		list = append(list, func(string) { story() })
+func ignoringUser(scenarios ...func()) (list []func(string)) {
+	for _, scenario := range scenarios {
+		list = append(list, func(string) { scenario() })
 	}
 	return list
 }

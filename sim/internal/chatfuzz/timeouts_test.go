@@ -24,10 +24,10 @@ import (
 // longTimeout is the duration above which a timeout needs a draw of its own. Ordinary faults outlast shorter ones.
 const longTimeout = 3 * time.Second
 
-// leapedPackages measure their timeouts on the leader's clock, so the swarm can skip to either side of them.
-var leapedPackages = []string{"chat", "mailer", "notify", "refresh"}
+// leaderClockPackages measure their timeouts on the leader's clock, so the swarm can skip to either side of them.
+var leaderClockPackages = []string{"chat", "mailer", "notify", "refresh"}
 
-// otherTimeouts lists the long timeouts that are not lifetimes, by what the generator draws for them.
+// otherTimeouts lists the long timeouts that are not in expiryPeriods, by what the generator draws for them.
 var otherTimeouts = map[string][]string{
 	"Degraded.Lasts":      {"raft.peakDecayTime", "raft.rateLifetime", "session.slownessLifetime"},
 	"Degraded.WriteStall": {"replica.giveUpAfter", "replica.maxAckWithholding"},
@@ -57,7 +57,7 @@ var otherTimeouts = map[string][]string{
 	"the fault phase of a std run, in which this periodic timer fires repeatedly": {"replica.renewEvery"},
 	"the fault phase of a long run, because healing resets the backoff":           {"store.stableRunTime"},
 
-	// The simulator stays on the near side of the remaining timeouts.
+	// The simulator never outlasts the remaining timeouts.
 	"nothing, because the limits begin after 100 to 1,000 first contacts from one address": {
 		"replica.contactEvery", "replica.refusedEvery"},
 	"nothing, because no run waits ten minutes to raise its feature level":   {"autoraise.backupLifetime", "autoraise.maxRetryDelay"},
@@ -68,7 +68,7 @@ var otherTimeouts = map[string][]string{
 		"successor.maxCallWait", "wallclock.longestRound"},
 }
 
-// Every long timeout in core is one of the swarm's lifetimes, or is listed with the draw that outlasts it.
+// Every long timeout in core is in the swarm's expiryPeriods, or is listed with the draw that outlasts it.
 func TestEveryLongTimeoutIsAccountedFor(t *testing.T) {
 	t.Parallel()
 	timeouts := coreTimeouts(t)
@@ -82,11 +82,11 @@ func TestEveryLongTimeoutIsAccountedFor(t *testing.T) {
 		pkg, _, _ := strings.Cut(name, ".")
 		switch {
 		case d <= longTimeout || slices.Contains(listed, name):
-		case !slices.Contains(leapedPackages, pkg):
+		case !slices.Contains(leaderClockPackages, pkg):
 			t.Errorf("nothing is known to outlast %s (%v). Draw durations on both sides of it, for example in "+
 				"sim/plan/degraded.go, and list it in otherTimeouts.", name, d)
 		case !chatfuzz.SkipsClockAround(d):
-			t.Errorf("the swarm never skips to either side of %s. Add %v to lifetimes in swarm.go.", name, d)
+			t.Errorf("the swarm never skips to either side of %s. Add %v to expiryPeriods in swarm.go.", name, d)
 		}
 	}
 }

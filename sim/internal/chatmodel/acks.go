@@ -41,13 +41,13 @@ func (a *ackState) add(cursor uint64, marks []chat.Mark) {
 // Exceeded describes how an acknowledgement in the log exceeds what the device really acknowledged. It returns "" if it
 // doesn't.
 func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
-	said := all.of(item.Device)
-	if item.Cursor > said.cursor {
+	acked := all.of(item.Device)
+	if item.Cursor > acked.cursor {
 		return fmt.Sprintf("its feed up to event %d, but it acknowledged only up to %d of the events that it was sent",
-			item.Cursor, said.cursor)
+			item.Cursor, acked.cursor)
 	}
 	for _, mark := range item.Marks {
-		if !slices.ContainsFunc(said.marks, func(m chat.Mark) bool {
+		if !slices.ContainsFunc(acked.marks, func(m chat.Mark) bool {
 			return m.Conversation == mark.Conversation && m.Seq >= mark.Seq
 		}) {
 			return fmt.Sprintf("conversation %d up to message %d, which it never acknowledged",

@@ -9,7 +9,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A reaction whose evidence lacks the one before it fails at its own entry, which names both.
+// If a reaction's entry lacks the previous reaction, the model fails at that entry and names both.
 func TestOutdatedEvidenceFailsAtItsEntry(t *testing.T) {
 	for _, outdated := range []bool{false, true} {
 		l := inPrivateRoom()
@@ -26,7 +26,7 @@ func TestOutdatedEvidenceFailsAtItsEntry(t *testing.T) {
 	}
 }
 
-// A change of an activity must go to a live feed, and to no other.
+// A change to reactions, pins or threads must be pushed to live feeds only.
 func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 	for _, c := range []struct {
 		live, pushed bool
@@ -56,8 +56,8 @@ func TestActivityGoesToLiveFeedsOnly(t *testing.T) {
 	}
 }
 
-// A list may lack the pin whose row the server's disk has lost. It may not once the row is back, or for
-// the loss of another row.
+// A list may omit a pin whose row the server's disk has lost. It must not omit the pin once the row is back, or if a
+// different row was lost.
 func TestListMayMissOnlyALostRow(t *testing.T) {
 	wrong := []string{"n1 responded to a query with data that differs", `item 1 of 1: "first"`}
 	for _, c := range []struct {

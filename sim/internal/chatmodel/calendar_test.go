@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// The model's calendar gives the times that one works out by hand. Day 0 is 1 January 2026, a Thursday. Sim/Berlin has
+// The model's calendar matches times that were worked out separately. Day 0 is 1 January 2026, a Thursday. Sim/Berlin has
 // winter time until 02:00 on day 3, and summer time until 03:00 on day 6.
 func TestNextOccurrence(t *testing.T) {
 	const firstDay = 20_454

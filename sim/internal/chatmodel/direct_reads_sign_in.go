@@ -114,11 +114,11 @@ func (r directReadCheck) previewOf(c chat.Claims) chat.SignInPreview {
 
 // compareNameToConfirm checks that a new user must confirm any name but the one that they asked for, and that the
 // proposed name is free.
-func (r directReadCheck) compareNameToConfirm(c chat.Claims, wish string, isNew bool) {
+func (r directReadCheck) compareNameToConfirm(c chat.Claims, wantedName string, isNew bool) {
 	proof := &chat.Proof{Way: chat.ByProvider, Version: r.state.Provider().Version, Claims: c}
-	proposal, needed := r.state.NameToConfirm(chat.SignIn{Name: wish}, chat.Evidence{Proof: proof}, r.stamp.Time)
-	r.expect("NameToConfirm", []any{wish, c}, []bool{needed, r.isTaken(proposal)},
-		[]bool{isNew && (wish == "" || r.isTaken(wish)), false})
+	proposal, needed := r.state.NameToConfirm(chat.SignIn{Name: wantedName}, chat.Evidence{Proof: proof}, r.stamp.Time)
+	r.expect("NameToConfirm", []any{wantedName, c}, []bool{needed, r.isTaken(proposal)},
+		[]bool{isNew && (wantedName == "" || r.isTaken(wantedName)), false})
 }
 
 func (r directReadCheck) compareNeedsAddress(subject, unverified string, invited bool) {

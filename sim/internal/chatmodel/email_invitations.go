@@ -24,12 +24,12 @@ type emailOffer struct {
 	expires int64 // cluster time
 }
 
-func (m *Model) sendInvitation(a, by *Account, to string, link chat.MailLink, life int64) {
-	l := m.queueEmail(chat.InviteMail, a, to, link, life)
+func (m *Model) sendInvitation(a, by *Account, to string, link chat.MailLink, lifetime int64) {
+	l := m.queueEmail(chat.InviteMail, a, to, link, lifetime)
 	if a != nil {
 		a.mail.invitation = link.Hash
 	}
-	v := &invitation{QueuedEmail: l, creator: by, lifetime: life}
+	v := &invitation{QueuedEmail: l, creator: by, lifetime: lifetime}
 	v.delivery.set(m.stamp.Index, chat.DeliveryQueued)
 	m.mail.invitations = append(m.mail.invitations, v)
 	if a == nil {

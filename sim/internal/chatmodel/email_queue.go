@@ -24,8 +24,8 @@ type QueuedEmail struct {
 	wanted      versioned[bool]
 }
 
-func (m *Model) queueEmail(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *QueuedEmail {
-	l := &QueuedEmail{Kind: kind, Entry: m.stamp.Index, Account: a, To: to, Link: link, Expires: m.stamp.Time + life}
+func (m *Model) queueEmail(kind chat.MailKind, a *Account, to string, link chat.MailLink, lifetime int64) *QueuedEmail {
+	l := &QueuedEmail{Kind: kind, Entry: m.stamp.Index, Account: a, To: to, Link: link, Expires: m.stamp.Time + lifetime}
 	m.mail.queuedEmails = append(m.mail.queuedEmails, l)
 	return l
 }

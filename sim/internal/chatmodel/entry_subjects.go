@@ -182,43 +182,43 @@ func (v *Conversation) messageAt(seq uint64) *Message {
 
 func (s logRange) bounds() []uint64 { return []uint64{s.since, s.until} }
 
-// forEachChangedObject calls tell for each account, device, conversation, message, file and token, with the indexes of
+// forEachChangedObject calls visit for each account, device, conversation, message, file and token, with the indexes of
 // the log entries that changed it.
-func (m *Model) forEachChangedObject(tell func(x entity, weight int, entries ...[]uint64)) {
+func (m *Model) forEachChangedObject(visit func(x entity, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
-		tell(a, changed, a.logRange.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
+		visit(a, changed, a.logRange.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
 			a.profile.entries(), a.notifySettings.entries(), a.sidebar.entries(),
 			a.preferences.entries(), a.resetLink.entries(), a.ssoIdentity.entries(), a.factors.entries(), a.ssoUnconfirmed.entries(),
 			[]uint64{a.passwordSetAt, a.erasedAt})
 		for _, b := range a.blocks {
-			tell(a, changed, []uint64{b.since, b.until})
+			visit(a, changed, []uint64{b.since, b.until})
 		}
 		for _, d := range a.allDevices {
-			tell(d, changed, d.logRange.bounds(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
-			tell(a, named, d.logRange.bounds())
+			visit(d, changed, d.logRange.bounds(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
+			visit(a, named, d.logRange.bounds())
 		}
 	}
 	for _, v := range m.conversations {
-		tell(v, changed, v.name.entries(), v.archived.entries(), v.sharedHistory.entries(), v.retention.entries(),
+		visit(v, changed, v.name.entries(), v.archived.entries(), v.sharedHistory.entries(), v.retention.entries(),
 			v.erased.entries(),
 			v.topic.entries(), v.ownersOnly.entries(), v.autoJoin.entries(), []uint64{uint64(v.ID), v.deletedAt})
 		for _, member := range v.memberships {
-			tell(v, named, member.logRange.bounds(), member.owner.entries())
-			tell(member.Account, named, member.logRange.bounds(), member.owner.entries(), member.level.entries())
+			visit(v, named, member.logRange.bounds(), member.owner.entries())
+			visit(member.Account, named, member.logRange.bounds(), member.owner.entries(), member.level.entries())
 		}
 		for _, msg := range v.Messages {
-			tell(msg, changed, msg.activity.entries(), []uint64{msg.sweptAt})
+			visit(msg, changed, msg.activity.entries(), []uint64{msg.sweptAt})
 			for _, e := range msg.versions() {
-				tell(msg, changed, []uint64{e.Index})
+				visit(msg, changed, []uint64{e.Index})
 			}
 		}
 	}
 	for _, f := range m.files {
-		tell(f, changed, f.entries())
+		visit(f, changed, f.entries())
 	}
 	for _, p := range m.integrations {
 		for _, token := range p.token {
-			tell(token.value, changed, p.token.entries())
+			visit(token.value, changed, p.token.entries())
 		}
 	}
 }
@@ -331,7 +331,7 @@ func (m *Model) addRelated(s *weightedEntities, seqs []uint64) {
 
 // addsSecret reports whether a successful command added a hash to the log. The entry matters because its invite, link
 // or token may be revoked when its creator loses rights.
-func (e *appliedEntry) addsSecret(hash chat.InviteHash) (so bool) {
-	describe.Walk(e.command, func(field any) { so = so || field == hash })
-	return so && e.result.Code == chat.OK
+func (e *appliedEntry) addsSecret(hash chat.InviteHash) (found bool) {
+	describe.Walk(e.command, func(field any) { found = found || field == hash })
+	return found && e.result.Code == chat.OK
 }

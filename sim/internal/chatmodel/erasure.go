@@ -90,13 +90,13 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 		if v == nil || item.Through <= v.ErasedThrough(Now) || item.Through > v.Last() {
 			continue
 		}
-		said := v.Messages[item.Through-1]
+		stored := v.Messages[item.Through-1]
 		keep := m.Retention(v, Now)
-		if item.Time != said.Time {
+		if item.Time != stored.Time {
 			m.fail(ofErasure, "the leader attached the wrong time for a message to an entry",
-				"entry", m.entryText(m.stamp.Index), "message", m.messageText(&said.Message))
+				"entry", m.entryText(m.stamp.Index), "message", m.messageText(&stored.Message))
 		}
-		if keep == 0 || m.stamp.Time-said.Time < int64(keep) {
+		if keep == 0 || m.stamp.Time-stored.Time < int64(keep) {
 			m.observer.RecordMark(coverage.ExpiryOvertaken)
 			continue
 		}

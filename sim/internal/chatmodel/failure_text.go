@@ -102,14 +102,14 @@ func (m *Model) describeLaterChanges(e *chat.Event, pos uint64) string {
 	a := m.Account(e.Account)
 	var entries []uint64
 	if e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent {
-		said := v.Messages[e.From-1]
-		for _, edit := range said.Edits {
+		stored := v.Messages[e.From-1]
+		for _, edit := range stored.Edits {
 			entries = append(entries, edit.Index)
 		}
-		for _, b := range filter(a.blocks, func(b *blockRelation) bool { return b.other.UID == said.Author }) {
+		for _, b := range filter(a.blocks, func(b *blockRelation) bool { return b.other.UID == stored.Author }) {
 			entries = append(entries, b.since, b.until)
 		}
-		entries = append(entries, cmp.Or(m.Account(said.Author), a).until)
+		entries = append(entries, cmp.Or(m.Account(stored.Author), a).until)
 	}
 	for _, member := range filter(v.memberships, func(member *Membership) bool { return member.Account == a }) {
 		entries = append(entries, member.since, member.until)

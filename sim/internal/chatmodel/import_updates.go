@@ -230,7 +230,7 @@ func (m *Model) amendImportedMessage(v *Conversation, c chat.ImportMessage) chat
 func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 	v := m.Conversation(c.Room)
 	a := m.Account(c.User)
-	deed := ""
+	auditText := ""
 	switch {
 	case !v.isRoom(Now) || v.Source == "" || v.Deleted(Now) || v.Importing(Now) != (c.Op == chat.AdjustRecordRestore):
 		return errorResult(chat.NoSuchRoom)
@@ -239,25 +239,25 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 	case c.Op <= chat.AdjustRemoveMember:
 		return m.adjustMember(v, a, c.Op)
 	case c.Op == chat.AdjustTopic:
-		deed = valueIf(v.topic.now() != c.Text, "set the topic")
+		auditText = valueIf(v.topic.now() != c.Text, "set the topic")
 		v.topic.set(m.stamp.Index, c.Text)
 	case v.IsGeneral(), c.Op == chat.AdjustName && v.archived.now(),
 		c.Op == chat.AdjustReopen && v.Private && len(v.Members) == 0:
 		return errorResult(chat.NotAllowed)
 	case c.Op == chat.AdjustMakePrivate && !v.Private:
-		deed = "made"
+		auditText = "made"
 		m.makePrivate(v)
 	case c.Op == chat.AdjustArchive && !v.archived.now():
-		deed = "archived"
+		auditText = "archived"
 		m.archive(v)
 	case c.Op == chat.AdjustReopen:
-		deed, r = m.unarchive(v)
+		auditText, r = m.unarchive(v)
 	case c.Op == chat.AdjustName:
-		deed, r = m.rename(v, c.Text)
+		auditText, r = m.rename(v, c.Text)
 	}
-	if deed != "" {
+	if auditText != "" {
 		// The audit log and a notice share only their first word.
-		verb, _, _ := strings.Cut(deed, " ")
+		verb, _, _ := strings.Cut(auditText, " ")
 		m.expected.auditPrefix = verb + " "
 		v.configuredAt = m.stamp.Index
 		r.Conversation = v.ID

@@ -121,12 +121,12 @@ func (m *Model) locateInteraction(in *Interaction) chat.Code {
 
 func (m *Model) findButton(e *Entry, in *Interaction) chat.Code {
 	c := in.command
-	said := in.in.messageAt(c.Seq)
-	msg := said.At(Now)
+	source := in.in.messageAt(c.Seq)
+	msg := source.At(Now)
 	buttons := msg.Buttons()
 	in.Bot = m.Account(msg.Author)
 	switch {
-	case !m.hasAttachedMessage(e.Evidence.Message, in.in.Member(in.User, Now), said):
+	case !m.hasAttachedMessage(e.Evidence.Message, in.in.Member(in.User, Now), source):
 		return chat.Retry
 	case msg.Body == "":
 		return chat.Unsent
@@ -255,13 +255,13 @@ func SampleButtons(text string) chat.EncodedBlocks {
 }
 
 // checkLayout checks that a message's author, and no other reader, receives the layout of its blocks.
-func (s *Server) checkLayout(checker string, reader *Account, got *chat.Message, said *Message) {
-	if said == nil || got.Blocks == "" {
+func (s *Server) checkLayout(checker string, reader *Account, got *chat.Message, source *Message) {
+	if source == nil || got.Blocks == "" {
 		return
 	}
 	m := s.model
 	is, _ := got.Blocks.Decode()
-	stored, _ := said.At(got.Version()).Blocks.Decode()
+	stored, _ := source.At(got.Version()).Blocks.Decode()
 	if due := valueIf(reader.UID == got.Author, stored.JSON); is.JSON != due {
 		m.mismatch(checker, s.name+" sent a reader the wrong layout of a message's blocks", textDifference(is.JSON, due),
 			"message", m.messageText(got),

@@ -196,12 +196,12 @@ func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}
 	// The substitute event that an older client gets is not a real message.
-	said := valueIf(got.Conversation != 0, m.MessageOf(got.Index))
-	s.checkLayout(checker, a, got, said)
-	if said != nil && got.Body != chat.ReplacedBody {
-		want = said.mentionsAt(max(got.Index, got.Edited))
+	source := valueIf(got.Conversation != 0, m.MessageOf(got.Index))
+	s.checkLayout(checker, a, got, source)
+	if source != nil && got.Body != chat.ReplacedBody {
+		want = source.mentionsAt(max(got.Index, got.Edited))
 	}
-	isLost := got.Mention == chat.MentionUntold && said != nil && said.mentionsLost
+	isLost := got.Mention == chat.MentionUntold && source != nil && source.mentionsLost
 	if is, due := mentionText(got.Mention, got.MentionedAs), mentionText(want.forReader(a)); is != due && !isLost {
 		m.mismatch(checker, s.name+" told a reader incorrectly whether a message mentions them",
 			textDifference(is, due),

@@ -6,7 +6,7 @@
 // keeps the full history, so it also knows what an account may see at any log position. A Server uses that to check
 // every response and event.
 //
-// To add a command, add a case to execute. To add a query, add a case to Model.expected.
+// To add a command, add a case to execute. To add a query, add a case to expectedResponse.
 package chatmodel
 
 import (
@@ -524,14 +524,14 @@ func (m *Model) compareOutcome(got *chat.Outcome) {
 	if w.message != nil && !w.silent {
 		message = w.message.Message
 	}
-	said := *cmp.Or(got.Message, &chat.Message{})
-	said.Files = nil // checked by compareFiles
+	gotMessage := *cmp.Or(got.Message, &chat.Message{})
+	gotMessage.Files = nil // checked by compareFiles
 	switch {
 	case got.Result.Code != w.result.Code:
 		differs(ofAccounts, "a command's result code differs from the chat model",
 			m.resultDifference(got.Result, w.result))
-	case said != message:
-		differs(ofFeed, "the message that an entry wrote differs from the chat model", valueDifference(said, message, m.messageText))
+	case gotMessage != message:
+		differs(ofFeed, "the message that an entry wrote differs from the chat model", valueDifference(gotMessage, message, m.messageText))
 	case got.Result != w.result:
 		differs(ofAccounts, "a command's result differs from the chat model", m.resultDifference(got.Result, w.result))
 	case !sameItems(got.Closed, w.closedDevices) || !sameItems(got.Lapsed, w.expiredLeases) || !sameItems(got.Endings, w.feedEndings):

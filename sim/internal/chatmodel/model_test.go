@@ -34,7 +34,7 @@ var (
 	ops = chat.Where{Name: "#ops"}
 )
 
-// run lets spoil, unless it is nil, change what core has made of the command.
+// run applies a command to core and to the model. If spoil is not nil, it first corrupts core's outcome.
 func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome)) {
 	l.last++
 	at := chat.Stamp{Index: l.last, Level: max(chat.FloorLevel, l.state.Level())}
@@ -84,7 +84,7 @@ func (l *log) want(t *testing.T, words ...string) {
 	}
 }
 
-// A missing event is reported with the command of its entry, and with the event in words.
+// A missing event is reported with the command of its entry and a description of the event.
 func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 	l := inPrivateRoom()
 	l.run(bob, chat.ChangeRoom{Op: chat.LeaveRoom, Room: ops}, func(out *chat.Outcome) { out.Events = nil })
@@ -92,7 +92,7 @@ func TestFeedFailureNamesCommandAndEvent(t *testing.T) {
 		"got:      no event", "expected: event 4 of entry 7")
 }
 
-// A member's feed must have the present text of a message, and a former member's only word that it was edited.
+// A member's feed must have a message's current text. A former member's feed says only that it was edited.
 func TestFeedShowsEditsToMembersOnly(t *testing.T) {
 	for _, removed := range []bool{false, true} {
 		for _, showsEdit := range []bool{false, true} {
@@ -145,7 +145,7 @@ func TestSearchMayMissOnlyALostMessage(t *testing.T) {
 	}
 }
 
-// A search shows no message that its filters exclude, and asks the index with them.
+// A search shows no message that its filters exclude, and passes the filters to the index.
 func TestSearchKeepsToItsFilters(t *testing.T) {
 	const wrong = "n1 responded to a query with data that differs"
 	for _, c := range []struct {
@@ -177,7 +177,7 @@ func TestSearchKeepsToItsFilters(t *testing.T) {
 func TestModelTracksSweeps(t *testing.T) {
 	for _, planted := range []int{-1, 0, 1, 2} {
 		l := inPrivateRoom()
-		// Entry 7 starts a walk. The walk for bob starts when the first one ends, at entry 9.
+		// Entry 7 starts a sweep. The sweep for bob starts when the first one ends, at entry 9.
 		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 1, Command: chat.EraseUser{UID: 2, Name: "ann"}}, nil)
 		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 2, Command: chat.EraseUser{UID: 3, Name: "bob"}}, nil)
 		for i, walk := range []uint64{7, 7, 9} {

@@ -158,7 +158,7 @@ func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	default:
 		if !known {
 			m.observer.Fail(ofAnswers,
-				fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/answers.go", q))
+				fmt.Sprintf("the model has no rule for %T: add one in sim/internal/chatmodel/query_responses.go", q))
 		}
 	}
 	if r.Code != string(want.code) {

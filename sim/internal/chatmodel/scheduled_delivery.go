@@ -389,20 +389,20 @@ func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
 	}
 	text := cmp.Or(got.Message, &chat.Message{}).Body
 	lines := strings.Split(text, "\n")
-	untold := filter(m.itemsOf(a, Now), func(it *ScheduledItem) bool { return it.pendingNotice != "" })
+	pending := filter(m.itemsOf(a, Now), func(it *ScheduledItem) bool { return it.pendingNotice != "" })
 	debts := m.takeNotices(a, lines)
-	if len(untold)+len(debts) == 0 {
+	if len(pending)+len(debts) == 0 {
 		return
 	}
-	m.expected.omitsOwnItems = len(untold) == 0
+	m.expected.omitsOwnItems = len(pending) == 0
 	m.observer.RecordMark(coverage.AuthorNotified)
 	m.checkNoticeLines(debts, lines)
-	for i, it := range untold {
+	for i, it := range pending {
 		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(valueIf(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 		isNamed := i < len(lines) && (strings.HasPrefix(lines[i], want+" ") || strings.HasPrefix(lines[i], want+","))
 		isTold := isNamed && strings.Contains(lines[i], string(it.pendingNotice))
 		if i == linesInNotice {
-			want = fmt.Sprintf("And %d more.", len(untold)-i)
+			want = fmt.Sprintf("And %d more.", len(pending)-i)
 			isTold = slices.Contains(lines, want)
 		}
 		if i <= linesInNotice && !isTold {

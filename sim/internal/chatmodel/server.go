@@ -40,11 +40,11 @@ type storeRead struct{ id, before, applied uint64 }
 // applies to the first activity.
 type readPositions struct{ pos, requestPos uint64 }
 
-func (at readPositions) text(v *Conversation, said *Message) chat.Message {
-	if present := said.At(at.pos); v.firstEdit <= at.requestPos || present.AuthorErased {
+func (at readPositions) text(v *Conversation, source *Message) chat.Message {
+	if present := source.At(at.pos); v.firstEdit <= at.requestPos || present.AuthorErased {
 		return present
 	}
-	return said.Message
+	return source.Message
 }
 
 // differenceAtAnyReadPosition compares output that contains message texts with the model. It returns nil if they match
@@ -430,9 +430,9 @@ func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) 
 	}
 	showsNotice := want.message.Notice && want.message.Body != ""
 	// A client at level Rooms doesn't support renames, so it gets a rename notice under the room's previous name.
-	if said := want.message.Index; f.Level < levelRoomRenames && showsNotice && v.exists(said-1) &&
-		v.name.at(said-1) != v.name.at(said) {
-		want.room = v.name.at(said - 1)
+	if index := want.message.Index; f.Level < levelRoomRenames && showsNotice && v.exists(index-1) &&
+		v.name.at(index-1) != v.name.at(index) {
+		want.room = v.name.at(index - 1)
 	}
 	return want
 }
@@ -442,11 +442,11 @@ func (s *Server) expectedPush(f *observedFeed, e *chat.Event, at readPositions) 
 // conversation, it is also withheld if the user blocks the author, or can no longer do so because the author's account
 // is deleted. A deletion is always shown.
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readPositions) chat.Message {
-	said := v.Messages[e.From-1]
+	source := v.Messages[e.From-1]
 	pos := at.pos
-	present := at.text(v, said)
-	author := m.Account(said.Author)
-	withheld := said.Message
+	present := at.text(v, source)
+	author := m.Account(source.Author)
+	withheld := source.Message
 	withheld.Body = chat.ReplacedBody // the original text has been erased
 	withheld.Edited = present.Edited
 	withheld.Blocks = ""
@@ -457,7 +457,7 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readPo
 	case !v.showsMessagesTo(a, pos):
 		m.observer.RecordMark(coverage.EditHiddenAfterLeaving)
 		return withheld
-	case said.Seq < v.FirstReadableSeq(a, pos):
+	case source.Seq < v.FirstReadableSeq(a, pos):
 		m.observer.RecordMark(coverage.EditHiddenAfterRejoining)
 		return withheld
 	case v.IsDirect() && a.Blocks(author, pos):

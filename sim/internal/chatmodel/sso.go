@@ -216,10 +216,10 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	return r
 }
 
-func (m *Model) addSSOAccount(wish string, v *invite) *Account {
-	name := wish
+func (m *Model) addSSOAccount(wantedName string, v *invite) *Account {
+	name := wantedName
 	for n := 2; m.validateAccountName(name, m.lastAccountNamed(name), true).Code != chat.OK; n++ {
-		name = fmt.Sprint(wish, n)
+		name = fmt.Sprint(wantedName, n)
 	}
 	m.observer.RecordMark(coverage.JoinedByProvider)
 	a := m.addAccount(name)

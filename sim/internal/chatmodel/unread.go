@@ -255,8 +255,8 @@ func mentionedNames(body string) (names []string) {
 			return names
 		}
 		name := lowerASCII(strings.TrimSuffix(after, strings.TrimLeft(after, alphanumeric+punctuation)))
-		goesOn := strings.IndexFunc(after[len(name):], isLatin) == 0
-		if strings.TrimRight(before, alphanumeric) == before && !goesOn {
+		continues := strings.IndexFunc(after[len(name):], isLatin) == 0
+		if strings.TrimRight(before, alphanumeric) == before && !continues {
 			names = append(names, name, strings.TrimRight(name, punctuation))
 		}
 		body = after

@@ -272,8 +272,8 @@ func (m *Model) endSubscriptions(mark plan.Mark, ends func(*Subscription) bool) 
 	})
 }
 
-func (m *Model) markIf(so bool, mark plan.Mark) {
-	if so {
+func (m *Model) markIf(condition bool, mark plan.Mark) {
+	if condition {
 		m.observer.RecordMark(mark)
 	}
 }

@@ -103,8 +103,8 @@ func intentsOf(c *replica.Call) (w callIntents) {
 	case replica.Upload:
 		// An upload's database row may already be reserved when it is rejected. That is harmless, because a file is
 		// invisible until it is attached to a message.
-		goesOn := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
-		w = callIntents{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
+		inProgress := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
+		w = callIntents{[]intent{uploadIntent(q.Key, q.Sum)}, inProgress, uploadNotApplied}
 	case replica.TryNotify:
 		// A test notification has no log entry, so checkTestNotificationAccepted checks it instead.
 		w.mark = testNotApplied

@@ -24,17 +24,17 @@ func certificatesChecker() Checker {
 				if !ok || a.Outcome.Result.Code == chat.Retry {
 					return
 				}
-				fault, mine := m.apply(op.Command, time.Duration(a.Entry.Time), a.Outcome.Result.Code == chat.OK)
-				if !mine {
+				violation, isRelevant := m.apply(op.Command, time.Duration(a.Entry.Time), a.Outcome.Result.Code == chat.OK)
+				if !isRelevant {
 					return
 				}
 				k.Looked(ofCertificates)
-				if fault == "" {
-					fault = m.describeDifference(k.Ledger.Chat.Domain())
+				if violation == "" {
+					violation = m.describeDifference(k.Ledger.Chat.Domain())
 				}
-				if fault != "" {
+				if violation != "" {
 					k.fail(ofCertificates, "entry %d (%s) has the wrong result %q: %s",
-						a.Entry.Index, describe.Command(op), a.Outcome.Result.Code, fault)
+						a.Entry.Index, describe.Command(op), a.Outcome.Result.Code, violation)
 				}
 			}}
 		},
@@ -76,8 +76,8 @@ func (m *domainModel) findOrAdd(name string) *hostnameModel {
 }
 
 // apply updates the model with a command, and describes the violation if the command's success or failure contradicts
-// the rules. mine is false for commands that are unrelated to certificates.
-func (m *domainModel) apply(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
+// the rules. isRelevant is false for commands that are unrelated to certificates.
+func (m *domainModel) apply(cmd chat.Command, now time.Duration, succeeded bool) (violation string, isRelevant bool) {
 	switch c := cmd.(type) {
 	case chat.SetDomain:
 		m.setDomain(c)
@@ -117,11 +117,11 @@ func (m *domainModel) setDomain(c chat.SetDomain) {
 func (m *domainModel) beginOrder(c chat.BeginOrder, now time.Duration, succeeded bool) string {
 	n := m.findOrAdd(c.Name)
 	since := now - n.lastOrderEventAt
-	life := n.certLifetime()
+	lifetime := n.certLifetime()
 	current := n.current.Chain != "" && n.issuer == m.ca
 	young := current && (c.DateMs-n.current.NotBeforeMs+2)*3 < (n.current.NotAfterMs-n.current.NotBeforeMs)*2
 	old := current && (c.DateMs-n.current.NotBeforeMs)*3 >= (n.current.NotAfterMs-n.current.NotBeforeMs)*2
-	slow := !current || life >= Day
+	slow := !current || lifetime >= Day
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
 	repeat := c.Order == n.lastOrder.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
@@ -130,7 +130,7 @@ func (m *domainModel) beginOrder(c chat.BeginOrder, now time.Duration, succeeded
 	pausing := spent && since < time.Duration(c.DateMs-n.current.NotAfterMs)*time.Millisecond/2
 	lastSucceeded := !n.orderInProgress && n.lastFailure == nil
 	lastFailed := !n.orderInProgress && n.lastFailure != nil
-	renewalDue := old && lastSucceeded && since > life/2 && !pausing
+	renewalDue := old && lastSucceeded && since > lifetime/2 && !pausing
 	due := n.lastOrder.Order == 0 || renewalDue
 	hasty := slow && !n.skipBackoff && since < 2*time.Second
 	switch {

@@ -118,8 +118,8 @@ func (k *Checks) Output(step view.Step) {
 	if step.Server.Out.Fatal == "" {
 		k.checkStatusMatchesFacts(step)
 	}
-	for _, look := range k.hooks.output {
-		look(step)
+	for _, hook := range k.hooks.output {
+		hook(step)
 	}
 }
 
@@ -131,8 +131,8 @@ func (k *Checks) Stepped(step view.Step) {
 		k.fail(ofOrder, "n%d: %v", s.ID, err)
 		return
 	}
-	for _, look := range k.hooks.stepped {
-		look(step)
+	for _, hook := range k.hooks.stepped {
+		hook(step)
 	}
 	if save := s.Out.Save; save != nil {
 		k.runWritingHooks(s, save.Effects)
@@ -143,8 +143,8 @@ func (k *Checks) Stepped(step view.Step) {
 func (k *Checks) runWritingHooks(s *view.Server, effects []row.Effect) {
 	for i := range effects {
 		if e := &effects[i]; e.Op != row.Delete {
-			for _, look := range k.hooks.writing {
-				look(s, e.Row)
+			for _, hook := range k.hooks.writing {
+				hook(s, e.Row)
 			}
 		}
 	}
@@ -152,16 +152,16 @@ func (k *Checks) runWritingHooks(s *view.Server, effects []row.Effect) {
 
 // Replying is called last, before the output of the step is carried out.
 func (k *Checks) Replying(step view.Step) {
-	for _, look := range k.hooks.replying {
-		look(step)
+	for _, hook := range k.hooks.replying {
+		hook(step)
 	}
 	k.finishStep(step.Server)
 }
 
 // Saved is called when a disk has finished a save.
 func (k *Checks) Saved(s *view.Server, saved store.Saved) {
-	for _, look := range k.hooks.saved {
-		look(s, saved)
+	for _, hook := range k.hooks.saved {
+		hook(s, saved)
 	}
 }
 
@@ -176,8 +176,8 @@ func (k *Checks) Panicked(s *view.Server) { k.ordered(s, &s.Status.Raft) }
 
 // Pushed is called when a device receives an event on any subscription.
 func (k *Checks) Pushed(dev session.DeviceID, p *replica.Push) {
-	for _, look := range k.hooks.pushed {
-		look(dev, p)
+	for _, hook := range k.hooks.pushed {
+		hook(dev, p)
 	}
 }
 
@@ -186,22 +186,22 @@ func (k *Checks) Settled() {
 	if k.w.LivenessWaived() {
 		return
 	}
-	for _, look := range k.hooks.settled {
-		look()
+	for _, hook := range k.hooks.settled {
+		hook()
 	}
 }
 
 // commit passes a newly committed entry to the checkers, and applies it to the ledger.
 func (k *Checks) commit(e *raft.Entry) {
-	for _, look := range k.hooks.committed {
-		look(e)
+	for _, hook := range k.hooks.committed {
+		hook(e)
 	}
 	k.applyToLedger(e)
 }
 
 func (k *Checks) applied(a AppliedCommand) {
-	for _, look := range k.hooks.applied {
-		look(a)
+	for _, hook := range k.hooks.applied {
+		hook(a)
 	}
 }
 
@@ -224,12 +224,12 @@ func (k *Checks) fail(checker, format string, args ...any) {
 // server.
 func (k *Checks) mark(m plan.Mark) { k.reporter.Mark(m, "n1") }
 
-func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
+func (k *Checks) markIf(condition bool, m plan.Mark) { k.markOn(condition, m, "n1") }
 
 // markOn records that the run has reached a coverage point on the given server or other target, if the condition is
 // true.
-func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
-	if so {
+func (k *Checks) markOn(condition bool, m plan.Mark, on plan.Target) {
+	if condition {
 		k.reporter.Mark(m, on)
 	}
 }

@@ -21,12 +21,12 @@ import (
 	"parley/sim/plan"
 )
 
-// RunCalm runs a calm world, calls plant in the middle of it, and returns the failure. run_calm_test.go sets it: package
-// world imports this one.
+// RunCalm runs a simulation without faults, calls plant in the middle of it, and returns the failure. run_calm_test.go
+// sets it, because package world imports this one.
 var RunCalm func(plant func(*Checks)) (checker, text string)
 
-// Every checker speaks when there is something to say. Here what a checker knows is changed in the middle of a calm
-// world. The test of the same name in package world changes the world instead.
+// Every checker reports a violation of its rules. This test corrupts each checker's records in the middle of a run
+// without faults. The test of the same name in package world corrupts the simulation instead.
 func TestCheckersFindPlantedBugs(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -270,17 +270,17 @@ on n2: term 1 \(leader n\d\), checksum \w+, saved on \[.*n2.*\]: .+$`)
 
 func aFollower(k *Checks) *view.Server { return k.server(k.w.Leader().ID%3 + 1) }
 
-// changing is a world whose members may change.
+// changing is a view of a run whose membership may change.
 type changing struct{ view.World }
 
 func (changing) MembersMayChange() bool { return true }
 
-// settled is a world in a liveness phase that has its leader.
+// settled is a view of a run that is in a liveness phase and has a leader.
 type settled struct{ view.World }
 
 func (settled) LivenessPhase() (int, bool) { return 1, true }
 
-// chatty makes it so that the leader has said this much to each peer, and has sent each more entries than it has.
+// chatty records that the leader has sent each peer this many messages, and more entries than its log contains.
 func chatty(k *Checks, said messageCounts) {
 	lead := k.w.Leader().ID
 	last := k.w.Leader().Status.Raft.Last

@@ -190,8 +190,8 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 	case facts.replicasDiffer:
 		wrong("while replicas had diverged")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
-		if told := uint64(k.files.highestReportedIndex[s.ID]); told > pos && f.State(told) != 0 &&
-			!m.InBucket(f, told, k.w.Epoch()) && !s.HasLostData {
+		if reported := uint64(k.files.highestReportedIndex[s.ID]); reported > pos && f.State(reported) != 0 &&
+			!m.InBucket(f, reported, k.w.Epoch()) && !s.HasLostData {
 			wrong("from its cache, although it knew before a restart that the bucket had lost it and that other servers rely on this copy")
 		}
 		k.reporter.Mark(cachedCopyDeleted, s.Name)

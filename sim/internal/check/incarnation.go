@@ -17,15 +17,15 @@ func incarnationChecker() Checker {
 }
 
 // CheckDeviceOwner verifies that a device always belongs to the same incarnation of the same account, because event numbers
-// and cursors are meaningless otherwise. told names the source of the information.
-func (k *Checks) CheckDeviceOwner(dev session.DeviceID, uid chat.UID, told string) {
+// and cursors are meaningless otherwise. source says where the information came from.
+func (k *Checks) CheckDeviceOwner(dev session.DeviceID, uid chat.UID, source string) {
 	k.Looked(ofIncarnation)
 	switch was, known := k.Owners[dev]; {
 	case uid == 0:
-		k.fail(ofIncarnation, "%s gave device %s no account ID", told, describe.Device(dev))
+		k.fail(ofIncarnation, "%s gave device %s no account ID", source, describe.Device(dev))
 	case known && was != uid:
 		k.fail(ofIncarnation, "%s gave device %s uid %d, but it had uid %d before",
-			told, describe.Device(dev), uid, was)
+			source, describe.Device(dev), uid, was)
 	case !known:
 		k.Owners[dev] = uid
 	}

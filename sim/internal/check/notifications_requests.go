@@ -119,8 +119,8 @@ func (s *senderFacts) isInQuietPeriod(a *chatmodel.Account, pos uint64) bool {
 // from the last entry that it has applied.
 func (x *outgoingPushRequest) age(alert *chatmodel.Alert) (least, most time.Duration) {
 	s := x.s
-	said := time.Duration(alert.Time)
-	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - said, s.now + s.clusterTimeOffset - said
+	sentAt := time.Duration(alert.Time)
+	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - sentAt, s.now + s.clusterTimeOffset - sentAt
 }
 
 // alert returns the newest alert that the request covers, or nil.
@@ -238,7 +238,7 @@ func (x *outgoingPushRequest) record() {
 	c := &x.Content
 	t.requestInFlight = true
 	x.s.inFlight = append(x.s.inFlight, openPushRequest{*x.Notification, t})
-	mark := func(so bool, m plan.Mark) { x.k.markOn(so, m, x.server.Name) }
+	mark := func(condition bool, m plan.Mark) { x.k.markOn(condition, m, x.server.Name) }
 	mark(true, NotificationSent)
 	mark(x.acceptedByDevice[x.Device].covers(alert), notifiedAgain)
 	mark(x.k.Log[alert.Index-1].Term < x.s.term, notifiedLate)

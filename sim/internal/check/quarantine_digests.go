@@ -67,9 +67,9 @@ type comparisonFacts struct {
 
 // startNewGeneration records that a server's database rows were replaced or discarded, so its earlier digests no longer
 // count. A server that has restarted has also forgotten the digests that it received.
-func (all *digestComparisons) startNewGeneration(id raft.ID, life bool) {
+func (all *digestComparisons) startNewGeneration(id raft.ID, hasRestarted bool) {
 	all.rowGenerations[id]++
-	all.incarnations[id] += int(boolToBit(life))
+	all.incarnations[id] += int(boolToBit(hasRestarted))
 }
 
 // recordDigest records that a server has sent or received a voter's digest in a comparison.
@@ -236,8 +236,8 @@ func (k *Checks) checkPreRepairDataDeletion(s *view.Server, alone bool) {
 			own, _ := k.digestAt(s, c, s.ID)
 			voters := votersOf(k.MembersAt(c.index))
 			same := k.serversWhere(func(o *view.Server) bool {
-				v, told := k.digestAt(s, c, o.ID)
-				return told && v.Digest == own.Digest
+				v, isKnown := k.digestAt(s, c, o.ID)
+				return isKnown && v.Digest == own.Digest
 			})
 			return c.ambiguous || 2*(same&voters).Size() > voters.Size()
 		})

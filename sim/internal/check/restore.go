@@ -65,9 +65,9 @@ func (k *Checks) ClusterCreated() {
 func (k *Checks) RolledBack(to raft.Index) {
 	configs := k.Configs
 	contact := k.quorumContact
-	book := k.allEntries // the copies may contain uncommitted entries
+	allEntries := k.allEntries // the copies may contain uncommitted entries
 	k.Rewind(to, k.Log[to-1].Chain)
-	k.allEntries = book
+	k.allEntries = allEntries
 	k.Configs = configs
 	k.quorumContact = contact
 	// Forget the lost messages, which may be sent again.
@@ -96,10 +96,10 @@ func (k *Checks) checkOldFeedRejected(step view.Step) {
 	if !ok {
 		return
 	}
-	told := func(c replica.Closing) bool {
+	isRejection := func(c replica.Closing) bool {
 		return c.Conn == in.Conn && c.Sub == in.Sub && c.Why == replica.OtherHistory
 	}
-	if k.isFromOtherEpoch(in.Pos) && !slices.ContainsFunc(s.Out.Closings, told) {
+	if k.isFromOtherEpoch(in.Pos) && !slices.ContainsFunc(s.Out.Closings, isRejection) {
 		k.fail(ofRestore, "n%d did not tell device %s that its feed belongs to the cluster before the restore",
 			s.ID, describe.Device(in.Device))
 	}

@@ -31,10 +31,10 @@ type storedRefreshToken struct {
 	interval int64
 }
 
-func (s *signInCheck) recordHeldToken(g *proofs.Grant, owner *credentials, told chat.Claims) *storedRefreshToken {
+func (s *signInCheck) recordHeldToken(g *proofs.Grant, owner *credentials, claims chat.Claims) *storedRefreshToken {
 	t := &storedRefreshToken{grant: g, owner: owner, signInEntry: s.entry.Index, interval: s.refreshInterval()}
-	if told.TokenLifeSec != 0 {
-		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
+	if claims.TokenLifeSec != 0 {
+		t.expires = int64(s.entry.Time) + int64(claims.TokenLifeSec)*int64(time.Second)
 	}
 	g.RecordStored(s.entry.Index)
 	s.tokens[uint64(s.entry.Index)] = t
@@ -102,10 +102,10 @@ func (s *signInCheck) checkTokenRefreshed(cmd chat.Refreshed, out *chat.Outcome)
 	if t == nil {
 		return
 	}
-	told := t.grant.SentClaims
+	claims := t.grant.SentClaims
 	next := cmd.Claims.RefreshToken
-	if i := slices.IndexFunc(told, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
-		s.tokenReplacedInTerm[told[i-1].RefreshToken] = s.entry.Term
+	if i := slices.IndexFunc(claims, func(c chat.Claims) bool { return c.RefreshToken == next }); i > 0 && next != "" {
+		s.tokenReplacedInTerm[claims[i-1].RefreshToken] = s.entry.Term
 	}
 	renewed := s.recordHeldToken(t.grant, t.owner, cmd.Claims)
 	renewed.signInEntry = t.signInEntry
@@ -116,7 +116,7 @@ func (s *signInCheck) checkTokenRefreshed(cmd chat.Refreshed, out *chat.Outcome)
 	}
 	renewed.expires = cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
-		s.require(slices.ContainsFunc(told, s.rulesExclude),
+		s.require(slices.ContainsFunc(claims, s.rulesExclude),
 			"devices were signed out, although the SSO provider confirmed the user")
 		s.checkRemoval(cmd.Account, out)
 		left, code := s.k.Ledger.Chat.Belongings(0, s.k.Ledger.Model.Account(cmd.Account).Name, int64(s.entry.Time))

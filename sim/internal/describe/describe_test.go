@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// All that replicas and clients take and ask for has words, not the names of Go's types.
+// Every input and request of replicas and clients has a readable description instead of a Go type name.
 func TestThereAreWordsForEverything(t *testing.T) {
 	var all []string
 	for _, in := range []replica.Input{replica.Tick{}, replica.Peer{}, replica.PeerDown{},

@@ -14,20 +14,20 @@ import (
 	"parley/sim/plan"
 )
 
-// The simulated disk is a store like every other.
+// The simulated disk passes the contract tests for stores.
 func TestTheDiskKeepsTheContract(t *testing.T) {
 	storagetest.Run(t, diskFactory)
 }
 
-// shelf is a site for a simulated disk.
+// shelf holds a simulated disk for the contract tests.
 type shelf struct {
 	storagetest.Birth
 	disk *Disk
 	open *opened
 }
 
-// opened is a disk in use: what is left of it after a crash refuses everything.
-// A world is one goroutine; the contract also asks what happens beside a Save, hence the mutex.
+// opened is an open disk, which rejects every operation after a crash. A simulation uses one goroutine, but the
+// contract tests also make calls during a Save, so it needs a mutex.
 type opened struct {
 	*Disk
 	mu   sync.Mutex
@@ -153,7 +153,7 @@ func TestWhatIsVisibleNeedNotBeDurable(t *testing.T) {
 	}
 }
 
-// A damaged row outlasts a power cut, and is found, also if it was damaged while a save was not synced yet.
+// A corrupt row survives a power cut and is detected, even if it was corrupted while a save was not synced yet.
 func TestDamageOutlastsAPowerCut(t *testing.T) {
 	chain := raft.Chain{'t'}
 	for _, harm := range []func(*Disk, *plan.Roll) bool{LoseRow, Rots()[3].Spoil} {
@@ -174,7 +174,7 @@ func TestDamageOutlastsAPowerCut(t *testing.T) {
 	}
 }
 
-// Of two rows that hold one key, only one may be damaged. Rows of other messages and other tables are not spared.
+// Faults may corrupt only one of two rows that contain the same key. Other messages and tables are not exempt.
 func TestCopyIsDamaged(t *testing.T) {
 	rowOf := func(table string, seq int64) row.Row {
 		tables := store.Catalogue()

@@ -149,8 +149,8 @@ func joinNames[T any](servers []T) string {
 	}
 }
 
-func textIf(so bool, text string) string {
-	if so {
+func textIf(condition bool, text string) string {
+	if condition {
 		return text
 	}
 	return ""

@@ -9,7 +9,7 @@ import (
 )
 
 // writeLoadEvents writes the first events of a load run, within the given number of lines.
-func (t *passReportLines) writeLoadEvents(r *result.Result, room int) {
+func (t *passReportLines) writeLoadEvents(r *result.Result, maxLines int) {
 	var events passReportLines
 	for _, text := range r.Story {
 		prefix, event, _ := strings.Cut(text, ": ")
@@ -17,8 +17,8 @@ func (t *passReportLines) writeLoadEvents(r *result.Result, room int) {
 			events.addLine(fmt.Sprintf("%9s", formatSeconds(at)), event)
 		}
 	}
-	if more := len(events) - (room - 1); more > 1 {
-		events = events[:room-1]
+	if more := len(events) - (maxLines - 1); more > 1 {
+		events = events[:maxLines-1]
 		events.addLine("", fmt.Sprintf("… and %d more events (see the timeline)", more))
 	}
 	*t = append(*t, events...)

@@ -93,13 +93,13 @@ func (c *Case) causedLastRestart(fault *tape.Fact, named []tape.Who) bool {
 		if died.Kind != tape.FactDied || !slices.Contains(named, died.On) {
 			return false
 		}
-		lives := 0
+		starts := 0
 		for _, f := range c.Tape.Facts[c.Tape.Steps[fault.Step].Facts:] {
 			if f.Kind == tape.FactBorn && f.On == died.On {
-				lives++
+				starts++
 			}
 		}
-		return lives < 2
+		return starts < 2
 	})
 }
 

@@ -28,8 +28,8 @@ func (c *Case) countMentionedServerStates() (n int) {
 
 // statesThatFit returns the state lines, after dropping those of unmentioned servers until the rest fit the given
 // number of lines.
-func (c *Case) statesThatFit(room int) (lines []string) {
-	excess := len(c.Result.Failure.State) - room
+func (c *Case) statesThatFit(maxLines int) (lines []string) {
+	excess := len(c.Result.Failure.State) - maxLines
 	for _, line := range c.Result.Failure.State {
 		if excess > 0 && !c.isMentionedServerState(line) {
 			excess--

@@ -59,7 +59,7 @@ func TestIntersection(t *testing.T) {
 	}
 }
 
-// Seeds that reach what hardly any other does pass, too.
+// Seeds that reach rare situations pass too.
 func TestRareRuns(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{

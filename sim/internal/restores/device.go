@@ -108,9 +108,9 @@ func (d *device) crash() {
 
 // afterUnlessRestarted schedules do, unless the client has restarted by then.
 func (d *device) afterUnlessRestarted(delay time.Duration, do func()) {
-	life := d.incarnation
+	incarnation := d.incarnation
 	d.s.after(delay, func() {
-		if d.incarnation == life {
+		if d.incarnation == incarnation {
 			do()
 		}
 	})

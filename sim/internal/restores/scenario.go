@@ -358,8 +358,8 @@ func (s *scenario) must(err error) {
 	}
 }
 
-func (s *scenario) markIf(so bool, m plan.Mark) {
-	if so && !slices.Contains(s.Marks, m) {
+func (s *scenario) markIf(condition bool, m plan.Mark) {
+	if condition && !slices.Contains(s.Marks, m) {
 		s.Marks = append(s.Marks, m)
 	}
 }

@@ -11,8 +11,8 @@ import (
 
 var scenarios = flag.Uint64("scenarios", 150, "how many scenarios TestScenarios runs")
 
-// Devices and servers keep their rules through restores and rollbacks, and the scenarios reach every
-// situation that they mark.
+// Devices and servers follow their rules through restores and rollbacks, and the scenarios reach every
+// coverage point.
 func TestScenarios(t *testing.T) {
 	t.Parallel()
 	met := map[plan.Mark]int{}
@@ -33,7 +33,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// Scenarios that reach what hardly any other does pass, too.
+// Seeds that reach rare situations pass too.
 func TestRareScenarios(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{
@@ -52,7 +52,7 @@ func TestRareScenarios(t *testing.T) {
 	}
 }
 
-// Telling the story of a scenario does not change it.
+// Tracing a scenario does not change its result.
 func TestStoryChangesNothing(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(5) {

@@ -7,7 +7,7 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// Two failures of one kind have one signature, whatever their ids, numbers and names; others have another.
+// Two failures of one kind have the same signature, whatever their IDs, numbers and names. Other failures don't.
 func TestSignatures(t *testing.T) {
 	same := [][2]string{
 		{"n1 commits entry 78 of term 2, on 1 of 3 disks", "n3 commits entry 5 of term 11, on 2 of 5 disks"},

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The story of a path has a line for each move, with what came of it.
+// The description of a path has a line for each transition, with its result.
 func TestStoryOfARollback(t *testing.T) {
 	scope := &Scope{bounds: moveBounds{submit: 2, rollBack: 1}, fastDisk: true}
 	x := &search{scope: scope, servers: newServers(scope)}

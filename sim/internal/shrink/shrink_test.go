@@ -16,7 +16,7 @@ import (
 	"parley/sim/plan"
 )
 
-// search is that for a plan with the bug of simtest.RunPlanted.
+// search returns the Search for a plan with the bug of simtest.RunPlanted.
 func search(p plan.Plan) Search {
 	return Search{Plan: p, Try: tryPlanted, Check: (*plan.Plan).Check, Record: func(p plan.Plan) *tape.Tape {
 		recorded := &tape.Tape{}
@@ -38,7 +38,7 @@ func tryPlanted(trials []Candidate, good func(result.Result) bool) []result.Resu
 	return out
 }
 
-// Of hundreds of things in a plan the minimizer leaves the one that matters, and says what it did.
+// Shrinking reduces a plan with hundreds of items to the one that matters, and reports its passes.
 func TestAPlantedBugIsMadeSmall(t *testing.T) {
 	tier.Slow(t)
 	p := simtest.Planted()
@@ -64,7 +64,7 @@ func TestAPlantedBugIsMadeSmall(t *testing.T) {
 	}
 	t.Logf("%d items became %d in %d trials", p.Items(), now.Items(), s.Tried)
 
-	// It is the same search however trials are run: here from the last to the first.
+	// The result doesn't depend on the order in which trials run, so run them in reverse.
 	backwards := func(trials []Candidate, _ func(result.Result) bool) []result.Result {
 		out := make([]result.Result, len(trials))
 		for i := len(trials) - 1; i >= 0; i-- {
@@ -80,7 +80,7 @@ func TestAPlantedBugIsMadeSmall(t *testing.T) {
 	}
 }
 
-// Shrinking must not let a rollback strike a majority, because the plan would then fail without any bug.
+// Shrinking must not let a rollback affect a majority, because the plan would then fail without any bug.
 func TestRollbackStaysLimitedToAMinority(t *testing.T) {
 	p := simtest.Calm(3)
 	p.Knobs.SurveyWait = plan.Span(200 * time.Millisecond)
@@ -102,7 +102,7 @@ func TestRollbackStaysLimitedToAMinority(t *testing.T) {
 	}
 }
 
-// The search ends where the caller wants it to, with what it has.
+// The search stops at the caller's limit, and returns the smallest plan so far.
 func TestAMinimizerCanBeStopped(t *testing.T) {
 	p := simtest.Planted()
 	short := search(p)
@@ -164,7 +164,7 @@ func TestThinKeepsWhatBelongsTogether(t *testing.T) {
 	}
 }
 
-// A kept plan is a file that can be read again and says what it showed.
+// A saved plan can be parsed again, and its note describes the failure.
 func TestAKeptPlanIsAPlan(t *testing.T) {
 	tier.Slow(t)
 	s := search(simtest.Planted()).Run()
@@ -179,7 +179,7 @@ func TestAKeptPlanIsAPlan(t *testing.T) {
 	}
 }
 
-// The accidents of a run with dice, listed, are those that it had.
+// The deviations that are listed for a random run are those that occurred in it.
 func TestTheAccidentsOfARunAreFound(t *testing.T) {
 	p := simtest.Calm(9)
 	p.Network.LossPpm = 20_000

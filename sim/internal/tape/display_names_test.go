@@ -2,7 +2,7 @@ package tape
 
 import "testing"
 
-// A tape knows people by their devices, also if an id is cut short, and by the numbers of their accounts.
+// A recording maps account numbers and device IDs, including truncated ones, to users' names.
 func TestNamed(t *testing.T) {
 	recorded := &Tape{}
 	recorded.NameDevice("0123456789abcdef", "c1.2")

@@ -29,14 +29,14 @@ func addCertificates(p *plan.Plan, r *plan.Roll) {
 // orderCertificates makes a random server take a certificate step every 10 ms, until the fault phase ends.
 func orderCertificates(c *world.Client, r *plan.Roll, _ plan.Op) {
 	w := c.World
-	life := []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
+	lifetime := []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
 	var step func()
 	step = func() {
 		if w.Healed() {
 			return
 		}
 		if s := w.Servers[r.UpTo(len(w.Servers))]; s.Up && s.Machine.Settings() != (chat.Settings{}) {
-			cmd := nextCertificateCommand(w, s, r, life)
+			cmd := nextCertificateCommand(w, s, r, lifetime)
 			s.Operate(r, cmd)
 			if r.UpTo(8) == 0 { // resend it, as if the response was lost
 				w.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
@@ -53,7 +53,7 @@ func orderCertificates(c *world.Client, r *plan.Roll, _ plan.Op) {
 
 // nextCertificateCommand returns a server's next certificate command. It also starts orders that aren't due, as a
 // server with stale state or a wrong clock would.
-func nextCertificateCommand(w *world.World, s *world.Server, r *plan.Roll, life time.Duration) chat.Command {
+func nextCertificateCommand(w *world.World, s *world.Server, r *plan.Roll, lifetime time.Duration) chat.Command {
 	d := s.Machine.Chat().Domain()
 	self := uint64(s.ID)
 	switch n := r.UpTo(100); {
@@ -78,7 +78,7 @@ func nextCertificateCommand(w *world.World, s *world.Server, r *plan.Roll, life 
 		update.Chain = fmt.Sprint("chain ", cert.Order)
 		update.Key = "key"
 		update.NotBeforeMs = dateMs
-		update.NotAfterMs = dateMs + life.Milliseconds()
+		update.NotAfterMs = dateMs + lifetime.Milliseconds()
 	default:
 		update.Error = "no"
 		update.Away = r.UpTo(4) == 0

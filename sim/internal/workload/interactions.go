@@ -69,8 +69,8 @@ func lastButtonMessage(c *world.Client, bot *chatmodel.Account) (_ chat.Message,
 	if v == nil {
 		return chat.Message{}, false
 	}
-	for _, said := range slices.Backward(v.Messages) {
-		if msg := said.At(chatmodel.Now); msg.Blocks != "" {
+	for _, message := range slices.Backward(v.Messages) {
+		if msg := message.At(chatmodel.Now); msg.Blocks != "" {
 			return msg, true
 		}
 	}

@@ -250,17 +250,17 @@ func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
 		if (!v.IsDirect() && !v.Private) || !v.WasMember(me) {
 			continue
 		}
-		for _, said := range v.Messages[max(0, len(v.Messages)-8):] {
-			author := c.World.Checks.Ledger.Model.Account(said.Author)
+		for _, message := range v.Messages[max(0, len(v.Messages)-8):] {
+			author := c.World.Checks.Ledger.Model.Account(message.Author)
 			switch {
-			case said.Notice || author == nil:
-			case author == me && len(said.Edits) == 0 && anyReaderLostAccess(c, v, said):
-				c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: said.Seq,
+			case message.Notice || author == nil:
+			case author == me && len(message.Edits) == 0 && anyReaderLostAccess(c, v, message):
+				c.Send(chat.Edit{In: chat.Where{ID: v.ID}, Seq: message.Seq,
 					Body: fmt.Sprintf("e%d.%d.0", c.Number, op.ID)})
 				return true
-			case len(said.Edits) > 0 && hasLostAccess(me, author, v, said) && c.Placed:
+			case len(message.Edits) > 0 && hasLostAccess(me, author, v, message) && c.Placed:
 				c.EndSecondFeed()
-				c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), max(me.Length(said.Index), 1)-1)
+				c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), max(me.Length(message.Index), 1)-1)
 				return false
 			case author != me && v.IsDirect() && op.Kind == plan.DoEdit && r.UpTo(32) == 0:
 				c.Send(chat.Block{Name: author.Name})
@@ -272,16 +272,16 @@ func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
 }
 
 // hasLostAccess reports whether a reader received a message but may no longer see its edits.
-func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation, said *chatmodel.Message) bool {
-	if v.Member(reader, said.Index) == nil || !reader.Exists() {
+func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation, message *chatmodel.Message) bool {
+	if v.Member(reader, message.Index) == nil || !reader.Exists() {
 		return false
 	}
-	return said.Seq < v.FirstReadableSeq(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
+	return message.Seq < v.FirstReadableSeq(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
 }
 
-func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, said *chatmodel.Message) bool {
+func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, message *chatmodel.Message) bool {
 	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool {
-		return hasLostAccess(a, clientAccount(c), v, said)
+		return hasLostAccess(a, clientAccount(c), v, message)
 	})
 }
 
@@ -293,8 +293,8 @@ func markUnreadBeforeOwnMessages(c *world.Client, r *plan.Roll) bool {
 		if m == nil || m.HasUntrackedOwnMessages() {
 			continue
 		}
-		first := uint64(1 + slices.IndexFunc(v.Messages, func(said *chatmodel.Message) bool {
-			return said.Author == c.UID()
+		first := uint64(1 + slices.IndexFunc(v.Messages, func(message *chatmodel.Message) bool {
+			return message.Author == c.UID()
 		}))
 		if first >= v.FirstReadableSeq(m.Account, chatmodel.Now) && !m.TracksOwnMessage(first) {
 			c.Send(chat.MarkRead{In: chat.Where{ID: v.ID}, Seq: r.Next() % first, Back: true})

@@ -1,4 +1,5 @@
-// As much of a browser as the page's connection needs, on a virtual clock. drift_test.go drives it.
+// These stubs provide the browser APIs that the web app's connection code needs, on a virtual clock.
+// model_comparison_test.go drives it.
 /* global did */
 /* eslint no-unused-vars: off -- the page and the test use these names */
 
@@ -24,9 +25,9 @@ let clock = 0;
 let lastTimer = 0;
 /** @type {Map<number, {at: number, run(): void}>} */
 const timers = new Map();
-/** @type {WebSocket[]} all that were ever made */
+/** @type {WebSocket[]} all sockets ever opened */
 const sockets = [];
-/** @type {((response: object | null) => void)[]} each ends a request */
+/** @type {((response: object | null) => void)[]} each completes a request */
 const requests = [];
 
 // A timer is a little late, so that rounding never makes it early.
@@ -37,7 +38,7 @@ function setTimeout(run, ms, ...args) {
 
 const clearTimeout = (id) => timers.delete(id);
 
-/** runTimer runs the first timer that is due by a time, and says whether there was one. @param {number} by */
+/** runTimer runs the first timer that is due by a time, and reports whether there was one. @param {number} by */
 function runTimer(by) {
   let first = 0;
   timers.forEach(({ at }, id) => {
@@ -58,7 +59,7 @@ class AbortController {
   }
 }
 
-/** serverOf gives a server's place, which is its port. @param {string} url */
+/** serverOf returns a server's index, which is its port. @param {string} url */
 const serverOf = (url) => Number(url.split(':')[2][0]);
 
 function fetch(url) {

@@ -6,7 +6,7 @@ import (
 	lin "parley/linearizability"
 )
 
-// A loss, a missing message, a stale read and a repeat each get their own words.
+// A loss, a missing message, a stale read and a duplicate each get their own description.
 func TestLossesInWords(t *testing.T) {
 	send := func(at, seq uint64) completedCall {
 		return completedCall{lin.Event{Op: lin.OpSend, Dev: "a", Body: "Hi", T: at},

@@ -40,24 +40,24 @@ func PassReport(r *result.Result, timeline string) string {
 	end.addLine("timeline", timeline)
 	end = append(end, fmt.Sprintf("PASS: seed %d, no failures", r.Plan.Seed))
 
-	room := maxPassReportLines - len(top) - len(end)
+	maxLines := maxPassReportLines - len(top) - len(end)
 	if r.Plan.Load == nil {
-		top.writeFaults(r, room)
+		top.writeFaults(r, maxLines)
 	} else {
-		top.writeLoadEvents(r, room)
+		top.writeLoadEvents(r, maxLines)
 	}
 	return strings.Join(slices.Concat(top, end), "\n") + "\n"
 }
 
 // writeFaults writes the number of faults and the most important ones, within the given number of lines.
-func (t *passReportLines) writeFaults(r *result.Result, room int) {
+func (t *passReportLines) writeFaults(r *result.Result, maxLines int) {
 	total, counts := countFaults(r.Stats.Faults)
 	if total == 0 {
 		t.addLine("faults", "none")
 		return
 	}
 	t.addLine("faults", fmt.Sprintf("%d (%s)", total, counts))
-	listed := mostDisruptiveFaults(r, min(maxListedFaults, room-2))
+	listed := mostDisruptiveFaults(r, min(maxListedFaults, maxLines-2))
 	for _, f := range listed {
 		_, text := ExplainFault(f.Kind, string(f.On))
 		t.addLine(fmt.Sprintf("%9s", formatSeconds(time.Duration(f.At))), simnames.Replace(text))

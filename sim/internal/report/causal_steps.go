@@ -64,7 +64,7 @@ func (c *Case) Story() []Line {
 	for _, d := range c.Result.Plan.Deviations {
 		listed[plan.Deviation{Do: d.Do, Saying: d.Saying, Nth: d.Nth}] = true
 	}
-	hero := tape.FirstNamed(c.Result.Failure.Text)
+	firstActor := tape.FirstNamed(c.Result.Failure.Text)
 	faults, _ := c.relevantFaults(in, matter)
 	aboutState := c.isStateFailure()
 	type candidate struct {
@@ -81,10 +81,10 @@ func (c *Case) Story() []Line {
 			f := &t.FactsOf(i)[k]
 			n := factScore(f, matter, in[i])
 
-			if aboutState && !changesState(f, matter, hero) {
+			if aboutState && !changesState(f, matter, firstActor) {
 				n = 0
 			}
-			if n > 0 && f.On == hero && hero.Kind != 0 {
+			if n > 0 && f.On == firstActor && firstActor.Kind != 0 {
 				n += 30
 			}
 			score = max(score, n)
@@ -134,14 +134,14 @@ func (c *Case) Story() []Line {
 
 // changesState reports whether a recorded event is a fault, a note, the response for an entry that the failure
 // mentions, or a start of the first server or client that the failure mentions.
-func changesState(f *tape.Fact, m mentionedNumbers, hero tape.Who) bool {
+func changesState(f *tape.Fact, m mentionedNumbers, firstActor tape.Who) bool {
 	switch f.Kind {
 	case tape.FactFault, tape.FactNote:
 		return true
 	case tape.FactReply:
 		return m.hasEntry(f.N, f.N)
 	case tape.FactBorn:
-		return f.On == hero
+		return f.On == firstActor
 	}
 	return false
 }
@@ -174,9 +174,9 @@ func (m mentionedNumbers) hasEntry(from, to uint64) bool {
 	return false
 }
 
-// factScore rates how much a recorded event helps to explain the failure. inCone means that its step is in the
+// factScore rates how much a recorded event helps to explain the failure. inCausalPast means that its step is in the
 // failure's causal past.
-func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
+func factScore(f *tape.Fact, m mentionedNumbers, inCausalPast bool) int {
 	score := 0
 	switch f.Kind {
 	case tape.FactBroken:
@@ -220,7 +220,7 @@ func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
 	case tape.FactHeard:
 		score = 3
 	}
-	if inCone && score > 0 {
+	if inCausalPast && score > 0 {
 		score += 25
 	}
 	return score

@@ -28,9 +28,9 @@ func (t *reportSection) addLine(label, format string, args ...any) {
 	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, maxReportWidth)))
 }
 
-// addLastLines appends the last items of list, one per line, as long as the section doesn't exceed the line limit most.
-func (t *reportSection) addLastLines(label string, list []string, most int) {
-	for _, text := range list[max(0, len(list)-max(0, most-len(t.lines))):] {
+// addLastLines appends the last items of list, one per line, as long as the section doesn't exceed maxLines.
+func (t *reportSection) addLastLines(label string, list []string, maxLines int) {
+	for _, text := range list[max(0, len(list)-max(0, maxLines-len(t.lines))):] {
 		t.addLine(label, "%s", text)
 	}
 }
@@ -64,17 +64,17 @@ func Card(c *Case) string {
 		}
 	}
 	end := c.closingLines(!impactFirst)
-	most := cardLines - len(end)
+	maxLines := cardLines - len(end)
 	reserved := c.countMentionedServerStates()
-	top.addLastLines("earlier", c.earlierEventLines(), most-reserved)
+	top.addLastLines("earlier", c.earlierEventLines(), maxLines-reserved)
 	past := f.Past
 	if len(f.Log) > 0 && c.Was == nil { // the whole log would make a shrunk report longer than the original
 		past = append([]string{"the whole log, with * on the entries that concern this failure:"}, f.Log...)
-		most += len(past)
+		maxLines += len(past)
 	}
-	top.addLastLines("related", past, most-reserved)
+	top.addLastLines("related", past, maxLines-reserved)
 	// If there are too many state lines, keep the last ones, which are closest to the failure.
-	top.addLastLines("state", c.statesThatFit(most-len(top.lines)), most)
+	top.addLastLines("state", c.statesThatFit(maxLines-len(top.lines)), maxLines)
 	return alignLabels(append(top.lines, end...))
 }
 

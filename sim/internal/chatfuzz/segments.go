@@ -24,16 +24,16 @@ func (c *fuzzer) beginSegment(name string, number int) bool {
 
 // runOneOf runs a random scenario, and repeats none until all have run. unused holds the indexes of the scenarios that
 // have not run yet.
-func (c *fuzzer) runOneOf(untold *[]int, stories ...func()) {
-	if len(*untold) == 0 {
-		for i := range stories {
-			*untold = append(*untold, i)
+func (c *fuzzer) runOneOf(unused *[]int, scenarios ...func()) {
+	if len(*unused) == 0 {
+		for i := range scenarios {
+			*unused = append(*unused, i)
 		}
 	}
-	i := c.randIntn(len(*untold))
-	story, ok := c.cluster.PickScenario((*untold)[i])
-	*untold = slices.Delete(*untold, i, i+1)
-	if ok && story >= 0 && story < len(stories) {
-		stories[story]()
+	i := c.randIntn(len(*unused))
+	scenario, ok := c.cluster.PickScenario((*unused)[i])
+	*unused = slices.Delete(*unused, i, i+1)
+	if ok && scenario >= 0 && scenario < len(scenarios) {
+		scenarios[scenario]()
 	}
 }

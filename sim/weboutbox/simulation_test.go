@@ -324,18 +324,18 @@ func (w *simulation) deliver(i int, refusal string) {
 
 func (w *simulation) step() {
 	i := w.rand.IntN(len(w.tabs))
-	switch t, dice := w.tabs[i], w.rand.IntN(100); {
-	case dice < 10:
-		w.cluster.log = append(w.cluster.log, make([]attempt, dice/3)...) // other users' commands
-		w.write(t, "", w.cancelCommands && dice == 0)
-	case dice < 35:
+	switch t, roll := w.tabs[i], w.rand.IntN(100); {
+	case roll < 10:
+		w.cluster.log = append(w.cluster.log, make([]attempt, roll/3)...) // other users' commands
+		w.write(t, "", w.cancelCommands && roll == 0)
+	case roll < 35:
 		w.now += w.rand.Int64N(4000)
 		w.send(t)
-	case dice < 42:
+	case roll < 42:
 		w.openTab(i)
-	case dice < 49:
+	case roll < 49:
 		w.injectFault(t)
-	case dice < 53:
+	case roll < 53:
 		w.editCommand(t)
 	case len(w.network) > 0:
 		w.movePacket()
@@ -344,16 +344,16 @@ func (w *simulation) step() {
 
 func (w *simulation) movePacket() {
 	i := max(w.rand.IntN(len(w.network)), w.rand.IntN(len(w.network))) // prefer new packets, so that old ones may be delayed for long
-	switch dice := w.rand.IntN(20); {
-	case dice < 2:
+	switch roll := w.rand.IntN(20); {
+	case roll < 2:
 		w.network = slices.Delete(w.network, i, i+1)
-	case dice < 4:
+	case roll < 4:
 		w.deliver(i, "E_UNAVAILABLE")
-	case dice < 6 && w.cancelCommands:
+	case roll < 6 && w.cancelCommands:
 		w.deliver(i, "E_OLDER_SERVER")
-	case dice == 6 && w.network[i].reply != nil: // the gateway has lost the leader
+	case roll == 6 && w.network[i].reply != nil: // the gateway has lost the leader
 		*w.network[i].reply = reply{Class: "CLASS_UNKNOWN", Code: "E_UNAVAILABLE"}
-	case dice == 7 && w.network[i].reply != nil && w.network[i].reply.Class == applied:
+	case roll == 7 && w.network[i].reply != nil && w.network[i].reply.Class == applied:
 		// A former leader responds from a snapshot.
 		w.network[i].reply.Replayed = true
 	default:
@@ -362,24 +362,24 @@ func (w *simulation) movePacket() {
 }
 
 func (w *simulation) injectFault(t *tab) {
-	switch dice := w.rand.IntN(10); {
-	case dice == 0 && w.loseStorage:
+	switch roll := w.rand.IntN(10); {
+	case roll == 0 && w.loseStorage:
 		w.outboxes[t.outboxIndex] = w.call("empty")
-	case dice == 1 && w.closeDevices:
+	case roll == 1 && w.closeDevices:
 		w.cluster.fenced = append(w.cluster.fenced, w.currentSession.Device)
-	case dice == 2 && w.closeDevices:
+	case roll == 2 && w.closeDevices:
 		w.cluster.table.Close(deviceID(w.currentSession.Device), 1)
-	case dice <= 4 && w.closeDevices:
+	case roll <= 4 && w.closeDevices:
 		w.signIn()
-	case dice == 5:
+	case roll == 5:
 		w.makeBackup()
-	case dice == 6 && w.rollback && (!w.restore || w.rand.IntN(2) == 0):
+	case roll == 6 && w.rollback && (!w.restore || w.rand.IntN(2) == 0):
 		w.rollBack(w.rand.IntN(2) * 50)
-	case dice == 6 && w.restore:
+	case roll == 6 && w.restore:
 		w.restoreBackup()
-	case dice == 7:
+	case roll == 7:
 		w.now -= 3600_000
-	case dice >= 8 && w.cancelCommands:
+	case roll >= 8 && w.cancelCommands:
 		if open := w.list(w.outboxes[t.outboxIndex], "lines"); len(open) > 0 {
 			id := open[w.rand.IntN(min(2, len(open)))].Id
 			w.cancelled = append(w.cancelled, id)

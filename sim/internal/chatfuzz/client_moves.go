@@ -95,8 +95,8 @@ type recordingCluster struct {
 	rounds  []Round
 }
 
-func (d *recordingCluster) Commit(orders []Request, _ int, queries []Request) {
-	d.rounds = append(d.rounds, Round{orders, queries})
+func (d *recordingCluster) Commit(requests []Request, _ int, queries []Request) {
+	d.rounds = append(d.rounds, Round{requests, queries})
 }
 
 func (d *recordingCluster) Date() int64 { return d.session.Date() }

@@ -444,12 +444,12 @@ func (m *Model) visibleSearchHits(
 ) (hits []replica.Hit) {
 	pos := at.pos
 	for _, index := range entries {
-		said := m.MessageOf(index)
-		if said == nil {
+		stored := m.MessageOf(index)
+		if stored == nil {
 			continue
 		}
-		v := m.Conversation(said.Conversation)
-		switch msg := at.text(v, said); {
+		v := m.Conversation(stored.Conversation)
+		switch msg := at.text(v, stored); {
 		case !v.readableBy(a, pos) && v.readableBy(nil, pos):
 			m.observer.RecordMark(coverage.GuestSearched)
 		case !v.showsMessagesTo(a, pos), msg.Seq < v.FirstReadableSeq(a, pos), msg.Body == "", msg.Edited > indexed:
