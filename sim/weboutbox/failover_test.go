@@ -85,7 +85,8 @@ func newBrowserTab(script *goja.Program, seed uint64) *browserTab {
 		outage: outage(seed % uint64(outageKinds)), roundTripMs: []int{20, 700}[seed/5%2], writes: seed/10%3 == 0,
 		visible: seed/10%3 != 2,
 		proxy:   seed/30%2 == 1,
-		cookies: map[string]string{sharedAddress: "ada", serverAddresses[0]: "ada", serverAddresses[1]: "ada", serverAddresses[2]: "ada"}}
+		cookies: map[string]string{sharedAddress: "ada", serverAddresses[0]: "ada", serverAddresses[1]: "ada",
+			serverAddresses[2]: "ada"}}
 	p.sendsHeartbeats = seed/60%2 == 1
 	must(p.vm.RunProgram(script))
 	p.watch = goja.Null()
@@ -111,7 +112,8 @@ func (p *browserTab) roundTrips(n int) int {
 }
 
 func (p *browserTab) serverAt(address string) int {
-	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 { // the proxy's health check has not detected the failure yet
+	// if is the proxy's health check has not detected the failure yet.
+	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 {
 		return 0
 	} else if p.proxy && p.failed && p.outage != slowResponse {
 		return 1

@@ -196,11 +196,12 @@ func TestRollbackScripts(t *testing.T) {
 		name, right, wrong string
 		script             func(w *simulation)
 	}{
-		{"a tab that sends nothing more notices", " && !box.checked.includes(session.connection)", " && false", func(w *simulation) {
-			w.write(w.tabs[0], "lost", false)
-			w.drain()
-			w.rollBack(50)
-		}},
+		{"a tab that sends nothing more notices", " && !box.checked.includes(session.connection)", " && false",
+			func(w *simulation) {
+				w.write(w.tabs[0], "lost", false)
+				w.drain()
+				w.rollBack(50)
+			}},
 		{"a tab that marks a message as read before the probe notices", "if (!unchecked(box, session)) anchorAt",
 			"if (true) anchorAt", func(w *simulation) {
 				w.write(w.tabs[0], "lost", false)
@@ -211,31 +212,33 @@ func TestRollbackScripts(t *testing.T) {
 				seen.Check = w.checksumAt(50)
 				w.call("rely", w.outboxes[w.tabs[0].outboxIndex], seen)
 			}},
-		{"a restore does not hide an earlier rollback", "newest ? anchorIn(box.epoch, newest) : null", "null", func(w *simulation) {
-			w.write(w.tabs[0], "kept", false)
-			w.drain()
-			w.makeBackup()
-			w.write(w.tabs[0], "lost", false)
-			w.write(w.tabs[0], "also lost", false)
-			w.drain()
-			w.rollBack(50)
-			w.makeBackup()
-			w.restoreBackup()
-		}},
-		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "", func(w *simulation) {
-			w.cluster.log = append(w.cluster.log, make([]attempt, 50)...)
-			w.write(w.tabs[0], "once", false)
-			w.send(w.tabs[0])
-			w.rollBack(0)
-			for len(w.cluster.log) == 0 {
-				w.now += 4000
+		{"a restore does not hide an earlier rollback", "newest ? anchorIn(box.epoch, newest) : null", "null",
+			func(w *simulation) {
+				w.write(w.tabs[0], "kept", false)
+				w.drain()
+				w.makeBackup()
+				w.write(w.tabs[0], "lost", false)
+				w.write(w.tabs[0], "also lost", false)
+				w.drain()
+				w.rollBack(50)
+				w.makeBackup()
+				w.restoreBackup()
+			}},
+		{"a line that was first tried at a lost position is sent once", "anchorAt(box, session);", "",
+			func(w *simulation) {
+				w.cluster.log = append(w.cluster.log, make([]attempt, 50)...)
+				w.write(w.tabs[0], "once", false)
 				w.send(w.tabs[0])
-				for len(w.network) > 0 && len(w.cluster.log) == 0 {
-					w.deliver(0, "")
+				w.rollBack(0)
+				for len(w.cluster.log) == 0 {
+					w.now += 4000
+					w.send(w.tabs[0])
+					for len(w.network) > 0 && len(w.cluster.log) == 0 {
+						w.deliver(0, "")
+					}
 				}
-			}
-			w.network = nil // the response is lost
-		}},
+				w.network = nil // the response is lost
+			}},
 	} {
 		for text, fails := range map[string]bool{
 			outboxSource(): false, strings.Replace(outboxSource(), c.right, c.wrong, 1): true,

@@ -253,7 +253,8 @@ func (w *simulation) openTab(i int) {
 
 func (w *simulation) write(t *tab, text string, secret bool) {
 	box := w.outboxes[t.outboxIndex]
-	l := &userCommand{id: fmt.Sprint("line ", len(w.commands)), device: box.ToObject(w.vm).Get("device").String(), box: box}
+	l := &userCommand{id: fmt.Sprint("line ", len(w.commands)), device: box.ToObject(w.vm).Get("device").String(),
+		box: box}
 	w.commands = append(w.commands, l)
 	t.passwords = append(t.passwords, l.id)
 	text = cmp.Or(text, l.id)

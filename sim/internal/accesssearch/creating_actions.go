@@ -192,7 +192,8 @@ func (s *search) addAddress() *action {
 // makeOwner makes a member of a room one of its owners, and reports whether that succeeded.
 func (s *search) makeOwner(c *session, room int) bool {
 	return c != nil &&
-		s.applyAs(s.neutralAdmin, chat.ChangeRoom{Op: chat.SetMemberRole, Room: s.rooms[room], User: c.user.name, Owner: true})
+		s.applyAs(s.neutralAdmin,
+			chat.ChangeRoom{Op: chat.SetMemberRole, Room: s.rooms[room], User: c.user.name, Owner: true})
 }
 
 func (s *search) createWebhook() *action {

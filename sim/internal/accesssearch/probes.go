@@ -38,7 +38,8 @@ const (
 
 // SecretKinds returns the kinds of secret that Result.RejectedKinds can list.
 func SecretKinds() (names []string) {
-	for _, k := range []secretKind{device, botDevice, singlePassword, passkey, address, botToken, webhook, invite, resetLink, scheduled} {
+	for _, k := range []secretKind{device, botDevice, singlePassword, passkey, address, botToken, webhook, invite,
+		resetLink, scheduled} {
 		names = append(names, string(k))
 	}
 	return names

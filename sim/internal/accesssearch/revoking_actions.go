@@ -10,9 +10,9 @@ import (
 
 func (s *search) revokingActions() []func() *action {
 	return []func() *action{s.approveDevice, s.usePasskey, s.createSinglePassword, s.signOutOne, s.signOutOne, s.signOutAll,
-		s.changePassword, s.useResetLink, s.replaceToken, s.takeOverWebhook, s.resumeIntegration, s.resumeIntegration, s.addToRoom,
-		s.removeFromRoom, s.removeFromRoom, s.writeToBot, s.changeRole, s.changeRole, s.suspend, s.resumeUser, s.removeUser,
-		s.rejectAtProvider, s.passUnconfirmedMax}
+		s.changePassword, s.useResetLink, s.replaceToken, s.takeOverWebhook, s.resumeIntegration, s.resumeIntegration,
+		s.addToRoom, s.removeFromRoom, s.removeFromRoom, s.writeToBot, s.changeRole, s.changeRole, s.suspend,
+		s.resumeUser, s.removeUser, s.rejectAtProvider, s.passUnconfirmedMax}
 }
 
 // adminOrOperator returns the neutral administrator's session, or nil for an operator.
@@ -35,7 +35,8 @@ func (s *search) newRevocation(name string, by *session, sessions []*session) (*
 // recordKeptSecrets records that a session has chosen to keep the secrets that the revoked sessions knew.
 func (s *search) recordKeptSecrets(a *action) *action {
 	for _, x := range s.secrets {
-		isKept := a.isKept != nil && overlap(slices.Concat(x.holders, x.possibleHolders), slices.Concat(a.distrusted, a.suspected))
+		isKept := a.isKept != nil &&
+			overlap(slices.Concat(x.holders, x.possibleHolders), slices.Concat(a.distrusted, a.suspected))
 		if isKept && a.actor != nil && x.kind != device {
 			x.possibleHolders = append(x.possibleHolders, a.actor)
 		}
@@ -203,7 +204,8 @@ func (s *search) resumeIntegration() *action {
 		return nil
 	}
 	for _, other := range s.secrets {
-		if by != nil && (other == x || other.descendsFrom(x)) && hasSessionOf(slices.Concat(x.holders, x.possibleHolders), by.user) {
+		if by != nil && (other == x || other.descendsFrom(x)) &&
+			hasSessionOf(slices.Concat(x.holders, x.possibleHolders), by.user) {
 			other.possibleHolders = append(other.possibleHolders, by)
 		}
 	}
@@ -306,7 +308,8 @@ func (s *search) removeUser() *action {
 		cmd = chat.DeleteAccount{}
 		a = &action{name: "deleting one's own account", actor: own, departingUser: u, isVoluntary: true}
 	} else if !s.oneIn(5) {
-		c := chat.Offboard{Name: u.name, UID: u.uid, To: s.neutralAdmin.user.name, KeepHooks: s.oneIn(5), KeepTokens: s.oneIn(5)}
+		c := chat.Offboard{Name: u.name, UID: u.uid, To: s.neutralAdmin.user.name, KeepHooks: s.oneIn(5),
+			KeepTokens: s.oneIn(5)}
 		cmd = c
 		a = &action{name: "an offboarding", actor: s.adminOrOperator(), departingUser: u, isKept: func(x *secret) bool {
 			isByKeptBot := c.KeepTokens && x.parent != nil

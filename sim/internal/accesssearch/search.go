@@ -137,8 +137,9 @@ func (s *search) setUp(level uint8) {
 	settings.UnconfirmedMaxSec = int(unconfirmedMax / time.Second)
 	s.state = chat.New(settings)
 	s.raiseLevel(level)
-	s.applyAsOperator(chat.SetMailRelay{Epoch: 1, Relay: chat.MailRelay{Server: "relay.example.org:587", From: "chat@example.org",
-		PublicURL: "https://chat.example.org", DelayNs: int64(time.Second)}})
+	s.applyAsOperator(chat.SetMailRelay{Epoch: 1,
+		Relay: chat.MailRelay{Server: "relay.example.org:587", From: "chat@example.org",
+			PublicURL: "https://chat.example.org", DelayNs: int64(time.Second)}})
 	s.applyAsOperator(chat.SetProvider{Provider: chat.Provider{Issuer: "https://id.example.org", ClientID: "parley",
 		Domains: []string{"example.org"}, Epoch: 1}})
 	s.neutralAdmin = s.signUp("zed", false)
@@ -227,7 +228,8 @@ func (s *search) signUp(name string, usesSSO bool) *session {
 		s.applyWithEvidence(c, chat.SignIn{Name: name}, s.proofOf(c.user))
 	} else {
 		app := chat.NewFactor{Seed: "a seed of 16 bytes", Recovery: string(make([]byte, 32*chat.RecoveryCodes))}
-		s.applyWithEvidence(c, chat.Signup{Name: name}, chat.Evidence{Proof: &chat.Proof{Way: chat.ByNewFactor, Factor: app}})
+		s.applyWithEvidence(c, chat.Signup{Name: name},
+			chat.Evidence{Proof: &chat.Proof{Way: chat.ByNewFactor, Factor: app}})
 	}
 	c.user.uid = s.out.Result.UID
 	return c

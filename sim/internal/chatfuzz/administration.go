@@ -59,7 +59,8 @@ func (c *fuzzer) resetPassword(name string) {
 func (c *fuzzer) manageRoom(name string) {
 	if v := c.pickConversation(name, c.oneIn(12)); v != nil {
 		c.sendAs(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
-		c.commitAsOperator(chat.ManageRoom{Room: v.ID, Owner: pick(c, "", c.pickMemberName(v), c.pickMemberName(v), c.anyName())})
+		c.commitAsOperator(chat.ManageRoom{Room: v.ID,
+			Owner: pick(c, "", c.pickMemberName(v), c.pickMemberName(v), c.anyName())})
 	}
 }
 
@@ -102,7 +103,8 @@ func (c *fuzzer) moderate(string) {
 	c.sendAs(reader, chat.React{In: chat.Where{Name: "nobody"}, Seq: seq, Emoji: chatmodel.Emoji()[0]})
 	in = chat.Where{Name: author}
 	seq = c.sendTexts(author, reader, 1)
-	c.sendAs(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.randomEmoji()}, chat.Unblock{Name: author})
+	c.sendAs(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.randomEmoji()},
+		chat.Unblock{Name: author})
 	if v, _ := c.model.Find(c.account(reader), chat.Where{Name: chat.General}, chatmodel.Now); v != nil {
 		c.sendAs(c.administrator(), chat.DeleteRoom{Room: v.ID, Name: chat.General})
 	}
@@ -134,7 +136,8 @@ func (c *fuzzer) reachLimits(string) {
 	c.sendAs(name, change(chat.InviteMember, fourth))
 	c.changeSettings("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
 	for _, limit := range []string{"max-added-room", "max-added-room", pick(c, roomLimits...), pick(c, roomLimits...), pick(c, roomLimits...)} {
-		c.changeSettings(limit, fmt.Sprint(max(1, c.model.LimitUsage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
+		c.changeSettings(limit,
+			fmt.Sprint(max(1, c.model.LimitUsage(limit, c.account(name), c.account(guest), v)+pick(c, 0, 0, 1))))
 		c.sendAs(name, change(chat.InviteMember, guest))
 		c.newRoom(name, false)
 		c.sendAs(guest, change(chat.LeaveRoom, ""))

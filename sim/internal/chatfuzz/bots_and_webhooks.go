@@ -117,7 +117,8 @@ func (c *fuzzer) configureBot(name, bot string) {
 		Value:  pick[uint64](c, 0, 1, 3601)})
 	c.commitAsOperator(chat.SetBotOption{Name: bot, Option: chat.BotOption(1 + c.randIntn(9)), Value: uint64(c.randIntn(2))})
 	c.commitAsOperator(chat.NoteRefusal{Hash: pick(c, token, c.recentToken(), chat.InviteHash{}),
-		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived", chat.PausedRefusal), Method: "m", Date: int64(c.nextSerial())}})
+		Refusal: chat.BotRefusal{Error: pick(c, "", "no_text", "is_archived", chat.PausedRefusal), Method: "m",
+			Date: int64(c.nextSerial())}})
 	for range 3 {
 		for range 2 {
 			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.nextSerial(), int64(1+c.randIntn(4))*1000)
@@ -161,7 +162,8 @@ func (c *fuzzer) sendBotCommands(bot string) {
 		v := c.pickConversation(bot, c.oneIn(8))
 		in := c.referTo(bot, v)
 		own := c.ownSeq(bot, v)
-		cmd := pick[chat.Command](c, c.randomSend(bot, v), c.randomSend(bot, v), c.randomEdit(in, own), chat.Unsend{In: in, Seq: own},
+		cmd := pick[chat.Command](c, c.randomSend(bot, v), c.randomSend(bot, v), c.randomEdit(in, own),
+			chat.Unsend{In: in, Seq: own},
 			c.activityCommand(bot, v, c.anySeq(bot, v)), chat.Pin{In: in, Seq: own}, c.randomBotRoomChange(in),
 			c.randomBotRoomChange(in))
 		c.addCommand(Request{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),

@@ -52,7 +52,8 @@ type Round struct{ Commands, Queries []Request }
 
 // SessionTopics returns the names of the topics whose moves clients can send in a run that has the given features.
 func SessionTopics(has Requirements) (names []string) {
-	for _, t := range newRecordingSwarm(nil, nil, nil, MoveTarget{Room: &chatmodel.Conversation{}, Conversation: &chatmodel.Conversation{}}).topics() {
+	for _, t := range newRecordingSwarm(nil, nil, nil,
+		MoveTarget{Room: &chatmodel.Conversation{}, Conversation: &chatmodel.Conversation{}}).topics() {
 		if t.requires&^has == 0 {
 			names = append(names, t.name)
 		}
@@ -80,9 +81,12 @@ func newRecordingSwarm(session Session, model *chatmodel.Model, upTo func(n int)
 	d := &recordingCluster{session: session}
 	c := &fuzzer{cluster: d, model: model, randIntn: upTo, serial: on.FirstSerial, names: on.Names, fuzzesThreads: true,
 		fuzzesErasure: on.Features&Erasure != 0, feeds: map[string]*feed{}}
-	e := &episode{fuzzer: c, user: on.User, otherUser: on.OtherUser, room: on.Room, conversation: on.Conversation, messageSeq: on.Seq,
-		originalRoomName: on.Room.Name, secrets: [2]chat.InviteHash{chatmodel.HashOf(1 << 45), chatmodel.HashOf(1<<45 + 1)}}
-	jobs := &jobFuzzer{fuzzer: c, cluster: recordingJobCluster{draft: d}, rooms: [2]*chatmodel.Conversation{on.Room, on.Room}}
+	e := &episode{fuzzer: c, user: on.User, otherUser: on.OtherUser, room: on.Room, conversation: on.Conversation,
+		messageSeq:       on.Seq,
+		originalRoomName: on.Room.Name,
+		secrets:          [2]chat.InviteHash{chatmodel.HashOf(1 << 45), chatmodel.HashOf(1<<45 + 1)}}
+	jobs := &jobFuzzer{fuzzer: c, cluster: recordingJobCluster{draft: d},
+		rooms: [2]*chatmodel.Conversation{on.Room, on.Room}}
 	return &swarm{episode: e, sim: d, jobs: jobs, signIns: newSignInFuzzer(c, d)}
 }
 

@@ -26,7 +26,8 @@ func (c *fuzzer) addThreadCommand(name string) {
 		c.sendAs(name, chat.Send{To: c.groupDMName(c.names[:2+c.randIntn(len(c.names)-1)]...), Body: c.anyText(600),
 			ReplyTo: pick[uint64](c, 0, 0, 0, 1)})
 	case n < 19:
-		c.sendAs(name, chat.SetProfile{Parts: chat.ProfileParts(c.randIntn(8)), DisplayName: c.randomProfileValue(80), Title: c.randomProfileValue(80),
+		c.sendAs(name, chat.SetProfile{Parts: chat.ProfileParts(c.randIntn(8)), DisplayName: c.randomProfileValue(80),
+			Title:  c.randomProfileValue(80),
 			Status: c.randomProfileValue(140)})
 	default:
 		c.sendAs(c.names[0], chat.SetRole{Name: c.anyName(), Admin: c.oneIn(6), Guest: true})
@@ -138,7 +139,8 @@ func (c *fuzzer) randomRoomConfiguration(name string, v *chatmodel.Conversation)
 	case cmd.Op == chat.FreeRoomName:
 		cmd.Name = c.conversationAddress(name, pick(c, v, v, c.pickConversation(name, false)))
 	case cmd.Op == chat.RenameRoom:
-		cmd.Name = pick(c, c.roomName(), c.roomName(), c.conversationAddress(name, v), c.borderlineName("#"), c.unicodeName())
+		cmd.Name = pick(c, c.roomName(), c.roomName(), c.conversationAddress(name, v), c.borderlineName("#"),
+			c.unicodeName())
 	}
 	return cmd
 }

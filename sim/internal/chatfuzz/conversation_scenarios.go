@@ -50,7 +50,8 @@ func (c *fuzzer) busyMessageScenario() {
 	for round := range 4 {
 		c.openAllFeeds()
 		for _, name := range c.names {
-			c.sendAs(name, chat.React{In: in, Seq: root, Emoji: c.randomEmoji(), Remove: c.oneIn(4)}, c.activityCommand(name, v, root))
+			c.sendAs(name, chat.React{In: in, Seq: root, Emoji: c.randomEmoji(), Remove: c.oneIn(4)},
+				c.activityCommand(name, v, root))
 			c.queryAs(name, c.threadQuery(name, v, root))
 		}
 		if round != 1 {
@@ -93,7 +94,8 @@ func (c *fuzzer) threadFollowersScenario() {
 			chat.MarkRead{In: in, Seq: c.anySeq(name, v), Back: c.oneIn(2)}))
 		c.queryAs(c.anyUserName(), c.listQuery(replica.FollowedThreads, in, v), replica.ListConversations{Only: in})
 		c.commitRound()
-		c.sendAs(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}, c.randomReply(v.Name, v.Last()), chat.Unblock{Name: author})
+		c.sendAs(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}, c.randomReply(v.Name, v.Last()),
+			chat.Unblock{Name: author})
 	}
 	c.readThread(author, v, root)
 	c.readThread(other, v, root)
@@ -174,7 +176,8 @@ func (c *fuzzer) mentionsScenario() {
 	c.sendAs(c.names[2], chat.Logout{})
 	c.commitRound()
 	reaching := func() string {
-		return c.uniqueText() + pick(c, "", " @here", " @Here.", " @channel", " @everyone", " @here @channel", " `@channel`")
+		return c.uniqueText() + pick(c, "", " @here", " @Here.", " @channel", " @everyone", " @here @channel",
+			" `@channel`")
 	}
 	c.sendAs(writer, chat.Send{To: v.Name, Body: reaching()}, chat.Send{To: v.Name, Body: c.uniqueText() + " @here"},
 		chat.Send{To: v.Name, Body: c.uniqueText(), ReplyTo: quoted})
@@ -232,7 +235,8 @@ func (c *fuzzer) largeRoomScenario() {
 		c.sendAs(pick(c, writer, writer, reader), pick[chat.Command](c,
 			chat.Send{To: in.Name, Body: text(), ReplyTo: pick(c, 0, seq)}, chat.Edit{In: in, Seq: seq, Body: text()}))
 		if c.oneIn(3) {
-			c.sendAs(pick(c, reader, c.anyUserName()), chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.JoinRoom), Room: in})
+			c.sendAs(pick(c, reader, c.anyUserName()),
+				chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.JoinRoom), Room: in})
 		}
 		c.queryAs(pick(c, writer, reader, c.anyUserName()), c.listQuery(replica.Mentions, in, v))
 	}
@@ -269,7 +273,8 @@ func (c *fuzzer) guestScenario() {
 		v := pick(c, open, own)
 		c.queryAs(name, c.randomQuery(name), c.randomQueryAbout(name, v), c.threadQuery(name, v, 1), replica.ListPeople{},
 			replica.History{With: c.anyName()},
-			pick[replica.Query](c, replica.List{}, replica.ListRooms{}), c.withFilters(c.randomSearch(pick(c, "", v.Name))))
+			pick[replica.Query](c, replica.List{}, replica.ListRooms{}),
+			c.withFilters(c.randomSearch(pick(c, "", v.Name))))
 		c.changeRoom(name, v)
 		c.sendAs(name, pick[chat.Command](c, c.randomRoomConfiguration(name, v), c.activityCommand(name, v, 1),
 			chat.Block{Name: c.anyName()},
@@ -303,7 +308,8 @@ func (c *fuzzer) groupDMScenario() {
 		c.queryAs(people[1], replica.History{With: c.groupDMName(people...)},
 			replica.ListMembers{Room: chat.Where{Name: c.groupDMName(people...)}})
 		for _, name := range people {
-			c.sendAs(name, chat.Send{To: c.groupDMName(people...), Body: c.uniqueText()}, chat.Unblock{Name: pick(c, people...)})
+			c.sendAs(name, chat.Send{To: c.groupDMName(people...), Body: c.uniqueText()},
+				chat.Unblock{Name: pick(c, people...)})
 		}
 		c.changeSettings(limit, "1000")
 	}

@@ -69,7 +69,8 @@ func (c *fuzzer) useEmail(name string) {
 	c.commitRound()
 	for range c.randIntn(3) {
 		id := c.newDeviceID()
-		c.addCommand(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.newDeviceLabel()}, Invite: code})
+		c.addCommand(Request{Device: id,
+			Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.newDeviceLabel()}, Invite: code})
 	}
 	c.useInvitation(name)
 }

@@ -44,7 +44,8 @@ func (c *fuzzer) changeInvitation(name string) {
 		c.sendAdminCommand(name, chat.RevokeInvite{Hash: l.Link.Hash})
 	default:
 		c.sendAdminCommand(name,
-			chat.ResendInvite{Hash: l.Link.Hash, Address: pick(c, l.To, l.To, l.To, c.someAddress()), Link: MailLink(c.nextSerial())})
+			chat.ResendInvite{Hash: l.Link.Hash, Address: pick(c, l.To, l.To, l.To, c.someAddress()),
+				Link: MailLink(c.nextSerial())})
 	}
 	c.commitRound()
 }
@@ -54,7 +55,8 @@ func (c *fuzzer) changeInvitation(name string) {
 func (c *fuzzer) joinWithInvitation(name string) {
 	l := c.model.RecentInvitation(c.randIntn)
 	id := c.newDeviceID()
-	var join chat.Command = chat.Signup{Name: fmt.Sprint("joiner", c.randIntn(4)), Token: TokenOf(id), Label: c.newDeviceLabel()}
+	var join chat.Command = chat.Signup{Name: fmt.Sprint("joiner", c.randIntn(4)), Token: TokenOf(id),
+		Label: c.newDeviceLabel()}
 	if l.Account != nil {
 		join = chat.UseReset{Name: l.Account.Name, Token: TokenOf(id), Label: c.newDeviceLabel()}
 	}

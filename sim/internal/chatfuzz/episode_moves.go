@@ -34,10 +34,12 @@ func (e *episode) accountMoves() []func() {
 				Status: e.randomProfileValue(140)})
 		},
 		func() {
-			e.sendAs(e.anyUserName(), chat.Send{To: pick(e.fuzzer, name, e.otherUser, e.groupDMName(e.names...)), Body: e.uniqueText()})
+			e.sendAs(e.anyUserName(),
+				chat.Send{To: pick(e.fuzzer, name, e.otherUser, e.groupDMName(e.names...)), Body: e.uniqueText()})
 		},
 		func() { e.acknowledge(name) },
-		e.setPreference, e.toggleBlock, e.removeAccount, e.createOrUseResetLink, e.createOrUseInvite, e.createOrUseBot, e.createOrUseWebhook, e.toggleMembership,
+		e.setPreference, e.toggleBlock, e.removeAccount, e.createOrUseResetLink, e.createOrUseInvite, e.createOrUseBot,
+		e.createOrUseWebhook, e.toggleMembership,
 	}
 }
 
@@ -54,14 +56,16 @@ func (e *episode) roomMoves() []func() {
 		},
 		e.renameRoom, e.claimRoomName,
 		func() {
-			e.sendAs(e.pickOwner(), chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: e.eitherUser(), Owner: e.oneIn(2)})
+			e.sendAs(e.pickOwner(),
+				chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: e.eitherUser(), Owner: e.oneIn(2)})
 		},
 		func() {
 			e.sendAs(e.eitherUser(), chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(e.fuzzer, "", "a", "b")})
 		},
 		func() { e.sendAs(e.pickOwner(), chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: e.oneIn(2)}) },
 		func() { e.sendAs(e.eitherUser(), chat.SetNotifyLevel{In: in, Level: chat.NotifyLevel(e.randIntn(4))}) },
-		e.toggleMembership, e.toggleMembership, e.toggleMembership, e.sendMessage, e.sendMessage, e.markRead, e.createOrUseWebhook, e.cleanUpRoom,
+		e.toggleMembership, e.toggleMembership, e.toggleMembership, e.sendMessage, e.sendMessage, e.markRead,
+		e.createOrUseWebhook, e.cleanUpRoom,
 	}
 }
 
@@ -78,12 +82,14 @@ func (e *episode) archiveOrReopen() {
 func (e *episode) pickRoomName() string { return e.originalRoomName + pick(e.fuzzer, "", "a", "b") }
 
 func (e *episode) renameRoom() {
-	e.sendAs(e.pickOwner(), e.configureCommand(pick(e.fuzzer, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName), e.pickRoomName()))
+	e.sendAs(e.pickOwner(),
+		e.configureCommand(pick(e.fuzzer, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName), e.pickRoomName()))
 }
 
 // claimRoomName creates or joins a room under a name that the episode's room may have or have had.
 func (e *episode) claimRoomName() {
-	e.sendAs(e.eitherUser(), chat.ChangeRoom{Op: pick(e.fuzzer, chat.CreateRoom, chat.JoinRoom), Room: chat.Where{Name: e.pickRoomName()}})
+	e.sendAs(e.eitherUser(),
+		chat.ChangeRoom{Op: pick(e.fuzzer, chat.CreateRoom, chat.JoinRoom), Room: chat.Where{Name: e.pickRoomName()}})
 }
 
 func (e *episode) messageMoves() []func() {
@@ -101,7 +107,8 @@ func (e *episode) messageMoves() []func() {
 		},
 		func() { e.sendAs(e.user, chat.Edit{In: in, Seq: seq, Body: e.mentionText()}) },
 		func() { e.cluster.AdvanceTime(pick(e.fuzzer, time.Minute, 13*time.Hour)) },
-		e.replyInThread, e.replyInThread, e.editOrDeleteMessage, e.reportOrResolve, e.sendMessage, e.markRead, e.toggleMembership, e.toggleBlock,
+		e.replyInThread, e.replyInThread, e.editOrDeleteMessage, e.reportOrResolve, e.sendMessage, e.markRead,
+		e.toggleMembership, e.toggleBlock,
 	}
 }
 
@@ -149,12 +156,14 @@ func (e *episode) pickOwner() string {
 }
 
 func (e *episode) mentionText() string {
-	return fmt.Sprint("c", e.nextSerial(), pick(e.fuzzer, "", "", " @"+e.otherUser, " @"+e.eitherUser(), " @channel", " @here"))
+	return fmt.Sprint("c", e.nextSerial(),
+		pick(e.fuzzer, "", "", " @"+e.otherUser, " @"+e.eitherUser(), " @channel", " @here"))
 }
 
 func (e *episode) sendMessage() {
 	name := e.eitherUser()
-	e.sendAs(name, chat.Send{To: e.conversationAddress(name, e.conversation), Body: e.mentionText(), ReplyTo: pick(e.fuzzer, 0, 0, e.messageSeq)})
+	e.sendAs(name, chat.Send{To: e.conversationAddress(name, e.conversation), Body: e.mentionText(),
+		ReplyTo: pick(e.fuzzer, 0, 0, e.messageSeq)})
 }
 
 func (e *episode) replyInThread() {
@@ -166,7 +175,8 @@ func (e *episode) replyInThread() {
 func (e *episode) editOrDeleteMessage() {
 	name := e.eitherUser()
 	seq := e.ownSeq(name, e.conversation)
-	e.sendOneOf(name, chat.Unsend{In: e.messageLocation(), Seq: seq}, chat.Edit{In: e.messageLocation(), Seq: seq, Body: e.mentionText()})
+	e.sendOneOf(name, chat.Unsend{In: e.messageLocation(), Seq: seq},
+		chat.Edit{In: e.messageLocation(), Seq: seq, Body: e.mentionText()})
 }
 
 func (e *episode) reportOrResolve() {
@@ -226,7 +236,8 @@ func (e *episode) removeAccount() {
 	case a == nil:
 		e.signup(e.varyCase(e.user), chat.InviteHash{})
 	case e.oneIn(2):
-		e.sendWithAdminRights(chat.Offboard{Name: a.Name, UID: a.UID, To: e.otherUser, EndHooks: e.oneIn(3), KeepTokens: e.oneIn(3),
+		e.sendWithAdminRights(chat.Offboard{Name: a.Name, UID: a.UID, To: e.otherUser, EndHooks: e.oneIn(3),
+			KeepTokens:   e.oneIn(3),
 			ArchiveRooms: e.oneIn(4)})
 	case e.oneIn(2):
 		e.commitAsOperator(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(e.nextSerial())})
@@ -274,7 +285,8 @@ func (e *episode) createOrUseBot() {
 }
 
 func (e *episode) createOrUseWebhook() {
-	switch p := cmp.Or(e.model.TokenOwner(e.pickSecret(), chatmodel.Now), e.model.TokenOwner(e.pickSecret(), chatmodel.Now)); {
+	switch p := cmp.Or(e.model.TokenOwner(e.pickSecret(), chatmodel.Now),
+		e.model.TokenOwner(e.pickSecret(), chatmodel.Now)); {
 	case p == nil && !e.oneIn(4):
 		e.sendAs(e.pickOwner(), chat.CreateHook{Room: chat.Where{ID: e.room.ID}, Name: "alerts", Hash: e.pickSecret()})
 	case p == nil || e.oneIn(2):

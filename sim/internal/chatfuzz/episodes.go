@@ -98,7 +98,8 @@ func (c *fuzzer) runEpisode(focus Focus, n int) {
 // returns nil if creating the room was rejected.
 func (c *fuzzer) newEpisode(focus Focus) *episode {
 	c.signInAll()
-	e := &episode{fuzzer: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.nextSerial()), chatmodel.HashOf(c.nextSerial())}}
+	e := &episode{fuzzer: c,
+		secrets: [2]chat.InviteHash{chatmodel.HashOf(c.nextSerial()), chatmodel.HashOf(c.nextSerial())}}
 	e.user, e.otherUser = c.twoUsers()
 	c.administrator() // otherwise the list queries are rejected
 	e.room = c.newRoom(e.user, c.oneIn(2), e.otherUser)
@@ -132,7 +133,8 @@ func (e *episode) step(move func()) {
 	}
 	e.commitRound()
 	reader := e.eitherUser()
-	e.queryAs(reader, pick(e.fuzzer, e.randomQueryAbout(reader, e.conversation), e.threadQuery(reader, e.conversation, e.messageSeq),
+	e.queryAs(reader, pick(e.fuzzer, e.randomQueryAbout(reader, e.conversation),
+		e.threadQuery(reader, e.conversation, e.messageSeq),
 		e.threadQuery(reader, e.conversation, e.messageSeq)))
 	e.queryAs(e.names[0], pick(e.fuzzer, e.adminQueries()...))
 	if e.pickDevice(e.user) == nil && e.oneIn(2) {

@@ -73,8 +73,8 @@ func (c *fuzzer) runErasureScenario() {
 }
 
 func (c *fuzzer) erasureScenarios() []func() {
-	return []func(){c.expiringRoomScenario, c.expiringRoomScenario, c.erasedAuthorScenario, c.raceErasureSweep, c.raceErasureSweep,
-		c.editAndDeleteLate, c.catchUpDuringErasure}
+	return []func(){c.expiringRoomScenario, c.expiringRoomScenario, c.erasedAuthorScenario, c.raceErasureSweep,
+		c.raceErasureSweep, c.editAndDeleteLate, c.catchUpDuringErasure}
 }
 
 // createBusyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was

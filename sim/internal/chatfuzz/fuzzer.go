@@ -247,7 +247,8 @@ func (c *fuzzer) signInAll() {
 
 func (c *fuzzer) signup(name string, invite chat.InviteHash) {
 	id := c.newDeviceID()
-	c.addCommand(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.newDeviceLabel()}, Invite: invite})
+	c.addCommand(Request{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.newDeviceLabel()},
+		Invite: invite})
 }
 
 // login adds a Login to the round, on a new device or on one that the account already has.
@@ -257,7 +258,8 @@ func (c *fuzzer) login(name string, takeover bool) {
 		id = pick(c, a.Devices...).ID
 	}
 	c.addCommand(Request{
-		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.newDeviceLabel(), Takeover: takeover},
+		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.newDeviceLabel(),
+			Takeover: takeover},
 	})
 }
 

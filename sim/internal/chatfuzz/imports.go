@@ -66,7 +66,8 @@ func (c *fuzzer) importConversation(name string) {
 // importWithLimitedHistory imports a private room whose members may read from different messages on.
 func (c *fuzzer) importWithLimitedHistory(string) {
 	owner, other := c.twoUsers()
-	begin := chat.BeginImport{Source: fmt.Sprint("S", c.nextSerial()), Name: fmt.Sprint("#r", c.nextSerial()), Private: true}
+	begin := chat.BeginImport{Source: fmt.Sprint("S", c.nextSerial()), Name: fmt.Sprint("#r", c.nextSerial()),
+		Private: true}
 	c.commitAsOperator(begin)
 	v := c.model.ImportedConversation(begin.Source)
 	if v == nil || c.account(owner) == nil || c.account(other) == nil {

@@ -16,11 +16,12 @@ const buttonBot = "approver"
 func (s *swarm) interactionTopic() topic {
 	return topic{
 		name: "buttons and slash commands",
-		moves: []func(){s.click, s.click, s.clickDuringEdit, s.clickAfterLeaving, s.runSlashCommand, s.claimInteraction, s.claimInteraction,
-			s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit, s.skipToInteractionDeadline,
-			s.openSocket, s.postFile},
-		prepare:   s.inviteButtonBot,
-		scenarios: append(ignoringUser(s.openSocket, s.postFile, s.reactForBot, s.mentionBotByEdit, s.postAtRateLimit), s.approvalScenario),
+		moves: []func(){s.click, s.click, s.clickDuringEdit, s.clickAfterLeaving, s.runSlashCommand, s.claimInteraction,
+			s.claimInteraction, s.postButtons, s.changeButtons, s.registerCommand, s.reactForBot, s.mentionBotByEdit,
+			s.skipToInteractionDeadline, s.openSocket, s.postFile},
+		prepare: s.inviteButtonBot,
+		scenarios: append(ignoringUser(s.openSocket, s.postFile, s.reactForBot, s.mentionBotByEdit, s.postAtRateLimit),
+			s.approvalScenario),
 		stateQueries: func() []replica.Query {
 			return []replica.Query{replica.ListSlashCommands{}, replica.ListAccounts{},
 				replica.History{Conversation: s.room.ID, Latest: true, Limit: 8}}
@@ -106,7 +107,8 @@ func (s *swarm) changeButtons() {
 	in := chat.Where{ID: msg.Conversation}
 	edit := s.randomEdit(in, msg.Seq)
 	edit.Blocks = chatmodel.SampleButtons(edit.Body)
-	s.sendAsButtonBot(pick[chat.Command](s.fuzzer, edit, edit, edit, s.randomEdit(in, msg.Seq), chat.Unsend{In: in, Seq: msg.Seq}))
+	s.sendAsButtonBot(pick[chat.Command](s.fuzzer, edit, edit, edit, s.randomEdit(in, msg.Seq),
+		chat.Unsend{In: in, Seq: msg.Seq}))
 }
 
 // interactionDate usually returns the current date, and otherwise one near the limits of what is accepted.
@@ -142,7 +144,8 @@ func (s *swarm) clickDuringEdit() {
 }
 
 func (s *swarm) runSlashCommand() {
-	in := pick(s.fuzzer, s.messageLocation(), chat.Where{ID: s.room.ID}, chat.Where{Name: buttonBot}, chat.Where{Name: chat.General})
+	in := pick(s.fuzzer, s.messageLocation(), chat.Where{ID: s.room.ID}, chat.Where{Name: buttonBot},
+		chat.Where{Name: chat.General})
 	s.sendAs(pick(s.fuzzer, s.user, s.anyUserName(), s.eitherUser(), s.eitherUser(), buttonBot), chat.Interact{In: in,
 		Command: pick(s.fuzzer, "/deploy", "/deploy", "/status"), Text: s.uniqueText(), Date: s.interactionDate()})
 }

@@ -135,7 +135,8 @@ func (c *jobFuzzer) run(j *jobSpec) {
 			continue
 		}
 		// The job may be waiting for a timer.
-		if c.cluster.Held(cmp.Or(j.maxStageGap, 100*time.Millisecond)/time.Duration(pick(c.fuzzer, 1, 1, 4))) || c.oneIn(3) {
+		if c.cluster.Held(cmp.Or(j.maxStageGap, 100*time.Millisecond)/time.Duration(pick(c.fuzzer, 1, 1, 4))) ||
+			c.oneIn(3) {
 			c.interfere(j, t)
 		} else {
 			t, ok = c.start(j)

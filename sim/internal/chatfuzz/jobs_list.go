@@ -16,16 +16,18 @@ const upgradeJob = "an upgrade"
 func jobs() []jobSpec {
 	type c = *jobFuzzer
 	var (
-		erasing = []jobMove{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.editOrDelete, c.editOrDelete, c.react, c.reactToAll,
-			c.reactToAll, c.sendMessage, c.readFromStore, c.changeRoomOrRemove}
+		erasing = []jobMove{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.editOrDelete, c.editOrDelete, c.react,
+			c.reactToAll, c.reactToAll, c.sendMessage, c.readFromStore, c.changeRoomOrRemove}
 		keeping = []jobMove{c.setRetention, c.setRetention, c.setRetention, changeSettingMove("take-back")}
 		sharing = []jobMove{c.upload, c.usePendingFiles, c.usePendingFiles, c.removeAttachment, c.removeAttachment,
 			c.download, c.download, c.eraseAccount,
 			c.deleteRoom, c.revokeUserAccess, c.changeRoomOrRemove}
-		storing   = []jobMove{c.setBucket, c.setBucket, c.setBucket, changeSettingMove("max-file", "file-quota", "file-quota-cluster")}
-		notifying = []jobMove{changeSettingMove("push"), changeSettingMove("push-delay"), changeSettingMove("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
-		writing   = []jobMove{changeSettingMove("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
-		anything  = slices.Concat(keeping, storing, notifying, writing)
+		storing = []jobMove{c.setBucket, c.setBucket, c.setBucket,
+			changeSettingMove("max-file", "file-quota", "file-quota-cluster")}
+		notifying = []jobMove{changeSettingMove("push"), changeSettingMove("push-delay"),
+			changeSettingMove("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
+		writing  = []jobMove{changeSettingMove("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
+		anything = slices.Concat(keeping, storing, notifying, writing)
 	)
 	return []jobSpec{
 		{name: upgradeJob, stages: Reads | Purges, prepare: c.fillRooms, start: c.upgrade,
@@ -36,37 +38,49 @@ func jobs() []jobSpec {
 			settingMoves: keeping, dataMoves: erasing},
 		{name: "the expiry of messages", stages: Reads, prepare: c.createOldMessages, start: c.shortenRetention,
 			racingMove: c.setRetention, settingMoves: keeping, dataMoves: erasing},
-		{name: "a purge", stages: Purges, prepare: c.sendFromAllUsers, start: c.editOrDelete, settingMoves: keeping, dataMoves: erasing,
+		{name: "a purge", stages: Purges, prepare: c.sendFromAllUsers, start: c.editOrDelete, settingMoves: keeping,
+			dataMoves:   erasing,
 			maxStageGap: 400 * time.Millisecond},
 		{name: "an upload", stages: Copies | Forwards, prepare: c.setBucket, start: c.upload, racingMove: c.setBucket,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "a move of files", stages: Copies, prepare: c.storeFiles, start: c.setBucket, racingMove: c.removeAttachment,
+		{name: "a move of files", stages: Copies, prepare: c.storeFiles, start: c.setBucket,
+			racingMove:   c.removeAttachment,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "the removal of files", stages: Copies, prepare: c.storeFiles, start: c.removeAttachment, settingMoves: storing,
-			dataMoves: sharing, maxStageGap: time.Second},
+		{name: "the removal of files", stages: Copies, prepare: c.storeFiles, start: c.removeAttachment,
+			settingMoves: storing,
+			dataMoves:    sharing, maxStageGap: time.Second},
 		{name: "a download", stages: Copies, prepare: c.storeFiles, start: c.download,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "a notification", stages: Pushes | Reads, prepare: c.subscribeAll, start: c.sendNotifyingMessages, settingMoves: notifying,
-			maxStageGap: 1500 * time.Millisecond,
-			racingMove:  c.renewEndpoints, dataMoves: []jobMove{c.subscribe, c.subscribe, c.subscribe, c.changeNotifiedMessage,
+		{name: "a notification", stages: Pushes | Reads, prepare: c.subscribeAll, start: c.sendNotifyingMessages,
+			settingMoves: notifying,
+			maxStageGap:  1500 * time.Millisecond,
+			racingMove:   c.renewEndpoints,
+			dataMoves: []jobMove{c.subscribe, c.subscribe, c.subscribe, c.changeNotifiedMessage,
 				c.changeNotifiedMessage, c.changeNotifiedMessage, c.deleteRoom, c.revokeUserAccess, c.changeRoomOrRemove}},
 		{name: "an import", stages: Forwards | Copies, start: c.importWorkspace,
-			dataMoves:    []jobMove{c.interfereWithImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.revokeUserAccess},
-			settingMoves: []jobMove{changeSettingMove("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
+			dataMoves: []jobMove{c.interfereWithImport, c.eraseAccount, c.eraseImported, c.eraseImported,
+				c.revokeUserAccess},
+			settingMoves: []jobMove{changeSettingMove("max-body", "max-members", "cluster-rooms", "max-file"),
+				c.setRetention, c.setBucket}},
 		{name: "a post", stages: Forwards, prepare: c.addIntegrations, start: c.postTwiceWithKeys, settingMoves: writing,
-			dataMoves: []jobMove{c.changeToken, c.changeToken, c.addIntegrations, c.changeRoomOrRemove, c.deleteRoom, c.revokeUserAccess}},
-		{name: "a login", stages: Passwords, start: c.signIn, dataMoves: []jobMove{c.revokeUserAccess, c.revokeUserAccess, c.createInviteAndResetLink},
-			prepare: c.createInviteAndResetLink, settingMoves: []jobMove{changeSettingMove("registration", "login-policy", "max-devices", "lease")}},
+			dataMoves: []jobMove{c.changeToken, c.changeToken, c.addIntegrations, c.changeRoomOrRemove, c.deleteRoom,
+				c.revokeUserAccess}},
+		{name: "a login", stages: Passwords, start: c.signIn,
+			dataMoves:    []jobMove{c.revokeUserAccess, c.revokeUserAccess, c.createInviteAndResetLink},
+			prepare:      c.createInviteAndResetLink,
+			settingMoves: []jobMove{changeSettingMove("registration", "login-policy", "max-devices", "lease")}},
 		{name: "a read", stages: Reads, prepare: c.sendFromAllUsers, start: c.readFromStore,
-			dataMoves:    append([]jobMove{c.revokeUserAccess, c.changeRoomOrRemove}, erasing...),
-			settingMoves: []jobMove{changeSettingMove("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
+			dataMoves: append([]jobMove{c.revokeUserAccess, c.changeRoomOrRemove}, erasing...),
+			settingMoves: []jobMove{changeSettingMove("page-messages", "max-body", "max-reactions", "take-back"),
+				c.setRetention}},
 		{name: "a catch-up", stages: Snapshots, prepare: c.makeFollowerLag, start: c.fillLog, settingMoves: anything,
 			dataMoves:   slices.Concat(erasing, sharing),
 			maxStageGap: time.Second},
 		{name: "the replacement of a server", stages: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer,
 			settingMoves: storing, dataMoves: sharing},
-		{name: "an order of a certificate", stages: Forwards, start: c.orderCertificate, settingMoves: []jobMove{c.setDomain},
-			dataMoves: []jobMove{c.orderCertificate}},
+		{name: "an order of a certificate", stages: Forwards, start: c.orderCertificate,
+			settingMoves: []jobMove{c.setDomain},
+			dataMoves:    []jobMove{c.orderCertificate}},
 	}
 }
 
@@ -305,7 +319,8 @@ func (c *jobFuzzer) usePendingFiles(t jobTarget) {
 		file := f.At(chatmodel.Now)
 		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name),
 			Files: chat.FileIDsOf(file.ID)}
-		c.sendAs(f.Owner.Name, commandUsingFile(file, pick[chat.Command](c.fuzzer, send, send, send, chat.SetPhoto{File: file.ID})))
+		c.sendAs(f.Owner.Name,
+			commandUsingFile(file, pick[chat.Command](c.fuzzer, send, send, send, chat.SetPhoto{File: file.ID})))
 	}
 }
 
@@ -343,7 +358,8 @@ func (c *jobFuzzer) subscribeAll(t jobTarget) {
 	c.sendAs(t.user, chat.AskPushKey{}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyText})
 	c.commitRound()
 	for _, name := range append(slices.Clone(c.names[1:]), t.user) {
-		c.sendAs(name, c.cluster.Subscription(), chat.SetNotify{Parts: chat.NotifyQuiet, Settings: kathmanduQuietHours("UTC")})
+		c.sendAs(name, c.cluster.Subscription(),
+			chat.SetNotify{Parts: chat.NotifyQuiet, Settings: kathmanduQuietHours("UTC")})
 	}
 }
 
@@ -475,7 +491,8 @@ func (c *jobFuzzer) postTwiceWithKeys(t jobTarget) {
 func (c *jobFuzzer) createInviteAndResetLink(t jobTarget) {
 	invite := c.newInvite()
 	invite.Hash = c.pooledSecretHash()
-	c.sendAs(c.administrator(), invite, chat.CreateReset{Name: t.user, Hash: c.pooledSecretHash(), LifeNs: int64(time.Minute)},
+	c.sendAs(c.administrator(), invite,
+		chat.CreateReset{Name: t.user, Hash: c.pooledSecretHash(), LifeNs: int64(time.Minute)},
 		chat.RevokeInvite{Hash: c.pooledSecretHash()})
 }
 

@@ -17,7 +17,8 @@ func (s *swarm) keywordTopic() topic {
 			func() { s.setKeywords(s.eitherUser()) },
 			func() { s.sendAs(s.user, chat.Edit{In: s.messageLocation(), Seq: s.messageSeq, Body: s.keywordText()}) },
 			func() {
-				s.sendAs(s.eitherUser(), chat.Send{To: s.room.Name, Body: s.keywordText(), ReplyTo: s.messageSeq, Placement: chat.InThread})
+				s.sendAs(s.eitherUser(),
+					chat.Send{To: s.room.Name, Body: s.keywordText(), ReplyTo: s.messageSeq, Placement: chat.InThread})
 			}},
 		prepare: func() {
 			s.setKeywords(s.user)
@@ -45,7 +46,8 @@ func (c *fuzzer) setKeywords(name string) {
 }
 
 func (c *fuzzer) keywordText() string {
-	return c.uniqueText() + " " + pick(c, "DEPLOY!", "deploy deploy", "redeploy", "on call", "on caller", "(über)", "überall",
+	return c.uniqueText() + " " + pick(c, "DEPLOY!", "deploy deploy", "redeploy", "on call", "on caller", "(über)",
+		"überall",
 		"大障害です", "v2.1", "v2.10", "https://a.example/deploy")
 }
 
@@ -64,7 +66,8 @@ func (s *swarm) watchKeyword(name string) {
 		s.sendAs(name, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: list}},
 			chat.SetProfile{Parts: chat.ProfileZone, Zone: pick(s.fuzzer, "UTC", "")})
 		s.commitRound()
-		s.sendAs(s.otherUser, chat.Send{To: v.Name, Body: s.uniqueText() + " Deploy"}, chat.Send{To: v.Name, Body: s.keywordText()})
+		s.sendAs(s.otherUser, chat.Send{To: v.Name, Body: s.uniqueText() + " Deploy"},
+			chat.Send{To: v.Name, Body: s.keywordText()})
 		s.commitRound()
 		s.readEveryWay(name, chat.Where{ID: v.ID})
 		s.queryAs(name, replica.ListMessages{Kind: replica.Mentions})

@@ -18,7 +18,8 @@ func (c *fuzzer) offboardUser(string) {
 	}
 	in := chat.Where{ID: v.ID}
 	c.commitAsOperator(chat.SetRole{Name: name, Admin: true})
-	c.sendAs(name, chat.CreateHook{Room: in, Name: "alerts", Hash: token}, chat.CreateBot{Name: "robo", Hash: c.newToken()},
+	c.sendAs(name, chat.CreateHook{Room: in, Name: "alerts", Hash: token},
+		chat.CreateBot{Name: "robo", Hash: c.newToken()},
 		chat.SetBotToken{Name: "robo", Hash: c.newToken()})
 	c.commitAsOperator(chat.SetRole{Name: other, Admin: !c.oneIn(4)})
 	c.login("robo", true)
@@ -56,7 +57,8 @@ func (c *fuzzer) offboardUser(string) {
 func (c *fuzzer) cleanUpSilentMembers(third string) {
 	name, reader := c.twoUsers()
 	if v := c.newRoom(name, true, reader); v != nil {
-		c.sendAs(name, chat.Send{To: v.Name, Body: c.uniqueText()}, chat.Send{To: reader + "," + third, Body: c.uniqueText()})
+		c.sendAs(name, chat.Send{To: v.Name, Body: c.uniqueText()},
+			chat.Send{To: reader + "," + third, Body: c.uniqueText()})
 	}
 	c.commitRound()
 	if c.oneIn(2) {

@@ -52,7 +52,8 @@ func (c *fuzzer) replayOldCall() {
 	}
 	c.addCommand(c.mutateOldRequest(o))
 	if len(m.queries) > 0 {
-		c.pendingQueries = append(c.pendingQueries, valuereuse.WithText(valuereuse.Pick(m.queries, c.randIntn), fmt.Sprint("w", c.nextSerial())))
+		c.pendingQueries = append(c.pendingQueries,
+			valuereuse.WithText(valuereuse.Pick(m.queries, c.randIntn), fmt.Sprint("w", c.nextSerial())))
 	}
 	c.commitRound()
 }

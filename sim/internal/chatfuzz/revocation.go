@@ -60,7 +60,8 @@ func (c *fuzzer) beginTheft(victim string) *accountTheft {
 		c.commitAsOperator(chat.SetMailRelay{Relay: MailRelay(), Epoch: 1})
 	}
 	t.room = c.newRoom(victim, !c.oneIn(4), t.otherUser)
-	c.addCommand(Request{Device: t.device, Command: chat.Login{Name: victim, Token: TokenOf(t.device), Label: c.newDeviceLabel(), Takeover: true}})
+	c.addCommand(Request{Device: t.device,
+		Command: chat.Login{Name: victim, Token: TokenOf(t.device), Label: c.newDeviceLabel(), Takeover: true}})
 	c.commitRound()
 	if t.room == nil || c.model.Device(t.device) == nil {
 		return nil
@@ -94,7 +95,8 @@ func (t *accountTheft) createCredentials() {
 	confirmation := MailLink(t.nextSerial())
 	t.sendAsThief(chat.Prove{})
 	t.sendAsThief(t.newHook(), message, chat.CreateBot{Name: t.bot, Hash: t.botToken},
-		chat.CreateInvite{Hash: t.invite, Uses: 3, LifeNs: hour}, chat.CreateReset{Name: t.otherUser, Hash: t.resetLink, LifeNs: hour},
+		chat.CreateInvite{Hash: t.invite, Uses: 3, LifeNs: hour},
+		chat.CreateReset{Name: t.otherUser, Hash: t.resetLink, LifeNs: hour},
 		chat.CreateSinglePassword{Hash: t.singlePassword}, chat.SetEmail{Address: thiefAddress, Link: confirmation},
 		chat.ConfirmEmail{Hash: confirmation.Hash})
 	t.requestLink()
@@ -153,7 +155,8 @@ func (c *fuzzer) anyKeepOption() chat.Keep {
 func (t *accountTheft) endAccess() {
 	t.commitRound()
 	if a := t.account(t.victim); a != nil {
-		pick(t.fuzzer, t.revokeAsVictim, t.revokeAsVictim, t.revokeAsAdministrator, t.revokeAsAdministrator, t.removeVictim,
+		pick(t.fuzzer, t.revokeAsVictim, t.revokeAsVictim, t.revokeAsAdministrator, t.revokeAsAdministrator,
+			t.removeVictim,
 			t.removeVictim, t.revokePartOfAccess)(a)
 	}
 	t.commitRound()
@@ -169,7 +172,8 @@ func (t *accountTheft) revokeAsVictim(a *chatmodel.Account) {
 		t.addCommand(Request{Device: id, Command: chat.UseReset{Name: a.Name, Token: TokenOf(id)}, Invite: code})
 		return
 	}
-	t.addCommand(Request{Device: id, Command: chat.Login{Name: a.Name, Token: TokenOf(id), Label: t.newDeviceLabel(), Takeover: true}})
+	t.addCommand(Request{Device: id,
+		Command: chat.Login{Name: a.Name, Token: TokenOf(id), Label: t.newDeviceLabel(), Takeover: true}})
 	t.commitRound()
 	keep := t.anyKeepOption()
 	t.addCommand(Request{Device: id, Command: pick[chat.Command](t.fuzzer, chat.Passwd{CloseOthers: !t.oneIn(6), Keep: keep},
@@ -248,7 +252,8 @@ func (t *accountTheft) tryTokens() {
 // tryStolenCredentials uses everything that the thief has obtained. The attempts that would change a password come last.
 func (t *accountTheft) tryStolenCredentials() {
 	t.tryTokens()
-	t.pendingQueries = append(t.pendingQueries, Request{Device: t.device, Query: replica.History{Conversation: t.room.ID, Latest: true}})
+	t.pendingQueries = append(t.pendingQueries,
+		Request{Device: t.device, Query: replica.History{Conversation: t.room.ID, Latest: true}})
 	t.signup(fmt.Sprint("n", t.nextSerial()), t.invite)
 	t.sendAsThief(chat.Send{To: t.otherUser, Body: t.uniqueText()})
 	t.cluster.AwaitDate(t.scheduledDue)

@@ -53,9 +53,11 @@ func (c *fuzzer) reportAdministrator(string) {
 	for range 2 {
 		c.sendAs(reporter, report)
 		c.commitRound()
-		c.sendAs(admin, pick[chat.Command](c, c.randomEdit(in, report.Seq), c.randomEdit(in, report.Seq), chat.Unsend{In: in, Seq: report.Seq},
+		c.sendAs(admin, pick[chat.Command](c, c.randomEdit(in, report.Seq), c.randomEdit(in, report.Seq),
+			chat.Unsend{In: in, Seq: report.Seq},
 			chat.RemoveMessage{In: in, Seq: report.Seq}))
-		c.sendAs(admin, pick[chat.Command](c, chat.DismissReport{In: in, Seq: report.Seq}, chat.DeleteRoom{Room: v.ID, Name: v.Name}))
+		c.sendAs(admin, pick[chat.Command](c, chat.DismissReport{In: in, Seq: report.Seq},
+			chat.DeleteRoom{Room: v.ID, Name: v.Name}))
 		c.commitRound()
 	}
 	if a := c.account(reporter); a != nil && c.oneIn(4) {

@@ -17,11 +17,11 @@ func (c *fuzzer) runScenario() {
 }
 
 func (c *fuzzer) basicScenarios() []func() {
-	return []func(){c.formerMemberScenario, c.formerMemberScenario, c.blockedUserScenario, c.raceReadWithEdits, c.raceDirectReadWithEdits,
-		c.reusedNameScenario, c.longFeedScenario,
-		c.fullQueueScenario, c.manyOwnMessagesScenario, c.floodFeed, c.ownerlessRoomScenario, c.replaceGeneralRoom, c.lowLimitsScenario, c.lowLimitsScenario, c.dailyLimitScenario,
-		c.roomCleanupScenario, c.editWindowScenario,
-		c.unusedDevicesScenario, c.severalDevicesScenario, c.racePasswordChange, c.revokedInviterScenario, c.restartAndRead}
+	return []func(){c.formerMemberScenario, c.formerMemberScenario, c.blockedUserScenario, c.raceReadWithEdits,
+		c.raceDirectReadWithEdits, c.reusedNameScenario, c.longFeedScenario, c.fullQueueScenario,
+		c.manyOwnMessagesScenario, c.floodFeed, c.ownerlessRoomScenario, c.replaceGeneralRoom, c.lowLimitsScenario,
+		c.lowLimitsScenario, c.dailyLimitScenario, c.roomCleanupScenario, c.editWindowScenario, c.unusedDevicesScenario,
+		c.severalDevicesScenario, c.racePasswordChange, c.revokedInviterScenario, c.restartAndRead}
 }
 
 // readEveryWay has a user read a conversation in every way, and reopen their feed.
@@ -118,7 +118,8 @@ func (c *fuzzer) blockedUserScenario() {
 	c.sendAs(writer, c.randomEdit(in, last))
 	c.sendAs(reader, chat.Block{Name: writer})
 	c.commitRound()
-	c.sendAs(writer, c.randomEdit(in, last), pick[chat.Command](c, c.randomEdit(in, last-1), chat.Unsend{In: in, Seq: last - 1}),
+	c.sendAs(writer, c.randomEdit(in, last),
+		pick[chat.Command](c, c.randomEdit(in, last-1), chat.Unsend{In: in, Seq: last - 1}),
 		chat.Send{To: reader, Body: c.uniqueText()})
 	c.sendAs(reader, pick[chat.Command](c, c.randomEdit(back, own), chat.Unsend{In: back, Seq: own},
 		chat.Send{To: writer, Body: c.uniqueText()}))
@@ -173,7 +174,8 @@ func (c *fuzzer) raceReadWithEdits() {
 		case 4:
 			c.sendAs(writer, c.randomEdit(in, last), chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
 		}
-		c.sendAs(writer, pick[chat.Command](c, c.randomEdit(in, last), c.randomEdit(in, last), chat.Unsend{In: in, Seq: last - 1}))
+		c.sendAs(writer, pick[chat.Command](c, c.randomEdit(in, last), c.randomEdit(in, last),
+			chat.Unsend{In: in, Seq: last - 1}))
 		c.commitRound()
 	}
 }
@@ -239,8 +241,9 @@ func (c *fuzzer) longFeedScenario() {
 		if v != nil {
 			in := chat.Where{ID: v.ID}
 			last := c.sendTexts(writer, v.Name, 2)
-			c.sendAs(writer, c.randomEdit(in, last), chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in,
-				User: reader, Owner: true})
+			c.sendAs(writer, c.randomEdit(in, last),
+				chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in,
+					User: reader, Owner: true})
 		}
 	}
 	c.sendAs(writer, c.randomEdit(chat.Where{Name: reader}, c.sendTexts(writer, reader, 3)))

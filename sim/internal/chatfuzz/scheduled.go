@@ -20,8 +20,9 @@ func (c *fuzzer) useScheduling(name string) {
 }
 
 func (c *fuzzer) schedulingScenarios() []func(string) {
-	return []func(string){c.scheduleAnything, c.scheduleAnything, c.scheduleThenLoseAccess, c.scheduleThenLoseAccess, c.repeatReminder, c.fillSchedule,
-		c.scheduleAsBot, c.scheduleAsBot, c.changeMentionedGroups, c.changeMentionedGroups, c.manageRoomReminder, c.manageRoomReminder}
+	return []func(string){c.scheduleAnything, c.scheduleAnything, c.scheduleThenLoseAccess, c.scheduleThenLoseAccess,
+		c.repeatReminder, c.fillSchedule, c.scheduleAsBot, c.scheduleAsBot, c.changeMentionedGroups,
+		c.changeMentionedGroups, c.manageRoomReminder, c.manageRoomReminder}
 }
 
 func (c *fuzzer) nearDueDate() int64 { return c.cluster.Date() + soonMs }
@@ -172,7 +173,8 @@ func (c *fuzzer) scheduleThenLoseAccess(string) {
 	c.revokeAccess(writer, other, v)
 	c.awaitScheduledItems()
 	c.signInAll()
-	c.sendAs(writer, chat.ManageScheduled{ID: c.someScheduledItem(writer), Op: chat.SendScheduledNow}, chat.Unblock{Name: other})
+	c.sendAs(writer, chat.ManageScheduled{ID: c.someScheduledItem(writer), Op: chat.SendScheduledNow},
+		chat.Unblock{Name: other})
 	c.changeScheduledItems(writer)
 }
 
@@ -211,8 +213,9 @@ func (c *fuzzer) revokeAccess(writer, owner string, v *chatmodel.Conversation) {
 // marks it done or sends it.
 func (c *fuzzer) repeatReminder(name string) {
 	before := len(c.model.AllScheduledItems())
-	c.sendAs(name, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.randIntn), Body: c.uniqueText(),
-		To: pick(c, "", "", chat.General)})
+	c.sendAs(name, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.randIntn),
+		Body: c.uniqueText(),
+		To:   pick(c, "", "", chat.General)})
 	c.awaitScheduledItems()
 	for i := 0; i < 2 && len(c.model.AllScheduledItems()) > before; i++ {
 		it := c.model.AllScheduledItems()[before]

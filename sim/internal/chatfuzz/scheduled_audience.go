@@ -19,7 +19,8 @@ func (c *fuzzer) changeMentionedGroups(third string) {
 		return
 	}
 	calling := func() string {
-		return c.uniqueText() + pick(c, " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " `@oncall` @dev", " @channel")
+		return c.uniqueText() + pick(c, " @oncall", " @oncall", " @OnCall.", " @dev. @oncall", " `@oncall` @dev",
+			" @channel")
 	}
 	for _, to := range []string{v.Name, v.Name, reader, reader + "," + third, writer} {
 		kind := pick(c, chat.ScheduledMessage, chat.Reminder)
@@ -75,7 +76,8 @@ func (c *fuzzer) manageRoomReminder(third string) {
 		return
 	}
 	before := len(c.model.AllScheduledItems())
-	c.sendAs(writer, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.randIntn), To: v.Name,
+	c.sendAs(writer, chat.Schedule{Kind: chat.Reminder, Due: c.nearDueDate(), Repeat: c.model.DrawRepeat(c.randIntn),
+		To:   v.Name,
 		Body: c.uniqueText()})
 	c.commitRound()
 	if len(c.model.AllScheduledItems()) == before {

@@ -16,7 +16,8 @@ func (c *fuzzer) arrangeSidebar(name string) {
 	}
 	c.reopenFeed(name)
 	for range 8 {
-		c.sendAs(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.randIntn(8))), Section: section(), Name: c.randomProfileValue(80),
+		c.sendAs(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.randIntn(8))), Section: section(),
+			Name:   c.randomProfileValue(80),
 			Before: pick(c, 0, section(), section()), Conversation: chat.ConversationID(c.randIntn(4))})
 		c.queryAs(pick(c, name, name, c.anyUserName()), replica.ListChoices{})
 		c.commitRound()

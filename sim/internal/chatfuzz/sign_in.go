@@ -71,12 +71,12 @@ func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) 
 		c.commitAsOperator(set)
 	}
 	c.setProvider()
-	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useProofTwice, c.useProofTwice, c.addFactor, c.addFactor,
-		c.removeFactor, c.guessCodes, c.revokePasskey,
-		c.createAndUseGrant, c.createAndUseGrant, c.useRescueLink, c.useResetLink, c.changeAccount, c.changeSetting, c.tightenPolicy,
-		c.letTimePass, c.raceProof,
-		c.returnAfterLeaving, c.moveProvider, c.rejectAllTokens, c.endNewestSession, c.resetWithFactor,
-		c.linkToSSO, c.signUpWithSSO, c.claimImportedAccount, c.removeAtProvider, c.removeAtProvider, c.disruptRefresh, c.logOutAtProvider}
+	moves := []func(string){c.tryAnyMethod, c.tryAnyMethod, c.tryAnyMethod, c.useProofTwice, c.useProofTwice,
+		c.addFactor, c.addFactor, c.removeFactor, c.guessCodes, c.revokePasskey, c.createAndUseGrant,
+		c.createAndUseGrant, c.useRescueLink, c.useResetLink, c.changeAccount, c.changeSetting, c.tightenPolicy,
+		c.letTimePass, c.raceProof, c.returnAfterLeaving, c.moveProvider, c.rejectAllTokens, c.endNewestSession,
+		c.resetWithFactor, c.linkToSSO, c.signUpWithSSO, c.claimImportedAccount, c.removeAtProvider, c.removeAtProvider,
+		c.disruptRefresh, c.logOutAtProvider}
 	if o.AllRules {
 		moves = append(moves, c.resetByEmail, c.resetByEmail)
 	}
@@ -386,7 +386,8 @@ func (c *signInFuzzer) revokePasskey(name string) {
 		return
 	}
 	c.commitRequests(Request{Device: d.ID, Command: chat.Prove{}, Proof: c.validProof(name)})
-	c.commitRequests(Request{Device: d.ID, Command: chat.AddFactor{}, Proof: proofs.Enrolment(c.nextSerial(), true, c.logPosition())})
+	c.commitRequests(Request{Device: d.ID, Command: chat.AddFactor{},
+		Proof: proofs.Enrolment(c.nextSerial(), true, c.logPosition())})
 	passkey := c.newProof(name, chat.ByPasskey)
 	if c.oneIn(2) {
 		c.commitAsOperator(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.nextSerial()), Keep: c.anyKeepOption()})

@@ -65,7 +65,8 @@ func (c *signInFuzzer) unknownUserSignIn(name string) Request {
 	who.Name = name
 	who.IsOutsideCompany = c.oneIn(3)
 	who.Unverified = c.oneIn(4)
-	return c.signInRequest(pick(c.fuzzer, name, ""), c.newDeviceID(), c.sim.Provider().Authorize(who, c.model.Provider().Issuer))
+	return c.signInRequest(pick(c.fuzzer, name, ""), c.newDeviceID(),
+		c.sim.Provider().Authorize(who, c.model.Provider().Issuer))
 }
 
 // signUpWithSSO requests a new account, with or without an invite. The name may be taken.

@@ -80,7 +80,8 @@ func (s *swarm) pickSidebarSection() chat.SectionID {
 }
 
 func (s *swarm) createSection() {
-	s.sendAs(s.user, chat.ChangeSidebar{Op: chat.CreateSection, Name: s.newDeviceLabel(), Before: pick(s.fuzzer, 0, s.pickSidebarSection()),
+	s.sendAs(s.user, chat.ChangeSidebar{Op: chat.CreateSection, Name: s.newDeviceLabel(),
+		Before:       pick(s.fuzzer, 0, s.pickSidebarSection()),
 		Conversation: chat.ConversationID(s.randIntn(6))})
 }
 
@@ -109,7 +110,8 @@ func (s *swarm) changeSection() {
 		op := pick(s.fuzzer, chat.RenameSection, chat.MoveSection, chat.CollapseSection, chat.CollapseSection,
 			chat.ExpandSection)
 		s.sendAs(s.user, chat.ChangeSidebar{Op: op, Section: section,
-			Name: pick(s.fuzzer, s.newDeviceLabel(), s.newDeviceLabel(), s.randomProfileValue(80)), Before: s.pickSidebarSection()})
+			Name:   pick(s.fuzzer, s.newDeviceLabel(), s.newDeviceLabel(), s.randomProfileValue(80)),
+			Before: s.pickSidebarSection()})
 	}
 }
 
@@ -159,7 +161,8 @@ func (s *swarm) remindRoom() {
 
 func (s *swarm) manageReminder() {
 	s.commitRound()
-	items := slices.DeleteFunc(slices.Clone(s.model.ScheduledItems()), func(it *chatmodel.ScheduledItem) bool { return it.Room != s.room })
+	items := slices.DeleteFunc(slices.Clone(s.model.ScheduledItems()),
+		func(it *chatmodel.ScheduledItem) bool { return it.Room != s.room })
 	if len(items) == 0 {
 		s.remindRoom()
 		return
@@ -240,11 +243,13 @@ func (s *swarm) emailMoves() []func() {
 		func() {
 			_, code := s.emailedCodes()
 			id := s.newDeviceID()
-			s.addCommand(Request{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: s.newDeviceLabel()}, Invite: code})
+			s.addCommand(Request{Device: id,
+				Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: s.newDeviceLabel()}, Invite: code})
 		},
 		func() {
-			s.sendWithAdminRights(chat.MailInvite{Address: s.someAddress(), LifeNs: int64(pick(s.fuzzer, time.Minute, time.Hour)),
-				Guest: s.oneIn(3), KeepOpen: s.oneIn(2), Link: MailLink(s.nextSerial())})
+			s.sendWithAdminRights(chat.MailInvite{Address: s.someAddress(),
+				LifeNs: int64(pick(s.fuzzer, time.Minute, time.Hour)),
+				Guest:  s.oneIn(3), KeepOpen: s.oneIn(2), Link: MailLink(s.nextSerial())})
 		},
 	}
 }
@@ -261,7 +266,8 @@ func (s *swarm) addEmoji() {
 
 // changeEmoji adds a pending file as a custom emoji, or removes an emoji.
 func (s *swarm) changeEmoji() {
-	if emoji := s.jobs.filesWhere(func(f *chatmodel.File) bool { return f.IsEmoji(chatmodel.Now) }); len(emoji) > 0 && s.oneIn(2) {
+	if emoji := s.jobs.filesWhere(func(f *chatmodel.File) bool { return f.IsEmoji(chatmodel.Now) }); len(emoji) > 0 &&
+		s.oneIn(2) {
 		s.sendAs(s.eitherUser(), chat.RemoveEmoji{Name: pick(s.fuzzer, emoji...).At(chatmodel.Now).Name})
 		return
 	}
@@ -281,7 +287,8 @@ func (s *swarm) reactWithEmoji() {
 	if all := s.model.CustomEmoji(chatmodel.Now); len(all) > 0 && !s.oneIn(8) {
 		name = pick(s.fuzzer, all...).At(chatmodel.Now).Name
 	}
-	s.sendAs(s.eitherUser(), chat.React{In: s.messageLocation(), Seq: s.messageSeq, Emoji: ":" + name + ":", Remove: s.oneIn(4)})
+	s.sendAs(s.eitherUser(),
+		chat.React{In: s.messageLocation(), Seq: s.messageSeq, Emoji: ":" + name + ":", Remove: s.oneIn(4)})
 }
 
 func (s *swarm) changeEmojiPolicy() {

@@ -45,7 +45,8 @@ func (s *swarm) runFailureSeries(n int, kind uint64) {
 			continue
 		}
 		none := []obstacle{{noop, noop}}
-		o := pick(s.fuzzer, pick(s.fuzzer, work.limits, work.limits, s.accessRevocations(), s.accessRevocations(), none)...)
+		o := pick(s.fuzzer,
+			pick(s.fuzzer, work.limits, work.limits, s.accessRevocations(), s.accessRevocations(), none)...)
 		o.inject()
 		s.commitRound()
 		work.attempt()
@@ -76,7 +77,8 @@ func (s *swarm) recurringWork() []recurringWork {
 		s.repeatingReminder(s.room.Name, writing),
 		{on(job.subscribeAll), thenWait(on(job.sendNotifyingMessages)),
 			[]obstacle{s.loweredSettings("push", "off"), s.loweredSettings("push-hosts", "none"), s.fullQueues()}},
-		{on(job.addIntegrations), on(job.postTwiceWithKeys), []obstacle{daily, s.fullQueues(), {s.changeWebhook, s.changeWebhook}}},
+		{on(job.addIntegrations), on(job.postTwiceWithKeys),
+			[]obstacle{daily, s.fullQueues(), {s.changeWebhook, s.changeWebhook}}},
 		s.repeatingReminder(pick(s.fuzzer, "", s.otherUser), writing),
 		{s.addAddress, thenWait(s.resetByEmail), writing},
 		{on(job.setBucket), s.shareFile,

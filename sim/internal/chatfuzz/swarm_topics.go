@@ -20,7 +20,8 @@ func (s *swarm) conversationTopics() []topic {
 	type job = *jobFuzzer
 	conversation := func() []replica.Query {
 		return []replica.Query{replica.ListConversations{}, replica.ListMembers{Room: s.messageLocation()},
-			replica.History{Conversation: s.conversation.ID, Latest: true, Limit: 8}, s.threadQuery(s.user, s.conversation, s.messageSeq)}
+			replica.History{Conversation: s.conversation.ID, Latest: true, Limit: 8},
+			s.threadQuery(s.user, s.conversation, s.messageSeq)}
 	}
 	return []topic{
 		{
@@ -37,19 +38,22 @@ func (s *swarm) conversationTopics() []topic {
 		},
 		{
 			name: "room limits",
-			moves: append(s.asEpisodeUser(s.cleanUpRooms), s.lowerLimit, s.lowerLimit, s.createRoom, s.createRoom, s.toggleMembership,
-				s.toggleMembership, s.archiveOrReopen, s.writeToGroup, s.resetLimits),
-			prepare:      s.lowerLimit,
-			scenarios:    append(ignoringUser(s.lowLimitsScenario, s.dailyLimitScenario, s.roomCleanupScenario), s.reachLimits),
+			moves: append(s.asEpisodeUser(s.cleanUpRooms), s.lowerLimit, s.lowerLimit, s.createRoom, s.createRoom,
+				s.toggleMembership, s.toggleMembership, s.archiveOrReopen, s.writeToGroup, s.resetLimits),
+			prepare: s.lowerLimit,
+			scenarios: append(ignoringUser(s.lowLimitsScenario, s.dailyLimitScenario, s.roomCleanupScenario),
+				s.reachLimits),
 			stateQueries: conversation,
 		},
 		{
 			name: "guests and group DMs",
-			moves: append(s.asEpisodeUser(s.addThreadCommand, s.addThreadCommand, s.addRandomCommand, s.addRandomCommand), s.writeToGroup, s.writeToGroup,
+			moves: append(s.asEpisodeUser(s.addThreadCommand, s.addThreadCommand, s.addRandomCommand,
+				s.addRandomCommand), s.writeToGroup, s.writeToGroup,
 				s.inviteAndRemoveGuest, func() { s.makeGuest(s.eitherUser()) }),
 			scenarios: ignoringUser(s.conversationScenarios()...),
 			stateQueries: func() []replica.Query {
-				return append(conversation(), s.randomQuery(s.user), s.withFilters(s.randomSearch("")), replica.ListPeople{},
+				return append(conversation(), s.randomQuery(s.user), s.withFilters(s.randomSearch("")),
+					replica.ListPeople{},
 					replica.ListRooms{}, replica.ListBlocked{}, replica.ListConversations{Groups: true})
 			},
 		},
@@ -62,7 +66,8 @@ func (s *swarm) conversationTopics() []topic {
 		},
 		{
 			name: "erasure", requires: Erasure,
-			moves: slices.Concat(s.asEpisodeUser(s.addErasureCommand, s.addErasureCommand, s.eraseUser), []func(){s.reportOrResolve, s.resolveReport, s.resolveReport, s.replyInThread},
+			moves: slices.Concat(s.asEpisodeUser(s.addErasureCommand, s.addErasureCommand, s.eraseUser),
+				[]func(){s.reportOrResolve, s.resolveReport, s.resolveReport, s.replyInThread},
 				s.onEpisodeTarget(job.sendMessage, job.editOrDelete, job.react, job.setRetention)),
 			scenarios: append(ignoringUser(s.erasureScenarios()...), s.moderate, s.reportAdministrator),
 			stateQueries: func() []replica.Query {
@@ -72,7 +77,8 @@ func (s *swarm) conversationTopics() []topic {
 		},
 		{
 			name: "files and custom emoji", requires: Files,
-			moves: append(s.onEpisodeTarget(job.usePendingFiles, job.usePendingFiles, job.removeAttachment, job.download, job.setBucket),
+			moves: append(s.onEpisodeTarget(job.usePendingFiles, job.usePendingFiles, job.removeAttachment,
+				job.download, job.setBucket),
 				s.upload, s.upload, s.changeEmoji, s.changeEmoji, s.reactWithEmoji, s.changeEmojiPolicy),
 			prepare:      s.addEmoji,
 			cleanUp:      func() { s.changeEmoji(); s.removeEmoji() },
@@ -89,7 +95,8 @@ func (s *swarm) conversationTopics() []topic {
 					s.sendAs(s.eitherUser(), chat.Send{To: s.room.Name, Body: s.uniqueText() + " @" + s.userGroupName()})
 				},
 				func() {
-					s.sendAs(s.user, chat.Edit{In: s.messageLocation(), Seq: s.messageSeq, Body: s.uniqueText() + " @" + s.userGroupName()})
+					s.sendAs(s.user, chat.Edit{In: s.messageLocation(), Seq: s.messageSeq,
+						Body: s.uniqueText() + " @" + s.userGroupName()})
 				},
 			},
 			scenarios:    []func(string){s.manageUserGroup, s.mentionChangingGroups, s.requestSameName, s.leaveUserGroup},
@@ -100,7 +107,8 @@ func (s *swarm) conversationTopics() []topic {
 
 func (s *swarm) personalTopics() []topic {
 	type job = *jobFuzzer
-	alerts := slices.Concat(s.onEpisodeTarget(job.sendNotifyingMessages, job.changeNotifiedMessage, job.setNotify), s.asEpisodeUser(s.actOnPendingNotification),
+	alerts := slices.Concat(s.onEpisodeTarget(job.sendNotifyingMessages, job.changeNotifiedMessage, job.setNotify),
+		s.asEpisodeUser(s.actOnPendingNotification),
 		[]func(){s.passTime})
 	return []topic{
 		{
@@ -135,7 +143,8 @@ func (s *swarm) personalTopics() []topic {
 		},
 		{
 			name: "emailed invitations", requires: Notifications,
-			moves:        s.asEpisodeUser(s.emailInvitation, s.emailInvitation, s.changeInvitation, s.joinWithInvitation, s.manageAccount),
+			moves: s.asEpisodeUser(s.emailInvitation, s.emailInvitation, s.changeInvitation,
+				s.joinWithInvitation, s.manageAccount),
 			prepare:      s.addAddress,
 			scenarios:    []func(string){s.useInvitation},
 			stateQueries: fixedQueries(replica.ListInvites{}),
@@ -147,8 +156,9 @@ func (s *swarm) administrationTopics() []topic {
 	type job = *jobFuzzer
 	return []topic{
 		{
-			name:         "accounts",
-			moves:        append(s.accountMoves(), s.asEpisodeUser(s.manageAccount, s.manageAccount, s.manageAccount, s.signOutDevice, s.resetPassword)...),
+			name: "accounts",
+			moves: append(s.accountMoves(), s.asEpisodeUser(s.manageAccount, s.manageAccount, s.manageAccount,
+				s.signOutDevice, s.resetPassword)...),
 			prepare:      func() { s.createInitialState(OneAccount) },
 			scenarios:    []func(string){s.offboardUser, s.signInToDeviceLimit},
 			stateQueries: s.adminQueries,
@@ -162,8 +172,8 @@ func (s *swarm) administrationTopics() []topic {
 		},
 		{
 			name: "bots and webhooks",
-			moves: append(s.onEpisodeTarget(job.addIntegrations, job.changeToken), s.createOrUseBot, s.createOrUseWebhook, s.changeWebhook, s.changeWebhook,
-				s.deliverToBot, s.removeAccount,
+			moves: append(s.onEpisodeTarget(job.addIntegrations, job.changeToken), s.createOrUseBot,
+				s.createOrUseWebhook, s.changeWebhook, s.changeWebhook, s.deliverToBot, s.removeAccount,
 				func() { s.resumePaused(s.user) },
 				func() { s.postTwice(s.recentToken()) },
 				func() { s.configureBot(s.user, s.jobs.botName()) }),
@@ -179,8 +189,8 @@ func (s *swarm) administrationTopics() []topic {
 		},
 		{
 			name: "imports", requires: needsOwnCluster,
-			moves: s.asEpisodeUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation, s.expireImportedMessages,
-				s.restoreRooms, s.importWithLimitedHistory),
+			moves: s.asEpisodeUser(s.importAccounts, s.importAccounts, s.importAccounts, s.importConversation,
+				s.expireImportedMessages, s.restoreRooms, s.importWithLimitedHistory),
 			prepare:      s.asEpisodeUser(s.importWithLimitedHistory)[0],
 			scenarios:    []func(string){s.importConversation, s.importConversation, s.importConversation, s.restoreRooms},
 			stateQueries: s.adminQueries,
@@ -201,17 +211,19 @@ func (s *swarm) signInTopics() []topic {
 	return []topic{
 		{
 			name: "2FA and device approvals", requires: needsOwnCluster,
-			moves: s.asSignedInUser(c.tryAnyMethod, c.useProofTwice, c.addFactor, c.addFactor, c.removeFactor, c.removeFactor,
-				c.guessCodes, c.createAndUseGrant, c.createAndUseGrant, c.useRescueLink, c.resetWithFactor, c.resetByEmail, c.changeAccount,
-				c.changeSetting, c.raceProof, c.revokePasskey),
+			moves: s.asSignedInUser(c.tryAnyMethod, c.useProofTwice, c.addFactor, c.addFactor, c.removeFactor,
+				c.removeFactor, c.guessCodes, c.createAndUseGrant, c.createAndUseGrant, c.useRescueLink,
+				c.resetWithFactor, c.resetByEmail, c.changeAccount, c.changeSetting, c.raceProof, c.revokePasskey),
 			stateQueries: reads, cleanUp: s.relaxSignInPolicy,
 		},
 		{
 			name: "SSO", requires: needsOwnCluster,
-			moves: s.asSignedInUser(c.linkToSSO, c.linkToSSO, c.signUpWithSSO, c.claimImportedAccount, c.removeAtProvider, c.disruptRefresh, c.logOutAtProvider,
-				c.logOutAtProvider, c.moveProvider, c.returnAfterLeaving, c.changeAccount, c.tightenPolicy, c.tryAnyMethod),
-			prepare:      c.setProvider,
-			scenarios:    append(ignoringUser(c.replaceAdministrator, c.renameGroup), c.rejectAllTokens, c.endNewestSession),
+			moves: s.asSignedInUser(c.linkToSSO, c.linkToSSO, c.signUpWithSSO, c.claimImportedAccount,
+				c.removeAtProvider, c.disruptRefresh, c.logOutAtProvider, c.logOutAtProvider, c.moveProvider,
+				c.returnAfterLeaving, c.changeAccount, c.tightenPolicy, c.tryAnyMethod),
+			prepare: c.setProvider,
+			scenarios: append(ignoringUser(c.replaceAdministrator, c.renameGroup), c.rejectAllTokens,
+				c.endNewestSession),
 			stateQueries: reads, cleanUp: s.relaxSignInPolicy,
 		},
 	}

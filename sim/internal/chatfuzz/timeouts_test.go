@@ -52,7 +52,8 @@ var otherTimeouts = map[string][]string{
 	// One such fault in eight lasts until the fault phase ends, which is after 40 s in a std run.
 	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "store.maxRestartDelay"},
 	"FaultSpec.Lasting, for crashes and partitions": {
-		"autoraise.responseLifetime", "files.changeStallTimeout", "replica.comparisonRequestInterval", "replica.maxTimeoutExtension",
+		"autoraise.responseLifetime", "files.changeStallTimeout", "replica.comparisonRequestInterval",
+		"replica.maxTimeoutExtension",
 		"replica.splitEvery", "watch.attachTimeout"},
 	"the fault phase of a std run, in which this periodic timer fires repeatedly": {"replica.renewEvery"},
 	"the fault phase of a long run, because healing resets the backoff":           {"store.stableRunTime"},
@@ -60,7 +61,8 @@ var otherTimeouts = map[string][]string{
 	// The simulator never outlasts the remaining timeouts.
 	"nothing, because the limits begin after 100 to 1,000 first contacts from one address": {
 		"replica.contactEvery", "replica.refusedEvery"},
-	"nothing, because no run waits ten minutes to raise its feature level":   {"autoraise.backupLifetime", "autoraise.maxRetryDelay"},
+	"nothing, because no run waits ten minutes to raise its feature level": {"autoraise.backupLifetime",
+		"autoraise.maxRetryDelay"},
 	"nothing, because this cap applies only above 2,850 feeds on one server": {"replica.maxReconnectWindow"},
 	"nothing, because this takes seconds of one account's backlog, and rooms and schedules are small": {
 		"replica.maxBroadcastDebt", "replica.maxNotifyDelay"},

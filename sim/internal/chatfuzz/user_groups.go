@@ -66,7 +66,8 @@ func (c *fuzzer) manageUserGroup(name string) {
 		c.sendAdminCommand(name, c.randomUserGroupChange())
 		c.sendAs(pick(c, name, c.anyUserName()), c.randomUserGroupChange())
 		c.addCommand(Request{
-			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.randIntn(64)), 0, 2}, Command: c.randomUserGroupChange()},
+			Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.randIntn(64)), 0, 2},
+				Command: c.randomUserGroupChange()},
 		})
 		c.queryAs(c.anyUserName(),
 			replica.ListUserGroups{After: pick(c, "", "", "DEV"), Only: pick(c, "", "", c.userGroupName())})
@@ -107,7 +108,8 @@ func (c *fuzzer) mentionChangingGroups(third string) {
 		c.sendAs(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()},
 			chat.Edit{In: in, Seq: at, Body: calling()},
 			chat.Send{To: to, Body: calling(), ReplyTo: at, Placement: chat.Placement(c.randIntn(3))}))
-		c.queryAs(reader, c.listQuery(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
+		c.queryAs(reader, c.listQuery(replica.Mentions, in, v),
+			replica.History{Conversation: v.ID, Latest: true, Limit: 8})
 		if c.oneIn(2) {
 			c.commitRound()
 		}

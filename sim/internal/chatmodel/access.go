@@ -30,7 +30,8 @@ func (m *Model) replaceIdlestDevice(a *Account, c chat.Login) bool {
 // rejectUnknownName rejects a login with an unknown name. A leader that has applied hide-names must not append a login
 // without a correct password.
 func (m *Model) rejectUnknownName(e *Entry) chat.Result {
-	if hide := m.settings.displayValues["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
+	if hide := m.settings.displayValues["hide-names"]; hide.now() == "on" && m.settings.passwords &&
+		e.Evidence.Version == 0 {
 		m.expected.evidenceAvailableAt = max(1, hide.changed())
 	}
 	return errorResult(chat.NoSuchUser)

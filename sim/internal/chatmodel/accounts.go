@@ -185,7 +185,8 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 }
 
 func (m *Model) addAccount(name string) *Account {
-	a := &Account{UID: chat.UID(m.stamp.Index), Name: name, lowerName: lowerASCII(name), logRange: logRange{since: m.stamp.Index},
+	a := &Account{UID: chat.UID(m.stamp.Index), Name: name, lowerName: lowerASCII(name),
+		logRange:      logRange{since: m.stamp.Index},
 		passwordSetAt: m.stamp.Index, epoch: 1}
 	for _, earlier := range m.accountsEverNamed(name) {
 		a.previousHolderDeletedOn = earlier.deletedOn

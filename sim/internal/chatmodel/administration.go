@@ -248,7 +248,8 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got *replica.AccountL
 		a := m.AccountNamed(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
 			Devices: len(m.signedInDevices(a, pos)), Recreated: a.previousHolderDeletedOn,
-			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsIntegration(), HasToken: a.integration.hasToken(pos),
+			Guest: a.guest.at(pos), Online: a.online.at(pos), Bot: a.IsIntegration(),
+			HasToken:  a.integration.hasToken(pos),
 			Unclaimed: m.Unclaimed(a, pos), Email: a.Email(pos).Address,
 			Suspended: a.suspended.at(pos), TokenHolder: a.tokenHolder(pos), Paused: a.integration.pausedAt(pos)})
 		m.addSignInDetails(&want[len(want)-1], a, pos)
@@ -257,7 +258,8 @@ func (m *Model) accountsDifference(q replica.ListAccounts, got *replica.AccountL
 			want[len(want)-1].FileBytes += valueIf(f.has(pos) && f.ownerAt(pos) == a, f.file.Size)
 		}
 	}
-	return cmp.Or(listsDiffer(got.Accounts, want, formatFields), valueDifference(got.Next, next, formatFields).inField("Next"))
+	return cmp.Or(listsDiffer(got.Accounts, want, formatFields),
+		valueDifference(got.Next, next, formatFields).inField("Next"))
 }
 
 func (m *Model) roomsDifference(q replica.ListAllRooms, got *replica.RoomList, pos uint64) *difference {

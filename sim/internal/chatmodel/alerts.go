@@ -169,7 +169,8 @@ func (member *Membership) isMentioned(msg *Message) bool {
 func (m *Model) newAlert(member *Membership, msg *Message) *Alert {
 	alert := &Alert{Message: msg, Member: member, logRange: logRange{since: msg.Index}}
 	alert.mentioned.set(msg.Index, member.isMentioned(msg))
-	alert.followed = msg.threadRoot() != 0 && member.Conversation.Messages[msg.threadRoot()-1].activityAt(Now).readMark(member.Account) != 0
+	alert.followed = msg.threadRoot() != 0 &&
+		member.Conversation.Messages[msg.threadRoot()-1].activityAt(Now).readMark(member.Account) != 0
 	return alert
 }
 

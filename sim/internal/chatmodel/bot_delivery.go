@@ -32,7 +32,8 @@ func isValidDelivery(c chat.NoteDelivery, feedLength uint64) bool {
 		}
 		seen[p] = true
 	}
-	areSorted := slices.IsSortedFunc(open, compareEnvelopePositions) && slices.IsSortedFunc(c.GivenUp, compareEnvelopePositions)
+	areSorted := slices.IsSortedFunc(open, compareEnvelopePositions) &&
+		slices.IsSortedFunc(c.GivenUp, compareEnvelopePositions)
 	return areSorted && compareEnvelopePositions(c.Delivery.Through, chat.EnvelopePlace{After: feedLength}) <= 0
 }
 

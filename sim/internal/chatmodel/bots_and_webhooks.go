@@ -56,7 +56,8 @@ func (m *Model) Tokens() []chat.InviteHash { return m.tokens }
 
 // TokenOwner returns the bot or webhook that has a token at a log position, or nil.
 func (m *Model) TokenOwner(hash chat.InviteHash, pos uint64) *Integration {
-	return firstMatch(m.integrations, func(p *Integration) bool { return hash != chat.InviteHash{} && p.token.at(pos) == hash })
+	return firstMatch(m.integrations,
+		func(p *Integration) bool { return hash != chat.InviteHash{} && p.token.at(pos) == hash })
 }
 
 func (p *Integration) hasToken(pos uint64) bool {
@@ -95,7 +96,8 @@ func (a *Account) isAuthorOnly() bool { return a.since == a.until }
 
 // addAuthor creates an author-only account, which labels messages but never exists as a user.
 func (m *Model) addAuthor(name string) *Account {
-	a := &Account{UID: chat.UID(m.stamp.Index), Name: name, lowerName: lowerASCII(name), logRange: logRange{m.stamp.Index, m.stamp.Index}}
+	a := &Account{UID: chat.UID(m.stamp.Index), Name: name, lowerName: lowerASCII(name),
+		logRange: logRange{m.stamp.Index, m.stamp.Index}}
 	m.accounts = append(m.accounts, a)
 	return a
 }
@@ -159,7 +161,8 @@ func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
 
 // atHookLimit reports whether an account has reached its webhook limit, which includes revoked webhooks.
 func (m *Model) atHookLimit(a *Account) bool {
-	return count(m.integrations, func(p *Integration) bool { return p.Room != nil && p.TokenIssuer() == a }) >= m.sizes.OwnHooks
+	return count(m.integrations,
+		func(p *Integration) bool { return p.Room != nil && p.TokenIssuer() == a }) >= m.sizes.OwnHooks
 }
 
 func tooManyHooks(label string, most int) chat.Result {
@@ -237,10 +240,12 @@ func (m *Model) webhookInfo(p *Integration, pos uint64) chat.Hook {
 }
 
 func (m *Model) createBot(c chat.CreateBot) chat.Result {
-	if bearer, holder := m.AccountNamed(c.Name, Now), m.TokenOwner(c.Hash, Now); holder != nil && holder.Account == bearer {
+	if bearer, holder := m.AccountNamed(c.Name, Now), m.TokenOwner(c.Hash, Now); holder != nil &&
+		holder.Account == bearer {
 		return chat.Result{UID: bearer.UID}
 	}
-	if r := cmp.Or(m.validateNewName(c.Name, false), errorResult(valueIf(!m.isUnusedToken(c.Hash), chat.BadToken))); r.Code != chat.OK {
+	if r := cmp.Or(m.validateNewName(c.Name, false),
+		errorResult(valueIf(!m.isUnusedToken(c.Hash), chat.BadToken))); r.Code != chat.OK {
 		return r
 	}
 	a := m.addAccount(c.Name)
@@ -268,7 +273,8 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 		m.resetPassword(a)
 		m.revoke(a, c.Keep)
 		m.expectHoldNotice(valueIf(a.HasToken(Now), usersResponsibleFor(a)), a, coverage.BotHoldAnnounced)
-		m.expected.auditPrefix = cmp.Or(valueIf(a.integration.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name
+		m.expected.auditPrefix = cmp.Or(valueIf(a.integration.hasToken(Now), "gave"),
+			"revoked the token of") + " the bot " + a.Name
 	}
 	return r
 }

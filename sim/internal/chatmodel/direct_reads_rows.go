@@ -88,7 +88,8 @@ func (r directReadCheck) compareErasures(rows []row.Row, last uint64) {
 		if v.Deleted(Now) {
 			want.Rooms = append(want.Rooms, v.ID)
 		} else if v.ErasedThrough(Now) > 0 {
-			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.ErasedThrough(Now)})
+			want.Conversations = append(want.Conversations,
+				chat.ErasedSpan{Conversation: v.ID, Through: v.ErasedThrough(Now)})
 		}
 		latest = max(latest, v.erased.changed())
 	}

@@ -47,7 +47,8 @@ func (m *Model) invitationsAt(hash chat.InviteHash, pos uint64) []*invitation {
 
 // invitationAt returns the open invitation with this hash to the named account, or to a new user if name is empty.
 func (m *Model) invitationAt(hash chat.InviteHash, name string, pos uint64) *invitation {
-	return firstMatch(m.invitationsAt(hash, pos), func(v *invitation) bool { return cmp.Or(v.Account, &Account{}).Name == name })
+	return firstMatch(m.invitationsAt(hash, pos),
+		func(v *invitation) bool { return cmp.Or(v.Account, &Account{}).Name == name })
 }
 
 // validInvitation returns the invitation with this hash if its link works during the current entry.
@@ -85,8 +86,9 @@ func (m *Model) resendInvite(c chat.ResendInvite) chat.Result {
 	case v.Account == nil:
 		old := m.findValidInvite(c.Hash)
 		old.uses.set(m.stamp.Index, 0)
-		renewed := &invite{hash: c.Link.Hash, creator: v.creator, admin: old.admin, guest: old.guest, expires: m.stamp.Time + v.lifetime,
-			rooms: old.rooms}
+		renewed := &invite{hash: c.Link.Hash, creator: v.creator, admin: old.admin, guest: old.guest,
+			expires: m.stamp.Time + v.lifetime,
+			rooms:   old.rooms}
 		renewed.uses.set(m.stamp.Index, 1)
 		m.invites = append(m.invites, renewed)
 	case !m.Unclaimed(v.Account, Now):

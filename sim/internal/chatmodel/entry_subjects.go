@@ -166,7 +166,8 @@ func (m *Model) conversationsNamed(name string, by *Account, pos uint64) (list [
 		return []entity{firstMatch(by.directConversations, func(v *Conversation) bool { return v.Partner(by) == other })}
 	}
 	for _, v := range valueIf(chat.IsRoom(name), m.conversations) {
-		if slices.ContainsFunc(v.name, func(had version[string]) bool { return lowerASCII(had.value) == lowerASCII(name) }) {
+		if slices.ContainsFunc(v.name,
+			func(had version[string]) bool { return lowerASCII(had.value) == lowerASCII(name) }) {
 			list = append(list, v)
 		}
 	}
@@ -188,7 +189,8 @@ func (m *Model) forEachChangedObject(visit func(x entity, weight int, entries ..
 	for _, a := range m.accounts {
 		visit(a, changed, a.logRange.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
 			a.profile.entries(), a.notifySettings.entries(), a.sidebar.entries(),
-			a.preferences.entries(), a.resetLink.entries(), a.ssoIdentity.entries(), a.factors.entries(), a.ssoUnconfirmed.entries(),
+			a.preferences.entries(), a.resetLink.entries(), a.ssoIdentity.entries(), a.factors.entries(),
+			a.ssoUnconfirmed.entries(),
 			[]uint64{a.passwordSetAt, a.erasedAt})
 		for _, b := range a.blocks {
 			visit(a, changed, []uint64{b.since, b.until})
@@ -322,7 +324,8 @@ func (m *Model) addRelated(s *weightedEntities, seqs []uint64) {
 				s.add(named, x.messageAt(seq))
 			}
 		case chat.InviteHash:
-			if at := slices.IndexFunc(m.entries, func(e *appliedEntry) bool { return e != nil && e.addsSecret(x) }); at >= 0 {
+			if at := slices.IndexFunc(m.entries,
+				func(e *appliedEntry) bool { return e != nil && e.addsSecret(x) }); at >= 0 {
 				s.add(named, m.entries[at].caller, m.Account(m.entries[at].result.UID))
 			}
 		}

@@ -68,7 +68,8 @@ func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 	shortens := func(r *moderationReport) bool {
 		in := m.Conversation(r.message.Conversation)
 		before := cmp.Or(in.retention.now(), m.retention.now())
-		after := cmp.Or(valueIf(in == v, c.Seconds), valueIf(in != v, in.retention.now()), valueIf(v == nil, c.Seconds), valueIf(v != nil, m.retention.now()))
+		after := cmp.Or(valueIf(in == v, c.Seconds), valueIf(in != v, in.retention.now()), valueIf(v == nil, c.Seconds),
+			valueIf(v != nil, m.retention.now()))
 		return r.isAbout(by) && after > 0 && (before <= 0 || after < before)
 	}
 	if firstMatch(m.openReports(Now), shortens) != nil {
@@ -146,7 +147,8 @@ func validateRoomDeletion(v *Conversation, pos uint64) chat.Code {
 
 func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 	v := m.Conversation(c.Room)
-	own := firstMatch(m.openReports(Now), func(r *moderationReport) bool { return r.message.Conversation == c.Room && r.isAbout(by) })
+	own := firstMatch(m.openReports(Now),
+		func(r *moderationReport) bool { return r.message.Conversation == c.Room && r.isAbout(by) })
 	switch code := validateRoomDeletion(v, Now); {
 	case code != chat.OK:
 		return errorResult(code)

@@ -20,7 +20,8 @@ func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.
 		if v.Deleted(pos) && !v.Deleted(after) {
 			want.Rooms = append(want.Rooms, v.ID)
 		} else if v.ErasedThrough(pos) > v.ErasedThrough(after) && v.showsMessagesTo(a, pos) {
-			want.Conversations = append(want.Conversations, chat.ErasedSpan{Conversation: v.ID, Through: v.ErasedThrough(pos)})
+			want.Conversations = append(want.Conversations,
+				chat.ErasedSpan{Conversation: v.ID, Through: v.ErasedThrough(pos)})
 		}
 	}
 	for _, other := range filter(m.accounts, func(other *Account) bool {
@@ -151,7 +152,8 @@ func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *
 		}
 	}
 	m.mismatch(ofErasure, s.name+" returned an erasure preview that differs from what would be erased",
-		textDifference(cmp.Or(r.Code, formatFields(&got)), cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
+		textDifference(cmp.Or(r.Code, formatFields(&got)),
+			cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most))),
 		"query", m.queryText(nil, q, pos))
 }
 
@@ -211,7 +213,8 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 		}
 		return listsDifferBy(same, got.Reports, want, formatFields)
 	})
-	return cmp.Or(texts, valueDifference([2]uint64{got.Next, uint64(got.Open)}, [2]uint64{next, uint64(len(open))}, formatFields))
+	return cmp.Or(texts, valueDifference([2]uint64{got.Next, uint64(got.Open)}, [2]uint64{next, uint64(len(open))},
+		formatFields))
 }
 
 func (m *Model) auditLogDifference(q replica.ListActions, got *replica.ActionList, pos uint64) *difference {
@@ -225,5 +228,6 @@ func (m *Model) auditLogDifference(q replica.ListActions, got *replica.ActionLis
 	if more {
 		next = page[len(page)-1].Index
 	}
-	return cmp.Or(listsDiffer(got.Actions, page, formatFields), valueDifference(got.Next, next, formatFields).inField("Next"))
+	return cmp.Or(listsDiffer(got.Actions, page, formatFields),
+		valueDifference(got.Next, next, formatFields).inField("Next"))
 }

@@ -270,7 +270,8 @@ func (m *Model) describeEndings(closed, lapsed []chat.DeviceID, endings []chat.E
 		texts = append(texts, "ends the lease of "+m.deviceText(id))
 	}
 	for _, e := range endings {
-		texts = append(texts, fmt.Sprintf("ends the feed of %s: %s", m.deviceText(e.Device), describeEndReason(e.Reason, e.By)))
+		texts = append(texts,
+			fmt.Sprintf("ends the feed of %s: %s", m.deviceText(e.Device), describeEndReason(e.Reason, e.By)))
 	}
 	return cmp.Or(strings.Join(texts, "; "), "ends nothing")
 }

@@ -67,7 +67,8 @@ func (m *Model) HasCredential(a *Account) bool {
 
 // accountForExportID returns the account for a user ID in an export, or nil.
 func (m *Model) accountForExportID(source string) *Account {
-	return cmp.Or(firstMatch(m.sourceLinks, func(t *sourceLink) bool { return t.source == source }), &sourceLink{}).account.now()
+	return cmp.Or(firstMatch(m.sourceLinks, func(t *sourceLink) bool { return t.source == source }),
+		&sourceLink{}).account.now()
 }
 
 // ImportedConversation returns the conversation that was imported from a source, or else the last deleted one with that
@@ -221,7 +222,8 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 	m.observer.RecordMark(coverage.MessageImported)
 	m.invalidateUpdate(v, nil)
 	v.progressMarkers = append(v.progressMarkers, c.Mark)
-	v.openThreadRoots = slices.DeleteFunc(v.openThreadRoots, func(root uint64) bool { return c.EndsThread && root == c.Root })
+	v.openThreadRoots = slices.DeleteFunc(v.openThreadRoots,
+		func(root uint64) bool { return c.EndsThread && root == c.Root })
 	v.openThreadRoots = append(v.openThreadRoots, valueIf(c.OpensThread, []uint64{c.Seq})...)
 	msg := m.writeImported(v, author, c, max(c.Root, c.Quote), got)
 	for _, id := range ids {

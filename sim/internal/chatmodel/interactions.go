@@ -69,7 +69,8 @@ func (in *Interaction) isWaiting(pos uint64) bool {
 
 func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
 	m.expected.checker = ofInteractions
-	in := &Interaction{logRange: logRange{since: m.stamp.Index}, User: by, Time: m.stamp.Time, command: c, date: min(c.Date, m.stamp.Date)}
+	in := &Interaction{logRange: logRange{since: m.stamp.Index}, User: by, Time: m.stamp.Time, command: c,
+		date: min(c.Date, m.stamp.Date)}
 	code := m.locateInteraction(in)
 	same := firstMatch(m.Interactions(), func(old *Interaction) bool {
 		o := old.command
@@ -199,7 +200,8 @@ func (m *Model) expireInteractions() {
 			continue
 		}
 		m.observer.RecordMark(cmp.Or(valueIf(in.Claimed(), coverage.InteractionUnanswered), coverage.InteractionDropped))
-		m.expectNoticeAbout([]*Account{in.User}, in.Bot, in.Bot.Name, cmp.Or(valueIf(in.command.Seq != 0, "click"), in.command.Command),
+		m.expectNoticeAbout([]*Account{in.User}, in.Bot, in.Bot.Name,
+			cmp.Or(valueIf(in.command.Seq != 0, "click"), in.command.Command),
 			cmp.Or(valueIf(in.Claimed(), "did not answer"), "will not run"))
 	}
 }

@@ -21,7 +21,8 @@ func TestLostGroupMentionMustBeDetected(t *testing.T) {
 		l.run(chat.DeviceID{}, chat.ByOperator{Seq: 1, Command: create}, nil)
 		l.run(ann, chat.Send{To: "#ops", Body: "@oncall helo"}, nil)
 		for _, table := range c.lost {
-			l.model.ObserveServer("n1", chatmodel.Acknowledgements{}).RecordMissingRow(table, uint64(l.said.Conversation), l.last)
+			l.model.ObserveServer("n1", chatmodel.Acknowledgements{}).RecordMissingRow(table,
+				uint64(l.said.Conversation), l.last)
 		}
 		l.run(ann, chat.Edit{In: ops, Seq: l.said.Seq, Body: "@oncall hello"}, nil)
 		l.want(t, c.want...)

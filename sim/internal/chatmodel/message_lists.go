@@ -107,7 +107,8 @@ func (m *Model) messageListItems(a *Account, q replica.ListMessages, pos uint64)
 		}
 	}
 	all := len(list) // rows of erased messages remain until the sweep
-	list = slices.DeleteFunc(list, func(x listItem) bool { return x.Seq <= m.Conversation(x.Conversation).ErasedThrough(pos) })
+	list = slices.DeleteFunc(list,
+		func(x listItem) bool { return x.Seq <= m.Conversation(x.Conversation).ErasedThrough(pos) })
 	shrunk = shrunk || len(list) < all
 	list = slices.DeleteFunc(list, func(x listItem) bool { return q.Before != 0 && x.sortKey >= q.Before })
 	slices.SortFunc(list, func(x, y listItem) int { return cmp.Compare(y.sortKey, x.sortKey) })

@@ -183,7 +183,8 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		invite: e.Evidence.Invite}
 	m.stamp = e.Stamp
 	m.evidence = &e.Evidence
-	*w = expectedOutcome{appliedEntry: given, events: w.events[:0], feedEndings: w.feedEndings[:0], closedDevices: w.closedDevices[:0], expiredLeases: w.expiredLeases[:0],
+	*w = expectedOutcome{appliedEntry: given, events: w.events[:0], feedEndings: w.feedEndings[:0],
+		closedDevices: w.closedDevices[:0], expiredLeases: w.expiredLeases[:0],
 		files: w.files[:0], got: got, pendingStops: got.Overdue}
 	m.entries = append(append(m.entries, make([]*appliedEntry, int(e.Index)-1-len(m.entries))...), w.appliedEntry)
 	m.applyStops()
@@ -531,12 +532,15 @@ func (m *Model) compareOutcome(got *chat.Outcome) {
 		differs(ofAccounts, "a command's result code differs from the chat model",
 			m.resultDifference(got.Result, w.result))
 	case gotMessage != message:
-		differs(ofFeed, "the message that an entry wrote differs from the chat model", valueDifference(gotMessage, message, m.messageText))
+		differs(ofFeed, "the message that an entry wrote differs from the chat model",
+			valueDifference(gotMessage, message, m.messageText))
 	case got.Result != w.result:
 		differs(ofAccounts, "a command's result differs from the chat model", m.resultDifference(got.Result, w.result))
-	case !sameItems(got.Closed, w.closedDevices) || !sameItems(got.Lapsed, w.expiredLeases) || !sameItems(got.Endings, w.feedEndings):
+	case !sameItems(got.Closed, w.closedDevices) || !sameItems(got.Lapsed, w.expiredLeases) ||
+		!sameItems(got.Endings, w.feedEndings):
 		differs(ofAccounts, "the devices, leases or feeds that an entry closed differ from the chat model",
-			textDifference(m.describeEndings(got.Closed, got.Lapsed, got.Endings), m.describeEndings(w.closedDevices, w.expiredLeases, w.feedEndings)))
+			textDifference(m.describeEndings(got.Closed, got.Lapsed, got.Endings),
+				m.describeEndings(w.closedDevices, w.expiredLeases, w.feedEndings)))
 	case !slices.Equal(got.Events, w.events):
 		m.compareEvents(got.Events)
 	}

@@ -62,7 +62,8 @@ func (m *Model) ReportedMessages() (list []*Message) {
 
 // reportedMessage returns a message if it has an open report at a log position, and otherwise nil.
 func (m *Model) reportedMessage(id chat.ConversationID, seq, pos uint64) *Message {
-	return cmp.Or(firstMatch(m.openReports(pos), func(r *moderationReport) bool { return r.message.Conversation == id && r.message.Seq == seq }),
+	return cmp.Or(firstMatch(m.openReports(pos),
+		func(r *moderationReport) bool { return r.message.Conversation == id && r.message.Seq == seq }),
 		&moderationReport{}).message
 }
 
@@ -164,13 +165,15 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	default:
 		m.observer.RecordMark(coverage.MessageReported)
 		m.checkReportedText(msg, text)
-		moderator := firstMatch(m.accounts, func(a *Account) bool { return a.receivesWarnings() && m.mayResolveReports(a, msg) })
+		moderator := firstMatch(m.accounts,
+			func(a *Account) bool { return a.receivesWarnings() && m.mayResolveReports(a, msg) })
 		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && moderator != nil {
 			m.postWarning(
 				"A message was reported. The page has it under Administration, Reports; so has the command parley reports.",
 			)
 		}
-		r := &moderationReport{logRange: logRange{since: m.stamp.Index}, message: msg, by: by, date: m.stamp.Date, text: text}
+		r := &moderationReport{logRange: logRange{since: m.stamp.Index}, message: msg, by: by, date: m.stamp.Date,
+			text: text}
 		r.reason.set(m.stamp.Index, c.Reason)
 		m.reports = append(m.reports, r)
 	}
@@ -183,7 +186,8 @@ func (m *Model) checkReportedText(msg *Message, text string) {
 	isGenuine := slices.ContainsFunc(msg.versions(), func(e Edit) bool { return e.Body == text })
 	if text == "" || !isGenuine {
 		m.mismatch(ofErasure, "a report does not keep the text of its message",
-			textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("%q", msg.At(Now).Body)), "entry", m.entryText(m.stamp.Index))
+			textDifference(fmt.Sprintf("%q", text), fmt.Sprintf("%q", msg.At(Now).Body)), "entry",
+			m.entryText(m.stamp.Index))
 	}
 }
 

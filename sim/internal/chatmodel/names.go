@@ -38,7 +38,8 @@ func (m *Model) validateAccountName(name string, bearer *Account, isInvited bool
 
 // validateNewName returns the error for the name of a new user or bot.
 func (m *Model) validateNewName(name string, isInvited bool) chat.Result {
-	return cmp.Or(errorResult(valueIf(!isValidName(name), chat.BadName)), m.validateAccountName(name, m.lastAccountNamed(name), isInvited))
+	return cmp.Or(errorResult(valueIf(!isValidName(name), chat.BadName)),
+		m.validateAccountName(name, m.lastAccountNamed(name), isInvited))
 }
 
 // validateImportedName is like validateNewName, but skips the unreleased placeholders that imports have created.

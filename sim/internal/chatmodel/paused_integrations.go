@@ -130,7 +130,8 @@ func (m *Model) notifiedAdministrators() []*Account {
 
 // expectNoticeAbout requires a notice about an account, bot or webhook. A webhook's own notices go to its room.
 func (m *Model) expectNoticeAbout(to []*Account, about *Account, says ...string) {
-	m.expectNotice(to, &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: chat.ScheduledMessage, Author: about}, says...)
+	m.expectNotice(to, &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: chat.ScheduledMessage, Author: about},
+		says...)
 }
 
 // announcePause posts a webhook's pending notices in its room. It uses core's wording, after checking it.

@@ -75,7 +75,8 @@ func (s *Server) checkResult(c Call, r *replica.Reply) {
 	case r.Result != want:
 		wrong("responded to a command with a result that differs from its entry's result",
 			m.resultDifference(r.Result, want))
-	case e.evidenceAvailableAt != 0 && e.evidenceAvailableAt <= max(c.KnownIndex, c.Applied) && c.IsOnlyAttempt && !r.Replayed:
+	case e.evidenceAvailableAt != 0 && e.evidenceAvailableAt <= max(c.KnownIndex, c.Applied) && c.IsOnlyAttempt &&
+		!r.Replayed:
 		wrong("proposed a command without evidence (the stored rows that Apply needs), although it had them when the request arrived",
 			textDifference(cmp.Or(r.Code, "no mention"), "the evidence"))
 	case !s.isTrueDuringStep(0, func(pos uint64) bool { return r.Name == name(pos) }):
@@ -202,7 +203,8 @@ func (s *Server) responseDifference(d *Device, c Call, r *replica.Reply, want *r
 		(r.Identity == nil) != (want.identity == nil):
 		return textDifference("a response of a different type", "the response type of this query")
 	case r.Page != nil:
-		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, formatFields), valueDifference(r.Page.More, want.page.More, describeMore))
+		return cmp.Or(listsDiffer(r.Page.Names, want.page.Names, formatFields),
+			valueDifference(r.Page.More, want.page.More, describeMore))
 	case r.Identity != nil:
 		i := r.Identity
 		return valueDifference(identity{i.UID, i.Name, i.Label, i.Epoch, i.Cursor, i.Queued, i.Admin, i.Guest, i.Bot,
@@ -239,13 +241,14 @@ func (s *Server) responseDifference(d *Device, c Call, r *replica.Reply, want *r
 		return cmp.Or(listsDiffer(r.People.List, want.people.List, formatFields),
 			valueDifference(r.People.More, want.people.More, describeMore))
 	case r.Thread != nil:
-		return compareAllowingLostRows(s.rowsLostDuring(c, "reply", uint64(r.Thread.Conversation)), func(lost []uint64) *difference {
-			if lost == nil {
-				return s.threadDifference(d, c, r, want.thread)
-			}
-			return s.threadDifference(d, c, r,
-				m.historyPage(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
-		})
+		return compareAllowingLostRows(s.rowsLostDuring(c, "reply", uint64(r.Thread.Conversation)),
+			func(lost []uint64) *difference {
+				if lost == nil {
+					return s.threadDifference(d, c, r, want.thread)
+				}
+				return s.threadDifference(d, c, r,
+					m.historyPage(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
+			})
 	case r.Found != nil && isQuery[replica.ListMessages](c):
 		return s.listDifference(d, c, r)
 	case r.Found != nil:
@@ -293,7 +296,8 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		return withoutMention(x) == withoutLayout(y)
 	}
 	if diff := cmp.Or(
-		listsDifferBy(sameText, t.Messages, want.Messages, m.messageText), valueDifference(headOf(t), headOf(want), formatFields),
+		listsDifferBy(sameText, t.Messages, want.Messages, m.messageText),
+		valueDifference(headOf(t), headOf(want), formatFields),
 	); diff != nil {
 		return diff
 	}

@@ -23,7 +23,8 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 		if v.ownersOnly.now() != c.On {
 			v.ownersOnly.set(m.stamp.Index, c.On)
 			m.expected.auditPrefix = valueIf(!v.ownedBy(by, Now), "changed "+v.Name)
-			return m.postNotice(v, by, chat.CurrentWording(cmp.Or(valueIf(c.On, ownersOnlyNotice), "let all members begin messages")))
+			return m.postNotice(v, by,
+				chat.CurrentWording(cmp.Or(valueIf(c.On, ownersOnlyNotice), "let all members begin messages")))
 		}
 	case v == nil || !v.Active(Now) || (by != nil && !v.readableBy(by, Now)):
 		return errorResult(chat.NoSuchRoom)

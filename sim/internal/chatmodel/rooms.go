@@ -401,7 +401,8 @@ func (v *Conversation) createdBy(accounts []*Account) bool {
 // invitedBy reports whether one of the accounts added the member. If the inviter is unknown, it assumes the room's
 // creator.
 func (member *Membership) invitedBy(accounts []*Account) bool {
-	return slices.Contains(accounts, member.inviter()) || (member.addedBy == nil && member.Conversation.createdBy(accounts))
+	return slices.Contains(accounts, member.inviter()) ||
+		(member.addedBy == nil && member.Conversation.createdBy(accounts))
 }
 
 // removeSilentMembers ends the matching memberships whose members have written no message, up to a maximum, and returns their

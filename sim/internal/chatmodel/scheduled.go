@@ -171,7 +171,8 @@ func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *ch
 		return m.applyDueItem(e, c, got)
 	case chat.TellWriter:
 		a := m.Account(c.Account)
-		if d := firstMatch(m.scheduler.notices, func(d *expectedNotice) bool { return d.recipient == a && d.joinedRoom != nil }); d != nil {
+		if d := firstMatch(m.scheduler.notices,
+			func(d *expectedNotice) bool { return d.recipient == a && d.joinedRoom != nil }); d != nil {
 			return m.announceJoin(d)
 		}
 		m.notifyAuthor(a, got)
@@ -259,9 +260,10 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	if r := m.validateDueTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
 		return r
 	}
-	it := &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: c.Kind, Author: by, logRange: logRange{since: m.stamp.Index},
-		created: m.stamp.Date,
-		replyTo: c.ReplyTo, placement: c.Placement}
+	it := &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: c.Kind, Author: by,
+		logRange: logRange{since: m.stamp.Index},
+		created:  m.stamp.Date,
+		replyTo:  c.ReplyTo, placement: c.Placement}
 	r := m.resolveItemTarget(e, it, c)
 	if replaces := c.Kind == chat.StatusExpiry && m.statusExpiry(by) != nil; r.Code == chat.OK && !replaces {
 		r = m.checkScheduledLimits(by, len(c.Body))
@@ -277,8 +279,9 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	m.scheduler.items = append(m.scheduler.items, it)
 	it.groups = m.groupsNamed(c.Body)
 	m.attachFilesToItem(it, c.Files)
-	m.setScheduledFields(it, ScheduledFields{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
-		Version: m.stamp.Index})
+	m.setScheduledFields(it,
+		ScheduledFields{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
+			Version: m.stamp.Index})
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
 }
 
@@ -396,7 +399,8 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 	if newText {
 		_, code := m.filesToAttach(by, chat.Send{Body: c.Body, Files: c.Files}, it)
 		grown := len(c.Body) - len(t.Body)
-		r = cmp.Or(r, errorResult(code), m.validateItemText(it, c.Body), valueIf(grown > 0, m.checkScheduledBytes(by, grown)))
+		r = cmp.Or(r, errorResult(code), m.validateItemText(it, c.Body),
+			valueIf(grown > 0, m.checkScheduledBytes(by, grown)))
 		t.Body = c.Body
 		t.Files = c.Files
 	}

@@ -43,7 +43,8 @@ type missedMentionNotice struct {
 
 func (m *Model) expectNotice(to []*Account, about *ScheduledItem, says ...string) {
 	for _, a := range to {
-		m.scheduler.notices = append(m.scheduler.notices, &expectedNotice{recipient: a, item: about, phrases: says, entry: m.stamp.Index})
+		m.scheduler.notices = append(m.scheduler.notices,
+			&expectedNotice{recipient: a, item: about, phrases: says, entry: m.stamp.Index})
 		m.scheduler.hadNotices = true
 	}
 }
@@ -91,7 +92,8 @@ func (m *Model) compareNotices(s *chat.State) {
 		hasUntold := firstMatch(m.scheduler.items, func(it *ScheduledItem) bool {
 			return it.Author == a && it.exists() && it.pendingNotice != ""
 		})
-		if hasUntold != nil || firstMatch(m.scheduler.notices, func(d *expectedNotice) bool { return d.recipient == a }) != nil {
+		if hasUntold != nil ||
+			firstMatch(m.scheduler.notices, func(d *expectedNotice) bool { return d.recipient == a }) != nil {
 			want = append(want, a.UID)
 		}
 	}
@@ -100,7 +102,8 @@ func (m *Model) compareNotices(s *chat.State) {
 		return
 	}
 	why := ""
-	if d := firstMatch(m.scheduler.notices, func(d *expectedNotice) bool { return !slices.Contains(got, d.recipient.UID) }); d != nil {
+	if d := firstMatch(m.scheduler.notices,
+		func(d *expectedNotice) bool { return !slices.Contains(got, d.recipient.UID) }); d != nil {
 		why = fmt.Sprintf("%s must read %q about %s", m.accountText(d.recipient.UID), d.phrases, m.ItemText(d.item))
 	}
 	m.fail(ofLater, "the wrong people are due to be notified about scheduled items",
@@ -269,7 +272,8 @@ func (m *Model) checkPost(p *Integration, got *chat.Outcome) {
 	if text := fmt.Sprint(says); text != p.lastMissNotice.text || m.stamp.Time-p.lastMissNotice.time >= day {
 		m.observer.RecordMark(coverage.PostMissedSomebody)
 		p.lastMissNotice = missedMentionNotice{text, m.stamp.Time}
-		post := &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: chat.ScheduledMessage, Author: p.Account, to: v.Name}
+		post := &ScheduledItem{ID: chat.ScheduledID(m.stamp.Index), Kind: chat.ScheduledMessage, Author: p.Account,
+			to: v.Name}
 		m.expectNotice(m.responsibleIn(v, p.Account), post, says...)
 	}
 }

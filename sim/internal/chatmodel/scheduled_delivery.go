@@ -141,7 +141,8 @@ func (m *Model) rewindReminder(c chat.Rewind) {
 	}
 	t := it.At(Now)
 	isCurrent := t.Version == c.Version && t.Due == c.Due && t.Due != 0
-	isBack := t.forwardJump != clockJump{} && t.forwardJump.from <= m.stamp.Date+halfDayMs && m.stamp.Date+halfDayMs <= t.forwardJump.to
+	isBack := t.forwardJump != clockJump{} && t.forwardJump.from <= m.stamp.Date+halfDayMs &&
+		m.stamp.Date+halfDayMs <= t.forwardJump.to
 	if isCurrent && isBack {
 		m.observer.RecordMark(coverage.ReminderRewound)
 		t.forwardJump = clockJump{}
@@ -237,7 +238,8 @@ func (m *Model) recordFailure(it *ScheduledItem, t ScheduledFields, r chat.Resul
 	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit || (r.Label == "paused" && m.usesStopList())
 	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
 		it.queueNotice(wasNotSent)
-		m.expectNotice(valueIf(it.Author.IsIntegration(), usersResponsibleFor(it.Author)), it, it.title(), string(wasNotSent), string(r.Code))
+		m.expectNotice(valueIf(it.Author.IsIntegration(), usersResponsibleFor(it.Author)), it, it.title(),
+			string(wasNotSent), string(r.Code))
 	}
 	if !passes {
 		m.notifyManagers(it)

@@ -72,7 +72,8 @@ func sameItem(a, b chat.Scheduled) bool {
 
 func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *difference {
 	m.markIf(len(want.List) > 0, coverage.ItemListed)
-	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, formatFields), valueDifference(got.More, want.More, describeMore))
+	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, formatFields),
+		valueDifference(got.More, want.More, describeMore))
 }
 
 // CompareItems reports whether the last entry changed any account's scheduled messages or reminders, and checks that

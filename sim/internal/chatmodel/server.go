@@ -254,7 +254,8 @@ func (s *Server) checkOpenFeed(f *observedFeed) {
 		return
 	}
 	if at, end := f.findEnd(); at != 0 && at <= s.applied {
-		s.reportFeedViolation(f, "kept a feed open that should have been closed", at, describeEndReason(0, ""), describeEndReason(end.Reason, end.By))
+		s.reportFeedViolation(f, "kept a feed open that should have been closed", at, describeEndReason(0, ""),
+			describeEndReason(end.Reason, end.By))
 	}
 	s.checkActivitiesSent(f)
 	s.checkNotifyPushes(f)

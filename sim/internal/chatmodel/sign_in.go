@@ -107,7 +107,8 @@ func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result
 	case chat.CreateRescue:
 		r := m.validateResetLink(nil, chat.CreateReset(c), day)
 		if r.Code == chat.OK {
-			m.Account(r.UID).temporaryCredentials[chat.ByRescue] = temporaryCredential{hash: c.Hash, expires: m.stamp.Time + c.LifeNs}
+			m.Account(r.UID).temporaryCredentials[chat.ByRescue] = temporaryCredential{hash: c.Hash,
+				expires: m.stamp.Time + c.LifeNs}
 			m.expected.auditPrefix = "made a rescue link for " + c.Name
 		}
 		return r
@@ -149,7 +150,8 @@ func (m *Model) validateProof(a *Account, p chat.Proof) chat.Result {
 	case p.Way == chat.ByProvider:
 		return errorResult(cmp.Or(m.validateClaims(p), m.validateIdentity(a, p.Claims)))
 	}
-	return errorResult(valueIf(p.Way == chat.BySinglePassword && (!m.hasGrant(a, p.Way) || a.temporaryCredentials[p.Way].entry != p.Version),
+	return errorResult(valueIf(p.Way == chat.BySinglePassword &&
+		(!m.hasGrant(a, p.Way) || a.temporaryCredentials[p.Way].entry != p.Version),
 		chat.Retry))
 }
 
@@ -159,7 +161,8 @@ func (m *Model) effectiveProof(a *Account, p chat.Proof) authentication {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.temporaryCredentials[p.Way].authentication
 	}
-	return authentication{p.Way, p.Claims.Session, p.Claims.IssuedAt + valueIf(p.Way != chat.ByProvider, m.stamp.Date/1000),
+	return authentication{p.Way, p.Claims.Session,
+		p.Claims.IssuedAt + valueIf(p.Way != chat.ByProvider, m.stamp.Date/1000),
 		valueIf(!p.Claims.OldSession, m.stamp.Time+recentAuthLifetime)}
 }
 
@@ -260,7 +263,8 @@ func (m *Model) reauthenticate(e *Entry, d *Device) chat.Result {
 		return errorResult(chat.Retry)
 	}
 	if r := cmp.Or(
-		m.validateProof(a, p), errorResult(m.checkMethodStrength(a, p.Way)), errorResult(valueIf(p.Claims.OldSession, chat.ProofNeeded)),
+		m.validateProof(a, p), errorResult(m.checkMethodStrength(a, p.Way)),
+		errorResult(valueIf(p.Claims.OldSession, chat.ProofNeeded)),
 	); r.Code != chat.OK {
 		return r
 	}
@@ -281,7 +285,8 @@ func (m *Model) hasRecentAuth(d *Device) bool {
 
 func (m *Model) requireRecentAuth(d *Device) chat.Code {
 	code := m.validateAuthMethod(d.Account, d.lastAuth.method)
-	return cmp.Or(valueIf(code == chat.LinkNeeded, code), valueIf(code != chat.OK || !m.hasRecentAuth(d), chat.ProofNeeded))
+	return cmp.Or(valueIf(code == chat.LinkNeeded, code),
+		valueIf(code != chat.OK || !m.hasRecentAuth(d), chat.ProofNeeded))
 }
 
 // requireReauthentication makes all the account's devices reauthenticate before their next sensitive change, except for
@@ -305,7 +310,8 @@ func (m *Model) createTemporaryCredential(d *Device, way chat.Way, hash chat.Inv
 		valueIf(d.Account.LastRefreshFailed(), chat.ProofNeeded),
 		valueIf(hash == chat.InviteHash{}, chat.BadProof))
 	if code == chat.OK {
-		d.Account.temporaryCredentials[way] = temporaryCredential{d.lastAuth, hash, m.stamp.Index, m.stamp.Time + recentAuthLifetime}
+		d.Account.temporaryCredentials[way] = temporaryCredential{d.lastAuth, hash, m.stamp.Index,
+			m.stamp.Time + recentAuthLifetime}
 	}
 	return code
 }

@@ -83,5 +83,6 @@ func (m *Model) UsualAuthMethod(a *Account, cmd chat.Command, recovers bool) cha
 // singlePasswordWorks reports whether the account has a usable single-use password. One that was created before the
 // account got a second factor or an SSO link is not usable.
 func (m *Model) singlePasswordWorks(a *Account) bool {
-	return m.hasGrant(a, chat.BySinglePassword) && m.validateAuthMethod(a, a.temporaryCredentials[chat.BySinglePassword].authentication.method) == chat.OK
+	return m.hasGrant(a, chat.BySinglePassword) &&
+		m.validateAuthMethod(a, a.temporaryCredentials[chat.BySinglePassword].authentication.method) == chat.OK
 }

@@ -241,7 +241,8 @@ func (m *Model) linkAccount(a *Account, subject string) {
 func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 	a := d.Account
 	p := e.proof()
-	switch code := cmp.Or(valueIf(a.IsIntegration(), chat.IsBot), valueIf(!m.hasRecentAuth(d), chat.ProofNeeded), m.validateClaims(p)); {
+	switch code := cmp.Or(valueIf(a.IsIntegration(), chat.IsBot), valueIf(!m.hasRecentAuth(d), chat.ProofNeeded),
+		m.validateClaims(p)); {
 	case code != chat.OK:
 		return errorResult(code)
 	case m.isLinked(a, Now):

@@ -47,9 +47,11 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	}
 	hasLeaversName := firstMatch(m.accounts, func(o *Account) bool { return m.mayBeOffboarded(o, c) }) != nil
 	base := strings.TrimRight(a.Name, "0123456789")
-	numbersDeleted := base != a.Name && firstMatch(m.accountsEverNamed(base), func(o *Account) bool { return !o.Exists() }) != nil
+	numbersDeleted := base != a.Name &&
+		firstMatch(m.accountsEverNamed(base), func(o *Account) bool { return !o.Exists() }) != nil
 	why := cmp.Or(
-		valueIf(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
+		valueIf(!m.passesRules(c) && !a.Guest(),
+			"An invite has admitted an identity outside the allowed domains and groups."),
 		valueIf(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
 		valueIf(isNew && !invited && len(m.accountsEverNamed(a.Name)) > 1, "A deleted account had that name."),

@@ -25,7 +25,8 @@ type refreshToken struct {
 }
 
 func (t *refreshToken) covers(p authentication) bool {
-	return p.method == chat.ByProvider && p.session == t.signIn.session && (p.session != "" || p.issuedAt == t.signIn.issuedAt)
+	return p.method == chat.ByProvider && p.session == t.signIn.session &&
+		(p.session != "" || p.issuedAt == t.signIn.issuedAt)
 }
 
 func (a *Account) newestToken() *refreshToken {
@@ -140,7 +141,8 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 	t.version = m.stamp.Index
 	t.failingSince = cmp.Or(t.failingSince, now)
 	t.rejectedSince = cmp.Or(t.rejectedSince, valueIf(c.Failure != chat.TokenNoResponse, now))
-	expired := c.Failure == chat.TokenExpired || (t.expires != 0 && t.expires <= cmp.Or(valueIf(c.Final, now), t.rejectedSince))
+	expired := c.Failure == chat.TokenExpired ||
+		(t.expires != 0 && t.expires <= cmp.Or(valueIf(c.Final, now), t.rejectedSince))
 	switch {
 	case !c.Final && now < t.failingSince+m.UnconfirmedMax():
 		if t == a.newestToken() {
@@ -233,7 +235,8 @@ func (m *Model) endSignIns(a *Account, ends func(authentication) bool) (n uint64
 		m.endDevice(d, ssoDisplayName)
 	}
 	for _, way := range []chat.Way{chat.ByApproval, chat.BySinglePassword} {
-		a.temporaryCredentials[way] = valueIf(!ends(a.temporaryCredentials[way].authentication), a.temporaryCredentials[way])
+		a.temporaryCredentials[way] = valueIf(!ends(a.temporaryCredentials[way].authentication),
+			a.temporaryCredentials[way])
 	}
 	return n
 }

@@ -89,7 +89,8 @@ func (m *Model) updateUnreadCounts(member *Membership) {
 	if kept == nil || !slices.Equal(*kept, replies) {
 		kept = valueIf(replies != nil, &replies)
 	}
-	member.counts.set(m.stamp.Index, unreadCounts{member.read, behind(member.ownSeqs) + member.untrackedOwnCount, behind(member.mentions), kept})
+	member.counts.set(m.stamp.Index,
+		unreadCounts{member.read, behind(member.ownSeqs) + member.untrackedOwnCount, behind(member.mentions), kept})
 }
 
 // expectUnreadPush records that the account's subscribed devices must be sent a new unread count.

@@ -43,7 +43,8 @@ func (m *Model) UserGroups(pos uint64) []*UserGroup {
 }
 
 func (m *Model) userGroup(name string) *UserGroup {
-	return firstMatch(m.userGroups, func(g *UserGroup) bool { return g.has(Now) && lowerASCII(g.Name()) == lowerASCII(name) })
+	return firstMatch(m.userGroups,
+		func(g *UserGroup) bool { return g.has(Now) && lowerASCII(g.Name()) == lowerASCII(name) })
 }
 
 // isTaken reports whether an account or user group already has a name.
@@ -66,7 +67,8 @@ func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result
 		g = firstMatch(m.userGroups, func(g *UserGroup) bool { return g.ID == c.ID && g.has(Now) })
 	}
 	if c.Op == chat.CreateUserGroup {
-		g = &UserGroup{ID: chat.UserGroupID(m.stamp.Index), logRange: logRange{since: m.stamp.Index}, created: m.stamp.Date}
+		g = &UserGroup{ID: chat.UserGroupID(m.stamp.Index), logRange: logRange{since: m.stamp.Index},
+			created: m.stamp.Date}
 		g.state.set(0, &groupState{})
 	}
 	ofMembers := c.Op == chat.AddToUserGroup || c.Op == chat.RemoveFromUserGroup || c.Op == chat.SetUserGroupMembers
@@ -152,7 +154,8 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
 	tooManyManagers := chat.Result{Code: chat.UserGroupFull,
 		Label: fmt.Sprint("user-group-managers=", m.sizes.UserGroupManagers)}
-	return s, cmp.Or(errorResult(valueIf(!isValidName(s.name) || isBroadcast(lowerASCII(strings.TrimRight(s.name, punctuation))),
+	return s, cmp.Or(errorResult(valueIf(!isValidName(s.name) ||
+		isBroadcast(lowerASCII(strings.TrimRight(s.name, punctuation))),
 		chat.BadName)),
 		errorResult(valueIf(isTaken, chat.NameTaken)), validateTextLine("description", s.description, 140),
 		valueIf(takesPeople, unknown), guest,
@@ -251,7 +254,8 @@ func (m *Model) userGroupsOf(a, by *Account, pos uint64) (names []string) {
 
 func userGroupsDifference(got, want *replica.UserGroupList) *difference {
 	same := func(a, b chat.UserGroup) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
-	return cmp.Or(listsDifferBy(same, got.List, want.List, formatFields), valueDifference(got.More, want.More, describeMore))
+	return cmp.Or(listsDifferBy(same, got.List, want.List, formatFields),
+		valueDifference(got.More, want.More, describeMore))
 }
 
 // wantsGroupPush reports whether a feed must be notified that the entry at pos changed a user group.

@@ -112,7 +112,8 @@ func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 // open event feed counts as use, so the caller passes the last log index at which any device may have had one.
 func (k *Checks) IdleDevice(lastFeedIndex raft.Index) string {
 	for _, d := range k.Ledger.SignedInDevices(0) {
-		if idle := k.clusterTimeBetween(max(d.lastUsed, lastFeedIndex), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {
+		if idle := k.clusterTimeBetween(max(d.lastUsed, lastFeedIndex),
+			raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {
 			return fmt.Sprintf("device %s should have expired, but is still open %v after its last use",
 				describe.Device(d.ID), idle.Round(time.Second))
 		}

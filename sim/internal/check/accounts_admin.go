@@ -37,7 +37,8 @@ func (k *Checks) recordOperatorEntry(e *raft.Entry, cmd chat.Command) {
 	case result.Code == chat.Retry:
 		k.mark(coverage.OperatorCopyLate)
 	default:
-		l.appliedOperatorCommands = append(l.appliedOperatorCommands, appliedOperatorCommand{e.Index, fingerprint(c.Command), result.Code})
+		l.appliedOperatorCommands = append(l.appliedOperatorCommands,
+			appliedOperatorCommand{e.Index, fingerprint(c.Command), result.Code})
 		k.countOperatorCalls(c.Command, 0)
 		if result.Code == chat.OK {
 			k.recordOperatorCommand(e, c)
@@ -76,7 +77,8 @@ func (k *Checks) checkOperatorResponse(s *view.Server, c *OpenCall, r *replica.R
 	case r.Class == session.Unknown:
 		k.reporter.Mark(coverage.OperatorUnconfirmed, s.Name)
 	case r.Pos.Index <= c.commitAtArrival ||
-		!slices.Contains(k.Ledger.appliedOperatorCommands, appliedOperatorCommand{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
+		!slices.Contains(k.Ledger.appliedOperatorCommands,
+			appliedOperatorCommand{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
 		k.fail(ofAccounts,
 			"n%d responded to an operator with the result of entry %d, which belongs to a different request: %s",
 			s.ID, r.Pos.Index, describe.Command(q.Command))

@@ -112,7 +112,8 @@ func (k *Checks) CallsArriving(s *view.Server, in replica.Input) {
 		})
 	case replica.Calls:
 		for i := range in.List {
-			c := &OpenCall{Call: in.List[i], commitAtArrival: raft.Index(len(k.Log)), clientKnownIndex: k.freshness.clientKnownIndex,
+			c := &OpenCall{Call: in.List[i], commitAtArrival: raft.Index(len(k.Log)),
+				clientKnownIndex: k.freshness.clientKnownIndex,
 				appliedAtArrival: s.Status.Applied, arrivedAt: k.w.Now(), waitingSince: k.w.Now()}
 			c.appliedAt = k.erasure.purgeStates[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
@@ -164,7 +165,8 @@ func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 		k.checkResult(s, c, r, d)
 	}
 	if !k.reporter.Failed() {
-		k.serverModel(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.appliedAtArrival), KnownIndex: uint64(c.clientKnownIndex),
+		k.serverModel(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.appliedAtArrival),
+			KnownIndex:    uint64(c.clientKnownIndex),
 			IsOnlyAttempt: k.attempts[c.command].countUnrejected() <= 1,
 			TimeAt:        k.clusterTimeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
 	}

@@ -48,7 +48,8 @@ func (k *Checks) reportLostRows(s *view.Server) {
 			} else if r.Table.Name == "message_layout" || r.Table.Name == "mentioned" {
 				message = 2
 			}
-			k.serverModel(s).RecordMissingRow(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
+			k.serverModel(s).RecordMissingRow(r.Table.Name, uint64(uint32(r.Values[0].Int)),
+				uint64(uint32(r.Values[message].Int)))
 		}
 	}
 	k.serverModel(s).RecordMissingMessages(func(entry uint64) bool {

@@ -103,8 +103,9 @@ func (k *Checks) reset() {
 		Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
 		Owners:  map[session.DeviceID]chat.UID{},
 		Ledger:  newLedger(k), attempts: map[commandID]commandAttempts{}, liveCallsByIntent: map[intent]int{},
-		leaderRequests: map[leaderRequest]leaderRequestSent{}, comparisons: digestComparisons{at: map[raft.Index]*digestComparison{}},
-		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
+		leaderRequests: map[leaderRequest]leaderRequestSent{},
+		comparisons:    digestComparisons{at: map[raft.Index]*digestComparison{}},
+		order:          newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
 		feed: newFeedCheck()}
 	for _, checker := range checkers {
 		if begin := checker().Begin; begin != nil {

@@ -331,7 +331,8 @@ const changeResponseTimeout = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftP
 // changeResponseLimit returns how long an operator's membership change may wait for a response. On slow links, that is
 // three times the read latency that the measured delays could cause.
 func (k *Checks) changeResponseLimit(s *view.Server) time.Duration {
-	return max(changeResponseTimeout, min(ScaleByMillionths(3*k.recentReadLatency(s), slowestClock), timing.LongestReadWait))
+	return max(changeResponseTimeout,
+		min(ScaleByMillionths(3*k.recentReadLatency(s), slowestClock), timing.LongestReadWait))
 }
 
 // checkMembershipStep checks how a replica's step defers or forwards a membership change, and checks the configuration
@@ -397,7 +398,8 @@ func (k *Checks) checkChangeResponse(s *view.Server, call *OpenCall, c *replica.
 	before := k.MembersAt(call.commitAtArrival)
 	level := k.levels.at(raft.Index(len(k.Log)))
 	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
-		if is := evaluateChange(m, c, call.Date, level); is.nextConfig == nil && (is.rejection != "") == (r.Class == session.Rejected) &&
+		if is := evaluateChange(m, c, call.Date, level); is.nextConfig == nil &&
+			(is.rejection != "") == (r.Class == session.Rejected) &&
 			(!m.Joint() || c.Kind == replica.Lead) {
 			k.markOn(c.Kind == replica.Join && is.rejection != "", coverage.JoinRefused, s.Name)
 			return

@@ -48,8 +48,9 @@ func emailChecker() Checker {
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{Applied: applied}
 			}
-			c := &emailCheck{k: k, attempts: map[mailAttemptID]mailAttempt{}, finalResponseTerm: map[chat.LetterID]raft.Term{},
-				isNotBounce: map[chat.LetterID]bool{}, relayChangedMeanwhile: map[chat.LetterID]bool{},
+			c := &emailCheck{k: k, attempts: map[mailAttemptID]mailAttempt{},
+				finalResponseTerm: map[chat.LetterID]raft.Term{},
+				isNotBounce:       map[chat.LetterID]bool{}, relayChangedMeanwhile: map[chat.LetterID]bool{},
 				firstRejectedAddress: map[raft.Term]string{}, newestBatch: map[chat.UID]uint64{}}
 			return Hooks{Output: c.recordResult, Replying: c.stepped, Committed: c.committed, Applied: applied}
 		},
@@ -149,7 +150,8 @@ func (c *emailCheck) stepped(step view.Step) {
 			return
 		}
 		id := chat.LetterID{Entry: mail.Entry, Account: mail.Account}
-		c.attempts[mailAttemptID{v.ID, v.Life, mail.ID}] = mailAttempt{id, v.LeaderTerm(), mail.To, uint64(v.Status.Applied)}
+		c.attempts[mailAttemptID{v.ID, v.Life, mail.ID}] = mailAttempt{id, v.LeaderTerm(), mail.To,
+			uint64(v.Status.Applied)}
 		if mail.Kind == chat.MissedMail {
 			c.newestBatch[mail.Account] = max(c.newestBatch[mail.Account], mail.Entry)
 		}

@@ -259,7 +259,8 @@ func (k *Checks) PendingErasure(upTo uint64) string {
 		if keep == 0 || next == v.Last() || v.Messages[next].Index > upTo {
 			continue
 		}
-		if next < v.CountOlderThan(m.CurrentDate(chatmodel.Now, k.clusterTimeAt(uint64(len(k.Log)))), keep+keep/10, chatmodel.Now) {
+		if next < v.CountOlderThan(m.CurrentDate(chatmodel.Now, k.clusterTimeAt(uint64(len(k.Log)))), keep+keep/10,
+			chatmodel.Now) {
 			return fmt.Sprintf(
 				"an imported message should have expired by its original date, but still exists\nit is message %d of conversation %d, whose retention is %v",
 				next+1, v.ID, keep,

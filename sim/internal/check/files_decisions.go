@@ -166,7 +166,8 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 
 // recordReport records a report, unless a newer one from the same peer has already arrived.
 func (f *fileFacts) recordReport(r *reportedFileState, now time.Duration) {
-	if old := f.peerReports[r.from]; old.reportedFileState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
+	if old := f.peerReports[r.from]; old.reportedFileState == nil || r.boot > old.boot ||
+		(r.boot == old.boot && r.seq > old.seq) {
 		f.peerReports[r.from] = receivedFileReport{r, now}
 	}
 }
@@ -178,7 +179,8 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedFileReport) b
 	return k.serversWhere(func(o *view.Server) bool {
 		if o == s {
 			return !f.unmounted &&
-				holds(receivedFileReport{&reportedFileState{applied: s.Status.Applied, believedIntact: f.intactCopies, actualCopies: s.Files.Durable},
+				holds(receivedFileReport{&reportedFileState{applied: s.Status.Applied, believedIntact: f.intactCopies,
+					actualCopies: s.Files.Durable},
 					k.w.LocalTime(s)})
 		}
 		return f.peerReports[o.ID].reportedFileState != nil && holds(f.peerReports[o.ID])

@@ -65,8 +65,9 @@ func laterChecker() Checker {
 			reminderCaughtUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
 			reminderHasInterval},
 		Begin: func(k *Checks) Hooks {
-			l := &scheduledCheck{k: k, dueInTerm: map[scheduledOccurrence]raft.Term{}, proposedInTerm: map[scheduledOccurrence]raft.Term{},
-				replacedAt: map[serverConfig]time.Duration{}}
+			l := &scheduledCheck{k: k, dueInTerm: map[scheduledOccurrence]raft.Term{},
+				proposedInTerm: map[scheduledOccurrence]raft.Term{},
+				replacedAt:     map[serverConfig]time.Duration{}}
 			return Hooks{Output: l.recordClockReading, Stepped: l.stepped, Applied: l.applied,
 				Replying: func(view.Step) { l.checkDueItems() }}
 		},

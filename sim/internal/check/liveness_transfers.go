@@ -98,7 +98,8 @@ func (k *Checks) updateLeaderFacts(step view.Step) {
 		clear(l.acks[:])
 		clear(l.lastResponses[:])
 		clear(l.requestedAt[:])
-		if l.electedAt-l.lastAppendAt >= recentFailureTimeouts*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
+		if l.electedAt-l.lastAppendAt >= recentFailureTimeouts*timing.ElectionBase ||
+			k.order.votes[ballot{l.leader, t}] == s.ID {
 			// Forget the previous leader, because it failed long ago or has since voted for this server.
 			l.leader = 0
 		}

@@ -192,7 +192,8 @@ func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 	if f.keepsPreRepairData {
 		k.checkPreRepairDataDeletion(s, alone)
 	}
-	if c := f.digestComparisons.newest; news && !f.stateInvalid && !c.ambiguous && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
+	if c := f.digestComparisons.newest; news && !f.stateInvalid && !c.ambiguous &&
+		all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
 		k.checkConclusion(s, c)
 	}
 	if save := s.Out.Save; save != nil && save.Install == nil {
@@ -265,7 +266,8 @@ func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 			f.digestComparisons.newest = c
 		}
 		f.digestComparisons.rememberComparison(c, k.minRememberedComparisons())
-		if split := f.digestComparisons.splitAt; split != nil && c.index > split.index && !slices.Contains(f.digestComparisons.sinceSplit, c) {
+		if split := f.digestComparisons.splitAt; split != nil && c.index > split.index &&
+			!slices.Contains(f.digestComparisons.sinceSplit, c) {
 			f.digestComparisons.sinceSplit = append(f.digestComparisons.sinceSplit, c)
 		}
 		news = news || (c == f.digestComparisons.newest && before != all.knownTo(s.ID, c))
@@ -348,7 +350,8 @@ func (k *Checks) checkConclusion(s *view.Server, c *digestComparison) {
 // that it had already accepted may proceed.
 func (k *Checks) checkWritesStopped(s *view.Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
-	for i := k.facts[s.ID].lastIndex + 1; s.LeaderTerm() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
+	for i := k.facts[s.ID].lastIndex + 1; s.LeaderTerm() != 0 && len(calls.List) > 0 &&
+		i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
 		req, err := store.DecodeRequest(list[0].Data)
 		if list[0].Kind != raft.Command || err != nil || req.DSeq == 0 {

@@ -112,12 +112,14 @@ func (k *Checks) coversVotersOfSplit(s *view.Server, split, c *digestComparison)
 func (k *Checks) hasUnresolvedSplit(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *digestComparison) bool {
-		return k.mayHaveDiverged(s, split) && !slices.ContainsFunc(k.facts[s.ID].digestComparisons.recent, func(c *digestComparison) bool {
-			if c.index < split.index || c.ambiguous {
-				return false
-			}
-			return k.knowsMajorityDigest(s, c) || (!split.ambiguous && !k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
-		})
+		return k.mayHaveDiverged(s, split) &&
+			!slices.ContainsFunc(k.facts[s.ID].digestComparisons.recent, func(c *digestComparison) bool {
+				if c.index < split.index || c.ambiguous {
+					return false
+				}
+				return k.knowsMajorityDigest(s, c) ||
+					(!split.ambiguous && !k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
+			})
 	})
 }
 
@@ -126,13 +128,15 @@ func (k *Checks) hasUnresolvedSplit(s *view.Server) bool {
 func (k *Checks) splitMayBeResolved(s *view.Server, since []*digestComparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *digestComparison) bool {
-		return (split == since[0] || k.mayHaveDiverged(s, split)) && slices.ContainsFunc(since, func(c *digestComparison) bool {
-			if c.index < split.index {
-				return false
-			}
-			eitherUnclear := split.ambiguous || c.ambiguous
-			return eitherUnclear || k.knowsMajorityDigest(s, c) || (!k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
-		})
+		return (split == since[0] || k.mayHaveDiverged(s, split)) &&
+			slices.ContainsFunc(since, func(c *digestComparison) bool {
+				if c.index < split.index {
+					return false
+				}
+				eitherUnclear := split.ambiguous || c.ambiguous
+				return eitherUnclear || k.knowsMajorityDigest(s, c) ||
+					(!k.sawDisagreement(s, c) && k.coversVotersOfSplit(s, split, c))
+			})
 	})
 }
 

@@ -73,7 +73,8 @@ type serverFacts struct {
 func (k *Checks) ServerStarted(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
-	k.facts[s.ID] = serverFacts{stateInvalid: spoilt || (s.Joined != nil && d.Applied == 0), hasCorruptEntries: d.Hole() != 0,
+	k.facts[s.ID] = serverFacts{stateInvalid: spoilt || (s.Joined != nil && d.Applied == 0),
+		hasCorruptEntries:  d.Hole() != 0,
 		unverifiedSnapshot: d.Copied && !spoilt,
 		keepsPreRepairData: d.Aside != nil, initialDisk: summarizeDisk(d), applied: d.Applied}
 	if d.Aside != nil {

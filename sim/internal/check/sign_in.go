@@ -180,7 +180,8 @@ func (s *signInCheck) applied(a AppliedCommand) {
 	case chat.Unlink:
 		s.credentialsOf(uid).issuer = ""
 	case chat.CreateRescue:
-		s.credentialsOf(uid).authorizations[chat.ByRescue] = timedAuthorization{byRescueLink, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
+		s.credentialsOf(uid).authorizations[chat.ByRescue] = timedAuthorization{byRescueLink,
+			int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
 	case chat.SetClaimAddress:
 		s.credentialsOf(cmd.Account).address = cmd.Address
 	case chat.SetProvider:
@@ -238,7 +239,8 @@ func (s *signInCheck) checkDeviceCommand(d *Device, cmd chat.Command, p *proofs.
 			c.recoveryCodes = ""
 		}
 	case chat.ApproveDevice:
-		c.authorizations[chat.ByApproval] = timedAuthorization{s.checkFreshProof(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
+		c.authorizations[chat.ByApproval] = timedAuthorization{s.checkFreshProof(d, true), until,
+			chatmodel.ApprovalHash(cmd.Code[:])}
 	case chat.CreateSinglePassword:
 		c.authorizations[chat.BySinglePassword] = timedAuthorization{s.checkFreshProof(d, true), until, cmd.Hash}
 	default:
@@ -271,7 +273,8 @@ func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) 
 	s.checkStrength(d.UID, has, true)
 	if p.Method != chat.ByPassword && p.Method != chat.BySinglePassword &&
 		(p.Method != chat.ByApproval || len(d.Outcomes) > 1) {
-		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: has, until: int64(s.entry.Time) + authorizationLifetime}
+		s.lastAuthByDevice[d.ID] = timedAuthorization{authStrength: has,
+			until: int64(s.entry.Time) + authorizationLifetime}
 	}
 }
 
@@ -319,7 +322,8 @@ func (s *signInCheck) verifyProof(d *Device, p *proofs.Proof) authStrength {
 			"a recovery code was accepted that the account does not have")
 		s.markProofUsed("a recovery code", d.UID, p.Recovery)
 	case chat.ByCode, chat.ByPasskey:
-		own := slices.ContainsFunc(c.factors, func(f secondFactorKey) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
+		own := slices.ContainsFunc(c.factors,
+			func(f secondFactorKey) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
 		s.require(own && !p.Mistyped, "a code or passkey was accepted that is not the account's")
 		s.markFactorUsed(p)
 	default:

@@ -40,9 +40,9 @@ const (
 )
 
 var roomMarks = []plan.Mark{
-	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, MembershipEndedUnannounced, RoomPastHidden, RoomAdministered, MembersAnnounced,
-	RoomOnOldDevice, EditShown, EditTooLate, EditOfUnsent, MentionCounted, ReadMarkForcedForward,
+	RoomCatchUp, RoomJoinDeferred, RoomLeftBehind, MembershipEndedUnannounced, RoomPastHidden, RoomAdministered,
+	MembersAnnounced, RoomOnOldDevice, EditShown, EditTooLate, EditOfUnsent, MentionCounted, ReadMarkForcedForward,
 	BlockedEditHidden, DeletedEditHidden, EditHiddenAfterLeaving, EditHiddenAfterRejoining, OlderOwnCounted,
-	RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone,
-	JoinedByInvite, InviteRoomMissed, KeywordMentioned,
+	RoomLimitReached, DailyLimitReached, RoomsCleaned, InvitationUndone, JoinedByInvite, InviteRoomMissed,
+	KeywordMentioned,
 }

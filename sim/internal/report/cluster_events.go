@@ -64,7 +64,8 @@ func describeServerEvent(t *tape.Tape, f *tape.Fact) (word, text string) {
 	case f.Kind == tape.FactBorn && f.N > 1:
 		return "restart", fmt.Sprintf("%v restarts. The log on its disk ends at entry %d.", f.On, f.M)
 	case f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader:
-		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N, joinNames(votersInElection(t, f, f.Step)))
+		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N,
+			joinNames(votersInElection(t, f, f.Step)))
 	}
 	return "", ""
 }

@@ -39,7 +39,8 @@ func (c *Case) earlierEventLines() (lines []string) {
 	last := crux[len(crux)-1]
 	involved := c.involvedActors(crux)
 	events := slices.Concat(c.relatedEntries(), lastEvents(c.clientCrashes(involved, last), maxCrashLines),
-		lastEvents(c.repeatedRequests(last), maxRepeatLines), lastEvents(c.versionChanges(involved, last), maxVersionLines))
+		lastEvents(c.repeatedRequests(last), maxRepeatLines),
+		lastEvents(c.versionChanges(involved, last), maxVersionLines))
 	slices.SortStableFunc(events, func(a, b earlierEvent) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range events {
 		lines = append(lines, describe.Seconds(e.at)+"  "+e.text)

@@ -150,7 +150,8 @@ func (d *picturing) toPageFault(f *tape.Fact) pageFault {
 	if d.c.Tape.Steps[f.Step].Name == "epilogue" && f.N == 0 && f.M == 0 {
 		return pageFault{interval: interval{at, at}, Kind: "scenario", Text: "Scenario: " + f.Text + ".", IsDimmed: true}
 	}
-	shown := pageFault{interval: interval{at, int64(d.c.faultEndTime(time.Duration(at), time.Duration(f.M)))}, Kind: f.Text}
+	shown := pageFault{interval: interval{at, int64(d.c.faultEndTime(time.Duration(at), time.Duration(f.M)))},
+		Kind: f.Text}
 	if f.To.Kind != 0 {
 		shown.On = f.To.String()
 	}
@@ -176,7 +177,8 @@ func (d *picturing) addLateFaults() {
 	for _, f := range r.Plan.Faults {
 		if outcome, _ := outcomeOf(r, f); outcome == faultTooLate && d.p.End >= d.p.ChaosDuration {
 			d.p.Faults = append(d.p.Faults,
-				pageFault{interval{d.p.ChaosDuration, d.p.ChaosDuration}, "", "skipped", "Skipped: " + whySkipped(r, f) + ".", true,
+				pageFault{interval{d.p.ChaosDuration, d.p.ChaosDuration}, "", "skipped",
+					"Skipped: " + whySkipped(r, f) + ".", true,
 					fmt.Sprint(f.ID)})
 		}
 	}

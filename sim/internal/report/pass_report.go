@@ -71,7 +71,8 @@ func (t *passReportLines) writeFaults(r *result.Result, maxLines int) {
 func (t *passReportLines) writeOutcome(r *result.Result) {
 	s := &r.Stats
 	if s.Packets > 0 {
-		t.addLine("network", fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
+		t.addLine("network",
+			fmt.Sprintf("lost %d of %s between servers", s.Lost, describe.Count(int(s.Packets), "packet")))
 	}
 	t.addLine("servers", fmt.Sprintf("elected a leader %s and committed %d log entries",
 		describe.Count(s.Marks[coverage.ElectionWon], "time"), s.Committed))

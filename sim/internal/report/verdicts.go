@@ -75,7 +75,8 @@ func auditsVerdict(r *result.Result) checkVerdict {
 	case r.Stats.Checks.Of(check.AuditChecker) == 0:
 		return checkVerdict{by, "Skipped", notRun}
 	}
-	return checkVerdict{by, "Pass", "no gap, duplicate or leak in " + describe.Count(r.Report.Stats.Pushes, "pushed event")}
+	return checkVerdict{by, "Pass",
+		"no gap, duplicate or leak in " + describe.Count(r.Report.Stats.Pushes, "pushed event")}
 }
 
 func porcupineVerdict(r *result.Result) PorcupineVerdict {

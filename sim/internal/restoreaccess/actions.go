@@ -227,12 +227,14 @@ func (w *simulation) changePassword(p *person) {
 		w.applyAsOperator(chat.SetPassword{Name: p.name, Hash: w.newPassword(p)})
 	case 2:
 		id := w.newDevice()
-		if w.traceIf(w.live.useReset(p.name, pick(w, p.resets...), id, w.newPassword(p), nil), p.name, " uses a reset link") {
+		if w.traceIf(w.live.useReset(p.name, pick(w, p.resets...), id, w.newPassword(p), nil), p.name,
+			" uses a reset link") {
 			p.devices = append(p.devices, id)
 		}
 	default:
 		p.resets = append(p.resets, w.newHash())
-		w.applyAsOperator(chat.CreateReset{Name: p.name, Hash: p.resets[len(p.resets)-1], LifeNs: int64(pick(w, 10*time.Minute, day))})
+		w.applyAsOperator(chat.CreateReset{Name: p.name, Hash: p.resets[len(p.resets)-1],
+			LifeNs: int64(pick(w, 10*time.Minute, day))})
 	}
 }
 
@@ -319,7 +321,8 @@ func (w *simulation) administer(p *person) {
 			w.applyAsOperator(chat.DeleteUser{Name: p.name, UID: uid})
 		}
 	case 3:
-		w.applyAsOperator(chat.SetRole{Name: p.name, Guest: true, Rooms: pick(w, "", w.live.state.RoomName(pick(w, w.rooms...)))})
+		w.applyAsOperator(chat.SetRole{Name: p.name, Guest: true,
+			Rooms: pick(w, "", w.live.state.RoomName(pick(w, w.rooms...)))})
 	case 4, 5, 6, 7:
 		w.applyAsOperator(chat.SetRole{Name: p.name, Admin: w.oneIn(2)})
 	default:
@@ -330,7 +333,8 @@ func (w *simulation) administer(p *person) {
 func (w *simulation) changeSetting(*person) {
 	if w.oneIn(10) {
 		room := pick(w, 0, pick(w, w.rooms...))
-		w.applyAsOperator(chat.SetRetention{Cluster: room == 0, Room: room, Seconds: int64(pick(w, 0, 30*day, 90*day) / time.Second)})
+		w.applyAsOperator(chat.SetRetention{Cluster: room == 0, Room: room,
+			Seconds: int64(pick(w, 0, 30*day, 90*day) / time.Second)})
 		return
 	}
 	values := pick(w, settingValues...)
@@ -359,7 +363,8 @@ func (w *simulation) signUp(c *cluster, invite chat.InviteHash) bool {
 }
 
 func (w *simulation) createRoom(p *person) {
-	create := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#room", w.nextSerial())}, Private: !w.oneIn(3)}
+	create := chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: fmt.Sprint("#room", w.nextSerial())},
+		Private: !w.oneIn(3)}
 	if w.applyAs(p, create) {
 		w.rooms = append(w.rooms, w.live.out.Result.Conversation)
 		for range 3 {
@@ -392,7 +397,8 @@ func (w *simulation) useRooms(p *person) {
 		w.applyAs(owner, change(chat.ArchiveRoom))
 	case n < 4 && w.backup != nil:
 		before := w.live.clone()
-		if w.applyAsOperator(chat.DeleteRoom{Room: room.ID, Name: w.live.state.RoomName(room.ID)}) && w.live.out.Name != "" {
+		if w.applyAsOperator(chat.DeleteRoom{Room: room.ID, Name: w.live.state.RoomName(room.ID)}) &&
+			w.live.out.Name != "" {
 			w.deletions = append(w.deletions, deletion{room.ID, before})
 		}
 	case n < 8:
@@ -457,7 +463,8 @@ func (w *simulation) changeBlocksOrGroup(p *person) {
 
 func (w *simulation) schedule(p *person) {
 	if w.oneIn(3) {
-		w.applyAs(p, chat.ManageScheduled{ID: pick(w, w.scheduled...).ID, Op: pick(w, chat.CancelScheduled, chat.SendScheduledNow)})
+		w.applyAs(p, chat.ManageScheduled{ID: pick(w, w.scheduled...).ID,
+			Op: pick(w, chat.CancelScheduled, chat.SendScheduledNow)})
 		return
 	}
 	due := w.live.stamp.Date + day.Milliseconds()

@@ -266,7 +266,8 @@ func (l *attemptList) addRoomRights(id chat.ConversationID, p *person) {
 		l.add("read a room's history", fmt.Sprint(subject, ", message ", seq), func(c *cluster) bool {
 			sum := c.roomSummary(uid, id)
 			return sum.ID != 0 && sum.First <= seq
-		}).mayFail = !l.backup.roomSummary(uid, id).SharedHistory && cmp.Or(l.stateBeforeDeletion(id), l.live).roomSummary(uid, id).SharedHistory
+		}).mayFail = !l.backup.roomSummary(uid, id).SharedHistory &&
+			cmp.Or(l.stateBeforeDeletion(id), l.live).roomSummary(uid, id).SharedHistory
 	}
 	l.add("read a room's new messages", subject, func(c *cluster) bool { return c.roomSummary(uid, id).ID != 0 })
 	l.add("own a room", subject, func(c *cluster) bool { return c.roomSummary(uid, id).Owner })
@@ -288,7 +289,8 @@ func (l *attemptList) addRoomRights(id chat.ConversationID, p *person) {
 }
 
 func (c *cluster) post(hash chat.InviteHash) bool {
-	return c.propose(chat.Post{Hash: hash, Key: chat.PostKey{1}, To: outsider, Body: "hello", Date: c.stamp.Date, Since: c.stamp.Index})
+	return c.propose(chat.Post{Hash: hash, Key: chat.PostKey{1}, To: outsider, Body: "hello", Date: c.stamp.Date,
+		Since: c.stamp.Index})
 }
 
 func (l *attemptList) addIntegrationAttempts() {
@@ -342,7 +344,8 @@ func (l *attemptList) addBackupAttempts() {
 	l.add("be healthy without an off-site backup", "the cluster", func(c *cluster) bool { return !c.state.ExpectsOffSiteBackup() })
 	was := l.backup.state
 	is := l.live.state
-	defer l.allowFailure(len(l.list), was.BackupRecipient() != is.BackupRecipient() || was.BackupLocation() != is.BackupLocation())
+	defer l.allowFailure(len(l.list), was.BackupRecipient() != is.BackupRecipient() ||
+		was.BackupLocation() != is.BackupLocation())
 	takesBackups := func(c *cluster) bool { return c.state.BackupRecipient() != chat.UnconfirmedRecipient }
 	for _, key := range append(slices.Clone(keys), "no key") {
 		l.add("read a new backup", key[:6], func(c *cluster) bool {

@@ -38,7 +38,8 @@ func (w *simulation) findPostBackupChanges() ([]chat.PostBackupChange, error) {
 
 func (w *simulation) restore() (restoredCluster, error) {
 	at := w.backup.stamp
-	r := restoredCluster{cluster: w.backup.clone(), plan: chat.NewRestorePlan(w.backup.state.Clone(), at.Index, at.Time, at.Date)}
+	r := restoredCluster{cluster: w.backup.clone(),
+		plan: chat.NewRestorePlan(w.backup.state.Clone(), at.Index, at.Time, at.Date)}
 	r.hadAdmin = r.plan.CanAdminSignIn()
 	changes, err := w.findPostBackupChanges()
 	if err != nil {

@@ -166,7 +166,8 @@ func (d *device) checkHistorySwitch(st *clientStep) {
 		s.fail(d, "%v switched to %v without being told to follow it", d, to)
 	case from != nil && (to.number < from.number || (to == from && !d.knowledge.sawLostHistory)):
 		s.fail(d, "%v switched from %v to %v, which is not newer", d, from, to)
-	case to.lastCommandNumbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
+	case to.lastCommandNumbers[d.id] == 0 &&
+		!slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
 		s.fail(d, "%v switched to %v, which does not know the device and may be an unrelated cluster", d, to)
 	case to.epoch == st.epoch && !d.reportedRollback:
 		s.fail(d, "%v switched to %v without reporting the rollback", d, to)
@@ -190,8 +191,9 @@ func (d *device) checkHistorySwitch(st *clientStep) {
 	}
 	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedDeviceSwitches)
 	s.markIf(from != nil && from.hasWrongClockEpoch && !to.hasWrongClockEpoch, leftWrongClockEpoch)
-	d.knowledge = deviceKnowledge{history: to, previousEpoch: d.knowledge.previousEpoch, historySwitches: d.knowledge.historySwitches + 1,
-		sawLostHistory: d.switchedWithLostPosition(st)}
+	d.knowledge = deviceKnowledge{history: to, previousEpoch: d.knowledge.previousEpoch,
+		historySwitches: d.knowledge.historySwitches + 1,
+		sawLostHistory:  d.switchedWithLostPosition(st)}
 	if to.epoch != st.epoch {
 		d.knowledge.previousEpoch = st.epoch
 	}

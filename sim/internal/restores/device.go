@@ -125,7 +125,8 @@ func (d *device) injectDeviceFault() {
 		d.fenceByOtherDevice()
 	case 1: // a signup whose response will be lost
 		d = d.replace()
-		d.afterUnlessRestarted(s.random.Between(5*time.Millisecond, 20*time.Millisecond), func() { d.dropResponsesUntil = until })
+		d.afterUnlessRestarted(s.random.Between(5*time.Millisecond, 20*time.Millisecond),
+			func() { d.dropResponsesUntil = until })
 		s.after(until-s.now, d.dropConnections)
 	case 2, 3, 4, 5:
 		d.dropResponsesUntil = until
@@ -213,7 +214,8 @@ func (d *device) runUserAction() {
 
 // isIdle reports whether the newest cluster has responded to the device's last command, and nothing is pending.
 func (d *device) isIdle() bool {
-	return d.finalCommand != nil && d.finalCommand.respondingHistory == d.s.newest.history && d.machine.Idle() && d.machine.Stopped() == ""
+	return d.finalCommand != nil && d.finalCommand.respondingHistory == d.s.newest.history && d.machine.Idle() &&
+		d.machine.Stopped() == ""
 }
 
 func (d *device) read() {

@@ -29,7 +29,8 @@ type entry struct {
 }
 
 func newHistory(number int) *history {
-	return &history{number: number, epoch: 1, executedAt: map[string]raft.Index{}, lastCommandNumbers: map[session.DeviceID]uint64{}}
+	return &history{number: number, epoch: 1, executedAt: map[string]raft.Index{},
+		lastCommandNumbers: map[session.DeviceID]uint64{}}
 }
 
 func (h *history) String() string { return "cluster " + string(rune('A'+h.number)) }

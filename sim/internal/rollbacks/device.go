@@ -45,8 +45,9 @@ func (s *step) startClient(current bool) {
 	recovered.Current = current
 	s.saving = nil
 	s.client = session.NewClient(session.ClientConfig{
-		Servers: addresses, Seed: uint64(s.movesLeft[crash]), Void: []byte{cancelRequest}, FollowRestore: !s.scope.stopsOnRollback,
-		Silence: retryTimeout, BackoffMin: shortDelay, BackoffMax: shortDelay, SettleDelay: shortDelay,
+		Servers: addresses, Seed: uint64(s.movesLeft[crash]), Void: []byte{cancelRequest},
+		FollowRestore: !s.scope.stopsOnRollback,
+		Silence:       retryTimeout, BackoffMin: shortDelay, BackoffMax: shortDelay, SettleDelay: shortDelay,
 		BoundToHistory: func(command []byte) bool { return command[0] == bound },
 	}, recovered, 0)
 	s.input(0, session.Tick{})

@@ -61,7 +61,8 @@ func (s *state) moves(list []move) []move {
 	for i, p := range s.delayed {
 		add(deliverLate, i, p.serverResponse == nil || !clustersTurn)
 	}
-	add(othersAppend, 0, clustersTurn || slices.ContainsFunc(s.delayed, func(p packet) bool { return p.serverResponse == nil }))
+	add(othersAppend, 0, clustersTurn ||
+		slices.ContainsFunc(s.delayed, func(p packet) bool { return p.serverResponse == nil }))
 	for back, v := 0, s.cluster; v != nil; back, v = back+1, v.previous {
 		add(rollBack, back, back > 0 && v.epoch == s.cluster.epoch)
 		add(restore, back, true)

@@ -36,7 +36,8 @@ const (
 func (p *ruleState) hash() hash {
 	h := hash(0).add(p.boundAnchor.Index, p.boundAnchor.Check, boolToBit(p.notifiedOfLoss), boolToBit(p.resumed))
 	return h.text(
-		string([]byte{byte(p.commandFlags[0]), byte(p.commandFlags[1]), byte(p.commandFlags[2]), p.followedHistory, p.historySwitches, p.stops, p.idleRetries}),
+		string([]byte{byte(p.commandFlags[0]), byte(p.commandFlags[1]), byte(p.commandFlags[2]), p.followedHistory,
+			p.historySwitches, p.stops, p.idleRetries}),
 	)
 }
 

@@ -29,7 +29,8 @@ func QuickScopes() []Scope {
 		{Name: "restore-old", bounds: moveBounds{submit: 2, restore: 1, repeat: 1, reachOldCluster: 1},
 			fastDisk: true, newDevice: true},
 		{Name: "restore-stop", bounds: moveBounds{submit: 1, restore: 1, repeat: 1, delay: 1}, stopsOnRollback: true},
-		{Name: "restore-stop-busy", bounds: moveBounds{submit: 1, restore: 1, query: 1, rejectBusy: 1}, stopsOnRollback: true},
+		{Name: "restore-stop-busy", bounds: moveBounds{submit: 1, restore: 1, query: 1, rejectBusy: 1},
+			stopsOnRollback: true},
 	}
 }
 

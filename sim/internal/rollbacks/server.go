@@ -202,7 +202,8 @@ func (all *serverCache) hasAnchor(v *server, a session.Anchor) bool {
 		return a.Index <= v.pos().Index
 	}
 	c := v.log[a.Index-1]
-	return all.checksumMatches[issuedChecksum{c, a.Check}] || a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
+	return all.checksumMatches[issuedChecksum{c, a.Check}] ||
+		a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
 }
 
 func (v *server) pos() session.Pos { return session.Pos{Epoch: v.epoch, Index: uint64(len(v.log))} }

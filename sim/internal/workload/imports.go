@@ -118,9 +118,10 @@ func (d *workspaceBuilder) sourceID(nth int) string {
 }
 
 func (d *workspaceBuilder) addPerson(account int, role chat.ImportRole) {
-	d.People = append(d.People, chat.ImportAccount{Source: d.sourceID((d.index/2*10+account)*int(chat.AsLabel) + int(role)),
-		Name: world.AccountName(account), Role: role,
-		DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
+	d.People = append(d.People,
+		chat.ImportAccount{Source: d.sourceID((d.index/2*10+account)*int(chat.AsLabel) + int(role)),
+			Name: world.AccountName(account), Role: role,
+			DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
 }
 
 // drawUserIndexes returns the 1-based indexes of n distinct random users, in ascending order.
@@ -190,8 +191,9 @@ func (d *workspaceBuilder) addMessage(ch *chatmodel.Channel, authors []chat.UID)
 	r := d.r
 	seq := uint64(len(ch.Messages) + 1)
 	people := slices.DeleteFunc(slices.Clone(authors), func(place chat.UID) bool { return place == 0 })
-	x := chatmodel.ExportedMessage{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.uniqueText(), Author: pick(r, authors...),
-		Date: int64(1000 * d.serial)}}
+	x := chatmodel.ExportedMessage{ImportMessage: chat.ImportMessage{Seq: seq, Mark: d.uniqueText(),
+		Author: pick(r, authors...),
+		Date:   int64(1000 * d.serial)}}
 	x.Body = "imported " + x.Mark + ";" + pick(r, "", "", " @u0", " @u1", " @channel")
 	x.Edited = r.UpTo(5) == 0
 	switch kind := r.UpTo(12); {

@@ -186,7 +186,8 @@ func dismissNotification(c *world.Client, r *plan.Roll, op plan.Op) {
 		c.Send(chat.Block{Name: author.Name})
 	case kind == 3:
 		c.Send(chat.SetNotifyLevel{In: in, Level: pick(r, chat.NotifyNothing, chat.NotifyMentions)})
-	case kind < 6 && !a.Member.Conversation.IsDirect() && !a.Member.Conversation.IsGroup() && !a.Member.Conversation.IsGeneral():
+	case kind < 6 && !a.Member.Conversation.IsDirect() && !a.Member.Conversation.IsGroup() &&
+		!a.Member.Conversation.IsGeneral():
 		c.Send(chat.ChangeRoom{Op: chat.LeaveRoom, Room: in})
 	case kind < 10 && a.Placement != chat.InConversation:
 		c.Send(pick[chat.Command](r, chat.MarkThread{In: in, Root: a.ReplyTo, Seq: a.Seq},

@@ -276,7 +276,8 @@ func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation,
 	if v.Member(reader, message.Index) == nil || !reader.Exists() {
 		return false
 	}
-	return message.Seq < v.FirstReadableSeq(reader, chatmodel.Now) || (v.IsDirect() && reader.Blocks(author, chatmodel.Now))
+	return message.Seq < v.FirstReadableSeq(reader, chatmodel.Now) ||
+		(v.IsDirect() && reader.Blocks(author, chatmodel.Now))
 }
 
 func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, message *chatmodel.Message) bool {

@@ -120,7 +120,8 @@ func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
 
 func scheduleReminder(c *world.Client, r *plan.Roll, op plan.Op) {
 	v, seq := pickHotMessage(c, r)
-	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDueTime(c, r), Body: uniqueText(c, r, op, 0) + drawGroupMention(c, r)}
+	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDueTime(c, r),
+		Body: uniqueText(c, r, op, 0) + drawGroupMention(c, r)}
 	if r.UpTo(5) < 2 {
 		cmd.Repeat = chatModel(c).DrawRepeat(r.UpTo)
 	}
@@ -144,7 +145,8 @@ func scheduleReminder(c *world.Client, r *plan.Roll, op plan.Op) {
 func someScheduledItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
 	list := chatModel(c).AllScheduledItems()
 	if r.UpTo(10) > 0 {
-		list = slices.DeleteFunc(chatModel(c).ScheduledItems(), func(it *chatmodel.ScheduledItem) bool { return it.Author != writer })
+		list = slices.DeleteFunc(chatModel(c).ScheduledItems(),
+			func(it *chatmodel.ScheduledItem) bool { return it.Author != writer })
 	}
 	if len(list) == 0 {
 		return nil
