@@ -24,19 +24,19 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	if err != nil { // the command is from a newer version
 		return nil, status.Error(codes.Unimplemented, err.Error())
 	}
-	if cmd, err = a.server.completeCommand(cmd, w.GetNewPassword()); err != nil {
+	if cmd, err = a.server.fillInCommand(cmd, w.GetNewPassword()); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	r, err := a.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
+	r, err := a.server.queryUntilFinal(ctx, replica.Operate{Command: cmd})
 	if err != nil {
 		return nil, err
 	}
 	return wire.EncodeReply(&r, ""), nil
 }
 
-// completeCommand fills in the parts of an operator's command that the deterministic replica can't compute: a password
+// fillInCommand fills in the parts of an operator's command that the deterministic replica can't compute: a password
 // hash, a random link or the current date.
-func (s *Server) completeCommand(cmd chat.Command, password string) (chat.Command, error) {
+func (s *Server) fillInCommand(cmd chat.Command, password string) (chat.Command, error) {
 	switch c := cmd.(type) {
 	case chat.MailInvite, chat.ResendInvite:
 		return s.mailer.WithRandomLink(c), nil
@@ -59,7 +59,7 @@ func (s *Server) completeCommand(cmd chat.Command, password string) (chat.Comman
 
 // Upgrade implements wire.AdminServer.
 func (a *admin) Upgrade(ctx context.Context, _ *wire.UpgradeRequest) (*wire.UpgradeReply, error) {
-	if _, err := a.server.askUntilDecided(ctx, replica.Require{Level: a.server.knows()}); err != nil {
+	if _, err := a.server.queryUntilFinal(ctx, replica.Require{Level: a.server.knows()}); err != nil {
 		return nil, err
 	}
 	return &wire.UpgradeReply{Level: a.server.level.Load()}, nil

@@ -24,7 +24,7 @@ import (
 // concurrent use.
 //
 // Calls wait out elections until their context is done, after which a write fails with operator.ErrOutcomeUnknown. A
-// call fails with operator.ErrNotRunning if the server has exited, and with an *operator.RefusedError if the cluster
+// call fails with operator.ErrNotRunning if the server has exited, and with an *operator.RejectedError if the cluster
 // rejects it. Every call is safe to retry.
 type Import struct{ conn *operator.Conn }
 
@@ -54,7 +54,7 @@ func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
 
 // ImportSite implements wire.AdminServer.
 func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wire.ImportSiteReply, error) {
-	site, err := readChat(ctx, a.server, (*chat.State).ImportSite)
+	site, err := readLinearizable(ctx, a.server, (*chat.State).ImportSite)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "read imported messages: %v", err)
 	}
-	r, err := a.server.askUntilDecided(ctx, replica.ImportMessages{List: list})
+	r, err := a.server.queryUntilFinal(ctx, replica.ImportMessages{List: list})
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (
 	}
 	for attempt := 1; ; attempt++ {
 		list, err := chat.ReadImported(id, w.GetOrdinals(), func(look func(*chat.State)) error {
-			_, err := readChat(ctx, s, func(state *chat.State) bool { look(state); return true })
+			_, err := readLinearizable(ctx, s, func(state *chat.State) bool { look(state); return true })
 			// The previous attempt probably failed because the conversation is active and the store lagged behind the
 			// in-memory state. Wait for the store to catch up.
 			if err == nil && attempt > 1 {
@@ -142,12 +142,6 @@ func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (
 			return nil, err
 		}
 	}
-}
-
-// ImportedNames maps IDs from an imported export to the current names of the accounts and public rooms that were
-// imported under them. The read is linearizable.
-func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[string]string, error) {
-	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
 
 // Upload stores an attachment for an imported message, reading body once. Repeating it with the same key, name and

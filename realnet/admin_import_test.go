@@ -62,7 +62,7 @@ func (im *importing) batch(first, n int) (list []chat.ImportMessage) {
 }
 
 func refusalOf(err error) chat.Code {
-	if refused, ok := errors.AsType[*operator.RefusedError](err); ok {
+	if refused, ok := errors.AsType[*operator.RejectedError](err); ok {
 		return refused.Code
 	}
 	return ""

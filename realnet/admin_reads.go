@@ -15,19 +15,19 @@ import (
 
 // Settings implements wire.AdminServer.
 func (a *admin) Settings(ctx context.Context, _ *wire.SettingsRequest) (*wire.SettingsReply, error) {
-	settings, err := readChat(ctx, a.server, (*chat.State).DescribeSettings)
+	settings, err := readLinearizable(ctx, a.server, (*chat.State).DescribeSettings)
 	return wire.EncodeSettings(&replica.SettingList{Settings: settings}), err
 }
 
 // SlashCommands implements wire.AdminServer.
 func (a *admin) SlashCommands(ctx context.Context, _ *wire.ListSlashCommands) (*wire.SlashCommandList, error) {
-	list, err := readChat(ctx, a.server, func(s *chat.State) []chat.SlashCommand { return s.SlashCommands().All() })
+	list, err := readLinearizable(ctx, a.server, func(s *chat.State) []chat.SlashCommand { return s.SlashCommands().All() })
 	return wire.EncodeSlashCommands(&replica.SlashCommandList{Commands: list}), err
 }
 
 // Accounts implements wire.AdminServer.
 func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.AccountsReply, error) {
-	list, err := readChat(ctx, a.server, func(*chat.State) *replica.AccountList {
+	list, err := readLinearizable(ctx, a.server, func(*chat.State) *replica.AccountList {
 		return a.server.machine.Accounts(w.GetFrom())
 	})
 	return wire.EncodeAccounts(list), err
@@ -35,7 +35,7 @@ func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.Ac
 
 // Devices implements wire.AdminServer.
 func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, error) {
-	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
+	return readLinearizable(ctx, a.server, func(*chat.State) *wire.Reply {
 		list, code := a.server.machine.Devices(w.GetName())
 		return wire.EncodeReply(&replica.Reply{Code: string(code), Devices: list}, "")
 	})
@@ -43,7 +43,7 @@ func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, 
 
 // Belongings implements wire.AdminServer.
 func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.Reply, error) {
-	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
+	return readLinearizable(ctx, a.server, func(*chat.State) *wire.Reply {
 		b, code := a.server.machine.Belongings(replica.ListBelongings{Name: w.GetName(), To: w.GetTo()})
 		return wire.EncodeReply(&replica.Reply{Code: string(code), Belongings: b}, "")
 	})
@@ -51,7 +51,7 @@ func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.R
 
 // Rooms implements wire.AdminServer.
 func (a *admin) Rooms(ctx context.Context, w *wire.ListAllRooms) (*wire.RoomList, error) {
-	list, err := readChat(ctx, a.server, func(*chat.State) *replica.RoomList {
+	list, err := readLinearizable(ctx, a.server, func(*chat.State) *replica.RoomList {
 		return a.server.machine.Rooms(chat.ConversationID(w.GetAfter()))
 	})
 	return wire.EncodeRooms(list), err
@@ -59,7 +59,7 @@ func (a *admin) Rooms(ctx context.Context, w *wire.ListAllRooms) (*wire.RoomList
 
 // Invites implements wire.AdminServer.
 func (a *admin) Invites(ctx context.Context, _ *wire.ListInvites) (*wire.InviteList, error) {
-	list, err := readChat(ctx, a.server, func(*chat.State) replica.InviteList { return a.server.machine.InviteList() })
+	list, err := readLinearizable(ctx, a.server, func(*chat.State) replica.InviteList { return a.server.machine.InviteList() })
 	return wire.EncodeInviteList(list), err
 }
 
@@ -69,7 +69,7 @@ func (a *admin) Preview(ctx context.Context, w *wire.PreviewErasure) (*wire.Repl
 	if !q.Kind.IsValid() { // the request is from a newer version
 		return nil, status.Errorf(codes.Unimplemented, "a preview of kind %d", q.Kind)
 	}
-	r, err := a.server.askUntilDecided(ctx, replica.PreviewForOperator{PreviewErasure: q})
+	r, err := a.server.queryUntilFinal(ctx, replica.PreviewForOperator{PreviewErasure: q})
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (a *admin) Preview(ctx context.Context, w *wire.PreviewErasure) (*wire.Repl
 // Reports implements wire.AdminServer. Operators see every moderation report, including those about the only
 // administrator.
 func (a *admin) Reports(ctx context.Context, w *wire.ListReports) (*wire.Reply, error) {
-	r, err := a.server.askUntilDecided(ctx, replica.ReportsForOperator{After: w.GetAfter()})
+	r, err := a.server.queryUntilFinal(ctx, replica.ReportsForOperator{After: w.GetAfter()})
 	if err != nil {
 		return nil, err
 	}

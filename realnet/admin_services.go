@@ -15,7 +15,7 @@ import (
 
 // Outside implements wire.AdminServer.
 func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.OutsideReply, error) {
-	reply, err := readChat(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
+	reply, err := readLinearizable(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
 		b := s.Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
@@ -29,7 +29,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		return r
 	})
 	if err == nil {
-		reply.KeysInherited, err = a.server.restoreIsUnconfirmed(ctx)
+		reply.KeysInherited, err = a.server.isRestoreUnconfirmed(ctx)
 	}
 	return reply, err
 }
@@ -55,15 +55,15 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 	return reply, nil
 }
 
-// restoreIsUnconfirmed reports whether the cluster was restored from another one and its audit log has no
+// isRestoreUnconfirmed reports whether the cluster was restored from another one and its audit log has no
 // ConfirmRestore since then. Domain.Inherited isn't sufficient, because setting a new domain name clears it but keeps
 // the ancestor's CA account and certificates.
-func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
+func (s *Server) isRestoreUnconfirmed(ctx context.Context) (bool, error) {
 	fork := s.home.Fork()
 	if fork == 0 {
 		return false, nil
 	}
-	isConfirmed, err := s.hasAction(ctx, fork, func(action chat.Action) bool {
+	isConfirmed, err := s.hasAuditRecord(ctx, fork, func(action chat.Action) bool {
 		return action.Kind == chat.InfoOf(chat.ConfirmRestore{}).Name
 	})
 	return !isConfirmed, err
@@ -71,11 +71,11 @@ func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
 
 // Mail implements wire.AdminServer.
 func (a *admin) Mail(ctx context.Context, r *wire.MailRequest) (*wire.MailReply, error) {
-	reply, err := a.server.mailer.Admin(ctx, r)
+	reply, err := a.server.mailer.HandleAdminRequest(ctx, r)
 	if err != nil || !r.GetListFailures() {
 		return reply, err
 	}
-	reply.Failures, err = readChat(ctx, a.server, func(*chat.State) *wire.MailFailureList {
+	reply.Failures, err = readLinearizable(ctx, a.server, func(*chat.State) *wire.MailFailureList {
 		return wire.EncodeMailFailures(a.server.machine.MailFailures())
 	})
 	return reply, err
@@ -88,20 +88,20 @@ func (s *Server) TestMail(ctx context.Context, r *wire.MailRequest) (*wire.MailT
 		conn.keepPace(ctx, 1)
 		return nil, status.Error(codes.PermissionDenied, "only cluster members can request a test email")
 	}
-	s.guests.exempt(conn)
+	s.guests.exemptFromLimits(conn)
 	return s.mailer.Test(ctx, r), nil
 }
 
 // Provider implements wire.AdminServer.
 func (a *admin) Provider(ctx context.Context, r *wire.ProviderRequest) (*wire.ProviderReply, error) {
-	return a.server.provider.Admin(ctx, r)
+	return a.server.provider.HandleAdminRequest(ctx, r)
 }
 
-const surveyPageSize = 1000
+const fileSurveyPageSize = 1000
 
 // SurveyFiles implements wire.AdminServer.
 func (a *admin) SurveyFiles(ctx context.Context, w *wire.SurveyFilesRequest) (*wire.FileSurvey, error) {
-	r, err := a.server.askUntilDecided(ctx, replica.SurveyFiles{After: chat.FileID(w.GetAfter()), Limit: surveyPageSize})
+	r, err := a.server.queryUntilFinal(ctx, replica.SurveyFiles{After: chat.FileID(w.GetAfter()), Limit: fileSurveyPageSize})
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (a *admin) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamin
 // minimum rate, because an import may have to wait for its source.
 func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
 	if !a.transfers.TryRLock() {
-		return a.server.files.Interrupted()
+		return a.server.files.StoppingError()
 	}
 	defer a.transfers.RUnlock()
 	return a.server.files.UploadForOperator(stream)
@@ -126,7 +126,7 @@ func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire
 // DownloadFile implements wire.AdminServer.
 func (a *admin) DownloadFile(r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart]) error {
 	if !a.transfers.TryRLock() {
-		return a.server.files.Interrupted()
+		return a.server.files.StoppingError()
 	}
 	defer a.transfers.RUnlock()
 	return a.server.files.DownloadForOperator(r, stream)

@@ -229,7 +229,7 @@ func wantDecided(t *testing.T) {
 		info := chat.InfoOf(cmd)
 		if info.From.Any(chat.FromOperators) {
 			if _, err := operator.Operate(ctx, c.Dir(0), cmd); err != nil &&
-				!errors.As(err, new(*operator.RefusedError)) {
+				!errors.As(err, new(*operator.RejectedError)) {
 				t.Errorf("%T of an operator is not decided: %v", cmd, err)
 			}
 		}

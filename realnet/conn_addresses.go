@@ -73,7 +73,7 @@ func TryListen(ctx context.Context, address string) (loopback bool, err error) {
 func IsLoopbackAddress(address string) bool { return hostport.IsLoopbackAddress(address) }
 
 const (
-	watchLinksEvery = 500 * time.Millisecond
+	linkCheckInterval = 500 * time.Millisecond
 	// reverseLinkTimeout is how long a peer may take to open its link to this server before a warning is raised.
 	reverseLinkTimeout = 5 * time.Second
 	// relinkTimeout replaces reverseLinkTimeout for a peer that has been heard from before. When its machine dies,
@@ -88,7 +88,7 @@ func (p *peer) isOneWay() bool { return p.main.linked.Load() != nil && p.linked.
 // watchLinks keeps a warning raised while peers can't reach this server. It runs until ctx is done.
 func (s *Server) watchLinks(ctx context.Context) {
 	var since map[*peer]time.Duration
-	for ok := true; ok; ok = rest(ctx, watchLinksEvery) {
+	for ok := true; ok; ok = rest(ctx, linkCheckInterval) {
 		since = s.checkLinks(since, s.now())
 	}
 }
@@ -123,7 +123,7 @@ func (s *Server) checkLinks(before map[*peer]time.Duration, now time.Duration) m
 	}
 	own := ownAddress{advertised: s.roster.address(s.home.ID), listen: s.cfg.Listen, bound: s.Addr()}
 	s.warn("loopback", own.loopbackWarning(reached))
-	s.warn("reach", own.reachWarning(cutOff))
+	s.warn("reach", own.unreachableWarning(cutOff))
 	return since
 }
 
@@ -148,7 +148,7 @@ func (a ownAddress) loopbackWarning(reached bool) string {
 		name, a.bound, a.advertised, port)
 }
 
-func (a ownAddress) reachWarning(cutOff []string) string {
+func (a ownAddress) unreachableWarning(cutOff []string) string {
 	if len(cutOff) == 0 {
 		return ""
 	}

@@ -97,7 +97,7 @@ func TestJoinSaysThatTimeRanOut(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
 	_, err := requestJoin(ctx, token, cert, nil)
-	if !errors.Is(err, ErrNoMember) || !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, new(net.Error)) {
+	if !errors.Is(err, ErrJoinUnanswered) || !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, new(net.Error)) {
 		t.Error(err)
 	}
 }
@@ -163,7 +163,7 @@ func runUntilLinked(t *testing.T, dirs []string, dnsDown bool) {
 	defer cancel()
 	for _, s := range servers {
 		for {
-			linked, _ := s.votersByLink()
+			linked, _ := s.splitVotersByLink()
 			cache, _ := os.ReadFile(filepath.Join(s.cfg.Dir, datadir.DNSCacheName))
 			if len(linked) == len(dirs)-1 && strings.Count(string(cache), ".test") == len(dirs) {
 				break

@@ -26,17 +26,17 @@ import (
 const (
 	frameOverhead       = 64       // per tiny HTTP/2 DATA frame, and per header
 	tinyFrameBytes      = 16       // a DATA frame with a shorter payload is tiny
-	streamCost          = 16 << 10 // per stream, for its goroutines
-	includedHeaderBytes = 1 << 10  // header bytes that streamCost already covers
+	streamOverhead      = 16 << 10 // per stream, for its goroutines
+	includedHeaderBytes = 1 << 10  // header bytes that streamOverhead already covers
 )
 
 // buffered accounts for the memory that one connection holds.
 type buffered struct {
-	mu         sync.Mutex
-	unread     int // bytes of DATA frames that no stream has consumed yet
-	tinyFrames int // upper bound on the number of tiny frames in unread
-	streams    int // number of open streams
-	otherBytes int // all other bytes charged to the connection
+	mu          sync.Mutex
+	unread      int // bytes of DATA frames that no stream has consumed yet
+	tinyFrames  int // upper bound on the number of tiny frames in unread
+	openStreams int // number of open streams
+	otherBytes  int // all other bytes charged to the connection
 	// isExempt turns off memory accounting, because the connection is closed or belongs to another server.
 	isExempt bool
 }
@@ -104,16 +104,16 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	if c.dismissed.Load() {
 		<-c.closed
 	}
-	n, err := c.data.Read(b)
-	before := c.frames.completeFrames
-	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
+	n, err := c.appConn.Read(b)
+	before := c.frameScanner.completeFrames
+	if bytes, pieces := c.frameScanner.scan(b[:n]); bytes+pieces > 0 {
 		c.account(func(b *buffered) {
 			b.unread += bytes
 			b.tinyFrames += pieces
 		})
 	}
 	// Only a complete frame counts as activity, so that a trickle of bytes can't keep a connection open.
-	if c.frames.completeFrames != before {
+	if c.frameScanner.completeFrames != before {
 		c.watchdog.RecordActivity()
 	}
 	return n, err
@@ -122,10 +122,10 @@ func (c *guestConn) Read(b []byte) (int, error) {
 // frameScanner measures the DATA frames in a client's HTTP/2 byte stream (RFC 9113, sections 3.4 and 4.1). It is needed
 // because gRPC reports a message only once it has arrived in full.
 type frameScanner struct {
-	preface     int // bytes of the connection preface skipped so far
-	head        [9]byte
-	headBytes   int // bytes of the next frame header read so far
-	payloadLeft int // payload bytes remaining in the current frame
+	prefaceBytes int // bytes of the connection preface skipped so far
+	header       [9]byte
+	headerBytes  int // bytes of the next frame header read so far
+	payloadLeft  int // payload bytes remaining in the current frame
 
 	completeFrames int // number of complete frames so far
 }
@@ -138,26 +138,26 @@ const (
 // scan consumes the next part of the stream. It returns the number of DATA payload bytes in b, and the number of tiny
 // DATA frames whose headers end in b.
 func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
-	skip := min(prefaceLen-s.preface, len(b))
-	s.preface += skip
+	skip := min(prefaceLen-s.prefaceBytes, len(b))
+	s.prefaceBytes += skip
 	for b = b[skip:]; len(b) > 0; {
 		n := min(s.payloadLeft, len(b))
 		if n == 0 {
-			n = copy(s.head[s.headBytes:], b)
-			if s.headBytes += n; s.headBytes == len(s.head) {
-				s.headBytes = 0
-				s.payloadLeft = int(s.head[0])<<16 | int(s.head[1])<<8 | int(s.head[2])
-				if s.head[3] == dataFrame && s.payloadLeft < tinyFrameBytes {
+			n = copy(s.header[s.headerBytes:], b)
+			if s.headerBytes += n; s.headerBytes == len(s.header) {
+				s.headerBytes = 0
+				s.payloadLeft = int(s.header[0])<<16 | int(s.header[1])<<8 | int(s.header[2])
+				if s.header[3] == dataFrame && s.payloadLeft < tinyFrameBytes {
 					pieces++
 				}
 			}
 		} else {
 			s.payloadLeft -= n
-			if s.head[3] == dataFrame {
+			if s.header[3] == dataFrame {
 				bytes += n
 			}
 		}
-		if s.headBytes == 0 && s.payloadLeft == 0 {
+		if s.headerBytes == 0 && s.payloadLeft == 0 {
 			s.completeFrames++
 		}
 		b = b[n:]
@@ -174,15 +174,15 @@ func countStream(ctx context.Context, info *tap.Info) {
 			headers += len(name) + len(v) + frameOverhead
 		}
 	}
-	cost := streamCost + max(0, headers-includedHeaderBytes)
+	cost := streamOverhead + max(0, headers-includedHeaderBytes)
 	c.account(func(b *buffered) {
-		b.streams++
+		b.openStreams++
 		b.otherBytes += cost
 	})
 	context.AfterFunc(ctx, func() {
 		c.account(func(b *buffered) {
 			b.otherBytes -= cost
-			if b.streams--; b.streams == 0 { // gRPC has discarded any unread data
+			if b.openStreams--; b.openStreams == 0 { // gRPC has discarded any unread data
 				b.unread = 0
 			}
 		})
@@ -192,9 +192,9 @@ func countStream(ctx context.Context, info *tap.Info) {
 // messageHead is the size of gRPC's length prefix on each message.
 const messageHead = 5
 
-// receive reads the next frame of a session. The frame's memory, held bytes, stays charged to the connection until the
+// receiveFrame reads the next frame of a session. The frame's memory, held bytes, stays charged to the connection until the
 // caller releases it.
-func (c *guestConn) receive(stream grpc.ServerStream) (f *wire.ClientFrame, held int, err error) {
+func (c *guestConn) receiveFrame(stream grpc.ServerStream) (f *wire.ClientFrame, held int, err error) {
 	f = &wire.ClientFrame{}
 	in := wire.Untrusted{Frame: f, Most: wire.MaxFrame}
 	if err := stream.RecvMsg(&in); err != nil {

@@ -62,16 +62,16 @@ const (
 	fdsPerPeer  = 8
 	// fileJobFDs is the number of file descriptors for fetching, verifying and removing attachments in the background.
 	fileJobFDs = 64
-	// maxUnidentified is the number of connections allowed beyond the limit. It leaves room for other servers and for
+	// maxUnidentifiedConns is the number of connections allowed beyond the limit. It leaves room for other servers and for
 	// `parleyd status`, which identify themselves right after they connect.
-	maxUnidentified = 32
+	maxUnidentifiedConns = 32
 )
 
 // withDefaults fills in the defaults and caps the limits to fit the file descriptor limit, files (0 if unknown), in a
-// cluster with the given number of peers. knocks is the number of extra connections allowed: see maxUnidentified.
+// cluster with the given number of peers. knocks is the number of extra connections allowed: see maxUnidentifiedConns.
 func (l Limits) withDefaults(files, peers int) (_ Limits, knocks int) {
 	room := cmp.Or(l.Connections, defaultMaxConnections)
-	knocks = maxUnidentified
+	knocks = maxUnidentifiedConns
 	l.Uploads = cmp.Or(l.Uploads, defaultMaxUploads)
 	l.Downloads = cmp.Or(l.Downloads, defaultMaxDownloads)
 	if files > 0 {
@@ -106,13 +106,13 @@ type guests struct {
 
 	freshness transport.ProbeCoalescer // coalesces the clients' read probes
 
-	mu                sync.Mutex
-	open              map[*guestConn]struct{} // the connections counted in conns
-	plaintextSessions map[string]int          // number of plaintext sessions from other machines, by origin
-	conns             replica.ConnLimiter[*guestConn]
-	sessions          replica.ConnLimiter[*chatSession]
-	links             replica.ConnLimiter[chan error] // peer links that haven't authenticated yet
-	evictingConns     int                             // number of evicted connections not yet closed
+	mu                 sync.Mutex
+	open               map[*guestConn]struct{} // the connections counted in conns
+	plaintextSessions  map[string]int          // number of plaintext sessions from other machines, by origin
+	conns              replica.ConnLimiter[*guestConn]
+	sessions           replica.ConnLimiter[*chatSession]
+	links              replica.ConnLimiter[chan error] // peer links that haven't authenticated yet
+	connsInGracePeriod int                             // number of evicted connections not yet closed
 }
 
 type (
@@ -128,8 +128,8 @@ func newGuests(s *Server) *guests {
 	g.sessions.MaxPerSource = limits.OfOne
 	g.conns.MaxTotal = limits.Connections + knocks
 	g.conns.MaxPerSource = limits.OfOne + knocks
-	g.links.MaxTotal = maxUnidentified
-	g.links.MaxPerSource = maxUnidentified
+	g.links.MaxTotal = maxUnidentifiedConns
+	g.links.MaxPerSource = maxUnidentifiedConns
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
 		s.log.Warn("too few file descriptors for --max-connections. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
 			"connections", limits.Connections, "descriptors", fdlimit.Current())
@@ -148,30 +148,30 @@ func (g *guests) count() uint64 {
 // find its connection: see connOf.
 type guestConn struct {
 	net.Conn
-	guests *guests
-	guest  connLimitEntry
+	guests       *guests
+	limiterEntry connLimitEntry
 	// origin is the client's IPv4 address or IPv6 /64 network, to which per-address limits are charged.
 	origin string
 
 	// The handshake sets the next three fields.
-	data      net.Conn // carries the application data: Conn itself, or TLS on top of it
+	appConn   net.Conn // carries the application data: Conn itself, or TLS on top of it
 	encrypted bool
 	key       trust.Key // the key that the other end presented in TLS, if any
 
 	watchdog *socket.Watchdog
 	pacer    atomic.Pointer[socket.Pacer] // set if another server fetches attachments on this connection
 
-	frames    frameScanner // used only by the goroutine that calls Read
-	buffered  buffered
-	dismissed atomic.Bool // set when the connection is about to be closed
-	closeOnce sync.Once
-	closed    chan struct{}
+	frameScanner frameScanner // used only by the goroutine that calls Read
+	buffered     buffered
+	dismissed    atomic.Bool // set when the connection is about to be closed
+	closeOnce    sync.Once
+	closed       chan struct{}
 
 	signedIn chan struct{} // closed once a client on the connection has signed in
 
 	// guests.mu guards the remaining fields.
 	isSignedIn bool                // whether signedIn is closed
-	pace       replica.TokenBucket // rate limit that applies until a client signs in
+	rateLimit  replica.TokenBucket // rate limit that applies until a client signs in
 	session    *chatSession        // the most recent session
 }
 
@@ -189,8 +189,8 @@ func (l guestListener) Accept() (net.Conn, error) {
 		}
 		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()),
 			signedIn: make(chan struct{}), closed: make(chan struct{}),
-			pace: replica.TokenBucket{Burst: callBurst, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
-		c.guest.Of = c
+			rateLimit: replica.TokenBucket{Burst: callBurst, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
+		c.limiterEntry.Of = c
 		c.watchdog = socket.NewWatchdog(conn, func() { _ = conn.Close() })
 		if l.guests.addConn(c) {
 			return c, nil
@@ -199,14 +199,14 @@ func (l guestListener) Accept() (net.Conn, error) {
 }
 
 // evictionGrace is how long an evicted connection stays open so that its client can receive the reason. At most
-// maxUnidentified connections get this grace period at a time.
+// maxUnidentifiedConns connections get this grace period at a time.
 const evictionGrace = 200 * time.Millisecond
 
 // addConn registers a new connection, evicting one if a limit is exceeded. It returns false if c itself was evicted.
 func (g *guests) addConn(c *guestConn) bool {
 	g.mu.Lock()
 	g.open[c] = struct{}{}
-	goes, why := g.conns.Add(&c.guest, c.origin)
+	goes, why := g.conns.Add(&c.limiterEntry, c.origin)
 	g.mu.Unlock()
 	if goes == nil {
 		return true
@@ -219,9 +219,9 @@ func (g *guests) addConn(c *guestConn) bool {
 func (g *guests) evict(c *guestConn, why error) {
 	g.mu.Lock()
 	last := c.session // copied because the session may end concurrently
-	told := last != nil && g.evictingConns < maxUnidentified
+	told := last != nil && g.connsInGracePeriod < maxUnidentifiedConns
 	if told {
-		g.evictingConns++
+		g.connsInGracePeriod++
 	}
 	g.mu.Unlock()
 	if !told {
@@ -234,14 +234,14 @@ func (g *guests) evict(c *guestConn, why error) {
 	time.AfterFunc(evictionGrace, func() {
 		_ = c.Close()
 		g.mu.Lock()
-		g.evictingConns--
+		g.connsInGracePeriod--
 		g.mu.Unlock()
 	})
 }
 
 // untrackLocked stops counting a connection and its memory against the limits. The caller holds g.mu.
 func (g *guests) untrackLocked(c *guestConn) {
-	g.conns.Remove(&c.guest)
+	g.conns.Remove(&c.limiterEntry)
 	delete(g.open, c)
 	c.account(func(b *buffered) { b.isExempt = true })
 }
@@ -329,8 +329,8 @@ func (g *guests) loggedIn(c *chatSession) {
 	g.markSignedInLocked(c.socket)
 }
 
-// connLoggedIn is loggedIn for a connection that has no session.
-func (g *guests) connLoggedIn(conn *guestConn) {
+// markConnSignedIn is loggedIn for a connection that has no session.
+func (g *guests) markConnSignedIn(conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.markSignedInLocked(conn)
@@ -339,7 +339,7 @@ func (g *guests) connLoggedIn(conn *guestConn) {
 func (g *guests) markSignedInLocked(conn *guestConn) {
 	if conn != nil && !conn.isSignedIn {
 		conn.isSignedIn = true
-		g.conns.MarkAuthenticated(&conn.guest)
+		g.conns.MarkAuthenticated(&conn.limiterEntry)
 		close(conn.signedIn)
 	}
 }
@@ -366,8 +366,8 @@ func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	}
 }
 
-// exempt removes a connection from all limits, because it belongs to another server.
-func (g *guests) exempt(conn *guestConn) {
+// exemptFromLimits removes a connection from all limits, because it belongs to another server.
+func (g *guests) exemptFromLimits(conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.untrackLocked(conn)
@@ -385,7 +385,7 @@ func (c *guestConn) keepPace(ctx context.Context, calls int) {
 	default:
 	}
 	c.guests.mu.Lock()
-	wait := c.pace.Take(c.guests.server.now(), calls)
+	wait := c.rateLimit.Take(c.guests.server.now(), calls)
 	c.guests.mu.Unlock()
 	if wait == 0 {
 		return
@@ -416,7 +416,7 @@ func (c *guestConn) Write(b []byte) (int, error) {
 	if pacer := c.pacer.Load(); pacer != nil {
 		pacer.Wait(len(b), c.closed)
 	}
-	return c.data.Write(b)
+	return c.appConn.Write(b)
 }
 
 // networkOf returns the origin to which per-address limits are charged: an IPv4 address, or the /64 of an IPv6 address,

@@ -42,14 +42,14 @@ func wrongKeyError(server string, cert *x509.Certificate, want trust.Key, cluste
 	return e
 }
 
-// portCredentials lets one port serve both TLS and plaintext, by inspecting the first byte of each connection.
-type portCredentials struct {
+// tlsOrPlaintextCredentials lets one port serve both TLS and plaintext, by inspecting the first byte of each connection.
+type tlsOrPlaintextCredentials struct {
 	credentials.TransportCredentials
 	config *tls.Config
 }
 
-func newPortCredentials(own tls.Certificate) portCredentials {
-	return portCredentials{insecure.NewCredentials(), transport.TLSConfig(own)}
+func newPortCredentials(own tls.Certificate) tlsOrPlaintextCredentials {
+	return tlsOrPlaintextCredentials{insecure.NewCredentials(), transport.TLSConfig(own)}
 }
 
 const (
@@ -59,20 +59,20 @@ const (
 	maxHandshakeBytes = 16 << 10
 )
 
-func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (p tlsOrPlaintextCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	c := conn.(*guestConn)
 	first := make([]byte, 1)
 	if _, err := io.ReadFull(c.Conn, first); err != nil {
 		return nil, nil, err
 	}
 	in := &io.LimitedReader{R: io.MultiReader(bytes.NewReader(first), c.Conn), N: maxHandshakeBytes}
-	c.data = connWithReader{c.Conn, in}
+	c.appConn = connWithReader{c.Conn, in}
 	if first[0] == handshakeRecord {
-		encrypted := tls.Server(c.data, p.config)
+		encrypted := tls.Server(c.appConn, p.config)
 		if err := encrypted.Handshake(); err != nil {
 			return nil, nil, err
 		}
-		c.data = encrypted
+		c.appConn = encrypted
 		c.encrypted = true
 		if certs := encrypted.ConnectionState().PeerCertificates; len(certs) > 0 {
 			c.key = fingerprint.Of(certs[0])

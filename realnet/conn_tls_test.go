@@ -215,13 +215,13 @@ func TestPageNotesNeedTLS(t *testing.T) {
 	p := newPair(t, true)
 	note := &wire.PageNote{Address: "https://n2.chat.test"}
 	p.link(dialer{names: fingerprint.Of(p.n2.Leaf), page: note}, "reconnecting with TLS")
-	if p.n1.pages.View().Notes[2] != nil {
+	if p.n1.pages.View().Announcements[2] != nil {
 		t.Error("n1 believes clear text")
 	}
 	d := showing(p.n2)
 	d.page = note
 	p.link(d, accepted)
-	if p.n1.pages.View().Notes[2].GetAddress() != note.Address {
+	if p.n1.pages.View().Announcements[2].GetAddress() != note.Address {
 		t.Error("n1 does not believe n2")
 	}
 }

@@ -41,7 +41,7 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 		return status.Errorf(codes.PermissionDenied, "%s serves files only to members of its cluster",
 			serverdir.NodeName(s.home.ID))
 	}
-	s.guests.exempt(conn)
+	s.guests.exemptFromLimits(conn)
 	conn.watchdog.Adapt(&s.files.FetchTimeout)
 	conn.pacer.CompareAndSwap(nil, socket.NewPacer(conn.Conn))
 	defer context.AfterFunc(member, func() { _ = conn.Close() })()
@@ -67,11 +67,11 @@ func (s *Server) memberWithKey(key trust.Key) (context.Context, bool) {
 type fileConn struct {
 	mu     disk.Mutex       // closing cc can take seconds
 	cc     *grpc.ClientConn // nil while there is no connection
-	dialed memberTarget
+	target memberTarget
 
-	// stalls counts the fetches from this peer that have stalled. attachments.FetchAdaptively doubles its timeout for
+	// stallCount counts the fetches from this peer that have stalled. attachments.FetchAdaptively doubles its timeout for
 	// each.
-	stalls atomic.Int32
+	stallCount atomic.Int32
 }
 
 // get returns the connection. It dials a new one if there is none, or if the peer's address or key has changed.
@@ -79,7 +79,7 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	to := memberTarget{p.address(), p.server.keys.Of(p.id)}
-	if c.cc != nil && c.dialed == to {
+	if c.cc != nil && c.target == to {
 		return c.cc, nil
 	}
 	if p.member.Err() != nil {
@@ -93,7 +93,7 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 		_ = c.cc.Close()
 	}
 	c.cc = cc
-	c.dialed = to
+	c.target = to
 	return cc, nil
 }
 
@@ -124,7 +124,7 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 	if err != nil {
 		return nil, err
 	}
-	if r, err = attachments.FetchAdaptively(ctx, cc, key, size, &p.files.stalls); errors.Is(err, attachments.ErrUnreachable) {
+	if r, err = attachments.FetchAdaptively(ctx, cc, key, size, &p.files.stallCount); errors.Is(err, attachments.ErrUnreachable) {
 		// Discard the connection to avoid gRPC's reconnection backoff. The replica has its own.
 		p.files.hangUp(cc)
 	}
@@ -152,11 +152,11 @@ func (to memberTarget) connect(ctx context.Context, own tls.Certificate) (net.Co
 	if err != nil {
 		return nil, err
 	}
-	return to.secure(ctx, conn, own)
+	return to.handshakeTLS(ctx, conn, own)
 }
 
-// secure performs the TLS handshake on an open connection, and fails unless the member presents the expected key.
-func (to memberTarget) secure(ctx context.Context, conn net.Conn, own tls.Certificate) (net.Conn, error) {
+// handshakeTLS performs the TLS handshake on an open connection, and fails unless the member presents the expected key.
+func (to memberTarget) handshakeTLS(ctx context.Context, conn net.Conn, own tls.Certificate) (net.Conn, error) {
 	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
 		if fingerprint.Of(certs[0]) != to.key {
 			return wrongKeyError(to.address, certs[0], to.key, "")
@@ -173,8 +173,8 @@ type FilePeer struct {
 
 // filePeerConn is the connection of a FilePeer. The first Get dials it, using the host.Host in its context.
 type filePeerConn struct {
-	to  memberTarget
-	own tls.Certificate
+	target  memberTarget
+	ownCert tls.Certificate
 
 	once sync.Once // sets cc or err
 	cc   *grpc.ClientConn
@@ -200,7 +200,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 		if m.ID == h.ID || !fingerprint.IsSet(keys.Of(m.ID)) {
 			continue
 		}
-		peers = append(peers, FilePeer{m.ID, &filePeerConn{to: memberTarget{m.Address, keys.Of(m.ID)}, own: own}})
+		peers = append(peers, FilePeer{m.ID, &filePeerConn{target: memberTarget{m.Address, keys.Of(m.ID)}, ownCert: own}})
 	}
 	return peers, nil
 }
@@ -209,7 +209,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 // has no copy.
 func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	c := p.conn
-	c.once.Do(func() { c.cc, c.err = dialMember(host.From(ctx), c.to.address, c.to.key, c.own) })
+	c.once.Do(func() { c.cc, c.err = dialMember(host.From(ctx), c.target.address, c.target.key, c.ownCert) })
 	if c.err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", serverdir.NodeName(p.ID), c.err)
 	}

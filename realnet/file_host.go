@@ -15,7 +15,7 @@ import (
 func openFiles(s *Server) (*attachments.Service, error) {
 	limits := s.guests.limits
 	return attachments.Open(fileHost{workerHost{s}}, attachments.Config{
-		Dir: s.cfg.Dir, Disk: s.cfg.disk(), Logged: &s.refusals,
+		Dir: s.cfg.Dir, Disk: s.cfg.disk(), LogFilter: &s.refusals,
 		Uploads: limits.Uploads, Downloads: limits.Downloads, StallTimeout: limits.Stall,
 		Applied: func() uint64 {
 			applied, _, _, _ := s.machine.Progress()
@@ -60,7 +60,7 @@ func (s *Server) fileRows(after chat.FileID, limit int) (rows []chat.FileRow, bu
 	return rows, s.machine.Chat().Bucket()
 }
 
-func (h fileHost) IsAlone() bool { return h.server.roster.now().IsSoleVoter(h.ID()) }
+func (h fileHost) IsSoleVoter() bool { return h.server.roster.now().IsSoleVoter(h.ID()) }
 
 func (h fileHost) FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey, size int64) (io.ReadCloser, error) {
 	return h.server.fetchFrom(ctx, peer, key, size)
@@ -79,7 +79,7 @@ func (h fileHost) ConnOf(ctx context.Context) attachments.Conn { return transfer
 
 func (h fileHost) Go(read func()) { h.server.streams.Go(read) }
 
-func (h fileHost) Reserve(total int64, separate bool) int64 {
+func (h fileHost) MinFreeBytes(total int64, separate bool) int64 {
 	if separate {
 		return min(h.server.space.soft, total/ofDisk)
 	}
@@ -94,12 +94,12 @@ func (h fileHost) LowSpaceWarning(path string, free, total int64) string {
 type transferConn struct{ conn *guestConn }
 
 func (c transferConn) Throttle(ctx context.Context) { c.conn.keepPace(ctx, 1) }
-func (c transferConn) Hold(bytes int)               { c.conn.hold(bytes) }
+func (c transferConn) ChargeMemory(bytes int)       { c.conn.hold(bytes) }
 func (c transferConn) Close() error                 { return c.conn.Close() }
 
 func (c transferConn) SignedIn() {
 	if c.conn != nil {
-		c.conn.guests.connLoggedIn(c.conn)
+		c.conn.guests.markConnSignedIn(c.conn)
 	}
 }
 

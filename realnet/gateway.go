@@ -27,18 +27,18 @@ import (
 // to the leader. Their connections and sessions count against the same limits as all others. Other programs don't use
 // it directly: they set ServerConfig.Web to web.Site.Serve.
 type Gateway struct {
-	server  *Server
-	ending  context.Context // cancelled when the server starts closing its connections
-	running sync.WaitGroup  // all of the gateway's own goroutines
-	writers *frameWriters
+	server     *Server
+	stopping   context.Context // cancelled when the server starts closing its connections
+	goroutines sync.WaitGroup  // all of the gateway's own goroutines
+	writers    *frameWriters
 
 	sharedMu sync.Mutex
 	// sharedStream is the stream to the leader that signed-in sessions share, or nil before its first use. sharedMu
 	// guards it.
 	sharedStream *leaderStream
 
-	refusals   *refusalQueue
-	linkChecks linkChecks
+	botErrors  *botErrorQueue
+	linkChecks linkCheckLimiter
 }
 
 // runGateway runs ServerConfig.Web until ctx is done.
@@ -47,8 +47,8 @@ func (s *Server) runGateway(ctx context.Context) {
 		return
 	}
 	ending, end := context.WithCancel(ctx)
-	g := &Gateway{server: s, ending: ending, writers: &frameWriters{}}
-	g.running.Go(func() {
+	g := &Gateway{server: s, stopping: ending, writers: &frameWriters{}}
+	g.goroutines.Go(func() {
 		defer end()
 		select {
 		case <-s.ending:
@@ -58,13 +58,13 @@ func (s *Server) runGateway(ctx context.Context) {
 	g.writers.hasWork.L = &g.writers.mu
 	// Leave half of the processors to the loop, the store and the readers.
 	for range max(1, runtime.GOMAXPROCS(0)/2) {
-		g.running.Go(g.writers.run)
+		g.goroutines.Go(g.writers.run)
 	}
-	g.refusals = &refusalQueue{wake: make(chan struct{}, 1)}
-	g.running.Go(func() { g.writeRefusals(ending) })
+	g.botErrors = &botErrorQueue{wake: make(chan struct{}, 1)}
+	g.goroutines.Go(func() { g.replicateBotErrors(ending) })
 	s.cfg.Web(ctx, g)
 	g.writers.close()
-	g.running.Wait()
+	g.goroutines.Wait()
 }
 
 // Hello returns the current description of the server and its cluster.
@@ -101,8 +101,8 @@ func (g *Gateway) WebAddresses() *pages.Directory { return g.server.pages }
 // Certificates returns the component that holds the cluster's domain and obtains its TLS certificates.
 func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }
 
-// Secret derives a key for the given purpose. The key is unique to this server and stable across restarts.
-func (g *Gateway) Secret(purpose string) []byte {
+// DeriveServerKey derives a key for the given purpose. The key is unique to this server and stable across restarts.
+func (g *Gateway) DeriveServerKey(purpose string) []byte {
 	mac := hmac.New(sha256.New, g.server.keys.Cert.PrivateKey.(ed25519.PrivateKey).Seed())
 	mac.Write([]byte(purpose))
 	return mac.Sum(nil)
@@ -128,7 +128,7 @@ func (s *Server) reachesMajority(ctx context.Context) bool {
 // ReadState performs a linearizable read by calling look on the loop's goroutine. look must be fast, must not modify the
 // state, and must not retain any part of it.
 func (g *Gateway) ReadState(ctx context.Context, look func(*chat.State)) error {
-	_, err := readChat(ctx, g.server, func(s *chat.State) bool {
+	_, err := readLinearizable(ctx, g.server, func(s *chat.State) bool {
 		look(s)
 		return true
 	})
@@ -175,7 +175,7 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 // connections wait in the kernel's accept queue.
 func (g *Gateway) throttleAccept() {
 	for begin := time.Now(); ; {
-		pause := replica.AcceptDelay(g.server.pressure(), time.Since(begin))
+		pause := replica.AcceptDelay(g.server.sampleLoad(), time.Since(begin))
 		if pause == 0 {
 			return
 		}
@@ -183,7 +183,7 @@ func (g *Gateway) throttleAccept() {
 	}
 }
 
-func (s *Server) pressure() replica.LoadSample {
+func (s *Server) sampleLoad() replica.LoadSample {
 	runnable := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 	metrics.Read(runnable)
 	return replica.LoadSample{
@@ -195,19 +195,19 @@ func (s *Server) pressure() replica.LoadSample {
 // GatewayConn is a connection that counts against a server's limits. The server may close it at any time.
 type GatewayConn struct {
 	net.Conn
-	guest   *guestConn
-	spiller *socket.BufferedConn // same value as Conn
+	limited  *guestConn
+	buffered *socket.BufferedConn // same value as Conn
 }
 
 // Close closes the connection and releases its slot.
-func (c *GatewayConn) Close() error { return c.guest.Close() }
+func (c *GatewayConn) Close() error { return c.limited.Close() }
 
 // Flush waits until the socket has accepted all data that was buffered while writes were non-blocking, as they are
 // during GatewaySession.Serve.
-func (c *GatewayConn) Flush() error { return c.spiller.Flush() }
+func (c *GatewayConn) Flush() error { return c.buffered.Flush() }
 
-// Hold charges bytes against Limits.Buffers. A negative value releases them.
-func (c *GatewayConn) Hold(bytes int) { c.guest.hold(bytes) }
+// ChargeMemory charges bytes against Limits.Buffers. A negative value releases them.
+func (c *GatewayConn) ChargeMemory(bytes int) { c.limited.hold(bytes) }
 
 // skipAbandonedListener drops connections whose clients gave up while waiting in the kernel's accept queue. Otherwise
 // each would cost a throttling delay and a handshake, and a long queue would never drain.

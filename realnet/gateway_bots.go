@@ -42,22 +42,22 @@ func (g *Gateway) ReadStateAsBot(
 		look(s.machine, bot)
 		return ""
 	}
-	conn.guest.keepPace(ctx, 1)
-	if current || !s.testLocalState(func(state *chat.State) bool { return try(state) == "" }) {
-		if code, err := readChat(ctx, s, try); err != nil {
+	conn.limited.keepPace(ctx, 1)
+	if current || !s.checkLocalState(func(state *chat.State) bool { return try(state) == "" }) {
+		if code, err := readLinearizable(ctx, s, try); err != nil {
 			return string(replica.Unavailable)
 		} else if code != "" {
 			return code
 		}
 	}
-	s.guests.connLoggedIn(conn.guest)
+	s.guests.markConnSignedIn(conn.limited)
 	return ""
 }
 
-// AskAsBot runs a query as a bot and returns the last reply. It retries transient failures until ctx is done. The reply
+// QueryAsBot runs a query as a bot and returns the last reply. It retries transient failures until ctx is done. The reply
 // is E_RATE only if no attempt can still take effect. Every query except Post is served from this server's possibly
 // stale state, so call ReadStateAsBot first.
-func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
+func (g *Gateway) QueryAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
 	// An attempt is never cancelled. A cancelled post would have an unknown outcome, and a long reply holds memory
 	// until the replica is told that it was consumed.
 	s := g.server
@@ -84,8 +84,8 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 	}
 }
 
-// ClusterSecret is like Secret, but derives a key that is the same on all servers of the cluster.
-func (g *Gateway) ClusterSecret(purpose string) []byte {
+// DeriveClusterKey is like Secret, but derives a key that is the same on all servers of the cluster.
+func (g *Gateway) DeriveClusterKey(purpose string) []byte {
 	mac := hmac.New(sha256.New, g.server.home.Secret)
 	mac.Write([]byte("gateway " + purpose))
 	return mac.Sum(nil)
@@ -102,23 +102,23 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 		rand.Read(q.Key[:]) // never fails
 	}
 	s := g.server
-	conn.guest.keepPace(ctx, 1)
-	r := s.postUntilDecided(ctx,
+	conn.limited.keepPace(ctx, 1)
+	r := s.callUntilFinal(ctx,
 		replica.Call{Origin: networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))), Query: q})
 	switch {
 	case r.Class == session.Applied && q.CheckOnly:
 	case r.Class == session.Applied && r.Replayed:
-		s.posts.repeated.Add(1)
+		s.posts.duplicates.Add(1)
 	case r.Class == session.Applied:
 		s.posts.stored.Add(1)
 	case r.Class == session.Rejected:
-		s.posts.refused.Add(1)
+		s.posts.rejected.Add(1)
 		return r, nil
 	default:
 		s.posts.failed.Add(1)
 		return r, fmt.Errorf("post a message: %s", cmp.Or(r.Why, r.Code))
 	}
-	s.guests.connLoggedIn(conn.guest)
+	s.guests.markConnSignedIn(conn.limited)
 	return r, nil
 }
 
@@ -145,27 +145,27 @@ func (g *Gateway) ExplainMissedMentions(ctx context.Context, token chat.InviteHa
 }
 
 // postCounts counts the calls of Gateway.Post by outcome.
-type postCounts struct{ stored, repeated, refused, failed atomic.Uint64 }
+type postCounts struct{ stored, duplicates, rejected, failed atomic.Uint64 }
 
 func (c *postCounts) describe() *wire.PostCounts {
-	return &wire.PostCounts{Stored: c.stored.Load(), Repeated: c.repeated.Load(), Refused: c.refused.Load(),
+	return &wire.PostCounts{Stored: c.stored.Load(), Repeated: c.duplicates.Load(), Refused: c.rejected.Load(),
 		Failed: c.failed.Load()}
 }
 
-// NoteDelivery replicates which Socket Mode envelopes a bot hasn't acknowledged, so that they are redelivered on its
+// RecordUnacknowledged replicates which Socket Mode envelopes a bot hasn't acknowledged, so that they are redelivered on its
 // next socket. It waits for the commit until ctx is done. The command may still take effect after an error.
-func (g *Gateway) NoteDelivery(ctx context.Context, c chat.NoteDelivery) error {
-	r, err := g.server.askUntilDecided(ctx, replica.Operate{Command: c})
+func (g *Gateway) RecordUnacknowledged(ctx context.Context, c chat.NoteDelivery) error {
+	r, err := g.server.queryUntilFinal(ctx, replica.Operate{Command: c})
 	if err == nil && r.Code != "" {
 		return fmt.Errorf("note a bot's open envelopes: %s", r.Code)
 	}
 	return err
 }
 
-// NoteSkipped counts the events that a bot's socket has skipped because of their age. It waits for the commit until ctx
+// RecordSkippedEvents counts the events that a bot's socket has skipped because of their age. It waits for the commit until ctx
 // is done, and is safe to retry.
-func (g *Gateway) NoteSkipped(ctx context.Context, c chat.NoteSkipped) error {
-	r, err := g.server.askUntilDecided(ctx, replica.Operate{Command: c})
+func (g *Gateway) RecordSkippedEvents(ctx context.Context, c chat.NoteSkipped) error {
+	r, err := g.server.queryUntilFinal(ctx, replica.Operate{Command: c})
 	if err == nil && r.Code != "" {
 		return fmt.Errorf("count a bot's skipped events: %s", r.Code)
 	}
@@ -173,24 +173,24 @@ func (g *Gateway) NoteSkipped(ctx context.Context, c chat.NoteSkipped) error {
 }
 
 // Each bot's and webhook's most recent error is replicated through the log, so that every server can display
-// it. Rejected calls don't count against any rate limit, so these log entries have their own token bucket: refusalBurst
-// at once, then one per refusalEvery.
+// it. Rejected calls don't count against any rate limit, so these log entries have their own token bucket: botErrorBurst
+// at once, then one per botErrorInterval.
 const (
-	refusalBurst = 20
-	refusalEvery = time.Second
+	botErrorBurst    = 20
+	botErrorInterval = time.Second
 )
 
-// refusalQueue holds the errors that are waiting to be replicated, at most one per bot. A newer error replaces the
+// botErrorQueue holds the errors that are waiting to be replicated, at most one per bot. A newer error replaces the
 // queued one.
-type refusalQueue struct {
+type botErrorQueue struct {
 	mu      sync.Mutex
 	waiting []chat.NoteRefusal
 	wake    chan struct{}
 }
 
-// NoteRefusal records an error as the most recent one of the bot or webhook with this token. It ignores unknown tokens
+// RecordBotError records an error as the most recent one of the bot or webhook with this token. It ignores unknown tokens
 // and doesn't wait for replication.
-func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string) {
+func (g *Gateway) RecordBotError(hash chat.InviteHash, word, method, channel string) {
 	isKnown := func(state *chat.State) bool {
 		if state.IsPausedToken(hash) { // clients see an ordinary authentication error
 			word = chat.PausedRefusal
@@ -203,14 +203,14 @@ func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string
 		return chat.SanitizeLine(chat.TruncateText(text, 1<<10), chat.MaxRefusalText)
 	}
 	// Check the token, or unauthenticated clients could fill the queue.
-	if g.server.testLocalState(isKnown) {
+	if g.server.checkLocalState(isKnown) {
 		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel),
 			Date: g.server.cfg.WallDate()}
-		g.refusals.add(chat.NoteRefusal{Hash: hash, Refusal: refusal})
+		g.botErrors.add(chat.NoteRefusal{Hash: hash, Refusal: refusal})
 	}
 }
 
-func (q *refusalQueue) add(c chat.NoteRefusal) {
+func (q *botErrorQueue) add(c chat.NoteRefusal) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if i := slices.IndexFunc(q.waiting, func(other chat.NoteRefusal) bool { return other.Hash == c.Hash }); i >= 0 {
@@ -224,7 +224,7 @@ func (q *refusalQueue) add(c chat.NoteRefusal) {
 	}
 }
 
-func (q *refusalQueue) take() (c chat.NoteRefusal, ok bool) {
+func (q *botErrorQueue) take() (c chat.NoteRefusal, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if ok = len(q.waiting) > 0; ok {
@@ -234,21 +234,21 @@ func (q *refusalQueue) take() (c chat.NoteRefusal, ok bool) {
 	return c, ok
 }
 
-// writeRefusals replicates queued errors at a limited rate until ctx is done.
-func (g *Gateway) writeRefusals(ctx context.Context) {
+// replicateBotErrors replicates queued errors at a limited rate until ctx is done.
+func (g *Gateway) replicateBotErrors(ctx context.Context) {
 	s := g.server
 	var spentUntil time.Duration
 	for ctx.Err() == nil {
-		switch c, ok := g.refusals.take(); {
+		switch c, ok := g.botErrors.take(); {
 		case !ok:
 			select {
-			case <-g.refusals.wake:
+			case <-g.botErrors.wake:
 			case <-ctx.Done():
 			}
-		case s.testLocalState(func(state *chat.State) bool { return state.ShouldRecordRefusal(c) }):
-			_, _ = s.askUntilDecided(ctx, replica.Operate{Command: c}) // best effort: the bot's next error tries again
-			spentUntil = max(spentUntil, s.now()) + refusalEvery
-			rest(ctx, spentUntil-s.now()-refusalBurst*refusalEvery)
+		case s.checkLocalState(func(state *chat.State) bool { return state.ShouldRecordRefusal(c) }):
+			_, _ = s.queryUntilFinal(ctx, replica.Operate{Command: c}) // best effort: the bot's next error tries again
+			spentUntil = max(spentUntil, s.now()) + botErrorInterval
+			rest(ctx, spentUntil-s.now()-botErrorBurst*botErrorInterval)
 		}
 	}
 }

@@ -33,11 +33,11 @@ import (
 const (
 	originHeader   = "parley-origin"  // gRPC header with the original client's network
 	sharedOrigin   = "pages"          // value of originHeader on the shared stream
-	forwardTimeout = 15 * time.Second // extended up to longestRequest while this server reaches a majority
+	forwardTimeout = 15 * time.Second // extended up to maxRequestTime while this server reaches a majority
 
-	// leaderStreamIdle is how long a stream to the leader stays open without a new command. It exceeds the longest wait
+	// leaderStreamIdleTimeout is how long a stream to the leader stays open without a new command. It exceeds the longest wait
 	// for a reply.
-	leaderStreamIdle = longestRequest + forwardTimeout
+	leaderStreamIdleTimeout = maxRequestTime + forwardTimeout
 )
 
 // leaderConn is a cached connection on which this server forwards commands to the leader.
@@ -45,22 +45,22 @@ type leaderConn struct {
 	mu     disk.Mutex       // replacing cc can take seconds
 	cc     *grpc.ClientConn // nil while there is no connection
 	leader *peer            // the peer that cc connects to
-	dialed memberTarget
+	target memberTarget
 }
 
 // leaderStream is a client session that this server opens on the leader. It multiplexes concurrent forwarded calls.
 type leaderStream struct {
 	conn          *grpc.ClientConn
 	ctx           context.Context // cancelled when the stream ends
-	end           context.CancelFunc
-	idle          *time.Timer   // closes the shared stream when it is idle
+	cancel        context.CancelFunc
+	idleTimer     *time.Timer   // closes the shared stream when it is idle
 	opened        chan struct{} // closed once stream is set
 	stream        wire.Chat_SessionClient
 	helloReceived chan struct{} // closed once hello is set
 	hello         *wire.ServerHello
 
-	sendToken    chan struct{}     // a semaphore; receive from it before sending
-	pendingHello *wire.ClientHello // nil once sent; guarded by sendToken
+	sendLock     chan struct{}     // a semaphore; receive from it before sending
+	pendingHello *wire.ClientHello // nil once sent; guarded by sendLock
 
 	mu      sync.Mutex
 	lastID  uint64
@@ -69,21 +69,21 @@ type leaderStream struct {
 
 // forward sends a command to the leader and waits for the reply. It doesn't retry.
 func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, call *wire.Call) (*wire.Reply, error) {
-	s, err := g.streamTo(leader, origin)
+	s, err := g.streamToLeader(leader, origin)
 	if err != nil {
 		return nil, err
 	}
 	if origin != sharedOrigin {
-		defer s.end()
+		defer s.cancel()
 	}
 	ctx, cancel := g.WithClusterTimeout(ctx, forwardTimeout)
 	defer cancel()
 	return s.call(ctx, call)
 }
 
-// streamTo returns the shared stream if origin is sharedOrigin. Otherwise it returns a new stream, which the caller
+// streamToLeader returns the shared stream if origin is sharedOrigin. Otherwise it returns a new stream, which the caller
 // must end.
-func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
+func (g *Gateway) streamToLeader(leader uint64, origin string) (*leaderStream, error) {
 	g.sharedMu.Lock()
 	defer g.sharedMu.Unlock()
 	cc, err := g.server.connToLeader(&g.server.gatewayConn, raft.ID(leader))
@@ -91,23 +91,23 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		return nil, err
 	}
 	if s := g.sharedStream; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
-		stillOpen := s.idle.Reset(leaderStreamIdle)
+		stillOpen := s.idleTimer.Reset(leaderStreamIdleTimeout)
 		if stillOpen {
 			return s, nil
 		}
 	}
 	s := &leaderStream{conn: cc, opened: make(chan struct{}), helloReceived: make(chan struct{}),
-		sendToken: make(chan struct{}, 1), pendingHello: gatewayHello(g.server.home.Cluster[:]),
+		sendLock: make(chan struct{}, 1), pendingHello: gatewayHello(g.server.home.Cluster[:]),
 		waiters: map[uint64]chan *wire.Reply{}}
-	s.sendToken <- struct{}{}
-	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(g.ending, originHeader, origin))
-	g.running.Go(s.read)
-	g.running.Go(func() {
-		defer s.end()
-		g.server.awaitOtherLeader(s.ctx, leader)
+	s.sendLock <- struct{}{}
+	s.ctx, s.cancel = context.WithCancel(metadata.AppendToOutgoingContext(g.stopping, originHeader, origin))
+	g.goroutines.Go(s.read)
+	g.goroutines.Go(func() {
+		defer s.cancel()
+		g.server.awaitLeaderChange(s.ctx, leader)
 	})
 	if origin == sharedOrigin {
-		s.idle = time.AfterFunc(leaderStreamIdle, s.end)
+		s.idleTimer = time.AfterFunc(leaderStreamIdleTimeout, s.cancel)
 		g.sharedStream = s
 	}
 	return s, nil
@@ -122,7 +122,7 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 	to := memberTarget{p.address(), s.keys.Of(leader)}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.cc != nil && l.dialed == to {
+	if l.cc != nil && l.target == to {
 		return l.cc, nil
 	}
 	if p.member.Err() != nil {
@@ -139,7 +139,7 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 	}
 	l.cc = cc
 	l.leader = p
-	l.dialed = to
+	l.target = to
 	return cc, nil
 }
 
@@ -176,7 +176,7 @@ func (p *peer) dialLeader(ctx context.Context, to memberTarget) (net.Conn, error
 
 // read opens the stream and dispatches each reply to the waiting call.
 func (s *leaderStream) read() {
-	defer s.end()
+	defer s.cancel()
 	var err error
 	if s.stream, err = wire.NewChatClient(s.conn).Session(s.ctx); err != nil {
 		return
@@ -198,17 +198,17 @@ func (s *leaderStream) read() {
 // call sends a call and waits for its reply. It gives the call an ID that is unique on this stream, and restores the
 // original ID in the reply.
 func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, error) {
-	if _, err := await(ctx, s, s.opened); err != nil {
+	if _, err := awaitOnStream(ctx, s, s.opened); err != nil {
 		return nil, err
 	}
 	// Check the leader's feature level first, because an older leader would ignore a new field.
 	if level := uint32(wire.LevelOf(call)); level > uint32(chat.FloorLevel) {
 		s.send(ctx)
-		if _, err := await(ctx, s, s.helloReceived); err != nil {
+		if _, err := awaitOnStream(ctx, s, s.helloReceived); err != nil {
 			return nil, err
 		}
 		if s.hello.GetLevel() < level {
-			return olderLeaderReply(call, s.hello.GetId()), nil
+			return unsupportedByLeaderReply(call, s.hello.GetId()), nil
 		}
 	}
 	own := transport.Copy(call)
@@ -220,15 +220,15 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	s.mu.Unlock()
 	defer s.takeWaiter(own.GetId())
 	s.send(ctx, own)
-	r, err := await(ctx, s, answer)
+	r, err := awaitOnStream(ctx, s, answer)
 	if err == nil {
 		r.Id = call.GetId()
 	}
 	return r, err
 }
 
-// olderLeaderReply returns the reply to a call that the leader's version doesn't support.
-func olderLeaderReply(call *wire.Call, leader uint64) *wire.Reply {
+// unsupportedByLeaderReply returns the reply to a call that the leader's version doesn't support.
+func unsupportedByLeaderReply(call *wire.Call, leader uint64) *wire.Reply {
 	why := fmt.Sprintf("n%d runs an older version. Upgrade it, and then run parleyd upgrade",
 		leader)
 	return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
@@ -238,11 +238,11 @@ func olderLeaderReply(call *wire.Call, leader uint64) *wire.Reply {
 // send sends calls, together with the hello if that is still pending. It returns no error, because read detects a
 // broken stream. If the send blocks for forwardTimeout, the stream is closed.
 func (s *leaderStream) send(ctx context.Context, calls ...*wire.Call) {
-	if _, err := await(ctx, s, s.sendToken); err != nil {
+	if _, err := awaitOnStream(ctx, s, s.sendLock); err != nil {
 		return
 	}
-	defer func() { s.sendToken <- struct{}{} }()
-	defer time.AfterFunc(forwardTimeout, s.end).Stop()
+	defer func() { s.sendLock <- struct{}{} }()
+	defer time.AfterFunc(forwardTimeout, s.cancel).Stop()
 	if f := (&wire.ClientFrame{Hello: s.pendingHello, Calls: calls}); f.Hello != nil || len(calls) > 0 {
 		s.pendingHello = nil
 		_ = s.stream.Send(f)
@@ -258,9 +258,9 @@ func (s *leaderStream) takeWaiter(id uint64) chan<- *wire.Reply {
 	return answer
 }
 
-// await receives a value from a channel. It returns an error if the stream ends or ctx is done before a value is
+// awaitOnStream receives a value from a channel. It returns an error if the stream ends or ctx is done before a value is
 // available.
-func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err error) {
+func awaitOnStream[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err error) {
 	select {
 	case v = <-from:
 		return v, nil
@@ -275,9 +275,9 @@ func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err
 	}
 }
 
-// awaitOtherLeader returns when this server learns of a different leader, or when ctx is done. Without it, a command
+// awaitLeaderChange returns when this server learns of a different leader, or when ctx is done. Without it, a command
 // forwarded to a frozen leader would keep waiting long after that leader was replaced.
-func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
+func (s *Server) awaitLeaderChange(ctx context.Context, leader uint64) {
 	const every = 500 * time.Millisecond
 	again := time.NewTimer(every)
 	defer again.Stop()

@@ -17,7 +17,7 @@ import (
 // reachCheck is the state of the readiness check (Gateway.CheckPeerLinks) that waits until a restarted server is linked with
 // every running voter.
 type reachCheck struct {
-	passed atomic.Bool
+	hasPassed atomic.Bool
 	// queryMu allows only one query of the other servers at a time, because any client can trigger the check.
 	queryMu  sync.Mutex
 	failures int // consecutive queries without any response; guarded by queryMu
@@ -33,10 +33,10 @@ const peerStatusTimeout = 2 * time.Second
 // healthy majority out of service.
 func (g *Gateway) CheckPeerLinks(ctx context.Context) error {
 	check := &g.server.reach
-	if check.passed.Load() {
+	if check.hasPassed.Load() {
 		return nil
 	}
-	linked, unlinked := g.server.votersByLink()
+	linked, unlinked := g.server.splitVotersByLink()
 	if len(unlinked) > 0 {
 		if !check.queryMu.TryLock() {
 			return errors.New("the server is checking which other servers are running")
@@ -50,16 +50,16 @@ func (g *Gateway) CheckPeerLinks(ctx context.Context) error {
 			return err
 		}
 		check.failures = 0
-		if awaited := awaitedVoters(unlinked, witnesses); len(awaited) > 0 {
+		if awaited := votersToAwait(unlinked, witnesses); len(awaited) > 0 {
 			return fmt.Errorf("the server is not yet connected to %s in both directions", joinIDs(awaited))
 		}
 	}
-	check.passed.Store(true)
+	check.hasPassed.Store(true)
 	return nil
 }
 
-// votersByLink groups the other voters by whether they are directly connected in both directions.
-func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
+// splitVotersByLink groups the other voters by whether they are directly connected in both directions.
+func (s *Server) splitVotersByLink() (linked, unlinked []raft.ID) {
 	members := s.roster.now()
 	for _, m := range members.Servers {
 		switch p := s.roster.peer(m.ID); {
@@ -100,12 +100,12 @@ func (g *Gateway) fetchPeerStatuses(
 	return reports, nil
 }
 
-// awaitedVoters returns the unlinked voters that this server must still connect to before the next server may stop.
+// votersToAwait returns the unlinked voters that this server must still connect to before the next server may stop.
 // witnesses are the status reports of the voters that it is already linked with.
 //
 // A voter counts as running if a witness is linked with it in both directions. A voter that is down or isolated
 // doesn't block the restart.
-func awaitedVoters(unlinked []raft.ID, witnesses []*wire.StatusReply) []raft.ID {
+func votersToAwait(unlinked []raft.ID, witnesses []*wire.StatusReply) []raft.ID {
 	running := map[raft.ID]bool{}
 	for _, witness := range witnesses {
 		for _, m := range witness.GetMembers() {
@@ -130,10 +130,10 @@ func joinIDs(ids []raft.ID) string {
 }
 
 const (
-	longestRequest = time.Minute // upper limit of WithClusterTimeout, even in a healthy cluster
-	// readinessRecheck is the interval at which a slow request checks that the server still reaches a majority. It is
+	maxRequestTime = time.Minute // upper limit of WithClusterTimeout, even in a healthy cluster
+	// readinessCheckInterval is the interval at which a slow request checks that the server still reaches a majority. It is
 	// also roughly how long Ready takes without one.
-	readinessRecheck = time.Second
+	readinessCheckInterval = time.Second
 )
 
 type (
@@ -145,7 +145,7 @@ type (
 // context lasts longer while this server reaches a majority: failing a write that a slow cluster is about to commit
 // would make its sender retry it. While a restarted server delays the election, the timeout doesn't run.
 func (g *Gateway) WithClusterTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	return extendWhile(context.WithValue(ctx, timeoutKey{}, timeout), timeout, func(ctx context.Context) bool {
+	return withExtendableTimeout(context.WithValue(ctx, timeoutKey{}, timeout), timeout, func(ctx context.Context) bool {
 		return g.Ready(ctx) || g.WaitedForRestart(timeout)
 	})
 }
@@ -156,17 +156,17 @@ func (g *Gateway) WaitedForRestart(within time.Duration) bool {
 	return g.server.timeoutLeftAfterRestartWait(within) >= 0
 }
 
-// extendWhile returns a context that expires after timeout, but is extended for as long as ready returns true, up to
-// longestRequest.
-func extendWhile(
+// withExtendableTimeout returns a context that expires after timeout, but is extended for as long as ready returns true, up to
+// maxRequestTime.
+func withExtendableTimeout(
 	ctx context.Context, timeout time.Duration, ready func(context.Context) bool,
 ) (context.Context, context.CancelFunc) {
 	deadline := time.Now().Add(timeout)
-	ctx, cancel := context.WithTimeout(context.WithValue(ctx, retryDeadlineKey{}, deadline), longestRequest)
-	check := time.AfterFunc(timeout-readinessRecheck, func() {
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, retryDeadlineKey{}, deadline), maxRequestTime)
+	check := time.AfterFunc(timeout-readinessCheckInterval, func() {
 		defer cancel()
 		for ctx.Err() == nil && ready(ctx) {
-			rest(ctx, readinessRecheck)
+			rest(ctx, readinessCheckInterval)
 		}
 		rest(ctx, time.Until(deadline))
 	})

@@ -24,7 +24,7 @@ func TestAwaitedVoters(t *testing.T) {
 		{&wire.MemberStatus{Id: 4, Linked: true}, false},
 	} {
 		witness := &wire.StatusReply{Id: 1, Members: []*wire.MemberStatus{c.seen}}
-		if got := awaitedVoters([]raft.ID{3}, []*wire.StatusReply{witness}); (len(got) > 0) != c.awaited {
+		if got := votersToAwait([]raft.ID{3}, []*wire.StatusReply{witness}); (len(got) > 0) != c.awaited {
 			t.Errorf("n1 says %v: it waits for %v", c.seen, got)
 		}
 	}
@@ -34,11 +34,11 @@ func TestAwaitedVoters(t *testing.T) {
 func TestRequestWaitsForASlowCluster(t *testing.T) {
 	const timeout = 8 * time.Second
 	for readyFor, want := range map[time.Duration]time.Duration{
-		0: timeout, 20 * time.Second: 20 * time.Second, time.Hour: longestRequest,
+		0: timeout, 20 * time.Second: 20 * time.Second, time.Hour: maxRequestTime,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			ctx, cancel := extendWhile(t.Context(), timeout, func(context.Context) bool {
+			ctx, cancel := withExtendableTimeout(t.Context(), timeout, func(context.Context) bool {
 				return time.Since(began) < readyFor
 			})
 			defer cancel()
@@ -58,12 +58,12 @@ func TestRequestWaitsForASlowCluster(t *testing.T) {
 func TestRequestWaitsForARestartedServer(t *testing.T) {
 	const timeout = 8 * time.Second
 	for waitFor, want := range map[time.Duration]time.Duration{
-		0: timeout, 10 * time.Second: 10*time.Second + timeout, time.Hour: longestRequest,
+		0: timeout, 10 * time.Second: 10*time.Second + timeout, time.Hour: maxRequestTime,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &Server{started: time.Now()}
 			// Ready needs a running server, so TestRestartWhileAMachineIsOff covers WithClusterTimeout itself.
-			ctx, cancel := extendWhile(context.WithValue(t.Context(), timeoutKey{}, timeout), timeout,
+			ctx, cancel := withExtendableTimeout(context.WithValue(t.Context(), timeoutKey{}, timeout), timeout,
 				func(context.Context) bool { return (&Gateway{server: s}).WaitedForRestart(timeout) })
 			defer cancel()
 			noLeader := replica.Reply{Class: session.NotApplied, Code: string(replica.NotLeader), AfterMs: 500}

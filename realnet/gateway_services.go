@@ -14,7 +14,7 @@ import (
 // MayUpload returns nil if an upload would currently be accepted. As with Upload and OpenFile, its error is a
 // *transfer.Rejection.
 func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer.Caller, key uint64, size int64) error {
-	return g.server.files.MayUpload(ctx, transferConn{conn.guest}, who, key, size)
+	return g.server.files.MayUpload(ctx, transferConn{conn.limited}, who, key, size)
 }
 
 // Upload receives an attachment and returns once it is stored. It performs the checks of MayUpload before it reads any
@@ -22,7 +22,7 @@ func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer
 func (g *Gateway) Upload(
 	ctx context.Context, conn *GatewayConn, who transfer.Caller, u transfer.Upload,
 ) (chat.File, error) {
-	return g.server.files.Upload(ctx, transferConn{conn.guest}, who, u)
+	return g.server.files.Upload(ctx, transferConn{conn.limited}, who, u)
 }
 
 // OpenFile opens an attachment that the caller is allowed to read. If this server has no copy, the first read fetches
@@ -30,7 +30,7 @@ func (g *Gateway) Upload(
 func (g *Gateway) OpenFile(
 	ctx context.Context, conn *GatewayConn, who transfer.Caller, id chat.FileID,
 ) (*transfer.Download, error) {
-	return g.server.files.OpenFile(ctx, transferConn{conn.guest}, who, id)
+	return g.server.files.OpenFile(ctx, transferConn{conn.limited}, who, id)
 }
 
 // ErrBadUnsubscribe means that this cluster didn't issue an unsubscribe token for the account's current address.
@@ -76,5 +76,5 @@ func (g *Gateway) FinishSignOut(ctx context.Context, proofJSON string) *url.URL 
 // EndProviderSession signs out the devices identified by an identity provider's logout token, and returns chat.OK once
 // that is committed. After chat.ProviderAway the call can be retried. Any other code is final.
 func (g *Gateway) EndProviderSession(ctx context.Context, conn *GatewayConn, token string) chat.Code {
-	return g.server.provider.EndProviderSession(ctx, token, func(ctx context.Context) { conn.guest.keepPace(ctx, 1) })
+	return g.server.provider.EndProviderSession(ctx, token, func(ctx context.Context) { conn.limited.keepPace(ctx, 1) })
 }

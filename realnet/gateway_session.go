@@ -30,29 +30,29 @@ type GatewaySession struct {
 	cancel      context.CancelFunc
 	releaseSlot func() // releases the session's slot; nil if it wasn't admitted
 	admitErr    error  // why the session wasn't admitted, or nil
-	running     sync.WaitGroup
+	forwards    sync.WaitGroup
 	helloSent   bool // used only by Send
 
-	frames     []outFrame // taken from the outbox but not yet delivered; used only by Receive
-	endErr     error      // returned after the last of frames; used only by Receive
-	delivering atomic.Bool
+	frames       []outFrame // taken from the outbox but not yet delivered; used only by Receive
+	endErr       error      // returned after the last of frames; used only by Receive
+	isDelivering atomic.Bool
 
-	serving   atomic.Bool // set once Serve has assigned deliver
+	isServing atomic.Bool // set once Serve has assigned deliver
 	deliver   func(*wire.ServerFrame) error
 	deliverMu sync.Mutex // held while calling deliver
-	queued    bool       // whether the session is in frameWriters.queue; guarded by frameWriters.mu
+	isQueued  bool       // whether the session is in frameWriters.queue; guarded by frameWriters.mu
 
 	pausedUntil atomic.Pointer[<-chan struct{}] // nil unless the session is paused
 
 	mu       sync.Mutex
-	commands map[uint64]*openCommand // commands awaiting a reply, by call ID
+	commands map[uint64]*pendingCommand // commands awaiting a reply, by call ID
 }
 
-// openCommand is a command that is kept until its reply arrives, in case it has to be forwarded.
-type openCommand struct {
+// pendingCommand is a command that is kept until its reply arrives, in case it has to be forwarded.
+type pendingCommand struct {
 	call      *wire.Call
 	bytes     int // size of the frame that carried the call
-	arrived   time.Duration
+	arrivedAt time.Duration
 	forwarded bool
 }
 
@@ -63,10 +63,10 @@ const maxGatewayCommands = 16
 // Open starts a session for a client at the given address. The caller must close it before ServerConfig.Web returns.
 func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) *GatewaySession {
 	ctx, cancel := context.WithCancel(ctx)
-	s := &GatewaySession{gateway: g, conn: conn.spiller, cancel: cancel, commands: map[uint64]*openCommand{}}
-	c := g.server.newSession(ctx, s, conn.guest, networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))))
+	s := &GatewaySession{gateway: g, conn: conn.buffered, cancel: cancel, commands: map[uint64]*pendingCommand{}}
+	c := g.server.newSession(ctx, s, conn.limited, networkOf(net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))))
 	s.session = c
-	forget := context.AfterFunc(g.ending, func() { c.finish(g.server.stopping()) })
+	forget := context.AfterFunc(g.stopping, func() { c.finish(g.server.stopping()) })
 	context.AfterFunc(ctx, func() {
 		forget()
 		c.finish(context.Cause(ctx))
@@ -82,7 +82,7 @@ func gatewayHello(cluster []byte) *wire.ClientHello {
 }
 
 func (s *GatewaySession) sendNow() bool {
-	if s.serving.Load() {
+	if s.isServing.Load() {
 		s.gateway.writers.add(s)
 		return true
 	}
@@ -90,7 +90,7 @@ func (s *GatewaySession) sendNow() bool {
 }
 
 func (s *GatewaySession) unwritten() bool {
-	return s.delivering.Load() || (s.serving.Load() && s.conn.HasBacklog())
+	return s.isDelivering.Load() || (s.isServing.Load() && s.conn.HasBacklog())
 }
 
 // Send passes a client frame to the server and blocks until it is accepted. It adds the hello to the first frame. If
@@ -99,7 +99,7 @@ func (s *GatewaySession) unwritten() bool {
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	c := s.session
 	size := transport.Size(f)
-	if !s.serving.Load() {
+	if !s.isServing.Load() {
 		f = transport.Copy(f)
 	}
 	handle := c.frame
@@ -145,7 +145,7 @@ func (s *GatewaySession) trackCommands(calls []*wire.Call, frameBytes int) error
 		case len(s.commands) == maxGatewayCommands:
 			return fmt.Errorf("more than %d commands wait for answers", maxGatewayCommands)
 		default:
-			c := &openCommand{call: call, bytes: frameBytes, arrived: s.session.server.now()}
+			c := &pendingCommand{call: call, bytes: frameBytes, arrivedAt: s.session.server.now()}
 			s.commands[call.GetId()] = c
 			s.session.socket.hold(c.bytes)
 		}
@@ -167,8 +167,8 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	next := s.frames[0]
 	s.frames[0] = outFrame{}
 	s.frames = s.frames[1:]
-	s.delivering.Store(true)
-	defer s.delivering.Store(false)
+	s.isDelivering.Store(true)
+	defer s.isDelivering.Store(false)
 	return s.deliverFrame(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
 }
 
@@ -191,7 +191,7 @@ func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 		}
 		return deliver(f)
 	}
-	s.serving.Store(true)
+	s.isServing.Store(true)
 	defer s.deliverMu.Lock() // never unlocked, so that deliver isn't called after Serve returns
 	for {
 		ended := s.awaitOutbox()
@@ -211,7 +211,7 @@ func (s *GatewaySession) awaitResume() {
 	if until := s.pausedUntil.Load(); until != nil {
 		select {
 		case <-*until:
-		case <-s.gateway.ending.Done():
+		case <-s.gateway.stopping.Done():
 		}
 		s.pausedUntil.CompareAndSwap(until, nil)
 	}
@@ -294,7 +294,7 @@ func (s *GatewaySession) forwardIfRedirected(r *wire.Reply) bool {
 		return false
 	}
 	c.forwarded = true
-	s.running.Go(func() {
+	s.forwards.Go(func() {
 		origin := s.session.origin
 		if s.session.known.Load() && c.call.GetDseq() > 1 && c.call.GetPassword() == "" {
 			origin = sharedOrigin
@@ -303,7 +303,7 @@ func (s *GatewaySession) forwardIfRedirected(r *wire.Reply) bool {
 		if err != nil {
 			answer = &wire.Reply{Id: r.GetId(), Class: wire.Class_CLASS_UNKNOWN, Code: string(replica.Unavailable)}
 		}
-		s.session.countForwarded(c.call, answer, c.arrived)
+		s.session.countForwarded(c.call, answer, c.arrivedAt)
 		s.session.out.shortReply(answer)
 		s.session.send()
 	})
@@ -314,7 +314,7 @@ func (s *GatewaySession) forwardIfRedirected(r *wire.Reply) bool {
 // context that was passed to Open.
 func (s *GatewaySession) Close() {
 	s.cancel()
-	s.running.Wait()
+	s.forwards.Wait()
 	s.session.hangUp()
 	if s.releaseSlot != nil {
 		s.releaseSlot()
@@ -343,8 +343,8 @@ const writerBytes = 64 << 10
 func (w *frameWriters) add(s *GatewaySession) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !s.queued && !w.closed {
-		s.queued = true
+	if !s.isQueued && !w.closed {
+		s.isQueued = true
 		w.queue = append(w.queue, s)
 		w.hasWork.Signal()
 	}
@@ -370,7 +370,7 @@ func (w *frameWriters) next() *GatewaySession {
 	s := w.queue[0]
 	w.queue[0] = nil
 	w.queue = w.queue[1:]
-	s.queued = false
+	s.isQueued = false
 	return s
 }
 

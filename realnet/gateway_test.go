@@ -140,7 +140,7 @@ func TestForwardingEndsWithTheLeader(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	startGateway(t).server.awaitOtherLeader(ctx, 2)
+	startGateway(t).server.awaitLeaderChange(ctx, 2)
 	if ctx.Err() != nil {
 		t.Error("n1 leads, and the wait for n2 goes on")
 	}

@@ -30,7 +30,7 @@ func openPages(s *Server) *pages.Directory {
 
 // forgetWebAddresses drops the web app addresses of removed servers, and logs any advice about their DNS records.
 func (s *Server) forgetWebAddresses(c *raft.Members) {
-	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
+	for id, note := range s.pages.ForgetRemoved(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
 		if advice := pages.DNSAdvice(serverdir.NodeName(raft.ID(id)), note); advice != "" {
 			s.log.Warn(advice)
 		}
@@ -59,11 +59,11 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 
 // newCerts connects package certs to a server.
 func newCerts(s *Server) *certs.Cluster {
-	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.Fork(), Dir: s.cfg.Dir, Log: s.log,
-		Warn: s.warn, View: s.certSituation}
+	c := &certs.Cluster{Self: uint64(s.home.ID), RestoreIndex: s.home.Fork(), Dir: s.cfg.Dir, Log: s.log,
+		Warn: s.warn, View: s.certClusterView}
 	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
 	c.Propose = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
-		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
+		r, err := s.queryUntilFinal(ctx, replica.Operate{Command: cmd})
 		return chat.Code(r.Code), err
 	}
 	c.Publish(nil)
@@ -79,9 +79,9 @@ func (s *Server) noteDomain() {
 	}
 }
 
-// certSituation returns the cluster time, feature level and members for package certs. ok is false if ctx is done or
+// certClusterView returns the cluster time, feature level and members for package certs. ok is false if ctx is done or
 // the loop has exited.
-func (s *Server) certSituation(ctx context.Context) (now certs.ClusterView, ok bool) {
+func (s *Server) certClusterView(ctx context.Context) (now certs.ClusterView, ok bool) {
 	clusterTime := make(chan int64, 1)
 	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})
 	select {
@@ -93,10 +93,10 @@ func (s *Server) certSituation(ctx context.Context) (now certs.ClusterView, ok b
 	}
 	for _, m := range s.roster.now().Servers {
 		p := s.roster.peer(m.ID)
-		note := s.pages.View().Notes[uint64(m.ID)]
+		note := s.pages.View().Announcements[uint64(m.ID)]
 		up := m.ID == s.home.ID || (p != nil && p.linked.Load() > 0)
 		now.Members = append(now.Members,
-			certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, Shared: note.GetShared()})
+			certs.Member{ID: uint64(m.ID), Address: m.Address, Up: up, SharedOrigin: note.GetShared()})
 	}
 	return now, true
 }

@@ -99,7 +99,7 @@ func TestInviteOnlyCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	signUpWith(t, c, "dan", code, chat.OK).isAdmin(true)
-	var refused *operator.RefusedError
+	var refused *operator.RejectedError
 	if _, err := operator.Operate(ctx, follower, chat.Send{To: "ada", Body: "hi"}); !errors.As(err, &refused) {
 		t.Errorf("an operator sends a message: %v", err)
 	}

@@ -20,8 +20,8 @@ import (
 // This file does the I/O for raising the feature level automatically: it stores since when the server has supported its
 // newest level, and takes the backup that precedes the raise. See core/replica/internal/autoraise.
 
-// tenureFile is the stored form of a replica.Tenure.
-type tenureFile struct {
+// versionFile is the stored form of a replica.Tenure.
+type versionFile struct {
 	Level uint8     `json:"level"`
 	Since time.Time `json:"since"`
 	Life  string    `json:"life"`
@@ -37,29 +37,29 @@ type autoRaise struct {
 	activeLevel *atomic.Uint32
 	incarnation string // this run's random ID, in hexadecimal
 
-	after time.Duration // the waiting period; 0 if there is nothing to raise
-	// since is when the server began to support its newest level, in the time of Server.now. It may be negative.
-	since time.Duration
-	// storedSince is the same moment as the file has it. It is zero if the file could not be written.
-	storedSince time.Time
+	waitPeriod time.Duration // the waiting period; 0 if there is nothing to raise
+	// supportedSince is when the server began to support its newest level, in the time of Server.now. It may be negative.
+	supportedSince time.Duration
+	// savedSince is the same moment as the file has it. It is zero if the file could not be written.
+	savedSince time.Time
 
-	backupWanted chan struct{} // cap 1
-	backingUp    atomic.Bool
-	failure      atomic.Pointer[backupFailure] // of the last attempt; nil if it succeeded
+	backupRequests chan struct{} // cap 1
+	backingUp      atomic.Bool
+	lastFailure    atomic.Pointer[backupFailure] // of the last attempt; nil if it succeeded
 }
 
 type backupFailure struct {
-	why string
-	at  time.Duration
+	reason string
+	at     time.Duration
 }
 
-// backupFailureLife is how long status reports a failed backup. It exceeds the replica's longest delay between
+// backupFailureTTL is how long status reports a failed backup. It exceeds the replica's longest delay between
 // attempts, so a failure disappears only if the raise no longer needs the backup.
-const backupFailureLife = 15 * time.Minute
+const backupFailureTTL = 15 * time.Minute
 
 func (r *autoRaise) init(s *Server) {
-	*r = autoRaise{host: workerHost{s}, file: s.cfg.stateFile(datadir.TenureName), logFilter: &s.refusals,
-		takeBackup: s.cfg.BackUpNow, newestLevel: s.knows(), activeLevel: &s.level, backupWanted: make(chan struct{}, 1)}
+	*r = autoRaise{host: workerHost{s}, file: s.cfg.stateFile(datadir.VersionName), logFilter: &s.refusals,
+		takeBackup: s.cfg.BackUpNow, newestLevel: s.knows(), activeLevel: &s.level, backupRequests: make(chan struct{}, 1)}
 }
 
 // recallTenure configures the replica with the waiting period and the part of it that has passed, and records this
@@ -73,7 +73,7 @@ func (r *autoRaise) recallTenure(cfg *replica.Config, rec *store.Recovered, live
 		cfg.RaiseAfter = replica.DefaultRaiseAfter
 	}
 	r.incarnation = hex.EncodeToString(lives.life[:])
-	tenure, err := r.readTenure()
+	tenure, err := r.readVersionFile()
 	previous, unknown := lives.previous()
 	if err = errors.Join(err, unknown); err != nil {
 		r.host.Log().Warn("cannot determine how long this version has been running, so the automatic upgrade timer restarts",
@@ -81,20 +81,20 @@ func (r *autoRaise) recallTenure(cfg *replica.Config, rec *store.Recovered, live
 	} else {
 		cfg.SupportedFor = tenure.Length(r.newestLevel, previous, r.host.WallDate())
 	}
-	r.after = cfg.RaiseAfter
-	r.since = r.host.Now() - cfg.SupportedFor
-	r.storeTenure()
+	r.waitPeriod = cfg.RaiseAfter
+	r.supportedSince = r.host.Now() - cfg.SupportedFor
+	r.saveVersionFile()
 }
 
-// readTenure returns the zero value if there is no file.
-func (r *autoRaise) readTenure() (replica.Tenure, error) {
-	var f tenureFile
+// readVersionFile returns the zero value if there is no file.
+func (r *autoRaise) readVersionFile() (replica.Tenure, error) {
+	var f versionFile
 	err := r.file.read(&f)
 	if errors.Is(err, fs.ErrNotExist) {
 		return replica.Tenure{}, nil
 	}
 	if err == nil && f.Since.IsZero() {
-		err = errors.New(datadir.TenureName + " has no date")
+		err = errors.New(datadir.VersionName + " has no date")
 	}
 	life, badLife := hex.DecodeString(f.Life)
 	t := replica.Tenure{Level: f.Level, SinceMs: f.Since.UnixMilli()}
@@ -102,50 +102,50 @@ func (r *autoRaise) readTenure() (replica.Tenure, error) {
 	return t, errors.Join(err, badLife)
 }
 
-// storeTenure writes the file, unless it is up to date. The date is derived from the monotonic clock, so it changes if
+// saveVersionFile writes the file, unless it is up to date. The date is derived from the monotonic clock, so it changes if
 // the wall clock is corrected, and a server that started with a wrong date is not taken to be years old at its next
 // start.
-func (r *autoRaise) storeTenure() {
-	since := time.UnixMilli(r.host.WallDate()).Add(r.since - r.host.Now()).UTC()
-	if since.Sub(r.storedSince).Abs() < time.Minute {
+func (r *autoRaise) saveVersionFile() {
+	since := time.UnixMilli(r.host.WallDate()).Add(r.supportedSince - r.host.Now()).UTC()
+	if since.Sub(r.savedSince).Abs() < time.Minute {
 		return
 	}
-	if err := r.file.write(tenureFile{r.newestLevel, since, r.incarnation}); err == nil {
-		r.storedSince = since
-	} else if r.logFilter.IsNews(datadir.TenureName, r.host.Now()) {
-		r.host.Log().Warn("cannot save "+datadir.TenureName+", so a restart will delay the automatic upgrade", "err", err)
+	if err := r.file.write(versionFile{r.newestLevel, since, r.incarnation}); err == nil {
+		r.savedSince = since
+	} else if r.logFilter.IsNews(datadir.VersionName, r.host.Now()) {
+		r.host.Log().Warn("cannot save "+datadir.VersionName+", so a restart will delay the automatic upgrade", "err", err)
 	}
 }
 
 // serveAutoRaise takes the backups that the replica asks for and keeps the stored date current, until ctx is done.
 // initialLevel is the level with which the cluster was created.
 func (r *autoRaise) serveAutoRaise(ctx context.Context, initialLevel uint8) {
-	if r.after == 0 {
+	if r.waitPeriod == 0 {
 		return
 	}
 	if level := max(uint8(r.activeLevel.Load()), chat.FloorLevel); level < r.newestLevel && initialLevel < r.newestLevel {
 		r.host.Log().Info("the feature level will rise automatically once all servers have run this version long enough. "+
 			"After that, no server can be downgraded", "from", level, "to", r.newestLevel,
-			"earliest_in", max(r.since+r.after-r.host.Now(), 0).Round(time.Second))
+			"earliest_in", max(r.supportedSince+r.waitPeriod-r.host.Now(), 0).Round(time.Second))
 	}
 	again := time.NewTicker(10 * time.Second)
 	defer again.Stop()
 	for {
 		select {
-		case <-r.backupWanted:
+		case <-r.backupRequests:
 			r.backUpBeforeRaise(ctx)
 		case <-again.C:
-			r.storeTenure()
+			r.saveVersionFile()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// wantBackup never blocks, because the replica asks for one backup at a time.
-func (r *autoRaise) wantBackup() {
+// requestBackup never blocks, because the replica asks for one backup at a time.
+func (r *autoRaise) requestBackup() {
 	select {
-	case r.backupWanted <- struct{}{}:
+	case r.backupRequests <- struct{}{}:
 	default:
 	}
 }
@@ -165,23 +165,23 @@ func (r *autoRaise) backUpBeforeRaise(ctx context.Context) {
 	case result.GetNoLocation():
 	case result.GetError() != "":
 		failure = &backupFailure{result.GetError(), r.host.Now()}
-		r.host.Log().Error("the automatic upgrade is postponed because the pre-upgrade backup failed. Fix the backup error to let it continue", "err", failure.why)
+		r.host.Log().Error("the automatic upgrade is postponed because the pre-upgrade backup failed. Fix the backup error to let it continue", "err", failure.reason)
 	default:
 		r.host.Log().Info("took a backup before the automatic upgrade", "file", result.GetPath(), "level", r.activeLevel.Load())
 	}
-	r.failure.Store(failure)
+	r.lastFailure.Store(failure)
 	r.host.Post(replica.BackedUp{Failed: failure != nil})
 }
 
 // raiseStatus returns nil if the server has no feature level to raise.
 func (r *autoRaise) raiseStatus(m *replica.Machine) *wire.RaiseStatus {
-	if r.after == 0 || m.Level() >= r.newestLevel {
+	if r.waitPeriod == 0 || m.Level() >= r.newestLevel {
 		return nil
 	}
-	st := &wire.RaiseStatus{AfterMs: r.after.Milliseconds(), LeftMs: m.RaiseWait(r.host.Now()).Milliseconds(),
+	st := &wire.RaiseStatus{AfterMs: r.waitPeriod.Milliseconds(), LeftMs: m.RaiseWait(r.host.Now()).Milliseconds(),
 		BackingUp: r.backingUp.Load()}
-	if f := r.failure.Load(); f != nil && (st.BackingUp || r.host.Now() < f.at+backupFailureLife) {
-		st.BackupError = f.why
+	if f := r.lastFailure.Load(); f != nil && (st.BackingUp || r.host.Now() < f.at+backupFailureTTL) {
+		st.BackupError = f.reason
 	}
 	return st
 }

@@ -36,10 +36,10 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 	}
 }
 
-// askUntilDecided retries a query until it is applied, rejected or fails for lack of disk space, and returns that
+// queryUntilFinal retries a query until it is applied, rejected or fails for lack of disk space, and returns that
 // reply. It returns a gRPC error if an older server or diverged data blocks the query, if ctx is done, or if the server
 // stops.
-func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.Reply, error) {
+func (s *Server) queryUntilFinal(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
 	for {
@@ -76,8 +76,8 @@ func (s *Server) callForClient(ctx context.Context, call replica.Call) (replica.
 	return replica.Reply{}, false
 }
 
-// postUntilDecided makes a call, retries it after transient failures, and returns the last reply.
-func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replica.Reply {
+// callUntilFinal makes a call, retries it after transient failures, and returns the last reply.
+func (s *Server) callUntilFinal(ctx context.Context, call replica.Call) replica.Reply {
 	for {
 		asked := s.now()
 		r, ok := s.callForClient(ctx, call)
@@ -105,8 +105,8 @@ func (s *Server) awaitRetry(ctx context.Context, r *replica.Reply, asked time.Du
 	return false
 }
 
-// readChat performs a linearizable read: it waits for a read barrier, then calls read on the loop's goroutine.
-func readChat[T any](ctx context.Context, s *Server, read func(*chat.State) T) (none T, err error) {
+// readLinearizable performs a linearizable read: it waits for a read barrier, then calls read on the loop's goroutine.
+func readLinearizable[T any](ctx context.Context, s *Server, read func(*chat.State) T) (none T, err error) {
 	for {
 		if _, err := s.barrier(ctx); err != nil {
 			return none, err
@@ -129,9 +129,9 @@ func readChat[T any](ctx context.Context, s *Server, read func(*chat.State) T) (
 	}
 }
 
-// testLocalState calls test on the loop's goroutine with this server's state, which may be stale, and returns the
+// checkLocalState calls test on the loop's goroutine with this server's state, which may be stale, and returns the
 // result. It returns false if the replica has no state or the loop has exited.
-func (s *Server) testLocalState(test func(*chat.State) bool) bool {
+func (s *Server) checkLocalState(test func(*chat.State) bool) bool {
 	answer := make(chan bool, 1)
 	s.said(happening{reached: func() { answer <- s.machine.Settings() != (chat.Settings{}) && test(s.machine.Chat()) }})
 	select {
@@ -157,8 +157,8 @@ func (s *Server) inspectReplica(see func(*replica.Machine)) {
 	}
 }
 
-// hasAction reports whether the audit log has a matching record after a log index.
-func (s *Server) hasAction(ctx context.Context, after uint64, matches func(chat.Action) bool) (bool, error) {
+// hasAuditRecord reports whether the audit log has a matching record after a log index.
+func (s *Server) hasAuditRecord(ctx context.Context, after uint64, matches func(chat.Action) bool) (bool, error) {
 	if err := s.awaitStored(ctx); err != nil {
 		return false, err
 	}

@@ -27,41 +27,41 @@ const (
 // commitNotices delays and drops a leader's redundant commit notices. Only the event loop accesses it.
 type commitNotices struct {
 	followers []followerNotices
-	sends     []replica.PeerMessage // the result of filter, reused by each call
+	outgoing  []replica.PeerMessage // the result of filter, reused by each call
 }
 
 // followerNotices is the state of commitNotices for one follower.
 type followerNotices struct {
-	id        raft.ID
-	last      raft.Message  // the latest Append, without its entries
-	windowEnd time.Duration // commitNoticeDelay after the latest notice
-	isBusy    bool          // the latest entries were sent before windowEnd
-	isUrgent  bool          // the next notice must not wait
-	delayed   *raft.Message // the notice that waits until windowEnd, or nil
+	id         raft.ID
+	lastAppend raft.Message  // the latest Append, without its entries
+	windowEnd  time.Duration // commitNoticeDelay after the latest notice
+	isBusy     bool          // the latest entries were sent before windowEnd
+	isUrgent   bool          // the next notice must not wait
+	delayed    *raft.Message // the notice that waits until windowEnd, or nil
 }
 
 // filter takes the machine's messages and returns those to send now, including delayed notices that are due. The
 // messages to each peer stay in order. The result is valid until the next call.
 func (c *commitNotices) filter(now time.Duration, out *replica.Output) []replica.PeerMessage {
-	clear(c.sends)
-	c.sends = c.sends[:0]
+	clear(c.outgoing)
+	c.outgoing = c.outgoing[:0]
 	for _, m := range out.Sends {
 		f := c.findOrAdd(m.To)
 		if m.Raft == nil || m.Raft.Kind != raft.Append {
-			c.release(f) // a follower's read, for example, needs the commit index
+			c.sendDelayed(f) // a follower's read, for example, needs the commit index
 		} else {
 			f.recordAppend(now, m.Raft)
 		}
 		if f.delayed == nil {
-			c.sends = append(c.sends, m)
+			c.outgoing = append(c.outgoing, m)
 		}
 	}
 	for i := range c.followers {
 		if f := &c.followers[i]; now >= f.windowEnd || len(out.Pushes) > maxPushesToDelay {
-			c.release(f)
+			c.sendDelayed(f)
 		}
 	}
-	return c.sends
+	return c.outgoing
 }
 
 // received records a message from a peer. A follower that forwards a request, such as a webhook's post, responds only
@@ -93,19 +93,19 @@ func (c *commitNotices) findOrAdd(id raft.ID) *followerNotices {
 	return &c.followers[len(c.followers)-1]
 }
 
-func (c *commitNotices) release(f *followerNotices) {
+func (c *commitNotices) sendDelayed(f *followerNotices) {
 	if m := f.delayed; m != nil {
-		c.sends = append(c.sends, replica.PeerMessage{From: m.From, To: m.To, Raft: m})
+		c.outgoing = append(c.outgoing, replica.PeerMessage{From: m.From, To: m.To, Raft: m})
 		f.delayed = nil
 	}
 }
 
 // recordAppend records an Append, which replaces any delayed notice and may be delayed itself.
 func (f *followerNotices) recordAppend(now time.Duration, m *raft.Message) {
-	isSameRound := m.Term == f.last.Term && m.Round == f.last.Round // reads wait for a new round
-	isNotice := isSameRound && len(m.Entries) == 0 && m.Commit > f.last.Commit
-	f.last = *m
-	f.last.Entries = nil
+	isSameRound := m.Term == f.lastAppend.Term && m.Round == f.lastAppend.Round // reads wait for a new round
+	isNotice := isSameRound && len(m.Entries) == 0 && m.Commit > f.lastAppend.Commit
+	f.lastAppend = *m
+	f.lastAppend.Entries = nil
 	f.delayed = nil
 	switch {
 	case len(m.Entries) > 0:

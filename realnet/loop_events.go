@@ -29,7 +29,7 @@ func (l *loop) note(n replica.Note) {
 	case replica.LeaderLost:
 		l.log.Info("leader lost", "leader", serverdir.NodeName(n.Peer), "term", n.Term)
 		if n.Peer == l.home.ID && !l.machine.Status().Resigning {
-			l.noteDeposed()
+			l.recordLostLeadership()
 		}
 	case replica.AccountMade:
 		l.log.Info("account created", "name", n.Name, "index", n.Index)
@@ -38,7 +38,7 @@ func (l *loop) note(n replica.Note) {
 	case replica.DeviceOpened:
 		l.log.Info("signed in", "name", n.Name, "index", n.Index)
 	case replica.WrongGuess, replica.GuessRefused, replica.WrongCode:
-		l.guesses.note(l.log, l.now(), n)
+		l.guesses.record(l.log, l.now(), n)
 	case replica.LoggedOff:
 		l.log.Info("signed out", "name", n.Name, "index", n.Index)
 	case replica.Administered:
@@ -61,7 +61,7 @@ func (l *loop) note(n replica.Note) {
 	case replica.BallastWanted:
 		l.space.want()
 	case replica.BackupWanted:
-		l.raise.wantBackup()
+		l.raise.requestBackup()
 	case replica.SpaceBack:
 		l.log.Info("the disk has enough free space again", "free", l.machine.Status().Free)
 	case replica.DiskStalled:

@@ -37,12 +37,12 @@ type sentMessage struct {
 	at time.Duration
 }
 
-// keepaliveTimeouts is how long a stuck event loop keeps resending its last Raft messages, in election timeouts.
-const keepaliveTimeouts = 25
+// maxKeepaliveElectionTimeouts is how long a stuck event loop keeps resending its last Raft messages, in election timeouts.
+const maxKeepaliveElectionTimeouts = 25
 
 func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(replica.PeerMessage)) *loopKeepalive {
 	timeout := cmp.Or(cfg.Base, 200*time.Millisecond)
-	return &loopKeepalive{interval: timeout / 8, maxMessageAge: keepaliveTimeouts * timeout, now: now, send: send}
+	return &loopKeepalive{interval: timeout / 8, maxMessageAge: maxKeepaliveElectionTimeouts * timeout, now: now, send: send}
 }
 
 // beginRound marks the start of an event loop iteration. If endRound doesn't follow within the keepalive interval, the
@@ -81,7 +81,7 @@ func (k *loopKeepalive) sendAll(role raft.Role, messages []replica.PeerMessage) 
 	for _, m := range messages {
 		k.send(m)
 		if m.Raft != nil && k.provesLiveness(m.Raft) {
-			k.remember(*m.Raft)
+			k.rememberForResend(*m.Raft)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (k *loopKeepalive) provesLiveness(m *raft.Message) bool {
 	return m.Kind == raft.AppendReply && m.To == k.role.Leader
 }
 
-func (k *loopKeepalive) remember(m raft.Message) {
+func (k *loopKeepalive) rememberForResend(m raft.Message) {
 	k.lastSent = slices.DeleteFunc(k.lastSent, func(s sentMessage) bool { return s.To == m.To })
 	if !m.Reject { // a second rejection would make the leader send its entries again
 		m.Entries = nil

@@ -15,14 +15,14 @@ type loopWaits struct {
 	// there were none.
 	commitWaitStart time.Duration
 
-	nextAdviceAt time.Duration // adviseOnBurst is silent until this time
+	nextBurstWarningAt time.Duration // warnAboutBurst is silent until this time
 }
 
 // noteCommit records the wait for a commit if any pending entry was committed in this round. It is called before the
 // round proposes new entries.
 func (l *loop) noteCommit() {
 	if w := &l.waits; l.pending() < w.uncommitted {
-		l.noteWait("a commit by a majority", l.now()-w.commitWaitStart)
+		l.recordWait("a commit by a majority", l.now()-w.commitWaitStart)
 		w.commitWaitStart = 0
 	}
 }
@@ -33,7 +33,7 @@ func (l *loop) noteRound() {
 	w := &l.waits
 	now := l.now()
 	if w.round != 0 {
-		l.noteWait("an iteration of the event loop", now-w.round)
+		l.recordWait("an iteration of the event loop", now-w.round)
 	}
 	w.round = 0
 	w.uncommitted = l.pending()
@@ -44,33 +44,33 @@ func (l *loop) noteRound() {
 	}
 }
 
-func (l *loop) noteWait(of string, took time.Duration) {
+func (l *loop) recordWait(of string, took time.Duration) {
 	l.pauses.Note(of, took)
 	if took >= pause.Threshold {
-		l.adviseOnBurst()
+		l.warnAboutBurst()
 	}
 }
 
-// noteDeposed is called when this server has lost leadership without resigning.
-func (l *loop) noteDeposed() {
-	if l.streamSessions() >= pause.ManyClients {
+// recordLostLeadership is called when this server has lost leadership without resigning.
+func (l *loop) recordLostLeadership() {
+	if l.countStreamSessions() >= pause.ManyClients {
 		l.pauses.LostLeadership()
 	}
-	l.adviseOnBurst()
+	l.warnAboutBurst()
 }
 
-// adviseOnBurst logs a hint, at most hourly, if a long pause or an election coincides with a burst of messages to a
+// warnAboutBurst logs a hint, at most hourly, if a long pause or an election coincides with a burst of messages to a
 // large room.
-func (l *loop) adviseOnBurst() {
-	if !l.machine.InBurst() || l.now() < l.waits.nextAdviceAt {
+func (l *loop) warnAboutBurst() {
+	if !l.machine.InBurst() || l.now() < l.waits.nextBurstWarningAt {
 		return
 	}
-	l.waits.nextAdviceAt = l.now() + time.Hour
+	l.waits.nextBurstWarningAt = l.now() + time.Hour
 	l.log.Warn("a burst of messages to a large room may have caused a long pause or an election. To spread out such bursts, start each server with --pace-large-rooms")
 }
 
-// streamSessions counts the gRPC sessions. Unlike browser tabs, they move to the new leader after an election.
-func (l *loop) streamSessions() (n int) {
+// countStreamSessions counts the gRPC sessions. Unlike browser tabs, they move to the new leader after an election.
+func (l *loop) countStreamSessions() (n int) {
 	for _, s := range l.conns {
 		if _, is := s.line.(*streamSession); is {
 			n++

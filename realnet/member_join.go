@@ -66,9 +66,9 @@ func JoinCluster(ctx context.Context, dir string, token serverdir.JoinToken, lis
 	return h, serverdir.MakeKey(dir)
 }
 
-// ErrNoMember means that none of the servers in a join token accepted or rejected the new server. If none was
+// ErrJoinUnanswered means that none of the servers in a join token accepted or rejected the new server. If none was
 // reachable, it is joined with the network errors.
-var ErrNoMember = errors.New("no server in the cluster can accept a new member")
+var ErrJoinUnanswered = errors.New("no server in the cluster can accept a new member")
 
 // requestJoin tries the token's servers round-robin until one accepts or rejects the request, or ctx is done.
 func requestJoin(
@@ -78,7 +78,7 @@ func requestJoin(
 	reached := false
 	ctx = transport.WithGrowingDeadline(ctx)
 	for i, again := 0, true; again; i = (i + 1) % len(t.Keys) {
-		reply, err := askToJoin(ctx, t.Servers[i], t.Keys[i], cert, request)
+		reply, err := sendJoinRequest(ctx, t.Servers[i], t.Keys[i], cert, request)
 		answer, called := status.FromError(err)
 		switch {
 		case err == nil:
@@ -97,12 +97,12 @@ func requestJoin(
 	}
 	// If a server was reached, the network isn't the cause, so the network errors aren't wrapped.
 	if reached {
-		return nil, fmt.Errorf("%w\n%v", ErrNoMember, errors.Join(troubles...))
+		return nil, fmt.Errorf("%w\n%v", ErrJoinUnanswered, errors.Join(troubles...))
 	}
-	return nil, errors.Join(ErrNoMember, errors.Join(troubles...))
+	return nil, errors.Join(ErrJoinUnanswered, errors.Join(troubles...))
 }
 
-func askToJoin(
+func sendJoinRequest(
 	ctx context.Context, address string, want trust.Key, cert tls.Certificate, request *wire.JoinRequest,
 ) (*wire.JoinReply, error) {
 	cc, hangUp, err := dialOnce(ctx, address, cert, func(certs []*x509.Certificate) error {
@@ -120,8 +120,8 @@ func askToJoin(
 
 // ---- The existing member.
 
-// mostJoining limits the join requests, which are still unauthenticated, that may wait for the leader at a time.
-const mostJoining = 16
+// maxPendingJoins limits the join requests, which are still unauthenticated, that may wait for the leader at a time.
+const maxPendingJoins = 16
 
 // Join implements wire.PeersServer.
 func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
@@ -134,7 +134,7 @@ func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	defer s.joining.Add(-1)
-	if s.joining.Add(1) > mostJoining {
+	if s.joining.Add(1) > maxPendingJoins {
 		return nil, status.Errorf(codes.ResourceExhausted, "%s is handling too many join requests", serverdir.NodeName(s.home.ID))
 	}
 	roster, err := s.changeMembers(ctx, replica.Change{Kind: replica.Join, Level: wire.Level(r.GetLevel()),
@@ -186,14 +186,14 @@ func (s *Server) JoinProgress(ctx context.Context) JoinProgress {
 
 const (
 	changeTimeout = 8 * time.Second // extended while this server reaches a majority
-	// obstacleGrace is how long the leader must keep reporting an obstacle before the change fails. A new leader hasn't
+	// rejectionGracePeriod is how long the leader must keep reporting an obstacle before the change fails. A new leader hasn't
 	// heard from any peer yet, so its first reports may be premature.
-	obstacleGrace = 2 * time.Second
+	rejectionGracePeriod = 2 * time.Second
 )
 
 // changeMembers retries a membership change until it is rejected, or has taken effect and appears in this server's roster.
 func (s *Server) changeMembers(ctx context.Context, c replica.Change) (*wire.Roster, error) {
-	ctx, stop := extendWhile(ctx, changeTimeout, s.reachesMajority)
+	ctx, stop := withExtendableTimeout(ctx, changeTimeout, s.reachesMajority)
 	defer stop()
 	again := time.NewTicker(askAgain)
 	defer again.Stop()
@@ -204,11 +204,11 @@ func (s *Server) changeMembers(ctx context.Context, c replica.Change) (*wire.Ros
 			return nil, err
 		case r.Class == session.Applied && (c.Kind == replica.Lead || s.roster.now().Index >= r.Pos.Index):
 			// Save the roster now, for tools that read it next. roster.run logs any failure.
-			_ = s.roster.write()
+			_ = s.roster.save()
 			return s.roster.tell(), nil
 		case r.Why == "":
 			free = s.now()
-		case r.Class == session.Rejected || s.now() >= free+obstacleGrace:
+		case r.Class == session.Rejected || s.now() >= free+rejectionGracePeriod:
 			return nil, status.Error(codes.FailedPrecondition, r.Why)
 		}
 	}

@@ -23,29 +23,29 @@ import (
 // has learnt, from its replica or from a link handshake, plus any addresses that members have reported since. It is
 // never used to count votes.
 type roster struct {
-	server  *Server
-	members atomic.Pointer[raft.Members]
-	peers   atomic.Pointer[map[raft.ID]*peer] // copied on write
-	changed chan struct{}                     // capacity 1; signals that the roster needs saving
+	server    *Server
+	members   atomic.Pointer[raft.Members]
+	peers     atomic.Pointer[map[raft.ID]*peer] // copied on write
+	needsSave chan struct{}                     // capacity 1; signals that the roster needs saving
 
-	mu      sync.Mutex // serialises changes; never held during disk I/O
-	dialing bool
-	senders sync.WaitGroup
+	mu        sync.Mutex // serialises changes; never held during disk I/O
+	isDialing bool
+	senders   sync.WaitGroup
 
 	writeMu disk.Mutex
-	written *raft.Members
+	saved   *raft.Members
 }
 
 // ErrRemoved means that a server is no longer a member of its cluster.
 var ErrRemoved = errors.New("this server was removed from its cluster")
 
 func newRoster(s *Server) *roster {
-	r := &roster{server: s, changed: make(chan struct{}, 1), written: s.home.Configuration()}
-	r.members.Store(r.written)
+	r := &roster{server: s, needsSave: make(chan struct{}, 1), saved: s.home.Configuration()}
+	r.members.Store(r.saved)
 	r.peers.Store(&map[raft.ID]*peer{})
-	r.set(r.written)
+	r.set(r.saved)
 	if s.cfg.Advertise != "" {
-		r.written = nil
+		r.saved = nil
 		r.setAddress(s.home.ID, s.cfg.Advertise)
 	}
 	return r
@@ -102,7 +102,7 @@ func (r *roster) set(c *raft.Members) {
 		case s.ID == r.server.home.ID:
 		case p == nil:
 			peers[s.ID] = newPeer(r.server, s.ID)
-			if r.dialing {
+			if r.isDialing {
 				peers[s.ID].quietUntil = r.server.now() + leaderlessFor
 				peers[s.ID].start(&r.senders)
 			}
@@ -121,7 +121,7 @@ func (r *roster) set(c *raft.Members) {
 	}
 	r.server.forgetWebAddresses(c)
 	select {
-	case r.changed <- struct{}{}:
+	case r.needsSave <- struct{}{}:
 	default:
 	}
 }
@@ -129,7 +129,7 @@ func (r *roster) set(c *raft.Members) {
 func (r *roster) setDialing(on bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.dialing = on
+	r.isDialing = on
 	for _, p := range *r.peers.Load() {
 		if on {
 			p.start(&r.senders)
@@ -147,13 +147,13 @@ func (r *roster) run(ctx context.Context) {
 	defer again.Stop()
 	for s, ended := r.server, false; !ended; {
 		select {
-		case <-r.changed:
+		case <-r.needsSave:
 		case <-again.C:
 		case <-ctx.Done():
 			ended = true // exit after one more write
 		}
 		removed := r.now().Removed(s.home.ID)
-		if err := r.write(); err != nil && s.refusals.IsNews("save the members", s.now()) {
+		if err := r.save(); err != nil && s.refusals.IsNews("save the members", s.now()) {
 			s.log.Warn("cannot save the members and their addresses", "err", err)
 		}
 		if removed {
@@ -164,14 +164,14 @@ func (r *roster) run(ctx context.Context) {
 	r.senders.Wait()
 }
 
-func (r *roster) write() error {
+func (r *roster) save() error {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
-	if c := r.now(); c != r.written {
+	if c := r.now(); c != r.saved {
 		if err := serverdir.WriteRoster(r.server.cfg.disk(), r.server.cfg.Dir, c, r.server.home.MovedListen); err != nil {
 			return err
 		}
-		r.written = c
+		r.saved = c
 	}
 	return nil
 }
@@ -293,5 +293,5 @@ func (l *loop) noteLeaderless() {
 		text += ". If the others run at new addresses, start this server once with --peer HOST:PORT of any of them"
 	}
 	l.log.Warn(text, "members", l.roster.now().String(), "unreachable", serverdir.ListMembers(missing))
-	l.noteAwaitedPeers(alone)
+	l.logAwaitedPeers(alone)
 }

@@ -91,7 +91,7 @@ func TestMembersInClearText(t *testing.T) {
 func TestJoinNeedsKeys(t *testing.T) {
 	p := newPair(t, true)
 	request := &wire.JoinRequest{Address: "127.0.0.1:1"}
-	if _, err := askToJoin(
+	if _, err := sendJoinRequest(
 		t.Context(), p.n1.Addr(), trust.Key{1}, p.n2, request,
 	); !errors.As(err, new(*trust.TLSError)) {
 		t.Errorf("with another key in the token: %v", err)

@@ -176,7 +176,7 @@ func TestDeleteRoomThroughTheClient(t *testing.T) {
 	if last.Event.Kind != chat.ErasedEvent || last.Message != nil {
 		t.Errorf("eve gets %+v", last)
 	}
-	var refusal *operator.RefusedError
+	var refusal *operator.RejectedError
 	if _, err := operator.PreviewErasure(m.ctx, m.Dir(0), q); !errors.As(err, &refusal) ||
 		refusal.Code != chat.NoSuchRoom {
 		t.Errorf("a preview of the deleted room: %v", err)

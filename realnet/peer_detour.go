@@ -23,15 +23,15 @@ type detour struct {
 	relay       *peer
 	directError string          // the error of the direct connection
 	ctx         context.Context // cancelled when the detour ends, which closes its tunnels
-	end         context.CancelFunc
+	cancel      context.CancelFunc
 }
 
 const (
-	checkRouteEvery = time.Second
+	routeCheckInterval = time.Second
 
 	// The timeout of a route check doubles after each failed search for a detour.
-	shortestRouteCheck = 3 * time.Second
-	longestRouteCheck  = 12 * time.Second
+	minRouteCheckTimeout = 3 * time.Second
+	maxRouteCheckTimeout = 12 * time.Second
 
 	detourHeader = "parley-detour" // marks a link that comes through a tunnel
 )
@@ -55,7 +55,7 @@ func (p *peer) dial(ctx context.Context, address string, bulk bool) (net.Conn, e
 		if err == nil || bulk || ctx.Err() != nil { // a busy bulk connection is no reason to give up the detour
 			return conn, err
 		}
-		d.end()
+		d.cancel()
 	}
 	return socket.Dial(p.server.onHost(ctx), address)
 }
@@ -66,24 +66,24 @@ func (p *peer) connect(ctx context.Context, to memberTarget, bulk bool) (net.Con
 	if err != nil {
 		return nil, err
 	}
-	return to.secure(ctx, conn, p.server.keys.Cert)
+	return to.handshakeTLS(ctx, conn, p.server.keys.Cert)
 }
 
 // watchRoute starts and ends detours until the peer is removed from the roster or the server stops.
 func (p *peer) watchRoute() {
-	timeout := shortestRouteCheck
-	for rest(p.member, checkRouteEvery) {
+	timeout := minRouteCheckTimeout
+	for rest(p.member, routeCheckInterval) {
 		switch d := p.activeDetour(); {
 		case d != nil:
-			if p.checkRoute(nil, longestRouteCheck) == nil {
+			if p.checkRoute(nil, maxRouteCheckTimeout) == nil {
 				p.server.log.Info("the direct link to a peer works again", "peer", serverdir.NodeName(p.id))
-				d.end()
+				d.cancel()
 			}
 		case p.main.linked.Load() != nil:
-			timeout = shortestRouteCheck
+			timeout = minRouteCheckTimeout
 		case fingerprint.IsSet(p.server.keys.Of(p.id)):
 			p.findDetour(timeout)
-			timeout = min(2*timeout, longestRouteCheck)
+			timeout = min(2*timeout, maxRouteCheckTimeout)
 		}
 	}
 }
@@ -96,14 +96,14 @@ func (p *peer) findDetour(timeout time.Duration) {
 		if d.relay == nil || d.relay == p {
 			continue
 		}
-		d.ctx, d.end = context.WithCancel(p.member)
+		d.ctx, d.cancel = context.WithCancel(p.member)
 		if p.checkRoute(d, timeout) != nil {
-			d.end()
+			d.cancel()
 			continue
 		}
 		err := p.checkRoute(nil, timeout)
 		if err == nil || p.main.linked.Load() != nil || d.ctx.Err() != nil {
-			d.end()
+			d.cancel()
 			return
 		}
 		d.directError = dialTrouble(err)
@@ -130,7 +130,7 @@ func (p *peer) checkRoute(d *detour, timeout time.Duration) (err error) {
 		return err
 	}
 	defer conn.Close()
-	_, err = to.secure(ctx, conn, p.server.keys.Cert)
+	_, err = to.handshakeTLS(ctx, conn, p.server.keys.Cert)
 	return err
 }
 

@@ -104,7 +104,7 @@ func nonce() []byte {
 // or ctx is done.
 func (s *Server) askForMembers(ctx context.Context) {
 	for s.cfg.Peer != "" && ctx.Err() == nil {
-		err := s.fetchMembers(ctx)
+		err := s.fetchMembersFromPeer(ctx)
 		if err == nil {
 			return
 		}
@@ -119,8 +119,8 @@ func (s *Server) askForMembers(ctx context.Context) {
 	}
 }
 
-// fetchMembers performs one handshake with ServerConfig.Peer and adopts the roster in its welcome.
-func (s *Server) fetchMembers(ctx context.Context) error {
+// fetchMembersFromPeer performs one handshake with ServerConfig.Peer and adopts the roster in its welcome.
+func (s *Server) fetchMembersFromPeer(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, helloWithin)
 	defer stop()
 	var id raft.ID

@@ -34,7 +34,7 @@ type linkSample struct {
 }
 
 const (
-	pingEvery        = 10 * time.Second
+	pingInterval     = 10 * time.Second
 	linkSampleWindow = time.Minute
 	reconnectWindow  = 5 * time.Minute
 	// restartSettleTime is how long a restarted peer may be rejected because its old connections haven't timed out yet.
@@ -51,7 +51,7 @@ const (
 
 // measure pings the peer until ctx is done.
 func (q *linkQuality) measure(ctx context.Context, cc *grpc.ClientConn, now func() time.Duration) {
-	for rest(ctx, pingEvery) {
+	for rest(ctx, pingInterval) {
 		began := now()
 		stream, err := cc.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, pingMethod)
 		if err == nil {
@@ -127,14 +127,14 @@ func (q *linkQuality) describe(m *wire.MemberStatus, now time.Duration) {
 			lossy++
 		}
 	}
-	m.RoundTripMs = median(trips).Milliseconds()
+	m.RoundTripMs = lowerMedian(trips).Milliseconds()
 	if lossy >= minSamples {
 		m.LossPercent = uint32(100 * lost / max(sent, lost))
 	}
 }
 
-// median returns the lower median of times, or 0 if there are fewer than minSamples. It sorts times in place.
-func median(times []time.Duration) time.Duration {
+// lowerMedian returns the lower median of times, or 0 if there are fewer than minSamples. It sorts times in place.
+func lowerMedian(times []time.Duration) time.Duration {
 	if len(times) < minSamples {
 		return 0
 	}

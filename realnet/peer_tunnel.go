@@ -83,7 +83,7 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 	}
 	open, end := context.WithCancel(d.ctx)
 	defer context.AfterFunc(ctx, end)()
-	expiry := time.AfterFunc(longestRouteCheck, end)
+	expiry := time.AfterFunc(maxRouteCheckTimeout, end)
 	defer expiry.Stop()
 	stream, err := wire.NewPeersClient(link.conn).Tunnel(open)
 	if err == nil {
@@ -94,7 +94,7 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 		end()
 		return nil, err
 	}
-	return &tunnelConn{stream: stream, end: end, expiry: expiry}, nil
+	return &tunnelConn{stream: stream, cancel: end, expiry: expiry}, nil
 }
 
 // tunnelConn is the dialer's end of a tunnel, for use below TLS, which serializes reads and serializes writes. It has a
@@ -102,7 +102,7 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 // a connection.
 type tunnelConn struct {
 	stream wire.Peers_TunnelClient
-	end    context.CancelFunc
+	cancel context.CancelFunc
 	expiry *time.Timer // calls end
 	unread []byte
 }
@@ -132,7 +132,7 @@ func (c *tunnelConn) Write(b []byte) (n int, err error) {
 
 func (c *tunnelConn) Close() error {
 	c.expiry.Stop()
-	c.end()
+	c.cancel()
 	return nil
 }
 

@@ -50,9 +50,9 @@ func (p *peer) checkTwin(life []byte) error {
 	return nil
 }
 
-// suspectsTwin reports whether the peer has recently rejected this server as a twin, meaning a second server that runs
+// suspectsUsOfBeingTwin reports whether the peer has recently rejected this server as a twin, meaning a second server that runs
 // from a copy of the same data directory.
-func (p *peer) suspectsTwin() bool {
+func (p *peer) suspectsUsOfBeingTwin() bool {
 	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
 }
 
@@ -60,7 +60,7 @@ func (p *peer) suspectsTwin() bool {
 // peer p doesn't. That keeps a possible copy from linking with peers that can't detect it.
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
-		if other.suspectsTwin() && !p.suspectsTwin() {
+		if other.suspectsUsOfBeingTwin() && !p.suspectsUsOfBeingTwin() {
 			return fmt.Errorf("%v is connected to another %v. Check whether its data directory was copied and is running twice",
 				other.id, s.home.ID)
 		}
@@ -87,13 +87,13 @@ func (s *sender) noteTwin(err error) {
 	}
 }
 
-// copyWarningTime is how long the status warns about a server started from a copied data directory, counted from its
+// twinWarningTTL is how long the status warns about a server started from a copied data directory, counted from its
 // last connection attempt. The copy itself stops within twinTimeout, long before an operator would notice.
-const copyWarningTime = time.Hour
+const twinWarningTTL = time.Hour
 
 // sighting records that an incarnation of a peer tried to link while a different incarnation was linked.
 type sighting struct {
-	from              string // network address of the attempt
+	fromAddress       string // network address of the attempt
 	linkedIncarnation string // the incarnation that was already linked
 	first, last       time.Duration
 }
@@ -110,36 +110,36 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 		if p.sighted.linkedIncarnation != linked {
 			p.sighted = sighting{linkedIncarnation: linked, first: now}
 		}
-		p.sighted.from = from
+		p.sighted.fromAddress = from
 		p.sighted.last = now
 	}
 }
 
-// describeCopy returns a warning if a copy of the peer has run at the same time as the peer, and otherwise "". A
+// twinWarning returns a warning if a copy of the peer has run at the same time as the peer, and otherwise "". A
 // restart can also cause a sighting, but then the earlier incarnation sends nothing more and its link soon closes.
-func (p *peer) describeCopy(now time.Duration) string {
+func (p *peer) twinWarning(now time.Duration) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.sighted
 	heardSince := time.Duration(p.heard.Load()) > s.first+time.Second
 	outlasted := now > s.first+twinTimeout // needed because followers send each other nothing
 	bothRan := p.lives[s.linkedIncarnation] > 0 && (heardSince || outlasted)
-	if s.last == 0 || !bothRan || now > s.last+copyWarningTime {
+	if s.last == 0 || !bothRan || now > s.last+twinWarningTTL {
 		return ""
 	}
 	return fmt.Sprintf("a copy of %[1]s was started at %[2]s while %[1]s was running, and was last rejected %[3]v ago. Stop it and disable its service, because it could replace %[1]s at its next restart",
-		serverdir.NodeName(p.id), s.from, (now - s.last).Round(time.Second))
+		serverdir.NodeName(p.id), s.fromAddress, (now - s.last).Round(time.Second))
 }
 
-// copyTopic, followed by a server's name, is the topic of a warning about a copy. `parleyd status` recognises these
+// twinTopicPrefix, followed by a server's name, is the topic of a warning about a copy. `parleyd status` recognises these
 // warnings by it.
-const copyTopic = "cluster copy of "
+const twinTopicPrefix = "cluster copy of "
 
 // describeCopies adds warnings about copies of peers to a status.
 func (s *Server) describeCopies(reply *wire.StatusReply) {
 	for _, p := range *s.roster.peers.Load() {
-		if text := p.describeCopy(s.now()); text != "" {
-			reply.WarningTopics = append(reply.WarningTopics, copyTopic+serverdir.NodeName(p.id))
+		if text := p.twinWarning(s.now()); text != "" {
+			reply.WarningTopics = append(reply.WarningTopics, twinTopicPrefix+serverdir.NodeName(p.id))
 			reply.Warnings = append(reply.Warnings, text)
 		}
 	}
@@ -150,7 +150,7 @@ func (s *Server) describeCopies(reply *wire.StatusReply) {
 func publicStatus(all *wire.StatusReply) *wire.StatusReply {
 	public := wire.PublicStatus(all)
 	if !slices.ContainsFunc(all.WarningTopics, func(topic string) bool {
-		return !strings.HasPrefix(topic, copyTopic)
+		return !strings.HasPrefix(topic, twinTopicPrefix)
 	}) {
 		public.Warnings = nil
 	}

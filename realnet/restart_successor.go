@@ -48,7 +48,7 @@ type lineage struct {
 	checked chan struct{}
 
 	mu              disk.Mutex
-	decider         *successor.Machine
+	stateMachine    *successor.Machine
 	record          succession.Record
 	oldServerSeenAt map[string]time.Duration // when each old server was last seen, by warning topic
 }
@@ -99,7 +99,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 	case len(r.GetProof()) == 0 && member:
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		own := l.decider.Status()
+		own := l.stateMachine.Status()
 		return &wire.MeetReply{Running: own.HasLeader, Checked: own.StartupCheckDone}, nil
 	case len(r.GetProof()) == 0 || l.home.FindAncestor(hex.EncodeToString(r.GetCluster())) != nil:
 		return &wire.MeetReply{Proof: l.proofForAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
@@ -113,7 +113,7 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		return nil, status.Error(codes.PermissionDenied, err.Error())
 	}
 	if member && r.GetAsks() {
-		return &wire.MeetReply{Objects: l.step(successor.ObjectionRequest(l.annotateProof(p, r.GetAtMember())), p).Objects}, nil
+		return &wire.MeetReply{Objects: l.step(successor.ObjectionRequest(l.toMachineProof(p, r.GetAtMember())), p).Objects}, nil
 	}
 	return &wire.MeetReply{Objects: !l.evaluateProof(ctx, p, member && r.GetAtMember())}, nil
 }
@@ -139,7 +139,7 @@ func (l *lineage) run(ctx context.Context) {
 	calls.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	announceStopped(l.onHost(context.Background()), l.home, l.keys, l.record.StoppedBy)
+	announceStopped(l.onHost(context.Background()), l.home, l.keys, l.record.StoppedByProof)
 }
 
 // ---- The old server.
@@ -149,7 +149,7 @@ var ErrSuperseded = errors.New(
 	"this server has stopped permanently, because another cluster has replaced its own",
 )
 
-func supersededBy(p *succession.Proof) error {
+func supersededError(p *succession.Proof) error {
 	s := p.Successor
 	return fmt.Errorf("%w. The new cluster was created from the data of %v, has epoch %d, and has a server at %q",
 		ErrSuperseded, p.Grant.Signer, s.Epoch, s.Address)
@@ -159,11 +159,11 @@ func supersededBy(p *succession.Proof) error {
 // stopped permanently.
 func superseded(d disk.Disk, dir string) (succession.Record, error) {
 	r, err := succession.ReadRecord(d, dir)
-	if err != nil || r.StoppedBy == nil {
+	if err != nil || r.StoppedByProof == nil {
 		return r, err
 	}
-	if p, err := succession.Verify(r.StoppedBy); err == nil {
-		return r, supersededBy(p)
+	if p, err := succession.Verify(r.StoppedByProof); err == nil {
+		return r, supersededError(p)
 	}
 	return r, ErrSuperseded
 }
@@ -173,10 +173,10 @@ func superseded(d disk.Disk, dir string) (succession.Record, error) {
 func (l *lineage) open() (err error) {
 	if l.record, err = superseded(l.cfg.disk(), l.cfg.Dir); errors.Is(err, ErrSuperseded) {
 		if keys, err := serverdir.OpenKeys(l.cfg.disk(), l.cfg.Dir, l.home); err == nil {
-			announceStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedBy)
+			announceStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedByProof)
 		}
 	}
-	l.decider = successor.New(successor.Config{Cluster: l.home.ClusterID(), Self: l.home.ID, Dismissed: l.record.Dismissed})
+	l.stateMachine = successor.New(successor.Config{Cluster: l.home.ClusterID(), Self: l.home.ID, Dismissed: l.record.DismissedClusters})
 	return err
 }
 
@@ -189,10 +189,10 @@ func announceStopped(ctx context.Context, h *serverdir.Home, keys *serverdir.Ser
 }
 
 // memberProbeTimeout is how long a server that is about to stop waits for the other members. The call takes three round
-// trips, so a member that is linked, or whose dial takes at least slowDial, gets the longer probeTimeout to object.
+// trips, so a member that is linked, or whose dial takes at least slowDialThreshold, gets the longer probeTimeout to object.
 const (
 	memberProbeTimeout = 3 * time.Second
-	slowDial           = memberProbeTimeout / 10
+	slowDialThreshold  = memberProbeTimeout / 10
 )
 
 // probeMembers calls all other members in parallel, and returns the results of those that responded as members of this
@@ -214,7 +214,7 @@ func probeMembers(
 				expiry := time.AfterFunc(memberProbeTimeout, stop)
 				defer expiry.Stop()
 				call = socket.WithDialTime(call, func(took time.Duration) {
-					if took >= slowDial {
+					if took >= slowDialThreshold {
 						expiry.Stop()
 					}
 				})
@@ -235,17 +235,17 @@ func probeMembers(
 func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.Output) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.decider.Step(l.now(), in, &out)
+	l.stateMachine.Step(l.now(), in, &out)
 	if out.Dismiss {
 		l.log.Warn("another cluster that was created from this one's data is running. It is treated as a test, so this server keeps running",
 			"address", p.Successor.Address, "epoch", p.Successor.Epoch)
-		l.record.Dismissed = append(l.record.Dismissed, p.Successor.Cluster)
+		l.record.DismissedClusters = append(l.record.DismissedClusters, p.Successor.Cluster)
 		l.saveRecord()
 	}
 	if out.Stop {
-		l.record.StoppedBy = p.Bytes
+		l.record.StoppedByProof = p.Bytes
 		l.saveRecord()
-		l.fail("serve as "+serverdir.NodeName(l.home.ID), supersededBy(p))
+		l.fail("serve as "+serverdir.NodeName(l.home.ID), supersededError(p))
 	}
 	if (out.MayConnect || out.Stop) && !l.isStartupCheckDone() {
 		close(l.checked)
@@ -253,10 +253,10 @@ func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.O
 	return out
 }
 
-func (l *lineage) untilTick() time.Duration {
+func (l *lineage) timeUntilTick() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.decider.Deadline() - l.now()
+	return l.stateMachine.Deadline() - l.now()
 }
 
 // watchMembers ticks the state machine and probes the addresses of members that have no link, until ctx is done.
@@ -271,7 +271,7 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 			l.step(m, nil)
 		case in := <-leaders:
 			l.step(in, nil)
-		case <-time.After(l.untilTick()):
+		case <-time.After(l.timeUntilTick()):
 		case <-ctx.Done():
 			return
 		}
@@ -283,7 +283,7 @@ func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 			continue
 		}
 		if l.isStartupCheckDone() {
-			l.askLeader(leaders)
+			l.requestLeaderStatus(leaders)
 		}
 		for id, p := range peers {
 			if asking[id] || p.main.linked.Load() != nil || (l.isStartupCheckDone() && p.trouble() == "") {
@@ -319,8 +319,8 @@ func (l *lineage) await(ctx context.Context) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if p, err := succession.Verify(l.record.StoppedBy); err == nil {
-		return supersededBy(p)
+	if p, err := succession.Verify(l.record.StoppedByProof); err == nil {
+		return supersededError(p)
 	}
 	return nil
 }
@@ -336,9 +336,9 @@ func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) 
 	return run(ctx)
 }
 
-// askLeader asks the loop whether a leader is known. The result arrives on a channel, because the loop must not wait
+// requestLeaderStatus asks the loop whether a leader is known. The result arrives on a channel, because the loop must not wait
 // for l.mu, which is held during disk I/O.
-func (l *lineage) askLeader(answer chan<- successor.LeaderStatus) {
+func (l *lineage) requestLeaderStatus(answer chan<- successor.LeaderStatus) {
 	l.post(happening{reached: func() {
 		select {
 		case answer <- successor.LeaderStatus{Known: l.machine.Role().Leader != 0}:
@@ -359,13 +359,13 @@ func (l *lineage) probeMember(ctx context.Context, p *peer) successor.ProbeResul
 		Status: successor.Status{HasLeader: m.reply.GetRunning(), StartupCheckDone: m.reply.GetChecked()}}
 }
 
-// annotateProof converts a proof of succession to the state machine's form, and adds what this server knows about its
+// toMachineProof converts a proof of succession to the state machine's form, and adds what this server knows about its
 // signer.
-func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Proof {
+func (l *lineage) toMachineProof(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
 	member := (l.roster.now().Has(g.Signer) && l.keys.Of(g.Signer) == g.SignerKey()) ||
 		l.keys.VerifyVoucher(g.Voucher, g.Signer, g.SignerKey())
-	return successor.Proof{OldCluster: g.Cluster, NewCluster: p.Successor.Cluster, Signer: g.Signer, RecoveredProgress: g.InPlace.Kept(),
+	return successor.Proof{OldCluster: g.Cluster, NewCluster: p.Successor.Cluster, Signer: g.Signer, RecoveredProgress: g.RecoveredAt.Kept(),
 		IsSignedByMember: member, Seen: l.witness.of(g.Signer), IsAtMemberAddress: atMember}
 }
 
@@ -378,7 +378,7 @@ func (l *lineage) saveRecord() {
 // evaluateProof decides whether a replacement cluster's proof of succession must stop this server, polling the other
 // members if the state machine asks for that. It reports whether this server has stopped as a result.
 func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMember bool) bool {
-	polled := successor.PollResult{Poll: l.step(successor.ProofReceived(l.annotateProof(p, atMember)), p).Poll}
+	polled := successor.PollResult{Poll: l.step(successor.ProofReceived(l.toMachineProof(p, atMember)), p).Poll}
 	if polled.Poll == 0 {
 		return false
 	}
@@ -400,13 +400,13 @@ func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMemb
 
 const (
 	// ancestorCallInterval is the time between calls to a server of the replaced cluster while it doesn't respond.
-	ancestorCallInterval = successor.ContactInterval
-	ancestorEagerPeriod  = 7 * 24 * time.Hour
-	// ancestorSlowInterval replaces ancestorCallInterval once this server has been up for ancestorEagerPeriod.
+	ancestorCallInterval   = successor.ContactInterval
+	ancestorFastCallPeriod = 7 * 24 * time.Hour
+	// ancestorSlowInterval replaces ancestorCallInterval once this server has been up for ancestorFastCallPeriod.
 	ancestorSlowInterval = time.Minute
 	// ancestorRecheckInterval is the time between calls to a server of the replaced cluster after it has responded.
 	ancestorRecheckInterval = 2 * time.Second
-	oldServerWarningTime    = time.Minute // how long the warning about a stopped old server lasts
+	oldServerWarningTTL     = time.Minute // how long the warning about a stopped old server lasts
 )
 
 func (l *lineage) successionProof(c *succession.Claim) []byte {
@@ -429,24 +429,24 @@ func (l *lineage) proofForAncestor(cluster string, shown trust.Key) []byte {
 	claim := succession.DecodeClaim(a.Claim)
 	for _, old := range claim.Servers {
 		if fingerprint.IsSet(shown) && old.Key == shown {
-			l.noteOldServerSeen(oldServerTopic(cluster, old.ID))
+			l.recordOldServerSeen(oldServerTopic(cluster, old.ID))
 		}
 	}
 	return l.successionProof(&claim)
 }
 
-func (l *lineage) noteOldServerSeen(topic string) {
+func (l *lineage) recordOldServerSeen(topic string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.oldServerSeenAt[topic] = l.now()
 }
 
-// oldServerSeenRecently reports whether an old server was seen within oldServerWarningTime.
+// oldServerSeenRecently reports whether an old server was seen within oldServerWarningTTL.
 func (l *lineage) oldServerSeenRecently(topic string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at, ok := l.oldServerSeenAt[topic]
-	return ok && l.now() < at+oldServerWarningTime
+	return ok && l.now() < at+oldServerWarningTTL
 }
 
 // callAncestor repeatedly presents the proof of succession to one server of the replaced cluster, so that it stops, and
@@ -461,7 +461,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 	for ctx.Err() == nil {
 		pause := ancestorRecheckInterval
 		m := probeResult{}
-		if !ours(old) && (claim.InPlace || slices.ContainsFunc(claim.Servers, ours)) {
+		if !ours(old) && (claim.IsInPlaceRecovery || slices.ContainsFunc(claim.Servers, ours)) {
 			if m = probeAddress(
 				ctx, old.Address, l.keys.Cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof},
 			); m.cluster == "" {
@@ -469,7 +469,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 			}
 		}
 		l.warn(topic, l.oldServerWarning(ancestor, old, m, proof != nil))
-		if m.cluster == "" && l.now() > ancestorEagerPeriod {
+		if m.cluster == "" && l.now() > ancestorFastCallPeriod {
 			pause = ancestorSlowInterval
 		}
 		select {
@@ -492,7 +492,7 @@ func (l *lineage) oldServerWarning(ancestor string, old succession.Server, m pro
 		return fmt.Sprintf("%v of the old cluster is still running at %s, and messages sent to it won't appear here. Stop it and disable its service",
 			old.ID, old.Address)
 	case m.cluster == ancestor:
-		l.noteOldServerSeen(topic)
+		l.recordOldServerSeen(topic)
 	case m.cluster != "" && !related && m.key == old.Key:
 		return fmt.Sprintf("%v of the old cluster was also recovered and is running at %s as a separate cluster. Keep only one cluster: stop the other, and let its machines join with empty directories",
 			old.ID, old.Address)

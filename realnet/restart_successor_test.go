@@ -69,7 +69,7 @@ func TestOnlyASuccessorStopsAServer(t *testing.T) {
 	strangerCert, _ := serverdir.SelfSignedCert(stranger, h)
 	proof := func(signer raft.ID, key ed25519.PrivateKey, at *succession.Position, shown tls.Certificate) []byte {
 		var c succession.Claim
-		c.Sign(succession.Grant{Cluster: h.ClusterID(), Signer: signer, InPlace: at}, key)
+		c.Sign(succession.Grant{Cluster: h.ClusterID(), Signer: signer, RecoveredAt: at}, key)
 		return c.Prove(succession.Successor{Cluster: "new", Key: fingerprint.Of(shown.Leaf)})
 	}
 	stops := func(shown tls.Certificate, r *wire.MeetRequest) bool {

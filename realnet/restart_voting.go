@@ -37,8 +37,8 @@ func (p *peer) dialFailed(err error, bulk bool) {
 	}
 }
 
-// noteAwaitedPeers explains in the log why a restarted server is not voting yet.
-func (l *loop) noteAwaitedPeers(isAlone bool) {
+// logAwaitedPeers explains in the log why a restarted server is not voting yet.
+func (l *loop) logAwaitedPeers(isAlone bool) {
 	wait := l.machine.RestartWait(l.now())
 	if wait.NeedsLearner(l.roster.now()) {
 		l.log.Error("this server is missing messages that a learner has, probably because its disk was rolled back. "+

@@ -198,7 +198,7 @@ type Server struct {
 	streams       sync.WaitGroup // readers of sessions and links
 	roster        *roster
 	lineage       *lineage
-	joining       atomic.Int32 // see mostJoining
+	joining       atomic.Int32 // see maxPendingJoins
 	abort         context.CancelFunc
 	aborted       context.Context
 

@@ -40,7 +40,7 @@ const (
 	maxDiskQueries   = 16 // concurrent
 )
 
-// ReportDiskFailure responds to AskDiskFailure on the cluster port until ctx is done. err is the transient error that
+// ReportDiskFailure responds to QueryDiskFailure on the cluster port until ctx is done. err is the transient error that
 // stopped the server: see Judged. It returns immediately if err is a Shortage of something other than disk space, or if
 // the port is unavailable. Any error that isn't a Shortage is reported as DiskHasErrors, whatever its cause.
 func ReportDiskFailure(ctx context.Context, listen string, err error) {
@@ -90,9 +90,9 @@ func serveHandshakes(ctx context.Context, l net.Listener, config *tls.Config) {
 	}
 }
 
-// AskDiskFailure queries an address that has closed a connection without a response. It returns "" unless a parleyd at
+// QueryDiskFailure queries an address that has closed a connection without a response. It returns "" unless a parleyd at
 // that address is waiting for its disk.
-func AskDiskFailure(ctx context.Context, address string) DiskFailure {
+func QueryDiskFailure(ctx context.Context, address string) DiskFailure {
 	ctx, stop := context.WithTimeout(ctx, diskQueryTimeout)
 	defer stop()
 	conn, err := socket.Dial(ctx, address)

@@ -41,12 +41,12 @@ func (s *Server) fail(doing string, err error) {
 
 func (s *Server) stop(why *replica.Stop) { s.fail(why.Doing, why.Err) }
 
-// closeSteps is the number of steps into which unlessHung divides its timeout. A pause of the whole process uses up
+// shutdownTimeoutSteps is the number of steps into which unlessHung divides its timeout. A pause of the whole process uses up
 // only one step, so it isn't mistaken for a hung disk.
-const closeSteps = 20
+const shutdownTimeoutSteps = 20
 
-// syncsToClose is how many syncs a server may need to finish its writes and close its files.
-const syncsToClose = 12
+// maxSyncsAtShutdown is how many syncs a server may need to finish its writes and close its files.
+const maxSyncsAtShutdown = 12
 
 // unlessHung runs end, the orderly shutdown, and returns its error. If end takes so long that the disk must have
 // stalled, unlessHung stops waiting and ended is false.
@@ -57,13 +57,13 @@ func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
 	limit := s.stallAfter()
 	// Allow more time on a slow disk. A sync that exceeded the limit was a stall and doesn't count.
 	if sync := time.Duration(s.lastSync.Load()); sync < limit {
-		limit = min(max(limit, syncsToClose*sync), 4*limit)
+		limit = min(max(limit, maxSyncsAtShutdown*sync), 4*limit)
 	}
-	for range closeSteps {
+	for range shutdownTimeoutSteps {
 		select {
 		case failed := <-done:
 			return failed, true
-		case <-time.After(limit / closeSteps):
+		case <-time.After(limit / shutdownTimeoutSteps):
 		}
 	}
 	return nil, false

@@ -37,7 +37,7 @@ func (h workerHost) Warn(topic, text string) { h.server.warn(topic, text) }
 func (h workerHost) Post(in replica.Input)   { h.server.post(happening{input: in}) }
 
 func (h workerHost) ReadChat(ctx context.Context, read func(*chat.State)) error {
-	_, err := readChat(ctx, h.server, func(s *chat.State) struct{} {
+	_, err := readLinearizable(ctx, h.server, func(s *chat.State) struct{} {
 		read(s)
 		return struct{}{}
 	})
@@ -71,25 +71,25 @@ func (h mailHost) DialMember(id raft.ID) (*grpc.ClientConn, error) {
 }
 
 func (h mailHost) Operate(ctx context.Context, cmd chat.Command) error {
-	r, err := h.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
+	r, err := h.server.queryUntilFinal(ctx, replica.Operate{Command: cmd})
 	if err == nil && r.Code != "" {
-		return &operator.RefusedError{chat.Code(r.Code)}
+		return &operator.RejectedError{chat.Code(r.Code)}
 	}
 	return err
 }
 
 func newProviderWorkers(s *Server) *ssoworker.Worker {
-	return ssoworker.New(providerHost{workerHost{s}}, ssoworker.Config{Dir: s.cfg.Dir, SecretFile: s.cfg.ClientSecretFile})
+	return ssoworker.New(ssoHost{workerHost{s}}, ssoworker.Config{Dir: s.cfg.Dir, SecretFile: s.cfg.ClientSecretFile})
 }
 
-// providerHost implements ssoworker.Host.
-type providerHost struct{ workerHost }
+// ssoHost implements ssoworker.Host.
+type ssoHost struct{ workerHost }
 
-func (h providerHost) Ask(ctx context.Context, q replica.Query) (replica.Reply, error) {
-	return h.server.askUntilDecided(ctx, q)
+func (h ssoHost) Ask(ctx context.Context, q replica.Query) (replica.Reply, error) {
+	return h.server.queryUntilFinal(ctx, q)
 }
 
-func (h providerHost) Inspect(read func(*chat.State)) {
+func (h ssoHost) Inspect(read func(*chat.State)) {
 	s := h.server
 	s.post(happening{reached: func() {
 		// Zero settings mean that the replica has just discarded its state, so there is nothing to read.

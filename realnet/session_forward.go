@@ -21,8 +21,8 @@ import (
 // the client's address. Such a stream has no forwarder at its other end, so a command is forwarded at most once. The
 // client times out and retries as it does on a direct connection.
 type forwarder struct {
-	session *chatSession
-	running sync.WaitGroup
+	session    *chatSession
+	goroutines sync.WaitGroup
 
 	mu       sync.Mutex
 	calls    map[uint64]*forwardedCall // calls awaiting a reply, by ID
@@ -31,19 +31,19 @@ type forwarder struct {
 }
 
 type forwardedCall struct {
-	call     *wire.Call
-	bytes    int // charged against Limits.Buffers
-	arrived  time.Duration
-	upstream *upstream // nil until this server's replica redirects the call
-	// fallback is the reply to use if upstream ends: the redirect until the call has been sent, and "outcome unknown"
+	call      *wire.Call
+	bytes     int // charged against Limits.Buffers
+	arrivedAt time.Duration
+	upstream  *upstream // nil until this server's replica redirects the call
+	// fallbackReply is the reply to use if upstream ends: the redirect until the call has been sent, and "outcome unknown"
 	// afterwards.
-	fallback *wire.Reply
+	fallbackReply *wire.Reply
 }
 
 // upstream is a forwarder's stream to one leader.
 type upstream struct {
 	leader raft.ID
-	end    context.CancelFunc
+	cancel context.CancelFunc
 	wake   chan struct{}    // capacity 1; signals that queue has grown
 	queue  []*forwardedCall // guarded by forwarder.mu
 }
@@ -63,7 +63,7 @@ func (f *forwarder) keep(call *wire.Call) {
 	}
 	// Copy the call, because the original would keep its whole frame in memory.
 	c := &forwardedCall{call: transport.Copy(call), bytes: forwardedCallBytes + transport.Size(call),
-		arrived: f.session.server.now()}
+		arrivedAt: f.session.server.now()}
 	f.calls[call.GetId()] = c
 	f.session.socket.hold(c.bytes)
 }
@@ -82,7 +82,7 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 		return false
 	}
 	if r.Code != string(replica.NotLeader) || uint64(r.Leader) != c.call.GetForwardTo() {
-		f.forget(c)
+		f.removeCall(c)
 		return false
 	}
 	if !f.reserveQuota(c, r.Leader) {
@@ -92,7 +92,7 @@ func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 		f.session.out.signal()
 		return true
 	}
-	c.fallback = wire.EncodeReply(r, leaderAddress)
+	c.fallbackReply = wire.EncodeReply(r, leaderAddress)
 	c.upstream = f.upstreamTo(r.Leader)
 	c.upstream.queue = append(c.upstream.queue, c)
 	select {
@@ -118,12 +118,12 @@ func (f *forwarder) upstreamTo(leader raft.ID) *upstream {
 	if u := f.upstream; u != nil && u.leader == leader {
 		return u
 	} else if u != nil {
-		u.end()
+		u.cancel()
 	}
 	ctx, end := context.WithCancel(metadata.AppendToOutgoingContext(f.session.ctx, originHeader, f.session.origin))
-	u := &upstream{leader: leader, end: end, wake: make(chan struct{}, 1)}
+	u := &upstream{leader: leader, cancel: end, wake: make(chan struct{}, 1)}
 	f.upstream = u
-	f.running.Go(func() {
+	f.goroutines.Go(func() {
 		f.run(ctx, u)
 		f.session.server.forwardQuota.release(f.session.origin, forwardLoad{streams: 1})
 		f.failRemainingCalls(u)
@@ -135,7 +135,7 @@ func (f *forwarder) upstreamTo(leader raft.ID) *upstream {
 func (f *forwarder) run(ctx context.Context, u *upstream) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	defer u.end()
+	defer u.cancel()
 	s := f.session.server
 	if !fingerprint.IsSet(s.keys.Of(u.leader)) { // without TLS, the leader would ignore originHeader
 		return
@@ -175,8 +175,8 @@ func (f *forwarder) sendQueue(u *upstream, stream wire.Chat_SessionClient, level
 		case <-u.wake:
 		case <-stream.Context().Done():
 			return
-		case <-time.After(leaderStreamIdle):
-			u.end()
+		case <-time.After(leaderStreamIdleTimeout):
+			u.cancel()
 			return
 		}
 		for _, call := range f.takeQueue(u, level) {
@@ -192,10 +192,10 @@ func (f *forwarder) takeQueue(u *upstream, level uint32) (calls []*wire.Call) {
 		switch {
 		case f.closed:
 		case uint32(wire.LevelOf(c.call)) > level:
-			f.reply(c, olderLeaderReply(c.call, uint64(u.leader)))
+			f.reply(c, unsupportedByLeaderReply(c.call, uint64(u.leader)))
 			f.session.out.signal()
 		default:
-			c.fallback = &wire.Reply{Id: c.call.GetId(), Class: wire.Class_CLASS_UNKNOWN,
+			c.fallbackReply = &wire.Reply{Id: c.call.GetId(), Class: wire.Class_CLASS_UNKNOWN,
 				Code: string(replica.Unavailable)}
 			calls = append(calls, c.call)
 		}
@@ -214,25 +214,25 @@ func (f *forwarder) failRemainingCalls(u *upstream) {
 	}
 	for _, c := range f.calls {
 		if c.upstream == u {
-			f.reply(c, c.fallback)
+			f.reply(c, c.fallbackReply)
 		}
 	}
 }
 
 // reply puts the reply to a call into the session's outbox. The caller holds the lock.
 func (f *forwarder) reply(c *forwardedCall, r *wire.Reply) {
-	f.forget(c)
+	f.removeCall(c)
 	if r.GetClass() == wire.Class_CLASS_APPLIED && r.GetCode() == "" {
 		f.session.loggedIn()
 	}
 	if r.GetCode() == string(replica.Busy) && r.GetWhy() != "" {
 		f.session.refused.Add(1)
 	}
-	f.session.countForwarded(c.call, r, c.arrived)
+	f.session.countForwarded(c.call, r, c.arrivedAt)
 	f.session.out.shortReply(r)
 }
 
-func (f *forwarder) forget(c *forwardedCall) {
+func (f *forwarder) removeCall(c *forwardedCall) {
 	delete(f.calls, c.call.GetId())
 	f.session.socket.hold(-c.bytes)
 	if c.upstream != nil {
@@ -245,13 +245,13 @@ func (f *forwarder) close() {
 	f.mu.Lock()
 	f.closed = true
 	for _, c := range f.calls {
-		f.forget(c)
+		f.removeCall(c)
 	}
 	if f.upstream != nil {
-		f.upstream.end()
+		f.upstream.cancel()
 	}
 	f.mu.Unlock()
-	f.running.Wait()
+	f.goroutines.Wait()
 }
 
 // forwardQuota limits the load on the connection that all forwarders share. The leader allows 4,096 streams on a
@@ -267,9 +267,9 @@ type forwardLoad struct{ streams, bytes int }
 
 const (
 	maxForwardStreams = 1024
-	// Forwarders may use 1/forwardShares of --buffers in total. Each origin may use that same fraction of the total
+	// Forwarders may use 1/forwardQuotaDivisor of --buffers in total. Each origin may use that same fraction of the total
 	// stream and byte limits.
-	forwardShares = 4
+	forwardQuotaDivisor = 4
 )
 
 // reserve charges need to origin, and reports whether the quota allowed it. The last call may exceed the byte limit, so
@@ -278,9 +278,9 @@ func (q *forwardQuota) reserve(origin string, need forwardLoad, buffers int) boo
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	fits := func(used forwardLoad, shares int) bool {
-		return used.streams+need.streams <= maxForwardStreams/shares && used.bytes < buffers/forwardShares/shares
+		return used.streams+need.streams <= maxForwardStreams/shares && used.bytes < buffers/forwardQuotaDivisor/shares
 	}
-	if !fits(q.total, 1) || !fits(q.byOrigin[origin], forwardShares) {
+	if !fits(q.total, 1) || !fits(q.byOrigin[origin], forwardQuotaDivisor) {
 		return false
 	}
 	q.add(origin, need.streams, need.bytes)

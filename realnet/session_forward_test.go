@@ -31,11 +31,11 @@ func TestForwardQuota(t *testing.T) {
 func TestForwarderRejectsCallsBeyondItsQuota(t *testing.T) {
 	cfg, h, _ := survivor(t)
 	s := newServer(cfg, h)
-	s.guests.limits.Buffers = forwardShares * forwardShares * forwardedCallBytes
+	s.guests.limits.Buffers = forwardQuotaDivisor * forwardQuotaDivisor * forwardedCallBytes
 	const leader raft.ID = 2
 	ctx, end := context.WithCancel(t.Context())
 	f := &forwarder{session: s.newSession(ctx, nil, nil, "client"), calls: map[uint64]*forwardedCall{},
-		upstream: &upstream{leader: leader, end: end}}
+		upstream: &upstream{leader: leader, cancel: end}}
 	for id := uint64(1); id <= 2; id++ {
 		f.keep(&wire.Call{Id: id, Dseq: id, ForwardTo: uint64(leader)})
 		f.intercept(&replica.Reply{ID: id, Code: string(replica.NotLeader), Leader: leader}, "")

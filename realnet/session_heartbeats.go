@@ -16,13 +16,13 @@ import (
 // and then ask another server whether the cluster has also lost contact with it. Heartbeats are cheaper than client
 // probes at the same rate, because they are all sent in one round of the loop and share one linearizable read.
 
-// beatInterval is the time between two heartbeat ticks. parley.proto documents this value.
-const beatInterval = 700 * time.Millisecond
+// heartbeatInterval is the time between two heartbeat ticks. parley.proto documents this value.
+const heartbeatInterval = 700 * time.Millisecond
 
 // beats is the server's heartbeat schedule. The loop owns it.
 type beats struct {
-	due   time.Duration // time of the next tick; 0 if no session wants heartbeats
-	ticks uint64
+	due       time.Duration // time of the next tick; 0 if no session wants heartbeats
+	tickCount uint64
 	// lostServers lists the unreachable servers as of the previous round.
 	lostServers    []raft.ID
 	probeSucceeded atomic.Bool // whether a read probe has succeeded since the last tick
@@ -32,13 +32,13 @@ type beats struct {
 type sessionBeats struct {
 	intervalTicks uint64 // interval in ticks; 0 if the client wants no heartbeats
 	quiet         uint64 // ticks since the last frame was sent
-	last          *wire.Beat
+	lastSent      *wire.Beat
 }
 
 // beatsAsked carries a client's request for heartbeats (wire.Beats) to the loop.
 type beatsAsked struct {
-	conn  replica.Conn
-	every time.Duration
+	conn     replica.Conn
+	interval time.Duration
 }
 
 func (l *loop) startBeats(asked *beatsAsked) {
@@ -46,16 +46,16 @@ func (l *loop) startBeats(asked *beatsAsked) {
 	if c == nil {
 		return
 	}
-	if asked.every == 0 {
+	if asked.interval == 0 {
 		c.beats.intervalTicks = 0
 		return
 	}
-	c.beats.intervalTicks = uint64(max(1, asked.every/beatInterval))
+	c.beats.intervalTicks = uint64(max(1, asked.interval/heartbeatInterval))
 	if l.beats.due == 0 {
-		l.beats.due = l.now() + beatInterval
+		l.beats.due = l.now() + heartbeatInterval
 		l.beats.probeSucceeded.Store(false)
 	}
-	c.beat(l.newBeat(false))
+	c.beat(l.newHeartbeat(false))
 }
 
 // sendBeats announces newly unreachable servers and sends the heartbeats that are due. The loop calls it at the end of
@@ -69,19 +69,19 @@ func (l *loop) sendBeats() {
 	if lost := l.machine.DownMembers(now); !slices.Equal(lost, b.lostServers) {
 		isNew := func(id raft.ID) bool { return !slices.Contains(b.lostServers, id) }
 		if slices.ContainsFunc(lost, isNew) {
-			l.announceLost()
+			l.announceLostServers()
 		}
 		b.lostServers = lost
 	}
 	if now >= b.due {
-		l.tickBeats(now)
+		l.tickHeartbeats(now)
 	}
 }
 
-// announceLost sends an immediate heartbeat with the unreachable servers to two kinds of session: those without a feed,
+// announceLostServers sends an immediate heartbeat with the unreachable servers to two kinds of session: those without a feed,
 // which have connected to ask about another server, and gRPC clients, whose commands may be waiting at a frozen leader.
-func (l *loop) announceLost() {
-	beat := l.newBeat(false)
+func (l *loop) announceLostServers() {
+	beat := l.newHeartbeat(false)
 	for _, c := range l.conns {
 		_, isStream := c.line.(*streamSession)
 		if c.beats.intervalTicks != 0 && (isStream || len(c.subs) == 0) {
@@ -90,23 +90,23 @@ func (l *loop) announceLost() {
 	}
 }
 
-// tickBeats sends one tick's heartbeats and starts the read probe for the next tick. It doesn't wait for the probe,
+// tickHeartbeats sends one tick's heartbeats and starts the read probe for the next tick. It doesn't wait for the probe,
 // because an election must not look like a frozen server.
-func (l *loop) tickBeats(now time.Duration) {
+func (l *loop) tickHeartbeats(now time.Duration) {
 	b := &l.beats
 	b.due = 0
-	b.ticks++
-	beat := l.newBeat(b.probeSucceeded.Swap(false))
+	b.tickCount++
+	beat := l.newHeartbeat(b.probeSucceeded.Swap(false))
 	for _, c := range l.conns {
 		s := &c.beats
 		if s.intervalTicks == 0 {
 			continue
 		}
-		b.due = now + beatInterval
+		b.due = now + heartbeatInterval
 		s.quiet++
 		// Stagger the sessions, so that a change isn't sent to all of them in the same tick.
-		hasTurn := (b.ticks+uint64(c.conn))%s.intervalTicks == 0
-		if s.quiet >= s.intervalTicks || (hasTurn && beatChanged(beat, s.last)) {
+		hasTurn := (b.tickCount+uint64(c.conn))%s.intervalTicks == 0
+		if s.quiet >= s.intervalTicks || (hasTurn && heartbeatChanged(beat, s.lastSent)) {
 			c.beat(beat)
 		}
 	}
@@ -115,13 +115,13 @@ func (l *loop) tickBeats(now time.Duration) {
 	}
 }
 
-// beatChanged reports whether beat differs from last. Only a changed heartbeat is sent to a client that already
+// heartbeatChanged reports whether beat differs from last. Only a changed heartbeat is sent to a client that already
 // receives enough other frames.
-func beatChanged(beat, last *wire.Beat) bool {
+func heartbeatChanged(beat, last *wire.Beat) bool {
 	return beat.Current != last.Current || beat.ReturnMs != last.ReturnMs || !slices.Equal(beat.Lost, last.Lost)
 }
 
-func (l *loop) newBeat(current bool) *wire.Beat {
+func (l *loop) newHeartbeat(current bool) *wire.Beat {
 	beat := &wire.Beat{Current: current, ReturnMs: uint32(replica.ReconnectWindow(len(l.conns)).Milliseconds())}
 	for _, id := range l.machine.DownMembers(l.now()) {
 		beat.Lost = append(beat.Lost, uint64(id))
@@ -136,7 +136,7 @@ func (c *chatSession) beat(beat *wire.Beat) {
 		beat = &wire.Beat{Current: beat.Current, Lost: beat.Lost}
 	}
 	c.beats.quiet = 0
-	c.beats.last = beat
+	c.beats.lastSent = beat
 	c.out.beat(beat)
 	c.send()
 }

@@ -20,8 +20,8 @@ type screen struct {
 	shows atomic.Pointer[wire.Screen] // nil until the client reports what it displays
 
 	// The loop owns the remaining fields.
-	timer   *time.Timer // flushes delayed pushes; nil until first needed
-	flushAt time.Time   // when timer fires; in the past if no push is delayed
+	flushTimer *time.Timer // flushes delayed pushes; nil until first needed
+	flushAt    time.Time   // when timer fires; in the past if no push is delayed
 }
 
 // maxPushDelay is the longest that a delayed push waits for another frame to carry it.
@@ -57,10 +57,10 @@ func (s *screen) wait(o *outbox) {
 	switch {
 	case now.Before(s.flushAt):
 		return
-	case s.timer == nil:
-		s.timer = time.AfterFunc(maxPushDelay, o.signal)
+	case s.flushTimer == nil:
+		s.flushTimer = time.AfterFunc(maxPushDelay, o.signal)
 	default:
-		s.timer.Reset(maxPushDelay)
+		s.flushTimer.Reset(maxPushDelay)
 	}
 	s.flushAt = now.Add(maxPushDelay)
 }
@@ -68,7 +68,7 @@ func (s *screen) wait(o *outbox) {
 // stopWaiting cancels the scheduled flush. It is called when the outbox is being flushed anyway.
 func (s *screen) stopWaiting() {
 	if !s.flushAt.IsZero() {
-		s.timer.Stop()
+		s.flushTimer.Stop()
 		s.flushAt = time.Time{}
 	}
 }

@@ -50,8 +50,8 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 		defer c.forwarder.close()
 	}
 	// Sessions have their own limit, so the stream isn't also charged against Limits.Buffers.
-	c.socket.hold(-streamCost)
-	defer c.socket.hold(streamCost)
+	c.socket.hold(-streamOverhead)
+	defer c.socket.hold(streamOverhead)
 	s.streams.Go(c.read)
 	return c.write()
 }
@@ -61,7 +61,7 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 func (c *streamSession) reject(why error) error {
 	first := make(chan *wire.ClientFrame, 1)
 	c.server.streams.Go(func() {
-		f, held, _ := c.socket.receive(c.stream) // unblocks when the handler returns
+		f, held, _ := c.socket.receiveFrame(c.stream) // unblocks when the handler returns
 		context.AfterFunc(c.ctx, func() { c.socket.hold(-held) })
 		first <- f
 	})
@@ -91,7 +91,7 @@ func (c *streamSession) read() {
 
 // receiveFrame receives one frame and passes it to handle.
 func (c *streamSession) receiveFrame(handle func(*wire.ClientFrame) error) error {
-	f, held, err := c.socket.receive(c.stream)
+	f, held, err := c.socket.receiveFrame(c.stream)
 	if err != nil {
 		return err
 	}

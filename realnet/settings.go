@@ -24,7 +24,7 @@ func (s *Server) noteSettings() {
 	s.choices.update(s.machine.Chat())
 	s.logExposure()
 	s.hasPasskeys.Store(s.machine.Chat().HasPasskeys())
-	s.emojiVersion.follow(s.machine.Chat().Emoji().Version(), s.now())
+	s.emojiVersion.update(s.machine.Chat().Emoji().Version(), s.now())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(),
 		s.machine.Chat().BackupRecipient(), s.machine.Chat().CallURL(), s.machine.Chat().BackupLocation(),
 		s.machine.Chat().ExpectsOffSiteBackup()}); now != *s.texts.Load() {
@@ -57,9 +57,9 @@ func (s *Server) Settings() chat.Settings { return *s.settings.Load() }
 // liveSettings holds the settings that open browser tabs apply locally, for example to reject an oversized attachment
 // before uploading it. A change is pushed to clients in a new hello.
 type liveSettings struct {
-	largestFile int64
-	teamName    string
-	editAlways  bool
+	largestFile   int64
+	teamName      string
+	canAlwaysEdit bool
 
 	// A signed-out tab offers the authentication methods that it last heard about.
 	providerVersion                             uint64
@@ -116,16 +116,16 @@ func (s *Server) logIgnored() {
 // clients and makes browser tabs reload the emoji list, so changes are rate-limited. That matters while a user uploads
 // a whole folder of emoji.
 type emojiVersion struct {
-	published  atomic.Uint64
-	nextChange time.Duration // earliest time of the next change; owned by the loop
+	published    atomic.Uint64
+	nextChangeAt time.Duration // earliest time of the next change; owned by the loop
 }
 
 const emojiVersionInterval = time.Second
 
-func (v *emojiVersion) follow(version uint64, now time.Duration) {
-	if version != v.published.Load() && now >= v.nextChange {
+func (v *emojiVersion) update(version uint64, now time.Duration) {
+	if version != v.published.Load() && now >= v.nextChangeAt {
 		v.published.Store(version)
-		v.nextChange = now + emojiVersionInterval
+		v.nextChangeAt = now + emojiVersionInterval
 	}
 }
 

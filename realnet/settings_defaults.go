@@ -30,37 +30,37 @@ import (
 
 // choices tracks which of the unsafe settings are deliberate.
 type choices struct {
-	birth    *serverdir.Birth
-	local    []string                       // names of the settings in datadir.ChoicesName; constant after loadChoices
-	unchosen atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
+	initial       *serverdir.Birth
+	chosenLocally []string                       // names of the settings in datadir.ChoicesName; constant after loadChoices
+	unsafe        atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
 }
 
 // unsafeDefaults says which settings have an unsafe value that nobody chose.
 type unsafeDefaults struct {
 	openRegistration, noBackups bool
-	isTrial, shortPasswords     bool // see trialSettings
+	isTrial, shortPasswords     bool // see pendingTeamSettings
 }
 
 // loadChoices reads the choices that were made on this server. Without them, the safe defaults apply.
 func (c *choices) loadChoices(birth *serverdir.Birth, file stateFile, log *slog.Logger) {
-	c.birth = birth
-	if err := file.read(&c.local); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	c.initial = birth
+	if err := file.read(&c.chosenLocally); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("cannot read "+datadir.ChoicesName+", so the safe defaults apply until you run parleyd set again", "err", err)
 	}
-	c.unchosen.Store(&unsafeDefaults{openRegistration: !birth.Settings.OpenAuth})
+	c.unsafe.Store(&unsafeDefaults{openRegistration: !birth.Settings.OpenAuth})
 }
 
 // current returns the unsafe settings as of the last applied entry. The pointer changes only when they do.
-func (c *choices) current() *unsafeDefaults { return c.unchosen.Load() }
+func (c *choices) current() *unsafeDefaults { return c.unsafe.Load() }
 
-// findUnchosen evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
+// findUnsafeDefaults evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
 // to any account, so it keeps its settings on any address.
-func (c *choices) findUnchosen(state *chat.State) unsafeDefaults {
+func (c *choices) findUnsafeDefaults(state *chat.State) unsafeDefaults {
 	set := state.Settings()
 	if set.OpenAuth {
 		return unsafeDefaults{}
 	}
-	trial := c.trialSettings(state)
+	trial := c.pendingTeamSettings(state)
 	return unsafeDefaults{
 		openRegistration: exposure.AdmitsAnyone(set) && !c.isChosen(state, exposure.Registration),
 		noBackups:        set.BackupEverySec == 0 && !set.ContinuousBackup && !c.isChosen(state, exposure.Backups),
@@ -70,13 +70,13 @@ func (c *choices) findUnchosen(state *chat.State) unsafeDefaults {
 }
 
 func (c *choices) isChosen(state *chat.State, name string) bool {
-	return state.IsExplicitlySet(name) || slices.Contains(c.birth.Chosen, name) || slices.Contains(c.local, name)
+	return state.IsExplicitlySet(name) || slices.Contains(c.initial.Chosen, name) || slices.Contains(c.chosenLocally, name)
 }
 
-// update publishes the current result of findUnchosen to other goroutines. The loop calls it.
+// update publishes the current result of findUnsafeDefaults to other goroutines. The loop calls it.
 func (c *choices) update(state *chat.State) {
-	if now := c.findUnchosen(state); now != *c.current() {
-		c.unchosen.Store(new(now))
+	if now := c.findUnsafeDefaults(state); now != *c.current() {
+		c.unsafe.Store(new(now))
 	}
 }
 
@@ -149,7 +149,7 @@ func (c *chatSession) rejectUninvited(call *replica.Call) bool {
 	// The rejection is final, so it must not rest on settings that another server has just changed.
 	ctx, cancel := context.WithTimeout(c.ctx, signupCheckTimeout)
 	defer cancel()
-	now, err := readChat(ctx, s, s.choices.findUnchosen)
+	now, err := readLinearizable(ctx, s, s.choices.findUnsafeDefaults)
 	reply := replica.Reply{ID: call.ID, Class: session.Rejected, Code: string(chat.InviteNeeded)}
 	if err != nil {
 		reply.Class = session.NotApplied
@@ -171,11 +171,11 @@ func (s *GatewaySession) MarkRemote() { s.session.isRemote = true }
 
 // exposureState is what logExposure last checked and logged. The loop owns it.
 type exposureState struct {
-	webURL   string
-	settings *chat.Settings
-	unchosen *unsafeDefaults
-	warning  string
-	defaults []string // see Server.safeDefaults
+	webURL     string
+	settings   *chat.Settings
+	unsafe     *unsafeDefaults
+	warning    string
+	overridden []string // see Server.safeDefaults
 }
 
 // logExposure logs a warning when the server starts with a web app that is open to anyone, or when a change opens it.
@@ -184,12 +184,12 @@ func (s *Server) logExposure() {
 	webURL := s.web.currentURL()
 	settings := s.settings.Load()
 	unchosen := s.choices.current()
-	if webURL == s.exposure.webURL && settings == s.exposure.settings && unchosen == s.exposure.unchosen {
+	if webURL == s.exposure.webURL && settings == s.exposure.settings && unchosen == s.exposure.unsafe {
 		return
 	}
 	defaults := s.safeDefaults()
 	for _, name := range defaults {
-		if !slices.Contains(s.exposure.defaults, name) {
+		if !slices.Contains(s.exposure.overridden, name) {
 			s.log.Warn(exposure.SafeDefault(name))
 		}
 	}

@@ -18,16 +18,16 @@ import (
 // needs feature level 14, which records whether someone has chosen them. Until then, each server requires a team's
 // password length by itself. A choice from before that level is found in the audit log, and is set again to record it.
 
-// trialValues has the values that trialSettings replaces.
+// trialValues has the values that pendingTeamSettings replaces.
 var trialValues = map[string]string{
 	"login-policy": "exclusive", exposure.MinPassword: "0", "hide-names": "off", "guest-daily-files": "off",
 }
 
-// trialSettings returns the team settings that still have a trial's value although nobody has chosen it.
-func (c *choices) trialSettings(state *chat.State) (list []chat.Set) {
+// pendingTeamSettings returns the team settings that still have a trial's value although nobody has chosen it.
+func (c *choices) pendingTeamSettings(state *chat.State) (list []chat.Set) {
 	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
-	born := c.birth.Settings
-	wasTeam := (born.HideNames && born.GuestDailyFiles > 0) || slices.ContainsFunc(c.birth.Members, isPublic)
+	born := c.initial.Settings
+	wasTeam := (born.HideNames && born.GuestDailyFiles > 0) || slices.ContainsFunc(c.initial.Members, isPublic)
 	set := state.Settings()
 	if wasTeam || set.OpenAuth {
 		return nil
@@ -44,32 +44,32 @@ func (c *choices) trialSettings(state *chat.State) (list []chat.Set) {
 	return list
 }
 
-// trialCheckEvery is how often a server checks whether a trial has been published.
-const trialCheckEvery = 5 * time.Second
+// trialCheckInterval is how often a server checks whether a trial has been published.
+const trialCheckInterval = 5 * time.Second
 
 // adoptTeamSettings sets the team settings of a published trial, whenever this server leads, until ctx is done.
 func (s *Server) adoptTeamSettings(ctx context.Context) {
-	for ; ctx.Err() == nil; rest(ctx, trialCheckEvery) {
+	for ; ctx.Err() == nil; rest(ctx, trialCheckInterval) {
 		if !s.choices.current().isTrial || !s.isOnNetwork() {
 			continue
 		}
 		var list []chat.Set
-		s.testLocalState(func(state *chat.State) bool {
+		s.checkLocalState(func(state *chat.State) bool {
 			if state.Level() >= chat.LevelMoreChosenSettings && s.machine.Status().Raft.Role.Kind == raft.Leader {
-				list = s.choices.trialSettings(state)
+				list = s.choices.pendingTeamSettings(state)
 			}
 			return true
 		})
 		for _, set := range list {
-			s.adoptSetting(ctx, set)
+			s.applyTeamSetting(ctx, set)
 		}
 	}
 }
 
-// adoptSetting sets one team setting, unless someone has chosen the trial's value. After an error, the next check tries
+// applyTeamSetting sets one team setting, unless someone has chosen the trial's value. After an error, the next check tries
 // again.
-func (s *Server) adoptSetting(ctx context.Context, team chat.Set) {
-	wasChosen, err := s.hasAction(ctx, 0, func(action chat.Action) bool {
+func (s *Server) applyTeamSetting(ctx context.Context, team chat.Set) {
+	wasChosen, err := s.hasAuditRecord(ctx, 0, func(action chat.Action) bool {
 		return action.Kind == chat.InfoOf(team).Name && strings.HasPrefix(action.Text, "set "+team.Name+" to ")
 	})
 	switch {
@@ -81,5 +81,5 @@ func (s *Server) adoptSetting(ctx context.Context, team chat.Set) {
 		s.log.Warn("applying a team default, because the cluster is on a network and nobody has chosen this setting. To change it, use parleyd set",
 			"setting", team.Name, "value", team.Value)
 	}
-	_, _ = s.askUntilDecided(ctx, replica.Operate{Command: team})
+	_, _ = s.queryUntilFinal(ctx, replica.Operate{Command: team})
 }

@@ -25,9 +25,9 @@ import (
 func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origin, host string) ([]byte, error) {
 	ctx, stop := context.WithTimeout(ctx, forwardTimeout)
 	defer stop()
-	conn.guest.keepPace(ctx, 1)
+	conn.limited.keepPace(ctx, 1)
 	s := g.server
-	r := s.postUntilDecided(ctx, replica.Call{Query: replica.Barrier{}})
+	r := s.callUntilFinal(ctx, replica.Call{Query: replica.Barrier{}})
 	if r.Class != session.Applied {
 		return nil, operator.ErrNoMajority
 	}
@@ -56,7 +56,7 @@ func newFactorChecker(s *Server) *factorChecker {
 	c := &factorChecker{jobs: make(chan factorJob, factorQueueSize)}
 	c.done.Go(func() {
 		for job := range c.jobs {
-			proof, err := job.check(s.relyingParty(), time.UnixMilli(s.cfg.WallDate()))
+			proof, err := job.verify(s.relyingParty(), time.UnixMilli(s.cfg.WallDate()))
 			if err != nil {
 				proof = chat.Proof{Refusal: factorErrorCode(err)}
 			}
@@ -103,13 +103,13 @@ func factorErrorCode(err error) chat.Code {
 	return chat.BadProof
 }
 
-func (j factorJob) check(party passkey.RelyingParty, now time.Time) (proof chat.Proof, _ error) {
+func (j factorJob) verify(party passkey.RelyingParty, now time.Time) (proof chat.Proof, _ error) {
 	var ok bool
 	switch j.Way {
 	case chat.ByPasskey:
 		return party.Verify([]byte(j.proof), j.Passkey, now)
 	case chat.ByNewFactor:
-		return checkEnrolment(j.proof, party, now)
+		return verifyEnrolment(j.proof, party, now)
 	case chat.ByCode:
 		proof.Counter, ok = totp.Step(j.Seed, j.proof, now)
 	case chat.ByRecoveryCode:
@@ -121,7 +121,7 @@ func (j factorJob) check(party passkey.RelyingParty, now time.Time) (proof chat.
 	return proof, nil
 }
 
-func checkEnrolment(text string, party passkey.RelyingParty, now time.Time) (proof chat.Proof, _ error) {
+func verifyEnrolment(text string, party passkey.RelyingParty, now time.Time) (proof chat.Proof, _ error) {
 	e, factor, err := totp.ParseEnrolment(text)
 	switch {
 	case err != nil:
@@ -142,7 +142,7 @@ func checkEnrolment(text string, party passkey.RelyingParty, now time.Time) (pro
 // FactorsOf lists an account's second factors, so that the web app can prompt for one that the user has. Call it only
 // after the account's password or reset link has been accepted. The list is empty if no majority responds.
 func (g *Gateway) FactorsOf(ctx context.Context, name string) []chat.Factor {
-	list, _ := readChat(ctx, g.server, func(s *chat.State) []chat.Factor {
+	list, _ := readLinearizable(ctx, g.server, func(s *chat.State) []chat.Factor {
 		if uid, found := s.Lookup(cmp.Or(s.Mail().OwnerOf(name), name)); found {
 			return s.Factors(uid).List
 		}
@@ -158,7 +158,7 @@ func (l *loop) describePasskeys(reply *wire.StatusReply) {
 		return
 	}
 	hosts := []string{pages.Host(reply.Page)}
-	for _, note := range l.pages.View().Notes {
+	for _, note := range l.pages.View().Announcements {
 		hosts = append(hosts, pages.Host(note.GetShared()), pages.Host(note.GetAddress()))
 	}
 	people, madeAt := l.machine.Chat().StrandedPasskeys(hosts)

@@ -27,11 +27,11 @@ const (
 // guessLog counts and logs wrong passwords, and logs wrong 2FA codes. The loop owns it.
 type guessLog struct {
 	wrong, refused uint64
-	since          time.Duration  // start of the current period
-	logged         []replica.Note // notes logged in the current period
+	periodStart    time.Duration  // start of the current period
+	loggedEvents   []replica.Note // notes logged in the current period
 }
 
-func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
+func (g *guessLog) record(log *slog.Logger, now time.Duration, n replica.Note) {
 	write := log.Info
 	text := "wrong password"
 	switch n.Kind {
@@ -45,18 +45,18 @@ func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
 	default:
 		g.wrong++
 	}
-	if now-g.since >= guessPeriod {
-		g.since = now
-		g.logged = nil
+	if now-g.periodStart >= guessPeriod {
+		g.periodStart = now
+		g.loggedEvents = nil
 	}
 	alike := 0
-	for _, other := range g.logged {
+	for _, other := range g.loggedEvents {
 		if other.Kind == n.Kind && other.Name == n.Name {
 			alike++
 		}
 	}
-	if alike < maxGuessLinesPerAccount && len(g.logged) < maxGuessLines && !slices.Contains(g.logged, n) {
-		g.logged = append(g.logged, n)
+	if alike < maxGuessLinesPerAccount && len(g.loggedEvents) < maxGuessLines && !slices.Contains(g.loggedEvents, n) {
+		g.loggedEvents = append(g.loggedEvents, n)
 		write(text, "name", cmp.Or(n.Name, "(unknown)"), "from", n.Origin)
 	}
 }
@@ -75,7 +75,7 @@ func (g *Gateway) IsLinkOpen(ctx context.Context, from netip.Addr, link chat.Lin
 	if !ok {
 		return false, ErrTooManyLinkChecks
 	}
-	isOpen, err := readChat(ctx, s, func(state *chat.State) bool {
+	isOpen, err := readLinearizable(ctx, s, func(state *chat.State) bool {
 		return link.IsOpen(state, s.machine.ClusterTime(s.now()))
 	})
 	if isOpen {
@@ -90,38 +90,38 @@ const (
 	deadLinksPerServer  = 200
 )
 
-// linkChecks counts the checks of the current window that have not found an open link.
-type linkChecks struct {
-	mu        sync.Mutex
-	windowEnd time.Duration
-	networks  []string // the client network of each check; has at most deadLinksPerServer entries
+// linkCheckLimiter counts the checks of the current window that have not found an open link.
+type linkCheckLimiter struct {
+	mu              sync.Mutex
+	windowEnd       time.Duration
+	checksByNetwork []string // the client network of each check; has at most deadLinksPerServer entries
 }
 
 // charge counts a check before it is made, so that concurrent checks can't exceed the limits. ok is false if a limit has
 // been reached.
-func (c *linkChecks) charge(network string, now time.Duration) (refund func(), ok bool) {
+func (c *linkCheckLimiter) charge(network string, now time.Duration) (refund func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if now >= c.windowEnd {
 		c.windowEnd = now + linkCheckWindow
-		c.networks = nil
+		c.checksByNetwork = nil
 	}
 	own := 0
-	for _, other := range c.networks {
+	for _, other := range c.checksByNetwork {
 		if other == network {
 			own++
 		}
 	}
-	if own >= deadLinksPerNetwork || len(c.networks) >= deadLinksPerServer {
+	if own >= deadLinksPerNetwork || len(c.checksByNetwork) >= deadLinksPerServer {
 		return nil, false
 	}
-	c.networks = append(c.networks, network)
+	c.checksByNetwork = append(c.checksByNetwork, network)
 	window := c.windowEnd
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if i := slices.Index(c.networks, network); i >= 0 && window == c.windowEnd {
-			c.networks = slices.Delete(c.networks, i, i+1)
+		if i := slices.Index(c.checksByNetwork, network); i >= 0 && window == c.windowEnd {
+			c.checksByNetwork = slices.Delete(c.checksByNetwork, i, i+1)
 		}
 	}, true
 }

@@ -16,13 +16,13 @@ func TestGuessLogIsBounded(t *testing.T) {
 	log := slog.New(slog.NewTextHandler(&text, nil))
 	ada := replica.Note{Kind: replica.GuessRefused, Name: "ada", Origin: "192.0.2.1"}
 	for i := range 1000 {
-		g.note(log, 0, replica.Note{Kind: replica.WrongGuess, Origin: fmt.Sprint(i)})
+		g.record(log, 0, replica.Note{Kind: replica.WrongGuess, Origin: fmt.Sprint(i)})
 	}
 	for i := range 1000 {
-		g.note(log, 0, ada)
-		g.note(log, 0, replica.Note{Kind: replica.WrongGuess, Name: fmt.Sprint(i)})
+		g.record(log, 0, ada)
+		g.record(log, 0, replica.Note{Kind: replica.WrongGuess, Name: fmt.Sprint(i)})
 	}
-	g.note(log, guessPeriod, ada)
+	g.record(log, guessPeriod, ada)
 	lines := strings.Count(text.String(), "\n")
 	hers := strings.Count(text.String(), "name=ada from=192.0.2.1")
 	if lines != maxGuessLines+1 || hers != 2 || g.wrong != 2000 || g.refused != 1001 {
@@ -34,7 +34,7 @@ func TestGuessLogIsBounded(t *testing.T) {
 func TestGuessLogNamesTheAccountOfACode(t *testing.T) {
 	var text strings.Builder
 	var g guessLog
-	g.note(slog.New(slog.NewTextHandler(&text, nil)), 0,
+	g.record(slog.New(slog.NewTextHandler(&text, nil)), 0,
 		replica.Note{Kind: replica.WrongCode, Name: "ada", Origin: "192.0.2.1"})
 	if line := text.String(); !strings.Contains(line, "wrong 2FA code") ||
 		!strings.Contains(line, "name=ada from=192.0.2.1") || g.wrong != 0 {
@@ -44,7 +44,7 @@ func TestGuessLogNamesTheAccountOfACode(t *testing.T) {
 
 // Checks of dead links are limited per network and per server, until the window ends. Checks of open links are free.
 func TestLinkCheckLimits(t *testing.T) {
-	var checks linkChecks
+	var checks linkCheckLimiter
 	for range 2 * deadLinksPerServer {
 		refund, ok := checks.charge("office", 0)
 		if !ok {

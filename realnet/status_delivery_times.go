@@ -23,9 +23,9 @@ type logArrivals struct {
 
 // arrivalBatch covers the entries that arrived in one round of the loop: those after the previous run, up to last.
 type arrivalBatch struct {
-	last raft.Index
-	term raft.Term // term of entry last
-	at   time.Duration
+	lastIndex raft.Index
+	term      raft.Term // term of entry last
+	at        time.Duration
 }
 
 const maxArrivalBatches = 4096
@@ -39,18 +39,18 @@ type raftLogView interface {
 // note records the entries that were appended to or removed from the log since the last call.
 func (a *logArrivals) note(log raftLogView, now time.Duration) {
 	// Drop runs whose entries were replaced by a new leader or a snapshot.
-	for len(a.batches) > 0 && !a.batches[len(a.batches)-1].isIn(log) {
+	for len(a.batches) > 0 && !a.batches[len(a.batches)-1].isInLog(log) {
 		a.batches = a.batches[:len(a.batches)-1]
 	}
 	_, next := log.Stored()
 	if len(a.batches) > 0 {
-		next = a.batches[len(a.batches)-1].last + 1
+		next = a.batches[len(a.batches)-1].lastIndex + 1
 	}
 	var run arrivalBatch
 	for mark, ok := log.Mark(next); ok; mark, ok = log.Mark(mark.Index + 1) {
 		run = arrivalBatch{mark.Index, mark.Term, now}
 	}
-	if run.last == 0 {
+	if run.lastIndex == 0 {
 		return
 	}
 	if len(a.batches) == maxArrivalBatches {
@@ -59,8 +59,8 @@ func (a *logArrivals) note(log raftLogView, now time.Duration) {
 	a.batches = append(a.batches, run)
 }
 
-func (r arrivalBatch) isIn(log raftLogView) bool {
-	mark, ok := log.Mark(r.last)
+func (r arrivalBatch) isInLog(log raftLogView) bool {
+	mark, ok := log.Mark(r.lastIndex)
 	return ok && mark.Term == r.term
 }
 
@@ -68,7 +68,7 @@ func (r arrivalBatch) isIn(log raftLogView) bool {
 // recorded time.
 func (a *logArrivals) arrivalTime(index raft.Index) (at time.Duration, known bool) {
 	i, _ := slices.BinarySearchFunc(a.batches, index, func(r arrivalBatch, index raft.Index) int {
-		return cmp.Compare(r.last, index)
+		return cmp.Compare(r.lastIndex, index)
 	})
 	if i == len(a.batches) {
 		return 0, false

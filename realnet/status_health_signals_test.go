@@ -104,7 +104,7 @@ func TestIdleServerProbesItsDisk(t *testing.T) {
 	})
 }
 
-// A server that waits for its disk tells that to AskDiskFailure, and looks to everyone else as if it were down.
+// A server that waits for its disk tells that to QueryDiskFailure, and looks to everyone else as if it were down.
 func TestDiskFailureIsReportedAtThePort(t *testing.T) {
 	for cause, want := range map[error]DiskFailure{syscall.EIO: DiskHasErrors, syscall.ENOSPC: DiskIsFull} {
 		address := testport.FreeAddress(t)
@@ -113,7 +113,7 @@ func TestDiskFailureIsReportedAtThePort(t *testing.T) {
 		serving.Go(func() { ReportDiskFailure(ctx, address, cause) })
 		var got DiskFailure
 		for deadline := time.Now().Add(time.Minute); got == "" && time.Now().Before(deadline); {
-			got = AskDiskFailure(ctx, address)
+			got = QueryDiskFailure(ctx, address)
 		}
 		_, err := tls.Dial("tcp", address, &tls.Config{NextProtos: []string{"h2"}, ServerName: "n1.test"})
 		if got != want || !socket.HungUp(err) {

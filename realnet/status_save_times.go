@@ -20,25 +20,25 @@ type recentSaves struct {
 
 	n int // number of saves since the server started
 	// installs is set if the save in flight installs a snapshot, which is slow on any disk and so isn't sampled.
-	installs bool
-	probing  bool // whether probeDisk is running
+	installs  bool
+	isProbing bool // whether probeDisk is running
 
-	probeAt time.Duration // when the latest probeDisk starts its sync
+	probeStartsAt time.Duration // when the latest probeDisk starts its sync
 
-	ring       [1024]timedSync
+	samples    [1024]timedSync
 	numSamples int // total number of samples ever added to ring
 }
 
-type timedSync struct{ ended, took time.Duration }
+type timedSync struct{ endedAt, duration time.Duration }
 
 const (
-	syncWindow = time.Minute
-	probeEvery = 5 * time.Second
-	probeFile  = "disk-probe" // temporary file in the data directory
+	syncWindow     = time.Minute
+	diskProbeDelay = 5 * time.Second
+	probeFile      = "disk-probe" // temporary file in the data directory
 )
 
 func (r *recentSaves) add(took time.Duration) {
-	r.ring[r.numSamples%len(r.ring)] = timedSync{r.now(), took}
+	r.samples[r.numSamples%len(r.samples)] = timedSync{r.now(), took}
 	r.numSamples++
 }
 
@@ -48,11 +48,11 @@ func (r *recentSaves) p99() time.Duration {
 		return 0
 	}
 	now := r.now()
-	last := (r.numSamples - 1) % len(r.ring)
+	last := (r.numSamples - 1) % len(r.samples)
 	var times []time.Duration
-	for i, s := range r.ring[:min(r.numSamples, len(r.ring))] {
-		if i == last || now-s.ended < syncWindow {
-			times = append(times, s.took)
+	for i, s := range r.samples[:min(r.numSamples, len(r.samples))] {
+		if i == last || now-s.endedAt < syncWindow {
+			times = append(times, s.duration)
 		}
 	}
 	slices.Sort(times)
@@ -65,17 +65,17 @@ func (l *loop) describeSyncs(reply *wire.StatusReply) {
 	r := &l.saveTimes
 	now := r.now()
 	var times []time.Duration
-	for _, s := range r.ring[:min(r.numSamples, len(r.ring))] {
-		if now-s.ended < syncWindow {
-			times = append(times, s.took)
+	for _, s := range r.samples[:min(r.numSamples, len(r.samples))] {
+		if now-s.endedAt < syncWindow {
+			times = append(times, s.duration)
 		}
 	}
-	reply.MedianSyncUs = uint64(max(1, median(times).Microseconds()))
-	if r.probing && now-r.probeAt >= l.stallAfter() {
-		reply.ProbeStalledMs = (now - r.probeAt).Milliseconds()
+	reply.MedianSyncUs = uint64(max(1, lowerMedian(times).Microseconds()))
+	if r.isProbing && now-r.probeStartsAt >= l.stallAfter() {
+		reply.ProbeStalledMs = (now - r.probeStartsAt).Milliseconds()
 	}
 	if len(times) == 0 && now >= syncWindow {
-		l.startProbe()
+		l.startDiskProbe()
 	}
 }
 
@@ -84,31 +84,31 @@ func (l *loop) noteSave(took time.Duration) {
 	l.saveTimes.n++
 	if !l.saveTimes.installs {
 		l.cfg.Latencies.Saves.Observe(took)
-		l.noteSync(took)
+		l.recordSync(took)
 	}
 }
 
-func (l *loop) noteSync(took time.Duration) {
+func (l *loop) recordSync(took time.Duration) {
 	l.saveTimes.add(took)
 	l.lastSync.Store(int64(took))
 	if took >= latency.SlowMedianSync {
-		l.startProbe()
+		l.startDiskProbe()
 	}
 }
 
-func (l *loop) startProbe() {
-	if r := &l.saveTimes; !r.probing {
-		r.probing = true
-		r.probeAt = l.now() + probeEvery
+func (l *loop) startDiskProbe() {
+	if r := &l.saveTimes; !r.isProbing {
+		r.isProbing = true
+		r.probeStartsAt = l.now() + diskProbeDelay
 		l.streams.Go(l.probeDisk)
 	}
 }
 
-// probeDisk waits for probeEvery, times one small write and sync, and reports the result to the loop. It runs on its
+// probeDisk waits for diskProbeDelay, times one small write and sync, and reports the result to the loop. It runs on its
 // own goroutine.
 func (l *loop) probeDisk() {
 	select {
-	case <-time.After(probeEvery):
+	case <-time.After(diskProbeDelay):
 	case <-l.over:
 		return
 	}
@@ -116,8 +116,8 @@ func (l *loop) probeDisk() {
 	l.syncProbeFile()
 	took := l.now() - begin
 	l.post(happening{reached: func() {
-		l.saveTimes.probing = false
-		l.noteSync(took)
+		l.saveTimes.isProbing = false
+		l.recordSync(took)
 	}})
 }
 
@@ -128,7 +128,7 @@ type diskTest struct {
 	mu        sync.Mutex
 	done      chan struct{} // closed when the latest test ends; nil before the first test
 	overdueAt time.Time     // when the latest test becomes overdue
-	ended     time.Time     // zero while the test is running
+	endedAt   time.Time     // zero while the test is running
 
 	wasSlow bool // whether the last completed test was overdue
 }
@@ -139,14 +139,14 @@ const diskTestCacheTime = time.Second
 // calls syncFile on a goroutine that running tracks.
 func (t *diskTest) testDisk(ctx context.Context, running *sync.WaitGroup, syncFile func()) {
 	t.mu.Lock()
-	isOutdated := !t.ended.IsZero() && time.Since(t.ended) >= diskTestCacheTime
+	isOutdated := !t.endedAt.IsZero() && time.Since(t.endedAt) >= diskTestCacheTime
 	if t.done == nil || isOutdated {
 		t.done = make(chan struct{})
 		t.overdueAt = time.Now().Add(latency.SlowSync)
-		t.ended = time.Time{}
+		t.endedAt = time.Time{}
 		running.Go(func() {
 			syncFile()
-			t.end()
+			t.finish()
 		})
 	}
 	done := t.done
@@ -159,11 +159,11 @@ func (t *diskTest) testDisk(ctx context.Context, running *sync.WaitGroup, syncFi
 	}
 }
 
-func (t *diskTest) end() {
+func (t *diskTest) finish() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.ended = time.Now()
-	t.wasSlow = t.ended.After(t.overdueAt)
+	t.endedAt = time.Now()
+	t.wasSlow = t.endedAt.After(t.overdueAt)
 	close(t.done)
 }
 
@@ -172,7 +172,7 @@ func (t *diskTest) end() {
 func (t *diskTest) isOverdue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	isRunning := t.done != nil && t.ended.IsZero()
+	isRunning := t.done != nil && t.endedAt.IsZero()
 	return t.wasSlow || (isRunning && !time.Now().Before(t.overdueAt))
 }
 

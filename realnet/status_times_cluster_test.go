@@ -81,7 +81,7 @@ func TestEachMessageIsTimedOnce(t *testing.T) {
 	}
 	wantStored("a webhook", 1, 1)
 	byBot := replica.Post{Hash: bot, Key: [16]byte{2}, Command: chat.Send{To: "ada", Body: "b"}}
-	if r := gateway(follower).AskAsBot(p.ctx, bot, byBot); r.Class != session.Applied {
+	if r := gateway(follower).QueryAsBot(p.ctx, bot, byBot); r.Class != session.Applied {
 		t.Fatal(r.Code)
 	}
 	wantStored("the Web API", 1, 2)

@@ -177,7 +177,7 @@ func TestIdleServerKnowsWhetherItsDiskIsSlow(t *testing.T) {
 		}
 		l.saveTimes.installs = false
 		l.noteSave(2 * time.Second)
-		for looks := time.Tick(time.Second); l.now() < slowFor+syncWindow+probeEvery; {
+		for looks := time.Tick(time.Second); l.now() < slowFor+syncWindow+diskProbeDelay; {
 			select {
 			case h := <-l.inbox:
 				h.reached()
@@ -188,8 +188,8 @@ func TestIdleServerKnowsWhetherItsDiskIsSlow(t *testing.T) {
 			}
 		}
 		left, _ := os.ReadDir(dir)
-		if r := &l.saveTimes; r.p99() > latency.SlowSync || r.probing || r.n != 2 || len(left) > 0 {
-			t.Errorf("p99 %v, probing %t, %d saves, files %v", r.p99(), r.probing, r.n, left)
+		if r := &l.saveTimes; r.p99() > latency.SlowSync || r.isProbing || r.n != 2 || len(left) > 0 {
+			t.Errorf("p99 %v, probing %t, %d saves, files %v", r.p99(), r.isProbing, r.n, left)
 		}
 	})
 }

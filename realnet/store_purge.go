@@ -23,9 +23,9 @@ type purger struct {
 	lastError string // empty if the last purge succeeded; used only by the worker
 }
 
-// purgeable is a store that can physically remove erased data. The method isn't part of store.Store, because adding
+// purgeableStore is a store that can physically remove erased data. The method isn't part of store.Store, because adding
 // it would break third-party stores.
-type purgeable interface {
+type purgeableStore interface {
 	Purge(ctx context.Context, through raft.Index) error
 }
 
@@ -48,7 +48,7 @@ func (p *purger) handOut(o *replica.Output) {
 // database itself has failed, the store is poisoned, and the next save or read stops the server.
 func (p *purger) purge(through raft.Index) replica.Input {
 	err := errCannotPurge
-	if store, ok := p.server.store.(purgeable); ok {
+	if store, ok := p.server.store.(purgeableStore); ok {
 		err = store.Purge(p.ctx, through)
 	}
 	err = errors.Join(err, p.server.index.Purge(p.ctx, through))

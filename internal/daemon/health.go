@@ -78,7 +78,7 @@ func sendWarning(ctx context.Context, data string, warn chat.Warn) error {
 	defer stop()
 	warn.Date = time.Now().UnixMilli()
 	_, err := operator.Operate(ctx, data, warn)
-	if refused, ok := errors.AsType[*operator.RefusedError](err); ok && refused.Code == chat.NoSuchUser {
+	if refused, ok := errors.AsType[*operator.RejectedError](err); ok && refused.Code == chat.NoSuchUser {
 		return errors.New("there is no administrator. To appoint one, run parleyd user role NAME admin")
 	}
 	return err

@@ -44,7 +44,7 @@ func (b *Backup) Amend(commands []chat.Command) { b.amendments = commands }
 // Seal binds a new cluster to the backup and its amendments, so that no founder can begin with anything else.
 func (b *Backup) Seal(birth *serverdir.Birth) {
 	birth.Backup = b.origin()
-	birth.Ancestors[len(birth.Ancestors)-1].Amendments = uint64(len(b.amendments))
+	birth.Ancestors[len(birth.Ancestors)-1].RestoreEntries = uint64(len(b.amendments))
 }
 
 // Founds reports whether a cluster is bound to the backup and its amendments.

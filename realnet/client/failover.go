@@ -21,23 +21,23 @@ import (
 // probing is the failure detection state of one trunk, the stream to a server that several clients share.
 type probing struct {
 	prober
-	timer *time.Timer // fires at wakeAt; nil until first needed
+	timer *time.Timer // fires at nextTickAt; nil until first needed
 	due   bool        // a probe must be sent in the next frame
-	// wantedUntil keeps this server probed until the given time, because the event feeds on a suspect server may move
+	// probeUntil keeps this server probed until the given time, because the event feeds on a suspect server may move
 	// here.
-	wantedUntil time.Duration
+	probeUntil time.Duration
 	// suspectTrunks lists the streams to suspect servers whose event feeds may move here. They are ticked when this
 	// server next responds.
-	suspectTrunks []*trunk
-	beatsWanted   bool
-	lostServers   []uint64 // IDs of the servers that the last heartbeat reported as lost
+	suspectTrunks   []*trunk
+	wantsHeartbeats bool
+	lostServers     []uint64 // IDs of the servers that the last heartbeat reported as lost
 }
 
 // probeID is the call ID of a health probe. It can't collide with the ID of a client's call, which is a call number of
 // at least 1 shifted left by laneBits.
 const probeID = 1
 
-var errSilent = errors.New("it is unresponsive or behind, and another server is responding")
+var errUnresponsive = errors.New("it is unresponsive or behind, and another server is responding")
 
 // probeTick is the event that the probe timer of a server stream (trunk) posts when it fires.
 type probeTick struct{ trunk *trunk }
@@ -52,15 +52,15 @@ func (e probeTick) happen(*Client) {
 func (t *trunk) tick() {
 	now := t.owner.clock()
 	p := &t.probing
-	d := t.demand(now)
+	d := t.currentFeedDemand(now)
 	send, leave := p.tick(now, d, t.received.Bytes())
 	if send {
 		p.due = true
 		t.touch()
 	}
-	t.requestBeats(d == feedsRunning)
-	if p.wakeAt != 0 {
-		t.tickIn(p.wakeAt - now)
+	t.requestHeartbeats(d == feedsRunning)
+	if p.nextTickAt != 0 {
+		t.scheduleTick(p.nextTickAt - now)
 	}
 	// The stream was opened as a failover target, but no event feed moved to it.
 	if d == noDemand && len(t.links) == 0 {
@@ -73,7 +73,7 @@ func (t *trunk) tick() {
 	}
 }
 
-func (t *trunk) tickIn(d time.Duration) {
+func (t *trunk) scheduleTick(d time.Duration) {
 	if p := &t.probing; p.timer == nil {
 		p.timer = time.AfterFunc(d, func() { t.owner.post(nil, probeTick{t}) })
 	} else {
@@ -84,14 +84,14 @@ func (t *trunk) tickIn(d time.Duration) {
 // watch schedules an immediate run of the failure detector, unless one is already scheduled. It is called when
 // the use of this stream by event feeds has changed.
 func (t *trunk) watch() {
-	if p := &t.probing; p.wakeAt == 0 {
-		p.wakeAt = t.owner.clock()
-		t.tickIn(0)
+	if p := &t.probing; p.nextTickAt == 0 {
+		p.nextTickAt = t.owner.clock()
+		t.scheduleTick(0)
 	}
 }
 
-func (t *trunk) demand(now time.Duration) feedDemand {
-	if now < t.probing.wantedUntil {
+func (t *trunk) currentFeedDemand(now time.Duration) feedDemand {
+	if now < t.probing.probeUntil {
 		return feedsRunning
 	}
 	d := noDemand
@@ -121,13 +121,13 @@ func (c *Client) hasFeedOn(l *clientLink) bool {
 // probeAnswered handles the response to a probe. An up-to-date server responds that it doesn't know the probe's device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
-	t.probing.noteResponse(t.owner.clock(),
+	t.probing.recordResponse(t.owner.clock(),
 		code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
 	t.tick()
-	t.tickWaitingTrunks()
+	t.tickSuspectTrunks()
 }
 
-func (t *trunk) tickWaitingTrunks() {
+func (t *trunk) tickSuspectTrunks() {
 	for _, other := range t.probing.suspectTrunks {
 		t.owner.post(nil, probeTick{other})
 	}
@@ -140,7 +140,7 @@ func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	if !c.hasFeedOn(l) {
 		return
 	}
-	address := c.askWhetherLost(l, now)
+	address := c.askOtherServerAbout(l, now)
 	if address == "" && suspect {
 		address = c.findUpToDateServer(l, now)
 	}
@@ -153,7 +153,7 @@ func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	}
 	lost := c.machine.Server() == l.server
 	// Closing the link moves commands to another server too.
-	c.closeLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent))
+	c.closeLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errUnresponsive))
 	c.stepFeeds(watch.Failover{From: l.server, To: max(c.placeOf(address), 0)})
 	// The user is notified of the lost connection, and only a response clears that status, so send a query.
 	if lost {
@@ -182,14 +182,14 @@ func (c *Client) trySpare(l *clientLink) {
 // since l's server became suspect, or "" if none has yet.
 func (c *Client) findUpToDateServer(l *clientLink, now time.Duration) string {
 	var current []string
-	for _, s := range c.othersThan(l, now) {
+	for _, s := range c.otherServers(l, now) {
 		t := c.failoverTrunk(s, l, now)
 		p := &t.probing
 		if p.canReplace(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
-		if p.wakeAt == 0 || (p.probeSentAt == 0 && p.nextProbeAt <= now) {
-			t.tickIn(0)
+		if p.nextTickAt == 0 || (p.probeSentAt == 0 && p.nextProbeAt <= now) {
+			t.scheduleTick(0)
 		}
 	}
 	if len(current) == 0 {
@@ -199,9 +199,9 @@ func (c *Client) findUpToDateServer(l *clientLink, now time.Duration) string {
 	return current[int(c.cfg.Device[1])%len(current)]
 }
 
-// othersThan returns all servers, including spares, except that of l. It omits servers whose connection has just
+// otherServers returns all servers, including spares, except that of l. It omits servers whose connection has just
 // failed, because thousands of clients would otherwise dial a dead server on every tick.
-func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
+func (c *Client) otherServers(l *clientLink, now time.Duration) []place {
 	others := slices.Delete(slices.Clone(c.servers), l.server, l.server+1)
 	for _, address := range c.spare {
 		others = append(others, place{address: address})
@@ -219,7 +219,7 @@ func (c *Client) failoverTrunk(s place, l *clientLink, now time.Duration) (t *tr
 	} else {
 		t = c.owner.trunk(c.pool, trunkKey{c.target(s.address), c.cfg.Agent}, helloOrigin(c.hello))
 	}
-	t.probing.wantedUntil = now + probeEvery
+	t.probing.probeUntil = now + probeEvery
 	if !slices.Contains(t.probing.suspectTrunks, l.trunk) {
 		t.probing.suspectTrunks = append(t.probing.suspectTrunks, l.trunk)
 	}

@@ -140,12 +140,12 @@ func versionOf(content io.ReaderAt) contentVersion {
 
 type uploadStream = grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply]
 
-func (u *uploadState) runAttempt(ctx context.Context, a *attempt) error {
+func (u *uploadState) runAttempt(ctx context.Context, a *transferAttempt) error {
 	stream, err := wire.NewFilesClient(a.conn).Upload(ctx)
 	if err != nil {
 		return err
 	}
-	a.noteStreamOpened(stream)
+	a.countReceivedBytes(stream)
 	cfg := &a.client.cfg
 	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key,
 		Name: chat.SanitizeFileName(u.Name), Size: u.Size,
@@ -184,7 +184,7 @@ func uploadReply(stream uploadStream) (*wire.File, error) {
 }
 
 // send streams the content, followed by its SHA-256.
-func (u *uploadState) send(a *attempt, stream uploadStream) error {
+func (u *uploadState) send(a *transferAttempt, stream uploadStream) error {
 	h := sha256.New()
 	buffer := make([]byte, min(wire.PartSize, max(u.Size, 0)))
 	for at := int64(0); at < u.Size; {
@@ -258,14 +258,14 @@ type downloadState struct {
 	written int64
 }
 
-func (d *downloadState) runAttempt(ctx context.Context, a *attempt) error {
+func (d *downloadState) runAttempt(ctx context.Context, a *transferAttempt) error {
 	cfg := &a.client.cfg
 	stream, err := wire.NewFilesClient(a.conn).Download(ctx,
 		&wire.DownloadRequest{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: d.File.String(), Offset: d.written})
 	if err != nil {
 		return err
 	}
-	a.noteStreamOpened(stream)
+	a.countReceivedBytes(stream)
 	part := &wire.DownloadPart{}
 	in := &wire.Part{Frame: part, MaxBytes: wire.MaxServerFrame}
 	for described := false; !described || d.written < d.file.Size; described = true {
@@ -287,7 +287,7 @@ func (d *downloadState) runAttempt(ctx context.Context, a *attempt) error {
 	return nil
 }
 
-func (d *downloadState) write(a *attempt, data []byte) error {
+func (d *downloadState) write(a *transferAttempt, data []byte) error {
 	switch {
 	case d.file.Key() != d.File || d.written+int64(len(data)) > d.file.Size:
 		return fmt.Errorf("it sends something other than file %v", d.File)

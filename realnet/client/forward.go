@@ -22,14 +22,14 @@ type forwarding struct {
 
 	// leaderProbe is the last background stream that was opened to test whether the leader is reachable again, or nil.
 	leaderProbe *trunk
-	nextCheck   time.Duration
-	// reached is the address at which leaderProbe has succeeded, until core/session has been told.
-	reached string
+	nextProbeAt time.Duration
+	// reachedAddress is the address at which leaderProbe has succeeded, until core/session has been told.
+	reachedAddress string
 }
 
 const (
-	checkLeaderEvery = 5 * time.Second
-	checkLeaderFor   = 15 * time.Second // longer than any step of a connection may take
+	leaderProbeInterval = 5 * time.Second
+	leaderProbeTimeout  = 15 * time.Second // longer than any step of a connection may take
 )
 
 // forwardTo returns the ID of the leader to which followers should forward this client's commands, or 0 for no
@@ -38,8 +38,8 @@ const (
 func (c *Client) forwardTo() raft.ID {
 	f := &c.forwarding
 	if f.leaderProbe != nil && f.leaderProbe.hello != nil {
-		f.reached = f.leaderProbe.key.Address
-		delete(c.reach.failed, f.reached)
+		f.reachedAddress = f.leaderProbe.key.Address
+		delete(c.reach.failed, f.reachedAddress)
 		f.leaderProbe = nil
 	}
 	switch err := c.reach.failed[f.address]; {
@@ -59,7 +59,7 @@ func (c *Client) forwardVia(l *clientLink) raft.ID {
 	f := &c.forwarding
 	for i := range c.servers {
 		s := &c.servers[i]
-		if s.link == nil || s.link == l || !slices.ContainsFunc(s.link.sent, sentCall.isOpenCommand) {
+		if s.link == nil || s.link == l || !slices.ContainsFunc(s.link.sent, sentCall.isPendingCommand) {
 			continue
 		}
 		if f.leader == 0 {
@@ -73,7 +73,7 @@ func (c *Client) forwardVia(l *clientLink) raft.ID {
 	return c.forwardTo()
 }
 
-func (s sentCall) isOpenCommand() bool { return s.dseq != 0 && !s.answered }
+func (s sentCall) isPendingCommand() bool { return s.dseq != 0 && !s.answered }
 
 // redirectTarget returns the index of the server to try after a redirect, or -1 if the leader could not be dialled a
 // moment ago. The next attempt then goes to another follower, in case this one can't forward either.
@@ -97,11 +97,11 @@ func (c *Client) redirectTarget(l *clientLink, node raft.ID, address string) int
 // commands would otherwise wait for the rest of that backoff.
 func (c *Client) reportReachedLeader() {
 	f := &c.forwarding
-	if f.reached == "" {
+	if f.reachedAddress == "" {
 		return
 	}
-	server := c.placeOf(f.reached)
-	f.reached = ""
+	server := c.placeOf(f.reachedAddress)
+	f.reachedAddress = ""
 	if server >= 0 {
 		c.step(session.ServerUp{Server: server})
 	}
@@ -114,11 +114,11 @@ func (c *Client) commandAnswered(r *replica.Reply, forwarded bool) {
 	switch {
 	case !forwarded && r.Class == session.Applied && !r.Replayed:
 		*f = forwarding{}
-	case forwarded && c.forwardTo() != 0 && c.owner.clock() >= f.nextCheck:
+	case forwarded && c.forwardTo() != 0 && c.owner.clock() >= f.nextProbeAt:
 		now := c.owner.clock()
-		f.nextCheck = now + checkLeaderEvery
+		f.nextProbeAt = now + leaderProbeInterval
 		f.leaderProbe = c.owner.trunk(c.pool, trunkKey{c.target(f.address), c.cfg.Agent}, helloOrigin(c.hello))
-		f.leaderProbe.probing.wantedUntil = now + checkLeaderFor
+		f.leaderProbe.probing.probeUntil = now + leaderProbeTimeout
 		f.leaderProbe.watch()
 	}
 }

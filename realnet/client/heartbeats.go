@@ -14,17 +14,17 @@ import (
 // Heartbeats replace most probes and list the servers that the cluster has lost contact with, so feeds and commands can
 // leave a frozen server before their own timeouts expire.
 
-var errLost = errors.New("it has lost contact with the other servers")
+var errPartitioned = errors.New("it has lost contact with the other servers")
 
-// requestBeats asks the server to start or stop sending heartbeats. It does nothing if the setting is unchanged.
-func (t *trunk) requestBeats(want bool) {
-	if want == t.probing.beatsWanted {
+// requestHeartbeats asks the server to start or stop sending heartbeats. It does nothing if the setting is unchanged.
+func (t *trunk) requestHeartbeats(want bool) {
+	if want == t.probing.wantsHeartbeats {
 		return
 	}
-	t.probing.beatsWanted = want
+	t.probing.wantsHeartbeats = want
 	t.next.Beats = &wire.Beats{}
 	if want {
-		t.next.Beats.EveryMs = uint32(beatEvery.Milliseconds())
+		t.next.Beats.EveryMs = uint32(heartbeatInterval.Milliseconds())
 	}
 	t.touch()
 }
@@ -33,19 +33,19 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	now := t.owner.clock()
 	p := &t.probing
 	if len(b.GetLost()) > len(p.lostServers) {
-		p.rushUntil = now + rushDuration
+		p.reconnectSurgeUntil = now + reconnectSurgeDuration
 	}
 	// All servers are back, so restore the normal timeouts to detect the next failure promptly.
 	if b.GetCurrent() && len(b.GetLost()) == 0 {
-		p.rushUntil = 0
+		p.reconnectSurgeUntil = 0
 	}
-	p.noteHeartbeat(now, b.GetCurrent())
+	p.recordHeartbeat(now, b.GetCurrent())
 	p.lostServers = b.GetLost()
 	t.tick()
 	if len(b.GetLost()) == 0 {
 		return
 	}
-	t.tickWaitingTrunks()
+	t.tickSuspectTrunks()
 	for _, l := range t.links {
 		if !l.client.machine.Idle() {
 			l.client.avoidLostServer()
@@ -53,9 +53,9 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	}
 }
 
-// reportsLost reports whether a recent heartbeat on stream t said that the cluster has lost contact with the server of
+// isReportedLost reports whether a recent heartbeat on stream t said that the cluster has lost contact with the server of
 // link l.
-func (c *Client) reportsLost(t *trunk, l *clientLink, now time.Duration) bool {
+func (c *Client) isReportedLost(t *trunk, l *clientLink, now time.Duration) bool {
 	return c.includesServer(t.probing.lostServers, l.trunk.key.Address) && t.probing.beating(now) &&
 		!c.watcher.Outdated(t.hello.GetEpoch())
 }
@@ -75,7 +75,7 @@ func (c *Client) includesServer(ids []uint64, address string) bool {
 func (c *Client) expectRush(now time.Duration) {
 	for _, s := range c.servers {
 		if s.link != nil {
-			s.link.trunk.probing.rushUntil = now + rushDuration
+			s.link.trunk.probing.reconnectSurgeUntil = now + reconnectSurgeDuration
 		}
 	}
 }
@@ -90,17 +90,17 @@ func (c *Client) avoidLostServer() {
 	}
 	now := c.owner.clock()
 	if slices.ContainsFunc(c.servers, func(s place) bool {
-		return s.link != nil && c.reportsLost(s.link.trunk, l, now)
+		return s.link != nil && c.isReportedLost(s.link.trunk, l, now)
 	}) {
-		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errLost))
+		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errPartitioned))
 	}
 }
 
-// askWhetherLost asks one other server about the server of l, whose heartbeat is late. It returns that other server's
+// askOtherServerAbout asks one other server about the server of l, whose heartbeat is late. It returns that other server's
 // address once it reports l's server as lost, and "" until then. Asking all servers would cost each of them a handshake
 // just when they are busiest.
-func (c *Client) askWhetherLost(l *clientLink, now time.Duration) string {
-	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool {
+func (c *Client) askOtherServerAbout(l *clientLink, now time.Duration) string {
+	others := slices.DeleteFunc(c.otherServers(l, now), func(s place) bool {
 		return c.includesServer(l.trunk.probing.lostServers, s.address)
 	})
 	if len(others) == 0 {
@@ -108,7 +108,7 @@ func (c *Client) askWhetherLost(l *clientLink, now time.Duration) string {
 	}
 	t := c.failoverTrunk(others[int(c.cfg.Device[1])%len(others)], l, now)
 	t.watch()
-	if !c.reportsLost(t, l, now) {
+	if !c.isReportedLost(t, l, now) {
 		return ""
 	}
 	return t.key.Address

@@ -17,13 +17,13 @@ import (
 func withBeats(electionAt, silentAt time.Duration) (probes int, lateAt time.Duration) {
 	var p prober
 	received := uint64(0)
-	for now, beatAt := milli, milli; now < time.Minute; now = min(p.wakeAt, beatAt) {
+	for now, beatAt := milli, milli; now < time.Minute; now = min(p.nextTickAt, beatAt) {
 		if now >= silentAt {
 			beatAt = forever
 		}
 		if now == beatAt {
-			p.noteHeartbeat(now, now < electionAt)
-			beatAt = now + beatEvery
+			p.recordHeartbeat(now, now < electionAt)
+			beatAt = now + heartbeatInterval
 			received++
 		}
 		send, _ := p.tick(now, feedsRunning, received)
@@ -34,7 +34,7 @@ func withBeats(electionAt, silentAt time.Duration) (probes int, lateAt time.Dura
 			probes++
 		}
 		if send && now < min(electionAt, silentAt) {
-			p.noteResponse(now, true)
+			p.recordResponse(now, true)
 			p.tick(now, feedsRunning, received)
 		}
 	}
@@ -64,8 +64,8 @@ func TestBusyServerKeepsItsFeedsInARush(t *testing.T) {
 	for asked, want := range map[time.Duration]time.Duration{
 		time.Second: 6 * time.Second, time.Minute: 61 * time.Second,
 	} {
-		p := prober{rushUntil: rushDuration}
-		for now := asked; p.suspectSince == 0; now = p.wakeAt {
+		p := prober{reconnectSurgeUntil: reconnectSurgeDuration}
+		for now := asked; p.suspectSince == 0; now = p.nextTickAt {
 			p.tick(now, feedsAttaching, 0)
 		}
 		if p.suspectSince != want {
@@ -85,9 +85,9 @@ func TestDeadServerIsNotAskedAtOnce(t *testing.T) {
 		first.beatHeard(&wire.Beat{})
 		first.end(errCut)
 		l := c.servers[1].link
-		soon := c.othersThan(l, before)
-		later := c.othersThan(l, c.owner.clock()+probeEvery)
-		return [3]bool{l.trunk.probing.rushUntil > before, len(soon) == 1, len(later) == 2}
+		soon := c.otherServers(l, before)
+		later := c.otherServers(l, c.owner.clock()+probeEvery)
+		return [3]bool{l.trunk.probing.reconnectSurgeUntil > before, len(soon) == 1, len(later) == 2}
 	})
 	if got != [3]bool{true, true, true} {
 		t.Errorf("expects a rush, leaves the server out, asks it later: %v", got)
@@ -102,7 +102,7 @@ func TestRushEndsWhenNoServerIsLost(t *testing.T) {
 		trunk := c.servers[0].link.trunk
 		for _, beat := range []*wire.Beat{{Current: true, Lost: []uint64{3}}, {}, {Current: true}} {
 			trunk.beatHeard(beat)
-			inRush = append(inRush, trunk.probing.rushUntil != 0)
+			inRush = append(inRush, trunk.probing.reconnectSurgeUntil != 0)
 		}
 		return inRush
 	})
@@ -130,7 +130,7 @@ func (c *fakeCluster) beatUntil(server int, beat *wire.Beat, done func() bool) {
 
 func hasBeats(c *Client, server int) func() bool {
 	return func() bool {
-		return inspect(c, func(c *Client) bool { return c.servers[server].link.trunk.probing.beatAt != 0 })
+		return inspect(c, func(c *Client) bool { return c.servers[server].link.trunk.probing.lastHeartbeatAt != 0 })
 	}
 }
 

@@ -39,9 +39,9 @@ const (
 	MaxKeys = 1000
 
 	keyNumbers = 1 << 63
-	// keyStep is the distance between reserved sequence numbers. Storing a response evicts the one that is
+	// keyNumberStep is the distance between reserved sequence numbers. Storing a response evicts the one that is
 	// outboxAnswers lower, which must never be another key.
-	keyStep = 2 * outboxAnswers
+	keyNumberStep = 2 * outboxAnswers
 )
 
 // ErrKeyUsed means that an idempotency key was already used for a different command.
@@ -127,7 +127,7 @@ func (b *outboxState) replaced(line session.Line) {
 	}
 }
 
-func (k *keyed) reservedNumber() uint64 { return keyNumbers + k.slot*keyStep }
+func (k *keyed) reservedNumber() uint64 { return keyNumbers + k.slot*keyNumberStep }
 
 func (k *keyed) append(p []byte) []byte {
 	b := binary.AppendUvarint(nil, k.generation)
@@ -140,7 +140,7 @@ func (k *keyed) append(p []byte) []byte {
 
 // readKey decodes a record that keyed.append wrote under the given reserved sequence number.
 func (b *outboxState) readKey(number uint64, data []byte) {
-	place := (number - keyNumbers) / keyStep
+	place := (number - keyNumbers) / keyNumberStep
 	for key, k := range b.keys {
 		if k.slot == place {
 			delete(b.keys, key)

@@ -29,7 +29,7 @@ type owner struct {
 	dirty       []*Client // may have another deadline
 	dirtyTrunks []*trunk  // have something to send
 
-	shunnedUntil map[string]time.Duration // by address: see othersThan
+	shunnedUntil map[string]time.Duration // by address: see otherServers
 }
 
 // posted is one thing that happened to a client, or, with none, to a trunk.

@@ -53,7 +53,7 @@ func (c *Client) load(hold bool) error {
 // and the state machine is reloaded.
 func (c *Client) save(save *session.Save) session.ClientInput {
 	for _, line := range save.Add {
-		if o := c.findOp(line); o != nil && o.request.Key != "" {
+		if o := c.findRequest(line); o != nil && o.request.Key != "" {
 			// startNamed has already checked that the store is an OutboxFile.
 			c.cfg.Store.(*OutboxFile).assignKey(line.DSeq, o.request.Key)
 		}
@@ -79,15 +79,15 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 		delete(c.answers, dseq)
 	}
 	for _, line := range save.Add {
-		if o := c.findOp(line); o != nil {
+		if o := c.findRequest(line); o != nil {
 			o.kept = line.DSeq
 		}
 	}
 	return session.StoredOutbox{Seq: save.Seq}
 }
 
-// findOp returns the request that submitted a command through the current state machine, or nil.
-func (c *Client) findOp(line session.Line) *op {
+// findRequest returns the request that submitted a command through the current state machine, or nil.
+func (c *Client) findRequest(line session.Line) *op {
 	for _, o := range c.ops {
 		if o.command != nil && &o.command[0] == &line.Command[0] {
 			return o

@@ -45,7 +45,7 @@ func (p *Pool) keyring(servers []string, insecure bool) *trust.Keyring {
 	name := fmt.Sprint(slices.Sorted(slices.Values(servers)), insecure)
 	if p.keyrings[name] == nil {
 		p.keyrings[name] = trust.NewKeyring(trust.ClusterKeys{}, nil)
-		transport.KeysOf(p.keyrings[name]).SpeakClearOnLoopback()
+		transport.KeysOf(p.keyrings[name]).UsePlaintextOnLoopback()
 	}
 	return p.keyrings[name]
 }
@@ -53,7 +53,7 @@ func (p *Pool) keyring(servers []string, insecure bool) *trust.Keyring {
 // askForKeys asks the other servers about a server key that this client rejected, because they may have learned the key
 // since they sent their hello.
 func (p *Pool) askForKeys(refused transport.Target) {
-	for _, address := range refused.Keys.WhomToAsk() {
+	for _, address := range refused.Keys.RefreshCandidates() {
 		key := refused
 		key.Address = address
 		p.running.Go(func() {

@@ -19,17 +19,17 @@ type prober struct {
 	quietSince    time.Duration
 	receivedBytes uint64        // total bytes received, as of the last tick
 	suspectSince  time.Duration // when the server became suspect; 0 if it isn't
-	notCurrent    bool          // the last probe found that the server was not up to date
+	isBehind      bool          // the last probe found that the server was not up to date
 
-	// rushUntil is the end of a rush: a period in which this server is busy accepting the clients of a failed server.
-	rushUntil time.Duration
-	beatAt    time.Duration // when the last heartbeat arrived; 0 if none has
+	// reconnectSurgeUntil is the end of a rush: a period in which this server is busy accepting the clients of a failed server.
+	reconnectSurgeUntil time.Duration
+	lastHeartbeatAt     time.Duration // when the last heartbeat arrived; 0 if none has
 	// heartbeatLate is set when a heartbeat is overdue, in which case the client asks another server about this one.
 	heartbeatLate bool
 
-	// wakeAt is the time of the next tick. It is 0 if no tick is needed until event feeds start using the connection.
-	wakeAt          time.Duration
-	verdictDeferred bool // the last tick ran late, so it made no failover decision
+	// nextTickAt is the time of the next tick. It is 0 if no tick is needed until event feeds start using the connection.
+	nextTickAt       time.Duration
+	decisionDeferred bool // the last tick ran late, so it made no failover decision
 }
 
 // feedDemand describes how feeds are using a connection, which determines whether it is probed.
@@ -47,20 +47,20 @@ const (
 const (
 	probeEvery = time.Second // delay between a response and the next probe
 	// probeTimeout, plus two round trips, is how long a server may stay silent after a probe before it is suspect.
-	probeTimeout   = time.Second
-	maxRoundTrip   = 2 * time.Second
-	suspectRecheck = 100 * time.Millisecond
-	lateTick       = 250 * time.Millisecond // a tick delayed this long means that the process was paused
+	probeTimeout          = time.Second
+	maxRoundTrip          = 2 * time.Second
+	suspectRecheck        = 100 * time.Millisecond
+	processPauseThreshold = 250 * time.Millisecond // a tick delayed this long means that the process was paused
 
-	beatEvery = 700 * time.Millisecond
-	// beatTimeout, plus one round trip, is how long after the previous heartbeat the next one counts as late.
-	beatTimeout = beatEvery + 500*time.Millisecond
+	heartbeatInterval = 700 * time.Millisecond
+	// heartbeatTimeout, plus one round trip, is how long after the previous heartbeat the next one counts as late.
+	heartbeatTimeout = heartbeatInterval + 500*time.Millisecond
 
-	// After another server fails, timeouts are extended by rushExtraTimeout for a period of rushDuration. Clients that left
+	// After another server fails, timeouts are extended by reconnectSurgeExtraTimeout for a period of reconnectSurgeDuration. Clients that left
 	// a server because it was busy would only add more handshakes.
-	rushDuration     = 10 * time.Second
-	rushExtraTimeout = 4 * time.Second
-	maxRecheck       = probeEvery / 2
+	reconnectSurgeDuration     = 10 * time.Second
+	reconnectSurgeExtraTimeout = 4 * time.Second
+	maxRecheck                 = probeEvery / 2
 )
 
 // tick advances the detector, given the current demand and the total bytes received on the connection. send reports
@@ -69,15 +69,15 @@ func (p *prober) tick(now time.Duration, d feedDemand, received uint64) (send, l
 	if d == noDemand {
 		p.quietSince = 0
 		p.suspectSince = 0
-		p.notCurrent = false
-		p.wakeAt = 0
-		p.beatAt = 0
+		p.isBehind = false
+		p.nextTickAt = 0
+		p.lastHeartbeatAt = 0
 		p.heartbeatLate = false
 		return false, false
 	}
 	// If this process was paused, defer the decision so that data that arrived in the meantime is read first. Defer
 	// only once in a row, because a busy process is always late.
-	p.verdictDeferred = !p.verdictDeferred && p.wakeAt != 0 && now > p.wakeAt+lateTick
+	p.decisionDeferred = !p.decisionDeferred && p.nextTickAt != 0 && now > p.nextTickAt+processPauseThreshold
 	if send = d == feedsRunning && p.probeSentAt == 0 && now >= p.nextProbeAt; send {
 		p.probeSentAt = now
 	}
@@ -91,26 +91,26 @@ func (p *prober) tick(now time.Duration, d feedDemand, received uint64) (send, l
 	p.receivedBytes = received
 
 	lateAt, overdueAt := p.deadlines()
-	p.heartbeatLate = p.quietSince != 0 && now >= lateAt && !p.verdictDeferred
+	p.heartbeatLate = p.quietSince != 0 && now >= lateAt && !p.decisionDeferred
 	// While clients are reconnecting after another server's failure (a rush), ignore a failed probe. A partitioned
 	// server closes its event feeds anyway.
-	refused := p.notCurrent && now >= p.rushUntil
+	refused := p.isBehind && now >= p.reconnectSurgeUntil
 	switch suspect := refused || (p.quietSince != 0 && now >= overdueAt); {
 	case suspect:
 		if p.suspectSince == 0 {
 			p.suspectSince = now
 		}
-		p.wakeAt = now + min(suspectRecheck+now-p.suspectSince, maxRecheck)
-		return send, !p.verdictDeferred
+		p.nextTickAt = now + min(suspectRecheck+now-p.suspectSince, maxRecheck)
+		return send, !p.decisionDeferred
 	case p.heartbeatLate:
 		p.suspectSince = 0
-		p.wakeAt = min(overdueAt, now+maxRecheck)
+		p.nextTickAt = min(overdueAt, now+maxRecheck)
 	case p.quietSince != 0:
 		p.suspectSince = 0
-		p.wakeAt = min(overdueAt, max(lateAt, now+suspectRecheck))
+		p.nextTickAt = min(overdueAt, max(lateAt, now+suspectRecheck))
 	default:
 		p.suspectSince = 0
-		p.wakeAt = p.nextProbeAt
+		p.nextTickAt = p.nextProbeAt
 	}
 	return send, false
 }
@@ -120,18 +120,18 @@ func (p *prober) deadlines() (lateAt, overdueAt time.Duration) {
 	overdueAt = p.quietSince + probeTimeout + 2*p.roundTrip
 	lateAt = overdueAt
 	// A probe is sent before the heartbeat becomes late, and has the remaining time to get a response.
-	if p.beatAt != 0 {
-		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatTimeout + p.roundTrip
+	if p.lastHeartbeatAt != 0 {
+		lateAt = max(p.lastHeartbeatAt, p.quietSince-probeEvery) + heartbeatTimeout + p.roundTrip
 	}
-	if p.quietSince < p.rushUntil {
-		overdueAt += rushExtraTimeout
-		lateAt += rushExtraTimeout
+	if p.quietSince < p.reconnectSurgeUntil {
+		overdueAt += reconnectSurgeExtraTimeout
+		lateAt += reconnectSurgeExtraTimeout
 	}
 	return lateAt, overdueAt
 }
 
-// noteResponse records the response to the outstanding probe. The caller must then call tick.
-func (p *prober) noteResponse(now time.Duration, current bool) {
+// recordResponse records the response to the outstanding probe. The caller must then call tick.
+func (p *prober) recordResponse(now time.Duration, current bool) {
 	if p.probeSentAt == 0 {
 		return
 	}
@@ -142,30 +142,32 @@ func (p *prober) noteResponse(now time.Duration, current bool) {
 		p.roundTrip = min(now-p.probeSentAt, 2*p.roundTrip+100*time.Millisecond, maxRoundTrip)
 		p.confirmedAt = p.probeSentAt
 		p.probeLatency = now - p.probeSentAt
-	} else if !p.notCurrent {
+	} else if !p.isBehind {
 		// The probe may have coincided with an election, so retry at once to give this server the same chance as the
 		// others.
 		p.nextProbeAt = now
 	}
 	p.probeSentAt = 0
-	p.notCurrent = !current
+	p.isBehind = !current
 }
 
-// noteHeartbeat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
+// recordHeartbeat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
 // the next probe. The caller must then call tick.
-func (p *prober) noteHeartbeat(now time.Duration, current bool) {
+func (p *prober) recordHeartbeat(now time.Duration, current bool) {
 	switch {
-	case p.confirmedAt == 0 || p.notCurrent:
+	case p.confirmedAt == 0 || p.isBehind:
 	case current:
 		p.nextProbeAt = now + probeEvery
 	default:
 		p.nextProbeAt = min(p.nextProbeAt, now)
 	}
-	p.beatAt = now
+	p.lastHeartbeatAt = now
 }
 
 // beating reports whether a heartbeat has arrived recently.
-func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatTimeout }
+func (p *prober) beating(now time.Duration) bool {
+	return p.lastHeartbeatAt != 0 && now < p.lastHeartbeatAt+heartbeatTimeout
+}
 
 // granted records that the server has accepted a subscription to an event feed. That counts as a probe response
 // until the next probe is due.
@@ -181,7 +183,7 @@ func (p *prober) granted(now time.Duration) {
 // needs.
 func (p *prober) canReplace(now time.Duration, suspect *prober) bool {
 	switch {
-	case p.notCurrent:
+	case p.isBehind:
 		return false
 	case p.confirmedAt < suspect.suspectSince:
 		p.nextProbeAt = min(p.nextProbeAt, now)

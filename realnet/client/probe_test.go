@@ -38,7 +38,7 @@ func (l virtualLine) run() (probes int, leaveAt time.Duration) {
 			answerAt, current = l.answer(now)
 			answerAt += now
 		}
-		due := min(p.wakeAt, answerAt)
+		due := min(p.nextTickAt, answerAt)
 		now = due
 		if l.awake != nil {
 			now = l.awake(due)
@@ -49,7 +49,7 @@ func (l virtualLine) run() (probes int, leaveAt time.Duration) {
 			}
 		}
 		if answerAt <= now {
-			p.noteResponse(now, current)
+			p.recordResponse(now, current)
 			answerAt = forever
 		}
 	}
@@ -126,13 +126,13 @@ func TestSuspectDespiteBytesOrLateTicks(t *testing.T) {
 // suspect all the same.
 func TestNoProbeBeforeAFeedRuns(t *testing.T) {
 	var p prober
-	if send, leave := p.tick(milli, noDemand, 0); send || leave || p.wakeAt != 0 {
-		t.Errorf("without feeds: send %v, leave %v, wake at %v", send, leave, p.wakeAt)
+	if send, leave := p.tick(milli, noDemand, 0); send || leave || p.nextTickAt != 0 {
+		t.Errorf("without feeds: send %v, leave %v, wake at %v", send, leave, p.nextTickAt)
 	}
 	if send, leave := p.tick(milli, feedsAttaching, 0); send || leave {
 		t.Errorf("attaching: send %v, leave %v", send, leave)
 	}
-	if send, leave := p.tick(p.wakeAt, feedsAttaching, 0); send || !leave || p.suspectSince != milli+probeTimeout {
+	if send, leave := p.tick(p.nextTickAt, feedsAttaching, 0); send || !leave || p.suspectSince != milli+probeTimeout {
 		t.Errorf("without a grant: send %v, leave %v, suspect since %v", send, leave, p.suspectSince)
 	}
 }
@@ -142,7 +142,7 @@ func TestOnlyALaterProbeConfirms(t *testing.T) {
 	var p prober
 	suspect := &prober{suspectSince: 200 * milli, receivedBytes: 1}
 	p.tick(100*milli, feedsRunning, 0)
-	p.noteResponse(300*milli, true)
+	p.recordResponse(300*milli, true)
 	if p.canReplace(300*milli, suspect) {
 		t.Error("an earlier probe confirms")
 	}
@@ -150,7 +150,7 @@ func TestOnlyALaterProbeConfirms(t *testing.T) {
 		if send, _ := p.tick(300*milli, feedsRunning, 0); !send {
 			t.Fatal("no probe is sent")
 		}
-		p.noteResponse(300*milli, current)
+		p.recordResponse(300*milli, current)
 		if p.canReplace(300*milli, suspect) != current {
 			t.Errorf("current is %v, replaces is not", current)
 		}
@@ -162,7 +162,7 @@ func TestSlowConnectIsWaitedFor(t *testing.T) {
 	var p prober
 	connecting := &prober{suspectSince: time.Second}
 	p.tick(time.Second, feedsRunning, 0)
-	p.noteResponse(1700*milli, true)
+	p.recordResponse(1700*milli, true)
 	if early, late := p.canReplace(3*700*milli, connecting), p.canReplace(3100*milli, connecting); early || !late {
 		t.Errorf("replaced after three round trips: %v, and a second later: %v", early, late)
 	}

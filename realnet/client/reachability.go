@@ -53,17 +53,17 @@ var ErrTooStale = errors.New("the server's data may be too old")
 // answered records whether a reply rejected a stale read. That is the only E_UNAVAILABLE response that includes a
 // reason.
 func (r *reach) answered(reply *replica.Reply) {
-	r.cutOff = nil
+	r.staleReadErr = nil
 	if reply.Code == string(replica.Unavailable) && reply.Why != "" {
-		r.cutOff = fmt.Errorf("%w: %s", ErrTooStale, reply.Why)
+		r.staleReadErr = fmt.Errorf("%w: %s", ErrTooStale, reply.Why)
 	}
 }
 
 // reach tracks connection failures, to distinguish a cluster outage from a problem that affects only this client.
 type reach struct {
-	failed map[string]error // connection errors by server address
-	leader string           // leader address from the last response; cleared when a connection is lost
-	cutOff error            // set if the last response rejected a stale read
+	failed       map[string]error // connection errors by server address
+	leader       string           // leader address from the last response; cleared when a connection is lost
+	staleReadErr error            // set if the last response rejected a stale read
 }
 
 func (r *reach) lost(address string, why error) {
@@ -87,7 +87,7 @@ func (r *reach) obstacle() error {
 			return err
 		}
 	}
-	return r.cutOff
+	return r.staleReadErr
 }
 
 // cause returns the underlying error to report alongside code for a request that the cluster didn't decide.

@@ -27,7 +27,7 @@ func (f *Feed) Anchor() session.Anchor {
 
 // historyNumber is the reserved sequence number under which the outbox stores a storedHistory. Like an idempotency key,
 // the record is encoded as a response.
-const historyNumber = keyNumbers - keyStep/2 - 1
+const historyNumber = keyNumbers - keyNumberStep/2 - 1
 
 // storedHistory is the outbox record of what a device knows about the cluster's history.
 type storedHistory struct {
@@ -35,13 +35,13 @@ type storedHistory struct {
 	// epoch is the epoch that the anchors belong to. Version 0.2 changes the outbox's epoch without updating this
 	// record.
 	epoch uint64
-	// lastFed is the anchor (log checksum) of the most recent event feed, as returned by watch.Machine.LastAnchor.
-	lastFed session.Anchor
+	// feedAnchor is the anchor (log checksum) of the most recent event feed, as returned by watch.Machine.LastAnchor.
+	feedAnchor session.Anchor
 }
 
 func (h storedHistory) append(p []byte) []byte {
 	b := h.History.Append(nil)
-	for _, v := range []uint64{h.epoch, h.lastFed.Index, h.lastFed.Check} {
+	for _, v := range []uint64{h.epoch, h.feedAnchor.Index, h.feedAnchor.Check} {
 		b = binary.AppendUvarint(b, v)
 	}
 	return appendAnswer(p, historyNumber, b)
@@ -63,7 +63,7 @@ func (b *outboxState) currentHistory() storedHistory {
 	h := b.history
 	if h.epoch != b.pos.Epoch {
 		h.Anchor = session.Anchor{}
-		h.lastFed = session.Anchor{}
+		h.feedAnchor = session.Anchor{}
 		h.epoch = b.pos.Epoch
 	}
 	return h
@@ -90,7 +90,7 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 		b.pos = s.Pos
 		b.through = 0
 		h.History = s.History
-		h.lastFed = watch.AfterRollback(h.lastFed)
+		h.feedAnchor = watch.AfterRollback(h.feedAnchor)
 	case s.Pos.After(b.pos):
 		b.pos = s.Pos
 	}
@@ -106,11 +106,11 @@ func (s *OutboxFile) crossedElsewhere() bool {
 	return s.epoch != 0 && (s.box.pos.Epoch > s.epoch || s.box.history.Crossings > s.crossings)
 }
 
-// lastFed returns the anchor (log checksum) of the most recent event feed, as of the last Load.
+// feedAnchor returns the anchor (log checksum) of the most recent event feed, as of the last Load.
 func (s *OutboxFile) lastFed() session.Anchor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.box.currentHistory().lastFed
+	return s.box.currentHistory().feedAnchor
 }
 
 // saveAnchors stores the anchors (log checksums for rollback detection) that a client has seen since its last Save.
@@ -126,7 +126,7 @@ func (s *OutboxFile) saveAnchors(pos session.Pos, own, fed session.Anchor) error
 			h.Anchor = own
 		}
 		if fed.Index != 0 {
-			h.lastFed = fed
+			h.feedAnchor = fed
 		}
 		p := s.box.setHistory(nil, h)
 		if len(p) == 0 {

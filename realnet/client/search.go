@@ -21,9 +21,22 @@ func ParseForgivingSearch(text, me string, now time.Time) (replica.Search, error
 }
 
 func parseSearch(text, me string, now time.Time, forgiving bool) (replica.Search, error) {
-	f, err := searchtext.CutFilters(text, me, now, forgiving)
+	f, err := searchtext.ExtractFilters(text, me, now, forgiving)
 	return replica.Search{
 		Words: f.Words, In: f.In, From: f.From, Since: f.Since, Until: f.Until,
 		Forgiving: forgiving, With: f.With, Without: f.Without, NotFrom: f.NotFrom, NotIn: f.NotIn,
 	}, err
+}
+
+// SearchMatches returns the byte ranges of text that match the words of a search, for highlighting. Each match is
+// text[part[0]:part[1]]. The ranges are sorted, and neither overlap nor touch. An invalid search has no matches.
+func SearchMatches(q replica.Search, text string) (parts [][2]int) {
+	query, err := searchtext.ParseQuery(q.Words, q.Forgiving)
+	if err != nil {
+		return nil
+	}
+	for _, span := range query.WithAliases(q.Aliases).Matches(text) {
+		parts = append(parts, [2]int{span.Start, span.End})
+	}
+	return parts
 }

@@ -25,15 +25,15 @@ import (
 // messages don't queue behind file data.
 
 const (
-	// stalledAfter is how long a transfer may make no progress before the server's health is checked.
-	stalledAfter = time.Second
+	// healthCheckDelay is how long a transfer may make no progress before the server's health is checked.
+	healthCheckDelay = time.Second
 	// statusTimeout limits a health check. It doubles each time a transfer abandons a server, so that a poor connection
 	// doesn't cause endless failovers.
 	statusTimeout = 2 * time.Second
 
-	// A transfer abandons a server that seems healthy but makes no progress for stuckAfter. The timeout grows with the
+	// A transfer abandons a server that seems healthy but makes no progress for stuckTimeout. The timeout grows with the
 	// file size, because the server may have to fetch, hash or replicate the file. It doubles like statusTimeout.
-	stuckAfter          = time.Minute
+	stuckTimeout        = time.Minute
 	stuckBytesPerSecond = 4 << 20
 )
 
@@ -49,8 +49,8 @@ type transfer struct {
 	responsiveServer atomic.Pointer[string]
 }
 
-// attempt is one try of a transfer against a single server.
-type attempt struct {
+// transferAttempt is one try of a transfer against a single server.
+type transferAttempt struct {
 	*transfer
 	target     transport.Target
 	conn       *grpc.ClientConn
@@ -65,7 +65,7 @@ type finalError struct{ error }
 
 // run calls try for each server in turn until one succeeds. It gives up once all servers have been tried and the
 // transfer has made no progress for Config.Timeout. Time spent transferring data doesn't count towards that timeout.
-func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) error) error {
+func (t *transfer) run(ctx context.Context, try func(context.Context, *transferAttempt) error) error {
 	if err := t.client.awaitHello(ctx); err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			address := untried[next]
 			untried = slices.Delete(untried, next, next+1)
 			before := t.furthestOffset
-			idle, err := t.attemptAt(ctx, address, try)
+			idle, err := t.tryServer(ctx, address, try)
 			if final, ok := errors.AsType[finalError](err); ok || err == nil {
 				return final.error
 			}
@@ -108,11 +108,11 @@ func (t *transfer) chooseNext(untried []string) int {
 	return 0
 }
 
-// attemptAt tries the transfer on the server at address. idle is the time that the attempt spent without progress.
-func (t *transfer) attemptAt(
-	ctx context.Context, address string, try func(context.Context, *attempt) error,
+// tryServer tries the transfer on the server at address. idle is the time that the attempt spent without progress.
+func (t *transfer) tryServer(
+	ctx context.Context, address string, try func(context.Context, *transferAttempt) error,
 ) (idle time.Duration, err error) {
-	a := &attempt{transfer: t, target: t.client.target(address)}
+	a := &transferAttempt{transfer: t, target: t.client.target(address)}
 	a.progressAt.Store(int64(t.client.owner.clock()))
 	conn, free, err := t.client.pool.trunkConn(a.target)
 	if err != nil {
@@ -130,7 +130,7 @@ func (t *transfer) attemptAt(
 	idle = a.idleTime()
 	// Charge every attempt that transferred data a minimum time, so that a file is not resent indefinitely.
 	if a.progressed {
-		idle = max(idle, stalledAfter)
+		idle = max(idle, healthCheckDelay)
 	}
 	switch why := context.Cause(watched); {
 	case err == nil, errors.As(err, new(finalError)):
@@ -139,7 +139,7 @@ func (t *transfer) attemptAt(
 		return idle, finalError{ctx.Err()}
 	case errors.Is(why, ErrClosed):
 		return idle, finalError{why}
-	case errors.Is(why, errSilent), errors.Is(why, errStuck):
+	case errors.Is(why, errUnresponsive), errors.Is(why, errStuck):
 		t.abandonedServers++
 		return idle, fmt.Errorf("%s: %w", address, why)
 	}
@@ -147,7 +147,7 @@ func (t *transfer) attemptAt(
 }
 
 // classifyError converts the error of a failed attempt into a *FileError, a finalError or a connection error.
-func (a *attempt) classifyError(err error) error {
+func (a *transferAttempt) classifyError(err error) error {
 	if refusal, ok := err.(*FileError); ok {
 		if refusal.scope != scopeCluster {
 			return refusal
@@ -172,7 +172,7 @@ func worthRetrying(failures []error, round int) bool {
 		if refusal, refused := err.(*FileError); refused {
 			return refusal.scope == scopeTemporary
 		}
-		return round == 1 || errors.Is(err, errSilent)
+		return round == 1 || errors.Is(err, errUnresponsive)
 	})
 }
 
@@ -205,13 +205,13 @@ func timeoutError(last error) error {
 	return &NotAppliedError{Code: refusal.Code}
 }
 
-// noteStreamOpened starts counting the bytes received on the connection of the attempt's stream.
-func (a *attempt) noteStreamOpened(stream grpc.ClientStream) {
+// countReceivedBytes starts counting the bytes received on the connection of the attempt's stream.
+func (a *transferAttempt) countReceivedBytes(stream grpc.ClientStream) {
 	a.received.Store(transport.ReceivedOn(stream.Context()))
 }
 
 // recordProgress records that the attempt has reached offset in the file, and calls the progress callback.
-func (a *attempt) recordProgress(offset int64) {
+func (a *transferAttempt) recordProgress(offset int64) {
 	a.progressAt.Store(int64(a.client.owner.clock()))
 	a.progressed = true
 	a.furthestOffset = max(a.furthestOffset, offset)
@@ -220,13 +220,13 @@ func (a *attempt) recordProgress(offset int64) {
 	}
 }
 
-func (a *attempt) idleTime() time.Duration {
+func (a *transferAttempt) idleTime() time.Duration {
 	return max(a.client.owner.clock()-time.Duration(a.progressAt.Load()), 0)
 }
 
 // runLocalIO runs a call that blocks on this machine, such as a write to a full pipe. That time doesn't count against
 // the server, and an error ends the transfer.
-func (a *attempt) runLocalIO(call func() error) error {
+func (a *transferAttempt) runLocalIO(call func() error) error {
 	a.progressAt.Store(int64(session.Never))
 	defer func() { a.progressAt.Store(int64(a.client.owner.clock())) }()
 	if err := call(); err != nil {
@@ -239,21 +239,21 @@ var errStuck = errors.New("it is responding, but the transfer has stalled")
 
 // watchProgress monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
 // cause failover: the server must fail two health checks, and another server must then pass one.
-func (a *attempt) watchProgress(ctx context.Context) error {
-	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.abandonedServers, 4)
+func (a *transferAttempt) watchProgress(ctx context.Context) error {
+	stuck := (stuckTimeout + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.abandonedServers, 4)
 	within := statusTimeout << min(a.abandonedServers, 4)
 	for failed := 0; ; {
-		if err := a.client.pause(ctx, stalledAfter/2); err != nil {
+		if err := a.client.pause(ctx, healthCheckDelay/2); err != nil {
 			return err
 		}
 		switch idle := a.idleTime(); {
 		case idle >= stuck:
 			return errStuck
-		case idle < stalledAfter, a.isHealthy(ctx, within):
+		case idle < healthCheckDelay, a.isHealthy(ctx, within):
 			failed = 0
 		default:
-			if failed++; failed >= 2 && a.anotherIsHealthy(ctx, within) && a.idleTime() >= stalledAfter {
-				return errSilent
+			if failed++; failed >= 2 && a.anotherIsHealthy(ctx, within) && a.idleTime() >= healthCheckDelay {
+				return errUnresponsive
 			}
 		}
 	}
@@ -261,7 +261,7 @@ func (a *attempt) watchProgress(ctx context.Context) error {
 
 // isHealthy reports whether the attempt's server is running and knows a leader. On a slow connection, any byte received
 // from the server counts as a response.
-func (a *attempt) isHealthy(ctx context.Context, within time.Duration) bool {
+func (a *transferAttempt) isHealthy(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	before := a.received.Load().Bytes()
@@ -272,7 +272,7 @@ func (a *attempt) isHealthy(ctx context.Context, within time.Duration) bool {
 	return r.GetLeader() != 0
 }
 
-func (a *attempt) anotherIsHealthy(ctx context.Context, within time.Duration) bool {
+func (a *transferAttempt) anotherIsHealthy(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	var asking sync.WaitGroup

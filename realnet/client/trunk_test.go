@@ -28,7 +28,7 @@ func TestRefusedTrunkIsNotReopened(t *testing.T) {
 	defer pool.Close()
 	busy := new(owner) // never handles what is posted to it
 	keys := transport.KeysOf(trust.NewKeyring(trust.ClusterKeys{}, nil))
-	keys.SpeakClearOnLoopback()
+	keys.UsePlaintextOnLoopback()
 	target := transport.Target{Address: listener.Addr().String(), Keys: keys}
 	tr := &trunk{owner: busy, key: trunkKey{Target: target}}
 	err = tr.run(t.Context(), pool)

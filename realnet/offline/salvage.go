@@ -70,7 +70,7 @@ func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, m
 				LogEnd(w.Found).Index+1, end))
 		}
 		gaps := chat.SalvageGaps{Tables: left.Incomplete, Rows: left.Rows, Applied: uint64(at.Index)}
-		closed, err := w.failClosed(ctx, made, gaps)
+		closed, err := w.revokeDoubtfulAccess(ctx, made, gaps)
 		if err == nil {
 			err = look(w, append(missing, closed...))
 		}
@@ -79,12 +79,12 @@ func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	return nil
 }
 
-// failClosed replaces the store with one under scratch in which lost rows give nobody access, and describes the changes.
-func (w *Whole) failClosed(ctx context.Context, scratch string, gaps chat.SalvageGaps) (changes []string, _ error) {
+// revokeDoubtfulAccess replaces the store with one under scratch in which lost rows give nobody access, and describes the changes.
+func (w *Whole) revokeDoubtfulAccess(ctx context.Context, scratch string, gaps chat.SalvageGaps) (changes []string, _ error) {
 	if !slices.ContainsFunc(gaps.Tables, func(t *row.Table) bool { return t.Hot }) {
 		return nil, nil
 	}
-	at, rows, err := w.allRows()
+	at, rows, err := w.readAllRows()
 	if err != nil {
 		return nil, err
 	}
@@ -112,8 +112,8 @@ func (w *Whole) failClosed(ctx context.Context, scratch string, gaps chat.Salvag
 	return changes, old.Close()
 }
 
-// allRows reads the whole store into memory, and returns the log position of its rows.
-func (w *Whole) allRows() (at raft.Mark, rows []row.Row, _ error) {
+// readAllRows reads the whole store into memory, and returns the log position of its rows.
+func (w *Whole) readAllRows() (at raft.Mark, rows []row.Row, _ error) {
 	spool, err := w.Store.Export()
 	if err != nil {
 		return at, nil, err
@@ -210,7 +210,7 @@ func rebuildStore(ctx context.Context, h *serverdir.Home, path string, from Orig
 	if err != nil {
 		return nil, err
 	}
-	w := &Whole{Home: h, Store: s, Found: rec, Rows: rec.Raft.Applied, Committed: rec.Raft.Hard.Commit}
+	w := &Whole{Home: h, Store: s, Found: rec, Applied: rec.Raft.Applied, Committed: rec.Raft.Hard.Commit}
 	if len(log) == 0 {
 		return w, nil
 	}

@@ -26,7 +26,7 @@ type Whole struct {
 	Home      *serverdir.Home
 	Store     *sqlite.Store   // the temporary copy
 	Found     store.Recovered // the recovered state, with all entries applied
-	Rows      raft.Index      // last entry applied in the server's own store
+	Applied   raft.Index      // last entry applied in the server's own store
 	Committed raft.Index      // last entry that the server knew to be committed
 }
 
@@ -76,7 +76,7 @@ func readWhole(
 	if h.HasJoined() && w.Found.Raft.Applied == 0 {
 		return errNoDataYet
 	}
-	w.Rows = w.Found.Raft.Applied
+	w.Applied = w.Found.Raft.Applied
 	w.Committed = w.Found.Raft.Hard.Commit
 	if err := w.applyLog(ctx); err != nil {
 		return fmt.Errorf("apply the log to a copy of %s: %w", dir, err)
@@ -148,13 +148,13 @@ func AmendStore(dir string, h *serverdir.Home, commands []chat.Command) (err err
 	if _, err := s.Save(store.Save{Seq: rec.Seq, Hard: &rec.Raft.Hard, Append: entries}); err != nil {
 		return err
 	}
-	_, err = follow(context.Background(), h, &rowWriter{s}, rec)
+	_, err = follow(context.Background(), h, &rowsOnlyStore{s}, rec)
 	return err
 }
 
-// rowWriter saves only a replica's rows. It keeps the imaginary configuration of follow out of a real server's store.
-type rowWriter struct{ store.Store }
+// rowsOnlyStore saves only a replica's rows. It keeps the imaginary configuration of follow out of a real server's store.
+type rowsOnlyStore struct{ store.Store }
 
-func (w *rowWriter) Save(save store.Save) (store.Saved, error) {
+func (w *rowsOnlyStore) Save(save store.Save) (store.Saved, error) {
 	return w.Store.Save(store.Save{Seq: save.Seq, Applied: save.Applied, Effects: save.Effects})
 }

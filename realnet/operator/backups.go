@@ -22,7 +22,7 @@ import (
 
 // TakeBackup asks the server running in dir for a snapshot, and streams it to take.
 func TakeBackup(ctx context.Context, dir string, take offline.TakeSnapshot) error {
-	cc, err := adminClient(ctx, dir) // a backup may wait for a server that is still starting
+	cc, err := dialUnchecked(ctx, dir) // a backup may wait for a server that is still starting
 	if err != nil {
 		return err
 	}
@@ -52,45 +52,45 @@ func backupError(err error) error {
 	if s.Code() == codes.Canceled {
 		return context.Canceled
 	}
-	return adminError(err, ErrNoMajority)
+	return convertError(err, ErrNoMajority)
 }
 
 // backupReader reads the parts of a backup. Its caller must check that the snapshot is complete.
 type backupReader struct {
 	stream grpc.ServerStreamingClient[wire.BackupPart]
-	rest   []byte
+	unread []byte
 }
 
 func (r *backupReader) Read(b []byte) (int, error) {
-	for len(r.rest) == 0 {
+	for len(r.unread) == 0 {
 		part, err := r.stream.Recv()
 		if errors.Is(err, io.EOF) {
 			return 0, io.EOF
 		} else if err != nil {
 			return 0, fmt.Errorf("receive a backup: %w", err)
 		}
-		r.rest = part.GetData()
+		r.unread = part.GetData()
 	}
-	n := copy(b, r.rest)
-	r.rest = r.rest[n:]
+	n := copy(b, r.unread)
+	r.unread = r.unread[n:]
 	return n, nil
 }
 
 // A backup can take hours, so the request for one has no deadline. Instead the server reports its progress every
 // second, and the caller gives up if those reports stop.
-const backupSilenceLimit = time.Minute
+const backupProgressTimeout = time.Minute
 
 // BackUpNow has the server running in dir take a scheduled backup, and shows its progress on the context's progress
 // line. The backup continues if ctx ends. If the server could not take one, the result says why.
 func BackUpNow(ctx context.Context, dir string) (*wire.BackupResult, error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	defer cc.Close()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
-	silence := time.AfterFunc(backupSilenceLimit, func() { giveUp(ErrNotAnswering) })
+	silence := time.AfterFunc(backupProgressTimeout, func() { giveUp(ErrNotResponding) })
 	defer silence.Stop()
 
 	line := progress.From(ctx)
@@ -103,7 +103,7 @@ func BackUpNow(ctx context.Context, dir string) (*wire.BackupResult, error) {
 		if reply, err = stream.Recv(); reply.GetResult() != nil {
 			return reply.GetResult(), nil
 		}
-		silence.Reset(backupSilenceLimit)
+		silence.Reset(backupProgressTimeout)
 		step := reply.GetProgress()
 		if step.GetName() != shown.GetName() || step.GetTotal() != shown.GetTotal() {
 			endStep()
@@ -115,7 +115,7 @@ func BackUpNow(ctx context.Context, dir string) (*wire.BackupResult, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	return nil, socketError(ctx, dir, err, errors.New("the server stopped before the backup was finished"))
+	return nil, convertConnError(ctx, dir, err, errors.New("the server stopped before the backup was finished"))
 }
 
 // RelayProgress shows the progress of the returned context in the log and status of the server in dir, until end is
@@ -155,7 +155,7 @@ func RelayProgress(ctx context.Context, dir, operation string) (_ context.Contex
 func reportTask(ctx context.Context, dir string, r longtask.Report) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if cc, err := adminClient(ctx, dir); err == nil {
+	if cc, err := dialUnchecked(ctx, dir); err == nil {
 		defer cc.Close()
 		_, _ = wire.NewAdminClient(cc).ReportTask(ctx,
 			&wire.Task{Name: r.Name, Done: r.Done, Total: r.Total, LeftMs: r.Left.Milliseconds()})

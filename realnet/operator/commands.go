@@ -17,12 +17,12 @@ import (
 // Operate submits an operator command (see chat.IsOperatorCommand) to the server running in dir, which need not be the
 // leader, and waits until that server has applied it.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
-	r, err := ChangeAccess(ctx, dir, cmd)
+	r, err := OperateWithReply(ctx, dir, cmd)
 	return r.Result, err
 }
 
-// ChangeAccess is like Operate, but returns the whole response, which lists what the command has stopped.
-func ChangeAccess(ctx context.Context, dir string, cmd chat.Command) (replica.Reply, error) {
+// OperateWithReply is like Operate, but returns the whole response, which lists what the command has stopped.
+func OperateWithReply(ctx context.Context, dir string, cmd chat.Command) (replica.Reply, error) {
 	return operate(ctx, dir, cmd, "")
 }
 
@@ -44,7 +44,7 @@ func ResetPasswordWith(ctx context.Context, dir string, cmd chat.ResetPassword, 
 }
 
 func operate(ctx context.Context, dir string, cmd chat.Command, password string) (replica.Reply, error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return replica.Reply{}, err
 	}
@@ -55,9 +55,9 @@ func operate(ctx context.Context, dir string, cmd chat.Command, password string)
 		return replica.Reply{}, fmt.Errorf("%w: %s", ErrBadPassword, status.Convert(err).Message())
 	}
 	if err != nil {
-		return replica.Reply{}, adminError(err, ErrOutcomeUnknown)
+		return replica.Reply{}, convertError(err, ErrOutcomeUnknown)
 	}
-	return replyOf(answer)
+	return decodeReply(answer)
 }
 
 // CreateInvite asks the server running in dir to create an invite, and returns its code.
@@ -71,14 +71,14 @@ func CreateInvite(ctx context.Context, dir string, uses int, life time.Duration,
 
 // UpgradeCluster asks the server running in dir to activate its newest feature level, and returns the active level.
 func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return 0, err
 	}
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).Upgrade(ctx, &wire.UpgradeRequest{})
 	if err != nil {
-		return 0, adminError(err, ErrOutcomeUnknown)
+		return 0, convertError(err, ErrOutcomeUnknown)
 	}
 	return reply.GetLevel(), nil
 }

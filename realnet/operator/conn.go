@@ -34,7 +34,7 @@ type Conn struct {
 
 // Dial connects to the server running in dir.
 func Dial(ctx context.Context, dir string) (*Conn, error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -47,59 +47,59 @@ func (c *Conn) Close() error { return c.cc.Close() }
 // ConvertError converts a call's gRPC error to one of this package's errors. It returns noResponse if the server is
 // still running but didn't respond.
 func (c *Conn) ConvertError(ctx context.Context, err, noResponse error) error {
-	return socketError(ctx, c.dir, err, noResponse)
+	return convertConnError(ctx, c.dir, err, noResponse)
 }
 
-// DecodeResult converts the outcome of a call that submits a command. A rejection becomes a *RefusedError.
+// DecodeResult converts the outcome of a call that submits a command. A rejection becomes a *RejectedError.
 func (c *Conn) DecodeResult(ctx context.Context, reply *wire.Reply, err error) (chat.Result, error) {
 	if err != nil {
 		return chat.Result{}, c.ConvertError(ctx, err, ErrOutcomeUnknown)
 	}
-	r, err := replyOf(reply)
+	r, err := decodeReply(reply)
 	return r.Result, err
 }
 
-const adminReadTimeout = worker.ReadTimeout
+const readTimeout = worker.ReadTimeout
 
-// callAdmin dials the admin socket in dir and makes one call, with adminReadTimeout.
-func callAdmin[Q, A any](
+// callOnce dials the admin socket in dir and makes one call, with readTimeout.
+func callOnce[Q, A any](
 	ctx context.Context, dir string, call func(wire.AdminClient, context.Context, Q, ...grpc.CallOption) (*A, error),
 	request Q,
 ) (*A, error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	defer cc.Close()
-	ctx, stop := context.WithTimeout(ctx, adminReadTimeout)
+	ctx, stop := context.WithTimeout(ctx, readTimeout)
 	defer stop()
 	page, err := call(wire.NewAdminClient(cc), ctx, request)
 	if err != nil {
-		return nil, adminError(err, ErrNoMajority)
+		return nil, convertError(err, ErrNoMajority)
 	}
 	return page, nil
 }
 
-// greetWithin is how long a server may take to send its first byte, for which it needs neither its disk nor its peers.
-const greetWithin = 3 * time.Second
+// firstByteTimeout is how long a server may take to send its first byte, for which it needs neither its disk nor its peers.
+const firstByteTimeout = 3 * time.Second
 
-// dialAdmin connects to the server running in dir, after checking that it responds. The kernel also accepts connections
+// dialChecked connects to the server running in dir, after checking that it responds. The kernel also accepts connections
 // for a frozen process, which would otherwise look like a cluster without a majority.
-func dialAdmin(ctx context.Context, dir string) (*grpc.ClientConn, error) {
-	if probe, err := adminsocket.Dial(ctx, dir); err == nil { // adminClient reports a failure
+func dialChecked(ctx context.Context, dir string) (*grpc.ClientConn, error) {
+	if probe, err := adminsocket.Dial(ctx, dir); err == nil { // dialUnchecked reports a failure
 		defer probe.Close()
 		defer context.AfterFunc(ctx, func() { _ = probe.Close() })() // the caller's call reports the cancellation
-		_ = probe.SetReadDeadline(time.Now().Add(greetWithin))
+		_ = probe.SetReadDeadline(time.Now().Add(firstByteTimeout))
 		// An HTTP/2 server sends its settings without waiting for the client.
 		if _, err := probe.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
-			return nil, ErrNotAnswering
+			return nil, ErrNotResponding
 		}
 	}
-	return adminClient(ctx, dir)
+	return dialUnchecked(ctx, dir)
 }
 
-// adminClient connects to the server running in dir, without checking that it responds.
-func adminClient(ctx context.Context, dir string) (*grpc.ClientConn, error) {
+// dialUnchecked connects to the server running in dir, without checking that it responds.
+func dialUnchecked(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	if !adminsocket.IsOpen(ctx, dir) {
 		return nil, ErrNotRunning
 	}

@@ -19,8 +19,8 @@ import (
 // ErrNotRunning means that no server has opened the admin socket in the data directory.
 var ErrNotRunning = errors.New("the server is not running")
 
-// ErrNotAnswering means that a server holds the admin socket but doesn't respond. The command was not sent.
-var ErrNotAnswering = errors.New("the server is running but not responding; nothing was changed")
+// ErrNotResponding means that a server holds the admin socket but doesn't respond. The command was not sent.
+var ErrNotResponding = errors.New("the server is running but not responding; nothing was changed")
 
 // ErrNoMajority means that an operator's call timed out, usually because the cluster has no quorum.
 var ErrNoMajority = worker.ErrNoMajority
@@ -31,19 +31,19 @@ var ErrOutcomeUnknown = fmt.Errorf("%w. The command may still take effect", ErrN
 // ErrBadPassword means that a new password was rejected.
 var ErrBadPassword = errors.New("cannot set the password")
 
-// RefusedError means that the cluster rejected an operator's command.
-type RefusedError struct{ Code chat.Code }
+// RejectedError means that the cluster rejected an operator's command.
+type RejectedError struct{ Code chat.Code }
 
-func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
+func (e *RejectedError) Error() string { return "refused: " + string(e.Code) }
 
 // LevelError means that an operator's command needs a feature level that is not active, or cannot be activated yet.
-type LevelError struct{ Why string }
+type LevelError struct{ Reason string }
 
-func (e *LevelError) Error() string { return e.Why }
+func (e *LevelError) Error() string { return e.Reason }
 
-// adminError converts a gRPC error from the admin socket to an error for the operator. It returns undecided if there
+// convertError converts a gRPC error from the admin socket to an error for the operator. It returns undecided if there
 // was no response.
-func adminError(err, undecided error) error {
+func convertError(err, undecided error) error {
 	switch status.Code(err) {
 	case codes.Unimplemented:
 		return errors.New("the running server is too old for this command; restart it with this version")
@@ -55,30 +55,30 @@ func adminError(err, undecided error) error {
 	return errors.New(status.Convert(err).Message())
 }
 
-// socketError is like adminError for a long-lived connection, during which the server in dir may have exited.
-func socketError(ctx context.Context, dir string, err, undecided error) error {
+// convertConnError is like convertError for a long-lived connection, during which the server in dir may have exited.
+func convertConnError(ctx context.Context, dir string, err, undecided error) error {
 	switch code := status.Code(err); {
 	case code == codes.Canceled:
 		return context.Canceled
 	case code == codes.Unavailable && !adminsocket.IsOpen(ctx, dir):
 		return ErrNotRunning
 	}
-	return adminError(err, undecided)
+	return convertError(err, undecided)
 }
 
-// replyOf decodes the reply to an operator's command. A rejection becomes a *RefusedError.
-func replyOf(answer *wire.Reply) (replica.Reply, error) {
+// decodeReply decodes the reply to an operator's command. A rejection becomes a *RejectedError.
+func decodeReply(answer *wire.Reply) (replica.Reply, error) {
 	r, _, err := wire.DecodeReply(answer)
 	if err == nil && r.Code != "" {
-		err = &RefusedError{chat.Code(r.Code)}
+		err = &RejectedError{chat.Code(r.Code)}
 	}
 	return r, err
 }
 
-// transferError converts a transfer's error reply to an error, which is a *RefusedError unless the failure is
+// transferError converts a transfer's error reply to an error, which is a *RejectedError unless the failure is
 // transient.
 func transferError(ctx context.Context, dir string, r *wire.Reply) error {
-	var err error = &RefusedError{chat.Code(r.GetCode())}
+	var err error = &RejectedError{chat.Code(r.GetCode())}
 	if r.GetClass() != wire.Class_CLASS_REJECTED && r.GetCode() != string(replica.NoSpace) {
 		err = errors.New(r.GetCode())
 		if !adminsocket.IsOpen(ctx, dir) {

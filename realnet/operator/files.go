@@ -18,7 +18,7 @@ import (
 // SurveyFiles asks the server running in dir for a page of the attachments that are lost, or that some member isn't
 // known to hold. The page starts after the given ID.
 func SurveyFiles(ctx context.Context, dir string, after chat.FileID) (*replica.FileSurvey, error) {
-	page, err := callAdmin(ctx, dir, wire.AdminClient.SurveyFiles, &wire.SurveyFilesRequest{After: uint64(after)})
+	page, err := callOnce(ctx, dir, wire.AdminClient.SurveyFiles, &wire.SurveyFilesRequest{After: uint64(after)})
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,7 @@ func RescanFiles(ctx context.Context, dir string) error {
 func checkFiles(
 	ctx context.Context, dir string, request *wire.CheckFilesRequest, each func(chat.FileKey, int64, bool),
 ) error {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func checkFiles(
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
-	return adminError(err, errors.New("the server exited before it had checked all files"))
+	return convertError(err, errors.New("the server exited before it had checked all files"))
 }
 
 // Upload stores an attachment for an import, reading body once.
@@ -95,10 +95,10 @@ func (c *Conn) Upload(ctx context.Context, head *wire.UploadHead, body io.Reader
 }
 
 // DownloadFile reads any attachment through the server running in dir, which fetches it first if it has no intact copy.
-// It returns a *RefusedError if the attachment is erased or lost. The reader returns io.EOF only after the last byte,
+// It returns a *RejectedError if the attachment is erased or lost. The reader returns io.EOF only after the last byte,
 // so truncation is always reported as an error.
 func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, 
 	if d.stream, err = wire.NewAdminClient(cc).DownloadFile(
 		ctx, &wire.DownloadRequest{Key: f.Key().String()},
 	); err != nil {
-		err = socketError(ctx, dir, err, ErrNoMajority)
+		err = convertConnError(ctx, dir, err, ErrNoMajority)
 	} else {
 		err = d.next() // the first part starts the file or is a rejection
 	}
@@ -121,7 +121,7 @@ type download struct {
 	dir    string
 	conn   *grpc.ClientConn
 	stream grpc.ServerStreamingClient[wire.DownloadPart]
-	rest   []byte
+	unread []byte
 	err    error // returned once rest has been read
 }
 
@@ -131,23 +131,23 @@ func (d *download) next() error {
 	case err == io.EOF:
 		return err
 	case err != nil:
-		return socketError(d.stream.Context(), d.dir, err, ErrNoMajority)
+		return convertConnError(d.stream.Context(), d.dir, err, ErrNoMajority)
 	case part.GetRefusal() != nil:
 		return transferError(d.stream.Context(), d.dir, part.GetRefusal())
 	}
-	d.rest = part.GetData()
+	d.unread = part.GetData()
 	return nil
 }
 
 func (d *download) Read(b []byte) (int, error) {
-	for len(d.rest) == 0 {
+	for len(d.unread) == 0 {
 		if d.err != nil {
 			return 0, d.err
 		}
 		d.err = d.next()
 	}
-	n := copy(b, d.rest)
-	d.rest = d.rest[n:]
+	n := copy(b, d.unread)
+	d.unread = d.unread[n:]
 	return n, nil
 }
 

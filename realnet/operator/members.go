@@ -17,18 +17,18 @@ import (
 )
 
 // ChangeRejectedError is the error for a rejected membership change. Why gives the reason and the remedy.
-type ChangeRejectedError struct{ Why string }
+type ChangeRejectedError struct{ Reason string }
 
-func (e *ChangeRejectedError) Error() string { return e.Why }
+func (e *ChangeRejectedError) Error() string { return e.Reason }
 
 // Is reports the cause of the rejection, if it is ErrAwaitingFiles or ErrDisksFull. The leader sends nothing but the
 // text, so these phrases are part of the protocol between servers.
 func (e *ChangeRejectedError) Is(target error) bool {
 	switch target {
 	case ErrAwaitingFiles:
-		return strings.Contains(e.Why, "must have all files first") || strings.Contains(e.Why, "folder of files")
+		return strings.Contains(e.Reason, "must have all files first") || strings.Contains(e.Reason, "folder of files")
 	case ErrDisksFull:
-		return strings.Contains(e.Why, "disks are full")
+		return strings.Contains(e.Reason, "disks are full")
 	}
 	return false
 }
@@ -53,7 +53,7 @@ func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Mem
 }
 
 func requestChange(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func requestChange(ctx context.Context, dir string, c replica.Change) (*raft.Mem
 	case status.Code(err) == codes.FailedPrecondition:
 		return nil, &ChangeRejectedError{status.Convert(err).Message()}
 	case err != nil:
-		return nil, adminError(err, ErrOutcomeUnknown)
+		return nil, convertError(err, ErrOutcomeUnknown)
 	}
 	return raft.DecodeMembers(roster.GetMembers())
 }

@@ -47,7 +47,7 @@ func ReadExternalServices(ctx context.Context, dir string) (ExternalServices, er
 	if err != nil {
 		return ExternalServices{}, err
 	}
-	r, err := callAdmin(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
+	r, err := callOnce(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
 	return ExternalServices{
 		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(),
@@ -59,27 +59,27 @@ func ReadExternalServices(ctx context.Context, dir string) (ExternalServices, er
 // TryBucket asks the server running in dir to list a bucket with its own credentials. If write is set, the server also
 // stores, reads and deletes a small object. problem is empty if every step succeeds.
 func TryBucket(ctx context.Context, dir, url string, write bool) (problem string, err error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return "", err
 	}
 	defer cc.Close()
 	reply, err := wire.NewAdminClient(cc).TryBucket(ctx, &wire.TryBucketRequest{Url: url, Write: write})
 	if err != nil {
-		return "", adminError(err, errors.New("the server did not finish testing the bucket"))
+		return "", convertError(err, errors.New("the server did not finish testing the bucket"))
 	}
 	return reply.GetProblem(), nil
 }
 
-// ErrUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was restored
+// ErrRestoreUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was restored
 // from.
-var ErrUnconfirmed = errors.New("this cluster was restored from another one, which may still use these keys")
+var ErrRestoreUnconfirmed = errors.New("this cluster was restored from another one, which may still use these keys")
 
 // RevokeDomain asks the server running in dir to revoke all of the cluster's certificates and deactivate its CA
 // account. done has a sentence for each step that succeeded, even if there is an error. The cluster keeps its keys, so
 // the call can be retried.
 func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
-	cc, err := dialAdmin(ctx, dir)
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -87,27 +87,27 @@ func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
 	reply, err := wire.NewAdminClient(cc).RevokeDomain(ctx, &wire.RevokeDomainRequest{})
 	switch {
 	case err != nil:
-		err = adminError(err, errors.New("timed out while waiting for the CA"))
+		err = convertError(err, errors.New("timed out while waiting for the CA"))
 	case reply.GetUnconfirmed():
-		err = ErrUnconfirmed
+		err = ErrRestoreUnconfirmed
 	case reply.GetProblem() != "":
 		err = errors.New(reply.GetProblem())
 	}
 	return reply.GetDone(), err
 }
 
-// AskMail returns the SMTP relay of the server that runs in dir, and performs the requested tests.
-func AskMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
-	cc, err := dialAdmin(ctx, dir)
+// QueryMail returns the SMTP relay of the server that runs in dir, and performs the requested tests.
+func QueryMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return chat.MailRelay{}, nil, err
 	}
 	defer cc.Close()
-	ctx, cancel := context.WithTimeout(ctx, adminReadTimeout+mailworker.TestTimeout(request))
+	ctx, cancel := context.WithTimeout(ctx, readTimeout+mailworker.TestTimeout(request))
 	defer cancel()
 	reply, err := wire.NewAdminClient(cc).Mail(ctx, request)
 	if err != nil {
-		return chat.MailRelay{}, nil, adminError(err, ErrNoMajority)
+		return chat.MailRelay{}, nil, convertError(err, ErrNoMajority)
 	}
 	if request.GetProgress() {
 		return chat.MailRelay{}, reply, nil
@@ -116,18 +116,18 @@ func AskMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.M
 	return relay, reply, err
 }
 
-// AskProvider queries the server running in dir about SSO. It changes nothing in the cluster.
-func AskProvider(ctx context.Context, dir string, request *wire.ProviderRequest) (*wire.ProviderReply, error) {
-	cc, err := dialAdmin(ctx, dir)
+// QuerySSO queries the server running in dir about SSO. It changes nothing in the cluster.
+func QuerySSO(ctx context.Context, dir string, request *wire.ProviderRequest) (*wire.ProviderReply, error) {
+	cc, err := dialChecked(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 	defer cc.Close()
-	ctx, cancel := context.WithTimeout(ctx, adminReadTimeout+ssoworker.SignInTimeout)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout+ssoworker.SignInTimeout)
 	defer cancel()
 	reply, err := wire.NewAdminClient(cc).Provider(ctx, request)
 	if err != nil {
-		return nil, adminError(err, ErrNoMajority)
+		return nil, convertError(err, ErrNoMajority)
 	}
 	return reply, nil
 }

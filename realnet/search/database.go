@@ -317,7 +317,7 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 	for _, id := range q.NotIn {
 		filters += " NOT " + conversationTerm(id)
 	}
-	query = query.WithForms(f.vocabulary.mayHave)
+	query = query.WithInflections(f.vocabulary.mayHave)
 	// first maps each term that grants access to the first sequence number that the user may read.
 	first := map[string]uint64{}
 	if q.Account != 0 {

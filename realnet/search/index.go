@@ -384,7 +384,7 @@ func queryOf(q *replica.Match) (searchtext.Query, error) {
 	}
 	query, err := searchtext.ParseQuery(q.Words, q.Forgiving)
 	if q.ExcludeForms {
-		query = query.ExcludingForms()
+		query = query.ExcludingInflections()
 	}
 	return query.WithAliases(q.Aliases), err
 }

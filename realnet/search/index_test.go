@@ -125,7 +125,7 @@ func (f *fixture) parse(query string) searchtext.Query {
 		f.Fatal(err)
 	}
 	if f.excludeForms {
-		parsed = parsed.ExcludingForms()
+		parsed = parsed.ExcludingInflections()
 	}
 	return parsed.WithAliases(f.aliases)
 }

@@ -29,8 +29,8 @@ type Ancestor struct {
 	// Claim is a secret with which the restored cluster can make the ancestor's servers stop permanently. It may be
 	// empty.
 	Claim string `json:"claim,omitempty"`
-	// Amendments counts the entries after Index that the restore itself wrote.
-	Amendments uint64 `json:"amendments,omitempty"`
+	// RestoreEntries counts the entries after Index that the restore itself wrote.
+	RestoreEntries uint64 `json:"amendments,omitempty"`
 }
 
 // Origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by
@@ -100,7 +100,7 @@ func (h *Home) RecoveryClaim(rec *store.Recovered, address string, answering []r
 	kept := replica.KeptBy(rec)
 	boot := max(kept.Boot, 1) - 1 // opening the copy incremented the boot counter
 	at := succession.Position{Boot: boot, Term: kept.Hard.Term, Vote: uint64(kept.Hard.Vote), Last: kept.Last}
-	return h.encodeClaim(true, &succession.Grant{InPlace: &at}), true
+	return h.encodeClaim(true, &succession.Grant{RecoveredAt: &at}), true
 }
 
 // maxClaimVoucherBytes limits the size of the membership voucher inside a succession claim, because the claim becomes
@@ -114,7 +114,7 @@ func (h *Home) encodeClaim(inPlace bool, grant *succession.Grant) string {
 	if h.dir == "" || err != nil {
 		return ""
 	}
-	c := succession.Claim{InPlace: inPlace}
+	c := succession.Claim{IsInPlaceRecovery: inPlace}
 	for _, m := range h.Servers() {
 		c.Servers = append(c.Servers, succession.Server{ID: m.ID, Address: m.Address, Key: keys.Of(m.ID)})
 	}
@@ -132,7 +132,7 @@ func (b *Birth) RestoredThrough() uint64 {
 	if len(b.Ancestors) == 0 {
 		return 0
 	}
-	return b.Fork() + b.Ancestors[len(b.Ancestors)-1].Amendments
+	return b.Fork() + b.Ancestors[len(b.Ancestors)-1].RestoreEntries
 }
 
 // ChosenSettings returns the settings whose values are deliberate although the replicated state doesn't say so: those of

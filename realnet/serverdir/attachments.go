@@ -23,9 +23,9 @@ import (
 // used the folder, and Record is the file that names the owner.
 type ForeignFilesError = attachments.ForeignFilesError
 
-// MayUseFiles returns a ForeignFilesError if the attachments folder in dir belongs to another data directory. It
+// CheckFilesOwner returns a ForeignFilesError if the attachments folder in dir belongs to another data directory. It
 // modifies nothing.
-func MayUseFiles(dir string) error { return attachments.MayUseFiles(dir) }
+func CheckFilesOwner(dir string) error { return attachments.CheckOwner(dir) }
 
 // FileFolder is the attachments folder of a data directory.
 type FileFolder struct {
@@ -45,7 +45,7 @@ func (d FileFolder) CheckMounted() error {
 		return nil // Get and Put report it
 	}
 	if err := d.store.CheckMounted(); err != nil {
-		return fmt.Errorf("%w. %s", err, attachments.MountRemedy(d.store))
+		return fmt.Errorf("%w. %s", err, attachments.MountAdvice(d.store))
 	}
 	return nil
 }
@@ -123,5 +123,5 @@ func HoldFiles(dir string) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	return store.Hold()
+	return store.BlockRemovals()
 }

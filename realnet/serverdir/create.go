@@ -41,9 +41,9 @@ const draftName = ".init"
 // attachments.
 const filesMarkerName = "had-files"
 
-// fillMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the folder
+// fillingMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the folder
 // was empty and that a draft is filling it. The folder may be on another disk, so the draft only has a symlink to it.
-const fillMarkerName = ".init"
+const fillingMarkerName = ".init"
 
 // CreateHome creates a server's files in dir, either all of them or none. An existing directory, symlink or mount point
 // is kept, as is an empty attachments folder inside it. makeStore creates the empty store. If it is nil, CreateHome
@@ -57,7 +57,7 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 			NodeName(h.ID), h.memberList())
 	}
 	dir = filepath.Clean(dir)
-	made, err := makeDir(dir)
+	made, err := makeDirAll(dir)
 	defer func() {
 		if err != nil {
 			for _, dir := range slices.Backward(made) {
@@ -73,19 +73,19 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 		return err
 	}
 	defer lock.Close()
-	if err := errors.Join(clearDraft(dir), checkDirEmpty(dir)); err != nil {
+	if err := errors.Join(removeStagedFiles(dir), checkDirEmpty(dir)); err != nil {
 		return err
 	}
-	if err := populateHome(dir, &h, makeStore); err != nil {
+	if err := stageAndCommit(dir, &h, makeStore); err != nil {
 		// Undo the commit, in case node.json was already moved.
 		_ = os.Rename(filepath.Join(dir, homeName), filepath.Join(dir, draftName, homeName))
-		return errors.Join(err, clearDraft(dir))
+		return errors.Join(err, removeStagedFiles(dir))
 	}
 	return nil
 }
 
-// makeDir creates dir and any missing parents. It returns the directories that it created, even on failure.
-func makeDir(dir string) (made []string, err error) {
+// makeDirAll creates dir and any missing parents. It returns the directories that it created, even on failure.
+func makeDirAll(dir string) (made []string, err error) {
 	switch info, err := os.Stat(dir); {
 	case err == nil && !info.IsDir():
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
@@ -97,7 +97,7 @@ func makeDir(dir string) (made []string, err error) {
 		return nil, fmt.Errorf("%s is a symbolic link to %s, which doesn't exist. Check that its disk is mounted", dir, to)
 	}
 	parent := filepath.Dir(dir)
-	if made, err = makeDir(parent); err != nil {
+	if made, err = makeDirAll(parent); err != nil {
 		return made, err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -106,14 +106,14 @@ func makeDir(dir string) (made []string, err error) {
 	return append(made, dir), durable.SyncDir(parent)
 }
 
-// clearDraft removes the files left by an interrupted attempt to create the data directory.
-func clearDraft(dir string) error {
+// removeStagedFiles removes the files left by an interrupted attempt to create the data directory.
+func removeStagedFiles(dir string) error {
 	draft := filepath.Join(dir, draftName)
 	_, begun := os.Lstat(filepath.Join(draft, homeName))
 	_, made := os.Lstat(filepath.Join(dir, homeName))
 	// The store and a backup's attachments may already have been moved out of the draft.
 	if begun == nil && errors.Is(made, fs.ErrNotExist) {
-		if err := errors.Join(os.RemoveAll(datadir.StorePath(dir)), removeDraftAttachments(dir)); err != nil {
+		if err := errors.Join(os.RemoveAll(datadir.StorePath(dir)), removeStagedAttachments(dir)); err != nil {
 			return err
 		}
 	}
@@ -130,19 +130,19 @@ func clearDraft(dir string) error {
 func emptyPreparedFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if _, err := os.Readlink(datadir.FilesPath(filepath.Join(dir, draftName))); err != nil ||
-		isMissing(folder, fillMarkerName) {
+		isMissing(folder, fillingMarkerName) {
 		return nil
 	}
 	entries, err := os.ReadDir(folder)
 	for _, e := range entries {
-		if e.Name() != datadir.LostAndFound && e.Name() != fillMarkerName {
+		if e.Name() != datadir.LostAndFound && e.Name() != fillingMarkerName {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, e.Name())))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return os.Remove(filepath.Join(folder, fillMarkerName))
+	return os.Remove(filepath.Join(folder, fillingMarkerName))
 }
 
 // usePreparedFiles symlinks the staging directory to the empty attachments folder that the operator created in dir, so
@@ -153,16 +153,16 @@ func usePreparedFiles(dir string) error {
 	if err := errors.Join(notLinked, durable.SyncDir(draft), durable.SyncDir(dir)); err != nil {
 		return err
 	}
-	mark, err := os.OpenFile(filepath.Join(datadir.FilesPath(dir), fillMarkerName), os.O_CREATE|os.O_EXCL, 0o600)
+	mark, err := os.OpenFile(filepath.Join(datadir.FilesPath(dir), fillingMarkerName), os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	return errors.Join(mark.Close(), attachments.Claim(disk.System{}, dir))
+	return errors.Join(mark.Close(), attachments.RecordOwner(disk.System{}, dir))
 }
 
-// removeDraftAttachments removes the attachments folder in dir, but only if it was moved there from the staging
+// removeStagedAttachments removes the attachments folder in dir, but only if it was moved there from the staging
 // directory.
-func removeDraftAttachments(dir string) error {
+func removeStagedAttachments(dir string) error {
 	if isMissing(dir, draftName, filesMarkerName) || !isMissing(dir, draftName, datadir.FilesName) {
 		return nil
 	}
@@ -172,18 +172,18 @@ func removeDraftAttachments(dir string) error {
 // bucketKeyName is the file for bucket credentials. Operators often create it before they create the server.
 const bucketKeyName = "bucket-credentials"
 
-// foundingName is the file in which `parleyd found` keeps its state until the server has been created.
-const foundingName = "founding.json"
+// bootstrapStateName is the file in which `parleyd found` keeps its state until the server has been created.
+const bootstrapStateName = "founding.json"
 
-// mayPredateServer reports whether a file may exist in a directory that has no server yet: lost+found, the secrets for
+// isAllowedBeforeCreation reports whether a file may exist in a directory that has no server yet: lost+found, the secrets for
 // SSO, email and buckets, and the files of an unfinished join or founding.
-func mayPredateServer(name string) bool {
+func isAllowedBeforeCreation(name string) bool {
 	isSecret := name == bucketKeyName || name == openid.SecretFile || name == mailconfig.PasswordFile
-	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, foundingName)
+	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, bootstrapStateName)
 	return name == datadir.LostAndFound || isSecret || isUnfinished
 }
 
-// checkDirEmpty returns ErrExists unless dir contains only an empty attachments folder and files that mayPredateServer
+// checkDirEmpty returns ErrExists unless dir contains only an empty attachments folder and files that isAllowedBeforeCreation
 // allows.
 func checkDirEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
@@ -195,7 +195,7 @@ func checkDirEmpty(dir string) error {
 			if err := checkFolderEmpty(datadir.FilesPath(dir)); err != nil {
 				return err
 			}
-		} else if !mayPredateServer(e.Name()) {
+		} else if !isAllowedBeforeCreation(e.Name()) {
 			return fmt.Errorf("%s %w: it contains %s", dir, ErrExists, e.Name())
 		}
 	}
@@ -215,8 +215,8 @@ func checkFolderEmpty(folder string) error {
 	return err
 }
 
-// populateHome builds a server's files in the draft and then moves them into dir.
-func populateHome(dir string, h *Home, makeStore func(dir string, h *Home) error) error {
+// stageAndCommit builds a server's files in the draft and then moves them into dir.
+func stageAndCommit(dir string, h *Home, makeStore func(dir string, h *Home) error) error {
 	draft := filepath.Join(dir, draftName)
 	if err := os.Mkdir(draft, 0o700); err != nil {
 		return err
@@ -257,7 +257,7 @@ func populateHome(dir string, h *Home, makeStore func(dir string, h *Home) error
 		}
 	}
 	// These leftovers are harmless, so errors are ignored.
-	_ = os.Remove(filepath.Join(datadir.FilesPath(dir), fillMarkerName))
+	_ = os.Remove(filepath.Join(datadir.FilesPath(dir), fillingMarkerName))
 	_ = os.RemoveAll(draft)
 	return nil
 }

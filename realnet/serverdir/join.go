@@ -76,7 +76,7 @@ func JoinTokenFor(dir string, code []byte) (JoinToken, error) {
 // CreateFirst is like CreateHome, for the sole founder of a cluster. It returns a join token for two more servers.
 func CreateFirst(dir string, h Home) (JoinToken, error) {
 	first := h.firstConfiguration()
-	first.Tickets = []raft.Ticket{NewTicket(h.firstJoinCode(), 2, 0)}
+	first.Tickets = []raft.Ticket{NewTicket(h.deriveFirstJoinCode(), 2, 0)}
 	err := CreateHome(dir, h, func(dir string, h *Home) error {
 		return sqlite.Init(dir, h.Identity().WithMembers(first), h.Genesis(), store.Catalogue())
 	})
@@ -96,11 +96,11 @@ func FirstJoinToken(dir string) (JoinToken, error) {
 	if err != nil {
 		return JoinToken{}, err
 	}
-	return JoinTokenFor(dir, h.firstJoinCode())
+	return JoinTokenFor(dir, h.deriveFirstJoinCode())
 }
 
-// firstJoinCode derives the first token's code from the cluster secret, so that a crash can't lose it.
-func (b *Birth) firstJoinCode() []byte {
+// deriveFirstJoinCode derives the first token's code from the cluster secret, so that a crash can't lose it.
+func (b *Birth) deriveFirstJoinCode() []byte {
 	mac := hmac.New(sha256.New, b.Secret)
 	mac.Write([]byte("parley first token\n"))
 	return mac.Sum(nil)[:wire.InviteLen]
@@ -139,7 +139,7 @@ func (h *Home) Voucher() []byte {
 
 // LoadOrCreateJoinKey returns a certificate for the key of an earlier attempt to join, or for a newly generated key.
 func LoadOrCreateJoinKey(dir string) (tls.Certificate, error) {
-	if _, err := makeDir(filepath.Clean(dir)); err != nil {
+	if _, err := makeDirAll(filepath.Clean(dir)); err != nil {
 		return tls.Certificate{}, err
 	}
 	lock, err := filelock.LockDir(dir)
@@ -147,7 +147,7 @@ func LoadOrCreateJoinKey(dir string) (tls.Certificate, error) {
 		return tls.Certificate{}, err
 	}
 	defer lock.Close()
-	if err := errors.Join(clearDraft(dir), checkDirEmpty(dir)); err != nil {
+	if err := errors.Join(removeStagedFiles(dir), checkDirEmpty(dir)); err != nil {
 		return tls.Certificate{}, err
 	}
 	path := filepath.Join(dir, joinKeyName)
@@ -172,7 +172,7 @@ const (
 	maxVoucherBytes  = 64 * voucherLinkBytes // the oldest links are dropped beyond this
 )
 
-func voucherText(cluster [16]byte, id raft.ID, key trust.Key) []byte {
+func voucherPayload(cluster [16]byte, id raft.ID, key trust.Key) []byte {
 	return fmt.Appendf(nil, "parley member %x %v %v", cluster, id, key)
 }
 
@@ -181,7 +181,7 @@ func (k *ServerKeys) SignVoucher(id raft.ID, key trust.Key) []byte {
 	private := k.Cert.PrivateKey.(ed25519.PrivateKey)
 	voucher := slices.Concat(binary.BigEndian.AppendUint64(nil, uint64(k.home.ID)),
 		[]byte(private.Public().(ed25519.PublicKey)),
-		ed25519.Sign(private, voucherText(k.home.Cluster, id, key)), k.home.Voucher())
+		ed25519.Sign(private, voucherPayload(k.home.Cluster, id, key)), k.home.Voucher())
 	return voucher[:min(len(voucher), maxVoucherBytes)]
 }
 
@@ -191,7 +191,7 @@ func (k *ServerKeys) VerifyVoucher(voucher []byte, id raft.ID, key trust.Key) bo
 	c := k.Roster()
 	for ; id >= c.Next && len(voucher) >= voucherLinkBytes; voucher = voucher[voucherLinkBytes:] {
 		signer := ed25519.PublicKey(voucher[8:][:ed25519.PublicKeySize])
-		if !ed25519.Verify(signer, voucherText(k.home.Cluster, id, key), voucher[8+len(signer):voucherLinkBytes]) {
+		if !ed25519.Verify(signer, voucherPayload(k.home.Cluster, id, key), voucher[8+len(signer):voucherLinkBytes]) {
 			return false
 		}
 		id = raft.ID(binary.BigEndian.Uint64(voucher))

@@ -45,7 +45,7 @@ type ServerKeys struct {
 	Roster func() *raft.Members // supplies the keys of servers that joined later
 
 	writeMu disk.Mutex                           // serialises Pin; held during disk I/O
-	members atomic.Pointer[map[string]trust.Key] // contents of keysName; copied on write
+	pinned  atomic.Pointer[map[string]trust.Key] // contents of keysName; copied on write
 }
 
 // OpenKeys loads the keys in a server's directory. It generates a key pair if the server has never had one.
@@ -88,7 +88,7 @@ func LoadKeys(d disk.Disk, dir string, h *Home) (*ServerKeys, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("read %s (you can copy it from any other server): %w", filepath.Join(dir, keysName), err)
 	}
-	k.members.Store(&members)
+	k.pinned.Store(&members)
 	return k, nil
 }
 
@@ -135,7 +135,7 @@ func SelfSignedCert(private ed25519.PrivateKey, h *Home) (tls.Certificate, error
 
 // Of returns a member's public key, or the zero key if it is unknown.
 func (k *ServerKeys) Of(id raft.ID) trust.Key {
-	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.Roster().Server(id).Key))
+	return cmp.Or((*k.pinned.Load())[NodeName(id)], trust.Key(k.Roster().Server(id).Key))
 }
 
 // HasAllKeys reports whether the keys of all members are known. From then on, clients must use TLS.
@@ -160,13 +160,13 @@ func (k *ServerKeys) Pin(id raft.ID, key trust.Key) error {
 		return &trust.TLSError{Server: NodeName(id), Problem: trust.ChangedKey, Got: key, Want: had}
 	}
 	members := map[string]trust.Key{}
-	maps.Copy(members, *k.members.Load())
+	maps.Copy(members, *k.pinned.Load())
 	members[NodeName(id)] = key
 	text, _ := json.MarshalIndent(members, "", "  ") // can't fail for this type
 	if err := datadir.ReplaceFileOn(k.disk, filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
 		return fmt.Errorf("save the key of %s: %w", NodeName(id), err)
 	}
-	k.members.Store(&members)
+	k.pinned.Store(&members)
 	return nil
 }
 

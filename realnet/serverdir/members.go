@@ -24,17 +24,17 @@ const rosterName = "members.json"
 
 // rosterFile is the JSON form of a membership configuration.
 type rosterFile struct {
-	Index   raft.Index   `json:"index"`
-	Next    raft.ID      `json:"next"`
-	Voters  []raft.ID    `json:"voters"`
-	Old     []raft.ID    `json:"old_voters,omitempty"`
-	Servers []serverFile `json:"servers"`
+	Index   raft.Index     `json:"index"`
+	Next    raft.ID        `json:"next"`
+	Voters  []raft.ID      `json:"voters"`
+	Old     []raft.ID      `json:"old_voters,omitempty"`
+	Servers []memberRecord `json:"servers"`
 	// Listen stores Home.MovedListen, the listen address to use after this server has moved to a new advertised
 	// address.
 	Listen string `json:"listen,omitempty"`
 }
 
-type serverFile struct {
+type memberRecord struct {
 	ID        raft.ID   `json:"id"`
 	Address   string    `json:"address"`
 	Key       trust.Key `json:"key"`
@@ -44,7 +44,7 @@ type serverFile struct {
 func rosterFileOf(c *raft.Members) rosterFile {
 	f := rosterFile{Index: c.Index, Next: c.Next, Voters: c.Voters, Old: c.Old}
 	for _, s := range c.Servers {
-		f.Servers = append(f.Servers, serverFile{s.ID, s.Address, trust.Key(s.Key), s.InsteadOf})
+		f.Servers = append(f.Servers, memberRecord{s.ID, s.Address, trust.Key(s.Key), s.InsteadOf})
 	}
 	return f
 }

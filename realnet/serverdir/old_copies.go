@@ -27,15 +27,15 @@ import (
 // that a server took before it raised old data to chat.FloorLevel.
 type OldDirectory struct {
 	Path      string
-	Recovered time.Time
+	CreatedAt time.Time
 	Expires   bool // see MarkExpirable
 }
 
 // oldDirectoryPattern captures the date of the copy or the epoch of the recovered cluster, in Unix milliseconds.
 var oldDirectoryPattern = regexp.MustCompile(`^(?:files-)?(?:` + oldFilesPrefix + `|` + upgradeCopyPrefix + `)(\d+)$`)
 
-// expiresName is the marker file that MarkExpirable creates.
-const expiresName = "EXPIRES"
+// expiryMarkerName is the marker file that MarkExpirable creates.
+const expiryMarkerName = "EXPIRES"
 
 // OldDirectories lists what recoveries have kept in the data directory dir.
 func OldDirectories(dir string) (list []OldDirectory, err error) {
@@ -44,7 +44,7 @@ func OldDirectories(dir string) (list []OldDirectory, err error) {
 		if parts := oldDirectoryPattern.FindStringSubmatch(e.Name()); parts != nil && e.IsDir() {
 			path := filepath.Join(dir, e.Name())
 			epoch, badEpoch := strconv.ParseInt(parts[1], 10, 64)
-			_, unmarked := os.Lstat(filepath.Join(path, expiresName))
+			_, unmarked := os.Lstat(filepath.Join(path, expiryMarkerName))
 			list = append(list, OldDirectory{path, time.UnixMilli(epoch), badEpoch == nil && unmarked == nil})
 		}
 	}
@@ -55,7 +55,7 @@ func OldDirectories(dir string) (list []OldDirectory, err error) {
 func MarkExpirable(kept string) error {
 	const text = "The recovered cluster has all the data in this directory, so the server deletes it together with " +
 		"the backups of its time. Without this file, the directory is kept.\n"
-	path := filepath.Join(kept, expiresName)
+	path := filepath.Join(kept, expiryMarkerName)
 	if err := datadir.ReplaceFile(path, []byte(text)); err != nil {
 		return err
 	}

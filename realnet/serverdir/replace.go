@@ -56,14 +56,14 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 			held, err = lockStore(dir)
 			return err
 		}
-		if err := prepareHome(dir, work, func(next string) error { return create(next, work, hold) }); err != nil {
+		if err := buildReplacement(dir, work, func(next string) error { return create(next, work, hold) }); err != nil {
 			return "", errors.Join(err, os.RemoveAll(work))
 		}
 	}
 	kept, moves, err := remainingMoves(dir)
 	for _, m := range moves {
 		if err == nil {
-			err = m.do()
+			err = m.renameDurably()
 		}
 	}
 	if err != nil {
@@ -95,16 +95,16 @@ func lockStore(dir string) (*filelock.Lock, error) {
 	return lock, nil
 }
 
-// prepareHome builds the replacement data directory in work/new, and copies the server's private key into it. This is
+// buildReplacement builds the replacement data directory in work/new, and copies the server's private key into it. This is
 // step 1 of ReplaceHome.
-func prepareHome(dir, work string, create func(next string) error) error {
+func buildReplacement(dir, work string, create func(next string) error) error {
 	if _, err := LoadHome(dir); err != nil {
 		return err
 	}
 	if err := errors.Join(os.RemoveAll(work), os.MkdirAll(filepath.Join(work, "old"), 0o700)); err != nil {
 		return err
 	}
-	if storeIsElsewhere(dir) {
+	if isStoreOnOtherMount(dir) {
 		return fmt.Errorf("%s is a link or a mount point, and cannot be moved: use parleyd backup create FILE --data DIR, "+
 			"then parleyd backup restore FILE --name n1 --peers n1=HOST:PORT --data NEW_DIR", datadir.StorePath(dir))
 	}
@@ -125,8 +125,8 @@ func prepareHome(dir, work string, create func(next string) error) error {
 	return errors.Join(MakeKey(next), datadir.GiveToOwner(dir, work), durable.SyncDir(work), durable.SyncDir(dir))
 }
 
-// storeIsElsewhere reports whether the store is a symlink or is on a different file system from dir.
-func storeIsElsewhere(dir string) bool {
+// isStoreOnOtherMount reports whether the store is a symlink or is on a different file system from dir.
+func isStoreOnOtherMount(dir string) bool {
 	if _, err := os.Readlink(datadir.StorePath(dir)); err == nil {
 		return true
 	}
@@ -138,7 +138,7 @@ func storeIsElsewhere(dir string) bool {
 // fileMove is a durable rename that never overwrites its target.
 type fileMove struct{ from, to string }
 
-func (m fileMove) do() error {
+func (m fileMove) renameDurably() error {
 	if !isMissing(m.to) {
 		return fmt.Errorf("%s is in the way of %s", m.to, m.from)
 	}
@@ -178,7 +178,7 @@ func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
 var serverFiles = []string{
 	keyName, keysName, rosterName, deletedServersName,
 	datadir.StoreName, datadir.LivesName, datadir.RestoredName, datadir.SearchName, datadir.BallastName,
-	datadir.WitnessName, datadir.AbsentName, datadir.DNSCacheName, datadir.StartsName, datadir.TenureName,
+	datadir.WitnessName, datadir.AbsentName, datadir.DNSCacheName, datadir.StartsName, datadir.VersionName,
 	adminsocket.Name, lastcontact.Name, pages.Name, succession.RecordName,
 }
 

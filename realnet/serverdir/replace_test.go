@@ -51,13 +51,13 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		err := errors.Join(create(dir, 1), MakeKey(dir),
 			os.MkdirAll(filepath.Join(datadir.FilesPath(dir), "01"), 0o700))
 		before := keysIn(t, dir)
-		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, recoveryWorkDirName), func(next string) error {
+		err = errors.Join(err, buildReplacement(dir, filepath.Join(dir, recoveryWorkDirName), func(next string) error {
 			return create(next, 2)
 		}))
 		_, moves, listErr := remainingMoves(dir)
 		all = len(moves)
 		for _, m := range moves[:done] {
-			err = errors.Join(err, m.do())
+			err = errors.Join(err, m.renameDurably())
 		}
 		if err := errors.Join(err, listErr); err != nil {
 			t.Fatal(err)

@@ -21,14 +21,14 @@ import (
 // which the upgrade doesn't change. Purges don't reach it, so it is reported and expires like the other OldDirectories.
 
 const (
-	upgradeCopyPrefix = "before-upgrade-"
-	upgradeCopyDraft  = ".before-upgrade"
+	upgradeCopyPrefix      = "before-upgrade-"
+	upgradeCopyStagingName = ".before-upgrade"
 )
 
 // CopyBeforeUpgrade copies the data directory dir into a subdirectory, and returns its path. The copy replaces any
 // earlier one. The store must be closed. It fails if it would leave fewer than keepFree bytes on the disk.
 func CopyBeforeUpgrade(dir string, keepFree, dateMs int64) (path string, err error) {
-	draft := filepath.Join(dir, upgradeCopyDraft)
+	draft := filepath.Join(dir, upgradeCopyStagingName)
 	if err := os.RemoveAll(draft); err != nil {
 		return "", err
 	}
@@ -83,7 +83,7 @@ func fillUpgradeCopy(dir, to string) error {
 	}
 	const note = "This directory has the data from before an upgrade. The server deletes it together with the backups " +
 		"of its time. To keep the directory, delete this file.\n"
-	return datadir.ReplaceFile(filepath.Join(to, expiresName), []byte(note))
+	return datadir.ReplaceFile(filepath.Join(to, expiryMarkerName), []byte(note))
 }
 
 func copySmallFile(from, to string) error {

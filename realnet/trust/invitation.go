@@ -81,20 +81,20 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	code, badCode := base64.RawURLEncoding.DecodeString(codeText)
 	hasWholeKeys := badKeys == nil && len(keys) > 0 && len(keys)%len(Key{}) == 0
 	if !hasWholeKeys || badCode != nil || (coded && len(code) != wire.InviteLen) {
-		return in, errDamagedInvitation
+		return in, errCorruptInvitation
 	}
 	if in.Servers, err = hostport.Complete(strings.Split(strings.TrimSuffix(servers, "/"), ",")); err != nil {
 		return in, fmt.Errorf("read the invite: %w", err)
 	}
 	// A host with a stray bracket passes the first check, but produces an invalid address.
 	if _, err := hostport.Complete(in.Servers); err != nil {
-		return Invitation{}, errDamagedInvitation
+		return Invitation{}, errCorruptInvitation
 	}
 	for key := range slices.Chunk(keys, len(Key{})) {
 		in.Keys = append(in.Keys, Key(key))
 	}
 	if len(in.Keys) > len(in.Servers) {
-		return Invitation{}, errDamagedInvitation
+		return Invitation{}, errCorruptInvitation
 	}
 	if coded {
 		in.Code = code
@@ -102,7 +102,7 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	return in, nil
 }
 
-var errDamagedInvitation = errors.New("the invite is incomplete or corrupt; copy the whole invite")
+var errCorruptInvitation = errors.New("the invite is incomplete or corrupt; copy the whole invite")
 
 // Lifetime is a flag value for how long an invite is valid. It accepts a time.Duration, or a period such as 7d or
 // "2 weeks".

@@ -63,7 +63,7 @@ func parseInviteLink(link string) (page string, code []byte, err error) {
 	}
 	if coded {
 		if code, err = base64.RawURLEncoding.DecodeString(codeText); err != nil || len(code) != wire.InviteLen {
-			return "", nil, errDamagedInvitation
+			return "", nil, errCorruptInvitation
 		}
 	}
 	return u.Scheme + "://" + u.Host, code, nil

@@ -51,7 +51,7 @@ func (k ClusterKeys) Has(key Key) bool {
 // Keyring decides which servers the clients of one cluster accept, and learns the keys of other servers from the
 // accepted ones. It is safe for concurrent use.
 type Keyring struct {
-	handle // gives clients access to the unexported methods; see clientKeys
+	keysHandle // gives clients access to the unexported methods; see clientKeys
 
 	save                func(ClusterKeys)
 	plaintextOnLoopback bool // always use plaintext on loopback, even if keys are known
@@ -68,7 +68,7 @@ type Keyring struct {
 // after each change.
 func NewKeyring(known ClusterKeys, save func(ClusterKeys)) *Keyring {
 	r := &Keyring{save: save, keys: known.clone(), saved: known.clone(), dialErrors: map[string]*TLSError{}}
-	r.handle = transport.NewHandle(clientKeys{r})
+	r.keysHandle = transport.NewKeysHandle(clientKeys{r})
 	return r
 }
 
@@ -106,7 +106,7 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	}
 	noTLS := &TLSError{Server: address, Problem: NoTLS, Want: want}
 	c, err := transport.StartTLS(ctx, conn, address, noTLS, func(certs []*x509.Certificate) error {
-		return r.accept(address, certs, insecure)
+		return r.verifyServerKey(address, certs, insecure)
 	})
 	if keyless := (errors.As(err, &wrong) && wrong.Problem == NoTLS) || socket.HungUp(err); keyless && mayClear {
 		wrong = nil
@@ -116,8 +116,8 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	return c, err
 }
 
-// accept verifies the key that a server presents in the TLS handshake.
-func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure bool) error {
+// verifyServerKey verifies the key that a server presents in the TLS handshake.
+func (r *Keyring) verifyServerKey(address string, certs []*x509.Certificate, insecure bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := &r.keys
@@ -158,8 +158,8 @@ func hasTrustedCertificate(address string, certs []*x509.Certificate) bool {
 	return err == nil
 }
 
-// keyedMember is a cluster member as listed in a ServerHello or a StatusReply.
-type keyedMember interface {
+// memberWithKey is a cluster member as listed in a ServerHello or a StatusReply.
+type memberWithKey interface {
 	GetId() uint64
 	GetAddress() string
 	GetKey() []byte
@@ -167,7 +167,7 @@ type keyedMember interface {
 
 // announcedKeys returns the cluster keys that the server with the given ID has announced. The server's own key is also
 // listed under the address at which it was reached.
-func announcedKeys[M keyedMember](address string, cluster []byte, id uint64, members []M) ClusterKeys {
+func announcedKeys[M memberWithKey](address string, cluster []byte, id uint64, members []M) ClusterKeys {
 	told := ClusterKeys{Cluster: hex.EncodeToString(cluster), Servers: map[string]Key{}, Required: true}
 	for _, m := range members {
 		key := fingerprint.From(m.GetKey())
@@ -180,9 +180,9 @@ func announcedKeys[M keyedMember](address string, cluster []byte, id uint64, mem
 	return told
 }
 
-// learn merges the keys that the server at address has announced, if the announcement can be trusted. shown is the key
+// mergeAnnouncedKeys merges the keys that the server at address has announced, if the announcement can be trusted. shown is the key
 // that the server presented in TLS.
-func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
+func (r *Keyring) mergeAnnouncedKeys(address string, shown Key, told ClusterKeys) {
 	if !fingerprint.IsSet(told.Servers[address]) { // the server runs a version without keys
 		return
 	}
@@ -223,8 +223,8 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	}
 }
 
-// explain returns the TLS error with which the last dial to address failed, or err if there is none.
-func (r *Keyring) explain(address string, err error) error {
+// lastDialError returns the TLS error with which the last dial to address failed, or err if there is none.
+func (r *Keyring) lastDialError(address string, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if wrong := r.dialErrors[address]; wrong != nil {

@@ -82,8 +82,8 @@ func TestFirstKeyIsSaved(t *testing.T) {
 	cert := certificate(t, "ours").Leaf
 	var saved ClusterKeys
 	ring := NewKeyring(ClusterKeys{Servers: map[string]Key{"n1": {1}, "n2": {}}}, func(k ClusterKeys) { saved = k })
-	err := ring.accept("n2", []*x509.Certificate{cert}, true)
-	ring.learn("n2", fingerprint.Of(cert), ClusterKeys{Servers: map[string]Key{"n1": {9}, "n2": fingerprint.Of(cert)}})
+	err := ring.verifyServerKey("n2", []*x509.Certificate{cert}, true)
+	ring.mergeAnnouncedKeys("n2", fingerprint.Of(cert), ClusterKeys{Servers: map[string]Key{"n1": {9}, "n2": fingerprint.Of(cert)}})
 	if err != nil || saved.Servers["n1"] != (Key{1}) || saved.Servers["n2"] != fingerprint.Of(cert) {
 		t.Errorf("it has saved %+v, %v", saved, err)
 	}
@@ -96,13 +96,13 @@ func TestKeyringFollowsMembers(t *testing.T) {
 	}
 	first := list("old", 1, 0, map[string]Key{"a:1": {1}, "b:1": {2}, "c:1": {3}})
 	r := NewKeyring(first, nil)
-	r.learn("a:1", Key{1}, list("old", 1, 9, map[string]Key{"a:1": {1}, "b:1": {4}, "d:1": {5}}))
-	r.learn("a:1", Key{1}, first)
-	r.learn("c:1", Key{3}, list("other", 7, 0, map[string]Key{"c:1": {3}}))
+	r.mergeAnnouncedKeys("a:1", Key{1}, list("old", 1, 9, map[string]Key{"a:1": {1}, "b:1": {4}, "d:1": {5}}))
+	r.mergeAnnouncedKeys("a:1", Key{1}, first)
+	r.mergeAnnouncedKeys("c:1", Key{3}, list("other", 7, 0, map[string]Key{"c:1": {3}}))
 	if k := r.Keys(); k.Has(Key{2}) || k.Has(Key{3}) || !k.Has(Key{4}) || !k.Has(Key{5}) {
 		t.Errorf("after two servers were replaced: %v", k)
 	}
-	r.learn("a:1", Key{1}, list("new", 2, 0, map[string]Key{"a:1": {1}}))
+	r.mergeAnnouncedKeys("a:1", Key{1}, list("new", 2, 0, map[string]Key{"a:1": {1}}))
 	if k := r.Keys(); k.Cluster != "new" || len(k.Servers) != 1 {
 		t.Errorf("after a recovery: %v", k)
 	}
@@ -112,7 +112,7 @@ func TestKeyringFollowsMembers(t *testing.T) {
 func TestClearTextTeachesNoKeys(t *testing.T) {
 	known := ClusterKeys{Cluster: "ours", Servers: map[string]Key{"n1": {1}, "n2": {2}}, Required: true}
 	ring := NewKeyring(known, func(k ClusterKeys) { t.Errorf("it has saved %+v", k) })
-	ring.learn("n1", Key{}, ClusterKeys{Cluster: "ours", Servers: map[string]Key{"n1": {9}, "elsewhere": {3}}})
+	ring.mergeAnnouncedKeys("n1", Key{}, ClusterKeys{Cluster: "ours", Servers: map[string]Key{"n1": {9}, "elsewhere": {3}}})
 	if got := ring.Keys().Servers; !maps.Equal(got, known.Servers) {
 		t.Errorf("it knows %v", got)
 	}

@@ -69,10 +69,10 @@ func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error)
 	dot := strings.LastIndexByte(secret, '.')
 	code, err := base64.RawURLEncoding.DecodeString(secret[dot+1:])
 	if dot < 1 || err != nil || len(code) != wire.InviteLen {
-		return l, errDamagedReset
+		return l, errCorruptResetLink
 	}
-	if l.Invitation, err = ResolveInvitation(ctx, invite); errors.Is(err, errDamagedInvitation) {
-		return ResetLink{}, errDamagedReset
+	if l.Invitation, err = ResolveInvitation(ctx, invite); errors.Is(err, errCorruptInvitation) {
+		return ResetLink{}, errCorruptResetLink
 	} else if err != nil {
 		return ResetLink{}, err
 	}
@@ -81,4 +81,4 @@ func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error)
 	return l, nil
 }
 
-var errDamagedReset = errors.New("the reset link is incomplete or corrupt; copy the whole link")
+var errCorruptResetLink = errors.New("the reset link is incomplete or corrupt; copy the whole link")

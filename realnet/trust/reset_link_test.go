@@ -32,7 +32,7 @@ func TestResetLinks(t *testing.T) {
 					t.Errorf("%q is read as %+v, %v", text, got, err)
 				}
 			}
-			if _, err := ResolveResetLink(t.Context(), link[:len(link)-1]); err != errDamagedReset {
+			if _, err := ResolveResetLink(t.Context(), link[:len(link)-1]); err != errCorruptResetLink {
 				t.Errorf("%q without its end: %v", link, err)
 			}
 		}

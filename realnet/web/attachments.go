@@ -68,10 +68,10 @@ func (h *handler) withTransfer(next fileHandler) http.HandlerFunc {
 func writeFileError(w http.ResponseWriter, r *http.Request, err error) {
 	refusal, ok := errors.AsType[*transfer.Rejection](err)
 	if !ok {
-		refusal = &transfer.Rejection{Code: string(replica.Unavailable), Why: err.Error(), Retryable: true}
+		refusal = &transfer.Rejection{Code: string(replica.Unavailable), Reason: err.Error(), Retryable: true}
 	}
 	// Marshalling strings cannot fail.
-	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why})
+	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.ExceededLimit, "why": refusal.Reason})
 	httpbase.RespondEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
 }
 
@@ -105,7 +105,7 @@ func refusalStatus(r *transfer.Rejection) int {
 func queryNumber(r *http.Request, name string, bits int) (uint64, error) {
 	n, err := strconv.ParseUint(r.URL.Query().Get(name), 10, bits)
 	if err != nil {
-		return 0, &transfer.Rejection{Code: codeBadRequest, Why: fmt.Sprintf("the URL must contain %s=NUMBER", name)}
+		return 0, &transfer.Rejection{Code: codeBadRequest, Reason: fmt.Sprintf("the URL must contain %s=NUMBER", name)}
 	}
 	return n, nil
 }
@@ -136,7 +136,7 @@ func (h *handler) serveUpload(w http.ResponseWriter, r *http.Request, who transf
 	}
 	if r.ContentLength < 0 {
 		return &transfer.Rejection{Code: codeBadRequest,
-			Why: "an upload requires a Content-Length header, which any proxy must forward"}
+			Reason: "an upload requires a Content-Length header, which any proxy must forward"}
 	}
 	file, err := h.gateway.Upload(r.Context(), httpbase.ConnOf(r), who, transfer.Upload{Key: key, Size: r.ContentLength,
 		Name: r.URL.Query().Get("name"), Body: r.Body, SetDeadline: http.NewResponseController(w).SetReadDeadline,
@@ -184,7 +184,7 @@ func (h *handler) serveDownload(w http.ResponseWriter, r *http.Request, who tran
 		}
 	}
 	kind := mediaInfo(d.File).Type
-	if !mediaInfo(d.File).Inline() {
+	if !mediaInfo(d.File).CanDisplayInline() {
 		kind = media.BinaryType
 	}
 	setFileHeaders(w.Header(), d.File.Name, kind, etag, kind != media.BinaryType && !r.URL.Query().Has("download"))
@@ -226,9 +226,9 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 	_ = d.Close() // the error is ignored: the file was only read
 	switch {
 	case errors.Is(err, media.ErrNoPreview):
-		return &transfer.Rejection{Code: codeNoPreview, Why: err.Error()}
+		return &transfer.Rejection{Code: codeNoPreview, Reason: err.Error()}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &transfer.Rejection{Code: string(replica.Busy), Why: "the server is busy creating other previews", Retryable: true}
+		return &transfer.Rejection{Code: string(replica.Busy), Reason: "the server is busy creating other previews", Retryable: true}
 	case err != nil:
 		return err
 	}

@@ -69,7 +69,7 @@ func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
 func (c *certificate) reportStatus(g *realnet.Gateway) {
 	leaf := c.updateWarnings(g.Warn, time.Now())
 	name := cmp.Or(certifiedHost(leaf, nil), strings.Join(leaf.DNSNames, " "), c.certFile)
-	g.Certificates().ShowCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(),
+	g.Certificates().SetExternalCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(),
 		NotAfterMs: leaf.NotAfter.UnixMilli()})
 }
 

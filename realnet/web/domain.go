@@ -183,7 +183,7 @@ func (s *Site) startDomain(
 // recordNameUse records the TLS server name of r, so that the status can show who still uses a previous domain.
 func (h *handler) recordNameUse(r *http.Request) {
 	if r.TLS != nil {
-		h.gateway.Certificates().RecordUse(r.TLS.ServerName, clientKindOf(r))
+		h.gateway.Certificates().RecordOldNameUse(r.TLS.ServerName, clientKindOf(r))
 	}
 }
 

@@ -88,8 +88,8 @@ func (h *handler) isMemberOrigin(r *http.Request, origin string) bool {
 // failoverAddresses returns the addresses that the browser tab that sent r can fail over to.
 func (h *handler) failoverAddresses(r *http.Request, view *pages.View) []string {
 	list := []string{}
-	for _, id := range slices.Sorted(maps.Keys(view.Notes)) {
-		if address := h.addressFor(r, view.Notes[id]); address != "" && !slices.Contains(list, address) {
+	for _, id := range slices.Sorted(maps.Keys(view.Announcements)) {
+		if address := h.addressFor(r, view.Announcements[id]); address != "" && !slices.Contains(list, address) {
 			list = append(list, address)
 		}
 	}
@@ -162,5 +162,5 @@ const notReady = "the server cannot reach a majority, or is still catching up"
 func DNSAdvice(dir, server string) string {
 	id, _ := serverdir.ParseNode(server)
 	known, _ := pages.Open(disk.System{}, dir, 0) // the running server has already logged any error
-	return pages.DNSAdvice(server, known.View().Notes[uint64(id)])
+	return pages.DNSAdvice(server, known.View().Announcements[uint64(id)])
 }

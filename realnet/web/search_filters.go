@@ -25,7 +25,7 @@ func (h *handler) parseSearchFilters(w http.ResponseWriter, r *http.Request) {
 	var f searchtext.Filters
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4<<10)).Decode(&asked)
 	if err == nil {
-		f, err = searchtext.CutFilters(asked.Words, who.GetIdentity().GetName(),
+		f, err = searchtext.ExtractFilters(asked.Words, who.GetIdentity().GetName(),
 			time.UnixMilli(asked.Now).UTC(), asked.Forgiving)
 	}
 	if err != nil {

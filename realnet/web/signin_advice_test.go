@@ -37,7 +37,7 @@ func TestKeptClaimsWorkOnce(t *testing.T) {
 	proofOf := func(who string) openid.Proof {
 		provider.Add(who, oidctest.Claims{"preferred_username": "zoë"})
 		p := openid.NewProof()
-		asked, err := operator.AskProvider(t.Context(), c.Dir(0), &wire.ProviderRequest{Challenge: p.Challenge()})
+		asked, err := operator.QuerySSO(t.Context(), c.Dir(0), &wire.ProviderRequest{Challenge: p.Challenge()})
 		check(t, err)
 		p.Code = provider.Code(asked.GetAddress(), who)
 		return p

@@ -120,7 +120,7 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	tickets := []ticket{}
-	for _, note := range h.gateway.WebAddresses().View().Notes {
+	for _, note := range h.gateway.WebAddresses().View().Announcements {
 		if sealed := encryptCredential(note.GetTicketKey(), d); sealed != nil && note.GetShared() == h.sharedOrigin() {
 			tickets = append(tickets, ticket{note.GetAddress(), sealed})
 		}

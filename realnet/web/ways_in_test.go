@@ -94,7 +94,7 @@ func TestNoRouteOutlastsARemoval(t *testing.T) {
 		_, err := operator.Operate(t.Context(), d.Dir(0), cmd)
 		check(t, err)
 	}
-	address, err := operator.AskProvider(t.Context(), d.Dir(0), &wire.ProviderRequest{Challenge: proof.Challenge()})
+	address, err := operator.QuerySSO(t.Context(), d.Dir(0), &wire.ProviderRequest{Challenge: proof.Challenge()})
 	check(t, err)
 	proof.Code = provider.Code(address.GetAddress(), "ada")
 

@@ -248,7 +248,7 @@ type handler struct {
 }
 
 func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
-	h := &handler{Site: s, gateway: g, address: s.ownName, cookieKey: g.Secret("page cookie")}
+	h := &handler{Site: s, gateway: g, address: s.ownName, cookieKey: g.DeriveServerKey("page cookie")}
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}

@@ -12,7 +12,7 @@ import (
 
 // botAndHookCodecs encode, decode and validate the commands and queries for bots and webhooks.
 var botAndHookCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.CreateHook) *Call_CreateHook {
 			return &Call_CreateHook{&CreateHook{Room: encodeWhere(c.Room), Name: c.Name, Hash: clone(c.Hash[:])}}
 		},
@@ -24,14 +24,14 @@ var botAndHookCodecs = []*callCodec{
 		},
 		func(c chat.CreateHook) error { return errors.Join(text("room", c.Room.Name), text("name", c.Name)) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.RevokeHook) *Call_RevokeHook { return &Call_RevokeHook{&RevokeHook{Id: uint64(c.ID)}} },
 		func(w *Call) (chat.RevokeHook, error) {
 			return chat.RevokeHook{ID: chat.UID(w.GetRevokeHook().GetId())}, nil
 		},
 		noTextToCheck[chat.RevokeHook],
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetHookOption) *Call_SetHookOption {
 			return &Call_SetHookOption{&SetHookOption{Id: uint64(c.ID), Option: uint32(c.Option), Value: c.Value}}
 		},
@@ -42,7 +42,7 @@ var botAndHookCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.SetHookOption],
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListHooks) *Call_ListHooks {
 			return &Call_ListHooks{&ListHooks{Room: encodeWhere(q.Room)}}
 		},
@@ -51,7 +51,7 @@ var botAndHookCodecs = []*callCodec{
 		},
 		func(q replica.ListHooks) error { return text("room", q.Room.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.CreateBot) *Call_CreateBot {
 			return &Call_CreateBot{&CreateBot{Name: c.Name, Hash: clone(c.Hash[:])}}
 		},
@@ -62,18 +62,18 @@ var botAndHookCodecs = []*callCodec{
 		},
 		func(c chat.CreateBot) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetBotToken) *Call_SetBotToken {
 			return &Call_SetBotToken{&SetBotToken{Name: c.Name, Hash: clone(c.Hash[:]), Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.SetBotToken, error) {
-			c := chat.SetBotToken{Name: w.GetSetBotToken().GetName(), Keep: decodeKeep(w.GetSetBotToken().GetKeep())}
+			c := chat.SetBotToken{Name: w.GetSetBotToken().GetName(), Keep: decodeKeepFlags(w.GetSetBotToken().GetKeep())}
 			err := fill("hash of a token", c.Hash[:], w.GetSetBotToken().GetHash())
 			return c, err
 		},
 		func(c chat.SetBotToken) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetBotOption) *Call_SetBotOption {
 			return &Call_SetBotOption{&SetBotOption{Name: c.Name, Option: uint32(c.Option), Value: c.Value}}
 		},

@@ -19,9 +19,9 @@ type callCodec struct {
 	check     func(any) error
 }
 
-// call builds the codec for the command or query type C. check rejects strings that no well-behaved client sends (see
+// newCallCodec builds the codec for the command or query type C. check rejects strings that no well-behaved client sends (see
 // Check).
-func call[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callCodec {
+func newCallCodec[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callCodec {
 	return &callCodec{
 		coreType: reflect.TypeFor[C](), wireTypes: []reflect.Type{reflect.TypeFor[W]()},
 		encode: func(c any) isCall_What { return encode(c.(C)) },
@@ -39,41 +39,41 @@ func (r *callCodec) withWireTypes(fields ...reflect.Type) *callCodec {
 // callCodecs has one codec for each command and query that clients can send.
 var callCodecs = slices.Concat([]*callCodec{
 	// Accounts.
-	call(
+	newCallCodec(
 		func(c chat.Signup) *Call_Signup { return &Call_Signup{&Signup{Name: c.Name, Label: c.Label}} },
 		func(w *Call) (chat.Signup, error) {
 			m := w.GetSignup()
-			return chat.Signup{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel()}, nil
+			return chat.Signup{Name: m.GetName(), Token: callerToken(w), Label: m.GetLabel()}, nil
 		},
 		func(c chat.Signup) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Login) *Call_Login {
 			return &Call_Login{&Login{Name: c.Name, Label: c.Label, Takeover: c.Takeover}}
 		},
 		func(w *Call) (chat.Login, error) {
 			m := w.GetLogin()
-			return chat.Login{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(),
+			return chat.Login{Name: m.GetName(), Token: callerToken(w), Label: m.GetLabel(),
 				Takeover: m.GetTakeover()}, nil
 		},
 		func(c chat.Login) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
 	),
-	call(
+	newCallCodec(
 		func(chat.Logout) *Call_Logout { return &Call_Logout{&Logout{}} },
 		func(*Call) (chat.Logout, error) { return chat.Logout{}, nil },
 		noTextToCheck[chat.Logout],
 	),
-	call(
+	newCallCodec(
 		func(c chat.Passwd) *Call_Passwd {
 			return &Call_Passwd{&Passwd{CloseOthers: c.CloseOthers, KeepOthers: !c.CloseOthers, Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.Passwd, error) {
 			m := w.GetPasswd()
-			return chat.Passwd{CloseOthers: m.GetCloseOthers() || !m.GetKeepOthers(), Keep: decodeKeep(m.GetKeep())}, nil
+			return chat.Passwd{CloseOthers: m.GetCloseOthers() || !m.GetKeepOthers(), Keep: decodeKeepFlags(m.GetKeep())}, nil
 		},
 		noTextToCheck[chat.Passwd],
 	),
-	call(
+	newCallCodec(
 		func(c chat.DeleteAccount) isCall_What {
 			if c.Erase {
 				return &Call_EraseAccount{&EraseAccount{}}
@@ -86,12 +86,12 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		noTextToCheck[chat.DeleteAccount],
 	).withWireTypes(reflect.TypeFor[*Call_DeleteAccount](), reflect.TypeFor[*Call_EraseAccount]()),
-	call(
+	newCallCodec(
 		func(replica.Whoami) *Call_Whoami { return &Call_Whoami{&Whoami{}} },
 		func(*Call) (replica.Whoami, error) { return replica.Whoami{}, nil },
 		noTextToCheck[replica.Whoami],
 	),
-	call(
+	newCallCodec(
 		func(q replica.List) *Call_List {
 			return &Call_List{&List{Prefix: q.Prefix, After: q.After, Limit: encodeLimit(q.Limit)}}
 		},
@@ -103,27 +103,27 @@ var callCodecs = slices.Concat([]*callCodec{
 	),
 
 	// Devices and reset links.
-	call(
+	newCallCodec(
 		func(q replica.ListDevices) *Call_ListDevices { return &Call_ListDevices{&ListDevices{Name: q.Name}} },
 		func(w *Call) (replica.ListDevices, error) {
 			return replica.ListDevices{Name: w.GetListDevices().GetName()}, nil
 		},
 		func(q replica.ListDevices) error { return text("name", q.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.EndDevices) *Call_EndDevices {
 			return &Call_EndDevices{&EndDevices{Name: c.Name, Device: short(chat.Chain(c.Device)), All: c.All,
 				Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.EndDevices, error) {
 			m := w.GetEndDevices()
-			c := chat.EndDevices{Name: m.GetName(), All: m.GetAll(), Keep: decodeKeep(m.GetKeep())}
+			c := chat.EndDevices{Name: m.GetName(), All: m.GetAll(), Keep: decodeKeepFlags(m.GetKeep())}
 			err := fill("device to end", c.Device[:], m.GetDevice())
 			return c, err
 		},
 		func(c chat.EndDevices) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.CreateReset) *Call_CreateReset {
 			return &Call_CreateReset{&CreateReset{Name: c.Name, Hash: clone(c.Hash[:]), LifeNs: c.LifeNs}}
 		},
@@ -135,17 +135,17 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(c chat.CreateReset) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.UseReset) *Call_UseReset { return &Call_UseReset{&UseReset{Name: c.Name, Label: c.Label}} },
 		func(w *Call) (chat.UseReset, error) {
 			m := w.GetUseReset()
-			return chat.UseReset{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel()}, nil
+			return chat.UseReset{Name: m.GetName(), Token: callerToken(w), Label: m.GetLabel()}, nil
 		},
 		func(c chat.UseReset) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
 	),
 
 	// Messages.
-	call(
+	newCallCodec(
 		func(c chat.Send) *Call_Send {
 			return &Call_Send{&Send{
 				To: c.To, ToUid: uint64(c.ToUID), Body: []byte(c.Body), ReplyTo: c.ReplyTo,
@@ -175,12 +175,12 @@ var callCodecs = slices.Concat([]*callCodec{
 				atMost("bytes of the blocks", len(c.Blocks), MaxBody))
 		},
 	),
-	call(
+	newCallCodec(
 		func(chat.Void) *Call_Void { return &Call_Void{&Void{}} },
 		func(*Call) (chat.Void, error) { return chat.Void{}, nil },
 		noTextToCheck[chat.Void],
 	),
-	call(
+	newCallCodec(
 		func(c chat.Edit) *Call_Edit {
 			return &Call_Edit{&Edit{In: encodeWhere(c.In), Seq: c.Seq, Body: []byte(c.Body), Blocks: []byte(c.Blocks)}}
 		},
@@ -194,7 +194,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				atMost("bytes of the blocks", len(c.Blocks), MaxBody))
 		},
 	),
-	call(
+	newCallCodec(
 		func(c chat.Unsend) *Call_Unsend { return &Call_Unsend{&Unsend{In: encodeWhere(c.In), Seq: c.Seq}} },
 		func(w *Call) (chat.Unsend, error) {
 			m := w.GetUnsend()
@@ -202,7 +202,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(c chat.Unsend) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.MarkRead) *Call_MarkRead {
 			return &Call_MarkRead{&MarkRead{In: encodeWhere(c.In), Seq: c.Seq, Back: c.Back}}
 		},
@@ -212,7 +212,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(c chat.MarkRead) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.History) *Call_History {
 			return &Call_History{&History{
 				With: q.With, MemberA: uint64(q.Members[0]), MemberB: uint64(q.Members[1]),
@@ -232,7 +232,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(q replica.History) error { return text("with", q.With) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.Search) *Call_Search {
 			return &Call_Search{&Search{
 				Words: q.Words, In: q.In, Before: q.Before, Limit: encodeLimit(q.Limit), From: q.From,
@@ -247,7 +247,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				Words: m.GetWords(), In: NormalizeRoomName(m.GetIn()), Before: m.GetBefore(), Limit: limit(m.GetLimit()),
 				From: m.GetFrom(), Since: m.GetSince(), Until: m.GetUntil(),
 				Forgiving: m.GetForgiving(), With: replica.MessageTraits(m.GetWith()), Without: replica.MessageTraits(m.GetWithout()),
-				NotFrom: m.GetNotFrom(), NotIn: normalRoomNames(m.GetNotIn()), Aliases: m.GetAliases(),
+				NotFrom: m.GetNotFrom(), NotIn: normalizeRoomLines(m.GetNotIn()), Aliases: m.GetAliases(),
 				ExcludeForms: m.GetExcludeForms(), Partial: m.GetPartial(),
 			}, nil
 		},
@@ -258,24 +258,24 @@ var callCodecs = slices.Concat([]*callCodec{
 	),
 
 	// Blocking.
-	call(
+	newCallCodec(
 		func(c chat.Block) *Call_Block { return &Call_Block{&Block{Name: c.Name}} },
 		func(w *Call) (chat.Block, error) { return chat.Block{Name: w.GetBlock().GetName()}, nil },
 		func(c chat.Block) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Unblock) *Call_Unblock { return &Call_Unblock{&Unblock{Name: c.Name}} },
 		func(w *Call) (chat.Unblock, error) { return chat.Unblock{Name: w.GetUnblock().GetName()}, nil },
 		func(c chat.Unblock) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(replica.ListBlocked) *Call_ListBlocked { return &Call_ListBlocked{&ListBlocked{}} },
 		func(*Call) (replica.ListBlocked, error) { return replica.ListBlocked{}, nil },
 		noTextToCheck[replica.ListBlocked],
 	),
 
 	// Rooms.
-	call(
+	newCallCodec(
 		func(c chat.ChangeRoom) *Call_ChangeRoom {
 			return &Call_ChangeRoom{&ChangeRoom{
 				Op: RoomOp(c.Op), Room: encodeWhere(c.Room), User: c.User, Topic: []byte(c.Topic),
@@ -298,7 +298,7 @@ var callCodecs = slices.Concat([]*callCodec{
 				atMost("bytes of the topic", len(c.Topic), MaxBody))
 		},
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListConversations) *Call_ListConversations {
 			return &Call_ListConversations{&ListConversations{Only: encodeWhere(q.Only), After: uint64(q.After),
 				Limit: encodeLimit(q.Limit), Groups: q.Groups}}
@@ -312,7 +312,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(q replica.ListConversations) error { return text("conversation", q.Only.Name) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListRooms) *Call_ListRooms {
 			return &Call_ListRooms{&ListRooms{After: q.After, Limit: encodeLimit(q.Limit), Archived: q.Archived}}
 		},
@@ -322,7 +322,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(q replica.ListRooms) error { return text("after", q.After) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListMembers) *Call_ListMembers {
 			return &Call_ListMembers{&ListMembers{Room: encodeWhere(q.Room)}}
 		},
@@ -333,7 +333,7 @@ var callCodecs = slices.Concat([]*callCodec{
 	),
 
 	// Administrators.
-	call(
+	newCallCodec(
 		func(q replica.ListAccounts) *Call_ListAccounts {
 			return &Call_ListAccounts{&AccountsRequest{From: q.From}}
 		},
@@ -342,7 +342,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(q replica.ListAccounts) error { return text("from", q.From) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListAllRooms) *Call_ListAllRooms {
 			return &Call_ListAllRooms{&ListAllRooms{After: uint64(q.After)}}
 		},
@@ -351,12 +351,12 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		noTextToCheck[replica.ListAllRooms],
 	),
-	call(
+	newCallCodec(
 		func(replica.ListSettings) *Call_ListSettings { return &Call_ListSettings{&SettingsRequest{}} },
 		func(*Call) (replica.ListSettings, error) { return replica.ListSettings{}, nil },
 		noTextToCheck[replica.ListSettings],
 	),
-	call(
+	newCallCodec(
 		func(c chat.CreateInvite) *Call_CreateInvite {
 			return &Call_CreateInvite{
 				&CreateInvite{Hash: clone(c.Hash[:]), Uses: c.Uses, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest,
@@ -366,13 +366,13 @@ var callCodecs = slices.Concat([]*callCodec{
 		func(w *Call) (chat.CreateInvite, error) {
 			m := w.GetCreateInvite()
 			c := chat.CreateInvite{Uses: m.GetUses(), LifeNs: m.GetLifeNs(), Admin: m.GetAdmin(), Guest: m.GetGuest(),
-				Rooms: normalRoomList(m.GetRooms())}
+				Rooms: normalizeRoomList(m.GetRooms())}
 			err := fillAll("invite hash", c.Hash[:], m.GetHash())
 			return c, err
 		},
-		func(c chat.CreateInvite) error { return inviteRoomsText(c.Rooms) },
+		func(c chat.CreateInvite) error { return checkInviteRooms(c.Rooms) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.RevokeInvite) *Call_RevokeInvite {
 			return &Call_RevokeInvite{&RevokeInvite{Hash: clone(c.Hash[:])}}
 		},
@@ -382,28 +382,28 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		noTextToCheck[chat.RevokeInvite],
 	),
-	call(
+	newCallCodec(
 		func(replica.ListInvites) *Call_ListInvites { return &Call_ListInvites{&ListInvites{}} },
 		func(*Call) (replica.ListInvites, error) { return replica.ListInvites{}, nil },
 		noTextToCheck[replica.ListInvites],
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetRole) *Call_SetRole {
 			return &Call_SetRole{&SetRole{Name: c.Name, Admin: c.Admin, Guest: c.Guest, Rooms: c.Rooms}}
 		},
 		func(w *Call) (chat.SetRole, error) {
 			m := w.GetSetRole()
 			return chat.SetRole{Name: m.GetName(), Admin: m.GetAdmin(), Guest: m.GetGuest(),
-				Rooms: normalRoomList(m.GetRooms())}, nil
+				Rooms: normalizeRoomList(m.GetRooms())}, nil
 		},
 		func(c chat.SetRole) error { return errors.Join(text("name", c.Name), longText("rooms", c.Rooms)) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Suspend) *Call_Suspend { return &Call_Suspend{&Suspend{Name: c.Name}} },
 		func(w *Call) (chat.Suspend, error) { return chat.Suspend{Name: w.GetSuspend().GetName()}, nil },
 		func(c chat.Suspend) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.CleanRooms) *Call_CleanRooms {
 			return &Call_CleanRooms{&CleanRooms{Name: c.Name, Deleted: c.Deleted, Spam: c.Spam}}
 		},
@@ -413,29 +413,29 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(c chat.CleanRooms) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.LeaveRooms) *Call_LeaveRooms { return &Call_LeaveRooms{&LeaveRooms{InvitedBy: c.InvitedBy}} },
 		func(w *Call) (chat.LeaveRooms, error) {
 			return chat.LeaveRooms{InvitedBy: w.GetLeaveRooms().GetInvitedBy()}, nil
 		},
 		func(c chat.LeaveRooms) error { return text("name", c.InvitedBy) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Resume) *Call_Resume { return &Call_Resume{&Resume{Name: c.Name}} },
 		func(w *Call) (chat.Resume, error) { return chat.Resume{Name: w.GetResume().GetName()}, nil },
 		func(c chat.Resume) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ResetPassword) *Call_ResetPassword {
 			return &Call_ResetPassword{&ResetPassword{Name: c.Name, Keep: uint32(c.Keep)}}
 		},
 		func(w *Call) (chat.ResetPassword, error) {
 			m := w.GetResetPassword()
-			return chat.ResetPassword{Name: m.GetName(), Keep: decodeKeep(m.GetKeep())}, nil
+			return chat.ResetPassword{Name: m.GetName(), Keep: decodeKeepFlags(m.GetKeep())}, nil
 		},
 		func(c chat.ResetPassword) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Set) *Call_Set { return &Call_Set{&Set{Name: c.Name, Value: c.Value}} },
 		func(w *Call) (chat.Set, error) {
 			m := w.GetSet()
@@ -443,7 +443,7 @@ var callCodecs = slices.Concat([]*callCodec{
 		},
 		func(c chat.Set) error { return errors.Join(text("name", c.Name), text("value", c.Value)) },
 	),
-}, conversationCodecs, preferenceCodecs, fileCodecs, emojiCodecs, notifyCodecs, erasureCodecs,
+}, activityCodecs, preferenceCodecs, fileCodecs, emojiCodecs, notifyCodecs, erasureCodecs,
 	botAndHookCodecs, offboardingCodecs,
 	signInCodecs, factorCodecs,
 	scheduledCodecs, userGroupCodecs, emailCodecs, interactionCodecs)
@@ -492,8 +492,8 @@ func LevelOf(w *Call) uint8 {
 
 func noTextToCheck[C any](C) error { return nil }
 
-// callersToken returns the token of the calling device. DecodeCall checks the length of its secret.
-func callersToken(w *Call) chat.Token {
+// callerToken returns the token of the calling device. DecodeCall checks the length of its secret.
+func callerToken(w *Call) chat.Token {
 	var secret [SecretLen]byte
 	copy(secret[:], w.GetSecret())
 	return chat.Token(TokenOf(secret))
@@ -503,7 +503,7 @@ func callersToken(w *Call) chat.Token {
 // uses.
 func enumByte[E ~int32 | ~uint32](e E) uint8 { return uint8(min(uint32(e), 255)) }
 
-// decodeKeep ignores what this version does not know, which errs on the side of revoking.
-func decodeKeep(keep uint32) chat.Keep { return chat.Keep(keep) & chat.KeepAll }
+// decodeKeepFlags ignores what this version does not know, which errs on the side of revoking.
+func decodeKeepFlags(keep uint32) chat.Keep { return chat.Keep(keep) & chat.KeepAll }
 
 func encodeLimit(n int) uint32 { return uint32(max(n, 0)) }

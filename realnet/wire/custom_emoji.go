@@ -9,7 +9,7 @@ import (
 
 // emojiCodecs encode, decode and validate the commands and queries for custom emoji.
 var emojiCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.AddEmoji) *Call_AddEmoji {
 			return &Call_AddEmoji{&AddEmoji{Name: c.Name, File: uint64(c.File)}}
 		},
@@ -18,14 +18,14 @@ var emojiCodecs = []*callCodec{
 		},
 		func(c chat.AddEmoji) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.RemoveEmoji) *Call_RemoveEmoji { return &Call_RemoveEmoji{&RemoveEmoji{Name: c.Name}} },
 		func(w *Call) (chat.RemoveEmoji, error) {
 			return chat.RemoveEmoji{Name: w.GetRemoveEmoji().GetName()}, nil
 		},
 		func(c chat.RemoveEmoji) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListEmoji) *Call_ListEmoji {
 			return &Call_ListEmoji{&ListEmoji{After: q.After, Only: q.Only, Limit: encodeLimit(q.Limit)}}
 		},

@@ -10,12 +10,12 @@ import (
 // emailCodecs encode, decode and validate the commands and queries for email. A chat.MailLink is never transmitted,
 // because a client that could choose a link's code could confirm an address without receiving its email.
 var emailCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.SetEmail) *Call_SetEmail { return &Call_SetEmail{&SetEmail{Address: c.Address}} },
 		func(w *Call) (chat.SetEmail, error) { return chat.SetEmail{Address: w.GetSetEmail().GetAddress()}, nil },
 		func(c chat.SetEmail) error { return text("address", c.Address) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ConfirmEmail) *Call_ConfirmEmail {
 			return &Call_ConfirmEmail{&ConfirmEmail{Hash: clone(c.Hash[:])}}
 		},
@@ -25,14 +25,14 @@ var emailCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.ConfirmEmail],
 	),
-	call(
+	newCallCodec(
 		func(c chat.RemoveEmail) *Call_RemoveEmail { return &Call_RemoveEmail{&RemoveEmail{Name: c.Name}} },
 		func(w *Call) (chat.RemoveEmail, error) {
 			return chat.RemoveEmail{Name: w.GetRemoveEmail().GetName()}, nil
 		},
 		func(c chat.RemoveEmail) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetEmailNotify) *Call_SetEmailNotify {
 			return &Call_SetEmailNotify{&SetEmailNotify{On: c.On}}
 		},
@@ -41,7 +41,7 @@ var emailCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.SetEmailNotify],
 	),
-	call(
+	newCallCodec(
 		func(c chat.MailInvite) *Call_MailInvite {
 			return &Call_MailInvite{&MailInvite{
 				Address: c.Address, Name: c.Name, LifeNs: c.LifeNs, Admin: c.Admin, Guest: c.Guest, KeepOpen: c.KeepOpen,
@@ -52,14 +52,14 @@ var emailCodecs = []*callCodec{
 			m := w.GetMailInvite()
 			return chat.MailInvite{
 				Address: m.GetAddress(), Name: m.GetName(), LifeNs: m.GetLifeNs(),
-				Admin: m.GetAdmin(), Guest: m.GetGuest(), KeepOpen: m.GetKeepOpen(), Rooms: normalRoomList(m.GetRooms()),
+				Admin: m.GetAdmin(), Guest: m.GetGuest(), KeepOpen: m.GetKeepOpen(), Rooms: normalizeRoomList(m.GetRooms()),
 			}, nil
 		},
 		func(c chat.MailInvite) error {
-			return errors.Join(text("address", c.Address), text("name", c.Name), inviteRoomsText(c.Rooms))
+			return errors.Join(text("address", c.Address), text("name", c.Name), checkInviteRooms(c.Rooms))
 		},
 	),
-	call(
+	newCallCodec(
 		func(c chat.ResendInvite) *Call_ResendInvite {
 			return &Call_ResendInvite{&ResendInvite{Hash: clone(c.Hash[:]), Address: c.Address}}
 		},
@@ -70,7 +70,7 @@ var emailCodecs = []*callCodec{
 		},
 		func(c chat.ResendInvite) error { return text("address", c.Address) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.AnswerEmailOffer) *Call_AnswerEmailOffer {
 			return &Call_AnswerEmailOffer{&AnswerEmailOffer{Accept: c.Accept}}
 		},
@@ -79,12 +79,12 @@ var emailCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.AnswerEmailOffer],
 	),
-	call(
+	newCallCodec(
 		func(replica.ShowEmail) *Call_ShowEmail { return &Call_ShowEmail{&ShowEmail{}} },
 		func(*Call) (replica.ShowEmail, error) { return replica.ShowEmail{}, nil },
 		noTextToCheck[replica.ShowEmail],
 	),
-	call(
+	newCallCodec(
 		func(replica.ListMailFailures) *Call_ListMailFailures {
 			return &Call_ListMailFailures{&ListMailFailures{}}
 		},

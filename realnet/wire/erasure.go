@@ -14,7 +14,7 @@ import (
 
 // erasureCodecs encode, decode and validate the commands and queries for erasure, moderation and retention.
 var erasureCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.RemoveMessage) *Call_RemoveMessage {
 			return &Call_RemoveMessage{&RemoveMessage{In: encodeWhere(c.In), Seq: c.Seq}}
 		},
@@ -24,7 +24,7 @@ var erasureCodecs = []*callCodec{
 		},
 		func(c chat.RemoveMessage) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ReportMessage) *Call_ReportMessage {
 			return &Call_ReportMessage{&ReportMessage{In: encodeWhere(c.In), Seq: c.Seq, Reason: c.Reason}}
 		},
@@ -36,7 +36,7 @@ var erasureCodecs = []*callCodec{
 			return errors.Join(text("conversation", c.In.Name), longText("reason", c.Reason))
 		},
 	),
-	call(
+	newCallCodec(
 		func(c chat.DismissReport) *Call_DismissReport {
 			return &Call_DismissReport{&DismissReport{In: encodeWhere(c.In), Seq: c.Seq}}
 		},
@@ -46,7 +46,7 @@ var erasureCodecs = []*callCodec{
 		},
 		func(c chat.DismissReport) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.DeleteRoom) *Call_DeleteRoom {
 			return &Call_DeleteRoom{&DeleteRoom{Room: uint64(c.Room), Name: c.Name}}
 		},
@@ -56,7 +56,7 @@ var erasureCodecs = []*callCodec{
 		},
 		func(c chat.DeleteRoom) error { return text("room", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.EraseUser) *Call_EraseUser {
 			return &Call_EraseUser{&EraseUser{Name: c.Name, Uid: uint64(c.UID)}}
 		},
@@ -66,14 +66,14 @@ var erasureCodecs = []*callCodec{
 		},
 		func(c chat.EraseUser) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ReleaseName) *Call_ReleaseName { return &Call_ReleaseName{&ReleaseName{Name: c.Name}} },
 		func(w *Call) (chat.ReleaseName, error) {
 			return chat.ReleaseName{Name: w.GetReleaseName().GetName()}, nil
 		},
 		func(c chat.ReleaseName) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetRetention) *Call_SetRetention {
 			return &Call_SetRetention{&SetRetention{Cluster: c.Cluster, Room: uint64(c.Room), Seconds: c.Seconds}}
 		},
@@ -84,7 +84,7 @@ var erasureCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.SetRetention],
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListErased) *Call_ListErased {
 			return &Call_ListErased{&ListErased{After: uint64(q.After)}}
 		},
@@ -93,7 +93,7 @@ var erasureCodecs = []*callCodec{
 		},
 		noTextToCheck[replica.ListErased],
 	),
-	call(
+	newCallCodec(
 		func(q replica.PreviewErasure) *Call_PreviewErasure {
 			return &Call_PreviewErasure{EncodePreviewErasure(q)}
 		},
@@ -105,14 +105,14 @@ var erasureCodecs = []*callCodec{
 			return text("name", q.Name)
 		},
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListReports) *Call_ListReports { return &Call_ListReports{&ListReports{After: q.After}} },
 		func(w *Call) (replica.ListReports, error) {
 			return replica.ListReports{After: w.GetListReports().GetAfter()}, nil
 		},
 		noTextToCheck[replica.ListReports],
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListActions) *Call_ListActions {
 			return &Call_ListActions{&ListActions{Before: q.Before, Limit: encodeLimit(q.Limit)}}
 		},

@@ -9,26 +9,26 @@ import (
 
 // factorCodecs encode, decode and validate the commands and queries for 2FA.
 var factorCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(chat.AddFactor) *Call_AddFactor { return &Call_AddFactor{&AddFactor{}} },
 		func(*Call) (chat.AddFactor, error) { return chat.AddFactor{}, nil },
 		noTextToCheck[chat.AddFactor],
 	),
-	call(
+	newCallCodec(
 		func(c chat.RemoveFactor) *Call_RemoveFactor { return &Call_RemoveFactor{&RemoveFactor{Id: c.ID}} },
 		func(w *Call) (chat.RemoveFactor, error) {
 			return chat.RemoveFactor{ID: w.GetRemoveFactor().GetId()}, nil
 		},
 		noTextToCheck[chat.RemoveFactor],
 	),
-	call(
+	newCallCodec(
 		func(c chat.ResetFactors) *Call_ResetFactors { return &Call_ResetFactors{&ResetFactors{Name: c.Name}} },
 		func(w *Call) (chat.ResetFactors, error) {
 			return chat.ResetFactors{Name: w.GetResetFactors().GetName()}, nil
 		},
 		func(c chat.ResetFactors) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(replica.ListFactors) *Call_ListFactors { return &Call_ListFactors{&ListFactors{}} },
 		func(*Call) (replica.ListFactors, error) { return replica.ListFactors{}, nil },
 		noTextToCheck[replica.ListFactors],

@@ -14,14 +14,14 @@ import (
 
 // fileCodecs encode, decode and validate the commands for attachments and profile photos.
 var fileCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.DropFile) *Call_DropFile { return &Call_DropFile{&DropFile{File: uint64(c.File)}} },
 		func(w *Call) (chat.DropFile, error) {
 			return chat.DropFile{File: chat.FileID(w.GetDropFile().GetFile())}, nil
 		},
 		noTextToCheck[chat.DropFile],
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetPhoto) *Call_SetPhoto { return &Call_SetPhoto{&SetPhoto{File: uint64(c.File)}} },
 		func(w *Call) (chat.SetPhoto, error) {
 			return chat.SetPhoto{File: chat.FileID(w.GetSetPhoto().GetFile())}, nil

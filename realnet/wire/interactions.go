@@ -10,7 +10,7 @@ import (
 
 // interactionCodecs encode, decode and validate the commands and queries for buttons and slash commands.
 var interactionCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.Interact) *Call_Interact {
 			return &Call_Interact{&Interact{In: encodeWhere(c.In), Seq: c.Seq, Version: c.Version, Button: c.Button,
 				Command: c.Command, Text: c.Text, Date: c.Date}}
@@ -24,7 +24,7 @@ var interactionCodecs = []*callCodec{
 			return errors.Join(text("conversation", c.In.Name), text("command", c.Command), longText("text", c.Text))
 		},
 	),
-	call(
+	newCallCodec(
 		func(c chat.HandleInteraction) *Call_HandleInteraction {
 			return &Call_HandleInteraction{&HandleInteraction{Id: c.ID, Step: uint32(c.Step)}}
 		},
@@ -34,7 +34,7 @@ var interactionCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.HandleInteraction],
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetSlashCommand) *Call_SetSlashCommand {
 			return &Call_SetSlashCommand{&SetSlashCommand{Command: encodeSlashCommand(c.Command), Remove: c.Remove}}
 		},
@@ -44,7 +44,7 @@ var interactionCodecs = []*callCodec{
 		},
 		func(c chat.SetSlashCommand) error { return checkSlashCommand(c.Command) },
 	),
-	call(
+	newCallCodec(
 		func(replica.ListSlashCommands) *Call_ListSlashCommands {
 			return &Call_ListSlashCommands{&ListSlashCommands{}}
 		},

@@ -28,7 +28,7 @@ func DecodeInvites(w *InviteList) (list []chat.OpenInvite, err error) {
 			Guests: m.GetGuests(), Address: m.GetAddress(), Delivery: chat.Delivery(m.GetDelivery()),
 			Account: m.GetAccount(), Rooms: m.GetRooms()}
 		if err := errors.Join(fillAll("invite hash", v.Hash[:], m.GetHash()), text("name", v.By),
-			text("address", v.Address), text("name", v.Account), inviteRoomsText(v.Rooms)); err != nil {
+			text("address", v.Address), text("name", v.Account), checkInviteRooms(v.Rooms)); err != nil {
 			return nil, err
 		}
 		list = append(list, v)
@@ -36,8 +36,8 @@ func DecodeInvites(w *InviteList) (list []chat.OpenInvite, err error) {
 	return list, nil
 }
 
-// inviteRoomsText checks the list of an invite's rooms. The limit fits the longest valid list.
-func inviteRoomsText(list string) error { return textUpTo("rooms", list, 8*MaxText) }
+// checkInviteRooms checks the list of an invite's rooms. The limit fits the longest valid list.
+func checkInviteRooms(list string) error { return textUpTo("rooms", list, 8*MaxText) }
 
 // EncodeInviteList converts the open and personal invites to their wire form.
 func EncodeInviteList(list replica.InviteList) *InviteList {

@@ -12,7 +12,7 @@ import (
 
 // notifyCodecs encode, decode and validate the commands and queries for notifications.
 var notifyCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.SetNotify) *Call_SetNotify {
 			return &Call_SetNotify{&SetNotify{Parts: uint32(c.Parts), Settings: encodeNotifySettings(c.Settings)}}
 		},
@@ -23,7 +23,7 @@ var notifyCodecs = []*callCodec{
 		},
 		func(c chat.SetNotify) error { return checkNotifySettings(c.Settings) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetNotifyLevel) *Call_SetNotifyLevel {
 			return &Call_SetNotifyLevel{&SetNotifyLevel{In: encodeWhere(c.In), Level: NotifyLevel(c.Level)}}
 		},
@@ -33,12 +33,12 @@ var notifyCodecs = []*callCodec{
 		},
 		func(c chat.SetNotifyLevel) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(chat.AskPushKey) *Call_AskPushKey { return &Call_AskPushKey{&AskPushKey{}} },
 		func(*Call) (chat.AskPushKey, error) { return chat.AskPushKey{}, nil },
 		noTextToCheck[chat.AskPushKey],
 	),
-	call(
+	newCallCodec(
 		func(c chat.Subscribe) *Call_Subscribe {
 			return &Call_Subscribe{&Subscribe{
 				Endpoint: c.Endpoint, PublicKey: []byte(c.PublicKey), Auth: []byte(c.Auth),
@@ -58,17 +58,17 @@ var notifyCodecs = []*callCodec{
 				atMost("bytes of the auth secret", len(c.Auth), MaxText))
 		},
 	),
-	call(
+	newCallCodec(
 		func(chat.Unsubscribe) *Call_Unsubscribe { return &Call_Unsubscribe{&Unsubscribe{}} },
 		func(*Call) (chat.Unsubscribe, error) { return chat.Unsubscribe{}, nil },
 		noTextToCheck[chat.Unsubscribe],
 	),
-	call(
+	newCallCodec(
 		func(replica.ShowNotify) *Call_ShowNotify { return &Call_ShowNotify{&ShowNotify{}} },
 		func(*Call) (replica.ShowNotify, error) { return replica.ShowNotify{}, nil },
 		noTextToCheck[replica.ShowNotify],
 	),
-	call(
+	newCallCodec(
 		func(replica.TryNotify) *Call_TryNotify { return &Call_TryNotify{&TryNotify{}} },
 		func(*Call) (replica.TryNotify, error) { return replica.TryNotify{}, nil },
 		noTextToCheck[replica.TryNotify],

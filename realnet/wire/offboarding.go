@@ -9,7 +9,7 @@ import (
 
 // offboardingCodecs encode, decode and validate the calls for offboarding a user and transferring what they own.
 var offboardingCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.Offboard) *Call_Offboard {
 			return &Call_Offboard{&Offboard{
 				Name: c.Name, Uid: uint64(c.UID), To: c.To, EndHooks: c.EndHooks, KeepTokens: c.KeepTokens,
@@ -27,7 +27,7 @@ var offboardingCodecs = []*callCodec{
 		},
 		func(c chat.Offboard) error { return texts("names", []string{c.Name, c.To, c.Refuse}) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.TakeHook) *Call_TakeHook {
 			return &Call_TakeHook{&TakeHook{Id: uint64(c.ID), Hash: clone(c.Hash[:])}}
 		},
@@ -38,7 +38,7 @@ var offboardingCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.TakeHook],
 	),
-	call(
+	newCallCodec(
 		func(c chat.ResumeProgram) *Call_ResumeProgram {
 			return &Call_ResumeProgram{&ResumeProgram{Id: uint64(c.ID)}}
 		},
@@ -47,7 +47,7 @@ var offboardingCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.ResumeProgram],
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListBelongings) *Call_ListBelongings {
 			return &Call_ListBelongings{&ListBelongings{
 				Name: q.Name, To: q.To, Event: uint32(q.Event), Device: short(chat.Chain(q.Device)),

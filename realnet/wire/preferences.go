@@ -9,19 +9,19 @@ import (
 
 // preferenceCodecs encode, decode and validate the calls for an account's preferences and sidebar.
 var preferenceCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.SetChoice) *Call_SetChoice { return &Call_SetChoice{&SetChoice{Key: c.Key, Value: c.Value}} },
 		func(w *Call) (chat.SetChoice, error) {
 			return chat.SetChoice{Key: w.GetSetChoice().GetKey(), Value: w.GetSetChoice().GetValue()}, nil
 		},
 		func(c chat.SetChoice) error { return checkChoice(chat.Choice(c)) },
 	),
-	call(
+	newCallCodec(
 		func(replica.ListChoices) *Call_ListChoices { return &Call_ListChoices{&ListChoices{}} },
 		func(*Call) (replica.ListChoices, error) { return replica.ListChoices{}, nil },
 		noTextToCheck[replica.ListChoices],
 	),
-	call(
+	newCallCodec(
 		func(c chat.ChangeSidebar) *Call_ChangeSidebar {
 			return &Call_ChangeSidebar{&ChangeSidebar{Op: SidebarOp(c.Op), Section: uint64(c.Section), Name: c.Name,
 				Before: uint64(c.Before), Conversation: uint64(c.Conversation)}}

@@ -14,12 +14,12 @@ import (
 // here because package chat must not depend on Unicode tables, and folds only ASCII itself. Names that aren't rooms,
 // and invalid strings, are returned unchanged.
 func NormalizeRoomName(name string) string {
-	if !chat.IsRoom(name) || !strings.ContainsFunc(name, beyondASCII) || text("room", name) != nil {
+	if !chat.IsRoom(name) || !strings.ContainsFunc(name, isNonASCII) || text("room", name) != nil {
 		return name
 	}
 	letters := []rune(norm.NFC.String(name))
 	for i, r := range letters {
-		if beyondASCII(r) {
+		if isNonASCII(r) {
 			letters[i] = unicode.ToLower(r)
 		}
 		// Greek sigma has a different form at the end of a word.
@@ -36,8 +36,8 @@ func NormalizeRoomName(name string) string {
 	return name // far too long to be a valid room name anyway
 }
 
-// normalRoomList applies NormalizeRoomName to each name in a comma-separated list.
-func normalRoomList(list string) string {
+// normalizeRoomList applies NormalizeRoomName to each name in a comma-separated list.
+func normalizeRoomList(list string) string {
 	names := strings.Split(list, ",")
 	for i, name := range names {
 		names[i] = NormalizeRoomName(name)
@@ -45,4 +45,4 @@ func normalRoomList(list string) string {
 	return strings.Join(names, ",")
 }
 
-func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }
+func isNonASCII(r rune) bool { return r >= utf8.RuneSelf }

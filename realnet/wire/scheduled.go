@@ -11,14 +11,14 @@ import (
 // scheduledCodecs encode, decode and validate the calls for scheduled messages, reminders and status expiries. Unknown
 // kinds, placements and operations are left for Apply to reject.
 var scheduledCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.Schedule) *Call_Schedule {
 			return &Call_Schedule{&Schedule{
 				Kind: ScheduledKind(c.Kind), Due: c.Due, Repeat: encodeRepeat(c.Repeat), To: c.To,
 				ToUid: uint64(c.ToUID),
 				Body:  []byte(c.Body), ReplyTo: c.ReplyTo, Placement: Placement(c.Placement),
 				Files: convertNumbers[uint64](c.Files.List()),
-				About: encodeAbout(c.About), AboutSeq: c.AboutSeq,
+				About: encodeOptionalWhere(c.About), AboutSeq: c.AboutSeq,
 			}}
 		},
 		func(w *Call) (chat.Schedule, error) {
@@ -37,7 +37,7 @@ var scheduledCodecs = []*callCodec{
 				text("conversation", c.About.Name))
 		},
 	),
-	call(
+	newCallCodec(
 		func(c chat.ChangeScheduled) *Call_ChangeScheduled {
 			return &Call_ChangeScheduled{&ChangeScheduled{
 				Id: uint64(c.ID), Parts: uint32(c.Parts), Body: []byte(c.Body), Files: convertNumbers[uint64](c.Files.List()),
@@ -55,7 +55,7 @@ var scheduledCodecs = []*callCodec{
 		},
 		func(c chat.ChangeScheduled) error { return checkScheduled(c.Body, c.Files, c.Repeat) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ManageScheduled) *Call_ManageScheduled {
 			return &Call_ManageScheduled{&ManageScheduled{Id: uint64(c.ID), Op: ScheduledOp(c.Op), Due: c.Due}}
 		},
@@ -66,7 +66,7 @@ var scheduledCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.ManageScheduled],
 	),
-	call(
+	newCallCodec(
 		func(c chat.HoldScheduled) *Call_HoldScheduled {
 			return &Call_HoldScheduled{&HoldScheduled{Name: c.Name}}
 		},
@@ -75,7 +75,7 @@ var scheduledCodecs = []*callCodec{
 		},
 		func(c chat.HoldScheduled) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListScheduled) *Call_ListScheduled {
 			return &Call_ListScheduled{&ListScheduled{After: uint64(q.After), Limit: encodeLimit(q.Limit)}}
 		},
@@ -85,7 +85,7 @@ var scheduledCodecs = []*callCodec{
 		},
 		noTextToCheck[replica.ListScheduled],
 	),
-	call(
+	newCallCodec(
 		func(c chat.ManageReminder) *Call_ManageReminder {
 			return &Call_ManageReminder{&ManageReminder{Id: uint64(c.ID), Op: ReminderOp(c.Op), Room: c.Room,
 				Due: c.Due, Body: []byte(c.Body)}}
@@ -99,9 +99,9 @@ var scheduledCodecs = []*callCodec{
 			return errors.Join(text("room", c.Room), checkScheduled(c.Body, "", chat.Repeat{}))
 		},
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListRoomReminders) *Call_ListRoomReminders {
-			return &Call_ListRoomReminders{&ListRoomReminders{Room: encodeAbout(q.Room), After: uint64(q.After),
+			return &Call_ListRoomReminders{&ListRoomReminders{Room: encodeOptionalWhere(q.Room), After: uint64(q.After),
 				Limit: encodeLimit(q.Limit)}}
 		},
 		func(w *Call) (replica.ListRoomReminders, error) {
@@ -120,7 +120,7 @@ func checkScheduled(body string, files chat.FileIDs, repeat chat.Repeat) error {
 	)
 }
 
-func encodeAbout(w chat.Where) *Where {
+func encodeOptionalWhere(w chat.Where) *Where {
 	if w == (chat.Where{}) {
 		return nil
 	}
@@ -156,7 +156,7 @@ func encodeScheduledList(l *replica.ScheduledList) *ScheduledList {
 			Id: uint64(s.ID), Kind: ScheduledKind(s.Kind), State: ScheduledState(s.State), Due: s.Due,
 			Repeat:  encodeRepeat(s.Repeat),
 			Created: s.Created, To: s.To, ToUid: uint64(s.ToUID), Body: []byte(s.Body), ReplyTo: s.ReplyTo,
-			Placement: Placement(s.Placement), Files: encodeAttachments(s.Files), About: encodeAbout(s.About),
+			Placement: Placement(s.Placement), Files: encodeAttachments(s.Files), About: encodeOptionalWhere(s.About),
 			AboutSeq: s.AboutSeq,
 			Cause:    string(s.Cause), Label: s.Label, LastDue: s.LastDue, SentIn: uint64(s.SentIn), SentSeq: s.SentSeq,
 			Author: s.Author,

@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// normalRoomNames applies NormalizeRoomName to each line.
-func normalRoomNames(lines string) string {
+// normalizeRoomLines applies NormalizeRoomName to each line.
+func normalizeRoomLines(lines string) string {
 	names := strings.Split(lines, "\n")
 	for i := range names {
 		names[i] = NormalizeRoomName(names[i])

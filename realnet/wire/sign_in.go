@@ -12,33 +12,33 @@ const maxProof = 16 << 10
 
 // signInCodecs encode, decode and validate the commands for signing in without a password.
 var signInCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.SignIn) *Call_SignIn {
 			return &Call_SignIn{&SignIn{Name: c.Name, Label: c.Label, Takeover: c.Takeover}}
 		},
 		func(w *Call) (chat.SignIn, error) {
 			m := w.GetSignIn()
-			return chat.SignIn{Name: m.GetName(), Token: callersToken(w), Label: m.GetLabel(),
+			return chat.SignIn{Name: m.GetName(), Token: callerToken(w), Label: m.GetLabel(),
 				Takeover: m.GetTakeover()}, nil
 		},
 		func(c chat.SignIn) error { return errors.Join(text("name", c.Name), text("label", c.Label)) },
 	),
-	call(
+	newCallCodec(
 		func(chat.Prove) *Call_Prove { return &Call_Prove{&FreshProof{}} },
 		func(*Call) (chat.Prove, error) { return chat.Prove{}, nil },
 		noTextToCheck[chat.Prove],
 	),
-	call(
+	newCallCodec(
 		func(chat.LinkProvider) *Call_LinkProvider { return &Call_LinkProvider{&LinkProvider{}} },
 		func(*Call) (chat.LinkProvider, error) { return chat.LinkProvider{}, nil },
 		noTextToCheck[chat.LinkProvider],
 	),
-	call(
+	newCallCodec(
 		func(c chat.Unlink) *Call_Unlink { return &Call_Unlink{&Unlink{Name: c.Name}} },
 		func(w *Call) (chat.Unlink, error) { return chat.Unlink{Name: w.GetUnlink().GetName()}, nil },
 		func(c chat.Unlink) error { return text("name", c.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ApproveDevice) *Call_ApproveDevice {
 			return &Call_ApproveDevice{&ApproveDevice{Code: c.Code.String()}}
 		},
@@ -50,7 +50,7 @@ var signInCodecs = []*callCodec{
 		},
 		noTextToCheck[chat.ApproveDevice],
 	),
-	call(
+	newCallCodec(
 		func(c chat.CreateSinglePassword) *Call_CreateSinglePassword {
 			return &Call_CreateSinglePassword{&CreateSinglePassword{Hash: clone(c.Hash[:])}}
 		},

@@ -21,12 +21,12 @@ type Untrusted struct {
 
 const (
 	maxFrameParts = 4*MaxItems + 1 // a ClientFrame's four lists, plus a hello
-	// maxFrameMarks limits the delivery receipts in all the acknowledgements of one frame.
-	maxFrameMarks = 16 * MaxMarks
+	// maxFrameReceipts limits the delivery receipts in all the acknowledgements of one frame.
+	maxFrameReceipts = 16 * MaxMarks
 
-	partMemory = 512
-	markMemory = 80
-	acksField  = 4
+	partMemory    = 512
+	receiptMemory = 80
+	acksField     = 4
 )
 
 func (u *Untrusted) read(data mem.BufferSlice) error {
@@ -41,11 +41,11 @@ func (u *Untrusted) read(data mem.BufferSlice) error {
 			marks += countFields(value, func(protowire.Number, []byte) {})
 		}
 	})
-	if parts > maxFrameParts || marks > maxFrameMarks {
-		u.Err = fmt.Errorf("a frame of %d parts with %d marks, at most %d and %d", parts, marks, maxFrameParts, maxFrameMarks)
+	if parts > maxFrameParts || marks > maxFrameReceipts {
+		u.Err = fmt.Errorf("a frame of %d parts with %d marks, at most %d and %d", parts, marks, maxFrameParts, maxFrameReceipts)
 		return nil
 	}
-	u.Memory = u.Bytes + parts*partMemory + marks*markMemory
+	u.Memory = u.Bytes + parts*partMemory + marks*receiptMemory
 	return readFrame(b, u.Frame)
 }
 

@@ -12,7 +12,7 @@ import (
 func FuzzUntrusted(f *testing.F) {
 	call := []byte{2<<3 | 2, 0}
 	mark := []byte{3<<3 | 2, 0}
-	for _, n := range []int{3, maxFrameMarks + 1} {
+	for _, n := range []int{3, maxFrameReceipts + 1} {
 		f.Add(bytes.Repeat(call, n))
 		f.Add(protowire.AppendBytes([]byte{acksField<<3 | 2}, bytes.Repeat(mark, n)))
 	}
@@ -27,7 +27,7 @@ func FuzzUntrusted(f *testing.F) {
 		for _, a := range frame.Acks {
 			marks += len(a.Marks)
 		}
-		if parts > maxFrameParts || marks > maxFrameMarks || parts*partMemory+marks*markMemory > in.Memory {
+		if parts > maxFrameParts || marks > maxFrameReceipts || parts*partMemory+marks*receiptMemory > in.Memory {
 			t.Errorf("%d parts and %d marks count as %d bytes", parts, marks, in.Memory)
 		}
 	})

@@ -13,7 +13,7 @@ const maxMemberListBytes = 64 << 10
 
 // userGroupCodecs encode, decode and validate the commands and queries for user groups.
 var userGroupCodecs = []*callCodec{
-	call(
+	newCallCodec(
 		func(c chat.ChangeUserGroup) *Call_ChangeUserGroup {
 			return &Call_ChangeUserGroup{&ChangeUserGroup{
 				Op: UserGroupOp(c.Op), Name: c.Name, Id: uint64(c.ID),
@@ -37,7 +37,7 @@ var userGroupCodecs = []*callCodec{
 				textUpTo("people", c.People, maxMemberListBytes))
 		},
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListUserGroups) *Call_ListUserGroups {
 			return &Call_ListUserGroups{&ListUserGroups{After: q.After, Only: q.Only}}
 		},

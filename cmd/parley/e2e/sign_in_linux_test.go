@@ -213,7 +213,7 @@ func TestTerminalOfALinkedAccount(t *testing.T) {
 	r.operate(chat.SetProvider{Provider: chat.Provider{Issuer: provider.Issuer, ClientID: "parley", Everybody: true,
 		Options: options.String(), Epoch: 1}})
 	proof := openid.NewProof()
-	redirect, err := operator.AskProvider(t.Context(), home, &wire.ProviderRequest{Challenge: proof.Challenge()})
+	redirect, err := operator.QuerySSO(t.Context(), home, &wire.ProviderRequest{Challenge: proof.Challenge()})
 	ok(t, err)
 	proof.Code = provider.Code(redirect.GetAddress(), "cy")
 	browser := realnettest.NewPerson("cy", "", r.servers.addresses())

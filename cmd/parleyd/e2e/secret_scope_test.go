@@ -61,7 +61,7 @@ func TestClientSecretStaysWithItsIssuer(t *testing.T) {
 	c.start(1)
 	c.awaitWarning(1, "does not send its client secret to "+c.provider.Issuer)
 	before := c.provider.Requests(oidctest.TokenPath)
-	reply, _ := operator.AskProvider(patient(t), c.Dirs[1], &wire.ProviderRequest{Renew: "a refresh token"})
+	reply, _ := operator.QuerySSO(patient(t), c.Dirs[1], &wire.ProviderRequest{Renew: "a refresh token"})
 	if c.provider.Requests(oidctest.TokenPath) != before || !strings.Contains(reply.GetProblem(), "different service") {
 		t.Errorf("n2 contacted the new issuer, or did not say why not: %q", reply.GetProblem())
 	}

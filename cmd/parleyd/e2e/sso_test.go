@@ -69,7 +69,7 @@ func (c *company) setCommand() string {
 func (c *company) redirect(i int, name string) string {
 	c.t.Helper()
 	proof := openid.NewProof()
-	reply, err := operator.AskProvider(patient(c.t), c.Dirs[i], &wire.ProviderRequest{Challenge: proof.Challenge()})
+	reply, err := operator.QuerySSO(patient(c.t), c.Dirs[i], &wire.ProviderRequest{Challenge: proof.Challenge()})
 	if reply.GetAddress() == "" {
 		c.t.Fatalf("no address: %v, %s", err, reply.GetProblem())
 	}

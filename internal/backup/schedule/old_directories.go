@@ -54,7 +54,7 @@ func expiredDirectories(data string, plan Plan, now time.Time) []serverdir.OldDi
 	l, _ := loadLedger(data)
 	period := max(plan.retention(), l.longestPeriod()) // the schedule may have been shortened since the recovery
 	return slices.DeleteFunc(dirs, func(d serverdir.OldDirectory) bool {
-		return !d.Expires || now.Sub(d.Recovered) < period
+		return !d.Expires || now.Sub(d.CreatedAt) < period
 	})
 }
 

@@ -158,7 +158,7 @@ func (c *cluster) UploadEmoji(
 ) (chat.File, error) {
 	data, _ := io.ReadAll(body) // upload notices if it is cut off
 	if !bytes.HasPrefix(data, []byte("GIF")) {
-		return chat.File{}, &operator.RefusedError{Code: chat.BadFile}
+		return chat.File{}, &operator.RejectedError{Code: chat.BadFile}
 	}
 	return c.upload(key, name, size, bytes.NewReader(data), chat.EmojiType("image/gif"))
 }

@@ -74,7 +74,7 @@ func (r *importRun) importOneEmoji(name string, f *archive.File, brought map[str
 	if err == nil {
 		_, err = r.operate(chat.AddEmoji{Name: name, File: stored.ID})
 	}
-	if _, isRefused := errors.AsType[*operator.RefusedError](err); isRefused {
+	if _, isRefused := errors.AsType[*operator.RejectedError](err); isRefused {
 		return err.Error(), nil
 	} else if err != nil {
 		return "", err

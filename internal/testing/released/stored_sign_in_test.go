@@ -186,7 +186,7 @@ func (v *visitor) signsIn(name, call string) {
 // proofFrom signs in at the provider that the server in dir uses.
 func proofFrom(t *testing.T, provider *oidctest.Provider, dir, name string) string {
 	proof := openid.NewProof()
-	reply, err := operator.AskProvider(t.Context(), dir, &wire.ProviderRequest{Challenge: proof.Challenge()})
+	reply, err := operator.QuerySSO(t.Context(), dir, &wire.ProviderRequest{Challenge: proof.Challenge()})
 	check(t, err)
 	proof.Code = provider.Code(reply.GetAddress(), name)
 	return proof.JSON()

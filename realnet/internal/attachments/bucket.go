@@ -67,11 +67,11 @@ func readProbe(ctx context.Context, b Bucket, name string) error {
 // jobs. Only the leader has them regularly. Without probes, a follower with missing credentials would go unnoticed, and
 // a follower whose last job failed would report that failure indefinitely.
 type bucketMonitor struct {
-	since     uint64           // chat.Bucket.Since of the last value sent on changed; owned by the server loop
-	changed   chan chat.Bucket // capacity 1; holds the latest configuration
-	failed    chan struct{}    // capacity 1; signals that a job has failed
-	latest    atomic.Pointer[probeResult]
-	versioned sync.Map // maps each probed URL to its versionedBucket
+	configIndex uint64           // chat.Bucket.Since of the last value sent on changed; owned by the server loop
+	changed     chan chat.Bucket // capacity 1; holds the latest configuration
+	failed      chan struct{}    // capacity 1; signals that a job has failed
+	latest      atomic.Pointer[probeResult]
+	versioned   sync.Map // maps each probed URL to its versionedBucket
 }
 
 // versionedBucket is a Bucket that can report whether its last deletion only hid the object, as it does when versioning
@@ -85,9 +85,9 @@ func (w *bucketMonitor) keepsDeleted(b chat.Bucket) bool {
 
 // probeResult is the result of the most recent probe.
 type probeResult struct {
-	since    uint64
-	problem  string
-	outdated bool // a job has failed since the probe
+	configIndex uint64
+	problem     string
+	outdated    bool // a job has failed since the probe
 }
 
 const (
@@ -105,14 +105,14 @@ func (w *bucketMonitor) init() {
 // UpdateBucket passes the current bucket configuration to WatchBucket if it has changed. Only the server loop calls it.
 func (s *Service) UpdateBucket(b chat.Bucket) {
 	w := &s.bucket
-	if b.Since == w.since {
+	if b.Since == w.configIndex {
 		return
 	}
 	select {
 	case <-w.changed:
 	default:
 	}
-	w.since = b.Since
+	w.configIndex = b.Since
 	w.changed <- b
 }
 
@@ -126,7 +126,7 @@ func (w *bucketMonitor) jobFailed() {
 // problem returns why the server cannot use b, or "" if it can. jobError is the error of its last job there. The more
 // recent of that job and the last probe decides.
 func (w *bucketMonitor) problem(b chat.Bucket, jobError string) string {
-	if probe := w.latest.Load(); b.URL != "" && probe.since == b.Since && !probe.outdated {
+	if probe := w.latest.Load(); b.URL != "" && probe.configIndex == b.Since && !probe.outdated {
 		return probe.problem
 	}
 	return jobError
@@ -168,6 +168,6 @@ func (s *Service) WatchBucket(ctx context.Context) {
 		default:
 			again = time.After(probeRetryInterval)
 		}
-		s.bucket.latest.Store(&probeResult{since: b.Since, problem: problem})
+		s.bucket.latest.Store(&probeResult{configIndex: b.Since, problem: problem})
 	}
 }

@@ -34,11 +34,11 @@ type diskState struct {
 	unmounted   atomic.Bool  // as reported to the replica; changes only under reportMu
 	runningJobs atomic.Int64 // a scan starts only when this is zero
 
-	separate      atomic.Bool // the folder is a symlink or a mount point
-	probeDue      atomic.Bool // a write may have failed since the last test write
-	writesFailing atomic.Bool // the last test write failed
-	lowOnSpace    atomic.Bool
-	free          atomic.Int64
+	isSeparateDisk atomic.Bool // the folder is a symlink or a mount point
+	probeDue       atomic.Bool // a write may have failed since the last test write
+	writesFailing  atomic.Bool // the last test write failed
+	lowOnSpace     atomic.Bool
+	freeBytes      atomic.Int64
 }
 
 const (
@@ -61,15 +61,15 @@ func (s *Service) checkUnmounted() bool {
 	defer s.disk.reportMu.Unlock()
 	if !s.disk.unmounted.Swap(true) {
 		s.host.Warn(unmountedTopic, fmt.Sprintf("this server cannot store or serve attachments, because %v. %s",
-			err, MountRemedy(s.store)))
+			err, MountAdvice(s.store)))
 		s.host.Post(replica.FilesDisk{Away: true})
 	}
 	return true
 }
 
-// MountRemedy returns advice for the operator about a disk that is not mounted.
-func MountRemedy(store *blob.Store) string {
-	return "Mount the disk. If it is permanently lost, mount an empty one and delete " + store.NotePath()
+// MountAdvice returns advice for the operator about a disk that is not mounted.
+func MountAdvice(store *blob.Store) string {
+	return "Mount the disk. If it is permanently lost, mount an empty one and delete " + store.DiskRecordPath()
 }
 
 // scan reports the copies on the disk to the replica, at startup and after the disk is mounted again. It does nothing
@@ -79,12 +79,12 @@ func (s *Service) scan(ctx context.Context) {
 		return
 	}
 	if s.disk.unmounted.Load() {
-		if err := MayUseFiles(s.cfg.Dir); err != nil {
+		if err := CheckOwner(s.cfg.Dir); err != nil {
 			s.host.Warn(unmountedTopic,
 				fmt.Sprintf("this server cannot store or serve attachments: %v. Mount this server's own disk", err))
 			return
 		}
-		s.claim()
+		s.recordOwnership()
 	}
 	found, err := s.store.Recover(ctx)
 	for attempt := 1; err != nil && attempt < scanAttempts && worker.Sleep(ctx, pollInterval); attempt++ {
@@ -100,7 +100,7 @@ func (s *Service) scan(ctx context.Context) {
 			fmt.Sprintf("this server cannot read some of its attachments and treats them as missing: %v. Check the disk, then restart the server", err))
 	}
 	if separate {
-		s.disk.separate.Store(true)
+		s.disk.isSeparateDisk.Store(true)
 		s.disk.probeDue.Store(true)
 	} else {
 		s.store.UnmarkSeparateDisk()
@@ -140,26 +140,26 @@ func (s *Service) rescan(ctx context.Context) {
 // pollDisk reports the free space of a separate disk, and makes a test write if a write may have failed.
 func (s *Service) pollDisk(ctx context.Context) {
 	d := &s.disk
-	if free, total, err := s.diskSpace(); err == nil && d.separate.Load() {
+	if free, total, err := s.diskSpace(); err == nil && d.isSeparateDisk.Load() {
 		text := s.host.LowSpaceWarning(s.folder(), free, total)
-		d.free.Store(free)
+		d.freeBytes.Store(free)
 		d.lowOnSpace.Store(text != "")
 		s.host.Warn(lowSpaceTopic, text)
-		s.host.Post(replica.FilesDisk{Room: free - 2*s.reserve(total)})
+		s.host.Post(replica.FilesDisk{Room: free - 2*s.minFreeBytes(total)})
 	}
 	if d.probeDue.Swap(false) || d.writesFailing.Load() {
 		text := ""
 		if err := s.probeWrite(ctx); err != nil && ctx.Err() == nil {
-			text = fmt.Sprintf("this server cannot store attachments: %v. %s", err, writeRemedy(err))
+			text = fmt.Sprintf("this server cannot store attachments: %v. %s", err, writeErrorAdvice(err))
 		}
 		d.writesFailing.Store(text != "")
 		s.host.Warn(failingTopic, text)
 	}
 }
 
-// reserve returns the free space in bytes that must remain on the files' disk, given its total size.
-func (s *Service) reserve(total int64) int64 {
-	return s.host.Reserve(total, s.disk.separate.Load())
+// minFreeBytes returns the free space in bytes that must remain on the files' disk, given its total size.
+func (s *Service) minFreeBytes(total int64) int64 {
+	return s.host.MinFreeBytes(total, s.disk.isSeparateDisk.Load())
 }
 
 // scheduleDiskProbe schedules a test write if err may have come from the disk.
@@ -177,13 +177,13 @@ func (s *Service) probeWrite(ctx context.Context) error {
 		return err
 	}
 	draft.Discard()
-	if s.disk.separate.Load() {
+	if s.disk.isSeparateDisk.Load() {
 		return s.store.MarkSeparateDisk()
 	}
 	return nil
 }
 
-func writeRemedy(err error) string {
+func writeErrorAdvice(err error) string {
 	switch {
 	case blob.IsNoSpace(err):
 		return "Free some space on that disk. If it has space, check its inodes (df -i) and the user's quota"
@@ -205,7 +205,7 @@ func (s *Service) Describe(reply *wire.StatusReply, st *replica.FileStatus, quot
 func (s *Service) describeDisk(reply *wire.StatusReply, quota int64) {
 	d := &s.disk
 	files := reply.Files
-	files.DiskFree = d.free.Load()
+	files.DiskFree = d.freeBytes.Load()
 	files.DiskLow = d.lowOnSpace.Load()
 	files.DiskAway = d.unmounted.Load()
 	files.DiskFailing = d.writesFailing.Load() || s.store.IO.Stalled()
@@ -232,30 +232,30 @@ func (s *Service) reportFound(found []blob.Copy) {
 // too, and the files may be on a different disk from the store.
 func (s *Service) hasSpace(bytes int64) bool {
 	free, total, err := s.diskSpace()
-	return err != nil || bytes <= free-s.reserve(total)*3/2
+	return err != nil || bytes <= free-s.minFreeBytes(total)*3/2
 }
 
 // spaceCheckingReader fails with ENOSPC as soon as the rest of a file would not fit on the disk.
 type spaceCheckingReader struct {
-	service    *Service
-	from       io.Reader
-	remaining  int64
-	untilCheck int           // bytes to read before the next check
-	pending    *atomic.Int64 // if non-nil, decreases together with remaining
+	service         *Service
+	from            io.Reader
+	remaining       int64
+	bytesUntilCheck int           // bytes to read before the next check
+	pending         *atomic.Int64 // if non-nil, decreases together with remaining
 }
 
 const spaceCheckBytes = 4 << 20
 
 func (r *spaceCheckingReader) Read(b []byte) (int, error) {
-	if r.untilCheck <= 0 && r.remaining > 0 {
-		r.untilCheck = spaceCheckBytes
+	if r.bytesUntilCheck <= 0 && r.remaining > 0 {
+		r.bytesUntilCheck = spaceCheckBytes
 		if !r.service.hasSpace(r.remaining) {
 			return 0, syscall.ENOSPC
 		}
 	}
 	n, err := r.from.Read(b)
 	r.remaining -= int64(n)
-	r.untilCheck -= n
+	r.bytesUntilCheck -= n
 	if r.pending != nil {
 		r.pending.Add(-int64(n))
 	}

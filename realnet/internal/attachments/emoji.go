@@ -19,13 +19,13 @@ import (
 func validateEmojiUpload(u *transfer.Upload) error {
 	switch err := emojiname.Check(u.Name); {
 	case err != nil:
-		return &transfer.Rejection{Code: string(chat.BadEmojiName), Why: err.Error()}
+		return &transfer.Rejection{Code: string(chat.BadEmojiName), Reason: err.Error()}
 	case emoji.IsStandard(u.Name):
-		return &transfer.Rejection{Code: string(chat.EmojiTaken), Label: "standard",
-			Why: "a standard emoji already has that name"}
+		return &transfer.Rejection{Code: string(chat.EmojiTaken), ExceededLimit: "standard",
+			Reason: "a standard emoji already has that name"}
 	case u.Size > chat.MaxEmojiBytes:
 		return &transfer.Rejection{Code: string(chat.TooLarge),
-			Label: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}
+			ExceededLimit: fmt.Sprintf("emoji-file=%dKiB", chat.MaxEmojiBytes>>10)}
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func (s *Service) validateEmojiImage(draft io.ReaderAt, size int64) error {
 		return s.diskError(err)
 	}
 	if err := media.ValidateImage(picture, chat.MaxEmojiSide); err != nil {
-		return &transfer.Rejection{Code: string(chat.BadFile), Why: err.Error()}
+		return &transfer.Rejection{Code: string(chat.BadFile), Reason: err.Error()}
 	}
 	return nil
 }

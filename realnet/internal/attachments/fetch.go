@@ -57,7 +57,7 @@ func (s *Service) sendCopy(stream grpc.ServerStream, key chat.FileKey, size int6
 	defer slowReader.stop()
 	return SendParts(r, func(data []byte) error {
 		// This deadline is later than the fetching server's longest timeout.
-		_ = slowReader.setDeadline(time.Now().Add(2 * fetchStallTimeout << maxDoublings))
+		_ = slowReader.setDeadline(time.Now().Add(2 * fetchStallTimeout << maxTimeoutDoublings))
 		return stream.SendMsg(&wire.FilePart{Data: data})
 	})
 }
@@ -118,20 +118,20 @@ func Fetch(ctx context.Context, cc *grpc.ClientConn, key chat.FileKey, size int6
 	return FetchAdaptively(ctx, cc, key, size, new(atomic.Int32))
 }
 
-// maxDoublings limits the timeout's backoff. A factor of 16 lets a replica's twelve concurrent fetches share a link
+// maxTimeoutDoublings limits the timeout's backoff. A factor of 16 lets a replica's twelve concurrent fetches share a link
 // that is barely fast enough for one.
-const maxDoublings = 4
+const maxTimeoutDoublings = 4
 
 // FetchAdaptively is like Fetch, but doubles its timeout for each earlier stall. All fetches from one peer must share
 // the stalls counter.
 func FetchAdaptively(ctx context.Context, cc grpc.ClientConnInterface, key chat.FileKey, size int64,
 	stalls *atomic.Int32) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &fetchReader{ctx: ctx, cancel: cancel, pace: transfer.TimeBudget{MaxStall: fetchStallTimeout}, stalls: stalls,
-		doublings: stalls.Load()}
+	r := &fetchReader{ctx: ctx, cancel: cancel, budget: transfer.TimeBudget{MaxStall: fetchStallTimeout}, stalls: stalls,
+		timeoutDoublings: stalls.Load()}
 	r.part = wire.Part{Frame: &r.frame, MaxBytes: wire.MaxFrame}
-	r.stallTimer = time.AfterFunc(fetchStallTimeout<<r.doublings, func() {
-		stalls.CompareAndSwap(r.doublings, min(r.doublings+1, maxDoublings))
+	r.stallTimer = time.AfterFunc(fetchStallTimeout<<r.timeoutDoublings, func() {
+		stalls.CompareAndSwap(r.timeoutDoublings, min(r.timeoutDoublings+1, maxTimeoutDoublings))
 		cancel(errFetchStalled)
 	})
 	var err error
@@ -154,25 +154,25 @@ type fetchReader struct {
 	cancel     context.CancelCauseFunc
 	stream     grpc.ClientStream
 	stallTimer *time.Timer
-	pace       transfer.TimeBudget
+	budget     transfer.TimeBudget
 	part       wire.Part
 	frame      wire.FilePart // frame.Data is the unread data
 
 	// stalls is shared by all fetches from one peer. A stalled fetch increments it, which doubles the time that later
 	// fetches may take. A fetch that completes without a long wait resets it.
-	stalls      *atomic.Int32
-	doublings   int32 // the value of stalls when this fetch started
-	longestWait time.Duration
+	stalls           *atomic.Int32
+	timeoutDoublings int32 // the value of stalls when this fetch started
+	longestWait      time.Duration
 }
 
 // next receives the next part, and cancels the fetch if that takes too long.
 func (r *fetchReader) next() error {
 	begin := time.Now()
-	r.stallTimer.Reset(r.pace.Remaining() << r.doublings)
+	r.stallTimer.Reset(r.budget.Remaining() << r.timeoutDoublings)
 	err := r.stream.RecvMsg(&r.part)
 	r.stallTimer.Stop()
 	waited := time.Since(begin)
-	r.pace.Record(len(r.frame.Data), waited>>r.doublings)
+	r.budget.Record(len(r.frame.Data), waited>>r.timeoutDoublings)
 	r.longestWait = max(r.longestWait, waited)
 	if err == io.EOF && r.longestWait < fetchStallTimeout/4 {
 		r.stalls.Store(0)

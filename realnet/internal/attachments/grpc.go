@@ -39,7 +39,7 @@ const (
 // Upload implements wire.FilesServer.
 func (s filesServer) Upload(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
 	body := newUploadBody(s.service.host, stream)
-	head, err := body.head()
+	head, err := body.readHeader()
 	if err != nil {
 		return err
 	}
@@ -76,12 +76,12 @@ func (s *Service) requesterOf(ctx context.Context, device, secret []byte) (c req
 func encodeError(err error) *wire.Reply {
 	refusal, ok := errors.AsType[*transfer.Rejection](err)
 	if !ok {
-		refusal = &transfer.Rejection{Code: string(replica.Unavailable), Why: err.Error(), Retryable: true}
+		refusal = &transfer.Rejection{Code: string(replica.Unavailable), Reason: err.Error(), Retryable: true}
 	}
-	r := replica.Reply{Class: session.NotApplied, Code: refusal.Code, Why: refusal.Why}
+	r := replica.Reply{Class: session.NotApplied, Code: refusal.Code, Why: refusal.Reason}
 	if !refusal.Retryable && r.Code != transfer.Stalled && r.Code != string(replica.NoSpace) {
 		r.Class = session.Rejected
-		r.Result = chat.Result{Code: chat.Code(r.Code), Label: refusal.Label}
+		r.Result = chat.Result{Code: chat.Code(r.Code), Label: refusal.ExceededLimit}
 	}
 	return wire.EncodeReply(&r, "")
 }
@@ -90,11 +90,11 @@ func encodeError(err error) *wire.Reply {
 // handler returns, so a separate goroutine calls it. With two buffers, that goroutine receives one part while the
 // previous one is being written.
 type uploadBody struct {
-	stream   grpc.ServerStream
-	conn     Conn
-	free     chan *wire.Part // empty buffers; sending never blocks
-	received chan *wire.Part // filled buffers; sending never blocks; closed after recvErr is set
-	recvErr  error
+	stream      grpc.ServerStream
+	conn        Conn
+	freeBuffers chan *wire.Part // empty buffers; sending never blocks
+	received    chan *wire.Part // filled buffers; sending never blocks; closed after recvErr is set
+	recvErr     error
 
 	deadline *time.Timer
 	current  *wire.Part
@@ -106,10 +106,10 @@ const uploadBuffers = 2
 
 func newUploadBody(h Host, stream grpc.ServerStream) *uploadBody {
 	b := &uploadBody{stream: stream, conn: h.ConnOf(stream.Context()),
-		free:     make(chan *wire.Part, uploadBuffers),
-		received: make(chan *wire.Part, uploadBuffers),
-		deadline: time.NewTimer(headTimeout)}
-	b.free <- &wire.Part{Frame: &wire.UploadPart{}, MaxBytes: maxHeadBytes}
+		freeBuffers: make(chan *wire.Part, uploadBuffers),
+		received:    make(chan *wire.Part, uploadBuffers),
+		deadline:    time.NewTimer(headTimeout)}
+	b.freeBuffers <- &wire.Part{Frame: &wire.UploadPart{}, MaxBytes: maxHeadBytes}
 	h.Go(func() {
 		defer close(b.received)
 		b.recvErr = b.receive()
@@ -121,7 +121,7 @@ func (b *uploadBody) receive() error {
 	ctx := b.stream.Context()
 	for {
 		select {
-		case part := <-b.free:
+		case part := <-b.freeBuffers:
 			if err := b.stream.RecvMsg(part); err != nil {
 				return err
 			}
@@ -153,10 +153,10 @@ func (b *uploadBody) next() (*wire.UploadPart, error) {
 	return b.current.Frame.(*wire.UploadPart), nil
 }
 
-func badUpload(why string) error { return &transfer.Rejection{Code: string(chat.BadFile), Why: why} }
+func badUpload(why string) error { return &transfer.Rejection{Code: string(chat.BadFile), Reason: why} }
 
-// head returns the first message. No further message is received before the first Read.
-func (b *uploadBody) head() (*wire.UploadHead, error) {
+// readHeader returns the first message. No further message is received before the first Read.
+func (b *uploadBody) readHeader() (*wire.UploadHead, error) {
 	part, err := b.next()
 	b.current = nil
 	switch {
@@ -191,10 +191,10 @@ func (b *uploadBody) Read(to []byte) (int, error) {
 			return 0, io.EOF
 		}
 		if b.current != nil {
-			b.free <- b.current
+			b.freeBuffers <- b.current
 		} else { // this is the first Read, because none follows an error
 			for range uploadBuffers {
-				b.free <- &wire.Part{Frame: &wire.UploadPart{}, MaxBytes: maxPartBytes + 64}
+				b.freeBuffers <- &wire.Part{Frame: &wire.UploadPart{}, MaxBytes: maxPartBytes + 64}
 			}
 		}
 		part, err := b.next()
@@ -225,7 +225,7 @@ func (s filesServer) Download(r *wire.DownloadRequest, stream grpc.ServerStreami
 		return err
 	}
 	c.conn.Consumed(r.Size())
-	unwritten := &wire.Meter{Holds: c.conn.Hold}
+	unwritten := &wire.Meter{Holds: c.conn.ChargeMemory}
 	send := func(part *wire.DownloadPart) error {
 		return stream.SendMsg(&wire.Metered{Frame: part, Meter: unwritten})
 	}
@@ -267,7 +267,7 @@ func (s *Service) openAtOffset(ctx context.Context, c requester, r *wire.Downloa
 	case d.File.Key() != key:
 		err = &transfer.Rejection{Code: string(chat.NoSuchFile)}
 	case offset < 0 || offset > d.File.Size:
-		err = &transfer.Rejection{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has only %d bytes, so offset %d is out of range",
+		err = &transfer.Rejection{Code: string(chat.BadFile), Reason: fmt.Sprintf("the file has only %d bytes, so offset %d is out of range",
 			d.File.Size, offset)}
 	default:
 		_, _ = d.Seek(offset, io.SeekStart) // can't fail: the offset is not negative

@@ -13,7 +13,7 @@
 //   - bucket.go: probing the object store.
 //   - disk.go, stall.go: a disk that is unmounted, full, read-only or unresponsive.
 //   - check.go: verifying all copies at an operator's request.
-//   - owner.go: keeping a copied data directory from deleting the original's files.
+//   - folder_owner.go: keeping a copied data directory from deleting the original's files.
 package attachments
 
 import (
@@ -39,8 +39,8 @@ type Host interface {
 	// It returns no rows if the replica has discarded its state or the loop has exited.
 	FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.Bucket)
 
-	// IsAlone reports whether this server is the cluster's only voter.
-	IsAlone() bool
+	// IsSoleVoter reports whether this server is the cluster's only voter.
+	IsSoleVoter() bool
 	// FetchFrom calls FetchAdaptively on a connection to a peer.
 	FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey, size int64) (io.ReadCloser, error)
 	// OpenBucket returns a client for a bucket.
@@ -53,9 +53,9 @@ type Host interface {
 	// Go runs a stream's reader on a goroutine that the server waits for when it stops.
 	Go(func())
 
-	// Reserve returns the free space in bytes below which the server rejects commands. If the files have a separate
+	// MinFreeBytes returns the free space in bytes below which the server rejects commands. If the files have a separate
 	// disk, the result is capped at a fraction of that disk's total size.
-	Reserve(total int64, separate bool) int64
+	MinFreeBytes(total int64, separate bool) int64
 	// LowSpaceWarning returns a warning if the disk of path is nearly too full for uploads, and otherwise "".
 	LowSpaceWarning(path string, free, total int64) string
 }
@@ -68,8 +68,8 @@ type Conn interface {
 	SignedIn()
 	// Consumed records that a received message of the given size has left gRPC's buffers.
 	Consumed(bytes int)
-	// Hold adds to the count of bytes that are buffered for sending. A negative number releases them.
-	Hold(bytes int)
+	// ChargeMemory adds to the count of bytes that are buffered for sending. A negative number releases them.
+	ChargeMemory(bytes int)
 	// Close closes the connection, including its other streams.
 	Close() error
 }
@@ -85,5 +85,5 @@ type Config struct {
 	// Applied returns the last applied log index. It is called on the server loop.
 	Applied func() uint64
 
-	Logged *logfilter.News // suppresses repeated log messages
+	LogFilter *logfilter.News // suppresses repeated log messages
 }

@@ -29,7 +29,7 @@ func (s *Service) Start(job replica.FileJob) {
 			s.scheduleDiskProbe(err)
 			s.logFailure(&job, done.Failure, err)
 		} else if (job.Kind == replica.StoreUpload || job.Kind == replica.PullFile) && !s.hasStoredCopy.Swap(true) {
-			s.claim()
+			s.recordOwnership()
 		}
 		if job.Bucket != "" && done.Failure == replica.FileFailed {
 			s.bucket.jobFailed()
@@ -50,15 +50,15 @@ func (s *Service) runJob(ctx context.Context, job *replica.FileJob) (listed []re
 	}
 	switch job.Kind {
 	case replica.StoreUpload:
-		return nil, s.keepUpload(ctx, job)
+		return nil, s.commitUpload(ctx, job)
 	case replica.PullFile:
-		return nil, s.pull(ctx, job, bucket)
+		return nil, s.fetchCopy(ctx, job, bucket)
 	case replica.CheckFile:
 		return nil, asNoCopy(s.store.Check(ctx, job.Key, job.Size))
 	case replica.RemoveFile:
 		return nil, s.store.Remove(job.Key)
 	case replica.PutInBucket:
-		s.noteMachine()
+		s.recordMachineOnce()
 		return nil, s.putInBucket(ctx, job, bucket)
 	case replica.RemoveFromBucket:
 		// The original server may still need the object. Report it as missing, because a failure would count against
@@ -72,7 +72,7 @@ func (s *Service) runJob(ctx context.Context, job *replica.FileJob) (listed []re
 		if listed, err = listBucket(ctx, bucket); err != nil {
 			return nil, err
 		}
-		return s.withoutKeptObjects(ctx, listed)
+		return s.hideUnknownObjects(ctx, listed)
 	}
 	panic(fmt.Sprintf("file job %d is of kind %d", job.ID, job.Kind))
 }
@@ -133,20 +133,20 @@ func (s *Service) logFailure(job *replica.FileJob, failure replica.FileFailure, 
 	switch {
 	case s.ctx.Err() != nil:
 	case job.Kind == replica.CheckFile && (failure != replica.FileFailed || errors.Is(err, blob.ErrCorrupt)):
-		if s.cfg.Logged.IsNews("bad copy "+job.Key.String(), s.host.Now()) {
+		if s.cfg.LogFilter.IsNews("bad copy "+job.Key.String(), s.host.Now()) {
 			s.host.Log().Warn("an attachment is corrupt or missing, and will be fetched again. Check the disk",
 				"file", job.Key.String(), "err", err)
 		}
 	case failure != replica.FileMissing &&
-		s.cfg.Logged.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), s.host.Now()):
+		s.cfg.LogFilter.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), s.host.Now()):
 		s.host.Log().Warn("cannot "+jobNames[job.Kind]+"; will retry", "file", job.Key.ID, "err", err)
 	}
 }
 
-// keepUpload turns an upload's draft into a permanent copy.
-func (s *Service) keepUpload(ctx context.Context, job *replica.FileJob) error {
+// commitUpload turns an upload's draft into a permanent copy.
+func (s *Service) commitUpload(ctx context.Context, job *replica.FileJob) error {
 	s.mu.Lock()
-	draft := s.drafts[job.Temp]
+	draft := s.tempFiles[job.Temp]
 	s.mu.Unlock()
 	if draft == nil { // the client has abandoned the upload
 		return errNoCopy
@@ -158,8 +158,8 @@ func (s *Service) keepUpload(ctx context.Context, job *replica.FileJob) error {
 	return err
 }
 
-// pull fetches and stores a copy, from the bucket if that is non-nil and otherwise from a peer.
-func (s *Service) pull(ctx context.Context, job *replica.FileJob, bucket Bucket) (err error) {
+// fetchCopy fetches and stores a copy, from the bucket if that is non-nil and otherwise from a peer.
+func (s *Service) fetchCopy(ctx context.Context, job *replica.FileJob, bucket Bucket) (err error) {
 	var from io.ReadCloser
 	if bucket != nil {
 		from, err = bucket.Get(ctx, job.Key.String())

@@ -12,7 +12,7 @@ import (
 // UploadForOperator serves an upload on the admin socket.
 func (s *Service) UploadForOperator(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
 	body := newUploadBody(s.host, stream)
-	head, err := body.head()
+	head, err := body.readHeader()
 	if err != nil {
 		return err
 	}
@@ -39,5 +39,5 @@ type operatorConn struct{}
 func (operatorConn) Throttle(context.Context) {}
 func (operatorConn) SignedIn()                {}
 func (operatorConn) Consumed(int)             {}
-func (operatorConn) Hold(int)                 {}
+func (operatorConn) ChargeMemory(int)         {}
 func (operatorConn) Close() error             { return nil }

@@ -24,10 +24,10 @@ type Service struct {
 	bucket bucketMonitor
 	disk   diskState
 
-	dirIsCopy       bool       // the data directory may be a copy of another server's
-	bucketUseMu     disk.Mutex // held while the file bucketUseName is updated
-	hasNotedMachine atomic.Bool
-	hasStoredCopy   atomic.Bool // a job has stored a copy; the first one may have created the folder
+	dirIsCopy          bool       // the data directory may be a copy of another server's
+	bucketUseMu        disk.Mutex // held while the file bucketUseName is updated
+	hasRecordedMachine atomic.Bool
+	hasStoredCopy      atomic.Bool // a job has stored a copy; the first one may have created the folder
 
 	ctx           context.Context // cancelled by Close
 	cancel        context.CancelFunc
@@ -39,11 +39,11 @@ type Service struct {
 	Throttle           transfer.Throttle // slows file I/O while it delays saves, which the server reports
 	FetchTimeout       socket.Timeout    // shared by the connections on which peers fetch files
 
-	mu          sync.Mutex
-	drafts      map[uint64]*blob.TempFile // received uploads that await the replica, by replica.Upload.Temp
-	lastDraftID uint64
-	fetching    map[chat.FileID]int // number of fetches that are receiving each file
-	sending     map[[32]byte]int    // number of peers' fetches of each copy, by SHA-256
+	mu         sync.Mutex
+	tempFiles  map[uint64]*blob.TempFile // received uploads that await the replica, by replica.Upload.Temp
+	lastTempID uint64
+	fetching   map[chat.FileID]int // number of fetches that are receiving each file
+	sending    map[[32]byte]int    // number of peers' fetches of each copy, by SHA-256
 }
 
 // Open opens the folder of files. It fails with a *ForeignFilesError if the folder belongs to another directory.
@@ -53,19 +53,19 @@ func Open(h Host, cfg Config) (*Service, error) {
 		return nil, fmt.Errorf("open the attachments folder: %w", err)
 	}
 	// If the disk is unmounted, scan checks the owner when it is mounted again.
-	if err := MayUseFiles(cfg.Dir); err != nil && store.CheckMounted() == nil {
+	if err := CheckOwner(cfg.Dir); err != nil && store.CheckMounted() == nil {
 		return nil, err
 	}
 	s := &Service{
 		host: h, cfg: cfg, store: store, dirIsCopy: isCopiedDir(cfg.Disk, cfg.Dir), firstScanDone: make(chan struct{}),
-		drafts: map[uint64]*blob.TempFile{}, fetching: map[chat.FileID]int{}, sending: map[[32]byte]int{},
+		tempFiles: map[uint64]*blob.TempFile{}, fetching: map[chat.FileID]int{}, sending: map[[32]byte]int{},
 		uploads:   transfer.NewSlots(cfg.Uploads, max(1, cfg.Uploads/4)),
 		downloads: transfer.NewSlots(cfg.Downloads, max(1, cfg.Downloads/8)),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.bucket.init()
-	store.Yield = s.yield
-	s.claim()
+	store.Yield = s.yieldToSaves
+	s.recordOwnership()
 	return s, nil
 }
 
@@ -104,9 +104,9 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// yield keeps file I/O from delaying chat messages. It waits for the throttle, and then for up to maxYield while a save
+// yieldToSaves keeps file I/O from delaying chat messages. It waits for the throttle, and then for up to maxYield while a save
 // of the store is running late.
-func (s *Service) yield(ctx context.Context) {
+func (s *Service) yieldToSaves(ctx context.Context) {
 	if pause := s.Throttle.Reserve(s.host.Now()); pause > 0 {
 		worker.Sleep(ctx, pause)
 	}

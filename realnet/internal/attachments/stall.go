@@ -33,9 +33,9 @@ func (s *Service) updateStallWarning() {
 	s.host.Warn(stalledTopic, text)
 }
 
-// monitorFor returns m, or nil if the client has no other server to try and is better off waiting.
-func (s *Service) monitorFor(c requester, m *blob.Monitor) *blob.Monitor {
-	if c.byOperator || s.host.IsAlone() {
+// stallMonitorFor returns m, or nil if the client has no other server to try and is better off waiting.
+func (s *Service) stallMonitorFor(c requester, m *blob.DiskMonitor) *blob.DiskMonitor {
+	if c.byOperator || s.host.IsSoleVoter() {
 		return nil
 	}
 	return m
@@ -49,7 +49,7 @@ func (s *Service) receiveUnlessStalled(
 	r := &detachableReader{from: body}
 	defer r.detach()
 	receive := func() (*blob.TempFile, error) { return s.store.Receive(ctx, size, r) }
-	return blob.Await(s.monitorFor(c, &s.store.IO), receive, (*blob.TempFile).Discard)
+	return blob.Await(s.stallMonitorFor(c, &s.store.IO), receive, (*blob.TempFile).Discard)
 }
 
 // detachableReader forwards reads until detach is called. detach waits for a read that is in progress.

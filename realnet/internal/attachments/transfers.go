@@ -27,7 +27,7 @@ import (
 
 // MayUpload checks whether a file would be accepted now. Like Upload and OpenFile, it fails with a *transfer.Rejection.
 func (s *Service) MayUpload(ctx context.Context, conn Conn, who transfer.Caller, key uint64, size int64) error {
-	_, err := s.mayUpload(ctx, requester{Caller: who, conn: conn}, key, size, s.pendingUploadBytes.Load())
+	_, err := s.checkUpload(ctx, requester{Caller: who, conn: conn}, key, size, s.pendingUploadBytes.Load())
 	return err
 }
 
@@ -90,7 +90,7 @@ func (s *Service) upload(ctx context.Context, c requester, u transfer.Upload, se
 		}
 	}
 	others := s.pendingUploadBytes.Load()
-	uid, err := s.mayUpload(ctx, c, u.Key, u.Size, others)
+	uid, err := s.checkUpload(ctx, c, u.Key, u.Size, others)
 	if err != nil {
 		return chat.File{}, err
 	}
@@ -106,7 +106,7 @@ func (s *Service) upload(ctx context.Context, c requester, u transfer.Upload, se
 	defer s.store.IO.Run(draft.Discard)
 	if u.Sum != nil && !bytes.Equal(u.Sum(), draft.Sum[:]) {
 		return chat.File{}, &transfer.Rejection{Code: string(chat.BadFile),
-			Why: "the uploaded data doesn't match the SHA-256 that the client sent"}
+			Reason: "the uploaded data doesn't match the SHA-256 that the client sent"}
 	}
 	return s.awaitStored(ctx, c, &u, draft)
 }
@@ -118,16 +118,16 @@ func (s *Service) cancelOnClose(ctx context.Context) (context.Context, func()) {
 	return ctx, func() { detach(); cancel() }
 }
 
-// mayUpload checks permissions, quotas and disk space for an upload, and returns the uploader's ID. others is the
+// checkUpload checks permissions, quotas and disk space for an upload, and returns the uploader's ID. others is the
 // number of bytes that concurrent uploads have yet to write.
-func (s *Service) mayUpload(ctx context.Context, c requester, key uint64, size, others int64) (chat.UID, error) {
+func (s *Service) checkUpload(ctx context.Context, c requester, key uint64, size, others int64) (chat.UID, error) {
 	c.conn.Throttle(ctx)
-	r, err := s.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator},
+	r, err := s.retryQuery(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator},
 		c.uploadTimeout(busyTimeout))
 	if err != nil {
 		return 0, err
 	}
-	if s.monitorFor(c, &s.store.IO).Stalled() {
+	if s.stallMonitorFor(c, &s.store.IO).Stalled() {
 		return 0, s.diskError(blob.ErrStalled)
 	}
 	if !s.hasSpace(size + others) {
@@ -152,10 +152,10 @@ func (s *Service) takeSlot(
 		what += " per user"
 	}
 	return nil, &transfer.Rejection{Code: string(replica.Busy), Retryable: true,
-		Why: fmt.Sprintf("%s has reached its limit of %d concurrent %s", s.host.ID().String(), most, what)}
+		Reason: fmt.Sprintf("%s has reached its limit of %d concurrent %s", s.host.ID().String(), most, what)}
 }
 
-// receive writes an upload's data to a draft and syncs it. others is the value that was passed to mayUpload.
+// receive writes an upload's data to a draft and syncs it. others is the value that was passed to checkUpload.
 func (s *Service) receive(
 	ctx context.Context, c requester, u *transfer.Upload, others int64, sendReady func() error,
 ) (*blob.TempFile, error) {
@@ -165,12 +165,12 @@ func (s *Service) receive(
 	now := s.pendingUploadBytes.Add(u.Size) - u.Size
 	defer func() { s.pendingUploadBytes.Add(-body.remaining) }()
 	if now > others { // another upload has started since the check
-		if _, err := s.mayUpload(ctx, c, u.Key, u.Size, now); err != nil {
+		if _, err := s.checkUpload(ctx, c, u.Key, u.Size, now); err != nil {
 			return nil, err
 		}
 	}
 	if sendReady != nil && sendReady() != nil {
-		return nil, s.Interrupted()
+		return nil, s.StoppingError()
 	}
 	draft, err := s.receiveUnlessStalled(ctx, c, u.Size, body)
 	switch {
@@ -181,18 +181,18 @@ func (s *Service) receive(
 		return draft, nil
 	case transfer.IsTooSlow(err):
 		return nil, &transfer.Rejection{Code: transfer.Stalled,
-			Why: fmt.Sprintf("the upload stalled after %d of %d bytes: it may pause for %v, and must average %d KiB a second",
+			Reason: fmt.Sprintf("the upload stalled after %d of %d bytes: it may pause for %v, and must average %d KiB a second",
 				u.Size-body.remaining, u.Size, pause, transfer.MinRate>>10)}
 	case errors.Is(err, blob.ErrMismatch):
-		return nil, &transfer.Rejection{Code: string(chat.BadFile), Why: err.Error()}
+		return nil, &transfer.Rejection{Code: string(chat.BadFile), Reason: err.Error()}
 	case s.ctx.Err() != nil:
-		return nil, s.Interrupted()
+		return nil, s.StoppingError()
 	case errors.As(err, new(*transfer.SourceError)), ctx.Err() != nil:
 		if refusal, ok := errors.AsType[*transfer.Rejection](err); ok {
 			return nil, refusal
 		}
 		return nil, &transfer.Rejection{Code: transfer.Stalled,
-			Why: fmt.Sprintf("the upload was interrupted after %d of %d bytes", u.Size-body.remaining, u.Size)}
+			Reason: fmt.Sprintf("the upload was interrupted after %d of %d bytes", u.Size-body.remaining, u.Size)}
 	}
 	return nil, s.diskError(err)
 }
@@ -202,13 +202,13 @@ func (s *Service) awaitStored(
 	ctx context.Context, c requester, u *transfer.Upload, draft *blob.TempFile,
 ) (chat.File, error) {
 	s.mu.Lock()
-	s.lastDraftID++
-	temp := s.lastDraftID
-	s.drafts[temp] = draft
+	s.lastTempID++
+	temp := s.lastTempID
+	s.tempFiles[temp] = draft
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
-		delete(s.drafts, temp)
+		delete(s.tempFiles, temp)
 		s.mu.Unlock()
 	}()
 	info := media.Describe(draft, u.Size)
@@ -221,7 +221,7 @@ func (s *Service) awaitStored(
 	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.SanitizeFileName(u.Name),
 		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}
 	timeout := storeTimeout(u.Size, s.store.IO.Slowest())
-	r, err := s.ask(ctx, c, q, c.uploadTimeout(timeout))
+	r, err := s.retryQuery(ctx, c, q, c.uploadTimeout(timeout))
 	if err != nil {
 		return chat.File{}, err
 	}
@@ -236,7 +236,7 @@ func (s *Service) open(ctx context.Context, c requester, id chat.FileID) (*trans
 // openWithQuery authorises a download with q and takes a download slot, which closing the download releases.
 func (s *Service) openWithQuery(ctx context.Context, c requester, q replica.OpenFile) (*transfer.Download, error) {
 	c.conn.Throttle(ctx)
-	r, err := s.ask(ctx, c, q, busyTimeout)
+	r, err := s.retryQuery(ctx, c, q, busyTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +245,7 @@ func (s *Service) openWithQuery(ctx context.Context, c requester, q replica.Open
 		return nil, err
 	}
 	fetch := func() error {
-		_, err := s.ask(ctx, c, replica.OpenFile{ID: q.ID, ByOperator: q.ByOperator}, busyTimeout)
+		_, err := s.retryQuery(ctx, c, replica.OpenFile{ID: q.ID, ByOperator: q.ByOperator}, busyTimeout)
 		return err
 	}
 	repair := func() error {
@@ -254,21 +254,21 @@ func (s *Service) openWithQuery(ctx context.Context, c requester, q replica.Open
 	}
 	return transfer.NewDownload(*r.File, transfer.Source{
 		Store: s.store, MaxStall: s.cfg.StallTimeout, Fetch: fetch, Repair: repair, ToRejection: s.diskError,
-		HasRoom: s.hasSpace, Release: release,
-		Reads: s.monitorFor(c, &s.store.Reads),
+		HasSpace: s.hasSpace, Release: release,
+		ReadMonitor: s.stallMonitorFor(c, &s.store.Reads),
 	}), nil
 }
 
-// ask retries a client's query until it succeeds, fails permanently or times out. The timeout restarts while the file
+// retryQuery retries a client's query until it succeeds, fails permanently or times out. The timeout restarts while the file
 // is being replicated. Except for an operator, it gives up after leaderTimeout if the replica stays unavailable.
-func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout time.Duration) (replica.Reply, error) {
+func (s *Service) retryQuery(ctx context.Context, c requester, q replica.Query, timeout time.Duration) (replica.Reply, error) {
 	deadline := s.host.Now() + timeout
 	lastBusy := s.host.Now()
 	for {
 		asked := s.host.Now()
 		r, ok := s.host.Call(ctx, replica.Call{Device: c.Device, Token: c.Token, Bot: c.Bot, Query: q})
 		if !ok {
-			return r, s.Interrupted()
+			return r, s.StoppingError()
 		}
 		if r.Class == session.Applied {
 			c.conn.SignedIn()
@@ -280,17 +280,17 @@ func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout
 		if s.disk.unmounted.Load() && r.Code == string(replica.Unavailable) { // retrying here would not help
 			return r, s.diskError(blob.ErrNotMounted)
 		}
-		refusal := &transfer.Rejection{Code: r.Code, Label: r.Result.Label, Why: r.Why, Retryable: true}
+		refusal := &transfer.Rejection{Code: r.Code, ExceededLimit: r.Result.Label, Reason: r.Why, Retryable: true}
 		switch replica.Code(r.Code) {
 		case replica.Busy:
-			if s.monitorFor(c, &s.store.IO).Stalled() {
+			if s.stallMonitorFor(c, &s.store.IO).Stalled() {
 				return r, s.diskError(blob.ErrStalled)
 			}
 			lastBusy = s.host.Now()
-			refusal.Why = cmp.Or(r.Why, "the servers did not replicate the file in time")
+			refusal.Reason = cmp.Or(r.Why, "the servers did not replicate the file in time")
 		case replica.Unavailable, replica.NotLeader:
 			refusal.Code = string(replica.Unavailable)
-			refusal.Why = cmp.Or(r.Why, s.host.ID().String()+" cannot reach a majority of the servers")
+			refusal.Reason = cmp.Or(r.Why, s.host.ID().String()+" cannot reach a majority of the servers")
 		default:
 			refusal.Retryable = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
 			return r, refusal
@@ -299,27 +299,27 @@ func (s *Service) ask(ctx context.Context, c requester, q replica.Query, timeout
 			return r, refusal
 		}
 		if !worker.Sleep(ctx, asked+retryInterval-s.host.Now()) { // no delay if the call itself took that long
-			return r, s.Interrupted()
+			return r, s.StoppingError()
 		}
 	}
 }
 
-// Interrupted returns the error for a transfer that ends because the server is stopping. A client that has disconnected
+// StoppingError returns the error for a transfer that ends because the server is stopping. A client that has disconnected
 // gets the same error, but never reads it.
-func (s *Service) Interrupted() error {
+func (s *Service) StoppingError() error {
 	return &transfer.Rejection{Code: string(replica.Unavailable),
-		Why: s.host.ID().String() + " is stopping", Retryable: true}
+		Reason: s.host.ID().String() + " is stopping", Retryable: true}
 }
 
 // diskError logs a disk failure during a transfer, schedules a test write, and returns the error for the client.
 func (s *Service) diskError(err error) error {
 	s.scheduleDiskProbe(err)
 	s.updateStallWarning()
-	if s.cfg.Logged.IsNews("transfer: "+publicErrorText(err), s.host.Now()) {
+	if s.cfg.LogFilter.IsNews("transfer: "+publicErrorText(err), s.host.Now()) {
 		s.host.Log().Warn("cannot write or read a file", "err", err)
 	}
 	if blob.IsNoSpace(err) {
-		return &transfer.Rejection{Code: string(replica.NoSpace), Why: publicErrorText(err)}
+		return &transfer.Rejection{Code: string(replica.NoSpace), Reason: publicErrorText(err)}
 	}
-	return &transfer.Rejection{Code: transfer.Disk, Why: publicErrorText(err), Retryable: true}
+	return &transfer.Rejection{Code: transfer.Disk, Reason: publicErrorText(err), Retryable: true}
 }

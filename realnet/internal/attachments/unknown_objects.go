@@ -23,8 +23,8 @@ import (
 // such objects are the attachments that the original received later, and may be the only copies. For a while after
 // either event, the replica therefore isn't told of them. The files that it deletes itself are unaffected.
 
-// KeepUnknownFor is how long unknown objects are kept after a restore or a change of machine.
-const KeepUnknownFor = 30 * 24 * time.Hour
+// unknownObjectRetention is how long unknown objects are kept after a restore or a change of machine.
+const unknownObjectRetention = 30 * 24 * time.Hour
 
 const bucketUseName = "bucket-use.json"
 
@@ -32,25 +32,25 @@ const bucketUseName = "bucket-use.json"
 type bucketUse struct {
 	Machine string `json:"machine"` // on which the server last used the bucket
 	// Epoch is that of the cluster for which the server last listed the bucket, which an unconfirmed restore never does.
-	Epoch         uint64 `json:"epoch"`
-	KeepUntilDate int64  `json:"keep_unknown_until_ms"`
+	Epoch              uint64 `json:"epoch"`
+	KeepUnknownUntilMs int64  `json:"keep_unknown_until_ms"`
 }
 
 // bucketObservation is what a server sees when it uses the bucket.
 type bucketObservation struct {
 	machine string
 	epoch   uint64 // 0 unless it has listed the bucket
-	date    int64
+	dateMs  int64
 	// hasFutureObject is true if an object's ID is beyond this log, so that another copy of the cluster has written it.
 	hasFutureObject bool
 }
 
-func (u bucketUse) after(seen bucketObservation) bucketUse {
+func (u bucketUse) update(seen bucketObservation) bucketUse {
 	hasMoved := u.Machine != "" && u.Machine != seen.machine
 	wasRestored := seen.epoch > 1 && seen.epoch != u.Epoch
-	isKeeping := seen.date < u.KeepUntilDate
+	isKeeping := seen.dateMs < u.KeepUnknownUntilMs
 	if hasMoved || wasRestored || (seen.hasFutureObject && !isKeeping) {
-		u.KeepUntilDate = seen.date + KeepUnknownFor.Milliseconds()
+		u.KeepUnknownUntilMs = seen.dateMs + unknownObjectRetention.Milliseconds()
 	}
 	u.Machine = seen.machine
 	if seen.epoch != 0 {
@@ -76,7 +76,7 @@ func (s *Service) recordBucketUse(seen bucketObservation) (keepsUnknown bool, er
 	s.bucketUseMu.Lock()
 	defer s.bucketUseMu.Unlock()
 	seen.machine = machineID()
-	seen.date = s.host.WallDate()
+	seen.dateMs = s.host.WallDate()
 	path := filepath.Join(s.cfg.Dir, bucketUseName)
 	var before bucketUse
 	text, err := disk.ReadFile(s.cfg.Disk, path, bounded.Record)
@@ -85,10 +85,10 @@ func (s *Service) recordBucketUse(seen bucketObservation) (keepsUnknown bool, er
 	} else if err == nil && json.Unmarshal(text, &before) != nil {
 		before = bucketUse{Machine: "unknown"}
 	}
-	next := before.after(seen)
-	if next.KeepUntilDate != before.KeepUntilDate {
+	next := before.update(seen)
+	if next.KeepUnknownUntilMs != before.KeepUnknownUntilMs {
 		s.host.Log().Info("objects in the bucket that no message refers to are kept, because this server was restored or moved",
-			"until", time.UnixMilli(next.KeepUntilDate).UTC().Format(time.DateOnly))
+			"until", time.UnixMilli(next.KeepUnknownUntilMs).UTC().Format(time.DateOnly))
 	}
 	if next != before {
 		text, _ = json.Marshal(next) // plain data
@@ -96,18 +96,18 @@ func (s *Service) recordBucketUse(seen bucketObservation) (keepsUnknown bool, er
 			return true, err
 		}
 	}
-	return seen.date < next.KeepUntilDate, nil
+	return seen.dateMs < next.KeepUnknownUntilMs, nil
 }
 
-// noteMachine records the machine at the first upload after a start, so that a follower's clone is recognised too.
-func (s *Service) noteMachine() {
-	if !s.hasNotedMachine.Swap(true) {
+// recordMachineOnce records the machine at the first upload after a start, so that a follower's clone is recognised too.
+func (s *Service) recordMachineOnce() {
+	if !s.hasRecordedMachine.Swap(true) {
 		_, _ = s.recordBucketUse(bucketObservation{}) // the next listing reports the error
 	}
 }
 
-// withoutKeptObjects removes the unknown objects from a listing of the bucket, for as long as they must be kept.
-func (s *Service) withoutKeptObjects(ctx context.Context, listed []replica.FoundFile) ([]replica.FoundFile, error) {
+// hideUnknownObjects removes the unknown objects from a listing of the bucket, for as long as they must be kept.
+func (s *Service) hideUnknownObjects(ctx context.Context, listed []replica.FoundFile) ([]replica.FoundFile, error) {
 	seen := bucketObservation{epoch: s.host.Epoch()}
 	var known []replica.FoundFile
 	err := s.host.ReadChat(ctx, func(state *chat.State) {

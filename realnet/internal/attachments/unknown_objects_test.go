@@ -5,7 +5,7 @@ import "testing"
 // Unknown objects are kept for 30 days from the first sign of a restore or a clone, and not otherwise.
 func TestUnknownObjectsAreKeptAfterARestoreOrAMove(t *testing.T) {
 	const now = 1000
-	until := now + KeepUnknownFor.Milliseconds()
+	until := now + unknownObjectRetention.Milliseconds()
 	usual := bucketUse{Machine: "a", Epoch: 1}
 	for _, c := range []struct {
 		name   string
@@ -22,8 +22,8 @@ func TestUnknownObjectsAreKeptAfterARestoreOrAMove(t *testing.T) {
 		{"identical clone", usual, bucketObservation{machine: "a", epoch: 1, hasFutureObject: true}, until},
 		{"the same object again", bucketUse{"a", 1, 2000}, bucketObservation{"a", 1, now, true}, 2000},
 	} {
-		c.seen.date = now
-		if got := c.before.after(c.seen).KeepUntilDate; got != c.want {
+		c.seen.dateMs = now
+		if got := c.before.update(c.seen).KeepUnknownUntilMs; got != c.want {
 			t.Errorf("%s: kept until %d, want %d", c.name, got, c.want)
 		}
 	}

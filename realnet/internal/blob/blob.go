@@ -53,26 +53,26 @@ type Store struct {
 
 	// IO measures the duration of all disk operations, and Reads that of reads alone. They are separate because a
 	// frozen file system can still be read.
-	IO, Reads Monitor
+	IO, Reads DiskMonitor
 
 	disk disk.Disk
 	dir  string
-	// draftPrefix starts the names of this Store's temporary files. Files with other names were left by an earlier
+	// tempPrefix starts the names of this Store's temporary files. Files with other names were left by an earlier
 	// process.
-	draftPrefix     string
-	draftCounter    atomic.Uint64
-	durableDirs     sync.Map // set of directories whose creation has been synced
-	undeletedDrafts sync.Map // set of paths of temporary files whose removal failed
-	unsyncedDirs    sync.Map // set of directories whose sync failed after a removal
-	uncleanedDirs   sync.Map // set of directories in which removeLeftovers must run again
-	sums            checksumCache
+	tempPrefix         string
+	tempCounter        atomic.Uint64
+	durableDirs        sync.Map // set of directories whose creation has been synced
+	undeletedTempFiles sync.Map // set of paths of temporary files whose removal failed
+	unsyncedDirs       sync.Map // set of directories whose sync failed after a removal
+	uncleanedDirs      sync.Map // set of directories in which removeOrphans must run again
+	checksums          checksumCache
 
 	mu disk.Mutex // held while a copy is renamed or removed; also guards pendingRemovals
 	// pendingRemovals contains the files whose removal has failed or is deferred until all holds are released.
 	pendingRemovals map[chat.FileKey]struct{}
 	// pendingRemovalCount is len(pendingRemovals). It can be read without mu, which is held during disk I/O.
 	pendingRemovalCount atomic.Int64
-	retrying            atomic.Int64 // number of RemoveDeferred calls in progress
+	activeRetries       atomic.Int64 // number of RemoveDeferred calls in progress
 }
 
 // Open returns a Store for dir without changing anything there. The directory is created when the first copy is stored,
@@ -84,7 +84,7 @@ func OpenOn(d disk.Disk, dir string) (*Store, error) {
 	if info, err := d.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
 	}
-	return &Store{disk: d, dir: filepath.Clean(dir), draftPrefix: rand.Text()[:8] + "-",
+	return &Store{disk: d, dir: filepath.Clean(dir), tempPrefix: rand.Text()[:8] + "-",
 		pendingRemovals: map[chat.FileKey]struct{}{}}, nil
 }
 
@@ -110,7 +110,7 @@ func (s *Store) makeDir(dir string) error {
 	} else if !s.exists(dir) { // an operator has removed the symbolic link to the other disk
 		s.UnmarkSeparateDisk()
 	}
-	if err := s.timed(func() error { return s.disk.Mkdir(dir) }); err == nil {
+	if err := s.runTimed(func() error { return s.disk.Mkdir(dir) }); err == nil {
 		datadir.InheritOwner(dir)
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
@@ -142,9 +142,9 @@ func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), fal
 // startup or later. It removes other processes' temporary files and orphaned previews. It also syncs the directories
 // that contain copies, because a process may have been killed between a rename and its sync.
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
-	s.removeLeftovers(filepath.Join(s.dir, tempName))
+	s.removeOrphans(filepath.Join(s.dir, tempName))
 	for shard := uint64(0); shard < shards && ctx.Err() == nil; shard++ {
-		s.removeLeftovers(s.previewDir(shard))
+		s.removeOrphans(s.previewDir(shard))
 	}
 	return s.list(ctx, true)
 }

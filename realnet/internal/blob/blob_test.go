@@ -160,8 +160,8 @@ func TestRemovalWaitsForHolds(t *testing.T) {
 	goes, _ := put(t, s, 1, 10)
 	returns, _ := put(t, s, 2, 10)
 	checked, _ := put(t, s, 3, 10)
-	first, err := openStore(t, dir).Hold()
-	second, failed := openStore(t, dir).Hold()
+	first, err := openStore(t, dir).BlockRemovals()
+	second, failed := openStore(t, dir).BlockRemovals()
 	if err := errors.Join(err, failed, s.PutPreview(goes, "small", []byte("x")), s.Remove(goes), s.Remove(returns),
 		s.Remove(checked), s.Check(t.Context(), checked, 10)); err != nil {
 		t.Fatal(err)

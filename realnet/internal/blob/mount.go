@@ -18,9 +18,9 @@ const mountMarkerName = "mounted"
 // ErrNotMounted means that the disk that holds the store's directory is not mounted.
 var ErrNotMounted = errors.New("the disk for files is not mounted")
 
-// NotePath returns the path of the note file, which records that the store is on another disk. An operator deletes the
+// DiskRecordPath returns the path of the note file, which records that the store is on another disk. An operator deletes the
 // file to continue with an empty disk.
-func (s *Store) NotePath() string { return s.dir + "-disk" }
+func (s *Store) DiskRecordPath() string { return s.dir + "-disk" }
 
 // CheckMounted returns ErrNotMounted if the store's directory is a dangling symbolic link or its required marker file is missing.
 func (s *Store) CheckMounted() error {
@@ -30,7 +30,7 @@ func (s *Store) CheckMounted() error {
 		return nil
 	}
 	_, err := s.disk.Stat(s.dir)
-	if err == nil && s.exists(s.NotePath()) {
+	if err == nil && s.exists(s.DiskRecordPath()) {
 		_, err = s.disk.Stat(filepath.Join(s.dir, mountMarkerName))
 	}
 	if err != nil {
@@ -41,19 +41,19 @@ func (s *Store) CheckMounted() error {
 
 // MarkSeparateDisk records that the directory is on another disk. It makes the marker file durable before it writes the note file.
 func (s *Store) MarkSeparateDisk() error {
-	if s.exists(s.NotePath()) {
+	if s.exists(s.DiskRecordPath()) {
 		return nil
 	}
 	if err := datadir.ReplaceFileOn(s.disk, filepath.Join(s.dir, mountMarkerName), nil); err != nil {
 		return err
 	}
-	return datadir.ReplaceFileOn(s.disk, s.NotePath(),
+	return datadir.ReplaceFileOn(s.disk, s.DiskRecordPath(),
 		[]byte("The files are on another disk. The server uses it only while files/"+mountMarkerName+" exists.\n"))
 }
 
 // UnmarkSeparateDisk reverses MarkSeparateDisk, for a directory that is no longer on another disk.
 func (s *Store) UnmarkSeparateDisk() {
-	if s.exists(s.NotePath()) && s.disk.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
+	if s.exists(s.DiskRecordPath()) && s.disk.Remove(s.DiskRecordPath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
 		_ = s.disk.Remove(filepath.Join(s.dir, mountMarkerName)) // a leftover marker is ignored without the note file
 	}
 }

@@ -45,7 +45,7 @@ func (s *Store) PutPreview(key chat.FileKey, kind string, data []byte) error {
 	if err := s.makeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	d, err := s.newDraft()
+	d, err := s.newTempFile()
 	if err != nil {
 		return err
 	}

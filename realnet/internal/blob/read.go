@@ -38,7 +38,7 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 	if err != nil {
 		return nil, wrapCorruption(err)
 	}
-	blocks, err := s.sums.get(key, func() ([]uint64, error) {
+	blocks, err := s.checksums.get(key, func() ([]uint64, error) {
 		return s.hashCopy(context.Background(), f, key, size, nil)
 	})
 	if err == nil {
@@ -56,7 +56,7 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 }
 
 // OpenUnlessStalled is like Open, but returns ErrStalled if m detects a disk stall. m may be nil.
-func (s *Store) OpenUnlessStalled(m *Monitor, key chat.FileKey, size int64) (*Reader, error) {
+func (s *Store) OpenUnlessStalled(m *DiskMonitor, key chat.FileKey, size int64) (*Reader, error) {
 	return Await(m, func() (*Reader, error) { return s.Open(key, size) }, func(r *Reader) { _ = r.Close() })
 }
 
@@ -217,8 +217,8 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	replaced := now != nil && !os.SameFile(before, now)
 	if !replaced {
 		// If the rename fails, readers still reject the corrupt copy.
-		_ = s.timed(func() error { return s.disk.Rename(path, path+damagedSuffix) })
-		s.sums.forget(key)
+		_ = s.runTimed(func() error { return s.disk.Rename(path, path+damagedSuffix) })
+		s.checksums.forget(key)
 	}
 	s.mu.Unlock()
 	if replaced {
@@ -234,7 +234,7 @@ func (s *Store) removeQuarantined(path string) {
 		return
 	}
 	s.mu.Lock()
-	removed := s.exists(path) && s.timed(func() error { return s.disk.Remove(path + damagedSuffix) }) == nil
+	removed := s.exists(path) && s.runTimed(func() error { return s.disk.Remove(path + damagedSuffix) }) == nil
 	s.mu.Unlock()
 	if removed {
 		_ = s.syncRemovals(filepath.Dir(path)) // RemoveDeferred retries

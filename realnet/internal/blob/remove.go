@@ -11,9 +11,9 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// Hold prevents every process from removing copies until release is called or this process exits. A backup uses it to
+// BlockRemovals prevents every process from removing copies until release is called or this process exits. A backup uses it to
 // keep the files that its snapshot refers to. A hold is a shared lock on the store's directory.
-func (s *Store) Hold() (release func(), err error) {
+func (s *Store) BlockRemovals() (release func(), err error) {
 	if !s.exists(s.dir) && s.makeDir(s.dir) != nil { // without a directory, there are no copies to protect
 		return func() {}, nil
 	}
@@ -39,7 +39,7 @@ func (s *Store) Remove(key chat.FileKey) error {
 // removeDurably removes a copy and syncs its directory, unless a Hold is active. It syncs even if the removal returns
 // an error, because the copy itself may have been removed.
 func (s *Store) removeDurably(key chat.FileKey) (tried bool, err error) {
-	if tried, err = s.removeUnlessHeld(key); tried {
+	if tried, err = s.removeUnlessBlocked(key); tried {
 		err = errors.Join(err, s.syncRemovals(filepath.Dir(s.Path(key))))
 	}
 	return tried, err
@@ -59,7 +59,7 @@ func (s *Store) syncRemovals(dir string) error {
 // DeferredRemovals returns the number of removals that have failed or that a Hold has deferred.
 func (s *Store) DeferredRemovals() int {
 	n := int(s.pendingRemovalCount.Load())
-	for range s.undeletedDrafts.Range {
+	for range s.undeletedTempFiles.Range {
 		n++
 	}
 	for range s.unsyncedDirs.Range {
@@ -69,7 +69,7 @@ func (s *Store) DeferredRemovals() int {
 		n++
 	}
 	// Count running retries too, because a retry takes its removal off the lists before the sync.
-	return max(n, int(s.retrying.Load()))
+	return max(n, int(s.activeRetries.Load()))
 }
 
 // cancelRemoval takes a file off the set of pending removals. The caller must hold s.mu.
@@ -84,13 +84,13 @@ func (s *Store) RemoveDeferred() bool {
 	if s.DeferredRemovals() == 0 {
 		return false
 	}
-	s.retrying.Add(1)
-	defer s.retrying.Add(-1)
-	for path := range s.undeletedDrafts.Range {
-		s.removeDraft(path.(string))
+	s.activeRetries.Add(1)
+	defer s.activeRetries.Add(-1)
+	for path := range s.undeletedTempFiles.Range {
+		s.removeTempFile(path.(string))
 	}
 	for dir := range s.uncleanedDirs.Range {
-		s.removeLeftovers(dir.(string))
+		s.removeOrphans(dir.(string))
 	}
 	for dir := range s.unsyncedDirs.Range {
 		if s.syncRemovals(dir.(string)) != nil {
@@ -111,10 +111,10 @@ func (s *Store) RemoveDeferred() bool {
 	return tried && err == nil
 }
 
-// removeLeftovers removes other processes' temporary files from the temporary directory, or orphaned previews from a
+// removeOrphans removes other processes' temporary files from the temporary directory, or orphaned previews from a
 // directory of previews. That includes removed files that reappear after a power failure. It records a failure for a
 // retry, because the files may belong to an erased attachment.
-func (s *Store) removeLeftovers(dir string) {
+func (s *Store) removeOrphans(dir string) {
 	s.uncleanedDirs.Delete(dir)
 	names, err := s.disk.Names(dir)
 	if ignoreMissing(err) != nil {
@@ -122,8 +122,8 @@ func (s *Store) removeLeftovers(dir string) {
 	}
 	for _, name := range names {
 		if filepath.Base(dir) == tempName {
-			if !strings.HasPrefix(name, s.draftPrefix) {
-				s.removeDraft(filepath.Join(dir, name))
+			if !strings.HasPrefix(name, s.tempPrefix) {
+				s.removeTempFile(filepath.Join(dir, name))
 			}
 		} else if key, ok := chat.ParseFileKey(strings.TrimSuffix(name, filepath.Ext(name))); ok {
 			s.removeStrayPreviews(key)
@@ -131,17 +131,17 @@ func (s *Store) removeLeftovers(dir string) {
 	}
 }
 
-// removeDraft removes a temporary file. It records a failure for a retry, because the file may contain an attachment
+// removeTempFile removes a temporary file. It records a failure for a retry, because the file may contain an attachment
 // that has to be erased later.
-func (s *Store) removeDraft(path string) {
-	if ignoreMissing(s.timed(func() error { return s.disk.Remove(path) })) == nil {
-		s.undeletedDrafts.Delete(path)
+func (s *Store) removeTempFile(path string) {
+	if ignoreMissing(s.runTimed(func() error { return s.disk.Remove(path) })) == nil {
+		s.undeletedTempFiles.Delete(path)
 	} else {
-		s.undeletedDrafts.Store(path, true)
+		s.undeletedTempFiles.Store(path, true)
 	}
 }
 
-func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
+func (s *Store) removeUnlessBlocked(key chat.FileKey) (tried bool, err error) {
 	defer s.IO.Begin()()
 	if f, err := s.disk.Open(s.Path(key), os.O_RDONLY); err == nil {
 		// Freeing a large file's blocks is slow. Keeping the file open postpones that until the locks are released.
@@ -158,7 +158,7 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 			return false, nil
 		}
 	}
-	s.sums.forget(key)
+	s.checksums.forget(key)
 	err = errors.Join(s.removePreviews(key), ignoreMissing(s.disk.Remove(s.Path(key))),
 		ignoreMissing(s.disk.Remove(s.Path(key)+damagedSuffix)))
 	if err == nil {

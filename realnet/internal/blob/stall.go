@@ -19,18 +19,18 @@ const (
 	slowPeriod = time.Minute
 )
 
-// Monitor times disk operations, which cannot be interrupted, so that callers can stop waiting for them.
+// DiskMonitor times disk operations, which cannot be interrupted, so that callers can stop waiting for them.
 // The zero value is ready to use.
-type Monitor struct {
-	mu      sync.Mutex
-	overdue int           // number of running operations that have exceeded their limit
-	stalled chan struct{} // closed while overdue > 0
-	slowest time.Duration
-	slowAt  time.Time
+type DiskMonitor struct {
+	mu         sync.Mutex
+	overdueOps int           // number of running operations that have exceeded their limit
+	stalled    chan struct{} // closed while overdue > 0
+	slowest    time.Duration
+	slowestAt  time.Time
 }
 
 // Begin starts to time an operation. Call end when the operation has returned.
-func (m *Monitor) Begin() (end func()) {
+func (m *DiskMonitor) Begin() (end func()) {
 	began := time.Now()
 	counted := make(chan struct{})
 	late := time.AfterFunc(min(max(minStall, 2*m.Slowest()), maxStall), func() {
@@ -46,58 +46,58 @@ func (m *Monitor) Begin() (end func()) {
 	}
 }
 
-func (m *Monitor) countOverdue(change int) {
+func (m *DiskMonitor) countOverdue(change int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.overdue == 0 {
+	if m.overdueOps == 0 {
 		close(m.stalledChan())
 	}
-	m.overdue += change
-	if m.overdue == 0 {
+	m.overdueOps += change
+	if m.overdueOps == 0 {
 		m.stalled = nil
 	}
 }
 
 // stalledChan returns the channel that is closed while the disk is stalled. The caller must hold m.mu.
-func (m *Monitor) stalledChan() chan struct{} {
+func (m *DiskMonitor) stalledChan() chan struct{} {
 	if m.stalled == nil {
 		m.stalled = make(chan struct{})
 	}
 	return m.stalled
 }
 
-func (m *Monitor) record(took time.Duration) {
+func (m *DiskMonitor) record(took time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if took >= m.slowest/2 || time.Since(m.slowAt) > slowPeriod {
+	if took >= m.slowest/2 || time.Since(m.slowestAt) > slowPeriod {
 		m.slowest = min(took, maxStall)
-		m.slowAt = time.Now()
+		m.slowestAt = time.Now()
 	}
 }
 
 // Slowest estimates the duration of the slowest operations that have completed recently.
-func (m *Monitor) Slowest() time.Duration {
+func (m *DiskMonitor) Slowest() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.slowAt) > slowPeriod {
+	if time.Since(m.slowestAt) > slowPeriod {
 		return 0
 	}
 	return m.slowest
 }
 
 // Stalled reports whether an operation is overdue. A nil Monitor is never stalled.
-func (m *Monitor) Stalled() bool {
+func (m *DiskMonitor) Stalled() bool {
 	if m == nil {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.overdue > 0
+	return m.overdueOps > 0
 }
 
 // Await returns the result of work, or ErrStalled as soon as the disk stalls. In that case work continues in the
 // background, and a successful result is passed to discard unless that is nil. With a nil Monitor, Await always waits.
-func Await[T any](m *Monitor, work func() (T, error), discard func(T)) (none T, _ error) {
+func Await[T any](m *DiskMonitor, work func() (T, error), discard func(T)) (none T, _ error) {
 	if m == nil {
 		return work()
 	}
@@ -123,7 +123,7 @@ func Await[T any](m *Monitor, work func() (T, error), discard func(T)) (none T, 
 
 // Run starts work even on a stalled disk, and waits for it until the disk stalls. done is closed when
 // work has returned.
-func (m *Monitor) Run(work func()) (done <-chan struct{}) {
+func (m *DiskMonitor) Run(work func()) (done <-chan struct{}) {
 	m.mu.Lock()
 	stalled := m.stalledChan()
 	m.mu.Unlock()
@@ -150,7 +150,7 @@ func (s *Store) BeginRead() (end func()) {
 	}
 }
 
-func (s *Store) timed(operation func() error) error {
+func (s *Store) runTimed(operation func() error) error {
 	defer s.IO.Begin()()
 	return operation()
 }

@@ -10,7 +10,7 @@ import (
 // A caller waits for a slow disk but not for a stalled one. The limit grows after it has expired, and shrinks again.
 func TestStallLimitAdapts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m Monitor
+		var m DiskMonitor
 		for i, c := range []struct{ idle, takes, waits time.Duration }{
 			{0, 5, 5}, {61, 12, 7}, {0, 12, 12}, {0, 600, 24}, {0, 600, 30}, {61, 12, 7},
 		} {

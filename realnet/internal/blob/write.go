@@ -38,9 +38,9 @@ func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Read
 type TempFile struct {
 	Sum [sha256.Size]byte
 
-	store  *Store
-	size   int64
-	blocks []uint64
+	store     *Store
+	size      int64
+	blockSums []uint64
 
 	mu        disk.Mutex
 	file      disk.File
@@ -51,13 +51,13 @@ type TempFile struct {
 // Receive writes the data from r to a new TempFile and syncs it. It returns ErrMismatch unless r contains exactly size bytes.
 // Errors from r are returned unwrapped.
 func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*TempFile, error) {
-	d, err := s.newDraft()
+	d, err := s.newTempFile()
 	if err != nil {
 		return nil, err
 	}
 	d.size = size
 	var written int64
-	d.Sum, d.blocks, err = hashStream(ctx, size, r, s.Yield, func(b []byte) error {
+	d.Sum, d.blockSums, err = hashStream(ctx, size, r, s.Yield, func(b []byte) error {
 		defer s.IO.Begin()()
 		if _, err := d.file.WriteAt(b, written); err != nil {
 			return err
@@ -68,7 +68,7 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*TempFile
 		return writeBack(d.file, written)
 	})
 	if err == nil {
-		err = s.timed(d.file.Sync)
+		err = s.runTimed(d.file.Sync)
 	}
 	if err != nil {
 		d.Discard()
@@ -77,12 +77,12 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*TempFile
 	return d, nil
 }
 
-func (s *Store) newDraft() (*TempFile, error) {
+func (s *Store) newTempFile() (*TempFile, error) {
 	dir := filepath.Join(s.dir, tempName)
 	if err := s.makeDir(dir); err != nil {
 		return nil, err
 	}
-	path := filepath.Join(dir, s.draftPrefix+strconv.FormatUint(s.draftCounter.Add(1), 10))
+	path := filepath.Join(dir, s.tempPrefix+strconv.FormatUint(s.tempCounter.Add(1), 10))
 	defer s.IO.Begin()()
 	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
@@ -129,7 +129,7 @@ func (d *TempFile) Commit(ctx context.Context, key chat.FileKey) error {
 	if err != nil {
 		return err
 	}
-	s.sums.put(key, d.blocks)
+	s.checksums.put(key, d.blockSums)
 	err = s.syncDir(filepath.Dir(path))
 	// The caller won't learn that this copy exists, so it would never request its removal.
 	if err != nil && isNew {
@@ -144,7 +144,7 @@ func (d *TempFile) Discard() {
 	defer d.mu.Unlock()
 	defer d.store.IO.Begin()()
 	if d.path != "" {
-		d.store.removeDraft(d.path)
+		d.store.removeTempFile(d.path)
 	}
 	d.path = ""
 	d.discarded = true

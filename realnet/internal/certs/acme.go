@@ -189,7 +189,7 @@ func validateIssuedChain(name string, ders [][]byte, key string) (chat.UpdateOrd
 	if err != nil {
 		return chat.UpdateOrder{},
 			permanentError(fmt.Sprintf("the CA sent a certificate that cannot be used (%s). Check the CA",
-				oneLine(err.Error())))
+				sanitizeCAText(err.Error())))
 	}
 	return chat.UpdateOrder{Chain: string(chain), Key: key, NotBeforeMs: pair.Leaf.NotBefore.UnixMilli(),
 		NotAfterMs: pair.Leaf.NotAfter.UnixMilli()}, nil
@@ -202,7 +202,7 @@ func describeOrderFailure(err error, directory, name string) chat.UpdateOrder {
 		return chat.UpdateOrder{Error: string(r)}
 	}
 	failed := func(away bool, format, detail string) chat.UpdateOrder {
-		return chat.UpdateOrder{Error: fmt.Sprintf(format, oneLine(detail), name, directory), Away: away}
+		return chat.UpdateOrder{Error: fmt.Sprintf(format, sanitizeCAText(detail), name, directory), Away: away}
 	}
 	if invalid, ok := errors.AsType[*acme.AuthorizationError](err); ok {
 		return failed(false,
@@ -221,7 +221,7 @@ func describeOrderFailure(err error, directory, name string) chat.UpdateOrder {
 		u = failed(true,
 			"the CA's own certificate is not trusted (%s). For a private CA: parleyd domain set NAME --acme-directory %[3]s --acme-root FILE",
 			err.Error())
-	case answered && isPaused(problem.Detail):
+	case answered && isOrderingPaused(problem.Detail):
 		// The link comes last, so that no punctuation is copied with it.
 		u = failed(false,
 			"the CA has paused orders for %[2]s, and waiting will not help. Fix the DNS records or port 443, open the CA's link in a browser, and then run parleyd domain renew. The CA said: %[1]s",
@@ -262,15 +262,15 @@ const (
 	maxLinkLength = 2000
 )
 
-// isPaused reports whether the CA has paused orders until someone opens a link, as Let's Encrypt does after many failed
+// isOrderingPaused reports whether the CA has paused orders until someone opens a link, as Let's Encrypt does after many failed
 // validations. It reports that as a rate limit, although waiting doesn't help.
-func isPaused(detail string) bool {
+func isOrderingPaused(detail string) bool {
 	return strings.Contains(detail, "https://") && strings.Contains(strings.ToLower(detail), "unpause")
 }
 
-// oneLine sanitises and truncates text from a CA, so that it is safe to print in terminals and logs. It keeps the
+// sanitizeCAText sanitises and truncates text from a CA, so that it is safe to print in terminals and logs. It keeps the
 // first link whole.
-func oneLine(text string) string {
+func sanitizeCAText(text string) string {
 	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r)
 	})

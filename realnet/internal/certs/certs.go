@@ -33,11 +33,11 @@ import (
 // Cluster gives one server access to its cluster's domain settings: it holds the applied state and the callbacks that
 // change it. It is safe for concurrent use.
 type Cluster struct {
-	Self uint64
-	Fork uint64 // log index at which the cluster was restored from a backup, or 0
-	Dir  string // the server's data directory
-	Log  *slog.Logger
-	Warn func(topic, text string) // sets a topic's warning; an empty text clears it
+	Self         uint64
+	RestoreIndex uint64 // log index at which the cluster was restored from a backup, or 0
+	Dir          string // the server's data directory
+	Log          *slog.Logger
+	Warn         func(topic, text string) // sets a topic's warning; an empty text clears it
 
 	// Propose proposes an operator command, and returns once this server has applied it.
 	Propose func(context.Context, chat.Command) (chat.Code, error)
@@ -51,7 +51,7 @@ type Cluster struct {
 	// pendingRequest is the domain change that was requested on the command line and that the cluster hasn't committed
 	// yet.
 	pendingRequest atomic.Pointer[chat.SetDomain]
-	report         atomic.Pointer[statusReport]
+	status         atomic.Pointer[statusReport]
 	domainFlag     atomic.Value // the value of the server's --domain flag
 	oldNameUses    sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
 }
@@ -67,8 +67,8 @@ type Member struct {
 	ID      uint64
 	Address string // the host:port at which peers reach it
 	Up      bool
-	// Shared is the web app origin that this member shares with other servers, as announced in wire.PageNote.
-	Shared string
+	// SharedOrigin is the web app origin that this member shares with other servers, as announced in wire.PageNote.
+	SharedOrigin string
 }
 
 // domainVersion is one published state of the domain. outdated is closed when a newer state replaces it.
@@ -98,14 +98,14 @@ func (c *Cluster) Domain() (*chat.Domain, <-chan struct{}) {
 	return v.domain, v.outdated
 }
 
-// ShowCertificate adds an externally managed certificate to the server's status.
-func (c *Cluster) ShowCertificate(cert *wire.CertificateStatus) {
-	c.report.Store(&statusReport{certificates: []*wire.CertificateStatus{cert}})
+// SetExternalCertificate adds an externally managed certificate to the server's status.
+func (c *Cluster) SetExternalCertificate(cert *wire.CertificateStatus) {
+	c.status.Store(&statusReport{certificates: []*wire.CertificateStatus{cert}})
 }
 
-// StartedWith records the value of the server's --domain flag, so that the status can show when restarting with the
+// SetDomainFlag records the value of the server's --domain flag, so that the status can show when restarting with the
 // same flags would revert a change of domain.
-func (c *Cluster) StartedWith(flag string) { c.domainFlag.Store(flag) }
+func (c *Cluster) SetDomainFlag(flag string) { c.domainFlag.Store(flag) }
 
 // Describe adds the domain, certificates and DNS records to status. It never includes private keys.
 func (c *Cluster) Describe(status *wire.StatusReply) {
@@ -118,7 +118,7 @@ func (c *Cluster) Describe(status *wire.StatusReply) {
 	} else if asked := c.pendingRequest.Load(); asked != nil && asked.Name != "" {
 		status.Domain = &wire.DomainStatus{Name: asked.Name}
 	}
-	if r := c.report.Load(); r != nil {
+	if r := c.status.Load(); r != nil {
 		status.Certificates = r.certificates
 		if status.Domain != nil {
 			status.Domain.Records = r.records

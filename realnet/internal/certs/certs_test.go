@@ -163,12 +163,12 @@ func TestRestoredClusterOrdersNothingUntilConfirmed(t *testing.T) {
 	}{{0, 5, true}, {9, 5, false}, {9, 9, false}, {9, 10, true}} {
 		d := &chat.Domain{Name: "chat", Since: c.since}
 		began := false
-		k := NewRenewer(&Cluster{Self: 1, Fork: c.fork, Propose: func(context.Context, chat.Command) (chat.Code, error) {
+		k := NewRenewer(&Cluster{Self: 1, RestoreIndex: c.fork, Propose: func(context.Context, chat.Command) (chat.Code, error) {
 			began = true
 			return chat.OrderNotDue, nil
 		}}, d)
-		k.dns.Store(&dnsCheckResult{wasListening: true})
-		k.orderNext(t.Context(), d, ClusterView{})
+		k.lastDNSCheck.Store(&dnsCheckResult{wasListening: true})
+		k.orderIfDue(t.Context(), d, ClusterView{})
 		warning := k.warnings(d, nil, &dnsCheckResult{})["cluster restore of chat"]
 		if began != c.orders || strings.Contains(warning, "parleyd confirm-restore") == c.orders {
 			t.Errorf("%+v: began an order: %t, warns %q", c, began, warning)

@@ -150,7 +150,7 @@ func (k *Renewer) watchDNS(ctx context.Context) {
 	var next time.Time
 	var members int
 	k.poll(ctx, func(d *chat.Domain, now ClusterView) {
-		if last := k.dns.Load(); last != nil && last.wasListening == k.listening.Load() && members == len(now.Members) &&
+		if last := k.lastDNSCheck.Load(); last != nil && last.wasListening == k.listening.Load() && members == len(now.Members) &&
 			time.Now().Before(next) {
 			return
 		}
@@ -158,7 +158,7 @@ func (k *Renewer) watchDNS(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		k.dns.Store(f)
+		k.lastDNSCheck.Store(f)
 		next = time.Now().Add(dnsCheckInterval)
 		members = len(now.Members)
 		if len(f.badRecords(k.sharedName))+len(f.badRecords(k.ownName)) > 0 {

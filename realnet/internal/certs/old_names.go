@@ -25,8 +25,8 @@ const (
 )
 
 type oldNameUse struct {
-	name string
-	by   ClientKind
+	name   string
+	client ClientKind
 }
 
 const (
@@ -41,8 +41,8 @@ func isForOldDomain(d *chat.Domain, cert chat.Certificate) bool {
 	return cert.Chain != "" && cert.Name != d.Name && serverLabel.ReplaceAllString(cert.Name, "") != d.Name
 }
 
-// RecordUse records a request for name, if name belongs to a previous domain.
-func (c *Cluster) RecordUse(name string, by ClientKind) {
+// RecordOldNameUse records a request for name, if name belongs to a previous domain.
+func (c *Cluster) RecordOldNameUse(name string, by ClientKind) {
 	if d, _ := c.Domain(); d != nil && name != d.Name {
 		if cert := d.Certificate(strings.ToLower(name)); isForOldDomain(d, cert) {
 			c.oldNameUses.Store(oldNameUse{cert.Name, by}, time.Now().UnixMilli())

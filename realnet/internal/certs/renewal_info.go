@@ -49,7 +49,7 @@ func (k *Renewer) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time
 		cert := d.Certificate(name)
 		a := k.renewalInfoFor(name)
 		if cert.Chain == "" || cert.Directory != d.Directory || now.UnixMilli() > cert.NotAfterMs ||
-			d.Inherited(k.cluster.Fork) {
+			d.Inherited(k.cluster.RestoreIndex) {
 			continue
 		}
 		if now.After(a.nextPoll) {
@@ -61,7 +61,7 @@ func (k *Renewer) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time
 				pause = pollIntervalAfterError
 				if ctx.Err() == nil {
 					k.cluster.Log.Info("cannot get renewal information from the CA",
-						"name", name, "err", oneLine(err.Error()))
+						"name", name, "err", sanitizeCAText(err.Error()))
 				}
 			}
 			if w.isEarly(cert, now) {

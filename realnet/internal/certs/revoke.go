@@ -28,7 +28,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	var problems []string
 	if text, err := deactivateAccount(ctx, d); err != nil {
 		problems = append(problems, fmt.Sprintf("deactivate the account at %s: %s",
-			d.Directory, oneLine(errorDetail(err))))
+			d.Directory, sanitizeCAText(errorDetail(err))))
 	} else {
 		done = append(done, text)
 	}
@@ -41,7 +41,7 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 		}
 		if err := revokeCertificate(ctx, *d, cert); err != nil {
 			problems = append(problems, fmt.Sprintf("revoke the certificate of %s at %s: %s",
-				cert.Name, cert.Directory, oneLine(errorDetail(err))))
+				cert.Name, cert.Directory, sanitizeCAText(errorDetail(err))))
 		} else {
 			done = append(done, "Revoked the certificate for "+cert.Name+".")
 		}

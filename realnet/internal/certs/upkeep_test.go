@@ -90,7 +90,7 @@ func TestOldNames(t *testing.T) {
 		}
 		cluster.Publish(d)
 		for _, name := range []string{"OLD.test", "n1.new.test", "unknown.test"} {
-			cluster.RecordUse(name, c.by)
+			cluster.RecordOldNameUse(name, c.by)
 		}
 		cluster.describeOldNames(status, d, time.Now().Add(c.later))
 		if old := status.Domain.OldNames; len(old) != 1 || old[0].Name != "old.test" ||

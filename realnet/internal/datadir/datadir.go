@@ -40,8 +40,8 @@ const (
 	DNSCacheName = "dns-cache.json"
 	// StartsName lists the server's start times since its last clean exit.
 	StartsName = "starts.json"
-	// TenureName records since when the server has supported its newest feature level.
-	TenureName = "version.json"
+	// VersionName records since when the server has supported its newest feature level.
+	VersionName = "version.json"
 )
 
 // ChoicesName is the file in which release 0.9 recorded the settings that an operator chose on this server below

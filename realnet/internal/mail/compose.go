@@ -19,7 +19,7 @@ func Compose(job replica.Mail, secret Secret, now time.Time) (_ Message, ok bool
 	if job.Link != (chat.MailLink{}) && wire.HashInvite(code) != job.Link.Hash {
 		return Message{}, false
 	}
-	d := emailDraft{Mail: job, team: teamName(job.Team), code: base64.RawURLEncoding.EncodeToString(code)}
+	d := emailComposer{Mail: job, team: teamName(job.Team), code: base64.RawURLEncoding.EncodeToString(code)}
 	m := Message{ID: secret.messageID(job.Letter), Date: now, FromName: d.team, To: job.To}
 	switch job.Kind {
 	case chat.ConfirmMail:
@@ -50,17 +50,17 @@ func ComposeTest(relay chat.MailRelay, team, server, to string, now time.Time) M
 			relay.PublicURL)}
 }
 
-// emailDraft generates the text of an email. Each kind of email has a method that returns the subject and body.
-type emailDraft struct {
+// emailComposer generates the text of an email. Each kind of email has a method that returns the subject and body.
+type emailComposer struct {
 	replica.Mail
 	team, code string
 }
 
 const maxName = 100 // in characters
 
-func teamName(team string) string { return cmp.Or(oneLine(team, maxName), "Parley") }
+func teamName(team string) string { return cmp.Or(sanitizeLine(team, maxName), "Parley") }
 
-func (d emailDraft) confirmationEmail() (subject, body string) {
+func (d emailComposer) confirmationEmail() (subject, body string) {
 	return "Confirm your email address for " + d.team, paragraphs(
 		fmt.Sprintf("To use this address for the account %s at %s, open this link and sign in:", d.Name, d.team),
 		d.accountLink("/email"),
@@ -68,7 +68,7 @@ func (d emailDraft) confirmationEmail() (subject, body string) {
 		"If this isn't your account, you can ignore this email.")
 }
 
-func (d emailDraft) addressChangedEmail() (subject, body string) {
+func (d emailComposer) addressChangedEmail() (subject, body string) {
 	return "Your email address for " + d.team + " was changed or removed", paragraphs(
 		fmt.Sprintf("The account %s at %s no longer uses this address.", d.Name, d.team),
 		"If you didn't expect this, contact your administrator immediately, because someone else may have access to "+
@@ -76,10 +76,10 @@ func (d emailDraft) addressChangedEmail() (subject, body string) {
 		d.Relay.PublicURL)
 }
 
-func (d emailDraft) invitationEmail() (subject, body string) {
+func (d emailComposer) invitationEmail() (subject, body string) {
 	subject = "You are invited to " + d.team
 	if d.By != "" {
-		subject = oneLine(d.By, maxName) + " invited you to " + d.team
+		subject = sanitizeLine(d.By, maxName) + " invited you to " + d.team
 	}
 	action := "Open this link to create your account:"
 	link := d.Relay.PublicURL + "/join#" + d.code
@@ -91,7 +91,7 @@ func (d emailDraft) invitationEmail() (subject, body string) {
 		d.expiryNotice()+" Don't forward this email, because anyone who has the link can use it.")
 }
 
-func (d emailDraft) resetEmail() (subject, body string) {
+func (d emailComposer) resetEmail() (subject, body string) {
 	return "Reset your password for " + d.team, paragraphs(
 		fmt.Sprintf("To choose a new password for the account %s at %s, open this link:", d.Name, d.team),
 		d.accountLink("/reset")+"/email",
@@ -99,7 +99,7 @@ func (d emailDraft) resetEmail() (subject, body string) {
 		"If you didn't request a password reset, you can ignore this email. Your password hasn't changed.")
 }
 
-func (d emailDraft) missedMessagesEmail(unsubscribe string) (subject, body string) {
+func (d emailComposer) missedMessagesEmail(unsubscribe string) (subject, body string) {
 	subject = fmt.Sprintf("Unread messages in %d conversations", len(d.Missed))
 	if len(d.Missed) == 1 {
 		subject = describeMissed(d.Missed[0])
@@ -118,8 +118,8 @@ func (d emailDraft) missedMessagesEmail(unsubscribe string) (subject, body strin
 }
 
 func describeMissed(m chat.Missed) string {
-	who := cmp.Or(oneLine(listNames(m.Authors), 2*maxName), "Someone")
-	where := oneLine(m.Room, maxName)
+	who := cmp.Or(sanitizeLine(listNames(m.Authors), 2*maxName), "Someone")
+	where := sanitizeLine(m.Room, maxName)
 	switch {
 	case where == "" && m.Root == 0:
 		return who + " sent you a direct message"
@@ -144,13 +144,13 @@ func listNames(names []string) string {
 	return strings.Join(names, "")
 }
 
-func (d emailDraft) accountLink(path string) string {
+func (d emailComposer) accountLink(path string) string {
 	return d.Relay.PublicURL + path + "#" + d.Name + "." + d.code
 }
 
 // expiryNotice returns the sentence that says when the email's link expires. It states a duration instead of a time,
 // because the recipient's time zone is unknown.
-func (d emailDraft) expiryNotice() string {
+func (d emailComposer) expiryNotice() string {
 	const day = 24 * time.Hour
 	text := "1 minute"
 	switch left := time.Duration(d.LeftNs).Round(time.Minute); {

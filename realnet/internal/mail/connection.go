@@ -23,34 +23,34 @@ import (
 // connection is one SMTP session. It uses go-mail's low-level client, because explainFailure needs the step that failed
 // and the relay's exact response.
 type connection struct {
-	relay     Relay
-	sender    *Sender
-	socket    *limitedConn
-	client    *smtp.Client
-	step      smtpStep // the latest step that was started
-	emails    int      // how many emails the relay has accepted
-	idleSince time.Time
+	relay      Relay
+	sender     *Sender
+	socket     *limitedConn
+	client     *smtp.Client
+	step       smtpStep // the latest step that was started
+	emailsSent int      // how many emails the relay has accepted
+	idleSince  time.Time
 }
 
 // smtpStep is a phase of an SMTP session.
 type smtpStep struct {
-	action  string // follows "cannot" in an error message
-	awaits  string // follows "waiting for" in a progress message
-	timeout time.Duration
+	action     string // follows "cannot" in an error message
+	waitingFor string // follows "waiting for" in a progress message
+	timeout    time.Duration
 }
 
 // The timeouts are those of RFC 5321, section 4.5.3.2. Steps that it doesn't list get the five minutes of other commands.
 var (
-	connecting      = smtpStep{"connect to", "a connection to the relay", 30 * time.Second}
-	greeting        = smtpStep{"get a greeting from", "the relay's greeting", 5 * time.Minute}
-	introducing     = smtpStep{"get a greeting from", "the response to EHLO", 5 * time.Minute}
-	securing        = smtpStep{"start TLS with", "the TLS handshake", 5 * time.Minute}
-	authenticating  = smtpStep{"authenticate to", "the relay to check the password", 5 * time.Minute}
-	namingSender    = smtpStep{"set the sender at", "the relay to accept the sender", 5 * time.Minute}
-	namingRecipient = smtpStep{"set the recipient at", "the relay to accept the recipient", 5 * time.Minute}
-	startingData    = smtpStep{"submit the email to", "the response to DATA", 2 * time.Minute}
-	sendingData     = smtpStep{"submit the email to", "the relay to read the email", 3 * time.Minute}
-	confirming      = smtpStep{"submit the email to", "the relay to confirm the email", 10 * time.Minute}
+	connecting       = smtpStep{"connect to", "a connection to the relay", 30 * time.Second}
+	greeting         = smtpStep{"get a greeting from", "the relay's greeting", 5 * time.Minute}
+	sendingEHLO      = smtpStep{"get a greeting from", "the response to EHLO", 5 * time.Minute}
+	startingTLS      = smtpStep{"start TLS with", "the TLS handshake", 5 * time.Minute}
+	authenticating   = smtpStep{"authenticate to", "the relay to check the password", 5 * time.Minute}
+	settingSender    = smtpStep{"set the sender at", "the relay to accept the sender", 5 * time.Minute}
+	settingRecipient = smtpStep{"set the recipient at", "the relay to accept the recipient", 5 * time.Minute}
+	startingData     = smtpStep{"submit the email to", "the response to DATA", 2 * time.Minute}
+	sendingData      = smtpStep{"submit the email to", "the relay to read the email", 3 * time.Minute}
+	confirming       = smtpStep{"submit the email to", "the relay to confirm the email", 10 * time.Minute}
 )
 
 const (
@@ -66,8 +66,8 @@ var (
 	errResponseTooLong = errors.New("the relay's response is too long")
 )
 
-// enter starts a step and its timeout.
-func (c *connection) enter(step smtpStep) {
+// startStep starts a step and its timeout.
+func (c *connection) startStep(step smtpStep) {
 	c.step = step
 	timeout := step.timeout
 	if c.sender.ShortTimeouts && step == greeting {
@@ -83,14 +83,14 @@ func (c *connection) enter(step smtpStep) {
 
 func (c *connection) describeWait() string {
 	if c.step == greeting && mailconfig.OptionsOf(c.relay.MailRelay).TLSMode() == mailconfig.StartTLS {
-		return c.step.awaits + " (none will come if this port needs --tls implicit)"
+		return c.step.waitingFor + " (none will come if this port needs --tls implicit)"
 	}
-	return c.step.awaits
+	return c.step.waitingFor
 }
 
 // open connects, authenticates and begins a transaction.
 func (c *connection) open(ctx context.Context) error {
-	c.enter(connecting)
+	c.startStep(connecting)
 	if err := mailconfig.CheckTLS(c.relay.MailRelay); err != nil {
 		return err
 	}
@@ -107,11 +107,11 @@ func (c *connection) open(ctx context.Context) error {
 		return err
 	}
 	c.socket = &limitedConn{Conn: conn}
-	return c.run(ctx, c.negotiateTLS, c.authenticate, c.beginTransaction)
+	return c.runExchanges(ctx, c.negotiateTLS, c.authenticate, c.beginTransaction)
 }
 
-// run performs exchanges with the relay in order. It closes the connection if one fails or if ctx ends.
-func (c *connection) run(ctx context.Context, exchanges ...func() error) error {
+// runExchanges performs exchanges with the relay in order. It closes the connection if one fails or if ctx ends.
+func (c *connection) runExchanges(ctx context.Context, exchanges ...func() error) error {
 	defer context.AfterFunc(ctx, func() { _ = c.socket.Close() })()
 	c.socket.remaining = 256 << 10
 	for _, exchange := range exchanges {
@@ -140,7 +140,7 @@ func (c *connection) negotiateTLS() error {
 		config.RootCAs.AppendCertsFromPEM([]byte(options.CA))
 	}
 	if options.ImplicitTLS {
-		c.enter(securing)
+		c.startStep(startingTLS)
 		secured := tls.Client(c.socket, config)
 		if err := secured.Handshake(); err != nil {
 			return err
@@ -150,7 +150,7 @@ func (c *connection) negotiateTLS() error {
 	if err := c.greet(c.socket); err != nil || options.NoTLS {
 		return err
 	}
-	c.enter(securing)
+	c.startStep(startingTLS)
 	if offered, _ := c.client.Extension("STARTTLS"); !offered {
 		return errNoStartTLS
 	}
@@ -158,11 +158,11 @@ func (c *connection) negotiateTLS() error {
 }
 
 func (c *connection) greet(conn net.Conn) (err error) {
-	c.enter(greeting)
+	c.startStep(greeting)
 	if c.client, err = smtp.NewClient(conn, c.host()); err != nil {
 		return err
 	}
-	c.enter(introducing)
+	c.startStep(sendingEHLO)
 	c.client.SkipSMTPUTF8(true) // addresses and headers are ASCII, and the next hop may not support the extension
 	var ehlo errorRecorder
 	c.client.ErrorHandlerRegistry.RegisterHandler(c.host(), "EHLO", &ehlo)
@@ -198,7 +198,7 @@ func helloName(publicURL string) string {
 }
 
 func (c *connection) authenticate() error {
-	c.enter(authenticating)
+	c.startStep(authenticating)
 	user := mailconfig.OptionsOf(c.relay.MailRelay).User
 	_, offered := c.client.Extension("AUTH")
 	switch mechanisms := strings.Fields(strings.ToUpper(offered)); {
@@ -213,25 +213,25 @@ func (c *connection) authenticate() error {
 }
 
 func (c *connection) beginTransaction() error {
-	c.enter(namingSender)
+	c.startStep(settingSender)
 	return c.client.Mail("<" + c.relay.From + ">")
 }
 
 func (c *connection) deliver(to string, data []byte) error {
-	c.enter(namingRecipient)
+	c.startStep(settingRecipient)
 	if err := c.client.Rcpt("<" + to + ">"); err != nil {
 		return err
 	}
-	c.enter(startingData)
+	c.startStep(startingData)
 	w, err := c.client.Data()
 	if err != nil {
 		return err
 	}
-	c.enter(sendingData)
+	c.startStep(sendingData)
 	if _, err := w.Write(data); err != nil {
 		return err
 	}
-	c.enter(confirming)
+	c.startStep(confirming)
 	err = w.Close()
 	if response, ok := errors.AsType[*textproto.Error](err); ok && response.Code/100 == 2 {
 		return nil // only the first digit decides (RFC 5321, section 4.3.2)

@@ -41,7 +41,7 @@ func explainFailure(at smtpStep, err error, relay Relay, m Message) *Failure {
 	} else if errors.Is(err, io.EOF) {
 		reason = "the relay closed the connection"
 	}
-	f.Problem = fmt.Sprintf("cannot %s %s: %s", at.action, relay.Server, oneLine(redact(reason, relay, m), 300))
+	f.Problem = fmt.Sprintf("cannot %s %s: %s", at.action, relay.Server, sanitizeLine(redact(reason, relay, m), 300))
 	return f
 }
 

@@ -52,10 +52,10 @@ func (m Message) encode(from string) ([]byte, error) {
 
 // headerText sanitises text for use in a header. It also breaks up anything that a mail client would decode as an
 // encoded word (RFC 2047).
-func headerText(text string) string { return strings.ReplaceAll(oneLine(text, 200), "=?", "= ?") }
+func headerText(text string) string { return strings.ReplaceAll(sanitizeLine(text, 200), "=?", "= ?") }
 
-// oneLine makes untrusted text safe to embed in a line, and truncates it to a number of characters.
-func oneLine(text string, limit int) string {
+// sanitizeLine makes untrusted text safe to embed in a line, and truncates it to a number of characters.
+func sanitizeLine(text string, limit int) string {
 	words := strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
 	})

@@ -15,7 +15,7 @@ var (
 	// These match the enhanced status codes of RFC 3463.
 	badMailboxCode = regexp.MustCompile(`^5\.(1\.([136]|10)|2\.1)\b`)
 	badDomainCode  = regexp.MustCompile(`^5\.1\.[24]\b`)
-	oneEmailCode   = regexp.MustCompile(`^[45]\.(1\.[1-46]|2\.[23]|3\.4)\b`) // the address, a full mailbox, or the size
+	perEmailCode   = regexp.MustCompile(`^[45]\.(1\.[1-46]|2\.[23]|3\.4)\b`) // the address, a full mailbox, or the size
 	policyCode     = regexp.MustCompile(`^5\.(7\.\d+|1\.[78])\b`)
 
 	// These match the text of a response.
@@ -38,8 +38,8 @@ func classifyResponse(at smtpStep, response *textproto.Error) (_ replica.MailOut
 	const limited = "the relay is busy, or a rate limit or quota is exhausted. Try again later"
 	words := anyAddress.ReplaceAllString(response.Msg, "")
 	isTemporary := response.Code < 500
-	isLimit := limitWords.MatchString(words) && !oneEmailCode.MatchString(words)
-	isAboutEmail := (at == namingRecipient || at == startingData || at == confirming) && response.Code != 421
+	isLimit := limitWords.MatchString(words) && !perEmailCode.MatchString(words)
+	isAboutEmail := (at == settingRecipient || at == startingData || at == confirming) && response.Code != 421
 	switch {
 	case oauthWords.MatchString(words):
 		return replica.MailFailed, noOAuthHint
@@ -47,7 +47,7 @@ func classifyResponse(at smtpStep, response *textproto.Error) (_ replica.MailOut
 		return replica.MailThrottled, limited
 	case isLimit:
 		return replica.MailFailed, limited
-	case isTemporary && isAboutEmail && (at == namingRecipient || oneEmailCode.MatchString(words)):
+	case isTemporary && isAboutEmail && (at == settingRecipient || perEmailCode.MatchString(words)):
 		return replica.MailDeferred, "the relay reports a temporary problem. Check the recipient's address, or try again later"
 	case isTemporary && isAboutEmail:
 		return replica.MailThrottled, limited
@@ -57,7 +57,7 @@ func classifyResponse(at smtpStep, response *textproto.Error) (_ replica.MailOut
 		return replica.MailFailed, credentials
 	case !isAboutEmail:
 		return replica.MailFailed, policy
-	case at != namingRecipient:
+	case at != settingRecipient:
 		return replica.MailRejected, policy
 	}
 	outcome := classifyRecipient(response.Code, words)

@@ -41,12 +41,12 @@ func (s *Sender) Send(ctx context.Context, relay Relay, m Message) *Failure {
 	}
 	c, err := s.begin(ctx, relay)
 	if err == nil {
-		err = c.run(ctx, func() error { return c.deliver(m.To, data) })
+		err = c.runExchanges(ctx, func() error { return c.deliver(m.To, data) })
 	}
 	if err != nil {
 		return explainFailure(c.step, err, relay, m)
 	}
-	c.emails++
+	c.emailsSent++
 	c.idleSince = time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,9 +59,9 @@ func (s *Sender) Send(ctx context.Context, relay Relay, m Message) *Failure {
 func (s *Sender) begin(ctx context.Context, relay Relay) (*connection, error) {
 	switch c := s.takeIdle(relay); {
 	case c == nil:
-	case c.emails == maxEmailsPerConnection:
+	case c.emailsSent == maxEmailsPerConnection:
 		c.quit() // before its replacement connects, because the relay may limit connections
-	case c.run(ctx, c.beginTransaction) == nil:
+	case c.runExchanges(ctx, c.beginTransaction) == nil:
 		return c, nil
 	}
 	c := &connection{relay: relay, sender: s}

@@ -21,26 +21,26 @@ import (
 // member.
 
 const (
-	// quickWait is how long a test waits for the relay unless its request says otherwise.
-	quickWait = 30 * time.Second
-	// maxWait is the longest wait that a request can ask for.
-	maxWait = time.Hour
+	// defaultTestTimeout is how long a test waits for the relay unless its request says otherwise.
+	defaultTestTimeout = 30 * time.Second
+	// maxTestTimeout is the longest wait that a request can ask for.
+	maxTestTimeout = time.Hour
 )
 
-func waitOf(r *wire.MailRequest) time.Duration {
+func requestedTimeout(r *wire.MailRequest) time.Duration {
 	if r.GetWaitMs() <= 0 {
-		return quickWait
+		return defaultTestTimeout
 	}
-	return time.Duration(min(r.GetWaitMs(), maxWait.Milliseconds())) * time.Millisecond
+	return time.Duration(min(r.GetWaitMs(), maxTestTimeout.Milliseconds())) * time.Millisecond
 }
 
 // TestTimeout returns how long one server may take to read the configuration and perform a request's test.
 func TestTimeout(r *wire.MailRequest) time.Duration {
-	return worker.ReadTimeout + waitOf(r) + time.Second
+	return worker.ReadTimeout + requestedTimeout(r) + time.Second
 }
 
-// Admin serves an operator's request: it returns the SMTP relay and performs the requested tests.
-func (w *Worker) Admin(ctx context.Context, r *wire.MailRequest) (*wire.MailReply, error) {
+// HandleAdminRequest serves an operator's request: it returns the SMTP relay and performs the requested tests.
+func (w *Worker) HandleAdminRequest(ctx context.Context, r *wire.MailRequest) (*wire.MailReply, error) {
 	if r.GetProgress() {
 		return &wire.MailReply{Trials: w.testAll(ctx, r)}, nil
 	}
@@ -92,7 +92,7 @@ func (w *Worker) readRelayState(ctx context.Context) (relayState, error) {
 func (w *Worker) checkRelay(ctx context.Context, proposed chat.MailRelay, r *wire.MailRequest) (failure *mail.Failure) {
 	relay := mail.Relay{MailRelay: proposed, Password: r.GetPassword()}
 	if relay.Password == "" {
-		if relay, failure = w.addPassword(proposed, w.scope.Check); failure != nil {
+		if relay, failure = w.addPassword(proposed, w.passwordScope.Check); failure != nil {
 			return failure
 		}
 	}
@@ -104,11 +104,11 @@ func (w *Worker) checkRelay(ctx context.Context, proposed chat.MailRelay, r *wir
 func (w *Worker) runTest(
 	ctx context.Context, r *wire.MailRequest, test func(context.Context, *mail.Sender) *mail.Failure,
 ) *mail.Failure {
-	ctx, cancel := context.WithTimeout(w.host.WithNetwork(ctx), waitOf(r))
+	ctx, cancel := context.WithTimeout(w.host.WithNetwork(ctx), requestedTimeout(r))
 	defer cancel()
 	defer context.AfterFunc(w.ctx, cancel)()
-	sender := mail.Sender{ShortTimeouts: r.GetWaitMs() <= 0, OnStep: func(awaits string) { w.tests.Store(r.GetTestId(), awaits) }}
-	defer w.tests.Delete(r.GetTestId())
+	sender := mail.Sender{ShortTimeouts: r.GetWaitMs() <= 0, OnStep: func(awaits string) { w.testProgress.Store(r.GetTestId(), awaits) }}
+	defer w.testProgress.Delete(r.GetTestId())
 	defer sender.CloseIdle(0)
 	return test(ctx, &sender)
 }
@@ -128,7 +128,7 @@ func (w *Worker) testAll(ctx context.Context, r *wire.MailRequest) []*wire.MailT
 		running.Go(func() {
 			trial, err := w.testMember(ctx, member.ID, r)
 			if err != nil {
-				trial = testResult(member.ID, notTested("the server did not respond"))
+				trial = testResult(member.ID, untestedFailure("the server did not respond"))
 			}
 			trials[i] = trial
 		})
@@ -152,7 +152,7 @@ func (w *Worker) testMember(ctx context.Context, id raft.ID, r *wire.MailRequest
 // Test sends a test email from this server, or reports the progress of an earlier request.
 func (w *Worker) Test(ctx context.Context, r *wire.MailRequest) *wire.MailTrial {
 	if r.GetProgress() {
-		value, _ := w.tests.Load(r.GetTestId())
+		value, _ := w.testProgress.Load(r.GetTestId())
 		awaits, _ := value.(string)
 		return &wire.MailTrial{Server: uint64(w.host.ID()), WaitingFor: awaits}
 	}
@@ -167,9 +167,9 @@ func (w *Worker) sendTestEmail(ctx context.Context, r *wire.MailRequest) *mail.F
 	current, err := w.readRelayState(ctx)
 	switch {
 	case err != nil:
-		return notTested("the server cannot reach a quorum")
+		return untestedFailure("the server cannot reach a quorum")
 	case !current.maySend():
-		return notTested("email is off")
+		return untestedFailure("email is off")
 	}
 	relay, failure := w.withPassword(current.relay)
 	if failure != nil {
@@ -180,7 +180,7 @@ func (w *Worker) sendTestEmail(ctx context.Context, r *wire.MailRequest) *mail.F
 	return w.runTest(ctx, r, func(ctx context.Context, s *mail.Sender) *mail.Failure { return s.Send(ctx, relay, message) })
 }
 
-func notTested(reason string) *mail.Failure {
+func untestedFailure(reason string) *mail.Failure {
 	return &mail.Failure{Problem: "not tested, because " + reason, Hint: "check the cluster with parleyd status"}
 }
 

@@ -24,10 +24,10 @@ func (w *Worker) RequestReset(network, nameOrAddress string) (allowed bool) {
 type resetQueue struct {
 	pending chan string // account names or email addresses
 
-	mu          sync.Mutex
-	windowEnd   time.Duration
-	windowTotal int
-	byNetwork   map[string]int // requests in this window; has at most resetsPerServer entries
+	mu               sync.Mutex
+	windowEnd        time.Duration
+	requestsInWindow int
+	byNetwork        map[string]int // requests in this window; has at most resetsPerServer entries
 }
 
 const (
@@ -42,13 +42,13 @@ func (q *resetQueue) add(network, nameOrAddress string, now time.Duration) bool 
 	defer q.mu.Unlock()
 	if now >= q.windowEnd {
 		q.windowEnd = now + resetWindow
-		q.windowTotal = 0
+		q.requestsInWindow = 0
 		q.byNetwork = map[string]int{}
 	}
-	if q.windowTotal >= resetsPerServer || q.byNetwork[network] >= resetsPerNetwork {
+	if q.requestsInWindow >= resetsPerServer || q.byNetwork[network] >= resetsPerNetwork {
 		return false
 	}
-	q.windowTotal++
+	q.requestsInWindow++
 	q.byNetwork[network]++
 	select {
 	case q.pending <- nameOrAddress:

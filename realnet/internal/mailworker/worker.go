@@ -24,17 +24,17 @@ import (
 
 // Worker runs the replica's email jobs. It never blocks the server loop, and its errors never stop the server.
 type Worker struct {
-	host      Host
-	cfg       Config
-	scope     *secretscope.Record // the relay that each password was saved for
-	sender    mail.Sender
-	settings  atomic.Pointer[Settings] // replaced only by the server loop
-	resets    resetQueue
-	logFilter logfilter.News
-	tests     sync.Map // what each running relay test is waiting for, by its ID
+	host          Host
+	cfg           Config
+	passwordScope *secretscope.Record // the relay that each password was saved for
+	sender        mail.Sender
+	settings      atomic.Pointer[Settings] // replaced only by the server loop
+	resets        resetQueue
+	logFilter     logfilter.News
+	testProgress  sync.Map // what each running relay test is waiting for, by its ID
 
-	// attempts is the context of the attempts in progress, or nil. Only the server loop uses it.
-	attempts       context.Context
+	// attemptCtx is the context of the attempts in progress, or nil. Only the server loop uses it.
+	attemptCtx     context.Context
 	cancelAttempts context.CancelFunc
 
 	ctx     context.Context // cancelled by Close
@@ -54,15 +54,15 @@ const (
 	relayWarningDelay = 5 * time.Minute
 	idleTimeout       = 5 * time.Second
 
-	// switchWithin is how long an operator has to switch to another relay after updating --mail-password-file for it.
-	switchWithin = time.Hour
+	// relaySwitchGrace is how long an operator has to switch to another relay after updating --mail-password-file for it.
+	relaySwitchGrace = time.Hour
 )
 
 // New returns a worker with email turned off, until UpdateSettings is called.
 func New(h Host, cfg Config) *Worker {
-	w := &Worker{host: h, cfg: cfg, scope: secretscope.For(cfg.Dir, mailconfig.PasswordFile)}
+	w := &Worker{host: h, cfg: cfg, passwordScope: secretscope.For(cfg.Dir, mailconfig.PasswordFile)}
 	if cfg.PasswordFile != "" {
-		w.scope.Grace = switchWithin
+		w.passwordScope.Grace = relaySwitchGrace
 	}
 	w.resets.pending = make(chan string, resetsPerServer)
 	w.settings.Store(&Settings{})
@@ -103,10 +103,10 @@ func (w *Worker) TiePassword() {
 // Only the server loop calls it, after every step.
 func (w *Worker) Start(jobs []replica.Mail, isLeader bool) {
 	for _, job := range jobs {
-		if w.attempts == nil {
-			w.attempts, w.cancelAttempts = context.WithCancel(w.ctx)
+		if w.attemptCtx == nil {
+			w.attemptCtx, w.cancelAttempts = context.WithCancel(w.ctx)
 		}
-		ctx := w.attempts
+		ctx := w.attemptCtx
 		w.running.Go(func() { w.reportOutcome(ctx, job, w.send(ctx, job)) })
 	}
 	if !isLeader {
@@ -117,9 +117,9 @@ func (w *Worker) Start(jobs []replica.Mail, isLeader bool) {
 // abandonAttempts cancels the attempts in progress. They could otherwise wait minutes for a stalled relay, and then
 // submit emails that another leader or relay has already sent.
 func (w *Worker) abandonAttempts() {
-	if w.attempts != nil {
+	if w.attemptCtx != nil {
 		w.cancelAttempts()
-		w.attempts = nil
+		w.attemptCtx = nil
 	}
 }
 
@@ -179,7 +179,7 @@ func (w *Worker) logFailure(log *slog.Logger, letter chat.Letter, failure *mail.
 // withPassword adds the SMTP password to a relay that has a user name. It reads the password file each time, so that
 // changing the password needs no restart.
 func (w *Worker) withPassword(relay chat.MailRelay) (mail.Relay, *mail.Failure) {
-	return w.addPassword(relay, w.scope.Use)
+	return w.addPassword(relay, w.passwordScope.Use)
 }
 
 // addPassword is like withPassword, with the function that decides whether the relay may receive the password.

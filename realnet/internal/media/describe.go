@@ -35,16 +35,16 @@ type Info struct {
 
 // imageFormat holds the decoding functions for one image format.
 type imageFormat struct {
-	config func(io.Reader) (image.Config, error)
-	decode func(*io.SectionReader) (image.Image, error)
-	meta   imagemeta.ImageFormat
+	decodeConfig   func(io.Reader) (image.Config, error)
+	decode         func(*io.SectionReader) (image.Image, error)
+	metadataFormat imagemeta.ImageFormat
 }
 
 // imageFormats maps a MIME type to its decoder.
 var imageFormats = map[string]imageFormat{
-	"image/png":  {png.DecodeConfig, withShortReads(png.Decode), imagemeta.PNG},
-	"image/jpeg": {jpeg.DecodeConfig, withShortReads(jpeg.Decode), imagemeta.JPEG},
-	"image/gif":  {gif.DecodeConfig, withShortReads(gif.Decode), imagemeta.GIF},
+	"image/png":  {png.DecodeConfig, withSmallChunks(png.Decode), imagemeta.PNG},
+	"image/jpeg": {jpeg.DecodeConfig, withSmallChunks(jpeg.Decode), imagemeta.JPEG},
+	"image/gif":  {gif.DecodeConfig, withSmallChunks(gif.Decode), imagemeta.GIF},
 	"image/webp": {webp.DecodeConfig, decodeWebP, imagemeta.WebP},
 }
 
@@ -90,7 +90,7 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 	case !isPicture:
 		return Info{Type: kind}
 	}
-	c, err := f.config(io.NewSectionReader(r, 0, min(size, maxHeaderBytes)))
+	c, err := f.decodeConfig(io.NewSectionReader(r, 0, min(size, maxHeaderBytes)))
 	if err != nil || c.Width <= 0 || c.Height <= 0 {
 		return Info{Type: BinaryType}
 	}
@@ -98,17 +98,17 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 	return Info{kind, uint32(w), uint32(h)}
 }
 
-// IsPicture reports whether the file is an image of at most MaxPixels pixels.
-func (i Info) IsPicture() bool {
+// IsDisplayableImage reports whether the file is an image of at most MaxPixels pixels.
+func (i Info) IsDisplayableImage() bool {
 	_, known := imageFormats[i.Type]
 	return known && uint64(i.Width)*uint64(i.Height) <= MaxPixels
 }
 
-// Inline reports whether a browser may display or play the file. It returns false for any Type that Describe can't
+// CanDisplayInline reports whether a browser may display or play the file. It returns false for any Type that Describe can't
 // produce.
-func (i Info) Inline() bool {
+func (i Info) CanDisplayInline() bool {
 	if strings.HasPrefix(i.Type, "image/") {
-		return i.IsPicture()
+		return i.IsDisplayableImage()
 	}
 	return i.Type != "" && browserTypes[i.Type] == i.Type
 }

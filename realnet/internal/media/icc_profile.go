@@ -17,14 +17,14 @@ import (
 
 const (
 	jpegProfile = "ICC_PROFILE\x00\x01\x01" // the segment signature, followed by "chunk 1 of 1"
-	// maxProfile is the capacity of one JPEG segment. The Display P3 profile is about 500 bytes.
-	maxProfile  = 1<<16 - 3 - len(jpegProfile)
-	maxSegments = 1000 // maximum number of segments or chunks searched for a profile
+	// maxICCProfileBytes is the capacity of one JPEG segment. The Display P3 profile is about 500 bytes.
+	maxICCProfileBytes = 1<<16 - 3 - len(jpegProfile)
+	maxSegments        = 1000 // maximum number of segments or chunks searched for a profile
 )
 
-// readProfile returns an image's ICC profile, or nil unless it is a complete RGB profile. A greyscale or CMYK profile
+// readICCProfile returns an image's ICC profile, or nil unless it is a complete RGB profile. A greyscale or CMYK profile
 // wouldn't match the preview, which is RGB.
-func readProfile(file *io.SectionReader, kind string) []byte {
+func readICCProfile(file *io.SectionReader, kind string) []byte {
 	var r io.Reader
 	switch kind {
 	case "image/jpeg":
@@ -39,7 +39,7 @@ func readProfile(file *io.SectionReader, kind string) []byte {
 	if r == nil {
 		return nil
 	}
-	p, err := bounded.Head(r, int64(maxProfile))
+	p, err := bounded.Head(r, int64(maxICCProfileBytes))
 	if err != nil || len(p) < 128 || string(p[16:20]) != "RGB " || string(p[36:40]) != "acsp" {
 		return nil
 	}
@@ -78,7 +78,7 @@ func findPNGProfile(file *io.SectionReader) io.Reader {
 			return nil
 		case "iCCP":
 			r, err := zlib.NewReader(io.NewSectionReader(file, at+8+int64(bytes.IndexByte(b[8:], 0))+2,
-				2*int64(maxProfile)))
+				2*int64(maxICCProfileBytes)))
 			if err != nil {
 				return nil
 			}
@@ -89,8 +89,8 @@ func findPNGProfile(file *io.SectionReader) io.Reader {
 	return nil
 }
 
-// withProfile inserts an ICC profile into a PNG or JPEG that Go's encoder has produced.
-func withProfile(picture, profile []byte) []byte {
+// insertICCProfile inserts an ICC profile into a PNG or JPEG that Go's encoder has produced.
+func insertICCProfile(picture, profile []byte) []byte {
 	if profile == nil {
 		return picture
 	}

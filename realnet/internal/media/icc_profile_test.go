@@ -15,7 +15,7 @@ func someProfile(space string, size uint32) []byte {
 }
 
 func profileOf(data []byte, kind string) []byte {
-	return readProfile(io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), kind)
+	return readICCProfile(io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), kind)
 }
 
 // A preview has the colour profile of its picture, unless that is cut or not for RGB.
@@ -26,7 +26,7 @@ func TestPreviewKeepsColourProfile(t *testing.T) {
 		for _, c := range [][2][]byte{
 			{good, good}, {someProfile("CMYK", 504), nil}, {someProfile("RGB ", 505), nil}, {good[:9], nil},
 		} {
-			preview, err := previewOf(withProfile(picture, c[0]), ShapeFit)
+			preview, err := previewOf(insertICCProfile(picture, c[0]), ShapeFit)
 			if err != nil || !bytes.Equal(profileOf(preview, kind), c[1]) || look(t, preview) != look(t, plain) {
 				t.Errorf("%s with %.20q: %v, and the profile %.20q", kind, c[0], err, profileOf(preview, kind))
 			}
@@ -41,18 +41,18 @@ func TestPreviewKeepsColourProfile(t *testing.T) {
 
 // The "50 megapixels" of phones are pictures.
 func TestPhonesFitThePixelLimit(t *testing.T) {
-	if info := (Info{"image/jpeg", 8192, 6144}); !info.Inline() {
+	if info := (Info{"image/jpeg", 8192, 6144}); !info.CanDisplayInline() {
 		t.Errorf("%+v is a download", info)
 	}
 }
 
 func FuzzProfile(f *testing.F) {
-	f.Add(withProfile(turnedJPEG(1), someProfile("RGB ", 504)))
-	f.Add(withProfile(turnedPNG(1), someProfile("RGB ", 504)))
+	f.Add(insertICCProfile(turnedJPEG(1), someProfile("RGB ", 504)))
+	f.Add(insertICCProfile(turnedPNG(1), someProfile("RGB ", 504)))
 	plain := turnedJPEG(1)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for kind := range imageFormats {
-			if p := profileOf(data, kind); !bytes.Equal(profileOf(withProfile(plain, p), "image/jpeg"), p) {
+			if p := profileOf(data, kind); !bytes.Equal(profileOf(insertICCProfile(plain, p), "image/jpeg"), p) {
 				t.Fatalf("a profile of %d bytes is not kept", len(p))
 			}
 		}

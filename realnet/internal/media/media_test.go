@@ -207,8 +207,8 @@ var samples = []struct {
 // The bytes decide the type, and the dimensions are those that people see.
 func TestDescribe(t *testing.T) {
 	for _, s := range samples {
-		if got := Describe(bytes.NewReader(s.data), int64(len(s.data))); got != s.want || got.Inline() != s.inline {
-			t.Errorf("%s: %+v, inline %v; want %+v, %v", s.name, got, got.Inline(), s.want, s.inline)
+		if got := Describe(bytes.NewReader(s.data), int64(len(s.data))); got != s.want || got.CanDisplayInline() != s.inline {
+			t.Errorf("%s: %+v, inline %v; want %+v, %v", s.name, got, got.CanDisplayInline(), s.want, s.inline)
 		}
 	}
 }
@@ -216,7 +216,7 @@ func TestDescribe(t *testing.T) {
 // A type that another version has stored is not shown.
 func TestUnknownTypesAreNotInline(t *testing.T) {
 	for _, kind := range []string{"", "text/html", "image/svg+xml", "image/apng", "video/x-m4v", "audio/x"} {
-		if (Info{kind, 1, 1}).Inline() {
+		if (Info{kind, 1, 1}).CanDisplayInline() {
 			t.Errorf("%q is inline", kind)
 		}
 	}
@@ -244,7 +244,7 @@ func (f *memoryFile) Preview(kind string, draw func() ([]byte, error)) ([]byte, 
 func (f *memoryFile) Key() string { return fmt.Sprintf("%p", f) }
 func (f *memoryFile) Open() error { return nil }
 
-func previewOf(data []byte, shape Shape) ([]byte, error) {
+func previewOf(data []byte, shape PreviewShape) ([]byte, error) {
 	return previewer.Preview(context.Background(), &memoryFile{ReaderAt: bytes.NewReader(data)},
 		int64(len(data)), shape)
 }
@@ -260,7 +260,7 @@ func TestPreview(t *testing.T) {
 	}
 	for i, c := range []struct {
 		data  []byte
-		shape Shape
+		shape PreviewShape
 		want  string
 	}{
 		{turnedJPEG(1), ShapeFit, "jpeg 64×32 RGBW"},

@@ -20,7 +20,7 @@ func describeMovie(file *io.SectionReader, kind string) Info {
 	if brand := bytesAt(file, 4, 8); string(brand) == "ftypcrx " { // Canon's raw photos contain video tracks
 		return info
 	}
-	for name, track := range boxes(findBox(file, "moov")) {
+	for name, track := range mp4Boxes(findBox(file, "moov")) {
 		if name != "trak" {
 			continue
 		}
@@ -47,8 +47,8 @@ func trackSize(header *io.SectionReader) (w, h uint32) {
 	return w, h
 }
 
-// boxes iterates over the type and content of each box in r, stopping at the first malformed box.
-func boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
+// mp4Boxes iterates over the type and content of each box in r, stopping at the first malformed box.
+func mp4Boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	return func(yield func(string, *io.SectionReader) bool) {
 		for at, n := int64(0), 0; at < r.Size() && n < maxBoxes; n++ {
 			head := bytesAt(r, at, 8)
@@ -72,7 +72,7 @@ func boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 
 // findBox returns the content of the first box with the given type, or an empty reader if there is none.
 func findBox(r *io.SectionReader, name string) *io.SectionReader {
-	for found, content := range boxes(r) {
+	for found, content := range mp4Boxes(r) {
 		if found == name {
 			return content
 		}

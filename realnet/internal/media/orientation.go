@@ -16,7 +16,7 @@ const upright orientation = 1
 func readOrientation(r io.ReadSeeker, f imageFormat) orientation {
 	o := upright
 	_, _ = imagemeta.Decode(imagemeta.Options{
-		R: r, ImageFormat: f.meta, Sources: imagemeta.EXIF,
+		R: r, ImageFormat: f.metadataFormat, Sources: imagemeta.EXIF,
 		ShouldHandleTag: func(tag imagemeta.TagInfo) bool {
 			return tag.Namespace == "IFD0" && tag.Tag == "Orientation"
 		},

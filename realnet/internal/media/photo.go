@@ -6,7 +6,7 @@ import (
 )
 
 // profilePhoto is the central square of an image, at most photoSide pixels wide. The web app crops photos the same way.
-const profilePhoto Shape = "photo"
+const profilePhoto PreviewShape = "photo"
 
 const photoSide = 512
 
@@ -14,7 +14,7 @@ const photoSide = 512
 // on the owner's own machine, so it limits neither memory nor time.
 func SanitizePhoto(r io.ReaderAt, size int64) ([]byte, error) {
 	info := Describe(r, size)
-	if !info.IsPicture() {
+	if !info.IsDisplayableImage() {
 		return nil, fmt.Errorf("it must be a PNG, JPEG, GIF or WebP image of at most %d megapixels", MaxPixels/1_000_000)
 	}
 	return renderPreview(io.NewSectionReader(r, 0, size), imageFormats[info.Type], info, profilePhoto)

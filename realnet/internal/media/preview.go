@@ -17,17 +17,17 @@ import (
 	"golang.org/x/image/draw"
 )
 
-// Shape is a kind of preview.
-type Shape string
+// PreviewShape is a kind of preview.
+type PreviewShape string
 
 const (
-	ShapeFit    Shape = "fitted" // the whole image within 800×800 pixels, never enlarged
-	ShapeSquare Shape = "square" // the central square at 192×192 pixels, for profile photos
+	ShapeFit    PreviewShape = "fitted" // the whole image within 800×800 pixels, never enlarged
+	ShapeSquare PreviewShape = "square" // the central square at 192×192 pixels, for profile photos
 )
 
 // cacheKey returns the name under which a preview of this shape is cached. Increase the version suffix to invalidate
 // all cached previews and cached failures.
-func (s Shape) cacheKey() string { return string(s) + "2" }
+func (s PreviewShape) cacheKey() string { return string(s) + "2" }
 
 const (
 	fittedSide = 800
@@ -77,7 +77,7 @@ type File interface {
 // Preview returns a small upright PNG or JPEG of an image, or of an animation's first frame, without any metadata
 // except the colour profile. The preview is generated once and cached with the file, as is a permanent failure. Preview
 // waits for other decodes to finish until ctx is cancelled.
-func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
+func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape PreviewShape) ([]byte, error) {
 	kept, err := f.Preview(shape.cacheKey(), func() ([]byte, error) { return nil, fs.ErrNotExist })
 	if err != nil {
 		kept, err = p.generateExclusive(ctx, f, size, shape)
@@ -90,7 +90,7 @@ func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape
 
 // generateExclusive generates a preview while holding decodeSlot. It checks the cache again after acquiring the slot,
 // because all members of a room request a new image at the same time.
-func (p *Previewer) generateExclusive(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
+func (p *Previewer) generateExclusive(ctx context.Context, f File, size int64, shape PreviewShape) ([]byte, error) {
 	if err := f.Open(); err != nil { // fetch the file first, so that other previews don't wait for it
 		return nil, err
 	}
@@ -120,14 +120,14 @@ func (p *Previewer) generateExclusive(ctx context.Context, f File, size int64, s
 	})
 }
 
-func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
+func makePreview(file *io.SectionReader, shape PreviewShape) ([]byte, error) {
 	info := Describe(file, file.Size())
 	f, known := imageFormats[info.Type]
 	need := estimateDecodeMemory(file, info)
 	switch {
 	case !known:
 		return nil, errors.New("the file is not a PNG, JPEG, GIF or WebP image")
-	case !info.IsPicture():
+	case !info.IsDisplayableImage():
 		return nil, fmt.Errorf("the picture has %d×%d pixels, and the limit is %d million",
 			info.Width, info.Height, MaxPixels/1_000_000)
 	case need > maxDecodeBytes:
@@ -139,7 +139,7 @@ func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 	return renderPreview(file, f, info, shape)
 }
 
-func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape Shape) (preview []byte, err error) {
+func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape PreviewShape) (preview []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			preview = nil
@@ -154,11 +154,11 @@ func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape Shape
 	if preview, err = encode(scaleToShape(picture, o, int(info.Width), int(info.Height), shape), info.Type); err != nil {
 		return nil, err
 	}
-	return withProfile(preview, readProfile(file, info.Type)), nil
+	return insertICCProfile(preview, readICCProfile(file, info.Type)), nil
 }
 
 // scaleToShape rotates, crops and scales an image to the given shape. w and h are the image's upright dimensions.
-func scaleToShape(picture image.Image, o orientation, w, h int, shape Shape) *image.RGBA {
+func scaleToShape(picture image.Image, o orientation, w, h int, shape PreviewShape) *image.RGBA {
 	part := image.Pt(w, h)
 	to := image.Pt(w, h)
 	if longer := max(w, h); shape == ShapeSquare {
@@ -218,12 +218,12 @@ func (s *deadlineReader) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
-// withShortReads wraps a decoder so that it reads in small chunks and therefore hits the deadline check often. A few
+// withSmallChunks wraps a decoder so that it reads in small chunks and therefore hits the deadline check often. A few
 // bytes of a progressive JPEG can make the decoder process every pixel.
-func withShortReads(decode func(io.Reader) (image.Image, error)) func(*io.SectionReader) (image.Image, error) {
-	return func(file *io.SectionReader) (image.Image, error) { return decode(shortReads{file}) }
+func withSmallChunks(decode func(io.Reader) (image.Image, error)) func(*io.SectionReader) (image.Image, error) {
+	return func(file *io.SectionReader) (image.Image, error) { return decode(smallChunkReader{file}) }
 }
 
-type shortReads struct{ io.Reader }
+type smallChunkReader struct{ io.Reader }
 
-func (r shortReads) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 512)]) }
+func (r smallChunkReader) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 512)]) }

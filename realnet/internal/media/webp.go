@@ -18,7 +18,7 @@ func decodeWebP(file *io.SectionReader) (m image.Image, err error) {
 	var still io.Reader = file
 	var offset image.Point
 	if head := bytesAt(file, 12, 18); string(head[:4]) == "VP8X" && head[8]&animated != 0 {
-		if still, offset, err = firstFrame(file, sizeAt(head[12:])); err != nil {
+		if still, offset, err = firstFrame(file, parseWebPSize(head[12:])); err != nil {
 			return nil, err
 		}
 	}
@@ -26,10 +26,10 @@ func decodeWebP(file *io.SectionReader) (m image.Image, err error) {
 	case *image.NRGBA:
 		m.Rect = m.Rect.Add(offset)
 	case *image.NYCbCrA:
-		widenRange(&m.YCbCr)
+		expandToFullRange(&m.YCbCr)
 		m.Rect = m.Rect.Add(offset)
 	case *image.YCbCr:
-		widenRange(m)
+		expandToFullRange(m)
 		m.Rect = m.Rect.Add(offset)
 	}
 	return m, err
@@ -54,7 +54,7 @@ func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, err
 	}
 	offset := image.Pt(2*uint24(head[0:]), 2*uint24(head[3:]))
 	// Only the canvas has been checked against MaxPixels, so the frame must fit inside it.
-	if end := offset.Add(sizeAt(head[6:])); end.X > canvas.X || end.Y > canvas.Y {
+	if end := offset.Add(parseWebPSize(head[6:])); end.X > canvas.X || end.Y > canvas.Y {
 		return nil, offset, errors.New("webp: a frame is larger than its animation")
 	}
 	var flags byte
@@ -69,11 +69,11 @@ func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, err
 
 func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
 
-func sizeAt(b []byte) image.Point { return image.Pt(uint24(b)+1, uint24(b[3:])+1) }
+func parseWebPSize(b []byte) image.Point { return image.Pt(uint24(b)+1, uint24(b[3:])+1) }
 
-// widenRange converts limited-range YCbCr (16 to 235 for luma, 16 to 240 for chroma) to the full range that package
+// expandToFullRange converts limited-range YCbCr (16 to 235 for luma, 16 to 240 for chroma) to the full range that package
 // image assumes. Without this, white would appear grey.
-func widenRange(m *image.YCbCr) {
+func expandToFullRange(m *image.YCbCr) {
 	stretch := func(plane []byte, from, to, span int) {
 		var table [256]byte
 		for v := range table {

@@ -47,7 +47,7 @@ type Directory struct {
 
 // View is an immutable snapshot of a Directory.
 type View struct {
-	Notes map[uint64]*wire.PageNote // each member's announced addresses, by server ID
+	Announcements map[uint64]*wire.PageNote // each member's announced addresses, by server ID
 
 	// LoopbackOrigins lists the loopback origins that current and former members have used, oldest first. They are kept
 	// because a browser tab keeps its origin after its server is removed.
@@ -63,15 +63,15 @@ type savedDirectory struct {
 }
 
 type savedAddresses struct {
-	Address string `json:"address,omitempty"`
-	Shared  string `json:"shared,omitempty"`
+	Address      string `json:"address,omitempty"`
+	SharedOrigin string `json:"shared,omitempty"`
 }
 
 // Open loads the Directory of server self from dir. On an error, it also returns a usable empty Directory.
 func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 	d := &Directory{disk: on, path: filepath.Join(dir, Name), saved: []byte("{}"),
 		removed: func(uint64) bool { return false }}
-	v := &View{Notes: map[uint64]*wire.PageNote{}, self: self, outdated: make(chan struct{})}
+	v := &View{Announcements: map[uint64]*wire.PageNote{}, self: self, outdated: make(chan struct{})}
 	d.view.Store(v)
 	text, err := disk.ReadFile(on, d.path, bounded.Record)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -84,7 +84,7 @@ func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 		return d, fmt.Errorf("read %s: %w", d.path, err)
 	}
 	for id, a := range f.Members {
-		v.Notes[id] = &wire.PageNote{Address: a.Address, Shared: a.Shared}
+		v.Announcements[id] = &wire.PageNote{Address: a.Address, Shared: a.SharedOrigin}
 	}
 	d.saved = bytes.TrimSpace(text)
 	v.LoopbackOrigins = f.LoopbackOrigins
@@ -94,7 +94,7 @@ func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 // Save writes v to the file if the addresses have changed. Ticket keys are never written to disk.
 func (d *Directory) Save(v *View) error {
 	f := savedDirectory{map[uint64]savedAddresses{}, v.LoopbackOrigins}
-	for id, note := range v.Notes {
+	for id, note := range v.Announcements {
 		f.Members[id] = savedAddresses{note.GetAddress(), note.GetShared()}
 	}
 	text, _ := json.MarshalIndent(f, "", "  ") // marshalling plain data can't fail
@@ -133,7 +133,7 @@ func (d *Directory) Hear(id uint64, note *wire.PageNote) {
 		return
 	}
 	v := d.View().clone()
-	v.Notes[id] = note
+	v.Announcements[id] = note
 	for _, origin := range slices.Concat(note.GetLoopbackOrigins(), []string{note.GetAddress()}) {
 		if IsLoopback(origin) && !slices.Contains(v.LoopbackOrigins, origin) {
 			v.LoopbackOrigins = append(v.LoopbackOrigins, origin)
@@ -143,18 +143,18 @@ func (d *Directory) Hear(id uint64, note *wire.PageNote) {
 	close(d.view.Swap(v).outdated)
 }
 
-// Forget drops the announcements of removed servers and ignores any that they send later. It returns the dropped
+// ForgetRemoved drops the announcements of removed servers and ignores any that they send later. It returns the dropped
 // announcements.
-func (d *Directory) Forget(removed func(id uint64) bool) map[uint64]*wire.PageNote {
+func (d *Directory) ForgetRemoved(removed func(id uint64) bool) map[uint64]*wire.PageNote {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.removed = removed
 	v := d.View().clone()
 	dropped := map[uint64]*wire.PageNote{}
-	for id, note := range v.Notes {
+	for id, note := range v.Announcements {
 		if removed(id) {
 			dropped[id] = note
-			delete(v.Notes, id)
+			delete(v.Announcements, id)
 		}
 	}
 	if len(dropped) > 0 {
@@ -164,11 +164,11 @@ func (d *Directory) Forget(removed func(id uint64) bool) map[uint64]*wire.PageNo
 }
 
 func (v *View) clone() *View {
-	return &View{maps.Clone(v.Notes), slices.Clone(v.LoopbackOrigins), v.self, make(chan struct{})}
+	return &View{maps.Clone(v.Announcements), slices.Clone(v.LoopbackOrigins), v.self, make(chan struct{})}
 }
 
 // Own returns this server's announcement, or nil if it has never served the web app.
-func (v *View) Own() *wire.PageNote { return v.Notes[v.self] }
+func (v *View) Own() *wire.PageNote { return v.Announcements[v.self] }
 
 // Announcement returns the announcement to send to the other servers.
 func (v *View) Announcement() *wire.PageNote {

@@ -22,7 +22,7 @@ func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
 	d.Hear(2, &wire.PageNote{Address: "http://127.0.0.1:2",
 		LoopbackOrigins: []string{"http://[::1]:9", "https://localhost.evil.test"}})
 	d.Hear(3, &wire.PageNote{Address: "https://n3.chat.test"})
-	if dropped := d.Forget(func(id uint64) bool { return id > 1 }); len(dropped) != 2 {
+	if dropped := d.ForgetRemoved(func(id uint64) bool { return id > 1 }); len(dropped) != 2 {
 		t.Errorf("dropped %v", dropped)
 	}
 	d.Hear(3, &wire.PageNote{Address: "https://n3.chat.test"})
@@ -33,7 +33,7 @@ func TestDirectoryAcrossRemovalAndRestart(t *testing.T) {
 	v := d.View()
 	keptOnlyAddress := v.Own().GetAddress() == "https://n1.chat.test" && v.Own().GetTicketKey() == nil
 	keptOrigins := slices.Equal(v.LoopbackOrigins, []string{"http://[::1]:9", "http://127.0.0.1:2"})
-	if err != nil || len(v.Notes) != 1 || !keptOnlyAddress || !keptOrigins {
+	if err != nil || len(v.Announcements) != 1 || !keptOnlyAddress || !keptOrigins {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
@@ -69,9 +69,9 @@ func TestLoopbackOfAnotherMachine(t *testing.T) {
 	d.Hear(3, FromAfar(&wire.PageNote{Address: "https://n3.chat.test", Shared: "https://chat.test",
 		TicketKey: []byte("key")}))
 	v := d.View()
-	n3 := v.Notes[3]
+	n3 := v.Announcements[3]
 	keptPublicNote := n3.GetAddress() != "" && n3.GetShared() != "" && n3.GetTicketKey() != nil
-	if len(v.LoopbackOrigins) > 0 || v.Notes[2].GetAddress() != "" || !keptPublicNote {
+	if len(v.LoopbackOrigins) > 0 || v.Announcements[2].GetAddress() != "" || !keptPublicNote {
 		t.Errorf("got %+v", v)
 	}
 }

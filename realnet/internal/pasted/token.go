@@ -36,9 +36,9 @@ const (
 )
 
 const (
-	maxBytes  = 32 << 10 // only this much of the text is searched
-	maxStarts = 100      // limits the candidates, since an email may contain other links
-	keyChars  = 24       // length of one server's key in an invite
+	maxBytes      = 32 << 10 // only this much of the text is searched
+	maxCandidates = 100      // limits the candidates, since an email may contain other links
+	keyChars      = 24       // length of one server's key in an invite
 )
 
 var (
@@ -50,8 +50,8 @@ var (
 	)
 	inviteWithoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
 	founderToken      = regexp.MustCompile(`^(parley\d-)([\w-]*)`)
-	// maxExtent matches up to the first character that can't be part of a token.
-	maxExtent = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?")
+	// tokenChars matches up to the first character that can't be part of a token.
+	tokenChars = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?")
 
 	// newlineNormaliser converts line endings to "\n" and removes the continuation characters that shells and
 	// quoted-printable email put before them.
@@ -73,8 +73,8 @@ func Find(text string) (token string, s State) {
 
 // compactText is a text from which whitespace and email quoting characters ('>' and '|') have been removed.
 type compactText struct {
-	text string
-	gaps map[int]string // the removed characters, by offset in text
+	text      string
+	removedAt map[int]string // the removed characters, by offset in text
 }
 
 func compact(text string) compactText {
@@ -99,7 +99,7 @@ func compact(text string) compactText {
 
 func (j compactText) findToken() (best string, s State) {
 	best = j.text
-	for _, at := range tokenStart.FindAllStringIndex(j.text, maxStarts) {
+	for _, at := range tokenStart.FindAllStringIndex(j.text, maxCandidates) {
 		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones capitalise the start of a sentence
 		if token, found := j.tokenAt(at[0], rest); found > s {
 			best = token
@@ -111,21 +111,21 @@ func (j compactText) findToken() (best string, s State) {
 
 // tokenAt extracts the token at the start of rest, which is the part of the text that begins at offset.
 func (j compactText) tokenAt(offset int, rest string) (string, State) {
-	if n := completeLen(rest); n > 0 && (n == len(rest) || j.gaps[offset+n] != "" || !isBase64(rest[n])) {
+	if n := completeTokenLength(rest); n > 0 && (n == len(rest) || j.removedAt[offset+n] != "" || !isBase64(rest[n])) {
 		return rest[:n], Complete
 	}
-	rest = maxExtent.FindString(rest)
+	rest = tokenChars.FindString(rest)
 	// stops reports whether the token clearly ends after n bytes. A single line break doesn't end it, because the token
 	// may continue, with an error, on the next line.
 	stops := func(n int) bool {
-		gap := j.gaps[offset+n]
+		gap := j.removedAt[offset+n]
 		if n == len(rest) {
 			return true
 		}
 		mayGoOn := gap == "" || rest[n] == '#' || rest[n] == '.'
 		return !mayGoOn && (gap[0] == '>' || strings.Count(gap, "\n") != 1)
 	}
-	for _, n := range slices.Backward(codelessLens(rest)) {
+	for _, n := range slices.Backward(inviteLengthsWithoutCode(rest)) {
 		if stops(n) || stops(len(rest)-len(strings.TrimLeft(rest[n:], ".,;!?]"))) {
 			return rest[:n], Codeless
 		}
@@ -133,9 +133,9 @@ func (j compactText) tokenAt(offset int, rest string) (string, State) {
 	return strings.TrimRight(rest, "."), Partial
 }
 
-// codelessLens returns the lengths of all prefixes of text that form an invite without a code: either a link, or an
+// inviteLengthsWithoutCode returns the lengths of all prefixes of text that form an invite without a code: either a link, or an
 // invite with any number of keys.
-func codelessLens(text string) (lens []int) {
+func inviteLengthsWithoutCode(text string) (lens []int) {
 	m := inviteWithoutCode.FindStringSubmatch(text)
 	switch {
 	case m == nil:
@@ -149,8 +149,8 @@ func codelessLens(text string) (lens []int) {
 	return lens
 }
 
-// completeLen returns the length of the complete token at the start of text, or 0 if there is none.
-func completeLen(text string) int {
+// completeTokenLength returns the length of the complete token at the start of text, or 0 if there is none.
+func completeTokenLength(text string) int {
 	m := founderToken.FindStringSubmatch(text)
 	if m == nil {
 		return max(len(inviteWithCode.FindString(text)), len(resetLink.FindString(text)))

@@ -42,10 +42,10 @@ var (
 	fullWidthReplacer = strings.NewReplacer("：", ":", "＠", "@", "＃", "#", "－", "-", "−", "-")
 )
 
-// CutFilters extracts the from:, in:, before: and after: filters from a search. If forgiving is true, it also extracts
+// ExtractFilters extracts the from:, in:, before: and after: filters from a search. If forgiving is true, it also extracts
 // on:, during:, has:, is:, -from: and -in:. me is the searching user's name, and now must be in that user's time zone.
 // Errors are worded for the user.
-func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
+func ExtractFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
 	var f Filters
 	pattern := exactFilters
 	plain := quoteReplacer.Replace(text)

@@ -51,7 +51,7 @@ func TestCutFilters(t *testing.T) {
 		"after:2026-03-01 before:2026-03-02": "no day is after 2026-03-01 and before 2026-03-02",
 	} {
 		for _, forgiving := range []bool{false, true} {
-			f, err := CutFilters(text, "eve", now, forgiving)
+			f, err := ExtractFilters(text, "eve", now, forgiving)
 			got := fmt.Sprintf("%s|%s|%s|%s|%s", f.Words, f.From, f.In, date(f.Since), date(f.Until))
 			if (err == nil && got != want) || (err != nil && !strings.Contains(err.Error(), want)) {
 				t.Errorf("%s: %s, %v; want %s", text, got, err, want)
@@ -83,12 +83,12 @@ func TestForgivingFilters(t *testing.T) {
 		"to:me":                   "to:me is not a filter",
 		"with: @ada":              "with:@ada is not a filter",
 	} {
-		f, err := CutFilters(text, "eve", now, true)
+		f, err := ExtractFilters(text, "eve", now, true)
 		got := fmt.Sprintf("%s|%d|%d|%s|%s %v", f.Words, f.With, f.Without, day(f.Since), day(f.Until), err)
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: %s; want %s", text, got, want)
 		}
-		if f, err := CutFilters(text, "eve", now, false); err != nil || f != (Filters{Words: text}) {
+		if f, err := ExtractFilters(text, "eve", now, false); err != nil || f != (Filters{Words: text}) {
 			t.Errorf("%s is %+v to a program: %v", text, f, err)
 		}
 	}
@@ -98,13 +98,13 @@ func TestForgivingFilters(t *testing.T) {
 func TestExcludingFilters(t *testing.T) {
 	const text = "disk -from:monitor from:ada -from:me -in:alerts -in:@bob"
 	want := Filters{Words: "disk", From: "ada", NotFrom: "monitor\neve", NotIn: "#alerts\nbob"}
-	if got, err := CutFilters(text, "eve", time.Time{}, true); got != want {
+	if got, err := ExtractFilters(text, "eve", time.Time{}, true); got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
-	if _, err := CutFilters("-from:#ops", "eve", time.Time{}, true); err == nil {
+	if _, err := ExtractFilters("-from:#ops", "eve", time.Time{}, true); err == nil {
 		t.Error("a room is taken for an author")
 	}
-	if _, err := CutFilters(text, "eve", time.Time{}, false); err == nil {
+	if _, err := ExtractFilters(text, "eve", time.Time{}, false); err == nil {
 		t.Error("an exact search excludes")
 	}
 }
@@ -114,7 +114,7 @@ func FuzzCutFilters(f *testing.F) {
 	f.Add(`a "in:b" from:@ada after:2026/3 before:dec`)
 	f.Add(`during:2026 after:2026/3 -has:link`)
 	f.Fuzz(func(t *testing.T, text string) {
-		got, err := CutFilters(text, "eve", time.UnixMilli(1.8e12).UTC(), true)
+		got, err := ExtractFilters(text, "eve", time.UnixMilli(1.8e12).UTC(), true)
 		changedWithoutFilter := got == Filters{Words: got.Words} && got.Words != text
 		hasEmptyRange := got.Until != 0 && got.Since >= got.Until
 		if err == nil && (changedWithoutFilter || hasEmptyRange) {

@@ -17,7 +17,7 @@ import (
 type language struct {
 	script     *unicode.RangeTable
 	stemmer    func(*snowballstem.Env) bool
-	endings    []suffix                   // the first is the empty suffix
+	suffixes   []suffix                   // the first is the empty suffix
 	extraForms func(word string) []string // optional; returns forms that the stemmer doesn't recognise
 
 	// notInEnglish prevents this language's forms from matching English messages. The German stemmer, for example,
@@ -29,7 +29,7 @@ type language struct {
 // none.
 type suffix struct{ accented, folded string }
 
-func endingsOf(list string) []suffix {
+func parseSuffixes(list string) []suffix {
 	endings := []suffix{{}}
 	for spelled := range strings.FieldsSeq(list) {
 		endings = append(endings, suffix{spelled, Terms(spelled)})
@@ -46,14 +46,14 @@ func (l *language) inflectedForms(word string, mayExist func(term string) bool) 
 	if l.extraForms != nil {
 		forms = slices.DeleteFunc(l.extraForms(word), func(form string) bool { return !mayExist(form) })
 	}
-	for _, own := range l.endings {
+	for _, own := range l.suffixes {
 		root, fits := strings.CutSuffix(word, own.folded)
 		if !fits || utf8.RuneCountInString(root) < minRootLetters {
 			continue
 		}
 		stem := l.stem(root + own.accented)
 		for _, root := range rootSpellings(root) {
-			for _, e := range l.endings {
+			for _, e := range l.suffixes {
 				if form := root + e.folded; mayExist(form) && l.stem(root+e.accented) == stem {
 					forms = append(forms, form)
 				}
@@ -81,47 +81,47 @@ func rootSpellings(root string) []string {
 	return []string{root, root + last}
 }
 
-// ExcludingForms makes each excluded word (-word) match its inflected forms instead of acting as a prefix, unless it
+// ExcludingInflections makes each excluded word (-word) match its inflected forms instead of acting as a prefix, unless it
 // ends in *.
-func (q Query) ExcludingForms() Query {
+func (q Query) ExcludingInflections() Query {
 	q.excluded = slices.Clone(q.excluded)
 	for i := range q.excluded {
-		if p := &q.excluded[i]; !p.starred {
-			p.prefix = false
+		if p := &q.excluded[i]; !p.hasWildcard {
+			p.isPrefix = false
 			p.signedWords = slices.Clone(p.signedWords)
 			for j := range p.signedWords {
-				p.signedWords[j].prefix = false
+				p.signedWords[j].isPrefix = false
 			}
 		}
 	}
 	return q
 }
 
-// WithForms expands the words of a forgiving query with their inflected forms. It omits the forms for which mayExist
-// reports that no message contains them. Excluded words are expanded only after a call to ExcludingForms.
-func (q Query) WithForms(mayExist func(term string) bool) Query {
+// WithInflections expands the words of a forgiving query with their inflected forms. It omits the forms for which mayExist
+// reports that no message contains them. Excluded words are expanded only after a call to ExcludingInflections.
+func (q Query) WithInflections(mayExist func(term string) bool) Query {
 	q.phrases = slices.Clone(q.phrases)
 	for i := range q.phrases {
-		if p := &q.phrases[i]; p.inflects {
-			p.addForms(mayExist)
+		if p := &q.phrases[i]; p.matchesInflections {
+			p.addInflections(mayExist)
 		}
 	}
 	q.excluded = slices.Clone(q.excluded)
 	for i := range q.excluded {
-		if p := &q.excluded[i]; p.inflects && !p.prefix {
-			p.addForms(mayExist)
+		if p := &q.excluded[i]; p.matchesInflections && !p.isPrefix {
+			p.addInflections(mayExist)
 		}
 	}
 	q.englishMarkers = slices.DeleteFunc(slices.Clone(englishWords), func(word string) bool { return !mayExist(word) })
 	return q
 }
 
-func (p *phrase) addForms(mayExist func(term string) bool) {
+func (p *phrase) addInflections(mayExist func(term string) bool) {
 	first := p.words[:len(p.words)-1]
 	word := p.words[len(first)]
 	var added []string
 	isNew := func(form string) bool {
-		isFound := form == word || (p.prefix && strings.HasPrefix(form, word))
+		isFound := form == word || (p.isPrefix && strings.HasPrefix(form, word))
 		return !isFound && mayExist(form) && allowsPrefixMatch(form) && !slices.Contains(added, form)
 	}
 	for _, l := range languages() {
@@ -135,7 +135,7 @@ func (p *phrase) addForms(mayExist func(term string) bool) {
 			added = append(added, form)
 			other := phrase{words: append(slices.Clone(first), form)}
 			if l.notInEnglish {
-				p.foreignForms = append(slices.Clip(p.foreignForms), other)
+				p.nonEnglishForms = append(slices.Clip(p.nonEnglishForms), other)
 			} else {
 				p.alternatives = append(slices.Clip(p.alternatives), other)
 			}

@@ -17,13 +17,13 @@ import (
 // candidate.
 var languages = sync.OnceValue(func() []language {
 	return []language{
-		{script: unicode.Latin, stemmer: english.Stem, endings: endingsOf(englishEndings)},
-		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true,
+		{script: unicode.Latin, stemmer: english.Stem, suffixes: parseSuffixes(englishEndings)},
+		{script: unicode.Latin, stemmer: german.Stem, suffixes: parseSuffixes(germanEndings), notInEnglish: true,
 			extraForms: germanVerbForms},
-		{script: unicode.Latin, stemmer: french.Stem, endings: endingsOf(frenchEndings), notInEnglish: true},
-		{script: unicode.Latin, stemmer: spanish.Stem, endings: endingsOf(spanishEndings), notInEnglish: true},
+		{script: unicode.Latin, stemmer: french.Stem, suffixes: parseSuffixes(frenchEndings), notInEnglish: true},
+		{script: unicode.Latin, stemmer: spanish.Stem, suffixes: parseSuffixes(spanishEndings), notInEnglish: true},
 		{script: unicode.Cyrillic, stemmer: russian.Stem,
-			endings: endingsOf(russianEndings + russianVerbEndings + reflexive(russianVerbEndings))},
+			suffixes: parseSuffixes(russianEndings + russianVerbEndings + withReflexiveSuffix(russianVerbEndings))},
 	}
 })
 
@@ -63,8 +63,8 @@ func germanVerbForms(word string) (forms []string) {
 	return []string{root + "t", root + "te", root + "ten", root + "test", "ge" + root + "t"}
 }
 
-// reflexive appends the reflexive suffix to each Russian verb ending in a space-separated list.
-func reflexive(endings string) (list string) {
+// withReflexiveSuffix appends the reflexive suffix to each Russian verb ending in a space-separated list.
+func withReflexiveSuffix(endings string) (list string) {
 	for e := range strings.FieldsSeq(endings) {
 		suffix := "ся "
 		if strings.TrimRight(e, "аеиоуюя") != e {

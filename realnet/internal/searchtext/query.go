@@ -28,16 +28,16 @@ type Query struct {
 
 // phrase is a single word or a quoted part of a query.
 type phrase struct {
-	words  []string // terms that must appear consecutively
-	prefix bool     // the last word matches as a prefix
+	words    []string // terms that must appear consecutively
+	isPrefix bool     // the last word matches as a prefix
 	// signedWords are words with adjacent signs that must also match. For example, C++ needs both the word c and the
 	// signed word c++.
 	signedWords []phrase
 
-	starred      bool     // the user typed a trailing *
-	inflects     bool     // the last word also matches its inflected forms
-	alternatives []phrase // phrases that match in place of this one
-	foreignForms []phrase // alternatives that match only in non-English texts
+	hasWildcard        bool     // the user typed a trailing *
+	matchesInflections bool     // the last word also matches its inflected forms
+	alternatives       []phrase // phrases that match in place of this one
+	nonEnglishForms    []phrase // alternatives that match only in non-English texts
 }
 
 // ParseQuery parses a search query. Its errors are worded for the user. See replica.Search.Forgiving for the meaning of
@@ -130,20 +130,20 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	}
 	last := t.words[len(t.words)-1]
 	first, _ := utf8.DecodeRuneInString(last.text)
-	p.prefix = (strings.HasSuffix(text, "*") || (longerForms && allowsPrefixMatch(last.text))) && classOf(first) == letter
+	p.isPrefix = (strings.HasSuffix(text, "*") || (longerForms && allowsPrefixMatch(last.text))) && classOf(first) == letter
 	for _, name := range t.signedWords {
 		if name.End > last.End { // treat C++* as C++
-			p.prefix = false
+			p.isPrefix = false
 		}
 	}
-	if p.prefix && utf8.RuneCountInString(last.text) < minPrefixLetters {
+	if p.isPrefix && utf8.RuneCountInString(last.text) < minPrefixLetters {
 		return p, fmt.Errorf("a * needs at least %d letters before it", minPrefixLetters)
 	}
 	for _, name := range t.signedWords {
-		p.signedWords = append(p.signedWords, phrase{words: []string{name.text}, prefix: p.prefix && name.End == last.End})
+		p.signedWords = append(p.signedWords, phrase{words: []string{name.text}, isPrefix: p.isPrefix && name.End == last.End})
 	}
-	p.starred = strings.HasSuffix(text, "*")
-	p.inflects = p.prefix && !p.starred && len(p.signedWords) == 0
+	p.hasWildcard = strings.HasSuffix(text, "*")
+	p.matchesInflections = p.isPrefix && !p.hasWildcard && len(p.signedWords) == 0
 	return p, nil
 }
 
@@ -185,10 +185,10 @@ func (q Query) FTS5(among string) string {
 // alternativesExpr returns the FTS5 expression that matches p or any of its alternatives.
 func (q Query) alternativesExpr(p phrase) string {
 	expression := anyOf(append([]phrase{p}, p.alternatives...))
-	if len(p.foreignForms) == 0 {
+	if len(p.nonEnglishForms) == 0 {
 		return expression
 	}
-	foreign := anyOf(p.foreignForms)
+	foreign := anyOf(p.nonEnglishForms)
 	if len(q.englishMarkers) > 0 {
 		foreign += ` NOT ("` + strings.Join(q.englishMarkers, `" OR "`) + `")`
 	}
@@ -205,7 +205,7 @@ func anyOf(phrases []phrase) string {
 
 func (p phrase) fts5() string {
 	text := `"` + strings.Join(p.words, " ") + `"`
-	if p.prefix {
+	if p.isPrefix {
 		text += "*"
 	}
 	for _, name := range p.signedWords {
@@ -249,11 +249,11 @@ func (q Query) phrasesFor(terms []term) (sought []phrase) {
 		has[t.text] = true
 	}
 	inEnglish := slices.ContainsFunc(englishWords, func(word string) bool { return has[word] })
-	for _, p := range q.WithForms(func(term string) bool { return has[term] }).phrases {
+	for _, p := range q.WithInflections(func(term string) bool { return has[term] }).phrases {
 		sought = append(sought, p)
 		sought = append(sought, p.alternatives...)
 		if !inEnglish {
-			sought = append(sought, p.foreignForms...)
+			sought = append(sought, p.nonEnglishForms...)
 		}
 	}
 	return sought
@@ -269,7 +269,7 @@ func (p phrase) find(terms []term) (spans []Span) {
 	last := len(p.words) - 1
 	for i := 0; i+last < len(terms); i++ {
 		end := terms[i+last]
-		if (end.text == p.words[last] || (p.prefix && strings.HasPrefix(end.text, p.words[last]))) &&
+		if (end.text == p.words[last] || (p.isPrefix && strings.HasPrefix(end.text, p.words[last]))) &&
 			slices.EqualFunc(terms[i:i+last], p.words[:last], func(t term, word string) bool {
 				return t.text == word
 			}) {

@@ -85,7 +85,7 @@ type scanner struct {
 
 	// joiners holds the positions of invisible characters, such as zero-width spaces, within the current term.
 	joiners         []joinerPosition
-	elided          term // concatenation of the preceding words that apostrophes connect
+	joinedWord      term // concatenation of the preceding words that apostrophes connect
 	afterApostrophe bool // the previous word ended with an apostrophe
 }
 
@@ -210,7 +210,7 @@ func (s *scanner) endTerm(ties bool) {
 		if s.currentClass == letter {
 			s.addJoinerParts(w)
 			s.addSignedWords(w)
-			s.addElided(w)
+			s.addWithoutApostrophes(w)
 		}
 	}
 	s.afterApostrophe = ties && s.currentClass == letter
@@ -242,18 +242,18 @@ func (s *scanner) addJoinerParts(w term) {
 	}
 }
 
-// maxElidedBytes limits the length of a word with apostrophes, each of which adds another term.
-const maxElidedBytes = 48
+// maxJoinedWordBytes limits the length of a word with apostrophes, each of which adds another term.
+const maxJoinedWordBytes = 48
 
-// addElided adds an alias without the apostrophes for a word that contains them.
-func (s *scanner) addElided(w term) {
-	if !s.afterApostrophe || len(s.elided.text)+len(w.text) > maxElidedBytes {
-		s.elided = w
+// addWithoutApostrophes adds an alias without the apostrophes for a word that contains them.
+func (s *scanner) addWithoutApostrophes(w term) {
+	if !s.afterApostrophe || len(s.joinedWord.text)+len(w.text) > maxJoinedWordBytes {
+		s.joinedWord = w
 		return
 	}
-	s.elided.text += w.text
-	s.elided.End = w.End
-	s.aliases = append(s.aliases, s.elided)
+	s.joinedWord.text += w.text
+	s.joinedWord.End = w.End
+	s.aliases = append(s.aliases, s.joinedWord)
 }
 
 // addSignedWords adds terms for w together with its adjacent signs. A sign between two words, as in ASP.NET or

@@ -48,7 +48,7 @@ func Dial(ctx context.Context, address string) (net.Conn, error) {
 		report(time.Since(began))
 	}
 	if t, ok := ctx.Value(timeoutKey{}).(*Timeout); ok && err == nil {
-		return watch(conn, t), nil
+		return withWatchdog(conn, t), nil
 	}
 	return conn, err
 }

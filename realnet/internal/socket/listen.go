@@ -56,8 +56,8 @@ type nameListener struct {
 
 	// These fields are used by listen, and afterwards only by the goroutine that resolves the name periodically.
 	name, port string
-	find       lookupFunc
-	bound      []netip.Addr
+	lookup     lookupFunc
+	boundIPs   []netip.Addr
 }
 
 type acceptResult struct {
@@ -73,7 +73,7 @@ func listen(ctx context.Context, address string, find lookupFunc, again <-chan t
 	if err != nil || !hostport.IsName(name) {
 		return host.Listen(context.WithoutCancel(ctx), address)
 	}
-	l := &nameListener{accepted: make(chan acceptResult), name: name, port: port, find: find}
+	l := &nameListener{accepted: make(chan acceptResult), name: name, port: port, lookup: find}
 	l.ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	if err := l.bind(ctx); l.addr == nil {
 		l.stop()
@@ -95,13 +95,13 @@ func listen(ctx context.Context, address string, find lookupFunc, again <-chan t
 // bind resolves the name and listens on the addresses that aren't bound yet, IPv4 first. If the port is in use on the
 // first local address, it doesn't try the others, because the same server may already be running there.
 func (l *nameListener) bind(ctx context.Context) error {
-	ips, err := l.find(ctx, l.name)
+	ips, err := l.lookup(ctx, l.name)
 	if err != nil {
 		return &net.OpError{Op: "listen", Net: "tcp", Err: err}
 	}
 	slices.SortStableFunc(ips, func(a, b netip.Addr) int { return cmp.Compare(a.BitLen(), b.BitLen()) })
 	for _, ip := range ips {
-		if slices.Contains(l.bound, ip) {
+		if slices.Contains(l.boundIPs, ip) {
 			continue
 		}
 		one, failed := host.Listen(l.ctx, net.JoinHostPort(ip.String(), l.port))
@@ -117,7 +117,7 @@ func (l *nameListener) bind(ctx context.Context) error {
 }
 
 func (l *nameListener) add(ip netip.Addr, one net.Listener) {
-	l.bound = append(l.bound, ip)
+	l.boundIPs = append(l.boundIPs, ip)
 	if l.addr == nil {
 		l.addr = one.Addr()
 		l.port = strconv.Itoa(one.Addr().(*net.TCPAddr).Port)

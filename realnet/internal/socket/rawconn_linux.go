@@ -16,15 +16,15 @@ import (
 // a thread whose write has woken a reader, and the scheduler then moves that thread's goroutines to another thread.
 type rawConn struct {
 	net.Conn
-	socket syscall.RawConn
-	in     rawOp
-	out    rawOp
+	socket  syscall.RawConn
+	readOp  rawOp
+	writeOp rawOp
 }
 
 // rawOp is the state of the Read or Write in progress on a rawConn.
 type rawOp struct {
 	mu          sync.Mutex
-	try         func(fd uintptr) (done bool) // created once, to avoid allocating a closure per call
+	attempt     func(fd uintptr) (done bool) // created once, to avoid allocating a closure per call
 	bytes       []byte
 	count       int // bytes transferred so far
 	errno       syscall.Errno
@@ -42,8 +42,8 @@ func Raw(conn net.Conn) net.Conn {
 		return conn
 	}
 	c := &rawConn{Conn: conn, socket: socket}
-	c.in.try = c.in.read
-	c.out.try = c.out.write
+	c.readOp.attempt = c.readOp.read
+	c.writeOp.attempt = c.writeOp.write
 	return c
 }
 
@@ -51,28 +51,28 @@ func Raw(conn net.Conn) net.Conn {
 func (c *rawConn) SyscallConn() (syscall.RawConn, error) { return c.socket, nil }
 
 func (c *rawConn) Read(b []byte) (int, error) {
-	n, err := c.do("read", &c.in, c.socket.Read, b)
+	n, err := c.do("read", &c.readOp, c.socket.Read, b)
 	if n == 0 && err == nil && len(b) > 0 {
 		return 0, io.EOF
 	}
 	return n, err
 }
 
-func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.out, c.socket.Write, b) }
+func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.writeOp, c.socket.Write, b) }
 
 // writeNonBlocking writes as much of b as the socket accepts without blocking, and returns the number of bytes written.
 // It returns no error, because writing the remainder will hit the same error.
 func writeNonBlocking(conn net.Conn, b []byte) int {
 	c, ok := conn.(*rawConn)
-	if !ok || !c.out.mu.TryLock() {
+	if !ok || !c.writeOp.mu.TryLock() {
 		return 0
 	}
-	t := &c.out
+	t := &c.writeOp
 	defer t.mu.Unlock()
 	t.bytes = b
 	t.count = 0
 	t.nonBlocking = true
-	_ = c.socket.Write(t.try)
+	_ = c.socket.Write(t.attempt)
 	t.bytes = nil
 	t.nonBlocking = false
 	return t.count
@@ -86,7 +86,7 @@ func (c *rawConn) do(op string, t *rawOp, poll func(func(uintptr) bool) error, b
 	t.bytes = b
 	t.count = 0
 	t.errno = 0
-	err := poll(t.try)
+	err := poll(t.attempt)
 	t.bytes = nil
 	if failed, ok := err.(*net.OpError); ok {
 		failed.Op = op

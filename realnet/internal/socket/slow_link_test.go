@@ -33,7 +33,7 @@ func expectSilenceLimit(t *testing.T, timeout *Timeout, rtt, want time.Duration)
 	t.Helper()
 	conn := newMeasuredConn(rtt)
 	begin := time.Now()
-	_, err := watch(conn, timeout).Read(make([]byte, 1))
+	_, err := withWatchdog(conn, timeout).Read(make([]byte, 1))
 	if got := time.Since(begin); got != want || !errors.Is(err, errPingTimeout) {
 		t.Errorf("round trip %v: closed after %v with %v, want %v", rtt, got, err, want)
 	}
@@ -56,7 +56,7 @@ func TestAckTimeoutGrows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		timeout := new(Timeout)
 		conn := newMeasuredConn(0)
-		watched := watch(conn, timeout)
+		watched := withWatchdog(conn, timeout)
 		_, _ = watched.Write(nil)
 		_ = watched.Close()
 		expectSilenceLimit(t, timeout, 0, 16*time.Second)
@@ -68,7 +68,7 @@ func TestTimeoutFollowsRoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		expectSilenceLimit(t, new(Timeout), time.Second, 42*time.Second)
 		conn := newMeasuredConn(0)
-		defer watch(conn, new(Timeout)).Close()
+		defer withWatchdog(conn, new(Timeout)).Close()
 		for _, c := range [][2]time.Duration{{time.Second, 32 * time.Second}, {time.Hour, MaxTimeout}, {0, ackTimeout}} {
 			conn.rtt.Store(int64(c[0]))
 			<-time.After(2 * adaptInterval)

@@ -26,9 +26,9 @@ const (
 // with the round-trip time. It also doubles when it expires, because TCP cannot measure a link behind a proxy. The zero
 // value is ready to use.
 type Timeout struct {
-	mu         sync.Mutex
-	floor      timeoutFloor
-	shortUntil time.Time
+	mu             sync.Mutex
+	floor          timeoutFloor
+	shortenedUntil time.Time
 }
 
 // timeoutFloor is a temporary lower bound on a Timeout.
@@ -41,7 +41,7 @@ type timeoutFloor struct {
 func (t *Timeout) Shorten() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.shortUntil = time.Now().Add(PingAfter)
+	t.shortenedUntil = time.Now().Add(PingAfter)
 }
 
 func (t *Timeout) currentFloor() timeoutFloor {
@@ -50,18 +50,18 @@ func (t *Timeout) currentFloor() timeoutFloor {
 	return t.floor
 }
 
-func (t *Timeout) noteExpiry(timeout time.Duration) {
+func (t *Timeout) recordExpiry(timeout time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.floor = timeoutFloor{2 * timeout, time.Now().Add(backoffPeriod)}
 }
 
-func (t *Timeout) forLink(rtt time.Duration, grown timeoutFloor) time.Duration {
+func (t *Timeout) forRoundTrip(rtt time.Duration, grown timeoutFloor) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	timeout := max(ackTimeout, rttMultiplier*rtt)
 	switch now := time.Now(); {
-	case now.Before(t.shortUntil):
+	case now.Before(t.shortenedUntil):
 		return ackTimeout
 	case now.Before(grown.until):
 		timeout = max(timeout, grown.timeout)
@@ -86,7 +86,7 @@ type watchedConn struct {
 // errPingTimeout uses gRPC's own error text for this case, because the text appears in logs.
 var errPingTimeout = fmt.Errorf("keepalive ping failed to receive ACK within timeout: %w", net.ErrClosed)
 
-func watch(conn net.Conn, t *Timeout) net.Conn {
+func withWatchdog(conn net.Conn, t *Timeout) net.Conn {
 	c := &watchedConn{Conn: conn}
 	c.watchdog = NewWatchdog(conn, func() {
 		c.timedOut.Store(true)
@@ -101,15 +101,15 @@ func (c *watchedConn) Read(b []byte) (int, error) {
 	if n > 0 {
 		c.watchdog.RecordActivity()
 	}
-	return n, c.noteError(err)
+	return n, c.translateError(err)
 }
 
 func (c *watchedConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
-	return n, c.noteError(err)
+	return n, c.translateError(err)
 }
 
-func (c *watchedConn) noteError(err error) error {
+func (c *watchedConn) translateError(err error) error {
 	switch {
 	case err == nil:
 	case c.timedOut.Load():

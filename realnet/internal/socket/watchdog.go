@@ -108,7 +108,7 @@ func (w *Watchdog) isOverdue() bool {
 
 func (w *Watchdog) updateTimeout() {
 	rtt, _, _ := w.tcp.TCPState()
-	timeout := w.adaptive.forLink(rtt, w.floor)
+	timeout := w.adaptive.forRoundTrip(rtt, w.floor)
 	if w.setsAckTimeout && timeout != w.timeout {
 		w.tcp.SetAckTimeout(timeout)
 	}
@@ -119,6 +119,6 @@ func (w *Watchdog) growTimeout() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.adaptive != nil {
-		w.adaptive.noteExpiry(w.timeout)
+		w.adaptive.recordExpiry(w.timeout)
 	}
 }

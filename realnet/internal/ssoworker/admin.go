@@ -16,9 +16,9 @@ import (
 // This file runs the tests of parleyd sso. The server makes the requests instead of the CLI, because its proxy and root
 // certificates may differ from the operator's.
 
-// Admin serves an operator's request. It returns the provider's configuration and performs at most one test step. A
+// HandleAdminRequest serves an operator's request. It returns the provider's configuration and performs at most one test step. A
 // failed test is reported in the response instead of as an error.
-func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.ProviderReply, error) {
+func (w *Worker) HandleAdminRequest(ctx context.Context, r *wire.ProviderRequest) (*wire.ProviderReply, error) {
 	var p chat.Provider
 	reply, err := worker.Read(ctx, w.host, func(s *chat.State) *wire.ProviderReply {
 		p = s.Provider()
@@ -41,9 +41,9 @@ func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.Prov
 			reply.Address, err = client.AuthorizationURL(ctx, r.GetState(), r.GetChallenge(), r.GetFresh())
 		}
 	case r.GetProof() != "":
-		err = w.trySignIn(ctx, client, r.GetProof(), reply)
+		err = w.testSignIn(ctx, client, r.GetProof(), reply)
 	case r.GetRenew() != "":
-		err = w.tryRefresh(ctx, client, r.GetRenew(), reply)
+		err = w.testRefresh(ctx, client, r.GetRenew(), reply)
 	}
 	if err != nil {
 		reply.Problem = worker.ErrorText(err)
@@ -63,9 +63,9 @@ func checkProvider(ctx context.Context, command []byte, secret string) error {
 	return client.Check(ctx, secret)
 }
 
-// trySignIn exchanges a test sign-in's code and then refreshes its token once. Some providers return fewer claims on a
+// testSignIn exchanges a test sign-in's code and then refreshes its token once. Some providers return fewer claims on a
 // refresh, which would sign out every user at each refresh.
-func (w *Worker) trySignIn(
+func (w *Worker) testSignIn(
 	ctx context.Context, client *openid.Client, proof string, reply *wire.ProviderReply,
 ) error {
 	secret, err := w.secretFor(client.Provider())
@@ -82,15 +82,15 @@ func (w *Worker) trySignIn(
 	if reply.SignIn, err = w.evaluateClaims(ctx, person); err != nil || person.RefreshToken == "" {
 		return err
 	}
-	if err := w.tryRefresh(ctx, client, person.RefreshToken, reply); err != nil || reply.Failure == 0 {
+	if err := w.testRefresh(ctx, client, person.RefreshToken, reply); err != nil || reply.Failure == 0 {
 		return err
 	}
 	return fmt.Errorf("the sign-in works, but refreshing its token fails: %s", reply.Reason)
 }
 
-// tryRefresh tests a refresh token. A failure at the provider goes into the response instead of the error, because the
+// testRefresh tests a refresh token. A failure at the provider goes into the response instead of the error, because the
 // test may expect one.
-func (w *Worker) tryRefresh(
+func (w *Worker) testRefresh(
 	ctx context.Context, client *openid.Client, token string, reply *wire.ProviderReply,
 ) error {
 	secret, err := w.secretFor(client.Provider())

@@ -21,16 +21,16 @@ const (
 	maxCachedClaims = 1024
 )
 
-// browserProof is the credential that the web app sends for an SSO sign-in.
-type browserProof struct {
+// browserCredential is the credential that the web app sends for an SSO sign-in.
+type browserCredential struct {
 	openid.Proof
 	// Confirm means that the user must confirm the account name before a new account is created.
 	Confirm bool `json:"confirm"`
-	// Kept asks the leader to use the claims that it cached when an earlier call returned replica.NameNeeded.
-	Kept bool `json:"kept"`
+	// UseCachedClaims asks the leader to use the claims that it cached when an earlier call returned replica.NameNeeded.
+	UseCachedClaims bool `json:"kept"`
 }
 
-func parseBrowserProof(text string) (p browserProof) {
+func parseBrowserCredential(text string) (p browserCredential) {
 	_ = json.Unmarshal([]byte(text), &p) // the code exchange rejects a malformed proof
 	return p
 }
@@ -42,9 +42,9 @@ type cachedClaims struct {
 	proof     openid.Proof
 	person    openid.Person
 	expiresAt time.Duration
-	// awaitsName is set if the response asked the user for an account name (replica.NameNeeded), so the same credential
+	// needsAccountName is set if the response asked the user for an account name (replica.NameNeeded), so the same credential
 	// may be used once more.
-	awaitsName bool
+	needsAccountName bool
 }
 
 // claimsCache holds the results of up to maxCachedClaims code exchanges, oldest first.
@@ -66,9 +66,9 @@ func (e *claimsCache) reuse(job replica.CheckProof, proof openid.Proof, now time
 	defer e.mu.Unlock()
 	for i := range e.entries {
 		c := &e.entries[i]
-		if c.awaitsName && c.proof == proof && now < c.expiresAt && c.job.Provider.Version == job.Provider.Version {
+		if c.needsAccountName && c.proof == proof && now < c.expiresAt && c.job.Provider.Version == job.Provider.Version {
 			c.job = job
-			c.awaitsName = false
+			c.needsAccountName = false
 			return chat.Proof{Claims: c.person.Claims}
 		}
 	}
@@ -86,9 +86,9 @@ func (w *Worker) ObserveReplies(replies []replica.Reply) {
 	}
 	for i := range e.entries {
 		c := &e.entries[i]
-		for j := 0; j < len(replies) && !c.awaitsName; j++ {
+		for j := 0; j < len(replies) && !c.needsAccountName; j++ {
 			if r := &replies[j]; r.Conn == c.job.Conn && r.ID == c.job.Call {
-				w.noteReply(c, r.Code)
+				w.handleReply(c, r.Code)
 			}
 		}
 	}
@@ -96,11 +96,11 @@ func (w *Worker) ObserveReplies(replies []replica.Reply) {
 	e.entries = slices.DeleteFunc(e.entries, func(c cachedClaims) bool { return now >= c.expiresAt })
 }
 
-// noteReply keeps an entry if its call needs an account name, and otherwise expires it. It also logs why a sign-in that
+// handleReply keeps an entry if its call needs an account name, and otherwise expires it. It also logs why a sign-in that
 // reused an old session at the provider didn't count as reauthentication. The caller holds the cache's lock.
-func (w *Worker) noteReply(c *cachedClaims, code string) {
-	c.awaitsName = code == string(replica.NameNeeded)
-	if !c.awaitsName {
+func (w *Worker) handleReply(c *cachedClaims, code string) {
+	c.needsAccountName = code == string(replica.NameNeeded)
+	if !c.needsAccountName {
 		c.expiresAt = 0
 	}
 	if code != string(chat.ProofNeeded) || !c.person.OldSession {

@@ -25,8 +25,8 @@ import (
 type Worker struct {
 	host Host
 	cfg  Config
-	// scope records the issuer that each client secret was saved for.
-	scope *secretscope.Record
+	// secretScope records the issuer that each client secret was saved for.
+	secretScope *secretscope.Record
 	// client talks to the current provider, and is non-nil even if SSO is off. Only the server loop replaces it.
 	client atomic.Pointer[openid.Client]
 
@@ -73,7 +73,7 @@ const (
 // New returns a worker with SSO turned off, until Use is called.
 func New(h Host, cfg Config) *Worker {
 	w := &Worker{host: h, cfg: cfg, exchangeSlots: make(chan struct{}, maxExchanges), logCounts: map[string]int{}}
-	w.scope = secretscope.For(cfg.Dir, openid.SecretFile)
+	w.secretScope = secretscope.For(cfg.Dir, openid.SecretFile)
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.client.Store(openid.New(chat.Provider{}))
 	return w
@@ -117,7 +117,7 @@ func (w *Worker) StartSignIn(job replica.CheckProof, secrets wire.Secrets) bool 
 	w.pendingSignIns.Add(1)
 	w.running.Go(func() {
 		defer w.pendingSignIns.Add(-1)
-		sent := parseBrowserProof(secrets.Proof)
+		sent := parseBrowserCredential(secrets.Proof)
 		proof := w.signIn(job, secrets, sent)
 		w.host.Post(replica.ProofChecked{ID: job.ID, Proof: proof, ConfirmName: sent.Confirm})
 	})
@@ -133,8 +133,8 @@ const signInFailed = "an SSO sign-in failed"
 
 // signIn exchanges an authorisation code for the user's claims, or takes them from the cache if the browser is
 // confirming an account name.
-func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent browserProof) chat.Proof {
-	if sent.Kept {
+func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent browserCredential) chat.Proof {
+	if sent.UseCachedClaims {
 		return w.claims.reuse(job, sent.Proof, w.host.Now())
 	}
 	reject := func(code chat.Code, err error) chat.Proof {
@@ -243,9 +243,9 @@ func (w *Worker) secretFor(p chat.Provider) (string, error) {
 	switch {
 	case p.Issuer == "":
 	case openid.Fingerprint(secret) == openid.OptionsOf(p).SecretMark: // an operator has set this very secret for the issuer
-		_ = w.scope.Allow(secret, p.Issuer) // the next call tries again
+		_ = w.secretScope.Allow(secret, p.Issuer) // the next call tries again
 	default:
-		if err := w.scope.Use(secret, p.Issuer); err != nil {
+		if err := w.secretScope.Use(secret, p.Issuer); err != nil {
 			return "", fmt.Errorf("%s does not send its client secret to %s (%w)", w.host.ID(), p.Issuer, err)
 		}
 	}

@@ -24,16 +24,16 @@ import (
 // Grant is the statement that a member of the old cluster signs to authorise the heir key, which is the key with which
 // the replacement cluster proves that it has taken over.
 type Grant struct {
-	Cluster string            `json:"cluster"` // the old cluster's ID
-	Signer  raft.ID           `json:"signer"`
-	Public  ed25519.PublicKey `json:"public"` // the signer's public key
+	Cluster         string            `json:"cluster"` // the old cluster's ID
+	Signer          raft.ID           `json:"signer"`
+	SignerPublicKey ed25519.PublicKey `json:"public"` // the signer's public key
 	// Voucher proves the signer's membership to old servers that were offline when it joined.
-	Voucher []byte            `json:"voucher,omitempty"`
-	Heir    ed25519.PublicKey `json:"heir"`
+	Voucher            []byte            `json:"voucher,omitempty"`
+	SuccessorPublicKey ed25519.PublicKey `json:"heir"`
 
-	// InPlace is the position of the signer's store when its own directory was recovered. It is nil if the new cluster
+	// RecoveredAt is the position of the signer's store when its own directory was recovered. It is nil if the new cluster
 	// was created from a backup or a copy, in which case the signer may still be running.
-	InPlace *Position `json:"in_place,omitempty"`
+	RecoveredAt *Position `json:"in_place,omitempty"`
 }
 
 // Position is the persistent Raft position of a store. It mirrors replica.Kept in a stable JSON format.
@@ -53,11 +53,11 @@ func (p *Position) Kept() *replica.Kept {
 }
 
 // SignerKey returns the fingerprint by which the old cluster knows the signer.
-func (g *Grant) SignerKey() trust.Key { return fingerprint.OfPublic(g.Public) }
+func (g *Grant) SignerKey() trust.Key { return fingerprint.OfPublic(g.SignerPublicKey) }
 
 // signedJSON is a JSON document with its Ed25519 signature.
 type signedJSON struct {
-	Text      json.RawMessage `json:"text"`
+	Document  json.RawMessage `json:"text"`
 	Signature []byte          `json:"signature"`
 }
 
@@ -74,7 +74,7 @@ func sign(key ed25519.PrivateKey, purpose string, v any) *signedJSON {
 }
 
 func (s *signedJSON) verify(key ed25519.PublicKey, purpose string) bool {
-	return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, slices.Concat([]byte(purpose), s.Text), s.Signature)
+	return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, slices.Concat([]byte(purpose), s.Document), s.Signature)
 }
 
 // Server is a member of the old cluster.
@@ -87,13 +87,13 @@ type Server struct {
 // Claim is the information that a new cluster keeps about the cluster that it replaces. It must be kept secret.
 type Claim struct {
 	Servers []Server `json:"servers"`
-	// InPlace is true if the new cluster was recovered from a server's own directory, so it can't be a test restore.
-	InPlace bool `json:"in_place,omitempty"`
+	// IsInPlaceRecovery is true if the new cluster was recovered from a server's own directory, so it can't be a test restore.
+	IsInPlaceRecovery bool `json:"in_place,omitempty"`
 
 	// Grant is an old member's signed authorisation. If it is nil, the claim can't stop any old server.
 	Grant *signedJSON `json:"grant,omitempty"`
-	// Seed generates the private key (the heir key) with which the new cluster signs its proofs.
-	Seed []byte `json:"seed,omitempty"`
+	// SuccessorKeySeed generates the private key (the heir key) with which the new cluster signs its proofs.
+	SuccessorKeySeed []byte `json:"seed,omitempty"`
 }
 
 // Sign fills in the keys of g, signs it with an old member's key and adds it to the claim.
@@ -103,9 +103,9 @@ func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
 	terms, _ := json.Marshal(g)
 	mac := hmac.New(sha256.New, member.Seed())
 	mac.Write(slices.Concat([]byte(grantPurpose), terms))
-	c.Seed = mac.Sum(nil)
-	g.Public = member.Public().(ed25519.PublicKey)
-	g.Heir = ed25519.NewKeyFromSeed(c.Seed).Public().(ed25519.PublicKey)
+	c.SuccessorKeySeed = mac.Sum(nil)
+	g.SignerPublicKey = member.Public().(ed25519.PublicKey)
+	g.SuccessorPublicKey = ed25519.NewKeyFromSeed(c.SuccessorKeySeed).Public().(ed25519.PublicKey)
 	c.Grant = sign(member, grantPurpose, g)
 }
 
@@ -132,7 +132,7 @@ type Successor struct {
 	Key     trust.Key `json:"key"` // the key that the server presents in TLS
 }
 
-type proofFile struct {
+type encodedProof struct {
 	Grant     signedJSON `json:"grant"`
 	Successor signedJSON `json:"successor"`
 }
@@ -140,10 +140,10 @@ type proofFile struct {
 // Prove returns the encoded proof that server s belongs to the cluster that has replaced the old one. It returns nil if
 // no old member has signed the claim.
 func (c *Claim) Prove(s Successor) []byte {
-	if c.Grant == nil || len(c.Seed) != ed25519.SeedSize {
+	if c.Grant == nil || len(c.SuccessorKeySeed) != ed25519.SeedSize {
 		return nil
 	}
-	text, _ := json.Marshal(proofFile{*c.Grant, *sign(ed25519.NewKeyFromSeed(c.Seed), proofPurpose, s)}) // can't fail
+	text, _ := json.Marshal(encodedProof{*c.Grant, *sign(ed25519.NewKeyFromSeed(c.SuccessorKeySeed), proofPurpose, s)}) // can't fail
 	return text
 }
 
@@ -162,13 +162,13 @@ var errForged = errors.New("the proof of succession is corrupt or forged")
 
 // Verify reads a proof and checks its signatures.
 func Verify(text []byte) (*Proof, error) {
-	var f proofFile
+	var f encodedProof
 	p := &Proof{Bytes: text}
 	if len(text) > maxProofBytes || json.Unmarshal(text, &f) != nil ||
-		json.Unmarshal(f.Grant.Text, &p.Grant) != nil || json.Unmarshal(f.Successor.Text, &p.Successor) != nil {
+		json.Unmarshal(f.Grant.Document, &p.Grant) != nil || json.Unmarshal(f.Successor.Document, &p.Successor) != nil {
 		return nil, errForged
 	}
-	if !f.Grant.verify(p.Grant.Public, grantPurpose) || !f.Successor.verify(p.Grant.Heir, proofPurpose) {
+	if !f.Grant.verify(p.Grant.SignerPublicKey, grantPurpose) || !f.Successor.verify(p.Grant.SuccessorPublicKey, proofPurpose) {
 		return nil, errForged
 	}
 	return p, nil

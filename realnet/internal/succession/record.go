@@ -18,8 +18,8 @@ const RecordName = "successors.json"
 
 // Record stores an old server's decisions about clusters that claim to replace its own.
 type Record struct {
-	Dismissed []string `json:"dismissed,omitempty"`  // IDs of the clusters whose claims were dismissed
-	StoppedBy []byte   `json:"stopped_by,omitempty"` // the encoded Proof that stopped this server
+	DismissedClusters []string `json:"dismissed,omitempty"`  // IDs of the clusters whose claims were dismissed
+	StoppedByProof    []byte   `json:"stopped_by,omitempty"` // the encoded Proof that stopped this server
 }
 
 // ReadRecord returns the record in dir, or the zero Record if the file doesn't exist.

@@ -13,14 +13,14 @@ var memberKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
 func claimOf(at *Position) *Claim {
 	var c Claim
-	c.Sign(Grant{Cluster: "old", Signer: 3, InPlace: at}, memberKey)
+	c.Sign(Grant{Cluster: "old", Signer: 3, RecoveredAt: at}, memberKey)
 	return new(DecodeClaim(c.Encode()))
 }
 
 // The position of a recovered store reaches the old server as it was signed.
 func TestProofKeepsItsPosition(t *testing.T) {
 	p, err := Verify(claimOf(&Position{Boot: 2, Term: 5, Vote: 3, Last: 9}).Prove(Successor{Cluster: "new"}))
-	if err != nil || *p.Grant.InPlace.Kept() != (replica.Kept{Boot: 2, Hard: raft.Hard{Term: 5, Vote: 3}, Last: 9}) {
+	if err != nil || *p.Grant.RecoveredAt.Kept() != (replica.Kept{Boot: 2, Hard: raft.Hard{Term: 5, Vote: 3}, Last: 9}) {
 		t.Errorf("proof %+v, error %v", p, err)
 	}
 }
@@ -32,7 +32,7 @@ func TestForgedProofs(t *testing.T) {
 	for name, proof := range map[string][]byte{
 		"another grant":     bytes.Replace(good, []byte(`"boot":2`), []byte(`"boot":9`), 1),
 		"another successor": bytes.Replace(good, []byte(`"new"`), []byte(`"own"`), 1),
-		"a backup's key":    (&Claim{Grant: recovery.Grant, Seed: claimOf(nil).Seed}).Prove(Successor{Cluster: "new"}),
+		"a backup's key":    (&Claim{Grant: recovery.Grant, SuccessorKeySeed: claimOf(nil).SuccessorKeySeed}).Prove(Successor{Cluster: "new"}),
 		"no keys":           []byte(`{"grant":{"text":{}},"successor":{"text":{}}}`),
 	} {
 		if _, err := Verify(proof); err == nil {
@@ -47,7 +47,7 @@ func FuzzVerify(f *testing.F) {
 	f.Add([]byte(claimOf(nil).Encode()))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		new(DecodeClaim(string(text))).Prove(Successor{})
-		if p, err := Verify(text); err == nil && p.Grant.Public.Equal(memberKey.Public()) && p.Grant.Cluster != "old" {
+		if p, err := Verify(text); err == nil && p.Grant.SignerPublicKey.Equal(memberKey.Public()) && p.Grant.Cluster != "old" {
 			t.Errorf("accepted %+v", p.Grant)
 		}
 	})

@@ -23,7 +23,7 @@ type Download struct {
 
 	source        Source
 	section       *io.SectionReader
-	pace          TimeBudget
+	budget        TimeBudget
 	lastReadBytes int       // number of bytes that the last Read returned
 	lastReadAt    time.Time // when the last Read returned
 
@@ -34,15 +34,15 @@ type Download struct {
 
 // Source gives a Download access to the server's attachment storage.
 type Source struct {
-	Store *blob.Store
-	Reads *blob.Monitor // if nil, reads wait for a stalled disk
+	Store       *blob.Store
+	ReadMonitor *blob.DiskMonitor // if nil, reads wait for a stalled disk
 	// MaxStall is the longest time for which the client may stop reading before it is disconnected.
 	MaxStall time.Duration
 	// Fetch waits for a copy that this server may never have received. It is set to nil after it succeeds.
 	Fetch       func() error
 	Repair      func() error      // reports a corrupt or missing copy and waits for a new one
 	ToRejection func(error) error // converts a storage error to a *Rejection
-	HasRoom     func(int64) bool  // reports whether a preview of this size fits on the disk
+	HasSpace    func(int64) bool  // reports whether a preview of this size fits on the disk
 	Release     func()            // called by Close
 }
 
@@ -52,7 +52,7 @@ const maxRepairs = 3
 // NewDownload returns a Download that opens the file lazily. The data isn't needed if the client has it cached or only
 // wants a preview.
 func NewDownload(file chat.File, from Source) *Download {
-	d := &Download{File: file, source: from, pace: TimeBudget{MaxStall: from.MaxStall}}
+	d := &Download{File: file, source: from, budget: TimeBudget{MaxStall: from.MaxStall}}
 	d.section = io.NewSectionReader(readerAt(d.readAt), 0, file.Size)
 	return d
 }
@@ -76,7 +76,7 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 	defer d.mu.Unlock()
 	for {
 		if d.reader == nil {
-			d.reader, err = d.source.Store.OpenUnlessStalled(d.source.Reads, d.File.Key(), d.File.Size)
+			d.reader, err = d.source.Store.OpenUnlessStalled(d.source.ReadMonitor, d.File.Key(), d.File.Size)
 		}
 		if d.reader != nil && len(b) > 0 {
 			n, err = d.reader.ReadAt(b, at)
@@ -109,13 +109,13 @@ func (d *Download) Read(b []byte) (int, error) {
 		return d.section.Read(b)
 	}
 	if d.lastReadBytes > 0 {
-		d.pace.Record(d.lastReadBytes, time.Since(d.lastReadAt))
+		d.budget.Record(d.lastReadBytes, time.Since(d.lastReadAt))
 	}
 	_ = d.SetDeadline(time.Time{}) // time spent on a repair doesn't count against the client
 	n, err := d.section.Read(b)
 	d.lastReadBytes = n
 	d.lastReadAt = time.Now()
-	_ = d.SetDeadline(d.lastReadAt.Add(d.pace.Remaining())) // the next write reports a closed connection
+	_ = d.SetDeadline(d.lastReadAt.Add(d.budget.Remaining())) // the next write reports a closed connection
 	return n, err
 }
 
@@ -132,11 +132,11 @@ func (d *Download) Seek(offset int64, whence int) (int64, error) {
 func (d *Download) Preview(kind string, draw func() ([]byte, error)) ([]byte, error) {
 	store := d.source.Store
 	read := func() ([]byte, error) { return store.Preview(d.File.Key(), kind) }
-	if data, err := blob.Await(d.source.Reads, read, nil); err == nil {
+	if data, err := blob.Await(d.source.ReadMonitor, read, nil); err == nil {
 		return data, nil
 	}
 	data, err := draw()
-	if err == nil && !store.IO.Stalled() && d.source.HasRoom(int64(len(data))) {
+	if err == nil && !store.IO.Stalled() && d.source.HasSpace(int64(len(data))) {
 		// If caching fails, the preview is generated again next time.
 		store.IO.Run(func() { _ = store.PutPreview(d.File.Key(), kind, data) })
 	}

@@ -17,10 +17,10 @@ type Throttle struct {
 	// baselineSave is the average duration of a save while no transfers are running. Comparing against it avoids
 	// throttling on a disk that is always slow.
 	baselineSave time.Duration
-	// turnGap is the delay between two turns (mebibytes) of the transfers as of widenedAt. It decays from then on.
-	turnGap   time.Duration
-	widenedAt time.Duration
-	lastTurn  time.Duration // the time of the latest turn granted, or 0
+	// turnGap is the delay between two turns (mebibytes) of the transfers as of gapIncreasedAt. It decays from then on.
+	turnGap        time.Duration
+	gapIncreasedAt time.Duration
+	lastTurn       time.Duration // the time of the latest turn granted, or 0
 }
 
 const (
@@ -30,8 +30,8 @@ const (
 	// maxGap is the longest delay between two turns. It guarantees transfers 16 MiB/s in total.
 	maxGap      = 64 * time.Millisecond
 	gapHalfLife = 2 * time.Second
-	// minWidenInterval is the least time between two increases of the delay, so that each has time to take effect.
-	minWidenInterval = 100 * time.Millisecond
+	// minGapIncreaseInterval is the least time between two increases of the delay, so that each has time to take effect.
+	minGapIncreaseInterval = 100 * time.Millisecond
 
 	idleAfter = time.Second
 )
@@ -57,7 +57,7 @@ func (t *Throttle) isSaveSlow(now time.Duration) bool {
 }
 
 // Saved records that a save of the store has finished. If it was slow, the delay between the transfers' turns is
-// doubled, up to maxGap and at most once per minWidenInterval.
+// doubled, up to maxGap and at most once per minGapIncreaseInterval.
 func (t *Throttle) Saved(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,14 +65,14 @@ func (t *Throttle) Saved(now time.Duration) {
 	switch {
 	case t.lastTurn == 0 || t.saveStart > t.lastTurn+idleAfter:
 		t.baselineSave += (now - t.saveStart - t.baselineSave) / 8
-	case t.isSaveSlow(now) && now >= t.widenedAt+minWidenInterval:
+	case t.isSaveSlow(now) && now >= t.gapIncreasedAt+minGapIncreaseInterval:
 		t.turnGap = min(max(2*t.gapAt(now), minGap), maxGap)
-		t.widenedAt = now
+		t.gapIncreasedAt = now
 	}
 }
 
 func (t *Throttle) gapAt(now time.Duration) time.Duration {
-	return time.Duration(float64(t.turnGap) * math.Exp2(-float64(now-t.widenedAt)/float64(gapHalfLife)))
+	return time.Duration(float64(t.turnGap) * math.Exp2(-float64(now-t.gapIncreasedAt)/float64(gapHalfLife)))
 }
 
 // Reserve reserves the next turn and returns how long the transfer must wait before moving its next mebibyte.

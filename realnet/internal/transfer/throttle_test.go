@@ -33,7 +33,7 @@ func TestSlowSavesThrottleFiles(t *testing.T) {
 	}
 	var gaps []time.Duration
 	for range 8 {
-		c.save(minWidenInterval)
+		c.save(minGapIncreaseInterval)
 		gaps = append(gaps, c.gapNow())
 	}
 	if gaps[0] != minGap || gaps[1] <= gaps[0] || gaps[7] != maxGap {

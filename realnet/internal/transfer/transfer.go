@@ -32,17 +32,17 @@ type Upload struct {
 
 // Rejection is a transfer error that is reported to the client.
 type Rejection struct {
-	Code      string
-	Label     string // the limit that was exceeded, such as max-file=100MiB
-	Why       string
-	Retryable bool // a retry may succeed, possibly on another server
+	Code          string
+	ExceededLimit string // the limit that was exceeded, such as max-file=100MiB
+	Reason        string
+	Retryable     bool // a retry may succeed, possibly on another server
 }
 
 func (r *Rejection) Error() string {
-	if r.Why == "" {
+	if r.Reason == "" {
 		return r.Code
 	}
-	return r.Code + ": " + r.Why
+	return r.Code + ": " + r.Reason
 }
 
 // The error codes that are specific to transfers. All other codes come from packages replica and chat.

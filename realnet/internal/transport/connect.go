@@ -17,9 +17,9 @@ import (
 // Package socket limits the duration of the first two. Each of the others has its own deadline, which starts short so
 // that a hung server is detected quickly, and grows after each timeout so that a slow server can still be reached.
 const (
-	firstDeadline   = 2 * time.Second
+	initialDeadline = 2 * time.Second
 	deadlineGrowth  = 4
-	longestDeadline = 12 * time.Second // keepalive closes a silent connection one second later
+	maxDeadline     = 12 * time.Second // keepalive closes a silent connection one second later
 
 	// ConnectTimeout is the time limit for all steps of a connection attempt together.
 	ConnectTimeout = time.Minute
@@ -33,10 +33,10 @@ const (
 
 // adaptiveDeadline is the time limit for a connection step. It is shared by successive attempts and grows after each
 // timeout.
-type adaptiveDeadline struct{ extended atomic.Int64 }
+type adaptiveDeadline struct{ extendedTo atomic.Int64 }
 
 func (d *adaptiveDeadline) get() time.Duration {
-	return max(firstDeadline, time.Duration(d.extended.Load()))
+	return max(initialDeadline, time.Duration(d.extendedTo.Load()))
 }
 
 const timeoutText = "no answer within"
@@ -44,7 +44,7 @@ const timeoutText = "no answer within"
 // recordTimeout extends the deadline for the next attempt, and wraps err in an error that IsTimeout recognises.
 func (d *adaptiveDeadline) recordTimeout(err error) error {
 	was := d.get()
-	d.extended.Store(int64(min(deadlineGrowth*was, longestDeadline)))
+	d.extendedTo.Store(int64(min(deadlineGrowth*was, maxDeadline)))
 	return fmt.Errorf("%s %v: %w", timeoutText, was, err)
 }
 
@@ -109,7 +109,7 @@ func (c *firstByteConn) Read(b []byte) (int, error) {
 			return 0, c.deadline.recordTimeout(net.ErrClosed)
 		}
 		if err == nil {
-			c.deadline.extended.Store(0)
+			c.deadline.extendedTo.Store(0)
 		}
 	}
 	return n, err

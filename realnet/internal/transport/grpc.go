@@ -42,7 +42,7 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(wire.Codec{}),
 		grpc.MaxRecvMsgSize(wire.MaxFrame), grpc.MaxSendMsgSize(wire.MaxServerFrame),
-		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(longestDeadline),
+		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(maxDeadline),
 		grpc.MaxHeaderListSize(16 << 10),
 		grpc.StaticStreamWindowSize(StreamWindow), grpc.StaticConnWindowSize(ConnWindow),
 		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),

@@ -16,23 +16,23 @@ type Keys interface {
 	// presented in TLS.
 	LearnHello(address string, shown fingerprint.Key, h *wire.ServerHello)
 	LearnStatus(address string, shown fingerprint.Key, r *wire.StatusReply)
-	// Explain returns the *trust.TLSError with which the last Dial to address failed, or err if there is none.
-	Explain(address string, err error) error
-	// WhomToAsk returns the servers that may know about a key that was rejected. It returns them at most once per
+	// LastDialError returns the *trust.TLSError with which the last Dial to address failed, or err if there is none.
+	LastDialError(address string, err error) error
+	// RefreshCandidates returns the servers that may know about a key that was rejected. It returns them at most once per
 	// second.
-	WhomToAsk() []string
-	// SpeakClearOnLoopback makes Dial use plaintext on loopback, even if keys are known. Call it before the first Dial.
-	SpeakClearOnLoopback()
+	RefreshCandidates() []string
+	// UsePlaintextOnLoopback makes Dial use plaintext on loopback, even if keys are known. Call it before the first Dial.
+	UsePlaintextOnLoopback()
 }
 
-// Handle stores Keys inside a trust.Keyring, which embeds it. It has no exported fields or methods, so it adds nothing
+// KeysHandle stores Keys inside a trust.Keyring, which embeds it. It has no exported fields or methods, so it adds nothing
 // to the Keyring's public API.
-type Handle struct{ keys Keys }
+type KeysHandle struct{ keys Keys }
 
-// NewHandle wraps keys.
-func NewHandle(keys Keys) Handle { return Handle{keys} }
+// NewKeysHandle wraps keys.
+func NewKeysHandle(keys Keys) KeysHandle { return KeysHandle{keys} }
 
-func (h *Handle) unwrap() Keys { return h.keys }
+func (h *KeysHandle) unwrap() Keys { return h.keys }
 
 // KeysOf returns the Keys of a *trust.Keyring.
 func KeysOf(keyring interface{ unwrap() Keys }) Keys { return keyring.unwrap() }

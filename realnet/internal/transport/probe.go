@@ -32,13 +32,13 @@ func IsProbe(w *wire.Call) bool {
 // value is ready to use, and it is safe for concurrent use.
 type ProbeCoalescer struct {
 	mu           sync.Mutex
-	freshUntil   time.Duration        // probes before this time reuse the last read's result
+	cachedUntil  time.Duration        // probes before this time reuse the last read's result
 	waiting      []func(current bool) // callbacks of the probes waiting for the current read
 	runningReads []time.Duration      // start times of the store reads in progress, oldest first
 }
 
 const (
-	freshPeriod = 100 * time.Millisecond
+	resultCacheTime = 100 * time.Millisecond
 	// A store read that exceeds maxStoreReadTime makes probes fail. Feeds that are catching up wait for the store, even
 	// if the replica is up to date.
 	maxStoreReadTime = 1500 * time.Millisecond
@@ -49,7 +49,7 @@ const (
 func (f *ProbeCoalescer) Probe(now time.Duration, answer func(current bool)) (ask bool) {
 	f.mu.Lock()
 	stuck := len(f.runningReads) > 0 && now >= f.runningReads[0]+maxStoreReadTime
-	if stuck || now < f.freshUntil {
+	if stuck || now < f.cachedUntil {
 		f.mu.Unlock()
 		answer(!stuck)
 		return false
@@ -65,7 +65,7 @@ func (f *ProbeCoalescer) Answered(now time.Duration, current bool) {
 	waiting := f.waiting
 	f.waiting = nil
 	if current {
-		f.freshUntil = now + freshPeriod
+		f.cachedUntil = now + resultCacheTime
 	}
 	f.mu.Unlock()
 	for _, answer := range waiting {

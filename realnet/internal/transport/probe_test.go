@@ -37,8 +37,8 @@ func TestFreshness(t *testing.T) {
 	f.Answered(2, false)
 	probe(3, true, false, false)
 	f.Answered(4, true)
-	probe(3+freshPeriod, false, true, true)
-	probe(4+freshPeriod, true)
+	probe(3+resultCacheTime, false, true, true)
+	probe(4+resultCacheTime, true)
 
 	hung := f.Reading(time.Second)
 	quick := f.Reading(time.Second)

@@ -58,7 +58,7 @@ func (f *mailFlags) showProgress(ctx context.Context, testID uint64) {
 		case <-time.After(mailProgressEvery):
 		}
 		// The test itself reports any problem with the server.
-		_, reply, _ := operator.AskMail(ctx, f.data, &wire.MailRequest{TestId: testID, Progress: true})
+		_, reply, _ := operator.QueryMail(ctx, f.data, &wire.MailRequest{TestId: testID, Progress: true})
 		for _, trial := range reply.GetTrials() {
 			if awaits := trial.GetWaitingFor(); awaits != "" && awaits != shown[trial.GetServer()] {
 				shown[trial.GetServer()] = awaits

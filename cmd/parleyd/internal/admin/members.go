@@ -143,8 +143,8 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 		switch {
 		case !is || !errors.Is(err, operator.ErrAwaitingFiles):
 			return left, err
-		case refused.Why != why:
-			why = refused.Why
+		case refused.Reason != why:
+			why = refused.Reason
 			changed = time.Now()
 			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
 		case time.Since(changed) > fileCopyTimeout:
@@ -185,7 +185,7 @@ func requestMemberChange(ctx context.Context, data string, call func(context.Con
 	var refused *operator.ChangeRejectedError
 	switch err := cli.AskServer(ctx, data, call); {
 	case errors.As(err, &refused) && errors.Is(err, operator.ErrDisksFull):
-		return cli.Fail(cli.ExitNo, errors.New(refused.Why), "to see which disks are full and how to free space, run parleyd status")
+		return cli.Fail(cli.ExitNo, errors.New(refused.Reason), "to see which disks are full and how to free space, run parleyd status")
 	case errors.As(err, &refused):
 		return refused
 	case errors.Is(err, operator.ErrOutcomeUnknown) && errors.As(err, new(*cli.FullDisksError)):

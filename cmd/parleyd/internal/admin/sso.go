@@ -71,7 +71,7 @@ func askProvider(ctx context.Context, data string, request *wire.ProviderRequest
 	if data == "" {
 		return nil, cli.ErrNoData
 	}
-	reply, err := operator.AskProvider(ctx, data, request)
+	reply, err := operator.QuerySSO(ctx, data, request)
 	if reply.GetProblem() != "" {
 		return reply, cli.Fail(cli.ExitNo, errors.New(reply.GetProblem()),
 			"nothing was changed. For common causes, see docs/admin/sso.md")

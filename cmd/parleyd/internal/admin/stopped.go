@@ -17,7 +17,7 @@ import (
 func changeAccess(ctx context.Context, data, name string, cmd chat.Command) (chat.Result, departure.RevocationEffects, error) {
 	var reply replica.Reply
 	err := cli.AskServer(ctx, data, func(ctx context.Context) (err error) {
-		reply, err = operator.ChangeAccess(ctx, data, cmd)
+		reply, err = operator.OperateWithReply(ctx, data, cmd)
 		return err
 	})
 	if err != nil {

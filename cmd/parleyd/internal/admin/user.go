@@ -222,7 +222,7 @@ func findAccount(ctx context.Context, data, name string) (chat.Account, error) {
 func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	account, err := f.find(ctx, args[0])
 	if account.UID == 0 { // fail before prompting for a password
-		return cmp.Or(err, cli.ExplainRejection(&operator.RefusedError{Code: chat.NoSuchUser}))
+		return cmp.Or(err, cli.ExplainRejection(&operator.RejectedError{Code: chat.NoSuchUser}))
 	}
 	password, err := cli.NewPassword(ctx, f.io, args[0])
 	if err != nil {

@@ -32,7 +32,7 @@ func FullDiskHint(canErase bool) string {
 func IsSnapshotOutOfSpace(err error) bool { return errors.Is(err, sqlite.ErrNoRoomForSnapshot) }
 
 // noSpaceError explains that the server in data rejected a command for lack of disk space.
-func noSpaceError(data string, refused *operator.RefusedError) error {
+func noSpaceError(data string, refused *operator.RejectedError) error {
 	text := "a server's disk is too full for this command"
 	if home, err := serverdir.LoadHome(data); err == nil && home.Alone() {
 		free, _ := realnet.FreeSpace(data)

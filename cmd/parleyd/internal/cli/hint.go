@@ -119,7 +119,7 @@ func CompleteHints(cmd *cobra.Command, err error) error {
 	}
 	dir := DirOf(data.Value.String())
 	if refused, ok := errors.AsType[*operator.ChangeRejectedError](err); ok {
-		return errors.New(dir.Complete(refused.Why))
+		return errors.New(dir.Complete(refused.Reason))
 	}
 	if exit, ok := errors.AsType[*Error](err); ok {
 		return &Error{exit.Code, err, dir.Complete(exit.Hint)}

@@ -12,12 +12,12 @@ import (
 // ErrMailUnconfirmed explains why a restored cluster sends no email.
 var ErrMailUnconfirmed = errors.New("this cluster sends no email until its restore is confirmed")
 
-// AskMail is operator.AskMail with exit codes and hints.
+// QueryMail is operator.QueryMail with exit codes and hints.
 func AskMail(ctx context.Context, data string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
 	if data == "" {
 		return chat.MailRelay{}, nil, ErrNoData
 	}
-	relay, reply, err := operator.AskMail(ctx, data, request)
+	relay, reply, err := operator.QueryMail(ctx, data, request)
 	return relay, reply, ExplainCallError(ctx, data, err)
 }
 
@@ -27,7 +27,7 @@ func RequireMail(ctx context.Context, data string) error {
 	case err != nil:
 		return err
 	case !relay.IsOn():
-		return ExplainRejection(&operator.RefusedError{Code: chat.MailOff})
+		return ExplainRejection(&operator.RejectedError{Code: chat.MailOff})
 	case reply.GetUnconfirmed():
 		return Fail(ExitNo, ErrMailUnconfirmed,
 			"if the old cluster has been shut down permanently, run "+DirOf(data).Command("parleyd confirm-restore"))

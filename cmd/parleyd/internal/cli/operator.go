@@ -43,7 +43,7 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 			return full
 		}
 	}
-	var refused *operator.RefusedError
+	var refused *operator.RejectedError
 	switch {
 	case errors.As(err, &refused) && refused.Code == chat.Code(replica.NoSpace):
 		return noSpaceError(data, refused)
@@ -52,7 +52,7 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 			FullDiskHint(true)}
 	case errors.Is(err, operator.ErrNotRunning):
 		return explainNotRunning(data, err)
-	case errors.Is(err, operator.ErrNotAnswering):
+	case errors.Is(err, operator.ErrNotResponding):
 		return &Error{ExitNo, err, DirOf(data).frozenRemedy()}
 	case errors.As(err, &refused):
 		return ExplainRejection(refused)
@@ -82,7 +82,7 @@ func explainNotRunning(data string, stopped error) error {
 // explainedRejection gives a rejected command a readable message. It wraps the original error, so that callers can
 // check its code and provide a more specific message.
 type explainedRejection struct {
-	refused *operator.RefusedError
+	refused *operator.RejectedError
 	text    string
 }
 
@@ -91,7 +91,7 @@ func (e explainedRejection) Error() string { return e.text }
 func (e explainedRejection) Unwrap() error { return e.refused }
 
 // ExplainRejection converts the cluster's rejection of a command into a readable error, with a hint where there is one.
-func ExplainRejection(err *operator.RefusedError) error {
+func ExplainRejection(err *operator.RejectedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
 		return &Error{ExitNo, explainedRejection{err, "no account with that name exists"},
@@ -134,8 +134,8 @@ func ExplainRejection(err *operator.RefusedError) error {
 
 // RejectionCode returns the code with which the cluster rejected a request, or chat.OK if err is not a rejection.
 func RejectionCode(err error) chat.Code {
-	refused, _ := errors.AsType[*operator.RefusedError](err)
-	return cmp.Or(refused, &operator.RefusedError{}).Code
+	refused, _ := errors.AsType[*operator.RejectedError](err)
+	return cmp.Or(refused, &operator.RejectedError{}).Code
 }
 
 // ReadSettings reads the cluster's settings through the server in data. It requires a majority.

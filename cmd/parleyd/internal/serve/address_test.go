@@ -61,13 +61,13 @@ func TestWaitForAddress(t *testing.T) {
 
 // join blames the majority only if it has reached a server.
 func TestJoinHintNamesTheCause(t *testing.T) {
-	refused := errors.Join(realnet.ErrNoMember, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
+	refused := errors.Join(realnet.ErrJoinUnanswered, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 	for _, c := range []struct {
 		server string
 		err    error
 		want   string
 	}{
-		{"a.test:1", realnet.ErrNoMember, "a majority of the servers must be running"},
+		{"a.test:1", realnet.ErrJoinUnanswered, "a majority of the servers must be running"},
 		{"a.test:1", refused, "firewall"},
 		{"localhost:1", refused, "--advertise"},
 	} {

@@ -135,7 +135,7 @@ func joinAt(
 	case errors.As(err, new(*trust.TLSError)):
 		return nil, cli.Misconfigured(err,
 			"the token doesn't belong to the server at that address. To get a new one, run parleyd invite server")
-	case errors.Is(err, realnet.ErrNoMember):
+	case errors.Is(err, realnet.ErrJoinUnanswered):
 		return nil, cli.Fail(cli.ExitNoServer, err, noMemberRemedy(token, err)+". "+otherTokenRemedy)
 	case err != nil:
 		return nil, explainNotCreated(data, err,

@@ -87,7 +87,7 @@ func (f *DomainFlags) Noting(serve func(context.Context, *realnet.Gateway)) func
 		return serve
 	}
 	return func(ctx context.Context, g *realnet.Gateway) {
-		g.Certificates().StartedWith(cmp.Or(given.Name, Off))
+		g.Certificates().SetDomainFlag(cmp.Or(given.Name, Off))
 		serve(ctx, g)
 	}
 }
@@ -244,7 +244,7 @@ func revokeDomain(ctx context.Context, io cli.Stdio, data string) error {
 		fmt.Fprintln(io.Out, line)
 	}
 	switch {
-	case errors.Is(err, operator.ErrUnconfirmed):
+	case errors.Is(err, operator.ErrRestoreUnconfirmed):
 		return cli.Fail(cli.ExitNo, fmt.Errorf("nothing was revoked: %w", err),
 			"never revoke certificates during a test restore. If this cluster replaces the other one: parleyd confirm-restore")
 	case err != nil:
@@ -259,7 +259,7 @@ func operateDomain(ctx context.Context, data string, cmd chat.Command) error {
 		return cli.ErrNoData
 	}
 	err := cli.SubmitOperatorCommand(ctx, data, cmd)
-	if refused, ok := errors.AsType[*operator.RefusedError](err); ok && refused.Code == chat.NoDomain {
+	if refused, ok := errors.AsType[*operator.RejectedError](err); ok && refused.Code == chat.NoDomain {
 		return status.ErrNoDomain
 	}
 	return err

@@ -16,7 +16,7 @@ import (
 
 // warnOfRedirect prints instructions if the SSO redirect URI uses a host name other than domain, which may be empty.
 func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
-	reply, err := operator.AskProvider(ctx, data, &wire.ProviderRequest{})
+	reply, err := operator.QuerySSO(ctx, data, &wire.ProviderRequest{})
 	if err != nil { // parleyd status shows the same warning
 		return
 	}

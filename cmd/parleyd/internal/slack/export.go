@@ -171,7 +171,7 @@ func (e *exportCommand) fetch(ctx context.Context, f chat.File, to io.Writer) (m
 	if err == nil || ctx.Err() != nil {
 		return "", ctx.Err()
 	}
-	if refused, is := errors.AsType[*operator.RefusedError](err); is && exporter.MissingReason(refused.Code) != "" {
+	if refused, is := errors.AsType[*operator.RejectedError](err); is && exporter.MissingReason(refused.Code) != "" {
 		return exporter.MissingReason(refused.Code), nil
 	}
 	// The server is unavailable, so every download would fail.

@@ -364,7 +364,7 @@ func importHint(err error) string {
 const importResumeHint = "run the same command again to continue without creating duplicates"
 
 func (f *importFlags) explainError(ctx context.Context, err error) error {
-	refused, isRefusal := errors.AsType[*operator.RefusedError](err)
+	refused, isRefusal := errors.AsType[*operator.RejectedError](err)
 	switch {
 	case ctx.Err() != nil:
 		return cli.Fail(cli.ExitNo, errors.New("interrupted"), importResumeHint)

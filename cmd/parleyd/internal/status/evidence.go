@@ -52,7 +52,7 @@ func classifyFailure(ctx context.Context, address string, err error) health.Fail
 	case !connClosedPattern.MatchString(text):
 		return health.NoResponse
 	}
-	switch realnet.AskDiskFailure(ctx, address) {
+	switch realnet.QueryDiskFailure(ctx, address) {
 	case realnet.DiskHasErrors:
 		return health.HasDiskErrors
 	case realnet.DiskIsFull:

@@ -80,7 +80,7 @@ func explainNoBackup(ctx context.Context, data string, r *wire.BackupResult, err
 		explained := cli.ExplainCallError(ctx, data, err)
 		if exit, is := errors.AsType[*cli.Error](explained); is && exit.Code == cli.ExitNoServer {
 			exit.Hint += "\nTo back up a stopped server:  " + create
-		} else if is && exit.Code == cli.ExitNo && !errors.Is(err, operator.ErrNotAnswering) {
+		} else if is && exit.Code == cli.ExitNo && !errors.Is(err, operator.ErrNotResponding) {
 			exit.Hint = "to write a backup to a file instead:  " + create
 		}
 		return explained

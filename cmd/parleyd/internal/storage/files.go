@@ -220,7 +220,7 @@ func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string
 	for some := range slices.Chunk(ids, chat.MaxItems) {
 		err := cli.SubmitOperatorCommand(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
 		// NoSuchFile means that an attachment was just deleted.
-		if refused, is := errors.AsType[*operator.RefusedError](err); err != nil &&
+		if refused, is := errors.AsType[*operator.RejectedError](err); err != nil &&
 			!(is && refused.Code == chat.NoSuchFile) {
 			return err
 		}

@@ -28,7 +28,7 @@ func (r *recovery) checkOwnsFiles(old *serverdir.Home, address string) error {
 			), cli.OwnFilesRemedy,
 		)
 	}
-	return serverdir.MayUseFiles(r.data)
+	return serverdir.CheckFilesOwner(r.data)
 }
 
 // gatherFiles verifies the server's attachments, fetches missing ones where possible and reports the rest.

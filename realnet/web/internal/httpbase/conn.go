@@ -40,7 +40,7 @@ type HeldBytes struct {
 // Add charges additional bytes.
 func (h *HeldBytes) Add(bytes int) {
 	h.count += bytes
-	h.Conn.Hold(bytes)
+	h.Conn.ChargeMemory(bytes)
 }
 
 // Write charges len(b) bytes and discards b, for use with io.TeeReader.
@@ -50,4 +50,4 @@ func (h *HeldBytes) Write(b []byte) (int, error) {
 }
 
 // Release releases all charged bytes. Call it only once.
-func (h *HeldBytes) Release() { h.Conn.Hold(-h.count) }
+func (h *HeldBytes) Release() { h.Conn.ChargeMemory(-h.count) }

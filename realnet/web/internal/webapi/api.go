@@ -307,7 +307,7 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 }
 
 func (c *apiCall) query(q replica.Query) (replica.Reply, error) {
-	r := c.cfg.Gateway.AskAsBot(c.ctx, c.tokenHash, q)
+	r := c.cfg.Gateway.QueryAsBot(c.ctx, c.tokenHash, q)
 	return r, errorOfReply(r)
 }
 

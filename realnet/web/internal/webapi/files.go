@@ -62,7 +62,7 @@ func errorOfTransfer(err error) error {
 	} else if !refused {
 		return busyError(err.Error())
 	}
-	err = errorOfReply(replica.Reply{Code: no.Code, Why: cmp.Or(no.Why, no.Label)})
+	err = errorOfReply(replica.Reply{Code: no.Code, Why: cmp.Or(no.Reason, no.ExceededLimit)})
 	if no.Retryable && isPermanent(err) {
 		return busyError(no.Error())
 	}
@@ -95,7 +95,7 @@ func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 	parts, err := r.MultipartReader()
 	if err != nil && r.ContentLength >= 0 && r.ContentLength != size {
 		return nil, &transfer.Rejection{Code: string(chat.BadFile),
-			Why: fmt.Sprintf("the body has %d bytes, but the declared length was %d", r.ContentLength, size)}
+			Reason: fmt.Sprintf("the body has %d bytes, but the declared length was %d", r.ContentLength, size)}
 	} else if err != nil {
 		return r.Body, nil
 	}
@@ -108,7 +108,7 @@ func uploadedBytes(r *http.Request, size int64) (io.Reader, error) {
 			return part, nil
 		}
 	}
-	return nil, &transfer.Rejection{Code: string(chat.BadFile), Why: "the form contains no file"}
+	return nil, &transfer.Rejection{Code: string(chat.BadFile), Reason: "the form contains no file"}
 }
 
 // namedFile is one element of the "files" argument.

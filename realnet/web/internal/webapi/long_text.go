@@ -125,7 +125,7 @@ func (a *API) storeFullText(
 	ctx, cancel := context.WithTimeout(ctx, fullTextTimeout)
 	defer cancel()
 	if key != (chat.PostKey{}) {
-		known := a.cfg.Gateway.AskAsBot(ctx, hash, replica.Post{Hash: hash, Key: key, CheckOnly: true})
+		known := a.cfg.Gateway.QueryAsBot(ctx, hash, replica.Post{Hash: hash, Key: key, CheckOnly: true})
 		if known.Code != "" || known.Replayed {
 			return chat.File{}, false
 		}

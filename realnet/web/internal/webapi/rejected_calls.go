@@ -42,7 +42,7 @@ func (c *apiCall) recordRejection(method string, err error) {
 			channel = cmp.Or(in.Name, channel)
 		})
 	}
-	c.cfg.Gateway.NoteRefusal(trust.TokenHash(token), e.code, method, channel)
+	c.cfg.Gateway.RecordBotError(trust.TokenHash(token), e.code, method, channel)
 }
 
 // recordEarlyRejection records why a call failed before its body was read. The bot's token can then come only from the
@@ -55,7 +55,7 @@ func (a *API) recordEarlyRejection(r *http.Request, method string, err error) {
 func (a *API) recordHookRejection(r *http.Request, answer hookResponse) hookResponse {
 	if answer.status/100 == 4 && answer.text != noService.text {
 		word, _, _ := strings.Cut(answer.text, ":")
-		a.cfg.Gateway.NoteRefusal(trust.TokenHash(hookToken(r)), word, "webhook", answer.to)
+		a.cfg.Gateway.RecordBotError(trust.TokenHash(hookToken(r)), word, "webhook", answer.to)
 	}
 	return answer
 }

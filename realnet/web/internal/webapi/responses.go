@@ -87,7 +87,7 @@ func (c *apiCall) respondWithBody(origin responseOrigin, contentType string, bod
 		err = c.respond(origin)
 	}
 	if isPermanent(err) {
-		c.cfg.Gateway.NoteRefusal(c.tokenHash, err.Error(), responseMethod, origin.Name)
+		c.cfg.Gateway.RecordBotError(c.tokenHash, err.Error(), responseMethod, origin.Name)
 	}
 	return err
 }

@@ -342,5 +342,5 @@ func (s *socketFeed) writeNote(ctx context.Context, out redelivery.Output) error
 	}
 	ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(ctx, postTimeout)
 	defer cancel()
-	return s.api.cfg.Gateway.NoteDelivery(ctx, note)
+	return s.api.cfg.Gateway.RecordUnacknowledged(ctx, note)
 }

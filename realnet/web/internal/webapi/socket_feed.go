@@ -195,7 +195,7 @@ func (s *socketFeed) reportSkipped() {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.ctx), lastNoteTimeout)
 	defer cancel()
-	_ = s.api.cfg.Gateway.NoteSkipped(ctx, s.skipped) // the count only informs administrators
+	_ = s.api.cfg.Gateway.RecordSkippedEvents(ctx, s.skipped) // the count only informs administrators
 	s.skipped = chat.NoteSkipped{}
 }
 

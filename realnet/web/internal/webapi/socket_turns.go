@@ -2,7 +2,7 @@ package webapi
 
 // This file ensures that only one of a bot's sockets receives each event, even if they are on different servers.
 //
-// The cluster records which socket has the feed (chat.NoteDelivery.Socket). A new socket takes the feed, because the
+// The cluster records which socket has the feed (chat.RecordUnacknowledged.Socket). A new socket takes the feed, because the
 // previous one is often a dead connection that no server has noticed yet. A socket that loses the feed stays open and
 // stands by. It takes the feed back when the holder releases it, or when events are waiting and the holder makes no
 // progress, which is how a failed server is detected without heartbeats in the log.
@@ -56,7 +56,7 @@ func (s *botSocket) readProgress() (p feedProgress, length uint64, _ error) {
 func (s *botSocket) passFeed(ctx context.Context, from, to uint64) error {
 	ctx, cancel := s.api.cfg.Gateway.WithClusterTimeout(ctx, postTimeout)
 	defer cancel()
-	return s.api.cfg.Gateway.NoteDelivery(ctx,
+	return s.api.cfg.Gateway.RecordUnacknowledged(ctx,
 		chat.NoteDelivery{Device: chat.DeviceID(s.device), Socket: to, Replaces: from})
 }
 

@@ -43,13 +43,13 @@ func openAPITicket(key []byte, text string, now time.Time) (t apiTicket, ok bool
 func (c *apiCall) ticketURL(path string, t apiTicket, life time.Duration) string {
 	t.Hash = c.tokenHash[:]
 	t.Until = time.Now().Add(life).Unix()
-	return c.cfg.BaseURL(c.r) + path + "?ticket=" + t.seal(c.cfg.Gateway.ClusterSecret(path))
+	return c.cfg.BaseURL(c.r) + path + "?ticket=" + t.seal(c.cfg.Gateway.DeriveClusterKey(path))
 }
 
 // ticketOf returns the ticket in a request's URL. If there is no valid ticket, it responds with status 403 and returns
 // false.
 func (a *API) ticketOf(w http.ResponseWriter, r *http.Request) (apiTicket, bool) {
-	t, ok := openAPITicket(a.cfg.Gateway.ClusterSecret(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
+	t, ok := openAPITicket(a.cfg.Gateway.DeriveClusterKey(r.URL.Path), r.URL.Query().Get("ticket"), time.Now())
 	if !ok {
 		httpbase.RespondEarly(w, r, http.StatusForbidden, httpbase.PlainText,
 			"this URL is invalid or has expired: request a new one\n")

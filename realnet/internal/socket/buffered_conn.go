@@ -14,10 +14,10 @@ type BufferedConn struct {
 
 	mu              sync.Mutex
 	drained         sync.Cond
-	spilling        bool
+	isNonBlocking   bool
 	draining        bool
 	completedDrains int    // number of drain goroutines that have finished
-	spilled         []byte // data queued behind the write that drain is performing
+	backlog         []byte // data queued behind the write that drain is performing
 	err             error  // drain's write error, which all later writes return
 }
 
@@ -33,17 +33,17 @@ func NewBufferedConn(conn net.Conn, hold func(bytes int)) *BufferedConn {
 func (s *BufferedConn) SetNonBlocking(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.spilling = on
+	s.isNonBlocking = on
 }
 
 func (s *BufferedConn) Write(b []byte) (int, error) {
 	s.mu.Lock()
-	if !s.spilling && !s.draining && s.err == nil {
+	if !s.isNonBlocking && !s.draining && s.err == nil {
 		s.mu.Unlock()
 		return s.Conn.Write(b)
 	}
 	kept, err := s.writeOrBuffer(b)
-	waits := !s.spilling
+	waits := !s.isNonBlocking
 	s.mu.Unlock()
 	if kept > 0 {
 		s.trackMemory(kept)
@@ -70,17 +70,17 @@ func (s *BufferedConn) writeOrBuffer(b []byte) (kept int, err error) {
 		s.draining = true
 		go s.drain()
 	}
-	s.spilled = append(s.spilled, b...)
+	s.backlog = append(s.backlog, b...)
 	return len(b), nil
 }
 
 func (s *BufferedConn) drain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.spilled) > 0 {
-		b := s.spilled
+	for len(s.backlog) > 0 {
+		b := s.backlog
 		err := s.err
-		s.spilled = nil
+		s.backlog = nil
 		s.mu.Unlock()
 		if err == nil {
 			_, err = s.Conn.Write(b)

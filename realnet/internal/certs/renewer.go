@@ -24,8 +24,8 @@ type Renewer struct {
 	cluster             *Cluster
 	sharedName, ownName string // the cluster-wide name and this server's own name
 
-	listening atomic.Bool // whether the server is listening on its HTTPS port
-	dns       atomic.Pointer[dnsCheckResult]
+	listening    atomic.Bool // whether the server is listening on its HTTPS port
+	lastDNSCheck atomic.Pointer[dnsCheckResult]
 	// probes tracks this server's test connections to its own DNS addresses. It maps each one's random TLS server name
 	// to whether the connection has arrived.
 	probes       sync.Map
@@ -55,11 +55,11 @@ func (k *Renewer) MarkListening() { k.listening.Store(true) }
 func (k *Renewer) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	work.Go(func() { k.watchDNS(ctx) })
-	work.Go(func() { k.poll(ctx, func(d *chat.Domain, now ClusterView) { k.orderNext(ctx, d, now) }) })
+	work.Go(func() { k.poll(ctx, func(d *chat.Domain, now ClusterView) { k.orderIfDue(ctx, d, now) }) })
 	work.Go(func() { k.poll(ctx, func(d *chat.Domain, _ ClusterView) { k.checkRenewalInfo(ctx, d, time.Now()) }) })
 	k.poll(ctx, k.updateStatus)
 	work.Wait()
-	k.cluster.report.Store(nil)
+	k.cluster.status.Store(nil)
 	for topic := range k.warnings(&chat.Domain{}, nil, &dnsCheckResult{}) {
 		k.cluster.Warn(topic, "")
 	}
@@ -71,7 +71,7 @@ func (k *Renewer) names() []string { return []string{k.sharedName, k.ownName} }
 func (k *Renewer) poll(ctx context.Context, f func(*chat.Domain, ClusterView)) {
 	for {
 		d, changed := k.cluster.Domain()
-		if now, ok := k.servingSituation(ctx); ok && d != nil && d.Name == k.sharedName {
+		if now, ok := k.servingView(ctx); ok && d != nil && d.Name == k.sharedName {
 			f(d, now)
 		}
 		if !sleepOrWake(ctx, time.Second, changed) {
@@ -80,15 +80,15 @@ func (k *Renewer) poll(ctx context.Context, f func(*chat.Domain, ClusterView)) {
 	}
 }
 
-// servingSituation returns the cluster's state, omitting the members that don't serve the domain.
-func (k *Renewer) servingSituation(ctx context.Context) (ClusterView, bool) {
+// servingView returns the cluster's state, omitting the members that don't serve the domain.
+func (k *Renewer) servingView(ctx context.Context) (ClusterView, bool) {
 	now, ok := k.cluster.View(ctx)
-	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.Shared != "https://"+k.sharedName })
+	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.SharedOrigin != "https://"+k.sharedName })
 	return now, ok
 }
 
-// beginCommand returns the command that this server would propose to begin an order for name now.
-func (k *Renewer) beginCommand(d *chat.Domain, name string, now ClusterView) chat.BeginOrder {
+// newBeginOrder returns the command that this server would propose to begin an order for name now.
+func (k *Renewer) newBeginOrder(d *chat.Domain, name string, now ClusterView) chat.BeginOrder {
 	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
 	begin.Down = d.Certificate(name).Server
 	for _, m := range now.Members {
@@ -99,20 +99,20 @@ func (k *Renewer) beginCommand(d *chat.Domain, name string, now ClusterView) cha
 			begin.Down = 0
 		}
 	}
-	if dns := k.dns.Load(); dns != nil {
+	if dns := k.lastDNSCheck.Load(); dns != nil {
 		begin.Addresses = dns.addresses[name]
 		begin.BadRecords = len(dns.badRecords(name)) > 0
 	}
 	return begin
 }
 
-// orderNext places one certificate order, if one is due.
-func (k *Renewer) orderNext(ctx context.Context, d *chat.Domain, now ClusterView) {
-	if dns := k.dns.Load(); dns == nil || !dns.wasListening {
+// orderIfDue places one certificate order, if one is due.
+func (k *Renewer) orderIfDue(ctx context.Context, d *chat.Domain, now ClusterView) {
+	if dns := k.lastDNSCheck.Load(); dns == nil || !dns.wasListening {
 		return
 	}
 	// A test restore shares the original cluster's ACME account, so its orders would use up the original's rate limit.
-	if d.Inherited(k.cluster.Fork) {
+	if d.Inherited(k.cluster.RestoreIndex) {
 		return
 	}
 	for _, name := range k.names() {
@@ -122,7 +122,7 @@ func (k *Renewer) orderNext(ctx context.Context, d *chat.Domain, now ClusterView
 				Error: "the certificate request was interrupted. The servers will retry"})
 			return
 		}
-		if begin := k.beginCommand(d, name, now); d.OrderDelay(begin, now.Time) <= 0 {
+		if begin := k.newBeginOrder(d, name, now); d.OrderDelay(begin, now.Time) <= 0 {
 			if code, err := k.cluster.Propose(ctx, begin); err == nil && code == chat.OK {
 				k.runOrder(ctx, begin)
 				return
@@ -151,29 +151,29 @@ func (k *Renewer) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	}
 	end.Name = begin.Name
 	end.Order = begin.Order
-	// Propose waits for a majority. If it fails, orderNext closes the order later.
+	// Propose waits for a majority. If it fails, orderIfDue closes the order later.
 	_, _ = k.cluster.Propose(ctx, end)
 }
 
 // updateStatus publishes the state of the certificates and DNS records, and the related warnings.
 func (k *Renewer) updateStatus(d *chat.Domain, now ClusterView) {
-	dns := cmp.Or(k.dns.Load(), &dnsCheckResult{})
+	dns := cmp.Or(k.lastDNSCheck.Load(), &dnsCheckResult{})
 	r := &statusReport{records: dns.records}
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
 		status := &wire.CertificateStatus{Name: name, NotBeforeMs: cert.NotBeforeMs, NotAfterMs: cert.NotAfterMs,
 			RenewAtMs: cert.RenewAtMs(), Ordering: cert.Open, Error: cert.Error}
-		if d.Inherited(k.cluster.Fork) {
+		if d.Inherited(k.cluster.RestoreIndex) {
 			status.Ordering = false // the open order belongs to the cluster that was backed up
 		} else if !cert.Open && (cert.Error != "" || cert.RenewalRequested) {
-			status.RetryInMs = max(0, d.OrderDelay(k.beginCommand(d, name, now), now.Time).Milliseconds())
+			status.RetryInMs = max(0, d.OrderDelay(k.newBeginOrder(d, name, now), now.Time).Milliseconds())
 		}
 		r.certificates = append(r.certificates, status)
 	}
 	for topic, text := range k.warnings(d, now.Members, dns) {
 		k.cluster.Warn(topic, text)
 	}
-	k.cluster.report.Store(r)
+	k.cluster.status.Store(r)
 }
 
 // warnings returns the text for each of the Renewer's warning topics, which is empty if there is no problem.
@@ -195,7 +195,7 @@ func (k *Renewer) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult
 		members[first].ID == k.cluster.Self {
 		sharedCertificate = certificateWarning(d.Certificate(k.sharedName), members, time.Now())
 		strayRecords = advice(k.sharedName, 0)
-		if d.Inherited(k.cluster.Fork) {
+		if d.Inherited(k.cluster.RestoreIndex) {
 			unconfirmed = "certificates for " + k.sharedName + " are not requested or renewed, because this cluster was restored. Once the old cluster is permanently shut down, run parleyd confirm-restore"
 		}
 	}

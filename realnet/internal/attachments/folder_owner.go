@@ -42,9 +42,9 @@ func (e *ForeignFilesError) Error() string {
 	)
 }
 
-// MayUseFiles returns a *ForeignFilesError if the folder of files in dir belongs to another data directory. It changes
+// CheckOwner returns a *ForeignFilesError if the folder of files in dir belongs to another data directory. It changes
 // nothing.
-func MayUseFiles(dir string) error {
+func CheckOwner(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if !isLinkOrMount(dir) { // the folder was copied along with dir, so its record doesn't apply
 		return nil
@@ -72,8 +72,8 @@ func readOwnerRecord(d disk.Disk, record string) (owner ownerRecord, err error) 
 	return owner, err
 }
 
-// Claim records that the folder of files belongs to dir. It does nothing if the folder doesn't exist yet.
-func Claim(d disk.Disk, dir string) error {
+// RecordOwner records that the folder of files belongs to dir. It does nothing if the folder doesn't exist yet.
+func RecordOwner(d disk.Disk, dir string) error {
 	if _, err := d.Stat(datadir.FilesPath(dir)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -107,13 +107,13 @@ func sameFile(a, b string) bool {
 	return err == nil && failed == nil && os.SameFile(first, second)
 }
 
-// claim records this server as the owner of the folder of files. It only logs a failure, because a full disk must not
+// recordOwnership records this server as the owner of the folder of files. It only logs a failure, because a full disk must not
 // stop the server.
-func (s *Service) claim() {
+func (s *Service) recordOwnership() {
 	if s.store.CheckMounted() != nil {
 		return
 	}
-	if err := Claim(s.cfg.Disk, s.cfg.Dir); err != nil {
+	if err := RecordOwner(s.cfg.Disk, s.cfg.Dir); err != nil {
 		s.host.Log().Warn("cannot record that the attachments folder belongs to this data directory", "err", err)
 	}
 }

@@ -132,16 +132,16 @@ func (k *addressCache) listen(
 	defer stop()
 	if _, err := result(brief, name); err != nil {
 		stored := func(context.Context, string) ([]netip.Addr, error) { return slices.Clone(known.([]netip.Addr)), nil }
-		if l, err := listen(ctx, address, firstThen(stored, find), again); !IsAddressMissing(err) {
+		if l, err := listen(ctx, address, chainLookups(stored, find), again); !IsAddressMissing(err) {
 			return l, err
 		}
 	}
-	return listen(ctx, address, firstThen(result, find), again)
+	return listen(ctx, address, chainLookups(result, find), again)
 }
 
-// firstThen returns a DNS lookup function that uses first for one lookup and later for the rest. The result is not safe
+// chainLookups returns a DNS lookup function that uses first for one lookup and later for the rest. The result is not safe
 // for concurrent use.
-func firstThen(first, later lookupFunc) lookupFunc {
+func chainLookups(first, later lookupFunc) lookupFunc {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
 		find := first
 		first = later

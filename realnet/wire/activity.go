@@ -10,10 +10,10 @@ import (
 
 // This file encodes and decodes reactions, pins, threads, profiles and typing indicators.
 
-// conversationCodecs encode, decode and validate the calls for reactions, pins, threads, profiles, room options and
+// activityCodecs encode, decode and validate the calls for reactions, pins, threads, profiles, room options and
 // typing indicators.
-var conversationCodecs = []*callCodec{
-	call(
+var activityCodecs = []*callCodec{
+	newCallCodec(
 		func(c chat.React) *Call_React {
 			return &Call_React{&React{In: encodeWhere(c.In), Seq: c.Seq, Emoji: c.Emoji, Remove: c.Remove}}
 		},
@@ -24,7 +24,7 @@ var conversationCodecs = []*callCodec{
 		},
 		func(c chat.React) error { return errors.Join(text("conversation", c.In.Name), text("emoji", c.Emoji)) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Pin) *Call_Pin {
 			return &Call_Pin{&Pin{In: encodeWhere(c.In), Seq: c.Seq, Remove: c.Remove}}
 		},
@@ -34,7 +34,7 @@ var conversationCodecs = []*callCodec{
 		},
 		func(c chat.Pin) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.Follow) *Call_Follow {
 			return &Call_Follow{&Follow{In: encodeWhere(c.In), Seq: c.Seq, Stop: c.Stop}}
 		},
@@ -44,7 +44,7 @@ var conversationCodecs = []*callCodec{
 		},
 		func(c chat.Follow) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.MarkThread) *Call_MarkThread {
 			return &Call_MarkThread{&MarkThread{In: encodeWhere(c.In), Root: c.Root, Seq: c.Seq, Back: c.Back}}
 		},
@@ -55,7 +55,7 @@ var conversationCodecs = []*callCodec{
 		},
 		func(c chat.MarkThread) error { return text("conversation", c.In.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetProfile) *Call_SetProfile {
 			return &Call_SetProfile{
 				&SetProfile{Parts: uint32(c.Parts), DisplayName: c.DisplayName, Title: c.Title, Status: c.Status, Zone: c.Zone},
@@ -71,7 +71,7 @@ var conversationCodecs = []*callCodec{
 				text("time zone", c.Zone))
 		},
 	),
-	call(
+	newCallCodec(
 		func(c chat.SetRoomOption) *Call_SetRoomOption {
 			return &Call_SetRoomOption{
 				&SetRoomOption{Room: encodeWhere(c.Room), Option: RoomOption(c.Option), On: c.On},
@@ -84,7 +84,7 @@ var conversationCodecs = []*callCodec{
 		},
 		func(c chat.SetRoomOption) error { return text("room", c.Room.Name) },
 	),
-	call(
+	newCallCodec(
 		func(c chat.ConfigureRoom) *Call_ConfigureRoom {
 			return &Call_ConfigureRoom{&ConfigureRoom{Op: ConfigureOp(c.Op), Room: encodeWhere(c.Room), Name: c.Name}}
 		},
@@ -100,7 +100,7 @@ var conversationCodecs = []*callCodec{
 			return errors.Join(text("room", c.Room.Name), text("name", c.Name))
 		},
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListMessages) *Call_ListMessages {
 			return &Call_ListMessages{&ListMessages{Kind: ListKind(q.Kind), In: encodeWhere(q.In), Before: q.Before,
 				Limit: encodeLimit(q.Limit), Unread: q.Unread}}
@@ -119,7 +119,7 @@ var conversationCodecs = []*callCodec{
 			return text("conversation", q.In.Name)
 		},
 	),
-	call(
+	newCallCodec(
 		func(q replica.ListPeople) *Call_ListPeople {
 			return &Call_ListPeople{&ListPeople{After: q.After, Only: q.Only, Limit: encodeLimit(q.Limit)}}
 		},
@@ -129,7 +129,7 @@ var conversationCodecs = []*callCodec{
 		},
 		func(q replica.ListPeople) error { return errors.Join(text("after", q.After), text("names", q.Only)) },
 	),
-	call(
+	newCallCodec(
 		func(q replica.Typing) *Call_Typing { return &Call_Typing{&Typing{In: encodeWhere(q.In), Root: q.Root}} },
 		func(w *Call) (replica.Typing, error) {
 			return replica.Typing{In: decodeWhere(w.GetTyping().GetIn()), Root: w.GetTyping().GetRoot()}, nil

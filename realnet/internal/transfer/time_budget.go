@@ -23,10 +23,10 @@ func (p *TimeBudget) Remaining() time.Duration { return p.MaxStall - p.used }
 
 // Record records that bytes were transferred after waiting for the given time.
 func (p *TimeBudget) Record(bytes int, waited time.Duration) {
-	p.used = max(0, p.used+waited-creditFor(bytes))
+	p.used = max(0, p.used+waited-budgetRefill(bytes))
 }
 
-func creditFor(bytes int) time.Duration { return time.Duration(bytes) * time.Second / MinRate }
+func budgetRefill(bytes int) time.Duration { return time.Duration(bytes) * time.Second / MinRate }
 
 // SourceError wraps an error in reading from the sender, to distinguish it from an error in writing to disk.
 type SourceError struct{ Err error }
