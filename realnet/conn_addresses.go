@@ -26,8 +26,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// This file opens the server's port, remembers its peers' IP addresses, and warns when peers can't reach it. Each direction between two servers has its own
-// link, so a server that can dial a peer but gets no link back probably has a wrong address or a firewall.
+// This file opens the server's port, remembers its peers' IP addresses, and warns when peers can't reach it. Each
+// direction between two servers has its own link, so a server that can dial a peer but gets no link back probably has a
+// wrong address or a firewall.
 
 // MissingAddressError means that the listen address isn't assigned to this machine, or that its name doesn't resolve.
 // Soon after a boot, this may be temporary.

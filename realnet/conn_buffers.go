@@ -19,8 +19,8 @@ import (
 //
 // gRPC limits its buffers per stream, but a client may open thousands of streams. The server therefore accounts for
 // memory per connection: requests that are incomplete or not yet handled, responses that are not yet written, and
-// streams other than sessions. When the total exceeds Limits.Buffers, it closes the connections that replica.ConnsToEvict
-// selects.
+// streams other than sessions. When the total exceeds Limits.Buffers, it closes the connections that
+// replica.ConnsToEvict selects.
 
 // Approximate memory overheads, in bytes.
 const (
@@ -49,8 +49,8 @@ func (b *buffered) total() int {
 	return b.unread + b.tinyFrames*frameOverhead + max(b.otherBytes, 0)
 }
 
-// account calls change with the connection's memory counters locked, and sheds connections if that pushes the server
-// over its limit. It never waits for a client. c may be nil.
+// account calls change with the connection's memory counters locked, and closes some connections if that pushes the
+// server over its limit. It never waits for a client. c may be nil.
 func (c *guestConn) account(change func(*buffered)) {
 	if c == nil {
 		return
@@ -75,7 +75,7 @@ func (c *guestConn) hold(bytes int) { c.account(func(b *buffered) { b.otherBytes
 func (g *guests) shedConnections() {
 	var holders []replica.ConnMemory[*guestConn]
 	g.mu.Lock()
-	if g.buffered.Load() > int64(g.limits.Buffers) { // another goroutine may have shed already
+	if g.buffered.Load() > int64(g.limits.Buffers) { // another goroutine may have closed enough connections already
 		for c := range g.open {
 			c.buffered.mu.Lock()
 			holders = append(holders,
@@ -192,8 +192,8 @@ func countStream(ctx context.Context, info *tap.Info) {
 // messageHead is the size of gRPC's length prefix on each message.
 const messageHead = 5
 
-// receiveFrame reads the next frame of a session. The frame's memory, held bytes, stays charged to the connection until the
-// caller releases it.
+// receiveFrame reads the next frame of a session. The frame's memory, held bytes, stays charged to the connection until
+// the caller releases it.
 func (c *guestConn) receiveFrame(stream grpc.ServerStream) (f *wire.ClientFrame, held int, err error) {
 	f = &wire.ClientFrame{}
 	in := wire.Untrusted{Frame: f, Most: wire.MaxFrame}

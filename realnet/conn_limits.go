@@ -33,8 +33,8 @@ type Limits struct {
 	Login time.Duration
 	// Calls limits the calls per second on a connection that hasn't signed in, after an initial burst.
 	Calls int
-	// Buffers limits the bytes that gRPC buffers for all clients (see conn_buffers.go). The same limit applies separately to
-	// their outboxes.
+	// Buffers limits the bytes that gRPC buffers for all clients (see conn_buffers.go). The same limit applies
+	// separately to their outboxes.
 	Buffers int
 
 	// Uploads limits concurrent uploads. One user may have a quarter of them. It is capped by the file descriptor
@@ -62,16 +62,17 @@ const (
 	fdsPerPeer  = 8
 	// fileJobFDs is the number of file descriptors for fetching, verifying and removing attachments in the background.
 	fileJobFDs = 64
-	// maxUnidentifiedConns is the number of connections allowed beyond the limit. It leaves room for other servers and for
-	// `parleyd status`, which identify themselves right after they connect.
+	// maxUnidentifiedConns is the number of connections allowed beyond the limit. It leaves room for other servers and
+	// for `parleyd status`, which identify themselves right after they connect.
 	maxUnidentifiedConns = 32
 )
 
 // withDefaults fills in the defaults and caps the limits to fit the file descriptor limit, files (0 if unknown), in a
-// cluster with the given number of peers. knocks is the number of extra connections allowed: see maxUnidentifiedConns.
-func (l Limits) withDefaults(files, peers int) (_ Limits, knocks int) {
-	room := cmp.Or(l.Connections, defaultMaxConnections)
-	knocks = maxUnidentifiedConns
+// cluster with the given number of peers. spareConns is the number of extra connections allowed: see
+// maxUnidentifiedConns.
+func (l Limits) withDefaults(files, peers int) (_ Limits, spareConns int) {
+	maxConns := cmp.Or(l.Connections, defaultMaxConnections)
+	spareConns = maxUnidentifiedConns
 	l.Uploads = cmp.Or(l.Uploads, defaultMaxUploads)
 	l.Downloads = cmp.Or(l.Downloads, defaultMaxDownloads)
 	if files > 0 {
@@ -79,20 +80,20 @@ func (l Limits) withDefaults(files, peers int) (_ Limits, knocks int) {
 		transfers := min(wanted, files/8)
 		l.Uploads = max(1, l.Uploads*transfers/wanted)
 		l.Downloads = max(1, l.Downloads*transfers/wanted)
-		knocks = min(knocks, files/16)
-		room = min(room, max(files-reservedFDs-fdsPerPeer*peers-knocks-transfers, files/8))
+		spareConns = min(spareConns, files/16)
+		maxConns = min(maxConns, max(files-reservedFDs-fdsPerPeer*peers-spareConns-transfers, files/8))
 	}
-	l.Connections = room
-	l.OfOne = min(cmp.Or(l.OfOne, max(1, room*3/4)), room)
+	l.Connections = maxConns
+	l.OfOne = min(cmp.Or(l.OfOne, max(1, maxConns*3/4)), maxConns)
 	l.Login = cmp.Or(l.Login, loginWithin)
 	l.Calls = cmp.Or(l.Calls, defaultCallRate)
 	l.Buffers = cmp.Or(l.Buffers, defaultBufferBytes)
 	l.Stall = cmp.Or(l.Stall, defaultStallTimeout)
-	return l, knocks
+	return l, spareConns
 }
 
-// The rest of this file enforces the limits on connections and sessions. A "guest" here is any connection that hasn't proved that
-// it belongs to another server. It has nothing to do with guest accounts.
+// The rest of this file enforces the limits on connections and sessions. A "guest" here is any connection that hasn't
+// proved that it belongs to another server. It has nothing to do with guest accounts.
 //
 // When a limit is exceeded, replica.ConnLimiter evicts the oldest connection or session that hasn't signed in, so idle
 // unauthenticated clients can't lock others out. Signed-in clients are never evicted to make room for a new one.
@@ -122,12 +123,12 @@ type (
 )
 
 func newGuests(s *Server) *guests {
-	limits, knocks := s.cfg.Limits.withDefaults(fdlimit.Current(), len(s.roster.now().Servers)-1)
+	limits, spareConns := s.cfg.Limits.withDefaults(fdlimit.Current(), len(s.roster.now().Servers)-1)
 	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, plaintextSessions: map[string]int{}}
 	g.sessions.MaxTotal = limits.Connections
 	g.sessions.MaxPerSource = limits.OfOne
-	g.conns.MaxTotal = limits.Connections + knocks
-	g.conns.MaxPerSource = limits.OfOne + knocks
+	g.conns.MaxTotal = limits.Connections + spareConns
+	g.conns.MaxPerSource = limits.OfOne + spareConns
 	g.links.MaxTotal = maxUnidentifiedConns
 	g.links.MaxPerSource = maxUnidentifiedConns
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
@@ -206,13 +207,13 @@ const evictionGrace = 200 * time.Millisecond
 func (g *guests) addConn(c *guestConn) bool {
 	g.mu.Lock()
 	g.open[c] = struct{}{}
-	goes, why := g.conns.Add(&c.limiterEntry, c.origin)
+	evicted, why := g.conns.Add(&c.limiterEntry, c.origin)
 	g.mu.Unlock()
-	if goes == nil {
+	if evicted == nil {
 		return true
 	}
-	g.evict(goes.Of, g.limitError(why, c.origin))
-	return goes.Of != c
+	g.evict(evicted.Of, g.limitError(why, c.origin))
+	return evicted.Of != c
 }
 
 // evict closes a connection. If possible, it first sends the reason to the connection's most recent session.
@@ -273,22 +274,22 @@ func (g *guests) limitError(why replica.ExceededLimit, origin string) error {
 // begin registers a new session, evicting one if a limit is exceeded. It returns an error if c itself is rejected.
 func (g *guests) begin(c *chatSession) error {
 	g.mu.Lock()
-	goes, why := g.sessions.Add(&c.guest, c.origin)
+	evicted, why := g.sessions.Add(&c.guest, c.origin)
 	if c.socket != nil {
 		c.socket.session = c
 	}
-	if c.socket.isRemotePlaintext() && goes != &c.guest {
+	if c.socket.isRemotePlaintext() && evicted != &c.guest {
 		g.plaintextSessions[c.origin]++
 	}
 	g.mu.Unlock()
-	if goes == nil {
+	if evicted == nil {
 		return nil
 	}
 	err := g.limitError(why, c.origin)
-	if goes.Of == c {
+	if evicted.Of == c {
 		return err
 	}
-	goes.Of.finish(err)
+	evicted.Of.finish(err)
 	return nil
 }
 
@@ -349,9 +350,9 @@ func (g *guests) markSignedInLocked(conn *guestConn) {
 func (g *guests) knock(l *linkGuest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if goes, _ := g.links.Add(l, ""); goes != nil {
+	if evicted, _ := g.links.Add(l, ""); evicted != nil {
 		// The channel is buffered.
-		goes.Of <- status.Error(codes.ResourceExhausted, "too many servers are connecting at the same time")
+		evicted.Of <- status.Error(codes.ResourceExhausted, "too many servers are connecting at the same time")
 	}
 }
 

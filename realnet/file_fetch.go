@@ -69,8 +69,8 @@ type fileConn struct {
 	cc     *grpc.ClientConn // nil while there is no connection
 	target memberTarget
 
-	// stallCount counts the fetches from this peer that have stalled. attachments.FetchAdaptively doubles its timeout for
-	// each.
+	// stallCount counts the fetches from this peer that have stalled. attachments.FetchAdaptively doubles its timeout
+	// for each.
 	stallCount atomic.Int32
 }
 

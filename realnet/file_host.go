@@ -47,7 +47,8 @@ func (h fileHost) FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.B
 	}
 }
 
-// fileRows returns a page of attachment rows and the current bucket setting. It must be called on the loop's goroutine.
+// fileRows returns a page of attachment rows and the current bucket setting. It must be called on the event loop's
+// goroutine.
 func (s *Server) fileRows(after chat.FileID, limit int) (rows []chat.FileRow, bucket chat.Bucket) {
 	if s.machine.Settings() == (chat.Settings{}) { // the replica has discarded its state
 		return nil, bucket

@@ -56,7 +56,7 @@ func (s *Server) runGateway(ctx context.Context) {
 		}
 	})
 	g.writers.hasWork.L = &g.writers.mu
-	// Leave half of the processors to the loop, the store and the readers.
+	// Leave half of the processors to the event loop, the store and the readers.
 	for range max(1, runtime.GOMAXPROCS(0)/2) {
 		g.goroutines.Go(g.writers.run)
 	}
@@ -125,8 +125,8 @@ func (s *Server) reachesMajority(ctx context.Context) bool {
 	}
 }
 
-// ReadState performs a linearizable read by calling look on the loop's goroutine. look must be fast, must not modify the
-// state, and must not retain any part of it.
+// ReadState performs a linearizable read by calling look on the event loop's goroutine. look must be fast, must not
+// modify the state, and must not retain any part of it.
 func (g *Gateway) ReadState(ctx context.Context, look func(*chat.State)) error {
 	_, err := readLinearizable(ctx, g.server, func(s *chat.State) bool {
 		look(s)
@@ -141,8 +141,8 @@ func (g *Gateway) IsVoter() bool { return g.server.roster.now().Votes(g.server.h
 // Warn adds a warning about the web app to the server's status and log. An empty text clears the topic's warning.
 func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text) }
 
-// LimitListener wraps l so that its connections, of type *GatewayConn, count against the server's limits. Connections from a
-// proxy aren't charged to the proxy's address. Their sessions are charged to the address passed to Open.
+// LimitListener wraps l so that its connections, of type *GatewayConn, count against the server's limits. Connections
+// from a proxy aren't charged to the proxy's address. Their sessions are charged to the address passed to Open.
 func (g *Gateway) LimitListener(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
 	return gatewayListener{guestListener{proxyListener{skipAbandonedListener{l}, isProxy}, g.server.guests}, g}
 }

@@ -24,9 +24,9 @@ import (
 // This file has the gateway methods for the Web API and webhooks, whose callers authenticate with a token instead of a
 // device.
 
-// ReadStateAsBot authenticates a bot token and calls look on the loop's goroutine. On failure it returns an error code
-// instead: one from chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE. look must be fast, must not modify the state,
-// and must check the bot's permissions itself.
+// ReadStateAsBot authenticates a bot token and calls look on the event loop's goroutine. On failure it returns an error
+// code instead: one from chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE. look must be fast, must not modify the
+// state, and must check the bot's permissions itself.
 //
 // If current is set, the read is linearizable. A token is only ever rejected after a linearizable read, because it may
 // have just been created.
@@ -54,9 +54,9 @@ func (g *Gateway) ReadStateAsBot(
 	return ""
 }
 
-// QueryAsBot runs a query as a bot and returns the last reply. It retries transient failures until ctx is done. The reply
-// is E_RATE only if no attempt can still take effect. Every query except Post is served from this server's possibly
-// stale state, so call ReadStateAsBot first.
+// QueryAsBot runs a query as a bot and returns the last reply. It retries transient failures until ctx is done. The
+// reply is E_RATE only if no attempt can still take effect. Every query except Post is served from this server's
+// possibly stale state, so call ReadStateAsBot first.
 func (g *Gateway) QueryAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
 	// An attempt is never cancelled. A cancelled post would have an unknown outcome, and a long reply holds memory
 	// until the replica is told that it was consumed.
@@ -84,7 +84,7 @@ func (g *Gateway) QueryAsBot(ctx context.Context, hash chat.InviteHash, q replic
 	}
 }
 
-// DeriveClusterKey is like Secret, but derives a key that is the same on all servers of the cluster.
+// DeriveClusterKey is like DeriveServerKey, but derives a key that is the same on all servers of the cluster.
 func (g *Gateway) DeriveClusterKey(purpose string) []byte {
 	mac := hmac.New(sha256.New, g.server.home.Secret)
 	mac.Write([]byte("gateway " + purpose))
@@ -122,9 +122,9 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	return r, nil
 }
 
-// ExplainMissedMentions explains why the user groups mentioned in a bot's new post don't reach all their members, or returns "".
-// It reads this server's possibly stale state, and also returns "" on failure, because the post must still be reported
-// as stored.
+// ExplainMissedMentions explains why the user groups mentioned in a bot's new post don't reach all their members, or
+// returns "". It reads this server's possibly stale state, and also returns "" on failure, because the post must still
+// be reported as stored.
 func (g *Gateway) ExplainMissedMentions(ctx context.Context, token chat.InviteHash, in chat.ConversationID, body string) string {
 	if !strings.Contains(body, "@") {
 		return ""
@@ -152,8 +152,8 @@ func (c *postCounts) describe() *wire.PostCounts {
 		Failed: c.failed.Load()}
 }
 
-// RecordUnacknowledged replicates which Socket Mode envelopes a bot hasn't acknowledged, so that they are redelivered on its
-// next socket. It waits for the commit until ctx is done. The command may still take effect after an error.
+// RecordUnacknowledged replicates which Socket Mode envelopes a bot hasn't acknowledged, so that they are redelivered
+// on its next socket. It waits for the commit until ctx is done. The command may still take effect after an error.
 func (g *Gateway) RecordUnacknowledged(ctx context.Context, c chat.NoteDelivery) error {
 	r, err := g.server.queryUntilFinal(ctx, replica.Operate{Command: c})
 	if err == nil && r.Code != "" {
@@ -162,8 +162,8 @@ func (g *Gateway) RecordUnacknowledged(ctx context.Context, c chat.NoteDelivery)
 	return err
 }
 
-// RecordSkippedEvents counts the events that a bot's socket has skipped because of their age. It waits for the commit until ctx
-// is done, and is safe to retry.
+// RecordSkippedEvents counts the events that a bot's socket has skipped because of their age. It waits for the commit
+// until ctx is done, and is safe to retry.
 func (g *Gateway) RecordSkippedEvents(ctx context.Context, c chat.NoteSkipped) error {
 	r, err := g.server.queryUntilFinal(ctx, replica.Operate{Command: c})
 	if err == nil && r.Code != "" {
@@ -188,8 +188,8 @@ type botErrorQueue struct {
 	wake    chan struct{}
 }
 
-// RecordBotError records an error as the most recent one of the bot or webhook with this token. It ignores unknown tokens
-// and doesn't wait for replication.
+// RecordBotError records an error as the most recent one of the bot or webhook with this token. It ignores unknown
+// tokens and doesn't wait for replication.
 func (g *Gateway) RecordBotError(hash chat.InviteHash, word, method, channel string) {
 	isKnown := func(state *chat.State) bool {
 		if state.IsPausedToken(hash) { // clients see an ordinary authentication error

@@ -35,8 +35,8 @@ const (
 	sharedOrigin   = "pages"          // value of originHeader on the shared stream
 	forwardTimeout = 15 * time.Second // extended up to maxRequestTime while this server reaches a majority
 
-	// leaderStreamIdleTimeout is how long a stream to the leader stays open without a new command. It exceeds the longest wait
-	// for a reply.
+	// leaderStreamIdleTimeout is how long a stream to the leader stays open without a new command. It exceeds the
+	// longest wait for a reply.
 	leaderStreamIdleTimeout = maxRequestTime + forwardTimeout
 )
 
@@ -81,8 +81,8 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	return s.call(ctx, call)
 }
 
-// streamToLeader returns the shared stream if origin is sharedOrigin. Otherwise it returns a new stream, which the caller
-// must end.
+// streamToLeader returns the shared stream if origin is sharedOrigin. Otherwise it returns a new stream, which the
+// caller must end.
 func (g *Gateway) streamToLeader(leader uint64, origin string) (*leaderStream, error) {
 	g.sharedMu.Lock()
 	defer g.sharedMu.Unlock()

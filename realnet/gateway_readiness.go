@@ -14,8 +14,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// reachCheck is the state of the readiness check (Gateway.CheckPeerLinks) that waits until a restarted server is linked with
-// every running voter.
+// reachCheck is the state of the readiness check (Gateway.CheckPeerLinks) that waits until a restarted server is linked
+// with every running voter.
 type reachCheck struct {
 	hasPassed atomic.Bool
 	// queryMu allows only one query of the other servers at a time, because any client can trigger the check.
@@ -23,7 +23,8 @@ type reachCheck struct {
 	failures int // consecutive queries without any response; guarded by queryMu
 }
 
-// peerStatusTimeout is the initial timeout of fetchPeerStatuses. It doubles after each failed attempt, up to three times.
+// peerStatusTimeout is the initial timeout of fetchPeerStatuses. It doubles after each failed attempt, up to three
+// times.
 const peerStatusTimeout = 2 * time.Second
 
 // CheckPeerLinks returns nil once this server has had links in both directions with every running voter. When a server
@@ -73,8 +74,8 @@ func (s *Server) splitVotersByLink() (linked, unlinked []raft.ID) {
 	return linked, unlinked
 }
 
-// fetchPeerStatuses requests the status of the given servers in parallel and returns the responses. It fails if there are
-// none.
+// fetchPeerStatuses requests the status of the given servers in parallel and returns the responses. It fails if there
+// are none.
 func (g *Gateway) fetchPeerStatuses(
 	ctx context.Context, ids []raft.ID, timeout time.Duration,
 ) ([]*wire.StatusReply, error) {
@@ -131,8 +132,8 @@ func joinIDs(ids []raft.ID) string {
 
 const (
 	maxRequestTime = time.Minute // upper limit of WithClusterTimeout, even in a healthy cluster
-	// readinessCheckInterval is the interval at which a slow request checks that the server still reaches a majority. It is
-	// also roughly how long Ready takes without one.
+	// readinessCheckInterval is the interval at which a slow request checks that the server still reaches a majority.
+	// It is also roughly how long Ready takes without one.
 	readinessCheckInterval = time.Second
 )
 
@@ -156,8 +157,8 @@ func (g *Gateway) WaitedForRestart(within time.Duration) bool {
 	return g.server.timeoutLeftAfterRestartWait(within) >= 0
 }
 
-// withExtendableTimeout returns a context that expires after timeout, but is extended for as long as ready returns true, up to
-// maxRequestTime.
+// withExtendableTimeout returns a context that expires after timeout, but is extended for as long as ready returns
+// true, up to maxRequestTime.
 func withExtendableTimeout(
 	ctx context.Context, timeout time.Duration, ready func(context.Context) bool,
 ) (context.Context, context.CancelFunc) {

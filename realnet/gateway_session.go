@@ -248,8 +248,8 @@ func (s *GatewaySession) deliverAll() error {
 	return err
 }
 
-// deliverWithoutBlocking delivers as much of the outbox as it can without blocking, and wakes Serve for the rest. The shared
-// frameWriters call it.
+// deliverWithoutBlocking delivers as much of the outbox as it can without blocking, and wakes Serve for the rest. The
+// shared frameWriters call it.
 func (s *GatewaySession) deliverWithoutBlocking() {
 	c := s.session
 	if s.conn.HasBacklog() || s.pausedUntil.Load() != nil || !s.deliverMu.TryLock() {

@@ -13,8 +13,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// This file maintains two pieces of state for the gateway: the addresses of the members' web apps ("pages"), and the
-// cluster's domain with its certificates.
+// This file maintains two pieces of state for the gateway: the addresses of the members' web apps, and the cluster's
+// domain with its certificates.
 
 // openPages loads the web app addresses that the server saved during its previous run.
 func openPages(s *Server) *pages.Directory {
@@ -71,7 +71,7 @@ func newCerts(s *Server) *certs.Cluster {
 }
 
 // noteDomain publishes the replica's current domain to the web app, and its bucket to the attachment service. While the
-// replica is refetching its state, the last known values stay in use. The loop calls it.
+// replica is refetching its state, the last known values stay in use. The event loop calls it.
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
 		s.certs.Publish(s.machine.Chat().Domain())
@@ -80,7 +80,7 @@ func (s *Server) noteDomain() {
 }
 
 // certClusterView returns the cluster time, feature level and members for package certs. ok is false if ctx is done or
-// the loop has exited.
+// the event loop has exited.
 func (s *Server) certClusterView(ctx context.Context) (now certs.ClusterView, ok bool) {
 	clusterTime := make(chan int64, 1)
 	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})

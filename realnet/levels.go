@@ -19,8 +19,8 @@ import (
 // knows returns the newest feature level that this server supports.
 func (s *Server) knows() uint8 { return chat.NewestLevel - s.cfg.Tuning.Older }
 
-// levelInForce returns the feature level that clients and peers are told. A server below chat.FloorLevel serves nobody
-// until it has reached that level, so it already reports it.
+// levelInForce returns the feature level that the server announces to clients and peers. A server below chat.FloorLevel
+// serves nobody until it has reached that level, so it already reports it.
 func (s *Server) levelInForce() uint8 { return max(uint8(s.level.Load()), chat.FloorLevel) }
 
 // mayJoin returns an error if a peer doesn't support the active feature level, because that peer would halt at the next
@@ -89,8 +89,8 @@ func (s *Server) needsCopyBeforeFloor(rec *store.Recovered) bool {
 	return hasData && !isNewOrRestored && level < chat.FloorLevel
 }
 
-// copyAndRecover closes the store, which can't be copied while it is open, takes the copy and starts recover again. A
-// failed copy doesn't keep the server from starting.
+// copyAndRecover closes the store, which can't be copied while it is open, copies the data directory and calls recover
+// again. A failed copy doesn't keep the server from starting.
 func (s *Server) copyAndRecover() error {
 	if err := s.store.Close(); err != nil {
 		return fmt.Errorf("close the store to copy it: %w", err)

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// This file does the I/O for raising the feature level automatically: it stores since when the server has supported its
-// newest level, and takes the backup that precedes the raise. See core/replica/internal/autoraise.
+// This file does the I/O for raising the feature level automatically: it records when the server began to support its
+// newest level, and takes a backup before the upgrade. See core/replica/internal/autoraise.
 
 // versionFile is the stored form of a replica.Tenure.
 type versionFile struct {
@@ -37,15 +37,16 @@ type autoRaise struct {
 	activeLevel *atomic.Uint32
 	incarnation string // this run's random ID, in hexadecimal
 
-	waitPeriod time.Duration // the waiting period; 0 if there is nothing to raise
-	// supportedSince is when the server began to support its newest level, in the time of Server.now. It may be negative.
+	waitPeriod time.Duration // the waiting period; 0 if the cluster already has the newest level
+	// supportedSince is when the server began to support its newest level, on the server's monotonic clock. It may be
+	// negative.
 	supportedSince time.Duration
-	// savedSince is the same moment as the file has it. It is zero if the file could not be written.
+	// savedSince is the value of supportedSince that the file contains. It is zero if the file could not be written.
 	savedSince time.Time
 
-	backupRequests chan struct{} // cap 1
+	backupRequests chan struct{} // capacity 1
 	backingUp      atomic.Bool
-	lastFailure    atomic.Pointer[backupFailure] // of the last attempt; nil if it succeeded
+	lastFailure    atomic.Pointer[backupFailure] // nil if the last backup succeeded
 }
 
 type backupFailure struct {
@@ -53,8 +54,8 @@ type backupFailure struct {
 	at     time.Duration
 }
 
-// backupFailureTTL is how long status reports a failed backup. It exceeds the replica's longest delay between
-// attempts, so a failure disappears only if the raise no longer needs the backup.
+// backupFailureTTL is how long status reports a failed backup. It exceeds the replica's longest delay between attempts,
+// so a failure disappears only if the upgrade no longer needs the backup.
 const backupFailureTTL = 15 * time.Minute
 
 func (r *autoRaise) init(s *Server) {
@@ -62,8 +63,8 @@ func (r *autoRaise) init(s *Server) {
 		takeBackup: s.cfg.BackUpNow, newestLevel: s.knows(), activeLevel: &s.level, backupRequests: make(chan struct{}, 1)}
 }
 
-// recallTenure configures the replica with the waiting period and the part of it that has passed, and records this
-// start.
+// recallTenure configures the replica with the waiting period before the automatic upgrade and the part of it that has
+// passed. It also records this start.
 func (r *autoRaise) recallTenure(cfg *replica.Config, rec *store.Recovered, lives *lives) {
 	if chat.StoredLevel(rec.Hot) >= r.newestLevel || cfg.RaiseAfter < 0 {
 		cfg.RaiseAfter = replica.Off
@@ -102,8 +103,8 @@ func (r *autoRaise) readVersionFile() (replica.Tenure, error) {
 	return t, errors.Join(err, badLife)
 }
 
-// saveVersionFile writes the file, unless it is up to date. The date is derived from the monotonic clock, so it changes if
-// the wall clock is corrected, and a server that started with a wrong date is not taken to be years old at its next
+// saveVersionFile writes the file, unless it is up to date. The date is derived from the monotonic clock, so it changes
+// if the wall clock is corrected, and a server that started with a wrong date is not taken to be years old at its next
 // start.
 func (r *autoRaise) saveVersionFile() {
 	since := time.UnixMilli(r.host.WallDate()).Add(r.supportedSince - r.host.Now()).UTC()

@@ -15,8 +15,8 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// This file has the functions with which other goroutines call the replica or read its state. Only the loop may touch
-// the replica, so each of them posts a request to the loop and waits for the result.
+// This file has the functions with which other goroutines call the replica or read its state. Only the event loop may
+// touch the replica, so each of them posts a request to the event loop and waits for the result.
 
 // askAgain is the delay before a call that failed transiently is retried.
 const askAgain = 50 * time.Millisecond
@@ -63,7 +63,7 @@ func (s *Server) queryUntilFinal(ctx context.Context, q replica.Query) (replica.
 }
 
 // callForClient sends the replica a call on behalf of a client, through the lower-priority client queue, and waits for
-// the reply. It returns false if ctx is done or the loop has exited.
+// the reply. It returns false if ctx is done or the event loop has exited.
 func (s *Server) callForClient(ctx context.Context, call replica.Call) (replica.Reply, bool) {
 	answer := make(chan replica.Reply, 1)
 	s.said(happening{question: &call, answer: answer, arrived: s.now()})
@@ -105,7 +105,8 @@ func (s *Server) awaitRetry(ctx context.Context, r *replica.Reply, asked time.Du
 	return false
 }
 
-// readLinearizable performs a linearizable read: it waits for a read barrier, then calls read on the loop's goroutine.
+// readLinearizable performs a linearizable read: it waits for a read barrier, then calls read on the event loop's
+// goroutine.
 func readLinearizable[T any](ctx context.Context, s *Server, read func(*chat.State) T) (none T, err error) {
 	for {
 		if _, err := s.barrier(ctx); err != nil {
@@ -129,8 +130,8 @@ func readLinearizable[T any](ctx context.Context, s *Server, read func(*chat.Sta
 	}
 }
 
-// checkLocalState calls test on the loop's goroutine with this server's state, which may be stale, and returns the
-// result. It returns false if the replica has no state or the loop has exited.
+// checkLocalState calls test on the event loop's goroutine with this server's state, which may be stale, and returns
+// the result. It returns false if the replica has no state or the event loop has exited.
 func (s *Server) checkLocalState(test func(*chat.State) bool) bool {
 	answer := make(chan bool, 1)
 	s.said(happening{reached: func() { answer <- s.machine.Settings() != (chat.Settings{}) && test(s.machine.Chat()) }})
@@ -142,8 +143,8 @@ func (s *Server) checkLocalState(test func(*chat.State) bool) bool {
 	}
 }
 
-// inspectReplica calls see with the replica and waits for it. see runs on the loop's goroutine, or on the caller's once the loop
-// has exited.
+// inspectReplica calls see with the replica and waits for it. see runs on the event loop's goroutine, or on the
+// caller's once the event loop has exited.
 func (s *Server) inspectReplica(see func(*replica.Machine)) {
 	seen := make(chan struct{})
 	s.post(happening{reached: func() {

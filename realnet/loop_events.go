@@ -8,7 +8,7 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// captureLog passes the entries that were applied in this round to continuous backup, and tells the replica which
+// captureLog passes the entries that were applied in this iteration to continuous backup, and tells the replica which
 // entries the backup still needs.
 func (l *loop) captureLog() {
 	if l.cfg.LogTap == nil {

@@ -10,9 +10,9 @@ import (
 	"parley/core/replica"
 )
 
-// loopKeepalive shows peers that this server is alive during a long iteration (round) of the event loop. A burst of
-// messages to a large room creates an event for each message and member, and applying the burst can take longer than
-// the election timeout.
+// loopKeepalive shows peers that this server is alive during a long iteration of the event loop. A burst of messages to
+// a large room creates an event for each message and member, and applying the burst can take longer than the election
+// timeout.
 //
 // It resends the latest Append (without its entries) or AppendReply to each peer. Raft tolerates duplicates, and a
 // duplicate confirms no new entry or read. A frozen process resends nothing, so that failover is as fast as without it.
@@ -27,7 +27,7 @@ type loopKeepalive struct {
 	mu              sync.Mutex
 	resendScheduled bool // a call of resend is scheduled
 	inRound         bool
-	roundStart      time.Duration // start of the current round
+	roundStart      time.Duration // start of the current iteration
 	role            raft.Role     // this server's Raft role when lastSent was sent
 	lastSent        []sentMessage
 }
@@ -37,7 +37,8 @@ type sentMessage struct {
 	at time.Duration
 }
 
-// maxKeepaliveElectionTimeouts is how long a stuck event loop keeps resending its last Raft messages, in election timeouts.
+// maxKeepaliveElectionTimeouts is how long a stuck event loop keeps resending its last Raft messages, in election
+// timeouts.
 const maxKeepaliveElectionTimeouts = 25
 
 func newLoopKeepalive(cfg raft.Config, now func() time.Duration, send func(replica.PeerMessage)) *loopKeepalive {
@@ -55,7 +56,8 @@ func (k *loopKeepalive) beginRound() {
 	k.scheduleResend(k.interval)
 }
 
-// scheduleResend schedules resend. The timer outlasts rounds, because resetting it thousands of times a second is expensive.
+// scheduleResend schedules resend. The timer outlasts iterations, because resetting it thousands of times a second is
+// expensive.
 func (k *loopKeepalive) scheduleResend(after time.Duration) {
 	if !k.resendScheduled {
 		k.resendScheduled = true

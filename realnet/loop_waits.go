@@ -6,11 +6,11 @@ import (
 	"parley/realnet/internal/pause"
 )
 
-// loopWaits measures the two delays that affect all clients: the duration of an event loop iteration (a round), and the
-// wait for a Raft commit. It reports them to package pause. Only the event loop accesses it.
+// loopWaits measures the two delays that affect all clients: the duration of an event loop iteration, and the wait for
+// a Raft commit. It reports them to package pause. Only the event loop accesses it.
 type loopWaits struct {
-	round       time.Duration // start of the current round's first step; 0 if there has been none
-	uncommitted int           // uncommitted entries at the end of the last round
+	round       time.Duration // start of the current iteration's first step; 0 if there has been none
+	uncommitted int           // uncommitted entries at the end of the last iteration
 	// commitWaitStart is when the uncommitted entries began to wait without any of them being committed. It is 0 if
 	// there were none.
 	commitWaitStart time.Duration
@@ -18,8 +18,8 @@ type loopWaits struct {
 	nextBurstWarningAt time.Duration // warnAboutBurst is silent until this time
 }
 
-// noteCommit records the wait for a commit if any pending entry was committed in this round. It is called before the
-// round proposes new entries.
+// noteCommit records the wait for a commit if any pending entry was committed in this iteration. It is called before
+// the iteration proposes new entries.
 func (l *loop) noteCommit() {
 	if w := &l.waits; l.pending() < w.uncommitted {
 		l.recordWait("a commit by a majority", l.now()-w.commitWaitStart)
@@ -27,8 +27,8 @@ func (l *loop) noteCommit() {
 	}
 }
 
-// noteRound records the duration of a round, and starts timing any pending entries. It is called at the end of the
-// round.
+// noteRound records the duration of an iteration, and starts timing any pending entries. It is called at the end of the
+// iteration.
 func (l *loop) noteRound() {
 	w := &l.waits
 	now := l.now()

@@ -186,12 +186,13 @@ func (s *Server) JoinProgress(ctx context.Context) JoinProgress {
 
 const (
 	changeTimeout = 8 * time.Second // extended while this server reaches a majority
-	// rejectionGracePeriod is how long the leader must keep reporting an obstacle before the change fails. A new leader hasn't
-	// heard from any peer yet, so its first reports may be premature.
+	// rejectionGracePeriod is how long the leader must keep reporting an obstacle before the change fails. A new leader
+	// hasn't heard from any peer yet, so its first reports may be premature.
 	rejectionGracePeriod = 2 * time.Second
 )
 
-// changeMembers retries a membership change until it is rejected, or has taken effect and appears in this server's roster.
+// changeMembers retries a membership change until it is rejected, or has taken effect and appears in this server's
+// member list.
 func (s *Server) changeMembers(ctx context.Context, c replica.Change) (*wire.Roster, error) {
 	ctx, stop := withExtendableTimeout(ctx, changeTimeout, s.reachesMajority)
 	defer stop()
@@ -203,7 +204,7 @@ func (s *Server) changeMembers(ctx context.Context, c replica.Change) (*wire.Ros
 		case err != nil:
 			return nil, err
 		case r.Class == session.Applied && (c.Kind == replica.Lead || s.roster.now().Index >= r.Pos.Index):
-			// Save the roster now, for tools that read it next. roster.run logs any failure.
+			// Save the member list now, for tools that read it next. roster.run logs any failure.
 			_ = s.roster.save()
 			return s.roster.tell(), nil
 		case r.Why == "":

@@ -26,7 +26,7 @@ type roster struct {
 	server    *Server
 	members   atomic.Pointer[raft.Members]
 	peers     atomic.Pointer[map[raft.ID]*peer] // copied on write
-	needsSave chan struct{}                     // capacity 1; signals that the roster needs saving
+	needsSave chan struct{}                     // capacity 1; signals that the member list needs saving
 
 	mu        sync.Mutex // serialises changes; never held during disk I/O
 	isDialing bool
@@ -139,8 +139,8 @@ func (r *roster) setDialing(on bool) {
 	}
 }
 
-// run dials the peers and saves the roster whenever it changes, until ctx is done. It stops the server if the server
-// has been removed.
+// run dials the peers and saves the member list whenever it changes, until ctx is done. It stops the server if the
+// server has been removed.
 func (r *roster) run(ctx context.Context) {
 	r.setDialing(true)
 	again := time.NewTicker(keepEvery)
@@ -183,14 +183,14 @@ func (r *roster) tell() *wire.Roster {
 		c.Servers[i].Key = raft.Key(r.server.keys.Of(c.Servers[i].ID))
 	}
 	// Founders may have been configured with different addresses for the same server, such as proxies. Omit this
-	// server's address so that those stay in use until the roster changes.
+	// server's address so that those stay in use until the member list changes.
 	if h := r.server.home; !h.HasRosterFile() && r.server.cfg.Advertise == "" && c.Index == 0 {
 		c.Servers[c.Place(h.ID)].Address = ""
 	}
 	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.Voucher()}
 }
 
-// hear adopts the roster that a peer has sent over TLS.
+// hear adopts the member list that a peer has sent over TLS.
 func (r *roster) hear(from raft.ID, w *wire.Roster) error {
 	c, err := raft.DecodeMembers(w.GetMembers())
 	if c != nil {
@@ -214,8 +214,8 @@ func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error
 		from, s.home.Name, serverdir.ListMembers(serverdir.ServersOf(r.now())))
 }
 
-// noteMembers copies the replica's configuration to the roster if it is newer, and notifies clients of any change to
-// the roster.
+// noteMembers copies the replica's configuration to the member list if it is newer, and notifies clients of any change
+// to the member list.
 func (l *loop) noteMembers() {
 	if c := l.machine.Members(); c.Index > l.roster.now().Index {
 		l.roster.adopt(c)

@@ -15,8 +15,8 @@ import (
 )
 
 // A server that cannot connect to a peer takes a detour: its connections to that peer use tunnels through a third
-// member (see peer_tunnel.go). The replica only sees a link with a longer round trip, so replication, reads, posts and files
-// work as usual. Each direction of a link takes its own detour.
+// member (see peer_tunnel.go). The replica only sees a link with a longer round trip, so replication, reads, posts and
+// files work as usual. Each direction of a link takes its own detour.
 
 // detour is the route to a peer while direct connections fail.
 type detour struct {
@@ -29,7 +29,7 @@ type detour struct {
 const (
 	routeCheckInterval = time.Second
 
-	// The timeout of a route check doubles after each failed search for a detour.
+	// The timeout of a route check doubles after each failed search for a relay.
 	minRouteCheckTimeout = 3 * time.Second
 	maxRouteCheckTimeout = 12 * time.Second
 
@@ -52,7 +52,7 @@ func (d *detour) String() string {
 func (p *peer) dial(ctx context.Context, address string, bulk bool) (net.Conn, error) {
 	if d := p.activeDetour(); d != nil {
 		conn, err := d.openTunnel(ctx, p.id, bulk)
-		if err == nil || bulk || ctx.Err() != nil { // a busy bulk connection is no reason to give up the detour
+		if err == nil || bulk || ctx.Err() != nil { // a failed bulk connection may only be busy, so keep the relayed route
 			return conn, err
 		}
 		d.cancel()
@@ -69,7 +69,8 @@ func (p *peer) connect(ctx context.Context, to memberTarget, bulk bool) (net.Con
 	return to.handshakeTLS(ctx, conn, p.server.keys.Cert)
 }
 
-// watchRoute starts and ends detours until the peer is removed from the roster or the server stops.
+// watchRoute switches between the direct route and a relayed one until the peer is removed from the member list or the
+// server stops.
 func (p *peer) watchRoute() {
 	timeout := minRouteCheckTimeout
 	for rest(p.member, routeCheckInterval) {
@@ -88,8 +89,8 @@ func (p *peer) watchRoute() {
 	}
 }
 
-// findDetour starts a detour if the peer responds through another member and not directly. It checks the direct route
-// last, so a peer that has just started gets no detour.
+// findDetour starts relaying through another member if the peer responds that way but not directly. It checks the
+// direct route last, so that a peer that has just started isn't relayed.
 func (p *peer) findDetour(timeout time.Duration) {
 	for _, m := range p.server.roster.now().Servers {
 		d := &detour{relay: p.server.roster.peer(m.ID)}
@@ -134,9 +135,9 @@ func (p *peer) checkRoute(d *detour, timeout time.Duration) (err error) {
 	return err
 }
 
-// A detour depends on a third server, so status and the checks before a restart count only direct links.
+// A relayed route depends on a third server, so status and the checks before a restart count only direct links.
 
-// directLink returns the sender's link, or nil if it has none or takes a detour.
+// directLink returns the sender's link, or nil if it has none or the link is relayed.
 func (s *sender) directLink() *peerLink {
 	if link := s.linked.Load(); link != nil && link.direct {
 		return link
@@ -159,7 +160,8 @@ func isDetour(stream context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(stream, detourHeader)) > 0
 }
 
-// isDetoured reports whether there are links in both directions, at least one of which takes a detour.
+// isDetoured reports whether there are links in both directions, at least one of which is relayed through a third
+// member.
 func (p *peer) isDetoured() bool {
 	isLinked := p.main.linked.Load() != nil && p.linked.Load() > 0
 	return isLinked && (p.main.directLink() == nil || !p.hasDirectLinkToUs())

@@ -30,7 +30,7 @@ import (
 type peerStream = grpc.BidiStreamingClient[wire.PeerFrame, wire.PeerFrame]
 
 // shakeHands performs mutual authentication on a new link. It then checks and records what the peer has reported: its
-// key, incarnation, feature level and roster.
+// key, incarnation, feature level and member list.
 func (s *sender) shakeHands(stream peerStream) error {
 	srv := s.peer.server
 	if err := cmp.Or(srv.lineage.await(stream.Context()), srv.mayMeet(s.peer)); err != nil {
@@ -100,8 +100,8 @@ func nonce() []byte {
 	return b
 }
 
-// askForMembers fetches the roster from the server in ServerConfig.Peer, if that is set. It retries until it succeeds
-// or ctx is done.
+// askForMembers fetches the member list from the server in ServerConfig.Peer, if that is set. It retries until it
+// succeeds or ctx is done.
 func (s *Server) askForMembers(ctx context.Context) {
 	for s.cfg.Peer != "" && ctx.Err() == nil {
 		err := s.fetchMembersFromPeer(ctx)
@@ -119,7 +119,7 @@ func (s *Server) askForMembers(ctx context.Context) {
 	}
 }
 
-// fetchMembersFromPeer performs one handshake with ServerConfig.Peer and adopts the roster in its welcome.
+// fetchMembersFromPeer performs one handshake with ServerConfig.Peer and adopts the member list in its welcome.
 func (s *Server) fetchMembersFromPeer(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, helloWithin)
 	defer stop()

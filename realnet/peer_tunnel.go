@@ -103,7 +103,7 @@ func (d *detour) openTunnel(ctx context.Context, to raft.ID, bulk bool) (net.Con
 type tunnelConn struct {
 	stream wire.Peers_TunnelClient
 	cancel context.CancelFunc
-	expiry *time.Timer // calls end
+	expiry *time.Timer // calls cancel
 	unread []byte
 }
 

@@ -42,7 +42,7 @@ func (p *peer) checkTwin(life []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
-		// A dead link must time out within twinTimeout, however slow it has been.
+		// A dead link must time out within twinTimeout, even if its timeout has grown.
 		p.timeout.Shorten()
 		return fmt.Errorf("%s is still connected to another %s. Check whether its data directory was copied and is running twice",
 			serverdir.NodeName(p.server.home.ID), serverdir.NodeName(p.id))
@@ -50,8 +50,8 @@ func (p *peer) checkTwin(life []byte) error {
 	return nil
 }
 
-// suspectsUsOfBeingTwin reports whether the peer has recently rejected this server as a twin, meaning a second server that runs
-// from a copy of the same data directory.
+// suspectsUsOfBeingTwin reports whether the peer has recently rejected this server as a twin, meaning a second server
+// that runs from a copy of the same data directory.
 func (p *peer) suspectsUsOfBeingTwin() bool {
 	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
 }
@@ -122,7 +122,7 @@ func (p *peer) twinWarning(now time.Duration) string {
 	defer p.mu.Unlock()
 	s := p.sighted
 	heardSince := time.Duration(p.heard.Load()) > s.first+time.Second
-	outlasted := now > s.first+twinTimeout // needed because followers send each other nothing
+	outlasted := now > s.first+twinTimeout // followers exchange no messages, so silence proves nothing
 	bothRan := p.lives[s.linkedIncarnation] > 0 && (heardSince || outlasted)
 	if s.last == 0 || !bothRan || now > s.last+twinWarningTTL {
 		return ""
@@ -131,8 +131,8 @@ func (p *peer) twinWarning(now time.Duration) string {
 		serverdir.NodeName(p.id), s.fromAddress, (now - s.last).Round(time.Second))
 }
 
-// twinTopicPrefix, followed by a server's name, is the topic of a warning about a copy. `parleyd status` recognises these
-// warnings by it.
+// twinTopicPrefix, followed by a server's name, is the topic of a warning about a copy. `parleyd status` recognises
+// these warnings by it.
 const twinTopicPrefix = "cluster copy of "
 
 // describeCopies adds warnings about copies of peers to a status.

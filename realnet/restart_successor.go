@@ -189,7 +189,8 @@ func announceStopped(ctx context.Context, h *serverdir.Home, keys *serverdir.Ser
 }
 
 // memberProbeTimeout is how long a server that is about to stop waits for the other members. The call takes three round
-// trips, so a member that is linked, or whose dial takes at least slowDialThreshold, gets the longer probeTimeout to object.
+// trips, so a member that is linked, or whose dial takes at least slowDialThreshold, gets the longer probeTimeout to
+// object.
 const (
 	memberProbeTimeout = 3 * time.Second
 	slowDialThreshold  = memberProbeTimeout / 10
@@ -336,8 +337,8 @@ func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) 
 	return run(ctx)
 }
 
-// requestLeaderStatus asks the loop whether a leader is known. The result arrives on a channel, because the loop must not wait
-// for l.mu, which is held during disk I/O.
+// requestLeaderStatus asks the event loop whether a leader is known. The result arrives on a channel, because the event
+// loop must not wait for l.mu, which is held during disk I/O.
 func (l *lineage) requestLeaderStatus(answer chan<- successor.LeaderStatus) {
 	l.post(happening{reached: func() {
 		select {
@@ -382,7 +383,7 @@ func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMemb
 	if polled.Poll == 0 {
 		return false
 	}
-	// The poll continues even if the caller disconnects, because a missing response counts as consent.
+	// The poll continues even if the caller disconnects, because a member that doesn't respond counts as not objecting.
 	question := &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: p.Bytes, AtMember: atMember, Asks: true}
 	var linked []raft.ID
 	for id, peer := range *l.roster.peers.Load() {

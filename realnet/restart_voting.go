@@ -25,9 +25,9 @@ func (p *peer) dialed(result replica.DialResult, bulk bool) {
 	}
 }
 
-// dialFailed handles a failed dial of the peer, other than "connection refused". If the peer refused before, it is now
-// reported as silent. A machine that shuts down refuses connections before it falls silent, and the replica won't
-// pledge to ignore an absent peer while it believes that the peer refuses.
+// dialFailed handles a failed dial of the peer, other than "connection refused". If the peer refused connections
+// before, it is now reported as silent. A machine that shuts down refuses connections before it stops responding, and
+// the replica won't promise to ignore an absent peer while it believes that the peer refuses.
 func (p *peer) dialFailed(err error, bulk bool) {
 	if bulk || errors.Is(err, context.Canceled) {
 		return
@@ -84,7 +84,8 @@ type absentVoters struct {
 }
 
 // recallAbsent loads the list of absent voters into the replica's configuration. A server that can't read the list
-// behaves as if it had made a pledge, unless its log shows that it has never followed a leader of this cluster.
+// behaves as if it had promised to ignore some of them, unless its log shows that it has never followed a leader of
+// this cluster.
 func (a *absentVoters) recallAbsent(cfg *replica.Config, rec *store.Recovered, restoredThrough uint64) {
 	cfg.StartDate = a.host.WallDate()
 	err := a.file.read(&cfg.Absent)

@@ -41,15 +41,15 @@ func (s *Server) fail(doing string, err error) {
 
 func (s *Server) stop(why *replica.Stop) { s.fail(why.Doing, why.Err) }
 
-// shutdownTimeoutSteps is the number of steps into which unlessHung divides its timeout. A pause of the whole process uses up
-// only one step, so it isn't mistaken for a hung disk.
+// shutdownTimeoutSteps is the number of steps into which unlessHung divides its timeout. A pause of the whole process
+// uses up only one step, so it isn't mistaken for a hung disk.
 const shutdownTimeoutSteps = 20
 
 // maxSyncsAtShutdown is how many syncs a server may need to finish its writes and close its files.
 const maxSyncsAtShutdown = 12
 
-// unlessHung runs end, the orderly shutdown, and returns its error. If end takes so long that the disk must have
-// stalled, unlessHung stops waiting and ended is false.
+// unlessHung calls end, which shuts the server down cleanly, and returns its error. If end takes so long that the disk
+// must have stalled, unlessHung stops waiting and ended is false.
 func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
 	done := make(chan error, 1)
 	// If the disk hangs, this goroutine leaks until the process exits.
@@ -105,8 +105,8 @@ func Judged(err error) error {
 	return err
 }
 
-// WaitBeforeRestart logs err, which stopped the server in dir, and waits until a restart is worth trying, but at least for
-// pause. It returns false if ctx is done first.
+// WaitBeforeRestart logs err, which stopped the server in dir, and waits until a restart is worth trying, but at least
+// for pause. It returns false if ctx is done first.
 func WaitBeforeRestart(ctx context.Context, dir string, err error, pause time.Duration, log *slog.Logger) bool {
 	what, remedy := serverdir.Shortage(err)
 	if what == "" {
@@ -125,8 +125,8 @@ func WaitBeforeRestart(ctx context.Context, dir string, err error, pause time.Du
 	return rest(ctx, pause)
 }
 
-// waitForDiskSpace waits until dir has enough free space to restart a server that stopped with a DiskFull error, but at least
-// for pause. It returns false if ctx is done first.
+// waitForDiskSpace waits until dir has enough free space to restart a server that stopped with a DiskFull error, but at
+// least for pause. It returns false if ctx is done first.
 func waitForDiskSpace(ctx context.Context, dir string, pause time.Duration, log *slog.Logger) bool {
 	s := newSpace(host.From(ctx).Store(), dir, 0, log)
 	free, _, _ := s.disk.Space(dir)

@@ -35,8 +35,8 @@ type forwardedCall struct {
 	bytes     int // charged against Limits.Buffers
 	arrivedAt time.Duration
 	upstream  *upstream // nil until this server's replica redirects the call
-	// fallbackReply is the reply to use if upstream ends: the redirect until the call has been sent, and "outcome unknown"
-	// afterwards.
+	// fallbackReply is the reply to use if upstream ends: the redirect until the call has been sent, and "outcome
+	// unknown" afterwards.
 	fallbackReply *wire.Reply
 }
 
@@ -267,8 +267,8 @@ type forwardLoad struct{ streams, bytes int }
 
 const (
 	maxForwardStreams = 1024
-	// Forwarders may use 1/forwardQuotaDivisor of --buffers in total. Each origin may use that same fraction of the total
-	// stream and byte limits.
+	// Forwarders may use 1/forwardQuotaDivisor of --buffers in total. Each origin may use that same fraction of the
+	// total stream and byte limits.
 	forwardQuotaDivisor = 4
 )
 

@@ -10,32 +10,33 @@ import (
 	"parley/realnet/wire"
 )
 
-// This file sends heartbeats ("beats") to clients.
+// This file sends heartbeats to clients.
 //
 // A machine that freezes or loses power doesn't close its connections. Its clients notice because the heartbeats stop,
 // and then ask another server whether the cluster has also lost contact with it. Heartbeats are cheaper than client
-// probes at the same rate, because they are all sent in one round of the loop and share one linearizable read.
+// probes at the same rate, because they are all sent in one iteration of the event loop and share one linearizable
+// read.
 
 // heartbeatInterval is the time between two heartbeat ticks. parley.proto documents this value.
 const heartbeatInterval = 700 * time.Millisecond
 
-// beats is the server's heartbeat schedule. The loop owns it.
+// beats is the server's heartbeat schedule. Only the event loop accesses it.
 type beats struct {
 	due       time.Duration // time of the next tick; 0 if no session wants heartbeats
 	tickCount uint64
-	// lostServers lists the unreachable servers as of the previous round.
+	// lostServers lists the unreachable servers as of the previous iteration.
 	lostServers    []raft.ID
 	probeSucceeded atomic.Bool // whether a read probe has succeeded since the last tick
 }
 
-// sessionBeats is the heartbeat state of one session. The loop owns it.
+// sessionBeats is the heartbeat state of one session. Only the event loop accesses it.
 type sessionBeats struct {
 	intervalTicks uint64 // interval in ticks; 0 if the client wants no heartbeats
 	quiet         uint64 // ticks since the last frame was sent
 	lastSent      *wire.Beat
 }
 
-// beatsAsked carries a client's request for heartbeats (wire.Beats) to the loop.
+// beatsAsked carries a client's request for heartbeats (wire.Beats) to the event loop.
 type beatsAsked struct {
 	conn     replica.Conn
 	interval time.Duration
@@ -58,8 +59,8 @@ func (l *loop) startBeats(asked *beatsAsked) {
 	c.beat(l.newHeartbeat(false))
 }
 
-// sendBeats announces newly unreachable servers and sends the heartbeats that are due. The loop calls it at the end of
-// each round.
+// sendBeats announces newly unreachable servers and sends the heartbeats that are due. The event loop calls it at the
+// end of each iteration.
 func (l *loop) sendBeats() {
 	b := &l.beats
 	if b.due == 0 {
@@ -78,8 +79,9 @@ func (l *loop) sendBeats() {
 	}
 }
 
-// announceLostServers sends an immediate heartbeat with the unreachable servers to two kinds of session: those without a feed,
-// which have connected to ask about another server, and gRPC clients, whose commands may be waiting at a frozen leader.
+// announceLostServers sends an immediate heartbeat with the unreachable servers to two kinds of session: those without
+// a feed, which have connected to ask about another server, and gRPC clients, whose commands may be waiting at a frozen
+// leader.
 func (l *loop) announceLostServers() {
 	beat := l.newHeartbeat(false)
 	for _, c := range l.conns {

@@ -19,7 +19,7 @@ import (
 type screen struct {
 	shows atomic.Pointer[wire.Screen] // nil until the client reports what it displays
 
-	// The loop owns the remaining fields.
+	// Only the event loop accesses the remaining fields.
 	flushTimer *time.Timer // flushes delayed pushes; nil until first needed
 	flushAt    time.Time   // when timer fires; in the past if no push is delayed
 }
@@ -73,9 +73,9 @@ func (s *screen) stopWaiting() {
 	}
 }
 
-// bulkGate keeps sessions with a backlog from crowding Go's run queue. After a burst to a large room, a thousand
-// goroutines each have hundreds of kilobytes to encode and encrypt. Go has no priorities, so the loop, the store and
-// the peer connections would wait behind all of them, for longer than an election timeout.
+// bulkGate keeps sessions with a backlog from flooding Go's run queue. After a burst to a large room, a thousand
+// goroutines each have hundreds of kilobytes to encode and encrypt. Go has no priorities, so the event loop, the store
+// and the peer connections would wait behind all of them, for longer than an election timeout.
 //
 // After every bytesPerYield, the gate stays closed until the goroutines that were runnable have had a turn. It costs
 // almost nothing while a processor is idle, and a slow client cannot block it.

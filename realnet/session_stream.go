@@ -19,8 +19,9 @@ import (
 
 // streamSession is a client session on a gRPC stream.
 //
-// Three goroutines use it. The loop writes frames that gRPC can accept without blocking. The gRPC handler's goroutine
-// writes the rest and ends the session, because a stream ends when its handler returns. A separate goroutine reads.
+// Three goroutines use it. The event loop writes frames that gRPC can accept without blocking. The gRPC handler's
+// goroutine writes the rest and ends the session, because a stream ends when its handler returns. A separate goroutine
+// reads.
 type streamSession struct {
 	*chatSession
 	stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
@@ -99,8 +100,8 @@ func (c *streamSession) receiveFrame(handle func(*wire.ClientFrame) error) error
 	return handle(f)
 }
 
-// write sends the frames that the loop has left in the outbox, until the session ends. It relies on read to detect that
-// the client has gone.
+// write sends the frames that the event loop has left in the outbox, until the session ends. It relies on read to
+// detect that the client has gone.
 func (c *streamSession) write() error {
 	// Take the lock and never release it, because a stream must not be used after its handler has returned.
 	defer c.sendMu.Lock()
@@ -142,7 +143,7 @@ func (c *streamSession) sendNow() bool {
 
 func (c *streamSession) unwritten() bool { return c.meter.Unwritten() > 0 }
 
-// sendAll sends frames in order. The loop must not block, so it passes a nil gate.
+// sendAll sends frames in order. The event loop must not block, so it passes a nil gate.
 func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
 	if len(frames) > 0 {
 		defer c.out.sent()

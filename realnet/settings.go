@@ -13,7 +13,7 @@ import (
 )
 
 // noteSettings publishes the replica's current settings to other goroutines. While the replica is refetching its state,
-// the last known settings stay in use. The loop calls it.
+// the last known settings stay in use. The event loop calls it.
 func (s *Server) noteSettings() {
 	if now := s.machine.Settings(); now != *s.settings.Load() && now != (chat.Settings{}) {
 		s.settings.Store(new(now))
@@ -117,7 +117,7 @@ func (s *Server) logIgnored() {
 // a whole folder of emoji.
 type emojiVersion struct {
 	published    atomic.Uint64
-	nextChangeAt time.Duration // earliest time of the next change; owned by the loop
+	nextChangeAt time.Duration // earliest time of the next change; used only by the event loop
 }
 
 const emojiVersionInterval = time.Second

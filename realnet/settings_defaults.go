@@ -31,8 +31,8 @@ import (
 // choices tracks which of the unsafe settings are deliberate.
 type choices struct {
 	initial       *serverdir.Birth
-	chosenLocally []string                       // names of the settings in datadir.ChoicesName; constant after loadChoices
-	unsafe        atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the loop changes it
+	chosenLocally []string                       // settings that release 0.9 recorded on this server; constant after loadChoices
+	unsafe        atomic.Pointer[unsafeDefaults] // as of the last applied entry; only the event loop changes it
 }
 
 // unsafeDefaults says which settings have an unsafe value that nobody chose.
@@ -53,8 +53,8 @@ func (c *choices) loadChoices(birth *serverdir.Birth, file stateFile, log *slog.
 // current returns the unsafe settings as of the last applied entry. The pointer changes only when they do.
 func (c *choices) current() *unsafeDefaults { return c.unsafe.Load() }
 
-// findUnsafeDefaults evaluates the settings in state. A cluster without passwords is a classroom, in which anyone can sign in
-// to any account, so it keeps its settings on any address.
+// findUnsafeDefaults evaluates the settings in state. A cluster without passwords lets anyone sign in to any account,
+// as in a classroom, so it keeps its settings on any address.
 func (c *choices) findUnsafeDefaults(state *chat.State) unsafeDefaults {
 	set := state.Settings()
 	if set.OpenAuth {
@@ -73,7 +73,7 @@ func (c *choices) isChosen(state *chat.State, name string) bool {
 	return state.IsExplicitlySet(name) || slices.Contains(c.initial.Chosen, name) || slices.Contains(c.chosenLocally, name)
 }
 
-// update publishes the current result of findUnsafeDefaults to other goroutines. The loop calls it.
+// update publishes the current result of findUnsafeDefaults to other goroutines. The event loop calls it.
 func (c *choices) update(state *chat.State) {
 	if now := c.findUnsafeDefaults(state); now != *c.current() {
 		c.unsafe.Store(new(now))
@@ -122,7 +122,7 @@ func (s *Server) BackupSettings() chat.Settings {
 	return set
 }
 
-// isLoopbackOrigin reports whether a result of networkOf stands for this machine.
+// isLoopbackOrigin reports whether a result of networkOf is an address of this machine.
 func isLoopbackOrigin(origin string) bool {
 	ip, _ := netip.ParseAddr(origin)
 	return ip.IsLoopback() || origin == "::/64"
@@ -146,7 +146,7 @@ func (c *chatSession) rejectUninvited(call *replica.Call) bool {
 	if !isSignup || !c.isRemote || call.Invite != (chat.InviteHash{}) || !s.choices.current().openRegistration {
 		return false
 	}
-	// The rejection is final, so it must not rest on settings that another server has just changed.
+	// The rejection is final, so it must not be based on stale settings.
 	ctx, cancel := context.WithTimeout(c.ctx, signupCheckTimeout)
 	defer cancel()
 	now, err := readLinearizable(ctx, s, s.choices.findUnsafeDefaults)
@@ -169,7 +169,7 @@ func (g *Gateway) NeedsInvite() bool { return g.server.choices.current().openReg
 // passed through a proxy. Call it before Send.
 func (s *GatewaySession) MarkRemote() { s.session.isRemote = true }
 
-// exposureState is what logExposure last checked and logged. The loop owns it.
+// exposureState is what logExposure last checked and logged. Only the event loop accesses it.
 type exposureState struct {
 	webURL     string
 	settings   *chat.Settings

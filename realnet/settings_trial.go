@@ -13,17 +13,19 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// A trial that is later published on a network must not keep a trial's settings. settings_defaults.go overrides registration
-// and backups. The other team settings are part of chat.State.Apply, so the leader sets them, as an operator would. That
-// needs feature level 14, which records whether someone has chosen them. Until then, each server requires a team's
-// password length by itself. A choice from before that level is found in the audit log, and is set again to record it.
+// A cluster that was created on loopback (a "trial") has relaxed settings, which it must not keep once it is published
+// on a network. The stricter values are the "team settings". settings_defaults.go overrides registration and backups.
+// The other team settings are part of chat.State.Apply, so the leader sets them, as an operator would. That needs
+// feature level 14, which records whether someone has chosen them. Until then, each server requires a team's password
+// length by itself. A choice from before that level is found in the audit log, and is set again to record it.
 
-// trialValues has the values that pendingTeamSettings replaces.
+// trialValues has the defaults of a loopback cluster, which pendingTeamSettings replaces.
 var trialValues = map[string]string{
 	"login-policy": "exclusive", exposure.MinPassword: "0", "hide-names": "off", "guest-daily-files": "off",
 }
 
-// pendingTeamSettings returns the team settings that still have a trial's value although nobody has chosen it.
+// pendingTeamSettings returns the stricter value of each setting that still has the default of a loopback cluster,
+// unless someone has chosen that default.
 func (c *choices) pendingTeamSettings(state *chat.State) (list []chat.Set) {
 	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
 	born := c.initial.Settings
@@ -44,10 +46,11 @@ func (c *choices) pendingTeamSettings(state *chat.State) (list []chat.Set) {
 	return list
 }
 
-// trialCheckInterval is how often a server checks whether a trial has been published.
+// trialCheckInterval is how often a server checks whether a loopback cluster has been published on a network.
 const trialCheckInterval = 5 * time.Second
 
-// adoptTeamSettings sets the team settings of a published trial, whenever this server leads, until ctx is done.
+// adoptTeamSettings applies the stricter defaults once a loopback cluster is published on a network. It acts only while
+// this server is the leader, and runs until ctx is done.
 func (s *Server) adoptTeamSettings(ctx context.Context) {
 	for ; ctx.Err() == nil; rest(ctx, trialCheckInterval) {
 		if !s.choices.current().isTrial || !s.isOnNetwork() {
@@ -66,8 +69,8 @@ func (s *Server) adoptTeamSettings(ctx context.Context) {
 	}
 }
 
-// applyTeamSetting sets one team setting, unless someone has chosen the trial's value. After an error, the next check tries
-// again.
+// applyTeamSetting applies one stricter default, unless the audit log shows that someone has chosen the current value.
+// After an error, the next check tries again.
 func (s *Server) applyTeamSetting(ctx context.Context, team chat.Set) {
 	wasChosen, err := s.hasAuditRecord(ctx, 0, func(action chat.Action) bool {
 		return action.Kind == chat.InfoOf(team).Name && strings.HasPrefix(action.Text, "set "+team.Name+" to ")

@@ -38,8 +38,8 @@ func (s *Server) relyingParty() passkey.RelyingParty {
 	return passkey.RelyingParty{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
 }
 
-// factorChecker verifies 2FA codes and passkeys one at a time, outside the loop. It has its own goroutine so that these
-// quick checks don't queue behind password hashing or SSO requests.
+// factorChecker verifies 2FA codes and passkeys one at a time, outside the event loop. It has its own goroutine so that
+// these quick checks don't queue behind password hashing or SSO requests.
 type factorChecker struct {
 	jobs chan factorJob
 	done sync.WaitGroup
@@ -83,7 +83,7 @@ func (l *loop) handOutFactors() {
 		switch secrets, ok := l.secretsOf(check.Conn, check.Call); {
 		case check.Way == chat.ByProvider:
 		case !ok || len(l.factors.jobs) == factorQueueSize:
-			// The loop is the only sender, so the send below can't block.
+			// The event loop is the only sender, so the send below can't block.
 			l.again = append(l.again, replica.ProofChecked{ID: check.ID, Busy: true})
 		default:
 			l.factors.jobs <- factorJob{check, secrets.Proof, l.conns[check.Conn].origin}

@@ -21,14 +21,14 @@ import (
 const (
 	guessPeriod             = 10 * time.Minute
 	maxGuessLines           = 200
-	maxGuessLinesPerAccount = 3 // for each kind of note
+	maxGuessLinesPerAccount = 3 // for each kind of event
 )
 
-// guessLog counts and logs wrong passwords, and logs wrong 2FA codes. The loop owns it.
+// guessLog counts and logs wrong passwords, and logs wrong 2FA codes. Only the event loop accesses it.
 type guessLog struct {
 	wrong, refused uint64
 	periodStart    time.Duration  // start of the current period
-	loggedEvents   []replica.Note // notes logged in the current period
+	loggedEvents   []replica.Note // events logged in the current period
 }
 
 func (g *guessLog) record(log *slog.Logger, now time.Duration, n replica.Note) {
@@ -61,11 +61,12 @@ func (g *guessLog) record(log *slog.Logger, now time.Duration, n replica.Note) {
 	}
 }
 
-// Anyone can ask whether an invite or reset link still works, so the answer must not be a cheaper way to guess links
-// than using them. Each server therefore limits its answers about dead links more tightly than the leader limits failed
-// sign-ups and resets. Past the limit it answers for no link at all, and clients find out when they use the link.
+// Anyone can ask whether an invite or reset link still works, so the response must not be a cheaper way to guess links
+// than using them. Each server therefore limits its responses about invalid links more tightly than the leader limits
+// failed sign-ups and resets. Past the limit it checks no links, and clients learn whether a link is valid only when
+// they use it.
 
-// ErrTooManyLinkChecks means that a link was not checked, because too many recent checks were for dead links.
+// ErrTooManyLinkChecks means that a link was not checked, because too many recent checks were for invalid links.
 var ErrTooManyLinkChecks = errors.New("too many links were checked")
 
 // IsLinkOpen reports whether a link can still be used, without using it.
@@ -90,7 +91,7 @@ const (
 	deadLinksPerServer  = 200
 )
 
-// linkCheckLimiter counts the checks of the current window that have not found an open link.
+// linkCheckLimiter counts the checks of the current window that have not found a valid link.
 type linkCheckLimiter struct {
 	mu              sync.Mutex
 	windowEnd       time.Duration

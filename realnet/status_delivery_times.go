@@ -15,16 +15,17 @@ import (
 // any wait for the store or for a slow reader. Acknowledgements would be a poor end point, because the web app delays
 // them deliberately.
 
-// logArrivals records when recent entries were appended to this server's log. The loop owns it.
+// logArrivals records when recent entries were appended to this server's log. Only the event loop accesses it.
 type logArrivals struct {
-	// batches is sorted by index. The last run ends where the log ended at the last call of note.
+	// batches is sorted by index. The last batch ends where the log ended when note was last called.
 	batches []arrivalBatch
 }
 
-// arrivalBatch covers the entries that arrived in one round of the loop: those after the previous run, up to last.
+// arrivalBatch covers the entries that arrived in one iteration of the event loop: those after the previous batch, up
+// to lastIndex.
 type arrivalBatch struct {
 	lastIndex raft.Index
-	term      raft.Term // term of entry last
+	term      raft.Term // term of the entry at lastIndex
 	at        time.Duration
 }
 
@@ -38,7 +39,7 @@ type raftLogView interface {
 
 // note records the entries that were appended to or removed from the log since the last call.
 func (a *logArrivals) note(log raftLogView, now time.Duration) {
-	// Drop runs whose entries were replaced by a new leader or a snapshot.
+	// Drop batches whose entries were replaced by a new leader or a snapshot.
 	for len(a.batches) > 0 && !a.batches[len(a.batches)-1].isInLog(log) {
 		a.batches = a.batches[:len(a.batches)-1]
 	}
@@ -64,7 +65,7 @@ func (r arrivalBatch) isInLog(log raftLogView) bool {
 	return ok && mark.Term == r.term
 }
 
-// arrivalTime returns when an entry arrived. For an entry older than all recorded runs, it returns the earliest
+// arrivalTime returns when an entry arrived. For an entry older than all recorded batches, it returns the earliest
 // recorded time.
 func (a *logArrivals) arrivalTime(index raft.Index) (at time.Duration, known bool) {
 	i, _ := slices.BinarySearchFunc(a.batches, index, func(r arrivalBatch, index raft.Index) int {
@@ -102,7 +103,7 @@ func (a *logArrivals) deliveryBegin(p *replica.Push, feed feedStart) time.Durati
 type openDeliveries struct {
 	server *Server
 	begins []time.Duration // in push order
-	taken  int             // how many leading begins are being written
+	taken  int             // how many of the first entries in begins are being written
 }
 
 // maxIdleDeliveryCap is the largest capacity that openDeliveries.begins keeps after a burst.

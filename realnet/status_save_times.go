@@ -14,7 +14,7 @@ import (
 
 // recentSaves records the durations of recent syncs, for the percentiles in the server's status. These should reflect
 // the disk's current speed, so old samples expire, and after a slow sync the server probes its disk until a sync is
-// fast. Otherwise an idle server couldn't tell whether its disk is still slow. The loop owns it.
+// fast. Otherwise an idle server couldn't tell whether its disk is still slow. Only the event loop accesses it.
 type recentSaves struct {
 	now func() time.Duration
 
@@ -26,7 +26,7 @@ type recentSaves struct {
 	probeStartsAt time.Duration // when the latest probeDisk starts its sync
 
 	samples    [1024]timedSync
-	numSamples int // total number of samples ever added to ring
+	numSamples int // total number of samples ever recorded
 }
 
 type timedSync struct{ endedAt, duration time.Duration }
@@ -104,8 +104,8 @@ func (l *loop) startDiskProbe() {
 	}
 }
 
-// probeDisk waits for diskProbeDelay, times one small write and sync, and reports the result to the loop. It runs on its
-// own goroutine.
+// probeDisk waits for diskProbeDelay, times one small write and sync, and reports the result to the event loop. It runs
+// on its own goroutine.
 func (l *loop) probeDisk() {
 	select {
 	case <-time.After(diskProbeDelay):

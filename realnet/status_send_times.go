@@ -12,7 +12,8 @@ import (
 
 // sendTimes measures the latency of each attempt to send a message, from its arrival to its reply. Only the server that
 // received the attempt from the client counts it. A redirect isn't counted, because the client then retries at the
-// leader. The time that a sender waits between attempts, as for a rate limit, isn't included. The loop owns it.
+// leader. The time that a sender waits between attempts, as for a rate limit, isn't included. Only the event loop
+// accesses it.
 type sendTimes struct {
 	latencies       *latency.Set
 	arrivalTimes    map[sendID]time.Duration // arrival times of the sends that have no reply yet

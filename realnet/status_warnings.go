@@ -69,7 +69,7 @@ const (
 	maxRollbackReports = 100 // accounts; the oldest report is dropped beyond this
 )
 
-// rollbackLog records when each account last reported a rollback. The loop owns it.
+// rollbackLog records when each account last reported a rollback. Only the event loop accesses it.
 type rollbackLog struct{ reportedAt map[string]time.Duration }
 
 func (r *rollbackLog) add(log *slog.Logger, now time.Duration, account string) {
@@ -114,8 +114,8 @@ func lowSpace(path string, free, total int64, refused string) string {
 // maxPausedWarnings limits the warnings about paused bots and webhooks in one status.
 const maxPausedWarnings = 10
 
-// describePaused warns about each paused bot or webhook that something is still trying to use, because a team may be
-// missing its alerts. Only the leader adds warnings.
+// describePaused warns about each paused bot or webhook that is still receiving requests, because a team may be missing
+// its alerts. Only the leader adds warnings.
 func describePaused(reply *wire.StatusReply, state *chat.State) {
 	if reply.Role != wire.Role_ROLE_LEADER {
 		return

@@ -45,7 +45,7 @@ func (p *purger) handOut(o *replica.Output) {
 }
 
 // purge runs one purge and returns the result for the replica. A failure never stops the server directly. If the
-// database itself has failed, the store is poisoned, and the next save or read stops the server.
+// database itself has failed, the store rejects all further operations, and the next save or read stops the server.
 func (p *purger) purge(through raft.Index) replica.Input {
 	err := errCannotPurge
 	if store, ok := p.server.store.(purgeableStore); ok {
@@ -121,7 +121,7 @@ func (o *oldCopies) watchLeftovers(ctx context.Context, dir string, log *slog.Lo
 		}
 		failed = err != nil
 		if directories, err := serverdir.OldDirectories(dir); err == nil {
-			deleted, _ := serverdir.ReadDeletedServers(dir) // without the list, status names those servers again
+			deleted, _ := serverdir.ReadDeletedServers(dir) // after an error, the status asks for those confirmations again
 			o.latest.Store(&oldCopyList{directories, deleted})
 		}
 		if !rest(ctx, lookEvery) {

@@ -152,8 +152,8 @@ const (
 	turnOpenMs       = 4000
 )
 
-// HasStopSlot reports whether it is currently the turn of server id to stop, so that it can't collide with another server's
-// stop. It is always true for a non-voter, for the only voter, and if no leader reports its clock.
+// HasStopSlot reports whether it is currently the turn of server id to stop, so that it can't collide with another
+// server's stop. It is always true for a non-voter, for the only voter, and if no leader reports its clock.
 func (v *Verdict) HasStopSlot(id raft.ID) bool {
 	voters := v.cluster.Reports.voters()
 	place := slices.Index(voters, id)

@@ -97,7 +97,8 @@ var (
 	// ErrFileChanged means that the content of an upload was shorter than its size, or differed when it was read again.
 	// If the content has a Stat method, as *os.File does, a change of size or modification time also causes this error.
 	ErrFileChanged = errors.New("the file changed while it was uploaded")
-	// ErrChecksumMismatch means that the downloaded data doesn't match the requested SHA-256. The caller must discard it.
+	// ErrChecksumMismatch means that the downloaded data doesn't match the requested SHA-256. The caller must discard
+	// it.
 	ErrChecksumMismatch = errors.New("the download does not match the file's SHA-256")
 )
 
@@ -237,8 +238,8 @@ func Attach(message chat.Send, files ...chat.File) chat.Send {
 }
 
 // Download writes a file's content to d.To and verifies its SHA-256 at the end. If the server fails, the download
-// resumes on another one at the same offset. It returns the same errors as Upload, or ErrChecksumMismatch. After any error,
-// part of the file may have been written.
+// resumes on another one at the same offset. It returns the same errors as Upload, or ErrChecksumMismatch. After any
+// error, part of the file may have been written.
 func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 	down := &downloadState{Download: d, hash: sha256.New()}
 	if err := (&transfer{client: c, size: d.Size, progress: d.Progress}).run(ctx, down.runAttempt); err != nil {

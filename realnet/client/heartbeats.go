@@ -53,8 +53,8 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	}
 }
 
-// isReportedLost reports whether a recent heartbeat on stream t said that the cluster has lost contact with the server of
-// link l.
+// isReportedLost reports whether a recent heartbeat on stream t said that the cluster has lost contact with the server
+// of link l.
 func (c *Client) isReportedLost(t *trunk, l *clientLink, now time.Duration) bool {
 	return c.includesServer(t.probing.lostServers, l.trunk.key.Address) && t.probing.beating(now) &&
 		!c.watcher.Outdated(t.hello.GetEpoch())
@@ -96,9 +96,9 @@ func (c *Client) avoidLostServer() {
 	}
 }
 
-// askOtherServerAbout asks one other server about the server of l, whose heartbeat is late. It returns that other server's
-// address once it reports l's server as lost, and "" until then. Asking all servers would cost each of them a handshake
-// just when they are busiest.
+// askOtherServerAbout asks one other server about the server of l, whose heartbeat is late. It returns that other
+// server's address once it reports l's server as lost, and "" until then. Asking all servers would cost each of them a
+// handshake just when they are busiest.
 func (c *Client) askOtherServerAbout(l *clientLink, now time.Duration) string {
 	others := slices.DeleteFunc(c.otherServers(l, now), func(s place) bool {
 		return c.includesServer(l.trunk.probing.lostServers, s.address)

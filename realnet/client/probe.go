@@ -21,13 +21,14 @@ type prober struct {
 	suspectSince  time.Duration // when the server became suspect; 0 if it isn't
 	isBehind      bool          // the last probe found that the server was not up to date
 
-	// reconnectSurgeUntil is the end of a rush: a period in which this server is busy accepting the clients of a failed server.
+	// reconnectSurgeUntil is the end of a period in which this server is busy accepting the clients of a failed server.
 	reconnectSurgeUntil time.Duration
 	lastHeartbeatAt     time.Duration // when the last heartbeat arrived; 0 if none has
 	// heartbeatLate is set when a heartbeat is overdue, in which case the client asks another server about this one.
 	heartbeatLate bool
 
-	// nextTickAt is the time of the next tick. It is 0 if no tick is needed until event feeds start using the connection.
+	// nextTickAt is the time of the next tick. It is 0 if no tick is needed until event feeds start using the
+	// connection.
 	nextTickAt       time.Duration
 	decisionDeferred bool // the last tick ran late, so it made no failover decision
 }
@@ -56,8 +57,8 @@ const (
 	// heartbeatTimeout, plus one round trip, is how long after the previous heartbeat the next one counts as late.
 	heartbeatTimeout = heartbeatInterval + 500*time.Millisecond
 
-	// After another server fails, timeouts are extended by reconnectSurgeExtraTimeout for a period of reconnectSurgeDuration. Clients that left
-	// a server because it was busy would only add more handshakes.
+	// After another server fails, timeouts are extended by reconnectSurgeExtraTimeout for a period of
+	// reconnectSurgeDuration. Clients that left a server because it was busy would only add more handshakes.
 	reconnectSurgeDuration     = 10 * time.Second
 	reconnectSurgeExtraTimeout = 4 * time.Second
 	maxRecheck                 = probeEvery / 2
@@ -92,8 +93,8 @@ func (p *prober) tick(now time.Duration, d feedDemand, received uint64) (send, l
 
 	lateAt, overdueAt := p.deadlines()
 	p.heartbeatLate = p.quietSince != 0 && now >= lateAt && !p.decisionDeferred
-	// While clients are reconnecting after another server's failure (a rush), ignore a failed probe. A partitioned
-	// server closes its event feeds anyway.
+	// While clients are reconnecting after another server's failure, ignore a failed probe. A partitioned server closes
+	// its event feeds anyway.
 	refused := p.isBehind && now >= p.reconnectSurgeUntil
 	switch suspect := refused || (p.quietSince != 0 && now >= overdueAt); {
 	case suspect:
@@ -151,8 +152,8 @@ func (p *prober) recordResponse(now time.Duration, current bool) {
 	p.isBehind = !current
 }
 
-// recordHeartbeat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
-// the next probe. The caller must then call tick.
+// recordHeartbeat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server
+// replaces the next probe. The caller must then call tick.
 func (p *prober) recordHeartbeat(now time.Duration, current bool) {
 	switch {
 	case p.confirmedAt == 0 || p.isBehind:

@@ -31,9 +31,9 @@ func (c *Client) Kept(epoch uint64) uint64 {
 	})
 }
 
-// isUnsafeAfterRestore reports whether a command is unsafe to send after a restore. Such a command identifies its target by
-// an ID that the new history may assign to something else, and its effect is irreversible: it destroys data or grants
-// access.
+// isUnsafeAfterRestore reports whether a command is unsafe to send after a restore. Such a command identifies its
+// target by an ID that the new history may assign to something else, and its effect is irreversible: it destroys data
+// or grants access.
 func isUnsafeAfterRestore(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.SetRoomOption:
@@ -58,7 +58,7 @@ func replicaPos(p session.Pos) replica.Pos {
 
 // followOutbox is called when this process or another has advanced the outbox to pos. It reports whether pos belongs to
 // a new history, meaning that the cluster was restored or rolled back. In that case it renumbers the waiting requests
-// and sends a Restored note.
+// and notifies the caller with a Note of kind Restored.
 func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	if !c.stepFeeds(watch.Saved{Pos: pos, Crossings: c.machine.History().Crossings}).SwitchedHistory {
 		return false

@@ -176,8 +176,8 @@ func worthRetrying(failures []error, round int) bool {
 	})
 }
 
-// mostInformativeError picks the error to report for a round. It prefers a permanent rejection, then a temporary one, then a
-// TLS error.
+// mostInformativeError picks the error to report for a round. It prefers a permanent rejection, then a temporary one,
+// then a TLS error.
 func mostInformativeError(failures []error) error {
 	rank := func(err error) int {
 		refusal, refused := err.(*FileError)
@@ -237,8 +237,8 @@ func (a *transferAttempt) runLocalIO(call func() error) error {
 
 var errStuck = errors.New("it is responding, but the transfer has stalled")
 
-// watchProgress monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
-// cause failover: the server must fail two health checks, and another server must then pass one.
+// watchProgress monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone
+// doesn't cause failover: the server must fail two health checks, and another server must then pass one.
 func (a *transferAttempt) watchProgress(ctx context.Context) error {
 	stuck := (stuckTimeout + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.abandonedServers, 4)
 	within := statusTimeout << min(a.abandonedServers, 4)

@@ -1,5 +1,6 @@
 // Package offline works on the store of a server that isn't running, for backups, restores, recovery and verification.
 //
 // ReadWhole reads all data from a temporary copy, and ReadCorrupt salvages what it can from a corrupt store. Retrace
-// replays the log to determine which rows are correct. RestoreStore and AmendStore create the store of a restored server.
+// replays the log to determine which rows are correct. RestoreStore and AmendStore create the store of a restored
+// server.
 package offline

@@ -20,8 +20,8 @@ import (
 )
 
 // This file salvages a corrupt store. It collects the rows and log entries that are still readable, writes the
-// consistent rows to a snapshot, builds a temporary store from that snapshot, and applies the rest of the log to it.
-// If lost rows may have restricted access, it finally rebuilds that store without the doubtful access.
+// consistent rows to a snapshot, builds a temporary store from that snapshot, and applies the rest of the log to it. If
+// lost rows may have restricted access, it finally rebuilds that store with that access revoked.
 
 // ReadCorrupt is like ReadWhole for a corrupt store. It recovers as many intact rows and subsequent log entries as it
 // can, and passes look a description of what is missing.
@@ -79,7 +79,8 @@ func ReadCorrupt(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	return nil
 }
 
-// revokeDoubtfulAccess replaces the store with one under scratch in which lost rows give nobody access, and describes the changes.
+// revokeDoubtfulAccess replaces the store with one under scratch in which lost rows give nobody access, and describes
+// the changes.
 func (w *Whole) revokeDoubtfulAccess(ctx context.Context, scratch string, gaps chat.SalvageGaps) (changes []string, _ error) {
 	if !slices.ContainsFunc(gaps.Tables, func(t *row.Table) bool { return t.Hot }) {
 		return nil, nil

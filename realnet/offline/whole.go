@@ -103,7 +103,8 @@ func (w *Whole) applyLog(ctx context.Context) (err error) {
 	return err
 }
 
-// Retrace is like the function Retrace, but stops when ctx is done.
+// Retrace replays the applied log from the given origin, and returns the digest that the rows must have. It stops when
+// ctx is done.
 func (w *Whole) Retrace(ctx context.Context, from Origin) (row.Digest, error) {
 	return retrace(ctx, w.Home, w.Found, from)
 }
@@ -152,7 +153,8 @@ func AmendStore(dir string, h *serverdir.Home, commands []chat.Command) (err err
 	return err
 }
 
-// rowsOnlyStore saves only a replica's rows. It keeps the imaginary configuration of follow out of a real server's store.
+// rowsOnlyStore saves only a replica's rows. The replica that replays a log uses a fake Raft configuration, which must
+// not be written to a real server's store.
 type rowsOnlyStore struct{ store.Store }
 
 func (w *rowsOnlyStore) Save(save store.Save) (store.Saved, error) {

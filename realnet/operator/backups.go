@@ -80,8 +80,8 @@ func (r *backupReader) Read(b []byte) (int, error) {
 // second, and the caller gives up if those reports stop.
 const backupProgressTimeout = time.Minute
 
-// BackUpNow has the server running in dir take a scheduled backup, and shows its progress on the context's progress
-// line. The backup continues if ctx ends. If the server could not take one, the result says why.
+// BackUpNow has the server running in dir take a backup as its scheduler would, and shows its progress on the context's
+// progress line. The backup continues if ctx ends. If the server could not take one, the result says why.
 func BackUpNow(ctx context.Context, dir string) (*wire.BackupResult, error) {
 	cc, err := dialChecked(ctx, dir)
 	if err != nil {

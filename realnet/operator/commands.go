@@ -21,7 +21,8 @@ func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, er
 	return r.Result, err
 }
 
-// OperateWithReply is like Operate, but returns the whole response, which lists what the command has stopped.
+// OperateWithReply is like Operate, but returns the whole response, which lists the bots, webhooks and other items that
+// the command has stopped.
 func OperateWithReply(ctx context.Context, dir string, cmd chat.Command) (replica.Reply, error) {
 	return operate(ctx, dir, cmd, "")
 }
@@ -33,7 +34,7 @@ func ResetPassword(ctx context.Context, dir, name, password string) error {
 }
 
 // ResetPasswordWith is like ResetPassword, but takes the whole command, which can keep what the account has created. It
-// returns what has stopped.
+// returns the bots, webhooks and other items that the reset has stopped.
 func ResetPasswordWith(ctx context.Context, dir string, cmd chat.ResetPassword, password string) (*chat.StopList, error) {
 	// Reject a password that a sign-in request couldn't carry.
 	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil {

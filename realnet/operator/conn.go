@@ -80,11 +80,12 @@ func callOnce[Q, A any](
 	return page, nil
 }
 
-// firstByteTimeout is how long a server may take to send its first byte, for which it needs neither its disk nor its peers.
+// firstByteTimeout is how long a server may take to send its first byte, for which it needs neither its disk nor its
+// peers.
 const firstByteTimeout = 3 * time.Second
 
-// dialChecked connects to the server running in dir, after checking that it responds. The kernel also accepts connections
-// for a frozen process, which would otherwise look like a cluster without a majority.
+// dialChecked connects to the server running in dir, after checking that it responds. The kernel also accepts
+// connections for a frozen process, which would otherwise look like a cluster without a majority.
 func dialChecked(ctx context.Context, dir string) (*grpc.ClientConn, error) {
 	if probe, err := adminsocket.Dial(ctx, dir); err == nil { // dialUnchecked reports a failure
 		defer probe.Close()

@@ -41,29 +41,29 @@ type LevelError struct{ Reason string }
 
 func (e *LevelError) Error() string { return e.Reason }
 
-// convertError converts a gRPC error from the admin socket to an error for the operator. It returns undecided if there
+// convertError converts a gRPC error from the admin socket to an error for the operator. It returns noResponse if there
 // was no response.
-func convertError(err, undecided error) error {
+func convertError(err, noResponse error) error {
 	switch status.Code(err) {
 	case codes.Unimplemented:
 		return errors.New("the running server is too old for this command; restart it with this version")
 	case codes.OutOfRange:
 		return &LevelError{status.Convert(err).Message()}
 	case codes.DeadlineExceeded, codes.Unavailable:
-		return undecided
+		return noResponse
 	}
 	return errors.New(status.Convert(err).Message())
 }
 
 // convertConnError is like convertError for a long-lived connection, during which the server in dir may have exited.
-func convertConnError(ctx context.Context, dir string, err, undecided error) error {
+func convertConnError(ctx context.Context, dir string, err, noResponse error) error {
 	switch code := status.Code(err); {
 	case code == codes.Canceled:
 		return context.Canceled
 	case code == codes.Unavailable && !adminsocket.IsOpen(ctx, dir):
 		return ErrNotRunning
 	}
-	return convertError(err, undecided)
+	return convertError(err, noResponse)
 }
 
 // decodeReply decodes the reply to an operator's command. A rejection becomes a *RejectedError.

@@ -122,7 +122,7 @@ type download struct {
 	conn   *grpc.ClientConn
 	stream grpc.ServerStreamingClient[wire.DownloadPart]
 	unread []byte
-	err    error // returned once rest has been read
+	err    error // returned once unread is empty
 }
 
 func (d *download) next() error {

@@ -16,7 +16,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// ChangeRejectedError is the error for a rejected membership change. Why gives the reason and the remedy.
+// ChangeRejectedError is the error for a rejected membership change. Reason gives the cause and the remedy.
 type ChangeRejectedError struct{ Reason string }
 
 func (e *ChangeRejectedError) Error() string { return e.Reason }

@@ -81,8 +81,8 @@ func ReadDevices(ctx context.Context, dir, name string) (*replica.DeviceList, er
 	return r.Devices, err
 }
 
-// ReadBelongings asks the server running in dir what an account would leave behind if it were removed. It returns a
-// *RejectedError if no account has ever had the name.
+// ReadBelongings asks the server running in dir for the rooms, bots and other items that would lose their owner if an
+// account were removed. It returns a *RejectedError if no account has ever had the name.
 func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, error) {
 	return ReadHandover(ctx, dir, name, "")
 }

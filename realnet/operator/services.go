@@ -11,8 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// ExternalServices describes the external resources that a cluster uses. A restored cluster shares them with its ancestor (the
-// cluster that it was restored from) until the operator confirms the restore: see chat.ConfirmRestore.
+// ExternalServices describes the external resources that a cluster uses. A restored cluster shares them with its
+// ancestor (the cluster that it was restored from) until the operator confirms the restore: see chat.ConfirmRestore.
 type ExternalServices struct {
 	// Bucket is the object store for attachments. Its Since field is not filled in.
 	Bucket chat.Bucket
@@ -71,8 +71,8 @@ func TryBucket(ctx context.Context, dir, url string, write bool) (problem string
 	return reply.GetProblem(), nil
 }
 
-// ErrRestoreUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was restored
-// from.
+// ErrRestoreUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was
+// restored from.
 var ErrRestoreUnconfirmed = errors.New("this cluster was restored from another one, which may still use these keys")
 
 // RevokeDomain asks the server running in dir to revoke all of the cluster's certificates and deactivate its CA

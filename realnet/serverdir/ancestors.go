@@ -71,15 +71,15 @@ func (b *Birth) FindAncestor(cluster string) *Ancestor {
 	return nil
 }
 
-// ---- Claims.
+// ---- Claims: the secrets with which a restored cluster stops the old servers.
 
 // BackupClaim returns the secret that a cluster restored from this server's backup uses to stop the old servers. It is
 // stored in Ancestor.Claim.
 func (h *Home) BackupClaim() string { return h.encodeClaim(false, &succession.Grant{}) }
 
-// IsInPlaceRecovery reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
-// its directory. At a different address it requires evidence that the directory is the original, because a false
-// positive would stop a healthy cluster permanently.
+// IsInPlaceRecovery reports whether a recovery at address replaces this server itself, as opposed to being a test on a
+// copy of its directory. At a different address it requires evidence that the directory is the original, because a
+// false positive would stop a healthy cluster permanently.
 func (h *Home) IsInPlaceRecovery(address string) bool {
 	last, _ := lastcontact.Read(disk.System{}, h.dir) // a missing record just means no evidence
 	return last.IsOriginal(h.dir) || (!last.IsCopy(h.dir) && replica.SameAddress(address, h.Address(h.ID)))

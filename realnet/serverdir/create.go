@@ -27,22 +27,23 @@ import (
 )
 
 // This file creates a data directory atomically. The directory may be a mount point, so it can't be renamed into place.
-// Instead, its contents are built in a draft subdirectory and moved up one by one, with node.json last as the commit
+// Instead, its contents are built in a staging subdirectory and moved up one by one, with node.json last as the commit
 // point. The next attempt cleans up after an interrupted one.
 
 // ErrExists means that the directory for a new server is not empty.
 var ErrExists = errors.New("is not empty")
 
-// draftName is the staging subdirectory (the "draft") in which a new server's files are built. Moving node.json out of
-// it commits them. While node.json is still there, no server has used the files, so they can safely be recreated.
+// draftName is the staging subdirectory in which a new server's files are built. Moving node.json out of it commits
+// them. While node.json is still there, no server has used the files, so they can safely be recreated.
 const draftName = ".init"
 
 // filesMarkerName is a marker file in the staging directory of a new server. It records that the staged files include
 // attachments.
 const filesMarkerName = "had-files"
 
-// fillingMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the folder
-// was empty and that a draft is filling it. The folder may be on another disk, so the draft only has a symlink to it.
+// fillingMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the
+// folder was empty and that the creation of a server is filling it. The folder may be on another disk, so the staging
+// directory only has a symlink to it.
 const fillingMarkerName = ".init"
 
 // CreateHome creates a server's files in dir, either all of them or none. An existing directory, symlink or mount point
@@ -111,7 +112,7 @@ func removeStagedFiles(dir string) error {
 	draft := filepath.Join(dir, draftName)
 	_, begun := os.Lstat(filepath.Join(draft, homeName))
 	_, made := os.Lstat(filepath.Join(dir, homeName))
-	// The store and a backup's attachments may already have been moved out of the draft.
+	// The store and a backup's attachments may already have been moved out of the staging directory.
 	if begun == nil && errors.Is(made, fs.ErrNotExist) {
 		if err := errors.Join(os.RemoveAll(datadir.StorePath(dir)), removeStagedAttachments(dir)); err != nil {
 			return err
@@ -172,19 +173,19 @@ func removeStagedAttachments(dir string) error {
 // bucketKeyName is the file for bucket credentials. Operators often create it before they create the server.
 const bucketKeyName = "bucket-credentials"
 
-// bootstrapStateName is the file in which `parleyd found` keeps its state until the server has been created.
+// bootstrapStateName is the file in which `parleyd found` keeps its bootstrap state until the server has been created.
 const bootstrapStateName = "founding.json"
 
-// isAllowedBeforeCreation reports whether a file may exist in a directory that has no server yet: lost+found, the secrets for
-// SSO, email and buckets, and the files of an unfinished join or founding.
+// isAllowedBeforeCreation reports whether a file may exist in a directory that has no server yet: lost+found, the
+// secrets for SSO, email and buckets, and the files of an unfinished join or founding.
 func isAllowedBeforeCreation(name string) bool {
 	isSecret := name == bucketKeyName || name == openid.SecretFile || name == mailconfig.PasswordFile
 	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, bootstrapStateName)
 	return name == datadir.LostAndFound || isSecret || isUnfinished
 }
 
-// checkDirEmpty returns ErrExists unless dir contains only an empty attachments folder and files that isAllowedBeforeCreation
-// allows.
+// checkDirEmpty returns ErrExists unless dir contains only an empty attachments folder and files that
+// isAllowedBeforeCreation allows.
 func checkDirEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -215,7 +216,7 @@ func checkFolderEmpty(folder string) error {
 	return err
 }
 
-// stageAndCommit builds a server's files in the draft and then moves them into dir.
+// stageAndCommit builds a server's files in the staging directory and then moves them into dir.
 func stageAndCommit(dir string, h *Home, makeStore func(dir string, h *Home) error) error {
 	draft := filepath.Join(dir, draftName)
 	if err := os.Mkdir(draft, 0o700); err != nil {
@@ -256,7 +257,7 @@ func stageAndCommit(dir string, h *Home, makeStore func(dir string, h *Home) err
 			return err
 		}
 	}
-	// These leftovers are harmless, so errors are ignored.
+	// These temporary files are harmless, so errors are ignored.
 	_ = os.Remove(filepath.Join(datadir.FilesPath(dir), fillingMarkerName))
 	_ = os.RemoveAll(draft)
 	return nil

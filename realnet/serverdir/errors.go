@@ -43,8 +43,8 @@ func DiskFull(err error) bool {
 	return what != "" && !slices.ContainsFunc(others, func(o error) bool { return errors.Is(err, o) })
 }
 
-// FindForeignFile finds a file that prevents the current user from running a server in dir, because another user owns it. It
-// returns the file's path, its owner and the current user's name, or empty strings if there is no such file.
+// FindForeignFile finds a file that prevents the current user from running a server in dir, because another user owns
+// it. It returns the file's path, its owner and the current user's name, or empty strings if there is no such file.
 func FindForeignFile(dir string) (path, owner, us string) { return datadir.FindForeignFile(dir) }
 
 // FindUnknownField returns the path of node.json in dir, and an error if that file has a field that this version

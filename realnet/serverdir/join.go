@@ -165,7 +165,7 @@ func LoadOrCreateJoinKey(dir string) (tls.Certificate, error) {
 //
 // The member that admits a new server signs that server's ID and key, and appends its own voucher. Each link of the
 // chain has the signer's ID, public key and signature, and the chain leads back to a founder. However old a server's
-// roster is, the chain therefore includes a server that it knows.
+// member list is, the chain therefore includes a server that it knows.
 
 const (
 	voucherLinkBytes = 8 + ed25519.PublicKeySize + ed25519.SignatureSize

@@ -37,7 +37,7 @@ var oldDirectoryPattern = regexp.MustCompile(`^(?:files-)?(?:` + oldFilesPrefix 
 // expiryMarkerName is the marker file that MarkExpirable creates.
 const expiryMarkerName = "EXPIRES"
 
-// OldDirectories lists what recoveries have kept in the data directory dir.
+// OldDirectories lists the copies that recoveries and upgrades have kept in the data directory dir.
 func OldDirectories(dir string) (list []OldDirectory, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -51,7 +51,8 @@ func OldDirectories(dir string) (list []OldDirectory, err error) {
 	return list, err
 }
 
-// MarkExpirable marks the directory that ReplaceHome has returned as holding nothing that the new cluster lacks.
+// MarkExpirable marks the directory that ReplaceHome has returned as safe to delete, because the new cluster has all of
+// its data.
 func MarkExpirable(kept string) error {
 	const text = "The recovered cluster has all the data in this directory, so the server deletes it together with " +
 		"the backups of its time. Without this file, the directory is kept.\n"
@@ -104,7 +105,7 @@ func (h *Home) RemovedIn(c *raft.Members) (ids []raft.ID) {
 // ConfirmDeleted records in the data directory dir that the data of the given removed servers was deleted. The server
 // in dir may be running.
 func ConfirmDeleted(dir string, ids []raft.ID) error {
-	all, _ := ReadDeletedServers(dir) // a corrupt list is replaced, and status names its servers again
+	all, _ := ReadDeletedServers(dir) // a corrupt list is replaced, so the status asks for those confirmations again
 	all = append(all, ids...)
 	slices.Sort(all)
 	text, _ := json.Marshal(slices.Compact(all)) // can't fail for this type

@@ -95,8 +95,8 @@ func lockStore(dir string) (*filelock.Lock, error) {
 	return lock, nil
 }
 
-// buildReplacement builds the replacement data directory in work/new, and copies the server's private key into it. This is
-// step 1 of ReplaceHome.
+// buildReplacement builds the replacement data directory in work/new, and copies the server's private key into it. This
+// is step 1 of ReplaceHome.
 func buildReplacement(dir, work string, create func(next string) error) error {
 	if _, err := LoadHome(dir); err != nil {
 		return err

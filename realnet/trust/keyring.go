@@ -25,8 +25,8 @@ type ClusterKeys struct {
 	Cluster  string         `json:"cluster,omitempty"`  // the cluster ID, once a server has reported it
 	Servers  map[string]Key `json:"servers"`            // by address; any of the keys is accepted at any address
 	Required bool           `json:"required,omitempty"` // all servers have keys, so plaintext is never used
-	// UserConfirmed is true if a user supplied or confirmed the first key. Otherwise, a different cluster may replace this one
-	// on loopback without confirmation, because local clusters are often created and discarded.
+	// UserConfirmed is true if a user supplied or confirmed the first key. Otherwise, a different cluster may replace
+	// this one on loopback without confirmation, because local clusters are often created and discarded.
 	UserConfirmed bool `json:"chosen,omitempty"`
 	// Epoch and Index are the version of the server list, or 0 if it is unknown.
 	Epoch uint64 `json:"epoch,omitempty"`
@@ -180,8 +180,8 @@ func announcedKeys[M memberWithKey](address string, cluster []byte, id uint64, m
 	return told
 }
 
-// mergeAnnouncedKeys merges the keys that the server at address has announced, if the announcement can be trusted. shown is the key
-// that the server presented in TLS.
+// mergeAnnouncedKeys merges the keys that the server at address has announced, if the announcement can be trusted.
+// shown is the key that the server presented in TLS.
 func (r *Keyring) mergeAnnouncedKeys(address string, shown Key, told ClusterKeys) {
 	if !fingerprint.IsSet(told.Servers[address]) { // the server runs a version without keys
 		return

@@ -19,8 +19,8 @@ type callCodec struct {
 	check     func(any) error
 }
 
-// newCallCodec builds the codec for the command or query type C. check rejects strings that no well-behaved client sends (see
-// Check).
+// newCallCodec builds the codec for the command or query type C. check rejects strings that no well-behaved client
+// sends (see Check).
 func newCallCodec[C any, W isCall_What](encode func(C) W, decode func(*Call) (C, error), check func(C) error) *callCodec {
 	return &callCodec{
 		coreType: reflect.TypeFor[C](), wireTypes: []reflect.Type{reflect.TypeFor[W]()},
@@ -503,7 +503,7 @@ func callerToken(w *Call) chat.Token {
 // uses.
 func enumByte[E ~int32 | ~uint32](e E) uint8 { return uint8(min(uint32(e), 255)) }
 
-// decodeKeepFlags ignores what this version does not know, which errs on the side of revoking.
+// decodeKeepFlags ignores the flags that this version does not know, which errs on the side of revoking.
 func decodeKeepFlags(keep uint32) chat.Keep { return chat.Keep(keep) & chat.KeepAll }
 
 func encodeLimit(n int) uint32 { return uint32(max(n, 0)) }

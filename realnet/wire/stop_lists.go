@@ -6,7 +6,7 @@ import (
 	"parley/core/chat"
 )
 
-// This file converts the list of what a change of access has stopped or resumed.
+// This file converts the list of bots, webhooks and other items that a change of access has stopped or resumed.
 
 func encodeStopList(l *chat.StopList) *StopList {
 	if l == nil {

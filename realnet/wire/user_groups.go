@@ -7,8 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// maxMemberListBytes limits the list of names in a ChangeUserGroup, in bytes. A full group with the longest possible names needs
-// about half of it.
+// maxMemberListBytes limits the list of names in a ChangeUserGroup, in bytes. A full group with the longest possible
+// names needs about half of it.
 const maxMemberListBytes = 64 << 10
 
 // userGroupCodecs encode, decode and validate the commands and queries for user groups.

@@ -67,7 +67,7 @@ func readProbe(ctx context.Context, b Bucket, name string) error {
 // jobs. Only the leader has them regularly. Without probes, a follower with missing credentials would go unnoticed, and
 // a follower whose last job failed would report that failure indefinitely.
 type bucketMonitor struct {
-	configIndex uint64           // chat.Bucket.Since of the last value sent on changed; owned by the server loop
+	configIndex uint64           // chat.Bucket.Since of the last value sent on changed; owned by the event loop
 	changed     chan chat.Bucket // capacity 1; holds the latest configuration
 	failed      chan struct{}    // capacity 1; signals that a job has failed
 	latest      atomic.Pointer[probeResult]
@@ -102,7 +102,7 @@ func (w *bucketMonitor) init() {
 	w.latest.Store(&probeResult{})
 }
 
-// UpdateBucket passes the current bucket configuration to WatchBucket if it has changed. Only the server loop calls it.
+// UpdateBucket passes the current bucket configuration to WatchBucket if it has changed. Only the event loop calls it.
 func (s *Service) UpdateBucket(b chat.Bucket) {
 	w := &s.bucket
 	if b.Since == w.configIndex {

@@ -14,12 +14,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// CheckFiles serves operator.CheckFiles and operator.RescanFiles. It lists the copies on the disk and reports them to the
-// replica. Unless the request is ListOnly, it then verifies each copy and streams the results.
+// CheckFiles serves operator.CheckFiles and operator.RescanFiles. It lists the copies on the disk and reports them to
+// the replica. Unless the request is ListOnly, it then verifies each copy and streams the results.
 func (s *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
 	ctx := stream.Context()
 	select {
-	case <-s.firstScanDone: // the replica trusts the first list, so that must be the scan's
+	case <-s.firstScanDone: // the replica treats its first list of files as complete, so the startup scan must report first
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -169,8 +169,8 @@ func (s *Service) scheduleDiskProbe(err error) {
 	}
 }
 
-// probeWrite writes and discards a one-byte draft. It also marks a separate disk, so that blob.Store.CheckMounted can detect
-// its absence.
+// probeWrite writes and discards a one-byte temporary file. It also marks a separate disk, so that
+// blob.Store.CheckMounted can detect its absence.
 func (s *Service) probeWrite(ctx context.Context) error {
 	draft, err := s.store.Receive(ctx, 1, strings.NewReader("?"))
 	if err != nil {

@@ -118,8 +118,8 @@ func Fetch(ctx context.Context, cc *grpc.ClientConn, key chat.FileKey, size int6
 	return FetchAdaptively(ctx, cc, key, size, new(atomic.Int32))
 }
 
-// maxTimeoutDoublings limits the timeout's backoff. A factor of 16 lets a replica's twelve concurrent fetches share a link
-// that is barely fast enough for one.
+// maxTimeoutDoublings limits the timeout's backoff. A factor of 16 lets a replica's twelve concurrent fetches share a
+// link that is barely fast enough for one.
 const maxTimeoutDoublings = 4
 
 // FetchAdaptively is like Fetch, but doubles its timeout for each earlier stall. All fetches from one peer must share

@@ -15,11 +15,11 @@ import (
 	"parley/realnet/internal/lastcontact"
 )
 
-// A server deletes any copy that has no row, so two servers must never share a folder of files. That would happen if
-// DIR/files is a symlink and an operator copies DIR. The folder therefore contains a record of the data directory that
-// owns it. A lock would not be enough, because the owner may be stopped.
+// A server deletes any copy that has no row, so two servers must never share an attachments folder. That would happen
+// if DIR/files is a symlink and an operator copies DIR. The folder therefore contains a record of the data directory
+// that owns it. A lock would not be enough, because the owner may be stopped.
 
-// ownerFileName is the name of the ownership record in the folder of files.
+// ownerFileName is the name of the ownership record in the attachments folder.
 const ownerFileName = "owner.json"
 
 type ownerRecord struct {
@@ -27,8 +27,8 @@ type ownerRecord struct {
 	Inode uint64 `json:"inode"` // Dir's inode number, which survives a rename
 }
 
-// ForeignFilesError reports that a server's folder of files is outside its data directory and belongs to another one.
-// It is released API, as serverdir.ForeignFilesError.
+// ForeignFilesError reports that a server's attachments folder is outside its data directory and belongs to another
+// one. It is exported as serverdir.ForeignFilesError.
 type ForeignFilesError struct {
 	Folder string // DIR/files
 	Owner  string // the owning directory's path when it last used the folder
@@ -42,8 +42,8 @@ func (e *ForeignFilesError) Error() string {
 	)
 }
 
-// CheckOwner returns a *ForeignFilesError if the folder of files in dir belongs to another data directory. It changes
-// nothing.
+// CheckOwner returns a *ForeignFilesError if the attachments folder in dir belongs to another data directory. It
+// changes nothing.
 func CheckOwner(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if !isLinkOrMount(dir) { // the folder was copied along with dir, so its record doesn't apply
@@ -72,7 +72,7 @@ func readOwnerRecord(d disk.Disk, record string) (owner ownerRecord, err error) 
 	return owner, err
 }
 
-// RecordOwner records that the folder of files belongs to dir. It does nothing if the folder doesn't exist yet.
+// RecordOwner records that the attachments folder belongs to dir. It does nothing if the folder doesn't exist yet.
 func RecordOwner(d disk.Disk, dir string) error {
 	if _, err := d.Stat(datadir.FilesPath(dir)); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -90,7 +90,7 @@ func RecordOwner(d disk.Disk, dir string) error {
 	return datadir.ReplaceFileOn(d, record, append(text, '\n'))
 }
 
-// isLinkOrMount reports whether the folder of files in dir is a symlink or a mount point.
+// isLinkOrMount reports whether the attachments folder in dir is a symlink or a mount point.
 func isLinkOrMount(dir string) bool {
 	if _, err := os.Readlink(datadir.FilesPath(dir)); err == nil {
 		return true
@@ -107,8 +107,8 @@ func sameFile(a, b string) bool {
 	return err == nil && failed == nil && os.SameFile(first, second)
 }
 
-// recordOwnership records this server as the owner of the folder of files. It only logs a failure, because a full disk must not
-// stop the server.
+// recordOwnership records this server as the owner of the attachments folder. It only logs a failure, because a full
+// disk must not stop the server.
 func (s *Service) recordOwnership() {
 	if s.store.CheckMounted() != nil {
 		return

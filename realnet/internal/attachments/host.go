@@ -33,10 +33,10 @@ import (
 type Host interface {
 	worker.Host
 
-	// Call submits a client's call to the replica, once. It returns false if ctx is done or the server loop has exited.
+	// Call submits a client's call to the replica, once. It returns false if ctx is done or the event loop has exited.
 	Call(context.Context, replica.Call) (replica.Reply, bool)
 	// FileRows returns up to limit rows of files whose IDs follow after, and the current bucket. The read may be stale.
-	// It returns no rows if the replica has discarded its state or the loop has exited.
+	// It returns no rows if the replica has discarded its state or the event loop has exited.
 	FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.Bucket)
 
 	// IsSoleVoter reports whether this server is the cluster's only voter.
@@ -82,7 +82,7 @@ type Config struct {
 	Uploads, Downloads int           // the maximum numbers of concurrent transfers
 	StallTimeout       time.Duration // how long a client may pause a transfer
 
-	// Applied returns the last applied log index. It is called on the server loop.
+	// Applied returns the last applied log index. It is called on the event loop.
 	Applied func() uint64
 
 	LogFilter *logfilter.News // suppresses repeated log messages

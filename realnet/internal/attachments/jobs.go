@@ -16,7 +16,7 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// Start starts a job, which posts exactly one replica.FileDone. The server loop calls it.
+// Start starts a job, which posts exactly one replica.FileDone. The event loop calls it.
 func (s *Service) Start(job replica.FileJob) {
 	s.disk.runningJobs.Add(1)
 	s.running.Go(func() {
@@ -143,7 +143,7 @@ func (s *Service) logFailure(job *replica.FileJob, failure replica.FileFailure, 
 	}
 }
 
-// commitUpload turns an upload's draft into a permanent copy.
+// commitUpload turns an upload's temporary file into a permanent copy.
 func (s *Service) commitUpload(ctx context.Context, job *replica.FileJob) error {
 	s.mu.Lock()
 	draft := s.tempFiles[job.Temp]

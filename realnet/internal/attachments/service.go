@@ -16,7 +16,7 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// Service runs the replica's file jobs and serves transfers. It never blocks the server loop.
+// Service runs the replica's file jobs and serves transfers. It never blocks the event loop.
 type Service struct {
 	host   Host
 	cfg    Config
@@ -46,7 +46,7 @@ type Service struct {
 	sending    map[[32]byte]int    // number of peers' fetches of each copy, by SHA-256
 }
 
-// Open opens the folder of files. It fails with a *ForeignFilesError if the folder belongs to another directory.
+// Open opens the attachments folder. It fails with a *ForeignFilesError if the folder belongs to another directory.
 func Open(h Host, cfg Config) (*Service, error) {
 	store, err := blob.OpenOn(cfg.Disk, datadir.FilesPath(cfg.Dir))
 	if err != nil {
@@ -69,7 +69,7 @@ func Open(h Host, cfg Config) (*Service, error) {
 	return s, nil
 }
 
-// Close cancels all jobs and transfers, and waits for the jobs. The server loop must have exited.
+// Close cancels all jobs and transfers, and waits for the jobs. The event loop must have exited.
 func (s *Service) Close() {
 	s.cancel()
 	s.running.Wait()
@@ -104,8 +104,8 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// yieldToSaves keeps file I/O from delaying chat messages. It waits for the throttle, and then for up to maxYield while a save
-// of the store is running late.
+// yieldToSaves keeps file I/O from delaying chat messages. It waits for the throttle, and then for up to maxYield while
+// a save of the store is running late.
 func (s *Service) yieldToSaves(ctx context.Context) {
 	if pause := s.Throttle.Reserve(s.host.Now()); pause > 0 {
 		worker.Sleep(ctx, pause)

@@ -20,10 +20,10 @@ import (
 
 // This file implements uploads and downloads for both gRPC and HTTP.
 //
-// An upload asks the replica for permission, takes a concurrency slot, and writes its data to a draft. It then offers
-// the draft to the replica, and polls until the file is stored. A download asks the replica for permission and takes a
-// slot, and its transfer.Download fetches or repairs the local copy when necessary. Waits are bounded, so that a client
-// can retry on another server.
+// An upload asks the replica for permission, takes a concurrency slot, and writes its data to a temporary file. It then
+// offers the temporary file to the replica, and polls until the file is stored. A download asks the replica for
+// permission and takes a slot, and its transfer.Download fetches or repairs the local copy when necessary. Waits are
+// bounded, so that a client can retry on another server.
 
 // MayUpload checks whether a file would be accepted now. Like Upload and OpenFile, it fails with a *transfer.Rejection.
 func (s *Service) MayUpload(ctx context.Context, conn Conn, who transfer.Caller, key uint64, size int64) error {
@@ -146,16 +146,16 @@ func (s *Service) takeSlot(
 	if release, err = slots.Acquire(ctx, uid); err == nil {
 		return release, nil
 	}
-	most, ofOne := slots.Limits()
+	most, perUser := slots.Limits()
 	if errors.Is(err, transfer.ErrUserBusy) {
-		most = ofOne
+		most = perUser
 		what += " per user"
 	}
 	return nil, &transfer.Rejection{Code: string(replica.Busy), Retryable: true,
 		Reason: fmt.Sprintf("%s has reached its limit of %d concurrent %s", s.host.ID().String(), most, what)}
 }
 
-// receive writes an upload's data to a draft and syncs it. others is the value that was passed to checkUpload.
+// receive writes an upload's data to a temporary file and syncs it. others is the value that was passed to checkUpload.
 func (s *Service) receive(
 	ctx context.Context, c requester, u *transfer.Upload, others int64, sendReady func() error,
 ) (*blob.TempFile, error) {
@@ -197,7 +197,7 @@ func (s *Service) receive(
 	return nil, s.diskError(err)
 }
 
-// awaitStored offers a draft to the replica, and waits until the file is stored.
+// awaitStored offers a temporary file to the replica, and waits until the file is stored.
 func (s *Service) awaitStored(
 	ctx context.Context, c requester, u *transfer.Upload, draft *blob.TempFile,
 ) (chat.File, error) {
@@ -259,8 +259,8 @@ func (s *Service) openWithQuery(ctx context.Context, c requester, q replica.Open
 	}), nil
 }
 
-// retryQuery retries a client's query until it succeeds, fails permanently or times out. The timeout restarts while the file
-// is being replicated. Except for an operator, it gives up after leaderTimeout if the replica stays unavailable.
+// retryQuery retries a client's query until it succeeds, fails permanently or times out. The timeout restarts while the
+// file is being replicated. Except for an operator, it gives up after leaderTimeout if the replica stays unavailable.
 func (s *Service) retryQuery(ctx context.Context, c requester, q replica.Query, timeout time.Duration) (replica.Reply, error) {
 	deadline := s.host.Now() + timeout
 	lastBusy := s.host.Now()
@@ -304,8 +304,8 @@ func (s *Service) retryQuery(ctx context.Context, c requester, q replica.Query, 
 	}
 }
 
-// StoppingError returns the error for a transfer that ends because the server is stopping. A client that has disconnected
-// gets the same error, but never reads it.
+// StoppingError returns the error for a transfer that ends because the server is stopping. A client that has
+// disconnected gets the same error, but never reads it.
 func (s *Service) StoppingError() error {
 	return &transfer.Rejection{Code: string(replica.Unavailable),
 		Reason: s.host.ID().String() + " is stopping", Retryable: true}

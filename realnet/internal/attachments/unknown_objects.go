@@ -30,8 +30,9 @@ const bucketUseName = "bucket-use.json"
 
 // bucketUse is the content of the file bucketUseName.
 type bucketUse struct {
-	Machine string `json:"machine"` // on which the server last used the bucket
-	// Epoch is that of the cluster for which the server last listed the bucket, which an unconfirmed restore never does.
+	Machine string `json:"machine"` // ID of the machine on which the server last used the bucket
+	// Epoch is the cluster's epoch when the server last listed the bucket. A restored cluster doesn't list the bucket
+	// until the restore is confirmed.
 	Epoch              uint64 `json:"epoch"`
 	KeepUnknownUntilMs int64  `json:"keep_unknown_until_ms"`
 }
@@ -91,7 +92,7 @@ func (s *Service) recordBucketUse(seen bucketObservation) (keepsUnknown bool, er
 			"until", time.UnixMilli(next.KeepUnknownUntilMs).UTC().Format(time.DateOnly))
 	}
 	if next != before {
-		text, _ = json.Marshal(next) // plain data
+		text, _ = json.Marshal(next) // can't fail for this type
 		if err := datadir.ReplaceFileOn(s.cfg.Disk, path, append(text, '\n')); err != nil {
 			return true, err
 		}

@@ -33,8 +33,8 @@ var (
 	ErrCorrupt = errors.New("the copy is corrupt")
 	// ErrMismatch means that the data received for a file has the wrong size or hash.
 	ErrMismatch = errors.New("the data doesn't match the file")
-	// ErrDiscarded means that Commit was called on a draft that has already been discarded.
-	ErrDiscarded = errors.New("the draft was discarded before")
+	// ErrDiscarded means that Commit was called on a temporary file that has already been discarded.
+	ErrDiscarded = errors.New("the temporary file was already discarded")
 )
 
 const (
@@ -68,7 +68,7 @@ type Store struct {
 	checksums          checksumCache
 
 	mu disk.Mutex // held while a copy is renamed or removed; also guards pendingRemovals
-	// pendingRemovals contains the files whose removal has failed or is deferred until all holds are released.
+	// pendingRemovals contains the files whose removal has failed or is deferred by BlockRemovals.
 	pendingRemovals map[chat.FileKey]struct{}
 	// pendingRemovalCount is len(pendingRemovals). It can be read without mu, which is held during disk I/O.
 	pendingRemovalCount atomic.Int64

@@ -10,19 +10,20 @@ import (
 )
 
 // The mount point of an unmounted disk looks like a directory that has lost all its copies. To tell the two apart, a
-// store on another disk contains a marker file, and a note file next to the store's directory records that the marker
-// must exist.
+// store on another disk contains a marker file, and a file next to the store's directory (the disk record) says that
+// the marker must exist.
 
 const mountMarkerName = "mounted"
 
 // ErrNotMounted means that the disk that holds the store's directory is not mounted.
 var ErrNotMounted = errors.New("the disk for files is not mounted")
 
-// DiskRecordPath returns the path of the note file, which records that the store is on another disk. An operator deletes the
-// file to continue with an empty disk.
+// DiskRecordPath returns the path of the disk record, which records that the store is on another disk. An operator
+// deletes the file to continue with an empty disk.
 func (s *Store) DiskRecordPath() string { return s.dir + "-disk" }
 
-// CheckMounted returns ErrNotMounted if the store's directory is a dangling symbolic link or its required marker file is missing.
+// CheckMounted returns ErrNotMounted if the store's directory is a dangling symbolic link or its required marker file
+// is missing.
 func (s *Store) CheckMounted() error {
 	defer s.BeginRead()()
 	// Neither a symbolic link nor a mount point exists.
@@ -39,7 +40,8 @@ func (s *Store) CheckMounted() error {
 	return nil
 }
 
-// MarkSeparateDisk records that the directory is on another disk. It makes the marker file durable before it writes the note file.
+// MarkSeparateDisk records that the directory is on another disk. It makes the marker file durable before it writes the
+// disk record.
 func (s *Store) MarkSeparateDisk() error {
 	if s.exists(s.DiskRecordPath()) {
 		return nil
@@ -54,6 +56,6 @@ func (s *Store) MarkSeparateDisk() error {
 // UnmarkSeparateDisk reverses MarkSeparateDisk, for a directory that is no longer on another disk.
 func (s *Store) UnmarkSeparateDisk() {
 	if s.exists(s.DiskRecordPath()) && s.disk.Remove(s.DiskRecordPath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
-		_ = s.disk.Remove(filepath.Join(s.dir, mountMarkerName)) // a leftover marker is ignored without the note file
+		_ = s.disk.Remove(filepath.Join(s.dir, mountMarkerName)) // a leftover marker is ignored without the disk record
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// BlockRemovals prevents every process from removing copies until release is called or this process exits. A backup uses it to
-// keep the files that its snapshot refers to. A hold is a shared lock on the store's directory.
+// BlockRemovals prevents every process from removing copies until release is called or this process exits. A backup
+// uses it to keep the files that its snapshot refers to. It takes a shared lock on the store's directory.
 func (s *Store) BlockRemovals() (release func(), err error) {
 	if !s.exists(s.dir) && s.makeDir(s.dir) != nil { // without a directory, there are no copies to protect
 		return func() {}, nil
@@ -25,8 +25,8 @@ func (s *Store) BlockRemovals() (release func(), err error) {
 }
 
 // Remove removes a file's copy, whether intact or quarantined, and its previews. A missing copy is not an error. During
-// a Hold, the removal is deferred to RemoveDeferred. Deferred removals are not persisted, so the copy stays if the
-// process exits first.
+// BlockRemovals, the removal is deferred to RemoveDeferred. Deferred removals are not persisted, so the copy stays if
+// the process exits first.
 func (s *Store) Remove(key chat.FileKey) error {
 	s.mu.Lock()
 	s.pendingRemovals[key] = struct{}{}
@@ -36,8 +36,8 @@ func (s *Store) Remove(key chat.FileKey) error {
 	return err
 }
 
-// removeDurably removes a copy and syncs its directory, unless a Hold is active. It syncs even if the removal returns
-// an error, because the copy itself may have been removed.
+// removeDurably removes a copy and syncs its directory, unless BlockRemovals is active. It syncs even if the removal
+// returns an error, because the copy itself may have been removed.
 func (s *Store) removeDurably(key chat.FileKey) (tried bool, err error) {
 	if tried, err = s.removeUnlessBlocked(key); tried {
 		err = errors.Join(err, s.syncRemovals(filepath.Dir(s.Path(key))))
@@ -56,7 +56,7 @@ func (s *Store) syncRemovals(dir string) error {
 	return err
 }
 
-// DeferredRemovals returns the number of removals that have failed or that a Hold has deferred.
+// DeferredRemovals returns the number of removals that have failed or that BlockRemovals has deferred.
 func (s *Store) DeferredRemovals() int {
 	n := int(s.pendingRemovalCount.Load())
 	for range s.undeletedTempFiles.Range {
@@ -154,7 +154,7 @@ func (s *Store) removeUnlessBlocked(key chat.FileKey) (tried bool, err error) {
 	}
 	if lock, err := filelock.OpenDir(s.dir); err == nil {
 		defer lock.Close()
-		if free, err := lock.TryLock(); err == nil && !free { // a system without file locks has no holds
+		if free, err := lock.TryLock(); err == nil && !free { // without file locks, nothing can block removals
 			return false, nil
 		}
 	}

@@ -22,8 +22,8 @@ import (
 // which keeps the final sync short and stops database syncs from queueing behind a whole file.
 const writebackChunk = 1 << 20
 
-// Put durably stores the data from r as the copy of a file. If the size or hash doesn't match, it returns ErrMismatch and
-// leaves nothing on disk.
+// Put durably stores the data from r as the copy of a file. If the size or hash doesn't match, it returns ErrMismatch
+// and leaves nothing on disk.
 func (s *Store) Put(ctx context.Context, key chat.FileKey, size int64, r io.Reader) error {
 	d, err := s.Receive(ctx, size, r)
 	if err != nil {
@@ -44,12 +44,12 @@ type TempFile struct {
 
 	mu        disk.Mutex
 	file      disk.File
-	path      string // empty once the draft has been renamed or discarded
+	path      string // empty once the temporary file has been renamed or discarded
 	discarded bool
 }
 
-// Receive writes the data from r to a new TempFile and syncs it. It returns ErrMismatch unless r contains exactly size bytes.
-// Errors from r are returned unwrapped.
+// Receive writes the data from r to a new TempFile and syncs it. It returns ErrMismatch unless r contains exactly size
+// bytes. Errors from r are returned unwrapped.
 func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*TempFile, error) {
 	d, err := s.newTempFile()
 	if err != nil {
@@ -92,11 +92,11 @@ func (s *Store) newTempFile() (*TempFile, error) {
 	return &TempFile{store: s, file: f, path: path}, nil
 }
 
-// ReadAt reads the draft's data. It is valid until Discard is called.
+// ReadAt reads the temporary file's data. It is valid until Discard is called.
 func (d *TempFile) ReadAt(b []byte, at int64) (int, error) { return d.file.ReadAt(b, at) }
 
-// Commit durably renames the draft to become the copy of the file with the given key. It can be retried until Discard is
-// called.
+// Commit durably renames the temporary file to become the copy of the file with the given key. It can be retried until
+// Discard is called.
 func (d *TempFile) Commit(ctx context.Context, key chat.FileKey) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -105,7 +105,7 @@ func (d *TempFile) Commit(ctx context.Context, key chat.FileKey) error {
 	switch {
 	case d.discarded:
 		return ErrDiscarded
-	case d.path == "": // an earlier call has used up the name, but the open file still has the data
+	case d.path == "": // an earlier call has renamed the file, but the open file still has the data
 		return s.Put(ctx, key, d.size, io.NewSectionReader(d.file, 0, d.size))
 	case d.Sum != key.Sum:
 		return fmt.Errorf("%w: their SHA-256 is %x", ErrMismatch, d.Sum)
@@ -138,7 +138,7 @@ func (d *TempFile) Commit(ctx context.Context, key chat.FileKey) error {
 	return err
 }
 
-// Discard removes the draft, unless it was kept.
+// Discard removes the temporary file, unless it was committed.
 func (d *TempFile) Discard() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -169,8 +169,8 @@ const (
 	minCertLifetime = 10 * time.Second
 )
 
-// validateIssuedChain checks the chain that the CA has issued, because it will replace a working certificate, and returns
-// the command that stores it.
+// validateIssuedChain checks the chain that the CA has issued, because it will replace a working certificate, and
+// returns the command that stores it.
 func validateIssuedChain(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 	var chain []byte
 	for _, der := range ders {
@@ -262,8 +262,8 @@ const (
 	maxLinkLength = 2000
 )
 
-// isOrderingPaused reports whether the CA has paused orders until someone opens a link, as Let's Encrypt does after many failed
-// validations. It reports that as a rate limit, although waiting doesn't help.
+// isOrderingPaused reports whether the CA has paused orders until someone opens a link, as Let's Encrypt does after
+// many failed validations. It reports that as a rate limit, although waiting doesn't help.
 func isOrderingPaused(detail string) bool {
 	return strings.Contains(detail, "https://") && strings.Contains(strings.ToLower(detail), "unpause")
 }

@@ -17,7 +17,8 @@ import (
 // ClientKind is the kind of client that made a request.
 type ClientKind uint8
 
-// The kinds of ClientKind. Crawlers visit every name that has ever had a certificate, so OtherClient never triggers a warning.
+// The kinds of ClientKind. Crawlers visit every name that has ever had a certificate, so OtherClient never triggers a
+// warning.
 const (
 	OtherClient       ClientKind = iota
 	IntegrationClient            // a webhook, or a bot that uses the Web API

@@ -47,8 +47,8 @@ func NewRenewer(c *Cluster, d *chat.Domain) *Renewer {
 	return &Renewer{cluster: c, sharedName: d.Name, ownName: d.ServerName(c.Self), catchUpSlot: make(chan struct{}, 1)}
 }
 
-// MarkListening records that the server is listening on its HTTPS port. No certificate is ordered before then, because the CA
-// couldn't validate the name.
+// MarkListening records that the server is listening on its HTTPS port. No certificate is ordered before then, because
+// the CA couldn't validate the name.
 func (k *Renewer) MarkListening() { k.listening.Store(true) }
 
 // Run orders certificates, checks the DNS records and updates the status and warnings until ctx is cancelled.

@@ -49,8 +49,9 @@ func InheritOwner(path string) {
 	}
 }
 
-// FindForeignFile looks for a file in dir that belongs to another user and would keep the current user from running the server.
-// It returns the file's path, its owner's name and the current user's name, or empty strings if there is no such file.
+// FindForeignFile looks for a file in dir that belongs to another user and would keep the current user from running the
+// server. It returns the file's path, its owner's name and the current user's name, or empty strings if there is no
+// such file.
 func FindForeignFile(dir string) (path, owner, us string) {
 	me := os.Geteuid()
 	if me == 0 {

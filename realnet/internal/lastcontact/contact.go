@@ -1,5 +1,5 @@
-// Package lastcontact persists when a server last had contact with a majority. It also records the data directory's inode,
-// which reveals whether the directory is a copy.
+// Package lastcontact persists when a server last had contact with a majority. It also records the data directory's
+// inode, which reveals whether the directory is a copy.
 package lastcontact
 
 import (
@@ -52,8 +52,8 @@ func Write(d disk.Disk, dir string, dateMs int64, cutOff time.Duration) error {
 // maxDurationMs is a century. It keeps a wildly wrong clock from overflowing a time.Duration.
 const maxDurationMs = 100 * 365 * 24 * 3600 * 1000
 
-// TimeWithoutQuorum returns how long the server has had no contact with a majority as of dateMs: the recorded duration plus the
-// time since the record was written. A clock that was set back doesn't reduce the recorded duration.
+// TimeWithoutQuorum returns how long the server has had no contact with a majority as of dateMs: the recorded duration
+// plus the time since the record was written. A clock that was set back doesn't reduce the recorded duration.
 func (r Record) TimeWithoutQuorum(dateMs int64) time.Duration {
 	if r == (Record{}) {
 		return 0

@@ -34,12 +34,13 @@ type connection struct {
 
 // smtpStep is a phase of an SMTP session.
 type smtpStep struct {
-	action     string // follows "cannot" in an error message
-	waitingFor string // follows "waiting for" in a progress message
+	action     string // the text after "cannot" in error messages
+	waitingFor string // the text after "waiting for" in progress messages
 	timeout    time.Duration
 }
 
-// The timeouts are those of RFC 5321, section 4.5.3.2. Steps that it doesn't list get the five minutes of other commands.
+// The timeouts are those of RFC 5321, section 4.5.3.2. Steps that it doesn't list get the five minutes of other
+// commands.
 var (
 	connecting       = smtpStep{"connect to", "a connection to the relay", 30 * time.Second}
 	greeting         = smtpStep{"get a greeting from", "the relay's greeting", 5 * time.Minute}

@@ -19,8 +19,8 @@ type Relay struct {
 
 // Sender reuses connections between emails. It is safe for concurrent use, and the zero value is ready.
 type Sender struct {
-	// ShortTimeouts replaces SMTP's timeouts, which are minutes long, with short ones for connecting and for the greeting. It is
-	// for a test whose context expires soon.
+	// ShortTimeouts replaces SMTP's timeouts, which are minutes long, with short ones for connecting and for the
+	// greeting. It is for a test whose context expires soon.
 	ShortTimeouts bool
 	// OnStep, if set, is told what the sender starts waiting for.
 	OnStep func(awaits string)

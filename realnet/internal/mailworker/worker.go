@@ -22,18 +22,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// Worker runs the replica's email jobs. It never blocks the server loop, and its errors never stop the server.
+// Worker runs the replica's email jobs. It never blocks the event loop, and its errors never stop the server.
 type Worker struct {
 	host          Host
 	cfg           Config
 	passwordScope *secretscope.Record // the relay that each password was saved for
 	sender        mail.Sender
-	settings      atomic.Pointer[Settings] // replaced only by the server loop
+	settings      atomic.Pointer[Settings] // replaced only by the event loop
 	resets        resetQueue
 	logFilter     logfilter.News
 	testProgress  sync.Map // what each running relay test is waiting for, by its ID
 
-	// attemptCtx is the context of the attempts in progress, or nil. Only the server loop uses it.
+	// attemptCtx is the context of the attempts in progress, or nil. Only the event loop uses it.
 	attemptCtx     context.Context
 	cancelAttempts context.CancelFunc
 
@@ -54,7 +54,8 @@ const (
 	relayWarningDelay = 5 * time.Minute
 	idleTimeout       = 5 * time.Second
 
-	// relaySwitchGrace is how long an operator has to switch to another relay after updating --mail-password-file for it.
+	// relaySwitchGrace is how long an operator has to switch to another relay after updating --mail-password-file for
+	// it.
 	relaySwitchGrace = time.Hour
 )
 
@@ -70,8 +71,8 @@ func New(h Host, cfg Config) *Worker {
 	return w
 }
 
-// Close cancels all deliveries and waits for their goroutines. The server loop must have exited. The next leader
-// retries the deliveries.
+// Close cancels all deliveries and waits for their goroutines. The event loop must have exited. The next leader retries
+// the deliveries.
 func (w *Worker) Close() {
 	w.cancel()
 	w.running.Wait()
@@ -81,7 +82,7 @@ func (w *Worker) Close() {
 // Settings returns the current settings. The pointer changes only when they do.
 func (w *Worker) Settings() *Settings { return w.settings.Load() }
 
-// UpdateSettings updates the settings from the replicated state. Only the server loop calls it.
+// UpdateSettings updates the settings from the replicated state. Only the event loop calls it.
 func (w *Worker) UpdateSettings(state *chat.State) {
 	if now := (Settings{state.Mail().Relay(), state.Mail().OffersResets()}); now != *w.settings.Load() {
 		if now.Relay.Server != w.settings.Load().Relay.Server {
@@ -99,8 +100,8 @@ func (w *Worker) TiePassword() {
 	}
 }
 
-// Start starts the jobs. Each posts exactly one replica.MailDone, unless the worker is closed first.
-// Only the server loop calls it, after every step.
+// Start starts the jobs. Each posts exactly one replica.MailDone, unless the worker is closed first. Only the event
+// loop calls it, after every step.
 func (w *Worker) Start(jobs []replica.Mail, isLeader bool) {
 	for _, job := range jobs {
 		if w.attemptCtx == nil {

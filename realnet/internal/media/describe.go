@@ -104,8 +104,8 @@ func (i Info) IsDisplayableImage() bool {
 	return known && uint64(i.Width)*uint64(i.Height) <= MaxPixels
 }
 
-// CanDisplayInline reports whether a browser may display or play the file. It returns false for any Type that Describe can't
-// produce.
+// CanDisplayInline reports whether a browser may display or play the file. It returns false for any Type that Describe
+// can't produce.
 func (i Info) CanDisplayInline() bool {
 	if strings.HasPrefix(i.Type, "image/") {
 		return i.IsDisplayableImage()

@@ -10,8 +10,8 @@ const profilePhoto PreviewShape = "photo"
 
 const photoSide = 512
 
-// SanitizePhoto re-encodes a profile photo as an upright PNG or JPEG, removing all metadata except the colour profile. It runs
-// on the owner's own machine, so it limits neither memory nor time.
+// SanitizePhoto re-encodes a profile photo as an upright PNG or JPEG, removing all metadata except the colour profile.
+// It runs on the owner's own machine, so it limits neither memory nor time.
 func SanitizePhoto(r io.ReaderAt, size int64) ([]byte, error) {
 	info := Describe(r, size)
 	if !info.IsDisplayableImage() {

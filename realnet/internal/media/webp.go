@@ -71,8 +71,8 @@ func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
 
 func parseWebPSize(b []byte) image.Point { return image.Pt(uint24(b)+1, uint24(b[3:])+1) }
 
-// expandToFullRange converts limited-range YCbCr (16 to 235 for luma, 16 to 240 for chroma) to the full range that package
-// image assumes. Without this, white would appear grey.
+// expandToFullRange converts limited-range YCbCr (16 to 235 for luma, 16 to 240 for chroma) to the full range that
+// package image assumes. Without this, white would appear grey.
 func expandToFullRange(m *image.YCbCr) {
 	stretch := func(plane []byte, from, to, span int) {
 		var table [256]byte

@@ -133,8 +133,8 @@ func (j compactText) tokenAt(offset int, rest string) (string, State) {
 	return strings.TrimRight(rest, "."), Partial
 }
 
-// inviteLengthsWithoutCode returns the lengths of all prefixes of text that form an invite without a code: either a link, or an
-// invite with any number of keys.
+// inviteLengthsWithoutCode returns the lengths of all prefixes of text that form an invite without a code: either a
+// link, or an invite with any number of keys.
 func inviteLengthsWithoutCode(text string) (lens []int) {
 	m := inviteWithoutCode.FindStringSubmatch(text)
 	switch {

@@ -61,8 +61,8 @@ func (w *Watch) Note(of string, took time.Duration) {
 	}
 }
 
-// LostLeadership reports that this server lost leadership while it had at least ManyClients clients. A short delay can cause that,
-// but all the clients must then reconnect, which they experience as a long pause. It never blocks.
+// LostLeadership reports that this server lost leadership while it had at least ManyClients clients. A short delay can
+// cause that, but all the clients must then reconnect, which they experience as a long pause. It never blocks.
 func (w *Watch) LostLeadership() {
 	w.add(pauseEvent{"a long pause: this server lost leadership, and its clients are reconnecting to the new leader", nil})
 }

@@ -20,7 +20,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// Worker runs the replica's notification jobs and clock queries. It never blocks the server loop, and its errors never
+// Worker runs the replica's notification jobs and clock queries. It never blocks the event loop, and its errors never
 // stop the server.
 type Worker struct {
 	host   worker.Host
@@ -42,8 +42,8 @@ type loggedFailure struct {
 	unresolved bool // no recovery has been logged since
 }
 
-// failureWarningDelay is how long a push service must keep failing before the status shows a warning. It is longer than a restart
-// of the service.
+// failureWarningDelay is how long a push service must keep failing before the status shows a warning. It is longer than
+// a restart of the service.
 const failureWarningDelay = 15 * time.Minute
 
 // New returns a worker that is ready for jobs.
@@ -53,7 +53,7 @@ func New(h worker.Host, zones *timezone.Cache) *Worker {
 	return w
 }
 
-// Close cancels all requests and waits for their goroutines. The server loop must have exited. The next leader resends
+// Close cancels all requests and waits for their goroutines. The event loop must have exited. The next leader resends
 // any notification that was not accepted.
 func (w *Worker) Close() {
 	w.cancel()

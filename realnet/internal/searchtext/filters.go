@@ -42,9 +42,9 @@ var (
 	fullWidthReplacer = strings.NewReplacer("：", ":", "＠", "@", "＃", "#", "－", "-", "−", "-")
 )
 
-// ExtractFilters extracts the from:, in:, before: and after: filters from a search. If forgiving is true, it also extracts
-// on:, during:, has:, is:, -from: and -in:. me is the searching user's name, and now must be in that user's time zone.
-// Errors are worded for the user.
+// ExtractFilters extracts the from:, in:, before: and after: filters from a search. If forgiving is true, it also
+// extracts on:, during:, has:, is:, -from: and -in:. me is the searching user's name, and now must be in that user's
+// time zone. Errors are worded for the user.
 func ExtractFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
 	var f Filters
 	pattern := exactFilters

@@ -40,8 +40,8 @@ func parseSuffixes(list string) []suffix {
 // minRootLetters is the minimum length of a word without its suffix, such as "us" in "using".
 const minRootLetters = 2
 
-// inflectedForms returns the inflected forms of a folded word that mayExist accepts. mayExist is called before the stemmer,
-// which is slower.
+// inflectedForms returns the inflected forms of a folded word that mayExist accepts. mayExist is called before the
+// stemmer, which is slower.
 func (l *language) inflectedForms(word string, mayExist func(term string) bool) (forms []string) {
 	if l.extraForms != nil {
 		forms = slices.DeleteFunc(l.extraForms(word), func(form string) bool { return !mayExist(form) })
@@ -81,8 +81,8 @@ func rootSpellings(root string) []string {
 	return []string{root, root + last}
 }
 
-// ExcludingInflections makes each excluded word (-word) match its inflected forms instead of acting as a prefix, unless it
-// ends in *.
+// ExcludingInflections makes each excluded word (-word) match its inflected forms instead of acting as a prefix, unless
+// it ends in *.
 func (q Query) ExcludingInflections() Query {
 	q.excluded = slices.Clone(q.excluded)
 	for i := range q.excluded {
@@ -97,8 +97,9 @@ func (q Query) ExcludingInflections() Query {
 	return q
 }
 
-// WithInflections expands the words of a forgiving query with their inflected forms. It omits the forms for which mayExist
-// reports that no message contains them. Excluded words are expanded only after a call to ExcludingInflections.
+// WithInflections expands the words of a forgiving query with their inflected forms. It omits the forms for which
+// mayExist reports that no message contains them. Excluded words are expanded only after a call to
+// ExcludingInflections.
 func (q Query) WithInflections(mayExist func(term string) bool) Query {
 	q.phrases = slices.Clone(q.phrases)
 	for i := range q.phrases {

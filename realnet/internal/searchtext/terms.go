@@ -1,6 +1,6 @@
-// Package searchtext implements the text rules for search: how messages and queries are split into terms, and where a query
-// matches a text. The index, the terminal client and the web app all rely on it. docs/using/search.md documents the
-// rules.
+// Package searchtext implements the text rules for search: how messages and queries are split into terms, and where a
+// query matches a text. The index, the terminal client and the web app all rely on it. docs/using/search.md documents
+// the rules.
 package searchtext
 
 import (

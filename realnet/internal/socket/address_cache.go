@@ -139,8 +139,8 @@ func (k *addressCache) listen(
 	return listen(ctx, address, chainLookups(result, find), again)
 }
 
-// chainLookups returns a DNS lookup function that uses first for one lookup and later for the rest. The result is not safe
-// for concurrent use.
+// chainLookups returns a DNS lookup function that uses first for one lookup and later for the rest. The result is not
+// safe for concurrent use.
 func chainLookups(first, later lookupFunc) lookupFunc {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
 		find := first

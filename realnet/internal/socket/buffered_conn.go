@@ -6,8 +6,8 @@ import (
 )
 
 // BufferedConn is a connection whose writes can be made non-blocking, so that one goroutine can write to thousands of
-// connections. Data that the socket doesn't accept immediately is buffered ("spilled") and written by a background
-// goroutine. That goroutine exits when the buffer is empty, the connection closes or the write deadline passes.
+// connections. Data that the socket doesn't accept immediately is buffered and written by a background goroutine. That
+// goroutine exits when the buffer is empty, the connection closes or the write deadline passes.
 type BufferedConn struct {
 	net.Conn
 	trackMemory func(bytes int) // called with each change in the number of buffered bytes
@@ -21,8 +21,8 @@ type BufferedConn struct {
 	err             error  // drain's write error, which all later writes return
 }
 
-// NewBufferedConn wraps conn. Writes block until SetNonBlocking enables buffering. hold is called with each change in the number of
-// buffered bytes.
+// NewBufferedConn wraps conn. Writes block until SetNonBlocking enables buffering. hold is called with each change in
+// the number of buffered bytes.
 func NewBufferedConn(conn net.Conn, hold func(bytes int)) *BufferedConn {
 	s := &BufferedConn{Conn: conn, trackMemory: hold}
 	s.drained.L = &s.mu

@@ -32,8 +32,8 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return addressCacheFor(n).listen(ctx, address, find, time.Tick(resolveInterval))
 }
 
-// IsAddressMissing reports whether Listen failed because an IP address, DNS name or network interface doesn't exist. Any of
-// these may appear later, so the caller can retry.
+// IsAddressMissing reports whether Listen failed because an IP address, DNS name or network interface doesn't exist.
+// Any of these may appear later, so the caller can retry.
 func IsAddressMissing(err error) bool {
 	var op *net.OpError
 	// The IPv6 zone may name an interface that doesn't exist.

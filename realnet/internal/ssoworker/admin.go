@@ -16,8 +16,8 @@ import (
 // This file runs the tests of parleyd sso. The server makes the requests instead of the CLI, because its proxy and root
 // certificates may differ from the operator's.
 
-// HandleAdminRequest serves an operator's request. It returns the provider's configuration and performs at most one test step. A
-// failed test is reported in the response instead of as an error.
+// HandleAdminRequest serves an operator's request. It returns the provider's configuration and performs at most one
+// test step. A failed test is reported in the response instead of as an error.
 func (w *Worker) HandleAdminRequest(ctx context.Context, r *wire.ProviderRequest) (*wire.ProviderReply, error) {
 	var p chat.Provider
 	reply, err := worker.Read(ctx, w.host, func(s *chat.State) *wire.ProviderReply {

@@ -42,8 +42,8 @@ type cachedClaims struct {
 	proof     openid.Proof
 	person    openid.Person
 	expiresAt time.Duration
-	// needsAccountName is set if the response asked the user for an account name (replica.NameNeeded), so the same credential
-	// may be used once more.
+	// needsAccountName is set if the response asked the user for an account name (replica.NameNeeded), so the same
+	// credential may be used once more.
 	needsAccountName bool
 }
 
@@ -75,7 +75,7 @@ func (e *claimsCache) reuse(job replica.CheckProof, proof openid.Proof, now time
 	return chat.Proof{Refusal: chat.ProofSpent}
 }
 
-// ObserveReplies updates the claims cache from the replica's responses, and evicts expired entries. Only the server loop
+// ObserveReplies updates the claims cache from the replica's responses, and evicts expired entries. Only the event loop
 // calls it.
 func (w *Worker) ObserveReplies(replies []replica.Reply) {
 	e := &w.claims
@@ -96,8 +96,8 @@ func (w *Worker) ObserveReplies(replies []replica.Reply) {
 	e.entries = slices.DeleteFunc(e.entries, func(c cachedClaims) bool { return now >= c.expiresAt })
 }
 
-// handleReply keeps an entry if its call needs an account name, and otherwise expires it. It also logs why a sign-in that
-// reused an old session at the provider didn't count as reauthentication. The caller holds the cache's lock.
+// handleReply keeps an entry if its call needs an account name, and otherwise expires it. It also logs why a sign-in
+// that reused an old session at the provider didn't count as reauthentication. The caller holds the cache's lock.
 func (w *Worker) handleReply(c *cachedClaims, code string) {
 	c.needsAccountName = code == string(replica.NameNeeded)
 	if !c.needsAccountName {

@@ -1,8 +1,9 @@
 // Package ssoworker makes a server's requests to the SSO identity provider.
 //
 // The replica can't use the network or verify signatures, so it asks the worker to exchange a sign-in's authorisation
-// code for claims (core/replica/admission_proofs.go) or to use a refresh token (core/replica/internal/refresh). The worker
-// returns the claims, and the replica decides whether they admit the user. Package openid implements the protocol.
+// code for claims (core/replica/admission_proofs.go) or to use a refresh token (core/replica/internal/refresh). The
+// worker returns the claims, and the replica decides whether they admit the user. Package openid implements the
+// protocol.
 //
 // The worker also builds the redirects for browsers, handles back-channel logout, and runs the tests of parleyd sso.
 package ssoworker
@@ -20,8 +21,8 @@ type Host interface {
 	worker.Host
 	// Ask submits a query or an operator's command, and retries until its result is final or ctx is done.
 	Ask(context.Context, replica.Query) (replica.Reply, error)
-	// Inspect queues a call of read on the server loop, and doesn't wait for it. The state may be stale. The call is
-	// skipped if the replica has discarded its state or the loop has exited.
+	// Inspect queues a call of read on the event loop, and doesn't wait for it. The state may be stale. The call is
+	// skipped if the replica has discarded its state or the event loop has exited.
 	Inspect(read func(*chat.State))
 }
 

@@ -8,9 +8,9 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// If the provider's UserInfo endpoint fails, only the claims in the ID token are known (openid.UserInfoFailure). Some providers
-// never allow that request, so the failure is an error only if the missing claims could change the decision about the
-// user.
+// If the provider's UserInfo endpoint fails, only the claims in the ID token are known (openid.UserInfoFailure). Some
+// providers never allow that request, so the failure is an error only if the missing claims could change the decision
+// about the user.
 
 // checkMissingClaims returns the UserInfo error if the decision about this user depends on the missing claims, or if
 // the replicated state can't be read.

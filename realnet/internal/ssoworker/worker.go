@@ -21,13 +21,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// Worker runs the replica's SSO jobs. It never blocks the server loop, and its errors never stop the server.
+// Worker runs the replica's SSO jobs. It never blocks the event loop, and its errors never stop the server.
 type Worker struct {
 	host Host
 	cfg  Config
 	// secretScope records the issuer that each client secret was saved for.
 	secretScope *secretscope.Record
-	// client talks to the current provider, and is non-nil even if SSO is off. Only the server loop replaces it.
+	// client talks to the current provider, and is non-nil even if SSO is off. Only the event loop replaces it.
 	client atomic.Pointer[openid.Client]
 
 	ctx            context.Context // cancelled by Close
@@ -70,7 +70,7 @@ const (
 	maxLogRepeats = 20
 )
 
-// New returns a worker with SSO turned off, until Use is called.
+// New returns a worker with SSO turned off, until SetProvider is called.
 func New(h Host, cfg Config) *Worker {
 	w := &Worker{host: h, cfg: cfg, exchangeSlots: make(chan struct{}, maxExchanges), logCounts: map[string]int{}}
 	w.secretScope = secretscope.For(cfg.Dir, openid.SecretFile)
@@ -79,7 +79,7 @@ func New(h Host, cfg Config) *Worker {
 	return w
 }
 
-// Close cancels all requests and waits for their goroutines. The server loop must have exited.
+// Close cancels all requests and waits for their goroutines. The event loop must have exited.
 func (w *Worker) Close() {
 	w.cancel()
 	w.running.Wait()
@@ -92,7 +92,7 @@ func (w *Worker) Provider() chat.Provider { return w.client.Load().Provider() }
 // Page returns the web app origin to which the provider redirects browsers, or "" if SSO is off.
 func (w *Worker) Page() string { return w.client.Load().Origin() }
 
-// SetProvider switches to the given provider configuration if its version has changed. Only the server loop calls it.
+// SetProvider switches to the given provider configuration if its version has changed. Only the event loop calls it.
 func (w *Worker) SetProvider(p chat.Provider) {
 	if p.Version != w.Provider().Version {
 		w.client.Swap(openid.New(p)).Close()
@@ -100,7 +100,7 @@ func (w *Worker) SetProvider(p chat.Provider) {
 }
 
 // clientFor returns a client for a job's provider. That may differ from the current provider, if the configuration
-// changed in the same iteration of the server loop.
+// changed in the same iteration of the event loop.
 func (w *Worker) clientFor(p chat.Provider) *openid.Client {
 	if c := w.client.Load(); c.Provider().Version == p.Version {
 		return c
@@ -109,7 +109,7 @@ func (w *Worker) clientFor(p chat.Provider) *openid.Client {
 }
 
 // StartSignIn starts to verify a sign-in, and later posts exactly one replica.ProofChecked. If too many sign-ins are in
-// progress, it returns false and posts nothing. Only the server loop calls it.
+// progress, it returns false and posts nothing. Only the event loop calls it.
 func (w *Worker) StartSignIn(job replica.CheckProof, secrets wire.Secrets) bool {
 	if w.pendingSignIns.Load() >= maxSignIns {
 		return false
@@ -168,7 +168,7 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 }
 
 // logRejection logs why the admission rules reject a user, if they do. The replica can't log this, because only the
-// worker knows what was wrong with the claims. It runs on the server loop.
+// worker knows what was wrong with the claims. It runs on the event loop.
 func (w *Worker) logRejection(s *chat.State, person openid.Person) {
 	p := s.Provider()
 	if v := s.PreviewSignIn(person.Claims); v.Code == chat.BadProof {
@@ -242,7 +242,7 @@ func (w *Worker) secretFor(p chat.Provider) (string, error) {
 	}
 	switch {
 	case p.Issuer == "":
-	case openid.Fingerprint(secret) == openid.OptionsOf(p).SecretMark: // an operator has set this very secret for the issuer
+	case openid.Fingerprint(secret) == openid.OptionsOf(p).SecretMark: // an operator has set this same secret for this issuer
 		_ = w.secretScope.Allow(secret, p.Issuer) // the next call tries again
 	default:
 		if err := w.secretScope.Use(secret, p.Issuer); err != nil {
@@ -286,7 +286,7 @@ func (w *Worker) checkSecret() {
 	w.host.Warn("client secret", warning)
 }
 
-// Describe adds SSO warnings to the leader's status. Only the server loop calls it.
+// Describe adds SSO warnings to the leader's status. Only the event loop calls it.
 func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 	page := w.Page()
 	if page == "" || reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" {

@@ -2,9 +2,9 @@
 // whether they stop.
 //
 // A member of the old cluster signs a Claim with its own key when it is recovered or when it produces a backup. The
-// claim names a second key, the heir key, which is passed to the new cluster. Each new server uses the heir key to sign
-// a Proof that names the server's own TLS key, so nobody else can present that proof. The cluster secret is not
-// accepted as proof, because removed servers know it.
+// claim names a second key, the successor key, which is passed to the new cluster. Each new server uses the successor
+// key to sign a Proof that names the server's own TLS key, so nobody else can present that proof. The cluster secret is
+// not accepted as proof, because removed servers know it.
 package succession
 
 import (
@@ -21,8 +21,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// Grant is the statement that a member of the old cluster signs to authorise the heir key, which is the key with which
-// the replacement cluster proves that it has taken over.
+// Grant is the statement that a member of the old cluster signs to authorise the successor key, which is the key with
+// which the replacement cluster proves that it has taken over.
 type Grant struct {
 	Cluster         string            `json:"cluster"` // the old cluster's ID
 	Signer          raft.ID           `json:"signer"`
@@ -31,8 +31,8 @@ type Grant struct {
 	Voucher            []byte            `json:"voucher,omitempty"`
 	SuccessorPublicKey ed25519.PublicKey `json:"heir"`
 
-	// RecoveredAt is the position of the signer's store when its own directory was recovered. It is nil if the new cluster
-	// was created from a backup or a copy, in which case the signer may still be running.
+	// RecoveredAt is the position of the signer's store when its own directory was recovered. It is nil if the new
+	// cluster was created from a backup or a copy, in which case the signer may still be running.
 	RecoveredAt *Position `json:"in_place,omitempty"`
 }
 
@@ -87,19 +87,20 @@ type Server struct {
 // Claim is the information that a new cluster keeps about the cluster that it replaces. It must be kept secret.
 type Claim struct {
 	Servers []Server `json:"servers"`
-	// IsInPlaceRecovery is true if the new cluster was recovered from a server's own directory, so it can't be a test restore.
+	// IsInPlaceRecovery is true if the new cluster was recovered from a server's own directory, so it can't be a test
+	// restore.
 	IsInPlaceRecovery bool `json:"in_place,omitempty"`
 
 	// Grant is an old member's signed authorisation. If it is nil, the claim can't stop any old server.
 	Grant *signedJSON `json:"grant,omitempty"`
-	// SuccessorKeySeed generates the private key (the heir key) with which the new cluster signs its proofs.
+	// SuccessorKeySeed generates the private key (the successor key) with which the new cluster signs its proofs.
 	SuccessorKeySeed []byte `json:"seed,omitempty"`
 }
 
 // Sign fills in the keys of g, signs it with an old member's key and adds it to the claim.
 func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
 	// Derive the seed from the grant, so that two backups of the same rows are byte-identical and no backup contains
-	// the heir key of a recovery.
+	// the successor key of a recovery.
 	terms, _ := json.Marshal(g)
 	mac := hmac.New(sha256.New, member.Seed())
 	mac.Write(slices.Concat([]byte(grantPurpose), terms))

@@ -30,13 +30,13 @@ var (
 	ErrUserBusy = errors.New("this account has too many transfers in progress")
 )
 
-// NewSlots returns a limiter with all slots in total, of which one user may hold at most ofOne.
-func NewSlots(all, ofOne int) *Slots {
-	return &Slots{maxPerUser: ofOne, global: make(chan struct{}, all), byUser: map[chat.UID]*userSlots{}}
+// NewSlots returns a limiter with the given total number of slots, of which one user may hold at most perUser.
+func NewSlots(total, perUser int) *Slots {
+	return &Slots{maxPerUser: perUser, global: make(chan struct{}, total), byUser: map[chat.UID]*userSlots{}}
 }
 
 // Limits returns the total number of slots and the limit per user.
-func (s *Slots) Limits() (all, ofOne int) { return cap(s.global), s.maxPerUser }
+func (s *Slots) Limits() (total, perUser int) { return cap(s.global), s.maxPerUser }
 
 // Acquire waits for a slot until ctx is cancelled. release may be called more than once.
 func (s *Slots) Acquire(ctx context.Context, uid chat.UID) (release func(), err error) {

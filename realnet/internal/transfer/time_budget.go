@@ -10,9 +10,9 @@ import (
 // MinRate is the minimum average rate of a transfer, in bytes per second.
 const MinRate = 4 << 10
 
-// TimeBudget computes a transfer's deadlines from a time budget. Waiting for the remote end spends the budget and each byte
-// transferred refills it, up to a maximum of MaxStall. A transfer therefore times out if it stalls for MaxStall or stays
-// below MinRate. The server's own delays don't count.
+// TimeBudget computes a transfer's deadlines from a time budget. Waiting for the remote end spends the budget and each
+// byte transferred refills it, up to a maximum of MaxStall. A transfer therefore times out if it stalls for MaxStall or
+// stays below MinRate. The server's own delays don't count.
 type TimeBudget struct {
 	MaxStall time.Duration
 	used     time.Duration
@@ -37,7 +37,7 @@ func (e *SourceError) Unwrap() error { return e.Err }
 // IsTooSlow reports whether err means that the sender missed its deadline.
 func IsTooSlow(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }
 
-// BudgetedReader is a reader that enforces a Budget on the sender. Read fails only with io.EOF or a *SourceError.
+// BudgetedReader is a reader that enforces a TimeBudget on the sender. Read fails only with io.EOF or a *SourceError.
 type BudgetedReader struct {
 	From        io.Reader
 	SetDeadline func(time.Time) error // nil if From enforces its own deadlines

@@ -18,15 +18,16 @@ type Keys interface {
 	LearnStatus(address string, shown fingerprint.Key, r *wire.StatusReply)
 	// LastDialError returns the *trust.TLSError with which the last Dial to address failed, or err if there is none.
 	LastDialError(address string, err error) error
-	// RefreshCandidates returns the servers that may know about a key that was rejected. It returns them at most once per
-	// second.
+	// RefreshCandidates returns the servers that may know about a key that was rejected. It returns them at most once
+	// per second.
 	RefreshCandidates() []string
-	// UsePlaintextOnLoopback makes Dial use plaintext on loopback, even if keys are known. Call it before the first Dial.
+	// UsePlaintextOnLoopback makes Dial use plaintext on loopback, even if keys are known. Call it before the first
+	// Dial.
 	UsePlaintextOnLoopback()
 }
 
-// KeysHandle stores Keys inside a trust.Keyring, which embeds it. It has no exported fields or methods, so it adds nothing
-// to the Keyring's public API.
+// KeysHandle stores Keys inside a trust.Keyring, which embeds it. It has no exported fields or methods, so it adds
+// nothing to the Keyring's public API.
 type KeysHandle struct{ keys Keys }
 
 // NewKeysHandle wraps keys.

@@ -28,8 +28,8 @@ func IsProbe(w *wire.Call) bool {
 	return w.GetWhoami() != nil && !w.GetStale() && string(w.GetDevice()) == probeDevice
 }
 
-// ProbeCoalescer coalesces the probes that a server receives, so that at most one linearizable read runs at a time. The zero
-// value is ready to use, and it is safe for concurrent use.
+// ProbeCoalescer coalesces the probes that a server receives, so that at most one linearizable read runs at a time. The
+// zero value is ready to use, and it is safe for concurrent use.
 type ProbeCoalescer struct {
 	mu           sync.Mutex
 	cachedUntil  time.Duration        // probes before this time reuse the last read's result

@@ -183,9 +183,9 @@ func isGoogle(host string) bool {
 
 var errBadEndpoint = errors.New("the endpoint is not a valid URL")
 
-// topicHeader returns the Topic header, which lets a notification replace an older one that is still queued at the service
-// (RFC 8030, section 5.4). It is an HMAC keyed with the subscription's secret, so the service can't tell which devices
-// share a conversation. It must be valid base64url, because Apple decodes it.
+// topicHeader returns the Topic header, which lets a notification replace an older one that is still queued at the
+// service (RFC 8030, section 5.4). It is an HMAC keyed with the subscription's secret, so the service can't tell which
+// devices share a conversation. It must be valid base64url, because Apple decodes it.
 func topicHeader(tag, auth string) string {
 	mac := hmac.New(sha256.New, []byte(auth))
 	mac.Write([]byte("Parley topic\x00" + tag))

@@ -1,8 +1,8 @@
 // Package worker defines what a server's background workers have in common.
 //
 // The replica decides what to do but performs no I/O. A worker performs one kind of I/O for it, such as sending email.
-// The server loop passes it the replica's jobs, and the worker runs each job on its own goroutine and posts the result
-// as an input. A worker never blocks the loop, and its errors never stop the server.
+// The event loop passes it the replica's jobs, and the worker runs each job on its own goroutine and posts the result
+// as an input. A worker never blocks the event loop, and its errors never stop the server.
 //
 // A worker never sees realnet.Server. Instead, it uses Host or an interface that extends it, and a private type in
 // package realnet implements that interface. The parts of the replica work the same way (core/replica/internal/part).
@@ -36,11 +36,11 @@ type Host interface {
 	// Warn sets the warning that the server's status shows for a topic, and logs it if the topic had none. An empty
 	// text clears the warning.
 	Warn(topic, text string)
-	// Post queues an input for the replica, or drops it if the server loop has exited. It blocks while the queue is
-	// full, so the loop must not call it.
+	// Post queues an input for the replica, or drops it if the event loop has exited. It blocks while the queue is
+	// full, so the event loop must not call it.
 	Post(replica.Input)
-	// ReadChat performs a linearizable read. It calls read on the server loop, so read must not block or keep the state.
-	// The loop must not call ReadChat.
+	// ReadChat performs a linearizable read. It calls read on the event loop, so read must not block or keep the state.
+	// The event loop must not call ReadChat.
 	ReadChat(ctx context.Context, read func(*chat.State)) error
 }
 
