@@ -256,7 +256,7 @@ var rooms = []room{
 		"realnet/internal/filelock realnet/internal/fingerprint realnet/internal/hostport realnet/internal/lastcontact " +
 		"realnet/internal/pages realnet/internal/pasted realnet/internal/succession realnet/sqlite realnet/trust " +
 		"realnet/wire",
-		tests: "realnet realnet/offline realnet/realnettest"},
+		tests: "realnet/offline realnet/realnettest"},
 	{name: "realnet/offline", ours: "core/chat core/raft core/replica core/row core/store realnet/internal/datadir " +
 		"realnet/progress realnet/serverdir realnet/sqlite"},
 	{name: "realnet/operator", ours: "core/chat core/raft core/replica internal/server/longtask " +
@@ -264,11 +264,11 @@ var rooms = []room{
 		"realnet/internal/ssoworker realnet/internal/transport realnet/internal/worker realnet/offline realnet/progress " +
 		"realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc"},
-	{name: "realnet", ours: "internal/server/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency internal/server/mailconfig " +
-		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+	{name: "realnet", ours: "internal/server/logtap internal/sys/adminsocket internal/sys/disk internal/sys/host internal/server/latency " +
+		inRealnet("blob transfer buildinfo certs lastcontact datadir fdlimit fingerprint heap hostport logfilter pages passkey password pause socket succession transport webpush") +
 		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
-		machines + " internal/sys/durable core/successor internal/auth/totp internal/auth/openid realnet/client realnet/operator realnet/offline realnet/serverdir realnet/trust " +
-		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/server/exposure internal/server/longtask",
+		machines + " core/successor internal/auth/totp realnet/client realnet/operator realnet/offline realnet/serverdir realnet/trust " +
+		"realnet/search realnet/sqlite realnet/wire internal/server/exposure internal/server/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport") + "internal/testing/pushtest internal/testing/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},
@@ -313,7 +313,7 @@ var rooms = []room{
 	{name: "internal/slack/archive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/klauspost/compress golang.org/x/text"},
 	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
-		"internal/slack/exporter core/chat core/replica internal/text/emojiname realnet realnet/operator realnet/emoji " +
+		"internal/slack/exporter core/chat core/replica internal/text/emojiname realnet/operator realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/testing/slacktest core/row " + goCmp},
 	{name: "internal/slack/exporter", ours: "internal/text/slackid internal/text/safename internal/slack/archive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
@@ -432,7 +432,8 @@ var rooms = []room{
 		"core/replica core/store core/row core/session realnet realnet/operator realnet/offline realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
 		"internal/backup/backupfiles realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
-	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/operator realnet/serverdir realnet/client realnet/progress"},
+	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/operator realnet/progress " +
+		"realnet/serverdir"},
 	{name: "cmd/parleyd/internal/bootstrapio", ours: "internal/text/textfile internal/health " + inParleyd("cli") +
 		"internal/server/bootstrap core/raft internal/sys/durable realnet realnet/serverdir realnet/wire"},
 	{name: "cmd/parleyd/internal/serve", ours: "internal/terminal/shell cmd/parleyd/internal/bootstrapio cmd/parleyd/internal/cli " +

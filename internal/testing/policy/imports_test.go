@@ -12,43 +12,58 @@ import (
 	"parley/internal/testing/tier"
 )
 
-// Who may import whom.
+// importRule lists what some code may import, in the format of the table in arch_test.go.
+type importRule struct{ pkg, ours, modules, std string }
+
+// packageRules has the rules for one package's code and for its tests.
+type packageRules struct{ code, tests importRule }
+
+// importRules returns the table in arch_test.go, by package.
+func importRules() map[string]packageRules {
+	rules := map[string]packageRules{}
+	for _, r := range rooms {
+		rules[r.name] = packageRules{
+			code:  importRule{r.name, r.ours, r.modules, r.std},
+			tests: importRule{r.name, r.ours + " " + r.tests + " " + r.name + " " + anyTest, r.modules + " " + r.tests, ""},
+		}
+	}
+	return rules
+}
+
+// Every package is in the table, and imports only what the table allows.
 func TestImports(t *testing.T) {
 	module, packages := ours(t)
-	known := map[string]bool{}
-	for _, r := range rooms {
-		known[r.name] = true
-		p, ok := packages[r.name]
+	rules := importRules()
+	for name, r := range rules {
+		p, ok := packages[name]
 		if !ok {
-			t.Errorf("the table has %s, the tree has not", r.name)
+			t.Errorf("arch_test.go lists %s, which doesn't exist", name)
 		}
 		for _, imp := range p.Imports {
-			if why := r.refuses(module, imp); why != "" {
-				t.Errorf("%s imports %s: %s", r.name, imp, why)
+			if why := r.code.refuses(module, imp); why != "" {
+				t.Errorf("%s imports %s: %s", name, imp, why)
 			}
 		}
-		tests := room{name: r.name, ours: r.ours + " " + r.tests + " " + r.name + " " + anyTest,
-			modules: r.modules + " " + r.tests}
 		for _, imp := range append(p.TestImports, p.XTestImports...) {
-			if why := tests.refuses(module, imp); why != "" {
-				t.Errorf("a test of %s imports %s: %s", r.name, imp, why)
+			if why := r.tests.refuses(module, imp); why != "" {
+				t.Errorf("a test of %s imports %s: %s", name, imp, why)
 			}
 		}
 	}
 	for name := range packages {
-		if !known[name] {
+		if _, isListed := rules[name]; !isListed {
 			t.Errorf("%s is not in internal/testing/policy/arch_test.go: a new package, or a new import between packages, needs a line there and an ADR", name)
 		}
 	}
 }
 
-// refuses says why r may not import imp, or nothing.
-func (r room) refuses(module, imp string) string {
+// refuses returns the reason why r forbids importing imp, or "" if r allows it.
+func (r importRule) refuses(module, imp string) string {
 	if imp == "C" || imp == "plugin" {
-		return "not in this house"
+		return "cgo and plugins are not allowed"
 	}
 	if own, ok := strings.CutPrefix(imp, module+"/"); ok {
-		isShared := own == sharedReader && r.std == "" && !strings.HasPrefix(r.name, "linearizability")
+		isShared := own == sharedReader && r.std == "" && !strings.HasPrefix(r.pkg, "linearizability")
 		if !isShared && !slices.Contains(strings.Fields(r.ours), own) {
 			return "it may import of ours: " + orNothing(r.ours)
 		}
@@ -75,8 +90,8 @@ func orNothing(s string) string {
 	return s
 }
 
-// Each file under tools/testdata/arch/imports says in its first line for which room it was written, and
-// marks the imports that this room must refuse.
+// Each file under tools/testdata/arch/imports names a package in its first line, and marks the imports that this
+// package's rule must reject.
 func TestImportBansBite(t *testing.T) {
 	tier.Slow(t)
 	module, _ := ours(t)
@@ -90,23 +105,23 @@ func TestImportBansBite(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		of := strings.TrimPrefix(file.Comments[0].Text(), "room: ")
-		i := slices.IndexFunc(rooms, func(r room) bool { return r.name == strings.TrimSpace(of) })
-		if i < 0 {
-			t.Fatalf("%s: there is no room %q", name, of)
+		importer := strings.TrimSpace(strings.TrimPrefix(file.Comments[0].Text(), "planted in: "))
+		r, ok := importRules()[importer]
+		if !ok {
+			t.Fatalf("%s: there is no package %q", name, importer)
 		}
 		for _, spec := range file.Imports {
 			imp, _ := strconv.Unquote(spec.Path.Value)
 			want := spec.Comment != nil && strings.HasPrefix(spec.Comment.Text(), "want refused")
-			if got := rooms[i].refuses(module, imp); want != (got != "") {
+			if got := r.code.refuses(module, imp); want != (got != "") {
 				t.Errorf("%s: %s in %s: want refused %v, got %q",
-					fset.Position(spec.Pos()), imp, rooms[i].name, want, got)
+					fset.Position(spec.Pos()), imp, importer, want, got)
 			}
 		}
 	}
 }
 
-// No binary contains what is for tests.
+// No binary contains test support code.
 func TestBinariesAreFreeOfTests(t *testing.T) {
 	tier.Slow(t)
 	module, packages := ours(t)

@@ -1,4 +1,4 @@
-// room: core/chat
+// planted in: core/chat
 
 package planted
 

@@ -1,4 +1,4 @@
-// room: linearizability
+// planted in: linearizability
 
 package planted
 

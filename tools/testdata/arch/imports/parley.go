@@ -1,4 +1,4 @@
-// room: cmd/parley/internal/verbs
+// planted in: cmd/parley/internal/verbs
 
 package planted
 

@@ -1,4 +1,4 @@
-// room: core/raft
+// planted in: core/raft
 
 package planted
 

@@ -1,4 +1,4 @@
-// room: realnet
+// planted in: realnet
 
 package planted
 

@@ -1,4 +1,4 @@
-// room: core/replica
+// planted in: core/replica
 
 package planted
 

@@ -1,4 +1,4 @@
-// room: core/row
+// planted in: core/row
 
 package planted
 

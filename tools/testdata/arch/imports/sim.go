@@ -1,4 +1,4 @@
-// room: sim
+// planted in: sim
 
 package planted
 

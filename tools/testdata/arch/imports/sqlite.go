@@ -1,4 +1,4 @@
-// room: realnet/sqlite
+// planted in: realnet/sqlite
 
 package planted
 
