@@ -112,7 +112,7 @@ func (p *browserTab) roundTrips(n int) int {
 }
 
 func (p *browserTab) serverAt(address string) int {
-	// if is the proxy's health check has not detected the failure yet.
+	// The proxy's health check has not detected the failure yet.
 	if p.proxy && p.failed && p.search != nil && p.now < failsAtMs+2000 {
 		return 0
 	} else if p.proxy && p.failed && p.outage != slowResponse {
