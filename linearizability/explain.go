@@ -94,13 +94,14 @@ func (n describer) explain(s *search) (string, []*call) {
 	} else if e.kind == read && e.seq == at.count {
 		expected += ", and the page skips or misplaces a message"
 	}
-	text := fmt.Sprintf("%s: %s, but at that point %s", n.objectName(s.partition.object), n.describeCall(e), expected)
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s: %s, but at that point %s", n.objectName(s.partition.object), n.describeCall(e), expected)
 	calls := []*call{e.call}
 	for _, w := range s.conflictingOps() {
-		text += "; " + n.describeCall(w)
+		text.WriteString("; " + n.describeCall(w))
 		calls = append(calls, w.call)
 	}
-	return text, calls
+	return text.String(), calls
 }
 
 func (n describer) describeState(s state, isName bool) string {

@@ -112,12 +112,13 @@ func (c Counts) String() string {
 
 // String returns the verdict followed by one line per finding.
 func (r Report) String() string {
-	text := fmt.Sprintf("%s  %d operations, %d pushes; %v",
+	var text strings.Builder
+	fmt.Fprintf(&text, "%s  %d operations, %d pushes; %v",
 		strings.ToUpper(r.Verdict.String()), r.Stats.Operations, r.Stats.Pushes, r.Counts)
 	for _, f := range r.Findings {
-		text += fmt.Sprintf("\n  %-17s %s", f.Rule, f.Text)
+		fmt.Fprintf(&text, "\n  %-17s %s", f.Rule, f.Text)
 	}
-	return text
+	return text.String()
 }
 
 // findingsPerRule keeps the report of a thoroughly broken history short.

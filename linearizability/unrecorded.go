@@ -125,7 +125,7 @@ func (p *partition) addFills(isExcused unrecordedFilter) {
 			return
 		}
 		if run == nil {
-			run = &entry{operation: operation{kind: fill, after: done}, call: serverCall(0, 0, endOfTime), to: endOfTime}
+			run = &entry{kind: fill, after: done, call: serverCall(0, 0, endOfTime), to: endOfTime}
 			p.entries = append(p.entries, run)
 		}
 		run.seq = last

@@ -186,9 +186,9 @@ func (r *queuedRead) execute(m *Machine, i int, messages, bytes int, out *Output
 
 // gone drops the pending reads and undelivered responses of a closed connection.
 func (t *turns) gone(m *Machine, conn Conn) {
-	for i := len(t.undelivered) - 1; i >= 0; i-- {
-		if t.undelivered[i].key.conn == conn {
-			t.taken(m, t.undelivered[i].key)
+	for _, u := range slices.Backward(t.undelivered) {
+		if u.key.conn == conn {
+			t.taken(m, u.key)
 		}
 	}
 	closeIfOnConn := func(c *Call) bool {

@@ -101,8 +101,8 @@ func (q Upload) answer(m *Machine, a asking) {
 		return
 	}
 	wants := chat.ReserveFile{
-		Upload: chat.Upload{Owner: a.uid, Key: q.Key, Size: q.Size, Sum: q.Sum, Name: chat.SanitizeFileName(q.Name)},
-		Type:   q.Type, Width: q.Width, Height: q.Height,
+		Owner: a.uid, Key: q.Key, Size: q.Size, Sum: q.Sum, Name: chat.SanitizeFileName(q.Name),
+		Type: q.Type, Width: q.Width, Height: q.Height,
 	}
 	m.files.Upload(m.filesHost(), new(*a.call), wants, q.Temp)
 }

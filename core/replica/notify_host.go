@@ -23,6 +23,8 @@ type alertTextRead struct {
 	alerts []chat.Alert // never modified, so clones can share it
 }
 
+func newNotifier(cfg *Config) notifier { return notifier{Notifier: notify.New(cfg.HoldCalls)} }
+
 func (n *notifier) deposed() {
 	n.StepDown()
 	n.texts = alertTextRead{}

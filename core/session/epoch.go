@@ -323,7 +323,7 @@ func (c *Client) fillWithVoids(end uint64, persist bool) {
 
 // newVoid returns a no-op command (Void) for a command number that another command may already have used.
 func (c *Client) newVoid(dseq uint64, persist bool) number {
-	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: persist,
+	return number{DSeq: dseq, Void: true, Command: c.cfg.Void, deadline: Never, persist: persist,
 		dirty: persist, maybe: true}
 }
 

@@ -34,8 +34,7 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 // EndingOf returns the classification of an error, or StayOff if no store has classified it.
 func EndingOf(err error) Ending {
-	var f *Failure
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*Failure](err); ok {
 		return f.Ending
 	}
 	return StayOff

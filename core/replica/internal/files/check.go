@@ -67,7 +67,7 @@ func (fs *State) checkCopies(h Host) {
 
 func (fs *State) checkCopy(h Host, key chat.FileKey, urgent bool) {
 	if f := fileRowOf(h, key); f != nil && fs.copyOf(key) != nil {
-		fs.startJob(h, fileJob{FileJob: FileJob{Kind: CheckFile, Key: key, Size: f.Size}, urgent: urgent})
+		fs.startJob(h, fileJob{Kind: CheckFile, Key: key, Size: f.Size, urgent: urgent})
 	}
 }
 
