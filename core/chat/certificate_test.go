@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"parley/core/chat/tlsdomain"
 	"parley/internal/testing/tier"
 )
 
@@ -68,7 +69,7 @@ func TestChangingTheDomain(t *testing.T) {
 	equal(t, "off", w.reload().Domain(), nil)
 	equal(t, "renew", w.operate(RenewCertificates{}).Code, NoDomain)
 	w.operate(SetDomain{Name: testDomain, AccountKey: "key"})
-	equal(t, "on again", fmt.Sprint(w.s.Domain().Directory, w.s.Domain().Certificates), LetsEncrypt+"[]")
+	equal(t, "on again", fmt.Sprint(w.s.Domain().Directory, w.s.Domain().Certificates), tlsdomain.LetsEncrypt+"[]")
 }
 
 // One server orders at a time, only for its own names, and each step can be repeated.
@@ -95,7 +96,7 @@ func TestOneOrderAtATime(t *testing.T) {
 	} {
 		equal(t, fmt.Sprint("step ", i), w.operate(step.cmd).Code, step.want)
 	}
-	equal(t, "validations", w.reload().Domain().Certificate(testDomain).validations[1], 0)
+	equal(t, "validations", w.reload().Domain().Certificate(testDomain).Validations[1], 0)
 }
 
 // orderer runs the orders for the shared name on a clock that jumps to the next one, with the rows loaded
@@ -122,9 +123,9 @@ func (o *orderer) begin(c BeginOrder) time.Duration {
 	ahead := c.DateMs
 	from := o.now
 	for c.Name, c.Order = testDomain,
-		o.order; ; o.now += max(time.Second, o.s.Domain().OrderDelay(c, int64(o.now))/2).Truncate(time.Second) {
+		o.order; ; o.now += max(time.Second, o.s.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now))/2).Truncate(time.Second) {
 		c.DateMs = o.now.Milliseconds() + ahead
-		if o.s.Domain().OrderDelay(c, int64(o.now)) <= 0 {
+		if o.s.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now)) <= 0 {
 			break
 		}
 	}

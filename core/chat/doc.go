@@ -29,7 +29,8 @@
 // reads. Other dependencies are listed below.
 //
 // Code that needs nothing of State is in the packages under internal: chars (character rules), textscan (mentions, code
-// and links), keyword (the keyword index) and codec (the binary encoding).
+// and links), keyword (the keyword index) and codec (the binary encoding). Package tlsdomain has the rules for
+// ordering certificates.
 //
 // The framework applies entries and defines how commands are described and encoded. It accesses commands only through
 // the list in command.go.

@@ -6,39 +6,12 @@ import (
 	"strings"
 
 	"parley/core/chat/internal/codec"
+	"parley/core/chat/tlsdomain"
 	"parley/core/row"
 )
 
-// Domain is the DNS name at which a cluster serves the web app, with the certificates that it obtains by ACME (RFC
-// 8555). It contains private keys, so no query returns it to a client. It is immutable: commands replace it, so other
-// goroutines may read it.
-type Domain struct {
-	Name       string // shared by all servers. Each also has a subdomain; see ServerName
-	Directory  string // URL of the CA's ACME directory
-	Root       string // PEM roots for the CA's own TLS certificate, in addition to the system roots
-	AccountKey string
-
-	// Since is the log index of the entry that set this Name, or of a later ConfirmRestore. A cluster that was restored
-	// from a backup which holds that entry has inherited the domain.
-	Since uint64
-
-	// Certificates has an item for each name that was ordered. Certificates for an earlier Name remain until they
-	// expire.
-	Certificates []Certificate
-}
-
 // Domain returns the cluster's domain, or nil.
-func (s *State) Domain() *Domain { return s.domain }
-
-// Inherited reports whether the domain was configured in the original cluster, from whose backup this one was restored.
-// fork is the last log index that the two clusters share, or 0 if this cluster was not restored.
-func (d *Domain) Inherited(fork uint64) bool { return d != nil && fork != 0 && d.Since <= fork }
-
-// ServerName returns the name of one server.
-func (d *Domain) ServerName(server uint64) string { return fmt.Sprintf("n%d.%s", server, d.Name) }
-
-// LetsEncrypt is the default ACME directory.
-const LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+func (s *State) Domain() *tlsdomain.Domain { return s.domain }
 
 // The errors for the commands for domains and certificates.
 const (
@@ -101,66 +74,33 @@ func badLabel(label string) bool {
 }
 
 func (c SetDomain) apply(s *State, x execution) {
+	wanted := &tlsdomain.Domain{Name: c.Name, Directory: c.Directory, Root: c.Root, AccountKey: c.AccountKey,
+		Since: x.at.Index}
 	switch {
 	case c.Check() != nil || (c.Name != "" && c.AccountKey == ""):
 		x.out.Result.Code = BadDomain
 	case c.Name == "":
 		s.putDomain(nil)
 	case s.domain == nil && c.Directory == "":
-		s.putDomain(&Domain{Name: c.Name, Directory: LetsEncrypt, AccountKey: c.AccountKey, Since: x.at.Index})
+		wanted.Directory = tlsdomain.LetsEncrypt
+		wanted.Root = ""
+		s.putDomain(wanted)
 	case s.domain == nil:
-		s.putDomain(&Domain{Name: c.Name, Directory: c.Directory, Root: c.Root, AccountKey: c.AccountKey,
-			Since: x.at.Index})
+		s.putDomain(wanted)
 	default:
-		s.putDomain(s.domain.changedBy(c, x.at.Index))
+		s.putDomain(s.domain.ChangedTo(wanted))
 	}
-}
-
-// changedBy returns a copy of the domain with a SetDomain command applied. It keeps all certificates, so the web app
-// stays reachable until the new name or CA works.
-func (d *Domain) changedBy(c SetDomain, index uint64) *Domain {
-	next := d.clone()
-	if c.Name != d.Name { // an unchanged name must not confirm a restore: a test restore may use the same --domain
-		next.Name = c.Name
-		next.Since = index
-	}
-	if c.Directory == "" || (c.Directory == d.Directory && c.Root == d.Root) {
-		return next
-	}
-	next.Directory = c.Directory
-	next.Root = c.Root
-	if c.Directory != d.Directory {
-		next.AccountKey = c.AccountKey
-	}
-	for i := range next.Certificates {
-		cert := &next.Certificates[i]
-		cert.Failures = 0
-		if c.Directory != d.Directory { // the old CA's errors and rate limits no longer apply
-			cert.Open = false
-			cert.Token = ""
-			cert.Error = ""
-			cert.HoldNs = 0
-			cert.validations = validationTimes{}
-		}
-	}
-	return next
-}
-
-func (d *Domain) clone() *Domain {
-	next := *d
-	next.Certificates = slices.Clone(d.Certificates)
-	return &next
 }
 
 // putDomain replaces the domain. It rewrites all of the domain's rows, which are few and rarely change.
-func (s *State) putDomain(next *Domain) {
-	for _, d := range []*Domain{s.domain, next} {
+func (s *State) putDomain(next *tlsdomain.Domain) {
+	for _, d := range []*tlsdomain.Domain{s.domain, next} {
 		if d == nil {
 			continue
 		}
 		s.touchRow(domainTable, rowKey{})
 		for i := range d.Certificates {
-			s.touchRow(certificateTable, rowKey{d.Certificates[i].id})
+			s.touchRow(certificateTable, rowKey{d.Certificates[i].ID})
 		}
 	}
 	s.domain = next
@@ -169,10 +109,13 @@ func (s *State) putDomain(next *Domain) {
 // domainTable has one row while the cluster has a domain.
 var domainTable = &row.Table{
 	Name: "domain", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(Domain)),
+	Columns: columnsOf(new(storedDomain)),
 }
 
-func (d *Domain) columns(c *columnVisitor) {
+// storedDomain is the row of domainTable.
+type storedDomain tlsdomain.Domain
+
+func (d *storedDomain) columns(c *columnVisitor) {
 	c.zero("id")
 	c.blob("name", &d.Name)
 	c.blob("directory", &d.Directory)
@@ -193,12 +136,12 @@ func (s *State) domainRow(rowKey) (row.Row, bool) {
 	if s.domain == nil {
 		return row.Row{}, false
 	}
-	return rowOf(domainTable, s.domain), true
+	return rowOf(domainTable, (*storedDomain)(s.domain)), true
 }
 
 func (s *State) loadDomain(v []row.Value) error {
-	d := new(Domain)
-	hasZeroKey := readRow(v, d)
+	d := new(tlsdomain.Domain)
+	hasZeroKey := readRow(v, (*storedDomain)(d))
 	isComplete := d.Name != "" && d.Directory != "" && d.AccountKey != ""
 	if !hasZeroKey || !isComplete || (SetDomain{Name: d.Name}).Check() != nil {
 		return fmt.Errorf("the row of the domain %q has a bad key or name, or no CA or account key", d.Name)

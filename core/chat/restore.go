@@ -40,7 +40,7 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 	s.Mail().confirmRestore(c.Epoch)
 	s.Schedules().confirmRestore(x.at, c.Epoch)
 	if s.domain != nil {
-		next := s.domain.clone()
+		next := s.domain.Clone()
 		next.Since = x.at.Index
 		s.putDomain(next)
 	}

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"parley/core/chat/internal/codec"
+	"parley/core/chat/tlsdomain"
 	"parley/core/row"
 )
 
@@ -47,9 +48,9 @@ type State struct {
 	offSiteBackup   string // see ExpectsOffSiteBackup
 	callURL         string // see CallURL
 
-	resets []*resetLink  // by account
-	ended  []endedDevice // by key, and so by time
-	domain *Domain       // nil: none
+	resets []*resetLink      // by account
+	ended  []endedDevice     // by key, and so by time
+	domain *tlsdomain.Domain // nil: none
 	files  files
 
 	webPush     WebPush

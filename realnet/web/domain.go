@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/internal/sys/bounded"
 	"parley/internal/sys/host"
 	"parley/realnet"
@@ -92,7 +93,7 @@ func RequestedDomain(dir string) string {
 func DNSRecords(domain string, server serverdir.Member) []*wire.DNSRecord {
 	id := uint64(server.ID)
 	return []*wire.DNSRecord{certs.DNSRecord(domain, id, server.Address),
-		certs.DNSRecord((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
+		certs.DNSRecord((&tlsdomain.Domain{Name: domain}).ServerName(id), id, server.Address)}
 }
 
 // siteAnnouncer publishes the web app's address in the server's status and to its peers. A server can have two sites.
@@ -119,7 +120,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteA
 	stop := func() {}
 	for {
 		d, changed := g.Certificates().Domain()
-		if next := cmp.Or(d, &chat.Domain{}).Name; next != name {
+		if next := cmp.Or(d, &tlsdomain.Domain{}).Name; next != name {
 			stop()
 			name = next
 			stop = func() {}
@@ -139,7 +140,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteA
 }
 
 func (s *Site) startDomain(
-	ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *siteAnnouncer, previewer *media.Previewer,
+	ctx context.Context, g *realnet.Gateway, d *tlsdomain.Domain, page *siteAnnouncer, previewer *media.Previewer,
 ) (stop func()) {
 	if s.cert != nil || len(s.proxies) > 0 {
 		g.Warn("domain",

@@ -118,7 +118,8 @@ var rooms = []room{
 	{name: "core/chat/internal/chars", std: coreStd},
 	{name: "core/chat/internal/textscan", ours: "core/chat/internal/chars", std: coreStd},
 	{name: "core/chat/internal/keyword", ours: "core/chat/internal/chars core/chat/internal/textscan", std: coreStd},
-	{name: "core/chat", ours: "core/checksum core/row " + below("core/chat/internal/", "chars codec keyword textscan"), std: coreStd, tests: rapid + " internal/testing/mentiontest internal/testing/refpage internal/text/settingtext " + examples},
+	{name: "core/chat/tlsdomain", std: coreStd},
+	{name: "core/chat", ours: "core/chat/tlsdomain core/checksum core/row " + below("core/chat/internal/", "chars codec keyword textscan"), std: coreStd, tests: rapid + " internal/testing/mentiontest internal/testing/refpage internal/text/settingtext " + examples},
 	{name: examples, std: coreStd},
 	{name: "core/replica/internal/logsurvey", ours: "core/raft", std: coreStd, tests: rapid},
 	{name: "core/replica/internal/part", ours: "core/chat core/feed core/raft", std: coreStd},
@@ -155,7 +156,7 @@ var rooms = []room{
 	{name: "sim/internal/valuereuse", ours: "core/chat", std: simStd + " reflect"},
 	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs valuereuse"), std: simStd + " reflect"},
 	{name: "sim/internal/accesssearch", ours: "core/chat", std: simStd},
-	{name: "sim/internal/check", ours: ofSim("timing describe disk view coverage tape chatmodel proofs accesssearch") + judge,
+	{name: "sim/internal/check", ours: "core/chat/tlsdomain " + ofSim("timing describe disk view coverage tape chatmodel proofs accesssearch") + judge,
 		std: simStd + " reflect", tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restoreaccess", ours: ofSim(""), std: simStd},
@@ -227,7 +228,7 @@ var rooms = []room{
 	{name: "realnet/internal/searchtext", ours: "core/replica realnet/emoji", modules: "golang.org/x/text github.com/blevesearch/snowballstem"},
 	{name: "realnet/internal/password", modules: "golang.org/x/text"},
 	{name: "realnet/internal/pages", ours: inRealnet("datadir") + "internal/sys/disk realnet/wire"},
-	{name: "realnet/internal/certs", ours: inRealnet("buildinfo datadir") + "internal/sys/durable core/chat realnet/wire",
+	{name: "realnet/internal/certs", ours: "core/chat/tlsdomain " + inRealnet("buildinfo datadir") + "internal/sys/durable core/chat realnet/wire",
 		modules: "golang.org/x/crypto/acme"},
 	{name: "realnet/internal/testport", ours: inRealnet("transport") + "realnet/loopback"},
 	{name: "realnet/internal/transport", ours: "internal/sys/host " +
@@ -283,7 +284,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "realnet/web/internal/hookformat core/chat core/replica core/session " +
 		"internal/text/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
-	{name: "realnet/web", ours: "internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/store core/session " +
+	{name: "realnet/web", ours: "core/chat/tlsdomain internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/store core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/serverdir realnet/emoji realnet/trust realnet/wire " +
 		"realnet/web/internal/httpbase realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
@@ -410,7 +411,7 @@ var rooms = []room{
 		"internal/terminal/overview core/chat core/raft core/replica core/row internal/server/latency internal/server/longtask " +
 		"realnet realnet/operator realnet/serverdir realnet/client realnet/trust realnet/wire",
 		modules: "github.com/spf13"},
-	{name: "cmd/parleyd/internal/setup", ours: "internal/backup/localdisk internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable internal/terminal/shell core/chat " +
+	{name: "cmd/parleyd/internal/setup", ours: "core/chat/tlsdomain internal/backup/localdisk internal/server/remembered internal/backup/objstore/bucket " + inParleyd("cli status") + "internal/sys/durable internal/terminal/shell core/chat " +
 		"internal/terminal/overview internal/auth/openid realnet realnet/operator realnet/serverdir realnet/trust realnet/web realnet/wire",
 		modules: "github.com/spf13"},
 	{name: "cmd/parleyd/internal/admin", ours: inParleyd("cli status setup") + "internal/sys/adminsocket internal/server/mailconfig " +

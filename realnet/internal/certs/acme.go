@@ -20,6 +20,7 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/internal/sys/bounded"
 	"parley/realnet/internal/buildinfo"
 )
@@ -50,7 +51,7 @@ func (r permanentError) Error() string { return string(r) }
 
 const requestTimeout = 20 * time.Second
 
-func newClient(d *chat.Domain) (*acme.Client, error) {
+func newClient(d *tlsdomain.Domain) (*acme.Client, error) {
 	key, err := parseKey(d.AccountKey)
 	if err != nil {
 		return nil, err
@@ -102,10 +103,10 @@ const proxyAdvice = "DNS records must not point to a proxy: at Cloudflare, choos
 // orderCertificate obtains a certificate for name from the CA. publish must not return until all servers can respond to
 // the challenge with the given token.
 func orderCertificate(
-	ctx context.Context, d *chat.Domain, name string, publish func(token string) error,
+	ctx context.Context, d *tlsdomain.Domain, name string, publish func(token string) error,
 ) (chat.UpdateOrder, error) {
 	var none chat.UpdateOrder
-	if d.Directory == chat.LetsEncrypt && isReserved(name) {
+	if d.Directory == tlsdomain.LetsEncrypt && isReserved(name) {
 		return none, permanentError("Let's Encrypt doesn't issue certificates for example domains or private names. Use a domain that you own, or a private CA: parleyd domain set NAME --acme-directory URL")
 	}
 	client, err := newClient(d)

@@ -1,5 +1,5 @@
 // Package certs obtains and renews the certificates for a cluster's domain through ACME, responds to the CA's
-// challenges, and checks the DNS records. core/chat/certificate.go decides which server places an order and when. See
+// challenges, and checks the DNS records. core/chat/tlsdomain decides which server places an order and when. See
 // docs/operating/https.md.
 //
 // The time of the next order for a name depends on the result of the previous order:
@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet/wire"
 )
 
@@ -73,7 +74,7 @@ type Member struct {
 
 // domainVersion is one published state of the domain. outdated is closed when a newer state replaces it.
 type domainVersion struct {
-	domain   *chat.Domain
+	domain   *tlsdomain.Domain
 	outdated chan struct{}
 }
 
@@ -84,7 +85,7 @@ type statusReport struct {
 
 // Publish makes d, the domain in the applied state, visible to other goroutines. Only one goroutine may call it, and it
 // must be called before any other method.
-func (c *Cluster) Publish(d *chat.Domain) {
+func (c *Cluster) Publish(d *tlsdomain.Domain) {
 	if old := c.domain.Load(); old == nil {
 		c.domain.Store(&domainVersion{d, make(chan struct{})})
 	} else if old.domain != d {
@@ -93,7 +94,7 @@ func (c *Cluster) Publish(d *chat.Domain) {
 }
 
 // Domain returns the current domain, or nil if there is none, and a channel that is closed when the domain changes.
-func (c *Cluster) Domain() (*chat.Domain, <-chan struct{}) {
+func (c *Cluster) Domain() (*tlsdomain.Domain, <-chan struct{}) {
 	v := c.domain.Load()
 	return v.domain, v.outdated
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet/wire"
 )
 
@@ -51,7 +52,7 @@ func TestFailuresOfTheCA(t *testing.T) {
 		}))
 		ca.Config.ErrorLog = log.New(io.Discard, "", 0)
 		ca.StartTLS()
-		d := &chat.Domain{Directory: ca.URL, AccountKey: NewKey()}
+		d := &tlsdomain.Domain{Directory: ca.URL, AccountKey: NewKey()}
 		if c.status != 0 {
 			d.Root = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}))
 		}
@@ -72,7 +73,7 @@ func TestReservedNamesAreNotOrdered(t *testing.T) {
 	for name, reserved := range map[string]bool{"chat.example.com": true, "example.org": true, "n1.chat.internal": true,
 		"myexample.com": false, "a.contest": false} {
 		if _, err := orderCertificate(
-			t.Context(), &chat.Domain{Directory: chat.LetsEncrypt}, name, nil,
+			t.Context(), &tlsdomain.Domain{Directory: tlsdomain.LetsEncrypt}, name, nil,
 		); strings.Contains(err.Error(), "--acme-directory") != reserved {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -129,7 +130,7 @@ func TestWarningsAboutACertificate(t *testing.T) {
 		{61, "invalid", "invalid. The CA may have contacted n2, which is down"},
 		{91, "invalid", "so browsers reject it"},
 	} {
-		cert := chat.Certificate{Name: "chat", Chain: "x", NotAfterMs: 90 * 86400e3, Error: c.failure}
+		cert := tlsdomain.Certificate{Name: "chat", Chain: "x", NotAfterMs: 90 * 86400e3, Error: c.failure}
 		got := certificateWarning(cert, []Member{{ID: 1, Up: true}, {ID: 2}}, time.Unix(c.days*86400, 0))
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("day %d: got %q", c.days, got)
@@ -139,7 +140,7 @@ func TestWarningsAboutACertificate(t *testing.T) {
 
 // The first server that is up reports the shared certificate and stray records, under topics of the cluster.
 func TestOneServerWarnsForAll(t *testing.T) {
-	d := &chat.Domain{Name: "chat", Certificates: []chat.Certificate{{Name: "chat", Error: "refused"}}}
+	d := &tlsdomain.Domain{Name: "chat", Certificates: []tlsdomain.Certificate{{Name: "chat", Error: "refused"}}}
 	dns := &dnsCheckResult{
 		records: []*wire.DNSRecord{{Name: "chat", State: recordWrong}, {Name: "chat", Server: 2, State: recordMissing}},
 	}
@@ -161,7 +162,7 @@ func TestRestoredClusterOrdersNothingUntilConfirmed(t *testing.T) {
 		fork, since uint64
 		orders      bool
 	}{{0, 5, true}, {9, 5, false}, {9, 9, false}, {9, 10, true}} {
-		d := &chat.Domain{Name: "chat", Since: c.since}
+		d := &tlsdomain.Domain{Name: "chat", Since: c.since}
 		began := false
 		k := NewRenewer(&Cluster{Self: 1, RestoreIndex: c.fork, Propose: func(context.Context, chat.Command) (chat.Code, error) {
 			began = true

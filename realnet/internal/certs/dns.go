@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet/wire"
 )
 
@@ -149,7 +149,7 @@ const (
 func (k *Renewer) watchDNS(ctx context.Context) {
 	var next time.Time
 	var members int
-	k.poll(ctx, func(d *chat.Domain, now ClusterView) {
+	k.poll(ctx, func(d *tlsdomain.Domain, now ClusterView) {
 		if last := k.lastDNSCheck.Load(); last != nil && last.wasListening == k.listening.Load() && members == len(now.Members) &&
 			time.Now().Before(next) {
 			return
@@ -167,7 +167,7 @@ func (k *Renewer) watchDNS(ctx context.Context) {
 	})
 }
 
-func (k *Renewer) checkDNS(ctx context.Context, d *chat.Domain, members []Member) *dnsCheckResult {
+func (k *Renewer) checkDNS(ctx context.Context, d *tlsdomain.Domain, members []Member) *dnsCheckResult {
 	e := dnsObservations{self: Member{ID: k.cluster.Self}, sharedName: k.sharedName, ownName: k.ownName}
 	names := k.names()
 	for _, m := range members {

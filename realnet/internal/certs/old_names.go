@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet/wire"
 )
 
@@ -38,7 +38,7 @@ const (
 var serverLabel = regexp.MustCompile(`^n\d+\.`)
 
 // isForOldDomain reports whether cert was issued for a previous domain, or for a server name under one.
-func isForOldDomain(d *chat.Domain, cert chat.Certificate) bool {
+func isForOldDomain(d *tlsdomain.Domain, cert tlsdomain.Certificate) bool {
 	return cert.Chain != "" && cert.Name != d.Name && serverLabel.ReplaceAllString(cert.Name, "") != d.Name
 }
 
@@ -59,7 +59,7 @@ func (c *Cluster) lastUseMs(name string, by ClientKind) int64 {
 
 // describeOldNames adds the previous names to status, with a warning for each one that is still in use shortly before
 // its certificate expires. It omits per-server names that no bot, webhook or browser has used.
-func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now time.Time) {
+func (c *Cluster) describeOldNames(status *wire.StatusReply, d *tlsdomain.Domain, now time.Time) {
 	for _, cert := range d.Certificates {
 		if !isForOldDomain(d, cert) {
 			continue
@@ -69,8 +69,8 @@ func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now
 			OtherMs: c.lastUseMs(cert.Name, OtherClient)}
 		used := max(old.WebhookMs, old.PageMs)
 		end := time.UnixMilli(cert.NotAfterMs)
-		isDomain := func(o chat.Certificate) bool {
-			return cert.Name == (&chat.Domain{Name: o.Name}).ServerName(cert.Server)
+		isDomain := func(o tlsdomain.Certificate) bool {
+			return cert.Name == (&tlsdomain.Domain{Name: o.Name}).ServerName(cert.Server)
 		}
 		if used == 0 && slices.ContainsFunc(d.Certificates, isDomain) {
 			continue

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 )
 
 // A CA announces that it has revoked a certificate, or is about to, through ACME Renewal Information (RFC 9773). Each
@@ -29,7 +30,7 @@ const (
 type renewalWindow struct{ Start, End time.Time }
 
 // isEarly reports whether the window has begun and ends before the certificate's regular renewal time.
-func (w renewalWindow) isEarly(cert chat.Certificate, now time.Time) bool {
+func (w renewalWindow) isEarly(cert tlsdomain.Certificate, now time.Time) bool {
 	return !w.Start.IsZero() && w.End.After(w.Start) && w.End.UnixMilli() < cert.RenewAtMs() && now.After(w.Start)
 }
 
@@ -44,7 +45,7 @@ type renewalInfo struct {
 
 // checkRenewalInfo polls the CA when a poll is due. If the CA wants any certificate replaced early, it requests the
 // renewal of all certificates.
-func (k *Renewer) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time.Time) {
+func (k *Renewer) checkRenewalInfo(ctx context.Context, d *tlsdomain.Domain, now time.Time) {
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
 		a := k.renewalInfoFor(name)
@@ -84,7 +85,7 @@ func (k *Renewer) renewalInfoFor(name string) renewalInfo {
 }
 
 // earlyRenewalWarning returns a warning if the CA wants cert replaced early, and "" otherwise.
-func (k *Renewer) earlyRenewalWarning(cert chat.Certificate, now time.Time) string {
+func (k *Renewer) earlyRenewalWarning(cert tlsdomain.Certificate, now time.Time) string {
 	if a := k.renewalInfoFor(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
 		return ""
 	}
@@ -94,7 +95,7 @@ func (k *Renewer) earlyRenewalWarning(cert chat.Certificate, now time.Time) stri
 // fetchRenewalWindow requests the renewal window for cert and returns it with the delay until the next poll. The window
 // is zero if the CA doesn't support renewal information.
 func fetchRenewalWindow(
-	ctx context.Context, d *chat.Domain, cert chat.Certificate,
+	ctx context.Context, d *tlsdomain.Domain, cert tlsdomain.Certificate,
 ) (_ renewalWindow, pause time.Duration, _ error) {
 	client, err := newClient(d)
 	if err != nil {
@@ -142,7 +143,7 @@ func retryAfter(header string) time.Duration {
 
 // renewalID returns the certificate's identifier, which consists of its authority key ID and its DER-encoded serial
 // number (RFC 9773, section 4.1).
-func renewalID(cert chat.Certificate) (string, error) {
+func renewalID(cert tlsdomain.Certificate) (string, error) {
 	pair, err := tls.X509KeyPair([]byte(cert.Chain), []byte(cert.Key))
 	if err != nil {
 		return "", err

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet/wire"
 )
 
@@ -43,7 +44,7 @@ type parsedCert struct {
 }
 
 // NewRenewer returns a Renewer for the current name of d.
-func NewRenewer(c *Cluster, d *chat.Domain) *Renewer {
+func NewRenewer(c *Cluster, d *tlsdomain.Domain) *Renewer {
 	return &Renewer{cluster: c, sharedName: d.Name, ownName: d.ServerName(c.Self), catchUpSlot: make(chan struct{}, 1)}
 }
 
@@ -55,12 +56,14 @@ func (k *Renewer) MarkListening() { k.listening.Store(true) }
 func (k *Renewer) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	work.Go(func() { k.watchDNS(ctx) })
-	work.Go(func() { k.poll(ctx, func(d *chat.Domain, now ClusterView) { k.orderIfDue(ctx, d, now) }) })
-	work.Go(func() { k.poll(ctx, func(d *chat.Domain, _ ClusterView) { k.checkRenewalInfo(ctx, d, time.Now()) }) })
+	work.Go(func() { k.poll(ctx, func(d *tlsdomain.Domain, now ClusterView) { k.orderIfDue(ctx, d, now) }) })
+	work.Go(func() {
+		k.poll(ctx, func(d *tlsdomain.Domain, _ ClusterView) { k.checkRenewalInfo(ctx, d, time.Now()) })
+	})
 	k.poll(ctx, k.updateStatus)
 	work.Wait()
 	k.cluster.status.Store(nil)
-	for topic := range k.warnings(&chat.Domain{}, nil, &dnsCheckResult{}) {
+	for topic := range k.warnings(&tlsdomain.Domain{}, nil, &dnsCheckResult{}) {
 		k.cluster.Warn(topic, "")
 	}
 }
@@ -68,7 +71,7 @@ func (k *Renewer) Run(ctx context.Context) {
 func (k *Renewer) names() []string { return []string{k.sharedName, k.ownName} }
 
 // poll calls f every second and whenever the domain changes, until ctx is cancelled.
-func (k *Renewer) poll(ctx context.Context, f func(*chat.Domain, ClusterView)) {
+func (k *Renewer) poll(ctx context.Context, f func(*tlsdomain.Domain, ClusterView)) {
 	for {
 		d, changed := k.cluster.Domain()
 		if now, ok := k.servingView(ctx); ok && d != nil && d.Name == k.sharedName {
@@ -88,7 +91,7 @@ func (k *Renewer) servingView(ctx context.Context) (ClusterView, bool) {
 }
 
 // newBeginOrder returns the command that this server would propose to begin an order for name now.
-func (k *Renewer) newBeginOrder(d *chat.Domain, name string, now ClusterView) chat.BeginOrder {
+func (k *Renewer) newBeginOrder(d *tlsdomain.Domain, name string, now ClusterView) chat.BeginOrder {
 	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
 	begin.Down = d.Certificate(name).Server
 	for _, m := range now.Members {
@@ -107,7 +110,7 @@ func (k *Renewer) newBeginOrder(d *chat.Domain, name string, now ClusterView) ch
 }
 
 // orderIfDue places one certificate order, if one is due.
-func (k *Renewer) orderIfDue(ctx context.Context, d *chat.Domain, now ClusterView) {
+func (k *Renewer) orderIfDue(ctx context.Context, d *tlsdomain.Domain, now ClusterView) {
 	if dns := k.lastDNSCheck.Load(); dns == nil || !dns.wasListening {
 		return
 	}
@@ -122,7 +125,7 @@ func (k *Renewer) orderIfDue(ctx context.Context, d *chat.Domain, now ClusterVie
 				Error: "the certificate request was interrupted. The servers will retry"})
 			return
 		}
-		if begin := k.newBeginOrder(d, name, now); d.OrderDelay(begin, now.Time) <= 0 {
+		if begin := k.newBeginOrder(d, name, now); d.OrderDelay(tlsdomain.Order(begin), now.Time) <= 0 {
 			if code, err := k.cluster.Propose(ctx, begin); err == nil && code == chat.OK {
 				k.runOrder(ctx, begin)
 				return
@@ -137,7 +140,7 @@ func (k *Renewer) runOrder(ctx context.Context, begin chat.BeginOrder) {
 	if d == nil || d.Certificate(begin.Name).Order != begin.Order || !d.Certificate(begin.Name).Open {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, chat.OrderTimeout)
+	limited, cancel := context.WithTimeout(ctx, tlsdomain.OrderTimeout)
 	defer cancel()
 	end, err := orderCertificate(limited, d, begin.Name, func(token string) error {
 		code, err := k.cluster.Propose(limited, chat.UpdateOrder{Name: begin.Name, Order: begin.Order, Token: token})
@@ -156,7 +159,7 @@ func (k *Renewer) runOrder(ctx context.Context, begin chat.BeginOrder) {
 }
 
 // updateStatus publishes the state of the certificates and DNS records, and the related warnings.
-func (k *Renewer) updateStatus(d *chat.Domain, now ClusterView) {
+func (k *Renewer) updateStatus(d *tlsdomain.Domain, now ClusterView) {
 	dns := cmp.Or(k.lastDNSCheck.Load(), &dnsCheckResult{})
 	r := &statusReport{records: dns.records}
 	for _, name := range k.names() {
@@ -166,7 +169,8 @@ func (k *Renewer) updateStatus(d *chat.Domain, now ClusterView) {
 		if d.Inherited(k.cluster.RestoreIndex) {
 			status.Ordering = false // the open order belongs to the cluster that was backed up
 		} else if !cert.Open && (cert.Error != "" || cert.RenewalRequested) {
-			status.RetryInMs = max(0, d.OrderDelay(k.newBeginOrder(d, name, now), now.Time).Milliseconds())
+			order := tlsdomain.Order(k.newBeginOrder(d, name, now))
+			status.RetryInMs = max(0, d.OrderDelay(order, now.Time).Milliseconds())
 		}
 		r.certificates = append(r.certificates, status)
 	}
@@ -180,7 +184,7 @@ func (k *Renewer) updateStatus(d *chat.Domain, now ClusterView) {
 // Cluster-wide problems are reported only by the first server that is up, so that they appear in the status once. Their
 // topics begin with "cluster", which stops parleyd from adding a server name, so administrators aren't warned again
 // when another server takes over.
-func (k *Renewer) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult) map[string]string {
+func (k *Renewer) warnings(d *tlsdomain.Domain, members []Member, dns *dnsCheckResult) map[string]string {
 	advice := func(name string, server uint64) string {
 		var list []string
 		for _, record := range dns.badRecords(name) {
@@ -213,7 +217,7 @@ func (k *Renewer) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult
 
 // certificateWarning returns the warning about a certificate, or "" if there is none. servers lists the members that
 // the CA may reach under the certificate's name.
-func certificateWarning(cert chat.Certificate, servers []Member, now time.Time) string {
+func certificateWarning(cert tlsdomain.Certificate, servers []Member, now time.Time) string {
 	end := time.UnixMilli(cert.NotAfterMs)
 	date := end.UTC().Format("2006-01-02 15:04 UTC")
 	overdue := cert.Chain != "" && now.UnixMilli() > (cert.RenewAtMs()+cert.NotAfterMs)/2

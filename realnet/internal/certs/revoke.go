@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
-	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 )
 
 // Revoke invalidates the domain's keys after a compromise. It returns a description of each step that succeeded, and is
@@ -52,8 +52,8 @@ func (c *Cluster) Revoke(ctx context.Context) (done []string, err error) {
 	return done, err
 }
 
-func deactivateAccount(ctx context.Context, d *chat.Domain) (done string, _ error) {
-	if len(d.Certificates) == 0 || (d.Directory == chat.LetsEncrypt && allReserved(d)) {
+func deactivateAccount(ctx context.Context, d *tlsdomain.Domain) (done string, _ error) {
+	if len(d.Certificates) == 0 || (d.Directory == tlsdomain.LetsEncrypt && allReserved(d)) {
 		return "The cluster has never requested a certificate from the CA.", nil
 	}
 	client, err := newClient(d)
@@ -76,11 +76,11 @@ func deactivateAccount(ctx context.Context, d *chat.Domain) (done string, _ erro
 	return "Deactivated the account at " + d.Directory + ".", err
 }
 
-func allReserved(d *chat.Domain) bool {
-	return !slices.ContainsFunc(d.Certificates, func(c chat.Certificate) bool { return !isReserved(c.Name) })
+func allReserved(d *tlsdomain.Domain) bool {
+	return !slices.ContainsFunc(d.Certificates, func(c tlsdomain.Certificate) bool { return !isReserved(c.Name) })
 }
 
-func revokeCertificate(ctx context.Context, d chat.Domain, cert chat.Certificate) error {
+func revokeCertificate(ctx context.Context, d tlsdomain.Domain, cert tlsdomain.Certificate) error {
 	d.Directory = cert.Directory
 	d.AccountKey = cert.Key
 	client, err := newClient(&d)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet/wire"
 )
 
@@ -50,10 +51,10 @@ func TestRenewalInformation(t *testing.T) {
 				fmt.Fprintf(w, `{"renewalInfo":"https://%s/info/"}`, r.Host)
 			}
 		}))
-		cert := chat.Certificate{Name: "chat", Chain: asPEM(der), Key: keyPEM, Directory: ca.URL,
+		cert := tlsdomain.Certificate{Name: "chat", Chain: asPEM(der), Key: keyPEM, Directory: ca.URL,
 			NotBeforeMs: now.UnixMilli(), NotAfterMs: now.Add(90 * day).UnixMilli()}
-		d := &chat.Domain{Name: "chat", Directory: ca.URL, Root: asPEM(ca.Certificate().Raw), AccountKey: keyPEM,
-			Certificates: []chat.Certificate{cert}}
+		d := &tlsdomain.Domain{Name: "chat", Directory: ca.URL, Root: asPEM(ca.Certificate().Raw), AccountKey: keyPEM,
+			Certificates: []tlsdomain.Certificate{cert}}
 		c := &Cluster{Log: slog.New(slog.DiscardHandler), Propose: func(
 			context.Context, chat.Command,
 		) (chat.Code, error) {
@@ -81,12 +82,12 @@ func TestOldNames(t *testing.T) {
 		warnings    int
 	}{{IntegrationClient, 60 * day, 0, 0}, {IntegrationClient, 13 * day, 0, 1}, {BrowserClient, day, 2 * day, 1}, {OtherClient, day, 0, 0},
 		{IntegrationClient, 13 * day, 9 * day, 0}} {
-		d := &chat.Domain{Name: "new.test"}
+		d := &tlsdomain.Domain{Name: "new.test"}
 		cluster := new(Cluster)
 		status := &wire.StatusReply{Domain: &wire.DomainStatus{}}
 		for _, name := range []string{"old.test", "n1.old.test", "new.test", "n1.new.test"} {
 			d.Certificates = append(d.Certificates,
-				chat.Certificate{Name: name, Chain: "x", Server: 1, NotAfterMs: time.Now().Add(c.left).UnixMilli()})
+				tlsdomain.Certificate{Name: name, Chain: "x", Server: 1, NotAfterMs: time.Now().Add(c.left).UnixMilli()})
 		}
 		cluster.Publish(d)
 		for _, name := range []string{"OLD.test", "n1.new.test", "unknown.test"} {

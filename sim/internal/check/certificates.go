@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/sim/internal/describe"
 )
 
@@ -102,7 +103,7 @@ func (m *domainModel) setDomain(c chat.SetDomain) {
 	case c.Name == "":
 		*m = domainModel{}
 	case c.Directory == "" && m.ca == "":
-		m.ca = chat.LetsEncrypt
+		m.ca = tlsdomain.LetsEncrypt
 	case c.Directory != "" && c.Directory != m.ca:
 		m.ca = c.Directory
 		for _, n := range m.names {
@@ -193,9 +194,9 @@ func (m *domainModel) updateOrder(c chat.UpdateOrder, now time.Duration, succeed
 
 // describeDifference describes the first difference between the model and the domain that servers would serve, or
 // returns "".
-func (m *domainModel) describeDifference(d *chat.Domain) string {
+func (m *domainModel) describeDifference(d *tlsdomain.Domain) string {
 	if d == nil {
-		d = &chat.Domain{}
+		d = &tlsdomain.Domain{}
 	}
 	if d.Name != m.name || d.Directory != m.ca {
 		return fmt.Sprintf("the domain is %q at %q, expected %q at %q", d.Name, d.Directory, m.name, m.ca)

@@ -16,6 +16,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/status"
 	"parley/core/chat"
+	"parley/core/chat/tlsdomain"
 	"parley/realnet"
 	"parley/realnet/operator"
 	"parley/realnet/serverdir"
@@ -105,7 +106,7 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	if err != nil {
 		return cli.ExplainDataError(dir, err)
 	}
-	printCANotice(w, command.Name, cmp.Or(command.Directory, chat.LetsEncrypt))
+	printCANotice(w, command.Name, cmp.Or(command.Directory, tlsdomain.LetsEncrypt))
 	printDNSRecords(w, command.Name, home.Servers())
 	return nil
 }
