@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"parley/internal/testing/tier"
+	"parley/sim/internal/client"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/world"
+	"parley/sim/internal/service"
 	"parley/sim/plan"
 )
 
@@ -22,14 +23,14 @@ func TestTakeoversAndGuestUploads(t *testing.T) {
 		},
 		coverage.GuestRemovedByInviter: func(p *Plan) bool {
 			for i := range p.Ops {
-				if p.Ops[i].Kind == world.DoMove {
+				if p.Ops[i].Kind == client.DoMove {
 					p.Ops[i].Kind = "guest" // the moves of guests
 				}
 			}
-			return world.HasMoves(p)
+			return client.HasMoves(p)
 		},
 		coverage.GuestOverDailyFiles: func(p *Plan) bool {
-			return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == world.DoUpload })
+			return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == service.DoUpload })
 		},
 	} {
 		met := 0

@@ -2,11 +2,12 @@ package sim
 
 import (
 	"parley/sim/internal/check"
+	"parley/sim/internal/cluster"
+	"parley/sim/internal/fault"
 	"parley/sim/internal/report"
 	"parley/sim/internal/result"
 	"parley/sim/internal/shrink"
 	"parley/sim/internal/tape"
-	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
@@ -87,15 +88,15 @@ type (
 	// Who identifies a participant in a recording.
 	Who = tape.Who
 	// Check is a user-supplied invariant that every run must satisfy.
-	Check = world.Check
+	Check = cluster.Check
 	// Codec makes a deep copy of a message.
-	Codec = world.Codec
+	Codec = cluster.Codec
 	// Moment is the current state of a replica, as passed to a Watch.
-	Moment = world.Moment
+	Moment = cluster.Moment
 	// OwnFault is a user-supplied fault that combines existing faults, drops selected packets, or does both.
-	OwnFault = world.OwnFault
+	OwnFault = fault.OwnFault
 	// Watch holds callbacks that observe replicas without modifying them.
-	Watch = world.Watch
+	Watch = cluster.Watch
 )
 
 // Lite is the smallest Profile. Package plan defines the others.

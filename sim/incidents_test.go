@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/scenario"
 	"parley/sim/internal/timing"
-	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
@@ -19,7 +19,7 @@ func TestIncidents(t *testing.T) {
 	for seed := from; seed <= to; seed++ {
 		p := Plan{Format: 1, Seed: seed, Voters: 5, Clients: 1, Chaos: Span(timing.ElectionBase),
 			Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(), Ops: []Op{{ID: 1, Kind: plan.DoList}}}
-		p.Faults = world.IncidentFaults(seed)
+		p.Faults = scenario.IncidentFaults(seed)
 		r := Run(p)
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v", seed, r.Failure)

@@ -8,15 +8,16 @@ import (
 	"parley/core/replica"
 	"parley/internal/testing/tier"
 	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/describe"
-	"parley/sim/internal/world"
+	"parley/sim/internal/scenario"
 	"parley/sim/plan"
 )
 
 // withUniqueIdentifiers is the plan of a seed without collisions and jobs, for a test that needs one
 // certain course of events.
 func withUniqueIdentifiers(seed uint64, profile Profile) Plan {
-	p, _ := Generate(seed, profile).Without("few-identifiers", string(world.MeetJob))
+	p, _ := Generate(seed, profile).Without("few-identifiers", string(scenario.JobInterference))
 	return p
 }
 
@@ -24,7 +25,7 @@ func withUniqueIdentifiers(seed uint64, profile Profile) Plan {
 // needs a snapshot.
 func onlyJob(kind int) Plan {
 	return Plan{Seed: 1, Voters: 4, Chaos: 1, Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(),
-		Faults: []Fault{{ID: 1, Kind: world.MeetJob, Arg: uint64(kind)}}}
+		Faults: []Fault{{ID: 1, Kind: scenario.JobInterference, Arg: uint64(kind)}}}
 }
 
 // Each kind of job has stages that are held back, and passes all checkers.
@@ -46,7 +47,7 @@ func TestCardTellsThePastOfWhatItNames(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	// complain fails at the first file for a bucket, notification or installed snapshot.
-	complain := func(m world.Moment) string {
+	complain := func(m cluster.Moment) string {
 		if i := slices.IndexFunc(m.Out.FileJobs, func(j replica.FileJob) bool {
 			return j.Kind == replica.PutInBucket
 		}); i >= 0 {
@@ -71,14 +72,14 @@ func TestCardTellsThePastOfWhatItNames(t *testing.T) {
 		{9, "notification", []string{"subscribe at", "set push-delay", "send "}},
 		{14, "other rows", []string{"installs the snapshot"}},
 	} {
-		watch := world.Watch{Stepped: func(m world.Moment) string {
+		watch := cluster.Watch{Stepped: func(m cluster.Moment) string {
 			if text := complain(m); strings.Contains(text, c.about) {
 				return text
 			}
 			return ""
 		}}
 		failed := Options{Checks: []Check{{Name: "own",
-			Begin: func() world.Watch { return watch }}}}.Case(onlyJob(c.job))
+			Begin: func() cluster.Watch { return watch }}}}.Case(onlyJob(c.job))
 		if failed.Result.Failure == nil {
 			t.Errorf("job %d never comes to %q", c.job, c.about)
 			continue

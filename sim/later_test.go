@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"parley/sim/internal/world"
+	"parley/sim/internal/client"
 )
 
 var laterWorlds = flag.Int("later-worlds", 1, "how many worlds TestLaterUnderFaults runs")
@@ -21,7 +21,7 @@ func TestLaterUnderFaults(t *testing.T) {
 	seed, _ := seedRange(t, 1)
 	for n := 0; n < *laterWorlds; seed++ {
 		p := Generate(seed, Profile(*profileFlag))
-		if !world.HasScheduledItems(&p) {
+		if !client.HasScheduledItems(&p) {
 			continue
 		}
 		n++

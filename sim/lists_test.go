@@ -75,7 +75,7 @@ func TestEverythingDeclaredIsListed(t *testing.T) {
 			t.Fatalf("%d of %s are declared; %v", len(declared[kind]), kind, err)
 		}
 		for _, name := range declared[kind] {
-			if n := len(regexp.MustCompile(`(?m)^\s+(world\.)?`+name+`(\(\))?,`).FindAll(text, -1)); n != 1 {
+			if n := len(regexp.MustCompile(`(?m)^\s+(\w+\.)?`+name+`(\(\))?,`).FindAll(text, -1)); n != 1 {
 				t.Errorf("%s has %d lines for %s, want 1", list, n, name)
 			}
 		}

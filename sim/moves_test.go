@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parley/sim/internal/world"
+	"parley/sim/internal/client"
 	"parley/sim/plan"
 )
 
@@ -16,7 +16,7 @@ var moveWorlds = flag.Uint64("move-worlds", 1, "how many runs TestMovesOfSavedPl
 // A saved plan with an operation that a topic has replaced still loads, and its clients send that topic's moves.
 func TestMovesOfSavedPlans(t *testing.T) {
 	t.Parallel()
-	for _, m := range world.MoveTopics() {
+	for _, m := range client.MoveTopics() {
 		for seed := range *moveWorlds {
 			ops := strings.Repeat(fmt.Sprintf(`{"client": 0, "op": %q, "to": 1, "rest": "40ms"},
 				{"client": 1, "op": %[1]q, "rest": "40ms"}, `, m.Kind), 15)
@@ -38,7 +38,7 @@ func TestMovesOfSavedPlans(t *testing.T) {
 func TestHalfOfThePlansHaveMoves(t *testing.T) {
 	runs := 0
 	for seed := range uint64(100) {
-		if p := Generate(seed, plan.Lite); slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == world.DoMove }) {
+		if p := Generate(seed, plan.Lite); slices.ContainsFunc(p.Ops, func(op Op) bool { return op.Kind == client.DoMove }) {
 			runs++
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"parley/sim/internal/fault"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -18,7 +19,7 @@ func Generate(seed uint64, profile Profile) Plan {
 // Generate is like the package-level Generate, but also adds the faults in o.Faults to every plan.
 func (o Options) Generate(seed uint64, profile Profile) Plan {
 	p := Generate(seed, profile)
-	world.CatalogOf([]world.Feature{world.OwnFeature(o.Faults)}).AddFaults(&p)
+	world.CatalogOf([]world.Feature{fault.OwnFeature(o.Faults)}).AddFaults(&p)
 	return p
 }
 
@@ -51,7 +52,7 @@ func FaultKinds() []FaultKind { return Options{}.catalog().DrawnFaults() }
 func Points(p Plan) []Point { return Options{}.newWorld(p).CrashPoints() }
 
 // ClientPoints returns the crash points of clients: the moments after each step of a client, its outbox or its cursor.
-func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).ClientCrashPoints() }
+func ClientPoints(p Plan) []Point { return Options{}.newWorld(p).Pool.ClientCrashPoints() }
 
 // Canary returns a plan that must fail, to prove that a batch of runs can detect bugs. It takes the seed's plan, makes
 // one disk acknowledge saves that it doesn't keep, and removes other faults so that nothing else can cause the failure.

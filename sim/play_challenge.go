@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/sim/internal/check"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/world"
 )
 
@@ -28,8 +29,8 @@ func runChallenge(p Plan, events uint64, patch string) Case {
 func runWithCheckers(p Plan, events uint64, patch string, checkers ...string) Case {
 	c := Case{Tape: &Tape{}, Repro: "git apply sim/mutants/" + patch + " && " + repeatSavedPlan}
 	others := checkersExcept(checkers...)
-	config := world.Config{Features: Options{}.features(), Tape: c.Tape, Events: events, Without: others,
-		LongestWait: challengeWait}
+	config := world.Config{Features: Options{}.features(), Config: cluster.Config{Tape: c.Tape, Events: events, Without: others,
+		LongestWait: challengeWait}}
 	c.Result = world.Run(p, config)
 	return c
 }

@@ -14,7 +14,7 @@ import (
 	"parley/internal/testing/tier"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/world"
+	"parley/sim/internal/scenario"
 	"parley/sim/plan"
 )
 
@@ -30,7 +30,7 @@ func rulesPlan(seed uint64) Plan {
 		p.Knobs.PurgeAfter = plan.Span(300 * time.Millisecond)
 	}
 	if seed%20 < 12 {
-		p.Faults = []Fault{{ID: 1, Kind: world.Swarm, Arg: 1500}}
+		p.Faults = []Fault{{ID: 1, Kind: scenario.Swarm, Arg: 1500}}
 		return p
 	}
 	kind := plan.OpKind("crowd")

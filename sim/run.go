@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"parley/sim/internal/check"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/fault"
 	"parley/sim/internal/workload"
 	"parley/sim/internal/world"
 )
@@ -52,12 +54,12 @@ func Record(p Plan, file io.Writer) Result { return Options{}.newWorld(p).Record
 func (o Options) newWorld(p Plan) *world.World { return world.New(p, o.config()) }
 
 func (o Options) config() world.Config {
-	return world.Config{Features: o.features(), Tape: o.Tape, Until: o.Until, Events: o.Events, Codec: o.Codec,
-		Without: o.Without, Checks: o.Checks, Panics: o.Panics}
+	return world.Config{Features: o.features(), Config: cluster.Config{Tape: o.Tape, Until: o.Until, Events: o.Events, Codec: o.Codec,
+		Without: o.Without, Checks: o.Checks, Panics: o.Panics}}
 }
 
 func (o Options) features() []world.Feature {
-	return append(workload.Features(), world.OwnFeature(o.Faults))
+	return append(workload.Features(), fault.OwnFeature(o.Faults))
 }
 
 // Checkers are the names of all checkers. Each counts how often it looks: Stats.Checks.

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"parley/sim/internal/world"
+	"parley/sim/internal/scenario"
 	"parley/sim/plan"
 )
 
@@ -16,11 +16,11 @@ func TestServersStopOnlyForASuccessor(t *testing.T) {
 	for seed := range *successorWorlds {
 		r := Run(Plan{Format: 1, Profile: plan.Lite, Seed: seed, Voters: 3 + int(seed%3), Clients: 1, Chaos: 1e9,
 			Knobs: plan.DefaultKnobs(), Network: plan.ReliableNetwork(),
-			Faults: []Fault{{ID: 1, Kind: world.Successor, On: "n1", Arg: seed}}})
-		if marks := r.Stats.Marks; r.Failure != nil || marks[world.StoppedForGood] == 0 ||
-			marks[world.OutlivedDrill] == 0 {
+			Faults: []Fault{{ID: 1, Kind: scenario.Successor, On: "n1", Arg: seed}}})
+		if marks := r.Stats.Marks; r.Failure != nil || marks[scenario.StoppedForSuccessor] == 0 ||
+			marks[scenario.SurvivedTestRestore] == 0 {
 			t.Errorf("seed %d: %d servers stop, %d drills pass: %v",
-				seed, marks[world.StoppedForGood], marks[world.OutlivedDrill], r.Failure)
+				seed, marks[scenario.StoppedForSuccessor], marks[scenario.SurvivedTestRestore], r.Failure)
 		}
 	}
 }

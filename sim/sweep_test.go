@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parley/internal/testing/tier"
-	"parley/sim/internal/world"
+	"parley/sim/internal/client"
 	"parley/sim/plan"
 )
 
@@ -259,6 +259,6 @@ func TestFaultsThatNeverStruckStillShapeThePinnedPlan(t *testing.T) {
 // generatedOps returns the kinds of operations, without those that only saved plans contain.
 func generatedOps() []OpKind {
 	return slices.DeleteFunc(Options{}.catalog().Ops, func(kind OpKind) bool {
-		return slices.ContainsFunc(world.MoveTopics(), func(m world.MoveTopic) bool { return m.Kind == kind && m.Topic != "" })
+		return slices.ContainsFunc(client.MoveTopics(), func(m client.MoveTopic) bool { return m.Kind == kind && m.Topic != "" })
 	})
 }

@@ -162,16 +162,27 @@ var rooms = []room{
 	{name: "sim/internal/restoreaccess", ours: ofSim(""), std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("callers describe disk"), std: simStd},
 	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/testing/webfailover", std: simStd},
-	{name: "sim/internal/world", ours: ofSim("load restoreaccess restores timing describe disk view coverage tape chatfuzz chatmodel proofs "+
-		"valuereuse callers check result") + "core/successor core/watch " + judge, std: simStd, tests: inSim("workload simtest")},
-	{name: "sim/internal/workload", ours: ofSim("timing describe coverage chatmodel chatfuzz check world"), std: simStd},
-	{name: "sim/internal/simtest", ours: ofSim("result world workload"), std: simStd},
-	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("world simtest")},
+	{name: "sim/internal/record", ours: ofSim("check describe tape view") + judge, std: simStd},
+	{name: "sim/internal/cluster", ours: ofSim("callers chatmodel check coverage describe disk proofs record "+
+		"result tape timing view"), std: simStd, tests: inSim("simtest workload world")},
+	{name: "sim/internal/service", ours: ofSim("chatfuzz chatmodel check cluster describe disk proofs tape timing"), std: simStd},
+	{name: "sim/internal/client", ours: ofSim("chatfuzz chatmodel check cluster coverage describe disk proofs "+
+		"record service tape timing valuereuse") + "core/watch " + judge, std: simStd, tests: inSim("simtest workload world")},
+	{name: "sim/internal/explain", ours: ofSim("chatmodel check cluster describe result service tape") + judge, std: simStd},
+	{name: "sim/internal/world", ours: ofSim("callers chatmodel check client cluster coverage disk explain "+
+		"load record result service tape timing view") + judge, std: simStd, tests: inSim("describe simtest workload")},
+	{name: "sim/internal/fault", ours: ofSim("chatfuzz chatmodel check client cluster coverage disk service "+
+		"tape timing world"), std: simStd},
+	{name: "sim/internal/scenario", ours: ofSim("chatfuzz chatmodel check client cluster coverage describe disk "+
+		"fault proofs restoreaccess restores result service tape timing world") + "core/successor", std: simStd},
+	{name: "sim/internal/workload", ours: ofSim("chatfuzz chatmodel check coverage world"), std: simStd},
+	{name: "sim/internal/simtest", ours: ofSim("result workload world"), std: simStd},
+	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("cluster world simtest")},
 	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + "internal/testing/simnames " + judge, std: simStd + " regexp",
-		tests: inSim("world simtest")},
-	{name: "sim", ours: ofSim("timing disk coverage tape check result world workload shrink report") + judge, std: simStd,
+		tests: inSim("cluster world simtest")},
+	{name: "sim", ours: ofSim("timing disk coverage tape check result cluster fault world workload shrink report") + judge, std: simStd,
 		// The wire is a codec of packets that tests plug in.
-		tests: "internal/sys/revision internal/testing/simnames internal/testing/watchdog " + inSim("chatmodel chatfuzz describe") + "realnet/wire google.golang.org/protobuf " + rapid},
+		tests: "internal/sys/revision internal/testing/simnames internal/testing/watchdog " + inSim("chatmodel chatfuzz describe service client scenario") + "realnet/wire google.golang.org/protobuf " + rapid},
 	{name: "sim/internal/rollbacks", ours: ofSim("disk"), std: coreStd},
 	{name: "sim/internal/bootstrapsearch", ours: "internal/server/bootstrap", std: coreStd},
 	{name: "sim/explore", ours: "core/raft sim/internal/rollbacks", std: coreStd},

@@ -28,7 +28,7 @@ func PanicStack() (lines []string) {
 	}
 	for _, f := range all {
 		name := f.Function[strings.LastIndex(f.Function, "/")+1:]
-		if name == "world.(*World).execute" { // the event loop's callers say nothing about the panic
+		if name == "cluster.(*Cluster).execute" { // the event loop's callers say nothing about the panic
 			break
 		}
 		if !strings.HasPrefix(name, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {

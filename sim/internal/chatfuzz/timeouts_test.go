@@ -45,9 +45,9 @@ var otherTimeouts = map[string][]string{
 	"nearExpiryPeriod, which skips a day or a week":          {"mailer.maxResumedAge"},
 	"nearExpiryPeriod, because the leader measures these on the clock that the swarm skips": {
 		"replica.maxSurveyInterval", "replica.pushTestInterval", "wallclock.readingLifetime"},
-	"World.ageCluster, which skips days between the requests of different accounts": {"replica.activeAccountTimeout"},
+	"scenario.ageCluster, which skips days between the requests of different accounts": {"replica.activeAccountTimeout"},
 	"restores.scenario, whose restored clocks are five minutes or an hour ahead":    {"session.maxClockSkew"},
-	"successorScene.restoreBesideMinority, and then checkEnd":                       {"successor.maxElectionTime"},
+	"successorScenario.restoreBesideMinority, and then checkEnd":                       {"successor.maxElectionTime"},
 	"the load profile's graceful shutdowns, which must end within it":               {"replica.DrainWithin"},
 	// One such fault in eight lasts until the fault phase ends, which is after 40 s in a std run.
 	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "store.maxRestartDelay"},
@@ -104,7 +104,7 @@ func TestEveryConfiguredTimeoutIsAccountedFor(t *testing.T) {
 		for _, field := range reflect.VisibleFields(config) {
 			isListed := slices.Contains(shortDefaults, field.Name) || slices.Contains(setByWorld, field.Name)
 			if field.Type == reflect.TypeFor[time.Duration]() && !isListed {
-				t.Errorf("%v.%s is new. Set it in package world so that runs outlast it, and list it here.",
+				t.Errorf("%v.%s is new. Set it in package cluster so that runs outlast it, and list it here.",
 					config, field.Name)
 			}
 		}

@@ -3,7 +3,7 @@
 // prefix.
 //
 // The simulation reports events to [Checks], which forwards them to each checker's [Hooks]. Checkers inspect all other
-// state through a view.World. They cannot import package world, and must not modify the machines and disks that the
+// state through a view.World. They cannot import package cluster, and must not modify the machines and disks that the
 // view exposes.
 //
 // The ledger (ledger.go and package chatmodel) records the outcome of the committed log. Workloads also read it to

@@ -26,7 +26,7 @@ import (
 var RunCalm func(plant func(*Checks)) (checker, text string)
 
 // Every checker reports a violation of its rules. This test corrupts each checker's records in the middle of a run
-// without faults. The test of the same name in package world corrupts the simulation instead.
+// without faults. The test of the same name in package cluster corrupts the simulation instead.
 func TestCheckersFindPlantedBugs(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()

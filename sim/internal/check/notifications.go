@@ -18,7 +18,7 @@ import (
 
 // The "notifications" checker verifies the notification guarantee (G18). Package chatmodel determines which messages
 // notify which users. This file tracks what the push services have accepted and what still has to be sent.
-// notifications_requests.go checks each request against the log, and package world enforces the deadlines. The checker
+// notifications_requests.go checks each request against the log, and package service enforces the deadlines. The checker
 // reads neither core's alerts nor its subscriptions.
 
 const ofNotifications = "notifications"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/sim/internal/check"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/result"
 	"parley/sim/internal/shrink"
 	"parley/sim/internal/simtest"
@@ -21,7 +22,7 @@ import (
 func failing(t *testing.T, p plan.Plan) *Case {
 	t.Helper()
 	recorded := &tape.Tape{}
-	r := simtest.RunPlanted(p, world.Config{Tape: recorded})
+	r := simtest.RunPlanted(p, world.Config{Config: cluster.Config{Tape: recorded}})
 	if r.Failure == nil {
 		t.Fatal("the planted bug does not show")
 	}
@@ -170,7 +171,7 @@ func shrunk(p plan.Plan) shrink.Shrunk {
 	try := func(list []shrink.Candidate, good func(result.Result) bool) (out []result.Result) {
 		out = make([]result.Result, len(list))
 		for i, c := range list {
-			if out[i] = simtest.RunPlanted(c.Plan, world.Config{Events: c.Events}); good(out[i]) {
+			if out[i] = simtest.RunPlanted(c.Plan, world.Config{Config: cluster.Config{Events: c.Events}}); good(out[i]) {
 				break
 			}
 		}
@@ -178,7 +179,7 @@ func shrunk(p plan.Plan) shrink.Shrunk {
 	}
 	record := func(p plan.Plan) *tape.Tape {
 		recorded := &tape.Tape{}
-		simtest.RunPlanted(p, world.Config{Tape: recorded})
+		simtest.RunPlanted(p, world.Config{Config: cluster.Config{Tape: recorded}})
 		return recorded
 	}
 	return shrink.Search{Plan: p, Try: try, Check: (*plan.Plan).Check, Record: record}.Run()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/result"
 	"parley/sim/internal/simtest"
 	"parley/sim/internal/tape"
@@ -20,7 +21,7 @@ import (
 func search(p plan.Plan) Search {
 	return Search{Plan: p, Try: tryPlanted, Check: (*plan.Plan).Check, Record: func(p plan.Plan) *tape.Tape {
 		recorded := &tape.Tape{}
-		simtest.RunPlanted(p, world.Config{Tape: recorded})
+		simtest.RunPlanted(p, world.Config{Config: cluster.Config{Tape: recorded}})
 		return recorded
 	}}
 }
@@ -31,7 +32,7 @@ func tryPlanted(trials []Candidate, good func(result.Result) bool) []result.Resu
 		if err := tr.Plan.Check(); err != nil {
 			panic(fmt.Sprintf("a candidate is no plan: %v\n%s", err, tr.Plan.Encode()))
 		}
-		if out[i] = simtest.RunPlanted(tr.Plan, world.Config{Events: tr.Events}); good(out[i]) {
+		if out[i] = simtest.RunPlanted(tr.Plan, world.Config{Config: cluster.Config{Events: tr.Events}}); good(out[i]) {
 			break
 		}
 	}
@@ -186,7 +187,7 @@ func TestTheAccidentsOfARunAreFound(t *testing.T) {
 	p.Network.DupPpm = 20_000
 	p.Network.LatePpm = 5_000
 	recorded := &tape.Tape{}
-	r := simtest.RunPlanted(p, world.Config{Tape: recorded})
+	r := simtest.RunPlanted(p, world.Config{Config: cluster.Config{Tape: recorded}})
 	count := map[plan.Accident]uint64{}
 	for _, d := range recordedDeviations(&p, recorded, false) {
 		count[d.Do]++

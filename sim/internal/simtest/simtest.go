@@ -4,6 +4,7 @@ package simtest
 import (
 	"slices"
 
+	"parley/sim/internal/fault"
 	"parley/sim/internal/result"
 	"parley/sim/internal/workload"
 	"parley/sim/internal/world"
@@ -70,7 +71,7 @@ func Planted() plan.Plan {
 		p := catalog.Generate(seed, plan.Lite)
 		p.Prefer = false                                                 // its extra elections would clutter the report
 		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { // the planted bug must be the only disk fault
-			return slices.ContainsFunc(world.DiskFaults().Faults, func(d world.FaultType) bool {
+			return slices.ContainsFunc(fault.DiskFaults().Faults, func(d world.FaultType) bool {
 				return d.Spec.Kind == f.Kind
 			})
 		})

@@ -55,7 +55,7 @@ type World interface {
 	Password(s *Server, c *replica.Call) string // the password that a call carries
 }
 
-// Server is the observable state of one server. Only package world modifies it.
+// Server is the observable state of one server. Only the packages that execute a run modify it.
 type Server struct {
 	ID     raft.ID
 	Name   plan.Target

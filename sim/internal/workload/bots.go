@@ -7,6 +7,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
+	"parley/sim/internal/fault"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -29,7 +31,7 @@ func botsFeature() world.Feature {
 	return world.Feature{
 		Name:  "programs",
 		Mix:   addBotOps,
-		Marks: world.PostMarks(),
+		Marks: client.PostMarks(),
 		Ops: []world.Operation{
 			{Kind: doHook, Do: manageWebhook},
 			{Kind: doBot, Do: manageBot},
@@ -48,18 +50,18 @@ func addBotOps(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = pick(r, doHook, doBot, doPost, doPost, doPost, doPost)
 		}
 	}
-	world.AddPostFaults(p, r)
+	fault.AddPostFaults(p, r)
 }
 
 // drawToken returns the hash of a new token, or occasionally the zero hash.
-func drawToken(c *world.Client, r *plan.Roll) (hash chat.InviteHash) {
+func drawToken(c *client.Client, r *plan.Roll) (hash chat.InviteHash) {
 	if r.UpTo(16) > 0 {
-		hash = chatmodel.HashOf(c.World.Identifier(r.Next() | 1))
+		hash = chatmodel.HashOf(c.Cluster.Identifier(r.Next() | 1))
 	}
 	return hash
 }
 
-func manageWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
+func manageWebhook(c *client.Client, r *plan.Roll, op plan.Op) {
 	hooks := chatModel(c).Hooks(chatmodel.Now)
 	if len(hooks) == 0 || r.UpTo(3) == 0 {
 		createWebhook(c, r, op)
@@ -67,7 +69,7 @@ func manageWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	h := pick(r, hooks...)
 	if paused := chatModel(c).PausedIntegrations(); len(paused) > 0 {
-		c.World.AskServer(r, chat.ResumeProgram{ID: pick(r, paused...).Account.UID})
+		c.Pool.AskServer(r, chat.ResumeProgram{ID: pick(r, paused...).Account.UID})
 	}
 	if r.UpTo(2) == 0 {
 		c.Send(chat.RevokeHook{ID: h.Account.UID})
@@ -76,7 +78,7 @@ func manageWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // createWebhook creates a webhook, usually in a room that the user manages. A user who manages none creates one first.
-func createWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
+func createWebhook(c *client.Client, r *plan.Roll, op plan.Op) {
 	managed := slices.DeleteFunc(allConversations(c), func(v *chatmodel.Conversation) bool {
 		return !v.Active(chatmodel.Now) || clientMembership(c, v) == nil || !v.ManagedBy(clientAccount(c), chatmodel.Now)
 	})
@@ -88,17 +90,17 @@ func createWebhook(c *world.Client, r *plan.Roll, op plan.Op) {
 	default:
 		in = chat.Where{Name: drawNewName(r)}
 		c.Send(chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: r.UpTo(3) == 0})
-		if c.World.Plan.Knobs.Window == 1 {
+		if c.Cluster.Plan.Knobs.Window == 1 {
 			return
 		}
 	}
-	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", world.AccountName(op.To)),
+	c.Send(chat.CreateHook{Room: in, Name: pick(r, "alerts", "alerts", "webhook", client.AccountName(op.To)),
 		Hash: drawToken(c, r)})
 }
 
-func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
+func manageBot(c *client.Client, r *plan.Roll, op plan.Op) {
 	number := firstBotNumber + r.UpTo(botNameCount)
-	name := world.AccountName(number)
+	name := client.AccountName(number)
 	recordBotDeliveries(c, c.Roll("note deliveries", op.ID))
 	var cmd chat.Command = chat.CreateBot{Name: name, Hash: drawToken(c, r)}
 	switch kind := r.UpTo(8); {
@@ -112,18 +114,18 @@ func manageBot(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 4:
 		cmd = pick[chat.Command](r, cmd, chat.Suspend{Name: name}, chat.Resume{Name: name},
 			chat.CreateReset{Name: name, Hash: drawResetCode(r), LifeNs: 1},
-			chat.SetBotToken{Name: world.AccountName(op.To), Hash: drawToken(c, r)})
+			chat.SetBotToken{Name: client.AccountName(op.To), Hash: drawToken(c, r)})
 	default:
 		cmd = chat.SetBotToken{Name: name, Hash: pick(r, drawToken(c, r), drawToken(c, r), chat.InviteHash{})}
 	}
 	if isAdmin(c) {
 		c.Send(cmd)
 	} else {
-		c.World.AskServer(r, cmd)
+		c.Pool.AskServer(r, cmd)
 	}
 }
 
-func postWithToken(c *world.Client, r *plan.Roll, op plan.Op) {
+func postWithToken(c *client.Client, r *plan.Roll, op plan.Op) {
 	tokens := chatModel(c).Tokens()
 	if len(tokens) == 0 {
 		pick(r, createWebhook, manageBot)(c, r, op)
@@ -139,9 +141,9 @@ func postWithToken(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 	for i := range r.LogUpTo(3) {
 		q := replica.Post{Hash: tokens[len(tokens)-r.LogUpTo(len(tokens))],
-			To: pick(r, someConversation(c, r, false).Name, world.AccountName(op.To)),
+			To: pick(r, someConversation(c, r, false).Name, client.AccountName(op.To)),
 			Body: fmt.Sprintf("p%d.%d.%d;", c.Number, op.ID, i) + pick(r, "", "",
-				" @"+world.AccountName(op.To), " @here")}
+				" @"+client.AccountName(op.To), " @here")}
 		if r.UpTo(32) == 0 {
 			q.Body = pick(r, "", "\x00")
 		}
@@ -151,11 +153,11 @@ func postWithToken(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // sendBotCommands makes each bot send commands with its token instead of a device, targeting a message that users also
 // target.
-func sendBotCommands(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendBotCommands(c *client.Client, r *plan.Roll, op plan.Op) {
 	v, seq := pickHotMessage(c, r)
 	in := chat.Where{ID: v.ID}
-	if name := world.AccountName(firstBotNumber); chatModel(c).AccountNamed(name, chatmodel.Now) == nil {
-		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+	if name := client.AccountName(firstBotNumber); chatModel(c).AccountNamed(name, chatmodel.Now) == nil {
+		c.Pool.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 	}
 	for _, bot := range chatModel(c).Accounts() {
 		token := chatModel(c).TokenOf(bot)
@@ -183,33 +185,33 @@ func sendBotCommands(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // manageRoomAsBot makes a bot pin a message or change a room, and query where a message's attachments begin.
-func manageRoomAsBot(c *world.Client, r *plan.Roll, token chat.InviteHash, v *chatmodel.Conversation, seq uint64) {
+func manageRoomAsBot(c *client.Client, r *plan.Roll, token chat.InviteHash, v *chatmodel.Conversation, seq uint64) {
 	in := chat.Where{ID: v.ID}
 	own := chat.Where{Name: drawRoomName(r)}
 	c.Post(r, replica.Post{Hash: token, Command: pick[chat.Command](r,
 		chat.Pin{In: in, Seq: seq, Remove: r.UpTo(3) == 0},
 		chat.ChangeRoom{Op: chat.CreateRoom, Room: own, Private: r.UpTo(2) == 0},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: pick(r, in, own),
-			User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
+			User: client.AccountName(r.UpTo(c.Cluster.Plan.Clients))},
 		chat.ChangeRoom{Op: pick(r, chat.SetTopic, chat.ArchiveRoom, chat.LeaveRoom), Room: pick(r, in, own)})}, true)
-	if n := len(v.Messages); n > 0 && !tokensMayChangeOwner(c.World) {
+	if n := len(v.Messages); n > 0 && !tokensMayChangeOwner(c.Pool) {
 		c.AskByToken(r, token, v.Messages[n-r.LogUpTo(n)].AttachmentsQuery())
 	}
 }
 
 // postWithDedupWindow gives a bot a deduplication window, and makes it post to several servers with derived keys.
-func postWithDedupWindow(c *world.Client, r *plan.Roll, op plan.Op) {
-	name := world.AccountName(firstBotNumber)
+func postWithDedupWindow(c *client.Client, r *plan.Roll, op plan.Op) {
+	name := client.AccountName(firstBotNumber)
 	token := chatModel(c).TokenOf(chatModel(c).AccountNamed(name, chatmodel.Now))
 	if token == (chat.InviteHash{}) {
 		return
 	}
-	c.World.AskServer(r, chat.SetBotOption{Name: name, Option: chat.BotRepeatWindow, Value: uint64(r.UpTo(3))})
-	c.World.AskServer(r, chat.NoteRefusal{Hash: token, Refusal: chat.BotRefusal{Error: "no_text", Date: int64(op.ID)}})
+	c.Pool.AskServer(r, chat.SetBotOption{Name: name, Option: chat.BotRepeatWindow, Value: uint64(r.UpTo(3))})
+	c.Pool.AskServer(r, chat.NoteRefusal{Hash: token, Refusal: chat.BotRefusal{Error: "no_text", Date: int64(op.ID)}})
 	recordBotDeliveries(c, c.Roll("note deliveries", op.ID))
 	sum := r.Next()
 	for i := range 3 { // the texts differ, so that checkers can tell which is stored
-		send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.w%d;", c.Number, op.ID, i)}
+		send := chat.Send{To: client.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.w%d;", c.Number, op.ID, i)}
 		c.PostWithKey(r, replica.Post{Hash: token, Key: chat.DerivedKey(sum, r.Next(), int64(1+r.UpTo(3))*1000),
 			Command: send})
 	}
@@ -217,23 +219,23 @@ func postWithDedupWindow(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // recordBotDeliveries makes servers record the events that each bot's device has not acknowledged. It sends two records
 // concurrently, as two sockets would.
-func recordBotDeliveries(c *world.Client, r *plan.Roll) {
+func recordBotDeliveries(c *client.Client, r *plan.Roll) {
 	for _, a := range chatModel(c).Accounts() {
 		for i := 0; i < 2 && a.IsIntegration() && len(a.Devices) > 0; i++ {
-			c.World.AskServer(r, chatmodel.DrawDelivery(pick(r, a.Devices...), r.Next()))
+			c.Pool.AskServer(r, chatmodel.DrawDelivery(pick(r, a.Devices...), r.Next()))
 		}
 	}
 }
 
 // tokensMayChangeOwner reports whether a token can move to another bot during a read. Real tokens are random and
 // cannot, so such runs make no reads with tokens.
-func tokensMayChangeOwner(w *world.World) bool {
-	return w.SharesIdentifiers() || w.ReusesValues() || world.HasMoves(&w.Plan)
+func tokensMayChangeOwner(pool *client.Pool) bool {
+	return pool.SharesIdentifiers() || pool.ReusesValues() || client.HasMoves(&pool.Plan)
 }
 
 // readAsBot reads with the newest tokens, which may be revoked or belong to a webhook.
-func readAsBot(c *world.Client, r *plan.Roll, tokens []chat.InviteHash) {
-	if tokensMayChangeOwner(c.World) {
+func readAsBot(c *client.Client, r *plan.Roll, tokens []chat.InviteHash) {
+	if tokensMayChangeOwner(c.Pool) {
 		return
 	}
 	v, root := pickHotMessage(c, r)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/sim/internal/client"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -27,33 +29,33 @@ func addCertificates(p *plan.Plan, r *plan.Roll) {
 }
 
 // orderCertificates makes a random server take a certificate step every 10 ms, until the fault phase ends.
-func orderCertificates(c *world.Client, r *plan.Roll, _ plan.Op) {
-	w := c.World
+func orderCertificates(c *client.Client, r *plan.Roll, _ plan.Op) {
+	pool := c.Pool
 	lifetime := []time.Duration{300 * time.Millisecond, 3 * time.Second, 90 * 24 * time.Hour}[r.UpTo(3)]
 	var step func()
 	step = func() {
-		if w.Healed() {
+		if pool.Healed() {
 			return
 		}
-		if s := w.Servers[r.UpTo(len(w.Servers))]; s.Up && s.Machine.Settings() != (chat.Settings{}) {
-			cmd := nextCertificateCommand(w, s, r, lifetime)
+		if s := pool.Servers[r.UpTo(len(pool.Servers))]; s.Up && s.Machine.Settings() != (chat.Settings{}) {
+			cmd := nextCertificateCommand(pool, s, r, lifetime)
 			s.Operate(r, cmd)
 			if r.UpTo(8) == 0 { // resend it, as if the response was lost
-				w.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
-					if !w.Healed() {
+				pool.After(r.Between(0, time.Second), "certify again", uint64(s.ID), func() {
+					if !pool.Healed() {
 						s.Operate(r, cmd)
 					}
 				})
 			}
 		}
-		w.After(10*time.Millisecond, "certify", uint64(c.Number), step)
+		pool.After(10*time.Millisecond, "certify", uint64(c.Number), step)
 	}
 	step()
 }
 
 // nextCertificateCommand returns a server's next certificate command. It also starts orders that aren't due, as a
 // server with stale state or a wrong clock would.
-func nextCertificateCommand(w *world.World, s *world.Server, r *plan.Roll, lifetime time.Duration) chat.Command {
+func nextCertificateCommand(pool *client.Pool, s *cluster.Server, r *plan.Roll, lifetime time.Duration) chat.Command {
 	d := s.Machine.Chat().Domain()
 	self := uint64(s.ID)
 	switch n := r.UpTo(100); {
@@ -65,11 +67,11 @@ func nextCertificateCommand(w *world.World, s *world.Server, r *plan.Roll, lifet
 	}
 	name := []string{d.Name, d.Name, d.Name, d.ServerName(self), d.ServerName(1)}[r.UpTo(5)]
 	cert := d.Certificate(name)
-	dateMs := int64(w.Checks.Log[len(w.Checks.Log)-1].Time) / 1e6
+	dateMs := int64(pool.Checks.Log[len(pool.Checks.Log)-1].Time) / 1e6
 	update := chat.UpdateOrder{Name: name, Order: cert.Order}
 	switch n := r.UpTo(8); {
 	case !cert.Open || n == 0:
-		return chat.BeginOrder{Name: name, Server: self, Order: w.Identifier(r.Next()), DateMs: dateMs,
+		return chat.BeginOrder{Name: name, Server: self, Order: pool.Identifier(r.Next()), DateMs: dateMs,
 			Addresses: fmt.Sprint(r.UpTo(2)),
 			Up:        uint64(1 + r.UpTo(3)), Down: uint64(r.UpTo(2)) * cert.Server, BadRecords: r.UpTo(8) == 0}
 	case cert.Token == "" && n > 1:

@@ -3,6 +3,8 @@ package workload
 import (
 	"slices"
 
+	"parley/sim/internal/client"
+	"parley/sim/internal/scenario"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -22,9 +24,9 @@ func chatFuzzFeature() world.Feature {
 	return world.Feature{
 		Name: "crowd",
 		Mix:  addChatFuzz,
-		Ops:  []world.Operation{{Kind: doChatFuzz, Do: func(*world.Client, *plan.Roll, plan.Op) {}}},
+		Ops:  []world.Operation{{Kind: doChatFuzz, Do: func(*client.Client, *plan.Roll, plan.Op) {}}},
 		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return size(w) > 0 }, Run: func(w *world.World) {
-			w.RunChatFuzzer(commandsPerFuzzOp * size(w))
+			scenario.RunChatFuzzer(w, commandsPerFuzzOp*size(w))
 		}},
 	}
 }

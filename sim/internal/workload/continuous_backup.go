@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/sim/internal/client"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -30,12 +31,12 @@ func addContinuousBackup(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-func switchContinuousBackup(c *world.Client, r *plan.Roll, _ plan.Op) {
+func switchContinuousBackup(c *client.Client, r *plan.Roll, _ plan.Op) {
 	if chatModel(c).Setting("backup-recipient") == "off" {
-		c.World.AskServer(r, chat.Set{Name: "backup-recipient", Value: "age1" + strings.Repeat("q", 58)})
+		c.Pool.AskServer(r, chat.Set{Name: "backup-recipient", Value: "age1" + strings.Repeat("q", 58)})
 		return
 	}
 	value := pick(r, "on", "on", "off")
-	c.World.RetainLogs(value == "on")
-	c.World.AskServer(r, chat.Set{Name: "backup-continuous", Value: value})
+	c.Cluster.RetainLogs(value == "on")
+	c.Pool.AskServer(r, chat.Set{Name: "backup-continuous", Value: value})
 }

@@ -9,6 +9,7 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -52,21 +53,21 @@ func addConversation(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-func chatModel(c *world.Client) *chatmodel.Model { return c.World.Checks.Ledger.Model }
+func chatModel(c *client.Client) *chatmodel.Model { return c.Cluster.Checks.Ledger.Model }
 
 func pick[T any](r *plan.Roll, list ...T) T { return list[r.UpTo(len(list))] }
 
 // burstSize returns a random number of commands to send concurrently.
-func burstSize(c *world.Client, r *plan.Roll) int {
-	return 1 + r.UpTo(min(4, c.World.Plan.Knobs.Window))
+func burstSize(c *client.Client, r *plan.Roll) int {
+	return 1 + r.UpTo(min(4, c.Cluster.Plan.Knobs.Window))
 }
 
 // pickHotMessage returns a conversation and a message sequence number on which users are likely to collide. It prefers
 // the user's largest conversation or a private room.
-func pickHotMessage(c *world.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
+func pickHotMessage(c *client.Client, r *plan.Roll) (*chatmodel.Conversation, uint64) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
 	kind := r.UpTo(5)
-	if c.World.Focused(chatfuzz.OneMessage, r) {
+	if c.Pool.Focused(chatfuzz.OneMessage, r) {
 		return v, focusedMessage(v)
 	}
 	for _, other := range allConversations(c) {
@@ -99,7 +100,7 @@ func pickActiveMessage(r *plan.Roll, v *chatmodel.Conversation) uint64 {
 }
 
 // conversationName returns a name that resolves to a conversation. For a room, it may be a former name.
-func conversationName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) string {
+func conversationName(c *client.Client, r *plan.Roll, v *chatmodel.Conversation) string {
 	if v.IsDirect() {
 		return v.Partner(clientAccount(c)).Name
 	}
@@ -107,7 +108,7 @@ func conversationName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) 
 }
 
 // referToByAnyName is like referTo, but may use a room's former name.
-func referToByAnyName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
+func referToByAnyName(c *client.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	if in := referTo(c, r, v); in.ID != 0 {
 		return in
 	}
@@ -115,19 +116,19 @@ func referToByAnyName(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) 
 }
 
 // uniqueText returns a unique message body, often with a mention.
-func uniqueText(c *world.Client, r *plan.Roll, op plan.Op, i int) string {
-	other := " @" + world.AccountName(op.To)
+func uniqueText(c *client.Client, r *plan.Roll, op plan.Op, i int) string {
+	other := " @" + client.AccountName(op.To)
 	return fmt.Sprintf("m%d.%d.%d", c.Number, op.ID, i) + pick(r, "", "", "", "", other, other, " @here", " @channel")
 }
 
-func react(c *world.Client, r *plan.Roll, op plan.Op) {
+func react(c *client.Client, r *plan.Roll, op plan.Op) {
 	v, seq := pickHotMessage(c, r)
 	if v.Last() == 0 {
 		c.Send(chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, 0)})
 		return
 	}
 	if r.UpTo(24) == 0 {
-		c.World.AskServer(r, chat.Set{Name: "max-reactions", Value: pick(r, "1", "2", "50")})
+		c.Pool.AskServer(r, chat.Set{Name: "max-reactions", Value: pick(r, "1", "2", "50")})
 	}
 	for range burstSize(c, r) {
 		if in := referToByAnyName(c, r, v); r.UpTo(4) == 0 {
@@ -139,7 +140,7 @@ func react(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.QueryAsync(r, threadQuery(c, r, v, seq))
 }
 
-func reply(c *world.Client, r *plan.Roll, op plan.Op) {
+func reply(c *client.Client, r *plan.Roll, op plan.Op) {
 	v, root := pickHotMessage(c, r)
 	for i := range burstSize(c, r) {
 		switch kind, in := r.UpTo(10), referToByAnyName(c, r, v); {
@@ -157,14 +158,14 @@ func reply(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.QueryAsync(r, replica.Typing{In: referToByAnyName(c, r, v), Root: root})
 }
 
-func readThread(c *world.Client, r *plan.Roll, _ plan.Op) {
+func readThread(c *client.Client, r *plan.Roll, _ plan.Op) {
 	v, root := pickHotMessage(c, r)
 	c.QueryAsync(r, threadQuery(c, r, v, root))
 	c.Read(threadQuery(c, r, v, root))
 }
 
 // threadQuery returns a random query for a thread page, a history page with or without replies, or a message list.
-func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root uint64) replica.Query {
+func threadQuery(c *client.Client, r *plan.Roll, v *chatmodel.Conversation, root uint64) replica.Query {
 	in := referToByAnyName(c, r, v)
 	kind := r.UpTo(10)
 	if kind < 3 {
@@ -178,7 +179,7 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 		}
 		return q
 	}
-	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page),
+	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.Cluster.Plan.Knobs.Page),
 		WithoutReplies: kind > 6}
 	if kind > 3 && kind <= 6 {
 		page.Root = root
@@ -196,7 +197,7 @@ func threadQuery(c *world.Client, r *plan.Roll, v *chatmodel.Conversation, root 
 
 // configureRoom changes the settings of a room, usually one that the user owns. A user who owns none usually creates
 // one.
-func configureRoom(c *world.Client, r *plan.Roll, op plan.Op) {
+func configureRoom(c *client.Client, r *plan.Roll, op plan.Op) {
 	owned := slices.DeleteFunc(slices.Clone(allConversations(c)), func(v *chatmodel.Conversation) bool {
 		return clientMembership(c, v) == nil || !clientMembership(c, v).Owner()
 	})
@@ -229,7 +230,7 @@ func configureRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Op = pick(r, chat.ShareHistory, chat.ShareHistory, chat.HideHistory)
 	}
 	c.Send(cmd)
-	if c.World.Plan.Knobs.Window > 1 { // send a message immediately after the change
+	if c.Cluster.Plan.Knobs.Window > 1 { // send a message immediately after the change
 		c.Send(chat.Send{To: v.Name, Body: uniqueText(c, r, op, 0)})
 	}
 }
@@ -239,22 +240,22 @@ func drawNewName(r *plan.Roll) string {
 }
 
 // inviteBetweenPinAndReply pins a message, invites a user and replies to the message, without waiting for responses.
-func inviteBetweenPinAndReply(c *world.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
+func inviteBetweenPinAndReply(c *client.Client, r *plan.Roll, op plan.Op, v *chatmodel.Conversation) {
 	in := referToByAnyName(c, r, v)
 	root := pickActiveMessage(r, v)
 	steps := []chat.Command{
 		chat.Pin{In: in, Seq: root},
-		chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: world.AccountName(r.UpTo(c.World.Plan.Clients))},
+		chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: client.AccountName(r.UpTo(c.Cluster.Plan.Clients))},
 		chat.Send{To: v.Name, Body: uniqueText(c, r, op, 0), ReplyTo: root, Placement: chat.InThread},
 	}
-	for _, cmd := range steps[:min(len(steps), c.World.Plan.Knobs.Window)] {
+	for _, cmd := range steps[:min(len(steps), c.Cluster.Plan.Knobs.Window)] {
 		c.Send(cmd)
 	}
 }
 
 // finalListReads returns the queries that read back the user's mentions, threads and groups.
-func finalListReads(c *world.Client) []replica.Query {
-	if !slices.ContainsFunc(c.World.Plan.Ops, func(op plan.Op) bool { return op.Kind == doReply }) {
+func finalListReads(c *client.Client) []replica.Query {
+	if !slices.ContainsFunc(c.Cluster.Plan.Ops, func(op plan.Op) bool { return op.Kind == doReply }) {
 		return nil
 	}
 	return []replica.Query{replica.ListMessages{Kind: replica.Mentions, Limit: 100},
@@ -265,15 +266,15 @@ func finalListReads(c *world.Client) []replica.Query {
 
 // drawGroupDMName returns a group name made of the first three accounts in varying order, with or without the caller,
 // and occasionally one more.
-func drawGroupDMName(c *world.Client, r *plan.Roll, op plan.Op) string {
+func drawGroupDMName(c *client.Client, r *plan.Roll, op plan.Op) string {
 	var names []string
 	for i, start := 0, r.UpTo(3); i < 3; i++ {
 		if n := (start + i) % 3; n != c.Account || r.UpTo(2) == 0 {
-			names = append(names, world.AccountName(n))
+			names = append(names, client.AccountName(n))
 		}
 	}
 	if r.UpTo(4) == 0 {
-		names = append(names, "U"+world.AccountName(op.To)[1:]) // the same name in different case
+		names = append(names, "U"+client.AccountName(op.To)[1:]) // the same name in different case
 	}
 	return strings.Join(names, ",")
 }

@@ -9,6 +9,9 @@ import (
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
+	"parley/sim/internal/client"
+	"parley/sim/internal/scenario"
+	"parley/sim/internal/service"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -23,7 +26,7 @@ func emailFeature() world.Feature {
 // emailEpilogueFeature tests email at the end of a run. It is a separate feature because it must run before jobsFeature
 // replaces the cluster.
 func emailEpilogueFeature() world.Feature {
-	return world.Feature{Name: "email drill", Epilogue: world.EmailEpilogue()}
+	return world.Feature{Name: "email drill", Epilogue: scenario.EmailEpilogue()}
 }
 
 // addEmail replaces a quarter of the operations in a third of the plans with notifications, and adds faults between a
@@ -33,7 +36,7 @@ func addEmail(p *plan.Plan, r *plan.Roll) {
 		return
 	}
 	for i := range p.Ops {
-		if op := &p.Ops[i]; r.UpTo(4) == 0 && !isRareOp(*op) && op.Kind != world.DoSignInCrowd {
+		if op := &p.Ops[i]; r.UpTo(4) == 0 && !isRareOp(*op) && op.Kind != service.DoSignInFuzz {
 			op.Kind = plan.DoEmail
 		}
 	}
@@ -45,14 +48,14 @@ func addEmail(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
-	w := c.World
+func useEmail(c *client.Client, r *plan.Roll, op plan.Op) {
+	pool := c.Pool
 	a := clientAccount(c)
 	if a == nil {
 		return
 	}
 	if !chatModel(c).MailRelay(chatmodel.Now).IsOn() {
-		w.AskServer(r, w.SetMailRelay())
+		pool.AskServer(r, pool.Mail.SetMailRelay())
 	}
 	e := a.Email(chatmodel.Now)
 	link := chatfuzz.MailLink(r.Next() | 1)
@@ -70,7 +73,7 @@ func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind == 2:
 		c.Send(chat.RemoveEmail{})
 	case kind == 3:
-		w.AskServer(r, chat.StopMail{Account: a.UID, Version: e.Version})
+		pool.AskServer(r, chat.StopMail{Account: a.UID, Version: e.Version})
 	case kind == 4 && invited.To != "" && isAdmin(c):
 		c.Send(chat.ResendInvite{Hash: invited.Link.Hash, Address: invited.To, Link: link})
 	case a.HasEmailOffer():
@@ -78,13 +81,13 @@ func useEmail(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind < 6 && isAdmin(c):
 		c.Send(invite)
 	case kind < 6:
-		w.AskServer(r, invite)
-	case kind < 9 && c.Account == c.Number && w.Checks.Ledger.Chat.HasReset(a.Name, reset, 0):
+		pool.AskServer(r, invite)
+	case kind < 9 && c.Account == c.Number && pool.Checks.Ledger.Chat.HasReset(a.Name, reset, 0):
 		c.UseReset(c.Account, reset)
 	case kind < 9:
-		w.AskServer(r, chat.RequestReset{Account: a.UID, Address: e.Address, Link: link})
+		pool.AskServer(r, chat.RequestReset{Account: a.UID, Address: e.Address, Link: link})
 	default:
-		c.Send(chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
+		c.Send(chat.Send{To: client.AccountName(op.To), Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
 		c.QueryAsync(r, replica.ShowEmail{})
 		c.QueryAsync(r, replica.ListMailFailures{})
 	}

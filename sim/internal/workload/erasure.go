@@ -8,6 +8,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -61,15 +62,15 @@ func addErasure(p *plan.Plan, r *plan.Roll) {
 
 // maybeRequestAdmin usually asks an operator to make the user an administrator, if it isn't one. It reports whether it
 // asked.
-func maybeRequestAdmin(c *world.Client, r *plan.Roll) bool {
+func maybeRequestAdmin(c *client.Client, r *plan.Roll) bool {
 	if isAdmin(c) || r.UpTo(12) == 0 {
 		return false
 	}
-	c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Admin: true})
+	c.Pool.AskServer(r, chat.SetRole{Name: client.AccountName(c.Account), Admin: true})
 	return true
 }
 
-func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
+func moderate(c *client.Client, r *plan.Roll, _ plan.Op) {
 	v, seq := pickHotMessage(c, r)
 	in := referToByAnyName(c, r, v)
 	reported := chatModel(c).ReportedMessages()
@@ -93,19 +94,19 @@ func moderate(c *world.Client, r *plan.Roll, _ plan.Op) {
 }
 
 // previewAndSend previews what a command would erase and then sends it, as an administrator or as an operator.
-func previewAndSend(c *world.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
+func previewAndSend(c *client.Client, r *plan.Roll, q replica.PreviewErasure, cmd chat.Command) {
 	if isAdmin(c) && r.UpTo(3) > 0 {
 		c.QueryAsync(r, q)
 		c.Send(cmd)
 		return
 	}
-	pick(r, c.World.Servers...).Call(replica.Call{ID: r.Next(), Query: replica.PreviewForOperator{PreviewErasure: q}})
-	c.World.AskServer(r, cmd)
+	pick(r, c.Cluster.Servers...).Call(replica.Call{ID: r.Next(), Query: replica.PreviewForOperator{PreviewErasure: q}})
+	c.Pool.AskServer(r, cmd)
 }
 
 // eraseAccountOrRoom erases an account, usually an already deleted one, or deletes a room. If the account was in use,
 // its client signs up again.
-func eraseAccountOrRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
+func eraseAccountOrRoom(c *client.Client, r *plan.Roll, _ plan.Op) {
 	accounts := chatModel(c).Accounts()
 	if len(accounts) == 0 {
 		return
@@ -127,12 +128,12 @@ func eraseAccountOrRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 	}
 }
 
-func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
+func setRetention(c *client.Client, r *plan.Roll, _ plan.Op) {
 	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Pins: true,
 		Seconds: pick[int64](r, 0, 1, 1, 2, 2, 4, 3600)}
 	switch v, kind := someConversation(c, r, false), r.UpTo(8); {
 	case kind == 0:
-		c.World.AskServer(r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
+		c.Pool.AskServer(r, chat.Set{Name: "take-back", Value: pick(r, "always", "always", "day")})
 	case kind < 4 || v.ID == 0:
 		previewAndSend(c, r, q, chat.SetRetention{Cluster: true, Seconds: q.Seconds})
 	default:
@@ -142,8 +143,8 @@ func setRetention(c *world.Client, r *plan.Roll, _ plan.Op) {
 	}
 }
 
-func readErased(c *world.Client, r *plan.Roll, _ plan.Op) {
-	past := r.UpTo(2) * r.UpTo(1+len(c.World.Checks.Log))
+func readErased(c *client.Client, r *plan.Roll, _ plan.Op) {
+	past := r.UpTo(2) * r.UpTo(1+len(c.Cluster.Checks.Log))
 	c.QueryAsync(r, replica.ListErased{After: raft.Index(past)})
 	if isAdmin(c) {
 		c.QueryAsync(r, pick[replica.Query](r, replica.ListReports{},
@@ -151,6 +152,6 @@ func readErased(c *world.Client, r *plan.Roll, _ plan.Op) {
 	}
 	if c.Placed {
 		c.EndSecondFeed()
-		c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), 0)
+		c.BeginSecondFeed(r.UpTo(len(c.Cluster.Servers)), 0)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
+	"parley/sim/internal/service"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -20,9 +22,9 @@ func filesFeature() world.Feature {
 		Name: "files",
 		Mix:  addFiles,
 		Ops: []world.Operation{
-			{Kind: world.DoUpload, Do: upload},
-			{Kind: world.DoFileRead, Do: readFiles},
-			{Kind: world.DoUnshare, Do: removeAttachment},
+			{Kind: service.DoUpload, Do: upload},
+			{Kind: service.DoFileRead, Do: readFiles},
+			{Kind: service.DoUnshare, Do: removeAttachment},
 		},
 	}
 }
@@ -34,21 +36,21 @@ func addFiles(p *plan.Plan, r *plan.Roll) {
 	}
 	for i := range p.Ops {
 		if r.UpTo(3) == 0 && p.Ops[i].Kind != doChatFuzz {
-			p.Ops[i].Kind = pick(r, world.DoUpload, world.DoUpload, world.DoUpload, world.DoFileRead,
-				world.DoFileRead, world.DoUnshare)
+			p.Ops[i].Kind = pick(r, service.DoUpload, service.DoUpload, service.DoUpload, service.DoFileRead,
+				service.DoFileRead, service.DoUnshare)
 		}
 	}
 }
 
 // drawUpload returns a random upload, which is occasionally empty or identical to others. Its name is unique unless
 // identifiers collide.
-func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
+func drawUpload(c *client.Client, r *plan.Roll, op plan.Op, i int) client.Upload {
 	name := fmt.Sprintf("f%d.%d.%d", c.Number, op.ID, i)
-	u := world.Upload{Name: pick(r, "", "", "../", "@u0 `") + name,
+	u := client.Upload{Name: pick(r, "", "", "../", "@u0 `") + name,
 		Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(13)], Type: "text/plain"}
-	if w := c.World; w.SharesIdentifiers() {
-		u.Name = fmt.Sprint("f", byte(w.Identifier(r.Next())))
-		u.Bytes = fmt.Sprintf("%08x", uint32(w.Identifier(r.Next()))) + pick(r, "", "", "", " and more")
+	if cl := c.Cluster; cl.SharesIdentifiers() {
+		u.Name = fmt.Sprint("f", byte(cl.Identifier(r.Next())))
+		u.Bytes = fmt.Sprintf("%08x", uint32(cl.Identifier(r.Next()))) + pick(r, "", "", "", " and more")
 	}
 	switch r.UpTo(24) {
 	case 0:
@@ -63,17 +65,17 @@ func drawUpload(c *world.Client, r *plan.Roll, op plan.Op, i int) world.Upload {
 	return u
 }
 
-func upload(c *world.Client, r *plan.Roll, op plan.Op) {
+func upload(c *client.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(16) == 0 {
-		c.World.AskServer(r, chat.Set{Name: "max-file", Value: pick(r, "12B", "100MiB", "100MiB")})
+		c.Pool.AskServer(r, chat.Set{Name: "max-file", Value: pick(r, "12B", "100MiB", "100MiB")})
 	} else if r.UpTo(12) == 0 {
-		c.World.AskServer(r,
+		c.Pool.AskServer(r,
 			chat.Set{Name: pick(r, "file-quota", "file-quota-cluster"), Value: pick(r, "30B", "200B", "off", "off")})
 	} else if r.UpTo(12) == 0 {
-		c.World.AskServer(r, chat.Set{Name: "guest-daily-files", Value: pick(r, "15B", "60B", "off")})
-		c.World.AskServer(r, chat.SetRole{Name: world.AccountName(c.Account), Guest: true})
+		c.Pool.AskServer(r, chat.Set{Name: "guest-daily-files", Value: pick(r, "15B", "60B", "off")})
+		c.Pool.AskServer(r, chat.SetRole{Name: client.AccountName(c.Account), Guest: true})
 	}
-	var list []world.Upload
+	var list []client.Upload
 	for i := range r.LogUpTo(3) {
 		list = append(list, drawUpload(c, r, op, i))
 	}
@@ -92,7 +94,7 @@ func upload(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // messageWithFiles returns a message with attachments for a room, a thread, a group or one user.
-func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.Send {
+func messageWithFiles(c *client.Client, r *plan.Roll, op plan.Op, files []chat.File) chat.Send {
 	var ids []chat.FileID
 	var names []string
 	for _, f := range files {
@@ -102,7 +104,7 @@ func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.Fi
 	v, root := pickHotMessage(c, r)
 	cmd := chat.Send{To: conversationName(c, r, v), Body: chat.WithFiles(pick(r, "", uniqueText(c, r, op, 0)), names...),
 		Files: chat.FileIDsOf(ids...)}
-	if c.World.SharesIdentifiers() { // the names alone would not make the text unique
+	if c.Cluster.SharesIdentifiers() { // the names alone would not make the text unique
 		cmd.Body = chat.WithFiles(uniqueText(c, r, op, 0), names...)
 	}
 	switch kind := r.UpTo(8); {
@@ -112,14 +114,14 @@ func messageWithFiles(c *world.Client, r *plan.Roll, op plan.Op, files []chat.Fi
 	case kind == 2:
 		cmd.To = drawGroupDMName(c, r, op)
 	case kind < 5:
-		cmd.To = world.AccountName(op.To)
+		cmd.To = client.AccountName(op.To)
 	}
 	return cmd
 }
 
 // someFile returns a random file, or nil. It prefers recent files, and usually picks one that still exists and
 // satisfies fits.
-func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *chatmodel.File {
+func someFile(c *client.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *chatmodel.File {
 	list := chatModel(c).Files()
 	if r.UpTo(6) > 0 {
 		list = slices.DeleteFunc(slices.Clone(list), func(f *chatmodel.File) bool {
@@ -134,7 +136,7 @@ func someFile(c *world.Client, r *plan.Roll, fits func(*chatmodel.File) bool) *c
 
 // readFiles downloads a file and reads the data that refers to it, with or without permission. A new member of a
 // private room often tries a file from before it joined.
-func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
+func readFiles(c *client.Client, r *plan.Roll, op plan.Op) {
 	fits := func(f *chatmodel.File) bool {
 		if f.Message == nil || f.State(chatmodel.Now) == 0 {
 			return false
@@ -153,7 +155,7 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Download(r, f.Key().ID)
 	if f.Message == nil {
 		c.QueryAsync(r, replica.ListPeople{})
-		c.World.QueryMissingFiles(r)
+		c.Pool.Files.QueryMissingFiles(r)
 		return
 	}
 	in := chat.Where{ID: f.Message.Conversation}
@@ -164,7 +166,7 @@ func readFiles(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // removeAttachment usually deletes or edits one of the user's messages with attachments. Otherwise it tries to drop or
 // reuse a file, which is rarely allowed.
-func removeAttachment(c *world.Client, r *plan.Roll, op plan.Op) {
+func removeAttachment(c *client.Client, r *plan.Roll, op plan.Op) {
 	f := someFile(c, r, func(f *chatmodel.File) bool { return f.Owner == clientAccount(c) })
 	if f == nil {
 		upload(c, r, op)
@@ -199,8 +201,8 @@ func drawEmojiName(m *chatmodel.Model, r *plan.Roll) string {
 }
 
 // drawEmojiUpload usually returns an upload that a server has validated as an emoji. Apply must reject the others.
-func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) world.Upload {
-	u := world.Upload{Name: drawEmojiName(m, r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
+func drawEmojiUpload(m *chatmodel.Model, r *plan.Roll) client.Upload {
+	u := client.Upload{Name: drawEmojiName(m, r), Bytes: fmt.Sprintf("%016x", r.Next())[:4+r.UpTo(9)], Width: 64}
 	u.Type = "image/gif" + chatmodel.ForEmoji
 	switch r.UpTo(50) {
 	case 0:

@@ -3,14 +3,14 @@ package workload
 import (
 	"parley/core/chat"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/world"
+	"parley/sim/internal/client"
 )
 
 // Some runs concentrate their commands on one account, room or message (the focus). This file selects those targets.
 // The account is always the first client's.
 
 // focusedRoom returns the oldest active, user-created room that has members and that the user can know of, or nil.
-func focusedRoom(c *world.Client) *chatmodel.Conversation {
+func focusedRoom(c *client.Client) *chatmodel.Conversation {
 	for _, v := range allConversations(c) {
 		isInUse := chat.IsRoom(v.Name) && !v.IsGeneral() && v.Active(chatmodel.Now) && len(v.Members) > 0
 		if isInUse && (!v.Private || v.WasMember(clientAccount(c))) {

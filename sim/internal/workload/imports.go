@@ -7,6 +7,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
+	"parley/sim/internal/fault"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -25,7 +27,7 @@ func importsFeature() world.Feature {
 	return world.Feature{
 		Name:  "imports",
 		Mix:   addImports,
-		Marks: world.ImportMarks(),
+		Marks: client.ImportMarks(),
 		Ops: []world.Operation{
 			{Kind: doImport, Do: beginImport},
 			{Kind: doImportRead, Do: useImportedConversation},
@@ -49,7 +51,7 @@ func addImports(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = pick(r, doImport, doImport, doImportRead, doImportRead, doImportRead, doClaim)
 		}
 	}
-	world.AddImportFaults(p, r)
+	fault.AddImportFaults(p, r)
 }
 
 // isRareOp reports whether few plans have this kind of operation, so that other features shouldn't replace it.
@@ -61,21 +63,21 @@ const (
 	importedNameCount   = 4
 )
 
-func beginImport(c *world.Client, r *plan.Roll, op plan.Op) {
+func beginImport(c *client.Client, r *plan.Roll, op plan.Op) {
 	const most = 2
-	if n, running := c.World.Imports(); n == most || (n > 0 && (running || r.UpTo(2) == 0)) {
+	if n, running := c.Pool.Imports(); n == most || (n > 0 && (running || r.UpTo(2) == 0)) {
 		useImportedConversation(c, r, op)
 	} else {
-		c.World.Import(drawWorkspace(c.World, r, n))
+		c.Pool.Import(drawWorkspace(c.Pool, r, n))
 	}
 }
 
 // drawWorkspace generates the nth workspace, whose source IDs and texts have their own letter prefix. If identifiers
 // collide, two workspaces share users, a conversation may have the same source ID as a user, and all conversations use
 // the same message marks.
-func drawWorkspace(w *world.World, r *plan.Roll, nth int) *chatmodel.Workspace {
-	d := workspaceBuilder{r: r, index: nth, idsCollide: w.SharesIdentifiers()}
-	for n := range min(3, w.Plan.Clients) {
+func drawWorkspace(pool *client.Pool, r *plan.Roll, nth int) *chatmodel.Workspace {
+	d := workspaceBuilder{r: r, index: nth, idsCollide: pool.SharesIdentifiers()}
+	for n := range min(3, pool.Plan.Clients) {
 		d.addPerson(n, chat.AsMember)
 	}
 	for n := 0; len(d.People) < 4; n++ {
@@ -120,7 +122,7 @@ func (d *workspaceBuilder) sourceID(nth int) string {
 func (d *workspaceBuilder) addPerson(account int, role chat.ImportRole) {
 	d.People = append(d.People,
 		chat.ImportAccount{Source: d.sourceID((d.index/2*10+account)*int(chat.AsLabel) + int(role)),
-			Name: world.AccountName(account), Role: role,
+			Name: client.AccountName(account), Role: role,
 			DisplayName: pick(d.r, "", "Zoë Müller"), Title: pick(d.r, "", "t")})
 }
 
@@ -238,7 +240,7 @@ func (d *workspaceBuilder) addMessage(ch *chatmodel.Channel, authors []chat.UID)
 
 // useImportedConversation reads an imported conversation, with or without permission, and then sends a command that
 // affects it.
-func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
+func useImportedConversation(c *client.Client, r *plan.Roll, op plan.Op) {
 	list := slices.DeleteFunc(allConversations(c), func(v *chatmodel.Conversation) bool { return v.Source == "" })
 	if len(list) == 0 {
 		return
@@ -251,13 +253,13 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 		replica.ListConversations{Groups: true}, replica.ListRooms{},
 		replica.ListConversations{Only: in}, replica.ListMembers{Room: in}, replica.ListAllRooms{},
 		replica.ListAccounts{}, replica.ListPeople{},
-		replica.Search{Words: fmt.Sprint("m", r.Next()), From: pick(r, "", "", "alerts", world.AccountName(op.To))}))
-	if v.Importing(chatmodel.Now) && c.World.Plan.HasErasure() && r.UpTo(4) == 0 {
-		c.World.AskServer(r,
+		replica.Search{Words: fmt.Sprint("m", r.Next()), From: pick(r, "", "", "alerts", client.AccountName(op.To))}))
+	if v.Importing(chatmodel.Now) && c.Cluster.Plan.HasErasure() && r.UpTo(4) == 0 {
+		c.Pool.AskServer(r,
 			pick[chat.Command](r, chat.DeleteRoom{Room: v.ID, Name: v.Name}, chat.SetRetention{Room: v.ID, Seconds: 1}))
 		return
 	}
-	if c.World.Plan.HasErasure() && v.Last() > 0 && r.UpTo(3) == 0 {
+	if c.Cluster.Plan.HasErasure() && v.Last() > 0 && r.UpTo(3) == 0 {
 		expireImportedMessages(c, r, v)
 		return
 	}
@@ -271,7 +273,7 @@ func useImportedConversation(c *world.Client, r *plan.Roll, op plan.Op) {
 		chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: in}))
 }
 
-func useImportedAccount(c *world.Client, r *plan.Roll, _ plan.Op) {
+func useImportedAccount(c *client.Client, r *plan.Roll, _ plan.Op) {
 	if c.Account == c.Number {
 		c.SwitchAccount(firstImportedNumber+r.UpTo(importedNameCount), r.UpTo(3) == 0, true)
 	}

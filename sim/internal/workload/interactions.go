@@ -6,6 +6,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
+	"parley/sim/internal/fault"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -29,26 +31,26 @@ func addInteractOps(p *plan.Plan, r *plan.Roll) {
 			p.Ops[i].Kind = doInteract
 		}
 	}
-	world.AddInteractionFaults(p, r)
+	fault.AddInteractionFaults(p, r)
 }
 
-func interact(c *world.Client, r *plan.Roll, op plan.Op) {
+func interact(c *client.Client, r *plan.Roll, op plan.Op) {
 	m := chatModel(c)
-	name := world.AccountName(firstBotNumber + botNameCount) // no other operation revokes this bot's token
+	name := client.AccountName(firstBotNumber + botNameCount) // no other operation revokes this bot's token
 	bot := m.AccountNamed(name, chatmodel.Now)
 	token := m.TokenOf(bot)
 	if token == (chat.InviteHash{}) {
-		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+		c.Pool.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 		return
 	}
 	handleInteractions(c, r, token)
 	msg, found := lastButtonMessage(c, bot)
 	text := uniqueText(c, r, op, 0)
 	if !found || r.UpTo(8) == 0 {
-		send := chat.Send{To: world.AccountName(c.Account), Body: text, Blocks: chatmodel.SampleButtons(text)}
+		send := chat.Send{To: client.AccountName(c.Account), Body: text, Blocks: chatmodel.SampleButtons(text)}
 		c.Post(r, replica.Post{Hash: token, Command: send}, true)
-		c.World.AskServer(r, chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: name}})
-		c.Send(chat.Interact{In: chat.Where{Name: name}, Command: "/deploy", Text: "now", Date: c.World.Date()})
+		c.Pool.AskServer(r, chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy", Bot: name}})
+		c.Send(chat.Interact{In: chat.Where{Name: name}, Command: "/deploy", Text: "now", Date: c.Cluster.Date()})
 		return
 	}
 	in := chat.Where{ID: msg.Conversation}
@@ -56,7 +58,7 @@ func interact(c *world.Client, r *plan.Roll, op plan.Op) {
 		edit := chat.Edit{In: in, Seq: msg.Seq, Body: text, Blocks: chatmodel.SampleButtons(text)}
 		c.Post(r, replica.Post{Hash: token, Command: edit}, true)
 	}
-	click := chat.Interact{In: in, Seq: msg.Seq, Version: msg.Version(), Button: uint64(r.UpTo(2)), Date: c.World.Date()}
+	click := chat.Interact{In: in, Seq: msg.Seq, Version: msg.Version(), Button: uint64(r.UpTo(2)), Date: c.Cluster.Date()}
 	for range 1 + r.UpTo(2) {
 		c.Send(click)
 	}
@@ -64,7 +66,7 @@ func interact(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // lastButtonMessage returns the last message with buttons that a bot has sent to the client's user.
-func lastButtonMessage(c *world.Client, bot *chatmodel.Account) (_ chat.Message, found bool) {
+func lastButtonMessage(c *client.Client, bot *chatmodel.Account) (_ chat.Message, found bool) {
 	v, _ := chatModel(c).Find(clientAccount(c), chat.Where{Name: bot.Name}, chatmodel.Now)
 	if v == nil {
 		return chat.Message{}, false
@@ -79,7 +81,7 @@ func lastButtonMessage(c *world.Client, bot *chatmodel.Account) (_ chat.Message,
 
 // handleInteractions acts as two sockets of the bot, which race to claim the newest interactions and usually acknowledge
 // them.
-func handleInteractions(c *world.Client, r *plan.Roll, token chat.InviteHash) {
+func handleInteractions(c *client.Client, r *plan.Roll, token chat.InviteHash) {
 	list := chatModel(c).Interactions()
 	for _, in := range list[max(0, len(list)-2):] {
 		steps := []chat.InteractionStep{chat.ClaimInteraction, chat.ClaimInteraction}

@@ -6,6 +6,8 @@ import (
 
 	"parley/core/chat"
 	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/client"
+	"parley/sim/internal/scenario"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -13,14 +15,14 @@ import (
 // jobsFeature ends runs by sending commands and setting changes in the middle of background jobs; see package chatfuzz. It
 // replaces the cluster, so no epilogue may follow it in a plan.
 func jobsFeature() world.Feature {
-	spec := plan.FaultSpec{Kind: world.MeetJob, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {},
+	spec := plan.FaultSpec{Kind: scenario.JobInterference, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {},
 		ByHand: true, Mixed: true}
 	return world.Feature{
 		Name:     "jobs",
 		Mix:      addJobs,
-		Marks:    world.JobMarks(),
+		Marks:    scenario.JobMarks(),
 		Faults:   []world.FaultType{{Spec: spec, Inject: func(*world.World, plan.Fault) {}}},
-		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return len(w.JobsDue()) > 0 }, Run: runJobs},
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return len(scenario.JobsDue(w)) > 0 }, Run: runJobs},
 	}
 }
 
@@ -41,28 +43,28 @@ func addJobs(p *plan.Plan, r *plan.Roll) {
 		if kind := r.UpTo(chatfuzz.JobKindCount()); !slices.Contains(kinds, kind) && (kind > 0 || kinds == nil) {
 			kinds = append(kinds, kind)
 			p.Faults = append(p.Faults,
-				plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: world.MeetJob, Arg: uint64(kind)})
+				plan.Fault{ID: 1<<28 + uint64(len(kinds)), Kind: scenario.JobInterference, Arg: uint64(kind)})
 		}
 	}
 }
 
 func runJobs(w *world.World) {
 	var kinds []int
-	for _, f := range w.JobsDue() {
+	for _, f := range scenario.JobsDue(w) {
 		kinds = append(kinds, int(f.Arg%uint64(chatfuzz.JobKindCount())))
 	}
-	w.RunJobs(func(c *world.JobCluster) { chatfuzz.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
+	scenario.RunJobs(w, func(c *scenario.JobCluster) { chatfuzz.RunJobs(jobCluster{c, w}, w.Checks.Ledger.Model, kinds) })
 }
 
 // jobCluster completes chatfuzz.JobCluster by reusing this package's generators for uploads, imports and other requests.
 type jobCluster struct {
-	*world.JobCluster
+	*scenario.JobCluster
 	w *world.World
 }
 
 func (c jobCluster) Identifier() uint64 { return c.w.Identifier(c.Roll().Next()) }
 
-func (c jobCluster) Subscription() chat.Subscribe { return pooledSubscription(c.w, c.Roll()) }
+func (c jobCluster) Subscription() chat.Subscribe { return pooledSubscription(c.w.Pool, c.Roll()) }
 
 func (c jobCluster) Upload(by chat.DeviceID) {
 	caller := c.Caller(by)
@@ -70,18 +72,18 @@ func (c jobCluster) Upload(by chat.DeviceID) {
 	if c.Roll().UpTo(4) == 0 {
 		u = drawEmojiUpload(chatModel(caller), c.Roll())
 	}
-	caller.Upload(c.Roll(), []world.Upload{u}, func([]chat.File) {})
+	caller.Upload(c.Roll(), []client.Upload{u}, func([]chat.File) {})
 }
 
 // Import starts an importer. Two may run concurrently, even on the same export.
 func (c jobCluster) Import(sameAgain bool) {
 	const most = 6
-	switch n, running := c.w.Imports(); {
+	switch n, running := c.w.Pool.Imports(); {
 	case n == most || (running && n%2 == 0):
 	case n > 0 && sameAgain:
-		c.w.Import(c.w.LastWorkspace())
+		c.w.Pool.Import(c.w.Pool.LastWorkspace())
 	default:
-		c.w.Import(drawWorkspace(c.w, c.Roll(), n))
+		c.w.Pool.Import(drawWorkspace(c.w.Pool, c.Roll(), n))
 	}
 }
 
@@ -89,7 +91,7 @@ func (c jobCluster) Import(sameAgain bool) {
 func (c jobCluster) OrderCertificate() {
 	for _, s := range c.w.Servers {
 		if s.Up {
-			s.Operate(c.Roll(), nextCertificateCommand(c.w, s, c.Roll(), 300*time.Millisecond))
+			s.Operate(c.Roll(), nextCertificateCommand(c.w.Pool, s, c.Roll(), 300*time.Millisecond))
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
+	"parley/sim/internal/service"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -70,24 +72,24 @@ func addNotifications(p *plan.Plan, r *plan.Roll) {
 	p.Clients = max(p.Clients, 2)
 }
 
-func clientSubscription(c *world.Client) *chatmodel.Subscription {
+func clientSubscription(c *client.Client) *chatmodel.Subscription {
 	id, _ := c.Device()
 	return chatModel(c).Device(chat.DeviceID(id)).Subscription(chatmodel.Now)
 }
 
-type operationFunc = func(*world.Client, *plan.Roll, plan.Op)
+type operationFunc = func(*client.Client, *plan.Roll, plan.Op)
 
 // ensureSubscribed wraps an operation so that a device without a subscription subscribes instead. In most runs, an
 // operator also shortens the push delay.
 func ensureSubscribed(do operationFunc) operationFunc {
-	return func(c *world.Client, r *plan.Roll, op plan.Op) {
+	return func(c *client.Client, r *plan.Roll, op plan.Op) {
 		m := chatModel(c)
-		if m.PushDelay(chatmodel.Now) == 10*time.Second && c.World.Plan.Seed%16 != 0 {
-			c.World.AskServer(r, chat.Set{Name: "push-delay", Value: "1s"})
+		if m.PushDelay(chatmodel.Now) == 10*time.Second && c.Cluster.Plan.Seed%16 != 0 {
+			c.Pool.AskServer(r, chat.Set{Name: "push-delay", Value: "1s"})
 		}
 		switch {
 		case m.PushOff(chatmodel.Now) && r.UpTo(2) == 0:
-			c.World.AskServer(r, chat.Set{Name: "push", Value: "on"})
+			c.Pool.AskServer(r, chat.Set{Name: "push", Value: "on"})
 		case clientSubscription(c) != nil:
 			do(c, r, op)
 		case m.PushKey(chatmodel.Now) == chat.PushKey{}, r.UpTo(8) == 0:
@@ -99,30 +101,30 @@ func ensureSubscribed(do operationFunc) operationFunc {
 }
 
 // drawSubscription returns a subscription, usually at an allowed host.
-func drawSubscription(c *world.Client, r *plan.Roll, op plan.Op) chat.Subscribe {
-	host := pick(r, world.PushHosts()...)
+func drawSubscription(c *client.Client, r *plan.Roll, op plan.Op) chat.Subscribe {
+	host := pick(r, service.PushHosts()...)
 	if chatModel(c).PushService("https://"+host+"/", chatmodel.Now).Name == "" && r.UpTo(4) > 0 {
-		c.World.AskServer(r, chat.Set{Name: "push-hosts", Value: world.AddedPushHosts})
-		host = world.PushHosts()[0]
+		c.Pool.AskServer(r, chat.Set{Name: "push-hosts", Value: service.AddedPushHosts})
+		host = service.PushHosts()[0]
 	}
-	if c.World.SharesIdentifiers() && r.UpTo(2) == 0 {
-		return pooledSubscription(c.World, r)
+	if c.Cluster.SharesIdentifiers() && r.UpTo(2) == 0 {
+		return pooledSubscription(c.Pool, r)
 	}
-	return c.World.Subscription(host, fmt.Sprint("s", op.ID, pick(r, "", "", "", "", "-small")))
+	return c.Pool.Push.Subscription(host, fmt.Sprint("s", op.ID, pick(r, "", "", "", "", "-small")))
 }
 
 // pooledSubscription returns a subscription whose endpoint and keys may each be shared with other devices.
-func pooledSubscription(w *world.World, r *plan.Roll) chat.Subscribe {
+func pooledSubscription(pool *client.Pool, r *plan.Roll) chat.Subscribe {
 	draw := func() chat.Subscribe {
-		return w.Subscription(pick(r, world.PushHosts()[0], world.PushHosts()[4]),
-			fmt.Sprint("s", byte(w.Identifier(r.Next()))))
+		return pool.Push.Subscription(pick(r, service.PushHosts()[0], service.PushHosts()[4]),
+			fmt.Sprint("s", byte(pool.Identifier(r.Next()))))
 	}
 	cmd := draw()
 	cmd.Endpoint = draw().Endpoint
 	return cmd
 }
 
-func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
+func resubscribe(c *client.Client, r *plan.Roll, op plan.Op) {
 	cmd := drawSubscription(c, r, op)
 	switch r.UpTo(8) {
 	case 0:
@@ -145,7 +147,7 @@ func resubscribe(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // sendNotifyingMessage messages a subscribed user: directly, in a group, or in a room or thread, possibly with a
 // mention.
-func sendNotifyingMessage(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendNotifyingMessage(c *client.Client, r *plan.Roll, op plan.Op) {
 	to := pick(r, chatModel(c).Subscriptions()...).Device.Account
 	if to == clientAccount(c) {
 		to = pick(r, chatModel(c).Subscriptions()...).Device.Account
@@ -159,7 +161,7 @@ func sendNotifyingMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 		return
 	case kind < 3:
 		cmd.To = to.Name
-	case kind == 3 && c.World.Plan.Clients >= 3:
+	case kind == 3 && c.Cluster.Plan.Clients >= 3:
 		cmd.To = drawGroupDMName(c, r, op)
 	case kind < 6 && root != 0:
 		cmd.ReplyTo = root
@@ -168,7 +170,7 @@ func sendNotifyingMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	c.Send(cmd)
 }
 
-func dismissNotification(c *world.Client, r *plan.Roll, op plan.Op) {
+func dismissNotification(c *client.Client, r *plan.Roll, op plan.Op) {
 	// Skip the servers' own warnings; see allConversations.
 	waiting := slices.DeleteFunc(clientSubscription(c).Device.Account.PendingAlerts(), func(a *chatmodel.Alert) bool {
 		return a.Author == 0
@@ -199,7 +201,7 @@ func dismissNotification(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // retractNotifiedMessage edits or deletes one of the user's messages that has a pending notification. Occasionally it
 // instead takes over the recipient's account, or an operator suspends or deletes it.
-func retractNotifiedMessage(c *world.Client, r *plan.Roll, op plan.Op) {
+func retractNotifiedMessage(c *client.Client, r *plan.Roll, op plan.Op) {
 	var own []*chatmodel.Alert
 	for _, sub := range chatModel(c).Subscriptions() {
 		own = append(own, slices.DeleteFunc(sub.Device.Account.PendingAlerts(), func(a *chatmodel.Alert) bool {
@@ -215,13 +217,13 @@ func retractNotifiedMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	reader := a.Member.Account
 	switch kind := r.UpTo(24); {
 	case kind == 0:
-		c.World.AskServer(r, chat.DeleteUser{Name: reader.Name, UID: reader.UID, Date: c.World.Date()})
+		c.Pool.AskServer(r, chat.DeleteUser{Name: reader.Name, UID: reader.UID, Date: c.Cluster.Date()})
 	case kind == 1:
-		c.World.AskServer(r, chat.Suspend{Name: reader.Name})
-		c.Later(200*time.Millisecond, "resume account", func() { c.World.AskServer(r, chat.Resume{Name: reader.Name}) })
+		c.Pool.AskServer(r, chat.Suspend{Name: reader.Name})
+		c.Later(200*time.Millisecond, "resume account", func() { c.Pool.AskServer(r, chat.Resume{Name: reader.Name}) })
 	case kind < 5:
-		for n := range c.World.Plan.Clients {
-			if world.AccountName(n) == reader.Name {
+		for n := range c.Cluster.Plan.Clients {
+			if client.AccountName(n) == reader.Name {
 				c.SwitchAccount(n, false, true)
 			}
 		}
@@ -233,7 +235,7 @@ func retractNotifiedMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
+func changeNotifySetting(c *client.Client, r *plan.Roll, _ plan.Op) {
 	switch kind := r.UpTo(16); {
 	case kind < 5:
 		v, _ := pickHotMessage(c, r)
@@ -246,7 +248,7 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 		c.Send(chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet})
 	default:
 		c.Send(chat.SetNotify{Parts: pick(r, chat.NotifyPause, chat.NotifyQuiet, chat.NotifyText,
-			chat.NotifyParts(r.UpTo(8))), Settings: drawNotifySettings(c.World, r)})
+			chat.NotifyParts(r.UpTo(8))), Settings: drawNotifySettings(c.Pool, r)})
 	}
 	c.QueryAsync(r, pick[replica.Query](r, replica.ShowNotify{}, replica.ShowNotify{}, replica.TryNotify{}))
 }
@@ -254,10 +256,10 @@ func changeNotifySetting(c *world.Client, r *plan.Roll, _ plan.Op) {
 // drawNotifySettings returns settings with a pause that usually ends within seconds, and quiet hours that start or end
 // with the current minute. The offset is deliberately wrong for a zone that servers know, to reveal whether they use
 // the zone or the offset.
-func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
+func drawNotifySettings(pool *client.Pool, r *plan.Roll) chat.NotifySettings {
 	n := chat.NotifySettings{Zone: pick(r, "UTC", "Asia/Kathmandu", "America/New_York", "Atlantis/Capital"),
 		OffsetMin: 90, HideText: r.UpTo(2) == 0}
-	n.PausedUntil = w.Date() + int64(r.UpTo(4000))
+	n.PausedUntil = pool.Date() + int64(r.UpTo(4000))
 	if r.UpTo(8) == 0 {
 		n.PausedUntil = chat.PausedForEver
 	}
@@ -265,7 +267,7 @@ func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 	if !known {
 		offset = n.OffsetMin
 	}
-	minute := func(from int) int { return int((w.Date()/60_000 + int64(offset+from)) % (24 * 60)) }
+	minute := func(from int) int { return int((pool.Date()/60_000 + int64(offset+from)) % (24 * 60)) }
 	n.QuietFrom = minute(-30)
 	n.QuietTo = minute(1)
 	if r.UpTo(3) == 0 {
@@ -275,13 +277,13 @@ func drawNotifySettings(w *world.World, r *plan.Roll) chat.NotifySettings {
 	return n
 }
 
-func changePushSetting(c *world.Client, r *plan.Roll, _ plan.Op) {
+func changePushSetting(c *client.Client, r *plan.Roll, _ plan.Op) {
 	choice := pick(r, []string{"push", "on", "on", "off", "maybe"}, []string{"push-delay", "1s", "1s", "2s", "0s"},
-		[]string{"push-hosts", world.AddedPushHosts, "push.example.org", "none"})
+		[]string{"push-hosts", service.AddedPushHosts, "push.example.org", "none"})
 	if set := (chat.Set{Name: choice[0], Value: pick(r, choice[1:]...)}); isAdmin(c) &&
 		(set.Name == "push-delay" || r.UpTo(4) == 0) {
 		c.Send(set)
 	} else {
-		c.World.AskServer(r, set)
+		c.Pool.AskServer(r, set)
 	}
 }

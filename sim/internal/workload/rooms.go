@@ -8,6 +8,7 @@ import (
 	"parley/core/replica"
 	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -48,16 +49,16 @@ func addRooms(p *plan.Plan, r *plan.Roll) {
 }
 
 // allConversations returns a copy of the list of all conversations.
-func allConversations(c *world.Client) []*chatmodel.Conversation {
+func allConversations(c *client.Client) []*chatmodel.Conversation {
 	return slices.Clone(chatModel(c).Conversations())
 }
 
 // clientAccount returns the account of the client's device, or nil.
-func clientAccount(c *world.Client) *chatmodel.Account {
-	return c.World.Checks.Ledger.Model.Account(c.UID())
+func clientAccount(c *client.Client) *chatmodel.Account {
+	return c.Cluster.Checks.Ledger.Model.Account(c.UID())
 }
 
-func clientMembership(c *world.Client, v *chatmodel.Conversation) *chatmodel.Membership {
+func clientMembership(c *client.Client, v *chatmodel.Conversation) *chatmodel.Membership {
 	return v.Member(clientAccount(c), chatmodel.Now)
 }
 
@@ -67,8 +68,8 @@ func drawRoomName(r *plan.Roll) string {
 
 // someConversation usually returns one of the user's active rooms, or a direct conversation if direct is set. If there
 // is none, it returns a placeholder with a random room name.
-func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
-	if !direct && c.World.Focused(chatfuzz.OneRoom, r) {
+func someConversation(c *client.Client, r *plan.Roll, direct bool) *chatmodel.Conversation {
+	if !direct && c.Pool.Focused(chatfuzz.OneRoom, r) {
 		if v := focusedRoom(c); v != nil && (clientMembership(c, v) != nil || r.UpTo(4) == 0) {
 			return v
 		}
@@ -85,7 +86,7 @@ func someConversation(c *world.Client, r *plan.Roll, direct bool) *chatmodel.Con
 }
 
 // referTo refers to a conversation by either its ID or its name.
-func referTo(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
+func referTo(c *client.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Where {
 	switch {
 	case v.ID != 0 && r.UpTo(3) == 0:
 		return chat.Where{ID: v.ID}
@@ -95,16 +96,16 @@ func referTo(c *world.Client, r *plan.Roll, v *chatmodel.Conversation) chat.Wher
 	return chat.Where{Name: v.Partner(clientAccount(c)).Name}
 }
 
-func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
+func sendToRoom(c *client.Client, r *plan.Roll, op plan.Op) {
 	if op.Kind == plan.DoRoomSend && stepHiddenEditScenario(c, r, op) {
 		return
 	}
 	v := someConversation(c, r, false)
-	for i := range 1 + r.UpTo(min(6, c.World.Plan.Knobs.Window)) {
+	for i := range 1 + r.UpTo(min(6, c.Cluster.Plan.Knobs.Window)) {
 		cmd := chat.Send{To: v.Name, Body: fmt.Sprintf("m%d.%d.%d", c.Number, op.ID, i)}
 		switch r.UpTo(6) {
 		case 0, 1:
-			cmd.Body += " @" + world.AccountName(op.To)
+			cmd.Body += " @" + client.AccountName(op.To)
 		case 2:
 			cmd.ToUID = chat.UID(v.ID)
 			cmd.ReplyTo = v.Last()
@@ -113,7 +114,7 @@ func sendToRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
+func changeRoom(c *client.Client, r *plan.Roll, op plan.Op) {
 	ops := []chat.RoomOp{chat.CreateRoom, chat.CreateRoom, chat.JoinRoom, chat.JoinRoom, chat.LeaveRoom,
 		chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember,
 		chat.RemoveMember, chat.RemoveMember,
@@ -125,7 +126,7 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Op = chat.CreateRoom
 	case guided && len(v.Members) == 1:
 		cmd.Op = chat.InviteMember
-		op.To = r.UpTo(c.World.Plan.Clients)
+		op.To = r.UpTo(c.Cluster.Plan.Clients)
 	case guided && clientMembership(c, v) != nil && clientMembership(c, v).Owner():
 		cmd.Op = chat.RemoveMember
 	}
@@ -135,27 +136,27 @@ func changeRoom(c *world.Client, r *plan.Roll, op plan.Op) {
 		cmd.Private = r.UpTo(3) > 0
 	case chat.JoinRoom:
 		cmd.Room = chat.Where{Name: drawRoomName(r)}
-		if c.World.Focused(chatfuzz.OneRoom, r) && focusedRoom(c) != nil {
+		if c.Pool.Focused(chatfuzz.OneRoom, r) && focusedRoom(c) != nil {
 			cmd.Room.Name = focusedRoom(c).Name
 		}
 	case chat.SetTopic:
 		cmd.Topic = fmt.Sprint("t", op.ID)
 	case chat.InviteMember, chat.RemoveMember, chat.SetMemberRole:
-		cmd.User = world.AccountName(op.To)
+		cmd.User = client.AccountName(op.To)
 		cmd.Owner = cmd.Op == chat.SetMemberRole && r.UpTo(3) > 0
 		if cmd.Op != chat.InviteMember && len(v.Members) > 0 {
 			cmd.User = v.Members[len(v.Members)-r.LogUpTo(len(v.Members))].Account.Name
 		}
 	}
 	c.Send(cmd)
-	if cmd.User != "" && c.World.Plan.Knobs.Window > 1 { // send a message immediately after the change
+	if cmd.User != "" && c.Cluster.Plan.Knobs.Window > 1 { // send a message immediately after the change
 		c.Send(chat.Send{To: v.Name, Body: fmt.Sprintf("m%d.%d.0", c.Number, op.ID)})
 	}
 }
 
 // editMessage edits or deletes a message up to three times. It usually picks the user's last message before a random
 // sequence number.
-func editMessage(c *world.Client, r *plan.Roll, op plan.Op) {
+func editMessage(c *client.Client, r *plan.Roll, op plan.Op) {
 	if stepHiddenEditScenario(c, r, op) {
 		return
 	}
@@ -167,16 +168,16 @@ func editMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	for own := r.UpTo(6) > 0; own && seq > 1 && (seq > v.Last() || v.Messages[seq-1].Author != c.UID()); {
 		seq--
 	}
-	if c.World.Focused(chatfuzz.OneMessage, r) && v.Last() > 0 && v.Messages[focusedMessage(v)-1].Author == c.UID() {
+	if c.Pool.Focused(chatfuzz.OneMessage, r) && v.Last() > 0 && v.Messages[focusedMessage(v)-1].Author == c.UID() {
 		seq = focusedMessage(v)
 	}
 	if seq == 1 && !v.IsDirect() && r.UpTo(4) > 0 { // nothing to edit yet
 		sendToRoom(c, r, op)
 		return
 	}
-	for i := range 1 + r.UpTo(min(3, c.World.Plan.Knobs.Window)) {
+	for i := range 1 + r.UpTo(min(3, c.Cluster.Plan.Knobs.Window)) {
 		body := fmt.Sprintf("e%d.%d.%d", c.Number, op.ID, i) +
-			[]string{"", "", " @" + world.AccountName(op.To)}[r.UpTo(3)]
+			[]string{"", "", " @" + client.AccountName(op.To)}[r.UpTo(3)]
 		var cmd chat.Command = chat.Edit{In: referTo(c, r, v), Seq: seq, Body: body}
 		if r.UpTo(3) == 0 {
 			cmd = chat.Unsend{In: referTo(c, r, v), Seq: seq}
@@ -185,7 +186,7 @@ func editMessage(c *world.Client, r *plan.Roll, op plan.Op) {
 	}
 }
 
-func markRead(c *world.Client, r *plan.Roll, _ plan.Op) {
+func markRead(c *client.Client, r *plan.Roll, _ plan.Op) {
 	if markUnreadBeforeOwnMessages(c, r) {
 		return
 	}
@@ -197,10 +198,10 @@ func markRead(c *world.Client, r *plan.Roll, _ plan.Op) {
 	c.Send(cmd)
 }
 
-func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
+func readRoom(c *client.Client, r *plan.Roll, _ plan.Op) {
 	v := someConversation(c, r, r.UpTo(4) == 0)
 	in := referTo(c, r, v)
-	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.World.Plan.Knobs.Page)}
+	page := replica.History{With: in.Name, Conversation: in.ID, Limit: 1 + r.UpTo(c.Cluster.Plan.Knobs.Page)}
 	switch kind := r.UpTo(8); {
 	case slices.Contains(allConversations(c), chatModel(c).Conversation(c.Missed.Conversation)):
 		c.Read(replica.History{Conversation: c.Missed.Conversation, After: c.Missed.From - 1, Limit: page.Limit})
@@ -222,8 +223,8 @@ func readRoom(c *world.Client, r *plan.Roll, _ plan.Op) {
 }
 
 // finalRoomReads returns the queries that read back every room that the user has been in, and all unread counts.
-func finalRoomReads(c *world.Client) (list []replica.Query) {
-	if !c.World.Plan.HasRooms() {
+func finalRoomReads(c *client.Client) (list []replica.Query) {
+	if !c.Cluster.Plan.HasRooms() {
 		return nil
 	}
 	for _, v := range allConversations(c) {
@@ -241,7 +242,7 @@ func finalRoomReads(c *world.Client) (list []replica.Query) {
 // stepHiddenEditScenario advances a scenario that would rarely occur by chance: a message is edited after a reader has
 // blocked its author or left the room, and that reader then rereads its feed. It returns false if the caller should
 // still perform op.
-func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
+func stepHiddenEditScenario(c *client.Client, r *plan.Roll, op plan.Op) bool {
 	me := clientAccount(c)
 	if me == nil || r.UpTo(2) == 0 {
 		return false
@@ -251,7 +252,7 @@ func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
 			continue
 		}
 		for _, message := range v.Messages[max(0, len(v.Messages)-8):] {
-			author := c.World.Checks.Ledger.Model.Account(message.Author)
+			author := c.Cluster.Checks.Ledger.Model.Account(message.Author)
 			switch {
 			case message.Notice || author == nil:
 			case author == me && len(message.Edits) == 0 && anyReaderLostAccess(c, v, message):
@@ -260,7 +261,7 @@ func stepHiddenEditScenario(c *world.Client, r *plan.Roll, op plan.Op) bool {
 				return true
 			case len(message.Edits) > 0 && hasLostAccess(me, author, v, message) && c.Placed:
 				c.EndSecondFeed()
-				c.BeginSecondFeed(r.UpTo(len(c.World.Servers)), max(me.Length(message.Index), 1)-1)
+				c.BeginSecondFeed(r.UpTo(len(c.Cluster.Servers)), max(me.Length(message.Index), 1)-1)
 				return false
 			case author != me && v.IsDirect() && op.Kind == plan.DoEdit && r.UpTo(32) == 0:
 				c.Send(chat.Block{Name: author.Name})
@@ -280,15 +281,15 @@ func hasLostAccess(reader, author *chatmodel.Account, v *chatmodel.Conversation,
 		(v.IsDirect() && reader.Blocks(author, chatmodel.Now))
 }
 
-func anyReaderLostAccess(c *world.Client, v *chatmodel.Conversation, message *chatmodel.Message) bool {
-	return slices.ContainsFunc(c.World.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool {
+func anyReaderLostAccess(c *client.Client, v *chatmodel.Conversation, message *chatmodel.Message) bool {
+	return slices.ContainsFunc(c.Cluster.Checks.Ledger.Model.Accounts(), func(a *chatmodel.Account) bool {
 		return hasLostAccess(a, clientAccount(c), v, message)
 	})
 }
 
 // markUnreadBeforeOwnMessages marks a conversation as unread from before the user's own messages whose sequence numbers
 // the server no longer tracks. It reports whether there is such a conversation.
-func markUnreadBeforeOwnMessages(c *world.Client, r *plan.Roll) bool {
+func markUnreadBeforeOwnMessages(c *client.Client, r *plan.Roll) bool {
 	for _, v := range allConversations(c) {
 		m := clientMembership(c, v)
 		if m == nil || m.HasUntrackedOwnMessages() {

@@ -8,6 +8,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
+	"parley/sim/internal/client"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -20,10 +21,10 @@ func scheduledFeature() world.Feature {
 		Name: "later",
 		Mix:  addScheduledOps,
 		Ops: []world.Operation{
-			{Kind: world.DoSchedule, Do: schedule},
-			{Kind: world.DoRemind, Do: scheduleReminder},
-			{Kind: world.DoRevisit, Do: modifyScheduledItem},
-			{Kind: world.DoLoseRight, Do: revokeSchedulePermission},
+			{Kind: client.DoSchedule, Do: schedule},
+			{Kind: client.DoRemind, Do: scheduleReminder},
+			{Kind: client.DoRevisit, Do: modifyScheduledItem},
+			{Kind: client.DoLoseRight, Do: revokeSchedulePermission},
 		},
 		FinalReads: finalScheduleReads,
 	}
@@ -37,18 +38,18 @@ func addScheduledOps(p *plan.Plan, r *plan.Roll) {
 	p.Newest = true
 	for i := range p.Ops {
 		if r.UpTo(3) == 0 && !isRareOp(p.Ops[i]) {
-			p.Ops[i].Kind = pick(r, world.DoSchedule, world.DoSchedule, world.DoSchedule,
-				world.DoRemind, world.DoRemind,
-				world.DoRevisit, world.DoRevisit, world.DoLoseRight)
+			p.Ops[i].Kind = pick(r, client.DoSchedule, client.DoSchedule, client.DoSchedule,
+				client.DoRemind, client.DoRemind,
+				client.DoRevisit, client.DoRevisit, client.DoLoseRight)
 		}
 	}
 }
 
 // drawDueTime returns a due time, usually within a few seconds and often on a whole second, so that several items are
 // due together. Some are invalid.
-func drawDueTime(c *world.Client, r *plan.Roll) int64 {
+func drawDueTime(c *client.Client, r *plan.Roll) int64 {
 	const day = 24 * time.Hour
-	now := max(c.World.Date(), c.World.Checks.MajorityDate())
+	now := max(c.Cluster.Date(), c.Cluster.Checks.MajorityDate())
 	switch n := r.UpTo(100); {
 	case n < 10 && r.UpTo(2) == 0:
 		return now + pick(r, -time.Second, 400*day).Milliseconds()
@@ -60,13 +61,13 @@ func drawDueTime(c *world.Client, r *plan.Roll) int64 {
 	return now + r.Between(300*time.Millisecond, 2*time.Second).Milliseconds()
 }
 
-func scheduleCommandFor(c *world.Client, r *plan.Roll, s chat.Send) chat.Schedule {
+func scheduleCommandFor(c *client.Client, r *plan.Roll, s chat.Send) chat.Schedule {
 	return chat.Schedule{Kind: chat.ScheduledMessage, Due: drawDueTime(c, r), To: s.To, Body: s.Body, ReplyTo: s.ReplyTo,
 		Placement: s.Placement, Files: s.Files}
 }
 
 // drawSend returns a message for a room, a thread, a group or one user. It may quote another message.
-func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
+func drawSend(c *client.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
 	v, root := pickHotMessage(c, r)
 	cmd := chat.Send{To: conversationName(c, r, v), Body: uniqueText(c, r, op, i) + drawGroupMention(c, r)}
 	switch kind := r.UpTo(10); {
@@ -76,17 +77,17 @@ func drawSend(c *world.Client, r *plan.Roll, op plan.Op, i int) chat.Send {
 	case kind == 4:
 		cmd.To = drawGroupDMName(c, r, op)
 	case kind < 7:
-		cmd.To = world.AccountName(op.To)
+		cmd.To = client.AccountName(op.To)
 	}
 	return cmd
 }
 
-func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
+func schedule(c *client.Client, r *plan.Roll, op plan.Op) {
 	switch kind := r.UpTo(8); {
 	case kind == 0:
 		scheduleAsBot(c, r, op)
-	case kind < 4 && c.World.HasFiles():
-		c.Upload(r, []world.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+
+	case kind < 4 && c.Pool.Files.Enabled():
+		c.Upload(r, []client.Upload{drawUpload(c, r, op, 0), drawUpload(c, r, op, 1)}[:1+
 			r.UpTo(2)], func(files []chat.File) {
 			if len(files) > 0 {
 				c.Send(scheduleCommandFor(c, r, messageWithFiles(c, r, op, files)))
@@ -100,25 +101,25 @@ func schedule(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // scheduleAsBot makes a bot schedule a message with its token, and sometimes modify an earlier one.
-func scheduleAsBot(c *world.Client, r *plan.Roll, op plan.Op) {
-	name := world.AccountName(firstBotNumber)
+func scheduleAsBot(c *client.Client, r *plan.Roll, op plan.Op) {
+	name := client.AccountName(firstBotNumber)
 	bot := chatModel(c).AccountNamed(name, chatmodel.Now)
 	token := chatModel(c).TokenOf(bot)
 	if token == (chat.InviteHash{}) {
-		c.World.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
+		c.Pool.AskServer(r, chat.CreateBot{Name: name, Hash: drawToken(c, r)})
 		return
 	}
-	send := chat.Send{To: world.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.s;", c.Number, op.ID)}
+	send := chat.Send{To: client.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.s;", c.Number, op.ID)}
 	c.Post(r, replica.Post{Hash: token, Command: scheduleCommandFor(c, r, send)}, true)
 	if it := someScheduledItem(c, r, bot); it != nil && r.UpTo(2) == 0 {
 		c.Post(r, replica.Post{Hash: token, Command: drawScheduleChange(c, r, it, "e"+send.Body)}, true)
 	}
-	if !tokensMayChangeOwner(c.World) {
+	if !tokensMayChangeOwner(c.Pool) {
 		c.AskByToken(r, token, replica.ListScheduled{})
 	}
 }
 
-func scheduleReminder(c *world.Client, r *plan.Roll, op plan.Op) {
+func scheduleReminder(c *client.Client, r *plan.Roll, op plan.Op) {
 	v, seq := pickHotMessage(c, r)
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: drawDueTime(c, r),
 		Body: uniqueText(c, r, op, 0) + drawGroupMention(c, r)}
@@ -142,7 +143,7 @@ func scheduleReminder(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // someScheduledItem usually returns one of the author's newest scheduled messages or reminders, and occasionally any
 // that ever existed. It may return nil.
-func someScheduledItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
+func someScheduledItem(c *client.Client, r *plan.Roll, writer *chatmodel.Account) *chatmodel.ScheduledItem {
 	list := chatModel(c).AllScheduledItems()
 	if r.UpTo(10) > 0 {
 		list = slices.DeleteFunc(chatModel(c).ScheduledItems(),
@@ -156,7 +157,7 @@ func someScheduledItem(c *world.Client, r *plan.Roll, writer *chatmodel.Account)
 
 // drawScheduleChange returns a command that modifies a scheduled message or reminder. A text change keeps its first
 // attachment, or none.
-func drawScheduleChange(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem, text string) chat.Command {
+func drawScheduleChange(c *client.Client, r *plan.Roll, it *chatmodel.ScheduledItem, text string) chat.Command {
 	t := it.At(chatmodel.Now)
 	change := chat.ChangeScheduled{ID: it.ID,
 		Parts: pick(r, chat.ScheduledText, chat.ScheduledTime, chat.ScheduledText|chat.ScheduledTime)}
@@ -186,7 +187,7 @@ const longestWaitMs = 700
 
 // modifyScheduledItem modifies a scheduled message or reminder. It often waits until that is due, so that the command
 // races with the leader's delivery.
-func modifyScheduledItem(c *world.Client, r *plan.Roll, op plan.Op) {
+func modifyScheduledItem(c *client.Client, r *plan.Roll, op plan.Op) {
 	if r.UpTo(3) == 0 && manageReminder(c, r, op) {
 		return
 	}
@@ -201,7 +202,7 @@ func modifyScheduledItem(c *world.Client, r *plan.Roll, op plan.Op) {
 	if ids := t.Files.List(); len(ids) > 0 {
 		c.Download(r, ids[0])
 	}
-	if t.Due < c.World.Date()+longestWaitMs {
+	if t.Due < c.Cluster.Date()+longestWaitMs {
 		c.SendAt(t.Due+int64(pick(r, -1, -1, 1)*r.LogUpTo(100)), cmd)
 	} else {
 		c.Send(cmd)
@@ -209,8 +210,8 @@ func modifyScheduledItem(c *world.Client, r *plan.Roll, op plan.Op) {
 }
 
 // revokeSchedulePermission removes a permission or a recipient that one of the user's scheduled messages needs.
-func revokeSchedulePermission(c *world.Client, r *plan.Roll, op plan.Op) {
-	w := c.World
+func revokeSchedulePermission(c *client.Client, r *plan.Roll, op plan.Op) {
+	pool := c.Pool
 	it := someScheduledItem(c, r, clientAccount(c))
 	switch kind := r.UpTo(12); {
 	case it == nil:
@@ -218,22 +219,22 @@ func revokeSchedulePermission(c *world.Client, r *plan.Roll, op plan.Op) {
 	case kind%2 == 0 && slices.ContainsFunc(chatModel(c).UserGroups(chatmodel.Now), it.MentionsUserGroup):
 		changeMentionedGroup(c, r, it)
 	case kind == 0:
-		w.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"),
+		pool.AskServer(r, chat.Set{Name: pick(r, "max-scheduled", "cluster-scheduled"),
 			Value: pick(r, "6", "1000", "1000")})
 	case kind == 1:
 		suspendBriefly(c, r, it.Author)
 	case kind > 9:
 		holdScheduledItems(c, r, it)
-	case kind == 2 && w.Plan.HasErasure():
-		w.AskServer(r, chat.EraseUser{Name: it.Author.Name, UID: it.Author.UID})
+	case kind == 2 && pool.Plan.HasErasure():
+		pool.AskServer(r, chat.EraseUser{Name: it.Author.Name, UID: it.Author.UID})
 	case kind == 3 && it.Partner != nil:
-		w.AskServer(r, chat.DeleteUser{Name: it.Partner.Name, UID: it.Partner.UID, Date: w.Date()})
+		pool.AskServer(r, chat.DeleteUser{Name: it.Partner.Name, UID: it.Partner.UID, Date: pool.Date()})
 	case it.Partner != nil:
 		c.Send(pick[chat.Command](r, chat.Block{Name: it.Partner.Name}, chat.Unblock{Name: it.Partner.Name}))
 	case it.Room == nil || it.Room.IsGroup():
 		changeRoom(c, r, op)
-	case kind < 6 && w.Plan.HasErasure():
-		w.AskServer(r, chat.DeleteRoom{Room: it.Room.ID, Name: it.Room.Name})
+	case kind < 6 && pool.Plan.HasErasure():
+		pool.AskServer(r, chat.DeleteRoom{Room: it.Room.ID, Name: it.Room.Name})
 	case clientMembership(c, it.Room) != nil && clientMembership(c, it.Room).Owner():
 		in := chat.Where{ID: it.Room.ID}
 		c.Send(pick[chat.Command](r, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in},
@@ -248,28 +249,28 @@ func revokeSchedulePermission(c *world.Client, r *plan.Roll, op plan.Op) {
 
 // holdScheduledItems makes an operator or the client put an author's scheduled messages on hold. The client races with
 // one that is due soon.
-func holdScheduledItems(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
+func holdScheduledItems(c *client.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
 	cmd := chat.HoldScheduled{Name: it.Author.Name}
-	if due := it.At(chatmodel.Now).Due; due < c.World.Date()+longestWaitMs {
+	if due := it.At(chatmodel.Now).Due; due < c.Cluster.Date()+longestWaitMs {
 		c.SendAt(due-int64(r.LogUpTo(100)), cmd)
 	} else {
-		c.World.AskServer(r, cmd)
+		c.Pool.AskServer(r, cmd)
 	}
 }
 
 // suspendBriefly has an operator suspend or offboard an account, and resume it a moment later.
-func suspendBriefly(c *world.Client, r *plan.Roll, a *chatmodel.Account) {
-	w := c.World
-	w.AskServer(r, pick[chat.Command](r, chat.Suspend{Name: a.Name},
+func suspendBriefly(c *client.Client, r *plan.Roll, a *chatmodel.Account) {
+	pool := c.Pool
+	pool.AskServer(r, pick[chat.Command](r, chat.Suspend{Name: a.Name},
 		chat.Offboard{Name: a.Name, UID: a.UID, KeepTokens: true}))
-	w.After(r.Between(300*time.Millisecond, 1500*time.Millisecond), "resume", uint64(c.Number), func() {
-		w.AskServer(r, chat.Resume{Name: a.Name})
+	pool.After(r.Between(300*time.Millisecond, 1500*time.Millisecond), "resume", uint64(c.Number), func() {
+		pool.AskServer(r, chat.Resume{Name: a.Name})
 	})
 }
 
 // finalScheduleReads returns the queries that read back the user's scheduled items, and the reminders and notices that
 // they produced.
-func finalScheduleReads(c *world.Client) []replica.Query {
+func finalScheduleReads(c *client.Client) []replica.Query {
 	if len(chatModel(c).AllScheduledItems()) == 0 {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/sim/internal/chatmodel"
-	"parley/sim/internal/world"
+	"parley/sim/internal/client"
 	"parley/sim/plan"
 )
 
@@ -16,22 +16,22 @@ import (
 
 // drawGroupMention returns a user group mention for a quarter of the texts, and otherwise "". It requests a group if
 // there is none.
-func drawGroupMention(c *world.Client, r *plan.Roll) string {
+func drawGroupMention(c *client.Client, r *plan.Roll) string {
 	switch groups := chatModel(c).UserGroups(chatmodel.Now); {
 	case r.UpTo(4) > 0:
 	case len(groups) > 0:
 		return " @" + pick(r, groups...).Name()
 	default:
-		c.World.AskServer(r,
+		c.Pool.AskServer(r,
 			chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: drawGroupName(r), People: drawNameList(c, r)})
 	}
 	return ""
 }
 
 // changeMentionedGroup renames, changes or deletes a user group that a scheduled message or reminder mentions.
-func changeMentionedGroup(c *world.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
+func changeMentionedGroup(c *client.Client, r *plan.Roll, it *chatmodel.ScheduledItem) {
 	groups := chatModel(c).UserGroups(chatmodel.Now)
-	c.World.AskServer(r, chat.ChangeUserGroup{
+	c.Pool.AskServer(r, chat.ChangeUserGroup{
 		Op:   pick(r, chat.RenameUserGroup, chat.RenameUserGroup, chat.SetUserGroupMembers, chat.DeleteUserGroup),
 		Name: groups[slices.IndexFunc(groups, it.MentionsUserGroup)].Name(), NewName: drawGroupName(r),
 		People: drawNameList(c, r),
@@ -39,7 +39,7 @@ func changeMentionedGroup(c *world.Client, r *plan.Roll, it *chatmodel.Scheduled
 }
 
 // manageReminder acts on any reminder that belongs to a room, and reports whether there is one.
-func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
+func manageReminder(c *client.Client, r *plan.Roll, op plan.Op) bool {
 	items := slices.DeleteFunc(chatModel(c).ScheduledItems(), func(it *chatmodel.ScheduledItem) bool {
 		return !it.BelongsToRoom(chatmodel.Now)
 	})
@@ -62,7 +62,7 @@ func manageReminder(c *world.Client, r *plan.Roll, op plan.Op) bool {
 func drawGroupName(r *plan.Roll) string { return pick(r, "oncall", "OnCall", "dev", "ops") }
 
 // drawNameList returns the comma-separated names of about half of the accounts.
-func drawNameList(c *world.Client, r *plan.Roll) string {
+func drawNameList(c *client.Client, r *plan.Roll) string {
 	var names []string
 	for _, a := range chatModel(c).Accounts() {
 		if a.Exists() && r.UpTo(2) == 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parley/core/replica"
+	"parley/sim/internal/client"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -20,8 +21,8 @@ func searchFeature() world.Feature {
 	}
 }
 
-func search(c *world.Client, r *plan.Roll, _ plan.Op) {
+func search(c *client.Client, r *plan.Roll, _ plan.Op) {
 	id, token := c.Device()
-	c.World.Servers[r.UpTo(len(c.World.Servers))].Call(replica.Call{ID: r.Next(), Device: id, Token: token,
+	c.Cluster.Servers[r.UpTo(len(c.Cluster.Servers))].Call(replica.Call{ID: r.Next(), Device: id, Token: token,
 		Query: replica.Search{Words: fmt.Sprint("m", r.Next())}})
 }

@@ -3,6 +3,7 @@ package workload
 import (
 	"parley/core/chat"
 	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/scenario"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
@@ -10,13 +11,13 @@ import (
 // swarmFeature ends every generated run by using a few chat features heavily; see chatfuzz.RunSwarm. It replaces the
 // cluster, so it must follow the epilogues that use the original cluster.
 func swarmFeature() world.Feature {
-	spec := plan.FaultSpec{Kind: world.Swarm, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: scenario.Swarm, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
 	return world.Feature{
 		Name:   "swarm",
 		Mix:    addSwarm,
 		Faults: []world.FaultType{{Spec: spec, Inject: func(*world.World, plan.Fault) {}}},
-		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return w.SwarmCommands() > 0 }, Run: func(w *world.World) {
-			w.RunSwarm(swarmSizes(w), func(c *world.JobCluster) chatfuzz.JobCluster { return jobCluster{c, w} })
+		Epilogue: &world.Epilogue{Due: func(w *world.World) bool { return scenario.SwarmCommands(w) > 0 }, Run: func(w *world.World) {
+			scenario.RunSwarm(w, swarmSizes(w), func(c *scenario.JobCluster) chatfuzz.JobCluster { return jobCluster{c, w} })
 		}},
 	}
 }
@@ -35,5 +36,5 @@ func addSwarm(p *plan.Plan, _ *plan.Roll) {
 	if p.Profile == plan.Lite {
 		commands = 130
 	}
-	p.Faults = append(p.Faults, plan.Fault{ID: 1<<28 + 1<<20, Kind: world.Swarm, Arg: commands})
+	p.Faults = append(p.Faults, plan.Fault{ID: 1<<28 + 1<<20, Kind: scenario.Swarm, Arg: commands})
 }

@@ -21,10 +21,10 @@ func TestRemainsAreWhatTheyAreCalled(t *testing.T) {
 				{ID: 1, At: at.At, For: plan.Span(time.Hour), Kind: plan.Die, On: at.On, Arg: uint64(r)},
 			}
 			w := start(p)
-			s := w.serverOf(plan.Fault{On: at.On})
-			w.run(time.Duration(at.At) - 1)
+			s := w.ServerOf(plan.Fault{On: at.On})
+			w.Run(time.Duration(at.At) - 1)
 			before := s.Disk.Seq
-			w.run(time.Duration(at.At))
+			w.Run(time.Duration(at.At))
 			d := s.Disk
 			there := d.Seq > before
 			want := r == plan.SaveDurable || r == plan.SaveUnsynced

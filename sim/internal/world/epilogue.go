@@ -2,124 +2,91 @@ package world
 
 import (
 	"fmt"
-	"slices"
-	"time"
 
+	"parley/sim/internal/record"
+	"parley/sim/internal/service"
 	"parley/sim/plan"
 )
 
-// epilogue runs the last phase, after the clients have finished: a restore, a rollback, and then each feature's own
-// epilogue. All checkers stay active. The linearizability check gets separate histories; see history_epilogue.go.
-func (w *World) epilogue() {
-	var due []*Epilogue
+// Epilogue runs the last phase, after the clients have finished: each scenario that is due. All checkers stay active.
+// The linearizability check gets a separate history for each log, which the servers record.
+func (w *World) Epilogue() {
+	var first, rest []*Epilogue
 	for _, f := range w.features {
-		if f.Epilogue != nil && f.Epilogue.Due(w) {
-			due = append(due, f.Epilogue)
+		switch e := f.Epilogue; {
+		case e == nil || !e.Due(w):
+		case e.First:
+			first = append(first, e)
+		default:
+			rest = append(rest, e)
 		}
 	}
-	rollback := w.stats.Faults[plan.ClusterRollback] > 0
-	nothingToDo := w.backup == nil && !rollback && len(due) == 0
-	if w.failure != nil || w.atlas.excused() || nothingToDo {
+	due := append(first, rest...)
+	if w.Failed() || w.Atlas.Excused() || len(due) == 0 {
 		return
 	}
-	w.stopClients()
+	w.Pool.StopClients()
 	w.closeHistory()
-	complete := w.history
-	w.history = recorder{}
-	defer func() { w.history = complete }()
+	complete := w.History
+	w.History = record.Recorder{}
+	defer func() { w.History = complete }()
 	w.recordEpilogue()
-	w.finishChanges() // a learner that was just repaired may still be waiting for promotion
-	if w.backup != nil && w.failure == nil {
-		w.restore()
-		w.stopClients()
-	}
-	if rollback && w.failure == nil && !slices.ContainsFunc(w.Servers, w.atlas.damaged) {
-		w.rollBackAll()
-		w.stopClients()
-	}
+	w.FinishChanges() // a learner that was just repaired may still be waiting for promotion
 	for _, e := range due {
-		if w.failure == nil {
+		if !w.Failed() {
 			e.Run(w)
 		}
 	}
 	w.endRecording()
 }
 
-// announce records the epilogue's next action for failure reports and timelines, which show it as a fault without an
+// RecordScenarioStep records the epilogue's next action for failure reports and timelines, which show it as a fault without an
 // ID.
-func (w *World) announce(format string, args ...any) {
-	w.beginStep("epilogue", -1)
-	w.tape.fault(plan.Fault{Kind: plan.FaultKind(fmt.Sprintf(format, args...))})
+func (w *World) RecordScenarioStep(format string, args ...any) {
+	w.BeginStep("epilogue", -1)
+	w.RecordFault(plan.Fault{Kind: plan.FaultKind(fmt.Sprintf(format, args...))})
 }
 
-// canFailOver reports whether the cluster is uncorrupted, can survive losing its leader, and has an open device to send
-// commands.
-func (w *World) canFailOver() bool {
-	return w.failure == nil && len(w.Checks.Members().Voters) >= 3 &&
-		!slices.ContainsFunc(w.Servers, w.atlas.damaged) && len(w.Checks.Ledger.SignedInDevices(0)) > 0
+// FoundCluster switches to plan p and starts its servers on empty disks.
+func (w *World) FoundCluster(p plan.Plan) {
+	w.SwitchPlan(p)
+	w.Files.Reset()
+	w.Push.Reset()
+	w.Pool.Reset()
+	w.ForgetServers()
+	w.ReplaceLog(w.Checks.ClusterCreated)
+	w.Push.ForgetEndpoint(w.Push.Subscription(service.PushHosts()[0], "s1").Endpoint) // one of the endpoints that users share
+	w.StartEmpty()
 }
 
-// hasNewLeader reports whether a server other than old is the leader and has committed an entry in its term.
-func (w *World) hasNewLeader(old *Server) bool {
-	s := w.leader()
-	return s != nil && s != old && s.FirstCommit == s.LeaderTerm()
+// ForgetServers resets what the services and clients know about each server, because all servers are being replaced.
+func (w *World) ForgetServers() {
+	w.Files.ForgetVolumes()
+	w.Pool.ForgetConnections()
 }
 
-// plainReplicaKnobs returns the default tuning parameters for replicas, but keeps the given values of those that must
-// not change during a run.
-func plainReplicaKnobs(k *plan.Knobs) plan.Knobs {
-	plain := plan.DefaultKnobs()
-	plain.MaxQueue = k.MaxQueue
-	plain.Lease = k.Lease
-	plain.MaxDevices = k.MaxDevices
-	plain.DigestEvery = k.DigestEvery
-	plain.PurgeAfter = k.PurgeAfter
-	plain.Sizes = k.Sizes
-	plain.SurveyWait = k.SurveyWait
-	return plain
+// recordEpilogue starts a new history from the current log.
+func (w *World) recordEpilogue() {
+	w.ServerRecorder = record.NewServerRecorder(w.historyMeta(), w.Checks)
 }
 
-// stopClients stops all clients without recording anything in the history.
-func (w *World) stopClients() {
-	for _, c := range w.Clients {
-		c.up = false
-		c.ops = nil
-		c.feed = feedState{}
-		c.HangUp()
+// ReplaceLog ends the current history, calls replace to truncate or empty the checkers' log, and starts the next
+// history.
+func (w *World) ReplaceLog(replace func()) {
+	w.endRecording()
+	replace()
+	w.logGeneration++
+	w.recordEpilogue()
+}
+
+// endRecording ends the current history, and keeps it if any device got a response.
+func (w *World) endRecording() {
+	r := w.ServerRecorder
+	w.ServerRecorder = nil
+	if r == nil || w.Failed() || r.CallCount() == 0 {
+		return
 	}
-}
-
-// waitUntilCaughtUp runs until all replicas follow one leader and have applied its whole log. It reports whether the run is still
-// passing.
-func (w *World) waitUntilCaughtUp() bool {
-	if !w.runUntil(time.Minute, w.allCaughtUp) {
-		w.fail("liveness",
-			"after a minute without faults or clients, there is still no leader whose whole log every server has applied")
-	}
-	return w.failure == nil
-}
-
-func (w *World) allCaughtUp() bool {
-	lead := w.leader()
-	return lead != nil && len(w.Checks.Calls[lead.ID]) == 0 && !slices.ContainsFunc(w.members(), func(s *Server) bool {
-		keepsUp := s.Up && s.Status.Raft.Role.Leader == lead.ID && s.Status.Applied == lead.Status.Raft.Last.Index
-		return s.Halted == "" && (!keepsUp || s.Status.Quarantine != "")
-	})
-}
-
-// shutDown crashes all replicas and drops all pending events and packets.
-func (w *World) shutDown() {
-	for _, s := range w.Servers {
-		s.crash()
-	}
-	w.queue = queue{births: w.queue.births}
-	w.operators.open = nil // their retries were in the event queue
-	w.everyLink(func(l *link) { *l = link{from: l.from, to: l.to, packets: l.packets} })
-}
-
-func (w *World) restartAll() {
-	w.shutDown()
-	for _, s := range w.Servers {
-		s.start()
-	}
+	h := epilogueHistory{calls: r.CallCount(), logGeneration: w.logGeneration}
+	h.History = r.Finish(w.Checks)
+	w.epilogues = append(w.epilogues, h)
 }

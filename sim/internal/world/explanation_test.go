@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/result"
 	"parley/sim/plan"
@@ -18,17 +19,17 @@ func TestDigestFailureNamesRowAndEntry(t *testing.T) {
 	t.Parallel()
 	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.Effects = plan.Span(time.Millisecond) })
 	s := follower(w)
-	wrong := anyMessage(t, s)
+	wrong := anyMessage(t, w.Dice, s)
 	s.Disk.Put(wrong, nil)
-	w.run(w.now + time.Second)
+	w.Run(w.Now() + time.Second)
 	entry := wrong.Values[0].Int >> 16
 	wantInFailure(t, w, "digest", "the first row that differs is "+describe.Key(wrong),
 		fmt.Sprintf("n%d has {body %q} on its disk", s.ID, wrong.Values[6].Str),
 		fmt.Sprintf("entry %d last wrote this row", entry))
-	if !slices.ContainsFunc(w.failure.Entries, func(line string) bool {
+	if !slices.ContainsFunc(w.Failure().Entries, func(line string) bool {
 		return strings.HasPrefix(line, fmt.Sprint(entry, " of term "))
 	}) {
-		t.Errorf("entry %d is not among %q", entry, w.failure.Entries)
+		t.Errorf("entry %d is not among %q", entry, w.Failure().Entries)
 	}
 }
 
@@ -40,7 +41,7 @@ func TestDigestFailureTellsMemoryFromDisk(t *testing.T) {
 	s.Machine.Chat().Apply(chat.Stamp{Index: 1 << 40}, chat.DeviceID{1}, chat.Signup{Name: "ghost"},
 		chat.Evidence{}, new(chat.Outcome))
 	s.Machine.Chat().Flush(nil) // so that no save has it
-	w.recover()
+	w.Recover()
 	wantInFailure(t, w, "digest", `"ghost"`, "in memory", "gives no such row", "no disk has a wrong row")
 }
 
@@ -49,7 +50,7 @@ func TestHealthyRowsAreThoseOfTheLog(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(4) {
 		w := underWay(t, seed, nil)
-		for _, s := range w.views {
+		for _, s := range w.View().Servers() {
 			if text := w.Checks.DescribeWrongStoredRow(s); text != "" {
 				t.Errorf("seed %d:%s", seed, text)
 			}
@@ -61,17 +62,17 @@ func TestHealthyRowsAreThoseOfTheLog(t *testing.T) {
 func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 	t.Parallel()
 	w := underWay(t, 7, func(p *plan.Plan) { p.Network.Streams = true })
-	w.heal()
+	w.Heal()
 	w.Servers[2].Halted = "its machine is dead"
-	w.Servers[2].crash()
-	w.exiles.cut[1][2] = true
-	w.exiles.cut[2][1] = true
-	began := w.now
-	w.recover()
+	w.Servers[2].Crash()
+	w.Exiles.SetCut(1, 2, true)
+	w.Exiles.SetCut(2, 1, true)
+	began := w.Now()
+	w.Recover()
 	wantInFailure(t, w, "liveness", "clients are stuck although all faults have ended: there is no leader",
 		"n1 can vote, but cannot win: only [n1] could vote for it",
 		"n3 can neither vote nor lead: it has halted permanently (its machine is dead)")
-	if took := w.now - began; took > idleLimit+10*time.Second {
+	if took := w.Now() - began; took > idleLimit+10*time.Second {
 		t.Errorf("it went on for %v", took)
 	}
 }
@@ -80,23 +81,23 @@ func TestStuckWorldSaysWhyAndEndsEarly(t *testing.T) {
 func TestMissedDeadlineIsNotPutOffByLeases(t *testing.T) {
 	t.Parallel()
 	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.Lease = plan.Span(3 * time.Second) })
-	w.heal()
-	w.living = &living{began: w.now, limits: w.limits()}
+	w.Heal()
+	w.beginLivenessChecks()
 	w.await(result.LeaderDeadline, func() string { return "it never comes" })
 	wantInFailure(t, w, "liveness", "it never comes", "leads term")
-	if took := w.now - w.living.began; took > 3*w.living.limits.leader {
+	if took := w.Now() - w.living.began; took > 3*w.living.limits.leader {
 		t.Errorf("it went on for %v, with a limit of %v", took, w.living.limits.leader)
 	}
 }
 
 func wantInFailure(t *testing.T, w *World, checker string, parts ...string) {
 	t.Helper()
-	if w.failure == nil || w.failure.Checker != checker {
-		t.Fatalf("%v, want a failure of %q", w.failure, checker)
+	if !w.Failed() || w.Failure().Checker != checker {
+		t.Fatalf("%v, want a failure of %q", w.Failure(), checker)
 	}
 	for _, part := range parts {
-		if !strings.Contains(w.failure.Text, part) {
-			t.Errorf("nothing says %q:\n%s", part, w.failure.Text)
+		if !strings.Contains(w.Failure().Text, part) {
+			t.Errorf("nothing says %q:\n%s", part, w.Failure().Text)
 		}
 	}
 }
@@ -106,10 +107,10 @@ func TestFailureListsEveryNamedServer(t *testing.T) {
 	t.Parallel()
 	w := underWay(t, 7, nil)
 	s := follower(w)
-	s.Halted = notJoined
-	s.crash()
-	w.fail("raft", "the votes of [n%d] are wrong", s.ID)
-	if !slices.Contains(w.failure.State, s.line()) {
-		t.Errorf("n%d is not among %q", s.ID, w.failure.State)
+	s.Halted = cluster.NotJoined
+	s.Crash()
+	w.Fail("raft", "the votes of [n%d] are wrong", s.ID)
+	if !slices.Contains(w.Failure().State, s.SummaryLine()) {
+		t.Errorf("n%d is not among %q", s.ID, w.Failure().State)
 	}
 }

@@ -10,8 +10,9 @@ import (
 	"parley/core/raft"
 	"parley/internal/testing/tier"
 	lin "parley/linearizability"
+	"parley/sim/internal/client"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
-	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
 
@@ -28,22 +29,22 @@ func TestWallClocksJump(t *testing.T) {
 		{10<<2 | 2, 10, 10},
 	} {
 		w := struck(t, 3, plan.Fault{Kind: plan.ClockJump, On: "n2", Arg: c.arg, For: plan.Span(time.Second)})
-		ahead := func() int64 { return w.server(2).date() - w.server(1).date() }
+		ahead := func() int64 { return w.Server(2).Date() - w.Server(1).Date() }
 		then := ahead()
-		w.run(w.now + 2*time.Second)
+		w.Run(w.Now() + 2*time.Second)
 		if last := ahead(); then != c.then || last != c.last {
 			t.Errorf("%d: ahead by %d, then %d, want %d and %d", c.arg, then, last, c.then, c.last)
 		}
 		w.finish(t)
 	}
 	w := struck(t, 3, plan.Fault{Kind: plan.ClockFreeze, On: "n2", For: plan.Span(time.Second)})
-	at := w.server(2).date()
-	w.run(w.now + 900*time.Millisecond)
-	if w.server(2).date() != at || w.server(1).date() == at {
+	at := w.Server(2).Date()
+	w.Run(w.Now() + 900*time.Millisecond)
+	if w.Server(2).Date() != at || w.Server(1).Date() == at {
 		t.Error("a frozen clock goes on, or another stands still")
 	}
-	w.run(w.now + 200*time.Millisecond)
-	if w.server(2).date() != w.server(1).date() {
+	w.Run(w.Now() + 200*time.Millisecond)
+	if w.Server(2).Date() != w.Server(1).Date() {
 		t.Error("a clock that was frozen is behind")
 	}
 	w.finish(t)
@@ -70,10 +71,10 @@ func TestWallClocksDecideNothing(t *testing.T) {
 		return text.String()
 	}
 	without := map[plan.FaultKind]bool{plan.ClockJump: true, plan.ClockFreeze: true, plan.RotLog: true, plan.LateJoin: true} // tokens end by the date
-	for _, f := range DiskFaults().Faults {                                                                                  // damage strikes bytes, and a date is some
+	for _, f := range feature("disk faults").Faults {                                                                        // damage strikes bytes, and a date is some
 		without[f.Spec.Kind] = true
 	}
-	byTheDate := []plan.OpKind{DoSchedule, DoRemind, DoRevisit, DoLoseRight, DoMove}
+	byTheDate := []plan.OpKind{client.DoSchedule, client.DoRemind, client.DoRevisit, client.DoLoseRight, client.DoMove}
 	for seed := range uint64(12) {
 		p := generate(seed, plan.Lite)
 		p.Knobs.SnapshotChunk = 0                  // how many pieces a snapshot has depends on the length of dates
@@ -96,37 +97,13 @@ func TestWallClocksDecideNothing(t *testing.T) {
 	}
 }
 
-// A clock that changes its pace never jumps, and is wrong by as much as it was told.
-func TestClocksDrift(t *testing.T) {
-	w := struck(t, 3, plan.Fault{Kind: plan.ClockDrift, On: "n1", Arg: 2 * timing.MaxDriftPpm, For: plan.Span(10 * time.Second)})
-	s := w.server(1)
-	at, from := s.clock.local(w.now), w.now
-	w.run(w.now + 2*time.Second)
-	if took := s.clock.local(w.now) - at; (took - (w.now-from)*105/100).Abs() > time.Millisecond {
-		t.Errorf("in two seconds a clock that is 5 %% too fast went on by %v", took)
-	}
-	c := clock{start: time.Hour, since: time.Minute, ppm: 20_000}
-	was := c.local(time.Hour)
-	c.run(time.Hour, -50_000)
-	if now := c.local(time.Hour); now != was {
-		t.Errorf("a clock jumps by %v when its pace changes", now-was)
-	}
-	for _, ahead := range []time.Duration{1, time.Millisecond, 3 * time.Second} {
-		d := c.when(was+ahead, time.Hour)
-		if shows := c.local(time.Hour + d); shows < was+ahead {
-			t.Errorf("after %v it shows %v less than asked for", d, was+ahead-shows)
-		}
-	}
-	w.finish(t)
-}
-
 // Whoever wins an election while winners are hunted dies soon after.
 func TestWinnersAreHunted(t *testing.T) {
 	w := struck(t, 5, plan.Fault{Kind: plan.KillWinners, For: plan.Span(4 * time.Second)})
-	w.leader().crash()
-	won := w.stats.Marks[coverage.ElectionWon]
-	w.run(w.now + 4*time.Second)
-	if won, killed := w.stats.Marks[coverage.ElectionWon]-won, w.stats.Marks[coverage.WinnerKilled]; won < 4 || killed < won-1 {
+	w.Leader().Crash()
+	won := w.Stats.Marks[coverage.ElectionWon]
+	w.Run(w.Now() + 4*time.Second)
+	if won, killed := w.Stats.Marks[coverage.ElectionWon]-won, w.Stats.Marks[coverage.WinnerKilled]; won < 4 || killed < won-1 {
 		t.Errorf("%d elections won, %d winners killed", won, killed)
 	}
 	w.finish(t)
@@ -140,24 +117,24 @@ func TestLivesComeAndGo(t *testing.T) {
 		so    func(w *World) bool
 	}{
 		{plan.Fault{ID: 2, Kind: plan.Rolling}, func(w *World) bool {
-			return w.server(1).Life == 2 && w.server(2).Life == 2 && w.server(3).Life == 2
+			return w.Server(1).Life == 2 && w.Server(2).Life == 2 && w.Server(3).Life == 2
 		}},
 		{plan.Fault{Kind: plan.CrashLoop, On: "n3"}, func(w *World) bool {
-			return w.server(3).Life > 3 && w.stats.Marks[coverage.ShortLife] > 0 && w.server(1).Life == 1
+			return w.Server(3).Life > 3 && w.Stats.Marks[coverage.ShortLife] > 0 && w.Server(1).Life == 1
 		}},
-		{plan.Fault{Kind: plan.PauseLeader, On: plan.TheLeader}, func(w *World) bool { return w.stats.Marks[coverage.WokeDeposed] == 1 }},
-		{plan.Fault{Kind: plan.PowerCut}, func(w *World) bool { return w.stats.Marks[coverage.AllDown] == 1 }},
+		{plan.Fault{Kind: plan.PauseLeader, On: plan.TheLeader}, func(w *World) bool { return w.Stats.Marks[coverage.WokeDeposed] == 1 }},
+		{plan.Fault{Kind: plan.PowerCut}, func(w *World) bool { return w.Stats.Marks[coverage.AllDown] == 1 }},
 		{plan.Fault{Kind: plan.Resign, On: plan.TheLeader}, func(w *World) bool {
-			return w.stats.Marks[coverage.ResignedLeader] == 1 && w.stats.Marks[coverage.TransferBegun] > 0
+			return w.Stats.Marks[coverage.ResignedLeader] == 1 && w.Stats.Marks[coverage.TransferBegun] > 0
 		}},
-		{plan.Fault{Kind: plan.CrashMidway, On: plan.TheLeader}, func(w *World) bool { return w.stats.Marks[coverage.DiedMidway] == 1 }},
+		{plan.Fault{Kind: plan.CrashMidway, On: plan.TheLeader}, func(w *World) bool { return w.Stats.Marks[coverage.DiedMidway] == 1 }},
 	} {
 		c.fault.For = plan.Span(1500 * time.Millisecond)
 		w := struck(t, 3, c.fault)
-		w.run(w.now + 3*time.Second)
+		w.Run(w.Now() + 3*time.Second)
 		if !c.so(w) {
-			t.Errorf("%s: it did something else: lives %d %d %d, marks %v", c.fault.Kind, w.server(1).Life, w.server(2).Life,
-				w.server(3).Life, w.stats.Marks)
+			t.Errorf("%s: it did something else: lives %d %d %d, marks %v", c.fault.Kind, w.Server(1).Life, w.Server(2).Life,
+				w.Server(3).Life, w.Stats.Marks)
 		}
 		w.finish(t)
 	}
@@ -167,7 +144,7 @@ func TestLivesComeAndGo(t *testing.T) {
 func TestFaultsWaitForTheirMoment(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	for _, m := range moments() {
+	for _, m := range Moments {
 		hit := false
 		for seed := uint64(0); seed < 60 && !hit; seed++ {
 			p := generate(seed, plan.Lite)
@@ -178,28 +155,28 @@ func TestFaultsWaitForTheirMoment(t *testing.T) {
 			p.Faults = []plan.Fault{
 				{ID: 1, At: plan.Span(2 * time.Second), For: plan.Span(time.Second), Kind: plan.Resign, On: plan.TheLeader},
 				{ID: 2, At: plan.Span(4 * time.Second), For: plan.Span(2 * time.Second), Kind: plan.Isolate, On: plan.TheLeader},
-				{ID: 3, Kind: plan.CrashWhen, On: plan.ThatOne, When: m.mark, Nth: 2, At: plan.Span(time.Second)},
+				{ID: 3, Kind: plan.CrashWhen, On: plan.ThatOne, When: m, Nth: 2, At: plan.Span(time.Second)},
 			}
 			w := start(p)
-			for w.now < time.Duration(p.Chaos) && w.failure == nil && !hit {
-				made := w.stats.Marks[m.mark]
-				w.step()
-				hit = w.stats.Faults[plan.CrashWhen] == 1
+			for w.Now() < time.Duration(p.Chaos) && !w.Failed() && !hit {
+				made := w.Stats.Marks[m]
+				w.Step()
+				hit = w.Stats.Faults[plan.CrashWhen] == 1
 				if hit && made == 0 {
-					t.Errorf("%s: the fault strikes and the mark was not made", m.mark)
+					t.Errorf("%s: the fault strikes and the mark was not made", m)
 				}
 			}
 			if !hit {
 				continue
 			}
 			f := w.pinned[len(w.pinned)-1]
-			if w.serverOf(f).Up {
-				t.Errorf("%s: %v, and it is up", m.mark, f)
+			if w.ServerOf(f).Up {
+				t.Errorf("%s: %v, and it is up", m, f)
 			}
 			w.finish(t)
 		}
 		if !hit {
-			t.Errorf("%s: in sixty worlds the moment did not come twice", m.mark)
+			t.Errorf("%s: in sixty worlds the moment did not come twice", m)
 		}
 	}
 }
@@ -211,14 +188,14 @@ func TestTargetsFit(t *testing.T) {
 	for seed := range uint64(6) {
 		w := start(generate(seed, plan.Lite))
 		for range 200 {
-			w.run(w.now + 20*time.Millisecond)
+			w.Run(w.Now() + 20*time.Millisecond)
 			for _, target := range plan.RoleTargets() {
-				on, ok := w.resolve(target)
+				on, ok := w.Resolve(target)
 				if !ok {
 					continue
 				}
 				times[target]++
-				s, lead := w.serverOf(plan.Fault{On: on}), w.leader()
+				s, lead := w.ServerOf(plan.Fault{On: on}), w.Leader()
 				fits := false
 				switch last := s.Status.Raft.Last; target {
 				case plan.TheLeader:
@@ -226,7 +203,7 @@ func TestTargetsFit(t *testing.T) {
 				case plan.TheNext:
 					fits = s != lead && s.Up
 				case plan.TheLongest:
-					fits = w.best(func(o *Server) uint64 {
+					fits = w.Best(func(o *cluster.Server) uint64 {
 						if l := o.Status.Raft.Last; l.Term > last.Term || l.Term == last.Term && l.Index > last.Index {
 							return 1
 						}
@@ -246,7 +223,7 @@ func TestTargetsFit(t *testing.T) {
 					fits = last.Index < lead.Status.Raft.Last.Index
 				}
 				if !fits {
-					t.Errorf("seed %d at %v: %s is %s", seed, w.now, target, on)
+					t.Errorf("seed %d at %v: %s is %s", seed, w.Now(), target, on)
 				}
 			}
 		}
@@ -263,17 +240,17 @@ func TestAWinnerDiesUnsaved(t *testing.T) {
 	p := calm(3)
 	p.Faults = []plan.Fault{{ID: 1, Kind: plan.CrashWhen, On: plan.ThatOne, When: coverage.LeaderUnsaved, Nth: 1, For: plan.Span(time.Second)}}
 	w := start(p)
-	if !w.runUntil(3*time.Second, func() bool { return len(w.pinned) == 1 }) {
+	if !w.RunUntil(3*time.Second, func() bool { return len(w.pinned) == 1 }) {
 		t.Fatal("no fault struck")
 	}
-	s := w.serverOf(w.pinned[0])
+	s := w.ServerOf(w.pinned[0])
 	term := s.Disk.Hard.Term
 	for i := raft.Index(1); i <= s.Disk.Last(); i++ {
 		if e, ok := s.Disk.Entry(i); ok && e.Term == term {
 			t.Logf("entry %d of term %d was saved by the crash, which the dice may say", i, term)
 		}
 	}
-	if s.Up || w.stats.Marks[coverage.DiedSaving] != 1 {
+	if s.Up || w.Stats.Marks[coverage.DiedSaving] != 1 {
 		t.Error("it is up, or had nothing to save")
 	}
 	w.finish(t)

@@ -5,28 +5,29 @@ import (
 	"time"
 
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
 
 // beforeRollback returns a run in which the victim is about to be rolled back by half a second. The third server has
 // been down for that time and restarts with the victim, so holder has the only other copy of the latest commits.
-func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *Server) {
+func beforeRollback(t *testing.T, ofLeader bool) (w *World, holder *cluster.Server) {
 	t.Helper()
 	w = underWay(t, 7, func(p *plan.Plan) {
 		p.Newest = true
 		p.Older = nil
 		p.Unstruck = []plan.FaultKind{plan.OldImage}
 	})
-	victim := w.leader()
+	victim := w.Leader()
 	holder = follower(w)
 	if !ofLeader {
 		victim, holder = holder, victim
 	}
 	committed := len(w.Checks.Log)
-	w.kill(w.server(6-victim.ID-holder.ID), 550*time.Millisecond)
-	w.strike(plan.Fault{ID: 1, Kind: plan.OldImage, On: victim.Name, For: plan.Span(500 * time.Millisecond)})
-	w.run(w.now + 499*time.Millisecond)
+	w.Kill(w.Server(6-victim.ID-holder.ID), 550*time.Millisecond)
+	w.Strike(plan.Fault{ID: 1, Kind: plan.OldImage, On: victim.Name, For: plan.Span(500 * time.Millisecond)})
+	w.Run(w.Now() + 499*time.Millisecond)
 	if len(w.Checks.Log) == committed {
 		t.Fatal("nothing was committed after the snapshot")
 	}
@@ -38,11 +39,11 @@ func TestRollbackLosesNothingWhileTheHolderRuns(t *testing.T) {
 	for _, ofLeader := range []bool{true, false} {
 		for _, kind := range []plan.FaultKind{plan.Pause, plan.Stall, plan.Isolate} {
 			w, holder := beforeRollback(t, ofLeader)
-			w.strike(plan.Fault{ID: 2, Kind: kind, On: holder.Name, For: plan.Span(5 * time.Second)})
-			w.run(w.now + 6*time.Second)
-			w.recover()
-			if w.failure != nil {
-				t.Errorf("rollback of the leader: %t, %s of the holder: %v", ofLeader, kind, w.failure)
+			w.Strike(plan.Fault{ID: 2, Kind: kind, On: holder.Name, For: plan.Span(5 * time.Second)})
+			w.Run(w.Now() + 6*time.Second)
+			w.Recover()
+			if w.Failed() {
+				t.Errorf("rollback of the leader: %t, %s of the holder: %v", ofLeader, kind, w.Failure())
 			}
 			for _, s := range w.Servers {
 				if s.Up && s.HasLostData {
@@ -55,8 +56,8 @@ func TestRollbackLosesNothingWhileTheHolderRuns(t *testing.T) {
 
 func TestRollbackIsExcusedWhileTheHolderIsDown(t *testing.T) {
 	w, holder := beforeRollback(t, true)
-	holder.crash()
-	w.run(w.now + 2*time.Second)
+	holder.Crash()
+	w.Run(w.Now() + 2*time.Second)
 	if r := w.Result(); r.Failure != nil || r.Stats.Marks[coverage.RollbackUndetectable] != 1 {
 		t.Errorf("failure %v, excused %d times", r.Failure, r.Stats.Marks[coverage.RollbackUndetectable])
 	}
@@ -65,19 +66,19 @@ func TestRollbackIsExcusedWhileTheHolderIsDown(t *testing.T) {
 func TestTwoServersStartWithoutTheThird(t *testing.T) {
 	for silent, limit := range map[bool]time.Duration{false: time.Second, true: 12 * time.Second} {
 		w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.SurveyWait = plan.Span(10 * time.Second) })
-		third := w.leader()
+		third := w.Leader()
 		for _, s := range w.Servers {
 			if s != third {
-				w.kill(s, 50*time.Millisecond)
+				w.Kill(s, 50*time.Millisecond)
 			}
 		}
 		if silent {
-			w.pause(third, time.Hour)
+			w.Pause(third, time.Hour)
 		} else {
-			third.crash()
+			third.Crash()
 		}
-		if !w.runUntil(limit, func() bool { return w.hasNewLeader(third) }) {
-			t.Errorf("the third is silent: %t: no leader after %v; %v", silent, limit, w.failure)
+		if !w.RunUntil(limit, func() bool { return w.HasNewLeader(third) }) {
+			t.Errorf("the third is silent: %t: no leader after %v; %v", silent, limit, w.Failure())
 		}
 	}
 }

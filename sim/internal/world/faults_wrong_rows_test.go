@@ -10,6 +10,7 @@ import (
 	"parley/core/row"
 	"parley/core/store"
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/plan"
@@ -30,20 +31,20 @@ func TestAWrongRowIsFoundAtTheNextComparison(t *testing.T) {
 	tier.Slow(t)
 	for _, c := range []struct {
 		name string
-		on   func(*World) *Server
-		harm func(w *World, s *Server)
+		on   func(*World) *cluster.Server
+		harm func(w *World, s *cluster.Server)
 	}{
-		{"a follower has one too many", follower, func(w *World, s *Server) { w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: s.Name}) }},
-		{"the leader has one too many", (*World).leader, func(w *World, s *Server) { w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: s.Name}) }},
-		{"a message says something else", follower, func(w *World, s *Server) { s.Disk.Put(anyMessage(t, s), nil) }},
+		{"a follower has one too many", follower, func(w *World, s *cluster.Server) { w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: s.Name}) }},
+		{"the leader has one too many", (*World).Leader, func(w *World, s *cluster.Server) { w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: s.Name}) }},
+		{"a message says something else", follower, func(w *World, s *cluster.Server) { s.Disk.Put(anyMessage(t, w.Dice, s), nil) }},
 	} {
 		w := comparing(t, 7)
 		s := c.on(w)
-		w.without = []string{"digest", "repair"} // one knows at once, the other knows only of harm that faults do
+		w.Without = []string{"digest", "repair"} // one knows at once, the other knows only of harm that faults do
 		c.harm(w, s)
 		from := s.Disk.Applied
-		if !w.runUntil(time.Minute, func() bool { return s.Status.Quarantine != "" }) {
-			t.Errorf("%s: it never found out; %v", c.name, w.failure)
+		if !w.RunUntil(time.Minute, func() bool { return s.Status.Quarantine != "" }) {
+			t.Errorf("%s: it never found out; %v", c.name, w.Failure())
 			continue
 		}
 		if at := s.Disk.Applied; at > (from/16+2)*16 { // what follows the comparison may be on the disk already
@@ -52,17 +53,17 @@ func TestAWrongRowIsFoundAtTheNextComparison(t *testing.T) {
 		if s.Status.Raft.Role.Kind == raft.Leader {
 			t.Errorf("%s: it leads in quarantine", c.name)
 		}
-		w.recover()
-		if w.failure != nil || w.stats.Marks[coverage.QuarantineEnds] != 1 || w.stats.Marks[coverage.QuarantineBegins] != 1 {
-			t.Errorf("%s: %v, %d quarantines, %d ended", c.name, w.failure, w.stats.Marks[coverage.QuarantineBegins], w.stats.Marks[coverage.QuarantineEnds])
+		w.Recover()
+		if w.Failed() || w.Stats.Marks[coverage.QuarantineEnds] != 1 || w.Stats.Marks[coverage.QuarantineBegins] != 1 {
+			t.Errorf("%s: %v, %d quarantines, %d ended", c.name, w.Failure(), w.Stats.Marks[coverage.QuarantineBegins], w.Stats.Marks[coverage.QuarantineEnds])
 		}
 	}
 }
 
 // anyMessage is a message that a disk holds, with another text.
-func anyMessage(t *testing.T, s *Server) row.Row {
+func anyMessage(t *testing.T, dice plan.Dice, s *cluster.Server) row.Row {
 	for _, table := range s.Disk.Tables {
-		if r, ok := s.Disk.AnyRow(table, s.w.dice.Roll(diskPurpose, 1)); ok && table.Name == "message" {
+		if r, ok := s.Disk.AnyRow(table, dice.Roll(cluster.DiskPurpose, 1)); ok && table.Name == "message" {
 			r.Values = append([]row.Value(nil), r.Values...)
 			r.Values[6].Str += " not"
 			return r
@@ -78,23 +79,23 @@ func anyMessage(t *testing.T, s *Server) row.Row {
 func TestWhoIsWrongMayInfectOthersSoNobodyElseIsHarmed(t *testing.T) {
 	tier.Slow(t)
 	w := underWay(t, 3, func(p *plan.Plan) { p.Voters, p.Knobs.DigestEvery = 5, 16 })
-	lead, other := w.leader(), follower(w)
-	w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
-	if !lead.Disk.Holds(w.astray[0]) {
+	lead, other := w.Leader(), follower(w)
+	w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
+	if !lead.Disk.Holds(w.Astray()[0]) {
 		t.Fatal("nothing went astray")
 	}
-	if !w.atlas.damaged(lead) || w.atlas.excuses(lead) {
-		t.Errorf("damaged: %t; it may halt for that: %t", w.atlas.damaged(lead), w.atlas.excuses(lead))
+	if !w.Atlas.Damaged(lead) || w.Atlas.Excuses(lead) {
+		t.Errorf("damaged: %t; it may halt for that: %t", w.Atlas.Damaged(lead), w.Atlas.Excuses(lead))
 	}
 	for i, kind := range []plan.FaultKind{plan.WrongRow, plan.Wipe, plan.Rot, plan.LostRow} {
-		w.strike(plan.Fault{ID: 2 + uint64(i), Kind: kind, On: other.Name})
+		w.Strike(plan.Fault{ID: 2 + uint64(i), Kind: kind, On: other.Name})
 	}
-	if got := w.stats.Marks[coverage.DamageForbidden]; got != 4 || w.atlas.damaged(other) {
-		t.Errorf("%d of 4 faults were refused; the other replica is damaged: %t", got, w.atlas.damaged(other))
+	if got := w.Stats.Marks[coverage.DamageForbidden]; got != 4 || w.Atlas.Damaged(other) {
+		t.Errorf("%d of 4 faults were refused; the other replica is damaged: %t", got, w.Atlas.Damaged(other))
 	}
-	w.recover()
-	if w.failure != nil || w.atlas.undecided() || !w.atlas.allows(other) {
-		t.Errorf("%v; after the quarantine it is undecided: %t", w.failure, w.atlas.undecided())
+	w.Recover()
+	if w.Failed() || w.Atlas.Undecided() || !w.Atlas.Allows(other) {
+		t.Errorf("%v; after the quarantine it is undecided: %t", w.Failure(), w.Atlas.Undecided())
 	}
 }
 
@@ -104,33 +105,33 @@ func TestASnapshotDoesNotOutvoteWhoIsRight(t *testing.T) {
 	tier.Slow(t)
 	for i, voters := range []int{3, 5, 3, 5} {
 		w := underWay(t, 6, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = voters, 1 })
-		lead, late := w.leader(), follower(w)
-		w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
-		late.crash()
+		lead, late := w.Leader(), follower(w)
+		w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
+		late.Crash()
 		last := late.Disk.Last()
-		if !w.runUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
+		if !w.RunUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
 			t.Fatal("the log is not cut")
 		}
-		late.start()
-		if !w.runUntil(10*time.Second, func() bool { return w.atlas.spread(w.astray[0]) == 2 }) {
-			t.Fatalf("%d voters: the row has not spread; %v", voters, w.failure)
+		late.Start()
+		if !w.RunUntil(10*time.Second, func() bool { return w.spread(w.Astray()[0]) == 2 }) {
+			t.Fatalf("%d voters: the row has not spread; %v", voters, w.Failure())
 		}
 		if i > 1 {
 			for _, s := range w.Servers {
-				s.crash()
+				s.Crash()
 			}
 			for _, s := range w.Servers {
-				s.start()
+				s.Start()
 			}
 		}
-		w.runUntil(10*time.Second, func() bool { return w.atlas.spread(w.astray[0]) != 2 })
-		if voters == 3 && w.runUntil(15*time.Second, func() bool { return !lead.Status.Diverged }) { // each comparison finds it anew
+		w.RunUntil(10*time.Second, func() bool { return w.spread(w.Astray()[0]) != 2 })
+		if voters == 3 && w.RunUntil(15*time.Second, func() bool { return !lead.Status.Diverged }) { // each comparison finds it anew
 			t.Errorf("writes go on, and nobody knows who is right")
 		}
-		w.recover()
+		w.Recover()
 		undecided := lead.Status.Diverged
-		if left := w.atlas.spread(w.astray[0]); w.failure != nil || undecided != (voters == 3) || undecided != (left == 2) || !undecided && left != 0 {
-			t.Errorf("%d voters: %v; undecided: %t, %d hold the row", voters, w.failure, undecided, left)
+		if left := w.spread(w.Astray()[0]); w.Failed() || undecided != (voters == 3) || undecided != (left == 2) || !undecided && left != 0 {
+			t.Errorf("%d voters: %v; undecided: %t, %d hold the row", voters, w.Failure(), undecided, left)
 		}
 	}
 }
@@ -139,25 +140,25 @@ func TestASnapshotDoesNotOutvoteWhoIsRight(t *testing.T) {
 // not the ones to be kept down.
 func TestTheFewWhoAreRightAreNotKeptDown(t *testing.T) {
 	w := underWay(t, 2, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = 5, 1 })
-	lead := w.leader()
-	late := slices.DeleteFunc(slices.Clone(w.Servers), func(s *Server) bool { return s == lead })[:2]
+	lead := w.Leader()
+	late := slices.DeleteFunc(slices.Clone(w.Servers), func(s *cluster.Server) bool { return s == lead })[:2]
 	for _, s := range late {
-		s.crash()
+		s.Crash()
 	}
 	last := max(late[0].Disk.Last(), late[1].Disk.Last())
-	if !w.runUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
-		t.Fatalf("the log is not cut; %v", w.failure)
+	if !w.RunUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
+		t.Fatalf("the log is not cut; %v", w.Failure())
 	}
-	w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
+	w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
 	for _, s := range late {
-		s.start()
+		s.Start()
 	}
-	if !w.runUntil(10*time.Second, func() bool { return late[0].Status.Copy && late[1].Status.Copy }) || w.atlas.spread(w.astray[0]) != 3 {
-		t.Fatalf("%d hold the row; %v", w.atlas.spread(w.astray[0]), w.failure)
+	if !w.RunUntil(10*time.Second, func() bool { return late[0].Status.Copy && late[1].Status.Copy }) || w.spread(w.Astray()[0]) != 3 {
+		t.Fatalf("%d hold the row; %v", w.spread(w.Astray()[0]), w.Failure())
 	}
 	w.trial(&plan.Liveness{For: plan.Span(time.Second)})
-	if left := w.atlas.spread(w.astray[0]); w.failure != nil || left != 0 {
-		t.Errorf("%v; %d hold the row", w.failure, left)
+	if left := w.spread(w.Astray()[0]); w.Failed() || left != 0 {
+		t.Errorf("%v; %d hold the row", w.Failure(), left)
 	}
 }
 
@@ -165,21 +166,21 @@ func TestTheFewWhoAreRightAreNotKeptDown(t *testing.T) {
 // and the third that could decide is away: writes stop, and that is excused.
 func TestACopyOfWhoIsAwayIsExcused(t *testing.T) {
 	w := underWay(t, 6, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
-	lead, late := w.leader(), follower(w)
-	late.crash()
+	lead, late := w.Leader(), follower(w)
+	late.Crash()
 	last := late.Disk.Last()
-	if !w.runUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
+	if !w.RunUntil(10*time.Second, func() bool { return lead.Disk.Compact.Index > last }) {
 		t.Fatal("the log is not cut")
 	}
-	w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
-	late.start()
-	if !w.runUntil(10*time.Second, func() bool { return late.Disk.InFlight != nil && late.Disk.InFlight.Install != nil }) {
-		t.Fatalf("no snapshot is being installed; %v", w.failure)
+	w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: lead.Name})
+	late.Start()
+	if !w.RunUntil(10*time.Second, func() bool { return late.Disk.InFlight != nil && late.Disk.InFlight.Install != nil }) {
+		t.Fatalf("no snapshot is being installed; %v", w.Failure())
 	}
-	w.run(w.now + time.Millisecond)
+	w.Run(w.Now() + time.Millisecond)
 	w.trial(&plan.Liveness{For: plan.Span(time.Second)})
-	if w.failure != nil || w.atlas.spread(w.astray[0]) != 2 {
-		t.Errorf("%v; %d hold the row", w.failure, w.atlas.spread(w.astray[0]))
+	if w.Failed() || w.spread(w.Astray()[0]) != 2 {
+		t.Errorf("%v; %d hold the row", w.Failure(), w.spread(w.Astray()[0]))
 	}
 }
 
@@ -188,23 +189,23 @@ func TestACopyOfWhoIsAwayIsExcused(t *testing.T) {
 func TestWritesStopWhileNobodyIsKnownToBeRight(t *testing.T) {
 	tier.Slow(t)
 	w := comparing(t, 1)
-	lead, other := w.leader(), follower(w)
+	lead, other := w.Leader(), follower(w)
 	third := w.Servers[6-int(lead.ID)-int(other.ID)-1]
-	third.crash()
-	w.strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: other.Name})
-	if !w.runUntil(time.Minute, func() bool { return lead.Status.Diverged }) {
-		t.Fatalf("they have not noticed; %v", w.failure)
+	third.Crash()
+	w.Strike(plan.Fault{ID: 1, Kind: plan.WrongRow, On: other.Name})
+	if !w.RunUntil(time.Minute, func() bool { return lead.Status.Diverged }) {
+		t.Fatalf("they have not noticed; %v", w.Failure())
 	}
-	w.run(w.now + time.Second)
+	w.Run(w.Now() + time.Second)
 	had := commands(w)
-	w.run(w.now + 2*time.Second)
+	w.Run(w.Now() + 2*time.Second)
 	if now := commands(w); now != had || !lead.Status.Diverged {
 		t.Errorf("%d commands went into the log meanwhile; they differ: %t", now-had, lead.Status.Diverged)
 	}
-	third.start()
-	w.recover()
-	if w.failure != nil || other.Status.Quarantine != "" || w.stats.Marks[coverage.QuarantineEnds] != 1 || commands(w) == had {
-		t.Errorf("%v, quarantined: %q, %d refilled", w.failure, other.Status.Quarantine, w.stats.Marks[coverage.QuarantineEnds])
+	third.Start()
+	w.Recover()
+	if w.Failed() || other.Status.Quarantine != "" || w.Stats.Marks[coverage.QuarantineEnds] != 1 || commands(w) == had {
+		t.Errorf("%v, quarantined: %q, %d refilled", w.Failure(), other.Status.Quarantine, w.Stats.Marks[coverage.QuarantineEnds])
 	}
 }
 
@@ -212,38 +213,38 @@ func TestWritesStopWhileNobodyIsKnownToBeRight(t *testing.T) {
 // that are left compare at last they differ, and that is all that can be asked of them.
 func TestTwoThatAreLeftAndDifferAreExcused(t *testing.T) {
 	w := underWay(t, 1, func(p *plan.Plan) { p.Beyond = true })
-	w.strike(plan.Fault{ID: 1, Kind: plan.Wipe, On: follower(w).Name, For: plan.Span(50 * time.Millisecond)})
-	w.run(w.now + time.Second)
-	w.strike(plan.Fault{ID: 2, Kind: plan.WrongRow, On: w.leader().Name})
-	if w.atlas.excused() {
+	w.Strike(plan.Fault{ID: 1, Kind: plan.Wipe, On: follower(w).Name, For: plan.Span(50 * time.Millisecond)})
+	w.Run(w.Now() + time.Second)
+	w.Strike(plan.Fault{ID: 2, Kind: plan.WrongRow, On: w.Leader().Name})
+	if w.Atlas.Excused() {
 		t.Fatal("they know before they have compared")
 	}
 	w.findAll(w.lost)
-	if w.failure != nil || !w.atlas.excused() {
-		t.Errorf("%v, excused: %t", w.failure, w.atlas.excused())
+	if w.Failed() || !w.Atlas.Excused() {
+		t.Errorf("%v, excused: %t", w.Failure(), w.Atlas.Excused())
 	}
 }
 
 // Only a leader refuses commands for a split. While just a follower has heard of it, the cluster owes all that it did before.
 func TestASplitExcusesNothingWhileTheLeaderTakesWrites(t *testing.T) {
 	var w *World
-	var lead *Server
+	var lead *cluster.Server
 	for seed := uint64(1); lead == nil || lead.Status.Diverged; seed++ { // until the follower is the first to notice
 		w = underWay(t, seed, func(p *plan.Plan) { p.Beyond, p.Knobs.DigestEvery = true, 16 })
-		lead = w.leader()
+		lead = w.Leader()
 		other := follower(w)
-		w.Servers[6-int(lead.ID)-int(other.ID)-1].crash()
-		other.Disk.Put(anyMessage(t, other), nil)
-		w.without = []string{"digest"} // it knows at once
-		if !w.runUntil(time.Minute, func() bool { return other.Status.Diverged }) || seed > 10 {
-			t.Fatalf("seed %d: the follower is not the first to notice; %v", seed, w.failure)
+		w.Servers[6-int(lead.ID)-int(other.ID)-1].Crash()
+		other.Disk.Put(anyMessage(t, w.Dice, other), nil)
+		w.Without = []string{"digest"} // it knows at once
+		if !w.RunUntil(time.Minute, func() bool { return other.Status.Diverged }) || seed > 10 {
+			t.Fatalf("seed %d: the follower is not the first to notice; %v", seed, w.Failure())
 		}
 	}
-	if w.atlas.excused() {
+	if w.Atlas.Excused() {
 		t.Error("excused while the leader takes writes")
 	}
-	if !w.runUntil(time.Minute, func() bool { return lead.Status.Diverged }) || !w.atlas.excused() {
-		t.Errorf("not excused when the leader has stopped writes; %v", w.failure)
+	if !w.RunUntil(time.Minute, func() bool { return lead.Status.Diverged }) || !w.Atlas.Excused() {
+		t.Errorf("not excused when the leader has stopped writes; %v", w.Failure())
 	}
 }
 
@@ -255,11 +256,11 @@ func TestAPersonSettlesADraw(t *testing.T) {
 	for seed := range uint64(6) {
 		w := underWay(t, seed, func(p *plan.Plan) { p.Knobs.DigestEvery, p.Voters = 16, []int{3, 2, 5}[seed%3] })
 		right := w.Servers[seed%2]
-		w.runUntil(time.Minute, func() bool { // else one that lags is outvoted by digests from before the damage
-			return !slices.ContainsFunc(w.Servers, func(s *Server) bool { return s.Disk.Applied != right.Disk.Applied })
+		w.RunUntil(time.Minute, func() bool { // else one that lags is outvoted by digests from before the damage
+			return !slices.ContainsFunc(w.Servers, func(s *cluster.Server) bool { return s.Disk.Applied != right.Disk.Applied })
 		})
-		w.without = []string{"digest"} // it knows at once
-		var wrong []*Server
+		w.Without = []string{"digest"} // it knows at once
+		var wrong []*cluster.Server
 		for i, s := range w.Servers {
 			if s != right {
 				nowhere := chat.Message{Index: 1<<40 + uint64(i), Conversation: 1 << 40, Seq: uint64(i), Body: "astray"}
@@ -267,28 +268,28 @@ func TestAPersonSettlesADraw(t *testing.T) {
 				wrong = append(wrong, s)
 			}
 		}
-		if !w.runUntil(time.Minute, func() bool { return w.leader() != nil && w.leader().Status.Diverged }) {
-			t.Fatalf("seed %d: they have not noticed; %v", seed, w.failure)
+		if !w.RunUntil(time.Minute, func() bool { return w.Leader() != nil && w.Leader().Status.Diverged }) {
+			t.Fatalf("seed %d: they have not noticed; %v", seed, w.Failure())
 		}
 		for _, s := range wrong {
-			s.crash()
+			s.Crash()
 			if err := s.Disk.Apply(&store.Save{Seq: s.Disk.Seq + 1, Condemn: true}, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 		had := commands(w)
 		for _, s := range wrong {
-			s.start()
+			s.Start()
 		}
-		w.recover()
-		if w.failure != nil || w.stats.Marks[coverage.QuarantineEnds] != len(wrong) || right.Status.Diverged || commands(w) == had {
-			t.Errorf("seed %d: %v, %d refilled, they differ: %t, %d commands before, %d now", seed, w.failure,
-				w.stats.Marks[coverage.QuarantineEnds], right.Status.Diverged, had, commands(w))
+		w.Recover()
+		if w.Failed() || w.Stats.Marks[coverage.QuarantineEnds] != len(wrong) || right.Status.Diverged || commands(w) == had {
+			t.Errorf("seed %d: %v, %d refilled, they differ: %t, %d commands before, %d now", seed, w.Failure(),
+				w.Stats.Marks[coverage.QuarantineEnds], right.Status.Diverged, had, commands(w))
 		}
-		other := func(s *Server) bool {
+		other := func(s *cluster.Server) bool {
 			return s.Disk.Applied != right.Disk.Applied || s.Disk.Digest != right.Disk.Digest
 		}
-		if !w.runUntil(time.Minute, func() bool { return !slices.ContainsFunc(wrong, other) }) {
+		if !w.RunUntil(time.Minute, func() bool { return !slices.ContainsFunc(wrong, other) }) {
 			t.Errorf("seed %d: the others never hold what n%d holds", seed, right.ID)
 		}
 	}
@@ -315,7 +316,7 @@ func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
 		}
 		w := underWay(t, seed, func(p *plan.Plan) { p.Knobs.Effects, p.Prefer = plan.Span(3*time.Second), false }) // so that little is applied on disk
 		s := follower(w)
-		s.crash()
+		s.Crash()
 		d := s.Disk
 		if d.Applied+3 >= d.Last() {
 			t.Fatalf("seed %d: %d of %d entries are applied on the disk", seed, d.Applied, d.Last())
@@ -325,13 +326,13 @@ func TestDamagedEntriesAreFetchedAgain(t *testing.T) {
 				d.AddScar(disk.Scar{Index: at, Mark: d.MarkAt(e.Index), Gone: true})
 			}
 		}
-		s.start()
-		if s.Status.Mending == "" || w.stats.Marks[coverage.EntriesMissed] != 1 {
+		s.Start()
+		if s.Status.Mending == "" || w.Stats.Marks[coverage.EntriesMissed] != 1 {
 			t.Fatalf("seed %d: it began with holes in its log; status %+v", seed, s.Status)
 		}
-		w.recover()
-		if w.failure != nil || w.stats.Marks[coverage.EntriesMended] != 1 || len(d.Scars) != 0 {
-			t.Errorf("seed %d: %v, %d scars, marks %v", seed, w.failure, len(d.Scars), w.stats.Marks)
+		w.Recover()
+		if w.Failed() || w.Stats.Marks[coverage.EntriesMended] != 1 || len(d.Scars) != 0 {
+			t.Errorf("seed %d: %v, %d scars, marks %v", seed, w.Failure(), len(d.Scars), w.Stats.Marks)
 		}
 	}
 }
@@ -343,22 +344,22 @@ func TestATailOfItsOwnIsNotMended(t *testing.T) {
 	tried := 0
 	for seed := range uint64(4) {
 		w := underWay(t, seed, nil)
-		s := w.leader()
+		s := w.Leader()
 		from := s.Disk.Last()
-		w.strike(plan.Fault{ID: 1, Kind: plan.Isolate, On: s.Name, For: plan.Span(2 * time.Second)})
-		w.load(s, func() bool { return true })
-		if !w.runUntil(time.Second, func() bool { return s.Disk.Last() > from }) {
+		w.Strike(plan.Fault{ID: 1, Kind: plan.Isolate, On: s.Name, For: plan.Span(2 * time.Second)})
+		w.Load(s, func() bool { return true })
+		if !w.RunUntil(time.Second, func() bool { return s.Disk.Last() > from }) {
 			continue // nobody asked it for anything
 		}
 		tried++
-		s.crash()
+		s.Crash()
 		last := s.Disk.Last()
 		s.Disk.AddScar(disk.Scar{Index: last, Mark: s.Disk.MarkAt(last), Gone: true})
-		w.run(w.now + 2*time.Second)
-		s.start()
-		w.recover()
-		if w.failure != nil {
-			t.Errorf("seed %d: %v; mending: %q", seed, w.failure, s.Status.Mending)
+		w.Run(w.Now() + 2*time.Second)
+		s.Start()
+		w.Recover()
+		if w.Failed() {
+			t.Errorf("seed %d: %v; mending: %q", seed, w.Failure(), s.Status.Mending)
 		}
 	}
 	if tried == 0 {
@@ -377,24 +378,24 @@ func TestRotIsFoundWhileRunning(t *testing.T) {
 		w := underWay(t, 5, nil)
 		s := follower(w)
 		life := s.Life
-		kind.Spoil(s.Disk, w.dice.Roll(diskPurpose, 40))
+		kind.Spoil(s.Disk, w.Dice.Roll(cluster.DiskPurpose, 40))
 		if len(s.Disk.Scars) != 1 {
 			t.Fatalf("%s: %d scars", kind.Name, len(s.Disk.Scars))
 		}
-		w.run(w.now + 6*time.Second)
-		if w.stats.Marks[coverage.RotScrubbed]+w.stats.Marks[coverage.StoppedForDamage] == 0 || len(s.Disk.Scars) != 0 || s.Status.Quarantine != "" {
-			t.Errorf("%s: %d scars after six seconds, quarantined: %q, marks %v", kind.Name, len(s.Disk.Scars), s.Status.Quarantine, w.stats.Marks)
+		w.Run(w.Now() + 6*time.Second)
+		if w.Stats.Marks[coverage.RotScrubbed]+w.Stats.Marks[coverage.StoppedForDamage] == 0 || len(s.Disk.Scars) != 0 || s.Status.Quarantine != "" {
+			t.Errorf("%s: %d scars after six seconds, quarantined: %q, marks %v", kind.Name, len(s.Disk.Scars), s.Status.Quarantine, w.Stats.Marks)
 		}
-		w.recover()
-		if w.failure != nil || s.Life > life+1 {
-			t.Errorf("%s: %v, life %d after %d", kind.Name, w.failure, s.Life, life)
+		w.Recover()
+		if w.Failed() || s.Life > life+1 {
+			t.Errorf("%s: %v, life %d after %d", kind.Name, w.Failure(), s.Life, life)
 		}
 	}
 }
 
 // spread is on how many disks a row is that went astray.
-func (a atlas) spread(r row.Row) (n int) {
-	for _, s := range a.w.Servers {
+func (w *World) spread(r row.Row) (n int) {
+	for _, s := range w.Servers {
 		if s.Disk.Holds(r) {
 			n++
 		}

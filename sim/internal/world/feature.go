@@ -5,6 +5,7 @@ import (
 
 	"parley/core/replica"
 	"parley/sim/internal/check"
+	"parley/sim/internal/client"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/load"
 	"parley/sim/plan"
@@ -20,7 +21,7 @@ type Feature struct {
 	// Mix adds the feature's operations to some generated plans. Its random values depend only on the seed and Name.
 	Mix func(*plan.Plan, *plan.Roll)
 	// FinalReads returns the queries with which a client reads back the feature's data after all faults have healed.
-	FinalReads func(*Client) []replica.Query
+	FinalReads func(*client.Client) []replica.Query
 	Epilogue   *Epilogue
 }
 
@@ -28,7 +29,7 @@ type Feature struct {
 // a response.
 type Operation struct {
 	Kind plan.OpKind
-	Do   func(*Client, *plan.Roll, plan.Op)
+	Do   func(*client.Client, *plan.Roll, plan.Op)
 }
 
 // FaultType defines a kind of fault: how the generator draws it, and how it is injected.
@@ -41,14 +42,16 @@ type FaultType struct {
 type Epilogue struct {
 	Due func(*World) bool
 	Run func(*World)
+	// First makes the scenario precede those without it, regardless of the order of the features.
+	First bool
 }
 
 // CatalogOf returns the catalog of everything that plans with these features can contain.
 func CatalogOf(features []Feature) plan.Catalog {
 	c := plan.Catalog{Marks: slices.Concat(coverage.Marks(), check.Marks()), DrawLoad: load.Generate}
 	for _, f := range features {
-		for _, fault := range f.Faults {
-			c.Faults = append(c.Faults, fault.Spec)
+		for _, faultType := range f.Faults {
+			c.Faults = append(c.Faults, faultType.Spec)
 		}
 		for _, op := range f.Ops {
 			c.Ops = append(c.Ops, op.Kind)
@@ -61,7 +64,7 @@ func CatalogOf(features []Feature) plan.Catalog {
 	return c
 }
 
-// faultHandler injects one kind of fault. targetKind says whether the fault hits a server, a client or nobody, as
+// faultHandler injects one kind of faultType. targetKind says whether the fault hits a server, a client or nobody, as
 // returned by Target.Place.
 type faultHandler struct {
 	do         func(*World, plan.Fault)
@@ -69,28 +72,32 @@ type faultHandler struct {
 	lasting    bool // the effect remains after the fault phase
 }
 
-// installFeatures registers the features' operations and fault handlers.
-func (w *World) installFeatures(features []Feature) {
-	w.features = features
-	w.ops = map[plan.OpKind]func(*Client, *plan.Roll, plan.Op){}
-	w.faultHandlers = map[plan.FaultKind]faultHandler{}
-	w.hasRooms = w.Plan.HasRooms()
-	w.files = worldFiles{enabled: hasFiles(&w.Plan), uploaded: map[[32]byte]string{}}
-	w.push.enabled = w.Plan.HasNotifications()
+// operationsOf returns the function that performs each kind of operation.
+func operationsOf(features []Feature) map[plan.OpKind]func(*client.Client, *plan.Roll, plan.Op) {
+	ops := map[plan.OpKind]func(*client.Client, *plan.Roll, plan.Op){}
 	for _, f := range features {
 		for _, op := range f.Ops {
-			w.ops[op.Kind] = op.Do
-		}
-		for _, fault := range f.Faults {
-			victim := byte('n')
-			switch t := fault.Spec.SampleTarget(&w.Plan); {
-			case t == "":
-				victim = 0
-			case t[0] == 'c':
-				victim, _ = t.Place()
-			}
-			w.faultHandlers[fault.Spec.Kind] = faultHandler{fault.Inject, victim, fault.Spec.Damage || fault.Spec.Changes ||
-				fault.Spec.ByHand}
+			ops[op.Kind] = op.Do
 		}
 	}
+	return ops
+}
+
+// faultHandlersOf returns the handler for each kind of faultType.
+func faultHandlersOf(features []Feature, p *plan.Plan) map[plan.FaultKind]faultHandler {
+	handlers := map[plan.FaultKind]faultHandler{}
+	for _, f := range features {
+		for _, faultType := range f.Faults {
+			spec := &faultType.Spec
+			targetKind := byte('n')
+			switch t := spec.SampleTarget(p); {
+			case t == "":
+				targetKind = 0
+			case t[0] == 'c':
+				targetKind, _ = t.Place()
+			}
+			handlers[spec.Kind] = faultHandler{faultType.Inject, targetKind, spec.Damage || spec.Changes || spec.ByHand}
+		}
+	}
+	return handlers
 }

@@ -13,16 +13,16 @@ import (
 	"parley/sim/plan"
 )
 
-// withCrowd is a world of one server that has lived through some faults and a crowd, and is not judged yet.
-func withCrowd(t *testing.T, faults ...plan.Fault) *World {
+// runWithFuzzer is a world of one server that has lived through some faults and a crowd, and is not judged yet.
+func runWithFuzzer(t *testing.T, faults ...plan.Fault) *World {
 	t.Helper()
 	w := start(plan.Plan{Seed: 1, Voters: 1, Clients: 2, Newest: true, Chaos: plan.Span(3 * time.Second),
 		Knobs:   plan.DefaultKnobs(),
 		Network: plan.ReliableNetwork(), Faults: faults,
 		Ops: []plan.Op{{ID: 1, Kind: plan.DoSend}, {ID: 2, Kind: "crowd"}, {ID: 3, Kind: "crowd"}}})
 	w.Live()
-	if w.failure != nil {
-		t.Fatal(w.failure)
+	if w.Failed() {
+		t.Fatal(w.Failure())
 	}
 	return w
 }
@@ -30,10 +30,10 @@ func withCrowd(t *testing.T, faults ...plan.Fault) *World {
 // Porcupine notices a wrong number, and the audits a wrong position, between a restore and a rollback, and one after both.
 func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 	t.Parallel()
-	w := withCrowd(t, plan.Fault{ID: 4, Kind: plan.BackupRestore, On: "n1", At: plan.Span(2 * time.Second)},
+	w := runWithFuzzer(t, plan.Fault{ID: 4, Kind: plan.BackupRestore, On: "n1", At: plan.Span(2 * time.Second)},
 		plan.Fault{ID: 5, Kind: plan.ClusterRollback, On: "n1"})
 	if w.checkEpilogueHistories() != nil || len(w.epilogues) != 2 {
-		t.Fatalf("%d histories, failure %v", len(w.epilogues), w.failure)
+		t.Fatalf("%d histories, failure %v", len(w.epilogues), w.Failure())
 	}
 	for n, h := range w.epilogues {
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
@@ -46,8 +46,8 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 			right := *send
 			send.Seq += 100
 			send.Pos = 1
-			w.failure = nil
-			w.without = []string{other}
+			w.ClearFailure()
+			w.Without = []string{other}
 			if w.checkEpilogueHistories() != h.History {
 				t.Fatalf("%s misses a wrong number in history %d", checker, n)
 			}
@@ -61,7 +61,7 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 // each of them names it.
 func TestPastHasTheLastChangeOfEachThing(t *testing.T) {
 	t.Parallel()
-	w := withCrowd(t)
+	w := runWithFuzzer(t)
 	lastChange := map[string]uint64{}
 	for _, e := range w.Checks.Ledger.Executed {
 		r := e.Result
@@ -78,20 +78,20 @@ func TestPastHasTheLastChangeOfEachThing(t *testing.T) {
 			lastChange[fmt.Sprintf("message %d of conversation %d", c.Seq, r.Conversation)] = at
 		}
 		for _, id := range e.Closed {
-			lastChange["device "+w.model().DeviceName(id)] = at
+			lastChange["device "+w.Model().DeviceName(id)] = at
 		}
 	}
 	if len(lastChange) < 8 {
 		t.Fatalf("the crowd has changed only %v", lastChange)
 	}
 	for thing, at := range lastChange {
-		w.failure = nil
-		w.fail("answers", "something is wrong with %s", thing)
-		if !slices.ContainsFunc(w.failure.Past, func(line string) bool {
+		w.ClearFailure()
+		w.Fail("answers", "something is wrong with %s", thing)
+		if !slices.ContainsFunc(w.Failure().Past, func(line string) bool {
 			return strings.Contains(line, fmt.Sprintf("entry %d:", at))
 		}) {
 			t.Errorf("the past of %s lacks entry %d, %s:\n%s",
-				thing, at, w.entryText(at), strings.Join(w.failure.Past, "\n"))
+				thing, at, w.explainer.EntryText(at), strings.Join(w.Failure().Past, "\n"))
 		}
 	}
 }

@@ -3,6 +3,7 @@ package world
 import (
 	"time"
 
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
@@ -11,10 +12,6 @@ import (
 // How long the core may take to pay what it owes, in the second phase. Nothing here is tuned: each limit adds
 // up what may happen one after the other, from the timeouts that replicas run with and from how far apart the
 // plan has put them. The fleet tells how near its worlds have come to each.
-
-// leftovers is how long what began before all healed may go on: a stream that carries more than a second of
-// it is given up (World.reopen), and a slow disk needed up to 700 ms.
-const leftovers = time.Second
 
 // limits are those of one world.
 type limits struct {
@@ -31,7 +28,7 @@ func (l *limits) of(kind result.Deadline) time.Duration {
 
 // limits adds up. A clock may run timing.MaxDriftPpm wrong, so every timeout takes that much longer.
 func (w *World) limits() limits {
-	far := min(w.farthest(w.Plan.Network.PeerDelays()), healedFar)
+	far := min(w.farthest(w.Plan.Network.PeerDelays()), cluster.HealedFar)
 	save := time.Duration(w.Plan.Knobs.SaveMax) + timing.SaveReplyDelay
 	exchange := far + save + far
 	base := timing.ElectionBase + timing.ElectionBase*timing.MaxDriftPpm/1_000_000
@@ -46,25 +43,25 @@ func (w *World) limits() limits {
 		tired = (timing.SlowPeerMemory + 2*timing.LongestTimeout) * (1_000_000 + timing.MaxDriftPpm) / 1_000_000
 	}
 	// Without one who has yet to catch up there may be no majority for a first entry, or for a call.
-	l.leader = leftovers + time.Duration(w.Plan.Knobs.SlowSave) + tired + base + time.Duration(w.lostRounds(far+save)+1)*round + l.catchUp
+	l.leader = cluster.Leftovers + time.Duration(w.Plan.Knobs.SlowSave) + tired + base + time.Duration(w.lostRounds(far+save)+1)*round + l.catchUp
 	if w.Plan.Prefer {
 		l.leader += 2*timing.PreferWithin + round
 	}
 	l.leader += w.grownWaits()
 	// An heir has one timeout to become level. Then it wins within a round, or it is another one's turn.
-	l.handOver = time.Duration(len(w.core()))*base + tired + round
+	l.handOver = time.Duration(len(w.Core()))*base + tired + round
 	clients := w.Plan.Network.PeerDelays()
 	if w.Plan.Network.Clients != nil {
 		clients = *w.Plan.Network.Clients
 	}
-	l.answer = time.Duration(len(w.Servers)-len(w.core())+1)*(timing.HoldCalls+timing.ClientSilence+2*w.farthest(clients)) + l.catchUp
+	l.answer = time.Duration(len(w.Servers)-len(w.Core())+1)*(timing.HoldCalls+timing.ClientSilence+2*w.farthest(clients)) + l.catchUp
 	return l
 }
 
 // grownWaits is how much longer a leader outside the core may stay in office, because the chaos has delayed its quorum.
 func (w *World) grownWaits() (d time.Duration) {
 	for _, s := range w.Servers {
-		if w.exiles.holds(s.ID) {
+		if w.Exiles.Holds(s.ID) {
 			d = max(d, w.Checks.QuorumWait(&s.Server)-timing.ElectionBase)
 		}
 	}
@@ -74,14 +71,11 @@ func (w *World) grownWaits() (d time.Duration) {
 // patience is the longest of the core, by the slowest clock.
 func (w *World) patience() time.Duration {
 	longest := timing.ElectionBase
-	for _, s := range w.core() {
+	for _, s := range w.Core() {
 		longest = max(longest, s.Status.Raft.Patience)
 	}
 	return longest * (1_000_000 + timing.MaxDriftPpm) / 1_000_000
 }
-
-// healedFar is the longest way between two replicas after all has healed.
-const healedFar = timing.ElectionBase / 10
 
 // farthest is the longest that a packet takes, but for one in a million.
 func (w *World) farthest(d plan.Delays) time.Duration {
@@ -98,7 +92,7 @@ func (w *World) farthest(d plan.Delays) time.Duration {
 // so many stand before they have heard of each other that nobody need get a majority of the core's votes; and
 // they stand at any time within one timeout.
 func (w *World) lostRounds(unheard time.Duration) int {
-	votes, least := len(w.voting(w.core())), len(w.Checks.Members().Voters)/2 // who has no more than that has lost
+	votes, least := len(w.Voting(w.Core())), len(w.Checks.Members().Voters)/2 // who has no more than that has lost
 	if least == 0 {
 		return 0
 	}
@@ -117,7 +111,7 @@ func (w *World) lostRounds(unheard time.Duration) int {
 // took notes how long a debt has been open.
 func (w *World) took(kind result.Deadline, open, limit time.Duration) {
 	if limit > 0 {
-		h := &w.stats.Heat[kind]
+		h := &w.Stats.Heat[kind]
 		*h = max(*h, int(100*open/limit))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/result"
 	"parley/sim/internal/timing"
@@ -22,7 +23,7 @@ func secondPhase(exiles []plan.Exile, plant func(w *World)) *World {
 	p.Voters = 5
 	p.Liveness = plan.Liveness{For: plan.Span(time.Second), Exiles: exiles}
 	w := start(p)
-	w.run(1500 * time.Millisecond)
+	w.Run(1500 * time.Millisecond)
 	if plant != nil {
 		var due func()
 		due = func() {
@@ -45,15 +46,15 @@ func TestTheCoreLivesWithAnyExile(t *testing.T) {
 	for _, how := range []plan.Wrong{plan.Down, plan.Asleep, plan.CutOff, plan.Mute, plan.HardOfHearing, plan.Bridged, plan.Whispers, plan.FarOff, plan.WornDisk} {
 		for _, on := range []plan.Target{plan.TheLeader, "n5"} {
 			w := secondPhase([]plan.Exile{{On: on, How: how}}, nil)
-			if w.failure != nil {
-				t.Errorf("%s %s: %v", on, how, w.failure)
+			if w.Failed() {
+				t.Errorf("%s %s: %v", on, how, w.Failure())
 				continue
 			}
-			if len(w.exiled) != 1 || w.exiled[0].On == plan.TheLeader {
-				t.Errorf("%s %s: exiled %v", on, how, w.exiled)
+			if len(w.Exiled()) != 1 || w.Exiled()[0].On == plan.TheLeader {
+				t.Errorf("%s %s: exiled %v", on, how, w.Exiled())
 			}
-			if w.recover(); w.failure != nil {
-				t.Errorf("%s %s, all healed: %v", on, how, w.failure)
+			if w.Recover(); w.Failed() {
+				t.Errorf("%s %s, all healed: %v", on, how, w.Failure())
 			}
 		}
 	}
@@ -63,8 +64,8 @@ func TestTheCoreLivesWithAnyExile(t *testing.T) {
 func TestOnlyInheritedEntriesAreProgress(t *testing.T) {
 	w := start(calm(3))
 	w.living = &living{}
-	w.exiles.how[2] = plan.FarOff
-	s := w.server(1)
+	w.Exiles.SetFailure(2, plan.FarOff)
+	s := w.Server(1)
 	for _, step := range []struct {
 		what            string
 		from            raft.ID
@@ -94,11 +95,11 @@ func TestOnlyInheritedEntriesAreProgress(t *testing.T) {
 func TestExilesAreWhatTheyAreCalled(t *testing.T) {
 	tier.Slow(t)
 	reach := func(w *World, id raft.ID) (hears, heard int) {
-		for _, s := range w.core() {
-			if w.open(s.ID, id) {
+		for _, s := range w.Core() {
+			if w.Open(s.ID, id) {
 				hears++
 			}
-			if w.open(id, s.ID) {
+			if w.Open(id, s.ID) {
 				heard++
 			}
 		}
@@ -109,30 +110,30 @@ func TestExilesAreWhatTheyAreCalled(t *testing.T) {
 		p := calm(3)
 		p.Voters = 5
 		w := start(p)
-		w.run(time.Second)
-		w.banish([]plan.Exile{{On: "n2", How: how, Arg: 1}})
-		s := w.server(2)
+		w.Run(time.Second)
+		w.Banish([]plan.Exile{{On: "n2", How: how, Arg: 1}})
+		s := w.Server(2)
 		if hears, heard := reach(w, 2); hears != want[0] || heard != want[1] {
 			t.Errorf("%s: n2 hears %d of the core and is heard by %d, want %v", how, hears, heard, want)
 		}
 		if down, asleep := !s.Up, s.Paused; down != (how == plan.Down) || asleep != (how == plan.Asleep) {
 			t.Errorf("%s: n2 is down: %t, asleep: %t", how, down, asleep)
 		}
-		if far := w.exiles.lag(2, 1) > timing.ElectionBase; far != (how == plan.FarOff) {
+		if far := w.Exiles.Lag(2, 1) > timing.ElectionBase; far != (how == plan.FarOff) {
 			t.Errorf("%s: far off: %t", how, far)
 		}
-		saves, took := s.saves, time.Duration(0)
-		w.runUntil(3*time.Second, func() bool {
-			if s.saves > saves && s.Disk.InFlight != nil {
-				took = max(took, w.now-s.SaveAt)
+		saves, took := s.Saves(), time.Duration(0)
+		w.RunUntil(3*time.Second, func() bool {
+			if s.Saves() > saves && s.Disk.InFlight != nil {
+				took = max(took, w.Now()-s.SaveAt)
 			}
 			return took > 30*time.Millisecond
 		})
 		if worn := took > 30*time.Millisecond; worn != (how == plan.WornDisk) {
 			t.Errorf("%s: a save took %v", how, took)
 		}
-		w.pardon()
-		w.heal()
+		w.Pardon()
+		w.Heal()
 		if hears, heard := reach(w, 2); hears+heard != 10 || !s.Up || s.Paused {
 			t.Errorf("%s: not pardoned: hears %d, heard by %d", how, hears, heard)
 		}
@@ -146,19 +147,19 @@ func TestWhoMovesFarOffLeadsNoMore(t *testing.T) {
 		p := calm(3)
 		p.Voters, p.Network.Streams = 3, streams
 		w := start(p)
-		w.run(time.Second)
-		w.heal()
-		lead := w.leader()
+		w.Run(time.Second)
+		w.Heal()
+		lead := w.Leader()
 		other := w.Servers[int(lead.ID)%3]
-		w.banish([]plan.Exile{{On: other.Name, How: plan.FarOff}})
-		w.run(w.now + time.Second)
-		if w.leader() != lead {
+		w.Banish([]plan.Exile{{On: other.Name, How: plan.FarOff}})
+		w.Run(w.Now() + time.Second)
+		if w.Leader() != lead {
 			t.Fatalf("streams %t: %s led, and does so no more", streams, lead.Name)
 		}
-		w.pardon()
-		w.banish([]plan.Exile{{On: lead.Name, How: plan.FarOff}})
-		w.run(w.now + farOff + 5*timing.ElectionBase)
-		if now := w.leader(); now == nil || now == lead {
+		w.Pardon()
+		w.Banish([]plan.Exile{{On: lead.Name, How: plan.FarOff}})
+		w.Run(w.Now() + cluster.FarOff + 5*timing.ElectionBase)
+		if now := w.Leader(); now == nil || now == lead {
 			t.Errorf("streams %t: %s is far off, and nobody else leads", streams, lead.Name)
 		}
 	}
@@ -168,9 +169,9 @@ func TestWhoMovesFarOffLeadsNoMore(t *testing.T) {
 func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 	tier.Slow(t)
 	cutAll := func(w *World) {
-		for from := range w.exiles.cut {
-			for to := range w.exiles.cut {
-				w.exiles.cut[from][to] = true
+		for _, a := range w.Servers {
+			for _, b := range w.Servers {
+				w.Exiles.SetCut(a.ID, b.ID, true)
 			}
 		}
 	}
@@ -179,36 +180,36 @@ func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 		plant      func(w *World)
 	}{
 		{"a leader that stops for no reason", "unnecessary election", func(w *World) {
-			w.server(w.living.leader).Paused = true
+			w.Server(w.living.leader).Paused = true
 		}},
 		{"nobody can talk to anybody", "there is no leader", func(w *World) {
 			w.living.leader = 0
 			cutAll(w)
-			w.run(w.now + time.Second)
+			w.Run(w.Now() + time.Second)
 			w.await(result.LeaderDeadline, w.unsettled)
 		}},
 		{"nothing is committed", "commit deadline missed", func(w *World) {
-			w.living.commit = debt{goal: 1 << 40, got: 1 << 39, since: w.now - w.living.limits.commit}
+			w.living.commit = debt{goal: 1 << 40, got: 1 << 39, since: w.Now() - w.living.limits.commit}
 		}},
 		{"a follower is left behind", "catch-up deadline missed", func(w *World) {
-			w.living.applied[1] = debt{goal: 1 << 40, got: 1 << 39, since: w.now - w.living.limits.catchUp}
+			w.living.applied[1] = debt{goal: 1 << 40, got: 1 << 39, since: w.Now() - w.living.limits.catchUp}
 			w.living.applied[2], w.living.applied[3] = w.living.applied[1], w.living.applied[1]
 		}},
 		{"a leader that does not hand over", "transfer: ", func(w *World) {
-			for _, s := range w.core() {
+			for _, s := range w.Core() {
 				s.Paused = true
 			}
 			w.handOver()
 		}},
 		{"too many elections", "too many elections", func(w *World) {
 			w.living.excused = 100
-			w.server(5).Disk.Hard.Term = 1 << 20 // an excuse, but once too often
-			w.needless(w.server(w.living.leader))
+			w.Server(5).Disk.Hard.Term = 1 << 20 // an excuse, but once too often
+			w.needless(w.Server(w.living.leader))
 		}},
 	} {
 		w := secondPhase([]plan.Exile{{On: "n5", How: plan.CutOff}}, bug.plant)
-		if w.failure == nil || w.failure.Checker != "liveness" || !strings.Contains(w.failure.Text, bug.says) {
-			t.Errorf("%s: %v, want liveness to say %q", bug.name, w.failure, bug.says)
+		if !w.Failed() || w.Failure().Checker != "liveness" || !strings.Contains(w.Failure().Text, bug.says) {
+			t.Errorf("%s: %v, want liveness to say %q", bug.name, w.Failure(), bug.says)
 		}
 	}
 }
@@ -216,23 +217,23 @@ func TestDebtsOfTheCoreAreNamed(t *testing.T) {
 // An excuse is a fact: it holds while it is one, and not longer.
 func TestExcusesAreFacts(t *testing.T) {
 	w := start(calm(3))
-	w.run(1500 * time.Millisecond)
-	w.banish([]plan.Exile{{On: "n3", How: plan.CutOff}})
+	w.Run(1500 * time.Millisecond)
+	w.Banish([]plan.Exile{{On: "n3", How: plan.CutOff}})
 	last := raft.Index(len(w.Checks.Log))
 	if why := w.lastCopyOutside(last); why != "" {
 		t.Errorf("two of three disks have entry %d, and yet: %s", last, why)
 	}
-	for _, s := range w.core() {
+	for _, s := range w.Core() {
 		s.Disk.Log = s.Disk.Log[:0]
 	}
 	if why := w.lastCopyOutside(last); !strings.Contains(why, "last intact copy is on n3, which is not in the healthy majority") {
 		t.Errorf("only n3 has entry %d, but the excuse is %q", last, why)
 	}
-	w.server(3).Disk.Log = nil
+	w.Server(3).Disk.Log = nil
 	if why := w.lastCopyOutside(last); why != "" {
 		t.Errorf("nobody has entry %d, and yet: %s", last, why)
 	}
-	term := w.server(3).Disk.Hard.Term
+	term := w.Server(3).Disk.Hard.Term
 	if why := w.termFromOutside(term); !strings.Contains(why, "n3, which is not in the healthy majority") {
 		t.Errorf("n3 is in term %d, but the excuse is %q", term, why)
 	}
@@ -250,8 +251,8 @@ func TestADebtIsDueWhenItsExcuseEnds(t *testing.T) {
 	}{
 		{"all goes on", func(*World) {}, false},
 		{"nobody leads", func(w *World) {
-			for _, s := range w.core() {
-				s.crash()
+			for _, s := range w.Core() {
+				s.Crash()
 			}
 		}, true},
 	} {
@@ -262,7 +263,7 @@ func TestADebtIsDueWhenItsExcuseEnds(t *testing.T) {
 			for _, s := range half {
 				s.Disk.Put(r, nil)
 			}
-			w.astray = append(w.astray, r)
+			w.AddWrongRow(r)
 		})
 		w.After(200*time.Millisecond, "not even", 0, func() {
 			for _, s := range half {
@@ -271,8 +272,8 @@ func TestADebtIsDueWhenItsExcuseEnds(t *testing.T) {
 			c.after(w)
 		})
 		w.trial(&plan.Liveness{For: plan.Span(time.Second)})
-		if failed := w.failure != nil; failed != c.fails {
-			t.Errorf("%s: %v", c.name, w.failure)
+		if failed := w.Failed(); failed != c.fails {
+			t.Errorf("%s: %v", c.name, w.Failure())
 		}
 	}
 }
@@ -284,12 +285,12 @@ func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
 	w := underWay(t, 1, func(p *plan.Plan) {
 		p.Network.LatePpm, p.Network.LateMax = 1_000_000, plan.Span(time.Minute)
 	})
-	w.load(w.leader(), func() bool { return !w.healed }) // it has much to say
-	w.run(w.now + 6*time.Second)
-	died, owed := w.now, w.limits().leader
+	w.Load(w.Leader(), func() bool { return !w.Healed() }) // it has much to say
+	w.Run(w.Now() + 6*time.Second)
+	died, owed := w.Now(), w.limits().leader
 	w.trial(&plan.Liveness{For: plan.Span(time.Second), Exiles: []plan.Exile{{On: plan.TheLeader, How: plan.Down}}})
-	if w.failure != nil || w.now < died+owed {
-		t.Errorf("%v; %v after its death, and a leader is owed within %v", w.failure, w.now-died, owed)
+	if w.Failed() || w.Now() < died+owed {
+		t.Errorf("%v; %v after its death, and a leader is owed within %v", w.Failure(), w.Now()-died, owed)
 	}
 }
 
@@ -297,37 +298,37 @@ func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
 func TestCatchingUpWaitsForTheSendersPause(t *testing.T) {
 	tier.Slow(t)
 	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
-	lead, behind := w.leader(), follower(w)
-	w.kill(behind, 1500*time.Millisecond)
-	refused := w.runUntil(time.Minute, func() bool {
+	lead, behind := w.Leader(), follower(w)
+	w.Kill(behind, 1500*time.Millisecond)
+	refused := w.RunUntil(time.Minute, func() bool {
 		lead.Disk.Trouble.Spoiled = true
-		return w.stats.Marks[coverage.SnapshotSpoiled] == 5
+		return w.Stats.Marks[coverage.SnapshotSpoiled] == 5
 	})
 	lead.Disk.Trouble.Spoiled = false
 	if !refused {
-		t.Fatalf("fewer than 5 snapshots were spoiled: %v", w.failure)
+		t.Fatalf("fewer than 5 snapshots were spoiled: %v", w.Failure())
 	}
 	missed := lead.Status.Applied
 	w.trial(&plan.Liveness{For: plan.Span(10 * time.Second)})
-	if w.failure != nil || behind.Status.Applied < missed {
-		t.Errorf("%v; the follower has applied %d of %d entries", w.failure, behind.Status.Applied, missed)
+	if w.Failed() || behind.Status.Applied < missed {
+		t.Errorf("%v; the follower has applied %d of %d entries", w.Failure(), behind.Status.Applied, missed)
 	}
 }
 
 func TestSnapshotsThatFailAfterHealingExcuseNothing(t *testing.T) {
 	tier.Slow(t)
 	w := underWay(t, 7, func(p *plan.Plan) { p.Knobs.KeepEntries = 1 })
-	lead := w.leader()
+	lead := w.Leader()
 	var spoilExports func()
 	spoilExports = func() {
 		lead.Disk.Trouble.Spoiled = true
 		w.After(time.Millisecond, "spoil", 0, spoilExports)
 	}
 	spoilExports()
-	w.kill(follower(w), 1500*time.Millisecond)
-	w.run(w.now + 2*time.Second)
+	w.Kill(follower(w), 1500*time.Millisecond)
+	w.Run(w.Now() + 2*time.Second)
 	w.trial(&plan.Liveness{For: plan.Span(20 * time.Second)})
-	if w.failure == nil || !strings.Contains(w.failure.Error(), "catch-up") {
-		t.Errorf("got %v, want a failure to catch up", w.failure)
+	if !w.Failed() || !strings.Contains(w.Failure().Error(), "catch-up") {
+		t.Errorf("got %v, want a failure to catch up", w.Failure())
 	}
 }

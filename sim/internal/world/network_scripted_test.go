@@ -99,25 +99,6 @@ func TestListedAccidentsHappen(t *testing.T) {
 	}
 }
 
-// A save in flight when its replica dies is lost in a still world, unless the plan keeps it.
-func TestASaveInFlightIsKeptOnlyIfListed(t *testing.T) {
-	for _, keep := range []bool{false, true} {
-		w := New(still(), Config{Features: Features, Tape: &tape.Tape{}})
-		s := w.Servers[0]
-		if !w.runUntil(5*time.Second, func() bool { return s.Up && s.Disk.InFlight != nil }) {
-			t.Fatal("nothing is ever saved")
-		}
-		seq := s.Disk.Seq
-		if keep {
-			w.still.load([]plan.Deviation{{Do: plan.Keep, Saying: s.saving.Saying, Nth: s.saving.Nth}})
-		}
-		s.crash()
-		if kept := s.Disk.Seq == seq+1; kept != keep {
-			t.Errorf("kept %t, want %t", kept, keep)
-		}
-	}
-}
-
 // Accidents that cannot be are refused.
 func TestBadDeviationsAreRefused(t *testing.T) {
 	good := plan.Deviation{Do: plan.Lose, Saying: plan.Saying{From: 1, To: 2, Kind: "append"}, Nth: 1}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/plan"
 )
@@ -92,9 +93,9 @@ func TestChangesAreTimedWithoutOpenDevices(t *testing.T) {
 	p.Spares = 2
 	p.Faults = []plan.Fault{{ID: 1, Kind: plan.TimedChanges}}
 	w := start(p)
-	w.stopClients()
-	w.timeChanges()
-	if w.failure != nil || !slices.ContainsFunc(w.Checks.Log, isVoid) {
-		t.Errorf("no write was timed among %d entries; failure: %v", len(w.Checks.Log), w.failure)
+	w.Pool.StopClients()
+	feature("timed changes").Epilogue.Run(w)
+	if w.Failed() || !slices.ContainsFunc(w.Checks.Log, cluster.IsNoOpEntry) {
+		t.Errorf("no write was timed among %d entries; failure: %v", len(w.Checks.Log), w.Failure())
 	}
 }

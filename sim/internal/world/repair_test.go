@@ -7,6 +7,7 @@ import (
 
 	"parley/core/raft"
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/disk"
 	"parley/sim/internal/result"
@@ -15,22 +16,22 @@ import (
 
 // holed makes a world in which these replicas are down and miss the last entry that they had, which the others
 // have compacted away.
-func holed(t *testing.T, voters int, on func(w *World) []*Server) (*World, []*Server) {
+func holed(t *testing.T, voters int, on func(w *World) []*cluster.Server) (*World, []*cluster.Server) {
 	t.Helper()
 	w := underWay(t, 3, func(p *plan.Plan) {
 		p.Beyond, p.Voters, p.Knobs.KeepEntries, p.Knobs.Effects = voters == 3, voters, 1, plan.Span(3*time.Second)
 	})
 	holed, upTo := on(w), raft.Index(0)
 	for _, s := range holed {
-		s.crash()
+		s.Crash()
 		last := s.Disk.Last()
 		s.Disk.AddScar(disk.Scar{Index: last, Mark: s.Disk.MarkAt(last), Gone: true})
 		upTo = max(upTo, last)
 	}
-	if !w.runUntil(time.Minute, func() bool {
-		return !slices.ContainsFunc(w.Servers, func(o *Server) bool { return !slices.Contains(holed, o) && o.Disk.Compact.Index < upTo })
+	if !w.RunUntil(time.Minute, func() bool {
+		return !slices.ContainsFunc(w.Servers, func(o *cluster.Server) bool { return !slices.Contains(holed, o) && o.Disk.Compact.Index < upTo })
 	}) {
-		t.Fatalf("the others still have entry %d; %v", upTo, w.failure)
+		t.Fatalf("the others still have entry %d; %v", upTo, w.Failure())
 	}
 	return w, holed
 }
@@ -41,17 +42,17 @@ func holed(t *testing.T, voters int, on func(w *World) []*Server) (*World, []*Se
 func TestALostEntryIsReplacedByASnapshot(t *testing.T) {
 	tier.Slow(t)
 	for _, voters := range []int{3, 5} {
-		w, holed := holed(t, voters, func(w *World) []*Server { return []*Server{follower(w)} })
+		w, holed := holed(t, voters, func(w *World) []*cluster.Server { return []*cluster.Server{follower(w)} })
 		for _, o := range w.Servers {
-			if o != holed[0] && o != w.leader() {
-				w.strike(plan.Fault{ID: 1, Kind: plan.Wipe, On: o.Name, For: plan.Span(50 * time.Millisecond)})
+			if o != holed[0] && o != w.Leader() {
+				w.Strike(plan.Fault{ID: 1, Kind: plan.Wipe, On: o.Name, For: plan.Span(50 * time.Millisecond)})
 				break
 			}
 		}
-		holed[0].start()
-		w.recover()
-		if w.failure != nil || w.stats.Marks[coverage.BeyondExcused] != 0 || w.stats.Marks[coverage.EntriesMended] != 1 {
-			t.Errorf("%d voters: %v; mending: %q, marks %v", voters, w.failure, holed[0].Status.Mending, w.stats.Marks)
+		holed[0].Start()
+		w.Recover()
+		if w.Failed() || w.Stats.Marks[coverage.BeyondExcused] != 0 || w.Stats.Marks[coverage.EntriesMended] != 1 {
+			t.Errorf("%d voters: %v; mending: %q, marks %v", voters, w.Failure(), holed[0].Status.Mending, w.Stats.Marks)
 		}
 	}
 }
@@ -61,20 +62,20 @@ func TestALostEntryIsReplacedByASnapshot(t *testing.T) {
 func onlyWhoLagsKeepsItsRows(t *testing.T, w *World, holes bool) {
 	t.Helper()
 	late := follower(w)
-	late.crash()
+	late.Crash()
 	had := len(w.Checks.Log)
-	if !w.runUntil(10*time.Second, func() bool { return len(w.Checks.Log) > had+20 }) {
+	if !w.RunUntil(10*time.Second, func() bool { return len(w.Checks.Log) > had+20 }) {
 		t.Fatal("nobody says anything")
 	}
 	for i, s := range w.Servers {
-		s.crash()
+		s.Crash()
 		if s.Disk.Condemned = s != late; s != late && holes {
 			at := late.Disk.Last() + raft.Index(3+i)
 			s.Disk.AddScar(disk.Scar{Index: at, Mark: s.Disk.MarkAt(at), Gone: true})
 		}
 	}
 	for _, s := range w.Servers {
-		s.start()
+		s.Start()
 	}
 }
 
@@ -86,9 +87,9 @@ func TestTheLogOfACondemnedReplicaStillServes(t *testing.T) {
 	for _, holes := range []bool{false, true} {
 		w := underWay(t, 3, func(p *plan.Plan) { p.Beyond = true; p.Knobs.KeepEntries = 1 << 20 })
 		onlyWhoLagsKeepsItsRows(t, w, holes)
-		w.recover()
-		if w.failure != nil || w.stats.Marks[coverage.BeyondExcused] != 0 || w.stats.Marks[coverage.QuarantineEnds] != 2 {
-			t.Errorf("holes: %t: %v; excused: %d, refilled: %d", holes, w.failure, w.stats.Marks[coverage.BeyondExcused], w.stats.Marks[coverage.QuarantineEnds])
+		w.Recover()
+		if w.Failed() || w.Stats.Marks[coverage.BeyondExcused] != 0 || w.Stats.Marks[coverage.QuarantineEnds] != 2 {
+			t.Errorf("holes: %t: %v; excused: %d, refilled: %d", holes, w.Failure(), w.Stats.Marks[coverage.BeyondExcused], w.Stats.Marks[coverage.QuarantineEnds])
 		}
 	}
 }
@@ -98,15 +99,15 @@ func TestTheLogOfACondemnedReplicaStillServes(t *testing.T) {
 func TestALeaderInQuarantineIsNotThereToStay(t *testing.T) {
 	w := underWay(t, 3, func(p *plan.Plan) { p.Voters, p.Knobs.KeepEntries = 5, 1<<20 })
 	onlyWhoLagsKeepsItsRows(t, w, false)
-	w.living = &living{began: w.now, limits: w.limits()}
+	w.beginLivenessChecks()
 	caretaker := false
 	w.await(result.LeaderDeadline, func() string {
-		lead := w.leader()
+		lead := w.Leader()
 		caretaker = caretaker || lead != nil && lead.Status.Quarantine != ""
 		return w.unsettled()
 	})
-	w.run(w.now + time.Second)
-	if w.failure != nil || !caretaker {
-		t.Errorf("%v; one led in quarantine: %t", w.failure, caretaker)
+	w.Run(w.Now() + time.Second)
+	if w.Failed() || !caretaker {
+		t.Errorf("%v; one led in quarantine: %t", w.Failure(), caretaker)
 	}
 }

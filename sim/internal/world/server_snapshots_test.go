@@ -15,21 +15,21 @@ func TestASnapshotOutlastsItsLeaders(t *testing.T) {
 		p.Network = plan.Network{DelayMin: plan.Span(10 * time.Millisecond), DelayMax: plan.Span(12 * time.Millisecond)}
 	})
 	late := follower(w)
-	w.kill(late, 2*time.Second)
-	w.run(w.now + 2*time.Second)
-	began, goal, made, changes, lead := w.now, w.leader().Status.Applied, w.stats.Snapshots, 0, w.leader()
-	for late.Status.Applied < goal && w.now < began+time.Minute && w.failure == nil {
-		w.run(w.now + 700*time.Millisecond)
-		if now := w.leader(); now != lead {
+	w.Kill(late, 2*time.Second)
+	w.Run(w.Now() + 2*time.Second)
+	began, goal, made, changes, lead := w.Now(), w.Leader().Status.Applied, w.Stats.Snapshots, 0, w.Leader()
+	for late.Status.Applied < goal && w.Now() < began+time.Minute && !w.Failed() {
+		w.Run(w.Now() + 700*time.Millisecond)
+		if now := w.Leader(); now != lead {
 			lead, changes = now, changes+1
 		}
-		w.pause(lead, 300*time.Millisecond)
+		w.Pause(lead, 300*time.Millisecond)
 	}
-	if made = w.stats.Snapshots - made; late.Status.Applied < goal || changes < 3 || made > 2 {
+	if made = w.Stats.Snapshots - made; late.Status.Applied < goal || changes < 3 || made > 2 {
 		t.Errorf("after %v and %d changes of leader n%d has applied %d of %d entries; %d snapshots were made",
-			w.now-began, changes, late.ID, late.Status.Applied, goal, made)
+			w.Now()-began, changes, late.ID, late.Status.Applied, goal, made)
 	}
-	if w.recover(); w.failure != nil {
-		t.Error(w.failure)
+	if w.Recover(); w.Failed() {
+		t.Error(w.Failure())
 	}
 }

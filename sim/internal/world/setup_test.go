@@ -1,6 +1,9 @@
 package world
 
 import (
+	"slices"
+
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/result"
 	"parley/sim/internal/tape"
 	"parley/sim/plan"
@@ -10,6 +13,7 @@ import (
 var (
 	Features []Feature
 	Calm     func(seed uint64) plan.Plan
+	Moments  []plan.Mark // the coverage points at which triggered faults aim
 )
 
 func calm(seed uint64) plan.Plan { return Calm(seed) }
@@ -33,7 +37,11 @@ type taped struct {
 }
 
 func runTaped(p plan.Plan) taped {
-	w := New(p, Config{Features: Features, Tape: &tape.Tape{}})
+	w := New(p, Config{Features: Features, Config: cluster.Config{Tape: &tape.Tape{}}})
 	w.Live()
-	return taped{w.Result(), w.tape.Tape}
+	return taped{w.Result(), w.Tape}
+}
+
+func feature(name string) Feature {
+	return Features[slices.IndexFunc(Features, func(f Feature) bool { return f.Name == name })]
 }

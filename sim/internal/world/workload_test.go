@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"parley/sim/internal/fault"
 	"parley/sim/internal/simtest"
 	"parley/sim/internal/workload"
 	"parley/sim/internal/world"
@@ -14,6 +15,7 @@ import (
 func TestMain(m *testing.M) {
 	world.Features = workload.Features()
 	world.Calm = simtest.Calm
+	world.Moments = fault.TriggerMarks()
 	debug.SetGCPercent(800)
 	m.Run()
 }

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/internal/testing/tier"
+	"parley/sim/internal/cluster"
 	"parley/sim/plan"
 )
 
@@ -16,31 +16,31 @@ import (
 func TestACloneGoesItsOwnWay(t *testing.T) {
 	w := start(calm(5))
 	for range 40 {
-		w.run(w.now + 50*time.Millisecond)
-		s := w.leader()
+		w.Run(w.Now() + 50*time.Millisecond)
+		s := w.Leader()
 		if s == nil {
 			continue
 		}
 		hash := s.Machine.Hash()
 		c := s.Machine.Clone()
 		if c.Hash() != hash {
-			t.Fatalf("at %v a clone differs from its original", w.now)
+			t.Fatalf("at %v a clone differs from its original", w.Now())
 		}
 		var a, b replica.Output
-		now := s.clock.local(w.now) + time.Second
+		now := s.LocalTime() + time.Second
 		c.Step(now, replica.Tick{}, &a)
 		d := s.Machine.Clone()
 		d.Step(now, replica.Tick{}, &b)
 		if c.Hash() != d.Hash() || len(a.Sends) != len(b.Sends) || (a.Save == nil) != (b.Save == nil) {
-			t.Fatalf("at %v two clones given the same input differ", w.now)
+			t.Fatalf("at %v two clones given the same input differ", w.Now())
 		}
 		if s.Machine.Hash() != hash {
-			t.Fatalf("at %v a step of a clone changed the original", w.now)
+			t.Fatalf("at %v a step of a clone changed the original", w.Now())
 		}
 	}
-	w.recover()
-	if w.failure != nil {
-		t.Error(w.failure)
+	w.Recover()
+	if w.Failed() {
+		t.Error(w.Failure())
 	}
 }
 
@@ -54,68 +54,23 @@ func TestTheLowestLiveIDUsuallyLeads(t *testing.T) {
 		p.Voters = 5
 		p.Knobs.SaveMax = plan.Span(time.Millisecond)
 		w := start(p)
-		w.run(2 * time.Second)
-		dead := w.leader()
-		dead.crash()
-		if !w.runUntil(2*time.Second, func() bool { l := w.leader(); return l != nil && l != dead }) {
+		w.Run(2 * time.Second)
+		dead := w.Leader()
+		dead.Crash()
+		if !w.RunUntil(2*time.Second, func() bool { l := w.Leader(); return l != nil && l != dead }) {
 			t.Fatalf("seed %d: nobody leads two seconds after n%d died", seed, dead.ID)
 		}
 		want := raft.ID(1)
 		if dead.ID == 1 {
 			want = 2
 		}
-		if w.leader().ID == want {
+		if w.Leader().ID == want {
 			lowest++
 		}
 	}
 	t.Logf("the lowest live id led %d times in %d", lowest, runs)
 	if lowest < runs*9/10 {
 		t.Errorf("the lowest live id led only %d times in %d", lowest, runs)
-	}
-}
-
-// T8: an exclusive account whose client died can be logged into again within 35 s, on its own clock
-// of the cluster; a takeover works at once.
-func TestT8ALeaseOutlivesItsClientByHalfAMinute(t *testing.T) {
-	p := calm(1)
-	p.Clients = 2
-	p.Knobs.Lease = plan.Span(30 * time.Second)
-	p.Ops = []plan.Op{{ID: 1, Kind: plan.DoRest, Rest: plan.Span(time.Second)}}
-	w := start(p)
-	w.run(3 * time.Second)
-	dead := w.Clients[0]
-	other := w.Clients[1]
-	if !dead.member || !other.finished {
-		t.Fatalf("not under way: %s; %s", dead.state(), other.state())
-	}
-	dead.crash()
-	died := w.now
-	login := func(takeover bool) string {
-		other.newDevice()
-		code := ""
-		answered := false
-		other.Submit(chat.Login{Name: AccountName(0), Token: chat.Token(other.dev.token), Takeover: takeover}, false,
-			func(_ *replica.Reply, c string) {
-				code = c
-				answered = true
-			})
-		if !w.runUntil(10*time.Second, func() bool { return answered }) {
-			t.Fatalf("no answer to a login: %s", other.state())
-		}
-		return code
-	}
-	if code := login(false); code != string(chat.LoggedInElsewhere) {
-		t.Errorf("a login %v after the crash: %q, want E_LOGGED_IN_ELSEWHERE", w.now-died, code)
-	}
-	w.run(died + 35*time.Second)
-	if code := login(false); code != "" {
-		t.Errorf("a login %v after the crash: %q, want success", w.now-died, code)
-	}
-	if code := login(true); code != "" {
-		t.Errorf("a takeover at once: %q, want success", code)
-	}
-	if w.failure != nil {
-		t.Error(w.failure)
 	}
 }
 
@@ -129,16 +84,16 @@ func TestABrokenInvariantIsAFailure(t *testing.T) {
 		t.Errorf("%v", r.Failure)
 	}
 	w = start(calm(1))
-	w.After(time.Second, "test", 0, func() { w.Servers[len(w.Clients)+100].start() })
+	w.After(time.Second, "test", 0, func() { w.Servers[len(w.Pool.Clients)+100].Start() })
 	w.Live()
 	if f := w.Result().Failure; f == nil || f.Checker != "crash" || !strings.Contains(f.Stack[0], "world_test.go:") {
 		t.Errorf("%+v", f)
 	}
 }
 
-func follower(w *World) *Server {
+func follower(w *World) *cluster.Server {
 	for _, s := range w.Servers {
-		if s != w.leader() {
+		if s != w.Leader() {
 			return s
 		}
 	}
@@ -153,9 +108,9 @@ func underWay(t *testing.T, seed uint64, change func(p *plan.Plan)) *World {
 		change(&p)
 	}
 	w := start(p)
-	w.run(1500 * time.Millisecond)
-	if w.failure != nil || w.leader() == nil {
-		t.Fatalf("before the fault: %v", w.failure)
+	w.Run(1500 * time.Millisecond)
+	if w.Failed() || w.Leader() == nil {
+		t.Fatalf("before the fault: %v", w.Failure())
 	}
 	return w
 }
@@ -173,9 +128,9 @@ func struck(t *testing.T, voters int, f plan.Fault) *World {
 		t.Fatal(err)
 	}
 	w := start(p)
-	w.run(2*time.Second + time.Microsecond)
-	if w.failure != nil || w.stats.Faults[f.Kind] != 1 {
-		t.Fatalf("%v: it struck %v, %v", f, w.stats.Faults, w.failure)
+	w.Run(2*time.Second + time.Microsecond)
+	if w.Failed() || w.Stats.Faults[f.Kind] != 1 {
+		t.Fatalf("%v: it struck %v, %v", f, w.Stats.Faults, w.Failure())
 	}
 	return w
 }
@@ -183,9 +138,9 @@ func struck(t *testing.T, voters int, f plan.Fault) *World {
 // finish lets a world come to its end and expects that nothing was found.
 func (w *World) finish(t *testing.T) {
 	t.Helper()
-	w.run(time.Duration(w.Plan.Chaos))
-	w.recover()
-	if w.failure != nil {
-		t.Error(w.failure)
+	w.Run(time.Duration(w.Plan.Chaos))
+	w.Recover()
+	if w.Failed() {
+		t.Error(w.Failure())
 	}
 }

@@ -1,0 +1,203 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/replica"
+	"parley/sim/internal/coverage"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// This file simulates a rolling upgrade. Some replicas start on the previous release. Each restart installs the new
+// version with a probability of one half, and all servers get it when the fault phase ends. Meanwhile, an operator
+// repeatedly requests the newest level on any server. No replica may stop because of an entry that its version doesn't
+// know.
+
+// PreviousLevel is the highest feature level that the previous release supports. No older release can be a peer.
+const PreviousLevel = chat.NewestLevel - 1
+
+// HasMixedVersions reports whether servers run different versions in this run.
+func (cl *Cluster) HasMixedVersions() bool { return len(cl.Plan.Older) > 0 || cl.hasOlderVersion }
+
+// foundedLevel returns the feature level with which the server considers its cluster to have been created
+// (replica.Config.Level). It is 0 unless the plan has the FoundedWithRooms fault.
+func (s *Server) foundedLevel() uint8 {
+	p := &s.cluster.Plan
+	if len(p.Older) > 0 && s.LevelsBehind() == 0 && p.Expects(plan.FoundedWithRooms) {
+		return chat.NewestLevel
+	}
+	return 0
+}
+
+// downgrade records how many feature levels a server's binary is behind, starting with its next incarnation.
+type downgrade struct {
+	levels uint8
+	after  int
+}
+
+// InstallOlder makes a server's next incarnation run an older version. From then on, operators keep requesting the
+// newest level.
+func (cl *Cluster) InstallOlder(s *Server, levels uint8) {
+	s.downgrade = downgrade{levels, s.Life}
+	cl.Mark(coverage.OlderInstalled, s.Name)
+	if !cl.HasMixedVersions() {
+		cl.hasOlderVersion = true
+		cl.RequestNewestLevel(0)
+	}
+}
+
+// upgradeIfTooOld restarts a stopped server with the newest version if a leader has proposed a level that it doesn't
+// support. It reports whether it did.
+func (s *Server) upgradeIfTooOld() bool {
+	cl := s.cluster
+	if s.downgrade.levels == 0 || max(cl.Checks.LevelProposed, cl.Checks.Level()) <= s.supportedLevel() {
+		return false
+	}
+	cl.Mark(coverage.OlderStopped, s.Name)
+	s.Crash()
+	s.downgrade = downgrade{}
+	cl.After(timing.Heartbeat, "restart", uint64(s.ID), s.Start)
+	return true
+}
+
+// chooseVersion decides which version a new incarnation runs.
+func (s *Server) chooseVersion() {
+	cl := s.cluster
+	getsNew := cl.release.upgrading || cl.Dice.Draw(LifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
+	upgradesAll := cl.healed && !cl.Overrides.KeepsOldVersions
+	if upgradesAll || (s.Life > s.downgrade.after && getsNew) {
+		s.downgrade = downgrade{}
+	}
+	if cl.keepsOldLevel() && !upgradesAll && s.downgrade.levels == 0 {
+		s.downgrade = downgrade{chat.NewestLevel - cl.release.level, s.Life}
+	}
+}
+
+func (s *Server) LevelsBehind() uint8 { return s.downgrade.levels }
+
+func (s *Server) supportedLevel() uint8 { return chat.NewestLevel - s.LevelsBehind() }
+
+// said is the pair of incarnations between which two replicas last exchanged information.
+type said struct{ listener, other int }
+
+// hearsLevel tells the replica which feature level a peer supports, once after each start of either server.
+func (s *Server) hearsLevel(from *Server, life int) {
+	k := s.Knows(from.ID)
+	now := said{s.Life, life}
+	knownForGood := !s.cluster.HasMixedVersions() && k.Level != 0
+	if knownForGood || from.Life != life || k.said == now {
+		return
+	}
+	k.said = now
+	level := from.supportedLevel()
+	s.Later(0, "level", func() {
+		k.Level = level
+		s.Take(replica.Knows{Member: from.ID, Level: level})
+	})
+}
+
+// restoreKnownLevels tells a restarted replica the feature levels that it had learned its peers support. If all servers
+// run one version, the founders' levels count as known.
+func (s *Server) restoreKnownLevels() {
+	s.Knows(s.ID).Level = s.supportedLevel()
+	for _, o := range s.cluster.Servers {
+		if !s.cluster.HasMixedVersions() && int(o.ID) <= s.cluster.Plan.Voters {
+			s.Knows(o.ID).Level = s.supportedLevel()
+		}
+		if level := s.Knows(o.ID).Level; level != 0 && s.Up {
+			s.Take(replica.Knows{Member: o.ID, Level: level})
+		}
+	}
+}
+
+// RequestLevel asks the server for a feature level, as parleyd upgrade does.
+func (s *Server) RequestLevel(r *plan.Roll, level uint8) {
+	s.Call(replica.Call{ID: r.Next(), Query: replica.Require{Level: level}})
+}
+
+// RequestNewestLevel periodically requests the newest feature level.
+func (cl *Cluster) RequestNewestLevel(nth uint64) {
+	r := cl.Dice.Roll(LifePurpose, 1<<44|nth)
+	cl.After(r.Between(100*time.Millisecond, 2*time.Second), "demand", 0, func() {
+		s := cl.Servers[r.UpTo(len(cl.Servers))]
+		if standing := cl.Standing(); cl.healed && !s.Up && len(standing) > 0 { // most machines may be spares
+			s = standing[r.UpTo(len(standing))]
+		}
+		if s.Up && !s.Paused && !cl.needsNoOperator() {
+			s.Take(replica.Calls{List: []replica.Call{{ID: nth, Query: replica.Require{Level: chat.NewestLevel}}}})
+			for i := range s.Out.Replies {
+				if a := &s.Out.Replies[i]; a.Conn == 0 && a.ID == nth {
+					cl.Checks.UpgradeAnswered(&s.Server, a)
+				}
+			}
+		}
+		if !cl.healed || cl.DescribeOldLevel() != "" { // keep trying, because a peer's level may be reported late
+			cl.RequestNewestLevel(nth + 1)
+		}
+	})
+}
+
+// raiseLevelOfNewCluster requests the newest level until it is active, as the servers of a new cluster do. A fifth of these
+// clusters start at the previous level, to test its rules and the upgrade of data stored under it.
+func (cl *Cluster) raiseLevelOfNewCluster(nth uint64) {
+	cl.After(200*time.Millisecond, "raise", 0, func() {
+		if cl.healed || cl.Checks.Ledger.Chat.Level() == chat.NewestLevel {
+			return
+		}
+		r := cl.Dice.Roll(LifePurpose, 1<<45|nth)
+		level := chat.NewestLevel
+		if founder := cl.Dice.Roll(LifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 &&
+			nth < uint64(founder.UpTo(200)) {
+			level = PreviousLevel
+		}
+		cl.Servers[r.UpTo(cl.Plan.Voters)].RequestLevel(r, level)
+		cl.raiseLevelOfNewCluster(nth + 1)
+	})
+}
+
+// DescribeOutdated describes a server whose feature level is lower than it should be by now, or returns "".
+func (cl *Cluster) DescribeOutdated() string {
+	if cl.Atlas.Excused() {
+		return ""
+	}
+	if cl.Checks.Level() < chat.FloorLevel {
+		return fmt.Sprintf("the cluster has not raised itself from feature level %d to the floor", cl.Checks.Level())
+	}
+	if !cl.HasMixedVersions() || cl.keepsOldLevel() {
+		return ""
+	}
+	for _, s := range cl.Members() {
+		if s.Halted != "" && slices.ContainsFunc(cl.Standing(), func(o *Server) bool {
+			return o.Knows(s.ID).Level < chat.NewestLevel
+		}) {
+			return "" // the halted server will never report support for the newest level
+		}
+	}
+	return cl.DescribeOldLevel()
+}
+
+// DescribeOldLevel describes a server on which the newest feature level isn't active, or returns "".
+func (cl *Cluster) DescribeOldLevel() string {
+	for _, s := range cl.Standing() {
+		if s.Status.Level != chat.NewestLevel {
+			return fmt.Sprintf("n%d is at feature level %d, expected the newest, %d",
+				s.ID, s.Status.Level, chat.NewestLevel)
+		}
+	}
+	return ""
+}
+
+// UpgradeUnsupported upgrades the servers that are too old for the cluster's feature level, as the manual requires.
+func (cl *Cluster) UpgradeUnsupported() {
+	for _, s := range cl.Standing() {
+		if s.supportedLevel() < max(cl.Checks.LevelProposed, cl.Checks.Level()) {
+			s.Crash()
+			s.downgrade = downgrade{}
+			s.Start()
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package fault
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parley/sim/plan"
+)
+
+func AimRandomServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	f.On = plan.Target(fmt.Sprintf("n%d", 1+r.UpTo(p.Voters+p.Spares/2)))
+}
+
+func aimRandomClient(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	f.On = plan.Target(fmt.Sprintf("c%d", r.UpTo(max(1, p.Clients))))
+}
+
+func aimLeader(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheLeader }
+
+func aimSuccessor(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
+
+func Nobody(*plan.Roll, *plan.Plan, *plan.Fault) {}
+
+// aimServerOrRole targets either a random server or a random role, such as the leader.
+func aimServerOrRole(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
+	if r.Ppm(500_000) {
+		AimRandomServer(r, p, f)
+		return
+	}
+	f.On = plan.RoleTargets()[r.UpTo(len(plan.RoleTargets()))]
+}
+
+// addLeaderFaultsAt adds faults that crash or isolate the leader at the given coverage points. Reaching those takes
+// many consecutive commits, so half of the plans lose most of their other faults.
+func addLeaderFaultsAt(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
+	if r.UpTo(2) == 0 {
+		dropMostFaults(p, r)
+	}
+	for _, m := range marks {
+		if r.UpTo(3) > 0 {
+			p.Faults = append(p.Faults,
+				plan.Fault{Kind: []plan.FaultKind{plan.CrashWhen, plan.CrashWhen, plan.IsolateWhen}[r.UpTo(3)],
+					On:  plan.TheLeader,
+					For: plan.Span(r.Between(20*time.Millisecond, time.Second)), When: m, Nth: r.LogUpTo(12)})
+		}
+	}
+	for i := range p.Faults {
+		p.Faults[i].ID = uint64(i + 1)
+	}
+}
+
+// dropMostFaults keeps a quarter of the faults, plus all restores, rollbacks, server additions and DaysPass faults.
+func dropMostFaults(p *plan.Plan, r *plan.Roll) {
+	kept := []plan.FaultKind{plan.BackupRestore, plan.ClusterRollback, plan.ReplaceServer,
+		plan.AddServer, plan.DaysPass}
+	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
+		return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0
+	})
+}

@@ -1,0 +1,81 @@
+package world
+
+import (
+	"fmt"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/cluster"
+	"parley/sim/internal/tape"
+	"parley/sim/plan"
+)
+
+// The following functions are exemptions from the healthy majority's liveness guarantees. Each describes a verifiable
+// fact about the run and the server responsible, or returns "" if it doesn't apply.
+
+// lastCopyOutside applies if the only remaining copies of committed entry i are on exiles.
+func (w *World) lastCopyOutside(i raft.Index) string {
+	if i == 0 || int(i) > len(w.Checks.Log) {
+		return ""
+	}
+	outside := ""
+	for _, s := range w.Servers {
+		switch {
+		case !w.Atlas.Holds(s, i, w.Checks.Log[i-1].Chain):
+		case !w.Exiles.Holds(s.ID):
+			return ""
+		default:
+			outside = fmt.Sprintf("entry %d: the last intact copy is on n%d, which is not in the healthy majority",
+				i, s.ID)
+		}
+	}
+	return outside
+}
+
+// termFromOutside applies if an exile has reached term t by itself, because a replica that sees a higher term must
+// adopt it.
+func (w *World) termFromOutside(t raft.Term) string {
+	for _, s := range w.Servers {
+		if w.Exiles.Holds(s.ID) && s.Disk.Durable().Hard.Term >= t {
+			return fmt.Sprintf("term %d: n%d, which is not in the healthy majority, is in term %d",
+				t, s.ID, s.Disk.Hard.Term)
+		}
+	}
+	return ""
+}
+
+// heirOutside applies if the leader transferred leadership to an exile that it can reach but others can't.
+func (w *World) heirOutside() string {
+	if id := w.living.heir; id != 0 {
+		return fmt.Sprintf("n%d, which is not in the healthy majority, was sent a TimeoutNow", id)
+	}
+	return ""
+}
+
+// moveFarOffLeader acts as the operator if a leader keeps its term after its own links have become slow, which the manual
+// allows. A far-off server that wins an election gets no such help, because it must hand over by itself.
+func (w *World) moveFarOffLeader() {
+	lead := w.Leader()
+	if lead == nil || w.Exiles.FailureOf(lead.ID) != plan.FarOff {
+		return
+	}
+	term := lead.Status.Raft.Role.Term
+	isDeposed := func() bool { return w.Leader() != lead || lead.Status.Raft.Role.Term != term }
+	if w.RunUntil(4*cluster.FarOff, isDeposed) || w.Failed() { // two round trips
+		return
+	}
+	w.Say(tape.Who{}, "n%d still leads from far off, and is asked to hand over", lead.ID)
+	lead.Take(replica.Resign{})
+}
+
+// logGrowth is the default of replica.Config.LogGrowth.
+const logGrowth = 4
+
+// endLoadFor stops the probe if a server lags by more entries than a leader keeps for it, and reports whether it did.
+// Under load such a server may need one snapshot after another, so it only has to catch up once the load ends.
+func (w *World) endLoadFor(s *cluster.Server) bool {
+	if w.living == nil || len(w.Checks.Log)-int(s.Status.Applied) < logGrowth*w.Plan.Knobs.KeepEntries {
+		return false
+	}
+	return w.living.probe.EndScript()
+}
