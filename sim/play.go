@@ -76,13 +76,13 @@ func Play(request []byte, without ...string) ([]byte, error) {
 	var c Case
 	draw := report.Picture
 	if r.Patch == "" {
-		c = runPlayed(p, events, without)
+		c = runForPlayground(p, events, without)
 	} else {
 		c = runChallenge(p, events, r.Patch)
 		draw = report.ChallengeJSON
 	}
 	if c.Result.Stats.Events > events {
-		return nil, tooLargeToPlay("it takes more than %d events", events)
+		return nil, tooLargeForPlayground("it takes more than %d events", events)
 	}
 	if r.Edit != nil {
 		if why := r.Edit.whyNoEffect(&c); why != "" {
@@ -92,7 +92,7 @@ func Play(request []byte, without ...string) ([]byte, error) {
 	return draw(&c)
 }
 
-func runPlayed(p Plan, events uint64, without []string) Case {
+func runForPlayground(p Plan, events uint64, without []string) Case {
 	c := Case{Tape: &Tape{}, Repro: repeatSavedPlan}
 	if len(without) > 0 {
 		c.Repro = "go run ./cmd/parleysim run --plan=plan.json --no-checker=" + strings.Join(without, ",")
@@ -127,13 +127,13 @@ func checkPlayable(p *Plan) error {
 		return errors.New("a world of the profile load cannot be played, because it records no single calls. " +
 			"parleysim report draws its servers and faults")
 	case length > maxPlayTime:
-		return tooLargeToPlay("it lasts %v, and the limit is %v", length, maxPlayTime)
+		return tooLargeForPlayground("it lasts %v, and the limit is %v", length, maxPlayTime)
 	case p.Items() > maxPlayItems:
-		return tooLargeToPlay("it has %d faults and operations, and the limit is %d", p.Items(), maxPlayItems)
+		return tooLargeForPlayground("it has %d faults and operations, and the limit is %d", p.Items(), maxPlayItems)
 	case slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.For > maxPlayTime }):
-		return tooLargeToPlay("a fault lasts longer than %v", maxPlayTime)
+		return tooLargeForPlayground("a fault lasts longer than %v", maxPlayTime)
 	case slices.ContainsFunc(p.Faults, restartsTooOften):
-		return tooLargeToPlay("a fault restarts a server more than %d times", maxPlayItems)
+		return tooLargeForPlayground("a fault restarts a server more than %d times", maxPlayItems)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func restartsTooOften(f Fault) bool {
 	return (f.Kind == plan.OldImage || f.Kind == plan.LostSuffix) && f.Arg > maxPlayItems
 }
 
-func tooLargeToPlay(format string, args ...any) error {
+func tooLargeForPlayground(format string, args ...any) error {
 	return fmt.Errorf("this plan is too large to play: %s. parleysim run and parleysim report take larger ones",
 		fmt.Sprintf(format, args...))
 }

@@ -8,9 +8,9 @@ import (
 	"parley/sim/internal/world"
 )
 
-// challengeWait limits each wait after the fault phase. Servers halt when they find that a committed entry is missing,
+// challengeWaitLimit limits each wait after the fault phase. Servers halt when they find that a committed entry is missing,
 // and the run then makes no more progress.
-const challengeWait = 3 * time.Second
+const challengeWaitLimit = 3 * time.Second
 
 // runChallenge runs a plan in a binary that was built with the bug in patch. Only Porcupine checks the run, because the
 // other checkers inspect servers and would stop it before any client lost data. A server's invariant violation also
@@ -30,7 +30,7 @@ func runWithCheckers(p Plan, events uint64, patch string, checkers ...string) Ca
 	c := Case{Tape: &Tape{}, Repro: "git apply sim/mutants/" + patch + " && " + repeatSavedPlan}
 	others := checkersExcept(checkers...)
 	config := world.Config{Features: Options{}.features(), Config: cluster.Config{Tape: c.Tape, Events: events, Without: others,
-		LongestWait: challengeWait}}
+		LongestWait: challengeWaitLimit}}
 	c.Result = world.Run(p, config)
 	return c
 }

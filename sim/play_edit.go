@@ -34,8 +34,10 @@ const (
 	doRemove = "remove"
 )
 
-// isCall reports whether the edit adds a client operation rather than a fault.
-func (e *playgroundEdit) isCall() bool { return e.Do == string(plan.DoSend) || e.Do == doRead }
+// isClientOperation reports whether the edit adds a client operation rather than a fault.
+func (e *playgroundEdit) isClientOperation() bool {
+	return e.Do == string(plan.DoSend) || e.Do == doRead
+}
 
 func (e *playgroundEdit) apply(p Plan) (Plan, error) {
 	change := e.add
@@ -195,10 +197,10 @@ func (e *playgroundEdit) whyNoEffect(c *Case) string {
 		return ""
 	case f != nil && f.At < time.Duration(e.At):
 		return fmt.Sprintf("the run fails before that moment, at %v", f.At)
-	case e.When != "" && !e.isCall() && !struck:
+	case e.When != "" && !e.isClientOperation() && !struck:
 		return fmt.Sprintf(
 			"the fault waits for %q, and that does not happen between this moment and the end of the chaos", e.When,
 		)
 	}
-	return report.WhyNotDone(c.Tape, e.id, e.isCall())
+	return report.WhyNotDone(c.Tape, e.id, e.isClientOperation())
 }

@@ -266,7 +266,7 @@ func randomEdit(r *plan.Roll, p *Plan, action string) playgroundEdit {
 	e := playgroundEdit{Do: action, At: Span(r.Between(time.Second/2, time.Duration(p.Chaos)-1)),
 		For: Span(r.Between(1, 2*time.Second)),
 		On:  Target(fmt.Sprint("n", n+1)), To: Target(fmt.Sprint("n", (n+1)%p.Machines()+1)), Text: "Hello"}
-	if e.isCall() {
+	if e.isClientOperation() {
 		e.On = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 		e.To = Target(fmt.Sprint("c", r.UpTo(p.Clients)))
 	}

@@ -120,7 +120,7 @@ type statementCounts struct {
 	reachable, reached int
 }
 
-func (n *statementCounts) add(b *block) {
+func (n *statementCounts) add(b *coverageBlock) {
 	n.all += b.statements
 	if b.isExecuted {
 		n.executed += b.statements
@@ -135,7 +135,7 @@ func (n *statementCounts) add(b *block) {
 }
 
 // printCoverage prints a table with a row for each package, and returns the total.
-func printCoverage(out io.Writer, blocks []block) (total statementCounts) {
+func printCoverage(out io.Writer, blocks []coverageBlock) (total statementCounts) {
 	packages := map[string]statementCounts{}
 	for i := range blocks {
 		name := path.Dir(blocks[i].file)
@@ -160,8 +160,8 @@ func printCoverage(out io.Writer, blocks []block) (total statementCounts) {
 }
 
 // printMissed prints one line for each function with reachable statements that were not executed.
-func printMissed(out io.Writer, blocks []block) {
-	blocks = slices.DeleteFunc(slices.Clone(blocks), func(b block) bool { return b.isExecuted || b.isExcluded })
+func printMissed(out io.Writer, blocks []coverageBlock) {
+	blocks = slices.DeleteFunc(slices.Clone(blocks), func(b coverageBlock) bool { return b.isExecuted || b.isExcluded })
 	for len(blocks) > 0 {
 		first := blocks[0]
 		statements := 0

@@ -16,8 +16,8 @@ import (
 
 const exclusionsFile = "sim/testdata/unreachable.txt"
 
-// block is a run of statements that are always executed together.
-type block struct {
+// coverageBlock is a run of statements that are always executed together.
+type coverageBlock struct {
 	file         string // relative to the repository
 	line, column int
 	function     string // NAME or TYPE.NAME
@@ -27,19 +27,19 @@ type block struct {
 }
 
 // readBlocks parses a coverage profile of the source in tree. The blocks are in source order.
-func readBlocks(tree fs.FS, module, profile string) ([]block, error) {
+func readBlocks(tree fs.FS, module, profile string) ([]coverageBlock, error) {
 	exclusions, err := readExclusions(tree)
 	if err != nil {
 		return nil, err
 	}
-	var blocks []block
+	var blocks []coverageBlock
 	var source *sourceFile
 	for line := range strings.Lines(profile) {
 		name, counts, _ := strings.Cut(strings.TrimPrefix(line, module+"/"), ":")
 		if name == "mode" {
 			continue
 		}
-		b := block{file: name}
+		b := coverageBlock{file: name}
 		var endLine, endColumn, count int
 		_, err := fmt.Sscanf(counts, "%d.%d,%d.%d %d %d", &b.line, &b.column, &endLine, &endColumn, &b.statements, &count)
 		if err != nil {
@@ -58,7 +58,7 @@ func readBlocks(tree fs.FS, module, profile string) ([]block, error) {
 			blocks = append(blocks, b)
 		}
 	}
-	slices.SortFunc(blocks, func(a, b block) int {
+	slices.SortFunc(blocks, func(a, b coverageBlock) int {
 		return cmp.Or(cmp.Compare(a.file, b.file), a.line-b.line, a.column-b.column)
 	})
 	return blocks, nil

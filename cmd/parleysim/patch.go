@@ -26,8 +26,8 @@ type hunk struct {
 	lines   []string // each starts with ' ', '-' or '+', and has no newline
 }
 
-// edit replaces the lines of a file from index from up to, but not including, index to.
-type edit struct {
+// lineEdit replaces the lines of a file from index from up to, but not including, index to.
+type lineEdit struct {
 	from, to int
 	lines    []string
 }
@@ -90,8 +90,8 @@ func parseHunks(patch string) (hunks []hunk, err error) {
 			}
 			last := &hunks[len(hunks)-1]
 			last.lines = append(last.lines, line)
-			oldLeft -= len(side([]string{line}, '-'))
-			newLeft -= len(side([]string{line}, '+'))
+			oldLeft -= len(textOnSide([]string{line}, '-'))
+			newLeft -= len(textOnSide([]string{line}, '+'))
 		case line == "+++ /dev/null" || strings.HasPrefix(line, "rename from "):
 			return nil, errors.New("a planted bug cannot delete or rename a file")
 		case strings.HasPrefix(line, "--- "):
@@ -123,8 +123,8 @@ func headerNumber(digits string) int {
 	return 1
 }
 
-// side returns the text of diff lines before the change if mark is '-', and after it if mark is '+'.
-func side(lines []string, mark byte) (text []string) {
+// textOnSide returns the text of diff lines before the change if mark is '-', and after it if mark is '+'.
+func textOnSide(lines []string, mark byte) (text []string) {
 	for _, line := range lines {
 		if line[0] == ' ' || line[0] == mark {
 			text = append(text, line[1:])
@@ -156,9 +156,9 @@ func applyHunks(text string, hunks []hunk) (string, error) {
 func isChange(line string) bool { return line[0] != ' ' }
 
 // locate returns the edits that the hunk makes to source, in order.
-func (h hunk) locate(source []string) ([]edit, error) {
+func (h hunk) locate(source []string) ([]lineEdit, error) {
 	if h.isNew {
-		return []edit{{lines: side(h.lines, '+')}}, nil
+		return []lineEdit{{lines: textOnSide(h.lines, '+')}}, nil
 	}
 	first := slices.IndexFunc(h.lines, isChange)
 	if first < 0 {
@@ -168,7 +168,7 @@ func (h hunk) locate(source []string) ([]edit, error) {
 	for !isChange(h.lines[end-1]) {
 		end--
 	}
-	exact := occurrences(source, side(h.lines, '-'))
+	exact := occurrences(source, textOnSide(h.lines, '-'))
 	switch {
 	case len(exact) > 1 && slices.Contains(exact, h.start):
 		exact = []int{h.start}
@@ -176,21 +176,21 @@ func (h hunk) locate(source []string) ([]edit, error) {
 		exact = h.find(source, 0, len(h.lines))
 	}
 	if len(exact) == 1 {
-		return []edit{h.editAt(exact[0]+first, first, end)}, nil
+		return []lineEdit{h.editAt(exact[0]+first, first, end)}, nil
 	}
 	// Try all changes as one block first, because a single change may be no more than a closing brace.
-	whole, err := h.place(source, first, end)
+	whole, err := h.locateWithoutContext(source, first, end)
 	if !errors.Is(err, errMissing) {
-		return []edit{whole}, err
+		return []lineEdit{whole}, err
 	}
-	var edits []edit
+	var edits []lineEdit
 	for from := first; from < end; from++ {
 		to := from
 		for to < end && isChange(h.lines[to]) {
 			to++
 		}
 		if to > from {
-			e, err := h.place(source, from, to)
+			e, err := h.locateWithoutContext(source, from, to)
 			if err != nil {
 				return nil, err
 			}
@@ -202,25 +202,25 @@ func (h hunk) locate(source []string) ([]edit, error) {
 }
 
 // editAt returns the edit that h.lines[from:to] make at an index of the source.
-func (h hunk) editAt(at, from, to int) edit {
-	return edit{at, at + len(side(h.lines[from:to], '-')), side(h.lines[from:to], '+')}
+func (h hunk) editAt(at, from, to int) lineEdit {
+	return lineEdit{at, at + len(textOnSide(h.lines[from:to], '-')), textOnSide(h.lines[from:to], '+')}
 }
 
-// place locates h.lines[from:to] without their context.
-func (h hunk) place(source []string, from, to int) (edit, error) {
+// locateWithoutContext locates h.lines[from:to] without their context.
+func (h hunk) locateWithoutContext(source []string, from, to int) (lineEdit, error) {
 	var found []int
-	if len(side(h.lines[from:to], '-')) > 0 {
+	if len(textOnSide(h.lines[from:to], '-')) > 0 {
 		found = h.find(source, from, to)
 	} else {
 		found = h.insertionPoints(source, from, to)
 	}
 	switch len(found) {
 	case 0:
-		return edit{}, errMissing
+		return lineEdit{}, errMissing
 	case 1:
 		return h.editAt(found[0], from, to), nil
 	}
-	return edit{}, errAmbiguous
+	return lineEdit{}, errAmbiguous
 }
 
 // insertionPoints locates a change that removes nothing by the nearest unique lines above it and below it. Either side
@@ -228,7 +228,7 @@ func (h hunk) place(source []string, from, to int) (edit, error) {
 func (h hunk) insertionPoints(source []string, from, to int) (points []int) {
 	for above := from - 1; above >= 0; above-- {
 		if found := h.find(source, above, from); len(found) == 1 {
-			points = append(points, found[0]+len(side(h.lines[above:from], '-')))
+			points = append(points, found[0]+len(textOnSide(h.lines[above:from], '-')))
 			break
 		}
 	}
@@ -244,11 +244,11 @@ func (h hunk) insertionPoints(source []string, from, to int) (points []int) {
 // find returns the indexes at which the original text of h.lines[from:to] occurs in its declaration, or in the whole
 // file if the patch doesn't name the declaration. Blank lines and punctuation alone identify nothing.
 func (h hunk) find(source []string, from, to int) []int {
-	text := side(h.lines[from:to], '-')
+	text := textOnSide(h.lines[from:to], '-')
 	if !slices.ContainsFunc(text, word.MatchString) {
 		return nil
 	}
-	name := lastDeclaration(slices.Concat([]string{h.heading}, side(h.lines[:from], '-'), text[:1]))
+	name := lastDeclaration(slices.Concat([]string{h.heading}, textOnSide(h.lines[:from], '-'), text[:1]))
 	return slices.DeleteFunc(occurrences(source, text), func(at int) bool {
 		return name != "" && lastDeclaration(source[:at+1]) != name
 	})

@@ -79,8 +79,8 @@ func findModule(ctx context.Context) (module, root string, err error) {
 	return module, root, nil
 }
 
-// buildProbed builds probeProgram, instrumenting the files in core whose paths begin with prefix.
-func buildProbed(ctx context.Context, program, prefix string) (probes []conditionProbe, err error) {
+// buildInstrumented builds probeProgram, instrumenting the files in core whose paths begin with prefix.
+func buildInstrumented(ctx context.Context, program, prefix string) (probes []conditionProbe, err error) {
 	module, root, err := findModule(ctx)
 	if err != nil {
 		return nil, err

@@ -66,7 +66,7 @@ func (c *rareConditions) run(ctx context.Context) error {
 	program := filepath.Join(dir, "probed.exe")
 	line := progress.New(c.err)
 	end := line.Start("building the simulator", 0, progress.Items)
-	c.probes, err = buildProbed(ctx, program, c.prefix)
+	c.probes, err = buildInstrumented(ctx, program, c.prefix)
 	end()
 	if err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 // and byte slices are therefore displayed only as their length, unless their field is on an allowlist. New fields are
 // hidden by default.
 
-// harmlessFields is the allowlist of field names whose strings and bytes are displayed.
-var harmlessFields = []string{"Device", "Name", "To", "Code", "Why", "Fatal"}
+// displayedFields is the allowlist of field names whose strings and bytes are displayed.
+var displayedFields = []string{"Device", "Name", "To", "Code", "Why", "Fatal"}
 
 // redacted formats an input or output as one line, omitting zero fields and hiding sensitive data.
 func redacted(value any) string { return redactedValue(reflect.ValueOf(&value).Elem(), false) }
@@ -65,7 +65,7 @@ func redactedStruct(v reflect.Value) string {
 	var fields []string
 	for i := range v.NumField() {
 		if name := v.Type().Field(i).Name; !v.Field(i).IsZero() {
-			fields = append(fields, name+":"+redactedValue(v.Field(i), slices.Contains(harmlessFields, name)))
+			fields = append(fields, name+":"+redactedValue(v.Field(i), slices.Contains(displayedFields, name)))
 		}
 	}
 	return "{" + strings.Join(fields, " ") + "}"

@@ -12,32 +12,32 @@ type Catalog struct {
 	Faults []FaultSpec // in the order in which the generator draws them
 	Ops    []OpKind
 	Marks  []Mark // the coverage points that can trigger a fault
-	Mixers []Mixer
+	Mixers []PlanMutator
 
 	DrawLoad func(Plan) Plan // fills in an empty plan for the UnderLoad profile
 }
 
 // FaultSpec describes how the generator draws one kind of fault.
 type FaultSpec struct {
-	Kind     FaultKind
-	Shortest time.Duration                    // minimum duration; 0 means 20 ms
-	Longest  time.Duration                    // maximum duration; 0 means 1.5 s
-	Times    int                              // multiplies the number of faults of this kind in a plan
-	Chance   uint32                           // share of seeds that enable this kind, per million; 0 means half
-	Damage   bool                             // causes permanent corruption; always enabled in plans that set Beyond
-	ByHand   bool                             // not drawn by the generator
-	Mixed    bool                             // added to generated plans by a Mixer, although ByHand is set
-	Lasting  int                              // if non-zero, one fault in eight lasts until the fault phase ends
-	Aim      func(r *Roll, p *Plan, f *Fault) // draws the target and the argument
-	Once     bool                             // at most one per plan
-	Client   bool                             // targets the client that reached the triggering coverage point
-	Changes  bool                             // drawn only for plans with spare servers
-	Few      bool                             // at most two per plan
+	Kind           FaultKind
+	Shortest       time.Duration                    // minimum duration; 0 means 20 ms
+	Longest        time.Duration                    // maximum duration; 0 means 1.5 s
+	Times          int                              // multiplies the number of faults of this kind in a plan
+	Chance         uint32                           // share of seeds that enable this kind, per million; 0 means half
+	Damage         bool                             // causes permanent corruption; always enabled in plans that set Beyond
+	ByHand         bool                             // not drawn by the generator
+	AddedByMutator bool                             // added to generated plans by a PlanMutator, although ByHand is set
+	Lasting        int                              // if non-zero, one fault in eight lasts until the fault phase ends
+	Aim            func(r *Roll, p *Plan, f *Fault) // draws the target and the argument
+	Once           bool                             // at most one per plan
+	Client         bool                             // targets the client that reached the triggering coverage point
+	Changes        bool                             // drawn only for plans with spare servers
+	AtMostTwo      bool                             // at most two per plan
 }
 
-// Mixer changes a generated plan so that it exercises a feature. Its random values depend on the seed and
+// PlanMutator changes a generated plan so that it exercises a feature. Its random values depend on the seed and
 // its Name alone.
-type Mixer struct {
+type PlanMutator struct {
 	Name string
 	Mix  func(*Plan, *Roll)
 }
@@ -56,7 +56,7 @@ func (f *FaultSpec) often(n int) int {
 	if f.Once {
 		return 1
 	}
-	if f.Few {
+	if f.AtMostTwo {
 		return min(n, 2)
 	}
 	return n * max(1, f.Times)
@@ -75,7 +75,7 @@ func (f *FaultSpec) SampleTarget(p *Plan) Target {
 // DrawnFaults returns the kinds of faults that a generated plan can contain.
 func (c Catalog) DrawnFaults() (kinds []FaultKind) {
 	for _, f := range c.Faults {
-		if !f.ByHand || f.Mixed {
+		if !f.ByHand || f.AddedByMutator {
 			kinds = append(kinds, f.Kind)
 		}
 	}

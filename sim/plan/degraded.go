@@ -64,9 +64,9 @@ var (
 	memoryTimeouts = []time.Duration{5 * time.Second, 8 * time.Second, 30 * time.Second, 50 * time.Second}
 )
 
-// around draws a duration somewhat below or above one of the timeouts. Half of the results outlast all of them, because
+// drawNearTimeout draws a duration somewhat below or above one of the timeouts. Half of the results outlast all of them, because
 // nothing else in a run does.
-func around(r *Roll, timeouts []time.Duration) Span {
+func drawNearTimeout(r *Roll, timeouts []time.Duration) Span {
 	t := timeouts[r.UpTo(len(timeouts))]
 	percent := []time.Duration{80, 120}[r.UpTo(2)]
 	if r.UpTo(2) == 0 {
@@ -117,11 +117,11 @@ func (d *Degraded) drawDurations(r *Roll) {
 		d.Incident = NeedsSnapshot
 	}
 	if d.Incident == NeedsSnapshot {
-		d.WriteStall = around(r, transferTimeouts)
+		d.WriteStall = drawNearTimeout(r, transferTimeouts)
 		return
 	}
-	d.Lasts = around(r, memoryTimeouts)
-	d.RequestEvery = []Span{0, Span(2 * time.Second), around(r, memoryTimeouts)}[r.UpTo(3)]
+	d.Lasts = drawNearTimeout(r, memoryTimeouts)
+	d.RequestEvery = []Span{0, Span(2 * time.Second), drawNearTimeout(r, memoryTimeouts)}[r.UpTo(3)]
 }
 
 func (d *Degraded) check() error {

@@ -71,7 +71,7 @@ func (c Catalog) keepWithinBudget(p *Plan, drawn []Fault) {
 	}
 }
 
-// equalsButForID reports whether two faults are equal apart from their IDs, which mixers may have changed.
+// equalsButForID reports whether two faults are equal apart from their IDs, which mutators may have changed.
 func (f Fault) equalsButForID(other Fault) bool {
 	other.ID = f.ID
 	return f == other

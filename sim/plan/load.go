@@ -22,9 +22,9 @@ type Load struct {
 	Speeds []int `json:"speeds,omitempty"`
 }
 
-// LoadBegins is the time at which all tabs are online and processing starts to take time. The rows of their sign-ups
+// LoadStart is the time at which all tabs are online and processing starts to take time. The rows of their sign-ups
 // have been saved by then.
-const LoadBegins = 5 * time.Second
+const LoadStart = 5 * time.Second
 
 // Speed returns a server's CPU speed in percent, or 100 if Speeds doesn't list the server.
 func (l *Load) Speed(id raft.ID) int {
@@ -55,8 +55,8 @@ func (p *Plan) checkLoad() error {
 		case kind != 'n' && f.On != TheLeader && f.On != TheNext:
 			return fmt.Errorf("fault %d strikes %q, want %q, %q or a server such as \"n1\"",
 				f.ID, f.On, TheLeader, TheNext)
-		case f.When != "" || f.At < Span(LoadBegins):
-			return fmt.Errorf("fault %d needs a time from %v on, when the pages are online", f.ID, LoadBegins)
+		case f.When != "" || f.At < Span(LoadStart):
+			return fmt.Errorf("fault %d needs a time from %v on, when the pages are online", f.ID, LoadStart)
 		}
 	}
 	return nil

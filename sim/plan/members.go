@@ -35,11 +35,11 @@ const (
 	// expiry time.
 	LateJoin FaultKind = "late-join"
 
-	WrongChange FaultKind = "wrong-change" // Arg selects the operator's mistake
+	MembershipMistake FaultKind = "wrong-change" // Arg selects the operator's mistake
 	// OlderJoin adds a server that runs the previous release. With Arg 3 or more, the cluster's level rises
 	// while the server asks to join.
-	OlderJoin    FaultKind = "older-join"
-	LostNewcomer FaultKind = "lost-newcomer" // a joining server is cut off immediately, and then replaced
+	OlderJoin  FaultKind = "older-join"
+	LostJoiner FaultKind = "lost-newcomer" // a joining server is cut off immediately, and then replaced
 )
 
 // Version changes. See also Plan.Older.
@@ -72,12 +72,12 @@ const (
 // ChangesMembers reports whether the cluster's membership can change during the run.
 func (p *Plan) ChangesMembers() bool {
 	return slices.ContainsFunc([]FaultKind{AddServer, ReplaceServer, RemoveServer, MoveServer, LeadServer,
-		LateJoin, WrongChange, OlderJoin, LostNewcomer, TimedChanges}, p.Expects)
+		LateJoin, MembershipMistake, OlderJoin, LostJoiner, TimedChanges}, p.IsSetUpFor)
 }
 
 // Machines returns the number of server slots in the run, including any spares that it needs.
 func (p *Plan) Machines() int {
-	if p.Expects(TimedChanges) {
+	if p.IsSetUpFor(TimedChanges) {
 		return min(p.Voters+p.Spares+2, MaxMachines) // earlier changes may have used up the spares
 	}
 	if p.ChangesMembers() {

@@ -44,8 +44,8 @@ const (
 // or may halt at any time, so it is kept down.
 const Damaged Wrong = "damaged"
 
-// ExileFailures returns the failures that the generator draws.
-func ExileFailures() []Wrong {
+// LastingFailures returns the failures that the generator draws.
+func LastingFailures() []Wrong {
 	return []Wrong{Down, Asleep, CutOff, Mute, HardOfHearing, Bridged, Whispers, FarOff, WornDisk}
 }
 
@@ -85,7 +85,7 @@ func drawLiveness(r *Roll, voters int) Liveness {
 			e.On = TheLeader
 		}
 		for e.How == "" || (e.How.HasPartner() && voters <= 3) {
-			e.How = ExileFailures()[r.UpTo(len(ExileFailures()))]
+			e.How = LastingFailures()[r.UpTo(len(LastingFailures()))]
 		}
 		l.Exiles = append(l.Exiles, e)
 	}

@@ -261,8 +261,10 @@ func (p *Plan) Has(kind FaultKind) bool {
 	return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == kind })
 }
 
-// Expects reports whether the run is set up for a fault of this kind: the plan has one, or lists the kind in Unstruck.
-func (p *Plan) Expects(kind FaultKind) bool { return p.Has(kind) || slices.Contains(p.Unstruck, kind) }
+// IsSetUpFor reports whether the run is set up for a fault of this kind: the plan has one, or lists the kind in Unstruck.
+func (p *Plan) IsSetUpFor(kind FaultKind) bool {
+	return p.Has(kind) || slices.Contains(p.Unstruck, kind)
+}
 
 // HasErasure reports whether log purges happen soon enough for the run to wait for them.
 func (p *Plan) HasErasure() bool { return p.Knobs.PurgeAfter > 0 }

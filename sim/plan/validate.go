@@ -199,8 +199,8 @@ func (p *Plan) checkLiveness(l *Liveness) error {
 		switch {
 		case e.On != TheLeader && (kind != 'n' || n < 1 || n > p.Voters+p.Spares):
 			return fmt.Errorf("exile %q is no replica", e.On)
-		case !slices.Contains(ExileFailures(), e.How):
-			return fmt.Errorf("nobody is %q; there are %v", e.How, ExileFailures())
+		case !slices.Contains(LastingFailures(), e.How):
+			return fmt.Errorf("nobody is %q; there are %v", e.How, LastingFailures())
 		case e.How.HasPartner() && p.Voters <= 3:
 			return errors.New("an exile with a partner is a majority of three")
 		}

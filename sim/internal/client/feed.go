@@ -42,7 +42,7 @@ type feedState struct {
 
 // newWatcher creates the watch machine for a new incarnation of the client.
 func (c *Client) newWatcher() {
-	follows := c.follows() || (c.mayContinueAfterRestore() && c.Cluster.Plan.Expects(ClientStall))
+	follows := c.follows() || (c.mayContinueAfterRestore() && c.Cluster.Plan.IsSetUpFor(ClientStall))
 	cfg := watch.Config{Servers: len(c.Cluster.Servers), FollowRestore: follows,
 		Session: func() *session.Client { return c.machine }}
 	// Plans without DrainEvery keep their original server order.

@@ -66,7 +66,7 @@ func (pool *Pool) cutsClients() bool { return !pool.Healed() || pool.isLeaderHid
 // silence returns how long this incarnation of the client waits for a server before it tries the next one. Short waits
 // leave several attempts of a command open.
 func (c *Client) silence() time.Duration {
-	if !c.Cluster.Plan.Expects(LeaderUnreachable) {
+	if !c.Cluster.Plan.IsSetUpFor(LeaderUnreachable) {
 		return timing.ClientSilence
 	}
 	return timing.ClientSilence >> c.Roll("silence", uint64(c.life)).UpTo(5)
@@ -75,7 +75,7 @@ func (c *Client) silence() time.Duration {
 // noteLeader remembers the leader that a redirect names, until a command succeeds without forwarding.
 func (c *Client) noteLeader(r *replica.Reply, forwarded bool) {
 	switch {
-	case !c.Cluster.Plan.Expects(LeaderUnreachable):
+	case !c.Cluster.Plan.IsSetUpFor(LeaderUnreachable):
 	case r.Code == string(replica.NotLeader) && r.Leader != 0:
 		c.forwardTo = r.Leader
 	case !forwarded && r.Class == session.Applied && c.numbers[r.ID] != 0:

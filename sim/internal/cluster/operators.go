@@ -65,7 +65,7 @@ func (o *Operators) RequestMembershipChange(f plan.Fault, c replica.Change, then
 		if running != 0 && o.Overrides.Monitor == nil {
 			q.calls = append(q.calls, o.lastCallID+1)
 			s := o.Server(running.IDs()[r.UpTo(running.Size())])
-			if f.Kind == plan.WrongChange && len(q.calls) == 1 && running&check.GroupOf(o.ServerOf(f).ID) != 0 {
+			if f.Kind == plan.MembershipMistake && len(q.calls) == 1 && running&check.GroupOf(o.ServerOf(f).ID) != 0 {
 				s = o.ServerOf(f) // the fault may target a specific state of that server
 			}
 			s.callWithDate(q.DateMs, c)

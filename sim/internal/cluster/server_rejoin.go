@@ -14,7 +14,7 @@ import (
 // surveyWait returns how long a restarted server waits for its peers to report their logs before it rejoins
 // (replica.Config.SurveyWait).
 func (s *Server) surveyWait() time.Duration {
-	if s.cluster.Plan.Expects(plan.OldImage) {
+	if s.cluster.Plan.IsSetUpFor(plan.OldImage) {
 		return replica.DefaultSurveyWait
 	}
 	return time.Duration(s.cluster.Plan.Knobs.SurveyWait)

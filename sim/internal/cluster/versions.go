@@ -27,7 +27,7 @@ func (cl *Cluster) HasMixedVersions() bool { return len(cl.Plan.Older) > 0 || cl
 // (replica.Config.Level). It is 0 unless the plan has the FoundedWithRooms fault.
 func (s *Server) foundedLevel() uint8 {
 	p := &s.cluster.Plan
-	if len(p.Older) > 0 && s.LevelsBehind() == 0 && p.Expects(plan.FoundedWithRooms) {
+	if len(p.Older) > 0 && s.LevelsBehind() == 0 && p.IsSetUpFor(plan.FoundedWithRooms) {
 		return chat.NewestLevel
 	}
 	return 0

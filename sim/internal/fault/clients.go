@@ -36,7 +36,7 @@ func Forwarding() world.Feature {
 		aimRandomClient(r, p, f)
 		f.Arg = uint64(r.UpTo(2))
 	}
-	spec := plan.FaultSpec{Kind: client.LeaderUnreachable, Aim: aim, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: client.LeaderUnreachable, Aim: aim, ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:   "forwarding",
 		Faults: []world.FaultType{{Spec: spec, Inject: func(w *world.World, f plan.Fault) { w.Pool.CutClientFromLeader(f) }}},
@@ -59,7 +59,7 @@ func Forwarding() world.Feature {
 
 // ClientStalls returns the feature that stalls client applications, which then act on outdated state.
 func ClientStalls() world.Feature {
-	spec := plan.FaultSpec{Kind: client.ClientStall, Aim: aimRandomClient, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: client.ClientStall, Aim: aimRandomClient, ByHand: true, AddedByMutator: true}
 	return world.Feature{Name: "stalls", Mix: addStalls, Marks: []plan.Mark{client.CallAfterStall, client.AckAfterStall, client.AckOfOldFeed, client.FeedOutlivesCluster},
 		Faults: []world.FaultType{{Spec: spec, Inject: func(w *world.World, f plan.Fault) { w.Pool.StallClient(f) }}}}
 }

@@ -105,7 +105,7 @@ func ExactCrashes() world.Feature {
 // UnattendedRecovery returns the feature that requires recovery without an operator. Only one plan in four has it,
 // because the liveness phase then starts with a cluster that has already settled.
 func UnattendedRecovery() world.Feature {
-	spec := plan.FaultSpec{Kind: world.Unattended, Aim: Nobody, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: world.Unattended, Aim: Nobody, ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:   "unattended recovery",
 		Marks:  []plan.Mark{world.UnattendedOlder, world.UnattendedCorrupt},

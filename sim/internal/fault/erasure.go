@@ -36,7 +36,7 @@ func ErasureFaults() world.Feature {
 	faults := erasureFaultTypes()
 	for i := range faults {
 		faults[i].Spec.ByHand = true
-		faults[i].Spec.Mixed = true
+		faults[i].Spec.AddedByMutator = true
 	}
 	return world.Feature{Name: "erasure faults", Mix: addErasureFaults, Faults: faults,
 		Marks: []plan.Mark{cluster.PurgeBegun, cluster.PurgeFailed, CaughtUpWhileErasing}}

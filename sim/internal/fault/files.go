@@ -95,7 +95,7 @@ func FileFaults() world.Feature {
 	faults := fileFaultTypes()
 	for i := range faults {
 		faults[i].Spec.ByHand = true
-		faults[i].Spec.Mixed = true
+		faults[i].Spec.AddedByMutator = true
 	}
 	return world.Feature{Name: "file faults", Mix: addFileFaults, Faults: faults,
 		Marks: []plan.Mark{service.CopyUnsynced, cluster.UnsyncedCopyLost, service.BadCopyFound,

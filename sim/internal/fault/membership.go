@@ -38,7 +38,7 @@ func MemberChanges() world.Feature {
 			}}, Inject: func(w *world.World, f plan.Fault) { w.Operators.InviteSpareServers(f, 0, 2-int(f.Arg%2)) }},
 		{Spec: plan.FaultSpec{Kind: plan.ReplaceServer, Changes: true, Chance: 700_000, Aim: early(0, 0, 1, 2)},
 			Inject: ReplaceServer},
-		{Spec: plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, Few: true, Aim: early(0, 0, 1, 1, 2, 2, 3)},
+		{Spec: plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, AtMostTwo: true, Aim: early(0, 0, 1, 1, 2, 2, 3)},
 			Inject: removeServer},
 		{Spec: plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: aimServersToMove}, Inject: MoveServer},
 		{Spec: plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: AimRandomServer}, Inject: func(w *world.World, f plan.Fault) {

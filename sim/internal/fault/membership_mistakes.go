@@ -17,7 +17,7 @@ import (
 // because clocks jump and others race for the same token. Package check verifies each decision. Every admitted machine
 // is started, as long as the run has a server slot left.
 
-// The operator mistakes that plan.WrongChange selects.
+// The operator mistakes that plan.MembershipMistake selects.
 const (
 	tokenOfAnother = iota
 	sameJoinAgain
@@ -59,11 +59,11 @@ func MembershipMistakes() world.Feature {
 		f.At = 0
 	}
 	return world.Feature{Name: "wrong joins", Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: plan.LateJoin, Changes: true, Few: true, Shortest: 300 * time.Millisecond,
+		{Spec: plan.FaultSpec{Kind: plan.LateJoin, Changes: true, AtMostTwo: true, Shortest: 300 * time.Millisecond,
 			Aim: withArg(5)}, Inject: joinLate},
-		{Spec: plan.FaultSpec{Kind: plan.OlderJoin, Changes: true, Few: true, Aim: withArg(6)}, Inject: joinOlder},
-		{Spec: plan.FaultSpec{Kind: plan.WrongChange, Changes: true, Times: 2, Aim: aMistake}, Inject: makeOperatorMistake},
-		{Spec: plan.FaultSpec{Kind: plan.LostNewcomer, Changes: true, Few: true, Chance: 300_000, Shortest: time.Second,
+		{Spec: plan.FaultSpec{Kind: plan.OlderJoin, Changes: true, AtMostTwo: true, Aim: withArg(6)}, Inject: joinOlder},
+		{Spec: plan.FaultSpec{Kind: plan.MembershipMistake, Changes: true, Times: 2, Aim: aMistake}, Inject: makeOperatorMistake},
+		{Spec: plan.FaultSpec{Kind: plan.LostJoiner, Changes: true, AtMostTwo: true, Chance: 300_000, Shortest: time.Second,
 			Aim: aNewcomer}, Inject: func(w *world.World, f plan.Fault) {
 			s := w.ServerOf(f)
 			w.Isolate(s, f)

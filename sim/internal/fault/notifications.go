@@ -23,7 +23,7 @@ func NotificationFaults() world.Feature {
 	faults := notificationFaultTypes()
 	for i := range faults {
 		faults[i].Spec.ByHand = true
-		faults[i].Spec.Mixed = true
+		faults[i].Spec.AddedByMutator = true
 	}
 	return world.Feature{Name: "notification faults", Mix: addNotificationFaults, Faults: faults}
 }

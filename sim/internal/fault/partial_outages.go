@@ -17,7 +17,7 @@ func PartialServiceOutages() world.Feature {
 		Marks: []plan.Mark{service.ProviderPartlyAvailable, service.PushPartlyAvailable, service.BucketPartlyAvailable, service.RecoveredEarlier,
 			EndpointOutageTested, BucketOutageTested}}
 	for _, kind := range []plan.FaultKind{service.PartialProviderOutage, service.PartialPushOutage, service.PartialBucketOutage} {
-		spec := plan.FaultSpec{Kind: kind, Aim: Nobody, ByHand: true, Mixed: true}
+		spec := plan.FaultSpec{Kind: kind, Aim: Nobody, ByHand: true, AddedByMutator: true}
 		feature.Faults = append(feature.Faults, world.FaultType{Spec: spec, Inject: func(w *world.World, f plan.Fault) { w.Outages.BeginOutage(f) }})
 	}
 	return feature

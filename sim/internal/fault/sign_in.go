@@ -22,10 +22,10 @@ const providerRefuses plan.FaultKind = "provider-refuses"
 func ProviderFaults() world.Feature {
 	marks := []plan.Mark{service.CodeExchanged, service.CodeReused, service.TokenRotated, service.ProviderSilent, service.ValidTokenRejected}
 	return world.Feature{Name: "provider faults", Marks: marks, Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: providerUnreachable, Aim: Nobody, ByHand: true, Mixed: true}, Inject: func(w *world.World, f plan.Fault) {
+		{Spec: plan.FaultSpec{Kind: providerUnreachable, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(w *world.World, f plan.Fault) {
 			w.SSO.CutOffProvider(time.Duration(f.For), f.Arg%2 == 1)
 		}},
-		{Spec: plan.FaultSpec{Kind: providerRefuses, Aim: Nobody, ByHand: true, Mixed: true}, Inject: func(w *world.World, f plan.Fault) {
+		{Spec: plan.FaultSpec{Kind: providerRefuses, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(w *world.World, f plan.Fault) {
 			w.SSO.RejectAllTokens(time.Duration(f.For), chat.TokenRejected+chat.TokenFailure(f.Arg%2))
 		}},
 	}}

@@ -16,9 +16,9 @@ import (
 func Upgrades() world.Feature {
 	return world.Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{cluster.ServerUpgraded,
 		cluster.FuzzerBeginsAtOldLevel, cluster.DowngradedWhileWaiting, cluster.LeaderLostWhileWaiting, cluster.BackupBeforeRaiseFailed}, Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: plan.OldRelease, Aim: Nobody, ByHand: true, Mixed: true}, Inject: func(*world.World, plan.Fault) {}},
-		{Spec: plan.FaultSpec{Kind: plan.Upgrade, Aim: Nobody, ByHand: true, Mixed: true}, Inject: (*world.World).BeginUpgrade},
-		{Spec: plan.FaultSpec{Kind: plan.AutomaticUpgrade, Aim: Nobody, ByHand: true, Mixed: true}, Inject: func(*world.World, plan.Fault) {}},
+		{Spec: plan.FaultSpec{Kind: plan.OldRelease, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(*world.World, plan.Fault) {}},
+		{Spec: plan.FaultSpec{Kind: plan.Upgrade, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: (*world.World).BeginUpgrade},
+		{Spec: plan.FaultSpec{Kind: plan.AutomaticUpgrade, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(*world.World, plan.Fault) {}},
 	}}
 }
 

@@ -15,7 +15,7 @@ const valueReuse plan.FaultKind = "old-values"
 
 // ValueReuse returns the feature that makes users reuse old values. Two plans in three have it.
 func ValueReuse() world.Feature {
-	spec := plan.FaultSpec{Kind: valueReuse, Aim: Nobody, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: valueReuse, Aim: Nobody, ByHand: true, AddedByMutator: true}
 	return world.Feature{Name: "old values", Marks: []plan.Mark{client.CommandReused, client.OldDeviceReused},
 		Faults: []world.FaultType{{Spec: spec, Inject: func(w *world.World, _ plan.Fault) { w.Pool.BeginReusingValues() }}},
 		Mix: func(p *plan.Plan, r *plan.Roll) {
@@ -33,7 +33,7 @@ const fewIdentifiers plan.FaultKind = "few-identifiers"
 func IdentifierCollisions() world.Feature {
 	return world.Feature{
 		Name: "collisions",
-		Faults: []world.FaultType{{Spec: plan.FaultSpec{Kind: fewIdentifiers, Aim: Nobody, ByHand: true, Mixed: true},
+		Faults: []world.FaultType{{Spec: plan.FaultSpec{Kind: fewIdentifiers, Aim: Nobody, ByHand: true, AddedByMutator: true},
 			Inject: func(w *world.World, f plan.Fault) { w.ShareIdentifiers(f.Arg) }}},
 		Mix: func(p *plan.Plan, r *plan.Roll) {
 			if r.UpTo(3) == 0 {
@@ -60,7 +60,7 @@ func focusFaults() []plan.FaultKind {
 func CommandFocus() world.Feature {
 	feature := world.Feature{Name: "focus", Mix: addFocus}
 	for focus := chatfuzz.OneAccount; focus <= chatfuzz.OneMessage; focus++ {
-		spec := plan.FaultSpec{Kind: focusFaults()[focus], Aim: Nobody, ByHand: true, Mixed: true}
+		spec := plan.FaultSpec{Kind: focusFaults()[focus], Aim: Nobody, ByHand: true, AddedByMutator: true}
 		feature.Faults = append(feature.Faults, world.FaultType{Spec: spec, Inject: func(w *world.World, f plan.Fault) {
 			w.Pool.SetFocus(focus, int(min(f.Arg, 100_000)))
 		}})

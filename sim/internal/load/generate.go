@@ -52,7 +52,7 @@ const (
 func drawFaults(p *plan.Plan, r *plan.Roll, s faultScenario) {
 	const forGood = 10 * time.Minute
 	// Start at a random time between two batches of rows.
-	at := plan.LoadBegins + r.Between(500*time.Millisecond, 3500*time.Millisecond)
+	at := plan.LoadStart + r.Between(500*time.Millisecond, 3500*time.Millisecond)
 	add := func(kind plan.FaultKind, on plan.Target, lasts time.Duration) {
 		id := uint64(len(p.Faults) + 1)
 		p.Faults = append(p.Faults, plan.Fault{ID: id, At: plan.Span(at), For: plan.Span(lasts), Kind: kind, On: on})

@@ -88,7 +88,7 @@ func (c *Cluster) Run() {
 		return
 	}
 	if !c.setUp() {
-		c.fail("the browser tabs are not online after %v, although no load is being simulated yet", plan.LoadBegins)
+		c.fail("the browser tabs are not online after %v, although no load is being simulated yet", plan.LoadStart)
 		return
 	}
 	c.phase = working

@@ -225,7 +225,7 @@ func (s *server) String() string {
 	if p == nil {
 		return fmt.Sprintf("n%d is down", s.id)
 	}
-	available := multiply(s.plan.Load.Processors, max(1, s.now()-max(p.began, plan.LoadBegins)))
+	available := multiply(s.plan.Load.Processors, max(1, s.now()-max(p.began, plan.LoadStart)))
 	return fmt.Sprintf("n%d is a %v in term %d with %d tabs, and has been %d %% busy; "+
 		"%d connections wait to be accepted, %d goroutines for a processor, %d inputs for the replica",
 		s.id, p.role.Kind, p.role.Term, p.feeds, 100*p.cpu.busy/available,

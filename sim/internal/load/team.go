@@ -41,11 +41,11 @@ func (c *Cluster) setUp() bool {
 	if c.leader() == nil || !c.signUp() || !c.makeRooms() {
 		return false
 	}
-	c.waitUntil(plan.LoadBegins / 2)
+	c.waitUntil(plan.LoadStart / 2)
 	for _, p := range c.tabs {
 		p.step(webfailover.Connect{})
 	}
-	c.waitUntil(plan.LoadBegins)
+	c.waitUntil(plan.LoadStart)
 	return !slices.ContainsFunc(c.tabs, func(p *browserTab) bool { return p.feedServer == nil })
 }
 

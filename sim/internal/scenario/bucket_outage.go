@@ -14,7 +14,7 @@ import (
 // BucketOutage returns the feature that ends a run with a bucket that rejects some files.
 func BucketOutage() world.Feature {
 	return world.Feature{Name: "bucket outage", Epilogue: &world.Epilogue{
-		Due: func(w *world.World) bool { return w.Plan.Expects(service.PartialBucketOutage) },
+		Due: func(w *world.World) bool { return w.Plan.IsSetUpFor(service.PartialBucketOutage) },
 		Run: runBucketScenario,
 	}}
 }

@@ -21,7 +21,7 @@ func RunSignIns(w *world.World, commands int) {
 	withFuzzer(w, "a crowd tries all ways to sign in", func(fuzzer *fuzzCluster) {
 		chatfuzz.RunSignIns(signInCluster{fuzzer}, w.Model(), fuzzer.r.UpTo, commands,
 			chatfuzz.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.FuzzBeginsAtOldLevel(),
-				UnevenOutage: w.Plan.Expects(service.PartialProviderOutage)})
+				UnevenOutage: w.Plan.IsSetUpFor(service.PartialProviderOutage)})
 	})
 }
 

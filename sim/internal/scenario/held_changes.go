@@ -32,7 +32,7 @@ const changeHeld plan.Mark = "work continues while a stage of a membership chang
 // HeldMembershipChanges returns the feature that holds membership changes at one of their stages, with other work in progress.
 // Its epilogue founds a new cluster.
 func HeldMembershipChanges() world.Feature {
-	spec := plan.FaultSpec{Kind: heldChanges, Aim: fault.Nobody, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: heldChanges, Aim: fault.Nobody, ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:   "held changes",
 		Faults: []world.FaultType{{Spec: spec, Inject: func(*world.World, plan.Fault) {}}},

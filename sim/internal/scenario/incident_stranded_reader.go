@@ -25,7 +25,7 @@ func (n *incident) failFeedServer() {
 	w := n.w
 	c := n.client
 	s := n.victim()
-	failures := append(plan.ExileFailures(), hungDisk, fullDisk)
+	failures := append(plan.LastingFailures(), hungDisk, fullDisk)
 	how := failures[n.variant%uint64(len(failures))]
 	if how.HasPartner() && len(w.Servers) <= 3 {
 		how = plan.Mute

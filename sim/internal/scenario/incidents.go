@@ -42,7 +42,7 @@ func IncidentFaults(variant uint64) (faults []plan.Fault) {
 
 // Incidents returns the feature that takes a new cluster through incidents.
 func Incidents() world.Feature {
-	spec := plan.FaultSpec{Kind: incidentFault, Aim: fault.Nobody, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: incidentFault, Aim: fault.Nobody, ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:   "incidents",
 		Faults: []world.FaultType{{Spec: spec, Inject: func(*world.World, plan.Fault) {}}},

@@ -161,7 +161,7 @@ func failOneEndpoint(w *world.World, devices []*chatmodel.Device) {
 	const longestPause = 16 * time.Second
 	sub := devices[0].Subscription(chatmodel.Now)
 	// The third device uses the same service as the first.
-	if !w.Plan.Expects(service.PartialPushOutage) || sub == nil || len(devices) < 3 {
+	if !w.Plan.IsSetUpFor(service.PartialPushOutage) || sub == nil || len(devices) < 3 {
 		return
 	}
 	w.RecordScenarioStep("a push service fails for one endpoint")

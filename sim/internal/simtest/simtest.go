@@ -17,7 +17,7 @@ func Catalog() plan.Catalog { return world.CatalogOf(workload.Features()) }
 // Calm returns a seed's plan with its faults and unusual conditions removed.
 func Calm(seed uint64) plan.Plan {
 	catalog := Catalog() // omit the fuzzer's actions, which may suspend the users
-	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool { return m.Name == "moves" })
+	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.PlanMutator) bool { return m.Name == "moves" })
 	p := catalog.Generate(seed, plan.Lite)
 	p.Voters = 3
 	p.Older = nil
@@ -63,7 +63,7 @@ func RunPlanted(p plan.Plan, c world.Config) result.Result {
 func Planted() plan.Plan {
 	// The faults of notifications would change the report that tests expect, and an upgrade also restarts n2.
 	catalog := Catalog()
-	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.Mixer) bool {
+	catalog.Mixers = slices.DeleteFunc(catalog.Mixers, func(m plan.PlanMutator) bool {
 		return m.Name == "notifications" || m.Name == "upgrades"
 	})
 	// Some plans shrink to a failure that needs a second fault. If the tests then fail, start at a later seed.

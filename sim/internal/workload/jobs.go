@@ -16,7 +16,7 @@ import (
 // replaces the cluster, so no epilogue may follow it in a plan.
 func jobsFeature() world.Feature {
 	spec := plan.FaultSpec{Kind: scenario.JobInterference, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {},
-		ByHand: true, Mixed: true}
+		ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:     "jobs",
 		Mix:      addJobs,

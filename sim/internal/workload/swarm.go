@@ -11,7 +11,7 @@ import (
 // swarmFeature ends every generated run by using a few chat features heavily; see chatfuzz.RunSwarm. It replaces the
 // cluster, so it must follow the epilogues that use the original cluster.
 func swarmFeature() world.Feature {
-	spec := plan.FaultSpec{Kind: scenario.Swarm, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, Mixed: true}
+	spec := plan.FaultSpec{Kind: scenario.Swarm, Aim: func(*plan.Roll, *plan.Plan, *plan.Fault) {}, ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:   "swarm",
 		Mix:    addSwarm,

@@ -57,7 +57,7 @@ func CatalogOf(features []Feature) plan.Catalog {
 			c.Ops = append(c.Ops, op.Kind)
 		}
 		if f.Mix != nil {
-			c.Mixers = append(c.Mixers, plan.Mixer{Name: f.Name, Mix: f.Mix})
+			c.Mixers = append(c.Mixers, plan.PlanMutator{Name: f.Name, Mix: f.Mix})
 		}
 		c.Marks = append(c.Marks, f.Marks...)
 	}

@@ -26,14 +26,14 @@ func newFuzzMoves(list []plan.Move) fuzzMoves {
 // Next returns the next move of kind do, and whether the plan allows it. For a listed move, it also resumes r where the
 // recorded run was.
 func (m *fuzzMoves) Next(do string, arg int, r *plan.Roll) (move plan.Move, isAllowed bool) {
-	move = plan.Move{Segment: m.segment, Do: do, Nth: m.made[do], RandomOffset: r.Drawn(), Arg: arg}
+	move = plan.Move{Segment: m.segment, Do: do, Nth: m.made[do], RandomOffset: r.Offset(), Arg: arg}
 	m.made[do]++
 	if m.AllowsAll() {
 		return move, true
 	}
 	move, isAllowed = m.listed[moveName{m.segment, do, move.Nth}]
 	if isAllowed {
-		r.Resume(move.RandomOffset)
+		r.SetOffset(move.RandomOffset)
 	}
 	return move, isAllowed
 }

@@ -370,7 +370,7 @@ func (d *degradedRun) heal() (err error) {
 	d.setDNSDown(false)
 	for _, m := range d.byServer {
 		m.disk.SetFree(platter.Capacity)
-		m.SetOff(false)
+		m.SetDisconnected(false)
 		err = errors.Join(err, m.start())
 	}
 	d.shape()

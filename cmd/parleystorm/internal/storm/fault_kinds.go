@@ -145,7 +145,7 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 	}
 	return func() (err error) {
 		for _, v := range victims {
-			c.byServer[v].SetOff(false)
+			c.byServer[v].SetDisconnected(false)
 			err = errors.Join(err, c.start(v))
 		}
 		return err
@@ -317,9 +317,9 @@ func (c *machines) stuckUpload(r *round) (func() error, error) {
 // sleepingClient closes a laptop. Its sockets stay open, and nothing answers for them.
 func (c *machines) sleepingClient(r *round) (func() error, error) {
 	laptop := c.device(r.client)
-	laptop.SetOff(true)
+	laptop.SetDisconnected(true)
 	return func() error {
-		laptop.SetOff(false)
+		laptop.SetDisconnected(false)
 		return nil
 	}, nil
 }

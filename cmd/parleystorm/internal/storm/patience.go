@@ -147,14 +147,14 @@ func (r *roamer) loseNetworkWithin(d time.Duration) (wait func()) {
 	go func() {
 		defer close(back)
 		r.sleep(after)
-		laptop.SetOff(true)
+		laptop.SetDisconnected(true)
 		for _, conn := range r.c.net.Established() {
 			if conn.Dialer() == laptop.Process {
 				conn.Reset(virtual.DialerEnd)
 			}
 		}
 		r.sleep(offline)
-		laptop.SetOff(false)
+		laptop.SetDisconnected(false)
 	}()
 	return func() { <-back }
 }

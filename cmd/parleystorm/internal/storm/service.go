@@ -213,7 +213,7 @@ func (m *machine) kill() {
 
 // cutPower is kill, but the other machines are not told, and the platter loses a part of what was not synced.
 func (m *machine) cutPower(random *rand.Rand) (lost bool) {
-	m.SetOff(true)
+	m.SetDisconnected(true)
 	l := m.life.Load()
 	l.sockets.Vanish()
 	_ = l.log.Close() // or it could tell of the disk that it has lost

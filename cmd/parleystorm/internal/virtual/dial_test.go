@@ -62,8 +62,8 @@ func TestDialTimesOut(t *testing.T) {
 // A dial repeats its first packet after 1, 3 and 7 s, so it succeeds some time after a heal.
 func TestDialRepeatsItsFirstPacket(t *testing.T) {
 	play(t, func(s *scene) {
-		s.b.SetOff(true)
-		time.AfterFunc(4*time.Second, func() { s.b.SetOff(false) })
+		s.b.SetDisconnected(true)
+		time.AfterFunc(4*time.Second, func() { s.b.SetDisconnected(false) })
 		s.wantAfter(7*time.Second+2*delay, nil, func() error { return s.dialError(s.client, "b.test:80") })
 	})
 }
@@ -71,7 +71,7 @@ func TestDialRepeatsItsFirstPacket(t *testing.T) {
 // A machine that leaves in the middle of a handshake neither accepts nor refuses.
 func TestDialGetsNoAnswerFromAMachineThatLeaves(t *testing.T) {
 	for _, leave := range []func(*Machine){
-		func(m *Machine) { m.SetOff(true) }, func(m *Machine) { m.Renumber(uncached) },
+		func(m *Machine) { m.SetDisconnected(true) }, func(m *Machine) { m.Renumber(uncached) },
 	} {
 		play(t, func(s *scene) {
 			time.AfterFunc(delay/2, func() { leave(s.b) })
@@ -85,7 +85,7 @@ func TestDialGetsNoAnswerFromAMachineThatLeaves(t *testing.T) {
 func TestDialContextTriesEachAddress(t *testing.T) {
 	play(t, func(s *scene) {
 		silent := s.net.Add("c.test")
-		silent.SetOff(true)
+		silent.SetDisconnected(true)
 		s.net.Alias("all.test", silent)
 		s.net.Alias("all.test", s.b)
 		ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)

@@ -91,7 +91,7 @@ func TestUnixSocketStaysOnItsMachine(t *testing.T) {
 		s.want(err, syscall.ECONNREFUSED)
 
 		s.net.Shape(func(_, _ *Machine) Link { return Link{State: Dropping} })
-		s.b.SetOff(true)
+		s.b.SetDisconnected(true)
 		near, err := s.start(s.b).DialContext(s.Context(), "unix", path)
 		s.want(err, nil)
 		far := s.accept(l)

@@ -213,8 +213,8 @@ func (m *Machine) addressFor(asker *Machine) netip.Addr {
 	return m.ip
 }
 
-// SetOff disconnects or reconnects the machine. Its processes keep running: see Process.Vanish.
-func (m *Machine) SetOff(off bool) {
+// SetDisconnected disconnects or reconnects the machine. Its processes keep running: see Process.Vanish.
+func (m *Machine) SetDisconnected(off bool) {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
 	m.off = off

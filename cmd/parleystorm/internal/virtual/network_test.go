@@ -47,7 +47,7 @@ func TestBreakHinderedResetsBothEnds(t *testing.T) {
 			near, far := s.connect(0)
 			laptop := s.net.Add("c.test")
 			other := s.dial(s.start(laptop), "b.test:80")
-			laptop.SetOff(true)
+			laptop.SetDisconnected(true)
 			s.shape(Link{State: state})
 			s.write(near, "lost")
 			s.net.BreakHindered()
@@ -55,7 +55,7 @@ func TestBreakHinderedResetsBothEnds(t *testing.T) {
 			s.wantEnd(near, 0, syscall.ECONNRESET)
 			pass(time.Second)
 			s.wantEnd(far, 0, syscall.ECONNRESET)
-			laptop.SetOff(false)
+			laptop.SetDisconnected(false)
 			s.write(other, "spared")
 			s.wantText(s.accept(s.listener), delay, "spared")
 		})
@@ -63,16 +63,16 @@ func TestBreakHinderedResetsBothEnds(t *testing.T) {
 }
 
 // A machine that is off reaches only itself. Its connections survive a short time, and time out after a long one.
-func TestSetOffCutsAMachineOff(t *testing.T) {
+func TestSetDisconnectedCutsAMachineOff(t *testing.T) {
 	play(t, func(s *scene) {
 		near, far := s.connect(0)
-		s.b.SetOff(true)
+		s.b.SetDisconnected(true)
 		s.dial(s.server, "b.test:80")
 		s.write(near, "late")
 		s.wantSilence(far, time.Minute)
-		s.b.SetOff(false)
+		s.b.SetDisconnected(false)
 		s.want(readFull(far, make([]byte, len("late"))), nil)
-		s.b.SetOff(true)
+		s.b.SetDisconnected(true)
 		s.wantEnd(near, 150*time.Second, syscall.ETIMEDOUT)
 		s.wantEnd(far, 0, syscall.ETIMEDOUT)
 	})

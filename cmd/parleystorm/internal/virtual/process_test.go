@@ -43,7 +43,7 @@ func TestExitFreesThePort(t *testing.T) {
 		s.dial(s.client, "b.test:82")
 		s.listen(s.start(s.b), "tcp", "b.test:80")
 		s.dial(s.client, "b.test:80")
-		s.a.SetOff(true)
+		s.a.SetDisconnected(true)
 		s.wantAfter(2*delay, net.ErrClosed, func() error { return s.dialError(s.server, "a.test:80") })
 	})
 }
@@ -67,10 +67,10 @@ func TestVanishIsLearnedBySendingOrByProbe(t *testing.T) {
 func TestVanishIsNotLearnedWhileTheMachineIsOff(t *testing.T) {
 	play(t, func(s *scene) {
 		near, _ := s.connect(0)
-		s.b.SetOff(true)
+		s.b.SetDisconnected(true)
 		s.server.Vanish()
 		s.wantSilence(near, 2*time.Minute)
-		s.b.SetOff(false)
+		s.b.SetDisconnected(false)
 		s.wantEnd(near, 15*time.Second, syscall.ECONNRESET)
 	})
 }

@@ -53,7 +53,7 @@ func (s *scene) streamUnderFaults(seed uint64, source []byte) (complete bool) {
 		time.Sleep(randomTime(random, pick(random, time.Second, 10*time.Second, 5*time.Minute)))
 	}
 	s.net.Shape(nil)
-	s.b.SetOff(false)
+	s.b.SetDisconnected(false)
 	s.server.SetFrozen(false)
 	all.Wait()
 	if readErr == errWrongBytes || (readErr == io.EOF && received != len(sent)) {
@@ -70,7 +70,7 @@ func (s *scene) randomFault(random *rand.Rand) {
 	case n == 1:
 		s.net.BreakHindered()
 	case n < 6:
-		s.b.SetOff(random.IntN(3) == 0)
+		s.b.SetDisconnected(random.IntN(3) == 0)
 	case n < 10:
 		s.server.SetFrozen(random.IntN(2) == 0)
 	default:

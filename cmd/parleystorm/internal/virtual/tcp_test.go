@@ -173,7 +173,7 @@ func TestClosedConnectionsAreForgotten(t *testing.T) {
 	faults := map[string]func(s *scene){
 		"well":       func(*scene) {},
 		"dropping":   func(s *scene) { s.shape(Link{State: Dropping}) },
-		"off":        func(s *scene) { s.b.SetOff(true) },
+		"off":        func(s *scene) { s.b.SetDisconnected(true) },
 		"renumbered": func(s *scene) { s.b.Renumber(uncached) },
 	}
 	for faultName, fault := range faults {
@@ -201,7 +201,7 @@ func TestClosedConnectionsAreForgotten(t *testing.T) {
 func TestHalfClosedConnectionToVanishedPeerIsForgotten(t *testing.T) {
 	play(t, func(s *scene) {
 		near, _ := s.connect(0)
-		s.b.SetOff(true)
+		s.b.SetDisconnected(true)
 		s.server.Vanish()
 		s.want(near.Close(), nil)
 		pass(15*time.Minute - 1)
