@@ -204,4 +204,4 @@ func TestCreateHomeWithPreparedFiles(t *testing.T) {
 	}
 }
 
-var errDisk = errors.New("the disk has failed")
+var errDisk = errors.New("the disk is on fire")

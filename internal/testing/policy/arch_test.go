@@ -414,7 +414,7 @@ var rooms = []room{
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},
 
-	{name: "cmd/parleyd/internal/cli", ours: "internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/terminal/textio " +
+	{name: "cmd/parleyd/internal/cli", ours: "internal/text/textfile internal/text/period internal/text/textformat cmd/internal/exitcode internal/terminal/shell internal/terminal/textio " +
 		"internal/terminal/overview core/chat core/raft core/replica core/store realnet realnet/operator realnet/serverdir realnet/sqlite realnet/trust realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term", tests: "realnet/realnettest"},
 	{name: "internal/health", ours: "internal/text/textformat core/chat core/raft core/replica internal/server/latency realnet/wire", tests: rapid},
