@@ -170,13 +170,13 @@ var rooms = []room{
 		"record service tape timing valuereuse") + "core/watch " + judge, std: simStd, tests: inSim("simtest workload world")},
 	{name: "sim/internal/explain", ours: ofSim("chatmodel check cluster describe result service tape") + judge, std: simStd},
 	{name: "sim/internal/world", ours: ofSim("callers chatmodel check client cluster coverage disk explain "+
-		"load record result service tape timing view") + judge, std: simStd, tests: inSim("describe simtest workload")},
+		"load record result service tape timing view") + judge, std: simStd, tests: inSim("describe fault simtest workload")},
 	{name: "sim/internal/fault", ours: ofSim("chatfuzz chatmodel check client cluster coverage disk service "+
 		"tape timing world"), std: simStd},
 	{name: "sim/internal/scenario", ours: ofSim("chatfuzz chatmodel check client cluster coverage describe disk "+
 		"fault proofs restoreaccess restores result service tape timing world") + "core/successor", std: simStd},
-	{name: "sim/internal/workload", ours: ofSim("chatfuzz chatmodel check coverage world"), std: simStd},
-	{name: "sim/internal/simtest", ours: ofSim("result workload world"), std: simStd},
+	{name: "sim/internal/workload", ours: ofSim("chatfuzz chatmodel check client cluster coverage fault scenario service world"), std: simStd},
+	{name: "sim/internal/simtest", ours: ofSim("fault result workload world"), std: simStd},
 	{name: "sim/internal/shrink", ours: ofSim("describe tape result"), std: simStd, tests: inSim("cluster world simtest")},
 	{name: "sim/internal/report", ours: ofSim("describe coverage tape check result shrink") + "internal/testing/simnames " + judge, std: simStd + " regexp",
 		tests: inSim("cluster world simtest")},

@@ -12,11 +12,13 @@ import (
 
 // This file has the effects of faults on clients. Package fault decides when they are injected.
 
+// ClientOf returns the client that a resolved fault targets.
 func (pool *Pool) ClientOf(f plan.Fault) *Client {
 	_, n := f.On.Place()
 	return pool.Clients[n]
 }
 
+// KillClient crashes a client, and restarts it after the given time.
 func (pool *Pool) KillClient(c *Client, down time.Duration) {
 	if !c.up {
 		return

@@ -22,12 +22,15 @@ import (
 // Connections are refused if the lowest bit of Arg is set, and otherwise hang.
 const LeaderUnreachable plan.FaultKind = "leader-unreachable"
 
+// Coverage points of forwarded commands.
 const (
 	CommandForwarded plan.Mark = "follower relays the leader's reply to a command"
 	ForwardingFailed plan.Mark = "follower reports a forwarded command as unconfirmed"
 	AttemptRecalled  plan.Mark = "client recalls an attempt that never left"
 )
 
+// CutClientFromLeader keeps a client from reaching the current leader, and makes its user send messages with short
+// timeouts.
 func (pool *Pool) CutClientFromLeader(f plan.Fault) {
 	c := pool.ClientOf(f)
 	lead := pool.Leader()

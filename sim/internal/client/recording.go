@@ -114,6 +114,7 @@ func (c *Client) State() string {
 	return text
 }
 
+// DescribeFeed says which server delivers the client's feed, and how far that server is.
 func (c *Client) DescribeFeed() string {
 	if c.feed.sub == 0 {
 		return "no server has granted its feed"

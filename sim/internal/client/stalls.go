@@ -17,6 +17,7 @@ import (
 // rollback.
 const ClientStall plan.FaultKind = "client-stall"
 
+// Coverage points of stalled clients.
 const (
 	CallAfterStall      plan.Mark = "call made after a stall"
 	AckAfterStall       plan.Mark = "events acknowledged after a stall"

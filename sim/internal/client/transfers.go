@@ -15,6 +15,7 @@ import (
 // This file simulates both the client and the server side of uploads and downloads. A transfer that gets no final
 // response restarts on another server. The checkers see every response.
 
+// UploadMoved is a coverage point of uploads.
 const UploadMoved plan.Mark = "upload acknowledged after it has moved to another server"
 
 const (

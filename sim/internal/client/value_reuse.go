@@ -12,6 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
+// Coverage points of reused values.
 const (
 	CommandReused   plan.Mark = "old command given again"
 	OldDeviceReused plan.Mark = "read on a device that was given up"

@@ -19,6 +19,7 @@ type Clock struct {
 	ppm   int64
 }
 
+// Local returns the clock's reading at simulation time t.
 func (c Clock) Local(t time.Duration) time.Duration {
 	t -= c.since
 	return c.start + t + time.Duration(int64(t)/1_000_000*c.ppm)
@@ -57,6 +58,8 @@ func (s *Server) Date() int64 {
 	return s.cluster.Date() + s.wall.ahead.Milliseconds()
 }
 
+// JumpClock moves a server's wall clock. In f.Arg, bit 0 means backwards, bit 1 means permanent, and the remaining bits
+// are the distance in milliseconds.
 func (cl *Cluster) JumpClock(f plan.Fault) {
 	s := cl.ServerOf(f)
 	by := time.Duration(f.Arg>>2%3_600_010) * time.Millisecond
@@ -77,6 +80,7 @@ func (cl *Cluster) JumpClock(f plan.Fault) {
 	}
 }
 
+// DriftClock changes the rate of a server's monotonic clock for the duration of f.
 func (cl *Cluster) DriftClock(f plan.Fault) {
 	s := cl.ServerOf(f)
 	was := s.clock.ppm
@@ -110,6 +114,7 @@ func (cl *Cluster) Date() int64 {
 		cl.skippedMs
 }
 
+// LeadersDate returns the leader's wall-clock time in milliseconds, or the true time if there is no leader.
 func (cl *Cluster) LeadersDate() int64 {
 	if lead := cl.Leader(); lead != nil {
 		return lead.Date()

@@ -184,6 +184,7 @@ func (s *Server) initDisk() {
 	}
 }
 
+// Server returns the server with the given ID.
 func (cl *Cluster) Server(id raft.ID) *Server { return cl.Servers[id-1] }
 
 // Leader returns the running leader with the highest term, or nil.
@@ -232,6 +233,7 @@ func (cl *Cluster) Best(score func(*Server) uint64) *Server {
 	return best
 }
 
+// Model returns the checkers' model of the committed chat state.
 func (cl *Cluster) Model() *chatmodel.Model { return cl.Checks.Ledger.Model }
 
 // Healed reports whether the fault phase is over.

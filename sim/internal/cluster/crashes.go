@@ -11,6 +11,7 @@ import (
 
 // This file has the ways in which a server can be stopped. Package fault decides when they are used.
 
+// Kill crashes a server, and restarts it after the given time.
 func (cl *Cluster) Kill(s *Server, down time.Duration) {
 	if !s.Up {
 		return
@@ -26,6 +27,7 @@ func (cl *Cluster) Kill(s *Server, down time.Duration) {
 	})
 }
 
+// Pause stops a server from taking steps for d. Its inputs are queued.
 func (cl *Cluster) Pause(s *Server, d time.Duration) {
 	if !s.Up || s.Paused {
 		return
@@ -130,6 +132,7 @@ func (cl *Cluster) ShutDown() {
 	cl.everyLink(func(l *link) { *l = link{from: l.from, to: l.to, packets: l.packets} })
 }
 
+// RestartAll crashes all servers, drops all pending events, and starts the servers again.
 func (cl *Cluster) RestartAll() {
 	cl.ShutDown()
 	for _, s := range cl.Servers {

@@ -66,6 +66,7 @@ func (cl *Cluster) runCustomStepChecks(s *Server, in replica.Input) {
 	}
 }
 
+// RunCustomFinalChecks runs the user-supplied checks on the healed, idle cluster.
 func (cl *Cluster) RunCustomFinalChecks() {
 	var all []Moment
 	for _, s := range cl.Standing() {

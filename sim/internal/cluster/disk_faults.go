@@ -85,6 +85,7 @@ func (s *Server) ClearDiskFaults() {
 	}
 }
 
+// MayCorrupt reports whether the cluster must survive corruption of this server's disk.
 func (cl *Cluster) MayCorrupt(s *Server) bool {
 	ok := cl.Atlas.Allows(s)
 	cl.MarkIf(!ok, coverage.DamageForbidden, s.Name)
@@ -151,6 +152,7 @@ func (cl *Cluster) FailPurges(f plan.Fault) {
 // HasSlowDisk reports whether a slow-disk fault is active.
 func (s *Server) HasSlowDisk() bool { return s.slowDiskFaults > 0 }
 
+// SavesSlowly reports whether a save has been in flight for more than a second.
 func (s *Server) SavesSlowly() bool {
 	return s.Disk.InFlight != nil && s.cluster.now-s.SaveAt > time.Second
 }

@@ -21,6 +21,7 @@ const StoppedByCaller = "stopped"
 // not a failure.
 const OutsideGuarantees = "unpromised"
 
+// Fail ends the run with a failure, unless it has already failed or the checker is disabled.
 func (cl *Cluster) Fail(checker, format string, args ...any) {
 	if cl.failure == nil && !slices.Contains(cl.Without, checker) {
 		text := fmt.Sprintf(format, args...)

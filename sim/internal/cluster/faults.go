@@ -135,6 +135,7 @@ func (cl *Cluster) countUnreplicatedEntries(s *Server) int {
 	return n
 }
 
+// ServerOf returns the server that a resolved fault targets.
 func (cl *Cluster) ServerOf(f plan.Fault) *Server {
 	_, id := f.On.Place()
 	return cl.Server(raft.ID(id))

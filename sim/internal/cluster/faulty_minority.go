@@ -75,6 +75,7 @@ func (cl *Cluster) Core() []*Server {
 	return core
 }
 
+// ApplyExileFailure starts the lasting failure of one server.
 func (cl *Cluster) ApplyExileFailure(e plan.Exile) {
 	x := &cl.Exiles
 	core := cl.Core()

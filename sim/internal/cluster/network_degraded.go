@@ -102,6 +102,7 @@ func (c *DegradedConditions) retransmit() time.Duration {
 	return time.Duration(c.RoundTrip) + minRetransmit
 }
 
+// TimeToSend returns how long a link needs for the given number of bytes.
 func (c *DegradedConditions) TimeToSend(bytes int) time.Duration {
 	if c.Rate == 0 {
 		return 0

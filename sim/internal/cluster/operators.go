@@ -39,8 +39,11 @@ type changeRequest struct {
 	last       replica.Reply // the last response that gave a reason for failing
 }
 
+// ChangeRetryInterval is how often an operator repeats a membership command.
 const ChangeRetryInterval = 100 * time.Millisecond
 
+// RequestMembershipChange retries a change on random servers until it is applied or rejected. If it is applied, then
+// is called, unless it is nil.
 func (o *Operators) RequestMembershipChange(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
 	q := &changeRequest{change: c, onApplied: then}
 	o.requests = append(o.requests, q)
@@ -159,6 +162,7 @@ func (o *Operators) sharesAddress(s *Server) bool {
 	})
 }
 
+// Remove requests the removal of servers, unless the rest would have no intact majority.
 func (o *Operators) Remove(f plan.Fault, ids ...raft.ID) {
 	if o.Atlas.allowsRemoval(ids) {
 		o.removing = append(o.removing, ids...)

@@ -65,6 +65,7 @@ type MachineImage struct {
 	files disk.Folder
 }
 
+// Snapshot copies the server's persistent state.
 func (s *Server) Snapshot() MachineImage {
 	m := MachineImage{disk: s.Disk.Copy(), boot: s.Disk.Boot, lives: slices.Clone(s.Disk.Lives),
 		known: known{}, files: s.Files}

@@ -284,6 +284,7 @@ func (s *Server) observeStep(step view.Step) {
 	cl.markStep(s, step)
 }
 
+// Resume ends a pause, and delivers the inputs that were queued during it.
 func (s *Server) Resume() {
 	// A server that the liveness phase keeps faulty stays paused.
 	if s.cluster.Exiles.Holds(s.ID) {
@@ -429,6 +430,7 @@ func (s *Server) performOutput() {
 	}
 }
 
+// ShellDelay draws the latency of a short I/O operation.
 func (s *Server) ShellDelay() time.Duration {
 	s.shellDraws++
 	return s.cluster.Dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shellDraws).Between(10*time.Microsecond, timing.LongestRead)

@@ -103,6 +103,7 @@ func (s *Server) SendNoOp(d *check.Device, dseq uint64) {
 	s.CallNow(replica.Call{Device: d.ID, Token: d.Token, DSeq: dseq, Command: chat.Void{}})
 }
 
+// IsNoOpEntry reports whether an entry holds a command from SendNoOp.
 func IsNoOpEntry(e raft.Entry) bool {
 	if e.Kind != raft.Command {
 		return false

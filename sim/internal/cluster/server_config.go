@@ -60,6 +60,7 @@ func (cl *Cluster) fileWait() time.Duration {
 // FileCache returns the attachment cache size in bytes: enough for no files, for two or three, or for all.
 func (cl *Cluster) FileCache() int64 { return []int64{1, 30, 1 << 20}[cl.Plan.Seed%3] }
 
+// Limits on a server's calls, which are much lower than in production.
 const (
 	// answerMemory is the servers' memory budget for responses. It is only slightly more than a server reserves for one
 	// history page, so any unread response competes with new ones.

@@ -268,12 +268,14 @@ func (s *Server) halt(why string) {
 // The following code simulates free-space monitoring. The server polls periodically, so the disk may be full before the
 // replica learns that it is filling.
 
+// Thresholds of free disk space.
 const (
 	SoftSpace = 24 << 10 // in bytes, as in replica.Config; a save takes a few hundred
 	HardSpace = 8 << 10
 	ballast   = SoftSpace
 )
 
+// FreeSpaceReport returns the input that tells the replica how much disk space is free.
 func (s *Server) FreeSpaceReport() replica.Disk {
 	return replica.Disk{Free: s.Disk.Trouble.Free() - s.releasedBallast, Ballast: ballast - s.releasedBallast,
 		Released: s.releasedBallast}

@@ -30,6 +30,7 @@ func (cl *Cluster) Members() []*Server {
 	return slices.DeleteFunc(slices.Clone(cl.Servers), func(s *Server) bool { return !s.Member() })
 }
 
+// Member reports whether the server has joined and is in the committed configuration.
 func (s *Server) Member() bool { return s.cluster.Checks.Members().Has(s.ID) && s.Halted != NotJoined }
 
 // Voting returns the voters in list.

@@ -14,6 +14,7 @@ import (
 // names no specific level or feature, so a new one needs no change here. versions.go has the mechanism, and also
 // simulates clusters that mix both versions for longer.
 
+// Coverage points of rolling upgrades.
 const (
 	ServerUpgraded         plan.Mark = "server restarted by a rolling upgrade"
 	FuzzerBeginsAtOldLevel plan.Mark = "sign-in crowd begins at the level of an old release"
@@ -64,6 +65,7 @@ func (cl *Cluster) WantedLevel() uint8 {
 	return chat.NewestLevel
 }
 
+// BeginUpgrade starts a rolling upgrade, if the cluster runs an old release.
 func (cl *Cluster) BeginUpgrade(f plan.Fault) {
 	if cl.keepsOldLevel() {
 		cl.release.upgrading = true

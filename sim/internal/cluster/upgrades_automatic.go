@@ -15,6 +15,7 @@ import (
 // seconds. During it, one server may be downgraded and upgraded again, and the leader may crash. Backups take time and
 // may fail at first. The "levels" checker compares each raise with what the servers have really run.
 
+// Coverage points of automatic upgrades.
 const (
 	DowngradedWhileWaiting  plan.Mark = "server downgraded while the cluster waits to raise its level"
 	LeaderLostWhileWaiting  plan.Mark = "leader crashes while the cluster waits to raise its level"

@@ -77,6 +77,7 @@ func (s *Server) chooseVersion() {
 	}
 }
 
+// LevelsBehind returns how many feature levels the server's version is behind the newest.
 func (s *Server) LevelsBehind() uint8 { return s.downgrade.levels }
 
 func (s *Server) supportedLevel() uint8 { return chat.NewestLevel - s.LevelsBehind() }

@@ -61,6 +61,7 @@ func (cl *Cluster) WaitUntilCaughtUp() bool {
 	return cl.failure == nil
 }
 
+// AllCaughtUp reports whether all replicas follow one leader and have applied its whole log.
 func (cl *Cluster) AllCaughtUp() bool {
 	lead := cl.Leader()
 	return lead != nil && len(cl.Checks.Calls[lead.ID]) == 0 && !slices.ContainsFunc(cl.Members(), func(s *Server) bool {
@@ -82,6 +83,7 @@ func (cl *Cluster) CanFailOver() bool {
 		!slices.ContainsFunc(cl.Servers, cl.Atlas.Damaged) && len(cl.Checks.Ledger.SignedInDevices(0)) > 0
 }
 
+// IsUncorrupted reports whether the run is passing and no server's disk is corrupt.
 func (cl *Cluster) IsUncorrupted() bool {
 	return cl.failure == nil && !cl.Atlas.Excused() && !slices.ContainsFunc(cl.Servers, cl.Atlas.Damaged)
 }

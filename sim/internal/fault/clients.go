@@ -26,7 +26,8 @@ func ClientCrashes() world.Feature {
 				f.Nth = r.LogUpTo(m.nth)
 			}},
 			Inject: func(w *world.World, f plan.Fault) { w.Pool.KillClient(w.Pool.ClientOf(f), time.Duration(f.For)) }},
-		{Spec: plan.FaultSpec{Kind: plan.ClientDie, Aim: aimRandomClient, ByHand: true}, Inject: func(w *world.World, f plan.Fault) { w.Pool.KillClientDuringSave(f) }},
+		{Spec: plan.FaultSpec{Kind: plan.ClientDie, Aim: aimRandomClient, ByHand: true},
+			Inject: onClients((*client.Pool).KillClientDuringSave)},
 	}}
 }
 
@@ -39,7 +40,7 @@ func Forwarding() world.Feature {
 	spec := plan.FaultSpec{Kind: client.LeaderUnreachable, Aim: aim, ByHand: true, AddedByMutator: true}
 	return world.Feature{
 		Name:   "forwarding",
-		Faults: []world.FaultType{{Spec: spec, Inject: func(w *world.World, f plan.Fault) { w.Pool.CutClientFromLeader(f) }}},
+		Faults: []world.FaultType{{Spec: spec, Inject: onClients((*client.Pool).CutClientFromLeader)}},
 		Marks:  []plan.Mark{client.CommandForwarded, client.ForwardingFailed, client.AttemptRecalled},
 		// The cluster stays available, so these faults don't count against a lite plan's budget.
 		Mix: func(p *plan.Plan, r *plan.Roll) {
@@ -60,8 +61,9 @@ func Forwarding() world.Feature {
 // ClientStalls returns the feature that stalls client applications, which then act on outdated state.
 func ClientStalls() world.Feature {
 	spec := plan.FaultSpec{Kind: client.ClientStall, Aim: aimRandomClient, ByHand: true, AddedByMutator: true}
-	return world.Feature{Name: "stalls", Mix: addStalls, Marks: []plan.Mark{client.CallAfterStall, client.AckAfterStall, client.AckOfOldFeed, client.FeedOutlivesCluster},
-		Faults: []world.FaultType{{Spec: spec, Inject: func(w *world.World, f plan.Fault) { w.Pool.StallClient(f) }}}}
+	return world.Feature{Name: "stalls", Mix: addStalls,
+		Marks:  []plan.Mark{client.CallAfterStall, client.AckAfterStall, client.AckOfOldFeed, client.FeedOutlivesCluster},
+		Faults: []world.FaultType{{Spec: spec, Inject: onClients((*client.Pool).StallClient)}}}
 }
 
 // addStalls stalls most clients in half of the plans, and in every plan with a restore or a rollback.

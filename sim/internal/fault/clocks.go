@@ -13,7 +13,8 @@ func ClockFaults() world.Feature {
 	return world.Feature{Name: "clock faults", Faults: []world.FaultType{
 		{Spec: plan.FaultSpec{Kind: plan.ClockJump, Aim: aimClockJump}, Inject: (*world.World).JumpClock},
 		{Spec: plan.FaultSpec{Kind: plan.ClockFreeze, Aim: aimServerOrRole}, Inject: (*world.World).FreezeClock},
-		{Spec: plan.FaultSpec{Kind: plan.ClockDrift, Aim: aimClockDrift, Shortest: 300 * time.Millisecond}, Inject: (*world.World).DriftClock},
+		{Spec: plan.FaultSpec{Kind: plan.ClockDrift, Aim: aimClockDrift, Shortest: 300 * time.Millisecond},
+			Inject: (*world.World).DriftClock},
 	}}
 }
 

@@ -13,7 +13,8 @@ func Crashes() world.Feature {
 	return world.Feature{Name: "crashes", Faults: []world.FaultType{
 		{Spec: plan.FaultSpec{Kind: plan.Crash, Aim: aimServerOrRole}, Inject: injectCrash},
 		{Spec: plan.FaultSpec{Kind: plan.CrashLeader, Aim: aimLeader}, Inject: injectCrash},
-		{Spec: plan.FaultSpec{Kind: plan.CrashLoop, Aim: aimServerOrRole, Shortest: 300 * time.Millisecond}, Inject: crashLoop},
+		{Spec: plan.FaultSpec{Kind: plan.CrashLoop, Aim: aimServerOrRole, Shortest: 300 * time.Millisecond},
+			Inject: crashLoop},
 		{Spec: plan.FaultSpec{Kind: plan.KillWinners, Aim: Nobody, Shortest: time.Second,
 			Lasting: 1}, Inject: (*world.World).KillWinners},
 		{Spec: plan.FaultSpec{Kind: plan.Rolling, Aim: Nobody, Shortest: 200 * time.Millisecond}, Inject: rollingRestart},

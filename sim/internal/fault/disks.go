@@ -22,17 +22,21 @@ func DiskFaults() world.Feature {
 		}},
 		{Spec: plan.FaultSpec{Kind: plan.TornSave, Aim: AimRandomServer}, Inject: (*world.World).ArmTornSave},
 		{Spec: plan.FaultSpec{Kind: plan.FsyncError, Aim: aimServerWithArg(4)}, Inject: (*world.World).ArmSyncError},
-		{Spec: plan.FaultSpec{Kind: plan.NoSpace, Aim: aimServerWithArg(2 * cluster.SoftSpace)}, Inject: (*world.World).FillDisk},
-		{Spec: plan.FaultSpec{Kind: plan.ReadError, Aim: aimServerWithArg(256), Lasting: 1}, Inject: func(w *world.World, f plan.Fault) {
-			failReads(w, w.ServerOf(f), f)
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.NoSpace, Aim: aimServerWithArg(2 * cluster.SoftSpace)},
+			Inject: (*world.World).FillDisk},
+		{Spec: plan.FaultSpec{Kind: plan.ReadError, Aim: aimServerWithArg(256), Lasting: 1},
+			Inject: func(w *world.World, f plan.Fault) {
+				failReads(w, w.ServerOf(f), f)
+			}},
 		{Spec: plan.FaultSpec{Kind: plan.BadExport, Aim: AimRandomServer}, Inject: func(w *world.World, f plan.Fault) {
 			w.ServerOf(f).Disk.Trouble.Spoiled = true
 		}},
 		{Spec: plan.FaultSpec{Kind: plan.Rot, Aim: aimServerWithArg(len(disk.Rots()) * 2), Chance: corruptionChance, Damage: true},
 			Inject: corruptDisk},
-		{Spec: plan.FaultSpec{Kind: plan.Wipe, Aim: AimRandomServer, Chance: corruptionChance, Damage: true}, Inject: wipeDisk},
-		{Spec: plan.FaultSpec{Kind: plan.WrongRow, Aim: AimRandomServer, Chance: corruptionChance, Damage: true}, Inject: (*world.World).InjectWrongRow},
+		{Spec: plan.FaultSpec{Kind: plan.Wipe, Aim: AimRandomServer, Chance: corruptionChance, Damage: true},
+			Inject: wipeDisk},
+		{Spec: plan.FaultSpec{Kind: plan.WrongRow, Aim: AimRandomServer, Chance: corruptionChance, Damage: true},
+			Inject: (*world.World).InjectWrongRow},
 		{Spec: plan.FaultSpec{Kind: plan.LostRow, Aim: AimRandomServer, Chance: corruptionChance,
 			Damage: true}, Inject: func(w *world.World, f plan.Fault) {
 			s := w.ServerOf(f)
@@ -42,9 +46,10 @@ func DiskFaults() world.Feature {
 			w.Kill(s, time.Duration(f.For))
 			disk.LoseRow(s.Disk, w.Dice.Roll(cluster.DiskPurpose, 1<<63|f.ID))
 		}},
-		{Spec: plan.FaultSpec{Kind: plan.LostSuffix, Aim: AimRandomServer, ByHand: true}, Inject: func(w *world.World, f plan.Fault) {
-			injectDiskRollback(w, f, false)
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.LostSuffix, Aim: AimRandomServer, ByHand: true},
+			Inject: func(w *world.World, f plan.Fault) {
+				injectDiskRollback(w, f, false)
+			}},
 		{Spec: plan.FaultSpec{Kind: plan.OldImage, Aim: aimRollback, Longest: 5 * time.Second,
 			Chance: corruptionChance, Damage: true},
 			Inject: func(w *world.World, f plan.Fault) { injectDiskRollback(w, f, true) }},
@@ -133,9 +138,10 @@ func wipeDisk(w *world.World, f plan.Fault) {
 // LyingDisks returns the feature for the fault in canary plans. Generated plans never use it.
 func LyingDisks() world.Feature {
 	return world.Feature{Name: "lying disks", Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: AimRandomServer}, Inject: func(w *world.World, f plan.Fault) {
-			w.ServerOf(f).Disk.DropsSaves = true
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: AimRandomServer},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.ServerOf(f).Disk.DropsSaves = true
+			}},
 	}}
 }
 

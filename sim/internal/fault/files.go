@@ -65,28 +65,35 @@ func fileFaultTypes() []world.FaultType {
 		f.Arg = uint64(r.UpTo(4))
 	}
 	return []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, AimRandomServer), Times: 2}, Inject: func(w *world.World, f plan.Fault) { w.Files.DestroyCopies(f) }},
-		{Spec: plan.FaultSpec{Kind: badFile, Aim: after(coverage.FileSent, Nobody)}, Inject: func(w *world.World, f plan.Fault) { w.Files.DestroyFile(f) }},
+		{Spec: plan.FaultSpec{Kind: badCopies, Aim: after(coverage.FileSent, AimRandomServer), Times: 2},
+			Inject: onFiles((*service.Files).DestroyCopies)},
+		{Spec: plan.FaultSpec{Kind: badFile, Aim: after(coverage.FileSent, Nobody)},
+			Inject: onFiles((*service.Files).DestroyFile)},
 		{Spec: plan.FaultSpec{Kind: slowCopies, Aim: AimRandomServer, Shortest: time.Second,
-			Longest: 4 * time.Second}, Inject: func(w *world.World, f plan.Fault) { w.Files.BlockFetches(f) }},
+			Longest: 4 * time.Second}, Inject: onFiles((*service.Files).BlockFetches)},
 		{Spec: plan.FaultSpec{Kind: filesUnmounted, Aim: after(coverage.FileSent, AimRandomServer), Shortest: time.Second,
-			Longest: 4 * time.Second}, Inject: func(w *world.World, f plan.Fault) { w.Files.UnmountFiles(f) }},
-		{Spec: plan.FaultSpec{Kind: copiesReturned, Aim: withCopies, Chance: 750_000}, Inject: func(w *world.World, f plan.Fault) { w.Files.ReturnCopies(f) }},
+			Longest: 4 * time.Second}, Inject: onFiles((*service.Files).UnmountFiles)},
+		{Spec: plan.FaultSpec{Kind: copiesReturned, Aim: withCopies, Chance: 750_000},
+			Inject: onFiles((*service.Files).ReturnCopies)},
 		{Spec: plan.FaultSpec{Kind: filesFull, Aim: after(service.CopyUnsynced, AimRandomServer), Shortest: time.Second,
-			Longest: 3 * time.Second}, Inject: func(w *world.World, f plan.Fault) { w.Files.FillFileVolumes(f) }},
-		{Spec: plan.FaultSpec{Kind: unreadableCopies, Aim: withCopies, Chance: 750_000}, Inject: func(w *world.World, f plan.Fault) { w.Files.FailCopyReads(f) }},
-		{Spec: plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, Nobody)}, Inject: func(w *world.World, f plan.Fault) {
-			if file := w.Files.SomeStoredFile(f); file != nil {
-				w.Files.SendOperatorCommand(chat.LoseFiles{Files: chat.FileIDsOf(file.Key().ID), GiveUp: f.Arg%2 == 0})
-			}
-		}},
-		{Spec: plan.FaultSpec{Kind: setBucket, Aim: early}, Inject: func(w *world.World, f plan.Fault) { w.Files.ChooseBucket(f) }},
-		{Spec: plan.FaultSpec{Kind: bucketOutage, Aim: after(service.BucketRequested, Nobody)}, Inject: func(w *world.World, f plan.Fault) { w.Files.FailBuckets(f) }},
-		{Spec: plan.FaultSpec{Kind: badObject, Aim: after(service.BucketRequested, Nobody)}, Inject: func(w *world.World, f plan.Fault) {
-			if file := w.Files.SomeStoredFile(f); file != nil {
-				w.Files.FolderAt(w.Model().BucketOf(file, chatmodel.Now).FolderURL()).Corrupt(file.Key(), f.Arg%4 > 0)
-			}
-		}},
+			Longest: 3 * time.Second}, Inject: onFiles((*service.Files).FillFileVolumes)},
+		{Spec: plan.FaultSpec{Kind: unreadableCopies, Aim: withCopies, Chance: 750_000},
+			Inject: onFiles((*service.Files).FailCopyReads)},
+		{Spec: plan.FaultSpec{Kind: declareLost, Aim: after(coverage.FileSent, Nobody)},
+			Inject: func(w *world.World, f plan.Fault) {
+				if file := w.Files.SomeStoredFile(f); file != nil {
+					w.Files.SendOperatorCommand(chat.LoseFiles{Files: chat.FileIDsOf(file.Key().ID), GiveUp: f.Arg%2 == 0})
+				}
+			}},
+		{Spec: plan.FaultSpec{Kind: setBucket, Aim: early}, Inject: onFiles((*service.Files).ChooseBucket)},
+		{Spec: plan.FaultSpec{Kind: bucketOutage, Aim: after(service.BucketRequested, Nobody)},
+			Inject: onFiles((*service.Files).FailBuckets)},
+		{Spec: plan.FaultSpec{Kind: badObject, Aim: after(service.BucketRequested, Nobody)},
+			Inject: func(w *world.World, f plan.Fault) {
+				if file := w.Files.SomeStoredFile(f); file != nil {
+					w.Files.FolderAt(w.Model().BucketOf(file, chatmodel.Now).FolderURL()).Corrupt(file.Key(), f.Arg%4 > 0)
+				}
+			}},
 	}
 }
 
@@ -99,7 +106,8 @@ func FileFaults() world.Feature {
 	}
 	return world.Feature{Name: "file faults", Mix: addFileFaults, Faults: faults,
 		Marks: []plan.Mark{service.CopyUnsynced, cluster.UnsyncedCopyLost, service.BadCopyFound,
-			service.BadCopyReplaced, service.NoSpaceForCopy, service.BucketRequested, service.BucketResponseLost, client.UploadMoved, service.FileDeclaredLost, service.BucketConfirmed}}
+			service.BadCopyReplaced, service.NoSpaceForCopy, service.BucketRequested, service.BucketResponseLost,
+			client.UploadMoved, service.FileDeclaredLost, service.BucketConfirmed}}
 }
 
 // addFileFaults adds the attachment faults, and sometimes a power cut or a full disk while a copy is being written.

@@ -41,13 +41,15 @@ func MemberChanges() world.Feature {
 		{Spec: plan.FaultSpec{Kind: plan.RemoveServer, Changes: true, AtMostTwo: true, Aim: early(0, 0, 1, 1, 2, 2, 3)},
 			Inject: removeServer},
 		{Spec: plan.FaultSpec{Kind: plan.MoveServer, Changes: true, Aim: aimServersToMove}, Inject: MoveServer},
-		{Spec: plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: AimRandomServer}, Inject: func(w *world.World, f plan.Fault) {
-			w.Operators.RequestMembershipChange(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.ServerOf(f).ID}}, nil)
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.LeadServer, Changes: true, Aim: AimRandomServer},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.Operators.RequestMembershipChange(f, replica.Change{Kind: replica.Lead, IDs: []raft.ID{w.ServerOf(f).ID}}, nil)
+			}},
 		{Spec: plan.FaultSpec{Kind: plan.CrashInChange, Changes: true, Aim: aimBetweenChangeSteps}, Inject: injectCrash},
-		{Spec: plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: aimBetweenChangeSteps}, Inject: func(w *world.World, f plan.Fault) {
-			w.Isolate(w.ServerOf(f), f)
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.IsolateInChange, Changes: true, Aim: aimBetweenChangeSteps},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.Isolate(w.ServerOf(f), f)
+			}},
 	}}
 }
 
@@ -60,6 +62,7 @@ func aimBetweenChangeSteps(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		coverage.FinalAppended}[r.UpTo(4)]
 }
 
+// ReplaceServer replaces a server with a spare. See plan.ReplaceServer for the meaning of f.Arg.
 func ReplaceServer(w *world.World, f plan.Fault) {
 	s := w.ServerOf(f)
 	switch {
@@ -104,6 +107,7 @@ func aimServersToMove(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	}
 }
 
+// MoveServer restarts a server and the next f.Arg servers at new addresses.
 func MoveServer(w *world.World, f plan.Fault) {
 	for i := range int(min(f.Arg, uint64(len(w.Servers)-1))) + 1 {
 		s := w.Servers[(int(w.ServerOf(f).ID)-1+i)%len(w.Servers)]

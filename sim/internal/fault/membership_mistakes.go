@@ -62,7 +62,8 @@ func MembershipMistakes() world.Feature {
 		{Spec: plan.FaultSpec{Kind: plan.LateJoin, Changes: true, AtMostTwo: true, Shortest: 300 * time.Millisecond,
 			Aim: withArg(5)}, Inject: joinLate},
 		{Spec: plan.FaultSpec{Kind: plan.OlderJoin, Changes: true, AtMostTwo: true, Aim: withArg(6)}, Inject: joinOlder},
-		{Spec: plan.FaultSpec{Kind: plan.MembershipMistake, Changes: true, Times: 2, Aim: aMistake}, Inject: makeOperatorMistake},
+		{Spec: plan.FaultSpec{Kind: plan.MembershipMistake, Changes: true, Times: 2, Aim: aMistake},
+			Inject: makeOperatorMistake},
 		{Spec: plan.FaultSpec{Kind: plan.LostJoiner, Changes: true, AtMostTwo: true, Chance: 300_000, Shortest: time.Second,
 			Aim: aNewcomer}, Inject: func(w *world.World, f plan.Fault) {
 			s := w.ServerOf(f)

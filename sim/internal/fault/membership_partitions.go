@@ -56,6 +56,7 @@ func LargestSideWithoutQuorum(w *world.World, s *cluster.Server, f plan.Fault) c
 	return side
 }
 
+// Separates reports whether exactly one of two servers is on the given side.
 func Separates(side check.ServerSet, a, b raft.ID) bool {
 	return (side & check.GroupOf(a, b)).Size() == 1
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"parley/core/raft"
+	"parley/sim/internal/client"
 	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/world"
@@ -20,12 +21,14 @@ func NetworkFaults() world.Feature {
 		{Spec: plan.FaultSpec{Kind: plan.Groups, Aim: Nobody}, Inject: partitionIntoGroups},
 		{Spec: plan.FaultSpec{Kind: plan.Bridge, Aim: aimServerOrRole, Lasting: 1}, Inject: partitionWithBridge},
 		{Spec: plan.FaultSpec{Kind: plan.Ring, Aim: Nobody, Lasting: 1}, Inject: partitionIntoRing},
-		{Spec: plan.FaultSpec{Kind: plan.OneWay, Aim: aimServerOrRole, Lasting: 1}, Inject: func(w *world.World, f plan.Fault) {
-			w.CutLinks(f, func(from, _ raft.ID) bool { return from == w.ServerOf(f).ID })
-		}},
-		{Spec: plan.FaultSpec{Kind: plan.Deaf, Aim: aimServerOrRole, Lasting: 1}, Inject: func(w *world.World, f plan.Fault) {
-			w.CutLinks(f, func(_, to raft.ID) bool { return to == w.ServerOf(f).ID })
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.OneWay, Aim: aimServerOrRole, Lasting: 1},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.CutLinks(f, func(from, _ raft.ID) bool { return from == w.ServerOf(f).ID })
+			}},
+		{Spec: plan.FaultSpec{Kind: plan.Deaf, Aim: aimServerOrRole, Lasting: 1},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.CutLinks(f, func(_, to raft.ID) bool { return to == w.ServerOf(f).ID })
+			}},
 		{Spec: plan.FaultSpec{Kind: plan.CutLink, Aim: aimLink, Lasting: 1}, Inject: func(w *world.World, f plan.Fault) {
 			a := w.ServerOf(f).ID
 			b := otherEnd(w, f)
@@ -43,7 +46,8 @@ func NetworkFaults() world.Feature {
 			w.Isolate(w.ServerOf(f), f)
 		}},
 		{Spec: plan.FaultSpec{Kind: plan.Clog, Aim: aimLinkScope}, Inject: (*world.World).ClogLinks},
-		{Spec: plan.FaultSpec{Kind: plan.Swizzle, Aim: Nobody, Shortest: 200 * time.Millisecond}, Inject: (*world.World).ClogLinksInTurn},
+		{Spec: plan.FaultSpec{Kind: plan.Swizzle, Aim: Nobody, Shortest: 200 * time.Millisecond},
+			Inject: (*world.World).ClogLinksInTurn},
 		{Spec: plan.FaultSpec{Kind: plan.LossBurst, Aim: aimLinkScope}, Inject: (*world.World).DropPackets},
 		{Spec: plan.FaultSpec{Kind: plan.DupBurst, Aim: aimLinkScope}, Inject: (*world.World).DuplicatePackets},
 		{Spec: plan.FaultSpec{Kind: plan.LateBurst, Aim: aimLinkScope}, Inject: (*world.World).ResendPacketsLate},
@@ -52,9 +56,10 @@ func NetworkFaults() world.Feature {
 			Times: 2}, Inject: (*world.World).DelayAcksToLeader},
 		{Spec: plan.FaultSpec{Kind: plan.PeerReset, Aim: aimLinkScope}, Inject: (*world.World).ResetPeers},
 
-		{Spec: plan.FaultSpec{Kind: plan.StreamReset, Aim: aimRandomClient}, Inject: func(w *world.World, f plan.Fault) { w.Pool.ClientOf(f).HangUp() }},
-		{Spec: plan.FaultSpec{Kind: plan.ClientCut, Aim: aimClientCut}, Inject: func(w *world.World, f plan.Fault) { w.Pool.CutClient(f) }},
-		{Spec: plan.FaultSpec{Kind: plan.ClientSlow, Aim: aimRandomClient}, Inject: func(w *world.World, f plan.Fault) { w.Pool.SlowClient(f) }},
+		{Spec: plan.FaultSpec{Kind: plan.StreamReset, Aim: aimRandomClient},
+			Inject: func(w *world.World, f plan.Fault) { w.Pool.ClientOf(f).HangUp() }},
+		{Spec: plan.FaultSpec{Kind: plan.ClientCut, Aim: aimClientCut}, Inject: onClients((*client.Pool).CutClient)},
+		{Spec: plan.FaultSpec{Kind: plan.ClientSlow, Aim: aimRandomClient}, Inject: onClients((*client.Pool).SlowClient)},
 	}}
 }
 
@@ -165,7 +170,8 @@ func aimClientCut(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 // VoteFaults returns the feature that delays and repeats the packets of elections.
 func VoteFaults() world.Feature {
 	return world.Feature{Name: "vote faults", Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: plan.LateVotes, Aim: Nobody, Shortest: 300 * time.Millisecond}, Inject: (*world.World).DelayVotes},
+		{Spec: plan.FaultSpec{Kind: plan.LateVotes, Aim: Nobody, Shortest: 300 * time.Millisecond},
+			Inject: (*world.World).DelayVotes},
 		{Spec: plan.FaultSpec{Kind: plan.Echo, Aim: Nobody, Lasting: 1}, Inject: (*world.World).EchoVotes},
 	}}
 }

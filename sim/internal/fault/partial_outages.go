@@ -18,7 +18,8 @@ func PartialServiceOutages() world.Feature {
 			EndpointOutageTested, BucketOutageTested}}
 	for _, kind := range []plan.FaultKind{service.PartialProviderOutage, service.PartialPushOutage, service.PartialBucketOutage} {
 		spec := plan.FaultSpec{Kind: kind, Aim: Nobody, ByHand: true, AddedByMutator: true}
-		feature.Faults = append(feature.Faults, world.FaultType{Spec: spec, Inject: func(w *world.World, f plan.Fault) { w.Outages.BeginOutage(f) }})
+		feature.Faults = append(feature.Faults, world.FaultType{Spec: spec,
+			Inject: func(w *world.World, f plan.Fault) { w.Outages.BeginOutage(f) }})
 	}
 	return feature
 }

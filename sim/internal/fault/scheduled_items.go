@@ -21,7 +21,8 @@ const longOutage plan.FaultKind = "long-outage"
 func ScheduledItemFaults() world.Feature {
 	return world.Feature{Name: "later faults", Mix: addScheduledFaults,
 		Faults: []world.FaultType{
-			{Spec: plan.FaultSpec{Kind: longOutage, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: injectLongOutage},
+			{Spec: plan.FaultSpec{Kind: longOutage, Aim: Nobody, ByHand: true, AddedByMutator: true},
+				Inject: injectLongOutage},
 		},
 	}
 }

@@ -20,14 +20,17 @@ const providerRefuses plan.FaultKind = "provider-refuses"
 
 // ProviderFaults returns the feature that makes the identity provider fail.
 func ProviderFaults() world.Feature {
-	marks := []plan.Mark{service.CodeExchanged, service.CodeReused, service.TokenRotated, service.ProviderSilent, service.ValidTokenRejected}
+	marks := []plan.Mark{service.CodeExchanged, service.CodeReused, service.TokenRotated, service.ProviderSilent,
+		service.ValidTokenRejected}
 	return world.Feature{Name: "provider faults", Marks: marks, Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: providerUnreachable, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(w *world.World, f plan.Fault) {
-			w.SSO.CutOffProvider(time.Duration(f.For), f.Arg%2 == 1)
-		}},
-		{Spec: plan.FaultSpec{Kind: providerRefuses, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(w *world.World, f plan.Fault) {
-			w.SSO.RejectAllTokens(time.Duration(f.For), chat.TokenRejected+chat.TokenFailure(f.Arg%2))
-		}},
+		{Spec: plan.FaultSpec{Kind: providerUnreachable, Aim: Nobody, ByHand: true, AddedByMutator: true},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.SSO.CutOffProvider(time.Duration(f.For), f.Arg%2 == 1)
+			}},
+		{Spec: plan.FaultSpec{Kind: providerRefuses, Aim: Nobody, ByHand: true, AddedByMutator: true},
+			Inject: func(w *world.World, f plan.Fault) {
+				w.SSO.RejectAllTokens(time.Duration(f.For), chat.TokenRejected+chat.TokenFailure(f.Arg%2))
+			}},
 	}}
 }
 
@@ -43,5 +46,6 @@ func AddSignInFaults(p *plan.Plan, r *plan.Roll) {
 			plan.Fault{Kind: providerRefuses, At: plan.Span(r.Between(0, time.Duration(p.Chaos))),
 				For: plan.Span(r.Between(500*time.Millisecond, 5*time.Second)), Arg: uint64(r.UpTo(2))})
 	}
-	addLeaderFaultsAt(p, r, service.CodeExchanged, service.CodeExchanged, service.TokenRotated, service.ValidTokenRejected, coverage.FactorUsed)
+	addLeaderFaultsAt(p, r, service.CodeExchanged, service.CodeExchanged, service.TokenRotated,
+		service.ValidTokenRejected, coverage.FactorUsed)
 }

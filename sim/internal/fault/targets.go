@@ -5,9 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"parley/sim/internal/client"
+	"parley/sim/internal/service"
+	"parley/sim/internal/world"
 	"parley/sim/plan"
 )
 
+// AimRandomServer targets a random voter or spare.
 func AimRandomServer(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.On = plan.Target(fmt.Sprintf("n%d", 1+r.UpTo(p.Voters+p.Spares/2)))
 }
@@ -20,6 +24,7 @@ func aimLeader(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheLeade
 
 func aimSuccessor(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
 
+// Nobody leaves a fault without a target.
 func Nobody(*plan.Roll, *plan.Plan, *plan.Fault) {}
 
 // aimServerOrRole targets either a random server or a random role, such as the leader.
@@ -57,4 +62,14 @@ func dropMostFaults(p *plan.Plan, r *plan.Roll) {
 	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
 		return !slices.Contains(kept, f.Kind) && r.UpTo(4) > 0
 	})
+}
+
+// onClients adapts a method of the client pool for FaultType.Inject.
+func onClients(inject func(*client.Pool, plan.Fault)) func(*world.World, plan.Fault) {
+	return func(w *world.World, f plan.Fault) { inject(w.Pool, f) }
+}
+
+// onFiles adapts a method of the attachment service for FaultType.Inject.
+func onFiles(inject func(*service.Files, plan.Fault)) func(*world.World, plan.Fault) {
+	return func(w *world.World, f plan.Fault) { inject(w.Files, f) }
 }

@@ -15,11 +15,15 @@ import (
 // features set Plan.Newest.
 func Upgrades() world.Feature {
 	return world.Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{cluster.ServerUpgraded,
-		cluster.FuzzerBeginsAtOldLevel, cluster.DowngradedWhileWaiting, cluster.LeaderLostWhileWaiting, cluster.BackupBeforeRaiseFailed}, Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: plan.OldRelease, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(*world.World, plan.Fault) {}},
-		{Spec: plan.FaultSpec{Kind: plan.Upgrade, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: (*world.World).BeginUpgrade},
-		{Spec: plan.FaultSpec{Kind: plan.AutomaticUpgrade, Aim: Nobody, ByHand: true, AddedByMutator: true}, Inject: func(*world.World, plan.Fault) {}},
-	}}
+		cluster.FuzzerBeginsAtOldLevel, cluster.DowngradedWhileWaiting, cluster.LeaderLostWhileWaiting, cluster.BackupBeforeRaiseFailed},
+		Faults: []world.FaultType{
+			{Spec: plan.FaultSpec{Kind: plan.OldRelease, Aim: Nobody, ByHand: true, AddedByMutator: true},
+				Inject: func(*world.World, plan.Fault) {}},
+			{Spec: plan.FaultSpec{Kind: plan.Upgrade, Aim: Nobody, ByHand: true, AddedByMutator: true},
+				Inject: (*world.World).BeginUpgrade},
+			{Spec: plan.FaultSpec{Kind: plan.AutomaticUpgrade, Aim: Nobody, ByHand: true, AddedByMutator: true},
+				Inject: func(*world.World, plan.Fault) {}},
+		}}
 }
 
 // addUpgrade adds an upgrade to three in five of the plans that would start at the newest level. A fifth raise the
@@ -58,12 +62,13 @@ func Downgrades() world.Feature {
 	return world.Feature{Name: "downgrades", Mix: addOlderServerRemoval, Faults: []world.FaultType{
 		{Spec: plan.FaultSpec{Kind: plan.FoundedWithRooms, Once: true, Chance: 400_000, Aim: Nobody},
 			Inject: func(*world.World, plan.Fault) {}},
-		{Spec: plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: aimServerOrRole}, Inject: func(w *world.World, f plan.Fault) {
-			if s := w.ServerOf(f); s.Up && s.LevelsBehind() == 0 {
-				w.Kill(s, time.Duration(f.For))
-				w.InstallOlder(s, chat.NewestLevel-cluster.PreviousLevel)
-			}
-		}},
+		{Spec: plan.FaultSpec{Kind: plan.Downgrade, Chance: 200_000, Aim: aimServerOrRole},
+			Inject: func(w *world.World, f plan.Fault) {
+				if s := w.ServerOf(f); s.Up && s.LevelsBehind() == 0 {
+					w.Kill(s, time.Duration(f.For))
+					w.InstallOlder(s, chat.NewestLevel-cluster.PreviousLevel)
+				}
+			}},
 	}}
 }
 

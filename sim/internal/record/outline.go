@@ -209,6 +209,7 @@ func (o *Outliner) ServerStepped(s *view.Server, in replica.Input, before *raft.
 	}
 }
 
+// Delivered records that a server has pushed a message to a client.
 func (o *Outliner) Delivered(to, peer tape.Who, p *replica.Push) {
 	if p.Message != nil {
 		o.add(o.byEntry[p.Event.Index],

@@ -35,6 +35,7 @@ func hasArrived(call *tape.Call, on tape.Who, entry tape.Position) bool {
 	return false
 }
 
+// SaveBegun records the entries that a save appends or drops.
 func (o *Outliner) SaveBegun(s *view.Server, save *store.Save) {
 	on := tape.Node(s.ID)
 	for i := save.CutFrom; i > 0 && i <= s.Disk.Last(); i++ {

@@ -14,7 +14,7 @@ import (
 )
 
 // EmailEpilogue returns the epilogue for runs with email. The relay fails while a batch is open, the recipient's state
-// changes, and the leader then crashes or is suspended. A difficult relay follows (email_relays.go).
+// changes, and the leader then crashes or is suspended. A faulty relay follows (email_relays.go).
 func EmailEpilogue() *world.Epilogue {
 	return &world.Epilogue{Run: runEmailScenario, Due: func(w *world.World) bool {
 		return slices.ContainsFunc(w.Plan.Ops, func(op plan.Op) bool { return op.Kind == plan.DoEmail })

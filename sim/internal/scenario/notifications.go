@@ -60,7 +60,8 @@ func editAfterFailure(w *world.World, devices []*chatmodel.Device) {
 	requestTestNotifications(w, devices[0], 3, time.Millisecond) // the later requests join the first
 	w.RecordScenarioStep("all push services fail for a moment")
 	writeToAll(w, devices[:1], 1)
-	w.Push.SetOutage(service.PushServiceOutage{Mode: service.PushFails, Until: w.Now() + 1400*time.Millisecond, SurvivesHealing: true})
+	w.Push.SetOutage(service.PushServiceOutage{Mode: service.PushFails,
+		Until: w.Now() + 1400*time.Millisecond, SurvivesHealing: true})
 	w.Run(w.Now() + 1400*time.Millisecond)
 	var requests []chatfuzz.Request
 	for _, d := range devices[1:] {
@@ -82,7 +83,8 @@ func editAfterFailure(w *world.World, devices []*chatmodel.Device) {
 func hangOneService(w *world.World, devices []*chatmodel.Device) {
 	host := service.PushHosts()[0]
 	w.RecordScenarioStep("one push service never answers")
-	w.Push.SetOutage(service.PushServiceOutage{Host: host, Mode: service.PushHangs, Until: w.Now() + time.Hour, SurvivesHealing: true})
+	w.Push.SetOutage(service.PushServiceOutage{Host: host, Mode: service.PushHangs,
+		Until: w.Now() + time.Hour, SurvivesHealing: true})
 	writeToAll(w, devices, 1)
 	w.Push.AwaitNotifications(notificationLimit, w.Model().PushService("https://"+host+"/", chatmodel.Now).Name,
 		"it was written, with only a different push service hanging")
@@ -166,7 +168,8 @@ func failOneEndpoint(w *world.World, devices []*chatmodel.Device) {
 	}
 	w.RecordScenarioStep("a push service fails for one endpoint")
 	w.Mark(fault.EndpointOutageTested, "")
-	w.Push.SetOutage(service.PushServiceOutage{Endpoint: sub.Endpoint, Mode: service.PushFails, Until: w.Now() + time.Hour, SurvivesHealing: true})
+	w.Push.SetOutage(service.PushServiceOutage{Endpoint: sub.Endpoint, Mode: service.PushFails,
+		Until: w.Now() + time.Hour, SurvivesHealing: true})
 	writeToAll(w, devices[1:], 1)
 	w.Run(w.Now() + untilLongPause)
 	requestTestNotifications(w, devices[0], 4, 100*time.Millisecond) // more than a server allows

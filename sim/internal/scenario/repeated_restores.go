@@ -24,7 +24,8 @@ func RepeatedRestores() world.Feature {
 	return world.Feature{
 		Name: "rough restores",
 		Faults: []world.FaultType{
-			{Spec: plan.FaultSpec{Kind: repeatedRestores, Aim: fault.AimRandomServer, ByHand: true, AddedByMutator: true}, Inject: func(*world.World, plan.Fault) {}},
+			{Spec: plan.FaultSpec{Kind: repeatedRestores, Aim: fault.AimRandomServer, ByHand: true, AddedByMutator: true},
+				Inject: func(*world.World, plan.Fault) {}},
 		},
 		Marks: restores.Marks(),
 		Mix: func(p *plan.Plan, r *plan.Roll) {

@@ -26,7 +26,8 @@ func Successors() world.Feature {
 	return world.Feature{
 		Name: "successors",
 		Faults: []world.FaultType{
-			{Spec: plan.FaultSpec{Kind: Successor, Aim: fault.AimRandomServer, ByHand: true, AddedByMutator: true}, Inject: func(*world.World, plan.Fault) {}},
+			{Spec: plan.FaultSpec{Kind: Successor, Aim: fault.AimRandomServer, ByHand: true, AddedByMutator: true},
+				Inject: func(*world.World, plan.Fault) {}},
 		},
 		Marks: []plan.Mark{StoppedForSuccessor, SurvivedTestRestore},
 		Mix: func(p *plan.Plan, r *plan.Roll) {

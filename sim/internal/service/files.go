@@ -26,6 +26,7 @@ const (
 	DoUnshare  plan.OpKind = "unshare"  // delete a message with attachments, or try to attach files that aren't allowed
 )
 
+// Coverage points of file jobs.
 const (
 	CopyUnsynced       plan.Mark = "copy of a file written, and not synced yet"
 	BadCopyFound       plan.Mark = "bad copy of a file found"
@@ -35,6 +36,7 @@ const (
 	BucketResponseLost plan.Mark = "bucket does a request, and its answer is lost"
 )
 
+// HasFilesIn reports whether a plan has uploads.
 func HasFilesIn(p *plan.Plan) bool {
 	return slices.ContainsFunc(p.Ops, func(op plan.Op) bool { return op.Kind == DoUpload })
 }
@@ -77,6 +79,7 @@ func (fs *Files) bucket(place string) *bucket {
 	return fs.buckets[i]
 }
 
+// FolderAt returns the objects of the bucket at a chat.Bucket.FolderURL.
 func (fs *Files) FolderAt(place string) *disk.Folder { return &fs.bucket(place).Folder }
 
 // transfers is a server's in-memory state for uploads and downloads.
@@ -89,6 +92,7 @@ type transfers struct {
 	unreadableUntil time.Duration // reads of copies fail until then
 }
 
+// FileRoll returns a new random stream for a file operation.
 func (fs *Files) FileRoll() *plan.Roll {
 	fs.draws++
 	return fs.Roll("files", fs.draws)
@@ -128,6 +132,7 @@ func (fs *Files) scanFiles(s *cluster.Server) {
 	fs.onDisk(s, r, "scan", func() { fs.ListFiles(s) })
 }
 
+// ListFiles reports a server's attachments to its replica, once the volume is mounted.
 func (fs *Files) ListFiles(s *cluster.Server) {
 	if t := fs.volume(s); (fs.Now() < fs.volume(s).unmountedUntil && !fs.Healed()) || (t.unmounted && t.runningJobs > 0) {
 		s.Later(50*time.Millisecond, "scan", func() { fs.ListFiles(s) })
@@ -173,10 +178,12 @@ type FileJob struct {
 	r     *plan.Roll
 }
 
+// Start begins the job after a disk delay.
 func (j *FileJob) Start() {
 	j.files.onDisk(j.s, j.r, "file-job", func() { j.atStage("beginning", j.begin) })
 }
 
+// End reports the job's result to the replica. A failure of 0 means success.
 func (j *FileJob) End(failure replica.FileFailure, why string) {
 	j.reportResult(replica.FileDone{ID: j.ID, Failure: failure, Why: why})
 }

@@ -16,6 +16,7 @@ import (
 
 // This file has the effects of attachment faults, and the operator's actions on attachments and buckets.
 
+// StoredFiles returns the files that the committed log lists as stored.
 func (fs *Files) StoredFiles() []*chatmodel.File {
 	return slices.DeleteFunc(slices.Clone(fs.Model().Files()), func(f *chatmodel.File) bool {
 		return f.State(chatmodel.Now) != chat.FileStored
@@ -38,6 +39,7 @@ func (fs *Files) SendOperatorCommand(cmd chat.Command) {
 	}
 }
 
+// DestroyCopy corrupts a server's copy of a file, or deletes it if vanish is true.
 func (fs *Files) DestroyCopy(s *cluster.Server, key chat.FileKey, vanish bool) {
 	if s.Files.Corrupt(key, vanish) {
 		fs.Say(tape.Node(s.ID), "its copy of file %d is destroyed", key.ID)
@@ -78,6 +80,7 @@ func (fs *Files) verifyFiles(s *cluster.Server) {
 	}
 }
 
+// UnmountFiles unmounts a server's attachment volume, or those of all servers if f.Arg is odd.
 func (fs *Files) UnmountFiles(f plan.Fault) {
 	target := fs.ServerOf(f)
 	for _, s := range fs.Servers {
@@ -108,6 +111,7 @@ func (fs *Files) ReturnCopies(f plan.Fault) {
 	})
 }
 
+// FillFileVolumes leaves f.Arg bytes free on a server's attachment volume, or on all volumes if f.Arg is odd.
 func (fs *Files) FillFileVolumes(f plan.Fault) {
 	target := fs.ServerOf(f)
 	for _, s := range fs.Servers {
@@ -118,6 +122,7 @@ func (fs *Files) FillFileVolumes(f plan.Fault) {
 	}
 }
 
+// FailCopyReads makes reads of a server's copies fail, and has an operator verify the copies meanwhile.
 func (fs *Files) FailCopyReads(f plan.Fault) {
 	s := fs.ServerOf(f)
 	fs.volume(s).unreadableUntil = max(fs.volume(s).unreadableUntil, fs.Now()+time.Duration(f.For))
@@ -214,6 +219,7 @@ func (fs *Files) FailBuckets(f plan.Fault) {
 	fs.After(time.Duration(f.For), "relief", f.ID, func() { *count-- })
 }
 
+// Coverage points of the operator's actions on attachments.
 const (
 	FileDeclaredLost plan.Mark = "operator declares a file lost that nobody can reach"
 	BucketConfirmed  plan.Mark = "restored cluster takes over its ancestor's bucket"

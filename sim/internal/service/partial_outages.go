@@ -16,6 +16,7 @@ const (
 	PartialBucketOutage   plan.FaultKind = "bucket-uneven"   // requests or responses are lost for some objects or some servers
 )
 
+// Coverage points of partial outages.
 const (
 	ProviderPartlyAvailable plan.Mark = "provider serves one person while it fails another"
 	PushPartlyAvailable     plan.Mark = "push service serves one endpoint while it fails another"

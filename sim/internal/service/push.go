@@ -23,6 +23,7 @@ import (
 // pushFailureMode is the way in which a push service fails.
 type pushFailureMode uint64
 
+// The failure modes.
 const (
 	PushHangs          pushFailureMode = iota // never responds
 	PushFails                                 // responds with 500 immediately
@@ -53,6 +54,7 @@ type Push struct {
 	draws         uint64
 }
 
+// PushServiceOutage is a failure of some or all push endpoints.
 type PushServiceOutage struct {
 	Host            string // empty means all hosts
 	Endpoint        string // empty means all endpoints
@@ -153,6 +155,7 @@ func (ps *Push) FailService(f plan.Fault) {
 // which the failures have lasted.
 const LongestRetryPause = 5 * time.Minute
 
+// NotificationOverdue is the first line of the failure for a notification that was not sent in time.
 const NotificationOverdue = "a message is due and unread, and not handed to its push service"
 
 // AwaitNotifications requires all pending notifications to be sent within limit, apart from those for the service or

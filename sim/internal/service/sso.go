@@ -22,6 +22,7 @@ import (
 // more commands.
 const DoSignInFuzz plan.OpKind = "sign-in-crowd"
 
+// Coverage points of the identity provider.
 const (
 	ValidTokenRejected plan.Mark = "refresh token refused in an outage"
 	CodeExchanged      plan.Mark = "authorization code exchanged"
@@ -46,11 +47,14 @@ type SSO struct {
 // Provider returns the simulated identity provider.
 func (sso *SSO) Provider() *proofs.Provider { return &sso.provider }
 
+// CutOffProvider makes requests time out for d. If loses is true, the provider performs them and only the responses
+// are lost.
 func (sso *SSO) CutOffProvider(d time.Duration, loses bool) {
 	sso.unreachableUntil = sso.Now() + d
 	sso.losesResponses = loses
 }
 
+// RejectAllTokens makes the provider reject every refresh token for d.
 func (sso *SSO) RejectAllTokens(d time.Duration, with chat.TokenFailure) {
 	sso.rejectsUntil = sso.Now() + d
 	sso.rejection = with

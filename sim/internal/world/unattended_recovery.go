@@ -12,8 +12,10 @@ import (
 // unattended is a pseudo-fault that first requires the cluster to recover without an operator. The liveness phase
 // starts by upgrading older servers and stopping corrupt ones, and those restarts would hide a server that is stuck.
 
+// Unattended is a pseudo-fault that first requires the cluster to recover without an operator.
 const Unattended plan.FaultKind = "unattended"
 
+// Coverage points of unattended recovery.
 const (
 	UnattendedOlder   plan.Mark = "older server recovers without an upgrade"
 	UnattendedCorrupt plan.Mark = "corrupt server recovers without an operator's restart"
