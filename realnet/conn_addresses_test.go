@@ -79,7 +79,7 @@ func TestOwnNameIsLoopback(t *testing.T) {
 // When all servers move, one may get the old address of another.
 func TestMoveToOldAddressOfPeer(t *testing.T) {
 	t.Parallel()
-	h := serverdir.Home{Birth: serverdir.Birth{Members: []serverdir.Member{{1, "a.test:1"}, {2, "b.test:1"}}}, ID: 1}
+	h := serverdir.Home{Members: []serverdir.Member{{1, "a.test:1"}, {2, "b.test:1"}}, ID: 1}
 	if err := h.MayMoveTo("B.test.:1", false); err == nil || !strings.Contains(err.Error(), "add --peer") {
 		t.Errorf("without --peer: %v", err)
 	}

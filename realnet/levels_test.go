@@ -104,8 +104,7 @@ func TestRollingUpgrade(t *testing.T) {
 	c.Stop(2)
 	_, err = realnet.OpenServer(realnet.ServerConfig{Dir: c.Dir(2), Logger: slog.New(slog.DiscardHandler),
 		Tuning: replica.Config{Older: 1}})
-	var old *replica.OlderProgram
-	if !errors.As(err, &old) {
+	if _, ok := errors.AsType[*replica.OlderProgram](err); !ok {
 		t.Errorf("the old version opens data of the new one: %v", err)
 	}
 	c.Restart(2)

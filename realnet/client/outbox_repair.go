@@ -35,9 +35,8 @@ func (d *OutboxDamage) Unwrap() error { return d.Err }
 func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside string, err error) {
 	s := &OutboxFile{path: path, device: device, lock: lock}
 	err = s.locked(func() error {
-		var damage *OutboxDamage
 		err := s.refresh()
-		if !errors.As(err, &damage) {
+		if _, ok := errors.AsType[*OutboxDamage](err); !ok {
 			// The file isn't corrupt, for example because another process has repaired it.
 			return err
 		}

@@ -306,16 +306,17 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 	if err != nil {
 		return nil, err
 	}
-	filters := traitTerms(" AND ", q.Filter.With)
+	var filters strings.Builder
+	filters.WriteString(traitTerms(" AND ", q.Filter.With))
 	if q.Filter.Author != 0 {
-		filters += " AND " + anyAuthor(append([]chat.UID{q.Filter.Author}, q.Namesakes...))
+		filters.WriteString(" AND " + anyAuthor(append([]chat.UID{q.Filter.Author}, q.Namesakes...)))
 	}
-	filters += traitTerms(" NOT ", q.Filter.Without)
+	filters.WriteString(traitTerms(" NOT ", q.Filter.Without))
 	if len(q.NotFrom) > 0 {
-		filters += " NOT " + anyAuthor(q.NotFrom)
+		filters.WriteString(" NOT " + anyAuthor(q.NotFrom))
 	}
 	for _, id := range q.NotIn {
-		filters += " NOT " + conversationTerm(id)
+		filters.WriteString(" NOT " + conversationTerm(id))
 	}
 	query = query.WithInflections(f.vocabulary.mayHave)
 	// first maps each term that grants access to the first sequence number that the user may read.
@@ -330,7 +331,7 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 	for len(first) > 0 && len(entries) < q.Limit {
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
 		var hits []document
-		hits, err = f.matchParts(ctx, query.FTS5("("+readers+")"+filters), within, q.Limit)
+		hits, err = f.matchParts(ctx, query.FTS5("("+readers+")"+filters.String()), within, q.Limit)
 		if err != nil && !errors.As(err, new(partialResultError)) {
 			return nil, err
 		}

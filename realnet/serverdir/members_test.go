@@ -25,7 +25,7 @@ func TestDamagedRosterFile(t *testing.T) {
 // Where a server listens follows its address, as far as it was the same.
 func TestListenFollowsAddress(t *testing.T) {
 	for listen, want := range map[string]string{"old:1": "new:2", "0.0.0.0:1": "0.0.0.0:2", "inside:9": "inside:9"} {
-		h := Home{Birth: Birth{Members: []Member{{1, "old:1"}}}, ID: 1, Listen: listen}
+		h := Home{Members: []Member{{1, "old:1"}}, ID: 1, Listen: listen}
 		if got := h.ListenFor("new:2"); got != want {
 			t.Errorf("from %s to %s, want %s", listen, got, want)
 		}

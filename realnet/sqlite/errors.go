@@ -95,8 +95,7 @@ func isResourceExhausted(err error) bool {
 
 // isDamage reports whether err indicates corrupt data.
 func isDamage(err error) bool {
-	var refused *Refused
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*Refused](err); ok {
 		return refused.Reason == Damaged
 	}
 	return isSQLiteCorruption(err)

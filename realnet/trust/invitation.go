@@ -58,14 +58,15 @@ func (in Invitation) ClusterKeys() ClusterKeys {
 }
 
 func (in Invitation) String() string {
-	text := invitationScheme + strings.Join(in.Servers, ",") + "/#"
+	var text strings.Builder
+	text.WriteString(invitationScheme + strings.Join(in.Servers, ",") + "/#")
 	for _, key := range in.Keys {
-		text += key.String()
+		text.WriteString(key.String())
 	}
 	if len(in.Code) > 0 {
-		text += "." + base64.RawURLEncoding.EncodeToString(in.Code)
+		text.WriteString("." + base64.RawURLEncoding.EncodeToString(in.Code))
 	}
-	return text
+	return text.String()
 }
 
 // ParseInvitation parses an invitation, even if an email or chat program has wrapped or quoted it or it is surrounded

@@ -309,7 +309,7 @@ func TestAPIRights(t *testing.T) {
 	).get("messages.*.text"); strings.Contains(texts, "before") {
 		t.Errorf("a bot reads what was said before it joined: %s", texts)
 	}
-	for _, method := range strings.Fields(`chat.postMessage chat.update chat.delete chat.getPermalink reactions.add
+	for method := range strings.FieldsSeq(`chat.postMessage chat.update chat.delete chat.getPermalink reactions.add
 		conversations.info conversations.history conversations.replies conversations.members conversations.join
 		chat.postEphemeral pins.add conversations.setTopic conversations.invite conversations.leave conversations.archive`) {
 		b.fails("channel_not_found", method, "channel", secret.get("channel"), "ts", secret.get("ts"), "text", "x")

@@ -112,7 +112,7 @@ func linkPage(sources map[string]string) webAppBuild {
 	texts := map[string]string{}
 	index := sources["index.html"]
 	imports := map[string]string{}
-	onDemand := ""
+	var onDemand strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		text := sources[name]
 		plain := "/" + name
@@ -131,7 +131,7 @@ func linkPage(sources map[string]string) webAppBuild {
 		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
 		case strings.HasPrefix(name, partsFolder):
-			onDemand += tag
+			onDemand.WriteString(tag)
 		}
 	}
 	for name := range webAppSources() {
@@ -145,7 +145,7 @@ func linkPage(sources map[string]string) webAppBuild {
 		"{{version}}", version,
 		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",
 		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>",
-		"<!-- on demand -->", onDemand,
+		"<!-- on demand -->", onDemand.String(),
 	).Replace(index)
 	return webAppBuild{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'",
 		integrityHash(sources["start.js"]), integrityHash(string(importMap)))}

@@ -161,8 +161,8 @@ func (c *Client) subjectOf(all claimSet) string {
 }
 
 func (c *Client) personOf(all claimSet) Person {
-	p := Person{All: all, Claims: chat.Claims{Subject: c.subjectOf(all), Groups: all.list(c.groupsClaim()),
-		DisplayName: all.text("name"), Session: all.text("sid"), IssuedAt: all.number("iat")}}
+	p := Person{All: all, Subject: c.subjectOf(all), Groups: all.list(c.groupsClaim()),
+		DisplayName: all.text("name"), Session: all.text("sid"), IssuedAt: all.number("iat")}
 	var doubt string
 	if p.Address, p.Domain, doubt = c.addressOf(all); doubt != "" {
 		p.Warnings = append(p.Warnings, doubt)

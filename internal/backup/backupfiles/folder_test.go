@@ -105,7 +105,7 @@ func (m memory) Remove(_ context.Context, name string) error {
 // backUp makes a scheduled backup that has a list and no rows.
 func backUp(d Folder, name string, from Sources, ids ...chat.FileID) ([]MissingFile, error) {
 	var text bytes.Buffer
-	b := backup.Backup{FileRows: backup.FileRows{Files: filesOf(ids...)}}
+	b := backup.Backup{Files: filesOf(ids...)}
 	if _, err := b.WriteWithFiles(&text, nil); err != nil {
 		return nil, err
 	}

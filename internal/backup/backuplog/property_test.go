@@ -128,7 +128,7 @@ func (w *world) commit(n int, hasFile bool) {
 		w.now = w.now.Add(time.Second)
 		last := w.log[len(w.log)-1]
 		e := logtap.Entry{Date: w.now.UnixMilli(),
-			Entry: raft.Entry{Index: last.Index + 1, Term: 1, Kind: raft.Command, Data: fmt.Append(nil, len(w.entries))}}
+			Index: last.Index + 1, Term: 1, Kind: raft.Command, Data: fmt.Append(nil, len(w.entries))}
 		e.Chain = raft.ChainNext(last.Chain, &e.Entry)
 		w.log = append(w.log, e)
 		w.entries[linkOf(e)] = e
@@ -448,7 +448,7 @@ func TestShippingAndPruningProperties(t *testing.T) {
 	to, keys := testKeys(t)
 	rapid.Check(t, func(t *rapid.T) {
 		w := &world{t: t, to: to, keys: keys, dest: newMemoryStore(), now: time.Unix(1_800_000_000, 0),
-			server:  server{disk: platter.New(), log: []logtap.Entry{{}}},
+			disk: platter.New(), log: []logtap.Entry{{}},
 			entries: map[Link]logtap.Entry{}, parents: map[Link]Link{}, files: map[Link]chat.File{}}
 		defer func() { w.disk.Kill() }()
 		w.dest.before = w.burn

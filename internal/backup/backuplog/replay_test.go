@@ -166,7 +166,7 @@ func (r *recording) store(t testing.TB, segments int) *memoryStore {
 func (r *recording) replay(t testing.TB, dest *memoryStore, w io.Writer) (ReplayResult, error) {
 	_, keys := testKeys(t)
 	mark := r.base.Snapshot.Mark
-	base := Backup{Name: "base", Server: testServer, RestorePoint: RestorePoint{Link: logtap.LinkOf(mark.Index, mark.Chain)}}
+	base := Backup{Name: "base", Server: testServer, Link: logtap.LinkOf(mark.Index, mark.Chain)}
 	a, err := OpenArchive(t.Context(), dest, keys, []ServerID{testServer}, []Backup{base})
 	must(t, err)
 	routes, err := a.Choose(Target{Index: r.last.Head.Index})

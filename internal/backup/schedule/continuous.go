@@ -129,12 +129,13 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 		return true
 	}
 	s.scheduleRereading()
-	inputs := fmt.Sprint(head.Series, head.Losses, f.inherited, hasSegments, s.ledger.awaitsReturn(f))
+	var inputs strings.Builder
+	fmt.Fprint(&inputs, head.Series, head.Losses, f.inherited, hasSegments, s.ledger.awaitsReturn(f))
 	for _, b := range f.files {
-		inputs += fmt.Sprint(b.name, b.head.Index, b.readErr == nil)
+		fmt.Fprint(&inputs, b.name, b.head.Index, b.readErr == nil)
 	}
 	// A longer wait means that the clock was set back.
-	if wait := s.lastLogCheck.nextAt.Sub(s.now()); inputs == s.lastLogCheck.inputs && wait > 0 && wait <= logCheckInterval {
+	if wait := s.lastLogCheck.nextAt.Sub(s.now()); inputs.String() == s.lastLogCheck.inputs && wait > 0 && wait <= logCheckInterval {
 		return s.lastLogCheck.err == nil
 	}
 	start, err := s.surveyAndPrune(ctx, head)
@@ -159,7 +160,7 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 	if err != nil && s.lastLogCheck.err == nil {
 		s.log.Error("cannot check or prune the segments of continuous backup", "err", err)
 	}
-	s.lastLogCheck = logCheck{head.Series, inputs, start, err, pause, s.now().Add(pause)}
+	s.lastLogCheck = logCheck{head.Series, inputs.String(), start, err, pause, s.now().Add(pause)}
 	if start == unknownStart {
 		s.lastLogCheck.series = ""
 	}

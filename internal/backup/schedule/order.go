@@ -122,7 +122,7 @@ func List(ctx context.Context, store objstore.Store) (found []ListedBackup, err 
 		index, taken, _ := backupfiles.Folder{Store: store}.PointOf(ctx, b.Name) // on error, it is ordered by date
 		b.Index = index
 		// taken is rounded down, so the backup may contain entries from the following second.
-		b.point = backuplog.RestorePoint{Link: backuplog.Link{Index: index}, Date: taken.Add(time.Second).UnixMilli()}
+		b.point = backuplog.RestorePoint{Index: index, Date: taken.Add(time.Second).UnixMilli()}
 		found = append(found, b)
 	}
 	return found, err

@@ -115,7 +115,7 @@ func newAttachmentNights(t *testing.T, count int) *attachmentNights {
 			Taken: n.clock, Index: 10}
 		var text bytes.Buffer
 		n.must(n.recipients.Encrypt(io.MultiWriter(&text, &shared.Manifest), func(w io.Writer) error {
-			_, err := (&backup.Backup{FileRows: backup.FileRows{Files: n.attachments}}).WriteWithFiles(w, nil)
+			_, err := (&backup.Backup{Files: n.attachments}).WriteWithFiles(w, nil)
 			return err
 		}))
 		_, err = shared.Add(ctx, name, n.attachments, source, func() error {

@@ -47,7 +47,7 @@ func newNights(t *testing.T) *nights {
 }
 
 func homeOf(cluster byte, id raft.ID) *serverdir.Home {
-	return &serverdir.Home{Birth: serverdir.Birth{Cluster: [16]byte{cluster}, Epoch: 1}, ID: id}
+	return &serverdir.Home{Cluster: [16]byte{cluster}, Epoch: 1, ID: id}
 }
 
 func (n *nights) start(data string, flags remembered.Settings) {

@@ -34,8 +34,7 @@ func errorForSignal(by signalError, err error) *problem.Error {
 	if n, ok := by.Signal.(syscall.Signal); ok {
 		p.Exit = 128 + int(n)
 	}
-	var kept *UnconfirmedError
-	if errors.As(err, &kept) {
+	if kept, ok := errors.AsType[*UnconfirmedError](err); ok {
 		p.Quiet = false
 		p.Class = "unknown"
 		p.Text = kept.Error()

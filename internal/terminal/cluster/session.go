@@ -319,8 +319,7 @@ func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, erro
 	if h, ok := q.(replica.History); ok {
 		d.Name = h.With
 	}
-	var unknown *client.UnknownError
-	if errors.As(err, &unknown) { // a query has no side effects, so report a plain timeout
+	if unknown, ok := errors.AsType[*client.UnknownError](err); ok { // a query has no side effects, so report a plain timeout
 		err = problem.Refusal(session.NotApplied, string(session.Timeout),
 			problem.Details{Name: d.Name, Why: unknown.Cause})
 	}

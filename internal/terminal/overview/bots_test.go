@@ -9,10 +9,10 @@ import (
 
 // A setting that is taken is within its range, and is printed in a form that is taken again.
 func FuzzParseBotSetting(f *testing.F) {
-	for _, value := range strings.Fields(
+	for value := range strings.FieldsSeq(
 		"on off all 90s 2m 1h 61m 7d 31d 0s -1s 1.5s 5 d message app_mention,message.im",
 	) {
-		for _, setting := range strings.Fields(
+		for setting := range strings.FieldsSeq(
 			"repeat-window backlog edit-events legacy-api events retry-forever other",
 		) {
 			f.Add(setting, value)

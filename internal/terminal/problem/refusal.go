@@ -157,8 +157,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 			s.hint = "if you still have an SSO account, run parley login --browser"
 		}
 	}
-	var limit *client.LimitError
-	if errors.As(d.Why, &limit) {
+	if limit, ok := errors.AsType[*client.LimitError](d.Why); ok {
 		s.hint = "try again later. " + limit.Error()
 	}
 	return &Error{Exit: s.exit, Code: code, Class: ClassName(class), Text: d.Fill(s.text), Hint: d.Fill(s.hint),

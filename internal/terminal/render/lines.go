@@ -195,9 +195,10 @@ func NameIn(asked string, r *replica.Reply) string {
 
 // RoomLine describes a room on one line.
 func RoomLine(c chat.Summary) string {
-	text := format.Count(c.Members, "member")
+	var text strings.Builder
+	text.WriteString(format.Count(c.Members, "member"))
 	if c.Guests > 0 {
-		text += " (" + format.Count(c.Guests, "guest") + ")"
+		text.WriteString(" (" + format.Count(c.Guests, "guest") + ")")
 	}
 	for _, fact := range []struct {
 		holds bool
@@ -206,16 +207,16 @@ func RoomLine(c chat.Summary) string {
 		{c.AutoJoin, "auto-join"},
 		{c.Archived, "archived"}, {c.Owner, "you own it"}, {c.Member && !c.Owner, "joined"}} {
 		if fact.holds {
-			text += ", " + fact.word
+			text.WriteString(", " + fact.word)
 		}
 	}
 	if c.RetentionSec > 0 {
-		text += ", messages are kept for " + overview.Retention(c.RetentionSec)
+		text.WriteString(", messages are kept for " + overview.Retention(c.RetentionSec))
 	}
 	if c.Topic != "" {
-		text += "; topic: " + safe.Line(c.Topic, chat.MaxTopic)
+		text.WriteString("; topic: " + safe.Line(c.Topic, chat.MaxTopic))
 	}
-	return text
+	return text.String()
 }
 
 // StatusLine formats a server's status, or the reason why it is unavailable.

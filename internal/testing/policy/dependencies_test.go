@@ -35,7 +35,7 @@ func TestDependencies(t *testing.T) {
 	if got, want := tools.direct()[protobuf], product.direct()[protobuf]; got != want {
 		t.Errorf("tools/go.mod has %s %s, go.mod %s", protobuf, got, want)
 	}
-	for _, line := range strings.Split(string(page), "\n") {
+	for line := range strings.SplitSeq(string(page), "\n") {
 		cells := strings.Split(line, " | ")
 		path := strings.TrimPrefix(cells[0], "| ")
 		if len(cells) < 4 || !strings.Contains(path, ".") || slices.ContainsFunc([]modFile{product, tools, compare},

@@ -70,7 +70,7 @@ func (r importRule) refuses(module, imp string) string {
 		return ""
 	}
 	if first, _, _ := strings.Cut(imp, "/"); strings.Contains(first, ".") {
-		for _, m := range strings.Fields(r.modules) {
+		for m := range strings.FieldsSeq(r.modules) {
 			if imp == m || strings.HasPrefix(imp, m+"/") {
 				return ""
 			}

@@ -7,6 +7,7 @@ import (
 	"crypto/ecdh"
 	"crypto/rand"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -213,9 +214,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	if d.relay != nil && answer.Status/100 == 2 {
 		d.relay(body)
 	}
-	for name, values := range answer.Header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), answer.Header)
 	w.WriteHeader(answer.Status)
 	_, _ = io.WriteString(w, answer.Body) // the sender may not read the body
 }

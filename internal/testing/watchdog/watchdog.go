@@ -128,12 +128,13 @@ func (r *run) report() string {
 	if r.seen == 0 {
 		where = "starting or checking its history"
 	}
-	text := fmt.Sprintf("%s has spent %v of CPU time %s\nrepro   %s\n",
-		r.name, r.stalled.Round(time.Second), where, r.repro())
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("%s has spent %v of CPU time %s\nrepro   %s\n",
+		r.name, r.stalled.Round(time.Second), where, r.repro()))
 	for _, call := range r.stack() {
-		text += "stack   " + call + "\n"
+		text.WriteString("stack   " + call + "\n")
 	}
-	return text
+	return text.String()
 }
 
 // stack returns the position and function of the run's innermost calls.

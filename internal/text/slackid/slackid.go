@@ -37,11 +37,12 @@ func (c Cluster) Number(id string) uint64 {
 // ListID encodes several numbers in one ID. It starts with a zero, which distinguishes it from other IDs, followed by
 // each number with a length prefix.
 func (c Cluster) ListID(kind byte, numbers []uint64) string {
-	id := c.ID(kind, 0)
+	var id strings.Builder
+	id.WriteString(c.ID(kind, 0))
 	for _, n := range numbers {
-		id += digits(uint64(len(digits(n)))) + digits(n)
+		id.WriteString(digits(uint64(len(digits(n)))) + digits(n))
 	}
-	return id
+	return id.String()
 }
 
 // List is the inverse of ListID. It returns nil if id is not a valid list ID of this cluster.

@@ -85,7 +85,7 @@ func TestReservedNamesAreNotOrdered(t *testing.T) {
 func TestRecordsAreJudged(t *testing.T) {
 	answerOf := func(text string) lookupResult {
 		a := lookupResult{isReliable: text != "?"}
-		for _, ip := range strings.Fields(strings.Trim(text, "?")) {
+		for ip := range strings.FieldsSeq(strings.Trim(text, "?")) {
 			a.ips = append(a.ips, netip.MustParseAddr(ip))
 		}
 		return a

@@ -230,15 +230,16 @@ func certificateWarning(cert tlsdomain.Certificate, servers []Member, now time.T
 	case now.After(end):
 		state = fmt.Sprintf("the certificate for %s expired on %s, so browsers reject it", cert.Name, date)
 	}
-	text := state + ": " + cmp.Or(cert.Error,
-		"renewal requires a majority of the servers and port 443. Check both, and this server's clock")
+	var text strings.Builder
+	text.WriteString(state + ": " + cmp.Or(cert.Error,
+		"renewal requires a majority of the servers and port 443. Check both, and this server's clock"))
 	for _, m := range servers {
 		if !m.Up && cert.Error != "" && !cert.Away {
-			text += fmt.Sprintf(". The CA may have contacted n%d, which is down. If it stays down, delete its DNS record for %s",
+			fmt.Fprintf(&text, ". The CA may have contacted n%d, which is down. If it stays down, delete its DNS record for %s",
 				m.ID, cert.Name)
 		}
 	}
-	return text
+	return text.String()
 }
 
 // TLSConfig returns a configuration that selects certificates by server name and responds to ACME challenges. It offers

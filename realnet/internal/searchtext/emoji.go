@@ -43,13 +43,13 @@ func findShortcodes(text string) (list []term) {
 
 // expandShortcodes replaces the emoji shortcodes in text with the emoji themselves.
 func expandShortcodes(text string) string {
-	shown := ""
+	var shown strings.Builder
 	end := 0
 	for _, e := range findShortcodes(text) {
-		shown += text[end:e.Start] + e.text
+		shown.WriteString(text[end:e.Start] + e.text)
 		end = e.End
 	}
-	return shown + text[end:]
+	return shown.String() + text[end:]
 }
 
 // displayedWords returns the words of text with each shortcode replaced by its emoji, or nil if text has no shortcodes.

@@ -49,7 +49,7 @@ func ExtractFilters(text, me string, now time.Time, forgiving bool) (Filters, er
 	var f Filters
 	pattern := exactFilters
 	plain := quoteReplacer.Replace(text)
-	kept := ""
+	var kept strings.Builder
 	end := 0
 	if forgiving {
 		pattern = forgivingFilters
@@ -79,7 +79,7 @@ func ExtractFilters(text, me string, now time.Time, forgiving bool) (Filters, er
 		if err != nil {
 			return Filters{}, err
 		}
-		kept += plain[end:at[0]] + " "
+		kept.WriteString(plain[end:at[0]] + " ")
 		end = at[1]
 	}
 	if f.Until != 0 && f.Since >= f.Until {
@@ -87,7 +87,7 @@ func ExtractFilters(text, me string, now time.Time, forgiving bool) (Filters, er
 	}
 	f.Words = text
 	if end > 0 {
-		f.Words = strings.Join(strings.Fields(kept+plain[end:]), " ")
+		f.Words = strings.Join(strings.Fields(kept.String()+plain[end:]), " ")
 	}
 	return f, nil
 }

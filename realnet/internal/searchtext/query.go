@@ -204,14 +204,15 @@ func anyOf(phrases []phrase) string {
 }
 
 func (p phrase) fts5() string {
-	text := `"` + strings.Join(p.words, " ") + `"`
+	var text strings.Builder
+	text.WriteString(`"` + strings.Join(p.words, " ") + `"`)
 	if p.isPrefix {
-		text += "*"
+		text.WriteString("*")
 	}
 	for _, name := range p.signedWords {
-		text += " AND " + name.fts5()
+		text.WriteString(" AND " + name.fts5())
 	}
-	return text
+	return text.String()
 }
 
 // Matches returns the spans of text that the query's phrases match, including inflected forms. The spans are sorted,

@@ -97,7 +97,7 @@ type joinerPosition struct {
 }
 
 func tokenize(text string) termSet {
-	s := scanner{text: text, termSet: termSet{words: make([]term, 0, len(text)/6+1)}}
+	s := scanner{text: text, words: make([]term, 0, len(text)/6+1)}
 	for i := 0; i < len(text); {
 		if c := text[i]; s.currentClass == letter && 'a' <= c && c <= 'z' { // fast path for the most common case
 			i++

@@ -15,7 +15,7 @@ import (
 )
 
 func parseAll(list string) (ips []netip.Addr) {
-	for _, text := range strings.Fields(list) {
+	for text := range strings.FieldsSeq(list) {
 		ips = append(ips, netip.MustParseAddr(text))
 	}
 	return ips

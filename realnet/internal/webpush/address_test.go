@@ -17,7 +17,7 @@ func TestPublicAddresses(t *testing.T) {
 			:: ::1 ::10.0.0.1 ::ffff:10.0.0.1 ::ffff:127.0.0.1 ::ffff:0:10.0.0.1 64:ff9b::10.0.0.1 64:ff9b:1::1 100::1 2001::1 2001:db8::1 2002:a00:1::1
 			3fff::1 fc00::1 fd12::1 fe80::1 fe80::1%eth0 2600::1%eth0 fec0::1 ff02::1 name`,
 	} {
-		for _, host := range strings.Fields(list) {
+		for host := range strings.FieldsSeq(list) {
 			if got := rejectPrivateAddress("tcp", net.JoinHostPort(host, "443"), nil) == nil; got != want {
 				t.Errorf("%s: public is %v, want %v", host, got, want)
 			}

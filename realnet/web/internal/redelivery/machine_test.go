@@ -79,10 +79,10 @@ func (w *world) fateAt(place chat.EnvelopePlace) *fate {
 func (w *world) say(messages int, mention bool) {
 	for seq := range uint64(messages) {
 		place := chat.EnvelopePlace{After: w.events, Seq: seq + 1}
-		w.fates = append(w.fates, &fate{Envelope: chat.Envelope{Place: place}})
+		w.fates = append(w.fates, &fate{Place: place})
 		if mention {
 			place.Mention = true
-			w.fates = append(w.fates, &fate{Envelope: chat.Envelope{Place: place}, toBot: true})
+			w.fates = append(w.fates, &fate{Place: place, toBot: true})
 		}
 	}
 	w.events++

@@ -43,7 +43,7 @@ func subscriptionFor(in apiChannel, mention bool) chat.EventSet {
 func (v botView) findForEvent(id chat.ConversationID) apiChannel {
 	in, lost := v.findConversation(chat.Where{ID: id})
 	if lost != nil {
-		return apiChannel{Summary: chat.Summary{ID: id, Private: true}}
+		return apiChannel{ID: id, Private: true}
 	}
 	return in
 }

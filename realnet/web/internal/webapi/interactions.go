@@ -148,9 +148,9 @@ func (v botView) channelOfInteraction(in *chat.Interaction) apiChannel {
 		return channel
 	}
 	if in.Room != "" {
-		return apiChannel{Summary: chat.Summary{ID: in.Conversation, Name: in.Room, Private: true}}
+		return apiChannel{ID: in.Conversation, Name: in.Room, Private: true}
 	}
-	return apiChannel{Summary: chat.Summary{Name: in.UserName, Partner: in.User}}
+	return apiChannel{Name: in.UserName, Partner: in.User}
 }
 
 // slackName returns the name by which Slack's interaction payloads refer to a conversation.

@@ -137,7 +137,7 @@ func (v botView) channelByNumber(number uint64) (apiChannel, error) {
 		return v.findConversation(chat.Where{ID: id})
 	}
 	if p, ok := v.findAccount(number); ok {
-		return apiChannel{Summary: chat.Summary{Name: p.Name, Partner: p.UID, Member: true, First: 1}, byID: true}, nil
+		return apiChannel{Name: p.Name, Partner: p.UID, Member: true, First: 1, byID: true}, nil
 	}
 	return v.findConversation(chat.Where{ID: chat.ConversationID(number)})
 }
@@ -164,8 +164,8 @@ func (v botView) conversationWith(people []uint64) (apiChannel, error) {
 	if in, err := v.findConversation(chat.Where{Name: name}); err == nil {
 		return in, nil
 	}
-	return apiChannel{Summary: chat.Summary{Name: name, Group: true, Private: true, Member: true, Members: len(names),
-		First: 1}, otherMembers: people}, nil
+	return apiChannel{Name: name, Group: true, Private: true, Member: true, Members: len(names),
+		First: 1, otherMembers: people}, nil
 }
 
 // isMember reports whether a user belongs to a conversation of which the bot is a member too.

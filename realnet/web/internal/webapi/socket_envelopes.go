@@ -201,7 +201,7 @@ func (s *socketFeed) offerEnvelope(envelope chat.Envelope, m chat.Message, e api
 // readMessages returns the next messages of a conversation, or none if the bot may not read it.
 func (s *socketFeed) readMessages(in chat.ConversationID, after uint64, limit int) (messages []chat.Message, _ error) {
 	err := s.withCall(func(c *apiCall) error {
-		page, err := c.readHistory(apiChannel{Summary: chat.Summary{ID: in}}, replica.History{After: after, Limit: limit})
+		page, err := c.readHistory(apiChannel{ID: in}, replica.History{After: after, Limit: limit})
 		if err == nil {
 			messages = page.Messages
 		}
