@@ -164,7 +164,7 @@ var rooms = []room{
 	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/testing/webfailover", std: simStd},
 	{name: "sim/internal/record", ours: ofSim("check describe tape view") + judge, std: simStd},
 	{name: "sim/internal/cluster", ours: ofSim("callers chatmodel check coverage describe disk proofs record "+
-		"result tape timing view"), std: simStd, tests: inSim("simtest workload world")},
+		"result tape timing view"), std: simStd, tests: inSim("simtest workload world") + judge},
 	{name: "sim/internal/service", ours: ofSim("chatfuzz chatmodel check cluster describe disk proofs tape timing"), std: simStd},
 	{name: "sim/internal/client", ours: ofSim("chatfuzz chatmodel check cluster coverage describe disk proofs "+
 		"record service tape timing valuereuse") + "core/watch " + judge, std: simStd, tests: inSim("simtest workload world")},

@@ -114,6 +114,6 @@ func (c *Client) levelAllows(r *plan.Roll, cmd chat.Command) bool {
 	if chat.InfoOf(cmd).Level <= cl.Model().Level() {
 		return true
 	}
-	cl.Servers[r.UpTo(len(cl.Servers))].RequestLevel(r, cl.WantedLevel())
+	cl.Servers[r.UpTo(len(cl.Servers))].RequestLevel(r, cl.Upgrades.WantedLevel())
 	return false
 }

@@ -29,6 +29,7 @@ type Cluster struct {
 	Hooks     Hooks
 	Overrides Overrides
 	Operators Operators
+	Upgrades  Upgrades
 	Atlas     atlas // decides which corruption the cluster must survive
 	Exiles    faultyMinority
 	Without   []string // the checkers whose failures are ignored
@@ -65,12 +66,10 @@ type Cluster struct {
 	exiled        []plan.Exile   // the servers that stay faulty in the current liveness phase, with their targets resolved
 	exilesByPhase [][]plan.Exile // the value of exiled in each liveness phase so far
 
-	chain           raft.Chain  // the start of the log's hash chain
-	epoch           uint64      // the cluster's epoch, which a restore increments
-	backup          *store.Held // the latest backup, or nil
-	wentBack        bool        // the whole cluster was rolled back
-	release         oldRelease
-	hasOlderVersion bool // an older version was installed during the run
+	chain    raft.Chain  // the start of the log's hash chain
+	epoch    uint64      // the cluster's epoch, which a restore increments
+	backup   *store.Held // the latest backup, or nil
+	wentBack bool        // the whole cluster was rolled back
 
 	usesPush           bool          // caches Plan.HasNotifications
 	totalClockLeaps    time.Duration // the sum of all jumps of monotonic clocks
@@ -108,27 +107,28 @@ type Config struct {
 
 // New returns a cluster without servers. The caller sets its Hooks, and then calls StartCheckers and StartServers.
 func New(p plan.Plan, o Config) *Cluster {
-	w := &Cluster{Plan: p, Dice: plan.DiceOf(&p), Tape: o.Tape, tape: tapeRecorder{o.Tape}, until: o.Until, Without: o.Without,
+	cl := &Cluster{Plan: p, Dice: plan.DiceOf(&p), Tape: o.Tape, tape: tapeRecorder{o.Tape}, until: o.Until, Without: o.Without,
 		chain: raft.Chain{'s', 'i', 'm'}, codec: o.Codec, epoch: 1, usesPush: p.HasNotifications(),
 		longestWait: o.LongestWait, panics: o.Panics, onProgress: o.Progress}
-	w.beginCustomChecks(o.Checks)
-	w.Stats.Faults = result.FaultCounts{}
-	w.Stats.Marks = map[plan.Mark]int{}
-	w.Operators = Operators{Cluster: w, active: p.ChangesMembers()}
+	cl.beginCustomChecks(o.Checks)
+	cl.Stats.Faults = result.FaultCounts{}
+	cl.Stats.Marks = map[plan.Mark]int{}
+	cl.Operators = Operators{Cluster: cl, active: p.ChangesMembers()}
+	cl.Upgrades = Upgrades{Cluster: cl}
 	for a := range raft.ID(p.Machines() + 1) {
 		for b := range raft.ID(p.Machines() + 1) {
-			*w.Link(a, b) = link{from: a, to: b}
+			*cl.Link(a, b) = link{from: a, to: b}
 		}
 	}
-	w.budget = eventBudget(&p)
+	cl.budget = eventBudget(&p)
 	if o.Events > 0 {
-		w.budget = min(w.budget, o.Events)
+		cl.budget = min(cl.budget, o.Events)
 	}
-	w.History.Reserve(min(100+eventsPerOp*len(p.Ops), 10_000))
-	w.coverageWatcher = coverage.NewWatcher(w.Mark)
-	w.Atlas = atlas{w}
-	w.scriptedNetwork.load(p.Deviations)
-	return w
+	cl.History.Reserve(min(100+eventsPerOp*len(p.Ops), 10_000))
+	cl.coverageWatcher = coverage.NewWatcher(cl.Mark)
+	cl.Atlas = atlas{cl}
+	cl.scriptedNetwork.load(p.Deviations)
+	return cl
 }
 
 // StartCheckers creates the checkers, which observe the run through v, and begins the recording.
@@ -155,11 +155,11 @@ func (cl *Cluster) StartServers() {
 	}
 	switch {
 	case check.OldReleaseLevel(&cl.Plan) != 0:
-		cl.foundWithOldRelease()
-	case cl.HasMixedVersions():
-		cl.RequestNewestLevel(0)
+		cl.Upgrades.foundWithOldRelease()
+	case cl.Upgrades.HasMixedVersions():
+		cl.Upgrades.RequestNewestLevel(0)
 	case cl.Plan.Newest:
-		cl.raiseLevelOfNewCluster(0)
+		cl.Upgrades.raiseLevelOfNewCluster(0)
 	}
 }
 

@@ -146,9 +146,9 @@ func (cl *Cluster) KillWinners(f plan.Fault) {
 		killWinnersFault{f, cl.now + time.Duration(f.For), cl.Dice.Roll(LifePurpose, 1<<58|f.ID)})
 }
 
-// ArmMidwayCrash makes a server crash while it performs its next output with a save or a reply.
-func (cl *Cluster) ArmMidwayCrash(f plan.Fault) {
-	if s := cl.ServerOf(f); s.Up {
+// ArmMidwayCrash makes the server crash while it performs its next output with a save or a reply.
+func (s *Server) ArmMidwayCrash(f plan.Fault) {
+	if s.Up {
 		s.midwayCrash = &f
 	}
 }

@@ -123,30 +123,26 @@ func (s *Server) releaseAfterScrub() {
 	s.waitingForScrub = nil
 }
 
-// SlowDisk slows a server's disk down for the duration of f.
-func (cl *Cluster) SlowDisk(f plan.Fault) {
-	s := cl.ServerOf(f)
+// SlowDisk slows the server's disk down for the duration of f.
+func (s *Server) SlowDisk(f plan.Fault) {
 	s.slowDiskFaults++
-	cl.After(time.Duration(f.For), "relief", f.ID, func() { s.slowDiskFaults = max(0, s.slowDiskFaults-1) })
+	s.cluster.After(time.Duration(f.For), "relief", f.ID, func() { s.slowDiskFaults = max(0, s.slowDiskFaults-1) })
 }
 
-// ArmTornSave makes a server crash in the middle of its current or next save.
-func (cl *Cluster) ArmTornSave(f plan.Fault) {
-	s := cl.ServerOf(f)
+// ArmTornSave makes the server crash in the middle of its current or next save.
+func (s *Server) ArmTornSave(f plan.Fault) {
 	s.armedFaults.tear = append(s.armedFaults.tear, f)
 	s.tearInFlightSave()
 }
 
-// ArmSyncError makes the sync of a server's next save fail.
-func (cl *Cluster) ArmSyncError(f plan.Fault) {
-	s := cl.ServerOf(f)
+// ArmSyncError makes the sync of the server's next save fail.
+func (s *Server) ArmSyncError(f plan.Fault) {
 	s.armedFaults.sync = append(s.armedFaults.sync, f)
 }
 
-// FailPurges makes a server's purges fail for the duration of f.
-func (cl *Cluster) FailPurges(f plan.Fault) {
-	s := cl.ServerOf(f)
-	s.purgesFailUntil = max(s.purgesFailUntil, cl.now+time.Duration(f.For))
+// FailPurges makes the server's purges fail for the duration of f.
+func (s *Server) FailPurges(f plan.Fault) {
+	s.purgesFailUntil = max(s.purgesFailUntil, s.cluster.now+time.Duration(f.For))
 }
 
 // HasSlowDisk reports whether a slow-disk fault is active.

@@ -50,7 +50,7 @@ func (o *Operators) startJoinedServer(c *raft.Members, join *replica.Change) {
 	s.Self.ID = 0
 	s.Self.InsteadOf = 0
 	if join.Level < chat.NewestLevel && !o.healed {
-		o.InstallOlder(s, chat.NewestLevel-join.Level)
+		o.Upgrades.InstallOlder(s, chat.NewestLevel-join.Level)
 	}
 	o.After(0, "birth", uint64(s.ID), s.Start)
 	o.Mark(coverage.NewcomerStarts, s.Name)

@@ -116,7 +116,7 @@ func (cl *Cluster) SwitchPlan(p plan.Plan) {
 	cl.usesPush = p.HasNotifications()
 	cl.Operators = Operators{Cluster: cl, active: true, timed: true}
 	cl.epoch = 1
-	cl.hasOlderVersion = false
+	cl.Upgrades.hasOlderVersion = false
 	cl.wentBack = false
 	cl.identifierPoolSize = 2
 	cl.coverageWatcher = coverage.NewWatcher(cl.Mark)

@@ -20,6 +20,13 @@ const (
 	FuzzerBeginsAtOldLevel plan.Mark = "sign-in crowd begins at the level of an old release"
 )
 
+// Upgrades decides which version each server runs, and acts as the operator who raises the feature level.
+type Upgrades struct {
+	*Cluster
+	release         oldRelease
+	hasOlderVersion bool // an older version was installed during the run
+}
+
 // oldRelease is the state of a run with plan.OldRelease.
 type oldRelease struct {
 	level     uint8 // the release's feature level; 0 if the plan has no old release
@@ -29,83 +36,83 @@ type oldRelease struct {
 }
 
 // foundWithOldRelease sets up a cluster of an earlier release. It must be called before any server starts.
-func (cl *Cluster) foundWithOldRelease() {
-	cl.release.level = check.OldReleaseLevel(&cl.Plan)
-	cl.hasOlderVersion = true
-	for _, f := range cl.Plan.Faults {
+func (u *Upgrades) foundWithOldRelease() {
+	u.release.level = check.OldReleaseLevel(&u.Plan)
+	u.hasOlderVersion = true
+	for _, f := range u.Plan.Faults {
 		if f.Kind == plan.AutomaticUpgrade {
-			cl.release.automatic = f
+			u.release.automatic = f
 		}
 	}
-	cl.raiseToOldRelease(0)
+	u.raiseToOldRelease(0)
 }
 
 // raiseToOldRelease requests the old release's feature level every 100 ms, until that level is active or the fault
 // phase ends.
-func (cl *Cluster) raiseToOldRelease(nth uint64) {
-	cl.After(100*time.Millisecond, "raise", 0, func() {
-		if !cl.healed && cl.Checks.Level() < cl.release.level {
-			r := cl.Roll("old release", nth)
-			cl.Servers[r.UpTo(cl.Plan.Voters)].RequestLevel(r, cl.release.level)
-			cl.raiseToOldRelease(nth + 1)
+func (u *Upgrades) raiseToOldRelease(nth uint64) {
+	u.After(100*time.Millisecond, "raise", 0, func() {
+		if !u.healed && u.Checks.Level() < u.release.level {
+			r := u.Roll("old release", nth)
+			u.Servers[r.UpTo(u.Plan.Voters)].RequestLevel(r, u.release.level)
+			u.raiseToOldRelease(nth + 1)
 		}
 	})
 }
 
 // keepsOldLevel reports whether the cluster runs an old release and no upgrade has started.
-func (cl *Cluster) keepsOldLevel() bool { return cl.release.level != 0 && !cl.release.upgrading }
+func (u *Upgrades) keepsOldLevel() bool { return u.release.level != 0 && !u.release.upgrading }
 
 // WantedLevel returns the feature level that users should request. In the fault phase that is the newest, which old
 // servers reject. Afterwards no old server is left, so a cluster that wasn't upgraded requests only its old level. So
 // does one that must raise its level automatically.
-func (cl *Cluster) WantedLevel() uint8 {
-	if (cl.keepsOldLevel() && cl.healed) || cl.raisesAutomatically() {
-		return cl.release.level
+func (u *Upgrades) WantedLevel() uint8 {
+	if (u.keepsOldLevel() && u.healed) || u.raisesAutomatically() {
+		return u.release.level
 	}
 	return chat.NewestLevel
 }
 
 // BeginUpgrade starts a rolling upgrade, if the cluster runs an old release.
-func (cl *Cluster) BeginUpgrade(f plan.Fault) {
-	if cl.keepsOldLevel() {
-		cl.release.upgrading = true
-		cl.upgradeNext(f)
+func (u *Upgrades) BeginUpgrade(f plan.Fault) {
+	if u.keepsOldLevel() {
+		u.release.upgrading = true
+		u.upgradeNext(f)
 	}
 }
 
 // upgradeNext stops a server that runs the old version, unless another is still shutting down. It doesn't wait for
 // servers that are down for other reasons. Once no old server is running, it requests the new level until that is
 // active, or leaves that to the servers.
-func (cl *Cluster) upgradeNext(f plan.Fault) {
-	servers := cl.Shuffled(f)
+func (u *Upgrades) upgradeNext(f plan.Fault) {
+	servers := u.Shuffled(f)
 	next := slices.IndexFunc(servers, func(s *Server) bool { return s.Up && s.LevelsBehind() > 0 })
-	if next < 0 || cl.healed {
-		if cl.raisesAutomatically() {
-			cl.disruptUpgradeWait()
+	if next < 0 || u.healed {
+		if u.raisesAutomatically() {
+			u.disruptUpgradeWait()
 		} else {
-			cl.requestLevelNow(f)
+			u.requestLevelNow(f)
 		}
-		cl.RequestNewestLevel(0)
+		u.RequestNewestLevel(0)
 		return
 	}
 	isLeaving := func(s *Server) bool { return s.Up && s.leaving }
 	if s := servers[next]; !s.Paused && !slices.ContainsFunc(servers, isLeaving) {
-		cl.Mark(ServerUpgraded, s.Name)
-		cl.Stop(s, time.Duration(f.For))
+		u.Mark(ServerUpgraded, s.Name)
+		u.Stop(s, time.Duration(f.For))
 	}
-	cl.After(time.Duration(f.For)+100*time.Millisecond, "upgrade", f.ID, func() { cl.upgradeNext(f) })
+	u.After(time.Duration(f.For)+100*time.Millisecond, "upgrade", f.ID, func() { u.upgradeNext(f) })
 }
 
-func (cl *Cluster) requestLevelNow(f plan.Fault) {
-	if lead := cl.Leader(); lead != nil && !cl.healed {
-		lead.RequestLevel(cl.Roll("upgrade", f.ID), chat.NewestLevel)
+func (u *Upgrades) requestLevelNow(f plan.Fault) {
+	if lead := u.Leader(); lead != nil && !u.healed {
+		lead.RequestLevel(u.Roll("upgrade", f.ID), chat.NewestLevel)
 	}
 }
 
 // FuzzBeginsAtOldLevel reports whether the sign-in epilogue starts at the old release's level, which it then raises partway
 // through.
-func (cl *Cluster) FuzzBeginsAtOldLevel() bool {
-	old := cl.release.level != 0 && cl.Checks.Level() == cl.release.level
-	cl.MarkIf(old, FuzzerBeginsAtOldLevel, "")
+func (u *Upgrades) FuzzBeginsAtOldLevel() bool {
+	old := u.release.level != 0 && u.Checks.Level() == u.release.level
+	u.MarkIf(old, FuzzerBeginsAtOldLevel, "")
 	return old
 }

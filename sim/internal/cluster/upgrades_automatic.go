@@ -40,13 +40,13 @@ const (
 )
 
 // raisesAutomatically reports whether the servers have been left to raise the feature level.
-func (cl *Cluster) raisesAutomatically() bool {
-	return cl.release.upgrading && cl.release.automatic.For != 0
+func (u *Upgrades) raisesAutomatically() bool {
+	return u.release.upgrading && u.release.automatic.For != 0
 }
 
 // needsNoOperator reports whether the feature level must rise without a request. A halted member never agrees.
-func (cl *Cluster) needsNoOperator() bool {
-	return cl.raisesAutomatically() && len(cl.Standing()) == len(cl.Members())
+func (u *Upgrades) needsNoOperator() bool {
+	return u.raisesAutomatically() && len(u.Standing()) == len(u.Members())
 }
 
 // configureAutomaticRaise gives a new incarnation its waiting period. The stored date comes from a wall clock without faults.
@@ -55,12 +55,12 @@ func (s *Server) configureAutomaticRaise(cfg *replica.Config) {
 	v := &s.versions
 	isNewest := s.LevelsBehind() == 0
 	if isNewest && !v.runsNewest {
-		v.newestSince = cl.timeWithSkips()
+		v.newestSince = cl.Upgrades.timeWithSkips()
 	}
 	v.runsNewest = isNewest
 	v.hasBackup = false
-	if isNewest && cl.raisesAutomatically() {
-		cfg.RaiseAfter = time.Duration(cl.release.automatic.For)
+	if isNewest && cl.Upgrades.raisesAutomatically() {
+		cfg.RaiseAfter = time.Duration(cl.Upgrades.release.automatic.For)
 		cfg.SupportedFor = v.stored.Length(chat.NewestLevel, incarnationID(s.Life-1), cl.Date())
 		v.stored = replica.Tenure{Level: chat.NewestLevel, SinceMs: cl.Date() - cfg.SupportedFor.Milliseconds(),
 			Life: incarnationID(s.Life)}
@@ -81,14 +81,14 @@ func (s *Server) reportUpgradeReadiness() {
 
 // hasWaitedForUpgrade reports whether the server has really run the newest version for the whole waiting period.
 func (s *Server) hasWaitedForUpgrade() bool {
-	wait := time.Duration(s.cluster.release.automatic.For)
+	wait := time.Duration(s.cluster.Upgrades.release.automatic.For)
 	slack := wait*timing.MaxDriftPpm/1_000_000 + time.Duration(s.Life)*time.Millisecond // each start rounds the date
-	return s.cluster.timeWithSkips()-s.versions.newestSince >= wait-slack
+	return s.cluster.Upgrades.timeWithSkips()-s.versions.newestSince >= wait-slack
 }
 
 // timeWithSkips returns the time since the run began, including clock leaps and the skipped part of long outages.
-func (cl *Cluster) timeWithSkips() time.Duration {
-	return cl.now + cl.totalClockLeaps + time.Duration(cl.skippedMs)*time.Millisecond
+func (u *Upgrades) timeWithSkips() time.Duration {
+	return u.now + u.totalClockLeaps + time.Duration(u.skippedMs)*time.Millisecond
 }
 
 // takeUpgradeBackup responds to the note BackupWanted. If the plan has failing backups, up to two attempts fail on each server.
@@ -100,7 +100,7 @@ func (s *Server) takeUpgradeBackup(out *replica.Output) {
 	v := &s.versions
 	v.backups++
 	r := cl.Roll("backup", uint64(s.ID)<<32|v.backups)
-	fails := cl.release.automatic.Arg&withFailingBackups != 0 && v.backups <= 2 && r.UpTo(2) == 0
+	fails := cl.Upgrades.release.automatic.Arg&withFailingBackups != 0 && v.backups <= 2 && r.UpTo(2) == 0
 	isTimely := s.hasWaitedForUpgrade()
 	s.Later(r.Between(time.Millisecond, 1500*time.Millisecond), "backup", func() {
 		cl.MarkIf(fails, BackupBeforeRaiseFailed, s.Name)
@@ -110,36 +110,36 @@ func (s *Server) takeUpgradeBackup(out *replica.Output) {
 }
 
 // disruptUpgradeWait schedules the downgrade and the leader's crash, once all running servers have the new version.
-func (cl *Cluster) disruptUpgradeWait() {
-	f := cl.release.automatic
+func (u *Upgrades) disruptUpgradeWait() {
+	f := u.release.automatic
 	wait := time.Duration(f.For)
-	r := cl.Roll("automatic upgrade", f.ID)
-	isWaiting := func() bool { return !cl.healed && cl.Checks.LevelProposed < chat.NewestLevel }
-	cl.After(r.Between(wait/2, wait), "downgrade", f.ID, func() {
-		if s := cl.Shuffled(f)[0]; f.Arg&withDowngrade != 0 && isWaiting() && s.Up {
-			cl.Mark(DowngradedWhileWaiting, s.Name)
-			cl.downgradeBriefly(s, r.Between(50*time.Millisecond, wait/2+50*time.Millisecond))
+	r := u.Roll("automatic upgrade", f.ID)
+	isWaiting := func() bool { return !u.healed && u.Checks.LevelProposed < chat.NewestLevel }
+	u.After(r.Between(wait/2, wait), "downgrade", f.ID, func() {
+		if s := u.Shuffled(f)[0]; f.Arg&withDowngrade != 0 && isWaiting() && s.Up {
+			u.Mark(DowngradedWhileWaiting, s.Name)
+			u.downgradeBriefly(s, r.Between(50*time.Millisecond, wait/2+50*time.Millisecond))
 		}
 	})
-	cl.After(r.Between(0, wait+2*time.Second), "crash", f.ID, func() {
-		if s := cl.Leader(); f.Arg&withLeaderCrash != 0 && isWaiting() && s != nil {
-			cl.Mark(LeaderLostWhileWaiting, s.Name)
-			cl.Kill(s, r.Between(100*time.Millisecond, time.Second))
+	u.After(r.Between(0, wait+2*time.Second), "crash", f.ID, func() {
+		if s := u.Leader(); f.Arg&withLeaderCrash != 0 && isWaiting() && s != nil {
+			u.Mark(LeaderLostWhileWaiting, s.Name)
+			u.Kill(s, r.Between(100*time.Millisecond, time.Second))
 		}
 	})
 }
 
 // downgradeBriefly restarts a server with the old release, and after d with the new one.
-func (cl *Cluster) downgradeBriefly(s *Server, d time.Duration) {
+func (u *Upgrades) downgradeBriefly(s *Server, d time.Duration) {
 	const down = 10 * time.Millisecond
-	cl.Kill(s, down)
-	cl.InstallOlder(s, chat.NewestLevel-cl.release.level)
-	cl.After(down+d, "upgrade", uint64(s.ID), func() {
-		if !cl.healed && s.LevelsBehind() > 0 {
-			cl.Kill(s, down)
+	u.Kill(s, down)
+	u.InstallOlder(s, chat.NewestLevel-u.release.level)
+	u.After(down+d, "upgrade", uint64(s.ID), func() {
+		if !u.healed && s.LevelsBehind() > 0 {
+			u.Kill(s, down)
 		}
 	})
 }
 
 // CancelAutomaticUpgrade disables the automatic raise for servers that start from now on.
-func (cl *Cluster) CancelAutomaticUpgrade() { cl.release.automatic = plan.Fault{} }
+func (u *Upgrades) CancelAutomaticUpgrade() { u.release.automatic = plan.Fault{} }

@@ -23,7 +23,7 @@ func TestEarlyAutomaticRaiseIsFound(t *testing.T) {
 		w := start(p)
 		w.Run(7 * time.Second)
 		s := w.Servers[2]
-		w.downgradeBriefly(s, time.Second)
+		w.Upgrades.downgradeBriefly(s, time.Second)
 		if hidesDowngrade {
 			s.versions.stored.Life = incarnationID(s.Life + 1)
 		}

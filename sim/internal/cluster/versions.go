@@ -21,7 +21,7 @@ import (
 const PreviousLevel = chat.NewestLevel - 1
 
 // HasMixedVersions reports whether servers run different versions in this run.
-func (cl *Cluster) HasMixedVersions() bool { return len(cl.Plan.Older) > 0 || cl.hasOlderVersion }
+func (u *Upgrades) HasMixedVersions() bool { return len(u.Plan.Older) > 0 || u.hasOlderVersion }
 
 // foundedLevel returns the feature level with which the server considers its cluster to have been created
 // (replica.Config.Level). It is 0 unless the plan has the FoundedWithRooms fault.
@@ -41,12 +41,12 @@ type downgrade struct {
 
 // InstallOlder makes a server's next incarnation run an older version. From then on, operators keep requesting the
 // newest level.
-func (cl *Cluster) InstallOlder(s *Server, levels uint8) {
+func (u *Upgrades) InstallOlder(s *Server, levels uint8) {
 	s.downgrade = downgrade{levels, s.Life}
-	cl.Mark(coverage.OlderInstalled, s.Name)
-	if !cl.HasMixedVersions() {
-		cl.hasOlderVersion = true
-		cl.RequestNewestLevel(0)
+	u.Mark(coverage.OlderInstalled, s.Name)
+	if !u.HasMixedVersions() {
+		u.hasOlderVersion = true
+		u.RequestNewestLevel(0)
 	}
 }
 
@@ -67,13 +67,13 @@ func (s *Server) upgradeIfTooOld() bool {
 // chooseVersion decides which version a new incarnation runs.
 func (s *Server) chooseVersion() {
 	cl := s.cluster
-	getsNew := cl.release.upgrading || cl.Dice.Draw(LifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
+	getsNew := cl.Upgrades.release.upgrading || cl.Dice.Draw(LifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
 	upgradesAll := cl.healed && !cl.Overrides.KeepsOldVersions
 	if upgradesAll || (s.Life > s.downgrade.after && getsNew) {
 		s.downgrade = downgrade{}
 	}
-	if cl.keepsOldLevel() && !upgradesAll && s.downgrade.levels == 0 {
-		s.downgrade = downgrade{chat.NewestLevel - cl.release.level, s.Life}
+	if cl.Upgrades.keepsOldLevel() && !upgradesAll && s.downgrade.levels == 0 {
+		s.downgrade = downgrade{chat.NewestLevel - cl.Upgrades.release.level, s.Life}
 	}
 }
 
@@ -89,7 +89,7 @@ type said struct{ listener, other int }
 func (s *Server) hearsLevel(from *Server, life int) {
 	k := s.Knows(from.ID)
 	now := said{s.Life, life}
-	knownForGood := !s.cluster.HasMixedVersions() && k.Level != 0
+	knownForGood := !s.cluster.Upgrades.HasMixedVersions() && k.Level != 0
 	if knownForGood || from.Life != life || k.said == now {
 		return
 	}
@@ -106,7 +106,7 @@ func (s *Server) hearsLevel(from *Server, life int) {
 func (s *Server) restoreKnownLevels() {
 	s.Knows(s.ID).Level = s.supportedLevel()
 	for _, o := range s.cluster.Servers {
-		if !s.cluster.HasMixedVersions() && int(o.ID) <= s.cluster.Plan.Voters {
+		if !s.cluster.Upgrades.HasMixedVersions() && int(o.ID) <= s.cluster.Plan.Voters {
 			s.Knows(o.ID).Level = s.supportedLevel()
 		}
 		if level := s.Knows(o.ID).Level; level != 0 && s.Up {
@@ -121,69 +121,69 @@ func (s *Server) RequestLevel(r *plan.Roll, level uint8) {
 }
 
 // RequestNewestLevel periodically requests the newest feature level.
-func (cl *Cluster) RequestNewestLevel(nth uint64) {
-	r := cl.Dice.Roll(LifePurpose, 1<<44|nth)
-	cl.After(r.Between(100*time.Millisecond, 2*time.Second), "demand", 0, func() {
-		s := cl.Servers[r.UpTo(len(cl.Servers))]
-		if standing := cl.Standing(); cl.healed && !s.Up && len(standing) > 0 { // most machines may be spares
+func (u *Upgrades) RequestNewestLevel(nth uint64) {
+	r := u.Dice.Roll(LifePurpose, 1<<44|nth)
+	u.After(r.Between(100*time.Millisecond, 2*time.Second), "demand", 0, func() {
+		s := u.Servers[r.UpTo(len(u.Servers))]
+		if standing := u.Standing(); u.healed && !s.Up && len(standing) > 0 { // most machines may be spares
 			s = standing[r.UpTo(len(standing))]
 		}
-		if s.Up && !s.Paused && !cl.needsNoOperator() {
+		if s.Up && !s.Paused && !u.needsNoOperator() {
 			s.Take(replica.Calls{List: []replica.Call{{ID: nth, Query: replica.Require{Level: chat.NewestLevel}}}})
 			for i := range s.Out.Replies {
 				if a := &s.Out.Replies[i]; a.Conn == 0 && a.ID == nth {
-					cl.Checks.UpgradeAnswered(&s.Server, a)
+					u.Checks.UpgradeAnswered(&s.Server, a)
 				}
 			}
 		}
-		if !cl.healed || cl.DescribeOldLevel() != "" { // keep trying, because a peer's level may be reported late
-			cl.RequestNewestLevel(nth + 1)
+		if !u.healed || u.DescribeOldLevel() != "" { // keep trying, because a peer's level may be reported late
+			u.RequestNewestLevel(nth + 1)
 		}
 	})
 }
 
 // raiseLevelOfNewCluster requests the newest level until it is active, as the servers of a new cluster do. A fifth of these
 // clusters start at the previous level, to test its rules and the upgrade of data stored under it.
-func (cl *Cluster) raiseLevelOfNewCluster(nth uint64) {
-	cl.After(200*time.Millisecond, "raise", 0, func() {
-		if cl.healed || cl.Checks.Ledger.Chat.Level() == chat.NewestLevel {
+func (u *Upgrades) raiseLevelOfNewCluster(nth uint64) {
+	u.After(200*time.Millisecond, "raise", 0, func() {
+		if u.healed || u.Checks.Ledger.Chat.Level() == chat.NewestLevel {
 			return
 		}
-		r := cl.Dice.Roll(LifePurpose, 1<<45|nth)
+		r := u.Dice.Roll(LifePurpose, 1<<45|nth)
 		level := chat.NewestLevel
-		if founder := cl.Dice.Roll(LifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 &&
+		if founder := u.Dice.Roll(LifePurpose, plan.HashText("founder")); founder.UpTo(5) == 0 &&
 			nth < uint64(founder.UpTo(200)) {
 			level = PreviousLevel
 		}
-		cl.Servers[r.UpTo(cl.Plan.Voters)].RequestLevel(r, level)
-		cl.raiseLevelOfNewCluster(nth + 1)
+		u.Servers[r.UpTo(u.Plan.Voters)].RequestLevel(r, level)
+		u.raiseLevelOfNewCluster(nth + 1)
 	})
 }
 
 // DescribeOutdated describes a server whose feature level is lower than it should be by now, or returns "".
-func (cl *Cluster) DescribeOutdated() string {
-	if cl.Atlas.Excused() {
+func (u *Upgrades) DescribeOutdated() string {
+	if u.Atlas.Excused() {
 		return ""
 	}
-	if cl.Checks.Level() < chat.FloorLevel {
-		return fmt.Sprintf("the cluster has not raised itself from feature level %d to the floor", cl.Checks.Level())
+	if u.Checks.Level() < chat.FloorLevel {
+		return fmt.Sprintf("the cluster has not raised itself from feature level %d to the floor", u.Checks.Level())
 	}
-	if !cl.HasMixedVersions() || cl.keepsOldLevel() {
+	if !u.HasMixedVersions() || u.keepsOldLevel() {
 		return ""
 	}
-	for _, s := range cl.Members() {
-		if s.Halted != "" && slices.ContainsFunc(cl.Standing(), func(o *Server) bool {
+	for _, s := range u.Members() {
+		if s.Halted != "" && slices.ContainsFunc(u.Standing(), func(o *Server) bool {
 			return o.Knows(s.ID).Level < chat.NewestLevel
 		}) {
 			return "" // the halted server will never report support for the newest level
 		}
 	}
-	return cl.DescribeOldLevel()
+	return u.DescribeOldLevel()
 }
 
 // DescribeOldLevel describes a server on which the newest feature level isn't active, or returns "".
-func (cl *Cluster) DescribeOldLevel() string {
-	for _, s := range cl.Standing() {
+func (u *Upgrades) DescribeOldLevel() string {
+	for _, s := range u.Standing() {
 		if s.Status.Level != chat.NewestLevel {
 			return fmt.Sprintf("n%d is at feature level %d, expected the newest, %d",
 				s.ID, s.Status.Level, chat.NewestLevel)
@@ -193,9 +193,9 @@ func (cl *Cluster) DescribeOldLevel() string {
 }
 
 // UpgradeUnsupported upgrades the servers that are too old for the cluster's feature level, as the manual requires.
-func (cl *Cluster) UpgradeUnsupported() {
-	for _, s := range cl.Standing() {
-		if s.supportedLevel() < max(cl.Checks.LevelProposed, cl.Checks.Level()) {
+func (u *Upgrades) UpgradeUnsupported() {
+	for _, s := range u.Standing() {
+		if s.supportedLevel() < max(u.Checks.LevelProposed, u.Checks.Level()) {
 			s.Crash()
 			s.downgrade = downgrade{}
 			s.Start()

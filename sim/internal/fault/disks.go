@@ -16,12 +16,12 @@ import (
 // DiskFaults returns the feature that makes disks slow, failing or corrupt.
 func DiskFaults() world.Feature {
 	return world.Feature{Name: "disk faults", Faults: []world.FaultType{
-		{Spec: plan.FaultSpec{Kind: plan.SlowDisk, Aim: AimRandomServer}, Inject: (*world.World).SlowDisk},
+		{Spec: plan.FaultSpec{Kind: plan.SlowDisk, Aim: AimRandomServer}, Inject: onServer((*cluster.Server).SlowDisk)},
 		{Spec: plan.FaultSpec{Kind: plan.Stall, Aim: aimLongStall}, Inject: func(w *world.World, f plan.Fault) {
 			w.ServerOf(f).Stall(f)
 		}},
-		{Spec: plan.FaultSpec{Kind: plan.TornSave, Aim: AimRandomServer}, Inject: (*world.World).ArmTornSave},
-		{Spec: plan.FaultSpec{Kind: plan.FsyncError, Aim: aimServerWithArg(4)}, Inject: (*world.World).ArmSyncError},
+		{Spec: plan.FaultSpec{Kind: plan.TornSave, Aim: AimRandomServer}, Inject: onServer((*cluster.Server).ArmTornSave)},
+		{Spec: plan.FaultSpec{Kind: plan.FsyncError, Aim: aimServerWithArg(4)}, Inject: onServer((*cluster.Server).ArmSyncError)},
 		{Spec: plan.FaultSpec{Kind: plan.NoSpace, Aim: aimServerWithArg(2 * cluster.SoftSpace)},
 			Inject: (*world.World).FillDisk},
 		{Spec: plan.FaultSpec{Kind: plan.ReadError, Aim: aimServerWithArg(256), Lasting: 1},

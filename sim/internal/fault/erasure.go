@@ -21,7 +21,7 @@ const CaughtUpWhileErasing plan.Mark = "server caught up while erasures went on"
 func erasureFaultTypes() []world.FaultType {
 	return []world.FaultType{
 		{Spec: plan.FaultSpec{Kind: purgesFail, Aim: aimServerOrRole, Longest: 4 * time.Second},
-			Inject: (*world.World).FailPurges},
+			Inject: onServer((*cluster.Server).FailPurges)},
 		{Spec: plan.FaultSpec{Kind: yearAhead, Aim: aimLeader, Shortest: time.Second,
 			Longest: 4 * time.Second}, Inject: func(w *world.World, f plan.Fault) {
 			const year = 365 * check.Day

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parley/sim/internal/client"
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/service"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -72,4 +73,9 @@ func onClients(inject func(*client.Pool, plan.Fault)) func(*world.World, plan.Fa
 // onFiles adapts a method of the attachment service for FaultType.Inject.
 func onFiles(inject func(*service.Files, plan.Fault)) func(*world.World, plan.Fault) {
 	return func(w *world.World, f plan.Fault) { inject(w.Files, f) }
+}
+
+// onServer adapts a method of the targeted server for FaultType.Inject.
+func onServer(inject func(*cluster.Server, plan.Fault)) func(*world.World, plan.Fault) {
+	return func(w *world.World, f plan.Fault) { inject(w.ServerOf(f), f) }
 }

@@ -3,6 +3,7 @@ package fault
 import (
 	"time"
 
+	"parley/sim/internal/cluster"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -60,7 +61,7 @@ func TriggeredFaults() world.Feature {
 		{Spec: plan.FaultSpec{Kind: plan.IsolateWhen, Aim: aimRandomTrigger}, Inject: func(w *world.World, f plan.Fault) {
 			w.Isolate(w.ServerOf(f), f)
 		}},
-		{Spec: plan.FaultSpec{Kind: plan.CrashMidway, Aim: aimServerOrRole}, Inject: (*world.World).ArmMidwayCrash},
+		{Spec: plan.FaultSpec{Kind: plan.CrashMidway, Aim: aimServerOrRole}, Inject: onServer((*cluster.Server).ArmMidwayCrash)},
 		{Spec: plan.FaultSpec{Kind: plan.Orphan, Aim: aimSnapshotInstall,
 			Shortest: 300 * time.Millisecond}, Inject: func(w *world.World, f plan.Fault) {
 			w.ServerOf(f).Stall(f)

@@ -20,7 +20,7 @@ func Upgrades() world.Feature {
 			{Spec: plan.FaultSpec{Kind: plan.OldRelease, Aim: Nobody, ByHand: true, AddedByMutator: true},
 				Inject: func(*world.World, plan.Fault) {}},
 			{Spec: plan.FaultSpec{Kind: plan.Upgrade, Aim: Nobody, ByHand: true, AddedByMutator: true},
-				Inject: (*world.World).BeginUpgrade},
+				Inject: func(w *world.World, f plan.Fault) { w.Upgrades.BeginUpgrade(f) }},
 			{Spec: plan.FaultSpec{Kind: plan.AutomaticUpgrade, Aim: Nobody, ByHand: true, AddedByMutator: true},
 				Inject: func(*world.World, plan.Fault) {}},
 		}}
@@ -66,7 +66,7 @@ func Downgrades() world.Feature {
 			Inject: func(w *world.World, f plan.Fault) {
 				if s := w.ServerOf(f); s.Up && s.LevelsBehind() == 0 {
 					w.Kill(s, time.Duration(f.For))
-					w.InstallOlder(s, chat.NewestLevel-cluster.PreviousLevel)
+					w.Upgrades.InstallOlder(s, chat.NewestLevel-cluster.PreviousLevel)
 				}
 			}},
 	}}

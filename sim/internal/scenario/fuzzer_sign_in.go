@@ -20,7 +20,7 @@ type signInCluster struct{ *fuzzCluster }
 func RunSignIns(w *world.World, commands int) {
 	withFuzzer(w, "a crowd tries all ways to sign in", func(fuzzer *fuzzCluster) {
 		chatfuzz.RunSignIns(signInCluster{fuzzer}, w.Model(), fuzzer.r.UpTo, commands,
-			chatfuzz.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.FuzzBeginsAtOldLevel(),
+			chatfuzz.SignInOptions{AllRules: w.Plan.AllRules, UpgradesLate: w.Upgrades.FuzzBeginsAtOldLevel(),
 				UnevenOutage: w.Plan.IsSetUpFor(service.PartialProviderOutage)})
 	})
 }

@@ -42,8 +42,8 @@ func restoreFromBackup(w *world.World) {
 		w.After(time.Duration(cluster.Bit(i == late))*r.Between(0, time.Second), "birth", uint64(s.ID), s.Start)
 	}
 	w.Checks.Restored(&w.Servers[0].Server)
-	if w.HasMixedVersions() {
-		w.RequestNewestLevel(0)
+	if w.Upgrades.HasMixedVersions() {
+		w.Upgrades.RequestNewestLevel(0)
 	}
 	w.Pool.DropExtraClients()
 	for _, c := range w.Pool.Clients {

@@ -36,16 +36,16 @@ func aimClusterRollback(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 
 // rollBackAll copies all disks, runs the cluster for a while, and then restores the copies.
 func rollBackAll(w *world.World) {
-	w.RequestNewestLevel(0)
+	w.Upgrades.RequestNewestLevel(0)
 	stored := func() bool {
-		return w.DescribeOldLevel() == "" && w.AllCaughtUp() &&
+		return w.Upgrades.DescribeOldLevel() == "" && w.AllCaughtUp() &&
 			!slices.ContainsFunc(w.Standing(), func(s *cluster.Server) bool { return int(s.Disk.Last()) != len(w.Checks.Log) })
 	}
 	if !w.RunUntil(time.Minute, stored) {
 		if !w.Atlas.Excused() {
 			w.Fail("liveness",
 				"the healed cluster did not save its log at the newest feature level within a minute\n%s",
-				w.DescribeOldLevel())
+				w.Upgrades.DescribeOldLevel())
 		}
 		return
 	}

@@ -71,7 +71,7 @@ func sendOperatorCommands(c *client.Client, r *plan.Roll, op plan.Op) {
 
 // requestUpgrade simulates parleyd upgrade on a random server.
 func requestUpgrade(pool *client.Pool, r *plan.Roll) {
-	pool.Servers[r.UpTo(len(pool.Servers))].RequestLevel(r, pool.WantedLevel())
+	pool.Servers[r.UpTo(len(pool.Servers))].RequestLevel(r, pool.Upgrades.WantedLevel())
 }
 
 func drawInvite(pool *client.Pool, r *plan.Roll) chat.CreateInvite {

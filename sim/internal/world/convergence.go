@@ -35,8 +35,8 @@ func (w *World) Recover() {
 		w.Fail("liveness", "clients are stuck although all faults have ended: %s", w.Pool.DescribeUnfinished())
 		return
 	}
-	if !w.RunUntil(60*time.Second, func() bool { return w.DescribeOutdated() == "" }) {
-		w.Fail("levels", "the upgrade is incomplete a minute after every server got the new version: %s", w.DescribeOutdated())
+	if !w.RunUntil(60*time.Second, func() bool { return w.Upgrades.DescribeOutdated() == "" }) {
+		w.Fail("levels", "the upgrade is incomplete a minute after every server got the new version: %s", w.Upgrades.DescribeOutdated())
 		return
 	}
 	w.Pool.AwaitImports()

@@ -61,7 +61,7 @@ func (w *World) Live() {
 	w.beginPhase("convergence")
 	w.Recover()
 	w.beginPhase("epilogue")
-	w.CancelAutomaticUpgrade() // some epilogues found a new cluster, and choose its level themselves
+	w.Upgrades.CancelAutomaticUpgrade() // some epilogues found a new cluster, and choose its level themselves
 	w.Epilogue()
 }
 

@@ -52,7 +52,7 @@ func (w *World) recoverUnattended() {
 			w.Fail("liveness", "no progress for %v without an operator's help: %s", RepairLimit, stuck)
 			return
 		}
-		w.UpgradeUnsupported()
+		w.Upgrades.UpgradeUnsupported()
 		write()
 	}
 }
