@@ -132,7 +132,7 @@ func TestEveryConfiguredCountIsAccountedFor(t *testing.T) {
 		for field := range config.Fields() {
 			isCount := field.Type == reflect.TypeFor[int]() || field.Type == reflect.TypeFor[int64]()
 			if isCount && !slices.Contains(slices.Concat(smallDefaults, notLimits, setByWorld), field.Name) {
-				t.Errorf("%v.%s is new. Move it to replica.Limits, or set it in package world and list it here.",
+				t.Errorf("%v.%s is new. Move it to replica.Limits, or set it in package cluster and list it here.",
 					config, field.Name)
 			}
 		}
