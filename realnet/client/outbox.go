@@ -71,7 +71,7 @@ type OutboxFile struct {
 
 	names map[uint64]string // the keys of lines that the next Save adds
 
-	forgetting *time.Timer // see outbox_forget.go; nil: none is set
+	forgetting *time.Timer // see outbox_compaction.go; nil: none is set
 	closed     bool
 }
 

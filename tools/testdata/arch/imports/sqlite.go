@@ -5,7 +5,7 @@ package planted
 import (
 	"C"                // want refused
 	"parley/core/chat" // want refused: rows are rows
-	"parley/core/replica"
+	"parley/core/store"
 	"parley/realnet/wire" // want refused
 
 	"google.golang.org/grpc" // want refused
