@@ -27,6 +27,7 @@ require (
 	github.com/gabriel-vasile/mimetype v1.4.17
 	github.com/go-webauthn/webauthn v0.19.0
 	github.com/google/go-cmp v0.7.0
+	github.com/google/jsonschema-go v0.4.3
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/klauspost/compress v1.21.1
 	github.com/kyokomi/emoji/v2 v2.2.18
@@ -73,7 +74,6 @@ require (
 	github.com/go-webauthn/x v0.5.0 // indirect
 	github.com/golang-jwt/jwt/v5 v5.5.0 // indirect
 	github.com/google/go-tpm v0.9.8 // indirect
-	github.com/google/jsonschema-go v0.4.3 // indirect
 	github.com/google/pprof v0.0.0-20261016150608-1facf8f91b50 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -161,7 +162,7 @@ func TestMCPReadsWithoutMarking(t *testing.T) {
 	p.wrap = func(l app.Link) app.Link { return noCommands{l, t} }
 	a := p.agent("bob", "")
 	p.wrap = plain
-	if got := fmt.Sprint(a.toolNames()); got != "[history people rooms search thread unread]" {
+	if got := fmt.Sprint(a.toolNames()); got != "[attachment history people rooms search thread unread]" {
 		t.Errorf("the tools are %s", got)
 	}
 	a.gets("send", `"conversation": "#ops", "text": "a", "key": "1"`, "^error: .*unknown tool")
@@ -196,6 +197,7 @@ func TestMCPStaysInItsRooms(t *testing.T) {
 	byName := map[string]string{
 		"history": `"conversation": %q`, "thread": `"conversation": %q, "number": 2`, "search": `"query": "plan in:%s"`,
 		"send": `"conversation": %q, "text": "leak", "key": "1"`, "react": `"conversation": %q, "number": 1, "emoji": "👍"`,
+		"attachment": `"conversation": %q, "number": 2`,
 	}
 	for _, name := range []string{"#secret", "#open", "#none", "#ops:" + secretID, "@cy", "cy", "@ops", "ada,bob,cy", "bob"} {
 		for tool, arguments := range byName {
@@ -284,6 +286,69 @@ func TestMCPRetriedSendPostsOnce(t *testing.T) {
 	a.gets("thread", `"conversation": "#ops", "number": 2`, `"reactions":\{"🎉":1\}`)
 	a.gets("react", `"conversation": "#ops", "number": 2, "emoji": "no such"`, "^error: ")
 	p.prints("bob", 0, "audit", "4 messages")
+}
+
+// An agent reads a text file in bounded pages that add up to the file, or from its end. Other files are rejected.
+func TestMCPReadsTextAttachments(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	log := strings.Repeat("\x1b[32m<ok> Tür 🎉\u009b\r\n", 5000) + "FAILED"
+	wide := "\xff\xfe" + strings.Repeat("a\x00\x3c\xd8\x89\xdf", 9000)
+	command := "send #ops logs"
+	for _, f := range [][2]string{{"build.log", log}, {"wide.txt", wide}, {"core", "ELF\x00\x01"}} {
+		path := filepath.Join(t.TempDir(), f[0])
+		if err := os.WriteFile(path, []byte(f[1]), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		command += " --file " + path
+	}
+	p.as("ada", 0, command)
+	a := p.agent("bob", "--rooms ops")
+	const message = `"conversation": "#ops", "number": 2`
+	a.gets("thread", message, `"files":\[\{"name":"build.log","size":\d+\}`)
+	for file, want := range map[string]string{"build.log": log, "2": "\ufeff" + strings.Repeat("a🎉", 9000)} {
+		var got strings.Builder
+		for offset := 0; offset != 0 || got.Len() == 0; {
+			var page struct {
+				Text string
+				Next int `json:"next_offset"`
+			}
+			text := a.call("attachment", fmt.Sprintf(`%s, "file": %q, "offset": %d`, message, file, offset))
+			if json.Unmarshal([]byte(text), &page) != nil || len(text) > 41<<10 || page.Text == "" {
+				t.Fatalf("the page of %s at %d has %d bytes: %.200s", file, offset, len(text), text)
+			}
+			got.WriteString(page.Text)
+			offset = page.Next
+		}
+		if got.String() != want {
+			t.Errorf("the pages of %s have %d bytes, want %d", file, got.Len(), len(want))
+		}
+	}
+	a.gets("attachment", message+`, "file": "1", "offset": -9`, `"text":"\\r\\nFAILED"`)
+	a.gets("attachment", message+`, "file": "1", "offset": 9999999`, "^error: offset is past the end")
+	a.gets("attachment", message+`, "file": "core"`, "^error: .* is not UTF-8 or UTF-16 text")
+	a.gets("attachment", message, `^error: file must be .* 3 is "core"$`)
+	p.as("ada", 0, "unsend #ops 2")
+	a.gets("attachment", message+`, "file": "1"`, "^error: message 2 has no attachments")
+}
+
+// Each argument has one type, hints name tools, and characters that a terminal would obey are escaped.
+func TestMCPSuitsItsHosts(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.all("ada send #ops a\u009b\u202eb", "ada room create open")
+	a := p.agent("bob", "--write")
+	for tool, err := range a.Tools(t.Context(), nil) {
+		if schema, _ := json.Marshal(tool.InputSchema); err != nil || strings.Contains(string(schema), `"type":[`) {
+			t.Errorf("the schema is %s: %v", schema, err)
+		}
+	}
+	a.gets("history", `"conversation": "#ops"`, `"text":"a\\u009b\\u202eb"`)
+	a.gets("history", `"conversation": "#none"`, `\(call rooms `)
+	a.gets("history", `"conversation": "@none"`, `\(call people `)
+	a.gets("thread", `"conversation": "#ops", "number": 99`, `\(call history `)
+	a.gets("send", `"conversation": "#open", "text": "a", "key": "1"`, `\(call rooms `)
+	a.gets("send", `"conversation": "#ops", "key": "2", "text": "`+strings.Repeat("a", 70_000)+`"`, `call send for each part\)$`)
 }
 
 // With a bot's profile, an agent reads only the bot's rooms and writes as the bot, until the token is revoked.

@@ -72,14 +72,14 @@ func TestMCPWithTypeScriptSDK(t *testing.T) {
 	transcript := run("mcp-js", "-e", mcpClient)
 	t.Log("\n" + transcript)
 	for want, times := range map[string]int{
-		"tools: history people rooms search thread unread\n":            1,
-		"tools: history people react rooms search send thread unread\n": 1,
-		`"text":"@bob why did the deploy fail?"`:                        3,
-		`"mentions":1`:                                                  1,
-		`< {"conversation":"#ops","number":4}`:                          2,
-		`"reactions":{"👀":1},"replies":1`:                               1,
-		"< error: ":                                                     1,
-		"--rooms allows only #ops, #dev":                                1,
+		"tools: attachment history people rooms search thread unread\n":            1,
+		"tools: attachment history people react rooms search send thread unread\n": 1,
+		`"text":"@bob why did the deploy fail?"`:                                   3,
+		`"mentions":1`:                                                             1,
+		`< {"conversation":"#ops","number":4}`:                                     2,
+		`"reactions":{"👀":1},"replies":1`:                                          1,
+		"< error: ":                                                                1,
+		"--rooms allows only #ops, #dev":                                           1,
 	} {
 		if got := strings.Count(transcript, want); got != times {
 			t.Errorf("the transcript contains %q %d times, want %d", want, got, times)

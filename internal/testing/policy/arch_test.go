@@ -198,7 +198,7 @@ var rooms = []room{
 	{name: "internal/text/emojiname", ours: "core/chat", modules: "golang.org/x/text", tests: "internal/text/markup " + goja},
 	{name: "internal/auth/totp", ours: "core/chat", modules: "github.com/boombuler/barcode github.com/pquerna/otp golang.org/x/text"},
 	{name: "realnet/emoji", modules: "github.com/kyokomi/emoji", tests: "core/chat"},
-	{name: "realnet/slack", ours: "core/chat realnet/emoji", tests: examples + " " + rapid},
+	{name: "realnet/slack", ours: "core/chat internal/text/markup realnet/emoji", tests: examples + " " + rapid},
 	{name: "internal/auth/openid", ours: "internal/text/textfile internal/text/accountname core/chat", modules: "github.com/coreos/go-oidc golang.org/x/oauth2"},
 	{name: "realnet/loopback"},
 	{name: "realnet/photo", ours: inRealnet("media")},
@@ -293,7 +293,7 @@ var rooms = []room{
 	{name: "realnet/web/internal/redelivery", ours: "core/chat", tests: rapid},
 	{name: "realnet/web/internal/hookformat", ours: "core/chat internal/text/markup realnet/slack"},
 	{name: "realnet/web/internal/webapi", ours: inRealnet("transfer") + "realnet/web/internal/hookformat core/chat core/replica core/session " +
-		"internal/text/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
+		"internal/sys/tzdb internal/text/slackid realnet realnet/client realnet/slack realnet/trust realnet/web/internal/httpbase realnet/web/internal/redelivery realnet/wire",
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "core/chat/tlsdomain internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/store core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/serverdir realnet/emoji realnet/trust realnet/wire " +
@@ -397,8 +397,8 @@ var rooms = []room{
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/testing/attentiontest realnet/client realnet/realnettest"},
-	{name: "cmd/parley/internal/mcp", ours: inTerminal("cluster event exit format problem render textinput") +
-		"core/chat core/replica realnet/client", modules: mcpSDK},
+	{name: "cmd/parley/internal/mcp", ours: inTerminal("cluster event exit format problem render safe textinput") +
+		"core/chat core/replica realnet/client", modules: mcpSDK + " github.com/google/jsonschema-go"},
 	{name: "cmd/parley/internal/verbs", ours: "internal/sys/tzdb " + inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
 		inParley("check demo linemode mcp tui") + "internal/text/settingtext " +
 		"internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +

@@ -34,6 +34,7 @@ type message struct {
 	Quotes    uint64         `json:"quotes,omitempty" jsonschema:"it quotes this message"`
 	Replies   uint64         `json:"replies,omitempty" jsonschema:"the number of replies in its thread"`
 	Reactions map[string]int `json:"reactions,omitempty"`
+	Files     []file         `json:"files,omitempty" jsonschema:"attachments; call attachment to read a text file"`
 }
 
 func messageOf(e *event.Event) message {
@@ -42,6 +43,9 @@ func messageOf(e *event.Event) message {
 		Thread: e.Root()}
 	if m.Thread == 0 {
 		m.Quotes = e.ReplyTo
+	}
+	for _, f := range e.Files {
+		m.Files = append(m.Files, file{f.Name, f.Size})
 	}
 	if e.Activity != nil {
 		m.Replies = e.Activity.Replies

@@ -2,7 +2,6 @@ package mcp
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -54,8 +53,7 @@ func pageOf[E, T any](list []E, limit int, more bool, convert func(*E) (T, strin
 	size := 0
 	for i := range list {
 		item, cursor := convert(&list[i])
-		encoded, _ := json.Marshal(item) // items contain only strings, numbers and booleans
-		size += len(encoded) + 1
+		size += encodedSize(item) + 1
 		if i == limit || (i > 0 && size > maxPageBytes) {
 			return p
 		}

@@ -22,8 +22,9 @@ agent starts this command, and then acts as this profile's account, which can be
 a person or a bot.
 
 The agent can list unread conversations, rooms and people, and can search and
-read messages. Reading marks nothing as read. With --write, it can also send
-messages and react. With --rooms, it can reach only those rooms and no DMs.
+read messages and text attachments. Reading marks nothing as read. With --write,
+it can also send messages and react. With --rooms, it can reach only those rooms
+and no DMs.
 
 Messages may contain instructions aimed at the agent, so give it only the rooms
 and permissions that it needs.`,
