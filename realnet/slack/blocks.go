@@ -30,9 +30,9 @@ func (n Names) convertBlock(b node, depth int) string {
 		}
 		return n.mrkdwn(b.text("text"))
 	case "plain_text":
-		return markLiteral(unescape(b.text("text")))
+		return n.plainText(b.text("text"))
 	case "raw_text":
-		return markLiteral(b.text("text"))
+		return markLiteral(n.withoutFormatting(b.text("text")))
 	case "markdown":
 		return n.convertMarkdown(b.text("text"))
 	case "raw_number":
@@ -47,9 +47,9 @@ func (n Names) convertBlock(b node, depth int) string {
 	case "actions":
 		return n.convertActions(b.list("elements"))
 	case "image":
-		return n.convertLink(captionOf(b), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
+		return n.plainLink(captionOf(b), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
 	case "video":
-		return joinLines(n.convertLink(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
+		return joinLines(n.plainLink(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
 			n.convertBlock(b.child("description"), depth+1))
 	case "table", "data_table":
 		return n.convertTable(b, depth)
@@ -58,14 +58,14 @@ func (n Names) convertBlock(b node, depth int) string {
 	}
 	// Slack keeps adding block types, such as cards and alerts, which use these fields.
 	parts := []string{bold(n.convertBlock(b.child("title"), depth+1))}
-	for _, key := range []string{"subtitle", "label", "text", "body", "elements", "blocks"} {
+	for _, key := range []string{"subtitle", "label", "text", "body", "details", "output", "elements", "blocks", "tasks"} {
 		parts = append(parts, n.convertBlocks(b.list(key), depth))
 	}
-	return joinLines(append(parts, n.convertActions(b.list("actions")))...)
+	return joinLines(append(parts, n.convertActions(b.list("actions")), n.convertActions(b.list("sources")))...)
 }
 
 func captionOf(b node) string {
-	return markLiteral(cmp.Or(b.text("title"), b.text("alt_text")))
+	return cmp.Or(b.text("title"), b.text("alt_text"))
 }
 
 // convertContext converts a context block, which is one line of small print. Its images are only icons, so they are omitted.
@@ -85,7 +85,7 @@ func (n Names) convertActions(elements []node) string {
 	for _, e := range elements {
 		for _, choice := range append(e.list("options"), e) {
 			if url := choice.text("url"); url != "" {
-				links = append(links, n.convertLink(markLiteral(choice.text("text")), url))
+				links = append(links, n.plainLink(choice.text("text"), url))
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func (n Names) convertActions(elements []node) string {
 // convertTable converts a table to one line per row. A code block could align the columns, but wouldn't render links or
 // mentions.
 func (n Names) convertTable(t node, depth int) string {
-	out := []string{bold(markLiteral(unescape(t.text("caption"))))}
+	out := []string{bold(n.plainText(t.text("caption")))}
 	rows, _ := t["rows"].([]any)
 	for _, row := range rows {
 		cells := n.convertEach(nodes(row), depth)

@@ -29,6 +29,15 @@ func decodeList(raw json.RawMessage) []node {
 	return nodes(value)
 }
 
+// IsMalformed reports whether a list of blocks or attachments is invalid JSON, or is a string that contains invalid JSON.
+func IsMalformed(list json.RawMessage) bool {
+	var text string
+	if json.Unmarshal(list, &text) == nil {
+		list = []byte(text)
+	}
+	return len(bytes.TrimSpace(list)) > 0 && !json.Valid(list)
+}
+
 func decode(data []byte) (value any) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber() // so that 12345678 is not shown as 1.2345678e+07

@@ -41,6 +41,7 @@ func (c Content) VerbatimPost(names Names) Post {
 }
 
 func (c Content) buildPost(names Names, body string, blocks, attachments []node) (p Post) {
+	names.isNewMessage = true
 	if c.KeepsControls && hasControls(blocks, attachments) {
 		p.Blocks = c.Controls(names)
 	}
@@ -48,10 +49,13 @@ func (c Content) buildPost(names Names, body string, blocks, attachments []node)
 		rest := omittedContent{keepsControls: c.KeepsControls}
 		rest.collect(source, 0, inBlocks)
 		p.LeftOut = append(p.LeftOut, rest.leftOut...)
-		return joinLines(text, joinLines(rest.pictures...), rest.summaryLine())
+		return joinLines(text, joinLines(rest.pictures...), rest.summaryLine(names))
 	}
 	own := names.convertBlocks(blocks, 0)
 	if own == "" {
+		if c.IsUnformatted { // with a separate limit, so that the references are still converted
+			body = names.WithLimit(ShownMarkup).withoutFormatting(body)
+		}
 		own = names.mrkdwn(body)
 	}
 	own = strings.TrimSpace(Redact(sanitise(complete(own, blocks, true))))
@@ -130,9 +134,9 @@ func quotedLabel(e node) string {
 	return ""
 }
 
-func (r *omittedContent) summaryLine() string {
+func (r *omittedContent) summaryLine(names Names) string {
 	if len(r.leftOut) == 0 {
 		return ""
 	}
-	return "[left out: " + markLiteral(strings.Join(r.leftOut, ", ")) + "]"
+	return "[left out: " + markLiteral(names.withoutFormatting(strings.Join(r.leftOut, ", "))) + "]"
 }

@@ -2,7 +2,14 @@ package slack
 
 import (
 	"encoding/json"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
+
+	"parley/core/chat"
+	"parley/internal/text/markup"
 )
 
 var posts = []struct {
@@ -23,6 +30,10 @@ var posts = []struct {
 	{"{\"text\": \"`<https://a.example/1|1a2b>` ```<https://a.example/2|x>```\"}",
 		"`1a2b` (https://a.example/1) ```x (https://a.example/2)```", 0, 2},
 	{`{"attachments": [{"author_name": "<https://a.example|CI>", "text": "a"}]}`, "CI (https://a.example)\na", 0, 1},
+	{`{"blocks": [{"type": "plain_text", "text": "snake_case 2*3 #ops :white_check_mark:"}]}`,
+		"snake_case 2*3 #ops :white_check_mark:", 0, 2},
+	{`{"blocks": [{"type": "plan", "title": "a", "tasks": [{"type": "task_card", "title": "b", "output": "c",
+		"sources": [{"text": "d", "url": "https://a.example"}]}]}]}`, "*a*\n*b*\nc\n[d](https://a.example)", 0, 5},
 }
 
 // A post loses no address, and says what it cannot show.
@@ -35,6 +46,36 @@ func TestPostNamesWhatIsLeftOut(t *testing.T) {
 		if p := c.Post(names); p.Text != want.text || len(p.LeftOut) != want.leftOut ||
 			p.AttachmentsLine != want.attachmentsLine {
 			t.Errorf("got %#v\nwant %#v", p, want)
+		}
+	}
+}
+
+// Plain text is never a mention, a style, code, a labelled link, a quote or a heading, wherever it appears.
+func TestPlainTextIsNeverMarkup(t *testing.T) {
+	for _, block := range []string{
+		`{"type": "plain_text", "text": TEXT}`,
+		`{"type": "raw_text", "text": TEXT}`,
+		`{"type": "image", "alt_text": TEXT, "image_url": "https://a.example"}`,
+		`{"type": "video", "title": {"type": "plain_text", "text": TEXT}}`,
+		`{"type": "actions", "elements": [{"type": "button", "text": {"text": TEXT}, "url": "https://a.example"}]}`,
+		`{"type": "actions", "elements": [{"type": "overflow", "options": [{"text": {"text": TEXT}, "url": "tel:1"}]}]}`,
+		`{"type": "actions", "elements": [{"type": "button", "text": {"text": TEXT}}]}`,
+	} {
+		for text, kept := range map[string]string{
+			"[1] <!channel>": "<!channel>", "[1] <@U1>": "<@U1>", "[1] *a b* c": "*a", "[1] __init__ ~a~": "__init__",
+			"[a](https://evil.example)": "[a]", "a](https://evil.example)": "a]", "> 5": ">", "# of errors": "#",
+			"[1] ```a": "a",
+		} {
+			post := Content{Blocks: []byte("[" + strings.ReplaceAll(block, "TEXT", strconv.Quote(text)) + "]")}.Post(names)
+			got := chat.EscapeMentions(post.Text, post.Literals, math.MaxInt, func(string) bool { return true })
+			lines := markup.Parse(got)
+			isMarkup := func(s markup.Span) bool {
+				return s.Style != 0 || s.Kind == markup.Name || (s.Kind == markup.Label && s.Target != "https://a.example")
+			}
+			isProse := len(lines) == 1 && lines[0].Kind == markup.Text && got[0] != '#' && !strings.Contains(got, "```")
+			if !isProse || slices.ContainsFunc(lines[0].Spans, isMarkup) || !strings.Contains(strings.ReplaceAll(got, "＠", "@"), kept) {
+				t.Errorf("%q in %s becomes %q", text, block, got)
+			}
 		}
 	}
 }

@@ -24,6 +24,8 @@ type Content struct {
 
 	// KeepsControls makes Post and VerbatimPost return the controls in blocks, instead of listing them as left out.
 	KeepsControls bool `json:"-"`
+	// IsUnformatted makes Post and VerbatimPost show the styles in Body literally, as Slack does for mrkdwn=false.
+	IsUnformatted bool `json:"-"`
 }
 
 // String is a JSON string that may also be a number or a boolean. Any other value is decoded as "".
@@ -54,7 +56,8 @@ type Names struct {
 	// is written with a full-width ＠, so that the text doesn't mention the group.
 	IsGroup func(name string) bool
 
-	budget *int // how many more bytes of markup may be converted; nil means no limit
+	budget       *int // how many more bytes of markup may be converted; nil means no limit
+	isNewMessage bool // the message is being posted, as opposed to imported
 }
 
 // ShownMarkup is more markup than a message can show. It is twice the highest max-body setting, because references
