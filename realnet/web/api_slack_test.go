@@ -40,6 +40,31 @@ func TestAPIDescribesTeamAndBots(t *testing.T) {
 	b.ok("bots.info", "bot", hook).has("bot.deleted", "true")
 }
 
+// A call that can't have its effect changes nothing and says why.
+func TestAPIRejectsWhatItWouldDrop(t *testing.T) {
+	room, b := botInOps(t, 1)
+	for _, c := range [][4]string{
+		{"views.publish", `{}`, "unknown_method", `"views.publish"`},
+		{"chat.postMessage", `{"channel": "ops", "text": "a", "metadata": {"event_type": "b"}}`, "invalid_arguments", "metadata"},
+		{"chat.postMessage", `{"channel": "ops", "text": "a", "markdown_text": "b"}`, "markdown_text_conflict", "either"},
+		{"search.messages", `{"query": "a", "sort_dir": "asc"}`, "invalid_arguments", "newest first"},
+		{"users.info", `{"user": "U1", "users": "U2"}`, "invalid_arguments", "either"},
+	} {
+		contains(t, b.raw(c[0], c[1]).has("error", c[2]).get("response_metadata.messages.0"), c[3])
+	}
+	contains(t, b.want(http.StatusBadRequest, "POST", room.path, `{"text": "a", "thread_ts": "1.2"}`), "invalid_payload: ", "thread_ts")
+	b.ok("chat.postMessage", "channel", "ops", "text", "*a*", "mrkdwn", "false").has("warning", "")
+	room.has("#ops", "`*a*`")
+}
+
+// A user has the time zone of their profile, or else UTC.
+func TestAPIUsersHaveTimeZones(t *testing.T) {
+	room, b := botInOps(t, 1)
+	room.do(chat.SetProfile{Parts: chat.ProfileZone, Zone: "Asia/Tokyo"})
+	list := b.ok("users.list", "include_locale", "true").has("members.*.tz", "Asia/Tokyo|UTC|", "warning", "")
+	b.ok("users.info", "user", list.get("members.0.id")).has("user.tz_offset", "32400", "user.tz_label", "JST")
+}
+
 // An update replaces the text, the attachments or both, and keeps what it does not name.
 func TestAPIUpdateKeepsUnnamedParts(t *testing.T) {
 	room, b := botInOps(t, 1)
@@ -52,7 +77,7 @@ func TestAPIUpdateKeepsUnnamedParts(t *testing.T) {
 		{`"blocks": [{"type": "plain_text", "text": "@ada\nd"}], "attachments": null`, "＠ada\nd\nx\ny"},
 		{`"attachments": [{"text": "z"}], "blocks": []`, "＠ada\nd\nz"},
 		{`"text": ""`, "z"},
-		{`"markdown_text": "e", "file_ids": ["F1"]`, "e\nz", "argument_ignored"},
+		{`"markdown_text": "e", "icon_emoji": ":a:"`, "e\nz", "argument_ignored"},
 		{`"attachments": []`, "e"},
 		{`"text": "f"`, "f"},
 		{`"attachments": ["` + strings.Repeat("z", 98) + `"]`, "f\n" + strings.Repeat("z", 98)},
@@ -160,7 +185,7 @@ func TestUploadsAndWebhooksWarn(t *testing.T) {
 	files := `[{"id":"` + b.sendsBytes("a.log") + `"}]`
 	b.ok(method, "files", files, "blocks", "[]").has("warning", "")
 	b.ok(method, "files", files, "markdown_text", "see").has("warning", "argument_ignored")
-	b.ok(method, "files", files, "channel_id", "ops", "channels", "@ada").has("warning", "argument_ignored")
+	b.fails("invalid_arguments", method, "files", files, "channel_id", "ops", "channels", "@ada")
 	for size, want := range map[int]string{10: "", 30_000: "message_truncated"} {
 		answer, _ := sender(t, room.c, 0).request("POST", room.path, `{"text": "`+strings.Repeat("x", size)+`"}`)
 		if got := answer.Header.Get("Parley-Warning"); got != want {

@@ -74,7 +74,7 @@ func TestPlainTextKeepsHarmlessAtSigns(t *testing.T) {
 func TestCutPlainTextMentionsNobody(t *testing.T) {
 	room, b := botInOps(t, 1)
 	operateOn(t, room.c, chat.Set{Name: "max-body", Value: "20"})
-	blocks := fmt.Sprintf(`[{"type": "plain_text", "text": %q}]`, "`@here 0123456789 and more`")
+	blocks := fmt.Sprintf(`[{"type": "mrkdwn", "verbatim": true, "text": %q}]`, "`@here 0123456789 and more`")
 	sender(t, room.c, 0).posts(room.path, `{"blocks": `+blocks+`}`, "200 ok")
 	b.ok("chat.postMessage", "channel", "ops", "blocks", blocks)
 	room.has("#ops", "`＠here 01234567…", "`＠here 01234567…")

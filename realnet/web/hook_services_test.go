@@ -3,8 +3,10 @@ package web
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 
+	"parley/core/chat"
 	"parley/core/replica"
 	"parley/realnet/realnettest"
 	"parley/realnet/web/internal/webapi"
@@ -37,6 +39,50 @@ func TestWebhookAcceptsGitHubEvents(t *testing.T) {
 	}
 	v.posts(webapi.HooksPath+"unknown", `{}`, "404 no_service")
 	room.has("#ops", posted, posted, "From Gitea")
+}
+
+// Sentry's retries have no ID in common. Each posts nothing, but a return to an earlier state is posted again.
+func TestSentryRetriesPostOnce(t *testing.T) {
+	t.Parallel()
+	room := hookRoom(t, start(t, Config{}, realnettest.Options{Size: 1, NoSearch: true}))
+	const (
+		issue    = `"issue": {"id": "1", "title": "A"}`
+		incident = `"metric_alert": {"id": "1"}, "description_title": "A"`
+	)
+	v := sender(t, room.c, 0)
+	var want []string
+	for _, e := range [][4]string{
+		{"event_alert", "triggered", `"event": {"event_id": "1", "title": "A"}`, "🔴 A"},
+		{"event_alert", "triggered", `"event": {"event_id": "2", "title": "A"}`, "🔴 A"},
+		{"event_alert", "triggered", `"event": {"event_id": "2", "title": "A"}, "triggered_rule": "B"`, "🔴 B: A"},
+		{"issue", "created", issue, "🔴 New issue: A"},
+		{"issue", "resolved", issue, "🟢 Resolved: A"},
+		{"issue", "unresolved", issue, "🔴 Reopened: A"},
+		{"issue", "resolved", issue, "🟢 Resolved: A"},
+		{"metric_alert", "critical", incident, "🔴 A"},
+		{"metric_alert", "warning", incident, "🟡 A"},
+		{"metric_alert", "critical", incident, "🔴 A"},
+	} {
+		v.header = http.Header{"Sentry-Hook-Resource": {e[0]}}
+		for range 2 {
+			v.posts(room.path, `{"action": "`+e[1]+`", "data": {`+e[2]+`}}`, "200 ok")
+		}
+		want = append(want, e[3])
+	}
+	room.has("#ops", want...)
+}
+
+// A large group of alerts is attached in full, each time that it is sent.
+func TestLargeAlertGroupIsAttached(t *testing.T) {
+	room, b := botInOps(t, 1)
+	group := `{"status": "firing", "alerts": [` + strings.Repeat("{},", 5) + `{"labels": {"alertname": "Sixth"}}]}`
+	for range 2 {
+		sender(t, room.c, 0).posts(room.path, group, "200 ok")
+		file := b.ok("conversations.history", "channel", "ops").get("messages.0.files.0.url_private")
+		contains(t, b.want(http.StatusOK, "GET", strings.TrimPrefix(file, b.url), ""), "firing: Sixth")
+	}
+	body := chat.WithFiles(strings.Repeat("🔴 Firing: Alert\n", 5)+"and 1 more", "message.txt")
+	room.has("#ops", body, body)
 }
 
 // A webhook's owner can see why its last request was rejected.

@@ -15,6 +15,7 @@ type githubEvent struct {
 	Organization struct{ Login string }
 	Repository   struct {
 		FullName string `json:"full_name"`
+		URL      string `json:"html_url"`
 	}
 
 	// The fields of a push.
@@ -37,6 +38,12 @@ type githubEvent struct {
 		Branch           string `json:"head_branch"`
 		URL              string `json:"html_url"`
 	} `json:"workflow_run"`
+	Deployment struct{ Environment, Ref, SHA, Description string }
+	Status     struct {
+		State, Description string
+		LogURL             string `json:"log_url"`
+		TargetURL          string `json:"target_url"`
+	} `json:"deployment_status"`
 }
 
 // githubIssue is an issue or a pull request.
@@ -52,6 +59,7 @@ func (i githubIssue) label() string { return fmt.Sprintf("#%d %s", i.Number, i.T
 // githubComment is a comment or a review.
 type githubComment struct {
 	Body, State string
+	Path        string // the file that a comment on a line is about
 	CommitID    string `json:"commit_id"`
 	URL         string `json:"html_url"`
 }
@@ -64,12 +72,18 @@ var (
 	githubFailures = []string{"failure", "timed_out", "startup_failure"}
 )
 
+// mergeQueuePrefix starts the name of the temporary branch that a merge queue creates for each attempt.
+const mergeQueuePrefix = "gh-readonly-queue/"
+
 func (e githubEvent) describe(event string) (string, error) {
 	a := activity{e.Sender.Login, e.Repository.FullName}
 	switch event {
 	case "ping":
 		return words("GitHub is connected to", cmp.Or(plain(a.repository), plain(e.Organization.Login), "this room")), nil
 	case "push":
+		if strings.HasPrefix(e.Ref, "refs/heads/"+mergeQueuePrefix) {
+			return "", ErrIgnored
+		}
 		return a.push(push{ref: e.Ref, url: e.Compare, isCreated: e.Created, isDeleted: e.Deleted, isForced: e.Forced,
 			commits: e.Commits})
 	case "pull_request":
@@ -92,10 +106,16 @@ func (e githubEvent) describe(event string) (string, error) {
 	case "commit_comment.created":
 		return e.describeComment(a, "Commit "+commit{ID: e.Comment.CommitID}.shortID())
 	case "release.published":
-		return a.release(cmp.Or(e.Release.Name, e.Release.Tag), e.Release.URL, e.Release.Body)
+		return a.release(e.Release.Name, e.Release.Tag, e.Release.URL, e.Release.Body)
 	case "workflow_run.completed":
 		if slices.Contains(githubFailures, e.Run.Conclusion) {
 			return a.failure(link(cmp.Or(e.Run.Name, "A workflow"), e.Run.URL), e.Run.Branch, e.Run.Title)
+		}
+	case "deployment_status.created":
+		if s := e.Status; s.State == "failure" || s.State == "error" {
+			d := e.Deployment
+			url := cmp.Or(s.LogURL, s.TargetURL, e.Run.URL, e.Repository.URL+"/deployments")
+			return a.failedDeployment(d.Environment, url, d.Ref, d.SHA, cmp.Or(s.Description, d.Description, e.Run.Title))
 		}
 	}
 	return "", ErrIgnored
@@ -113,5 +133,5 @@ func (e githubEvent) describeChange(a activity, noun string, subject githubIssue
 }
 
 func (e githubEvent) describeComment(a activity, subject string) (string, error) {
-	return a.message("commented", link(subject, e.Comment.URL), excerpt(e.Comment.Body))
+	return a.message("commented", words(link(subject, e.Comment.URL), code(e.Comment.Path)), excerpt(e.Comment.Body))
 }

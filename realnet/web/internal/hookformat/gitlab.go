@@ -10,9 +10,10 @@ import (
 )
 
 type gitlabEvent struct {
-	Kind    string `json:"object_kind"`
-	User    struct{ Username string }
-	Project struct {
+	Kind       string `json:"object_kind"`
+	SystemKind string `json:"event_name"` // a system hook's pushes may have only this
+	User       struct{ Username string }
+	Project    struct {
 		Path string `json:"path_with_namespace"`
 		URL  string `json:"web_url"`
 	}
@@ -29,6 +30,18 @@ type gitlabEvent struct {
 	// The fields of a release.
 	Action, Name, Tag, Description, URL string
 
+	// The fields of a deployment, which also has Ref.
+	Status, Environment string
+	JobURL              string `json:"deployable_url"`
+	CommitID            string `json:"short_sha"`
+	CommitTitle         string `json:"commit_title"`
+
+	// The jobs of a pipeline.
+	Builds []struct {
+		Name, Status string
+		MayFail      bool `json:"allow_failure"`
+	}
+
 	// The subject of a comment. A pipeline also has a commit.
 	MergeRequest   gitlabObject `json:"merge_request"`
 	Issue, Snippet gitlabObject
@@ -40,7 +53,7 @@ type gitlabObject struct {
 	ID, IID                               int64
 	Action, Title, Description, Note, URL string
 	Status, Ref                           string
-	Draft, System                         bool
+	Draft, System, Confidential           bool
 	CommentOn                             string `json:"noteable_type"`
 }
 
@@ -57,7 +70,7 @@ func (e gitlabEvent) describe() (string, error) {
 	a := activity{cmp.Or(e.User.Username, e.Pusher, e.PusherName), e.Project.Path}
 	o := e.Object
 	verb := gitlabVerbs[o.Action]
-	switch e.Kind {
+	switch cmp.Or(e.Kind, e.SystemKind) {
 	case "push", "tag_push":
 		return a.push(e.push())
 	case "merge_request":
@@ -70,22 +83,43 @@ func (e gitlabEvent) describe() (string, error) {
 		return a.change(verb, noun, link(o.label("!"), o.URL), o.Description)
 	case "issue", "work_item":
 		a.repository = cmp.Or(a.repository, "a group") // an epic has no project
-		return a.change(verb, "an issue", link(o.label("#"), o.URL), o.Description)
+		noun := "an issue"
+		if o.Confidential {
+			noun = "a confidential issue"
+		}
+		return a.change(verb, noun, link(o.label("#"), o.URL), o.Description)
 	case "note":
 		if !o.System && o.Action != "update" { // comments have no action before GitLab 16.11
-			return a.message("commented", link(e.commentSubject(), o.URL), excerpt(o.Note))
+			return a.message("commented", link(e.commentSubject(), cmp.Or(o.URL, e.Project.URL)), excerpt(o.Note))
 		}
 	case "release":
 		if e.Action == "create" {
-			return a.release(cmp.Or(e.Name, e.Tag), e.URL, e.Description)
+			return a.release(e.Name, e.Tag, e.URL, e.Description)
 		}
 	case "pipeline":
 		if o.Status == "failed" {
 			target := cmp.Or(o.URL, fmt.Sprintf("%s/-/pipelines/%d", e.Project.URL, o.ID))
-			return a.failure(link(fmt.Sprint("Pipeline ", o.ID), target), o.Ref, e.Commit.Message)
+			return a.failure(link(fmt.Sprint("Pipeline ", o.ID), target), o.Ref, e.Commit.Message, e.failedJobs())
+		}
+	case "deployment":
+		if e.Status == "failed" {
+			target := cmp.Or(e.JobURL, e.Project.URL+"/-/environments")
+			return a.failedDeployment(e.Environment, target, e.Ref, e.CommitID, e.CommitTitle)
 		}
 	}
 	return "", ErrIgnored
+}
+
+func (e gitlabEvent) failedJobs() string {
+	var names []string
+	for _, job := range e.Builds {
+		if job.Status == "failed" && !job.MayFail {
+			names = append(names, code(job.Name))
+		}
+	}
+	total := len(names)
+	shown := min(total, maxItems)
+	return prefixed("Failed jobs:", words(words(names[:shown]...), andMore(total, shown)))
 }
 
 func (e gitlabEvent) push() push {

@@ -53,7 +53,7 @@ const (
 	slowEnd  = " [Slow](https://s.example/2)\n> 900 ms in 5 minutes"
 	firing   = `{"status": "firing", "labels": {"alertname": "Disk", "host": "db1", "grafana_folder": "Ops", "__id__": "1"},
 		"annotations": {"summary": "95% full"}, "values": {"A": 95}, "generatorURL": "https://f.example/a"}`
-	fired    = "🔴 Firing: [Disk](https://f.example/a) ′host=db1′\n> 95% full"
+	fired    = "🔴 Firing: [Disk](https://f.example/a) ′grafana_folder=Ops host=db1′\n> 95% full\nValues: ′A=95′"
 	resolved = `{"status": "resolved", "labels": {"alertname": "CPU"}, "annotations": {"description": "Busy"}}`
 )
 
@@ -111,6 +111,16 @@ var events = []testEvent{
 		"head_branch": "main", "display_title": "Add tea", "html_url": "https://g.example/w"}`,
 		"🔴 [CI](https://g.example/w) failed on ′main′ in acme/api\n> Add tea"),
 	github("workflow_run", `"action": "completed", "workflow_run": {"conclusion": "success"}`, ignored),
+	github("push", `"ref": "refs/heads/gh-readonly-queue/main/pr-7-01", "created": true, "commits": [`+aCommit+`]`, ignored),
+	github("push", `"ref": "refs/heads/gh-readonly-queue/main/pr-7-01", "deleted": true`, ignored),
+	github("release", `"action": "published", "release": {"name": "Nightly", "tag_name": "n5"}`,
+		"n5 Nightly was released in acme/api"),
+	github("pull_request_review_comment", `"action": "created", "pull_request": `+issue7+`}, "comment": {"path": "a.go"}`,
+		"ada commented in acme/api\n#7 Fix it ′a.go′"),
+	github("deployment_status", `"action": "created", "deployment": {"environment": "live", "ref": "main", "sha": "0123456789"},
+		"deployment_status": {"state": "error", "description": "No quota", "log_url": "https://g.example/l"}`,
+		"🔴 [Deployment of 0123456 to live](https://g.example/l) failed on ′main′ in acme/api\n> No quota"),
+	github("deployment_status", `"action": "created", "deployment_status": {"state": "success"}`, ignored),
 	github("star", `"action": "created", "ref": {}, "release": 5`, ignored),
 
 	gitlab("push", `"ref": "refs/heads/main", "before": "a1", "after": "b2", "total_commits_count": 30, "commits": [`+aCommit+`]`,
@@ -143,6 +153,16 @@ var events = []testEvent{
 	gitlab("pipeline", `"object_attributes": {"id": 31, "status": "failed", "ref": "main", "tag": false}, "commit": `+aCommit,
 		"🔴 [Pipeline 31](https://g.example/api/-/pipelines/31) failed on ′main′ in acme/api\n> Add tea (#3)"),
 	gitlab("pipeline", `"object_attributes": {"id": 31, "status": "running"}`, ignored),
+	gitlab("pipeline", `"object_attributes": {"id": 31, "status": "failed"}, "builds": [{"name": "unit", "status": "failed"},
+		{"name": "lint", "status": "failed", "allow_failure": true}, {"name": "docs", "status": "success"}]`,
+		"🔴 [Pipeline 31](https://g.example/api/-/pipelines/31) failed in acme/api\nFailed jobs: ′unit′"),
+	gitlab("deployment", `"status": "failed", "environment": "live", "ref": "main", "short_sha": "01234567",
+		"commit_title": "Add tea", "deployable_url": "https://g.example/j"`,
+		"🔴 [Deployment of 0123456 to live](https://g.example/j) failed on ′main′ in acme/api\n> Add tea"),
+	gitlab("deployment", `"status": "running"`, ignored),
+	gitlab("issue", object7+`"action": "close", "confidential": true}`, "ada closed a confidential issue in acme/api"+link7),
+	{"X-Gitlab-Event", "System Hook", `{"event_name": "push", "ref": "refs/heads/a", "after": "00", "user_name": "Bo",
+		"project": {"path_with_namespace": "a/b"}}`, "Bo deleted the branch ′a′ in a/b"},
 	gitlab("build", `"tag": false, "commit": {"id": 5}`, ignored),
 
 	sentry("event_alert", "triggered", `"triggered_rule": "New errors", "event": `+anError+`}`, "🔴 New errors:"+errorEnd),
@@ -154,14 +174,28 @@ var events = []testEvent{
 	sentry("metric_alert", "critical", metric, "🔴"+slowEnd),
 	sentry("metric_alert", "warning", metric, "🟡"+slowEnd),
 	sentry("metric_alert", "resolved", metric, "🟢"+slowEnd),
+	sentry("issue", "created", `"issue": {"title": "KeyError", "shortId": "SHOP-1F"}`, "🔴 New issue: KeyError ′SHOP-1F′"),
+	sentry("event_alert", "triggered", `"event": {"title": "KeyError", "tags": [["os", "Linux"], ["environment", "live"]],
+		"url": "https://s.example/api/0/projects/acme/shop/events/e1/"}`, "🔴 KeyError ′shop′ ′live′"),
 	sentry("installation", "created", ``, ignored),
 	unmarked(`{"project_slug": "shop", "triggering_rules": ["All"], "culprit": "shop.pay", "url": "https://s.example/1",
-		"event": {"event_id": "e1", "title": "KeyError: 'id'"}}`, "🔴 All:"+errorEnd),
+		"event": {"event_id": "e1", "title": "KeyError: 'id'"}}`, "🔴 All: [KeyError: 'id'](https://s.example/1) ′shop′\n> shop.pay"),
 
 	unmarked(`{"status": "firing", "orgId": 1, "alerts": [`+resolved+`, `+firing+`]}`, fired+"\n🟢 Resolved: CPU\n> Busy"),
 	unmarked(`{"status": "resolved", "alerts": [`+resolved+`]}`, "🟢 Resolved: CPU\n> Busy"),
-	unmarked(`{"status": "firing", "truncatedAlerts": 3, "alerts": [`+repeated(firing, 6)+`]}`,
-		strings.Repeat(fired+"\n", 5)+"and 4 more"),
+	unmarked(`{"status": "firing", "truncatedAlerts": 3, "externalURL": "https://f.example", "alerts": [`+repeated(firing, 6)+`]}`,
+		strings.Repeat("🔴 Firing: [Disk](https://f.example/a)\nValues: ′A=95′\n", 5)+
+			"and 4 more · [all alerts](https://f.example)\nIn common: ′grafana_folder=Ops host=db1′\n> 95% full"),
+	unmarked(`{"status": "firing", "alerts": [
+		{"labels": {"a": "x", "volume": "1"}, "annotations": {"summary": "Full", "description": ">90%"}},
+		{"labels": {"a": "x", "volume": "2"}, "annotations": {"summary": "Full", "description": ">80%"}}]}`,
+		"🔴 Firing: Alert ′volume=1′\n> ′>90%′\n🔴 Firing: Alert ′volume=2′\n> ′>80%′\nIn common: ′a=x′\n> Full"),
+	unmarked(`{"status": "firing", "title": "[FIRING:1] Disk", "message": "Roll back first.", "groupLabels": {"alertname": "Disk"},
+		"alerts": [{"valueString": "7", "panelURL": "https://f.example/p",
+			"annotations": {"owner": "Ops", "runbook_url": "https://f.example/r"}}]}`,
+		"🔴 Firing: Disk\n> owner: Ops\nValues: ′7′ · [dashboard](https://f.example/p) · [runbook](https://f.example/r)\n> Roll back first."),
+	unmarked(`{"status": "firing", "message": "**Firing**\n\nValue: A=1\nLabels:\n - a = b\nSource: x\nCall Bo", "alerts": [{}]}`,
+		"🔴 Firing: Alert\n> Call Bo"),
 	unmarked(`{"status": "ok", "alerts": [{}]}`, unknown),
 	unmarked(`{"message": "a"}`, unknown),
 }
@@ -184,6 +218,35 @@ func TestEvents(t *testing.T) {
 		}
 		if got, want := e.convert(), strings.ReplaceAll(e.want, "′", "`"); got != want {
 			t.Errorf("%s: %s\n got %q\nwant %q", e.value, e.body, got, want)
+		}
+	}
+}
+
+// An excerpt contains only what its author wrote.
+func TestExcerptSkipsQuotes(t *testing.T) {
+	for _, comment := range []string{
+		"> Drop it\r\n> tonight\r\n\r\nPlease wait", "Please\n  >> Drop it\nwait", ">>>\r\nDrop it\r\n>>>\r\nPlease wait",
+		"<blockquote>\nDrop it</blockquote>Please wait",
+	} {
+		if got := excerpt(comment); got != "> Please wait" {
+			t.Errorf("the excerpt of %q is %q", comment, got)
+		}
+	}
+}
+
+// The details contain whatever a message omits from a group of alerts, and are empty if it omits nothing.
+func TestOmittedAlertsAreInTheDetails(t *testing.T) {
+	long := strings.Repeat("x", maxURL) + "END"
+	for alerts, isOmitted := range map[string]bool{
+		repeated(firing, 4) + `, {"labels": {"alertname": "END"}}`: false,
+		repeated(firing, 5) + `, {"labels": {"alertname": "END"}}`: true,
+		`{"labels": {"a": "` + long + `"}}`:                        true,
+		`{"annotations": {"description": "` + long + `"}}`:         true,
+		`{"generatorURL": "https://f.example/` + long + `"}`:       true,
+	} {
+		m, _ := Convert(http.Header{}, []byte(`{"status": "firing", "alerts": [`+alerts+`]}`))
+		if strings.Contains(m.Text, "END") == isOmitted || strings.Contains(m.Details, "END") != isOmitted {
+			t.Errorf("%.80s gives %q with the details %q", alerts, m.Text, m.Details)
 		}
 	}
 }
@@ -243,7 +306,7 @@ func withText(value any, key, text string) any {
 		if strings.HasSuffix(strings.ToLower(key), "url") || key == "compare" {
 			return "https://g.example/" + text
 		}
-		if !strings.Contains(" action object_kind status state conclusion noteable_type ", " "+key+" ") {
+		if !strings.Contains(" action object_kind event_name status state conclusion noteable_type ", " "+key+" ") {
 			return text
 		}
 	}

@@ -23,13 +23,18 @@ func (a activity) report(headline string, details ...string) (string, error) {
 	return lines(words(headline, "in", plain(a.repository)), lines(details...)), nil
 }
 
-// failure reports a failed workflow run or pipeline.
-func (a activity) failure(run, branch, title string) (string, error) {
+// failure reports a failed workflow run, pipeline or deployment.
+func (a activity) failure(run, branch, title string, details ...string) (string, error) {
 	headline := words(red, run, "failed")
-	if branch = code(branch); branch != "" {
-		headline += " on " + branch
+	return a.report(words(headline, prefixed("on", code(branch))), quote(firstLine(title), maxText), lines(details...))
+}
+
+func (a activity) failedDeployment(environment, url, ref, commitID, title string) (string, error) {
+	run := link(words("Deployment", prefixed("of", commit{ID: commitID}.shortID()), prefixed("to", environment)), url)
+	if ref == commitID {
+		ref = ""
 	}
-	return a.report(headline, excerpt(firstLine(title)))
+	return a.failure(run, ref, title)
 }
 
 // change reports that an issue or a pull request was opened, closed and so on. Only a new one is quoted. An empty
@@ -45,7 +50,10 @@ func (a activity) change(verb, noun, subject, description string) (string, error
 }
 
 // release omits the actor, because GitLab doesn't send one.
-func (a activity) release(name, url, notes string) (string, error) {
+func (a activity) release(name, tag, url, notes string) (string, error) {
+	if !strings.Contains(name, tag) {
+		name = words(tag, name)
+	}
 	return a.report(words(link(name, url), "was released"), excerpt(notes))
 }
 

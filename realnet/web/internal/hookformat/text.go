@@ -19,9 +19,11 @@ import (
 
 // Limits of a message's parts. Lengths are in bytes.
 const (
-	maxText  = 200  // a name, title or excerpt
-	maxURL   = 1000 // a longer URL is omitted
-	maxItems = 5    // commits or alerts
+	maxText      = 200  // a name, title or excerpt
+	maxAlertText = 600  // an alert's labels or annotation, whose end often matters most
+	maxURL       = 1000 // a longer URL is omitted
+	maxItems     = 5    // commits, jobs or alerts
+	maxNotes     = 8    // an alert's annotations and links
 )
 
 // These are the symbols that Slack attachments get for their colours.
@@ -36,27 +38,33 @@ var (
 	mayBeMarkup = regexp.MustCompile(`(?i)[*_~@#|\[]|:.*:|://|www\.`)
 	issueNumber = regexp.MustCompile(`^\(?#\d+[).,]*$`)
 	// lineMarker matches a word that would start a quote or list.
-	lineMarker  = regexp.MustCompile(`^(?:>|[-•]$|\d+\.$)`)
-	htmlComment = regexp.MustCompile(`(?s)<!--.*?-->`)
+	lineMarker = regexp.MustCompile(`^(?:>|[-•]$|\d+\.$)`)
+	// notOwnWords matches quotes in Markdown, HTML and GitLab's syntax, and HTML comments, which templates use for
+	// instructions.
+	notOwnWords = regexp.MustCompile(`(?ms)<!--.*?-->|<blockquote>.*?</blockquote>|^>>>\r?$.*?^>>>\r?$|^ {0,3}>[^\n]*`)
 
 	withoutBrackets = strings.NewReplacer("[", "(", "]", ")")
 )
 
 // oneLine shortens text to one line without Slack tokens, control characters or changes of writing direction.
-func oneLine(text string) string {
+func oneLine(text string) string { return oneLineUpTo(text, maxText) }
+
+func oneLineUpTo(text string, most int) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
 			return ' '
 		}
 		return r
-	}, chat.TruncateText(strings.TrimSpace(text), 8*maxText))
-	return chat.TruncateText(strings.Join(strings.Fields(slack.Redact(text)), " "), maxText)
+	}, chat.TruncateText(strings.TrimSpace(text), 8*most))
+	return chat.TruncateText(strings.Join(strings.Fields(slack.Redact(text)), " "), most)
 }
 
 // plain returns text as prose, in which each word that could be markup is formatted as code. The caller must separate
 // it from other text with spaces.
-func plain(text string) string {
-	words := strings.Fields(strings.ReplaceAll(oneLine(text), "`", "'"))
+func plain(text string) string { return plainUpTo(text, maxText) }
+
+func plainUpTo(text string, most int) string {
+	words := strings.Fields(strings.ReplaceAll(oneLineUpTo(text, most), "`", "'"))
 	for i, word := range words {
 		startsLine := i == 0 && lineMarker.MatchString(word)
 		if startsLine || (mayBeMarkup.MatchString(word) && !issueNumber.MatchString(word)) {
@@ -67,8 +75,10 @@ func plain(text string) string {
 }
 
 // code returns text as inline code, or "" if it is blank.
-func code(text string) string {
-	if text = oneLine(text); text == "" {
+func code(text string) string { return codeUpTo(text, maxText) }
+
+func codeUpTo(text string, most int) string {
+	if text = oneLineUpTo(text, most); text == "" {
 		return ""
 	}
 	return "`" + strings.ReplaceAll(text, "`", "'") + "`"
@@ -76,7 +86,7 @@ func code(text string) string {
 
 // link returns a labelled link, or only the label if target isn't an HTTP or HTTPS URL that clients can display.
 func link(label, target string) string {
-	if u, err := url.Parse(target); err != nil || (u.Scheme != "http" && u.Scheme != "https") || len(escapeURL(target)) > maxURL {
+	if !isLinkable(target) {
 		return plain(label)
 	}
 	text := fmt.Sprintf("[%s](%s)", cmp.Or(withoutBrackets.Replace(oneLine(label)), "link"), escapeURL(slack.Redact(target)))
@@ -84,6 +94,11 @@ func link(label, target string) string {
 		return plain(label)
 	}
 	return text
+}
+
+func isLinkable(target string) bool {
+	u, err := url.Parse(target)
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && len(escapeURL(target)) <= maxURL
 }
 
 // escapeURL percent-encodes the bytes that could end a link.
@@ -99,9 +114,13 @@ func escapeURL(target string) string {
 	return escaped.String()
 }
 
-// excerpt quotes the start of a description or comment. It omits HTML comments, which templates use for instructions.
-func excerpt(text string) string {
-	if text = plain(htmlComment.ReplaceAllString(text, " ")); text == "" {
+// excerpt quotes the start of what the author of a description or comment wrote.
+func excerpt(markdown string) string {
+	return quote(notOwnWords.ReplaceAllString(markdown, " "), maxText)
+}
+
+func quote(text string, most int) string {
+	if text = plainUpTo(text, most); text == "" {
 		return ""
 	}
 	return "> " + text
@@ -118,6 +137,14 @@ func andMore(total, shown int) string {
 		return ""
 	}
 	return fmt.Sprintf("and %d more", total-shown)
+}
+
+// prefixed returns text after a prefix, or "" if text is empty.
+func prefixed(prefix, text string) string {
+	if text == "" {
+		return ""
+	}
+	return prefix + " " + text
 }
 
 // words and lines join the parts that aren't empty.

@@ -6,7 +6,7 @@
 // authorized by the token, and commands are wrapped in a chat.Post whose idempotency key makes them take effect once.
 //
 //	api.go               handling of one call
-//	methods.go           the method table and warnings
+//	methods.go           the method table, unsupported arguments and warnings
 //	arguments.go         request parsing
 //	errors.go            Slack's error codes
 //	rejected_calls.go    a bot's last rejected call
@@ -177,7 +177,7 @@ func (a *API) ServeMethod(w http.ResponseWriter, r *http.Request) {
 
 func readCall(r *http.Request, method string, held *httpbase.HeldBytes) (body []byte, err error) {
 	if apiMethods[method].run == nil {
-		return nil, slackError("unknown_method", "Parley supports only the core methods of Slack's Web API")
+		return nil, slackError("unknown_method", fmt.Sprintf("Parley does not support the method %.80q", method))
 	}
 	return readCallBody(r, held)
 }
@@ -224,7 +224,9 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 			return nil, err
 		}
 	}
-	c.warnOfIgnoredArguments(apiMethods[method])
+	if err := c.checkArguments(apiMethods[method]); err != nil {
+		return nil, err
+	}
 	answer, err := apiMethods[method].run(c)
 	if err == nil {
 		c.addWarnings(answer)

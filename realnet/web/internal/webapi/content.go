@@ -31,8 +31,11 @@ func turnsMentionsOff(linkNames, parse string) bool {
 	linkNames = keyword(linkNames)
 	parse = keyword(parse)
 	isOn := parse == "full" || slices.Contains([]string{"true", "1", "yes", "on"}, linkNames)
-	isOff := parse == "none" || slices.Contains([]string{"false", "0", "no", "off"}, linkNames)
-	return isOff && !isOn
+	return (parse == "none" || isOff(linkNames)) && !isOn
+}
+
+func isOff(value string) bool {
+	return slices.Contains([]string{"false", "0", "no", "off"}, keyword(value))
 }
 
 func (c *apiCall) hasMentionsOff() bool {
@@ -82,6 +85,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	convert := func() error {
 		content, err := args.content()
 		content.KeepsControls = keepsControls
+		content.IsUnformatted = isOff(c.args["mrkdwn"])
 		text = postOf(content, c.hasMentionsOff(), ids.names())
 		if exceeded := (chat.Blocks{Buttons: text.Blocks.Buttons}).Check(); exceeded != nil {
 			c.warnOfLostControls(exceeded)
@@ -95,8 +99,8 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 	if len(text.LeftOut) > 0 {
 		c.warn(partsLeftOut, "Parley cannot show: "+strings.Join(text.LeftOut, ", "))
 	}
-	if args["markdown_text"] != "" && !(isHarmless("text", args["text"]) && isHarmless("blocks", args["blocks"])) {
-		c.warn("markdown_text_conflict", "text and blocks are ignored when markdown_text is set")
+	if args["markdown_text"] != "" && (args["text"] != "" || isSet(args["blocks"])) {
+		return text, slackError("markdown_text_conflict", "pass either markdown_text, or text and blocks")
 	}
 	if err != nil || ids.isEmpty() {
 		return text, err

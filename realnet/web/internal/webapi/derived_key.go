@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet/web/internal/hookformat"
 )
 
 // derivedKey computes an idempotency key from the token and the message's content, for a message whose sender supplied
@@ -24,6 +25,34 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 	mac := hmac.New(sha256.New, []byte(token))
 	mac.Write(chat.EncodeCommand(send))
 	return chat.DerivedKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
+}
+
+// keyOfChange returns the idempotency key for a state change. The key of the subject's previous post is returned if that
+// had the same state, so a retry posts nothing, whereas a subject that returns to an earlier state is posted again.
+//
+// The keys of a subject's posts form a chain, in which each depends on the log index of the post before it.
+func keyOfChange(s *chat.State, token chat.InviteHash, c hookformat.Change) chat.PostKey {
+	subject := sha256.Sum256([]byte(c.Subject))
+	keyAfter := func(index uint64, state string) chat.PostKey {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%d %s %x", index, state, subject))
+		return chat.PostKey(sum[:len(chat.PostKey{})])
+	}
+	key := keyAfter(0, c.State)
+	for last := uint64(0); ; {
+		previous := last
+		for _, state := range c.States {
+			if _, index := s.FindPost(token, keyAfter(previous, state)); index > last {
+				last = index
+				key = keyAfter(index, c.State)
+				if state == c.State {
+					key = keyAfter(previous, state)
+				}
+			}
+		}
+		if last == previous {
+			return key
+		}
+	}
 }
 
 // retryFingerprint returns the parts of a Send or Schedule command that stay the same when the call is retried. Files are

@@ -26,18 +26,30 @@ import (
 	"parley/realnet/wire"
 )
 
-var (
-	errInvalidPayload = errors.New("the payload is neither a JSON object nor a form with one")
-	errUnmarkedUTF16  = errors.New("it contains NUL bytes. Send UTF-8, or declare the charset of UTF-16")
+var errInvalidPayload = errors.New("the payload is neither a JSON object nor a form with one")
+
+// payloadError is a reason for rejecting a payload that the response includes.
+type payloadError string
+
+func (e payloadError) Error() string { return string(e) }
+
+const (
+	errUnmarkedUTF16 payloadError = "it contains NUL bytes. Send UTF-8, or declare the charset of UTF-16"
+	errMalformedList payloadError = "blocks or attachments is not valid JSON"
+	errHookThread    payloadError = "a webhook cannot reply in a thread. Remove thread_ts, or call chat.postMessage as a bot"
+	errHookMetadata  payloadError = noMetadata
 )
 
 // payload is the JSON body of a webhook post. It omits username and icons, because a message always shows the name of
 // the bot or webhook.
 type payload struct {
 	slack.Content
-	Channel   slack.String `json:"channel"`
-	LinkNames slack.String `json:"link_names"`
-	Parse     slack.String `json:"parse"`
+	Channel   slack.String    `json:"channel"`
+	LinkNames slack.String    `json:"link_names"`
+	Parse     slack.String    `json:"parse"`
+	Mrkdwn    slack.String    `json:"mrkdwn"`
+	Thread    slack.String    `json:"thread_ts"`
+	Metadata  json.RawMessage `json:"metadata"`
 
 	source []byte // the whole JSON object, unless the fields came from a form
 }
@@ -46,6 +58,23 @@ type payload struct {
 type hookMessage struct {
 	to   string // the conversation that the payload names, if any; used only for bots
 	text slack.Post
+
+	// These are set only for a service's event. See hookformat.Message.
+	details string
+	change  hookformat.Change
+}
+
+// check rejects a Slack message of which a part would be lost.
+func (p payload) check() error {
+	switch {
+	case slack.IsMalformed(p.Blocks), slack.IsMalformed(p.Attachments):
+		return errMalformedList
+	case isSet(string(p.Thread)):
+		return errHookThread
+	case hasEventMetadata(string(p.Metadata)):
+		return errHookMetadata
+	}
+	return nil
 }
 
 // readPayload converts a Slack message or, if the body has no such content, an event in a service's own format. The
@@ -69,18 +98,22 @@ func readPayload(header http.Header, body []byte, names slack.Names) (hookMessag
 		channel = "@" + names.User(channel)
 	}
 	mentionsOff := turnsMentionsOff(string(p.LinkNames), string(p.Parse))
-	m := hookMessage{conversationOf(channel), postOf(p.Content, mentionsOff, names)}
+	p.IsUnformatted = isOff(string(p.Mrkdwn))
+	m := hookMessage{to: conversationOf(channel), text: postOf(p.Content, mentionsOff, names)}
 	if m.text.Text != "" || p.source == nil {
+		if err := p.check(); err != nil {
+			return hookMessage{}, err
+		}
 		return m, nil
 	}
-	text, err := hookformat.Convert(header, p.source)
+	event, err := hookformat.Convert(header, p.source)
 	if errors.Is(err, hookformat.ErrUnknownFormat) {
 		return m, nil
 	}
 	if err != nil {
 		return hookMessage{}, err
 	}
-	return hookMessage{m.to, text}, nil
+	return hookMessage{m.to, event.Post, event.Details, event.Change}, nil
 }
 
 // toUTF8 decodes data from the charset that its byte-order mark or else contentType declares. Without either, data is
@@ -161,7 +194,9 @@ func decodeForm(contentType string, body []byte) (payload, bool) {
 	content := slack.Content{Body: slack.String(form.Get("text")), Attachments: []byte(form.Get("attachments")),
 		Blocks: []byte(form.Get("blocks"))}
 	p := payload{Content: content, Channel: slack.String(form.Get("channel")),
-		LinkNames: slack.String(form.Get("link_names")), Parse: slack.String(form.Get("parse"))}
+		LinkNames: slack.String(form.Get("link_names")), Parse: slack.String(form.Get("parse")),
+		Mrkdwn: slack.String(form.Get("mrkdwn")), Thread: slack.String(form.Get("thread_ts")),
+		Metadata: []byte(form.Get("metadata"))}
 	return p, form.Has("text") || form.Has("attachments") || form.Has("blocks")
 }
 

@@ -169,7 +169,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		checked := send(replica.Post{CheckOnly: true})
 		checked.warning = eventIgnored
 		return checked
-	case errors.Is(err, errUnmarkedUTF16), errors.Is(err, hookformat.ErrIncomplete):
+	case errors.As(err, new(payloadError)), errors.Is(err, hookformat.ErrIncomplete):
 		return hookResponse{status: invalidPayload.status, text: invalidPayload.text + ": " + err.Error()}
 	case err != nil:
 		return tryAgain("the server is busy with other large payloads", 0)
@@ -177,22 +177,28 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 		return noText
 	}
 	post := replica.Post{Hash: trust.TokenHash(token), Key: postKey(r.Header, text.Text), To: to, Body: text.Text}
-	if post.Key == (chat.PostKey{}) {
-		post.Key = derivedKey(token, chat.Send{To: to, Body: post.Body})
-	}
-	var wasLong bool
-	if a.needsFitting(text) {
+	if a.needsFitting(m) || m.change.Subject != "" {
 		if checked := send(replica.Post{CheckOnly: true}); checked.status != http.StatusOK {
 			return checked
 		}
-		if wasLong, err = a.fitPost(ctx, r, &post, text, sharedUploadKey(post.Hash, text.Text)); err != nil {
+	}
+	if post.Key == (chat.PostKey{}) && m.change.Subject != "" {
+		if a.cfg.Gateway.ReadState(ctx, func(s *chat.State) { post.Key = keyOfChange(s, post.Hash, m.change) }) != nil {
+			return tryAgain("the server cannot reach a majority", 0)
+		}
+	} else if post.Key == (chat.PostKey{}) {
+		post.Key = derivedKey(token, chat.Send{To: to, Body: post.Body + m.details})
+	}
+	var wasLong bool
+	if a.needsFitting(m) {
+		if wasLong, err = a.fitPost(ctx, r, &post, m, sharedUploadKey(post.Hash, cmp.Or(m.details, text.Text))); err != nil {
 			return tryAgain("the server cannot reach a majority", 0)
 		}
 	}
 	post.AttachmentsLine = uint64(text.AttachmentsLine)
 	answer := send(post)
 	if lastCode == chat.NoSuchFile { // see sharedUploadKey
-		if _, err = a.fitPost(ctx, r, &post, text, rand.Uint64()); err != nil {
+		if _, err = a.fitPost(ctx, r, &post, m, rand.Uint64()); err != nil {
 			return tryAgain("the server cannot reach a majority", 0)
 		}
 		answer = send(post)

@@ -5,6 +5,7 @@ package webapi
 // text attached. If the file can't be stored, the message says that it was truncated.
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -33,8 +34,9 @@ const (
 // outgoingText is a converted text, together with the rules of the conversation that it is sent to.
 type outgoingText struct {
 	slack.Post
-	maxBody  int
-	mentions func(name string) bool // reports whether a literal @name would mention someone
+	maxBody    int
+	mentions   func(name string) bool // reports whether a literal @name would mention someone
+	hasDetails bool                   // the text summarises a longer one, which should be attached
 }
 
 // maxTextBytes returns how many bytes of text fit in a message that has the named attachments.
@@ -67,17 +69,21 @@ func (t outgoingText) truncated(fileNames []string) string {
 }
 
 // fit returns the body and attachments of a new message with the text and files. It calls store only if the text is too
-// long, and truncates the text if that fails.
+// long or has details, and truncates a long text if that fails. wasLong says that the body is missing something.
 func (t outgoingText) fit(files []chat.File, store func() (chat.File, bool)) (body string, _ []chat.File, wasLong bool) {
 	names := (&chat.Attachments{List: files}).Names()
-	if body, fits := t.whole(names); fits {
+	body, fits := t.whole(names)
+	if fits && !t.hasDetails {
 		return body, files, false
 	}
 	withText := append(slices.Clip(names), fullTextName)
 	if most := maxTextBytes(t.maxBody, withText); most > 0 && len(files) < chat.MaxFiles {
 		if file, stored := store(); stored {
-			return chat.WithFiles(t.upTo(most), withText...), append(slices.Clip(files), file), true
+			return chat.WithFiles(t.upTo(most), withText...), append(slices.Clip(files), file), !fits
 		}
+	}
+	if fits {
+		return body, files, true
 	}
 	return t.truncated(names), files, true
 }
@@ -144,16 +150,17 @@ func (a *API) storeFullText(
 }
 
 // needsFitting reports whether a webhook's text can't be posted as it is.
-func (a *API) needsFitting(text slack.Post) bool {
-	return len(text.Literals) > 0 || uint64(len(text.Text)) > a.cfg.Gateway.Hello().GetPolicy().GetMaxBody()
+func (a *API) needsFitting(m hookMessage) bool {
+	maxBody := a.cfg.Gateway.Hello().GetPolicy().GetMaxBody()
+	return m.details != "" || len(m.text.Literals) > 0 || uint64(len(m.text.Text)) > maxBody
 }
 
 // fitPost sets the body and files of a webhook's post from its text. It reports whether the text was too long, and
 // fails if the cluster is unavailable.
 func (a *API) fitPost(
-	ctx context.Context, r *http.Request, post *replica.Post, given slack.Post, uploadKey uint64,
+	ctx context.Context, r *http.Request, post *replica.Post, m hookMessage, uploadKey uint64,
 ) (wasLong bool, _ error) {
-	text := outgoingText{Post: given}
+	text := outgoingText{Post: m.text}
 	err := a.cfg.Gateway.ReadState(ctx, func(s *chat.State) {
 		text.maxBody = s.Settings().MaxBody
 		text.mentions = s.Mentionable(post.Hash, chat.TruncateText(post.To, maxNameBytes))
@@ -161,9 +168,10 @@ func (a *API) fitPost(
 	if err != nil {
 		return false, err
 	}
+	text.hasDetails = m.details != ""
 	var files []chat.File
 	post.Body, files, wasLong = text.fit(nil, func() (chat.File, bool) {
-		return a.storeFullText(ctx, r, post.Hash, post.Key, uploadKey, text.Text)
+		return a.storeFullText(ctx, r, post.Hash, post.Key, uploadKey, cmp.Or(m.details, text.Text))
 	})
 	post.Files = fileIDsOf(files)
 	return wasLong, nil

@@ -1,6 +1,7 @@
 package webapi
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,14 +13,14 @@ import (
 // apiMethod is a method of the Web API.
 type apiMethod struct {
 	run           handler
-	supportedArgs string // space-separated; any other argument causes a warning unless it is harmless
+	supportedArgs string // space-separated; see checkArguments for the others
 }
 
 type handler func(*apiCall) (object, error)
 
 const (
 	contentArgs = " text markdown_text blocks attachments"
-	parsingArgs = " link_names parse"
+	parsingArgs = " link_names parse mrkdwn"
 	pagingArgs  = " limit cursor"
 	rangeArgs   = " channel oldest latest inclusive" + pagingArgs
 
@@ -111,28 +112,69 @@ func isHarmless(name, value string) bool {
 		return true
 	case "team_id", "as_user", "unfurl_links", "unfurl_media", "current_draft_last_updated_ts", "snippet_type",
 		"include_all_metadata", "include_labels", "include_num_members", "return_im", "prevent_creation",
-		"include_count", "include_disabled",
+		"include_count", "include_disabled", "include_locale", "unfurl_app_links",
 		"limit", "cursor", "count", "page":
 		return true
-	case "mrkdwn", "link_names":
+	case "link_names":
 		return value != "false" && value != "0"
 	case "parse":
 		return value != "full"
 	}
 	// An odd name is probably the rest of a text that contained an unencoded &.
 	isRestOfText := strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_") != ""
-	return !isRestOfText && slices.Contains([]string{"", "false", "0", "null", "[]", "{}"}, value)
+	return !isRestOfText && !isSet(value)
 }
 
-func (c *apiCall) warnOfIgnoredArguments(m apiMethod) {
+// isSet reports whether an argument differs from the zero values that libraries send by default.
+func isSet(value string) bool {
+	return !slices.Contains([]string{"", "false", "0", "null", "[]", "{}"}, keyword(value))
+}
+
+const noMetadata = "Parley does not store metadata. Remove it, and keep the data in a button's value or under the message's ts"
+
+// unsupportedArguments explains the arguments of Slack's methods whose effect a caller would miss. The key is a method and
+// an argument.
+var unsupportedArguments = map[[2]string]string{
+	{"chat.update", "file_ids"}:                        "an update cannot change a message's files. Post a new message",
+	{"chat.update", "reply_broadcast"}:                 "a reply can be broadcast only when it is posted",
+	{"reactions.get", "file"}:                          "only messages have reactions. Pass channel and timestamp",
+	{"reactions.get", "file_comment"}:                  "only messages have reactions. Pass channel and timestamp",
+	{"reactions.remove", "file"}:                       "only messages have reactions. Pass channel and timestamp",
+	{"reactions.remove", "file_comment"}:               "only messages have reactions. Pass channel and timestamp",
+	{"usergroups.users.update", "additional_channels"}: "user groups have no rooms. Call conversations.invite",
+	{"usergroups.users.update", "is_shared"}:           "user groups cannot be shared",
+	{"users.conversations", "exclude_muted"}:           "the list always includes muted conversations",
+	{"emoji.list", "include_categories"}:               "only custom emoji can be listed",
+}
+
+// hasEventMetadata reports whether the metadata argument contains data that a program would read back, as opposed to
+// previews.
+func hasEventMetadata(value string) bool {
+	var metadata struct {
+		Type string `json:"event_type"`
+	}
+	return json.Unmarshal([]byte(value), &metadata) == nil && metadata.Type != ""
+}
+
+// checkArguments rejects a call that asks for something that Parley can't do. It only warns about cosmetic arguments, and
+// about unknown ones, which Slack ignores too.
+func (c *apiCall) checkArguments(m apiMethod) error {
 	takes := strings.Fields(m.supportedArgs)
 	for _, name := range slices.Sorted(maps.Keys(c.args)) {
-		wantsPlainText := name == "parse" && keyword(c.args[name]) == "full" // Parley always interprets markup
+		if why := unsupportedArguments[[2]string{c.method, name}]; why != "" && isSet(c.args[name]) {
+			return slackError("invalid_arguments", fmt.Sprintf("%s is not supported: %s", name, why))
+		}
+		storesMetadata := slices.Contains([]string{"chat.postMessage", "chat.update", "chat.scheduleMessage"}, c.method)
+		if name == "metadata" && storesMetadata && hasEventMetadata(c.args[name]) {
+			return slackError("invalid_arguments", noMetadata)
+		}
+		wantsPlainText := name == "parse" && keyword(c.args[name]) == "full" // Parley still interprets markup
 		works := m.supportedArgs == anyArgument || (slices.Contains(takes, name) && !wantsPlainText)
 		if !works && !isHarmless(name, c.args[name]) {
 			c.warn("argument_ignored", fmt.Sprintf("Parley ignores the argument %.40q here", name))
 		}
 	}
+	return nil
 }
 
 // warning tells the caller that a call succeeded but didn't do everything that was requested.

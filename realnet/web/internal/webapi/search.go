@@ -78,7 +78,10 @@ func (c *apiCall) parseSearch() (s searchRequest, err error) {
 	if s.number == 0 || cursor != "" {
 		s.number = 1
 	}
-	if keyword(c.args["sort"]) == "score" || keyword(c.args["sort_dir"]) == "asc" {
+	if keyword(c.args["sort_dir"]) == "asc" {
+		return s, slackError("invalid_arguments", "sort_dir=asc is not supported: matches are always sorted newest first")
+	}
+	if keyword(c.args["sort"]) == "score" { // Slack's default
 		c.warn("argument_ignored", "matches are always sorted newest first")
 	}
 	if s.Search, err = c.parseQuery(c.args["query"]); err != nil {

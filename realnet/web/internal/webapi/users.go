@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/internal/sys/tzdb"
 )
 
 func (a *API) teamName() string {
@@ -51,10 +53,16 @@ func (c *apiCall) formatProfile(p chat.Person) object {
 }
 
 func (c *apiCall) formatUser(p chat.Person) object {
+	zone, err := tzdb.Load(p.Zone)
+	if err != nil { // the profile has no time zone, but Slack's users always have one
+		zone = time.UTC
+	}
+	label, offset := time.Now().In(zone).Zone()
 	return object{"id": c.userID(p.UID), "team_id": c.teamID(), "name": p.Name,
 		"real_name": cmp.Or(p.DisplayName, p.Name),
 		"profile":   c.formatProfile(p), "deleted": p.Suspended, "is_admin": p.Admin,
 		"is_restricted": p.Guest, "is_bot": p.Bot,
+		"tz": zone.String(), "tz_label": label, "tz_offset": offset,
 		"is_owner": false, "is_primary_owner": false, "is_ultra_restricted": false, "is_app_user": false, "updated": 0}
 }
 
@@ -105,7 +113,7 @@ func (c *apiCall) userInfo() (object, error) {
 	ids := listArgument(c.args["users"])
 	if c.args["user"] != "" || len(ids) == 0 {
 		if len(ids) > 0 {
-			c.warn("argument_ignored", "users is ignored when user is set")
+			return nil, slackError("invalid_arguments", "pass either user or users")
 		}
 		p, err := c.findAccount(c.args["user"])
 		return object{"user": c.formatUser(p)}, err
