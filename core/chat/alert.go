@@ -254,6 +254,12 @@ func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
 	}
 }
 
+func (s *State) dropAllAlerts() {
+	for _, a := range s.subscribers {
+		s.dropAlerts(a, everyAlert)
+	}
+}
+
 func compareAlert(alert Alert, message uint64) int { return cmp.Compare(alert.Message, message) }
 
 func (a *account) alert(message uint64) *Alert {
@@ -342,7 +348,7 @@ func (s *State) loadAlertOf(uid UID, alert Alert) error {
 
 func (m *mender) alerts(rows []row.Row) {
 	standing := rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) })
-	salvagedAtTeams((*State).loadAlert)(m, standing)
+	m.loadValidRows(Teams, m.s.loadAlert, standing)
 }
 
 // hasMessageOf reports whether the message of a pending notification was recovered from the corrupt store. Otherwise

@@ -113,5 +113,5 @@ func (s *State) loadSharedAlert(v []row.Value) error {
 
 func (m *mender) sharedAlerts(rows []row.Row) {
 	standing := rowsWhere(rows, func(a storedSharedAlert) bool { return m.hasMessageOf(a.Alert) })
-	salvagedAt(Upkeep, (*State).loadSharedAlert)(m, standing)
+	m.loadValidRows(Upkeep, m.s.loadSharedAlert, standing)
 }

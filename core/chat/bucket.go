@@ -104,7 +104,7 @@ func (b *Bucket) columns(c *columnVisitor) {
 var bucketState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadBucket, salvage: salvagedAtTeams((*State).loadBucket),
+	loadRow: (*State).loadBucket, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.BucketSince(key[0]).row(), true },
 	rows: func(s *State, each func(row.Row)) {
 		for _, b := range s.files.buckets {

@@ -102,7 +102,7 @@ func (v *storedDailyUsage) columns(c *columnVisitor) {
 var writingDayState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere,
-	loadRow: (*State).loadDay, salvage: salvagedAtTeams((*State).loadDay),
+	loadRow: (*State).loadDay, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, kind := range [...]UID{0, uploadUsageBit, hookUsageBit} {
 			for _, a := range s.accounts {

@@ -219,7 +219,7 @@ func (e *endedDevice) columns(c *columnVisitor) {
 var endedDeviceState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: endedDeviceTable, check: checkedElsewhere,
-	loadRow: (*State).loadEndedDevice, salvage: salvagedAtTeams((*State).loadEndedDevice),
+	loadRow: (*State).loadEndedDevice, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for i := range s.ended {
 			each(s.ended[i].row())

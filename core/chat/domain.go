@@ -127,7 +127,7 @@ func (d *storedDomain) columns(c *columnVisitor) {
 var domainState = &table{
 	// The row is validated when it is set or loaded, so the consistency check skips this table.
 	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, salvage: salvagedAtTeams((*State).loadDomain),
+	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, level: Teams,
 	rows:    singleRow((*State).domainRow),
 	restore: restoresOnceConfirmed,
 }

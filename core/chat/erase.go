@@ -315,7 +315,7 @@ func (m *mender) erasedParts(rows []row.Row) {
 			m.s.archive(r) // the room's own row was lost
 		}
 	}
-	salvagedAtTeams((*State).loadErased)(m, rows)
+	m.loadValidRows(Teams, m.s.loadErased, rows)
 }
 
 // erasureTable has a single row, which the first erasure creates.
@@ -362,7 +362,7 @@ func (s *State) loadErasure(v []row.Value) error {
 // if a message had to be rebuilt, possibly from the log, or if the pass's progress was lost.
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
-	salvagedAtTeams((*State).loadErasure)(m, rows)
+	m.loadValidRows(Teams, m.s.loadErasure, rows)
 	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || (s.level >= LevelErasure && s.anyEdited())
 	if needed && (m.rebuiltMessage || s.erasure.last == 0) {
 		s.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})

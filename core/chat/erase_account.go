@@ -158,7 +158,7 @@ func (e *erasedAccount) columns(c *columnVisitor) {
 var erasedAccountState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadErasedAccount, salvage: salvagedAtTeams((*State).loadErasedAccount),
+	loadRow: (*State).loadErasedAccount, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return rowOf(erasedAccountTable, &erasedAccount{UID(key[0]), s.erasedAt(UID(key[0]))}), true
 	},

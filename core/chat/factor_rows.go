@@ -14,7 +14,7 @@ var factorTable = &row.Table{
 var factorState = &table{
 	// Rows are validated when they are added or loaded, so the consistency check skips this table.
 	Table: factorTable, check: checkedElsewhere,
-	rowAt: (*State).factorRow, loadRow: (*State).loadFactors, salvage: salvagedAt(Upkeep, (*State).loadFactors),
+	rowAt: (*State).factorRow, loadRow: (*State).loadFactors, level: Upkeep,
 	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
@@ -125,7 +125,7 @@ func (m *mender) passkeys(rows []row.Row) {
 	for _, r := range rows {
 		var k ownedPasskey
 		readRow(r.Values, &k)
-		factorState.salvage(m, []row.Row{rowOf(factorTable, &storedFactors{account: k.account})})
+		factorState.keepSound(m, []row.Row{rowOf(factorTable, &storedFactors{account: k.account})})
 	}
-	salvagedAt(Upkeep, (*State).loadPasskey)(m, rows)
+	m.loadValidRows(Upkeep, m.s.loadPasskey, rows)
 }

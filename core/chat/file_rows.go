@@ -158,7 +158,7 @@ func (m *mender) learnFile(r row.Row) {
 // files recovers from a corrupt store the files whose message or account survived, and rebuilds the per-conversation
 // file lists.
 func (m *mender) files(rows []row.Row) {
-	salvagedAtTeams((*State).loadFile)(m, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+	m.loadValidRows(Teams, m.s.loadFile, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		f, err := fileOf(r.Values)
 		return err == nil && f.use == inMessage && m.isSwept(f.conversation, f.seq)
 	}))

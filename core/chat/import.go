@@ -238,5 +238,5 @@ func (s *State) loadImported(v []row.Value) error {
 // imports recovers the records of finished imports from a corrupt store. Unfinished imports are abandoned, because
 // their threads may have lost replies. Their rooms remain archived.
 func (m *mender) imports(rows []row.Row) {
-	salvagedAtTeams((*State).loadImported)(m, rowsWhere(rows, func(c imported) bool { return c.done }))
+	m.loadValidRows(Teams, m.s.loadImported, rowsWhere(rows, func(c imported) bool { return c.done }))
 }

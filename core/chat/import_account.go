@@ -143,7 +143,7 @@ var importedAccountState = &table{
 	Table: importedAccountTable, check: checkedElsewhere,
 	// The mapping must outlive a deleted account, or a second import would recreate it.
 	forget:  outlivesAccounts,
-	loadRow: (*State).loadImportedAccount, salvage: salvagedAtTeams((*State).loadImportedAccount),
+	loadRow: (*State).loadImportedAccount, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.imports.accounts {
 			each(a.row())

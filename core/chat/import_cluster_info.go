@@ -137,7 +137,7 @@ func (s *State) ImportSite() ImportSite {
 	for _, c := range s.conversations {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
-	for _, g := range s.userGroups {
+	for _, g := range s.userGroups.all {
 		site.UserGroups = append(site.UserGroups, UserGroup{ID: g.id, Name: g.name})
 	}
 	for _, f := range s.files.emoji.byName {

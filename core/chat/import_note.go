@@ -91,7 +91,7 @@ func (n *importNote) columns(c *columnVisitor) {
 var importNoteState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadImportNote, salvage: salvagedAt(Upkeep, (*State).loadImportNote),
+	loadRow: (*State).loadImportNote, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int {
 			return cmp.Compare(n.entry, entry)

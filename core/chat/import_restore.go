@@ -235,7 +235,7 @@ func (r *RestoredRoom) columns(c *columnVisitor) {
 var restoredRoomState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadRestoredRoom, salvage: salvagedAt(Level9, (*State).loadRestoredRoom),
+	loadRow: (*State).loadRestoredRoom, level: Level9,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.restored, ConversationID(key[0]), compareRestored).row(), true
 	},
@@ -283,7 +283,7 @@ var restoredMemberState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: restoredMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
-	loadRow: (*State).loadRestoredMember, salvage: salvagedAt(Level9, (*State).loadRestoredMember),
+	loadRow: (*State).loadRestoredMember, level: Level9,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, room := range s.rooms.all {

@@ -505,7 +505,7 @@ func (v *storedImportUpdates) columns(c *columnVisitor) {
 var continuedState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadContinued, salvage: salvagedAt(Upkeep, (*State).loadContinued),
+	loadRow: (*State).loadContinued, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.imported(ConversationID(key[0])).continuedRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {

@@ -196,7 +196,7 @@ var limitState = &table{
 	loadRow: (*State).loadLimit,
 	salvage: func(m *mender, rows []row.Row) {
 		for i, r := range rows {
-			salvagedAt(limit(keyOf(r)[0]).level(), (*State).loadLimit)(m, rows[i:i+1])
+			m.loadValidRows(limit(keyOf(r)[0]).level(), m.s.loadLimit, rows[i:i+1])
 		}
 	},
 	restore: restoresSettings,
@@ -210,23 +210,4 @@ func (s *State) loadLimit(v []row.Value) error {
 	}
 	s.limits[stored.id] = stored.value
 	return nil
-}
-
-// salvagedAtTeams returns the function that recovers an in-memory table from a corrupt store, for a table that was
-// introduced at feature level Teams.
-func salvagedAtTeams(load func(*State, []row.Value) error) func(*mender, []row.Row) {
-	return salvagedAt(Teams, load)
-}
-
-// salvagedAt returns a function that recovers a table from a corrupt store by loading every valid row. A valid row
-// proves that the cluster had reached the feature level that introduced the table, so the function also raises the
-// state to that level.
-func salvagedAt(level uint8, load func(*State, []row.Value) error) func(*mender, []row.Row) {
-	return func(m *mender, rows []row.Row) {
-		for _, r := range rows {
-			if load(m.s, r.Values) == nil {
-				m.s.level = max(m.s.level, level)
-			}
-		}
-	}
 }

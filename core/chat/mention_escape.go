@@ -72,7 +72,7 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 			keys[chars.Fold(name)] = true
 		}
 	}
-	for _, g := range s.userGroups {
+	for _, g := range s.userGroups.all {
 		keys[g.key] = true
 	}
 	hasMembers := r != nil || IsGroup(to)

@@ -141,7 +141,7 @@ func (v *storedMentionSource) columns(c *columnVisitor) {
 var mentionSourceState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: mentionSourceTable, check: checkedElsewhere,
-	loadRow: (*State).loadMentionSource, salvage: salvagedAt(Upkeep, (*State).loadMentionSource),
+	loadRow: (*State).loadMentionSource, level: Upkeep,
 	forget: func(s *State, d deletion) {
 		for _, src := range d.account.extras().mentionSources {
 			s.touchMentionSource(d.account, src.room)

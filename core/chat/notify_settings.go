@@ -343,7 +343,7 @@ var notifySettingState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: notifySettingTable, check: checkedElsewhere,
 	forget:  func(s *State, d deletion) { s.putNotifySettings(d.account, NotifySettings{}) },
-	loadRow: (*State).loadNotifySettings, salvage: salvagedAtTeams((*State).loadNotifySettings),
+	loadRow: (*State).loadNotifySettings, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).notifySettingRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
@@ -409,7 +409,7 @@ func (v *storedNotifyLevel) columns(c *columnVisitor) {
 var notifyLevelState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: notifyLevelTable, check: checkedElsewhere,
-	loadRow: (*State).loadNotifyLevel, salvage: salvagedAtTeams((*State).loadNotifyLevel),
+	loadRow: (*State).loadNotifyLevel, level: Teams,
 	forget: func(s *State, d deletion) {
 		for _, l := range s.NotifyLevels(d.account.uid) {
 			s.putNotifyLevel(d.account, l.Conversation, NotifyDefault)

@@ -263,7 +263,7 @@ var postState = &table{
 	Table: postTable, check: checkedElsewhere,
 	// Deleting an account needs no work here, because retireProgram deletes its rows.
 	forget:  outlivesAccounts,
-	loadRow: (*State).loadPost, salvage: salvagedAtTeams((*State).loadPost),
+	loadRow: (*State).loadPost, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, p := range s.programs.all {
 			for i := range p.posts {

@@ -124,7 +124,7 @@ func (v *ownedChoice) columns(c *columnVisitor) {
 var choiceState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: choiceTable, check: checkedElsewhere,
-	loadRow: (*State).loadChoice, salvage: salvagedAt(Upkeep, (*State).loadChoice),
+	loadRow: (*State).loadChoice, level: Upkeep,
 	forget: func(s *State, d deletion) {
 		for _, c := range slices.Backward(d.account.extras().choices) {
 			s.touchRow(choiceTable, rowKey{uint64(d.account.uid), c.entry})

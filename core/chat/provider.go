@@ -320,7 +320,7 @@ func (v *storedProvider) columns(c *columnVisitor) {
 var providerState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, salvage: salvagedAt(Upkeep, (*State).loadProvider),
+	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, level: Upkeep,
 	rows:    singleRow((*State).providerRow),
 	restore: restoresSSO,
 }

@@ -51,7 +51,7 @@ func (v *storedQuietDays) columns(c *columnVisitor) {
 var quietDaysState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere,
-	loadRow: (*State).loadQuietDays, salvage: salvagedAt(Upkeep, (*State).loadQuietDays),
+	loadRow: (*State).loadQuietDays, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		days := s.NotifySettings(UID(key[0])).QuietDays
 		return rowOf(quietDaysTable, &storedQuietDays{UID(key[0]), int64(days)}), days != 0

@@ -281,7 +281,7 @@ func (m *mender) resets(rows []row.Row) {
 		a := m.s.byUID(uid)
 		return a != nil && a.ended == 0 && !is(suspendedPrefix, uid)
 	}
-	salvagedAtTeams((*State).loadReset)(m, rowsWhere(rows, func(l resetLink) bool {
+	m.loadValidRows(Teams, m.s.loadReset, rowsWhere(rows, func(l resetLink) bool {
 		return active(l.account) && (l.by == 0 || (active(l.by) && is(rolePrefix, l.by)))
 	}))
 }

@@ -28,7 +28,7 @@ func (c *historyComparison) compareRoom(r, after *room) {
 		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only %s off", r.name))
 	}
 	canBeReopened := !r.isGroup() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
-	if last, _ := accessTo(c.later, after, 0); last.isArchived && canBeReopened && !r.archived {
+	if last, _ := c.later.accessTo(after, 0); last.isArchived && canBeReopened && !r.archived {
 		restrict(restrictToArchive, "archived", byOwner("parley room unarchive %s", r.name))
 	}
 }
@@ -51,7 +51,7 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 		c.note(revokedAccess(b.name+": "+text+" "+r.name, how...).in(r),
 			RestrictRestore{Op: op, Account: b.uid, ID: uint64(r.thread.id)})
 	}
-	last, isKnown := accessTo(c.later, after, b.uid)
+	last, isKnown := c.later.accessTo(after, b.uid)
 	isNewGuest := b.isGuest() && !c.backup.State.IsGuest(b.uid)
 	// A new guest stays only in the rooms that were chosen for that, which a deleted room can't have been.
 	if after.isDeleted() && isNewGuest && !last.isGuest {
@@ -76,7 +76,7 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
 	r := m.room
 	stays := func(other *membership) bool {
-		last, _ := accessTo(c.later, after, other.account.uid)
+		last, _ := c.later.accessTo(after, other.account.uid)
 		return last.isMember
 	}
 	switch {
@@ -97,7 +97,7 @@ func (c *historyComparison) compareUserGroups() {
 	if c.hasDiverged {
 		return
 	}
-	for _, g := range c.restored.userGroups {
+	for _, g := range c.restored.userGroups.all {
 		after := c.later.userGroups.find(g.id, "")
 		if after == nil {
 			continue
@@ -159,7 +159,7 @@ func tokenFingerprint(p *program) uint64 { return Fingerprint(p.hash[:]) >> 1 }
 
 // accessTo returns an account's access to a room. For a deleted room, it returns the access just before the deletion,
 // and reports whether that is known.
-func accessTo(s *State, r *room, uid UID) (access roomAccess, isKnown bool) {
+func (s *State) accessTo(r *room, uid UID) (access roomAccess, isKnown bool) {
 	if r.isDeleted() {
 		access, _ = findRow(s.deletedRoomAccess, rowKey{uint64(uid), uint64(r.thread.id)})
 		_, isKnown = findRow(s.deletedRoomAccess, rowKey{0, uint64(r.thread.id)})
@@ -182,9 +182,9 @@ func accessTo(s *State, r *room, uid UID) (access roomAccess, isKnown bool) {
 }
 
 // keepLastAccess stores the access to a room that is about to be deleted.
-func keepLastAccess(s *State, r *room) {
+func (s *State) keepLastAccess(r *room) {
 	keep := func(uid UID) {
-		access, _ := accessTo(s, r, uid)
+		access, _ := s.accessTo(r, uid)
 		putRow(s, &s.deletedRoomAccess, access)
 	}
 	keep(0)

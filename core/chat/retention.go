@@ -303,7 +303,7 @@ func (s *State) loadRetention(v []row.Value) error {
 // retentions recovers the rooms' retention settings from a corrupt store. It turns the cluster's retention off, because
 // a row that exempted a room may have been lost undetectably.
 func (m *mender) retentions(rows []row.Row) {
-	salvagedAtTeams((*State).loadRetention)(m, rows)
+	m.loadValidRows(Teams, m.s.loadRetention, rows)
 	if m.s.putRetention(nil, 0) {
 		m.reportLoss(LostData{Kind: LostRetention})
 	}

@@ -143,7 +143,7 @@ func (v *dateMapping) columns(c *columnVisitor) {
 var calendarState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, salvage: salvagedAt(Upkeep, (*State).loadCalendar),
+	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, level: Upkeep,
 	rows:    singleRow((*State).calendarRow),
 	restore: restoresRetention,
 }

@@ -45,7 +45,7 @@ var addedMemberState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: addedMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
-	loadRow: (*State).loadAddedMember, salvage: salvagedAt(Level13, (*State).loadAddedMember),
+	loadRow: (*State).loadAddedMember, level: Level13,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		m := s.membership(key)
 		return numberRow(addedMemberTable, key[:]...), m != nil && m.onlyNoticesRead

@@ -155,7 +155,7 @@ var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, L
 var sharedHistoryState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadSharedHistory, salvage: salvagedAtTeams((*State).loadSharedHistory),
+	loadRow: (*State).loadSharedHistory, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(sharedHistoryTable, key[0]), s.roomByID(ConversationID(key[0])).sharesHistory
 	},

@@ -52,7 +52,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 		x.out.Result.Discarded = r.thread.kept()
 		s.noteDeletedRoom(x.at, r)
 		if x.at.Level >= levelDeletedRoomAccess {
-			keepLastAccess(s, r)
+			s.keepLastAccess(r)
 		}
 		s.deleteRoom(x.at, r, x.out)
 	}

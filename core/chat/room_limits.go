@@ -191,7 +191,7 @@ var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later
 
 var roomCreatorState = &table{
 	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcessRooms,
-	loadRow: (*State).loadCreator, salvage: salvagedAtTeams((*State).loadCreator),
+	loadRow: (*State).loadCreator, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			if r.hasCreatorRow {
@@ -241,7 +241,7 @@ func (v *storedMaker) columns(c *columnVisitor) {
 var membershipMakerState = &table{
 	Table: membershipMakerTable, check: checkedElsewhere, // validated by checkTallies
 	forget:  outlivesAccounts, // a row outlives the inviter, and is deleted with its membership
-	loadRow: (*State).loadMembershipMaker, salvage: salvagedAtTeams((*State).loadMembershipMaker),
+	loadRow: (*State).loadMembershipMaker, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			for _, m := range r.members {

@@ -135,7 +135,7 @@ func (v *storedOldName) columns(c *columnVisitor) {
 var oldNameState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: oldNameTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadOldName, salvage: salvagedAtTeams((*State).loadOldName),
+	loadRow: (*State).loadOldName, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			for _, n := range r.oldNames {

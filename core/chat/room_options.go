@@ -134,7 +134,7 @@ var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: 
 var roomOptionState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadRoomOption, salvage: salvagedAt(Upkeep, (*State).loadRoomOption),
+	loadRow: (*State).loadRoomOption, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return numberRow(roomOptionTable, key[:]...), s.roomByID(ConversationID(key[0])).options[key[1]]
 	},

@@ -138,8 +138,10 @@ func (s *State) empty() {
 		names: map[string]*account{}, deleted: map[string]int64{},
 		devices: map[DeviceID]*device{},
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
-		rooms: rooms{tallies: map[UID]tally{}}, days: map[UID]writingDay{}, passkeyOwners: map[string]*account{},
 	}
+	s.rooms.tallies = map[UID]tally{}
+	s.days = map[UID]writingDay{}
+	s.passkeyOwners = map[string]*account{}
 }
 
 // Settings are those in force.

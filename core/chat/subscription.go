@@ -246,7 +246,7 @@ var subscriptionTable = &row.Table{
 
 var subscriptionState = &table{
 	Table: subscriptionTable, check: (*State).checkSubscriptions,
-	loadRow: (*State).loadSubscription, salvage: salvagedAtTeams((*State).loadSubscription),
+	loadRow: (*State).loadSubscription, level: Teams,
 	forget: func(s *State, d deletion) {
 		s.endSubscriptions(d.account, d.out, func(*Subscription) bool { return true })
 	},

@@ -87,6 +87,8 @@ type table struct {
 	rowAt func(s *State, key rowKey) (row.Row, bool)
 	// loadRow takes in one row. After an error the state is as before. It also serves Clone, and Salvage if salvage is nil.
 	loadRow func(s *State, v []row.Value) error
+	// level is the feature level that introduced the table. If salvage is nil, a row that loads proves that level.
+	level uint8
 	// fast takes the place of rowAt and loadRow in the five oldest tables, which every message touches.
 	fast *fastPath
 }
@@ -214,9 +216,7 @@ func (t *table) keepSound(m *mender, rows []row.Row) {
 		t.salvage(m, rows)
 		return
 	}
-	for _, r := range rows {
-		_ = t.loadRow(m.s, r.Values) // a row that refers to what is gone goes too
-	}
+	salvagedAt(t.level, t.loadRow)(m, rows) // a row that refers to what is gone goes too
 }
 
 // hotTables gives the tables whose rows are in memory.

@@ -159,7 +159,7 @@ func (c ChangeUserGroup) create(s *State, g *userGroup) Result {
 	if refusal.Code == OK {
 		refusal = c.changeMembers(s, g)
 	}
-	if refusal.Code == OK && len(s.userGroups) >= s.sizes.UserGroups {
+	if refusal.Code == OK && len(s.userGroups.all) >= s.sizes.UserGroups {
 		return Result{Code: TooManyUserGroups, Label: fmt.Sprintf("user-groups=%d", s.sizes.UserGroups)}
 	}
 	return refusal

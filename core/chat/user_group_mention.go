@@ -44,10 +44,10 @@ func (l groupMentions) reached() (uids []uint64) {
 
 // mentionedIn finds the user groups that are mentioned in a text that the viewer writes, and records in result the
 // group members whom the message does not reach. For an edit, earlier contains the groups of the previous text.
-func (u userGroups) mentionedIn(
+func (u *userGroups) mentionedIn(
 	s *State, at Stamp, v view, body string, earlier groupMentions, result *Result,
 ) (list groupMentions) {
-	if at.Level < LevelUserGroups || len(u)+len(earlier) == 0 {
+	if at.Level < LevelUserGroups || len(u.all)+len(earlier) == 0 {
 		return nil
 	}
 	var unreached []uint64

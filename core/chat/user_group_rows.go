@@ -22,20 +22,22 @@ type userGroup struct {
 	updated       int64
 }
 
-// userGroups holds all user groups, sorted by key.
-type userGroups []*userGroup
+// userGroups holds all user groups.
+type userGroups struct {
+	all []*userGroup // sorted by key
+}
 
 func compareUserGroup(g *userGroup, key string) int { return strings.Compare(g.key, key) }
 
-func (u userGroups) findByKey(key string) *userGroup { return lookup(u, key, compareUserGroup) }
+func (u *userGroups) findByKey(key string) *userGroup { return lookup(u.all, key, compareUserGroup) }
 
 // find returns the group with this ID, or with this name if id is 0. It returns nil if there is none.
-func (u userGroups) find(id UserGroupID, name string) *userGroup {
+func (u *userGroups) find(id UserGroupID, name string) *userGroup {
 	if id == 0 {
 		return u.findByKey(chars.Fold(name))
 	}
-	if i := slices.IndexFunc(u, func(g *userGroup) bool { return g.id == id }); i >= 0 {
-		return u[i]
+	if i := slices.IndexFunc(u.all, func(g *userGroup) bool { return g.id == id }); i >= 0 {
+		return u.all[i]
 	}
 	return nil
 }
@@ -45,18 +47,18 @@ func (u *userGroups) put(s *State, at Stamp, g userGroup, out *Outcome) {
 	g.changed = at.Index
 	g.updated = at.Date
 	u.remove(s, &g, out)
-	*u = insert(*u, &g, g.key, compareUserGroup)
+	u.all = insert(u.all, &g, g.key, compareUserGroup)
 }
 
 func (u *userGroups) remove(s *State, g *userGroup, out *Outcome) {
-	*u = slices.DeleteFunc(*u, func(other *userGroup) bool { return other.id == g.id })
+	u.all = slices.DeleteFunc(u.all, func(other *userGroup) bool { return other.id == g.id })
 	s.touchRow(userGroupTable, rowKey{uint64(g.id)})
 	out.UserGroupsChanged = true
 }
 
 // of returns the groups in which an account is a member or manager.
-func (u userGroups) of(a *account) []*userGroup {
-	return slices.DeleteFunc(slices.Clone(u), func(g *userGroup) bool {
+func (u *userGroups) of(a *account) []*userGroup {
+	return slices.DeleteFunc(slices.Clone(u.all), func(g *userGroup) bool {
 		return !g.members.has(uint64(a.uid)) && !g.managers.has(uint64(a.uid))
 	})
 }
@@ -106,7 +108,7 @@ type UserGroupMember struct {
 func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
 		v := newUserGroupViewer(s, viewer)
-		for _, g := range sortedAfter(s.userGroups, chars.Fold(after), compareUserGroup) {
+		for _, g := range sortedAfter(s.userGroups.all, chars.Fold(after), compareUserGroup) {
 			if v.seesGroup(g) && !yield(v.show(g)) {
 				return
 			}
@@ -219,7 +221,7 @@ var userGroupState = &table{
 		return row.Row{}, false
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, g := range s.userGroups {
+		for _, g := range s.userGroups.all {
 			each(rowOf(userGroupTable, g))
 		}
 	},
@@ -236,12 +238,12 @@ func loadUserGroup(s *State, values []row.Value) error {
 	if int64(g.id) < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
 		return fmt.Errorf("user group %d cannot have the name %q, or its description", g.id, g.name)
 	}
-	s.userGroups = insert(s.userGroups, &g, g.key, compareUserGroup)
+	s.userGroups.all = insert(s.userGroups.all, &g, g.key, compareUserGroup)
 	return nil
 }
 
 func checkUserGroups(s *State) error {
-	for _, g := range s.userGroups {
+	for _, g := range s.userGroups.all {
 		if s.names[g.key] != nil {
 			return fmt.Errorf("user group %d has the name of an account, %s", g.id, g.name)
 		}

@@ -191,7 +191,7 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	w := withOncall(t)
 	cy := uint64(w.uid("cy"))
 	others := slices.DeleteFunc(w.store.all(), func(r row.Row) bool { return r.Table == userGroupTable })
-	g := *w.s.userGroups[0]
+	g := *w.s.userGroups.all[0]
 	g.members = encodeNumberSet([]uint64{cy, cy + 1000}, 2)
 	rows, _ := Salvage(SurvivingRows{Settings: w.s.Settings(), Applied: w.at.Index,
 		Rows: append(others, rowOf(userGroupTable, &g))})
@@ -202,7 +202,7 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	salvaged, _ := s.FindUserGroup(0, 0, "oncall")
 	equal(t, "members", fmt.Sprint(salvaged.Members), fmt.Sprint([]UserGroupMember{{UID: w.uid("cy"), Name: "cy"}}))
 
-	named := *w.s.userGroups[0]
+	named := *w.s.userGroups.all[0]
 	named.name = "Ada"
 	for _, bad := range []*userGroup{&g, &named} {
 		w.put(row.Effect{Op: row.Put, Row: rowOf(userGroupTable, bad)})

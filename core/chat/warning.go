@@ -207,7 +207,7 @@ var warningState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: warningTable, check: checkedElsewhere,
 	forget:  outlivesAccounts,
-	loadRow: (*State).loadWarning, salvage: salvagedAtTeams((*State).loadWarning),
+	loadRow: (*State).loadWarning, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, w := range s.warnings {
 			each(w.row())

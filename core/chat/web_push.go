@@ -273,7 +273,7 @@ var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, 
 var webPushState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, salvage: salvagedAtTeams((*State).loadWebPush),
+	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, level: Teams,
 	rows:    singleRow((*State).webPushRow),
 	restore: restoresSettings | restoresOnceConfirmed,
 }
