@@ -45,7 +45,7 @@ func TestSalvageFailsClosed(t *testing.T) {
 					t.Errorf("want only %q in:\n%s", want, list)
 				}
 				state := stateOf(t, w)
-				account := state.Accounts("gus", 1)[0]
+				account := state.Admin().Accounts("gus", 1)[0]
 				if account.Guest == account.Suspended || (state.BackupRecipient() == key) == (corrupt == key) {
 					t.Errorf("the account is %+v, and the key %q", account, state.BackupRecipient())
 				}

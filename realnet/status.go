@@ -61,7 +61,7 @@ func (l *loop) status() *wire.StatusReply {
 	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()
-		reply.NoAdministrator = l.machine.Chat().LacksAdministrator()
+		reply.NoAdministrator = l.machine.Chat().Admin().LacksAdministrator()
 		describePaused(reply, l.machine.Chat())
 	}
 	l.files.Describe(reply, &st.Files, l.machine.Settings().ClusterFileQuota)

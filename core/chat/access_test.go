@@ -64,7 +64,7 @@ func TestGuestDailyFiles(t *testing.T) {
 	gil := w.uid("gil")
 	refusal := Result{Code: Quota, Label: "guest-daily-files=10kB"}
 	w.upload("ada", "large", 20_000)
-	equal(t, "ada's use", w.s.Accounts("ada", 1)[0].FileBytes, 20_000)
+	equal(t, "ada's use", w.s.admin.Accounts("ada", 1)[0].FileBytes, 20_000)
 	w.must(dev("gil"), DropFile{w.upload("gil", "a", 9_990)})
 	key := w.at.Index
 	w.upload("gil", "tiny", 1)

@@ -131,7 +131,7 @@ func TestGuestRoles(t *testing.T) {
 	w.s = w.reload()
 	equal(t, "the invite is for guests", w.s.Invites(w.at.Time)[0].Guests, true)
 	w.try(dev("gil"), Signup{Name: "gil"}, Evidence{Invite: invite.Hash})
-	equal(t, "guest", w.s.Whoami(dev("gil")).Guest && w.s.Accounts("gil", 1)[0].Guest, true)
+	equal(t, "guest", w.s.Whoami(dev("gil")).Guest && w.s.admin.Accounts("gil", 1)[0].Guest, true)
 	w.operate(SetRole{Name: "gil", Admin: true})
 	equal(t, "guest after a promotion", w.s.Whoami(dev("gil")).Guest, false)
 }

@@ -15,7 +15,7 @@ func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
 	manage := func(owner string, want Code, audit string) {
 		t.Helper()
 		cmd := ManageRoom{id, owner}
-		w.internal(ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd})
+		w.internal(ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: cmd})
 		equal(t, "code", w.out.Result.Code, want)
 		equal(t, "log", Audit(cmd, &w.out), audit)
 	}

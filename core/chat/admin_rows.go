@@ -86,8 +86,8 @@ func (s *State) adminRows() (rows []row.Row) {
 	if s.longestBody != 0 {
 		rows = append(rows, settingRow(longestBodyName, int64(s.longestBody)))
 	}
-	if s.operatorSeq != 0 {
-		rows = append(rows, settingRow(operatorSeqName, int64(s.operatorSeq)))
+	if s.admin.operatorSeq != 0 {
+		rows = append(rows, settingRow(operatorSeqName, int64(s.admin.operatorSeq)))
 	}
 	for _, a := range s.accounts {
 		if a.admin {
@@ -146,7 +146,7 @@ func (s *State) loadAdminRow(name string, value int64) error {
 		s.longestBody = int(min(max(value, 0), MaxCommand))
 		return nil
 	case name == operatorSeqName:
-		s.operatorSeq = uint64(value)
+		s.admin.operatorSeq = uint64(value)
 		return nil
 	case strings.HasPrefix(name, invitePrefix):
 		return s.loadInvite(name, uint64(value))

@@ -64,9 +64,9 @@ var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: 
 	restore: restoresAsInBackup}
 
 // actorName returns the name under which the audit log records a device's command.
-func (s *State) actorName(x execution) string {
-	if s.level >= levelRevocation && x.device != nil { // a bot's command may have paused that bot
+func (ad *Admin) actorName(x execution) string {
+	if ad.s.level >= levelRevocation && x.device != nil { // a bot's command may have paused that bot
 		return x.caller().name
 	}
-	return s.Whoami(x.id).Name
+	return ad.s.Whoami(x.id).Name
 }

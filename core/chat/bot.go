@@ -98,7 +98,7 @@ func (c SetBotToken) fields(v *codec.Visitor) Command {
 }
 
 func (c SetBotToken) apply(s *State, x execution) {
-	a := s.targetAccount(x.by(), c.Name, x.out)
+	a := s.admin.targetAccount(x.by(), c.Name, x.out)
 	if a == nil {
 		return
 	}

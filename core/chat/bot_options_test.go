@@ -49,7 +49,7 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 	equal(t, "the same later", w.s.ShouldRecordRefusal(again), true)
 
 	w.operated(SetBotToken{Name: "robo"}, OK)
-	shown := w.reload().Accounts("robo", 1)[0]
+	shown := w.reload().admin.Accounts("robo", 1)[0]
 	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal},
 		[2]any{BotOptions{EditEvents: true}, refusal})
 	w.operated(DeleteUser{Name: "robo", UID: shown.UID}, OK)
@@ -80,7 +80,7 @@ func TestOlderBotsHaveLegacyAPI(t *testing.T) {
 			raise(level)
 			w.s = w.reload()
 			equal(t, fmt.Sprintf("%+v at level %d", c, level), storedLegacy(w.s, bot) == LegacyAPI, c.want)
-			equal(t, "a person", w.s.Accounts("ada", 1)[0].Options, BotOptions{})
+			equal(t, "a person", w.s.admin.Accounts("ada", 1)[0].Options, BotOptions{})
 		}
 		w.operated(SetBotToken{Name: "robo", Hash: InviteHash{8}}, OK)
 		equal(t, "with a new token", storedLegacy(w.s, bot) == LegacyAPI, c.want)

@@ -111,7 +111,7 @@ type orderer struct {
 func (o *orderer) give(cmd Command) Code {
 	at := o.next()
 	at.Time = int64(o.now)
-	o.s.ApplyInternal(at, ByOperator{Seq: o.s.OperatorSeq() + 1, Command: cmd}, &o.out)
+	o.s.ApplyInternal(at, ByOperator{Seq: o.s.admin.OperatorSeq() + 1, Command: cmd}, &o.out)
 	o.flush()
 	o.s = o.reload()
 	return o.out.Result.Code

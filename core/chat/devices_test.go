@@ -23,7 +23,7 @@ func TestListsShowPresenceAndSuspension(t *testing.T) {
 		{"its end", func() { w.operated(Resume{"cy"}, OK) }, "suspended false"},
 	} {
 		c.happens()
-		got := fmt.Sprint("suspended ", w.s.Accounts("cy", 1)[0].Suspended)
+		got := fmt.Sprint("suspended ", w.s.admin.Accounts("cy", 1)[0].Suspended)
 		_, list, _ := w.s.Devices(nil, "cy", w.at.Time)
 		for _, d := range list {
 			got += fmt.Sprintf("; online %t, idle %d s", d.Online, d.IdleNs/second)

@@ -41,7 +41,7 @@ func (c EraseUser) apply(s *State, x execution) {
 		x.out.Result.Code = Yourself
 		return
 	case a.ended == 0:
-		s.removeAccount(x.at, a, x.out)
+		s.admin.removeAccount(x.at, a, x.out)
 	}
 	x.out.Result.UID = a.uid
 	if s.erasedAt(a.uid) == 0 {

@@ -114,7 +114,7 @@ func TestUnnamedFilesExpire(t *testing.T) {
 func TestFileLimits(t *testing.T) {
 	w := withFiles(t)
 	for name, value := range map[string]string{"max-file": "1 kib", "file-quota": "1500", "file-quota-cluster": "2kB"} {
-		w.internal(ByOperator{Seq: w.s.OperatorSeq() + 1, Command: Set{name, value}})
+		w.internal(ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: Set{name, value}})
 	}
 	key := w.at.Index
 	id := w.upload("ada", "a", 1000)
@@ -177,7 +177,7 @@ func TestPhotoGoesWithItsAccount(t *testing.T) {
 func TestBucketCountsWhileInForce(t *testing.T) {
 	w := withFiles(t)
 	set := func(url string, epoch uint64) Bucket {
-		w.internal(ByOperator{Seq: w.s.OperatorSeq() + 1, Command: SetBucket{url, "f" + url[:1], epoch}})
+		w.internal(ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: SetBucket{url, "f" + url[:1], epoch}})
 		return w.s.Bucket()
 	}
 	files := FileIDsOf(w.upload("ada", "a", 1))

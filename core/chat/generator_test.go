@@ -147,7 +147,7 @@ func (g *generator) give(from DeviceID, cmd Command) {
 		from = DeviceID{} // its entry names no device, which Salvage would take for the author's
 		g.internal(cmd)
 	case info.From.Any(FromOperators) && (g.draw(2) == 0 || !info.From.Any(FromClients)):
-		g.internal(ByOperator{Seq: g.s.OperatorSeq() + 1, Command: cmd})
+		g.internal(ByOperator{Seq: g.s.admin.OperatorSeq() + 1, Command: cmd})
 	default:
 		g.do(from, cmd)
 	}

@@ -99,7 +99,7 @@ type ImportedMember struct {
 func (s *State) ImportSite() ImportSite {
 	general := s.room(Where{Name: General})
 	site := ImportSite{
-		Living: s.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
+		Living: s.admin.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
 		MaxMembers: s.limit(limitMembers), HeldNames: s.namesHeldFromImports(),
 	}

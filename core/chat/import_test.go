@@ -11,7 +11,7 @@ import (
 func (w *world) operated(cmd Command, want Code) Result {
 	w.t.Helper()
 	if IsOperatorCommand(cmd) {
-		cmd = ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd}
+		cmd = ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: cmd}
 	}
 	w.internal(cmd)
 	if w.out.Result.Code != want {
@@ -275,9 +275,9 @@ func TestClaimImportedAccount(t *testing.T) {
 	w.operated(ImportAccount{Source: "U2", Name: "dan", Role: AsGuest, DisplayName: "Dan"}, OK)
 	w.operated(CreateReset{"ada", InviteHash{1}, MaxClaimLifeNs}, BadReset)
 	w.operated(CreateReset{"dan", InviteHash{1}, MaxClaimLifeNs}, OK)
-	equal(t, "unclaimed", w.s.Accounts("dan", 1)[0].Unclaimed, true)
+	equal(t, "unclaimed", w.s.admin.Accounts("dan", 1)[0].Unclaimed, true)
 	equal(t, "claim", w.try(dev("dan"), UseReset{Name: "dan"}, Evidence{Invite: InviteHash{1}, Hash: "h"}).Code, OK)
-	equal(t, "unclaimed", w.s.Accounts("dan", 1)[0].Unclaimed, false)
+	equal(t, "unclaimed", w.s.admin.Accounts("dan", 1)[0].Unclaimed, false)
 	equal(t, "rooms of a guest", len(w.s.ReadableSpans(w.uid("dan"))), 0)
 }
 

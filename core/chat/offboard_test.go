@@ -59,16 +59,16 @@ func TestOffboardChoices(t *testing.T) {
 func TestBelongings(t *testing.T) {
 	w := withLeaver(t, Upkeep)
 	w.operated(Suspend{"cy"}, OK)
-	b, _ := w.s.Belongings(0, "Lea", w.at.Time)
+	b, _ := w.s.admin.Belongings(0, "Lea", w.at.Time)
 	equal(t, "lea's", fmt.Sprint(b.LastAdmin, len(b.Rooms), len(b.Hooks), b.Bots, len(b.Invites), len(b.Devices),
 		b.ResetLinks, b.Groups, b.Reports), "true 1 1 [digest] 1 1 1 1 2")
-	_, code := w.s.Belongings(w.uid("bob"), "lea", 0)
+	_, code := w.s.admin.Belongings(w.uid("bob"), "lea", 0)
 	equal(t, "a member asks", code, NotAdmin)
-	b, _ = w.s.Belongings(w.uid("bob"), "bob", 0)
+	b, _ = w.s.admin.Belongings(w.uid("bob"), "bob", 0)
 	equal(t, "reports that a member learns of", b.Reports, 0)
 	w.must(dev("lea"), SetRole{Name: "digest", Admin: true})
 	w.must(dev("lea"), DeleteAccount{})
-	equal(t, "only a bot and a suspended account have the role", w.s.LacksAdministrator(), true)
+	equal(t, "only a bot and a suspended account have the role", w.s.admin.LacksAdministrator(), true)
 }
 
 // From level Upkeep on, suspended owners do not count, cleaning up spares readers and groups, and holders
@@ -80,7 +80,7 @@ func TestDeparturesByLevel(t *testing.T) {
 		w := withLeaver(t, level)
 		w.must(dev("lea"), ChangeRoom{Op: InviteMember, Room: w.board, User: "cy"})
 		w.operated(Suspend{"lea"}, OK)
-		b, _ := w.s.Belongings(0, "lea", 0)
+		b, _ := w.s.admin.Belongings(0, "lea", 0)
 		appointed := w.operate(ManageRoom{w.board.ID, "bob"})
 		sent := w.send("bob", "cy,lea", "hi")
 		w.operated(CleanRooms{Name: "lea"}, OK)

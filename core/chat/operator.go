@@ -53,12 +53,12 @@ func (c ByOperator) fields(v *codec.Visitor) Command {
 }
 
 func (c ByOperator) apply(s *State, x execution) {
-	if c.Seq != s.operatorSeq+1 {
+	if c.Seq != s.admin.operatorSeq+1 {
 		x.out.Result.Code = Retry
 		return
 	}
-	s.operatorSeq++
-	s.change(settingRow(operatorSeqName, int64(s.operatorSeq)))
+	s.admin.operatorSeq++
+	s.change(settingRow(operatorSeqName, int64(s.admin.operatorSeq)))
 	if IsOperatorCommand(c.Command) {
 		x.at.Date = cmp.Or(c.Date, x.at.Date)
 		c.Command.apply(s, x)
@@ -72,4 +72,4 @@ func (c ByOperator) apply(s *State, x execution) {
 func IsOperatorCommand(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
 
 // OperatorSeq returns the number of the last operator command, or 0.
-func (s *State) OperatorSeq() uint64 { return s.operatorSeq }
+func (ad *Admin) OperatorSeq() uint64 { return ad.operatorSeq }

@@ -75,7 +75,7 @@ func (w *staff) wantTold(when string, warnings, offers int) {
 	equal(w.t, when+": offers to offboard", strings.Count(all, "user offboard"), offers)
 	// A departure revokes all invites, because the user may know them.
 	equal(w.t, when+": invites", len(w.s.invites), len(w.claims)*(1-min(offers, 1)))
-	shown := w.s.Accounts("p", 100)
+	shown := w.s.admin.Accounts("p", 100)
 	equal(w.t, when+": shown as removed",
 		len(slices.DeleteFunc(shown, func(a Account) bool { return !a.Removed })), offers)
 }
@@ -116,7 +116,7 @@ func TestRenamedGroupIsNoDeparture(t *testing.T) {
 		}
 		w.renew(0)
 		for n := range w.claims {
-			equal(t, fmt.Sprint(name, ": p", n, " is signed out"), w.s.Accounts(fmt.Sprint("p", n), 1)[0].Devices == 0,
+			equal(t, fmt.Sprint(name, ": p", n, " is signed out"), w.s.admin.Accounts(fmt.Sprint("p", n), 1)[0].Devices == 0,
 				n < row.changed)
 		}
 		equal(t, name+": messages", len(w.told), 1)

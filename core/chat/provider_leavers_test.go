@@ -16,7 +16,7 @@ func TestResetLinkKeepsToTheRules(t *testing.T) {
 	w.operated(CreateReset{"max", code, dayNs}, OK)
 	w.shows("home", SignIn{}, w.vouched(privateIdentity, code), NotAdmitted)
 	equal(t, "account", w.shows("work", SignIn{}, w.vouched(employee("m"), code), OK).Label, "max")
-	equal(t, "marked", w.s.Accounts("max", 1)[0].OutsideRules, false)
+	equal(t, "marked", w.s.admin.Accounts("max", 1)[0].OutsideRules, false)
 }
 
 // Administrators hear of a new account that may be a leaver's or is outside the rules, and of no other.
@@ -44,7 +44,7 @@ func TestAdministratorsHearOfNewAccounts(t *testing.T) {
 	joins(employee("cy"), invite, "")
 	joins(employee("lea"), invite, "not linked: lea.")
 	joins(privateIdentity, invite, "outside the allowed")
-	equal(t, "marked", w.s.Accounts("max", 1)[0].OutsideRules, true)
+	equal(t, "marked", w.s.admin.Accounts("max", 1)[0].OutsideRules, true)
 }
 
 // A refused address is linked in no way, until the account is resumed or deleted.
@@ -139,8 +139,8 @@ func TestHandoverNamesRooms(t *testing.T) {
 		{"cy", "cy", "[] [#board #open]"},
 		{"lea", "bob", "[#board] [#open]"}, {"cy", "nobody", "[] []"}} {
 		asker, _ := w.s.Lookup(c[0])
-		b, _ := w.s.Belongings(asker, "lea", w.at.Time)
-		w.s.CheckHandover(b, asker, c[1])
+		b, _ := w.s.admin.Belongings(asker, "lea", w.at.Time)
+		w.s.admin.CheckHandover(b, asker, c[1])
 		equal(t, c[0]+" about "+c[1], fmt.Sprint(b.WithTo, b.WithoutTo), c[2])
 	}
 }

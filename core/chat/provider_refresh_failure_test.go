@@ -12,7 +12,7 @@ func (w *world) failRefresh(name string, c RefreshFailed) Account {
 	c.TokenVersion = asked.TokenVersion
 	w.internal(c)
 	w.s = w.reload()
-	return w.s.Accounts(name, 1)[0]
+	return w.s.admin.Accounts(name, 1)[0]
 }
 
 func inSession(name, session string, issuedAt int64) Claims {

@@ -221,7 +221,7 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		w.internal(refusal())
 		equal(t, "notice", strings.Contains(w.out.Message.Body, "parley user offboard lea"), !answer.Revoked)
 		w.s = w.reload()
-		shown := w.s.Accounts("lea", 1)[0]
+		shown := w.s.admin.Accounts("lea", 1)[0]
 		equal(t, "left", shown.Devices+len(w.s.invites)+len(w.s.resets)+len(w.s.grants)+len(w.s.LockedOut()), 0)
 		equal(t, "removed, not suspended", shown.Removed && !shown.Suspended, !answer.Revoked)
 		w.signIn("outside", Claims{Subject: "id-lea"}, NotAdmitted)
@@ -238,9 +238,9 @@ func TestRemovedAdministratorDoesNotCount(t *testing.T) {
 	refusal := w.refreshOf("lea")
 	refusal.Revoked = true
 	w.internal(refusal)
-	equal(t, "none after the removal", w.s.LacksAdministrator(), true)
+	equal(t, "none after the removal", w.s.admin.LacksAdministrator(), true)
 	w.signIn("back", employee("lea"), OK)
-	equal(t, "none after a sign-in", w.s.LacksAdministrator(), false)
+	equal(t, "none after a sign-in", w.s.admin.LacksAdministrator(), false)
 }
 
 // A sign-in without a refresh token does not cost the account the token that a refresh is just rotating.

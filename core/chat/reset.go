@@ -69,7 +69,7 @@ func (c CreateReset) apply(s *State, x execution) {
 // resetLinkTarget returns the account for a new password reset link or rescue link, or sets an error result and returns
 // nil.
 func (s *State) resetLinkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
-	switch a := s.targetAccount(x.by(), c.Name, x.out); {
+	switch a := s.admin.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
 	case s.settings.OpenAuth:
 		x.out.Result = Result{Code: NoPasswords}

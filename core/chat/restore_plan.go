@@ -59,7 +59,7 @@ func (p *RestorePlan) CanAdminSignIn() bool {
 	return slices.ContainsFunc(s.byKey, func(a *account) bool {
 		hasPassword := a.hasPassword() && a.hash != revokedPassword && !a.hasLostFactors()
 		hasOwnMethod := (hasPassword || len(a.factors().passkeys) > 0) && !s.mustLink(a)
-		return s.isActiveAdmin(a) && (s.settings.OpenAuth || s.isLinked(a) || hasOwnMethod)
+		return s.admin.isActive(a) && (s.settings.OpenAuth || s.isLinked(a) || hasOwnMethod)
 	})
 }
 
@@ -73,7 +73,7 @@ func (a *account) hasLostFactors() bool {
 func (p *RestorePlan) ResetAdmin(code InviteHash) string {
 	s := p.state
 	for _, a := range s.accounts {
-		if !s.isActiveAdmin(a) || s.isLinked(a) {
+		if !s.admin.isActive(a) || s.isLinked(a) {
 			continue
 		}
 		if a.hasLostFactors() { // the link would ask for a code, and without 2FA the password would be enough
@@ -89,7 +89,7 @@ func (p *RestorePlan) ResetAdmin(code InviteHash) string {
 
 func (p *RestorePlan) add(cmd Command) bool {
 	if IsOperatorCommand(cmd) {
-		cmd = ByOperator{Seq: p.state.operatorSeq + 1, Command: cmd, Date: p.at.Date}
+		cmd = ByOperator{Seq: p.state.admin.operatorSeq + 1, Command: cmd, Date: p.at.Date}
 	}
 	p.Commands = append(p.Commands, cmd)
 	p.at.Index++

@@ -151,13 +151,13 @@ func (c RestrictRestore) restrictInvite(s *State) {
 func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 	switch c.Op {
 	case restrictSuspension:
-		s.setSuspended(a, true)
+		s.admin.setSuspended(a, true)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		if c.Text != "" && (Offboard{Refuse: c.Text}).CheckAddresses() == nil {
 			putRow(s, &s.refused, refusedAddresses{a.uid, strings.Clone(c.Text)})
 		}
 	case restrictDeletion:
-		s.setSuspended(a, false)
+		s.admin.setSuspended(a, false)
 		for _, m := range slices.Clone(a.rooms) {
 			s.endMembership(x.at, m, x.out)
 			s.archiveIfAbandoned(m.room)
@@ -165,7 +165,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		x.at.Date = int64(c.Value & maxKey)
 		s.forgetAccount(x.at, a, x.out)
 	case restrictToMember, restrictToGuest:
-		s.setAdmin(a, false)
+		s.admin.setRole(a, false)
 		s.dismissFromWarningRooms(x)
 		s.setGuest(a, a.isGuest() || c.Op == restrictToGuest)
 	case restrictAddress:

@@ -8,11 +8,11 @@ package chat
 const maxSignalledMembers = 200
 
 // signalRole tells an account and all administrators that the account's role has changed.
-func (s *State) signalRole(at Stamp, changed *account, out *Outcome) {
+func (ad *Admin) signalRole(at Stamp, changed *account, out *Outcome) {
 	if at.Level < levelRoleSignals {
 		return
 	}
-	for _, a := range s.byKey {
+	for _, a := range ad.s.byKey {
 		if a == changed || a.admin {
 			out.notifyChanged(a)
 		}

@@ -124,7 +124,7 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 		return []*account{successor}
 	}
 	for _, a := range s.accounts {
-		if s.isActiveAdmin(a) && len(list) < maxNotifiedManagers {
+		if s.admin.isActive(a) && len(list) < maxNotifiedManagers {
 			list = append(list, a)
 		}
 	}

@@ -19,7 +19,7 @@ var settingState = &table{
 	Table: settingTable, rows: (*State).settingRows, check: (*State).checkInvites,
 	salvage: (*mender).settings,
 	forget: func(s *State, d deletion) {
-		s.setAdmin(d.account, false)
+		s.admin.setRole(d.account, false)
 		s.forgetBlocks(d.account)
 	},
 	fast: &fastPath{

@@ -8,7 +8,7 @@ import (
 // operate applies an operator's command, and demands that the rows give the same state again.
 func (w *world) operate(cmd Command) Result {
 	w.t.Helper()
-	decoded, err := DecodeCommand(EncodeCommand(ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd}))
+	decoded, err := DecodeCommand(EncodeCommand(ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: cmd}))
 	if err != nil {
 		w.t.Fatalf("%+v: %v", cmd, err)
 	}

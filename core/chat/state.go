@@ -38,7 +38,6 @@ type State struct {
 	warnings  []warning          // in the order in which they were told
 
 	invites     []invite // in the order in which they expire
-	operatorSeq uint64   // see ByOperator
 	longestBody int      // see LongestBody; 0: MaxBody was never lowered
 
 	contact         string // see Contact
@@ -111,6 +110,9 @@ type State struct {
 
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
+	// Each feature's fields are private to its files: see doc.go.
+	admin Admin
+
 	changed changes
 	chained []byte            // scratch of Chain
 	values  []row.Value       // what is left of the block that rows are cut from …
@@ -142,6 +144,7 @@ func (s *State) empty() {
 	s.rooms.tallies = map[UID]tally{}
 	s.days = map[UID]writingDay{}
 	s.passkeyOwners = map[string]*account{}
+	s.admin.s = s
 }
 
 // Settings are those in force.
@@ -196,7 +199,7 @@ func (s *State) finish(x execution, cmd Command) {
 	}
 	noteReferences(x.at, x.out)
 	if _, ok := cmd.(audited); ok {
-		record(x.at, s.actorName(x), cmd, x.out)
+		record(x.at, s.admin.actorName(x), cmd, x.out)
 	}
 }
 

@@ -68,7 +68,7 @@ func (cs credentials) stewardsOf(hook *program) []*account {
 // sees it in the response instead.
 func (cs credentials) replacersOf(x execution, stop Stop, admins []*account) []*account {
 	to := admins
-	if inviter := cs.s.byUID(stop.Account); inviter.isLiving() && cs.s.isActiveAdmin(inviter) {
+	if inviter := cs.s.byUID(stop.Account); inviter.isLiving() && cs.s.admin.isActive(inviter) {
 		to = []*account{inviter}
 	}
 	if slices.ContainsFunc(to, func(a *account) bool { return a.uid == x.by() }) {

@@ -28,7 +28,7 @@ func TestPreviewMatchesTheResponse(t *testing.T) {
 			w.operated(Set{"login-policy", "multi"}, OK)
 			w.login(dev("phone"), "lea")
 			w.login(dev("tablet"), "lea")
-			b, _ := w.s.Belongings(w.lea, "lea", w.at.Time)
+			b, _ := w.s.admin.Belongings(w.lea, "lea", w.at.Time)
 			w.s.PreviewStops(b, new(dev("phone")), OnSignOut, dev(lost), w.at.Time)
 			cmd := EndDevices{Device: dev(lost)}
 			w.must(dev("phone"), cmd)

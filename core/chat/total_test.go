@@ -94,7 +94,7 @@ func (w *world) eraseCommand(kind, x, y byte) Command {
 	if c := w.s.threadFrom(id); c != nil {
 		id = c.id
 	}
-	in, operator := Where{ID: id}, func(cmd Command) Command { return ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd} }
+	in, operator := Where{ID: id}, func(cmd Command) Command { return ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: cmd} }
 	blanked := Blanked{Message{Index: seq, Conversation: id, Seq: seq, Author: a.uid}, true, string([]byte{y})}
 	return []Command{
 		RemoveMessage{in, seq}, ReportMessage{in, seq, string([]byte{'a' + y})}, DismissReport{in, seq},
@@ -111,7 +111,7 @@ func (w *world) eraseCommand(kind, x, y byte) Command {
 
 // programCommand aims at the imports and tokens that there are.
 func (w *world) programCommand(kind, x, y byte) Command {
-	operator := func(cmd Command) Command { return ByOperator{Seq: w.s.OperatorSeq() + 1, Command: cmd} }
+	operator := func(cmd Command) Command { return ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: cmd} }
 	uid := func(n byte) UID { return w.s.accounts[int(n)%len(w.s.accounts)].uid }
 	to, name, hash := &imported{}, []string{"ada", "bob", "ci", "general"}[x%4], InviteHash{y % 4}
 	if all := w.s.imports.conversations; len(all) > 0 {
@@ -146,7 +146,7 @@ func (w *world) notifyCommand(kind, x, y byte) Command {
 	return []Command{
 		SetPushKey{testPushKey, uint64(x)}, AskPushKey{}, subscription(string([]byte{'a' + y})), Unsubscribe{}, Notified{[]NotifiedItem{item}},
 		SetNotify{NotifyParts(x), NotifySettings{int64(int8(y)), int(x), int(y) * 8, string([]byte{y}), int(int8(x)), y%2 == 0, 0, ""}},
-		SetNotifyLevel{Where{Name: []string{"#a", General, "ada", "bob"}[x%4]}, NotifyLevel(y)}, ByOperator{Seq: w.s.OperatorSeq() + 1, Command: set},
+		SetNotifyLevel{Where{Name: []string{"#a", General, "ada", "bob"}[x%4]}, NotifyLevel(y)}, ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: set},
 	}[kind%8]
 }
 
@@ -164,7 +164,7 @@ func (w *world) fileCommand(kind, x, y byte) Command {
 		ReserveFile{Upload{owner, uint64(y >> 4), int64(y>>2) << (y % 64), [32]byte{x}, name}, "image/png", uint32(y & 8), 1, int64(int8(x)) << (y % 64)},
 		StoreFiles{FileIDsOf(id, FileID(y)), w.s.Bucket().Since * uint64(y%2), int64(y) * second}, LoseFiles{FileIDsOf(id), y%2 == 0}, ExpireFiles{},
 		Send{To: []string{"bob", General}[y>>7], Body: WithFiles("", name), Files: FileIDsOf(id)}, DropFile{id}, SetPhoto{id},
-		ByOperator{Seq: w.s.OperatorSeq() + 1, Command: SetBucket{name[:y>>7], name, uint64(x % 2)}},
+		ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: SetBucket{name[:y>>7], name, uint64(x % 2)}},
 	}[kind%8]
 }
 

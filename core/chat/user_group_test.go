@@ -217,7 +217,7 @@ func TestNamesOfUserGroupsCostNoPeople(t *testing.T) {
 	w := withOncall(t)
 	many := w.signUpMany(50)
 	for name, read := range map[string]func(){
-		"Belongings":        func() { w.s.Belongings(0, "cy", 0) },
+		"Belongings":        func() { w.s.admin.Belongings(0, "cy", 0) },
 		"ImportSite":        func() { w.s.ImportSite() },
 		"IdentifyUserGroup": func() { w.s.IdentifyUserGroup(0, 0, "oncall") },
 	} {

@@ -62,7 +62,7 @@ const (
 // leader. It runs after a read index, so the state is at least as recent as the call.
 func (oc *operatorCommands) enqueue(m *Machine, c *Call, cmd chat.Command, out *Output) {
 	cmd, _ = chat.WithoutRemovedOption(cmd)
-	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd, Date: c.Date}
+	numbered := chat.ByOperator{Seq: m.chat.Admin().OperatorSeq() + 1, Command: cmd, Date: c.Date}
 	switch {
 	case !chat.IsOperatorCommand(cmd) || c.Stale:
 		m.rejectQuery(c, chat.Code(session.Misuse), out)
@@ -91,7 +91,7 @@ func (oc *operatorCommands) forward(m *Machine, now time.Duration, out *Output) 
 		o.timeoutAt = o.timeoutExtension.deadline(m, o.timeoutAt)
 	}
 	oc.pending = slices.DeleteFunc(oc.pending, func(o pendingOperatorCommand) bool {
-		over := now >= o.timeoutAt || m.isOutOfService() || o.command.Seq <= m.chat.OperatorSeq()
+		over := now >= o.timeoutAt || m.isOutOfService() || o.command.Seq <= m.chat.Admin().OperatorSeq()
 		if over {
 			m.turns.deliver(m, Reply{Conn: o.caller.conn, ID: o.caller.id, Class: session.Unknown, Code: string(Unavailable),
 				Pos: m.pos(m.applied)}, out)

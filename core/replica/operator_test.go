@@ -75,7 +75,7 @@ func TestCopiesOfOperatorCommandsAreLimited(t *testing.T) {
 	c.loses = nil
 	c.wait(time.Second)
 	forward(2)
-	if m.Chat().OperatorSeq() != 2 {
-		t.Errorf("%d commands of operators are applied, want 2", m.Chat().OperatorSeq())
+	if m.Chat().Admin().OperatorSeq() != 2 {
+		t.Errorf("%d commands of operators are applied, want 2", m.Chat().Admin().OperatorSeq())
 	}
 }

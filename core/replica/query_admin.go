@@ -112,7 +112,7 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 // state after the last Step.
 func (m *Machine) Accounts(from string) *AccountList {
 	most := m.chat.Sizes().ListedItems
-	list := m.chat.Accounts(from, most+1)
+	list := m.chat.Admin().Accounts(from, most+1)
 	if len(list) > most {
 		return &AccountList{list[:most], list[most].Name}
 	}

@@ -78,7 +78,7 @@ func (c *company) run(d time.Duration) {
 }
 
 func (c *company) signedIn() (devices int) {
-	for _, a := range c.m.Chat().Accounts("", c.size) {
+	for _, a := range c.m.Chat().Admin().Accounts("", c.size) {
 		devices += a.Devices
 	}
 	return devices
@@ -310,7 +310,7 @@ func TestReasonOfTheFirstRefusalCounts(t *testing.T) {
 		return failure
 	}
 	c.run(renewEvery + 2*time.Second)
-	if a := c.m.Chat().Accounts("p0", 1)[0]; !a.Removed || a.Devices != 0 {
+	if a := c.m.Chat().Admin().Accounts("p0", 1)[0]; !a.Removed || a.Devices != 0 {
 		t.Errorf("the account is %+v", a)
 	}
 }

@@ -87,7 +87,7 @@ func TestHiddenHistoryOfARoomThatWasPublic(t *testing.T) {
 	operate := func(cmd chat.Command) chat.Result {
 		var out chat.Outcome
 		f.at.Index++
-		f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: f.chat.OperatorSeq() + 1, Command: cmd}, &out)
+		f.chat.ApplyInternal(f.at, chat.ByOperator{Seq: f.chat.Admin().OperatorSeq() + 1, Command: cmd}, &out)
 		if out.Result.Code != chat.OK {
 			t.Fatalf("%+v: %s", cmd, out.Result.Code)
 		}

@@ -34,7 +34,7 @@ func (f *fixture) internal(cmd chat.Command) {
 }
 
 func (f *fixture) operate(cmd chat.Command) {
-	f.internal(chat.ByOperator{Seq: f.chat.OperatorSeq() + 1, Command: cmd})
+	f.internal(chat.ByOperator{Seq: f.chat.Admin().OperatorSeq() + 1, Command: cmd})
 }
 
 func (f *fixture) raise() {

@@ -131,7 +131,7 @@ func (c *cluster) Operate(_ context.Context, cmd chat.Command) (chat.Result, err
 	if c.isOld() && chat.LevelOf(cmd) > chat.Teams {
 		return chat.Result{}, nil
 	}
-	return c.step(chat.ByOperator{Seq: c.s.OperatorSeq() + 1, Command: cmd})
+	return c.step(chat.ByOperator{Seq: c.s.Admin().OperatorSeq() + 1, Command: cmd})
 }
 
 func (c *cluster) Messages(_ context.Context, list []chat.ImportMessage) (did chat.Result, err error) {

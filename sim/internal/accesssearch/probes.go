@@ -86,7 +86,7 @@ func (x *secret) descendsFrom(token *secret) bool {
 
 // rightsOf returns the rights of an account. A suspension takes away only maySignIn.
 func (s *search) rightsOf(state *chat.State, u *user) (r rights) {
-	list := state.Accounts(u.name, 1)
+	list := state.Admin().Accounts(u.name, 1)
 	if len(list) == 0 || list[0].UID != u.uid {
 		return 0
 	}

@@ -184,7 +184,7 @@ func (s *search) applyAsLeader(cmd chat.Command) bool {
 }
 
 func (s *search) applyAsOperator(cmd chat.Command) bool {
-	return s.applyAsLeader(chat.ByOperator{Seq: s.state.OperatorSeq() + 1, Command: cmd})
+	return s.applyAsLeader(chat.ByOperator{Seq: s.state.Admin().OperatorSeq() + 1, Command: cmd})
 }
 
 // applyAs applies a session's command and reports whether it succeeded. A nil session represents an operator.

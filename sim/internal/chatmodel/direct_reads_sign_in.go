@@ -31,7 +31,7 @@ func (r directReadCheck) compareCredentials() {
 		isRemoved := r.isLinked(a, Now) && a.ssoIdentity.now().removed
 		return a.receivesWarnings() && !a.IsIntegration() && !r.Unclaimed(a, Now) && !isRemoved
 	})
-	r.expect("LacksAdministrator", nil, s.LacksAdministrator(), r.someAccount() != nil && !hasAdministrator)
+	r.expect("LacksAdministrator", nil, s.Admin().LacksAdministrator(), r.someAccount() != nil && !hasAdministrator)
 	code := chat.ApprovalCodeOf(chat.Token(HashOf(uint64(r.upTo(1000)))))
 	typed := strings.NewReplacer("O", "0", "I", "1", "B", "8", "-", " ").Replace(code.String())
 	parsed, _ := chat.ParseApprovalCode(typed)

@@ -44,7 +44,7 @@ func TestFoundingInviteFollowsTheModel(t *testing.T) {
 				l.invite = invites[r.IntN(len(invites))]
 				l.run(chat.DeviceID{byte(n + 1)}, chat.Signup{Name: name}, nil)
 			}
-			for _, a := range l.state.Accounts("", 9) {
+			for _, a := range l.state.Admin().Accounts("", 9) {
 				if want := l.model.Account(a.UID).Admin(); a.Admin != want {
 					t.Fatalf("seed %d, entry %d: %s has Admin %v, want %v", seed, l.last, a.Name, a.Admin, want)
 				}

@@ -447,14 +447,14 @@ func TestOnlyVoterUsesItsBallast(t *testing.T) {
 		s := w.Leader()
 		w.Strike(plan.Fault{ID: 1, Kind: plan.NoSpace, On: s.Name, For: plan.Span(5 * time.Second), Arg: HardSpace - 1})
 		s.Take(s.FreeSpaceReport())
-		before := s.Machine.Chat().OperatorSeq()
+		before := s.Machine.Chat().Admin().OperatorSeq()
 		for id := range uint64(3) { // the first may only raise the feature level
 			s.Call(replica.Call{ID: 1<<40 + id, Query: replica.Operate{Command: chat.SetRole{Name: "nobody"}}})
 			w.Run(w.now + 500*time.Millisecond)
 		}
-		if !s.Status.Full || s.releasedBallast == 0 || s.Machine.Chat().OperatorSeq() == before {
+		if !s.Status.Full || s.releasedBallast == 0 || s.Machine.Chat().Admin().OperatorSeq() == before {
 			t.Errorf("seed %d: full: %t, %d bytes released, at command %d",
-				seed, s.Status.Full, s.releasedBallast, s.Machine.Chat().OperatorSeq())
+				seed, s.Status.Full, s.releasedBallast, s.Machine.Chat().Admin().OperatorSeq())
 		}
 		w.Recover()
 		if w.failure != nil {

@@ -74,7 +74,7 @@ func (c *cluster) propose(cmd chat.Command) bool {
 }
 
 func (c *cluster) applyAsOperator(cmd chat.Command) bool {
-	return c.propose(chat.ByOperator{Seq: c.state.OperatorSeq() + 1, Command: cmd})
+	return c.propose(chat.ByOperator{Seq: c.state.Admin().OperatorSeq() + 1, Command: cmd})
 }
 
 func (c *cluster) raiseLevel(level uint8) {
@@ -93,7 +93,7 @@ func (c *cluster) account(name string) chat.Account {
 	if c.uid(name) == 0 {
 		return chat.Account{}
 	}
-	return c.state.Accounts(name, 1)[0]
+	return c.state.Admin().Accounts(name, 1)[0]
 }
 
 func (c *cluster) isSignedIn(device chat.DeviceID) bool {

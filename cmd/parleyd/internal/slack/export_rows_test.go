@@ -24,7 +24,7 @@ func TestExportNamesNoNamesakeInAGroup(t *testing.T) {
 		return out.Result
 	}
 	operate := func(cmd chat.Command) chat.Result {
-		return apply(chat.ByOperator{Seq: state.OperatorSeq() + 1, Command: cmd})
+		return apply(chat.ByOperator{Seq: state.Admin().OperatorSeq() + 1, Command: cmd})
 	}
 	account := func(name string, role chat.ImportRole) chat.UID {
 		return operate(chat.ImportAccount{Source: fmt.Sprint(index), Name: name, Role: role}).UID

@@ -46,7 +46,7 @@ func (l *fakeLeader) Propose(cmd chat.Command) raft.Placed {
 }
 
 func (l *fakeLeader) operate(cmd chat.Command) {
-	l.Propose(chat.ByOperator{Seq: l.state.OperatorSeq() + 1, Command: cmd})
+	l.Propose(chat.ByOperator{Seq: l.state.Admin().OperatorSeq() + 1, Command: cmd})
 }
 
 func (l *fakeLeader) setRelay(server string) {
