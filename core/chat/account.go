@@ -138,7 +138,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	case s.settings.InviteOnly && !invited:
 		out.Result.Code = InviteNeeded
 		return
-	case invited && s.findInvite(ev.Invite) < 0:
+	case invited && s.invites.findInvite(ev.Invite) < 0:
 		out.Result.Code = NoSuchInvite
 		return
 	case s.devices[dev] != nil:
@@ -155,7 +155,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
 	s.open(at, a, dev, c.Label)
 	address := s.Mail().invitedAddress(ev.Invite)
-	s.admitNewcomer(x, ev.Invite, a)
+	s.invites.admitNewcomer(x, ev.Invite, a)
 	s.repeatWarnings(x, a)
 	s.entered(x, a)
 	s.Mail().offerAddress(at, a, address)
@@ -297,7 +297,7 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 func (s *State) setPassword(at Stamp, a *account, hash string) {
 	s.setCredential(at, a, hash)
 	if at.Level >= Teams {
-		s.endInvitesOf(a)
+		s.invites.endInvitesOf(a)
 		s.endResets(a, true)
 	}
 }

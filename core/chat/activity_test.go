@@ -129,7 +129,7 @@ func TestGuestRoles(t *testing.T) {
 	invite.Admin = false
 	w.operate(invite)
 	w.s = w.reload()
-	equal(t, "the invite is for guests", w.s.Invites(w.at.Time)[0].Guests, true)
+	equal(t, "the invite is for guests", w.s.invites.ListOpen(w.at.Time)[0].Guests, true)
 	w.try(dev("gil"), Signup{Name: "gil"}, Evidence{Invite: invite.Hash})
 	equal(t, "guest", w.s.Whoami(dev("gil")).Guest && w.s.admin.Accounts("gil", 1)[0].Guest, true)
 	w.operate(SetRole{Name: "gil", Admin: true})

@@ -77,8 +77,8 @@ func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
 
 // adminRows returns the invite, role, suspension and related rows of the setting table, sorted by key.
 func (s *State) adminRows() (rows []row.Row) {
-	for i := range s.invites {
-		rows = append(rows, s.invites[i].row())
+	for i := range s.invites.all {
+		rows = append(rows, s.invites.all[i].row())
 	}
 	if s.settings.InviteOnly {
 		rows = append(rows, settingRow(inviteOnlyName, 1))
@@ -149,7 +149,7 @@ func (s *State) loadAdminRow(name string, value int64) error {
 		s.admin.operatorSeq = uint64(value)
 		return nil
 	case strings.HasPrefix(name, invitePrefix):
-		return s.loadInvite(name, uint64(value))
+		return s.invites.load(name, uint64(value))
 	}
 	var uid UID
 	_, digits, _ := strings.Cut(name, ":")
@@ -165,7 +165,7 @@ func (s *State) loadAdminRow(name string, value int64) error {
 	return nil
 }
 
-func (s *State) loadInvite(name string, value uint64) error {
+func (iv *Invites) load(name string, value uint64) error {
 	v := invite{uses: value & (1<<32 - 1), admins: value &^ (1 << 62) >> 32, guests: value&(1<<62) != 0}
 	var hash []byte
 	var expires uint64
@@ -174,12 +174,12 @@ func (s *State) loadInvite(name string, value uint64) error {
 	}
 	copy(v.hash[:], hash)
 	v.expires = int64(expires)
-	if s.findInvite(v.hash) >= 0 {
+	if iv.findInvite(v.hash) >= 0 {
 		return errors.New("another invite has this hash")
 	}
-	if err := s.checkInvite(&v); err != nil {
+	if err := iv.checkInvite(&v); err != nil {
 		return err
 	}
-	s.addInvite(v)
+	iv.add(v)
 	return nil
 }

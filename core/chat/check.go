@@ -39,20 +39,20 @@ func (s *State) checkAccounts() error {
 	return nil
 }
 
-func (s *State) checkInvites() error {
-	for i := range s.invites {
-		if err := s.checkInvite(&s.invites[i]); err != nil {
-			return fmt.Errorf("invite %.4x: %w", s.invites[i].hash[:], err)
+func (iv *Invites) checkInvites() error {
+	for i := range iv.all {
+		if err := iv.checkInvite(&iv.all[i]); err != nil {
+			return fmt.Errorf("invite %.4x: %w", iv.all[i].hash[:], err)
 		}
 	}
 	return nil
 }
 
-func (s *State) checkInvite(v *invite) error {
+func (iv *Invites) checkInvite(v *invite) error {
 	if v.uses == 0 || v.uses > MaxInviteUses || v.admins > v.uses {
 		return fmt.Errorf("%d uses, %d of them for administrators", v.uses, v.admins)
 	}
-	if a := s.byUID(v.by); v.by != 0 && (a == nil || !a.admin || a.suspended) {
+	if a := iv.s.byUID(v.by); v.by != 0 && (a == nil || !a.admin || a.suspended) {
 		return fmt.Errorf("made by account %d, which may not invite", v.by)
 	}
 	return nil

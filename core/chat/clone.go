@@ -15,7 +15,7 @@ func (s *State) Clone() *State {
 
 func (s *State) cloneSettings(from *State) {
 	s.level, s.longestBody = from.level, from.longestBody
-	s.invites, s.admin.operatorSeq = slices.Clone(from.invites), from.admin.operatorSeq
+	s.invites.all, s.admin.operatorSeq = slices.Clone(from.invites.all), from.admin.operatorSeq
 	s.changed.level, s.changed.blocks = from.changed.level, slices.Clone(from.changed.blocks)
 	s.changed.admin = slices.Clone(from.changed.admin)
 }

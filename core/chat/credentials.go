@@ -91,8 +91,8 @@ func (cs credentials) transferable() (list []credential) {
 			list = append(list, p.credential())
 		}
 	}
-	for i := range cs.s.invites {
-		list = append(list, cs.s.invites[i].credential())
+	for i := range cs.s.invites.all {
+		list = append(list, cs.s.invites.all[i].credential())
 	}
 	for _, l := range cs.s.resets {
 		list = append(list, l.credential())

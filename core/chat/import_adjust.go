@@ -79,7 +79,7 @@ func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
 	switch m := r.member(a); {
 	case (m == nil) == (c.Op == AdjustRemoveMember):
 	case m != nil:
-		s.dropFromSharedInvites(m)
+		s.invites.dropRoomFromShared(m)
 		s.emitLeft(x.at, m, true, x.out)
 		s.leave(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)

@@ -18,7 +18,7 @@ func foundedAt(t *testing.T, level uint8) *world {
 
 func (w *world) listedAdminUses(hash InviteHash) uint64 {
 	w.t.Helper()
-	for _, v := range w.s.Invites(w.at.Time) {
+	for _, v := range w.s.invites.ListOpen(w.at.Time) {
 		if v.Hash == hash {
 			return v.Admins
 		}
@@ -108,7 +108,7 @@ func TestFoundingInviteAfterClaims(t *testing.T) {
 		w.imported(name, outsider.Address)
 		w.shows(name, SignIn{}, w.vouched(outsider, founding), OK)
 	}
-	equal(t, "uses", w.s.Invites(w.at.Time)[0].Uses, 1)
+	equal(t, "uses", w.s.invites.ListOpen(w.at.Time)[0].Uses, 1)
 	equal(t, "signup", w.join("bob", founding), OK)
 	equal(t, "administrator", w.s.Whoami(dev("bob")).Admin, false)
 }

@@ -30,7 +30,7 @@ func guestInvite(hash InviteHash, rooms string) CreateInvite {
 // A guest joins the invite's rooms, a private room's members see a notice, and the inviter is told.
 func TestInviteAddsToRooms(t *testing.T) {
 	w := withRoomInvite(t)
-	equal(t, "listed", w.s.Invites(w.at.Time)[0].Rooms, "#ops,#board")
+	equal(t, "listed", w.s.invites.ListOpen(w.at.Time)[0].Rooms, "#ops,#board")
 	equal(t, "sign-up", w.join("gus", roomInvite), OK)
 	w.s = w.reload()
 	equal(t, "rooms", w.roomsOf("gus"), "#ops #board")
@@ -81,7 +81,7 @@ func TestInviteRoomsAreChecked(t *testing.T) {
 		w.inRoom("ada", names[i], CreateRoom)
 	}
 	w.refused(dev("ada"), guestInvite(InviteHash{1}, strings.Join(names, ",")), BadInvite)
-	equal(t, "invites", len(w.s.Invites(w.at.Time)), 1)
+	equal(t, "invites", len(w.s.invites.ListOpen(w.at.Time)), 1)
 	w.must(dev("ada"), guestInvite(InviteHash{1}, strings.Join(names[1:], ",")))
 }
 
@@ -134,7 +134,7 @@ func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
 		w.join("gus", roomInvite)
 		c.change(w)
 		w.s = w.reload()
-		open := w.s.Invites(w.at.Time)
+		open := w.s.invites.ListOpen(w.at.Time)
 		equal(t, name, fmt.Sprintf("guests: %s; members: %s; single: %s", open[0].Rooms, open[1].Rooms, open[2].Rooms), c.want)
 		equal(t, name+": sign-up", w.join("hal", roomInvite), OK)
 		equal(t, name+": rejoined", strings.Contains(w.roomsOf("hal"), "#board"), c.want == unchanged || name == "public")
@@ -157,8 +157,8 @@ func TestClaimJoinsInviteRooms(t *testing.T) {
 	w.shows("hal", SignIn{}, w.vouched(employee("hal"), InviteHash{1}), OK)
 	equal(t, "notices", w.deliverNotices(), "ada: @gus has signed up with your invite and joined #ops. "+
 		"They could not be added to 1 room that the invite named.\n")
-	equal(t, "used", w.s.findInvite(roomInvite) < 0, true)
-	equal(t, "unused", w.s.findInvite(InviteHash{1}) >= 0, true)
+	equal(t, "used", w.s.invites.findInvite(roomInvite) < 0, true)
+	equal(t, "unused", w.s.invites.findInvite(InviteHash{1}) >= 0, true)
 }
 
 // The inviter's limits apply to guests, but not to members who could have joined a public room themselves.
@@ -188,7 +188,7 @@ func TestEmailedInviteRooms(t *testing.T) {
 	w.s = w.reload()
 	w.joinWithSSO()
 	equal(t, "rooms", w.roomsOf("cy"), "#general #lab")
-	equal(t, "rows left", len(w.reload().inviteRooms), 0)
+	equal(t, "rows left", len(w.reload().invites.rooms), 0)
 }
 
 // Nothing of a deleted guest remains, even if the notices were still pending.
@@ -197,7 +197,7 @@ func TestInviteArrivalEndsWithAccount(t *testing.T) {
 	w.join("gus", roomInvite)
 	w.must(dev("gus"), DeleteAccount{})
 	s := w.reload()
-	equal(t, "rows", len(s.arrivals)+len(s.guestInviters), 0)
+	equal(t, "rows", len(s.invites.arrivals)+len(s.invites.guestInviters), 0)
 	equal(t, "accounts to notify", fmt.Sprint(w.s.Schedules().Untold()), fmt.Sprint([]UID{w.uid("ada")}))
 }
 
@@ -222,7 +222,7 @@ func TestErasureAfterInviteAndAdding(t *testing.T) {
 			stays := name == "inviter" || name == "guest"
 			equal(t, "added members", len(w.store.rows(addedMemberTable)), int(bit(stays)))
 			w.deliverNotices()
-			equal(t, "pending arrivals", len(w.reload().arrivals), 0)
+			equal(t, "pending arrivals", len(w.reload().invites.arrivals), 0)
 		})
 	}
 }
@@ -232,7 +232,7 @@ func TestSalvagedInviteRooms(t *testing.T) {
 	w := withRoomInvite(t)
 	board := w.s.room(Where{Name: "#board"}).thread.id
 	w.s, _ = w.salvage(membershipTable, func(r row.Row) bool { return keyOf(r)[0] == uint64(board) })
-	equal(t, "listed", w.s.Invites(w.at.Time)[0].Rooms, "#ops")
+	equal(t, "listed", w.s.invites.ListOpen(w.at.Time)[0].Rooms, "#ops")
 }
 
 // Below feature level 13, a guest's sign-up tells nobody.

@@ -85,13 +85,13 @@ func TestInvitesAreBounded(t *testing.T) {
 	w.every = 1 << 60
 	w.refused(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: MaxInviteUses + 1, LifeNs: 1}, BadInvite)
 	w.refused(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: MaxInviteLifeNs + 1}, BadInvite)
-	for i := len(w.s.invites); i < MaxInvites; i++ {
+	for i := len(w.s.invites.all); i < MaxInvites; i++ {
 		w.at.Time -= second
 		w.must(dev("ada"), CreateInvite{Hash: InviteHash{3, byte(i), byte(i >> 8)}, Uses: 1, LifeNs: 2 * second})
 	}
 	w.refused(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1}, TooManyInvites)
 	w.must(dev("ada"), CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1})
-	equal(t, "stored", len(w.reload().invites), 3)
+	equal(t, "stored", len(w.reload().invites.all), 3)
 
 	w = atNewest(t, closedRegistration)
 	w.internal(ByOperator{Seq: 1, Command: CreateInvite{Hash: InviteHash{2}, Uses: 1, LifeNs: 1}})
@@ -168,11 +168,11 @@ func administeredAt(t failer, level uint8) *world {
 // Any administrator and any operator can revoke any invite, also twice. The list shows what is open, and by whom.
 func TestListAndRevokeInvites(t *testing.T) {
 	w := administeredAt(t, Teams)
-	list := w.s.Invites(w.at.Time)
+	list := w.s.invites.ListOpen(w.at.Time)
 	equal(t, "open", len(list), 2)
 	equal(t, "bob's", list[0], OpenInvite{Hash: InviteHash{1}, By: "bob", Uses: 2, LeftNs: list[0].LeftNs})
 	equal(t, "the founding one", list[1], OpenInvite{Hash: founding, Uses: 7, LeftNs: FirstInviteLifeNs - w.at.Time})
-	equal(t, "later, though no entry came", len(w.s.Invites(w.at.Time+100*second)), 1)
+	equal(t, "later, though no entry came", len(w.s.invites.ListOpen(w.at.Time+100*second)), 1)
 
 	w.join("cat", founding)
 	w.refused(dev("cat"), RevokeInvite{InviteHash{1}}, NotAdmin)
@@ -182,7 +182,7 @@ func TestListAndRevokeInvites(t *testing.T) {
 	equal(t, "revoked", w.join("dan", InviteHash{1}), NoSuchInvite)
 	equal(t, "the other", w.join("dan", founding), OK)
 	w.internal(ByOperator{Seq: 2, Command: RevokeInvite{founding}})
-	equal(t, "stored", len(w.reload().invites), 0)
+	equal(t, "stored", len(w.reload().invites.all), 0)
 }
 
 // One administrator cannot use up the cluster's invites. The limit is off below level Teams, and where
@@ -219,7 +219,7 @@ func TestCodesExpireByTheServersClock(t *testing.T) {
 	w.operated(CreateReset{"cy", resetCode, 10 * second}, OK)
 	for later, want := range map[int64][]int64{0: {10 * second}, 10*second - 1: {1}, 10 * second: nil} {
 		var left []int64
-		for _, v := range w.s.Invites(w.at.Time + later) {
+		for _, v := range w.s.invites.ListOpen(w.at.Time + later) {
 			left = append(left, v.LeftNs)
 		}
 		if works := w.s.HasReset("cy", resetCode, w.at.Time+later); !slices.Equal(left, want) ||

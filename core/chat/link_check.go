@@ -22,8 +22,8 @@ type Link struct {
 func (l Link) IsOpen(s *State, now int64) bool {
 	switch l.Kind {
 	case InviteLink:
-		i := s.findInvite(l.Hash)
-		return i >= 0 && now < s.invites[i].expires
+		i := s.invites.findInvite(l.Hash)
+		return i >= 0 && now < s.invites.all[i].expires
 	case ResetLink:
 		return s.HasReset(l.Name, l.Hash, now)
 	case RescueLink:

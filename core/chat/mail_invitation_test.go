@@ -22,7 +22,7 @@ func withInvitation(t *testing.T, imported string) *world {
 }
 
 func (w *world) emailedInvites() (list []OpenInvite) {
-	for _, v := range append(w.s.Invites(w.at.Time), w.s.Mail().PersonalInvites(w.at.Time)...) {
+	for _, v := range append(w.s.invites.ListOpen(w.at.Time), w.s.Mail().PersonalInvites(w.at.Time)...) {
 		if v.Address != "" {
 			list = append(list, v)
 		}
@@ -114,7 +114,7 @@ func TestEndedInvitationIsErased(t *testing.T) {
 			before := w.s.LastErasure()
 			happens(w)
 			w.wantErased(t, name+" "+imported, before)
-			equal(t, name+": works", w.s.findInvite(emailedCode) >= 0 || w.s.HasReset("cy", emailedCode, w.at.Time), false)
+			equal(t, name+": works", w.s.invites.findInvite(emailedCode) >= 0 || w.s.HasReset("cy", emailedCode, w.at.Time), false)
 		}
 	}
 }

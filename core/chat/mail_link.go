@@ -197,7 +197,7 @@ func (c MailInvite) apply(s *State, x execution) {
 // earlier link is still valid. a is the account named by c.Name, or nil.
 func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	if a == nil {
-		return s.findInvite(c.Link.Hash) >= 0
+		return s.invites.findInvite(c.Link.Hash) >= 0
 	}
 	wasEmailed := a.email() != nil && s.HasReset(a.name, a.email().reset.hash, now)
 	return s.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)

@@ -130,7 +130,7 @@ var fates = []struct {
 	{"++++ +++ ++++ --", "erased_account", "she is not erased", func(w *leaver) bool { return !w.s.IsErased(w.lea) }},
 	{"--++ ++- ---- --", "setting", "she is an administrator", func(w *leaver) bool { return w.s.byUID(w.lea).admin }},
 	{"---- --- ---- --", "setting", "her invite is open", func(w *leaver) bool {
-		return len(w.s.Invites(w.at.Time)) > 0
+		return len(w.s.invites.ListOpen(w.at.Time)) > 0
 	}},
 	{"++++ +++ ---- --", "setting", "she blocks ada", func(w *leaver) bool {
 		return w.s.byUID(w.lea).blocks(w.s.recipient("ada"))

@@ -134,7 +134,7 @@ func (p profile) refusal() Result {
 // sees reports whether an account may know that the other account exists. A guest sees only their inviter and the
 // accounts that share a room or a direct conversation with the guest.
 func (s *State) sees(a, other *account) bool {
-	if !a.isGuest() || a == other || s.pairs[pairOf(a.uid, other.uid)] != nil || s.hasInvited(other, a) {
+	if !a.isGuest() || a == other || s.pairs[pairOf(a.uid, other.uid)] != nil || s.invites.hasInvited(other, a) {
 		return true
 	}
 	// Scan the shorter list, so that checking all accounts visits each membership at most once.

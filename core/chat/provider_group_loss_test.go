@@ -74,7 +74,7 @@ func (w *staff) wantTold(when string, warnings, offers int) {
 	equal(w.t, when+": warnings", strings.Count(all, "Warning: "), warnings)
 	equal(w.t, when+": offers to offboard", strings.Count(all, "user offboard"), offers)
 	// A departure revokes all invites, because the user may know them.
-	equal(w.t, when+": invites", len(w.s.invites), len(w.claims)*(1-min(offers, 1)))
+	equal(w.t, when+": invites", len(w.s.invites.all), len(w.claims)*(1-min(offers, 1)))
 	shown := w.s.admin.Accounts("p", 100)
 	equal(w.t, when+": shown as removed",
 		len(slices.DeleteFunc(shown, func(a Account) bool { return !a.Removed })), offers)

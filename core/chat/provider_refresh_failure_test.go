@@ -69,7 +69,7 @@ func TestExpiryIsNoDeparture(t *testing.T) {
 		shown := w.failRefresh("lea", row.failure)
 		equal(t, name+": devices", shown.Devices, 0)
 		equal(t, name+": removed", shown.Removed, row.removed)
-		equal(t, name+": invite ended", len(w.s.invites) == 0, row.ends)
+		equal(t, name+": invite ended", len(w.s.invites.all) == 0, row.ends)
 		equal(t, name+": told", w.out.Message != nil, row.told)
 		if row.told {
 			equal(t, "reason", strings.Contains(w.out.Message.Body, "(`@here gone`)"), true)

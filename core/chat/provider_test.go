@@ -222,7 +222,7 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		equal(t, "notice", strings.Contains(w.out.Message.Body, "parley user offboard lea"), !answer.Revoked)
 		w.s = w.reload()
 		shown := w.s.admin.Accounts("lea", 1)[0]
-		equal(t, "left", shown.Devices+len(w.s.invites)+len(w.s.resets)+len(w.s.grants)+len(w.s.LockedOut()), 0)
+		equal(t, "left", shown.Devices+len(w.s.invites.all)+len(w.s.resets)+len(w.s.grants)+len(w.s.LockedOut()), 0)
 		equal(t, "removed, not suspended", shown.Removed && !shown.Suspended, !answer.Revoked)
 		w.signIn("outside", Claims{Subject: "id-lea"}, NotAdmitted)
 		w.signIn("back", employee("lea"), OK)

@@ -222,21 +222,21 @@ func (c *historyComparison) compareInvites() {
 		return
 	}
 	another := remedy("For a new one", "parleyd invite")
-	for _, v := range c.restored.invites {
-		i := c.later.findInvite(v.hash)
-		if i < 0 || c.later.invites[i].expires <= c.laterTime {
+	for _, v := range c.restored.invites.all {
+		i := c.later.invites.findInvite(v.hash)
+		if i < 0 || c.later.invites.all[i].expires <= c.laterTime {
 			c.note(revokedAccess("the invite "+v.hash.ID()+" is revoked", another), RevokeInvite{v.hash})
 			continue
 		}
-		after := &c.later.invites[i]
+		after := &c.later.invites.all[i]
 		hash := string(v.hash[:])
-		admins := c.later.adminUses(after, c.later.Level())
-		if after.uses < v.uses || admins < c.restored.adminUses(&v, c.restored.Level()) {
+		admins := c.later.invites.adminUses(after, c.later.Level())
+		if after.uses < v.uses || admins < c.restored.invites.adminUses(&v, c.restored.Level()) {
 			c.note(revokedAccess(fmt.Sprintf("the invite %s has %s left, %d for administrators",
 				v.hash.ID(), countOf(int64(after.uses), "use"), admins), another),
 				RestrictRestore{Op: restrictInviteUses, ID: after.uses, Value: admins, Text: hash})
 		}
-		for _, id := range difference(c.restored.inviteRoomIDs(&v), c.later.inviteRoomIDs(after)) {
+		for _, id := range difference(c.restored.invites.roomIDs(&v), c.later.invites.roomIDs(after)) {
 			c.note(revokedAccess("the invite "+v.hash.ID()+" doesn't lead to "+c.restored.RoomName(ConversationID(id)), another),
 				RestrictRestore{Op: restrictInviteRoom, ID: id, Text: hash})
 		}

@@ -276,8 +276,8 @@ func excessAccess(before, restored, later *State) (problems string) {
 			report(m.room.private && later.roomByID(m.room.thread.id).member(b) == nil, "is in "+m.room.name)
 		}
 	}
-	for _, v := range restored.invites {
-		if later.findInvite(v.hash) < 0 {
+	for _, v := range restored.invites.all {
+		if later.invites.findInvite(v.hash) < 0 {
 			problems += "the invite " + v.hash.ID() + " works\n"
 		}
 	}

@@ -132,15 +132,15 @@ func (c RestrictRestore) pause(s *State, x execution, p *program) {
 }
 
 func (c RestrictRestore) restrictInvite(s *State) {
-	i := slices.IndexFunc(s.invites, func(v invite) bool { return string(v.hash[:]) == c.Text })
+	i := slices.IndexFunc(s.invites.all, func(v invite) bool { return string(v.hash[:]) == c.Text })
 	if i < 0 {
 		return
 	}
-	v := &s.invites[i]
+	v := &s.invites.all[i]
 	if c.Op == restrictInviteRoom {
-		ids := difference(s.inviteRoomIDs(v), []uint64{c.ID})
-		removeRow(s, &s.inviteRooms, v.ref().key())
-		s.putInviteRooms(v, ids)
+		ids := difference(s.invites.roomIDs(v), []uint64{c.ID})
+		removeRow(s, &s.invites.rooms, v.ref().key())
+		s.invites.putRooms(v, ids)
 		return
 	}
 	v.uses = max(min(v.uses, c.ID), 1)

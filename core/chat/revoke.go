@@ -163,7 +163,7 @@ func (p *planner) isKnown(c credential) bool {
 	case c.holder == p.account.uid && (p.rule.isAccountWide || p.isKnownToAllDevices(c)):
 		return true
 	case c.kind == InviteCredential && p.rule.isAccountWide && !p.sparesOthersInvites:
-		if p.s.mayKnow(p.account, p.inviteOf(c)) {
+		if p.s.invites.mayKnow(p.account, p.inviteOf(c)) {
 			return true
 		}
 	}
@@ -173,7 +173,7 @@ func (p *planner) isKnown(c credential) bool {
 // isKnownToAllDevices reports whether a credential counts as known to all of its holder's devices, because it has no
 // record or gets passed around.
 func (cs credentials) isKnownToAllDevices(c credential) bool {
-	return cs.knowersOf(c) == nil || (c.kind == InviteCredential && cs.s.isForSeveral(cs.inviteOf(c)))
+	return cs.knowersOf(c) == nil || (c.kind == InviteCredential && cs.s.invites.isForSeveral(cs.inviteOf(c)))
 }
 
 func (r *revocation) distrusts(k knower) bool {
@@ -186,7 +186,9 @@ func (r *revocation) distrusts(k knower) bool {
 	return k.device != r.trusted || k.device == DeviceID{}
 }
 
-func (cs credentials) inviteOf(c credential) *invite { return &cs.s.invites[cs.s.findInvite(c.hash)] }
+func (cs credentials) inviteOf(c credential) *invite {
+	return &cs.s.invites.all[cs.s.invites.findInvite(c.hash)]
+}
 
 // wasCreatedWith reports whether a bot's current token knows a credential.
 func (cs credentials) wasCreatedWith(bot *program, c credential) bool {
@@ -239,7 +241,7 @@ func (p *planner) givesLostRight(c credential) bool {
 		return !p.account.admin && p.room.readableBy(s.byUID(UID(c.id)))
 	case p.event == OnRoomLoss && c.kind == InviteCredential:
 		// An invite never leads to a private room that its creator has left, so that needs no step.
-		isNamed := slices.Contains(s.inviteRoomIDs(p.inviteOf(c)), uint64(p.room.thread.id))
+		isNamed := slices.Contains(s.invites.roomIDs(p.inviteOf(c)), uint64(p.room.thread.id))
 		return isNamed && !p.room.archived && !p.sparesOthersInvites
 	case p.event == OnDemotion && c.kind == BotCredential:
 		return readsMore(s.byUID(UID(c.id)), p.account)
@@ -247,7 +249,7 @@ func (p *planner) givesLostRight(c credential) bool {
 		r := s.roomByID(s.program(UID(c.id)).room)
 		return r.key == WarningRoom && r.private
 	case p.event == OnDemotion && c.kind == InviteCredential:
-		return c.holder == p.account.uid || s.adminUses(p.inviteOf(c), s.level) > 0
+		return c.holder == p.account.uid || s.invites.adminUses(p.inviteOf(c), s.level) > 0
 	}
 	return true
 }
@@ -293,7 +295,7 @@ func (cs credentials) exists(c credential) bool {
 	case BotCredential, HookCredential:
 		return s.HasToken(UID(c.id))
 	case InviteCredential:
-		return s.findInvite(c.hash) >= 0
+		return s.invites.findInvite(c.hash) >= 0
 	case ResetCredential:
 		return lookup(s.resets, UID(c.id), compareReset) != nil
 	}
@@ -318,9 +320,9 @@ func (cs credentials) stop(x execution, r *revocation, st step) bool {
 	case st.kind == BotCredential, st.kind == HookCredential:
 		cs.pause(x, s.program(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
 	case st.verdict == narrowed:
-		s.dropInviteRoom(cs.inviteOf(st.credential), r.room)
+		s.invites.dropRoom(cs.inviteOf(st.credential), r.room)
 	case st.kind == InviteCredential:
-		s.revokeInvite(s.findInvite(st.hash))
+		s.invites.revoke(s.invites.findInvite(st.hash))
 	case st.kind == ResetCredential:
 		s.revokeResets(func(l *resetLink) bool { return l.account == UID(st.id) })
 	case st.kind == ScheduledCredential:

@@ -57,7 +57,7 @@ func (s *State) revokeCreated(x execution, a *account, keep Keep) {
 	if keep&KeepCreated == 0 {
 		s.Schedules().holdAndAnnounce(x, a)
 		s.pauseHeldBy(x, a, PausedByRevocation)
-		s.endInvitesOf(a)
+		s.invites.endInvitesOf(a)
 		s.endResets(a, false)
 	}
 	if keep&KeepAddress == 0 {
@@ -130,7 +130,7 @@ func (s *State) pauseTree(x execution, root, p *program, cause PauseReason) {
 	s.credentials().noteProgram(p, StopPaused, was != 0)
 	if !p.isHook() {
 		s.closeAll(a, nil, DeviceClosed, x.out)
-		s.endInvitesOf(a)
+		s.invites.endInvitesOf(a)
 		s.endResets(a, false)
 		for _, held := range s.programs.all {
 			if held != root && held.isHeldBy(a) {
@@ -251,9 +251,9 @@ func (s *State) handoverNotice(hook *program, successor *account) string {
 
 // endSharedInvites revokes the invites that a user who loses access may know.
 func (s *State) endSharedInvites(a *account) {
-	for i := len(s.invites) - 1; i >= 0 && s.level == levelRevocation; i-- {
-		if s.mayKnow(a, &s.invites[i]) {
-			s.revokeInvite(i)
+	for i := len(s.invites.all) - 1; i >= 0 && s.level == levelRevocation; i-- {
+		if s.invites.mayKnow(a, &s.invites.all[i]) {
+			s.invites.revoke(i)
 		}
 	}
 }
@@ -261,7 +261,7 @@ func (s *State) endSharedInvites(a *account) {
 // announceSharedInvites tells the administrators that shared invites are about to be revoked, for a departure that none
 // of them has caused.
 func (s *State) announceSharedInvites(x execution, a *account) {
-	if s.level == levelRevocation && len(s.sharedInvites(a, x.at.Time)) > 0 {
+	if s.level == levelRevocation && len(s.invites.listShared(a, x.at.Time)) > 0 {
 		s.Schedules().queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
 			"because a user who may know them was removed at the identity provider. Create a new one with `parley invite --uses N`.")
 	}

@@ -252,7 +252,7 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		}
 	case LeaveRoom, RemoveMember:
 		if user != caller {
-			s.dropFromSharedInvites(m)
+			s.invites.dropRoomFromShared(m)
 		}
 		s.emitLeft(at, m, user != caller, out)
 		s.leave(at, m, out)

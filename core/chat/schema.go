@@ -16,7 +16,7 @@ func settingName(r row.Row) string { return r.Values[0].Str }
 func settingValue(r row.Row) int64 { return r.Values[1].Int }
 
 var settingState = &table{
-	Table: settingTable, rows: (*State).settingRows, check: (*State).checkInvites,
+	Table: settingTable, rows: (*State).settingRows, check: func(s *State) error { return s.invites.checkInvites() },
 	salvage: (*mender).settings,
 	forget: func(s *State, d deletion) {
 		s.admin.setRole(d.account, false)

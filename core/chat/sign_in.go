@@ -126,10 +126,10 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 	}
 	invited := code != InviteHash{}
 	switch a := s.accountClaimableBy(c.Address); {
-	case invited && s.findInvite(code) < 0:
+	case invited && s.invites.findInvite(code) < 0:
 		return signInTarget{}, Result{Code: NoSuchInvite}
 	case a != nil && (invited || p.MatchesRules(c)):
-		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) || s.namesRooms(code)}, Result{}
+		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) || s.invites.namesRooms(code)}, Result{}
 	case !invited && !p.matches(c):
 		return signInTarget{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:
@@ -183,15 +183,15 @@ func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
 		s.credentials().revoke(x, revocation{event: OnReset, account: a})
 		x.out.Name = "claimed the account with company sign-in"
-		if i := s.findInvite(x.evidence.Invite); who.invited && i >= 0 {
-			s.useInvite(x, i, a)
+		if i := s.invites.findInvite(x.evidence.Invite); who.invited && i >= 0 {
+			s.invites.use(x, i, a)
 		}
 	} else {
 		a = s.newAccount(x.at, s.pickAccountName(x.at.Level, c.Name, claims), noPassword)
 		if p := (profile{displayName: strings.Clone(claims.DisplayName)}); p.refusal().Code == OK {
 			s.putProfile(a, p)
 		}
-		s.admitNewcomer(x, x.evidence.Invite, a)
+		s.invites.admitNewcomer(x, x.evidence.Invite, a)
 		s.repeatWarnings(x, a)
 	}
 	s.linkIdentity(x.at, a, claims.Subject)

@@ -37,8 +37,7 @@ type State struct {
 	days      map[UID]writingDay // of living accounts; looked up only
 	warnings  []warning          // in the order in which they were told
 
-	invites     []invite // in the order in which they expire
-	longestBody int      // see LongestBody; 0: MaxBody was never lowered
+	longestBody int // see LongestBody; 0: MaxBody was never lowered
 
 	contact         string // see Contact
 	teamName        string // see TeamName
@@ -98,20 +97,17 @@ type State struct {
 
 	pauses            rowSet[pausedProgram]
 	credentialDevices rowSet[credentialDevice]
-	singleInvites     rowSet[inviteRef]
 	chosen            rowSet[chosenSetting]
 	access            credentialState // see credentials
 
-	inviteRooms   rowSet[inviteRooms]
-	guestInviters rowSet[guestInviter]
-	arrivals      rowSet[arrival]
-	zones         rowSet[profileZone]
-	keywords      keywords
+	zones    rowSet[profileZone]
+	keywords keywords
 
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
 	// Each feature's fields are private to its files: see doc.go.
-	admin Admin
+	admin   Admin
+	invites Invites
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -145,6 +141,7 @@ func (s *State) empty() {
 	s.days = map[UID]writingDay{}
 	s.passkeyOwners = map[string]*account{}
 	s.admin.s = s
+	s.invites.s = s
 }
 
 // Settings are those in force.
@@ -156,7 +153,7 @@ func (s *State) Len() int { return len(s.byKey) }
 // Apply executes a numbered command of dev: steps 5 and 6 of the preamble, and of step 7 the lease.
 // The session table has seen to the rest. It appends to out, which the caller has reset.
 func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Outcome) {
-	s.expireInvites(at)
+	s.invites.expireInvites(at)
 	s.credentials().beginEntry(at, out)
 	d, info := s.devices[dev], InfoOf(cmd)
 	if !s.admits(d, &info) {
@@ -215,7 +212,7 @@ func (s *State) admits(d *device, info *Info) bool {
 // ApplyInternal executes what the leader itself asked for. Each item is checked again; those that
 // have become stale do nothing.
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
-	s.expireInvites(at)
+	s.invites.expireInvites(at)
 	s.expireUnsent(at)
 	s.credentials().beginEntry(at, out)
 	if InfoOf(cmd).From.Any(FromLeader) {

@@ -102,7 +102,7 @@ func (cs credentials) describeProgram(p *program, state StopState) Stop {
 
 // describeInvite describes an invite that is about to be revoked, or to lose a room if lost is not nil.
 func (cs credentials) describeInvite(v *invite, lost *room) Stop {
-	stop := Stop{Kind: InviteCredential, State: StopRevoked, Account: v.by, Invite: cs.s.openInvite(v, cs.s.access.now)}
+	stop := Stop{Kind: InviteCredential, State: StopRevoked, Account: v.by, Invite: cs.s.invites.describe(v, cs.s.access.now)}
 	if lost == nil {
 		return stop
 	}
@@ -197,7 +197,7 @@ func (cs credentials) summarise(viewer *account, stops []Stop) *StopList {
 			holder := s.byUID(s.program(UID(stop.ID)).responsible)
 			stop.NeedsMember = stop.State == StopPaused && !s.roomByID(stop.RoomID).readableBy(holder)
 		case InviteCredential:
-			_, refusal := s.resolveInviteRooms(viewer, stop.Invite.Rooms)
+			_, refusal := s.invites.resolveRooms(viewer, stop.Invite.Rooms)
 			stop.NeedsMember = refusal.Code != OK
 		case AccountCredential:
 			if viewer != nil && !viewer.admin { // nobody else can suspend it
@@ -246,7 +246,7 @@ func (s *State) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEve
 		}
 		stop := cs.describe(st, &r)
 		if stop.Kind == InviteCredential {
-			stop.Invite = s.openInvite(cs.inviteOf(st.credential), now)
+			stop.Invite = s.invites.describe(cs.inviteOf(st.credential), now)
 		}
 		if stop.Kind == ScheduledCredential || !slices.Contains(stops, stop) {
 			stops = append(stops, stop)

@@ -148,7 +148,7 @@ func (ListInvites) answer(m *Machine, a asking) {
 }
 
 // Invites returns the open invites as of the last Step.
-func (m *Machine) Invites() []chat.OpenInvite { return m.chat.Invites(m.clusterNow(m.now)) }
+func (m *Machine) Invites() []chat.OpenInvite { return m.chat.Invites().ListOpen(m.clusterNow(m.now)) }
 
 // InviteList returns the open invites and the emailed personal invites as of the last Step.
 func (m *Machine) InviteList() InviteList {

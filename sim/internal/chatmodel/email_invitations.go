@@ -189,7 +189,7 @@ func (m *Model) CompareInvitations(s *chat.State) {
 		return
 	}
 	now := m.stamp.Time
-	diff := cmp.Or(listsDiffer(s.Invites(now), m.openInvites(Now, now), formatFields),
+	diff := cmp.Or(listsDiffer(s.Invites().ListOpen(now), m.openInvites(Now, now), formatFields),
 		listsDiffer(s.Mail().PersonalInvites(now), m.personalInvites(Now, now), formatFields))
 	for _, a := range m.accounts {
 		diff = cmp.Or(diff, valueDifference(emailOffer{address: s.Mail().OfferedAddress(a.UID, now)},
