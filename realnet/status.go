@@ -60,7 +60,7 @@ func (l *loop) status() *wire.StatusReply {
 	mailworker.Describe(reply, l.machine.MailStatus())
 	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {
-		reply.ToldWarnings = l.machine.Chat().Warnings()
+		reply.ToldWarnings = l.machine.Chat().Warnings().Warnings()
 		reply.NoAdministrator = l.machine.Chat().Admin().LacksAdministrator()
 		describePaused(reply, l.machine.Chat())
 	}

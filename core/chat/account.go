@@ -156,7 +156,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	s.open(at, a, dev, c.Label)
 	address := s.Mail().invitedAddress(ev.Invite)
 	s.invites.admitNewcomer(x, ev.Invite, a)
-	s.repeatWarnings(x, a)
+	s.warnings.repeatWarnings(x, a)
 	s.entered(x, a)
 	s.Mail().offerAddress(at, a, address)
 	out.Opened = true

@@ -123,7 +123,7 @@ func TestRenamedGroupIsNoDeparture(t *testing.T) {
 		w.wantTold(name, 1-min(1, row.offers), row.offers)
 		equal(t, name+": cause in "+w.told[0], strings.Contains(w.told[0], row.cause), true)
 		equal(t, name+": status warns", w.s.RuleWarning() != "", row.offers == 0)
-		equal(t, name+": the warning is open", slices.Contains(w.s.Warnings(), RuleWarningTopic), row.offers == 0)
+		equal(t, name+": the warning is open", slices.Contains(w.s.warnings.Warnings(), RuleWarningTopic), row.offers == 0)
 	}
 }
 

@@ -192,7 +192,7 @@ func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 			s.putProfile(a, p)
 		}
 		s.invites.admitNewcomer(x, x.evidence.Invite, a)
-		s.repeatWarnings(x, a)
+		s.warnings.repeatWarnings(x, a)
 	}
 	s.linkIdentity(x.at, a, claims.Subject)
 	return a

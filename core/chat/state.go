@@ -35,7 +35,6 @@ type State struct {
 
 	stretches []stretch          // by their first entries
 	days      map[UID]writingDay // of living accounts; looked up only
-	warnings  []warning          // in the order in which they were told
 
 	longestBody int // see LongestBody; 0: MaxBody was never lowered
 
@@ -106,8 +105,9 @@ type State struct {
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
 	// Each feature's fields are private to its files: see doc.go.
-	admin   Admin
-	invites Invites
+	admin    Admin
+	invites  Invites
+	warnings Warnings
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -142,6 +142,7 @@ func (s *State) empty() {
 	s.passkeyOwners = map[string]*account{}
 	s.admin.s = s
 	s.invites.s = s
+	s.warnings.s = s
 }
 
 // Settings are those in force.

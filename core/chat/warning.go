@@ -19,6 +19,16 @@ import (
 // message for each transition, regardless of retries and leader changes. WarningDebouncer decides when a problem has lasted
 // long enough.
 
+// Warnings holds the problems that have been announced to the administrators and are not yet resolved.
+type Warnings struct {
+	s *State
+
+	active []warning // in the order in which they were told
+}
+
+// Warnings Warnings returns the active warnings.
+func (s *State) Warnings() *Warnings { return &s.warnings }
+
 // WarningRoom is the room in which administrators receive warnings. The name is reserved, so users cannot create it.
 const WarningRoom = "#parley"
 
@@ -59,11 +69,11 @@ func (c Warn) fields(v *codec.Visitor) Command {
 
 func (c Warn) apply(s *State, x execution) {
 	x.at.Date = c.Date
-	switch i := s.findWarning(c.Topic); {
+	switch i := s.warnings.find(c.Topic); {
 	case c.Text == "" && i >= 0:
-		s.endWarning(x.at, i, x.out)
+		s.warnings.end(x.at, i, x.out)
 	case c.Text != "" && i < 0:
-		s.beginWarning(x.at, warning{x.at.Index, strings.Clone(c.Topic), strings.Clone(c.Text)}, x.out)
+		s.warnings.begin(x.at, warning{x.at.Index, strings.Clone(c.Topic), strings.Clone(c.Text)}, x.out)
 	}
 }
 
@@ -75,68 +85,68 @@ func (c Warn) audit(*Outcome) string {
 }
 
 // Warnings returns the topics of the open warnings.
-func (s *State) Warnings() (topics []string) {
-	for _, w := range s.warnings {
+func (ws *Warnings) Warnings() (topics []string) {
+	for _, w := range ws.active {
 		topics = append(topics, w.topic)
 	}
 	return topics
 }
 
-func (s *State) findWarning(topic string) int {
-	return slices.IndexFunc(s.warnings, func(w warning) bool { return w.topic == topic })
+func (ws *Warnings) find(topic string) int {
+	return slices.IndexFunc(ws.active, func(w warning) bool { return w.topic == topic })
 }
 
-func (s *State) refuseWarning(w warning) Code {
+func (ws *Warnings) refuse(w warning) Code {
 	switch {
 	case w.text == "" || !validText(w.topic) || !validText(w.text):
 		return BadText
-	case max(len(w.topic), len(w.text)) > MaxWarning || len(s.warnings) >= s.sizes.Warnings:
+	case max(len(w.topic), len(w.text)) > MaxWarning || len(ws.active) >= ws.s.sizes.Warnings:
 		return TooLarge
 	}
 	return OK
 }
 
-func (s *State) beginWarning(at Stamp, w warning, out *Outcome) {
-	if out.Result.Code = s.refuseWarning(w); out.Result.Code != OK {
+func (ws *Warnings) begin(at Stamp, w warning, out *Outcome) {
+	if out.Result.Code = ws.refuse(w); out.Result.Code != OK {
 		return
 	}
-	if !s.notifyAdmins(at, "Warning: "+w.text, out) {
+	if !ws.s.notifyAdmins(at, "Warning: "+w.text, out) {
 		out.Result.Code = NoSuchUser
 		return
 	}
-	s.warnings = append(s.warnings, w)
-	s.touchRow(warningTable, rowKey{w.index})
+	ws.active = append(ws.active, w)
+	ws.s.touchRow(warningTable, rowKey{w.index})
 }
 
-func (s *State) endWarning(at Stamp, i int, out *Outcome) {
-	w := s.warnings[i]
-	s.warnings = slices.Delete(s.warnings, i, i+1)
-	s.touchRow(warningTable, rowKey{w.index})
+func (ws *Warnings) end(at Stamp, i int, out *Outcome) {
+	w := ws.active[i]
+	ws.active = slices.Delete(ws.active, i, i+1)
+	ws.s.touchRow(warningTable, rowKey{w.index})
 	if w.topic == RuleWarningTopic {
-		w.text += s.closeRuleWarning()
+		w.text += ws.s.closeRuleWarning()
 	}
-	s.notifyAdmins(at, "Resolved: "+w.text, out)
+	ws.s.notifyAdmins(at, "Resolved: "+w.text, out)
 }
 
 // repeatWarnings posts the open server warnings again if the account has just become an active administrator, because
 // the warning room hides its history from new members. A log entry writes at most one message, so warnings that do not
 // fit are only counted.
-func (s *State) repeatWarnings(x execution, a *account) {
-	if x.at.Level < levelRepeatedWarnings || !a.receivesWarnings() || len(s.warnings) == 0 {
+func (ws *Warnings) repeatWarnings(x execution, a *account) {
+	if x.at.Level < levelRepeatedWarnings || !a.receivesWarnings() || len(ws.active) == 0 {
 		return
 	}
 	text := "Still open, repeated for a new administrator:"
-	for i, w := range s.warnings {
+	for i, w := range ws.active {
 		line := "\nWarning: " + w.text
-		rest := fmt.Sprintf("\n`parleyd status` shows %d more.", len(s.warnings)-i)
-		if i > 0 && len(text)+len(line)+len(rest) > s.settings.MaxBody {
+		rest := fmt.Sprintf("\n`parleyd status` shows %d more.", len(ws.active)-i)
+		if i > 0 && len(text)+len(line)+len(rest) > ws.s.settings.MaxBody {
 			text += rest
 			break
 		}
 		text += line
 	}
 	result := x.out.Result
-	s.notifyAdmins(x.at, text, x.out)
+	ws.s.notifyAdmins(x.at, text, x.out)
 	x.out.Result = result
 }
 
@@ -207,32 +217,32 @@ var warningState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: warningTable, check: checkedElsewhere,
 	forget:  outlivesAccounts,
-	loadRow: (*State).loadWarning, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.warnings.load(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
-		for _, w := range s.warnings {
+		for _, w := range s.warnings.active {
 			each(w.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		i, found := slices.BinarySearchFunc(s.warnings, key[0], func(w warning, index uint64) int {
+		i, found := slices.BinarySearchFunc(s.warnings.active, key[0], func(w warning, index uint64) int {
 			return cmp.Compare(w.index, index)
 		})
 		if !found {
 			return row.Row{}, false
 		}
-		return s.warnings[i].row(), true
+		return s.warnings.active[i].row(), true
 	},
 	restore: restoresAsInBackup,
 }
 
 func (w warning) row() row.Row { return rowOf(warningTable, &w) }
 
-func (s *State) loadWarning(v []row.Value) error {
+func (ws *Warnings) load(v []row.Value) error {
 	var w warning
 	readRow(v, &w)
-	if s.refuseWarning(w) != OK || s.findWarning(w.topic) >= 0 {
+	if ws.refuse(w) != OK || ws.find(w.topic) >= 0 {
 		return fmt.Errorf("the warning of entry %d has a bad text or another's topic, or is one too many", w.index)
 	}
-	s.warnings = append(s.warnings, w)
+	ws.active = append(ws.active, w)
 	return nil
 }

@@ -60,7 +60,7 @@ func TestWarningsReachAdministratorsOnce(t *testing.T) {
 	equal(t, "no text", w.warned("n1 disk", "\xff"), string(BadText))
 	w.operate(Suspend{"ada"})
 	equal(t, "an end that nobody hears", w.warned("n3 down", ""), "")
-	equal(t, "open", len(w.s.Warnings()), 0)
+	equal(t, "open", len(w.s.warnings.Warnings()), 0)
 }
 
 // Whoever becomes an administrator hears of the open warnings, in one message. The command keeps its own result.

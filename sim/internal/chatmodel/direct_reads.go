@@ -64,7 +64,7 @@ func (r directReadCheck) compareSettings() {
 	for _, w := range r.warnings {
 		topics = append(topics, w.Topic)
 	}
-	r.expect("Warnings", nil, slices.Sorted(slices.Values(s.Warnings())), slices.Sorted(slices.Values(topics)))
+	r.expect("Warnings", nil, slices.Sorted(slices.Values(s.Warnings().Warnings())), slices.Sorted(slices.Values(topics)))
 }
 
 // expect compares values by their text, so that nil equals an empty list.
