@@ -59,7 +59,7 @@ type StoredActivity struct {
 // checked that the viewer may read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
-	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.withoutErased(a.reactions), s.sizes.ShownReactors)}
+	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.erasure.withoutErased(a.reactions), s.sizes.ShownReactors)}
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}
@@ -69,7 +69,7 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 
 // AllReactions returns a message's reactions with the names of all users who reacted.
 func (s *State) AllReactions(viewer UID, stored *StoredActivity) []Reaction {
-	return s.showReactions(viewer, s.withoutErased(stored.activity.reactions), MaxTotalReactions)
+	return s.showReactions(viewer, s.erasure.withoutErased(stored.activity.reactions), MaxTotalReactions)
 }
 
 // activityTarget is the message whose reactions, pin or thread a command changes, together with the caller's view of
@@ -112,7 +112,7 @@ func (ev Evidence) hasMessage(c *conversation, seq uint64) bool {
 // entry. The caller must have validated them with hasMessage.
 func (s *State) targetFromEvidence(v view, ev Evidence) *activityTarget {
 	a, _ := decodeActivity(ev.Activity)
-	a = s.prunedActivity(a, s.erasureOwner(ev.Message))
+	a = s.erasure.prunedActivity(a, s.erasure.ownerOf(ev.Message))
 	return &activityTarget{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 

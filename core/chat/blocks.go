@@ -196,7 +196,7 @@ func saveBlocks(s *State, at Stamp, msg *Message, out *Outcome) {
 
 func dropBlocks(s *State, msg *Message, out *Outcome) {
 	if s.MayHaveBlocks(msg) {
-		s.deleteRow(blocksTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+		s.erasure.deleteRow(blocksTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		blocksKeys.drop(s, msg, out)
 	}
 }

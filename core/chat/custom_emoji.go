@@ -239,7 +239,7 @@ func (e EmojiSet) describeEmoji(viewer UID, f *file) CustomEmoji {
 	shown := CustomEmoji{Name: f.Name, File: f.File, MayRemove: e.mayRemove(viewer, f)}
 	shown.File.Type, _ = f.EmojiMediaType()
 	isGuest := viewer != 0 && e.s.IsGuest(viewer)
-	if by := e.s.byUID(f.owner); by != nil && !isGuest && !e.s.IsErased(f.owner) {
+	if by := e.s.byUID(f.owner); by != nil && !isGuest && !e.s.erasure.IsErased(f.owner) {
 		shown.By = by.shownName()
 	}
 	return shown

@@ -26,7 +26,7 @@ func (c DeleteAccount) fields(v *codec.Visitor) Command {
 func (c DeleteAccount) apply(s *State, x execution) {
 	a := x.caller()
 	if s.deleteAccount(x.at, x.device, x.evidence, x.out); c.Erase && x.out.Result.Code == OK {
-		s.eraseAccount(x, a)
+		s.erasure.eraseAccount(x, a)
 	}
 }
 

@@ -119,11 +119,11 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
 	}
 	if at.Level >= LevelErasure {
-		s.noteErasure(at)
+		s.erasure.recordChange(at)
 	} else if s.level >= LevelErasure {
 		// This edit was proposed before the feature level was raised to Teams. The background pass that blanks old
 		// message texts started then and may miss it, so start another.
-		s.startBlankingWalk(at)
+		s.erasure.startBlankingWalk(at)
 	}
 	out.Edited.Files = s.Attachments(msg.Index)
 	saveBlocks(s, at, &msg, out)
@@ -233,7 +233,7 @@ func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 // refuseUnsent returns the error Unsent if the message that the leader attached to the log entry was deleted or erased,
 // either before or after the leader read it.
 func (s *State) refuseUnsent(ev Evidence) Code {
-	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.IsErased(ev.Message.Author) {
+	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.erasure.IsErased(ev.Message.Author) {
 		return Unsent
 	}
 	return OK

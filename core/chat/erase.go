@@ -28,9 +28,11 @@ import (
 // (room_delete.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
 // edit.go, moderation.go and erase_account.go.
 
-// erasure is the replicated state of data erasure: what has been erased, how far the background deletion of its rows
+// Erasure is the replicated state of data erasure: what has been erased, how far the background deletion of its rows
 // has progressed, and the cluster-wide retention period.
-type erasure struct {
+type Erasure struct {
+	s *State
+
 	last uint64 // log index of the last entry that erased or swept data
 	// conversations lists the conversations whose oldest messages have been erased, sorted by ID.
 	conversations []*conversation
@@ -41,6 +43,9 @@ type erasure struct {
 	retention       int64 // the cluster's retention in seconds; 0: none
 	calendar        dateMapping
 }
+
+// Erasure Erasure returns the state of erasure and retention.
+func (s *State) Erasure() *Erasure { return &s.erasure }
 
 // erasedPart describes the oldest messages of a conversation that have been erased, and how many of their rows have
 // been deleted. Invariant: swept ≤ through ≤ the last sequence number.
@@ -58,29 +63,30 @@ func (c *conversation) erasedPart() erasedPart {
 	return *c.erased
 }
 
-func (s *State) putErasedPart(c *conversation, p erasedPart) {
+func (er *Erasure) putPart(c *conversation, p erasedPart) {
 	if c.erased == nil {
-		s.erasure.conversations = insert(s.erasure.conversations, c, c.id, compareConversation)
+		er.conversations = insert(er.conversations, c, c.id, compareConversation)
 	}
 	before := c.erasedPart()
-	s.erasure.unsweptMessages += p.through - p.swept - (before.through - before.swept)
+	er.unsweptMessages += p.through - p.swept - (before.through - before.swept)
 	c.erased = &p
 }
 
-func (s *State) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
-	s.putErasedPart(c, p)
-	s.touchRow(erasedTable, rowKey{uint64(c.id)})
-	s.noteErasure(at)
+func (er *Erasure) changePart(at Stamp, c *conversation, p erasedPart) {
+	er.putPart(c, p)
+	er.s.touchRow(erasedTable, rowKey{uint64(c.id)})
+	er.recordChange(at)
 }
 
 // eraseThrough erases the messages of a conversation up to and including sequence number through.
-func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
+func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
+	s := er.s
 	s.invalidateUpdate(c.id, 0)
 	p := c.erasedPart()
 	p.through = through
 	p.changed = at.Index
-	s.changeErasedPart(at, c, p)
-	s.markErasedRead(c, through)
+	er.changePart(at, c, p)
+	er.markErasedRead(c, through)
 	for _, v := range s.subscribersIn(c.id) {
 		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
 		s.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
@@ -90,16 +96,16 @@ func (s *State) eraseThrough(at Stamp, c *conversation, through uint64, out *Out
 }
 
 // markErasedRead marks the erased messages as read and delivered for all members.
-func (s *State) markErasedRead(c *conversation, through uint64) {
-	if r := s.roomByID(c.id); r != nil {
+func (er *Erasure) markErasedRead(c *conversation, through uint64) {
+	if r := er.s.roomByID(c.id); r != nil {
 		for _, m := range r.members {
 			if m.readMark.advanceTo(through, c.last) {
-				s.touchMark(m.account, c.id)
+				er.s.touchMark(m.account, c.id)
 			}
 		}
 		return
 	}
-	s.flushAuthorBits(c)
+	er.s.flushAuthorBits(c)
 	for i, a := range c.members {
 		if c.sideOf(a) == i {
 			c.marks[i].advanceTo(through, c.last)
@@ -122,26 +128,26 @@ func (m *readMark) advanceTo(seq, last uint64) bool {
 	return true
 }
 
-// noteErasure records that the servers' files may now contain erased bytes that must be purged.
-func (s *State) noteErasure(at Stamp) {
-	s.erasure.last = at.Index
-	s.touchRow(erasureTable, rowKey{})
+// recordChange records that the servers' files may now contain erased bytes that must be purged.
+func (er *Erasure) recordChange(at Stamp) {
+	er.last = at.Index
+	er.s.touchRow(erasureTable, rowKey{})
 }
 
-// LastErasure returns the log index of the last entry that erased or swept data, or 0.
-func (s *State) LastErasure() uint64 { return s.erasure.last }
+// LastIndex returns the log index of the last entry that erased or swept data, or 0.
+func (er *Erasure) LastIndex() uint64 { return er.last }
 
 // ErasedThrough returns the sequence number up to which a conversation's messages are erased. Their rows may be
 // missing.
-func (s *State) ErasedThrough(id ConversationID) uint64 {
-	if c := lookup(s.erasure.conversations, id, compareConversation); c != nil {
+func (er *Erasure) ErasedThrough(id ConversationID) uint64 {
+	if c := lookup(er.conversations, id, compareConversation); c != nil {
 		return c.erased.through
 	}
 	return 0
 }
 
 // ErasedCount returns the number of conversations whose oldest messages have been erased.
-func (s *State) ErasedCount() int { return len(s.erasure.conversations) }
+func (er *Erasure) ErasedCount() int { return len(er.conversations) }
 
 // ErasedEvent replaces a feed event whose message lies in the erased prefix of its conversation. From and To are that
 // message's sequence number. Servers generate it when they read a feed, and never store it.
@@ -170,17 +176,17 @@ func (e *Erasures) add(id ConversationID, p erasedPart) {
 
 // Erasures lists the erasures after a log index. Rooms that the account may not read are omitted, except for the IDs of
 // deleted rooms.
-func (s *State) Erasures(uid UID, after uint64) (list Erasures) {
-	a := s.byUID(uid)
-	for _, c := range s.erasure.conversations {
+func (er *Erasure) Erasures(uid UID, after uint64) (list Erasures) {
+	a := er.s.byUID(uid)
+	for _, c := range er.conversations {
 		if c.erased.changed <= after {
 			continue
 		}
-		if _, code := s.readView(a, Where{ID: c.id}); code == OK || c.erased.deleted {
+		if _, code := er.s.readView(a, Where{ID: c.id}); code == OK || c.erased.deleted {
 			list.add(c.id, *c.erased)
 		}
 	}
-	for _, e := range s.erasure.accounts {
+	for _, e := range er.accounts {
 		if e.index > after {
 			list.Accounts = append(list.Accounts, e.uid)
 		}
@@ -239,8 +245,8 @@ func (v *storedErasedPart) columns(c *columnVisitor) {
 }
 
 var erasedState = &table{
-	Table: erasedTable, forget: outlivesAccounts, check: (*State).checkErased,
-	loadRow: (*State).loadErased, learn: (*mender).learnErased, salvage: (*mender).erasedParts,
+	Table: erasedTable, forget: outlivesAccounts, check: func(s *State) error { return s.erasure.check() },
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadPart(v) }, learn: (*mender).learnErased, salvage: (*mender).erasedParts,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return s.threadOf(ConversationID(key[0])).erasedRow(), true
 	},
@@ -262,34 +268,34 @@ func erasedPartOf(v []row.Value) (ConversationID, erasedPart) {
 	return stored.conversation, stored.erasedPart
 }
 
-func (s *State) loadErased(v []row.Value) error {
+func (er *Erasure) loadPart(v []row.Value) error {
 	id, p := erasedPartOf(v)
-	c := s.threadOf(id)
-	if c == nil || !s.isValidErasedPart(c, p) {
+	c := er.s.threadOf(id)
+	if c == nil || !er.isValidPart(c, p) {
 		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d",
 			id, p.through, p.swept)
 	}
-	s.putErasedPart(c, p)
+	er.putPart(c, p)
 	return nil
 }
 
-func (s *State) isValidErasedPart(c *conversation, p erasedPart) bool {
-	r := s.roomByID(c.id)
+func (er *Erasure) isValidPart(c *conversation, p erasedPart) bool {
+	r := er.s.roomByID(c.id)
 	inOrder := p.swept <= p.through && p.through <= c.last
 	isEmptiedRoom := r != nil && r.archived && len(r.members) == 0 && p.through == c.last
 	return inOrder && (!p.deleted || isEmptiedRoom)
 }
 
-func (s *State) checkErased() error {
+func (er *Erasure) check() error {
 	toDelete := uint64(0)
-	for _, c := range s.erasure.conversations {
+	for _, c := range er.conversations {
 		toDelete += c.erased.through - c.erased.swept
-		if !s.isValidErasedPart(c, *c.erased) {
+		if !er.isValidPart(c, *c.erased) {
 			return fmt.Errorf("conversation %d with %d messages cannot be erased so: %+v", c.id, c.last, *c.erased)
 		}
 	}
-	if toDelete != s.erasure.unsweptMessages {
-		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, s.erasure.unsweptMessages)
+	if toDelete != er.unsweptMessages {
+		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, er.unsweptMessages)
 	}
 	return nil
 }
@@ -315,28 +321,28 @@ func (m *mender) erasedParts(rows []row.Row) {
 			m.s.archive(r) // the room's own row was lost
 		}
 	}
-	m.loadValidRows(Teams, m.s.loadErased, rows)
+	m.loadValidRows(Teams, m.s.erasure.loadPart, rows)
 }
 
 // erasureTable has a single row, which the first erasure creates.
 var erasureTable = &row.Table{
 	Name: "erasure", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(erasure)),
+	Columns: columnsOf(new(Erasure)),
 }
 
-func (e *erasure) columns(c *columnVisitor) {
+func (er *Erasure) columns(c *columnVisitor) {
 	c.zero("zero")
-	c.number("last_entry", &e.last)
-	c.number("walk", &e.walk.began)
-	c.number("conversation", &e.walk.cursor.Conversation)
-	c.number("seq", &e.walk.cursor.Seq)
-	c.flag("again", &e.walk.needsAnotherWalk)
+	c.number("last_entry", &er.last)
+	c.number("walk", &er.walk.began)
+	c.number("conversation", &er.walk.cursor.Conversation)
+	c.number("seq", &er.walk.cursor.Seq)
+	c.flag("again", &er.walk.needsAnotherWalk)
 }
 
 var erasureState = &table{
 	// The row is validated on load, so the consistency check skips this table.
 	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadErasure, salvage: (*mender).erasure,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadProgress(v) }, salvage: (*mender).erasure,
 	rowAt: func(s *State, _ rowKey) (row.Row, bool) { return s.erasure.row(), true },
 	rows: func(s *State, each func(row.Row)) {
 		if s.erasure.last != 0 {
@@ -346,15 +352,15 @@ var erasureState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (e *erasure) row() row.Row { return rowOf(erasureTable, e) }
+func (er *Erasure) row() row.Row { return rowOf(erasureTable, er) }
 
-func (s *State) loadErasure(v []row.Value) error {
-	var stored erasure
+func (er *Erasure) loadProgress(v []row.Value) error {
+	var stored Erasure
 	if hasZeroKey := readRow(v, &stored); !hasZeroKey || int64(stored.last) <= 0 {
 		return fmt.Errorf("the key is not 0, or the last erasure %d is not a log index", stored.last)
 	}
-	s.erasure.last = stored.last
-	s.erasure.walk = stored.walk
+	er.last = stored.last
+	er.walk = stored.walk
 	return nil
 }
 
@@ -362,10 +368,10 @@ func (s *State) loadErasure(v []row.Value) error {
 // if a message had to be rebuilt, possibly from the log, or if the pass's progress was lost.
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
-	m.loadValidRows(Teams, m.s.loadErasure, rows)
-	needed := len(s.erasure.accounts) > 0 || s.ErasedCount() > 0 || (s.level >= LevelErasure && s.anyEdited())
+	m.loadValidRows(Teams, m.s.erasure.loadProgress, rows)
+	needed := len(s.erasure.accounts) > 0 || s.erasure.ErasedCount() > 0 || (s.level >= LevelErasure && s.erasure.anyEdited())
 	if needed && (m.rebuiltMessage || s.erasure.last == 0) {
-		s.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})
+		s.erasure.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})
 	}
 }
 
@@ -375,7 +381,7 @@ func (m *mender) mayHoldErasedAuthors() bool {
 	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || column(rows[0], "walk").Int != 0)
 }
 
-func (s *State) anyEdited() bool {
-	return slices.ContainsFunc(s.conversations, func(c *conversation) bool { return c.edited }) ||
-		slices.ContainsFunc(s.rooms.all, func(r *room) bool { return r.thread.edited })
+func (er *Erasure) anyEdited() bool {
+	return slices.ContainsFunc(er.s.conversations, func(c *conversation) bool { return c.edited }) ||
+		slices.ContainsFunc(er.s.rooms.all, func(r *room) bool { return r.thread.edited })
 }

@@ -44,9 +44,9 @@ func (c EraseUser) apply(s *State, x execution) {
 		s.admin.removeAccount(x.at, a, x.out)
 	}
 	x.out.Result.UID = a.uid
-	if s.erasedAt(a.uid) == 0 {
+	if s.erasure.erasedAt(a.uid) == 0 {
 		x.out.Name = a.name
-		s.eraseAccount(x, a)
+		s.erasure.eraseAccount(x, a)
 	}
 }
 
@@ -57,14 +57,14 @@ func (EraseUser) audit(out *Outcome) string {
 	return "erased the account " + out.Name
 }
 
-// erasureOwner returns the account whose erasure also erases a message: its author, or the recipient of a system
+// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a system
 // reminder. The placeholder for a lost message also has no author, and below feature level 10 it must be treated
 // as older servers treat it.
-func (s *State) erasureOwner(msg *Message) UID {
-	if msg.Author != 0 || s.level < levelScheduling {
+func (er *Erasure) ownerOf(msg *Message) UID {
+	if msg.Author != 0 || er.s.level < levelScheduling {
 		return msg.Author
 	}
-	if c := s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {
+	if c := er.s.byID[msg.Conversation]; c != nil && c.members[0] == c.members[1] {
 		return c.members[0].uid
 	}
 	return 0
@@ -79,16 +79,17 @@ type erasedAccount struct {
 func compareErased(e erasedAccount, uid UID) int { return cmp.Compare(e.uid, uid) }
 
 // erasedAt returns the log index at which an account was erased, or 0.
-func (s *State) erasedAt(uid UID) uint64 {
-	if i, found := slices.BinarySearchFunc(s.erasure.accounts, uid, compareErased); found {
-		return s.erasure.accounts[i].index
+func (er *Erasure) erasedAt(uid UID) uint64 {
+	if i, found := slices.BinarySearchFunc(er.accounts, uid, compareErased); found {
+		return er.accounts[i].index
 	}
 	return 0
 }
 
-func (s *State) eraseAccount(x execution, a *account) {
+func (er *Erasure) eraseAccount(x execution, a *account) {
+	s := er.s
 	at := x.at
-	s.erasure.accounts = insert(s.erasure.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
+	er.accounts = insert(er.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
 	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
 	for _, other := range s.subscribers {
 		s.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
@@ -96,20 +97,20 @@ func (s *State) eraseAccount(x execution, a *account) {
 	s.eraseReportsOf(x, a)
 	s.retireProgram(a)
 	s.pruneOpenThreads()
-	s.startBlankingWalk(at)
+	er.startBlankingWalk(at)
 	x.out.ErasedChanged = true
 }
 
 // WithErasedAuthors hides the text of messages whose author has been erased, by adding an empty revision for each of
 // them. The result is sorted by message, like that of RevisionsOf.
-func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
-	if len(s.erasure.accounts) == 0 {
+func (er *Erasure) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
+	if len(er.accounts) == 0 {
 		return revisions
 	}
 	var list []Revision
 	for _, r := range messages {
-		if msg, err := MessageOf(r); err == nil && s.IsErased(s.erasureOwner(&msg)) {
-			at := s.erasedAt(s.erasureOwner(&msg))
+		if msg, err := MessageOf(r); err == nil && er.IsErased(er.ownerOf(&msg)) {
+			at := er.erasedAt(er.ownerOf(&msg))
 			list = append(list, Revision{Index: at, Message: msg.Index, Conversation: msg.Conversation,
 				Seq: msg.Seq, AuthorErased: true})
 		}
@@ -120,15 +121,15 @@ func (s *State) WithErasedAuthors(messages []row.Row, revisions []Revision) []Re
 }
 
 // IsErased reports whether the messages of an account are erased.
-func (s *State) IsErased(uid UID) bool { return s.erasedAt(uid) != 0 }
+func (er *Erasure) IsErased(uid UID) bool { return er.erasedAt(uid) != 0 }
 
 // withoutErased returns reactions without those of erased accounts. It does not change its argument.
-func (s *State) withoutErased(reactions []reaction) (left []reaction) {
-	if len(s.erasure.accounts) == 0 {
+func (er *Erasure) withoutErased(reactions []reaction) (left []reaction) {
+	if len(er.accounts) == 0 {
 		return reactions
 	}
 	for _, r := range reactions {
-		if r.by = slices.DeleteFunc(slices.Clone(r.by), s.IsErased); len(r.by) > 0 {
+		if r.by = slices.DeleteFunc(slices.Clone(r.by), er.IsErased); len(r.by) > 0 {
 			left = append(left, r)
 		}
 	}
@@ -138,9 +139,9 @@ func (s *State) withoutErased(reactions []reaction) (left []reaction) {
 // prunedActivity removes the reactions of erased accounts from a message's activity, and all reactions and the pin if
 // the message's owner is erased. The background erasure sweep does the same to the stored rows. Commands start from
 // this value, so their results do not depend on the sweep's progress.
-func (s *State) prunedActivity(a activity, owner UID) activity {
-	a.reactions = s.withoutErased(a.reactions)
-	if s.IsErased(owner) {
+func (er *Erasure) prunedActivity(a activity, owner UID) activity {
+	a.reactions = er.withoutErased(a.reactions)
+	if er.IsErased(owner) {
 		a.reactions = nil
 		a.pinnedBy = 0
 	}
@@ -158,9 +159,9 @@ func (e *erasedAccount) columns(c *columnVisitor) {
 var erasedAccountState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: erasedAccountTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadErasedAccount, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadAccount(v) }, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return rowOf(erasedAccountTable, &erasedAccount{UID(key[0]), s.erasedAt(UID(key[0]))}), true
+		return rowOf(erasedAccountTable, &erasedAccount{UID(key[0]), s.erasure.erasedAt(UID(key[0]))}), true
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, e := range s.erasure.accounts {
@@ -170,12 +171,12 @@ var erasedAccountState = &table{
 	restore: restoresErasures,
 }
 
-func (s *State) loadErasedAccount(v []row.Value) error {
+func (er *Erasure) loadAccount(v []row.Value) error {
 	var e erasedAccount
 	readRow(v, &e)
-	if a := s.byUID(e.uid); a == nil || a.ended == 0 || int64(e.index) <= 0 {
+	if a := er.s.byUID(e.uid); a == nil || a.ended == 0 || int64(e.index) <= 0 {
 		return fmt.Errorf("no deleted account %d that entry %d can have erased", e.uid, e.index)
 	}
-	s.erasure.accounts = append(s.erasure.accounts, e)
+	er.accounts = append(er.accounts, e)
 	return nil
 }

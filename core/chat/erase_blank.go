@@ -42,26 +42,26 @@ func (c Cursor) before(other Cursor) bool {
 	return cmp.Or(cmp.Compare(c.Conversation, other.Conversation), cmp.Compare(c.Seq, other.Seq)) < 0
 }
 
-func (s *State) startBlankingWalk(at Stamp) {
-	if w := &s.erasure.walk; w.began == 0 {
+func (er *Erasure) startBlankingWalk(at Stamp) {
+	if w := &er.walk; w.began == 0 {
 		*w = blankingPass{began: at.Index}
 	} else {
 		w.needsAnotherWalk = true
 	}
-	s.noteErasure(at)
+	er.recordChange(at)
 }
 
-func (s *State) nextBlankingPiece(walked SweepBatch, n uint64) SweepBatch {
-	w := s.erasure.walk
+func (er *Erasure) nextBlankingPiece(walked SweepBatch, n uint64) SweepBatch {
+	w := er.walk
 	if walked.Walk == w.began && w.cursor.before(walked.Done) {
 		w.cursor = walked.Done
 	}
-	for c := s.threadFrom(w.cursor.Conversation); c != nil; c = s.threadFrom(c.id + 1) {
+	for c := er.threadFrom(w.cursor.Conversation); c != nil; c = er.threadFrom(c.id + 1) {
 		done := c.erasedPart().through
 		if c.id == w.cursor.Conversation {
 			done = max(done, w.cursor.Seq)
 		}
-		if done >= c.last || !s.mayNeedBlanking(c) {
+		if done >= c.last || !er.mayNeedBlanking(c) {
 			continue
 		}
 		p := SweepBatch{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
@@ -76,7 +76,8 @@ func (s *State) nextBlankingPiece(walked SweepBatch, n uint64) SweepBatch {
 }
 
 // threadFrom returns the room or direct conversation with the lowest ID that is at least id, or nil.
-func (s *State) threadFrom(id ConversationID) (first *conversation) {
+func (er *Erasure) threadFrom(id ConversationID) (first *conversation) {
+	s := er.s
 	if i, _ := slices.BinarySearchFunc(s.conversations, id, compareConversation); i < len(s.conversations) {
 		first = s.conversations[i]
 	}
@@ -87,13 +88,13 @@ func (s *State) threadFrom(id ConversationID) (first *conversation) {
 	return first
 }
 
-func (s *State) mayNeedBlanking(c *conversation) bool {
+func (er *Erasure) mayNeedBlanking(c *conversation) bool {
 	// Any erased account may have left content here, because neither a room's former members nor the users who reacted
 	// in an imported conversation are known.
-	if c.members[0] == nil || (s.imported(c.id) != nil && s.HasActivity(c.id)) {
-		return c.edited || len(s.erasure.accounts) > 0
+	if c.members[0] == nil || (er.s.imported(c.id) != nil && er.s.HasActivity(c.id)) {
+		return c.edited || len(er.accounts) > 0
 	}
-	return c.edited || s.IsErased(c.members[0].uid) || s.IsErased(c.members[1].uid)
+	return c.edited || er.IsErased(c.members[0].uid) || er.IsErased(c.members[1].uid)
 }
 
 // BlankErased is the leader command for one step of the background pass (a walk) that blanks erased text and reactions.
@@ -136,7 +137,7 @@ func (c BlankErased) apply(s *State, x execution) {
 		return
 	}
 	for i := range c.Messages {
-		s.blankMessage(&c.Messages[i], x.out)
+		s.erasure.blankMessage(&c.Messages[i], x.out)
 	}
 	switch {
 	case c.Done != Cursor{}:
@@ -146,18 +147,19 @@ func (c BlankErased) apply(s *State, x execution) {
 	default:
 		*w = blankingPass{}
 	}
-	s.noteErasure(x.at)
+	s.erasure.recordChange(x.at)
 	x.out.Swept = true
 }
 
-func (s *State) blankMessage(b *Blanked, out *Outcome) {
+func (er *Erasure) blankMessage(b *Blanked, out *Outcome) {
+	s := er.s
 	msg := b.Message
 	c := s.threadOf(msg.Conversation)
 	if c == nil || msg.Seq <= c.erasedPart().through || msg.Seq > c.last {
 		return
 	}
 	if a, err := decodeActivity(b.Activity); err == nil && b.Activity != "" {
-		left := s.prunedActivity(a, s.erasureOwner(&msg))
+		left := er.prunedActivity(a, er.ownerOf(&msg))
 		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index,
 			Bytes: string(left.appendTo(nil))}
 		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}),
@@ -165,7 +167,7 @@ func (s *State) blankMessage(b *Blanked, out *Outcome) {
 	}
 	switch {
 	case !b.Text:
-	case s.IsErased(s.erasureOwner(&msg)):
+	case er.IsErased(er.ownerOf(&msg)):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 		s.removeFilesOf(msg.Index, out)
 		s.dropLayout(&msg, out)
@@ -174,7 +176,7 @@ func (s *State) blankMessage(b *Blanked, out *Outcome) {
 		dropMentions(s, &msg, out)
 		if c.edited {
 			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {
-				s.deleteRow(t, rowKey{uint64(c.id), msg.Seq}, out)
+				er.deleteRow(t, rowKey{uint64(c.id), msg.Seq}, out)
 			}
 		}
 	case !s.wasJustUnsent(msg.Index):
@@ -184,7 +186,7 @@ func (s *State) blankMessage(b *Blanked, out *Outcome) {
 
 // BuildBlankErased builds the command that blanks the erased content in a range of messages, given those messages and the rows
 // that SweepRanges selects. To bound its size, the command may cover only the start of the range.
-func (s *State) BuildBlankErased(p SweepBatch, messages []Message, rows []row.Row) (BlankErased, error) {
+func (er *Erasure) BuildBlankErased(p SweepBatch, messages []Message, rows []row.Row) (BlankErased, error) {
 	activities, others, err := ActivitiesOf(rows)
 	if err != nil {
 		return BlankErased{}, err
@@ -201,10 +203,10 @@ func (s *State) BuildBlankErased(p SweepBatch, messages []Message, rows []row.Ro
 			break
 		}
 		b := Blanked{
-			Text: msg.Body != "" && (s.IsErased(s.erasureOwner(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody)),
+			Text: msg.Body != "" && (er.IsErased(er.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody)),
 		}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			if left := s.prunedActivity(activities[0].activity, s.erasureOwner(&msg)); string(left.appendTo(nil)) !=
+			if left := er.prunedActivity(activities[0].activity, er.ownerOf(&msg)); string(left.appendTo(nil)) !=
 				activities[0].Bytes {
 				b.Activity = activities[0].Bytes
 			}

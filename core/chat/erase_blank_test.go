@@ -40,10 +40,10 @@ func TestEditBehindTheUpgradeBeginsAWalk(t *testing.T) {
 		w := administeredAt(t, Teams-1)
 		w.send("ada", "bob", "first")
 		w.internal(Raise{Level: Teams})
-		_, walking := w.s.PendingSweeps()
+		_, walking := w.s.erasure.PendingSweeps()
 		equal(t, "a walk before anything is edited", walking, false)
 		w.must(dev("ada"), cmd)
-		_, walking = w.reload().PendingSweeps()
+		_, walking = w.reload().erasure.PendingSweeps()
 		equal(t, "a walk after the "+InfoOf(cmd).Name, walking, true)
 	}
 }
@@ -58,7 +58,7 @@ func TestWalkReadsEachMessageOnce(t *testing.T) {
 	w.must(dev("bob"), DeleteAccount{Erase: true})
 	var p SweepBatch
 	for _, want := range [][2]uint64{{1, 2}, {3, 3}, {1, 2}, {3, 3}, {}} {
-		p = w.s.NextSweepBatch(p, 2)
+		p = w.s.erasure.NextSweepBatch(p, 2)
 		equal(t, "the next piece", [2]uint64{p.From, p.To}, want)
 	}
 }

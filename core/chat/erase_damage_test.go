@@ -21,11 +21,11 @@ func TestSweepWithALostRow(t *testing.T) {
 	for _, walk := range []uint64{0, 1} {
 		p := SweepBatch{Conversation: first.Conversation, From: first.Seq, To: first.Seq, Walk: walk}
 		stepWithout := func(lost *row.Table) (Command, error) {
-			rows := slices.DeleteFunc(w.store.sorted().read(w.s.SweepRanges(p)...), func(r row.Row) bool {
+			rows := slices.DeleteFunc(w.store.sorted().read(w.s.erasure.SweepRanges(p)...), func(r row.Row) bool {
 				return r.Table == lost
 			})
 			if walk != 0 {
-				return w.s.BuildBlankErased(p, []Message{first}, rows)
+				return w.s.erasure.BuildBlankErased(p, []Message{first}, rows)
 			}
 			return BuildDeleteErased(p, []Message{first}, rows)
 		}

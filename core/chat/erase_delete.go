@@ -40,35 +40,35 @@ func (p SweepBatch) maxRows() int { return cmp.Or(p.rowLimit, maxSweepStepRows) 
 
 // PendingSweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted yet, and
 // whether a pass that blanks erased text is running.
-func (s *State) PendingSweeps() (toDelete uint64, walking bool) {
-	return s.erasure.unsweptMessages, s.erasure.walk.began != 0
+func (er *Erasure) PendingSweeps() (toDelete uint64, walking bool) {
+	return er.unsweptMessages, er.walk.began != 0
 }
 
 // NextSweepBatch returns the next range of up to n messages whose erased rows the leader should delete or blank. Some such
 // work must be pending. walked is the last range that the leader read and found nothing to blank in, so the search
 // resumes after it.
-func (s *State) NextSweepBatch(walked SweepBatch, n uint64) SweepBatch {
-	n = min(n, uint64(s.sizes.SweptMessages))
-	for i := 0; s.erasure.unsweptMessages > 0; i++ {
-		if c := s.erasure.conversations[i]; c.erased.swept < c.erased.through {
+func (er *Erasure) NextSweepBatch(walked SweepBatch, n uint64) SweepBatch {
+	n = min(n, uint64(er.s.sizes.SweptMessages))
+	for i := 0; er.unsweptMessages > 0; i++ {
+		if c := er.conversations[i]; c.erased.swept < c.erased.through {
 			return SweepBatch{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through),
-				rowLimit: s.sizes.SweptRows}
+				rowLimit: er.s.sizes.SweptRows}
 		}
 	}
-	return s.nextBlankingPiece(walked, n)
+	return er.nextBlankingPiece(walked, n)
 }
 
 // IsSweepBatchStale reports whether some rows of a message range may already have been deleted, because an earlier deletion step
 // was in flight when the range was chosen.
-func (s *State) IsSweepBatchStale(p SweepBatch) bool {
-	return p.From <= s.threadOf(p.Conversation).erasedPart().swept
+func (er *Erasure) IsSweepBatchStale(p SweepBatch) bool {
+	return p.From <= er.s.threadOf(p.Conversation).erasedPart().swept
 }
 
 // SweepRanges returns the database ranges, other than the messages themselves, that the leader must read to erase a
 // range of messages. If two tables share a key, it selects both, so that a row that the leader has lost does not leave
 // erased text on the other replicas.
-func (s *State) SweepRanges(p SweepBatch) (ranges []row.Range) {
-	c := s.threadOf(p.Conversation)
+func (er *Erasure) SweepRanges(p SweepBatch) (ranges []row.Range) {
+	c := er.s.threadOf(p.Conversation)
 	if c.edited {
 		edits := EditRange(c.id, p.From, p.To)
 		ranges = append(ranges, EditedRange(edits), edits)
@@ -143,7 +143,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 		if int(k.Table) >= len(sweptTables) {
 			continue
 		}
-		s.deleteRow(sweptTables[k.Table], k.Key, x.out)
+		s.erasure.deleteRow(sweptTables[k.Table], k.Key, x.out)
 		sweepCounterpart(s, k, x.out)
 		s.ThreadIndex().deleteErasedRow(k, x.out)
 		if sweptTables[k.Table] == messageTable {
@@ -151,17 +151,17 @@ func (c DeleteErased) apply(s *State, x execution) {
 		}
 	}
 	for b := t.erased.swept / threadBlock; b < c.To/threadBlock; b++ {
-		s.deleteRow(threadTable, rowKey{uint64(t.id), b}, x.out)
+		s.erasure.deleteRow(threadTable, rowKey{uint64(t.id), b}, x.out)
 	}
 	s.Interactions().withdrawClicks(t.id, c.From, c.To)
 	p := *t.erased
 	p.swept = c.To
 	x.out.Swept = true
-	s.changeErasedPart(x.at, t, p)
+	s.erasure.changePart(x.at, t, p)
 }
 
-func (s *State) deleteRow(t *row.Table, key rowKey, out *Outcome) {
-	v := s.cut(t.Key)
+func (er *Erasure) deleteRow(t *row.Table, key rowKey, out *Outcome) {
+	v := er.s.cut(t.Key)
 	for i := range v {
 		v[i].Int = int64(key[i])
 	}

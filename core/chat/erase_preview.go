@@ -30,24 +30,24 @@ type Preview struct {
 }
 
 // PreviewRoom reports what deleting a room would erase, without changing anything.
-func (s *State) PreviewRoom(w Where) (Preview, Code) {
-	r := s.room(w)
+func (er *Erasure) PreviewRoom(w Where) (Preview, Code) {
+	r := er.s.room(w)
 	if code := refuseDeletion(r); code != OK {
 		return Preview{}, code
 	}
 	p := Preview{Room: r.thread.id, Name: r.name, Seconds: r.retention}
-	s.CountExpiries(&p, []Expiry{{Conversation: r.thread.id, Through: r.thread.last}})
+	er.CountExpiries(&p, []Expiry{{Conversation: r.thread.id, Through: r.thread.last}})
 	return p, OK
 }
 
 // PreviewAccount reports what erasing an account would remove. by is the requesting administrator, or 0 for an
 // operator. name means the most recent account with that name, so a script that runs twice does not hit another
 // account. If deleted is set, it means the most recent deleted account that is not erased.
-func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
-	bearers := slices.DeleteFunc(s.authorsNamed(name), func(a *account) bool {
-		return deleted && (a.ended == 0 || s.IsErased(a.uid))
+func (er *Erasure) PreviewAccount(by UID, name string, deleted bool) (Preview, Code) {
+	bearers := slices.DeleteFunc(er.s.authorsNamed(name), func(a *account) bool {
+		return deleted && (a.ended == 0 || er.IsErased(a.uid))
 	})
-	if len(bearers) == 0 || s.IsErased(bearers[len(bearers)-1].uid) {
+	if len(bearers) == 0 || er.IsErased(bearers[len(bearers)-1].uid) {
 		return Preview{}, NoSuchUser
 	}
 	a := bearers[len(bearers)-1]
@@ -55,8 +55,8 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 		return Preview{}, Yourself
 	}
 	p := Preview{UID: a.uid, Name: a.name, Deleted: a.ended != 0}
-	for _, f := range s.files.all {
-		if f.owner == a.uid && f.use != isEmoji && !s.isErasedFile(f) {
+	for _, f := range er.s.files.all {
+		if f.owner == a.uid && f.use != isEmoji && !er.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}
 	}
@@ -65,25 +65,25 @@ func (s *State) PreviewAccount(by UID, name string, deleted bool) (Preview, Code
 
 // PreviewRetention reports what a new retention period would erase at cluster time now. The zero Where means the whole
 // cluster. The caller must find the expired messages in the returned conversations and pass them to CountExpiries.
-func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []RetentionCandidate, Code) {
+func (er *Erasure) PreviewRetention(w Where, seconds, now int64) (Preview, []RetentionCandidate, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
-	if named := s.room(w); named != nil {
+	if named := er.s.room(w); named != nil {
 		c.Room = named.thread.id
 	} else if !c.Cluster {
 		return Preview{}, nil, NoSuchRoom
 	}
-	r, code := s.retentionTarget(c)
+	r, code := er.retentionTarget(c)
 	if code != OK {
 		return Preview{}, nil, code
 	}
-	p := Preview{Room: c.Room, Name: s.RoomName(c.Room), Seconds: *s.ownRetention(r), ByDate: s.ImportsDateMs(now) != 0}
-	return p, s.agingWith(now, func(in *room) int64 {
+	p := Preview{Room: c.Room, Name: er.s.RoomName(c.Room), Seconds: *er.ownRetention(r), ByDate: er.ImportsDateMs(now) != 0}
+	return p, er.candidatesWith(now, func(in *room) int64 {
 		switch {
 		case in != nil && in.importing:
 		case c.Cluster && (in == nil || in.retention == 0):
 			return seconds
 		case !c.Cluster && in == r:
-			return cmp.Or(seconds, s.erasure.retention)
+			return cmp.Or(seconds, er.retention)
 		}
 		return 0
 	}), OK
@@ -91,17 +91,17 @@ func (s *State) PreviewRetention(w Where, seconds, now int64) (Preview, []Retent
 
 // CountExpiries adds to a preview the numbers of messages, conversations and files that would be erased if the listed
 // messages expired.
-func (s *State) CountExpiries(p *Preview, list []Expiry) {
+func (er *Erasure) CountExpiries(p *Preview, list []Expiry) {
 	through := map[ConversationID]uint64{}
 	for _, e := range list {
-		if erased := s.ErasedThrough(e.Conversation); e.Through > erased {
+		if erased := er.ErasedThrough(e.Conversation); e.Through > erased {
 			through[e.Conversation] = e.Through
 			p.Messages += e.Through - erased
 			p.Conversations++
 		}
 	}
-	for _, f := range s.files.all {
-		if f.use == inMessage && f.seq <= through[f.conversation] && !s.isErasedFile(f) {
+	for _, f := range er.s.files.all {
+		if f.use == inMessage && f.seq <= through[f.conversation] && !er.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}
 	}
@@ -109,6 +109,6 @@ func (s *State) CountExpiries(p *Preview, list []Expiry) {
 
 // isErasedFile reports whether a file belongs to an erased message, so that it only remains until the background
 // deletion reaches it.
-func (s *State) isErasedFile(f *file) bool {
-	return f.use == inMessage && (f.seq <= s.ErasedThrough(f.conversation) || s.IsErased(f.owner))
+func (er *Erasure) isErasedFile(f *file) bool {
+	return f.use == inMessage && (f.seq <= er.ErasedThrough(f.conversation) || er.IsErased(f.owner))
 }

@@ -45,9 +45,9 @@ func storedMessages(t failer, s *State, rows sortedRows, id ConversationID, from
 func (l *testLeader) expiries() (c ExpireMessages) {
 	s := l.w.s
 	rows := l.w.store.sorted()
-	for _, a := range s.Aging(l.w.at.Time) {
+	for _, a := range s.erasure.Aging(l.w.at.Time) {
 		for _, msg := range slices.Backward(
-			storedMessages(l.w.t, s, rows, a.Conversation, s.ErasedThrough(a.Conversation)+1, a.Last),
+			storedMessages(l.w.t, s, rows, a.Conversation, s.erasure.ErasedThrough(a.Conversation)+1, a.Last),
 		) {
 			if msg.Time <= a.Cutoff {
 				c.Items = append(c.Items, Expiry{a.Conversation, msg.Seq, msg.Time})
@@ -59,7 +59,7 @@ func (l *testLeader) expiries() (c ExpireMessages) {
 }
 
 func (l *testLeader) isDue() bool {
-	toDelete, walking := l.w.s.PendingSweeps()
+	toDelete, walking := l.w.s.erasure.PendingSweeps()
 	return toDelete > 0 || walking
 }
 
@@ -67,22 +67,22 @@ func (l *testLeader) isDue() bool {
 func (l *testLeader) prepare(size uint64) {
 	s := l.w.s
 	rows := l.w.store.sorted()
-	p := s.NextSweepBatch(l.walked, size)
+	p := s.erasure.NextSweepBatch(l.walked, size)
 	if p.Conversation == 0 {
 		l.waiting = append(l.waiting, BlankErased{Walk: p.Walk})
 		return
 	}
 	messages := storedMessages(l.w.t, s, rows, p.Conversation, p.From, p.To)
-	others := rows.read(s.SweepRanges(p)...)
+	others := rows.read(s.erasure.SweepRanges(p)...)
 	var step Command
 	var err error
 	if p.Walk == 0 {
 		for p.SkipReferences(messages, others) {
-			others = rows.read(s.SweepRanges(p)...)
+			others = rows.read(s.erasure.SweepRanges(p)...)
 		}
 		step, err = BuildDeleteErased(p, messages, others)
 	} else {
-		step, err = s.BuildBlankErased(p, messages, others)
+		step, err = s.erasure.BuildBlankErased(p, messages, others)
 	}
 	if err == nil {
 		step, err = DecodeCommand(EncodeCommand(step))

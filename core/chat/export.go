@@ -161,7 +161,7 @@ func (s *State) ReadMessages(
 	if err != nil {
 		return nil, fmt.Errorf("read edits and activities of conversation %d: %w", id, err)
 	}
-	revisions = s.WithErasedAuthors(rows, revisions)
+	revisions = s.erasure.WithErasedAuthors(rows, revisions)
 	list := make([]ExportedMessage, len(rows))
 	for i, r := range rows {
 		msg, err := MessageOf(r)
@@ -171,7 +171,7 @@ func (s *State) ReadMessages(
 		e := &list[i]
 		e.Message = s.WithRevisions(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			a := s.prunedActivity(activities[0].activity, s.erasureOwner(&msg))
+			a := s.erasure.prunedActivity(activities[0].activity, s.erasure.ownerOf(&msg))
 			e.Replies = a.replies
 			activities = activities[1:]
 			if !e.Unsent() {

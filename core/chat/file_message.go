@@ -210,7 +210,7 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 	a := s.byUID(uid)
 	f := s.files.byID(id)
 	switch {
-	case a == nil || f == nil || s.isErasedFile(f):
+	case a == nil || f == nil || s.erasure.isErasedFile(f):
 		return false
 	case f.use == isEmoji:
 		return true

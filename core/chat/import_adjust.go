@@ -203,5 +203,5 @@ func (s *State) mayRematch(known importedAccount) bool {
 	if known.entry != uint64(a.uid) { // the import did not create this account
 		return false
 	}
-	return s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.IsErased(a.uid))
+	return s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.erasure.IsErased(a.uid))
 }

@@ -111,7 +111,7 @@ func (s *State) ImportSite() ImportSite {
 		}
 		site.Accounts = append(site.Accounts,
 			ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a),
-				s.IsErased(a.uid), s.mayRematch(known), former.uid, former.name})
+				s.erasure.IsErased(a.uid), s.mayRematch(known), former.uid, former.name})
 	}
 	for _, n := range s.imports.notes {
 		if source, deleted := strings.CutPrefix(n.Key, deletedRoomNote); deleted {

@@ -86,11 +86,11 @@ func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome
 		return refusal
 	}
 	if replaces {
-		s.putRetention(r, cmp.Or(r.retention, old.retention))
+		s.erasure.putRetention(r, cmp.Or(r.retention, old.retention))
 		for len(old.members) > 0 {
 			s.leave(at, old.members[0], out)
 		}
-		s.deleteRoom(at, old, out)
+		s.erasure.deleteRoom(at, old, out)
 	}
 	r.topic = strings.Clone(c.Topic)
 	s.publishImportedRoom(r, strings.Clone(c.Name), c.Archived, members, out)
@@ -119,7 +119,7 @@ func (s *State) finishGroupImport(r *room, c FinishImport, out *Outcome) Result 
 	}
 	refusal := s.checkImportLimits(members)
 	if refusal.Code == OK {
-		s.putRetention(r, 0)
+		s.erasure.putRetention(r, 0)
 		s.publishImportedRoom(r, groupName(people), archived, members, out)
 	}
 	return refusal
@@ -177,7 +177,7 @@ func (s *State) finishDirectImport(r *room, pair [2]UID, out *Outcome) Code {
 	if s.pairs[pair] != nil {
 		return NameTaken
 	}
-	s.putRetention(r, 0)
+	s.erasure.putRetention(r, 0)
 	s.rooms.all = without(s.rooms.all, r.thread.id, compareRoomID)
 	s.touchRoom(r)
 	c := &r.thread

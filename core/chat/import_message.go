@@ -147,7 +147,7 @@ func (s *State) HasImported(id ConversationID, seq uint64) bool {
 
 // IsImportPaused reports whether imports must pause because the background pass that blanks erased content is running.
 // That pass writes back thread summaries as the leader read them, and would undo a reply imported in between.
-func (s *State) IsImportPaused() bool { return s.erasure.walk.began != 0 }
+func (er *Erasure) IsImportPaused() bool { return er.walk.began != 0 }
 
 // WithoutErased returns the import command without content that must not be stored, because an export may contain more
 // messages by an erased account. Servers call it before the message enters the log.
@@ -155,7 +155,7 @@ func (s *State) WithoutErased(c ImportMessage) ImportMessage {
 	if c.Late.Update != 0 {
 		return s.stepWithoutErased(c)
 	}
-	if s.IsErased(c.Author) || c.Body == "" {
+	if s.erasure.IsErased(c.Author) || c.Body == "" {
 		c.Body = ""
 		c.Edited = false
 		c.Reactions = nil
@@ -177,7 +177,7 @@ func (c ImportMessage) apply(s *State, x execution) {
 		x.out.Message = nil
 	case to.done:
 		x.out.Result.Code = NotAllowed
-	case c.Seq != to.messages+1 || s.IsImportPaused():
+	case c.Seq != to.messages+1 || s.erasure.IsImportPaused():
 		x.out.Result.Code = Retry
 	default:
 		code := s.importMessage(x, to, s.WithoutErased(c))
@@ -227,7 +227,7 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 		saveMessageNote(msg, msg.Index, c.Note, x.out)
 	}
 	// The message's row has the same text, so the search index needs no edit log row.
-	if c.Edited || (c.Body == "" && !s.IsErased(c.Author)) {
+	if c.Edited || (c.Body == "" && !s.erasure.IsErased(c.Author)) {
 		x.out.Effects = appendEdit(x.out.Effects, x.at, msg)
 		v.thread.edited = true
 	}
@@ -279,7 +279,7 @@ func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
 		return a, NoSuchUser
 	}
 	a.pinnedBy = c.PinnedBy
-	return s.prunedActivity(a, c.Author), OK
+	return s.erasure.prunedActivity(a, c.Author), OK
 }
 
 // importReply adds the message that was just imported to its thread. After the last reply, the root's author and the
@@ -325,7 +325,7 @@ func (s *State) pruneOpenThreads() {
 	for _, c := range s.imports.conversations {
 		for _, t := range c.threads {
 			if a, _ := decodeActivity(t.activity); t.activity != "" {
-				a = s.prunedActivity(a, t.root.Author)
+				a = s.erasure.prunedActivity(a, t.root.Author)
 				t.activity = string(a.appendTo(nil))
 				s.touchOpenThread(t)
 			}

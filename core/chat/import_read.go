@@ -174,7 +174,7 @@ func (r *importReader) applyChangeRows(bySeq map[uint64]*ImportedMessage, rows [
 func (r *importReader) applyCurrentState(s *State) {
 	for i := range r.list {
 		m := &r.list[i]
-		if msg := &m.Basis.Message; s.IsErased(msg.Author) || msg.Seq <= s.ErasedThrough(r.id) {
+		if msg := &m.Basis.Message; s.erasure.IsErased(msg.Author) || msg.Seq <= s.erasure.ErasedThrough(r.id) {
 			m.Body = ""
 			m.Reactions = nil
 			m.PinnedBy = 0
@@ -183,7 +183,7 @@ func (r *importReader) applyCurrentState(s *State) {
 			m.Files = files.List
 		}
 		for j := range m.Reactions {
-			m.Reactions[j].By = slices.DeleteFunc(m.Reactions[j].By, s.IsErased)
+			m.Reactions[j].By = slices.DeleteFunc(m.Reactions[j].By, s.erasure.IsErased)
 		}
 		m.Basis.Unsent = m.Body == ""
 		if m.Basis.Revised {

@@ -183,7 +183,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 	if a, err := decodeActivity(basis.Activity); outdated {
 		basis.Activity = ""
 	} else if err == nil && basis.Activity != "" {
-		a = s.prunedActivity(a, basis.Message.Author)
+		a = s.erasure.prunedActivity(a, basis.Message.Author)
 		basis.Activity = string(a.appendTo(nil))
 	}
 	author := c.Author
@@ -192,7 +192,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 		author = basis.Message.Author
 		unsent = basis.Unsent
 	}
-	if outdated || unsent || s.IsErased(author) {
+	if outdated || unsent || s.erasure.IsErased(author) {
 		c.Body = ""
 		c.Edited = false
 		c.Reactions = nil
@@ -209,7 +209,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 // applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
 func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := s.imports.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || s.updatableImport(to.id) == nil || s.IsImportPaused():
+	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || s.updatableImport(to.id) == nil || s.erasure.IsImportPaused():
 		return Retry
 	case len(c.Note) > maxMessageNote:
 		return BadImport
@@ -416,7 +416,7 @@ func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
 		row.Effect{Op: row.Insert, Row: editLogRow(x.at, msg)},
 		row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())},
 		row.Effect{Op: row.Put, Row: rowOf(referenceTable, &reference{t.id, x.at.Index, msg.Index, ""})})
-	s.noteErasure(x.at)
+	s.erasure.recordChange(x.at)
 	t.edited = true
 	if r := s.roomByID(t.id); r != nil {
 		s.touchRoom(r)

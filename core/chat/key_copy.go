@@ -55,7 +55,7 @@ func (c keyCopy) put(at Stamp, msg *Message, out *Outcome) {
 
 func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
 	if s.level >= levelKeyCopies {
-		s.deleteRow(c.keys, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+		s.erasure.deleteRow(c.keys, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 	}
 }
 
@@ -68,9 +68,9 @@ func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
 	for _, c := range keyCopies {
 		switch sweptTables[swept.Table] {
 		case c.original:
-			s.deleteRow(c.keys, swept.Key, out)
+			s.erasure.deleteRow(c.keys, swept.Key, out)
 		case c.keys:
-			s.deleteRow(c.original, swept.Key, out)
+			s.erasure.deleteRow(c.original, swept.Key, out)
 		}
 	}
 }

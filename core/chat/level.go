@@ -119,8 +119,8 @@ func (s *State) raise(at Stamp, level uint8) {
 	}
 	// From feature level Teams on, edited and deleted text must be erased from the servers' files, so start blanking
 	// what earlier levels left there.
-	if level >= LevelErasure && s.level < LevelErasure && s.anyEdited() {
-		s.startBlankingWalk(at)
+	if level >= LevelErasure && s.level < LevelErasure && s.erasure.anyEdited() {
+		s.erasure.startBlankingWalk(at)
 	}
 	if level >= levelThreadIndex && s.level < levelThreadIndex {
 		s.ThreadIndex().startBacklog()

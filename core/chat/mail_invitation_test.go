@@ -40,7 +40,7 @@ func (w *world) wantErased(t *testing.T, when string, since uint64) {
 		stored = append(stored, w.store.rows(table)...)
 	}
 	equal(t, when+": stored", strings.Contains(fmt.Sprint(stored), invitedAddress), false)
-	equal(t, when+": purge requested", w.reload().LastErasure() > since, true)
+	equal(t, when+": purge requested", w.reload().erasure.LastIndex() > since, true)
 }
 
 // joinByEmail has each way in which cy can use the invitation, and the imported account that it is for.
@@ -111,7 +111,7 @@ func TestEndedInvitationIsErased(t *testing.T) {
 		}
 		for name, happens := range ends {
 			w := withInvitation(t, imported)
-			before := w.s.LastErasure()
+			before := w.s.erasure.LastIndex()
 			happens(w)
 			w.wantErased(t, name+" "+imported, before)
 			equal(t, name+": works", w.s.invites.findInvite(emailedCode) >= 0 || w.s.HasReset("cy", emailedCode, w.at.Time), false)
@@ -167,7 +167,7 @@ func TestInvitedAddressNeedsAYes(t *testing.T) {
 			"deletion":   (*world).deleteCy,
 		} {
 			w := joined()
-			before := w.s.LastErasure()
+			before := w.s.erasure.LastIndex()
 			happens(w)
 			w.wantErased(t, way+", then "+name, before)
 		}
@@ -201,5 +201,5 @@ func TestOlderLevelRecordsNoInvitation(t *testing.T) {
 	w.operated(MailInvite{Address: invitedAddress, LifeNs: dayNs, Link: MailLink{Hash: emailedCode}}, OK)
 	joinByEmail["signup"].join(w)
 	equal(t, "records", len(w.s.mail.invitations), 0)
-	equal(t, "last erasure", w.s.LastErasure(), 0)
+	equal(t, "last erasure", w.s.erasure.LastIndex(), 0)
 }

@@ -131,7 +131,7 @@ func (s *State) updateMentionLists(at Stamp, msg *Message, changes []mentionChan
 	if shares {
 		s.shareMention(msg, mentioned, out)
 	} else if unshares {
-		s.deleteRow(sharedMentionTable, rowKey{uint64(msg.Conversation), msg.Index}, out)
+		s.erasure.deleteRow(sharedMentionTable, rowKey{uint64(msg.Conversation), msg.Index}, out)
 	}
 	for _, c := range changes {
 		if !c.mentioned || (!shares && (c.changed || unshares)) {

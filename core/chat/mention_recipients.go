@@ -172,7 +172,7 @@ func (t *StoredMentions) add(uid UID, out *Outcome) {
 // a replacement.
 func dropMentions(s *State, msg *Message, out *Outcome) {
 	if s.level >= levelStoredMentions && out.Mentions == nil {
-		s.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
+		s.erasure.deleteRow(mentionedTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		groupMentionKeys.drop(s, msg, out)
 	}
 }

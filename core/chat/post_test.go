@@ -97,11 +97,11 @@ func TestHookIsNoNamesake(t *testing.T) {
 	cy := w.uid("cy")
 	w.must(dev("cy"), DeleteAccount{})
 	w.must(dev("ada"), CreateHook{hookRoom, "cy", InviteHash{2}})
-	preview, _ := w.s.PreviewAccount(0, "cy", false)
+	preview, _ := w.s.erasure.PreviewAccount(0, "cy", false)
 	equal(t, "whom an erasure means", preview.UID, cy)
 	dan := w.operated(ImportAccount{Source: "U1", Name: "dan", Role: AsDeleted}, OK).UID
 	w.must(dev("ada"), CreateHook{hookRoom, "dan", InviteHash{3}})
-	preview, _ = w.s.PreviewAccount(0, "dan", false)
+	preview, _ = w.s.erasure.PreviewAccount(0, "dan", false)
 	equal(t, "the same for somebody who left before an import", preview.UID, dan)
 	w.s = w.reload()
 	equal(t, "an earlier dan", w.must(dev("dan"), Signup{Name: "dan"}).Recreated, 0)

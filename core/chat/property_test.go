@@ -26,8 +26,8 @@ func eachSeed(t *testing.T, usual uint64, test func(t *testing.T, seed uint64)) 
 // messages reads all that are not erased, as an export does. Those of unfinished imports are among them.
 func (g *generator) messages() (all []ExportedMessage) {
 	rows := g.store.sorted()
-	for c := g.s.threadFrom(0); c != nil; c = g.s.threadFrom(c.id + 1) {
-		if first := g.s.ErasedThrough(c.id) + 1; first <= c.last {
+	for c := g.s.erasure.threadFrom(0); c != nil; c = g.s.erasure.threadFrom(c.id + 1) {
+		if first := g.s.erasure.ErasedThrough(c.id) + 1; first <= c.last {
 			list, err := g.s.ReadMessages(c.id, first, c.last, rows.fetch)
 			g.want("the error of a read", err, nil)
 			all = append(all, list...)
@@ -40,7 +40,7 @@ func (g *generator) messages() (all []ExportedMessage) {
 func (g *generator) answers() []any {
 	s := g.s
 	reports, _ := s.Reports(0, 0, 999)
-	all := []any{s.Exportable(), s.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.Aging(g.at.Time), s.Lapsed(g.at.Time)}
+	all := []any{s.Exportable(), s.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
 	for _, a := range s.byKey {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)
 		rooms, _ := s.ListRooms(a.uid, "", 999)
@@ -49,7 +49,7 @@ func (g *generator) answers() []any {
 		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)
 		all = append(all, s.Sections(a.uid))
 		all = append(all, scheduled, s.Schedules().Totals(), s.Schedules().FirstDue(), s.Schedules().Untold())
-		all = append(all, own, rooms, people, hooks, s.Alerts(a.uid), s.Erasures(a.uid, 0), s.Badge(a.uid), s.rooms.tallies[a.uid])
+		all = append(all, own, rooms, people, hooks, s.Alerts(a.uid), s.erasure.Erasures(a.uid, 0), s.Badge(a.uid), s.rooms.tallies[a.uid])
 	}
 	return all
 }
@@ -158,7 +158,7 @@ func (g *generator) subjectOf(r row.Row, messages []ExportedMessage) *ExportedMe
 func (g *generator) isUntracedEdit(r row.Row) bool {
 	entry := uint64(r.Values[0].Int)
 	last := g.edited[uint64(r.Values[1].Int)]
-	return r.Table == editLogTable && entry < g.raised && (entry < last.entry || g.s.erasedAt(last.author) != 0)
+	return r.Table == editLogTable && entry < g.raised && (entry < last.entry || g.s.erasure.erasedAt(last.author) != 0)
 }
 
 // sweep lets all sweeps end. They must tell nobody, change nothing that is read, and delete exactly the rows about what is erased.

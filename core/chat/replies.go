@@ -174,7 +174,7 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 		return []UID{root.thread.members[0].uid, root.thread.members[1].uid}
 	}
 	list := []UID{root.message.Author}
-	if s.IsErased(root.message.Author) { // the root's row may still contain the erased text
+	if s.erasure.IsErased(root.message.Author) { // the root's row may still contain the erased text
 		return list
 	}
 	for _, m := range x.evidence.userGroups().addTo(s.namedMembers(x.at, root.room, nil, x.evidence.Named), root.room) {

@@ -101,7 +101,7 @@ func TestClosingAReportErasesItsText(t *testing.T) {
 		closeIt(w)
 		equal(t, name+": reports", w.listed(""), "")
 		equal(t, name+": texts", len(w.store.rows(reportTextTable)), 0)
-		equal(t, name+": last erasure", w.s.LastErasure(), w.at.Index)
+		equal(t, name+": last erasure", w.s.erasure.LastIndex(), w.at.Index)
 	}
 }
 
@@ -109,12 +109,12 @@ func TestClosingAReportErasesItsText(t *testing.T) {
 func TestRepeatedReport(t *testing.T) {
 	w := withReportedAdmin(t, Level13)
 	w.report("a threat", OK)
-	equal(t, "last erasure after a repeat", w.s.LastErasure(), w.at.Index)
+	equal(t, "last erasure after a repeat", w.s.erasure.LastIndex(), w.at.Index)
 	w.must(dev("bob"), Edit{In: w.in, Seq: w.seq, Body: "worse"})
 	w.report("worse", OK)
 	w.must(dev("bob"), Unsend{w.in, w.seq})
 	w.report("worse", Unsent)
-	equal(t, "last erasure after a rejection", w.s.LastErasure(), w.at.Index)
+	equal(t, "last erasure after a rejection", w.s.erasure.LastIndex(), w.at.Index)
 	equal(t, "reports", w.listed("ada"), "[cy: daily: a threat][cy: daily: worse]")
 }
 

@@ -168,8 +168,8 @@ func TestRestoreKeepsSaferSettings(t *testing.T) {
 	equal(t, "safer", describeChanges(changes),
 		"registration is closed; second-factor is required; the cluster has the longer retention; #board has the longer retention")
 	restored.repeat(changes, everyKind)
-	equal(t, "the cluster's retention", restored.s.RetentionSec(), 90*daySec)
-	equal(t, "the room's retention", restored.s.effectiveRetention(restored.s.roomByID(w.board.ID)), 0)
+	equal(t, "the cluster's retention", restored.s.erasure.RetentionSec(), 90*daySec)
+	equal(t, "the room's retention", restored.s.erasure.effectiveRetention(restored.s.roomByID(w.board.ID)), 0)
 	equal(t, "closed", restored.s.settings.ClosedRegistration, true)
 	equal(t, "2FA", restored.s.settings.RequireFactor, true)
 }
@@ -185,7 +185,7 @@ func TestRestoreCanUndoErasures(t *testing.T) {
 	equal(t, "changes", describeChanges(changes),
 		"the invite 04000000 is revoked; bob: suspended, because the account was deleted; room #board; erasure bob")
 	restored.repeat(changes, func(k PostBackupKind) bool { return !k.IsErasure() })
-	equal(t, "bob is erased", restored.s.IsErased(bob), false)
+	equal(t, "bob is erased", restored.s.erasure.IsErased(bob), false)
 	equal(t, "bob is suspended", restored.s.byUID(bob).suspended, true)
 	equal(t, "the webhook posts", restored.posts(hookHash), true)
 }
@@ -254,7 +254,7 @@ func excessAccess(before, restored, later *State) (problems string) {
 				problems += a.name + " " + what + "\n"
 			}
 		}
-		report(restored.IsErased(a.uid) != later.IsErased(a.uid), "differs in erasure")
+		report(restored.erasure.IsErased(a.uid) != later.erasure.IsErased(a.uid), "differs in erasure")
 		if p := restored.program(a.uid); p != nil && p.hasToken() && restored.pauseOf(a.uid) == 0 {
 			report(p.hash != later.program(a.uid).hash || later.pauseOf(a.uid) != 0, "has a revoked token")
 		}
@@ -301,7 +301,7 @@ func (w *world) excessText(later *world, shared uint64) (problems string) {
 			continue
 		}
 		msg, _ := MessageOf(w.store.rows(messageTable)[i])
-		isShown := msg.Seq > w.s.ErasedThrough(msg.Conversation) && !w.s.IsErased(msg.Author)
+		isShown := msg.Seq > w.s.erasure.ErasedThrough(msg.Conversation) && !w.s.erasure.IsErased(msg.Author)
 		if text := textOf(w, edit); isShown && text != "" && text != v[4].Str {
 			problems += fmt.Sprintf("message %d has %q instead of %q\n", msg.Index, text, v[4].Str)
 		}

@@ -51,7 +51,7 @@ func (c *historyComparison) compareErasures(index uint64) {
 			continue
 		}
 		deletion := RestrictRestore{Op: restrictDeletion, Account: a.uid, Value: uint64(b.extras().endedDate)}
-		if c.later.IsErased(a.uid) && !old.IsErased(a.uid) {
+		if c.later.erasure.IsErased(a.uid) && !old.erasure.IsErased(a.uid) {
 			c.note(PostBackupChange{Kind: PostBackupErasure, Name: a.name}, deletion, EraseUser{a.name, a.uid})
 		} else if a.isLiving() && !b.isLiving() {
 			c.note(PostBackupChange{Kind: PostBackupDeletion, Name: a.name}, deletion)
@@ -80,7 +80,7 @@ func (c *historyComparison) compareConversations() {
 		}
 		r := old.roomByID(after.id)
 		through := min(after.erasedPart().through, before.last)
-		isSamePeriod := old.effectiveRetention(r) == c.later.effectiveRetention(c.later.roomByID(after.id))
+		isSamePeriod := old.erasure.effectiveRetention(r) == c.later.erasure.effectiveRetention(c.later.roomByID(after.id))
 		if after.erasedPart().deleted {
 			if r != nil && !r.isDeleted() {
 				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Room: after.id, Count: int(before.kept()),
@@ -139,7 +139,7 @@ func (c *historyComparison) compareMessages(later RowScan) (added int, err error
 			continue
 		}
 		// An account's erasure is a separate choice.
-		if c.later.IsErased(msg.Author) || !c.backup.State.threadOf(msg.Conversation).keeps(msg.Seq) {
+		if c.later.erasure.IsErased(msg.Author) || !c.backup.State.threadOf(msg.Conversation).keeps(msg.Seq) {
 			continue
 		}
 		// A deletion wins over any edit.

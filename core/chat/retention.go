@@ -56,17 +56,17 @@ func (c SetRetention) fields(v *codec.Visitor) Command {
 }
 
 func (c SetRetention) apply(s *State, x execution) {
-	r, code := s.retentionTarget(c)
+	r, code := s.erasure.retentionTarget(c)
 	x.out.Result.Code = code
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.shortensReported(x.by(), r, c.Seconds) {
+	if x.at.Level >= levelReportProtection && s.erasure.shortensReported(x.by(), r, c.Seconds) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
 	x.out.Result.Conversation = c.Room
-	if s.putRetention(r, c.Seconds) {
+	if s.erasure.putRetention(r, c.Seconds) {
 		x.out.Name = "the cluster"
 		x.out.ErasedChanged = true
 		x.out.RetentionChanged = true
@@ -78,16 +78,16 @@ func (c SetRetention) apply(s *State, x execution) {
 
 // shortensReported reports whether a new period for the target, which is nil for the cluster, would expire a reported
 // message of the caller sooner. That would close the report.
-func (s *State) shortensReported(caller UID, target *room, seconds int64) bool {
-	return slices.ContainsFunc(s.reports, func(open *report) bool {
-		in := s.roomByID(open.conversation)
-		before := cmp.Or(*s.ownRetention(in), s.erasure.retention)
+func (er *Erasure) shortensReported(caller UID, target *room, seconds int64) bool {
+	return slices.ContainsFunc(er.s.reports, func(open *report) bool {
+		in := er.s.roomByID(open.conversation)
+		before := cmp.Or(*er.ownRetention(in), er.retention)
 		after := before
 		if in == target || (target == nil && in.retention == 0) {
 			after = seconds
 		}
 		if target != nil {
-			after = cmp.Or(after, s.erasure.retention)
+			after = cmp.Or(after, er.retention)
 		}
 		return !open.isShownTo(caller) && after > 0 && (before <= 0 || after < before)
 	})
@@ -109,7 +109,7 @@ func (c SetRetention) audit(out *Outcome) string {
 }
 
 // retentionTarget validates a command and returns its room, or nil for the cluster.
-func (s *State) retentionTarget(c SetRetention) (*room, Code) {
+func (er *Erasure) retentionTarget(c SetRetention) (*room, Code) {
 	switch {
 	case c.Cluster == (c.Room != 0), c.Seconds > MaxRetentionSec,
 		c.Seconds < 0 && (c.Cluster || c.Seconds != KeepForever):
@@ -117,23 +117,23 @@ func (s *State) retentionTarget(c SetRetention) (*room, Code) {
 	case c.Cluster:
 		return nil, OK
 	}
-	if r := s.room(Where{ID: c.Room}); r != nil && !r.isGroup() {
+	if r := er.s.room(Where{ID: c.Room}); r != nil && !r.isGroup() {
 		return r, OK
 	}
 	return nil, NoSuchRoom
 }
 
 // ownRetention returns a pointer to a room's own retention setting, or to the cluster's if the room is nil.
-func (s *State) ownRetention(r *room) *int64 {
+func (er *Erasure) ownRetention(r *room) *int64 {
 	if r == nil {
-		return &s.erasure.retention
+		return &er.retention
 	}
 	return &r.retention
 }
 
 // putRetention sets the retention of a room, or of the cluster if r is nil, and reports whether it changed.
-func (s *State) putRetention(r *room, seconds int64) bool {
-	own := s.ownRetention(r)
+func (er *Erasure) putRetention(r *room, seconds int64) bool {
+	own := er.ownRetention(r)
 	key := rowKey{}
 	if *own == seconds {
 		return false
@@ -142,26 +142,26 @@ func (s *State) putRetention(r *room, seconds int64) bool {
 	if r != nil {
 		key[0] = uint64(r.thread.id)
 	}
-	s.touchRow(retentionTable, key)
+	er.s.touchRow(retentionTable, key)
 	return true
 }
 
 // effectiveRetention returns the retention period in seconds that applies to a room, or to direct conversations if the
 // room is nil. 0 means none. Retention does not apply while a room is being imported.
-func (s *State) effectiveRetention(r *room) int64 {
+func (er *Erasure) effectiveRetention(r *room) int64 {
 	if r != nil && r.importing {
 		return 0
 	}
-	return max(cmp.Or(*s.ownRetention(r), s.erasure.retention), 0)
+	return max(cmp.Or(*er.ownRetention(r), er.retention), 0)
 }
 
 // RetentionSec returns the cluster's retention period, or 0 if there is none.
-func (s *State) RetentionSec() int64 { return s.erasure.retention }
+func (er *Erasure) RetentionSec() int64 { return er.retention }
 
 // ShortestRetentionSec returns the shortest retention of the cluster or any room, or 0 if none is set.
-func (s *State) ShortestRetentionSec() int64 {
-	shortest := s.erasure.retention
-	for _, r := range s.rooms.all {
+func (er *Erasure) ShortestRetentionSec() int64 {
+	shortest := er.retention
+	for _, r := range er.s.rooms.all {
 		if r.retention > 0 && (shortest == 0 || r.retention < shortest) {
 			shortest = r.retention
 		}
@@ -179,20 +179,22 @@ type RetentionCandidate struct {
 
 // Aging lists the conversations in which the leader should look for expired messages: those that have a retention
 // period and unerased messages. The cutoffs are relative to cluster time now.
-func (s *State) Aging(now int64) []RetentionCandidate { return s.agingWith(now, s.effectiveRetention) }
+func (er *Erasure) Aging(now int64) []RetentionCandidate {
+	return er.candidatesWith(now, er.effectiveRetention)
+}
 
-// agingWith is like Aging, but takes each room's retention period from a function, so that a change can be previewed.
+// candidatesWith is like Aging, but takes each room's retention period from a function, so that a change can be previewed.
 // It passes nil to that function for direct conversations.
-func (s *State) agingWith(now int64, retention func(*room) int64) (list []RetentionCandidate) {
+func (er *Erasure) candidatesWith(now int64, retention func(*room) int64) (list []RetentionCandidate) {
 	add := func(c *conversation, seconds int64) {
 		if seconds > 0 && c.kept() > 0 {
 			list = append(list, RetentionCandidate{Conversation: c.id, Last: c.last, Cutoff: now - seconds*second})
 		}
 	}
-	for _, c := range s.conversations {
+	for _, c := range er.s.conversations {
 		add(c, retention(nil))
 	}
-	for _, r := range s.rooms.all {
+	for _, r := range er.s.rooms.all {
 		add(&r.thread, retention(r))
 	}
 	return list
@@ -227,20 +229,20 @@ func (c ExpireMessages) fields(v *codec.Visitor) Command {
 func (c ExpireMessages) apply(s *State, x execution) {
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
-		seconds := s.effectiveRetention(s.roomByID(e.Conversation))
+		seconds := s.erasure.effectiveRetention(s.roomByID(e.Conversation))
 		isKept := t != nil && t.erasedPart().through < e.Through && e.Through <= t.last
 		hasExpired := seconds > 0 && e.Time <= x.at.Time-seconds*second
 		if isKept && hasExpired {
-			s.eraseThrough(x.at, t, e.Through, x.out)
+			s.erasure.eraseThrough(x.at, t, e.Through, x.out)
 		}
 	}
 }
 
 // FirstExpiries returns as many expiries from the start of the list as one log entry can apply, given that each may
 // move the read markers of all members of its conversation.
-func (s *State) FirstExpiries(list []Expiry) []Expiry {
+func (er *Erasure) FirstExpiries(list []Expiry) []Expiry {
 	for i, marks := 0, 0; i < len(list); i++ {
-		if r := s.roomByID(list[i].Conversation); r != nil {
+		if r := er.s.roomByID(list[i].Conversation); r != nil {
 			marks += len(r.members)
 		}
 		if marks += 2; marks >= MaxItems {
@@ -268,10 +270,10 @@ func (v *storedRetention) columns(c *columnVisitor) {
 var retentionState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadRetention, salvage: (*mender).retentions,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadRetention(v) }, salvage: (*mender).retentions,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		r := s.roomByID(ConversationID(key[0]))
-		seconds := *s.ownRetention(r)
+		seconds := *s.erasure.ownRetention(r)
 		// An import may have turned the room into a direct conversation (see roomAt).
 		stored := storedRetention{ConversationID(key[0]), seconds}
 		return rowOf(retentionTable, &stored), seconds != 0 && (r != nil || key[0] == 0)
@@ -289,22 +291,22 @@ var retentionState = &table{
 	restore: restoresRetention,
 }
 
-func (s *State) loadRetention(v []row.Value) error {
+func (er *Erasure) loadRetention(v []row.Value) error {
 	var stored storedRetention
 	readRow(v, &stored)
-	r, code := s.retentionTarget(SetRetention{stored.room == 0, stored.room, stored.seconds})
+	r, code := er.retentionTarget(SetRetention{stored.room == 0, stored.room, stored.seconds})
 	if code != OK || stored.seconds == 0 {
 		return fmt.Errorf("no room %d, or it cannot have a retention of %d seconds", stored.room, stored.seconds)
 	}
-	*s.ownRetention(r) = stored.seconds
+	*er.ownRetention(r) = stored.seconds
 	return nil
 }
 
 // retentions recovers the rooms' retention settings from a corrupt store. It turns the cluster's retention off, because
 // a row that exempted a room may have been lost undetectably.
 func (m *mender) retentions(rows []row.Row) {
-	m.loadValidRows(Teams, m.s.loadRetention, rows)
-	if m.s.putRetention(nil, 0) {
+	m.loadValidRows(Teams, m.s.erasure.loadRetention, rows)
+	if m.s.erasure.putRetention(nil, 0) {
 		m.reportLoss(LostData{Kind: LostRetention})
 	}
 }

@@ -54,16 +54,16 @@ func (c AgeImports) apply(s *State, x execution) {
 
 // ImportsDateMs returns the date at cluster time now that is used to measure the age of imported messages. It returns 0
 // if their age is measured from their import.
-func (s *State) ImportsDateMs(now int64) int64 {
-	if c := s.erasure.calendar; c.dateMs != 0 {
+func (er *Erasure) ImportsDateMs(now int64) int64 {
+	if c := er.calendar; c.dateMs != 0 {
 		return c.dateMs + (now-c.time)/1e6
 	}
 	return 0
 }
 
 // leadingImportedCount returns the number of imported messages at the start of a conversation.
-func (s *State) leadingImportedCount(id ConversationID) uint64 {
-	if c := s.imported(id); c != nil {
+func (er *Erasure) leadingImportedCount(id ConversationID) uint64 {
+	if c := er.s.imported(id); c != nil {
 		return c.messages
 	}
 	return 0
@@ -71,9 +71,9 @@ func (s *State) leadingImportedCount(id ConversationID) uint64 {
 
 // AddImportCandidates extends the retention candidates that Aging(now) returned with a ByDate entry for each conversation that
 // has imported messages. dateMs is the date at cluster time now. If it is 0, nothing is added.
-func (s *State) AddImportCandidates(list []RetentionCandidate, now, dateMs int64) []RetentionCandidate {
+func (er *Erasure) AddImportCandidates(list []RetentionCandidate, now, dateMs int64) []RetentionCandidate {
 	for _, a := range list {
-		if last := s.leadingImportedCount(a.Conversation); dateMs > 0 && last > s.ErasedThrough(a.Conversation) {
+		if last := er.leadingImportedCount(a.Conversation); dateMs > 0 && last > er.ErasedThrough(a.Conversation) {
 			list = append(list,
 				RetentionCandidate{Conversation: a.Conversation, Last: last, Cutoff: dateMs - (now-a.Cutoff)/1e6, ByDate: true})
 		}
@@ -82,7 +82,7 @@ func (s *State) AddImportCandidates(list []RetentionCandidate, now, dateMs int64
 }
 
 // CountExpiriesWithImports is like CountExpiries, but also handles imported messages that have expired by their original dates.
-func (s *State) CountExpiriesWithImports(p *Preview, byTime, byDate []Expiry) {
+func (er *Erasure) CountExpiriesWithImports(p *Preview, byTime, byDate []Expiry) {
 	both := append([]Expiry(nil), byTime...)
 	place := map[ConversationID]int{}
 	for i, e := range both {
@@ -96,12 +96,12 @@ func (s *State) CountExpiriesWithImports(p *Preview, byTime, byDate []Expiry) {
 		}
 	}
 	if p.ByDate {
-		s.CountExpiries(p, both)
+		er.CountExpiries(p, both)
 		return
 	}
 	all := *p
-	s.CountExpiries(&all, both)
-	s.CountExpiries(p, byTime)
+	er.CountExpiries(&all, both)
+	er.CountExpiries(p, byTime)
 	p.Imported = all.Messages - p.Messages
 }
 
@@ -118,14 +118,14 @@ func (c ExpireImported) fields(v *codec.Visitor) Command {
 }
 
 func (c ExpireImported) apply(s *State, x execution) {
-	today := s.ImportsDateMs(x.at.Time)
+	today := s.erasure.ImportsDateMs(x.at.Time)
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
-		seconds := s.effectiveRetention(s.roomByID(e.Conversation))
+		seconds := s.erasure.effectiveRetention(s.roomByID(e.Conversation))
 		old := today != 0 && seconds > 0 && e.Time <= today-seconds*1000
 		if old && t != nil && t.erasedPart().through < e.Through &&
-			e.Through <= min(t.last, s.leadingImportedCount(e.Conversation)) {
-			s.eraseThrough(x.at, t, e.Through, x.out)
+			e.Through <= min(t.last, s.erasure.leadingImportedCount(e.Conversation)) {
+			s.erasure.eraseThrough(x.at, t, e.Through, x.out)
 		}
 	}
 }
@@ -143,21 +143,21 @@ func (v *dateMapping) columns(c *columnVisitor) {
 var calendarState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).calendarRow, loadRow: (*State).loadCalendar, level: Upkeep,
-	rows:    singleRow((*State).calendarRow),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.erasure.loadCalendar(v) }, level: Upkeep,
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) }),
 	restore: restoresRetention,
 }
 
-func (s *State) calendarRow(rowKey) (row.Row, bool) {
-	c := s.erasure.calendar
+func (er *Erasure) calendarRow(rowKey) (row.Row, bool) {
+	c := er.calendar
 	return rowOf(calendarTable, &c), c.dateMs != 0
 }
 
-func (s *State) loadCalendar(v []row.Value) error {
+func (er *Erasure) loadCalendar(v []row.Value) error {
 	var c dateMapping
 	if hasZeroKey := readRow(v, &c); !hasZeroKey || c.dateMs <= 0 || c.dateMs > maxDateMs {
 		return fmt.Errorf("the key of the calendar is not 0, or its date %d is invalid", c.dateMs)
 	}
-	s.erasure.calendar = c
+	er.calendar = c
 	return nil
 }

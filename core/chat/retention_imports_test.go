@@ -24,6 +24,6 @@ func TestExpiryByDateIsCheckedAgain(t *testing.T) {
 		w.operated(AgeImports{DateMs: -1}, BadRetention)
 		w.operated(AgeImports{DateMs: c.today}, OK)
 		w.internal(ExpireImported{[]Expiry{{id, c.through, c.date}}})
-		equal(t, c.name, w.s.ErasedThrough(id), c.want)
+		equal(t, c.name, w.s.erasure.ErasedThrough(id), c.want)
 	}
 }

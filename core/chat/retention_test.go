@@ -10,7 +10,7 @@ func TestExpiryIsCheckedAgain(t *testing.T) {
 		step := ExpireMessages{[]Expiry{{id, 1, w.at.Time}}}
 		w.operated(SetRetention{Room: id, Seconds: seconds}, OK)
 		w.internal(step)
-		equal(t, "erased after two seconds", w.s.ErasedThrough(id), want)
+		equal(t, "erased after two seconds", w.s.erasure.ErasedThrough(id), want)
 		equal(t, "readers are told", w.out.ErasedChanged, want == 1)
 	}
 }

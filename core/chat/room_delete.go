@@ -54,7 +54,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 		if x.at.Level >= levelDeletedRoomAccess {
 			s.keepLastAccess(r)
 		}
-		s.deleteRoom(x.at, r, x.out)
+		s.erasure.deleteRoom(x.at, r, x.out)
 	}
 }
 
@@ -80,7 +80,8 @@ func (r *room) isDeleted() bool { return r.thread.erasedPart().deleted }
 // kept returns the number of messages in the conversation that retention or room deletion has not erased.
 func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
 
-func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {
+func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
+	s := er.s
 	if !r.archived {
 		s.archive(r)
 	}
@@ -91,9 +92,9 @@ func (s *State) deleteRoom(at Stamp, r *room, out *Outcome) {
 	}
 	r.topic = ""
 	s.touchRoom(r)
-	s.putRetention(r, 0)
+	er.putRetention(r, 0)
 	s.endHooks(r.hasHook)
 	s.forgetImport(r)
-	s.eraseThrough(at, &r.thread, r.thread.last, out)
+	er.eraseThrough(at, &r.thread, r.thread.last, out)
 	r.thread.erased.deleted = true
 }

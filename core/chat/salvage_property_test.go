@@ -61,12 +61,12 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	}
 	g.operated(UpdateImport{End: max(g.s.imports.update.since, 1)}, OK) // Salvage ends it
 	// Salvage then begins a walk for imported edits, which it cannot tell from others
-	if g.s.LastErasure() == 0 {
+	if g.s.erasure.LastIndex() == 0 {
 		but = append(but, erasureTable)
 	}
 	whole, lost := g.salvaged(g.damaged(0))
 	g.want("the losses are as expected",
-		slices.Equal(lost, []LostData{{Kind: LostRetention}}[:bit(g.s.RetentionSec() != 0)]), true)
+		slices.Equal(lost, []LostData{{Kind: LostRetention}}[:bit(g.s.erasure.RetentionSec() != 0)]), true)
 	for _, rows := range []store{g.store, whole.store} {
 		for key, r := range rows {
 			if g.outlivesSweep(r) {

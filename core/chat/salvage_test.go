@@ -256,7 +256,7 @@ func stands(t rapid.TB, rows []row.Row) store {
 			if s.threadOf(e.Conversation) == nil {
 				t.Fatalf("event %+v of an unknown conversation", e)
 			}
-			if e.MessageIndex() != 0 && e.From > s.ErasedThrough(e.Conversation) {
+			if e.MessageIndex() != 0 && e.From > s.erasure.ErasedThrough(e.Conversation) {
 				message(e.MessageIndex(), e.Conversation, e.From)
 			}
 		}

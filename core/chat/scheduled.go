@@ -447,7 +447,7 @@ func (c ChangeScheduled) apply(s *State, x execution) {
 		return
 	}
 	if it.Body != old.Body {
-		s.noteErasure(x.at)
+		s.erasure.recordChange(x.at)
 	}
 	if c.Parts&ScheduledText != 0 {
 		l.retainFiles(&it, old.files, x.out)

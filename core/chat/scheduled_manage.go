@@ -99,7 +99,7 @@ func (l Schedules) eraseItem(at Stamp, it *scheduledItem, out *Outcome) {
 		}
 	}
 	if it.Kind != StatusExpiry {
-		l.s.noteErasure(at)
+		l.s.erasure.recordChange(at)
 	}
 	l.remove(it, out)
 }

@@ -61,7 +61,7 @@ func TestOwnerCancelsOrTakesOver(t *testing.T) {
 		w.refused(dev("bob"), ManageReminder{id, op, General, w.dueOf(id), "daily"}, Gone)
 		inFlight := Fire{Account: w.uid("ada"), ID: id, Version: w.at.Index - 1, Due: w.dueOf(id), Next: maxKey}
 		taken := ScheduledID(w.must(dev("bob"), ManageReminder{id, op, "#ops", w.dueOf(id), "daily"}).Seq)
-		equal(t, "the old text is purged", w.s.LastErasure(), w.at.Index)
+		equal(t, "the old text is purged", w.s.erasure.LastIndex(), w.at.Index)
 		w.at.Date = inFlight.Due
 		w.internal(inFlight)
 		equal(t, "ada's reminder", w.written()+w.items(), "")

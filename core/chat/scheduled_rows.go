@@ -317,7 +317,7 @@ func (l Schedules) forget(d deletion) {
 		l.eraseItem(d.at, it, d.out)
 	}
 	d.out.NotifyChanged = d.out.NotifyChanged[:told] // the account's feeds are ending, so do not notify it
-	l.s.noteErasure(d.at)
+	l.s.erasure.recordChange(d.at)
 }
 
 // restoreConfirmation records when an operator last confirmed a restore from a backup while scheduled messages or reminders

@@ -250,7 +250,7 @@ func TestScheduledReplyWithFiles(t *testing.T) {
 	equal(t, "lost", w.fire(id).Code, LostFile)
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: CancelScheduled})
 	equal(t, "its file is left", w.s.File(d) != nil, false)
-	equal(t, "the last erasure", w.s.LastErasure(), w.at.Index)
+	equal(t, "the last erasure", w.s.erasure.LastIndex(), w.at.Index)
 }
 
 // One's own reminder is unread and notifies. It stays in the list until it is done, and can be put off.
@@ -528,8 +528,8 @@ func TestSalvageKeepsTheOwnerOfReminders(t *testing.T) {
 	rows, _ := Salvage(SurvivingRows{Rows: left, Applied: w.at.Index, Level: w.at.Level, Settings: w.s.settings})
 	s := New(Settings{})
 	equal(t, "load", s.Load(stands(t, rows).hot()), nil)
-	equal(t, "the owner of the reminder", s.erasureOwner(&reminder), w.uid("ada"))
-	equal(t, "the owner of the warning", s.erasureOwner(&warning), 0)
+	equal(t, "the owner of the reminder", s.erasure.ownerOf(&reminder), w.uid("ada"))
+	equal(t, "the owner of the warning", s.erasure.ownerOf(&warning), 0)
 }
 
 // A damaged store keeps an item that has lost its file, and drops a file that has lost its item.
@@ -561,7 +561,7 @@ func TestReachedCountsTheChangeOfAnItem(t *testing.T) {
 func TestOlderLevelErasesNoMessageOfTheServers(t *testing.T) {
 	w := withLeaver(t, Level9)
 	note := Message{Conversation: w.send("bob", "bob", "hi").Conversation}
-	equal(t, "the owner", w.s.erasureOwner(&note), 0)
+	equal(t, "the owner", w.s.erasure.ownerOf(&note), 0)
 }
 
 // A bot knows its file by the key of the upload, also after a scheduled message has taken it.

@@ -59,7 +59,6 @@ type State struct {
 	threadBacklog rowSet[threadBacklog] // see ThreadIndex
 	mail          mailState             // see Mail
 
-	erasure erasure
 	reports []*report // the open ones, by position
 
 	reportTexts   rowSet[reportText]
@@ -108,6 +107,7 @@ type State struct {
 	admin    Admin
 	invites  Invites
 	warnings Warnings
+	erasure  Erasure
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -143,6 +143,7 @@ func (s *State) empty() {
 	s.admin.s = s
 	s.invites.s = s
 	s.warnings.s = s
+	s.erasure.s = s
 }
 
 // Settings are those in force.

@@ -91,7 +91,7 @@ func (w *world) step(who, kind, x, y byte) {
 // eraseCommand aims at the conversations and accounts that there are. Its steps of sweeps are such as no leader would make.
 func (w *world) eraseCommand(kind, x, y byte) Command {
 	id, seq, a := ConversationID(x), uint64(y), w.s.accounts[int(x)%len(w.s.accounts)]
-	if c := w.s.threadFrom(id); c != nil {
+	if c := w.s.erasure.threadFrom(id); c != nil {
 		id = c.id
 	}
 	in, operator := Where{ID: id}, func(cmd Command) Command { return ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: cmd} }

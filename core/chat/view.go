@@ -104,7 +104,7 @@ func (s *State) mark(v view) readMark {
 func (s *State) summary(v view) Summary {
 	t := v.thread
 	sum := Summary{ID: t.id, First: v.first(), Last: t.last, Erased: t.erasedPart().through,
-		RetentionSec: s.effectiveRetention(v.room)}
+		RetentionSec: s.erasure.effectiveRetention(v.room)}
 	if sum.First <= t.last {
 		sum.LastIndex = t.lastIndex()
 	}

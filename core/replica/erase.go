@@ -39,7 +39,7 @@ func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.ex
 func (e *erasure) summary(m *Machine) string {
 	x := &e.expirer
 	w := &e.sweeper
-	if m.chat.LastErasure() == 0 && (x.nextSurveyAt == 0 || x.nextSurveyAt == never) {
+	if m.chat.Erasure().LastIndex() == 0 && (x.nextSurveyAt == 0 || x.nextSurveyAt == never) {
 		return ""
 	}
 	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.proposedIndex, x.nextSurveyAt, w.batch, w.read.id,
@@ -63,8 +63,8 @@ func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBy
 
 func (q ListErased) answer(m *Machine, a asking) {
 	// Charge the caller's read quota in proportion to the number of erasures, because the query scans them all.
-	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.ErasedCount()/8)*costOfName)
-	m.respondWithList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.Erasure().ErasedCount()/8)*costOfName)
+	m.respondWithList(a, Reply{Erased: &ErasedList{m.chat.Erasure().Erasures(a.uid, uint64(q.After)), m.chat.Erasure().RetentionSec(),
 		m.chat.Settings().UnsendAlways}})
 }
 

@@ -59,13 +59,13 @@ func (e *expirer) expire(m *Machine, out *Output) {
 }
 
 func (e *expirer) beginSurvey(m *Machine, out *Output) {
-	shortest := time.Duration(m.chat.ShortestRetentionSec()) * time.Second
+	shortest := time.Duration(m.chat.Erasure().ShortestRetentionSec()) * time.Second
 	e.nextSurveyAt = never
 	if shortest == 0 {
 		return
 	}
 	now := m.clusterNow(m.now)
-	e.survey = survey{unsearched: m.chat.AddImportCandidates(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), isForErasure: true}
+	e.survey = survey{unsearched: m.chat.Erasure().AddImportCandidates(m.chat.Erasure().Aging(now), now, m.chat.Erasure().ImportsDateMs(now)), isForErasure: true}
 	e.nextSurveyAt = m.now + min(max(shortest/surveysPerRetention, minSurveyInterval), maxSurveyInterval)
 	// A new leader resumes cluster time from the last entry, so an idle cluster would lose all the time since then. An
 	// empty entry records the current time.
@@ -125,11 +125,11 @@ func (v *survey) isFinished() bool {
 // nextCommand removes as many results as one entry should erase, and returns the command that erases them. It returns
 // nil if there are no results.
 func (v *survey) nextCommand(s *chat.State) chat.Command {
-	if items := s.FirstExpiries(v.expiries); len(items) > 0 {
+	if items := s.Erasure().FirstExpiries(v.expiries); len(items) > 0 {
 		v.expiries = v.expiries[len(items):]
 		return chat.ExpireMessages{Items: items}
 	}
-	if items := s.FirstExpiries(v.importedExpiries); len(items) > 0 {
+	if items := s.Erasure().FirstExpiries(v.importedExpiries); len(items) > 0 {
 		v.importedExpiries = v.importedExpiries[len(items):]
 		return chat.ExpireImported{Items: items}
 	}
@@ -153,7 +153,7 @@ func (v *survey) nextRanges(s *chat.State, maxProbes int) (ranges []row.Range) {
 			v.unsearched = v.unsearched[1:]
 		}
 		// Start with the first remaining message, because usually not even that one has expired.
-		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased {
+		if erased := s.Erasure().ErasedThrough(p.Conversation); p.seq <= erased {
 			p = expirySearch{RetentionCandidate: p.RetentionCandidate, firstRetained: p.Last + 1, seq: erased + 1}
 		}
 		if p.seq < p.firstRetained {

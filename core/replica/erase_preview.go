@@ -67,12 +67,12 @@ func (q PreviewErasure) startPreview(m *Machine, a asking) {
 	switch q.Kind {
 	case PreviewRetention:
 		now := m.clusterNow(m.now)
-		p, aging, code = m.chat.PreviewRetention(chat.ParseWhere(q.Name), q.Seconds, now)
-		aging = m.chat.AddImportCandidates(aging, now, cmp.Or(m.chat.ImportsDateMs(now), q.DateMs))
+		p, aging, code = m.chat.Erasure().PreviewRetention(chat.ParseWhere(q.Name), q.Seconds, now)
+		aging = m.chat.Erasure().AddImportCandidates(aging, now, cmp.Or(m.chat.Erasure().ImportsDateMs(now), q.DateMs))
 	case PreviewRoom:
-		p, code = m.chat.PreviewRoom(chat.ParseWhere(q.Name))
+		p, code = m.chat.Erasure().PreviewRoom(chat.ParseWhere(q.Name))
 	case PreviewAccount:
-		p, code = m.chat.PreviewAccount(a.uid, q.Name, q.Deleted)
+		p, code = m.chat.Erasure().PreviewAccount(a.uid, q.Name, q.Deleted)
 	}
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
@@ -165,11 +165,11 @@ func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 	p := *f.reply.Preview
 	for _, pin := range pins.found {
 		// Skip pins of messages that are already erased, whose rows remain until the sweep deletes them.
-		if pin.seq > m.chat.ErasedThrough(pin.conversation) {
+		if pin.seq > m.chat.Erasure().ErasedThrough(pin.conversation) {
 			p.Pins++
 		}
 	}
-	m.chat.CountExpiriesWithImports(&p, f.survey.expiries, f.survey.importedExpiries)
+	m.chat.Erasure().CountExpiriesWithImports(&p, f.survey.expiries, f.survey.importedExpiries)
 	m.done(&f)
 	m.respondNow(asking{call: f.call, out: out}, Reply{Preview: &p})
 }

@@ -65,8 +65,8 @@ func (Purged) isInput() {}
 const purgeRetryInterval = time.Second
 
 func (p *purging) purge(m *Machine, out *Output) {
-	last := raft.Index(m.chat.LastErasure())
-	if toDelete, walking := m.chat.PendingSweeps(); (toDelete == 0 && !walking) || p.sweepIdleAt == 0 {
+	last := raft.Index(m.chat.Erasure().LastIndex())
+	if toDelete, walking := m.chat.Erasure().PendingSweeps(); (toDelete == 0 && !walking) || p.sweepIdleAt == 0 {
 		p.sweepIdleAt = m.now
 	}
 	if last <= p.purgedThrough || m.unfit() {
@@ -168,9 +168,9 @@ type ErasureStatus struct {
 }
 
 func (p *purging) status(m *Machine) ErasureStatus {
-	s := ErasureStatus{Last: raft.Index(m.chat.LastErasure()), Purged: p.purgedThrough, Why: p.blockedReason,
-		RetentionSec: m.chat.RetentionSec(), Reports: m.chat.OpenReports(0)}
-	s.ToDelete, s.Blanking = m.chat.PendingSweeps()
+	s := ErasureStatus{Last: raft.Index(m.chat.Erasure().LastIndex()), Purged: p.purgedThrough, Why: p.blockedReason,
+		RetentionSec: m.chat.Erasure().RetentionSec(), Reports: m.chat.OpenReports(0)}
+	s.ToDelete, s.Blanking = m.chat.Erasure().PendingSweeps()
 	if p.through != 0 {
 		s.Waiting = max(m.now-p.roundStartedAt, 0)
 	}

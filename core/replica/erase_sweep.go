@@ -48,7 +48,7 @@ const (
 // canStartBatch reports whether the sweeper can start on the next range of messages. This replica must be the leader,
 // have rows to sweep, and have no read or proposal in progress.
 func (w *sweeper) canStartBatch(m *Machine) bool {
-	toDelete, walking := m.chat.PendingSweeps()
+	toDelete, walking := m.chat.Erasure().PendingSweeps()
 	isIdle := w.read.id == 0 && w.proposedIndex == 0
 	return (toDelete > 0 || walking) && m.decides() && isIdle
 }
@@ -62,7 +62,7 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 	if !w.canStartBatch(m) || m.now < w.nextAt {
 		return
 	}
-	p := m.chat.NextSweepBatch(w.lastSkipped, cmp.Or(w.nextBatchSize, firstSweepBatchSize))
+	p := m.chat.Erasure().NextSweepBatch(w.lastSkipped, cmp.Or(w.nextBatchSize, firstSweepBatchSize))
 	w.batch = p
 	w.startedAt = m.now
 	if p.Conversation == 0 {
@@ -99,7 +99,7 @@ func (w *sweeper) readBatch(m *Machine, out *Output) {
 	for i, index := range w.logIndexes {
 		ranges[i] = chat.MessageAt(index)
 	}
-	w.read = m.startRead(append(ranges, m.chat.SweepRanges(w.batch)...), out)
+	w.read = m.startRead(append(ranges, m.chat.Erasure().SweepRanges(w.batch)...), out)
 }
 
 func (w *sweeper) pending() *storeRead { return &w.read }
@@ -181,7 +181,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 // the current range of messages. The reactions and threads in the entry must still be current when it is applied, so
 // the range is reread if an unapplied entry may change one of them.
 func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
-	step, err := m.chat.BuildBlankErased(w.batch, messages, others)
+	step, err := m.chat.Erasure().BuildBlankErased(w.batch, messages, others)
 	changing := m.door.messagesBeingChanged()
 	switch {
 	case err != nil:

@@ -345,7 +345,7 @@ func (w *waiting) handleMessageText(msg chat.Message, s *chat.State) {
 }
 
 func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
-	if w.isReply() && !s.IsErased(msg.Author) {
+	if w.isReply() && !s.Erasure().IsErased(msg.Author) {
 		w.evidence.Named = s.NamedIn(msg.Body)
 	}
 	w.evidence.Text = s.TextEvidence(w.call.Command, &msg)

@@ -225,7 +225,7 @@ func (m *Machine) whole(e chat.Event, msg *chat.Message) Push {
 	}
 	if e.Actor != 0 {
 		p.Author = m.chat.ShownName(e.Actor)
-		if m.chat.IsErased(e.Actor) {
+		if m.chat.Erasure().IsErased(e.Actor) {
 			p.Event.Emoji = ""
 		}
 	}

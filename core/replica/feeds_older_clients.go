@@ -42,7 +42,7 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 	// For clients older than feature level Teams, exclude erased messages from the event's range. Those clients fetch
 	// each message by sequence number, and stop permanently if one is missing.
 	if e := &p.Event; knows < chat.LevelErasure && p.isDirectMessageRange() {
-		first := m.chat.ErasedThrough(e.Conversation) + 1
+		first := m.chat.Erasure().ErasedThrough(e.Conversation) + 1
 		if first > e.To {
 			return m.asDirectMessage(p,
 				fmt.Sprintf("messages %d to %d of a direct conversation are erased", e.From, e.To))

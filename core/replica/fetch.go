@@ -195,7 +195,7 @@ func (f *fetch) take(m *Machine, v view, out *Output) {
 func (m *Machine) found(f fetch, rows []row.Row, out *Output) {
 	if f.messages {
 		m.done(&f)
-		f.edits = m.chat.WithErasedAuthors(rows, f.edits)
+		f.edits = m.chat.Erasure().WithErasedAuthors(rows, f.edits)
 	}
 	switch {
 	case f.needs().isLost(m.chat): // the last piece may have waited for its turn, and then come from memory

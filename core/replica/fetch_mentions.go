@@ -110,7 +110,7 @@ func (f *fetch) hasRequested(part row.Range) bool {
 func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 	// msg has the current text, unless a salvage has lost the edit. The row of mentions may have survived that.
 	mayHaveOne := strings.Contains(msg.Body, "@") || msg.Body == chat.ReplacedBody
-	if !mayHaveOne || s.IsErased(msg.Author) {
+	if !mayHaveOne || s.Erasure().IsErased(msg.Author) {
 		return false
 	}
 	edit, _ := w.call.Command.(chat.Edit)

@@ -97,7 +97,7 @@ func (m *Machine) loadMessages(f fetch, events []chat.Event, out *Output) {
 
 // unlessErased gives an event, or the one that stands for it if its message is erased with the beginning of its conversation.
 func (m *Machine) unlessErased(e chat.Event) *chat.Event {
-	if e.MessageIndex() != 0 && e.From <= m.chat.ErasedThrough(e.Conversation) {
+	if e.MessageIndex() != 0 && e.From <= m.chat.Erasure().ErasedThrough(e.Conversation) {
 		e.Kind, e.Said = chat.ErasedEvent, 0
 	}
 	return &e

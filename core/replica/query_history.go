@@ -89,7 +89,7 @@ func (m *Machine) directHistory(f fetch, c *Call, q History, uid chat.UID, out *
 		m.rejectQuery(c, chat.NoSuchUser, out)
 		return
 	}
-	if erased := m.chat.ErasedThrough(id); erased > 0 {
+	if erased := m.chat.Erasure().ErasedThrough(id); erased > 0 {
 		t.First = erased + 1
 		q.After = max(q.After, erased)
 	}

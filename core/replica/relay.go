@@ -229,7 +229,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	for _, p := range rs.proposed {
 		batches += int(flag(p.id.conversation != 0))
 	}
-	if batches >= m.cfg.Limits.ImportBatches || m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 || m.chat.IsImportPaused() {
+	if batches >= m.cfg.Limits.ImportBatches || m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 || m.chat.Erasure().IsImportPaused() {
 		return nil
 	}
 	for _, msg := range notImported(m, r.Messages) {
@@ -323,7 +323,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 		m.rejectQuery(a.call, chat.TooLarge, a.out)
 	case len(list) == 0:
 		m.respondNow(a, Reply{})
-	case m.chat.IsImportPaused():
+	case m.chat.Erasure().IsImportPaused():
 		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied),
 			AfterMs: time.Second.Milliseconds(),
 			Why:     "the import will continue once the messages of an erased account have been deleted"}, a.out)
@@ -353,6 +353,6 @@ func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Ou
 		r.Pos = m.pos(m.applied)
 		r.setResult(result)
 		return r, importedRelayID(&w.Messages[0]) == importedRelayID(applied) && result.Code != chat.OK &&
-			!m.chat.IsImportPaused()
+			!m.chat.Erasure().IsImportPaused()
 	})
 }

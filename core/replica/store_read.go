@@ -143,9 +143,9 @@ func (m *Machine) validate(r reader, v view, out *Output) {
 // isLost reports whether an erasure has removed messages that the reader needs.
 func (n need) isLost(s *chat.State) bool {
 	if n.allowErased {
-		return s.IsSweepBatchStale(chat.SweepBatch{Conversation: n.conversation, From: n.from})
+		return s.Erasure().IsSweepBatchStale(chat.SweepBatch{Conversation: n.conversation, From: n.from})
 	}
-	return n.from != 0 && n.from <= s.ErasedThrough(n.conversation)
+	return n.from != 0 && n.from <= s.Erasure().ErasedThrough(n.conversation)
 }
 
 // restartReads cancels all reads after a snapshot has replaced the rows. Queries are queued again. The other readers

@@ -44,15 +44,15 @@ func (f *fixture) raise() {
 
 // sweep commits one step of a sweep, if one is due.
 func (f *fixture) sweep() {
-	if toDelete, walking := f.chat.PendingSweeps(); toDelete == 0 && !walking {
+	if toDelete, walking := f.chat.Erasure().PendingSweeps(); toDelete == 0 && !walking {
 		return
 	}
-	p := f.chat.NextSweepBatch(chat.SweepBatch{}, 20)
+	p := f.chat.Erasure().NextSweepBatch(chat.SweepBatch{}, 20)
 	if p.Conversation == 0 {
 		f.internal(chat.BlankErased{Walk: p.Walk})
 		return
 	}
-	view, _ := f.rows(append(f.chat.SweepRanges(p), chat.ChangesAfter(0, 0)[0]))
+	view, _ := f.rows(append(f.chat.Erasure().SweepRanges(p), chat.ChangesAfter(0, 0)[0]))
 	last := len(view.Sets) - 1
 	messages, err := decodeAll(view.Sets[last], chat.MessageOf)
 	f.must(err)
@@ -63,7 +63,7 @@ func (f *fixture) sweep() {
 	if others := slices.Concat(view.Sets[:last]...); p.Walk == 0 {
 		step, err = chat.BuildDeleteErased(p, messages, others)
 	} else {
-		step, err = f.chat.BuildBlankErased(p, messages, others)
+		step, err = f.chat.Erasure().BuildBlankErased(p, messages, others)
 	}
 	f.must(err)
 	f.internal(step)
@@ -327,7 +327,7 @@ func TestRebuildSkipsErasedRows(t *testing.T) {
 	}
 	h.follow()
 	h.answers()
-	if toDelete, walking := h.chat.PendingSweeps(); toDelete == 0 || !walking || len(h.left(h.erased)) > 0 {
+	if toDelete, walking := h.chat.Erasure().PendingSweeps(); toDelete == 0 || !walking || len(h.left(h.erased)) > 0 {
 		t.Errorf("%d rows wait to be deleted, blanking is %v; the files hold %q", toDelete, walking, h.left(h.erased))
 	}
 }

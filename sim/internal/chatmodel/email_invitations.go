@@ -198,7 +198,7 @@ func (m *Model) CompareInvitations(s *chat.State) {
 	if diff != nil {
 		m.mismatch(ofAccounts, "the emailed invitations after an entry differ from the chat model", diff,
 			"entry", m.entryText(m.stamp.Index))
-	} else if s.LastErasure() < m.mail.lastErasure {
+	} else if s.Erasure().LastIndex() < m.mail.lastErasure {
 		m.fail(ofErasure, "an entry ended an emailed invitation without requesting a purge of its address",
 			"entry", m.entryText(m.stamp.Index))
 	}

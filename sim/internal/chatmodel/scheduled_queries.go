@@ -106,7 +106,7 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	}
 	// Check the purge request directly. A later erasure would purge this text too, so searching the disks would rarely
 	// reveal a missing request.
-	if s.LastErasure() != m.stamp.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
+	if s.Erasure().LastIndex() != m.stamp.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
 		return t.Gone == m.stamp.Index
 	}) {
 		m.fail(ofErasure, "an entry deleted a scheduled item's text without requesting a purge",

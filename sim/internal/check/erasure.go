@@ -93,7 +93,7 @@ func (k *Checks) checkErasureAfterCommand(a AppliedCommand) {
 	if _, step := a.Command.(chat.BlankErased); step {
 		k.checkSweepComplete(a.Entry.Index)
 	}
-	if _, walking := k.Ledger.Chat.PendingSweeps(); walking != k.Ledger.Model.IsSweeping() {
+	if _, walking := k.Ledger.Chat.Erasure().PendingSweeps(); walking != k.Ledger.Model.IsSweeping() {
 		k.fail(ofErasure,
 			"the erasure sweep started or ended at the wrong entry\nrunning after entry %d: %t, expected the opposite",
 			a.Entry.Index, walking)
@@ -104,7 +104,7 @@ func (k *Checks) checkErasureAfterCommand(a AppliedCommand) {
 	k.Looked(ofErasure)
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
-		if is, want := k.Ledger.Chat.ErasedThrough(v.ID), v.ErasedThrough(chatmodel.Now); is != want {
+		if is, want := k.Ledger.Chat.Erasure().ErasedThrough(v.ID), v.ErasedThrough(chatmodel.Now); is != want {
 			k.fail(ofErasure, "conversation %d is erased up to message %d, expected up to %d%s", v.ID, is, want,
 				m.EntriesText(uint64(a.Entry.Index), uint64(a.Entry.Index)))
 		}
@@ -232,7 +232,7 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	}
 	for _, snap := range append(k.w.Exports(s), &d.Staged) {
 		for _, t := range texts {
-			if snap != nil && uint64(snap.Of.Mark.Index) < min(t.Gone, k.Ledger.Chat.LastErasure()) &&
+			if snap != nil && uint64(snap.Of.Mark.Index) < min(t.Gone, k.Ledger.Chat.Erasure().LastIndex()) &&
 				bytes.Contains(snap.Data, []byte(t.Text)) {
 				return fmt.Sprintf("a snapshot\nthe text is %q, in the snapshot at entry %d",
 					t.Text, snap.Of.Mark.Index)
@@ -275,7 +275,7 @@ func (k *Checks) PendingErasure(upTo uint64) string {
 	if k.Ledger.Model.IsSweeping() {
 		return "the sweep that blanks erased text has not finished"
 	}
-	last := raft.Index(min(k.Ledger.Chat.LastErasure(), upTo))
+	last := raft.Index(min(k.Ledger.Chat.Erasure().LastIndex(), upTo))
 	for _, s := range k.membersRequiredToErase() {
 		if status := &s.Status.Erasure; status.Purged < last {
 			return fmt.Sprintf("n%d has not purged erased data from its disk\nit has purged up to entry %d of %d, and reports %q",

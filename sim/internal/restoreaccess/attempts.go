@@ -316,7 +316,7 @@ func (l *attemptList) addSettingAttempts() {
 	l.add("add custom emoji", "a member", func(c *cluster) bool { return !c.state.Settings().AdminsAddEmoji })
 	l.add("use two devices at once", "a member", func(c *cluster) bool { return c.state.Settings().MultiLogin })
 	l.add("erase messages after 60 days", "the cluster", func(c *cluster) bool {
-		return 0 < c.state.RetentionSec() && c.state.RetentionSec() < int64(60*day/time.Second)
+		return 0 < c.state.Erasure().RetentionSec() && c.state.Erasure().RetentionSec() < int64(60*day/time.Second)
 	})
 	if id, found := l.commonDevice(l.people[0]); found {
 		in := chat.Where{Name: chat.General}

@@ -356,7 +356,7 @@ func (r *roomRestore) ownRetentionSec() int64 {
 // describeRetention describes the retention period that applies to the restored room.
 func (r *roomRestore) describeRetention(name string) string {
 	own := r.ownRetentionSec()
-	cluster := overview.Retention(r.liveRows.state.RetentionSec())
+	cluster := overview.Retention(r.liveRows.state.Erasure().RetentionSec())
 	if own == 0 {
 		return fmt.Sprintf("%s uses the cluster's current retention period (%s)", name, cluster)
 	}

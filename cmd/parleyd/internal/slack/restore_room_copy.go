@@ -51,7 +51,7 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	operate(chat.AdjustImport{Op: chat.AdjustRecordRestore, Room: c.dest.ID, Text: record})
 	operate(chat.SetRetention{Room: c.dest.ID, Seconds: c.ownRetentionSec()})
 	if err == nil {
-		err = c.copyMessages(ctx, cmp.Or(c.ownRetentionSec(), c.liveRows.state.RetentionSec()))
+		err = c.copyMessages(ctx, cmp.Or(c.ownRetentionSec(), c.liveRows.state.Erasure().RetentionSec()))
 	}
 	for _, cmd := range c.finishCommands(begin.Name) {
 		operate(cmd)

@@ -140,7 +140,7 @@ func (c *apiCall) eventsForReaction(
 	var isErased bool
 	rules, err := c.eventRules(m.Conversation)
 	if err == nil {
-		err = c.withView(func(v botView) { isErased = v.state.IsErased(r.Actor) })
+		err = c.withView(func(v botView) { isErased = v.state.Erasure().IsErased(r.Actor) })
 	}
 	if err != nil || isErased || m.Unsent() || !c.options.Events.Has(subscriptionForReaction(r)) {
 		return nil, false, err
