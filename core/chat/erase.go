@@ -91,7 +91,7 @@ func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *
 		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
 		s.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
 	}
-	s.closeReports(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
+	s.reports.closeWhere(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
 	out.ErasedChanged = true
 }
 

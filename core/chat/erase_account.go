@@ -94,7 +94,7 @@ func (er *Erasure) eraseAccount(x execution, a *account) {
 	for _, other := range s.subscribers {
 		s.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
 	}
-	s.eraseReportsOf(x, a)
+	s.reports.eraseAccount(x, a)
 	s.retireProgram(a)
 	s.pruneOpenThreads()
 	er.startBlankingWalk(at)

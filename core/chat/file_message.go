@@ -220,7 +220,7 @@ func (s *State) MayReadFile(uid UID, id FileID) bool {
 		return s.Sees(uid, f.owner)
 	}
 	v, code := s.readView(a, Where{ID: f.conversation})
-	return (code == OK && f.seq >= v.first()) || s.reportOn(f.conversation, f.seq).isHandledBy(NewestLevel, a)
+	return (code == OK && f.seq >= v.first()) || s.reports.find(f.conversation, f.seq).isHandledBy(NewestLevel, a)
 }
 
 // FileList returns the database range of a conversation's messages that have attachments, newest first, limited to

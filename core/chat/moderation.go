@@ -46,7 +46,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	}
 	s.rewrite(x, v, msg)
 	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
-	s.closeReports(func(r *report) bool {
+	s.reports.closeWhere(func(r *report) bool {
 		return r.message == msg.Index && (x.at.Level < levelReportProtection || r.isHandledBy(x.at.Level, caller))
 	})
 	if caller.admin {
@@ -74,7 +74,7 @@ func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64)
 		in.ID = v.thread.id
 	}
 	switch {
-	case s.reportOn(in.ID, seq).isHandledBy(level, a):
+	case s.reports.find(in.ID, seq).isHandledBy(level, a):
 		return view{viewer: a, thread: s.threadOf(in.ID), room: s.roomByID(in.ID)}, OK
 	case code != OK:
 		return v, code

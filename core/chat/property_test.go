@@ -39,7 +39,7 @@ func (g *generator) messages() (all []ExportedMessage) {
 // answers asks for what the state derives from its rows, which no hash covers.
 func (g *generator) answers() []any {
 	s := g.s
-	reports, _ := s.Reports(0, 0, 999)
+	reports, _ := s.reports.Reports(0, 0, 999)
 	all := []any{s.Exportable(), s.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
 	for _, a := range s.byKey {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)

@@ -36,7 +36,7 @@ func (w reportedAdmin) report(text string, want Code) {
 // listed returns the reports that an administrator sees, or that an operator sees if name is empty.
 func (w reportedAdmin) listed(name string) (text string) {
 	uid, _ := w.s.Lookup(name)
-	list, _ := w.reload().Reports(uid, 0, 10)
+	list, _ := w.reload().reports.Reports(uid, 0, 10)
 	for _, r := range list {
 		text += fmt.Sprintf("[%s: %s: %s]", r.By, r.Reason, r.Text)
 	}
@@ -49,11 +49,11 @@ func TestSubjectDoesNotSeeAReport(t *testing.T) {
 		w := withReportedAdmin(t, level)
 		for name, want := range map[string]int{"bob": 0, "ada": 1} {
 			equal(t, name+" sees it", w.listed(name) != "", want == 1)
-			equal(t, name+" counts", w.s.OpenReports(w.uid(name)), want)
+			equal(t, name+" counts", w.s.reports.CountOpen(w.uid(name)), want)
 			b, _ := w.s.admin.Belongings(w.uid(name), "cy", w.at.Time)
 			equal(t, name+" counts the reporter's", b.Reports, want)
 		}
-		equal(t, "an operator counts", w.s.OpenReports(0), 1)
+		equal(t, "an operator counts", w.s.reports.CountOpen(0), 1)
 	}
 }
 

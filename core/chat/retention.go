@@ -79,7 +79,7 @@ func (c SetRetention) apply(s *State, x execution) {
 // shortensReported reports whether a new period for the target, which is nil for the cluster, would expire a reported
 // message of the caller sooner. That would close the report.
 func (er *Erasure) shortensReported(caller UID, target *room, seconds int64) bool {
-	return slices.ContainsFunc(er.s.reports, func(open *report) bool {
+	return slices.ContainsFunc(er.s.reports.open, func(open *report) bool {
 		in := er.s.roomByID(open.conversation)
 		before := cmp.Or(*er.ownRetention(in), er.retention)
 		after := before

@@ -42,7 +42,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.isReportedIn(c.Room, x.by()) {
+	if x.at.Level >= levelReportProtection && s.reports.isReportedIn(c.Room, x.by()) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}

@@ -59,9 +59,6 @@ type State struct {
 	threadBacklog rowSet[threadBacklog] // see ThreadIndex
 	mail          mailState             // see Mail
 
-	reports []*report // the open ones, by position
-
-	reportTexts   rowSet[reportText]
 	releasedNames rowSet[releasedName]
 
 	deletedRoomAccess rowSet[roomAccess]
@@ -108,6 +105,7 @@ type State struct {
 	invites  Invites
 	warnings Warnings
 	erasure  Erasure
+	reports  Reports
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -144,6 +142,7 @@ func (s *State) empty() {
 	s.invites.s = s
 	s.warnings.s = s
 	s.erasure.s = s
+	s.reports.s = s
 }
 
 // Settings are those in force.

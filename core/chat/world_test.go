@@ -126,7 +126,7 @@ func (w *world) lookUp(dev DeviceID, cmd Command, info Info) (ev Evidence) {
 		ev.Named = w.s.NamedIn(current.Body)
 	}
 	if _, edits := cmd.(Edit); edits && w.s.Level() >= Level13 {
-		ev.Text = w.s.TextEvidence(cmd, &current)
+		ev.Text = w.s.reports.TextEvidence(cmd, &current)
 	}
 	if _, edits := cmd.(Edit); edits || ev.Named != "" {
 		ev.UserGroups = w.mentionsOf(msg.Conversation, msg.Seq).UserGroups()

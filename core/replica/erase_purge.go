@@ -169,7 +169,7 @@ type ErasureStatus struct {
 
 func (p *purging) status(m *Machine) ErasureStatus {
 	s := ErasureStatus{Last: raft.Index(m.chat.Erasure().LastIndex()), Purged: p.purgedThrough, Why: p.blockedReason,
-		RetentionSec: m.chat.Erasure().RetentionSec(), Reports: m.chat.OpenReports(0)}
+		RetentionSec: m.chat.Erasure().RetentionSec(), Reports: m.chat.Reports().CountOpen(0)}
 	s.ToDelete, s.Blanking = m.chat.Erasure().PendingSweeps()
 	if p.through != 0 {
 		s.Waiting = max(m.now-p.roundStartedAt, 0)

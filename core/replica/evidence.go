@@ -324,7 +324,7 @@ func (w *waiting) advanceLookup(rows []row.Row, s *chat.State) error {
 		return err
 	}
 	msg, err := decodeExpectedMessage(rows, l.conversation, l.seq)
-	if (w.isReply() || s.NeedsText(w.call.Command)) && msg.Body == chat.ReplacedBody {
+	if (w.isReply() || s.Reports().NeedsText(w.call.Command)) && msg.Body == chat.ReplacedBody {
 		l.awaitingText = &msg
 	} else {
 		w.handleMessageText(msg, s)
@@ -348,7 +348,7 @@ func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	if w.isReply() && !s.Erasure().IsErased(msg.Author) {
 		w.evidence.Named = s.NamedIn(msg.Body)
 	}
-	w.evidence.Text = s.TextEvidence(w.call.Command, &msg)
+	w.evidence.Text = s.Reports().TextEvidence(w.call.Command, &msg)
 	w.evidence.Unsent = msg.Unsent()
 	msg.Body = ""
 	w.evidence.Message = &msg

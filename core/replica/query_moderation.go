@@ -64,7 +64,7 @@ func (q ListReports) start(m *Machine, a asking) {
 
 // messageIndexes returns the sorted log indexes of the messages that are reported on the page.
 func (q ListReports) messageIndexes(m *Machine, viewer chat.UID) (entries []uint64) {
-	list, _ := m.chat.Reports(viewer, q.After, m.chat.Sizes().ListedReports)
+	list, _ := m.chat.Reports().Reports(viewer, q.After, m.chat.Sizes().ListedReports)
 	for _, r := range list {
 		entries = append(entries, r.Message)
 	}
@@ -95,8 +95,8 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read reported messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
-	open, more := m.chat.Reports(uid, q.After, m.chat.Sizes().ListedReports)
-	list := &ReportList{Open: m.chat.OpenReports(uid)}
+	open, more := m.chat.Reports().Reports(uid, q.After, m.chat.Sizes().ListedReports)
+	list := &ReportList{Open: m.chat.Reports().CountOpen(uid)}
 	for _, r := range open {
 		msg, err := chat.MessageOf(rows[slices.Index(f.places, r.Message)])
 		if err != nil {
