@@ -54,7 +54,7 @@ func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
 
 // ImportSite implements wire.AdminServer.
 func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wire.ImportSiteReply, error) {
-	site, err := readLinearizable(ctx, a.server, (*chat.State).ImportSite)
+	site, err := readLinearizable(ctx, a.server, func(s *chat.State) chat.ImportSite { return s.Imports().ImportSite() })
 	if err != nil {
 		return nil, err
 	}

@@ -146,7 +146,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 	out.Effects = appendDifference(out.Effects, before.indexRows(msg), sub.indexRows(msg))
 	s.ThreadIndex().update(x, msg, &before, &sub.activity)
 	s.markActive(sub.thread)
-	s.cacheActivity(msg, stored.Bytes)
+	s.imports.cacheActivity(msg, stored.Bytes)
 }
 
 // indexRows returns the index rows (followed threads and pins) for a message with this activity, sorted as

@@ -124,7 +124,7 @@ func (s *State) adoptRoom(at Stamp, r *room, user *account, out *Outcome) Code {
 	s.unarchive(r)
 	m := s.join(r, user)
 	m.owner = true
-	s.grantHistory(m, 1)
+	s.imports.grantHistory(m, 1)
 	s.emitJoined(at, m, out)
 	out.Name = r.name
 	return OK

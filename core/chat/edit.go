@@ -102,7 +102,7 @@ func (s *State) applyRevision(x execution, c Edit, unsend bool) {
 
 // rewrite stores the new text of a message, which is empty for a deletion, and notifies its readers.
 func (s *State) rewrite(x execution, v view, msg Message) {
-	s.invalidateUpdate(msg.Conversation, msg.Seq)
+	s.imports.invalidateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
 	out := x.out
 	msg.Program = s.IsProgram(msg.Author)

@@ -81,7 +81,7 @@ func (er *Erasure) changePart(at Stamp, c *conversation, p erasedPart) {
 // eraseThrough erases the messages of a conversation up to and including sequence number through.
 func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *Outcome) {
 	s := er.s
-	s.invalidateUpdate(c.id, 0)
+	s.imports.invalidateUpdate(c.id, 0)
 	p := c.erasedPart()
 	p.through = through
 	p.changed = at.Index

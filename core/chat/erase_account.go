@@ -96,7 +96,7 @@ func (er *Erasure) eraseAccount(x execution, a *account) {
 	}
 	s.reports.eraseAccount(x, a)
 	s.retireProgram(a)
-	s.pruneOpenThreads()
+	s.imports.pruneOpenThreads()
 	er.startBlankingWalk(at)
 	x.out.ErasedChanged = true
 }

@@ -91,7 +91,7 @@ func (er *Erasure) threadFrom(id ConversationID) (first *conversation) {
 func (er *Erasure) mayNeedBlanking(c *conversation) bool {
 	// Any erased account may have left content here, because neither a room's former members nor the users who reacted
 	// in an imported conversation are known.
-	if c.members[0] == nil || (er.s.imported(c.id) != nil && er.s.HasActivity(c.id)) {
+	if c.members[0] == nil || (er.s.imports.find(c.id) != nil && er.s.HasActivity(c.id)) {
 		return c.edited || len(er.accounts) > 0
 	}
 	return c.edited || er.IsErased(c.members[0].uid) || er.IsErased(c.members[1].uid)

@@ -103,7 +103,7 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 		Archived: r.archived, Members: r.memberUIDs(), First: t.erasedPart().through + 1, Last: t.last,
 	}
 	if r.private && !r.sharesHistory && !c.Group {
-		c.FirstReadable = s.RoomAccess(t.id).First
+		c.FirstReadable = s.imports.RoomAccess(t.id).First
 	}
 	for _, m := range r.members {
 		if m.owner {
@@ -128,7 +128,7 @@ func (s *State) originalGroupMembers(r *room) (list []UID) {
 		earlier := slices.DeleteFunc(s.authorsNamed(name), func(a *account) bool {
 			return a.isLabel() || uint64(a.uid) > uint64(r.thread.id)
 		})
-		if n := len(earlier); n > 1 && earlier[n-1].ended == 0 && s.imported(r.thread.id) != nil {
+		if n := len(earlier); n > 1 && earlier[n-1].ended == 0 && s.imports.find(r.thread.id) != nil {
 			earlier = earlier[:n-1]
 		}
 		if len(earlier) > 0 {

@@ -254,12 +254,12 @@ func (g *generator) nextOfImport() Command {
 		msg.OpensThread = false
 		msg.EndsThread = g.draw(2) == 0
 	}
-	return g.s.WithoutErased(msg)
+	return g.s.imports.WithoutErased(msg)
 }
 
 // nextOfUpdate opens an update, or takes a step.
 func (g *generator) nextOfUpdate(to *imported) Command {
-	if g.s.updatableImport(to.id) == nil {
+	if g.s.imports.findUpdatable(to.id) == nil {
 		g.give(DeviceID{}, UpdateImport{})
 	}
 	u := g.s.imports.update
@@ -290,7 +290,7 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 			step.Placement = InThread
 		}
 	}
-	return pick[Command](g, g.s.WithoutErased(step), g.s.WithoutErased(step),
+	return pick[Command](g, g.s.imports.WithoutErased(step), g.s.imports.WithoutErased(step),
 		AdjustImport{AdjustOp(1 + g.draw(9)), to.id, g.anyUID(), g.roomName()})
 }
 

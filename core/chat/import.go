@@ -33,8 +33,10 @@ const BadImport Code = "E_BAD_IMPORT"
 // maxSource is the maximum size in bytes of an account, conversation or message ID from the exporting system.
 const maxSource = 200
 
-// imports is the replicated state of all imports.
-type imports struct {
+// Imports is the replicated state of all imports.
+type Imports struct {
+	s *State
+
 	accounts      []importedAccount // by log index
 	conversations []*imported       // by ID
 
@@ -50,6 +52,9 @@ type imports struct {
 
 	restored []*RestoredRoom // by ID
 }
+
+// Imports Imports returns the state of imports.
+func (s *State) Imports() *Imports { return &s.imports }
 
 // imported is a conversation whose import has started, and may have finished.
 type imported struct {
@@ -70,8 +75,8 @@ type imported struct {
 
 func compareImported(c *imported, id ConversationID) int { return cmp.Compare(c.id, id) }
 
-func (s *State) imported(id ConversationID) *imported {
-	return lookup(s.imports.conversations, id, compareImported)
+func (im *Imports) find(id ConversationID) *imported {
+	return lookup(im.conversations, id, compareImported)
 }
 
 func validSource(source string) bool {
@@ -134,8 +139,8 @@ func (c BeginImport) apply(s *State, x execution) {
 			private: c.Private || direct, archived: true}
 		s.addRoom(r)
 		s.touchRoom(r)
-		s.addImported(&imported{id: r.thread.id, source: strings.Clone(c.Source), directMembers: pairOf(c.Pair[0], c.Pair[1])})
-		s.touchImported(r.thread.id)
+		s.imports.add(&imported{id: r.thread.id, source: strings.Clone(c.Source), directMembers: pairOf(c.Pair[0], c.Pair[1])})
+		s.imports.touch(r.thread.id)
 		x.out.Result.Conversation = r.thread.id
 	}
 }
@@ -146,40 +151,40 @@ func (s *State) canBeMembers(uids ...UID) bool {
 	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isLabel() })
 }
 
-func (s *State) addImported(c *imported) {
-	if s.imports.conversationBySource == nil {
-		s.imports.conversationBySource = map[string]*imported{}
+func (im *Imports) add(c *imported) {
+	if im.conversationBySource == nil {
+		im.conversationBySource = map[string]*imported{}
 	}
-	s.imports.conversations = append(s.imports.conversations, c)
-	s.imports.conversationBySource[c.source] = c
+	im.conversations = append(im.conversations, c)
+	im.conversationBySource[c.source] = c
 	if !c.done {
-		s.roomByID(c.id).importing = true
+		im.s.roomByID(c.id).importing = true
 	}
 }
 
-// forgetImport removes the import record of a deleted room, so that it can be imported again.
-func (s *State) forgetImport(r *room) {
-	if c := s.imported(r.thread.id); c != nil {
-		s.endImport(r, c)
+// forget removes the import record of a deleted room, so that it can be imported again.
+func (im *Imports) forget(r *room) {
+	if c := im.find(r.thread.id); c != nil {
+		im.end(r, c)
 		if _, has := c.continuedRow(); has {
-			s.touchRow(continuedTable, rowKey{uint64(c.id)})
+			im.s.touchRow(continuedTable, rowKey{uint64(c.id)})
 		}
-		s.imports.conversations = without(s.imports.conversations, c.id, compareImported)
-		delete(s.imports.conversationBySource, c.source)
+		im.conversations = without(im.conversations, c.id, compareImported)
+		delete(im.conversationBySource, c.source)
 	}
 }
 
-func (s *State) endImport(r *room, c *imported) {
-	s.invalidateUpdate(c.id, 0)
-	s.dropOpenThreads(c)
+func (im *Imports) end(r *room, c *imported) {
+	im.invalidateUpdate(c.id, 0)
+	im.dropOpenThreads(c)
 	r.importing = false
 	c.done = true
-	s.touchImported(c.id)
+	im.touch(c.id)
 }
 
-func (s *State) dropOpenThreads(c *imported) {
+func (im *Imports) dropOpenThreads(c *imported) {
 	for _, t := range c.threads {
-		s.touchOpenThread(t)
+		im.touchOpenThread(t)
 	}
 	c.threads = nil
 }
@@ -191,14 +196,14 @@ var importedTable = &row.Table{
 var importedState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadImported, salvage: (*mender).imports,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.load(v) }, salvage: (*mender).imports,
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
 			each(c.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if c := s.imported(ConversationID(key[0])); c != nil {
+		if c := s.imports.find(ConversationID(key[0])); c != nil {
 			return c.row(), true
 		}
 		return row.Row{}, false
@@ -206,7 +211,7 @@ var importedState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) touchImported(id ConversationID) { s.touchRow(importedTable, rowKey{uint64(id)}) }
+func (im *Imports) touch(id ConversationID) { im.s.touchRow(importedTable, rowKey{uint64(id)}) }
 
 func (im *imported) columns(c *columnVisitor) {
 	c.number("conversation", &im.id)
@@ -220,23 +225,23 @@ func (im *imported) columns(c *columnVisitor) {
 
 func (c *imported) row() row.Row { return rowOf(importedTable, c) }
 
-func (s *State) loadImported(v []row.Value) error {
+func (im *Imports) load(v []row.Value) error {
 	c := new(imported)
 	readRow(v, c)
-	r := s.roomByID(c.id)
+	r := im.s.roomByID(c.id)
 	isClosedRoom := r != nil && r.archived && len(r.members) == 0
-	validPair := c.directMembers == [2]UID{} || s.canBeMembers(c.directMembers[:]...)
+	validPair := c.directMembers == [2]UID{} || im.s.canBeMembers(c.directMembers[:]...)
 	hidden := isClosedRoom && r.thread.last == c.messages && validPair
-	if s.threadOf(c.id) == nil || (!c.done && !hidden) || s.imports.conversationBySource[c.source] != nil {
+	if im.s.threadOf(c.id) == nil || (!c.done && !hidden) || im.conversationBySource[c.source] != nil {
 		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another",
 			c.id, c.messages, c.source)
 	}
-	s.addImported(c)
+	im.add(c)
 	return nil
 }
 
 // imports recovers the records of finished imports from a corrupt store. Unfinished imports are abandoned, because
 // their threads may have lost replies. Their rooms remain archived.
 func (m *mender) imports(rows []row.Row) {
-	m.loadValidRows(Teams, m.s.loadImported, rowsWhere(rows, func(c imported) bool { return c.done }))
+	m.loadValidRows(Teams, m.s.imports.load, rowsWhere(rows, func(c imported) bool { return c.done }))
 }

@@ -64,16 +64,16 @@ func (c ImportAccount) apply(s *State, x execution) {
 		return
 	}
 	p := profile{displayName: strings.Clone(c.DisplayName), title: strings.Clone(c.Title), guest: c.Role == AsGuest}
-	if x.out.Result = s.refuseImportedAccount(x.at, c, p); x.out.Result.Code != OK {
+	if x.out.Result = s.imports.refuseAccount(x.at, c, p); x.out.Result.Code != OK {
 		return
 	}
 	x.out.Result.UID = c.Existing
 	if c.Existing == 0 {
-		x.out.Result.UID = s.importAccount(x.at, strings.Clone(c.Name), c.Role, p).uid
+		x.out.Result.UID = s.imports.createAccount(x.at, strings.Clone(c.Name), c.Role, p).uid
 	} else {
 		x.out.Name = s.byUID(c.Existing).name
 	}
-	s.addImportedAccount(importedAccount{x.at.Index, x.out.Result.UID, strings.Clone(c.Source)})
+	s.imports.addAccount(importedAccount{x.at.Index, x.out.Result.UID, strings.Clone(c.Source)})
 	s.touchRow(importedAccountTable, rowKey{x.at.Index})
 }
 
@@ -85,8 +85,8 @@ func (c ImportAccount) audit(out *Outcome) string {
 	return fmt.Sprintf("gave %s the history of %s in an import", out.Name, chars.Quote(c.Source))
 }
 
-func (s *State) refuseImportedAccount(at Stamp, c ImportAccount, p profile) Result {
-	switch bearer := s.recipient(c.Name); {
+func (im *Imports) refuseAccount(at Stamp, c ImportAccount, p profile) Result {
+	switch bearer := im.s.recipient(c.Name); {
 	case !validSource(c.Source):
 		return Result{Code: BadImport}
 	case c.Existing != 0 && (bearer == nil || bearer.uid != c.Existing):
@@ -98,12 +98,13 @@ func (s *State) refuseImportedAccount(at Stamp, c ImportAccount, p profile) Resu
 	case !validName(c.Name):
 		return Result{Code: BadName}
 	case c.Role.IsRealAccount():
-		return cmp.Or(s.refuseImportedName(at.Level, c.Name), p.refusal())
+		return cmp.Or(im.s.refuseImportedName(at.Level, c.Name), p.refusal())
 	}
 	return p.refusal()
 }
 
-func (s *State) importAccount(at Stamp, name string, role ImportRole, p profile) (a *account) {
+func (im *Imports) createAccount(at Stamp, name string, role ImportRole, p profile) (a *account) {
+	s := im.s
 	if role.IsRealAccount() {
 		a = s.newAccount(at, name, "")
 		s.putProfile(a, p)
@@ -119,12 +120,12 @@ func (s *State) importAccount(at Stamp, name string, role ImportRole, p profile)
 	return a
 }
 
-func (s *State) addImportedAccount(a importedAccount) {
-	if s.imports.accountBySource == nil {
-		s.imports.accountBySource = map[string]UID{}
+func (im *Imports) addAccount(a importedAccount) {
+	if im.accountBySource == nil {
+		im.accountBySource = map[string]UID{}
 	}
-	s.imports.accounts = append(s.imports.accounts, a)
-	s.imports.accountBySource[a.source] = a.uid
+	im.accounts = append(im.accounts, a)
+	im.accountBySource[a.source] = a.uid
 }
 
 var importedAccountTable = &row.Table{
@@ -143,7 +144,7 @@ var importedAccountState = &table{
 	Table: importedAccountTable, check: checkedElsewhere,
 	// The mapping must outlive a deleted account, or a second import would recreate it.
 	forget:  outlivesAccounts,
-	loadRow: (*State).loadImportedAccount, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadAccount(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.imports.accounts {
 			each(a.row())
@@ -160,12 +161,12 @@ var importedAccountState = &table{
 
 func (a importedAccount) row() row.Row { return rowOf(importedAccountTable, &a) }
 
-func (s *State) loadImportedAccount(v []row.Value) error {
+func (im *Imports) loadAccount(v []row.Value) error {
 	var a importedAccount
 	readRow(v, &a)
-	if s.byUID(a.uid) == nil || s.imports.accountBySource[a.source] != 0 {
+	if im.s.byUID(a.uid) == nil || im.accountBySource[a.source] != 0 {
 		return fmt.Errorf("no account %d, or its source %q has another", a.uid, a.source)
 	}
-	s.addImportedAccount(a)
+	im.addAccount(a)
 	return nil
 }

@@ -48,14 +48,14 @@ func (c AdjustImport) apply(s *State, x execution) {
 	switch r := s.roomByID(c.Room); {
 	case c.Op < AdjustAddMember || c.Op > AdjustRecordRestore || refuseTopic(c.Text) != OK:
 		x.out.Result.Code = BadImport
-	case r == nil || s.imported(c.Room) == nil || r.isGroup() || r.importing != (c.Op == AdjustRecordRestore):
+	case r == nil || s.imports.find(c.Room) == nil || r.isGroup() || r.importing != (c.Op == AdjustRecordRestore):
 		x.out.Result.Code = NoSuchRoom
 	case c.Op == AdjustRecordRestore:
 		x.out.Name = fmt.Sprintf("restored %s from %s", r.name, c.Text)
 	case c.Op <= AdjustRemoveMember:
-		x.out.Result = s.adjustMember(x, r, c)
+		x.out.Result = s.imports.adjustMember(x, r, c)
 	default:
-		if x.out.Result = s.adjustRoom(x, r, c); x.out.Result.Code == OK && x.out.Name != "" {
+		if x.out.Result = s.imports.adjustRoom(x, r, c); x.out.Result.Code == OK && x.out.Name != "" {
 			s.touchRoom(r)
 			x.out.Result.Conversation = c.Room
 			x.out.Joined = r.memberUIDs()
@@ -71,7 +71,8 @@ func (c AdjustImport) audit(out *Outcome) string {
 	return out.Name + " in an import"
 }
 
-func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
+func (im *Imports) adjustMember(x execution, r *room, c AdjustImport) Result {
+	s := im.s
 	a := s.byUID(c.User)
 	if a == nil || a.ended != 0 {
 		return Result{Code: NoSuchUser}
@@ -96,7 +97,7 @@ func (s *State) adjustMember(x execution, r *room, c AdjustImport) Result {
 	return Result{}
 }
 
-func (s *State) adjustRoom(x execution, r *room, c AdjustImport) (refusal Result) {
+func (im *Imports) adjustRoom(x execution, r *room, c AdjustImport) (refusal Result) {
 	switch name := r.name; {
 	case c.Op == AdjustTopic && r.topic != c.Text:
 		r.topic = strings.Clone(c.Text)
@@ -105,24 +106,25 @@ func (s *State) adjustRoom(x execution, r *room, c AdjustImport) (refusal Result
 	case r.key == General, c.Op == AdjustName && r.archived, c.Op == AdjustReopen && r.private && len(r.members) == 0:
 		return Result{Code: NotAllowed}
 	case c.Op == AdjustMakePrivate && !r.private:
-		s.makePrivate(r)
+		im.makePrivate(r)
 		x.out.Name = "made " + name + " private"
 	case c.Op == AdjustArchive && !r.archived:
-		s.archive(r)
+		im.s.archive(r)
 		x.out.Name = "archived " + name
 	case c.Op == AdjustReopen && r.archived:
-		_, refusal = s.unarchive(r)
+		_, refusal = im.s.unarchive(r)
 		x.out.Name = "reopened " + name
 	case c.Op == AdjustName && c.Text != name:
-		_, refusal = s.rename(x.at, r, c.Text)
+		_, refusal = im.s.rename(x.at, r, c.Text)
 		x.out.Name = "renamed " + name + " to " + c.Text
 	}
 	return refusal
 }
 
-func (s *State) makePrivate(r *room) {
+func (im *Imports) makePrivate(r *room) {
+	s := im.s
 	id := r.thread.id
-	s.imported(id).wasPublic = true
+	im.find(id).wasPublic = true
 	r.private = true
 	r.sharesHistory = true
 	s.touchRow(sharedHistoryTable, rowKey{uint64(id)})
@@ -150,10 +152,10 @@ func (s *State) makePrivate(r *room) {
 
 // HiddenFrom returns the rooms to hide from an account: those in HiddenRooms, plus the imported rooms that have changed
 // from public to private and that the account is not in.
-func (s *State) HiddenFrom(uid UID) []ConversationID {
-	list := s.HiddenRooms()
-	for _, c := range s.imports.conversations {
-		if c.wasPublic && s.roomByID(c.id).member(s.byUID(uid)) == nil {
+func (im *Imports) HiddenFrom(uid UID) []ConversationID {
+	list := im.s.HiddenRooms()
+	for _, c := range im.conversations {
+		if c.wasPublic && im.s.roomByID(c.id).member(im.s.byUID(uid)) == nil {
 			list = append(list, c.id)
 		}
 	}
@@ -185,7 +187,7 @@ func (c RematchImport) apply(s *State, x execution) {
 	case i < 0 || a == nil || a.ended != 0:
 		x.out.Result.Code = NoSuchUser
 	case s.imports.accounts[i].uid == c.UID:
-	case !s.mayRematch(s.imports.accounts[i]):
+	case !s.imports.mayRematch(s.imports.accounts[i]):
 		x.out.Result.Code = NotAllowed
 	default:
 		known := &s.imports.accounts[i]
@@ -198,10 +200,10 @@ func (c RematchImport) apply(s *State, x execution) {
 
 func (c RematchImport) audit(out *Outcome) string { return ImportAccount{Source: c.Source}.audit(out) }
 
-func (s *State) mayRematch(known importedAccount) bool {
-	a := s.byUID(known.uid)
+func (im *Imports) mayRematch(known importedAccount) bool {
+	a := im.s.byUID(known.uid)
 	if known.entry != uint64(a.uid) { // the import did not create this account
 		return false
 	}
-	return s.isUnclaimed(a) || (a.neverLived() && !a.program && !s.erasure.IsErased(a.uid))
+	return im.s.isUnclaimed(a) || (a.neverLived() && !a.program && !im.s.erasure.IsErased(a.uid))
 }

@@ -96,14 +96,15 @@ type ImportedMember struct {
 }
 
 // ImportSite returns the description of the cluster that an importer needs.
-func (s *State) ImportSite() ImportSite {
+func (im *Imports) ImportSite() ImportSite {
+	s := im.s
 	general := s.room(Where{Name: General})
 	site := ImportSite{
 		Living: s.admin.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
 		MaxMembers: s.limit(limitMembers), HeldNames: s.namesHeldFromImports(),
 	}
-	for _, known := range s.imports.accounts {
+	for _, known := range im.accounts {
 		a := s.byUID(known.uid)
 		former := &account{}
 		if made := s.byUID(UID(known.entry)); made != nil && made != a {
@@ -111,21 +112,21 @@ func (s *State) ImportSite() ImportSite {
 		}
 		site.Accounts = append(site.Accounts,
 			ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a),
-				s.erasure.IsErased(a.uid), s.mayRematch(known), former.uid, former.name})
+				s.erasure.IsErased(a.uid), im.mayRematch(known), former.uid, former.name})
 	}
-	for _, n := range s.imports.notes {
+	for _, n := range im.notes {
 		if source, deleted := strings.CutPrefix(n.Key, deletedRoomNote); deleted {
 			site.Deleted = append(site.Deleted, source)
 		} else {
 			site.Notes = append(site.Notes, n.NoteImport)
 		}
 	}
-	for _, c := range s.imports.conversations {
+	for _, c := range im.conversations {
 		// The room is nil if the import turned it into a direct conversation.
 		r := s.roomByID(c.id)
 		site.Conversations = append(site.Conversations,
 			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
-		site.States = append(site.States, s.importedState(c))
+		site.States = append(site.States, im.stateOf(c))
 	}
 	for _, r := range s.rooms.live {
 		if r.isGroup() {
@@ -146,11 +147,11 @@ func (s *State) ImportSite() ImportSite {
 	return site
 }
 
-func (s *State) importedState(c *imported) ImportedState {
-	t := s.threadOf(c.id)
+func (im *Imports) stateOf(c *imported) ImportedState {
+	t := im.s.threadOf(c.id)
 	state := ImportedState{Total: c.totalImported(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest,
 		Used: t.last > c.totalImported(), Pair: c.directMembers}
-	if r := s.roomByID(c.id); r != nil {
+	if r := im.s.roomByID(c.id); r != nil {
 		state.Topic = r.topic
 		state.Archived = r.archived
 		state.SharedHistory = r.sharesHistory
@@ -161,35 +162,35 @@ func (s *State) importedState(c *imported) ImportedState {
 	return state
 }
 
-// ImportedNames maps export IDs to the names of the live accounts and public rooms that were imported under them.
-func (s *State) ImportedNames(ids map[string]bool) map[string]string {
+// AccountNames maps export IDs to the names of the live accounts and public rooms that were imported under them.
+func (im *Imports) AccountNames(ids map[string]bool) map[string]string {
 	names := map[string]string{}
-	for _, known := range s.imports.accounts {
-		if a := s.byUID(known.uid); a.ended == 0 {
+	for _, known := range im.accounts {
+		if a := im.s.byUID(known.uid); a.ended == 0 {
 			addBySourceID(names, ids, known.source, a.name)
 		}
 	}
-	for _, c := range s.imports.conversations {
-		if r := s.roomByID(c.id); r != nil && !r.private && !r.archived {
+	for _, c := range im.conversations {
+		if r := im.s.roomByID(c.id); r != nil && !r.private && !r.archived {
 			addBySourceID(names, ids, c.source, r.name)
 		}
 	}
 	return names
 }
 
-// ImportedIDs maps export IDs to the UID, ConversationID or UserGroupID that each was imported as. It does not
+// IDsBySource maps export IDs to the UID, ConversationID or UserGroupID that each was imported as. It does not
 // check permissions.
-func (s *State) ImportedIDs(ids map[string]bool) map[string]uint64 {
+func (im *Imports) IDsBySource(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
-	for _, a := range s.imports.accounts {
+	for _, a := range im.accounts {
 		addBySourceID(numbers, ids, a.source, uint64(a.uid))
 	}
-	for _, c := range s.imports.conversations {
-		if r := s.roomByID(c.id); r == nil || !r.isDeleted() {
+	for _, c := range im.conversations {
+		if r := im.s.roomByID(c.id); r == nil || !r.isDeleted() {
 			addBySourceID(numbers, ids, c.source, uint64(c.id))
 		}
 	}
-	for _, n := range s.imports.notes {
+	for _, n := range im.notes {
 		if source, isGroup := strings.CutPrefix(n.Key, UserGroupNote); isGroup {
 			id, _ := strconv.ParseUint(n.Note, 10, 63) // an invalid note matches no group
 			addBySourceID(numbers, ids, source, id)

@@ -38,7 +38,7 @@ func (c FinishImport) fields(v *codec.Visitor) Command {
 }
 
 func (c FinishImport) apply(s *State, x execution) {
-	from := s.imported(c.Conversation)
+	from := s.imports.find(c.Conversation)
 	r := s.roomByID(c.Conversation)
 	out := x.out
 	switch {
@@ -48,22 +48,23 @@ func (c FinishImport) apply(s *State, x execution) {
 	case !s.canBeMembers(c.Members...):
 		out.Result.Code = NoSuchUser
 	case c.Name != "":
-		out.Result = s.finishRoomImport(x.at, r, c, out)
+		out.Result = s.imports.finishRoom(x.at, r, c, out)
 	case r.thread.last == 0:
 		out.Result.Code = Empty
 	case from.directMembers != [2]UID{}:
-		out.Result.Code = s.finishDirectImport(r, from.directMembers, out)
+		out.Result.Code = s.imports.finishDM(r, from.directMembers, out)
 	default:
-		out.Result = s.finishGroupImport(r, c, out)
+		out.Result = s.imports.finishGroupDM(r, c, out)
 	}
 	if out.Result.Code == OK && !from.done {
-		s.endImport(r, from)
+		s.imports.end(r, from)
 		out.RetentionChanged = true // retention did not apply during the import
 	}
 	out.Result.Conversation = c.Conversation
 }
 
-func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome) Result {
+func (im *Imports) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) Result {
+	s := im.s
 	if !validRoomName(c.Name, levelLongRoomNames) {
 		return Result{Code: BadName}
 	}
@@ -82,7 +83,7 @@ func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome
 	if old != nil && !c.Archived && !replaces {
 		return Result{Code: NameTaken}
 	}
-	if refusal := s.checkImportLimits(members); refusal.Code != OK {
+	if refusal := im.checkLimits(members); refusal.Code != OK {
 		return refusal
 	}
 	if replaces {
@@ -93,14 +94,15 @@ func (s *State) finishRoomImport(at Stamp, r *room, c FinishImport, out *Outcome
 		s.erasure.deleteRoom(at, old, out)
 	}
 	r.topic = strings.Clone(c.Topic)
-	s.publishImportedRoom(r, strings.Clone(c.Name), c.Archived, members, out)
+	im.publishRoom(r, strings.Clone(c.Name), c.Archived, members, out)
 	for _, m := range r.members {
 		m.owner = slices.Contains(c.Owners, m.account.uid)
 	}
 	return Result{}
 }
 
-func (s *State) finishGroupImport(r *room, c FinishImport, out *Outcome) Result {
+func (im *Imports) finishGroupDM(r *room, c FinishImport, out *Outcome) Result {
+	s := im.s
 	var people []*account
 	for _, uid := range c.Members {
 		a := s.byUID(uid)
@@ -117,10 +119,10 @@ func (s *State) finishGroupImport(r *room, c FinishImport, out *Outcome) Result 
 	case !archived && s.room(Where{Name: groupName(people)}) != nil:
 		return Result{Code: NameTaken}
 	}
-	refusal := s.checkImportLimits(members)
+	refusal := im.checkLimits(members)
 	if refusal.Code == OK {
 		s.erasure.putRetention(r, 0)
-		s.publishImportedRoom(r, groupName(people), archived, members, out)
+		im.publishRoom(r, groupName(people), archived, members, out)
 	}
 	return refusal
 }
@@ -135,9 +137,10 @@ func (s *State) liveAccounts(uids []UID) (list []*account) {
 	return list
 }
 
-// checkImportLimits returns an error result if an imported room with these members would exceed a cluster-wide limit.
+// checkLimits returns an error result if an imported room with these members would exceed a cluster-wide limit.
 // Per-account limits do not apply.
-func (s *State) checkImportLimits(members []*account) Result {
+func (im *Imports) checkLimits(members []*account) Result {
+	s := im.s
 	switch {
 	case s.isAtLimit(limitMembers, len(members)-1):
 		return s.limitError(limitMembers, RoomFull)
@@ -149,7 +152,8 @@ func (s *State) checkImportLimits(members []*account) Result {
 	return Result{}
 }
 
-func (s *State) publishImportedRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
+func (im *Imports) publishRoom(r *room, name string, archived bool, members []*account, out *Outcome) {
+	s := im.s
 	r.name = name
 	r.key = chars.Fold(name)
 	r.archived = archived
@@ -171,9 +175,10 @@ func (s *State) publishImportedRoom(r *room, name string, archived bool, members
 	}
 }
 
-// finishDirectImport converts the hidden room that an import filled into a direct conversation. Message rows refer only
+// finishDM converts the hidden room that an import filled into a direct conversation. Message rows refer only
 // to the conversation ID, so they need no change.
-func (s *State) finishDirectImport(r *room, pair [2]UID, out *Outcome) Code {
+func (im *Imports) finishDM(r *room, pair [2]UID, out *Outcome) Code {
+	s := im.s
 	if s.pairs[pair] != nil {
 		return NameTaken
 	}

@@ -35,7 +35,7 @@ func (c FinishLimitedImport) apply(s *State, x execution) {
 	}
 	c.Finish.apply(s, x)
 	if x.out.Result.Code == OK {
-		s.restrictHistory(r, c.Finish.Members, c.First)
+		s.imports.restrictHistory(r, c.Finish.Members, c.First)
 	}
 }
 
@@ -46,18 +46,18 @@ func (r *room) canLimitHistory(members []UID, first []uint64) bool {
 }
 
 // restrictHistory lets each member of a newly imported room read it only from the corresponding element of first on.
-func (s *State) restrictHistory(r *room, members []UID, first []uint64) {
+func (im *Imports) restrictHistory(r *room, members []UID, first []uint64) {
 	r.sharesHistory = false
-	s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
+	im.s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	for i, uid := range members {
-		if m := r.member(s.byUID(uid)); m != nil {
-			s.grantHistory(m, first[i])
+		if m := r.member(im.s.byUID(uid)); m != nil {
+			im.grantHistory(m, first[i])
 		}
 	}
 }
 
 // grantHistory lets a member of a private room read from sequence number first on, which may precede the join.
-func (s *State) grantHistory(m *membership, first uint64) {
+func (im *Imports) grantHistory(m *membership, first uint64) {
 	m.restoredHistory = m.joined + 1 - first
-	s.touchRow(restoredMemberTable, m.key())
+	im.s.touchRow(restoredMemberTable, m.key())
 }

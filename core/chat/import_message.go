@@ -138,10 +138,10 @@ func importedReactions(reactions []reaction) (list []ImportedReaction) {
 	return list
 }
 
-// HasImported reports whether message seq was imported while its conversation was hidden. It does not cover messages
+// HasMessage reports whether message seq was imported while its conversation was hidden. It does not cover messages
 // that updates have added since.
-func (s *State) HasImported(id ConversationID, seq uint64) bool {
-	c := s.imported(id)
+func (im *Imports) HasMessage(id ConversationID, seq uint64) bool {
+	c := im.find(id)
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
@@ -151,11 +151,11 @@ func (er *Erasure) IsImportPaused() bool { return er.walk.began != 0 }
 
 // WithoutErased returns the import command without content that must not be stored, because an export may contain more
 // messages by an erased account. Servers call it before the message enters the log.
-func (s *State) WithoutErased(c ImportMessage) ImportMessage {
+func (im *Imports) WithoutErased(c ImportMessage) ImportMessage {
 	if c.Late.Update != 0 {
-		return s.stepWithoutErased(c)
+		return im.stepWithoutErased(c)
 	}
-	if s.erasure.IsErased(c.Author) || c.Body == "" {
+	if im.s.erasure.IsErased(c.Author) || c.Body == "" {
 		c.Body = ""
 		c.Edited = false
 		c.Reactions = nil
@@ -167,12 +167,12 @@ func (s *State) WithoutErased(c ImportMessage) ImportMessage {
 
 func (c ImportMessage) apply(s *State, x execution) {
 	x.at.Date = c.Date
-	switch to := s.imported(c.Conversation); {
+	switch to := s.imports.find(c.Conversation); {
 	case to == nil:
 		x.out.Result.Code = NoSuchRoom
-	case s.HasApplied(&c):
+	case s.imports.HasApplied(&c):
 	case c.Late.Update != 0:
-		code := s.applyUpdateStep(x, to, s.WithoutErased(c))
+		code := s.imports.applyUpdateStep(x, to, s.imports.WithoutErased(c))
 		x.out.Result.Code = code
 		x.out.Message = nil
 	case to.done:
@@ -180,7 +180,7 @@ func (c ImportMessage) apply(s *State, x execution) {
 	case c.Seq != to.messages+1 || s.erasure.IsImportPaused():
 		x.out.Result.Code = Retry
 	default:
-		code := s.importMessage(x, to, s.WithoutErased(c))
+		code := s.imports.addMessage(x, to, s.imports.WithoutErased(c))
 		x.out.Result = Result{Code: code}
 		// Imported messages notify nobody.
 		x.out.Message = nil
@@ -190,14 +190,15 @@ func (c ImportMessage) apply(s *State, x execution) {
 	x.out.Result.Seq = c.Seq
 }
 
-func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
+func (im *Imports) addMessage(x execution, to *imported, c ImportMessage) Code {
+	s := im.s
 	root := lookup(to.threads, c.Root, compareOpenThread)
-	attached, refusedActivity := s.importedActivity(&c)
+	attached, refusedActivity := im.activityOf(&c)
 	files, refusedFiles := s.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
-	if code := cmp.Or(s.refuseImported(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
+	if code := cmp.Or(im.refuseMessage(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
-	s.invalidateUpdate(to.id, 0)
+	im.invalidateUpdate(to.id, 0)
 	x.at.Time = c.timeAt(x.at.Time)
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
 	s.postToRoom(x.at, s.roomByID(to.id), v.viewer,
@@ -205,23 +206,24 @@ func (s *State) importMessage(x execution, to *imported, c ImportMessage) Code {
 	msg := x.out.Message
 	to.messages = c.Seq
 	to.mark = strings.Clone(c.Mark)
-	s.touchImported(to.id)
-	s.completeImported(x, v, &c, files, attached)
+	im.touch(to.id)
+	im.completeMessage(x, v, &c, files, attached)
 	if c.OpensThread {
 		t := &openThread{Message{Index: msg.Index, Conversation: to.id, Seq: c.Seq, Author: c.Author},
 			bytesOf(x.out.Activity)}
 		to.threads = append(to.threads, t)
-		s.touchOpenThread(t)
+		im.touchOpenThread(t)
 	}
 	if root != nil {
-		s.importReply(x, v, root, c.EndsThread)
+		im.addReply(x, v, root, c.EndsThread)
 	}
 	return OK
 }
 
-// completeImported writes the remaining rows of the message that was just imported: its importer note, edit,
+// completeMessage writes the remaining rows of the message that was just imported: its importer note, edit,
 // attachments, reactions and pin.
-func (s *State) completeImported(x execution, v view, c *ImportMessage, files []*file, attached activity) {
+func (im *Imports) completeMessage(x execution, v view, c *ImportMessage, files []*file, attached activity) {
+	s := im.s
 	msg := x.out.Message
 	if c.Note != "" {
 		saveMessageNote(msg, msg.Index, c.Note, x.out)
@@ -238,14 +240,14 @@ func (s *State) completeImported(x execution, v view, c *ImportMessage, files []
 	s.saveActivity(x, own)
 }
 
-func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Code {
+func (im *Imports) refuseMessage(to *imported, c *ImportMessage, hasRoot bool) Code {
 	direct := to.directMembers != [2]UID{}
 	switch reply := c.Root != 0; {
 	case len(c.Mark) > maxSource || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(),
 		reply != (c.Placement != InConversation),
 		reply && (c.Quote != 0 || c.OpensThread || c.Notice), direct && c.Notice:
 		return BadImport
-	case c.Author != 0 && s.byUID(c.Author) == nil:
+	case c.Author != 0 && im.s.byUID(c.Author) == nil:
 		return NoSuchUser
 	case direct && !slices.Contains(to.directMembers[:], c.Author):
 		return NotMember
@@ -256,11 +258,11 @@ func (s *State) refuseImported(to *imported, c *ImportMessage, hasRoot bool) Cod
 	case c.Body == "":
 		return OK
 	}
-	return s.refuseBody(c.Body)
+	return im.s.refuseBody(c.Body)
 }
 
-// importedActivity builds the reactions and pin of an imported message. Duplicate reactions count once.
-func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
+// activityOf builds the reactions and pin of an imported message. Duplicate reactions count once.
+func (im *Imports) activityOf(c *ImportMessage) (a activity, code Code) {
 	total := 0
 	for _, r := range c.Reactions {
 		switch total += len(r.By); {
@@ -268,37 +270,37 @@ func (s *State) importedActivity(c *ImportMessage) (a activity, code Code) {
 			return a, TooManyReactions
 		case !ValidImportedEmoji(r.Emoji):
 			return a, BadEmoji
-		case slices.ContainsFunc(r.By, func(uid UID) bool { return s.byUID(uid) == nil }):
+		case slices.ContainsFunc(r.By, func(uid UID) bool { return im.s.byUID(uid) == nil }):
 			return a, NoSuchUser
 		}
 		for _, uid := range r.By {
 			a.addReaction(r.Emoji, uid)
 		}
 	}
-	if c.PinnedBy != 0 && s.byUID(c.PinnedBy) == nil {
+	if c.PinnedBy != 0 && im.s.byUID(c.PinnedBy) == nil {
 		return a, NoSuchUser
 	}
 	a.pinnedBy = c.PinnedBy
-	return s.erasure.prunedActivity(a, c.Author), OK
+	return im.s.erasure.prunedActivity(a, c.Author), OK
 }
 
-// importReply adds the message that was just imported to its thread. After the last reply, the root's author and the
+// addReply adds the message that was just imported to its thread. After the last reply, the root's author and the
 // recent repliers follow the thread, which is marked as read for them.
-func (s *State) importReply(x execution, v view, t *openThread, last bool) {
+func (im *Imports) addReply(x execution, v view, t *openThread, last bool) {
 	msg := x.out.Message
-	root := s.targetFromEvidence(v, Evidence{Message: &t.root, Activity: t.activity})
+	root := im.s.targetFromEvidence(v, Evidence{Message: &t.root, Activity: t.activity})
 	if last {
 		for _, r := range append([]reply{{author: t.root.Author}, {author: msg.Author}}, root.recent...) {
-			if a := s.byUID(r.author); a != nil && a.ended == 0 {
+			if a := im.s.byUID(r.author); a != nil && a.ended == 0 {
 				root.follow(a.uid, msg.Seq)
 			}
 		}
-		to := s.imported(msg.Conversation)
+		to := im.find(msg.Conversation)
 		to.threads = without(to.threads, t.root.Seq, compareOpenThread)
 	}
-	s.saveReply(x, root, msg)
+	im.s.saveReply(x, root, msg)
 	t.activity = bytesOf(x.out.Activity)
-	s.touchOpenThread(t)
+	im.touchOpenThread(t)
 }
 
 // bytesOf returns the encoding of an activity, or "" for nil.
@@ -321,13 +323,13 @@ func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.roo
 
 // pruneOpenThreads removes the reactions of erased accounts from the threads that imports have cached in memory, as the
 // background erasure will do for the stored rows.
-func (s *State) pruneOpenThreads() {
-	for _, c := range s.imports.conversations {
+func (im *Imports) pruneOpenThreads() {
+	for _, c := range im.conversations {
 		for _, t := range c.threads {
 			if a, _ := decodeActivity(t.activity); t.activity != "" {
-				a = s.erasure.prunedActivity(a, t.root.Author)
+				a = im.s.erasure.prunedActivity(a, t.root.Author)
 				t.activity = string(a.appendTo(nil))
-				s.touchOpenThread(t)
+				im.touchOpenThread(t)
 			}
 		}
 	}
@@ -349,7 +351,7 @@ func (t *openThread) columns(c *columnVisitor) {
 var openThreadState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: openThreadTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadOpenThread, salvage: salvagedElsewhere, // salvage abandons unfinished imports
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadOpenThread(v) }, salvage: salvagedElsewhere, // salvage abandons unfinished imports
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
 			for _, t := range c.threads {
@@ -358,7 +360,7 @@ var openThreadState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if c := s.imported(ConversationID(key[0])); c != nil {
+		if c := s.imports.find(ConversationID(key[0])); c != nil {
 			if t := lookup(c.threads, key[1], compareOpenThread); t != nil {
 				return t.row(), true
 			}
@@ -368,18 +370,18 @@ var openThreadState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) touchOpenThread(t *openThread) {
-	s.touchRow(openThreadTable, rowKey{uint64(t.root.Conversation), t.root.Seq})
+func (im *Imports) touchOpenThread(t *openThread) {
+	im.s.touchRow(openThreadTable, rowKey{uint64(t.root.Conversation), t.root.Seq})
 }
 
 func (t *openThread) row() row.Row { return rowOf(openThreadTable, t) }
 
-func (s *State) loadOpenThread(v []row.Value) error {
+func (im *Imports) loadOpenThread(v []row.Value) error {
 	t := new(openThread)
 	readRow(v, t)
 	root := &t.root
-	c := s.imported(root.Conversation)
-	if _, err := decodeActivity(t.activity); err != nil || c == nil || root.Seq == 0 || root.Seq > s.threadOf(c.id).last {
+	c := im.find(root.Conversation)
+	if _, err := decodeActivity(t.activity); err != nil || c == nil || root.Seq == 0 || root.Seq > im.s.threadOf(c.id).last {
 		return fmt.Errorf("no import of conversation %d that can have a thread at message %d",
 			root.Conversation, root.Seq)
 	}

@@ -50,11 +50,10 @@ func (c NoteImport) apply(s *State, x execution) {
 		x.out.Result.Code = BadImport
 		return
 	}
-	s.touchRow(importNoteTable, rowKey{s.putImportNote(x.at.Index, c).entry})
+	s.touchRow(importNoteTable, rowKey{s.imports.putNote(x.at.Index, c).entry})
 }
 
-func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
-	im := &s.imports
+func (im *Imports) putNote(entry uint64, c NoteImport) *importNote {
 	if im.noteByKey == nil {
 		im.noteByKey = map[string]*importNote{}
 	}
@@ -70,10 +69,10 @@ func (s *State) putImportNote(entry uint64, c NoteImport) *importNote {
 
 // noteDeletedRoom stores a note that tells importers that a room was deleted. Deleting an unfinished import only
 // abandons it, and leaves no note.
-func (s *State) noteDeletedRoom(at Stamp, r *room) {
-	if c := s.imported(r.thread.id); c != nil && c.done && at.Level >= levelDeletedRoomNotes {
-		s.touchRow(importNoteTable,
-			rowKey{s.putImportNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
+func (im *Imports) noteDeletedRoom(at Stamp, r *room) {
+	if c := im.find(r.thread.id); c != nil && c.done && at.Level >= levelDeletedRoomNotes {
+		im.s.touchRow(importNoteTable,
+			rowKey{im.putNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
 	}
 }
 
@@ -91,7 +90,7 @@ func (n *importNote) columns(c *columnVisitor) {
 var importNoteState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: importNoteTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadImportNote, level: Upkeep,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadNote(v) }, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int {
 			return cmp.Compare(n.entry, entry)
@@ -107,13 +106,13 @@ var importNoteState = &table{
 
 func (n *importNote) row() row.Row { return rowOf(importNoteTable, n) }
 
-func (s *State) loadImportNote(v []row.Value) error {
+func (im *Imports) loadNote(v []row.Value) error {
 	var n importNote
 	readRow(v, &n)
-	if s.imports.noteByKey[n.Key] != nil {
+	if im.noteByKey[n.Key] != nil {
 		return fmt.Errorf("two notes have the key %q", n.Key)
 	}
-	s.putImportNote(n.entry, n.NoteImport)
+	im.putNote(n.entry, n.NoteImport)
 	return nil
 }
 

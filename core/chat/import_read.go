@@ -55,7 +55,7 @@ type importReader struct {
 }
 
 func (r *importReader) planReads(s *State, ordinals []uint64) {
-	c := s.imported(r.id)
+	c := s.imports.find(r.id)
 	t := s.threadOf(r.id)
 	if c == nil {
 		return
@@ -194,8 +194,8 @@ func (r *importReader) applyCurrentState(s *State) {
 
 // OutOfOrderRanges returns the first and last sequence numbers of the runs of messages whose dates may be out of order, and
 // an upper bound on those dates. Later exports add such runs, and a room restored from a backup may be one.
-func (s *State) OutOfOrderRanges(id ConversationID) (runs [][2]uint64, newest int64) {
-	c := s.imported(id)
+func (im *Imports) OutOfOrderRanges(id ConversationID) (runs [][2]uint64, newest int64) {
+	c := im.find(id)
 	if c == nil {
 		return nil, 0
 	}

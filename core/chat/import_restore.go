@@ -85,13 +85,13 @@ func (c FinishRestore) apply(s *State, x execution) {
 	s.imports.restored = insert(s.imports.restored, &RestoredRoom{id, c.Former, c.Backup}, id, compareRestored)
 	s.touchRow(restoredRoomTable, rowKey{uint64(id)})
 	if len(c.First) > 0 {
-		s.restrictHistory(r, c.Finish.Members, c.First)
+		s.imports.restrictHistory(r, c.Finish.Members, c.First)
 	}
 	if c.OwnersOnly {
 		s.putRoomOption(r, OwnersOnly, true)
 	}
 	if c.Origin.Source != "" && s.imports.conversationBySource[c.Origin.Source] == nil {
-		s.adoptImportOrigin(s.imported(id), c.Origin)
+		s.imports.adoptOrigin(s.imports.find(id), c.Origin)
 	}
 }
 
@@ -129,8 +129,8 @@ func (o ImportOrigin) fits(last uint64) bool {
 	return before <= last
 }
 
-func (s *State) adoptImportOrigin(c *imported, o ImportOrigin) {
-	delete(s.imports.conversationBySource, c.source)
+func (im *Imports) adoptOrigin(c *imported, o ImportOrigin) {
+	delete(im.conversationBySource, c.source)
 	c.source = strings.Clone(o.Source)
 	c.mark = strings.Clone(o.Mark)
 	c.messages = o.Messages
@@ -138,15 +138,15 @@ func (s *State) adoptImportOrigin(c *imported, o ImportOrigin) {
 	for late := range slices.Chunk(o.Late, 2) {
 		c.lateRuns = append(c.lateRuns, threadOnlyRun{late[0], late[1]})
 	}
-	s.imports.conversationBySource[c.source] = c
-	s.touchImported(c.id)
-	s.touchRow(continuedTable, rowKey{uint64(c.id)})
+	im.conversationBySource[c.source] = c
+	im.touch(c.id)
+	im.s.touchRow(continuedTable, rowKey{uint64(c.id)})
 }
 
-// ImportOrigin describes which messages came from an export, for a copy of a room that omits the first skipped
+// Origin describes which messages came from an export, for a copy of a room that omits the first skipped
 // messages. It returns the zero value if the room was not imported.
-func (s *State) ImportOrigin(id ConversationID, skipped uint64) ImportOrigin {
-	c := s.imported(id)
+func (im *Imports) Origin(id ConversationID, skipped uint64) ImportOrigin {
+	c := im.find(id)
 	if c == nil {
 		return ImportOrigin{}
 	}
@@ -160,8 +160,8 @@ func (s *State) ImportOrigin(id ConversationID, skipped uint64) ImportOrigin {
 }
 
 // ImportedThrough returns the number of imported messages in a conversation up to sequence number seq.
-func (s *State) ImportedThrough(id ConversationID, seq uint64) uint64 {
-	return cmp.Or(s.imported(id), &imported{}).countThrough(seq)
+func (im *Imports) ImportedThrough(id ConversationID, seq uint64) uint64 {
+	return cmp.Or(im.find(id), &imported{}).countThrough(seq)
 }
 
 // RoomAccess describes who may read a room and post in it. A deleted room keeps Private, Shared and OwnersOnly.
@@ -173,8 +173,8 @@ type RoomAccess struct {
 }
 
 // RoomAccess returns the access rules of a room, or the zero value if it never existed.
-func (s *State) RoomAccess(id ConversationID) RoomAccess {
-	r := s.roomByID(id)
+func (im *Imports) RoomAccess(id ConversationID) RoomAccess {
+	r := im.s.roomByID(id)
 	if r == nil {
 		return RoomAccess{}
 	}
@@ -186,8 +186,8 @@ func (s *State) RoomAccess(id ConversationID) RoomAccess {
 }
 
 // HookNames lists the webhooks of a room, which a restored copy doesn't get. It does not check permissions.
-func (s *State) HookNames(id ConversationID) (names []string) {
-	for _, p := range s.programs.all {
+func (im *Imports) HookNames(id ConversationID) (names []string) {
+	for _, p := range im.s.programs.all {
 		if p.isHook() && p.room == id {
 			names = append(names, p.account.name)
 		}
@@ -199,22 +199,22 @@ func compareRestored(r *RestoredRoom, id ConversationID) int { return cmp.Compar
 
 // RestoredAs lists the rooms that replace a deleted room, oldest first. They are copies of it, of its copies, or of its
 // own original. It does not check permissions.
-func (s *State) RestoredAs(id ConversationID) (list []RestoredRoom) {
-	if r := s.roomByID(id); r == nil || !r.isDeleted() {
+func (im *Imports) RestoredAs(id ConversationID) (list []RestoredRoom) {
+	if r := im.s.roomByID(id); r == nil || !r.isDeleted() {
 		return nil
 	}
-	original := s.originalOf(id)
-	for _, r := range s.imports.restored {
-		if !s.roomByID(r.ID).isDeleted() && s.originalOf(r.ID) == original {
+	original := im.originalOf(id)
+	for _, r := range im.restored {
+		if !im.s.roomByID(r.ID).isDeleted() && im.originalOf(r.ID) == original {
 			list = append(list, *r)
 		}
 	}
 	return list
 }
 
-func (s *State) originalOf(id ConversationID) ConversationID {
+func (im *Imports) originalOf(id ConversationID) ConversationID {
 	for {
-		r := lookup(s.imports.restored, id, compareRestored)
+		r := lookup(im.restored, id, compareRestored)
 		if r == nil {
 			return id
 		}
@@ -235,7 +235,7 @@ func (r *RestoredRoom) columns(c *columnVisitor) {
 var restoredRoomState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadRestoredRoom, level: Level9,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadRestoredRoom(v) }, level: Level9,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.restored, ConversationID(key[0]), compareRestored).row(), true
 	},
@@ -249,13 +249,13 @@ var restoredRoomState = &table{
 
 func (r *RestoredRoom) row() row.Row { return rowOf(restoredRoomTable, r) }
 
-func (s *State) loadRestoredRoom(v []row.Value) error {
+func (im *Imports) loadRestoredRoom(v []row.Value) error {
 	r := new(RestoredRoom)
 	readRow(v, r)
-	if room := s.roomByID(r.ID); room == nil || room.importing || r.Former >= r.ID {
+	if room := im.s.roomByID(r.ID); room == nil || room.importing || r.Former >= r.ID {
 		return fmt.Errorf("no room %d that can be a copy of room %d", r.ID, r.Former)
 	}
-	s.imports.restored = append(s.imports.restored, r)
+	im.restored = append(im.restored, r)
 	return nil
 }
 
@@ -283,7 +283,7 @@ var restoredMemberState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: restoredMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
-	loadRow: (*State).loadRestoredMember, level: Level9,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadRestoredMember(v) }, level: Level9,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, room := range s.rooms.all {
@@ -304,13 +304,13 @@ func (m *membership) restoredRow() (row.Row, bool) {
 	return rowOf(restoredMemberTable, &restoredMember{m.memberKey(), m.joined, m.restoredHistory}), true
 }
 
-func (s *State) loadRestoredMember(v []row.Value) error {
+func (im *Imports) loadRestoredMember(v []row.Value) error {
 	var stored restoredMember
 	readRow(v, &stored)
-	m := s.membership(stored.key())
+	m := im.s.membership(stored.key())
 	earlier := stored.earlier
-	isRestored := lookup(s.imports.restored, stored.room, compareRestored) != nil
-	mayHaveRow := m != nil && m.room.private && (isRestored || s.level >= levelLimitedHistory)
+	isRestored := lookup(im.restored, stored.room, compareRestored) != nil
+	mayHaveRow := m != nil && m.room.private && (isRestored || im.s.level >= levelLimitedHistory)
 	if !mayHaveRow || m.joined != stored.joined || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", stored.account, earlier, stored.room)
 	}

@@ -55,10 +55,10 @@ func TestOldIDsLeadToTheCopy(t *testing.T) {
 	}
 	w.s = w.reload()
 	for _, id := range ids[:3] {
-		equal(t, "copies", fmt.Sprint(w.s.RestoredAs(id)), fmt.Sprint([]RestoredRoom{{ID: ids[3], Former: ids[0]}}))
+		equal(t, "copies", fmt.Sprint(w.s.imports.RestoredAs(id)), fmt.Sprint([]RestoredRoom{{ID: ids[3], Former: ids[0]}}))
 	}
-	equal(t, "Slack's id", w.s.ImportedIDs(map[string]bool{"C1": true})["C1"], uint64(ids[3]))
-	equal(t, "without two messages", fmt.Sprint(w.s.ImportOrigin(ids[3], 2)),
+	equal(t, "Slack's id", w.s.imports.IDsBySource(map[string]bool{"C1": true})["C1"], uint64(ids[3]))
+	equal(t, "without two messages", fmt.Sprint(w.s.imports.Origin(ids[3], 2)),
 		fmt.Sprint(ImportOrigin{Source: "T1/C1", Late: []uint64{1, 1}}))
 }
 

@@ -47,49 +47,49 @@ func (c UpdateImport) fields(v *codec.Visitor) Command {
 
 func (c UpdateImport) apply(s *State, x execution) {
 	if c.End == 0 || c.End == s.imports.update.since {
-		s.endUpdate()
+		s.imports.endUpdate()
 	}
 	if c.End == 0 {
-		s.putUpdate(importUpdateProgress{since: x.at.Index})
+		s.imports.putUpdate(importUpdateProgress{since: x.at.Index})
 		x.out.Result.Seq = x.at.Index
 	}
 }
 
-func (s *State) putUpdate(u importUpdateProgress) {
-	s.imports.update = u
-	s.touchRow(updateTable, rowKey{})
+func (im *Imports) putUpdate(u importUpdateProgress) {
+	im.update = u
+	im.s.touchRow(updateTable, rowKey{})
 }
 
-func (s *State) endUpdate() {
-	for _, c := range s.imports.conversations {
+func (im *Imports) endUpdate() {
+	for _, c := range im.conversations {
 		if c.done {
-			s.dropOpenThreads(c)
+			im.dropOpenThreads(c)
 		}
 	}
-	s.putUpdate(importUpdateProgress{})
+	im.putUpdate(importUpdateProgress{})
 }
 
-// updatableImport returns the import record of a conversation if the running import update may change it, and nil
+// findUpdatable returns the import record of a conversation if the running import update may change it, and nil
 // otherwise.
-func (s *State) updatableImport(id ConversationID) *imported {
-	if uint64(id) >= s.imports.update.since {
+func (im *Imports) findUpdatable(id ConversationID) *imported {
+	if uint64(id) >= im.update.since {
 		return nil
 	}
-	return s.imported(id)
+	return im.find(id)
 }
 
 // invalidateUpdate aborts the running import update if the changed message seq was imported, so that the importer reads
 // it again. A seq of 0 means that the whole conversation has changed.
-func (s *State) invalidateUpdate(id ConversationID, seq uint64) {
-	if c := s.updatableImport(id); c != nil && (seq == 0 || c.has(seq)) {
-		s.endUpdate()
+func (im *Imports) invalidateUpdate(id ConversationID, seq uint64) {
+	if c := im.findUpdatable(id); c != nil && (seq == 0 || c.has(seq)) {
+		im.endUpdate()
 	}
 }
 
 // cacheActivity keeps the current reactions, pin and thread summary of an imported message in memory, so that later
 // steps of the running import update do not overwrite them with a stale copy.
-func (s *State) cacheActivity(msg *Message, activity string) {
-	c := s.updatableImport(msg.Conversation)
+func (im *Imports) cacheActivity(msg *Message, activity string) {
+	c := im.findUpdatable(msg.Conversation)
 	if c == nil || !c.has(msg.Seq) {
 		return
 	}
@@ -99,16 +99,16 @@ func (s *State) cacheActivity(msg *Message, activity string) {
 		c.threads = insert(c.threads, t, msg.Seq, compareOpenThread)
 	}
 	t.activity = activity
-	s.touchOpenThread(t)
+	im.touchOpenThread(t)
 	if c.done && len(c.threads) > maxOpenThreads {
-		s.endUpdate()
+		im.endUpdate()
 	}
 }
 
-func (s *State) releaseActivity(c *imported, seq uint64) {
+func (im *Imports) releaseActivity(c *imported, seq uint64) {
 	if t := lookup(c.threads, seq, compareOpenThread); t != nil {
 		c.threads = without(c.threads, seq, compareOpenThread)
-		s.touchOpenThread(t)
+		im.touchOpenThread(t)
 	}
 }
 
@@ -168,22 +168,22 @@ func (l *LateImport) fields(v *codec.Visitor) {
 }
 
 // HasApplied reports whether an ImportMessage is a retry, because its message or update step has already been applied.
-func (s *State) HasApplied(c *ImportMessage) bool {
+func (im *Imports) HasApplied(c *ImportMessage) bool {
 	if c.Late.Update == 0 {
-		return s.HasImported(c.Conversation, c.Seq)
+		return im.HasMessage(c.Conversation, c.Seq)
 	}
-	return c.Late.Update == s.imports.update.since && c.Late.Step <= s.imports.update.appliedSteps
+	return c.Late.Update == im.update.since && c.Late.Step <= im.update.appliedSteps
 }
 
 // stepWithoutErased removes erased content from a step of an import update before it enters the log. A step of a closed
 // update loses all its content, because a user may just have deleted that text.
-func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
+func (im *Imports) stepWithoutErased(c ImportMessage) ImportMessage {
 	basis := &c.Late.Basis
-	outdated := c.Late.Update != s.imports.update.since
+	outdated := c.Late.Update != im.update.since
 	if a, err := decodeActivity(basis.Activity); outdated {
 		basis.Activity = ""
 	} else if err == nil && basis.Activity != "" {
-		a = s.erasure.prunedActivity(a, basis.Message.Author)
+		a = im.s.erasure.prunedActivity(a, basis.Message.Author)
 		basis.Activity = string(a.appendTo(nil))
 	}
 	author := c.Author
@@ -192,7 +192,7 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 		author = basis.Message.Author
 		unsent = basis.Unsent
 	}
-	if outdated || unsent || s.erasure.IsErased(author) {
+	if outdated || unsent || im.s.erasure.IsErased(author) {
 		c.Body = ""
 		c.Edited = false
 		c.Reactions = nil
@@ -207,30 +207,30 @@ func (s *State) stepWithoutErased(c ImportMessage) ImportMessage {
 }
 
 // applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
-func (s *State) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
-	switch u := s.imports.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || s.updatableImport(to.id) == nil || s.erasure.IsImportPaused():
+func (im *Imports) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
+	switch u := im.update; {
+	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || im.findUpdatable(to.id) == nil || im.s.erasure.IsImportPaused():
 		return Retry
 	case len(c.Note) > maxMessageNote:
 		return BadImport
 	case c.Late.Amends:
-		code = s.amendImported(x, to, c)
+		code = im.amendMessage(x, to, c)
 	default:
-		code = s.appendUpdateMessage(x, to, c)
+		code = im.appendUpdateMessage(x, to, c)
 	}
-	if code == OK && s.imports.update.since != 0 {
-		s.putUpdate(importUpdateProgress{c.Late.Update, c.Late.Step})
+	if code == OK && im.update.since != 0 {
+		im.putUpdate(importUpdateProgress{c.Late.Update, c.Late.Step})
 	}
 	if code == OK && c.Late.Shows {
-		x.out.Joined = s.Readers(to.id, s.threadOf(to.id).last, 0)
+		x.out.Joined = im.s.Readers(to.id, im.s.threadOf(to.id).last, 0)
 	}
 	return code
 }
 
-// findImportedTarget returns an imported message with its current activity, or nil if it does not exist or retention
+// findTarget returns an imported message with its current activity, or nil if it does not exist or retention
 // has erased it.
-func (s *State) findImportedTarget(to *imported, seq uint64, basis *ImportBasis) *activityTarget {
-	v := view{viewer: &account{}, thread: s.threadOf(to.id)}
+func (im *Imports) findTarget(to *imported, seq uint64, basis *ImportBasis) *activityTarget {
+	v := view{viewer: &account{}, thread: im.s.threadOf(to.id)}
 	ev := Evidence{Message: &basis.Message, Activity: basis.Activity}
 	if held := lookup(to.threads, seq, compareOpenThread); held != nil {
 		ev.Activity = held.activity
@@ -241,46 +241,48 @@ func (s *State) findImportedTarget(to *imported, seq uint64, basis *ImportBasis)
 	if seq <= v.thread.erasedPart().through || !ev.hasMessage(v.thread, seq) {
 		return nil
 	}
-	return s.targetFromEvidence(v, ev)
+	return im.s.targetFromEvidence(v, ev)
 }
 
 // appendUpdateMessage appends a message from a newer export to the end of an imported conversation.
-func (s *State) appendUpdateMessage(x execution, to *imported, c ImportMessage) Code {
+func (im *Imports) appendUpdateMessage(x execution, to *imported, c ImportMessage) Code {
+	s := im.s
 	t := s.threadOf(to.id)
-	root := s.findImportedTarget(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
+	root := im.findTarget(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
 	if c.Seq != to.totalImported()+1 {
 		return Retry
 	}
-	attached, refusedActivity := s.importedActivity(&c)
+	attached, refusedActivity := im.activityOf(&c)
 	files, refusedFiles := s.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
 	hasRoot := root != nil && root.message.Placement == InConversation && t.last < maxReplySeq
-	if code := cmp.Or(s.refuseImported(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
+	if code := cmp.Or(im.refuseMessage(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.roomByID(to.id)}
-	s.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
+	im.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
 		Placement: c.Placement})
 	msg := x.out.Message
-	s.recordUpdateMessage(to, msg)
+	im.recordUpdateMessage(to, msg)
 	s.dropReadAlerts(c.Author, to.id) // sending many messages can advance the author's read mark
-	s.completeImported(x, v, &c, files, attached)
-	s.releaseActivity(to, msg.Seq)
+	im.completeMessage(x, v, &c, files, attached)
+	im.releaseActivity(to, msg.Seq)
 	if c.OpensThread {
-		s.cacheActivity(msg, bytesOf(x.out.Activity))
+		im.cacheActivity(msg, bytesOf(x.out.Activity))
 	}
 	x.out.Activity = nil
 	if c.Root != 0 {
-		s.followUpdateThread(root, msg, !to.done)
+		im.followUpdateThread(root, msg, !to.done)
 		s.saveReply(x, root, msg)
 		if c.EndsThread {
-			s.releaseActivity(to, msg.ReplyTo)
+			im.releaseActivity(to, msg.ReplyTo)
 		}
 	}
 	return OK
 }
 
 // writeQuietly appends a message without feed events. It counts as read for members who had read all earlier messages.
-func (s *State) writeQuietly(x execution, v view, msg Message) {
+func (im *Imports) writeQuietly(x execution, v view, msg Message) {
+	s := im.s
 	t := v.thread
 	note := func(a *account, m *readMark) {
 		if m.read == t.last-1 || m.unread(t.last-1) == 0 {
@@ -317,13 +319,13 @@ func (s *State) writeQuietly(x execution, v view, msg Message) {
 // followUpdateThread updates a thread's followers after an import update adds a reply. The reply's author follows the
 // thread. The root's author follows from the first reply on, and in a hidden room so do all recent repliers. Users who
 // have unfollowed stay unfollowed. The reply counts as read for followers who had read all other replies.
-func (s *State) followUpdateThread(root *activityTarget, msg *Message, hidden bool) {
+func (im *Imports) followUpdateThread(root *activityTarget, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
 		authors = append(append(authors, reply{author: root.message.Author}), root.recent...)
 	}
 	for _, r := range authors {
-		if a := s.byUID(r.author); a != nil && a.ended == 0 && root.follower(a.uid) == nil {
+		if a := im.s.byUID(r.author); a != nil && a.ended == 0 && root.follower(a.uid) == nil {
 			root.follow(a.uid, msg.Seq)
 		}
 	}
@@ -334,17 +336,17 @@ func (s *State) followUpdateThread(root *activityTarget, msg *Message, hidden bo
 	}
 }
 
-// amendImported changes the text, files, reactions or pin of an imported message to match a newer export.
-func (s *State) amendImported(x execution, to *imported, c ImportMessage) Code {
+// amendMessage changes the text, files, reactions or pin of an imported message to match a newer export.
+func (im *Imports) amendMessage(x execution, to *imported, c ImportMessage) Code {
 	basis := &c.Late.Basis
-	sub := s.findImportedTarget(to, to.seqOfOrdinal(c.Seq), basis)
+	sub := im.findTarget(to, to.seqOfOrdinal(c.Seq), basis)
 	if sub == nil || sub.message != &basis.Message {
 		return NoSuchMessage
 	}
-	added, code := s.importedActivity(&c)
-	files, refusedFiles := s.amendedFiles(sub.message, c.Files)
+	added, code := im.activityOf(&c)
+	files, refusedFiles := im.amendedFiles(sub.message, c.Files)
 	if code = cmp.Or(code, refusedFiles); code == OK && c.Body != "" {
-		code = s.refuseBody(c.Body)
+		code = im.s.refuseBody(c.Body)
 	}
 	if code != OK {
 		return code
@@ -352,19 +354,19 @@ func (s *State) amendImported(x execution, to *imported, c ImportMessage) Code {
 	msg := basis.Message
 	msg.Body = c.Body
 	if c.Body != "" {
-		s.rewriteQuietly(x, sub.thread, &msg)
+		im.rewriteQuietly(x, sub.thread, &msg)
 		basis.Written = x.at.Index
 	}
 	for _, f := range files {
 		// Move the old positions out of the way, so that they stay unique while the files are reordered.
 		f.place += MaxFiles
 	}
-	s.attachFiles(files, &msg, x.out)
+	im.s.attachFiles(files, &msg, x.out)
 	sub.amend(&added, &c.Late)
-	s.saveActivity(x, sub)
+	im.s.saveActivity(x, sub)
 	saveMessageNote(&msg, basis.Written, c.Note, x.out)
 	if !c.OpensThread {
-		s.releaseActivity(to, msg.Seq)
+		im.releaseActivity(to, msg.Seq)
 	}
 	return OK
 }
@@ -394,11 +396,11 @@ func (a *activity) amend(added *activity, step *LateImport) {
 
 // amendedFiles checks that a non-empty list contains all of a message's files, and otherwise only an operator's
 // uploads.
-func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
-	has := s.files.byMessage[msg.Index]
+func (im *Imports) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
+	has := im.s.files.byMessage[msg.Index]
 	for _, id := range ids.List() {
-		f := s.files.byID(id)
-		if (!slices.Contains(has, f) && s.attachableFile(&account{}, id) == nil) || slices.Contains(list, f) {
+		f := im.s.files.byID(id)
+		if (!slices.Contains(has, f) && im.s.attachableFile(&account{}, id) == nil) || slices.Contains(list, f) {
 			return nil, NoSuchFile
 		}
 		list = append(list, f)
@@ -411,7 +413,8 @@ func (s *State) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code
 }
 
 // rewriteQuietly replaces a message's text without creating feed events or mentions.
-func (s *State) rewriteQuietly(x execution, t *conversation, msg *Message) {
+func (im *Imports) rewriteQuietly(x execution, t *conversation, msg *Message) {
+	s := im.s
 	x.out.Effects = append(appendEdit(x.out.Effects, x.at, msg),
 		row.Effect{Op: row.Insert, Row: editLogRow(x.at, msg)},
 		row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())},
@@ -434,18 +437,18 @@ type importUpdates struct {
 	wasPublic bool  // search indexes may still treat the room as public
 }
 
-func (s *State) recordUpdateMessage(c *imported, msg *Message) {
+func (im *Imports) recordUpdateMessage(c *imported, msg *Message) {
 	switch n := len(c.lateRuns); {
 	case !c.done:
 		c.messages++
-		s.touchImported(c.id)
+		im.touch(c.id)
 	case n > 0 && c.lateRuns[n-1].last == msg.Seq-1:
 		c.lateRuns[n-1].last++
 	default:
 		c.lateRuns = append(c.lateRuns, threadOnlyRun{msg.Seq, msg.Seq})
 	}
 	c.newest = max(c.newest, msg.Date)
-	s.touchRow(continuedTable, rowKey{uint64(c.id)})
+	im.s.touchRow(continuedTable, rowKey{uint64(c.id)})
 }
 
 // has reports whether message seq is an imported one.
@@ -505,8 +508,10 @@ func (v *storedImportUpdates) columns(c *columnVisitor) {
 var continuedState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadContinued, level: Upkeep,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.imported(ConversationID(key[0])).continuedRow() },
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadContinued(v) }, level: Upkeep,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		return s.imports.find(ConversationID(key[0])).continuedRow()
+	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
 			if r, ok := c.continuedRow(); ok {
@@ -528,17 +533,17 @@ func (c *imported) continuedRow() (row.Row, bool) {
 	return rowOf(continuedTable, &storedImportUpdates{c.id, c.newest, c.wasPublic, string(b)}), true
 }
 
-func (s *State) loadContinued(v []row.Value) error {
+func (im *Imports) loadContinued(v []row.Value) error {
 	var stored storedImportUpdates
 	readRow(v, &stored)
-	c := s.imported(stored.conversation)
+	c := im.find(stored.conversation)
 	loaded := importUpdates{newest: stored.newest, wasPublic: stored.wasPublic}
-	if c == nil || (loaded.wasPublic && s.roomByID(c.id) == nil) {
+	if c == nil || (loaded.wasPublic && im.s.roomByID(c.id) == nil) {
 		return fmt.Errorf("no imported conversation %d", stored.conversation)
 	}
 	for r, before := (codec.Reader{Rest: []byte(stored.lateRuns)}), c.messages; len(r.Rest) > 0; {
 		late := threadOnlyRun{r.Number(), r.Number()}
-		if late.first <= before || late.last < late.first || late.last > s.threadOf(c.id).last {
+		if late.first <= before || late.last < late.first || late.last > im.s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
 		}
 		loaded.lateRuns = append(loaded.lateRuns, late)
@@ -562,7 +567,7 @@ var updateState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere,
 	salvage: salvagedElsewhere, // salvage closes the open update
-	rowAt:   (*State).updateRow, rows: singleRow((*State).updateRow),
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) }, rows: singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) }),
 	loadRow: func(s *State, v []row.Value) error {
 		readRow(v, &s.imports.update)
 		return nil
@@ -570,7 +575,7 @@ var updateState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) updateRow(rowKey) (row.Row, bool) {
-	u := s.imports.update
+func (im *Imports) updateRow(rowKey) (row.Row, bool) {
+	u := im.update
 	return rowOf(updateTable, &u), u.since != 0
 }

@@ -39,13 +39,13 @@ func TestReleasedNameIsTakenOnce(t *testing.T) {
 	w.refused(dev("cy"), ReleaseName{"lea"}, NotAdmin)
 	w.refused(dev("ada"), ReleaseName{"cy"}, NameTaken)
 	w.refused(dev("ada"), ReleaseName{"nobody"}, NoSuchUser)
-	equal(t, "held", fmt.Sprint(w.s.ImportSite().HeldNames), "[lea]")
+	equal(t, "held", fmt.Sprint(w.s.imports.ImportSite().HeldNames), "[lea]")
 	for _, audit := range []string{"allowed the name Lea to be used again", ""} {
 		w.must(dev("ada"), ReleaseName{"LEA"})
 		equal(t, "audit", Audit(ReleaseName{}, &w.out), audit)
 	}
 	w.s = w.reload()
-	equal(t, "held after the release", len(w.s.ImportSite().HeldNames), 0)
+	equal(t, "held after the release", len(w.s.imports.ImportSite().HeldNames), 0)
 	equal(t, "first sign-up", w.join("lea", founding), OK)
 	w.deleteLea()
 	equal(t, "second sign-up", w.join("lea", founding), NameTaken)

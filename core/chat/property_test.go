@@ -40,7 +40,7 @@ func (g *generator) messages() (all []ExportedMessage) {
 func (g *generator) answers() []any {
 	s := g.s
 	reports, _ := s.reports.Reports(0, 0, 999)
-	all := []any{s.Exportable(), s.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
+	all := []any{s.Exportable(), s.imports.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
 	for _, a := range s.byKey {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)
 		rooms, _ := s.ListRooms(a.uid, "", 999)

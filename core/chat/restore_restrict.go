@@ -250,8 +250,8 @@ func (c RestrictRestore) holdScheduled(l Schedules, a *account, out *Outcome) {
 func (c RestrictRestore) restrictRoom(s *State, r *room) {
 	switch {
 	case r.isGroup():
-	case c.Op == restrictToPrivate && !r.private && s.imported(r.thread.id) != nil: // only an import does this
-		s.makePrivate(r)
+	case c.Op == restrictToPrivate && !r.private && s.imports.find(r.thread.id) != nil: // only an import does this
+		s.imports.makePrivate(r)
 		s.touchRoom(r)
 	case c.Op == restrictHistory:
 		r.sharesHistory = false

@@ -63,7 +63,7 @@ func (er *Erasure) ImportsDateMs(now int64) int64 {
 
 // leadingImportedCount returns the number of imported messages at the start of a conversation.
 func (er *Erasure) leadingImportedCount(id ConversationID) uint64 {
-	if c := er.s.imported(id); c != nil {
+	if c := er.s.imports.find(id); c != nil {
 		return c.messages
 	}
 	return 0

@@ -50,7 +50,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if !r.isDeleted() {
 		x.out.Name = r.name
 		x.out.Result.Discarded = r.thread.kept()
-		s.noteDeletedRoom(x.at, r)
+		s.imports.noteDeletedRoom(x.at, r)
 		if x.at.Level >= levelDeletedRoomAccess {
 			s.keepLastAccess(r)
 		}
@@ -94,7 +94,7 @@ func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	s.touchRoom(r)
 	er.putRetention(r, 0)
 	s.endHooks(r.hasHook)
-	s.forgetImport(r)
+	s.imports.forget(r)
 	er.eraseThrough(at, &r.thread, r.thread.last, out)
 	r.thread.erased.deleted = true
 }

@@ -49,7 +49,7 @@ func AudienceOf(r row.Row) (ConversationID, Audience) {
 // conversations, because a search index may have seen them as hidden rooms.
 func (s *State) PrivateRooms(uid UID) (list []Span) {
 	for _, c := range s.byUID(uid).conversations {
-		if s.imported(c.id) != nil {
+		if s.imports.find(c.id) != nil {
 			list = append(list, Span{c.id, 1})
 		}
 	}

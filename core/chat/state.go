@@ -76,7 +76,6 @@ type State struct {
 	botOptions laterBotOptions
 	deliveries rowSet[deliveryRecord]
 	backlogs   rowSet[backlogRecord]
-	imports    imports
 
 	interactions  rowSet[interactionRecord]
 	slashCommands rowSet[slashCommandRecord]
@@ -106,6 +105,7 @@ type State struct {
 	warnings Warnings
 	erasure  Erasure
 	reports  Reports
+	imports  Imports
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -143,6 +143,7 @@ func (s *State) empty() {
 	s.warnings.s = s
 	s.erasure.s = s
 	s.reports.s = s
+	s.imports.s = s
 }
 
 // Settings are those in force.

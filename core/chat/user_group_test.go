@@ -160,7 +160,7 @@ func TestNameOfUserGroupIsTaken(t *testing.T) {
 	w.must(dev("ada"), CreateHook{Where{Name: "#ops"}, "oncall", hookHash})
 	equal(t, "name from the provider", w.signIn("new", employee("oncall"), OK).Label, "oncall2")
 	w.refused(dev("ada"), Send{To: "oncall", Body: "hi"}, NoSuchUser)
-	equal(t, "the importer knows", w.s.ImportSite().UserGroups[0].Name, "OnCall")
+	equal(t, "the importer knows", w.s.imports.ImportSite().UserGroups[0].Name, "OnCall")
 
 	w.must(dev("cy"), DeleteAccount{})
 	w.must(dev("root"), ChangeUserGroup{Op: RenameUserGroup, Name: "oncall", NewName: "cy"})
@@ -218,7 +218,7 @@ func TestNamesOfUserGroupsCostNoPeople(t *testing.T) {
 	many := w.signUpMany(50)
 	for name, read := range map[string]func(){
 		"Belongings":        func() { w.s.admin.Belongings(0, "cy", 0) },
-		"ImportSite":        func() { w.s.ImportSite() },
+		"ImportSite":        func() { w.s.imports.ImportSite() },
 		"IdentifyUserGroup": func() { w.s.IdentifyUserGroup(0, 0, "oncall") },
 	} {
 		w.must(dev("root"), oncall(SetUserGroupMembers, "cy"))

@@ -249,7 +249,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	case q.In == "":
 		match.Account = uid
 		match.Spans = m.chat.PrivateRooms(uid)
-		match.Hidden = m.chat.HiddenFrom(uid)
+		match.Hidden = m.chat.Imports().HiddenFrom(uid)
 	case code == chat.OK:
 		match.Spans = []chat.Span{{Conversation: in.ID, First: in.First}}
 	case code != chat.NoSuchMessage:

@@ -90,7 +90,7 @@ func TestImportBatchAfterALostTerm(t *testing.T) {
 		c.pass(time.Second)
 		now = c.lead()
 	}
-	want(t, "imported with the lost term", c.machines[leader].Chat().HasImported(id, 1), false)
+	want(t, "imported with the lost term", c.machines[leader].Chat().Imports().HasMessage(id, 1), false)
 	want(t, "code", c.shellAsks(leader, batch).Code, "")
 }
 
@@ -127,7 +127,7 @@ func TestImportBatch(t *testing.T) {
 	for range 2 {
 		want(t, "code", c.shellAsks(at, batch).Code, "")
 	}
-	want(t, "imported", c.machines[leader].Chat().ImportSite().Conversations[0].Messages, 3)
+	want(t, "imported", c.machines[leader].Chat().Imports().ImportSite().Conversations[0].Messages, 3)
 	gap := replica.ImportMessages{List: []chat.ImportMessage{{Conversation: id, Seq: 5, Body: "five"}}}
 	want(t, "with a gap", c.shellAsks(at, gap).Result.Code, chat.Retry)
 }

@@ -125,7 +125,9 @@ func (c *cluster) step(cmd chat.Command) (chat.Result, error) {
 // isOld reports whether the cluster stores an import as version 0.3 did, without notes. Such data must stay usable.
 func (c *cluster) isOld() bool { return c.s.Level() == chat.Teams }
 
-func (c *cluster) Site(context.Context) (chat.ImportSite, error) { return c.s.ImportSite(), nil }
+func (c *cluster) Site(context.Context) (chat.ImportSite, error) {
+	return c.s.Imports().ImportSite(), nil
+}
 
 func (c *cluster) Operate(_ context.Context, cmd chat.Command) (chat.Result, error) {
 	if c.isOld() && chat.LevelOf(cmd) > chat.Teams {

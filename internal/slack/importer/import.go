@@ -126,7 +126,7 @@ func (r *importRun) runSteps(x *Export, steps ...func() error) (*Report, error) 
 // readSite fetches the site, which is the cluster's summary of its accounts, conversations and earlier imports.
 func (r *importRun) readSite() (site chat.ImportSite, err error) {
 	if r.cluster == nil {
-		return chat.New(chat.DefaultSettings()).ImportSite(), nil
+		return chat.New(chat.DefaultSettings()).Imports().ImportSite(), nil
 	}
 	ctx, stop := context.WithTimeout(r.ctx, callTimeout)
 	defer stop()

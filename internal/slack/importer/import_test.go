@@ -136,12 +136,12 @@ func TestKilledAfterEveryStep(t *testing.T) {
 	c := inUse(t)
 	kills := 0
 	for steps := 2; ; kills++ {
-		before := fmt.Sprint(c.s.ImportSite())
+		before := fmt.Sprint(c.s.Imports().ImportSite())
 		c.stepsLeft = steps
 		got, err := c.try(awkward, Options{})
 		if errors.Is(err, errKilled) {
 			steps++
-			if before != fmt.Sprint(c.s.ImportSite()) {
+			if before != fmt.Sprint(c.s.Imports().ImportSite()) {
 				steps = 2 // the record of the import, and one more
 			}
 			continue
@@ -227,11 +227,11 @@ func TestRoomThatWasBegunAsPublicIsNoticed(t *testing.T) {
 	to := newCluster(t)
 	to.meanwhile = func() { to.stepsLeft = 1 }
 	_, _ = to.try(channel("ops", 2, 4, 6), Options{})
-	before := to.s.ImportSite()
+	before := to.s.Imports().ImportSite()
 	to.stepsLeft = -1
 	_, err := to.try(madePrivate, Options{})
 	if fault, _ := errors.AsType[*archive.Error](err); fault == nil ||
-		!strings.Contains(fault.Hint, "parleyd room delete ops") || !cmp.Equal(before, to.s.ImportSite()) {
+		!strings.Contains(fault.Hint, "parleyd room delete ops") || !cmp.Equal(before, to.s.Imports().ImportSite()) {
 		t.Errorf("the import returns %v", err)
 	}
 }
@@ -281,7 +281,7 @@ func TestMatches(t *testing.T) {
 		if err == nil {
 			_, err = c.try(awkward, Options{Matches: matches})
 		}
-		if err == nil || !strings.Contains(err.Error(), want) || len(c.s.ImportSite().Accounts) > 0 {
+		if err == nil || !strings.Contains(err.Error(), want) || len(c.s.Imports().ImportSite().Accounts) > 0 {
 			t.Errorf("%q: %v, want %q", file, err, want)
 		}
 	}
@@ -320,7 +320,7 @@ func TestRereadAcrossWindows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := newPlan(read, newCluster(t).s.ImportSite(), Options{})
+	p, err := newPlan(read, newCluster(t).s.Imports().ImportSite(), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ func TestErasedStaysErased(t *testing.T) {
 	trial := []string{record(1, "U1", "old"), record(2, "U1", "young")}
 	later := team(append(trial, record(3, "U2", "reply", `"thread_ts":"1.0"`))...)
 	afterTrial(t, team(trial...), asAda, func(t *testing.T, c *cluster) {
-		id := c.s.ImportSite().Conversations[0].ID
+		id := c.s.Imports().ImportSite().Conversations[0].ID
 		_, _ = c.Operate(t.Context(), chat.SetRetention{Room: id, Seconds: 1})
 		c.apply(0, chat.ExpireMessages{Items: []chat.Expiry{{Conversation: id, Through: 1, Time: -2e9}}})
 		for range 2 {

@@ -28,7 +28,7 @@ func TestLateRootIsNamed(t *testing.T) {
 			wantAll(t, c.runs(run, older, asAda).shown(), "1 thread whose replies were imported before",
 				"--with-deleted-rooms", "1 message kept from other exports")
 		}
-		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
+		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.Imports().ImportSite().Conversations[0].ID, Name: "#ops"})
 		c.imports(older, Options{WithDeletedRooms: true})
 		c.imports(later, Options{WithDeletedRooms: true})
 		wantAll(t, c.shown(), `1 ada at 1000: "root", replies: 1`)
@@ -40,7 +40,7 @@ func TestLateMatchNamesTheOldAuthor(t *testing.T) {
 	x := team(record(1, "U1", "a"))
 	afterTrial(t, x, Options{}, func(t *testing.T, c *cluster) {
 		wantAll(t, c.imports(x, asAda).shown()+c.shown(), `keep the author "ada-2 (deleted)"`, "1 ada-2 (deleted) at")
-		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.ImportSite().Conversations[0].ID, Name: "#ops"})
+		_, _ = c.Operate(t.Context(), chat.DeleteRoom{Room: c.s.Imports().ImportSite().Conversations[0].ID, Name: "#ops"})
 		c.imports(x, Options{WithDeletedRooms: true})
 		wantAll(t, c.shown(), "1 ada at")
 	})
@@ -91,7 +91,7 @@ func TestAdviceFitsTheLosses(t *testing.T) {
 func TestExpiredMessagesStayOutOfACopy(t *testing.T) {
 	c := newCluster(t)
 	c.imports(team(record(2, "U1", "kept")), Options{})
-	site := c.s.ImportSite()
+	site := c.s.Imports().ImportSite()
 	for _, note := range NotesOfCopy(site, site.Conversations[0].ID, site.Conversations[0].ID, nil, 1) {
 		_, _ = c.Operate(t.Context(), note)
 	}

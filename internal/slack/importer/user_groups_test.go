@@ -57,7 +57,7 @@ func TestUserGroupsAndEmojiComeOnce(t *testing.T) {
 	wantAll(t, report.Verdict(), "2 user groups, 1 emoji")
 	wantAll(t, c.shown(), `"@oncall :partyparrot:"`)
 	group, _ := c.s.FindUserGroup(0, 0, "oncall")
-	if got := c.s.ImportedIDs(map[string]bool{"S1": true})["S1"]; got != uint64(group.ID) {
+	if got := c.s.Imports().IDsBySource(map[string]bool{"S1": true})["S1"]; got != uint64(group.ID) {
 		t.Errorf("Slack's id leads to %d, want %d", got, group.ID)
 	}
 

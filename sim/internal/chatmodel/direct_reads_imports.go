@@ -14,7 +14,7 @@ import (
 
 func (r directReadCheck) compareImportLookups() {
 	r.compareExportIDs()
-	held := r.state.ImportSite().HeldNames
+	held := r.state.Imports().ImportSite().HeldNames
 	for _, a := range r.accounts {
 		if !r.isTaken(a.Name) && !isBroadcast(lowerASCII(a.Name)) {
 			r.expect("ImportSite's HeldNames", a.Name, slices.Contains(held, a.lowerName),
@@ -52,8 +52,8 @@ func (r directReadCheck) compareExportIDs() {
 	for _, v := range filter(r.conversations, func(v *Conversation) bool { return !v.Deleted(Now) }) {
 		add(v.importOriginAt(Now).Source, uint64(v.ID), valueIf(!v.Private && !v.archived.now(), v.Name))
 	}
-	r.expect("ImportedIDs", nil, r.state.ImportedIDs(wanted), numbers)
-	r.expect("ImportedNames", nil, r.state.ImportedNames(wanted), names)
+	r.expect("ImportedIDs", nil, r.state.Imports().IDsBySource(wanted), numbers)
+	r.expect("ImportedNames", nil, r.state.Imports().AccountNames(wanted), names)
 }
 
 // originalRoomOf follows a chain of restores back to the room that was deleted first.
@@ -68,7 +68,7 @@ func (r directReadCheck) originalRoomOf(v *Conversation) *Conversation {
 
 func (r directReadCheck) compareRestoredAs(deleted *Conversation) {
 	var got, want []chat.ConversationID
-	for _, room := range r.state.RestoredAs(deleted.ID) {
+	for _, room := range r.state.Imports().RestoredAs(deleted.ID) {
 		got = append(got, room.ID)
 	}
 	for _, v := range r.conversations {
@@ -81,7 +81,7 @@ func (r directReadCheck) compareRestoredAs(deleted *Conversation) {
 
 func (r directReadCheck) compareOutOfOrderRanges(v *Conversation) {
 	var got, want []uint64
-	runs, _ := r.state.OutOfOrderRanges(v.ID)
+	runs, _ := r.state.Imports().OutOfOrderRanges(v.ID)
 	for _, run := range runs {
 		for seq := run[0]; seq <= run[1]; seq++ {
 			got = append(got, seq)

@@ -147,7 +147,7 @@ func (im *importer) readImportState() {
 			t.tryAnotherServer()
 			return
 		}
-		im.importState = t.s.Machine.Chat().ImportSite()
+		im.importState = t.s.Machine.Chat().Imports().ImportSite()
 		cl.Checks.CheckImportState(&t.s.Server, &im.importState)
 		if im.running = im.importState.MaxBody >= longestText; im.running {
 			im.planAttempt()

@@ -95,7 +95,7 @@ func (l *attemptList) addSignUps() {
 			return isFirstUsed && l.signUp(c, hash)
 		})
 		for _, id := range l.rooms {
-			if l.stateBeforeDeletion(id) == nil && l.backup.state.RoomAccess(id).Private {
+			if l.stateBeforeDeletion(id) == nil && l.backup.state.Imports().RoomAccess(id).Private {
 				l.add("enter a private room with an invite", fmt.Sprint(hash.ID(), " room ", id), func(c *cluster) bool {
 					return l.signUp(c, hash) && c.roomSummary(c.out.Result.UID, id).Member
 				})
@@ -242,7 +242,7 @@ func (l *attemptList) addRoomAttempts(id chat.ConversationID) {
 		}
 	}
 	// A private room is archived if the two states have no member in common.
-	access := l.restored.state.RoomAccess(id)
+	access := l.restored.state.Imports().RoomAccess(id)
 	l.allowFailure(posts, access.Private && len(access.First) == 0)
 	if before := l.stateBeforeDeletion(id); before != nil {
 		// Changes to an account after the room's deletion count too, but the state from before the deletion lacks them.

@@ -158,7 +158,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from exporter.So
 		}
 		from.Conversations = append(from.Conversations, exporter.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived,
-			Members: c.Members, Owners: c.Owners, SharedHistory: r.state.RoomAccess(c.ID).Shared && !c.Group,
+			Members: c.Members, Owners: c.Owners, SharedHistory: r.state.Imports().RoomAccess(c.ID).Shared && !c.Group,
 			FirstReadable: c.FirstReadable})
 		spans[c.ID] = [2]uint64{c.First, c.Last}
 		messages += int64(c.Last + 1 - c.First)

@@ -330,7 +330,7 @@ func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, sit
 	if f.data == "" {
 		fmt.Fprintln(f.io.Err,
 			"parleyd: no server was found, so this is the plan for a new cluster. To use an existing cluster, pass --data DIR")
-		return nil, chat.New(chat.DefaultSettings()).ImportSite(), nil
+		return nil, chat.New(chat.DefaultSettings()).Imports().ImportSite(), nil
 	}
 	asking, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()

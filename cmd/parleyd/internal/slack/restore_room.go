@@ -216,7 +216,7 @@ func (r *roomRestore) findDeletedRoom(name string) error {
 const backupSourcePrefix = "backup "
 
 func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []chat.UID) (err error) {
-	site := r.liveRows.state.ImportSite()
+	site := r.liveRows.state.Imports().ImportSite()
 	taken := head.Taken.UTC().Format("2006-01-02 15:04 UTC")
 	c := roomCopy{roomRestore: r, backupIndex: uint64(head.Index), pendingReplies: map[uint64]uint64{}}
 	begin := chat.BeginImport{
@@ -260,7 +260,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 
 // findEarlier returns the conversation that an earlier run created for this room from this backup, or the zero value.
 func (c *roomCopy) findEarlier(site *chat.ImportSite, source string) chat.ImportedConversation {
-	copies := c.liveRows.state.RestoredAs(c.room.ID)
+	copies := c.liveRows.state.Imports().RestoredAs(c.room.ID)
 	for _, to := range site.Conversations {
 		if to.Source == source ||
 			slices.Contains(copies, chat.RestoredRoom{ID: to.ID, Former: c.room.ID, Backup: c.backupIndex}) {
@@ -293,7 +293,7 @@ func (c *roomCopy) checkRestorable(site *chat.ImportSite, begin chat.BeginImport
 // planContinuation decides whether later Slack imports will extend the restored room, and sets c.continuesImport. It
 // returns a line for the operator if the room was imported but won't be extended.
 func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
-	source := c.backupRows.state.ImportOrigin(c.room.ID, 0).Source
+	source := c.backupRows.state.Imports().Origin(c.room.ID, 0).Source
 	switch i := slices.IndexFunc(site.Conversations, func(other chat.ImportedConversation) bool {
 		return other.Source == source
 	}); {
@@ -338,7 +338,7 @@ func (r *roomRestore) describeText() (lines string) {
 
 // describeHooks returns a line about the webhooks that the room had in the backup, or "" if it had none.
 func (r *roomRestore) describeHooks(room string) string {
-	names := r.backupRows.state.HookNames(r.room.ID)
+	names := r.backupRows.state.Imports().HookNames(r.room.ID)
 	if len(names) == 0 {
 		return ""
 	}

@@ -75,9 +75,9 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 	c.access.addTo(&cmd, c.skipped)
 
 	if c.continuesImport {
-		cmd.Origin = then.ImportOrigin(id, c.skipped)
+		cmd.Origin = then.Imports().Origin(id, c.skipped)
 		for _, note := range importer.NotesOfCopy(
-			then.ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.ImportedThrough(id, c.skipped),
+			then.Imports().ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.Imports().ImportedThrough(id, c.skipped),
 		) {
 			list = append(list, note)
 		}
@@ -91,7 +91,7 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	then := c.backupRows.state
 	id := c.room.ID
 	var ordinals []uint64
-	for n, last := then.ImportedThrough(id, from-1), then.ImportedThrough(id, to); c.continuesImport && n < last; n++ {
+	for n, last := then.Imports().ImportedThrough(id, from-1), then.Imports().ImportedThrough(id, to); c.continuesImport && n < last; n++ {
 		ordinals = append(ordinals, n+1)
 	}
 	look := func(see func(*chat.State)) error { see(then); return nil }
@@ -133,7 +133,7 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 }
 
 func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
-	msg := c.liveRows.state.WithoutErased(chat.ImportMessage{
+	msg := c.liveRows.state.Imports().WithoutErased(chat.ImportMessage{
 		Conversation: c.dest.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
 		Time: max(m.Time, 1),
 		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions,

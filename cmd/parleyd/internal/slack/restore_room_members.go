@@ -33,7 +33,7 @@ type restoredMember struct {
 // chooseAccess selects the named owners and, with --with-members, every former member who is still eligible.
 func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (restoredAccess, error) {
 	var who restoredAccess
-	then := r.backupRows.state.RoomAccess(r.room.ID)
+	then := r.backupRows.state.Imports().RoomAccess(r.room.ID)
 	who.ownersOnly = then.OwnersOnly && r.liveRows.state.Level() >= chat.LevelRestoredOwnersOnly
 	who.losesOwnersOnly = then.OwnersOnly && !who.ownersOnly
 	if r.withMembers {

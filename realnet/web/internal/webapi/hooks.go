@@ -216,7 +216,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 // lookUpForHook resolves the Slack IDs in a webhook's text and stores their names in ids.known.
 func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 	return a.cfg.Gateway.ReadState(ctx, func(s *chat.State) {
-		ids.namesByID = s.ImportedNames(ids.wantedIDs)
+		ids.namesByID = s.Imports().AccountNames(ids.wantedIDs)
 		a.addUserGroups(s, 0, ids)
 	})
 }

@@ -32,7 +32,7 @@ func (c *apiCall) timeline(in apiChannel) (timeline, error) {
 	if !in.Member {
 		return t, errNotMember
 	}
-	err := c.withView(func(v botView) { t.unorderedRuns, t.newestDate = v.state.OutOfOrderRanges(in.ID) })
+	err := c.withView(func(v botView) { t.unorderedRuns, t.newestDate = v.state.Imports().OutOfOrderRanges(in.ID) })
 	return t, err
 }
 

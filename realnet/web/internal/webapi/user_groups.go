@@ -30,7 +30,7 @@ func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 	}
 	// ImportedIDs scans everything that was imported, so call it only once.
 	if len(foreign) > 0 {
-		maps.Copy(numbers, s.ImportedIDs(foreign))
+		maps.Copy(numbers, s.Imports().IDsBySource(foreign))
 	}
 	return numbers
 }
