@@ -19,7 +19,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		b := s.Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
-		r.ProviderInherited = s.Provider().Issuer != "" && s.Provider().Epoch != a.server.home.Epoch
+		r.ProviderInherited = s.SSO().Provider().Issuer != "" && s.SSO().Provider().Epoch != a.server.home.Epoch
 		r.ScheduledInherited = s.Schedules().AwaitsConfirmation(a.server.home.Fork())
 		r.MailInherited = s.Mail().IsUnconfirmed(a.server.home.Epoch)
 		if d := s.Domain(); d != nil {

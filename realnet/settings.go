@@ -30,7 +30,7 @@ func (s *Server) noteSettings() {
 		s.machine.Chat().ExpectsOffSiteBackup()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
-	s.provider.SetProvider(s.machine.Chat().Provider())
+	s.provider.SetProvider(s.machine.Chat().SSO().Provider())
 	s.mailer.UpdateSettings(s.machine.Chat())
 }
 

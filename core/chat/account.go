@@ -274,7 +274,7 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 		out.Result.Code = IsBot
 		return
 	}
-	if s.isLinked(a) {
+	if s.sso.isLinked(a) {
 		out.Result.Code = CompanySignIn
 		return
 	}

@@ -27,7 +27,7 @@ func TestUnavailableNames(t *testing.T) {
 		equal(t, "administrator's bot", w.do(dev("ada"), CreateBot{name, InviteHash{9}}), want)
 		equal(t, "operator's bot", w.operated(CreateBot{name, InviteHash{9}}, want.Code), want)
 		equal(t, "import", w.operated(ImportAccount{Source: "U1", Name: name, Role: AsGuest}, want.Code), want)
-		equal(t, "SSO", w.s.pickAccountName(Level13, name, Claims{}), name+"2")
+		equal(t, "SSO", w.s.sso.pickAccountName(Level13, name, Claims{}), name+"2")
 		w.operated(ImportAccount{Source: "U1", Name: name, Role: AsDeleted}, OK)
 	}
 }
@@ -60,7 +60,7 @@ func TestUnchosenOpenRegistrationHoldsNames(t *testing.T) {
 	w.at.Level = Level13
 	w.internal(Raise{Level: Level13})
 	equal(t, "with an invite", w.join("lea", founding), NameTaken)
-	equal(t, "SSO", w.s.pickAccountName(Level13, "lea", Claims{}), "lea2")
+	equal(t, "SSO", w.s.sso.pickAccountName(Level13, "lea", Claims{}), "lea2")
 	equal(t, "in the classroom", w.join("lea", InviteHash{}), OK)
 }
 

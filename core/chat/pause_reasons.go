@@ -65,7 +65,7 @@ func (cs credentials) inferReason(p *program, cause PauseReason) pause {
 			root = holder
 		}
 	}
-	if holder := s.byUID(root.responsible); holder != nil && !holder.suspended && s.isLinked(holder) {
+	if holder := s.byUID(root.responsible); holder != nil && !holder.suspended && s.sso.isLinked(holder) {
 		return pause{OnSSODoubt, holder.uid, root.account.uid}
 	}
 	return pause{OnSuspension, root.responsible, root.account.uid}

@@ -12,6 +12,21 @@ import (
 	"parley/core/row"
 )
 
+// SSO holds the identity provider's configuration, the accounts that are linked to it, and their refresh tokens.
+type SSO struct {
+	s *State
+
+	provider         Provider
+	links            rowSet[providerLink]
+	tokens           rowSet[sessionToken]
+	claimAddresses   rowSet[claimAddress]
+	refusedAddresses rowSet[refusedAddresses]
+	ruleStatuses     rowSet[standing]
+}
+
+// SSO SSO returns the state of single sign-on.
+func (s *State) SSO() *SSO { return &s.sso }
+
 // Provider is the SSO configuration: the identity provider and the rules that admit users. The client secret is not
 // replicated. The slices are immutable.
 type Provider struct {
@@ -162,15 +177,15 @@ func (p Provider) Trim(c Claims) Claims {
 
 // refuseClaims returns an error code unless the proof contains valid SSO claims from the currently configured identity
 // provider.
-func (s *State) refuseClaims(p Proof) Code {
+func (sso *SSO) refuseClaims(p Proof) Code {
 	switch {
-	case !s.provider.isOn():
+	case !sso.provider.isOn():
 		return NoProvider
 	case p.Way != ByProvider:
 		return BadProof
 	case p.Refusal != OK:
 		return p.Refusal
-	case p.Version != s.provider.Version:
+	case p.Version != sso.provider.Version:
 		return ProofSpent
 	case p.Claims.Subject == "" || len(p.Claims.Subject) > maxClaim:
 		return BadProof
@@ -179,7 +194,7 @@ func (s *State) refuseClaims(p Proof) Code {
 }
 
 // Provider returns the SSO configuration, or the zero value if SSO is off.
-func (s *State) Provider() Provider { return s.provider }
+func (sso *SSO) Provider() Provider { return sso.provider }
 
 // SetProvider configures SSO, or turns it off if Issuer is empty. It signs out no devices. Links to a former issuer are
 // ignored, but kept in case that issuer is configured again. Apply assigns the Version.
@@ -195,12 +210,13 @@ func (c SetProvider) fields(v *codec.Visitor) Command {
 	return c
 }
 
-func (c SetProvider) apply(s *State, x execution) { s.setProvider(x, c.Provider, false) }
+func (c SetProvider) apply(s *State, x execution) { s.sso.setProvider(x, c.Provider, false) }
 
 // setProvider replaces the SSO configuration. Turning SSO off makes it optional. Below feature level 13, so
 // does a change of issuer, unless linksMove is set.
-func (s *State) setProvider(x execution, next Provider, linksMove bool) {
-	was := s.provider
+func (sso *SSO) setProvider(x execution, next Provider, linksMove bool) {
+	s := sso.s
+	was := sso.provider
 	sameClient := next.Issuer == was.Issuer && next.ClientID == was.ClientID
 	next.Version = was.Version
 	// Keep the epoch. Otherwise, changing a rule in a test restore would start rotating the live cluster's tokens.
@@ -218,8 +234,8 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 		return
 	}
 	if !sameClient {
-		for _, l := range s.links {
-			s.dropToken(l.account)
+		for _, l := range sso.links {
+			sso.dropToken(l.account)
 			if l.issuer == next.Issuer {
 				s.resetSessionAges(x.at, s.byUID(l.account))
 			}
@@ -234,8 +250,8 @@ func (s *State) setProvider(x execution, next Provider, linksMove bool) {
 		next = Provider{}
 	}
 	// Copy the provider, so that it shares no memory with the entry.
-	s.provider = Provider{}
-	s.provider.fields(codec.Decoder([]byte(codec.Encode(next.fields))))
+	sso.provider = Provider{}
+	sso.provider.fields(codec.Decoder([]byte(codec.Encode(next.fields))))
 	s.touchRow(providerTable, rowKey{})
 	s.initSessionAges(x.at)
 	x.out.Name = cmp.Or(next.Issuer, was.Issuer)
@@ -252,26 +268,26 @@ func (c SetProvider) audit(out *Outcome) string {
 }
 
 // confirmProvider allows a restored cluster to use the refresh tokens that it inherited.
-func (s *State) confirmProvider(epoch uint64) {
-	if s.provider.isOn() {
-		s.provider.Epoch = epoch
-		s.touchRow(providerTable, rowKey{})
+func (sso *SSO) confirmProvider(epoch uint64) {
+	if sso.provider.isOn() {
+		sso.provider.Epoch = epoch
+		sso.s.touchRow(providerTable, rowKey{})
 	}
 }
 
 const requireProviderName = "company-sign-in"
 
-// refuseMandatorySSO prevents making SSO mandatory before it has worked for an administrator.
-func (s *State) refuseMandatorySSO(next Settings) Code {
+// refuseMandatory prevents making SSO mandatory before it has worked for an administrator.
+func (sso *SSO) refuseMandatory(next Settings) Code {
 	hasUsedIt := func(a *account) bool {
-		l, linked := s.linkOf(a)
+		l, linked := sso.linkOf(a)
 		return a.admin && !a.suspended && linked && !l.removed
 	}
 	switch {
-	case !next.RequireProvider || s.settings.RequireProvider:
-	case !s.provider.isOn():
+	case !next.RequireProvider || sso.s.settings.RequireProvider:
+	case !sso.provider.isOn():
 		return NoProvider
-	case !slices.ContainsFunc(s.byKey, hasUsedIt):
+	case !slices.ContainsFunc(sso.s.byKey, hasUsedIt):
 		return LinkNeeded
 	}
 	return OK
@@ -320,16 +336,16 @@ func (v *storedProvider) columns(c *columnVisitor) {
 var providerState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).providerRow, loadRow: (*State).loadProvider, level: Upkeep,
-	rows:    singleRow((*State).providerRow),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.sso.providerRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.sso.loadProvider(v) }, level: Upkeep,
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.sso.providerRow(key) }),
 	restore: restoresSSO,
 }
 
-func (s *State) providerRow(rowKey) (row.Row, bool) {
-	return rowOf(providerTable, &storedProvider{codec.Encode(s.provider.fields)}), s.provider.isOn()
+func (sso *SSO) providerRow(rowKey) (row.Row, bool) {
+	return rowOf(providerTable, &storedProvider{codec.Encode(sso.provider.fields)}), sso.provider.isOn()
 }
 
-func (s *State) loadProvider(v []row.Value) error {
+func (sso *SSO) loadProvider(v []row.Value) error {
 	var stored storedProvider
 	readRow(v, &stored)
 	var p Provider
@@ -337,6 +353,6 @@ func (s *State) loadProvider(v []row.Value) error {
 	if err := errors.Join(malformed, p.Check()); err != nil {
 		return fmt.Errorf("the identity provider: %w", err)
 	}
-	s.provider = p
+	sso.provider = p
 	return nil
 }

@@ -53,7 +53,7 @@ func (cs credentials) expireDoubts(x execution) {
 			continue
 		}
 		removeRow(s, &s.access.doubts, d.key())
-		if link, _ := findRow(s.links, d.key()); link.removed {
+		if link, _ := findRow(s.sso.links, d.key()); link.removed {
 			cs.revoke(x, revocation{event: OnSSOOverdue, account: s.byUID(d.account), sparesOthersInvites: true})
 		}
 	}

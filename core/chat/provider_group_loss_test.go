@@ -60,7 +60,7 @@ func (w *staff) renew(n int) {
 		c.Claims = w.claims[n]
 		w.answer(c)
 		n = -1
-		for t := range w.s.RefreshTokens {
+		for t := range w.s.sso.RefreshTokens {
 			if t.Due <= w.at.Time && t.FailingSince == 0 && n < 0 {
 				_, _ = fmt.Sscanf(t.Name, "p%d", &n)
 			}
@@ -122,7 +122,7 @@ func TestRenamedGroupIsNoDeparture(t *testing.T) {
 		equal(t, name+": messages", len(w.told), 1)
 		w.wantTold(name, 1-min(1, row.offers), row.offers)
 		equal(t, name+": cause in "+w.told[0], strings.Contains(w.told[0], row.cause), true)
-		equal(t, name+": status warns", w.s.RuleWarning() != "", row.offers == 0)
+		equal(t, name+": status warns", w.s.sso.RuleWarning() != "", row.offers == 0)
 		equal(t, name+": the warning is open", slices.Contains(w.s.warnings.Warnings(), RuleWarningTopic), row.offers == 0)
 	}
 }
@@ -163,11 +163,11 @@ func TestRuleWarningEndsWithAReturn(t *testing.T) {
 	w.renew(0)
 	w.renew(2)
 	w.wantTold("after the change", 1, 0)
-	equal(t, w.s.RuleWarning(),
-		strings.Contains(w.s.RuleWarning(), "p0, p1, p2. Probably the rule that admitted them"), true)
+	equal(t, w.s.sso.RuleWarning(),
+		strings.Contains(w.s.sso.RuleWarning(), "p0, p1, p2. Probably the rule that admitted them"), true)
 	w.claims[0].Groups = []string{"b"}
 	w.signIn("back", w.claims[0], OK)
-	equal(t, "warning", w.s.RuleWarning(), "")
+	equal(t, "warning", w.s.sso.RuleWarning(), "")
 	w.claims[0].Groups = nil
 	w.renew(0)
 	w.wantTold("after a departure", 1, 1)
@@ -200,5 +200,5 @@ func TestLeavingTogetherIsNotForgotten(t *testing.T) {
 	w.s = w.reload()
 	w.operated(Warn{Topic: RuleWarningTopic}, OK)
 	equal(t, w.out.Message.Body, strings.Contains(w.out.Message.Body, "Not signed in again so far: p1, p2. "), true)
-	equal(t, "to be named again", w.s.closeRuleWarning(), "")
+	equal(t, "to be named again", w.s.sso.closeRuleWarning(), "")
 }

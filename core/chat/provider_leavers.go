@@ -48,11 +48,11 @@ func (c Claims) allIdentifiers() []string {
 }
 
 // leaverWithAddress returns the offboarded account that has blocked one of the addresses in the claims, or nil.
-func (s *State) leaverWithAddress(c Claims) *account {
+func (sso *SSO) leaverWithAddress(c Claims) *account {
 	for _, address := range c.allIdentifiers() {
-		for _, r := range s.refused {
+		for _, r := range sso.refusedAddresses {
 			if slices.Contains(strings.Split(r.list, ","), chars.Fold(address)) {
-				return s.byUID(r.account)
+				return sso.s.byUID(r.account)
 			}
 		}
 	}
@@ -61,32 +61,32 @@ func (s *State) leaverWithAddress(c Claims) *account {
 
 // ResetEvadesRules reports whether an SSO sign-in with this reset code would link an identity that LinkProvider would
 // reject. Removing the user's company account would then not revoke access.
-func (s *State) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
+func (sso *SSO) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
-	return !s.provider.MatchesRules(c) && s.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(s.resets, opens)
+	return !sso.provider.MatchesRules(c) && sso.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(sso.s.resets, opens)
 }
 
 // announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity
 // needs review.
-func (s *State) announceAdmission(x execution, a *account, who signInTarget) {
-	if s.level < levelAdmissionReview {
+func (sso *SSO) announceAdmission(x execution, a *account, who signInTarget) {
+	if sso.s.level < levelAdmissionReview {
 		return
 	}
 	if who.account == nil {
 		x.out.Name = "joined with company sign-in"
 	}
 	// An entry writes at most one message, and it may already have repeated the open warnings for a new administrator.
-	if why := s.reviewReason(a, who, x.evidence.Proof.Claims); why != "" && x.out.Message == nil {
-		s.notifyAdmins(x.at, fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
+	if why := sso.reviewReason(a, who, x.evidence.Proof.Claims); why != "" && x.out.Message == nil {
+		sso.s.notifyAdmins(x.at, fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.name, why), x.out)
 	}
 }
 
 // reviewReason returns the reason why administrators should review a user's first SSO sign-in, or "" if there is none.
-func (s *State) reviewReason(a *account, who signInTarget, c Claims) string {
+func (sso *SSO) reviewReason(a *account, who signInTarget, c Claims) string {
 	var leavers []string
-	for _, other := range s.byKey {
-		if other.suspended && !other.program && !s.isLinked(other) {
+	for _, other := range sso.s.byKey {
+		if other.suspended && !other.program && !sso.isLinked(other) {
 			leavers = append(leavers, other.name)
 		}
 	}
@@ -95,23 +95,23 @@ func (s *State) reviewReason(a *account, who signInTarget, c Claims) string {
 		leavers = append(leavers[:most], fmt.Sprintf("and %d more", len(leavers)-most))
 	}
 	switch {
-	case !s.provider.MatchesRules(c) && !a.isGuest():
+	case !sso.provider.MatchesRules(c) && !a.isGuest():
 		return "An invite has admitted an identity outside the allowed domains and groups."
 	case who.account != nil:
-	case len(leavers) > 0 && (!who.invited || s.suspendedNamesake(c) != nil):
+	case len(leavers) > 0 && (!who.invited || sso.suspendedNamesake(c) != nil):
 		return "It may be somebody who is suspended and not linked: " + strings.Join(leavers, ", ") + "."
 	case a.recreated != 0 && !who.invited:
 		return "A deleted account had that name."
-	case s.level >= levelReservedNames && s.numbersDeletedName(a.key) && !who.invited:
+	case sso.s.level >= levelReservedNames && sso.numbersDeletedName(a.key) && !who.invited:
 		return "A deleted account had that name, without the number."
 	}
 	return ""
 }
 
 // numbersDeletedName reports whether a key is what pickAccountName gives to someone whose deleted account holds the name.
-func (s *State) numbersDeletedName(key string) bool {
+func (sso *SSO) numbersDeletedName(key string) bool {
 	base := strings.TrimRight(key, "0123456789")
-	_, wasDeleted := s.deleted[base]
+	_, wasDeleted := sso.s.deleted[base]
 	return base != key && wasDeleted
 }
 
@@ -126,7 +126,7 @@ func (r *refusedAddresses) columns(c *columnVisitor) {
 }
 
 var refusedAddressState = func() *table {
-	t := rowSetTable(refusedAddressTable, func(s *State) *rowSet[refusedAddresses] { return &s.refused },
+	t := rowSetTable(refusedAddressTable, func(s *State) *rowSet[refusedAddresses] { return &s.sso.refusedAddresses },
 		validatingDecoder(func(_ *State, r refusedAddresses) bool {
 			return r.list != "" && Offboard{Refuse: r.list}.CheckAddresses() == nil
 		}))

@@ -71,7 +71,7 @@ func TestOffboardingRefusesAddresses(t *testing.T) {
 		equal(t, "by an alias", w.signIn("new", unverified, NotAdmitted).Label, refusedAddress)
 		w.provePassword("twin")
 		w.shows("twin", LinkProvider{}, w.vouched(her, InviteHash{}), NotAdmitted)
-		equal(t, "verdict", w.s.PreviewSignIn(her).Account, "lea")
+		equal(t, "verdict", w.s.sso.PreviewSignIn(her).Account, "lea")
 		if deletes {
 			w.operated(DeleteUser{Name: "lea", UID: uid}, OK)
 			w.operated(Offboard{Name: "lea", UID: uid, Refuse: "a@b"}, BadText)
@@ -163,20 +163,20 @@ func TestNeedsAddress(t *testing.T) {
 	w.signIn("ada", employee("ada"), OK)
 	w.imported("tim", "twins@example.org")
 	w.imported("tom", "twins@example.org")
-	equal(t, "nothing to claim", w.s.NeedsAddress(newcomer, "", false), false)
+	equal(t, "nothing to claim", w.s.sso.NeedsAddress(newcomer, "", false), false)
 
 	w.imported("ivy", "ivy@example.org")
 	for address, want := range map[string]bool{
 		"": true, "Ivy@Example.org": true, "twins@example.org": false, "a@b": false,
 	} {
-		equal(t, "unverified "+address, w.s.NeedsAddress(newcomer, address, false), want)
-		equal(t, "invited "+address, w.s.NeedsAddress(newcomer, address, true), false)
+		equal(t, "unverified "+address, w.s.sso.NeedsAddress(newcomer, address, false), want)
+		equal(t, "invited "+address, w.s.sso.NeedsAddress(newcomer, address, true), false)
 	}
 
 	w.signup("lea")
 	w.operated(Offboard{Name: "lea", UID: w.uid("lea"), Refuse: "lb@corp"}, OK)
-	equal(t, "invited, and perhaps refused", w.s.NeedsAddress(newcomer, "", true), true)
-	equal(t, "known to be another", w.s.NeedsAddress(newcomer, "a@b", false), false)
-	equal(t, "verified", w.s.NeedsAddress(employee("bob"), "", false), false)
-	equal(t, "linked", w.s.NeedsAddress(Claims{Subject: "id-ada"}, "", false), false)
+	equal(t, "invited, and perhaps refused", w.s.sso.NeedsAddress(newcomer, "", true), true)
+	equal(t, "known to be another", w.s.sso.NeedsAddress(newcomer, "a@b", false), false)
+	equal(t, "verified", w.s.sso.NeedsAddress(employee("bob"), "", false), false)
+	equal(t, "linked", w.s.sso.NeedsAddress(Claims{Subject: "id-ada"}, "", false), false)
 }

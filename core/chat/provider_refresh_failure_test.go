@@ -90,10 +90,10 @@ func TestLogoutSparesOtherSessions(t *testing.T) {
 		w.internal(Raise{Level: Level9})
 		w.at.Level = Level9
 		w.at.Time += 2 * dayNs
-		w.operated(EndProviderSession{w.s.provider.Version, "", "laptop", 3}, OK)
+		w.operated(EndProviderSession{w.s.sso.provider.Version, "", "laptop", 3}, OK)
 		equal(t, "closed", w.closed(), "laptop")
 		if level == Level9 {
-			equal(t, "token", w.s.newestToken(w.s.recipient("ada")).text, "token of phone")
+			equal(t, "token", w.s.sso.newestToken(w.s.recipient("ada")).text, "token of phone")
 			continue
 		}
 		shown := w.failRefresh("ada", RefreshFailed{Failure: TokenInvalid, Final: true})

@@ -27,7 +27,7 @@ func employee(name string) Claims {
 }
 
 func (w *world) vouched(c Claims, code InviteHash) Evidence {
-	return Evidence{Invite: code, Proof: &Proof{Way: ByProvider, Version: w.s.provider.Version, Claims: c}}
+	return Evidence{Invite: code, Proof: &Proof{Way: ByProvider, Version: w.s.sso.provider.Version, Claims: c}}
 }
 
 // shows gives a command with evidence that has been through its bytes, and loads the state again.
@@ -69,9 +69,9 @@ func (w *world) imported(name, address string) UID {
 }
 
 func (w *world) refreshOf(name string) Refreshed {
-	l, _ := w.s.linkOf(w.s.recipient(name))
-	version := max(l.version, w.s.newestToken(w.s.recipient(name)).version)
-	return Refreshed{Account: l.account, TokenVersion: version, Version: w.s.provider.Version}
+	l, _ := w.s.sso.linkOf(w.s.recipient(name))
+	version := max(l.version, w.s.sso.newestToken(w.s.recipient(name)).version)
+	return Refreshed{Account: l.account, TokenVersion: version, Version: w.s.sso.provider.Version}
 }
 
 // The provider's word finds, claims or makes an account, or is refused. A trial gives the same verdict.
@@ -124,7 +124,7 @@ func TestAdmissionByProvider(t *testing.T) {
 				w.operated(cmd, OK)
 			}
 			before := w.s.Hash()
-			verdict := w.s.PreviewSignIn(c.claims)
+			verdict := w.s.sso.PreviewSignIn(c.claims)
 			r := w.shows("new", SignIn{}, w.vouched(c.claims, c.code), c.want)
 			equal(t, "label", r.Label, c.label)
 			equal(t, "changed", w.s.Hash() != before, c.want == OK)
@@ -253,7 +253,7 @@ func TestRotationSurvivesASignInWithoutToken(t *testing.T) {
 	c.RefreshToken = ""
 	w.signIn("phone", c, OK)
 	w.internal(rotation)
-	equal(t, "token", w.s.tokens[0].text, "next")
+	equal(t, "token", w.s.sso.tokens[0].text, "next")
 }
 
 // A logout ends the devices of its session, with the terminals that they approved, and none that came later.
@@ -268,7 +268,7 @@ func TestBackChannelLogout(t *testing.T) {
 	w.must(dev("desk"), ApproveDevice{ApprovalCode{1}})
 	w.shows("shell", SignIn{Token: Token{1}}, Evidence{Proof: &Proof{Way: ByApproval}}, OK)
 	w.must(dev("desk"), CreateSinglePassword{InviteHash{1}})
-	version := w.s.provider.Version
+	version := w.s.sso.provider.Version
 	w.operated(EndProviderSession{version - 1, "id-ada", "", 150}, ProofSpent)
 	w.operated(EndProviderSession{version, "", "", 150}, BadProof)
 	equal(t, "of another subject", w.operated(EndProviderSession{version, "id-bob", "desk", 150}, OK).Discarded, 0)
@@ -413,7 +413,7 @@ func TestLeaverGetsNoNewAccount(t *testing.T) {
 				CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}} {
 				w.operated(cmd, OK)
 			}
-			equal(t, "verdict", w.s.PreviewSignIn(c.claims).Code, c.want)
+			equal(t, "verdict", w.s.sso.PreviewSignIn(c.claims).Code, c.want)
 			r := w.shows("new", SignIn{Name: "wish"}, w.vouched(c.claims, InviteHash{}), c.want)
 			if c.want != OK {
 				equal(t, "label", r.Label, "suspended-name")

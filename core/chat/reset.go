@@ -57,7 +57,7 @@ func (c CreateReset) fields(v *codec.Visitor) Command {
 func (c CreateReset) apply(s *State, x execution) {
 	switch a := s.resetLinkTarget(x, c, MaxClaimLifeNs); {
 	case a == nil:
-	case s.isLinked(a):
+	case s.sso.isLinked(a):
 		x.out.Result = Result{Code: CompanySignIn}
 	default:
 		link := &resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash}

@@ -36,7 +36,7 @@ func (ConfirmRestore) audit(*Outcome) string {
 func (c ConfirmRestore) apply(s *State, x execution) {
 	SetBucket{URL: s.Bucket().URL, Epoch: c.Epoch}.apply(s, x)
 	s.confirmWebPush(c.Epoch, x.out)
-	s.confirmProvider(c.Epoch)
+	s.sso.confirmProvider(c.Epoch)
 	s.Mail().confirmRestore(c.Epoch)
 	s.Schedules().confirmRestore(x.at, c.Epoch)
 	if s.domain != nil {

@@ -21,8 +21,8 @@ func (c *historyComparison) compareAccount(a, b *account) {
 		}
 		return
 	}
-	before, _ := findRow(c.restored.refused, rowKey{uint64(a.uid)})
-	after, _ := findRow(c.later.refused, rowKey{uint64(a.uid)})
+	before, _ := findRow(c.restored.sso.refusedAddresses, rowKey{uint64(a.uid)})
+	after, _ := findRow(c.later.sso.refusedAddresses, rowKey{uint64(a.uid)})
 	blocked := strings.FieldsFunc(before.list, func(r rune) bool { return r == ',' })
 	for address := range strings.SplitSeq(after.list, ",") {
 		if address != "" && !slices.Contains(blocked, address) {
@@ -105,7 +105,7 @@ func (c *historyComparison) hasNewCredential(a, b *account) bool {
 // losesMandatorySSO reports whether an account must use SSO in either state, but the restored cluster can't require that.
 func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
 	was := c.backup.State
-	return (c.later.mustLink(b) || was.mustLink(was.byUID(a.uid))) && !c.restored.mustLink(a) && !c.restored.isLinked(a)
+	return (c.later.mustLink(b) || was.mustLink(was.byUID(a.uid))) && !c.restored.mustLink(a) && !c.restored.sso.isLinked(a)
 }
 
 // whyPasswordIsTooWeak explains why whatever replaces an account's password must not be enough to sign in either, such
@@ -113,7 +113,7 @@ func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
 func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
 	f := b.factors()
 	isNew := f.app.id > c.shared || slices.ContainsFunc(f.passkeys, func(k *storedPasskey) bool { return k.id > c.shared })
-	usesSSO := c.later.isLinked(b) || c.backup.State.isLinked(c.backup.State.byUID(a.uid))
+	usesSSO := c.later.sso.isLinked(b) || c.backup.State.sso.isLinked(c.backup.State.byUID(a.uid))
 	switch {
 	case b.hasFactors() && !a.hasFactors() && (isNew || !c.hasDiverged):
 		return "2FA was added"
@@ -128,8 +128,8 @@ func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
 func (c *historyComparison) comparePassword(a, b *account) {
 	reset := remedy("For a reset link", "parleyd user reset %s", a.name)
 	remove := RestrictRestore{Op: restrictPassword, Account: a.uid}
-	before, isLinked := findRow(c.restored.links, rowKey{uint64(a.uid)})
-	after, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
+	before, isLinked := findRow(c.restored.sso.links, rowKey{uint64(a.uid)})
+	after, _ := findRow(c.later.sso.links, rowKey{uint64(a.uid)})
 	isReplaced := b.version > c.shared && (after.subject != before.subject || after.issuer != before.issuer)
 	switch why := c.whyPasswordIsTooWeak(a, b); {
 	case isLinked && isReplaced:
@@ -153,7 +153,7 @@ func (c *historyComparison) compareLink(before, after providerLink) {
 	}
 	if after.removed && !before.removed {
 		commands = append(commands,
-			RestrictRestore{Op: restrictRejected, Account: before.account, Value: bit(c.later.isKnownRemoved(after))})
+			RestrictRestore{Op: restrictRejected, Account: before.account, Value: bit(c.later.sso.isKnownRemoved(after))})
 	}
 	c.note(PostBackupChange{Kind: PostBackupUnlisted}, commands...)
 }
@@ -172,10 +172,10 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 		c.note(revokedAccess(a.name+": gets no emails about missed messages",
 			remedy("The user can undo that with", "parley email notifications on")), StopMail{a.uid, before.Version})
 	}
-	claim, isClaimable := findRow(c.restored.addresses, rowKey{uint64(a.uid)})
-	kept, _ := findRow(c.later.addresses, rowKey{uint64(a.uid)})
-	link, _ := findRow(c.later.links, rowKey{uint64(a.uid)})
-	hasClaimed := after.FromSSO && chars.Fold(after.Address) == claim.address && link.issuer == c.restored.provider.Issuer
+	claim, isClaimable := findRow(c.restored.sso.claimAddresses, rowKey{uint64(a.uid)})
+	kept, _ := findRow(c.later.sso.claimAddresses, rowKey{uint64(a.uid)})
+	link, _ := findRow(c.later.sso.links, rowKey{uint64(a.uid)})
+	hasClaimed := after.FromSSO && chars.Fold(after.Address) == claim.address && link.issuer == c.restored.sso.provider.Issuer
 	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
 	if isClaimable && !isKept && !mayBeNewer {
 		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",
@@ -186,7 +186,7 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 // compareLinks also finds the links that have expired, because cluster time stands still from the backup to the restore.
 func (c *historyComparison) compareLinks(a, b *account) {
 	kept := c.later.signInLinks(b, c.laterTime)
-	isTooWeak := c.whyPasswordIsTooWeak(a, b) != "" && !c.restored.isLinked(a)
+	isTooWeak := c.whyPasswordIsTooWeak(a, b) != "" && !c.restored.sso.isLinked(a)
 	var commands []Command
 	for _, hash := range c.restored.signInLinks(a, c.backup.Time) {
 		if isTooWeak || (!c.hasDiverged && !slices.Contains(kept, hash)) {

@@ -59,7 +59,7 @@ func (p *RestorePlan) CanAdminSignIn() bool {
 	return slices.ContainsFunc(s.byKey, func(a *account) bool {
 		hasPassword := a.hasPassword() && a.hash != revokedPassword && !a.hasLostFactors()
 		hasOwnMethod := (hasPassword || len(a.factors().passkeys) > 0) && !s.mustLink(a)
-		return s.admin.isActive(a) && (s.settings.OpenAuth || s.isLinked(a) || hasOwnMethod)
+		return s.admin.isActive(a) && (s.settings.OpenAuth || s.sso.isLinked(a) || hasOwnMethod)
 	})
 }
 
@@ -73,7 +73,7 @@ func (a *account) hasLostFactors() bool {
 func (p *RestorePlan) ResetAdmin(code InviteHash) string {
 	s := p.state
 	for _, a := range s.accounts {
-		if !s.admin.isActive(a) || s.isLinked(a) {
+		if !s.admin.isActive(a) || s.sso.isLinked(a) {
 			continue
 		}
 		if a.hasLostFactors() { // the link would ask for a code, and without 2FA the password would be enough

@@ -100,7 +100,7 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 		s.dropPendingWork(x.at)
 	case c.Op == restrictBackups:
 		suspendBackups(s, x.at, c.Text)
-	case c.Op == restrictToSSO && s.provider.isOn():
+	case c.Op == restrictToSSO && s.sso.provider.isOn():
 		s.settings.RequireProvider = true // which Set then accepts and stores
 		s.set(x.at, Set{requireProviderName, "required"}, x.out)
 		for _, a := range s.byKey {
@@ -154,7 +154,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		s.admin.setSuspended(a, true)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		if c.Text != "" && (Offboard{Refuse: c.Text}).CheckAddresses() == nil {
-			putRow(s, &s.refused, refusedAddresses{a.uid, strings.Clone(c.Text)})
+			putRow(s, &s.sso.refusedAddresses, refusedAddresses{a.uid, strings.Clone(c.Text)})
 		}
 	case restrictDeletion:
 		s.admin.setSuspended(a, false)
@@ -187,21 +187,21 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 }
 
 func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
-	link, isLinked := findRow(s.links, rowKey{uint64(a.uid)})
+	link, isLinked := findRow(s.sso.links, rowKey{uint64(a.uid)})
 	switch f := a.factors(); {
 	case c.Op == restrictPassword && !a.program:
 		s.setCredential(x.at, a, noPassword)
 	case c.Op == restrictToRules && isLinked:
 		link.matchedRule = true
-		putRow(s, &s.links, link)
+		putRow(s, &s.sso.links, link)
 	case c.Op == restrictRejected && isLinked:
 		if c.Value == 0 {
-			s.setSignOutState(s.ruleStatusOf(link), unexplained)
+			s.sso.setSignOutState(s.sso.ruleStatusOf(link), unexplained)
 			s.credentials().startDoubt(a, x.at.Time)
 		}
 		link.removed = true
-		putRow(s, &s.links, link)
-		s.dropToken(a.uid)
+		putRow(s, &s.sso.links, link)
+		s.sso.dropToken(a.uid)
 	case c.Op == restrictRecentAuth:
 		for _, in := range rowsOf(s.signIns, a) {
 			if string(in.device[:]) == c.Text {

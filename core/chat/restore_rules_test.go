@@ -182,7 +182,7 @@ func TestRestoreDistrustsAReplacedSSOClient(t *testing.T) {
 	next.ClientID = "another"
 	w.operateAll(SetProvider{next})
 	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
-	equal(t, "issuer", restored.s.Provider().Issuer, "")
+	equal(t, "issuer", restored.s.sso.Provider().Issuer, "")
 }
 
 // An address that either state blocks from SSO stays blocked.
@@ -195,7 +195,7 @@ func TestRestoreBlocksTheAddressesOfBothStates(t *testing.T) {
 	w.operateAll(Resume{"lea"}, Offboard{Name: "lea", UID: lea, Refuse: "new@example.org"})
 	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
 	for _, address := range []string{"old@example.org", "new@example.org"} {
-		equal(t, address+" is blocked", restored.s.leaverWithAddress(Claims{Address: address}) != nil, true)
+		equal(t, address+" is blocked", restored.s.sso.leaverWithAddress(Claims{Address: address}) != nil, true)
 	}
 }
 

@@ -102,14 +102,14 @@ func (c *historyComparison) compareSettings() {
 		if was.Name == "session-max" && value != "off" && c.hasDefaultSSOLimit() {
 			value = shorterPeriod(value, formatPeriod(ssoSessionMaxNs/second))
 		}
-		if was.Name == "registration" && c.requiresSSO() && !c.restored.provider.isOn() {
+		if was.Name == "registration" && c.requiresSSO() && !c.restored.sso.provider.isOn() {
 			value = "closed" // nothing else would stop sign-ups with a password
 		}
 		if value != was.Value {
 			c.note(saferSetting(was.Name+" is "+value, toUndo("parleyd set %s %s", was.Name, was.Value)), Set{was.Name, value})
 		}
 	}
-	if c.requiresSSO() && c.restored.provider.isOn() && !c.restored.settings.RequireProvider {
+	if c.requiresSSO() && c.restored.sso.provider.isOn() && !c.restored.settings.RequireProvider {
 		c.note(saferSetting(requireProviderName+" is required", toUndo("parleyd set %s optional", requireProviderName)),
 			RestrictRestore{Op: restrictToSSO})
 	}
@@ -117,13 +117,13 @@ func (c *historyComparison) compareSettings() {
 
 // hasDefaultSSOLimit reports whether either state limits SSO sessions because session-max is off.
 func (c *historyComparison) hasDefaultSSOLimit() bool {
-	hasLimit := func(s *State) bool { return s.provider.isOn() && s.settings.SessionMaxSec == 0 }
+	hasLimit := func(s *State) bool { return s.sso.provider.isOn() && s.settings.SessionMaxSec == 0 }
 	return hasLimit(c.backup.State) || hasLimit(c.later)
 }
 
 // requiresSSO reports whether either state requires SSO.
 func (c *historyComparison) requiresSSO() bool {
-	requires := func(s *State) bool { return s.provider.isOn() && s.settings.RequireProvider }
+	requires := func(s *State) bool { return s.sso.provider.isOn() && s.settings.RequireProvider }
 	return requires(c.backup.State) || requires(c.later)
 }
 
@@ -131,8 +131,8 @@ func (c *historyComparison) requiresSSO() bool {
 const withOtherOptions = "To undo, add your secret and any other options to"
 
 func (c *historyComparison) compareProvider() {
-	was := c.restored.provider
-	later := c.later.provider
+	was := c.restored.sso.provider
+	later := c.later.sso.provider
 	if !was.isOn() || c.hasDiverged {
 		return
 	}

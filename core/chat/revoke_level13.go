@@ -198,13 +198,13 @@ func (s *State) pauseAbandoned(x execution) {
 		if holder == nil || !p.isHeldBy(holder) {
 			continue
 		}
-		link, _ := findRow(s.links, rowKey{uint64(holder.uid)})
+		link, _ := findRow(s.sso.links, rowKey{uint64(holder.uid)})
 		hasLeftRoom := p.isHook() && !s.roomByID(p.room).readableBy(holder)
 		switch {
 		case holder.suspended && p.isHook() && !hasLeftRoom:
 			// Its posts were already rejected, so there is nothing to announce.
 			putRow(s, &s.pauses, pausedProgram{p.account.uid, PausedBySuspension})
-		case !holder.isLiving(), s.isKnownRemoved(link), hasLeftRoom:
+		case !holder.isLiving(), s.sso.isKnownRemoved(link), hasLeftRoom:
 			s.pause(x, p, PausedByDeparture)
 		case holder.suspended, link.removed:
 			s.pause(x, p, PausedBySuspension)

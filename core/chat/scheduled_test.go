@@ -178,7 +178,7 @@ func TestNothingIsSentForWhoHasLeft(t *testing.T) {
 	for _, issuer := range []string{"", "https://former.example"} {
 		w := withSchedules(t)
 		id := w.schedule(Schedule{To: "bob", Body: "hi"})
-		putRow(w.s, &w.s.links, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", removed: true})
+		putRow(w.s, &w.s.sso.links, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", removed: true})
 		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Level10},
 			w.fireOf(w.uid("ada"), id), &w.out)
 		equal(t, "removed", w.out.Result, Result{Code: Suspended, Label: "provider"})

@@ -130,7 +130,7 @@ func (s *State) setTeamSetting(at Stamp, id int, c Set) Code {
 	if c.Name == ContinuousBackupName && next.ContinuousBackup && s.backupRecipient == "" {
 		return BadSetting
 	}
-	if code := s.refuseMandatorySSO(next); code != OK {
+	if code := s.sso.refuseMandatory(next); code != OK {
 		return code
 	}
 	s.advanceLastUses(at, next)

@@ -37,9 +37,9 @@ func (c SignIn) fields(v *codec.Visitor) Command {
 }
 
 func (c SignIn) apply(s *State, x execution) {
-	who, refusal := s.identifySignIn(c, x.evidence, x.at.Time)
+	who, refusal := s.sso.identifySignIn(c, x.evidence, x.at.Time)
 	if refusal.Code == OK {
-		refusal = s.refuseSignIn(x, c, who)
+		refusal = s.sso.refuseSignIn(x, c, who)
 	}
 	x.out.Result = refusal
 	if refusal.Code != OK {
@@ -48,8 +48,8 @@ func (c SignIn) apply(s *State, x execution) {
 	a := who.account
 	address := s.Mail().invitedAddress(x.evidence.Invite)
 	if who.needsLink {
-		a = s.admitIdentity(x, c, who)
-		s.announceAdmission(x, a, who)
+		a = s.sso.admitIdentity(x, c, who)
+		s.sso.announceAdmission(x, a, who)
 	}
 	s.enter(x, a, c.Label)
 	if s.Mail().findInvitation(x.evidence.Invite) == nil { // the link was used
@@ -72,22 +72,22 @@ type signInTarget struct {
 }
 
 // identifySignIn resolves the account that a SignIn is for, without changing the state.
-func (s *State) identifySignIn(c SignIn, ev Evidence, now int64) (signInTarget, Result) {
+func (sso *SSO) identifySignIn(c SignIn, ev Evidence, now int64) (signInTarget, Result) {
 	var a *account
 	p := ev.proof()
 	refusal := BadProof
 	switch p.Way {
 	case ByProvider:
-		if refusal = s.refuseClaims(p); refusal == OK {
-			return s.admissionOf(p.Claims, ev.Invite, now)
+		if refusal = sso.refuseClaims(p); refusal == OK {
+			return sso.admissionOf(p.Claims, ev.Invite, now)
 		}
 	case ByPasskey:
-		a = s.byUID(p.Account)
+		a = sso.s.byUID(p.Account)
 		refusal = cmp.Or(p.Refusal, BadProof)
 	case ByApproval:
-		a = s.accountWithGrant(c.Name, p.Way, ApprovalCodeOf(c.Token).hash(), now)
+		a = sso.s.accountWithGrant(c.Name, p.Way, ApprovalCodeOf(c.Token).hash(), now)
 	case ByRescue:
-		a = s.accountWithGrant(c.Name, p.Way, ev.Invite, now)
+		a = sso.s.accountWithGrant(c.Name, p.Way, ev.Invite, now)
 		refusal = NoSuchReset
 	}
 	if a == nil || a.ended != 0 {
@@ -97,8 +97,8 @@ func (s *State) identifySignIn(c SignIn, ev Evidence, now int64) (signInTarget, 
 }
 
 // AccountFor returns the existing account that a SignIn would be for at a cluster time, or 0.
-func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
-	if who, refusal := s.identifySignIn(c, ev, now); refusal.Code == OK && who.account != nil {
+func (sso *SSO) AccountFor(c SignIn, ev Evidence, now int64) UID {
+	if who, refusal := sso.identifySignIn(c, ev, now); refusal.Code == OK && who.account != nil {
 		return who.account.uid
 	}
 	return 0
@@ -106,18 +106,19 @@ func (s *State) AccountFor(c SignIn, ev Evidence, now int64) UID {
 
 // admissionOf decides which account, if any, verified claims give access to. code is the hash of an invite or reset
 // link, or zero.
-func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget, Result) {
-	p := &s.provider
-	if a := s.accountOfSubject(c.Subject); a != nil {
-		if s.refuseIdentity(a, c) != OK {
+func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget, Result) {
+	s := sso.s
+	p := &sso.provider
+	if a := sso.accountOfSubject(c.Subject); a != nil {
+		if sso.refuseIdentity(a, c) != OK {
 			return signInTarget{}, p.notAdmitted(c)
 		}
 		return signInTarget{account: a}, Result{}
 	}
-	if s.leaverWithAddress(c) != nil {
+	if sso.leaverWithAddress(c) != nil {
 		return signInTarget{}, Result{Code: NotAdmitted, Label: refusedAddress}
 	}
-	if s.level >= levelResetsObeySSORules && s.ResetEvadesRules(c, code, now) {
+	if s.level >= levelResetsObeySSORules && sso.ResetEvadesRules(c, code, now) {
 		return signInTarget{}, p.notAdmitted(c)
 	}
 	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
@@ -125,7 +126,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 		return signInTarget{account: a, needsLink: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
-	switch a := s.accountClaimableBy(c.Address); {
+	switch a := sso.accountClaimableBy(c.Address); {
 	case invited && s.invites.findInvite(code) < 0:
 		return signInTarget{}, Result{Code: NoSuchInvite}
 	case a != nil && (invited || p.MatchesRules(c)):
@@ -134,7 +135,7 @@ func (s *State) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 		return signInTarget{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:
 		return signInTarget{}, Result{Code: RegistrationClosed}
-	case !invited && s.suspendedNamesake(c) != nil:
+	case !invited && sso.suspendedNamesake(c) != nil:
 		return signInTarget{}, Result{Code: NotAdmitted, Label: suspendedName}
 	}
 	return signInTarget{needsLink: true, invited: invited}, Result{}
@@ -144,14 +145,14 @@ const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
 
 // suspendedNamesake returns a suspended, unlinked user whose name matches the claims, or nil. Names prove nothing, so a
 // match never grants access. It only defers the decision to an administrator, who can invite the user.
-func (s *State) suspendedNamesake(c Claims) *account {
+func (sso *SSO) suspendedNamesake(c Claims) *account {
 	names := c.allIdentifiers()
 	shown := chars.Fold(c.DisplayName)
 	for i, text := range names {
 		names[i] = chars.Fold(accountNameFrom(text))
 	}
-	for _, a := range s.byKey {
-		if !a.suspended || a.program || s.isLinked(a) {
+	for _, a := range sso.s.byKey {
+		if !a.suspended || a.program || sso.isLinked(a) {
 			continue
 		}
 		if slices.Contains(names, a.key) || (shown != "" && chars.Fold(a.profile().displayName) == shown) {
@@ -161,7 +162,7 @@ func (s *State) suspendedNamesake(c Claims) *account {
 	return nil
 }
 
-func (s *State) refuseSignIn(x execution, c SignIn, who signInTarget) Result {
+func (sso *SSO) refuseSignIn(x execution, c SignIn, who signInTarget) Result {
 	switch a := who.account; {
 	case x.device != nil && (who.needsLink || x.caller() != a):
 		return Result{Code: DeviceInUse}
@@ -170,11 +171,12 @@ func (s *State) refuseSignIn(x execution, c SignIn, who signInTarget) Result {
 	case who.needsLink: // the account will have no other device or authentication method
 		return Result{}
 	}
-	return s.refuseDevice(x, who.account, c.Takeover)
+	return sso.s.refuseDevice(x, who.account, c.Takeover)
 }
 
 // admitIdentity links an account to the caller's SSO identity, creating the account if necessary.
-func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account {
+func (sso *SSO) admitIdentity(x execution, c SignIn, who signInTarget) *account {
+	s := sso.s
 	a := who.account
 	claims := x.evidence.Proof.Claims
 	if a != nil {
@@ -187,23 +189,23 @@ func (s *State) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 			s.invites.use(x, i, a)
 		}
 	} else {
-		a = s.newAccount(x.at, s.pickAccountName(x.at.Level, c.Name, claims), noPassword)
+		a = s.newAccount(x.at, sso.pickAccountName(x.at.Level, c.Name, claims), noPassword)
 		if p := (profile{displayName: strings.Clone(claims.DisplayName)}); p.refusal().Code == OK {
 			s.putProfile(a, p)
 		}
 		s.invites.admitNewcomer(x, x.evidence.Invite, a)
 		s.warnings.repeatWarnings(x, a)
 	}
-	s.linkIdentity(x.at, a, claims.Subject)
+	sso.linkIdentity(x.at, a, claims.Subject)
 	return a
 }
 
 // pickAccountName picks an available name for a new SSO account. It never fails, because the provider's authorisation
 // code is already spent.
-func (s *State) pickAccountName(level uint8, wish string, c Claims) string {
+func (sso *SSO) pickAccountName(level uint8, wish string, c Claims) string {
 	base := cmp.Or(accountNameFrom(wish), accountNameFrom(c.Username), accountNameFrom(c.Address), "user")
 	name := base
-	for n := 2; s.refuseNewcomersName(level, name).Code != OK; n++ {
+	for n := 2; sso.s.refuseNewcomersName(level, name).Code != OK; n++ {
 		number := strconv.Itoa(n)
 		name = base[:min(len(base), maxName-len(number))] + number
 	}
@@ -232,19 +234,19 @@ type SignInPreview struct {
 }
 
 // PreviewSignIn evaluates the claims of a test sign-in without changing the state.
-func (s *State) PreviewSignIn(c Claims) SignInPreview {
-	c = s.provider.Trim(c)
-	switch who, refusal := s.identifySignIn(
-		SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: s.provider.Version, Claims: c}}, 0,
+func (sso *SSO) PreviewSignIn(c Claims) SignInPreview {
+	c = sso.provider.Trim(c)
+	switch who, refusal := sso.identifySignIn(
+		SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: sso.provider.Version, Claims: c}}, 0,
 	); {
 	case refusal.Label == refusedAddress:
-		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: s.leaverWithAddress(c).name}
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: sso.leaverWithAddress(c).name}
 	case refusal.Label == suspendedName:
-		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: s.suspendedNamesake(c).name}
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: sso.suspendedNamesake(c).name}
 	case refusal.Code != OK:
 		return SignInPreview{Code: refusal.Code, Why: refusal.Label}
 	case who.account == nil:
-		return SignInPreview{Account: s.pickAccountName(s.level, "", c), New: true}
+		return SignInPreview{Account: sso.pickAccountName(sso.s.level, "", c), New: true}
 	case who.account.suspended:
 		return SignInPreview{Code: Suspended, Account: who.account.name, Linked: !who.needsLink}
 	default:

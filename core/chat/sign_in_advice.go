@@ -9,8 +9,8 @@ import (
 
 // NameToConfirm reports whether a SignIn would create an account with a name other than c.Name. proposal is that name,
 // or "" if neither c.Name nor the username in the claims yields one.
-func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string, needed bool) {
-	who, refusal := s.identifySignIn(c, ev, now)
+func (sso *SSO) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string, needed bool) {
+	who, refusal := sso.identifySignIn(c, ev, now)
 	if refusal.Code != OK || who.account != nil {
 		return "", false
 	}
@@ -18,7 +18,7 @@ func (s *State) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string
 	if cmp.Or(accountNameFrom(c.Name), accountNameFrom(claims.Username)) == "" {
 		return "", true
 	}
-	proposal = s.pickAccountName(s.level, c.Name, claims)
+	proposal = sso.pickAccountName(sso.s.level, c.Name, claims)
 	return proposal, proposal != c.Name
 }
 

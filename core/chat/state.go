@@ -80,14 +80,8 @@ type State struct {
 	interactions  rowSet[interactionRecord]
 	slashCommands rowSet[slashCommandRecord]
 
-	provider  Provider
-	links     rowSet[providerLink]
-	tokens    rowSet[sessionToken]
-	addresses rowSet[claimAddress]
-	refused   rowSet[refusedAddresses]
-	standings rowSet[standing]
-	grants    rowSet[signInGrant]
-	signIns   rowSet[deviceSignIn]
+	grants  rowSet[signInGrant]
+	signIns rowSet[deviceSignIn]
 
 	pauses            rowSet[pausedProgram]
 	credentialDevices rowSet[credentialDevice]
@@ -106,6 +100,7 @@ type State struct {
 	erasure  Erasure
 	reports  Reports
 	imports  Imports
+	sso      SSO
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -144,6 +139,7 @@ func (s *State) empty() {
 	s.erasure.s = s
 	s.reports.s = s
 	s.imports.s = s
+	s.sso.s = s
 }
 
 // Settings are those in force.

@@ -123,7 +123,7 @@ func (ws *Warnings) end(at Stamp, i int, out *Outcome) {
 	ws.active = slices.Delete(ws.active, i, i+1)
 	ws.s.touchRow(warningTable, rowKey{w.index})
 	if w.topic == RuleWarningTopic {
-		w.text += ws.s.closeRuleWarning()
+		w.text += ws.s.sso.closeRuleWarning()
 	}
 	ws.s.notifyAdmins(at, "Resolved: "+w.text, out)
 }

@@ -140,7 +140,7 @@ func (m *Machine) askProof(w waiting, out *Output) {
 	d.nextID++
 	check := CheckProof{ID: d.nextID, Conn: w.call.Conn, Call: w.call.ID, Way: w.call.Way}
 	if check.Way == chat.ByProvider {
-		check.Provider = m.chat.Provider()
+		check.Provider = m.chat.SSO().Provider()
 	}
 	if !w.call.Secret || (check.Way == chat.ByProvider && check.Provider.Issuer == "") {
 		w.evidence.Proof = &chat.Proof{Way: check.Way, Refusal: chat.BadProof}
@@ -187,7 +187,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 func (m *Machine) requireNameConfirmation(w waiting, out *Output) {
 	c, signsIn := w.call.Command.(chat.SignIn)
 	evidence := chat.Evidence{Proof: w.evidence.Proof, Invite: w.call.Invite}
-	proposal, needed := m.chat.NameToConfirm(c, evidence, m.clusterNow(m.now))
+	proposal, needed := m.chat.SSO().NameToConfirm(c, evidence, m.clusterNow(m.now))
 	if !signsIn || !needed {
 		m.finishAuthentication(w, out)
 		return
@@ -216,7 +216,7 @@ func (m *Machine) finishAuthentication(w waiting, out *Output) {
 // if the credential has not been verified successfully.
 func (m *Machine) signInAccount(w *waiting) chat.UID {
 	if c, ok := w.call.Command.(chat.SignIn); ok && w.evidence.Proof != nil && w.evidence.Proof.Refusal == chat.OK {
-		return m.chat.AccountFor(c, w.evidence, m.clusterNow(m.now))
+		return m.chat.SSO().AccountFor(c, w.evidence, m.clusterNow(m.now))
 	}
 	return 0
 }

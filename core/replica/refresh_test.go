@@ -228,7 +228,7 @@ func TestOtherSessionIsAWitness(t *testing.T) {
 		c.fails = func(n int) chat.TokenFailure { return failFirst(1, chat.TokenRejected)(n ^ dead) }
 		c.run(4 * renewEvery)
 		c.wantSignedIn(fmt.Sprint("without token ", dead), devices)
-		for token := range c.m.Chat().RefreshTokens {
+		for token := range c.m.Chat().SSO().RefreshTokens {
 			if token.Token == fmt.Sprint(dead) {
 				t.Errorf("token %d is kept", dead)
 			}
@@ -249,7 +249,7 @@ func TestRotationKeepsTheDoubt(t *testing.T) {
 // startHourly returns a company that is renewed each hour, and in which p0 is due in a minute, long before the others.
 func startHourly(t *testing.T, size int, lifeSec uint64) *company {
 	c := startCompany(t, 1, lifeSec)
-	p := c.m.Chat().Provider()
+	p := c.m.Chat().SSO().Provider()
 	p.RefreshSec = 3600
 	c.operator(chat.SetProvider{Provider: p})
 	c.wait(min(time.Hour, time.Duration(lifeSec)*time.Second/2) - time.Minute)

@@ -26,8 +26,8 @@ func (w *Worker) checkMissingClaimsAtSignIn(ctx context.Context, person openid.P
 		return nil
 	}
 	needed, err := worker.Read(ctx, w.host, func(s *chat.State) bool {
-		refused := !invited && s.PreviewSignIn(person.Claims).Code != chat.OK
-		return (gap.MayAdmit && refused) || s.NeedsAddress(person.Claims, gap.Unverified, invited)
+		refused := !invited && s.SSO().PreviewSignIn(person.Claims).Code != chat.OK
+		return (gap.MayAdmit && refused) || s.SSO().NeedsAddress(person.Claims, gap.Unverified, invited)
 	})
 	if needed || err != nil {
 		return gap.Cause

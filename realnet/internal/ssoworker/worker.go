@@ -170,8 +170,8 @@ func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent brows
 // logRejection logs why the admission rules reject a user, if they do. The replica can't log this, because only the
 // worker knows what was wrong with the claims. It runs on the event loop.
 func (w *Worker) logRejection(s *chat.State, person openid.Person) {
-	p := s.Provider()
-	if v := s.PreviewSignIn(person.Claims); v.Code == chat.BadProof {
+	p := s.SSO().Provider()
+	if v := s.SSO().PreviewSignIn(person.Claims); v.Code == chat.BadProof {
 		w.logLimited(signInFailed, "reason", "the subject is too long")
 	} else if v.Code == chat.NotAdmitted && v.Account != "" {
 		w.logLimited("rejected an SSO user who has the name or the blocked address of a suspended account",
@@ -296,7 +296,7 @@ func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 	if trouble := r.ProviderTrouble(); trouble != "" {
 		warn("provider", trouble)
 	}
-	if lost := r.Chat().RuleWarning(); lost != "" {
+	if lost := r.Chat().SSO().RuleWarning(); lost != "" {
 		warn(strings.TrimPrefix(chat.RuleWarningTopic, "cluster "), lost)
 	}
 	if p, last := w.Provider(), w.lastUncheckedRefresh.Load(); last != nil &&

@@ -84,7 +84,7 @@ func (r directReadCheck) compareSignInPreview() {
 			c.Domain = cmp.Or(p.Domains...)
 		}
 		want := r.previewOf(c)
-		got := r.state.PreviewSignIn(c)
+		got := r.state.SSO().PreviewSignIn(c)
 		if got.New || got.Code == chat.NotAdmitted { // the name is a proposal, or only explains the rejection
 			got.Account = ""
 		}
@@ -115,8 +115,8 @@ func (r directReadCheck) previewOf(c chat.Claims) chat.SignInPreview {
 // compareNameToConfirm checks that a new user must confirm any name but the one that they asked for, and that the
 // proposed name is free.
 func (r directReadCheck) compareNameToConfirm(c chat.Claims, wantedName string, isNew bool) {
-	proof := &chat.Proof{Way: chat.ByProvider, Version: r.state.Provider().Version, Claims: c}
-	proposal, needed := r.state.NameToConfirm(chat.SignIn{Name: wantedName}, chat.Evidence{Proof: proof}, r.stamp.Time)
+	proof := &chat.Proof{Way: chat.ByProvider, Version: r.state.SSO().Provider().Version, Claims: c}
+	proposal, needed := r.state.SSO().NameToConfirm(chat.SignIn{Name: wantedName}, chat.Evidence{Proof: proof}, r.stamp.Time)
 	r.expect("NameToConfirm", []any{wantedName, c}, []bool{needed, r.isTaken(proposal)},
 		[]bool{isNew && (wantedName == "" || r.isTaken(wantedName)), false})
 }
@@ -129,6 +129,6 @@ func (r directReadCheck) compareNeedsAddress(subject, unverified string, invited
 		return a.claimAddress != "" && isUnique && cmp.Or(unverified, a.claimAddress) == a.claimAddress
 	})
 	r.expect("NeedsAddress", []any{subject, unverified, invited},
-		r.state.NeedsAddress(chat.Claims{Subject: subject}, unverified, invited),
+		r.state.SSO().NeedsAddress(chat.Claims{Subject: subject}, unverified, invited),
 		r.linkedTo(subject) == nil && (mayBeBarred || (mayClaim && !invited)))
 }

@@ -221,7 +221,7 @@ func (s *signInCheck) checkRenameSignOuts(out *chat.Outcome) {
 // have not signed in again.
 func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 	if cmd.Topic != chat.RuleWarningTopic || cmd.Text != "" || out.Message == nil ||
-		s.k.Ledger.Chat.RuleWarning() != "" {
+		s.k.Ledger.Chat.SSO().RuleWarning() != "" {
 		return
 	}
 	warning, absent, _ := strings.Cut(out.Message.Body, "Not signed in again so far:")

@@ -264,7 +264,7 @@ func (w *simulation) useFactors(p *person) {
 }
 
 func (w *simulation) useSSO(p *person) {
-	provider := w.live.state.Provider()
+	provider := w.live.state.SSO().Provider()
 	switch n := w.random.UpTo(10); {
 	case provider.Issuer == "" || n == 0:
 		w.applyAsOperator(chat.SetProvider{Provider: chat.Provider{

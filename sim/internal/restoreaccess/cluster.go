@@ -160,7 +160,7 @@ func (p *person) credentials(counter uint64) (list []credential) {
 		list = append(list, credential{"SSO", issuer, true, func(c *cluster) (chat.Evidence, bool) {
 			ev, isValid := c.ssoEvidence(issuer, p.name)
 			uid := c.uid(p.name)
-			return ev, isValid && uid != 0 && c.state.AccountFor(chat.SignIn{}, ev, c.stamp.Time) == uid
+			return ev, isValid && uid != 0 && c.state.SSO().AccountFor(chat.SignIn{}, ev, c.stamp.Time) == uid
 		}})
 	}
 	return list
@@ -198,7 +198,7 @@ func claimsOf(name string) chat.Claims {
 
 // ssoEvidence returns the evidence of a sign-in at an issuer, and reports whether the cluster uses that issuer.
 func (c *cluster) ssoEvidence(issuer, name string) (chat.Evidence, bool) {
-	p := c.state.Provider()
+	p := c.state.SSO().Provider()
 	return chat.Evidence{Proof: &chat.Proof{Way: chat.ByProvider, Version: p.Version, Claims: claimsOf(name)}},
 		p.Issuer == issuer
 }

@@ -137,7 +137,7 @@ func (r *Refresher) recordSuccess(h Host, j *refreshJob, id uint64) {
 func (r *Refresher) mayFinalise(h Host, j *refreshJob) bool {
 	d := j.failures
 	expires := j.token.Expires
-	expiresSoon := expires != 0 && time.Duration(expires-h.ClusterNow()) <= 2*retryPause(h.Chat().Provider())
+	expiresSoon := expires != 0 && time.Duration(expires-h.ClusterNow()) <= 2*retryPause(h.Chat().SSO().Provider())
 	needsNoTime := d.failure >= chat.TokenInvalid || (d.failure.IsRejection() && expiresSoon)
 	return (needsNoTime && d.refusedSince > r.outageCheck.lastOutageAt) || r.rejectedForInterval(h, d)
 }
@@ -145,7 +145,7 @@ func (r *Refresher) mayFinalise(h Host, j *refreshJob) bool {
 // rejectedForInterval reports whether a token has been rejected for a whole refresh interval without an outage.
 func (r *Refresher) rejectedForInterval(h Host, d tokenFailures) bool {
 	from := max(d.refusedSince, r.outageCheck.lastOutageAt)
-	return d.failure.IsRejection() && h.ClusterNow()-from >= h.Chat().Provider().RefreshNs()
+	return d.failure.IsRejection() && h.ClusterNow()-from >= h.Chat().SSO().Provider().RefreshNs()
 }
 
 // scheduleFinalAttempt makes a job due immediately, and makes the rejection of any request that starts from now on
@@ -162,7 +162,7 @@ func (r *Refresher) scheduleFinalAttempt(j *refreshJob) {
 // schedules early renewals of other accounts' tokens, or concludes it. The jobs must have been updated by findDue.
 func (r *Refresher) advanceOutageCheck(h Host) {
 	q := &r.outageCheck
-	pause := retryPause(h.Chat().Provider())
+	pause := retryPause(h.Chat().SSO().Provider())
 	// Another server has probably been the leader in the meantime, so the evidence is stale.
 	if h.Now()-q.lastAdvancedAt > 2*pause {
 		q.afterID = 0
@@ -207,7 +207,7 @@ type accountCounts struct {
 }
 
 func (r *Refresher) countAccounts(h Host) (c accountCounts) {
-	for t := range h.Chat().RefreshTokens {
+	for t := range h.Chat().SSO().RefreshTokens {
 		if t.IsSuperseded {
 			continue
 		}
