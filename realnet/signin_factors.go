@@ -144,7 +144,7 @@ func verifyEnrolment(text string, party passkey.RelyingParty, now time.Time) (pr
 func (g *Gateway) FactorsOf(ctx context.Context, name string) []chat.Factor {
 	list, _ := readLinearizable(ctx, g.server, func(s *chat.State) []chat.Factor {
 		if uid, found := s.Lookup(cmp.Or(s.Mail().OwnerOf(name), name)); found {
-			return s.Factors(uid).List
+			return s.Auth().Factors(uid).List
 		}
 		return nil
 	})
@@ -161,7 +161,7 @@ func (l *loop) describePasskeys(reply *wire.StatusReply) {
 	for _, note := range l.pages.View().Announcements {
 		hosts = append(hosts, pages.Host(note.GetShared()), pages.Host(note.GetAddress()))
 	}
-	people, madeAt := l.machine.Chat().StrandedPasskeys(hosts)
+	people, madeAt := l.machine.Chat().Auth().StrandedPasskeys(hosts)
 	if len(people) == 0 {
 		return
 	}

@@ -149,7 +149,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 		return
 	}
 	x := execution{at: at, id: dev, evidence: ev, out: out}
-	if out.Result.Code = s.refuseNewcomer(x); out.Result.Code != OK {
+	if out.Result.Code = s.auth.refuseNewcomer(x); out.Result.Code != OK {
 		return
 	}
 	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
@@ -157,7 +157,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	address := s.Mail().invitedAddress(ev.Invite)
 	s.invites.admitNewcomer(x, ev.Invite, a)
 	s.warnings.repeatWarnings(x, a)
-	s.entered(x, a)
+	s.auth.entered(x, a)
 	s.Mail().offerAddress(at, a, address)
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
@@ -218,7 +218,7 @@ func (s *State) remove(d *device, out *Outcome) {
 	a := d.owner
 	s.release(d)
 	s.unsubscribe(d, out)
-	s.forgetSignIn(d)
+	s.auth.forgetSignIn(d)
 	delete(s.devices, d.id)
 	i, _ := slices.BinarySearchFunc(a.devices, d.id, compareDevice)
 	a.devices = slices.Delete(a.devices, i, i+1)
@@ -278,15 +278,15 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 		out.Result.Code = CompanySignIn
 		return
 	}
-	if out.Result.Code = s.refuseHolder(at, d, ev); out.Result.Code != OK {
+	if out.Result.Code = s.auth.refuseHolder(at, d, ev); out.Result.Code != OK {
 		return
 	}
-	s.endOtherProofs(d)
+	s.auth.endOtherProofs(d)
 	if s.level < Level14 {
 		s.setPassword(at, a, ev.Hash)
 	} else { // the links that only this device knows stay
-		s.setCredential(at, a, ev.Hash)
-		s.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
+		s.auth.setCredential(at, a, ev.Hash)
+		s.auth.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
 	}
 	if c.CloseOthers {
 		s.closeAll(a, d, DeviceClosed, out)
@@ -295,10 +295,10 @@ func (s *State) passwd(at Stamp, d *device, c Passwd, ev Evidence, out *Outcome)
 
 // setPassword also ends what a thief who knew the old password may have made, and the account's own reset link.
 func (s *State) setPassword(at Stamp, a *account, hash string) {
-	s.setCredential(at, a, hash)
+	s.auth.setCredential(at, a, hash)
 	if at.Level >= Teams {
 		s.invites.endInvitesOf(a)
-		s.endResets(a, true)
+		s.auth.endResets(a, true)
 	}
 }
 

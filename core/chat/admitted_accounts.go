@@ -27,7 +27,7 @@ func (cs credentials) recordInviteUse(a *account, v *invite) {
 
 // recordResetUse does the same for the link with this hash, unless the user has requested it by email.
 func (cs credentials) recordResetUse(a *account, hash InviteHash) {
-	if l := lookup(cs.s.resets, a.uid, compareReset); l != nil && l.hash == hash {
+	if l := lookup(cs.s.auth.resets, a.uid, compareReset); l != nil && l.hash == hash {
 		cs.setKnowers(a.asCredential(), cs.knowersOf(l.credential())...)
 	}
 }

@@ -124,16 +124,16 @@ func (w *world) bestEvidence(cmd Command, way Way, code InviteHash) Evidence {
 	case ByProvider:
 		p = w.vouched(employee("ada"), code).Proof
 	case ByCode:
-		_, p.Version = w.s.TOTPSecret(p.Account)
+		_, p.Version = w.s.auth.TOTPSecret(p.Account)
 		p.Counter = 1
 	case ByRecoveryCode:
 		p.Data = adasApp.Recovery[:recoveryHashLen]
 	case ByPasskey:
-		_, _, p.Version = w.s.FindPasskey("ada's")
+		_, _, p.Version = w.s.auth.FindPasskey("ada's")
 	case ByNewFactor:
 		p.Factor = adasApp
 	case BySinglePassword:
-		_, p.Version, _ = w.s.SinglePassword("ada", w.at.Time)
+		_, p.Version, _ = w.s.auth.SinglePassword("ada", w.at.Time)
 	}
 	ev.Hash = "new hash"
 	ev.Invite = code

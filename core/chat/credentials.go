@@ -94,7 +94,7 @@ func (cs credentials) transferable() (list []credential) {
 	for i := range cs.s.invites.all {
 		list = append(list, cs.s.invites.all[i].credential())
 	}
-	for _, l := range cs.s.resets {
+	for _, l := range cs.s.auth.resets {
 		list = append(list, l.credential())
 	}
 	return list

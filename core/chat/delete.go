@@ -34,7 +34,7 @@ func (c DeleteAccount) apply(s *State, x execution) {
 // and whoever wrote that is told.
 func (s *State) deleteAccount(at Stamp, d *device, ev Evidence, out *Outcome) {
 	a := d.owner
-	if out.Result.Code = s.refuseHolder(at, d, ev); out.Result.Code != OK {
+	if out.Result.Code = s.auth.refuseHolder(at, d, ev); out.Result.Code != OK {
 		return
 	}
 	s.endAccount(at, revocation{event: OnDeparture, account: a, sparesOthersInvites: true}, out)

@@ -105,7 +105,7 @@ func (c EndDevices) apply(s *State, x execution) {
 	}
 	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.
 	if c.All || len(x.out.Closed) > 0 {
-		s.endGrants(a)
+		s.auth.endGrants(a)
 		s.credentials().carryOut(x, r)
 	}
 }

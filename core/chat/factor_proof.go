@@ -51,16 +51,16 @@ const (
 func (w Way) isFactor() bool { return waysOf(ByCode, ByRecoveryCode, ByPasskey, ByNewFactor).Has(w) }
 
 // needsFactor reports whether the second-factor setting requires 2FA for an account.
-func (s *State) needsFactor(a *account) bool {
-	return s.settings.RequireFactor && s.refuseFactors(a) == OK && !s.mustLink(a)
+func (au *Auth) needsFactor(a *account) bool {
+	return au.s.settings.RequireFactor && au.refuseFactors(a) == OK && !au.mustLink(a)
 }
 
-func (s *State) mustEnrol(a *account) bool { return s.needsFactor(a) && !a.hasFactors() }
+func (au *Auth) mustEnrol(a *account) bool { return au.needsFactor(a) && !a.hasFactors() }
 
 // TOTPSecret returns the secret and ID of an account's authenticator app, so that the leader can verify a one-time code
 // outside the state machine. Both are zero if there is no app.
-func (s *State) TOTPSecret(uid UID) (seed string, id uint64) {
-	if a := s.byUID(uid); a != nil {
+func (au *Auth) TOTPSecret(uid UID) (seed string, id uint64) {
+	if a := au.s.byUID(uid); a != nil {
 		return a.factors().app.seed, a.factors().app.id
 	}
 	return "", 0
@@ -68,8 +68,8 @@ func (s *State) TOTPSecret(uid UID) (seed string, id uint64) {
 
 // FindPasskey looks up a passkey by credential ID, so that the leader can verify a signature outside the state machine.
 // It returns zero values if there is none.
-func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint64) {
-	if a := s.passkeyOwners[credential]; a != nil {
+func (au *Auth) FindPasskey(credential string) (key Passkey, owner UID, id uint64) {
+	if a := au.passkeyOwners[credential]; a != nil {
 		for _, k := range a.factors().passkeys {
 			if k.Credential == credential {
 				return k.Passkey, a.uid, k.id
@@ -81,17 +81,17 @@ func (s *State) FindPasskey(credential string) (key Passkey, owner UID, id uint6
 
 // refuseFactorProof returns an error code unless a one-time code, recovery code, passkey signature or newly enrolled
 // 2FA method is acceptable. It changes nothing except the count of wrong codes and the lockout.
-func (s *State) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
+func (au *Auth) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
 	switch f := a.factors(); {
 	case p.Way == ByCode:
-		return s.refuseCode(at, a, p)
+		return au.refuseCode(at, a, p)
 	case p.Way == ByPasskey:
 		return f.refusePasskey(at, p)
 	case p.Way == ByNewFactor && a.hasFactors():
 		// The account already has 2FA, and the password alone must not be enough to replace it.
 		return CodeNeeded
 	case p.Way == ByNewFactor:
-		return cmp.Or(s.refuseFactors(a), s.refuseEnrolment(at, a, p))
+		return cmp.Or(au.refuseFactors(a), au.refuseEnrolment(at, a, p))
 	case p.Refusal != OK || f.findRecovery(p.Data) < 0:
 		// Recovery codes have 80 bits and need no lockout, so the owner can sign in while an attacker is guessing.
 		return BadCode
@@ -99,7 +99,7 @@ func (s *State) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
 	return OK
 }
 
-func (s *State) refuseCode(at Stamp, a *account, p *Proof) Code {
+func (au *Auth) refuseCode(at Stamp, a *account, p *Proof) Code {
 	switch f := a.factors(); {
 	case f.app.id == 0:
 		return BadCode
@@ -108,7 +108,7 @@ func (s *State) refuseCode(at Stamp, a *account, p *Proof) Code {
 	case at.Time < f.lockedUntil:
 		return CodesLocked
 	case p.Refusal != OK:
-		s.editFactors(a).countFailure(at)
+		au.editFactors(a).countFailure(at)
 		return BadCode
 	case p.Counter <= f.app.counter:
 		return CodeUsed
@@ -165,8 +165,8 @@ func (f factors) findRecovery(hash string) int {
 
 // spendFactorProof marks a one-time code, recovery code or passkey challenge as used, or enrols the new 2FA method,
 // after the command that presented it has succeeded.
-func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
-	f := s.editFactors(a)
+func (au *Auth) spendFactorProof(at Stamp, a *account, p *Proof) {
+	f := au.editFactors(a)
 	f.failures = 0
 	f.lockedUntil = 0
 	switch p.Way {
@@ -182,8 +182,8 @@ func (s *State) spendFactorProof(at Stamp, a *account, p *Proof) {
 		k.counter = max(k.counter, p.Counter)
 		k.used = at.Date
 		f.lastChallengeIndex = at.Index
-		s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
+		au.s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 	case ByNewFactor:
-		s.enrolFactor(at, a, p)
+		au.enrolFactor(at, a, p)
 	}
 }

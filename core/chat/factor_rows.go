@@ -14,12 +14,12 @@ var factorTable = &row.Table{
 var factorState = &table{
 	// Rows are validated when they are added or loaded, so the consistency check skips this table.
 	Table: factorTable, check: checkedElsewhere,
-	rowAt: (*State).factorRow, loadRow: (*State).loadFactors, level: Upkeep,
-	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.auth.factorRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.auth.loadFactors(v) }, level: Upkeep,
+	forget: func(s *State, d deletion) { s.auth.dropFactors(d.account) },
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
 			if a.hasFactors() {
-				r, _ := s.factorRow(rowKey{uint64(a.uid)})
+				r, _ := s.auth.factorRow(rowKey{uint64(a.uid)})
 				each(r)
 			}
 		}
@@ -46,15 +46,15 @@ func (f *storedFactors) columns(c *columnVisitor) {
 	c.blob("recovery", &f.recoveryHashes)
 }
 
-func (s *State) factorRow(key rowKey) (row.Row, bool) {
-	a := s.byUID(UID(key[0]))
+func (au *Auth) factorRow(key rowKey) (row.Row, bool) {
+	a := au.s.byUID(UID(key[0]))
 	return rowOf(factorTable, &storedFactors{a.uid, a.factors()}), a.hasFactors()
 }
 
-func (s *State) loadFactors(v []row.Value) error {
+func (au *Auth) loadFactors(v []row.Value) error {
 	var stored storedFactors
 	readRow(v, &stored)
-	a := s.byUID(stored.account)
+	a := au.s.byUID(stored.account)
 	f := &stored.factors
 	badApp := f.app != authenticator{} && (f.app.id == 0 || !validSeed(f.app.seed))
 	if !a.isLiving() || a.hasFactors() || badApp || len(f.recoveryHashes)%recoveryHashLen != 0 {
@@ -69,8 +69,8 @@ var passkeyTable = &row.Table{Name: "passkey", Key: 2, Hot: true, Later: true, C
 var passkeyState = &table{
 	// Rows are validated when they are added or loaded, so the consistency check skips this table.
 	Table: passkeyTable, check: checkedElsewhere,
-	loadRow: (*State).loadPasskey, salvage: (*mender).passkeys,
-	forget: func(s *State, d deletion) { s.dropFactors(d.account) },
+	loadRow: func(s *State, v []row.Value) error { return s.auth.loadPasskey(v) }, salvage: (*mender).passkeys,
+	forget: func(s *State, d deletion) { s.auth.dropFactors(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if k := s.byUID(UID(key[0])).factors().passkey(key[1]); k != nil {
 			return k.row(UID(key[0])), true
@@ -107,15 +107,15 @@ func (k *ownedPasskey) columns(c *columnVisitor) {
 
 func (k *storedPasskey) row(owner UID) row.Row { return rowOf(passkeyTable, &ownedPasskey{owner, *k}) }
 
-func (s *State) loadPasskey(v []row.Value) error {
+func (au *Auth) loadPasskey(v []row.Value) error {
 	var k ownedPasskey
 	readRow(v, &k)
-	a := s.byUID(k.account)
+	a := au.s.byUID(k.account)
 	isPasskey := k.id > 0 && k.id <= maxKey && k.wellFormed()
-	if a == nil || !a.hasFactors() || !isPasskey || s.passkeyOwners[k.Credential] != nil {
+	if a == nil || !a.hasFactors() || !isPasskey || au.passkeyOwners[k.Credential] != nil {
 		return fmt.Errorf("account %d cannot have the passkey of entry %d", k.account, k.id)
 	}
-	s.putPasskey(a, k.factorUse, k.Passkey)
+	au.putPasskey(a, k.factorUse, k.Passkey)
 	return nil
 }
 
@@ -127,5 +127,5 @@ func (m *mender) passkeys(rows []row.Row) {
 		readRow(r.Values, &k)
 		factorState.keepSound(m, []row.Row{rowOf(factorTable, &storedFactors{account: k.account})})
 	}
-	m.loadValidRows(Upkeep, m.s.loadPasskey, rows)
+	m.loadValidRows(Upkeep, m.s.auth.loadPasskey, rows)
 }

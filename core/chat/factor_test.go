@@ -30,7 +30,7 @@ func (w *world) newPasskey(credential string) *Proof {
 // codeOf is ada's code of a step. That of step 0 is wrong.
 func (w *world) codeOf(step uint64) *Proof {
 	p := &Proof{Way: ByCode, Counter: step}
-	_, p.Version = w.s.TOTPSecret(w.uid("ada"))
+	_, p.Version = w.s.auth.TOTPSecret(w.uid("ada"))
 	if step == 0 {
 		p.Refusal = BadCode
 	}
@@ -38,7 +38,7 @@ func (w *world) codeOf(step uint64) *Proof {
 }
 
 func (w *world) signatureOf(credential string, counter uint64) *Proof {
-	_, owner, id := w.s.FindPasskey(credential)
+	_, owner, id := w.s.auth.FindPasskey(credential)
 	return &Proof{Way: ByPasskey, Account: owner, Version: id, Counter: counter, Challenge: w.at.Index}
 }
 
@@ -75,7 +75,7 @@ func TestCodeWorksOnce(t *testing.T) {
 		w.asAda(from, Prove{}, p, []Code{CodeUsed, BadCode}[i])
 	}
 	w.asAda("c1", Prove{}, w.codeOf(101), CodeUsed)
-	equal(t, "recovery codes", w.s.Factors(w.uid("ada")).Recovery, 9)
+	equal(t, "recovery codes", w.s.auth.Factors(w.uid("ada")).Recovery, 9)
 
 	ofOldApp := w.codeOf(103)
 	w.asAda("c1", AddFactor{}, newApp(), OK)
@@ -188,7 +188,7 @@ func TestFateOfFactors(t *testing.T) {
 		w.asAda("ada", AddFactor{}, w.newPasskey("one"), OK)
 		w.asAda("ada", AddFactor{}, w.newPasskey("two"), OK)
 		event(w)
-		equal(t, name+": passkeys", w.s.HasPasskeys(), name == "suspended")
+		equal(t, name+": passkeys", w.s.auth.HasPasskeys(), name == "suspended")
 		equal(t, name+": rows", w.reload().byUID(ada).hasFactors(), name == "suspended")
 	}
 }
@@ -201,7 +201,7 @@ func TestReplacedFactorEndsProofsAndGrants(t *testing.T) {
 		w.asAda("thief", CreateSinglePassword{InviteHash{1}}, nil, OK)
 		w.asAda("ada", AddFactor{}, &Proof{Way: ByNewFactor, Factor: n}, OK)
 		w.asAda("thief", AddFactor{}, newApp(), ProofNeeded)
-		_, _, left := w.s.SinglePassword("ada", w.at.Time)
+		_, _, left := w.s.auth.SinglePassword("ada", w.at.Time)
 		equal(t, "single-use password", left, false)
 	}
 }

@@ -222,7 +222,7 @@ func TestCodesExpireByTheServersClock(t *testing.T) {
 		for _, v := range w.s.invites.ListOpen(w.at.Time + later) {
 			left = append(left, v.LeftNs)
 		}
-		if works := w.s.HasReset("cy", resetCode, w.at.Time+later); !slices.Equal(left, want) ||
+		if works := w.s.auth.HasReset("cy", resetCode, w.at.Time+later); !slices.Equal(left, want) ||
 			works != (want != nil) {
 			t.Errorf("%d ns later, invites have %v left, want %v; the link works: %t", later, left, want, works)
 		}

@@ -166,7 +166,7 @@ func (c CloseIdle) apply(s *State, x execution) {
 func (s *State) closeIdle(at Stamp, dev DeviceID, out *Outcome) {
 	if d := s.devices[dev]; d != nil && at.Time-d.seen >= IdleNs {
 		s.close(d, DeviceClosed, out)
-	} else if d != nil && at.Time >= s.sessionEnd(d) {
+	} else if d != nil && at.Time >= s.auth.sessionEnd(d) {
 		s.endDevice(at, d, byTimeLimit, out)
 	}
 }
@@ -217,7 +217,7 @@ func (s *State) Idle(now int64) []DeviceID {
 	s.idleFrom = now + IdleNs
 	for _, a := range s.accounts {
 		for _, d := range a.devices {
-			end := min(d.seen+IdleNs, s.sessionEnd(d))
+			end := min(d.seen+IdleNs, s.auth.sessionEnd(d))
 			if s.idleFrom = min(s.idleFrom, end); now >= end {
 				list = append(list, d.id)
 			}

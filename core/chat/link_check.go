@@ -25,9 +25,9 @@ func (l Link) IsOpen(s *State, now int64) bool {
 		i := s.invites.findInvite(l.Hash)
 		return i >= 0 && now < s.invites.all[i].expires
 	case ResetLink:
-		return s.HasReset(l.Name, l.Hash, now)
+		return s.auth.HasReset(l.Name, l.Hash, now)
 	case RescueLink:
-		return s.accountWithGrant(l.Name, ByRescue, l.Hash, now) != nil
+		return s.auth.accountWithGrant(l.Name, ByRescue, l.Hash, now) != nil
 	}
 	return false
 }

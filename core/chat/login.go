@@ -64,7 +64,7 @@ func (s *State) enter(x execution, a *account, label string) {
 	} else {
 		s.renew(at, d, label)
 	}
-	s.entered(x, a)
+	s.auth.entered(x, a)
 	out.Result = Result{UID: a.uid, Epoch: a.epoch, Cursor: a.cursor, Queued: a.queued()}
 }
 
@@ -87,7 +87,7 @@ func (s *State) refuseLogin(x execution, a *account, c Login) Result {
 
 // refuseDevice judges the caller's proof, and only then tells of the account's other devices.
 func (s *State) refuseDevice(x execution, a *account, takeover bool) Result {
-	if code := s.refuseEntry(x, a); code != OK {
+	if code := s.auth.refuseEntry(x, a); code != OK {
 		return a.refusal(x.at, code)
 	}
 	at, d := x.at, x.device

@@ -65,7 +65,7 @@ func (c SetEmail) refusal(s *State, x execution) Code {
 	case x.caller().email() != nil && !x.caller().email().confirm.mayIssue(x.at.Time, confirmBurst):
 		return TooManyEmails
 	}
-	return s.requireRecentAuth(x)
+	return s.auth.requireRecent(x)
 }
 
 // ConfirmEmail makes the caller's pending address the account's address. The link works only on a device that is signed

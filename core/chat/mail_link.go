@@ -96,7 +96,7 @@ func (m Mail) mayReset(e *emailAccount) bool {
 		return false
 	}
 	a := m.s.byUID(e.account)
-	return !a.suspended && a.hash != noPassword && !m.s.mustLink(a)
+	return !a.suspended && a.hash != noPassword && !m.s.auth.mustLink(a)
 }
 
 func (m Mail) hasReset(uid UID, hash InviteHash, now int64) bool {
@@ -199,8 +199,8 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	if a == nil {
 		return s.invites.findInvite(c.Link.Hash) >= 0
 	}
-	wasEmailed := a.email() != nil && s.HasReset(a.name, a.email().reset.hash, now)
-	return s.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
+	wasEmailed := a.email() != nil && s.auth.HasReset(a.name, a.email().reset.hash, now)
+	return s.auth.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
 }
 
 // forgetInvitation clears the record of an invitation that was never delivered, so that a later MailInvite with

@@ -126,7 +126,7 @@ func TestWhatCancelsAnEmailedReset(t *testing.T) {
 		happens(w)
 		equal(t, "a retried request after "+name, w.requestReset(emailedCode), false)
 		equal(t, "sent after "+name, strings.Contains(w.deliver(), "reset"), false)
-		equal(t, "open after "+name, w.s.HasReset("ada", emailedCode, w.at.Time), false)
+		equal(t, "open after "+name, w.s.auth.HasReset("ada", emailedCode, w.at.Time), false)
 	}
 }
 
@@ -139,8 +139,8 @@ func TestResetRequestsDoNoHarm(t *testing.T) {
 	}
 	equal(t, "emails", w.deliver(), "reset "+adasAddress)
 	equal(t, "signed in", w.s.Whoami(dev("ada")).Name, "ada")
-	equal(t, "the administrator's link", w.s.HasReset("ada", resetCode, w.at.Time), true)
-	equal(t, "the last link", w.s.HasReset("ada", InviteHash{'@', 2}, w.at.Time), true)
+	equal(t, "the administrator's link", w.s.auth.HasReset("ada", resetCode, w.at.Time), true)
+	equal(t, "the last link", w.s.auth.HasReset("ada", InviteHash{'@', 2}, w.at.Time), true)
 	w.at.Time += hourNs
 	equal(t, "requested an hour later", w.requestReset(emailedCode), true)
 }

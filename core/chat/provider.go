@@ -237,7 +237,7 @@ func (sso *SSO) setProvider(x execution, next Provider, linksMove bool) {
 		for _, l := range sso.links {
 			sso.dropToken(l.account)
 			if l.issuer == next.Issuer {
-				s.resetSessionAges(x.at, s.byUID(l.account))
+				s.auth.resetSessionAges(x.at, s.byUID(l.account))
 			}
 		}
 	}
@@ -253,7 +253,7 @@ func (sso *SSO) setProvider(x execution, next Provider, linksMove bool) {
 	sso.provider = Provider{}
 	sso.provider.fields(codec.Decoder([]byte(codec.Encode(next.fields))))
 	s.touchRow(providerTable, rowKey{})
-	s.initSessionAges(x.at)
+	s.auth.initSessionAges(x.at)
 	x.out.Name = cmp.Or(next.Issuer, was.Issuer)
 }
 

@@ -193,7 +193,7 @@ func TestLeavingTogetherIsNotForgotten(t *testing.T) {
 	}
 	w.renew(0)
 	w.wantTold("after the loss", 1, 0)
-	equal(t, "reset links", len(w.s.resets), 0)
+	equal(t, "reset links", len(w.s.auth.resets), 0)
 	w.claims[0].Groups = []string{"a"}
 	w.signIn("back", w.claims[0], OK)
 	w.operated(Suspend{Name: "p3"}, OK)

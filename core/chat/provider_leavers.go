@@ -63,7 +63,7 @@ func (sso *SSO) leaverWithAddress(c Claims) *account {
 // reject. Removing the user's company account would then not revoke access.
 func (sso *SSO) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
-	return !sso.provider.MatchesRules(c) && sso.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(sso.s.resets, opens)
+	return !sso.provider.MatchesRules(c) && sso.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(sso.s.auth.resets, opens)
 }
 
 // announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity

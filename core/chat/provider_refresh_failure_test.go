@@ -29,7 +29,7 @@ func TestDoubtApprovesNoDevice(t *testing.T) {
 	w.signIn("ada", employee("ada"), OK)
 	w.must(dev("ada"), ApproveDevice{ApprovalCode{1}})
 	equal(t, "in doubt", w.failRefresh("ada", RefreshFailed{Failure: TokenInvalid}).InDoubt, true)
-	equal(t, "grants", len(w.s.grants), 0)
+	equal(t, "grants", len(w.s.auth.grants), 0)
 	w.refused(dev("ada"), ApproveDevice{ApprovalCode{1}}, ProofNeeded)
 	w.refused(dev("ada"), CreateSinglePassword{InviteHash{1}}, ProofNeeded)
 	w.internal(w.refreshOf("ada"))

@@ -186,7 +186,7 @@ func TestChangeOfProvider(t *testing.T) {
 	w.shows("late", SignIn{}, outdated, ProofSpent)
 	equal(t, "account", w.signIn("namesake", employee("root"), OK).Label, "root2")
 	equal(t, "required", w.s.Settings().RequireProvider, true)
-	equal(t, "locked out", fmt.Sprint(w.s.LockedOut()), "[root root2]")
+	equal(t, "locked out", fmt.Sprint(w.s.auth.LockedOut()), "[root root2]")
 	w.operated(SetProvider{}, OK)
 	equal(t, "required without SSO", w.s.Settings().RequireProvider, false)
 	w.signIn("off", employee("root"), NoProvider)
@@ -222,7 +222,7 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		equal(t, "notice", strings.Contains(w.out.Message.Body, "parley user offboard lea"), !answer.Revoked)
 		w.s = w.reload()
 		shown := w.s.admin.Accounts("lea", 1)[0]
-		equal(t, "left", shown.Devices+len(w.s.invites.all)+len(w.s.resets)+len(w.s.grants)+len(w.s.LockedOut()), 0)
+		equal(t, "left", shown.Devices+len(w.s.invites.all)+len(w.s.auth.resets)+len(w.s.auth.grants)+len(w.s.auth.LockedOut()), 0)
 		equal(t, "removed, not suspended", shown.Removed && !shown.Suspended, !answer.Revoked)
 		w.signIn("outside", Claims{Subject: "id-lea"}, NotAdmitted)
 		w.signIn("back", employee("lea"), OK)
@@ -273,7 +273,7 @@ func TestBackChannelLogout(t *testing.T) {
 	w.operated(EndProviderSession{version, "", "", 150}, BadProof)
 	equal(t, "of another subject", w.operated(EndProviderSession{version, "id-bob", "desk", 150}, OK).Discarded, 0)
 	equal(t, "of the session", w.operated(EndProviderSession{version, "", "desk", 150}, OK).Discarded, 2)
-	equal(t, "grants", len(w.s.grants), 0)
+	equal(t, "grants", len(w.s.auth.grants), 0)
 	w.operated(EndProviderSession{version, "id-ada", "", 150}, OK)
 	equal(t, "of the subject", w.closed(), "phone")
 }
@@ -298,7 +298,7 @@ func TestSessionLimits(t *testing.T) {
 		w.login(dev("bot"), "bot")
 		if c.claims.Subject == "" {
 			w.signup("ada")
-			equal(t, "rows while nothing is on", len(w.s.signIns), 0)
+			equal(t, "rows while nothing is on", len(w.s.auth.signIns), 0)
 		} else {
 			w.operated(SetProvider{acme}, OK)
 			w.signIn("ada", c.claims, OK)

@@ -34,8 +34,8 @@ func (s *State) Whoami(dev DeviceID) Identity {
 	a, cursor := d.owner, s.cursor(d)
 	return Identity{
 		UID: a.uid, Name: a.name, Epoch: d.epoch, Label: d.label, Cursor: cursor, Queued: a.length - cursor, Admin: a.admin,
-		Guest: a.isGuest(), Bot: a.program, Linked: s.sso.isLinked(a), MustLink: s.mustLink(a), NoPassword: a.hash == noPassword,
-		MustEnrol: s.mustEnrol(a),
+		Guest: a.isGuest(), Bot: a.program, Linked: s.sso.isLinked(a), MustLink: s.auth.mustLink(a), NoPassword: a.hash == noPassword,
+		MustEnrol: s.auth.mustEnrol(a),
 	}
 }
 

@@ -55,27 +55,27 @@ func (c CreateReset) fields(v *codec.Visitor) Command {
 }
 
 func (c CreateReset) apply(s *State, x execution) {
-	switch a := s.resetLinkTarget(x, c, MaxClaimLifeNs); {
+	switch a := s.auth.resetLinkTarget(x, c, MaxClaimLifeNs); {
 	case a == nil:
 	case s.sso.isLinked(a):
 		x.out.Result = Result{Code: CompanySignIn}
 	default:
 		link := &resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
-		s.replaceReset(link)
+		s.auth.replaceReset(link)
 		s.credentials().recordCreator(x, link.credential())
 	}
 }
 
 // resetLinkTarget returns the account for a new password reset link or rescue link, or sets an error result and returns
 // nil.
-func (s *State) resetLinkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
-	switch a := s.admin.targetAccount(x.by(), c.Name, x.out); {
+func (au *Auth) resetLinkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
+	switch a := au.s.admin.targetAccount(x.by(), c.Name, x.out); {
 	case a == nil:
-	case s.settings.OpenAuth:
+	case au.s.settings.OpenAuth:
 		x.out.Result = Result{Code: NoPasswords}
 	case a.program:
 		x.out.Result = Result{Code: IsBot}
-	case c.Hash == InviteHash{}, c.LifeNs < 1, c.LifeNs > maxLifeNs, c.LifeNs > MaxResetLifeNs && !s.isUnclaimed(a):
+	case c.Hash == InviteHash{}, c.LifeNs < 1, c.LifeNs > maxLifeNs, c.LifeNs > MaxResetLifeNs && !au.s.isUnclaimed(a):
 		x.out.Result = Result{Code: BadReset}
 	case a.suspended:
 		x.out.Result = Result{Code: Suspended}
@@ -115,7 +115,7 @@ func (c UseReset) fields(v *codec.Visitor) Command {
 
 func (c UseReset) apply(s *State, x execution) {
 	switch {
-	case !s.HasReset(c.Name, x.evidence.Invite, x.at.Time):
+	case !s.auth.HasReset(c.Name, x.evidence.Invite, x.at.Time):
 		x.out.Result.Code = NoSuchReset
 		return
 	case x.device != nil:
@@ -123,7 +123,7 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	a := s.names[chars.Fold(c.Name)]
-	if x.out.Result = a.refusal(x.at, s.refuseEntry(x, a)); x.out.Result.Code != OK {
+	if x.out.Result = a.refusal(x.at, s.auth.refuseEntry(x, a)); x.out.Result.Code != OK {
 		return
 	}
 	address := s.Mail().invitedAddress(x.evidence.Invite)
@@ -157,58 +157,58 @@ type resetLink struct {
 func compareReset(l *resetLink, uid UID) int { return cmp.Compare(l.account, uid) }
 
 // HasReset reports whether the code with this hash resets the password of the account called name, at a cluster time.
-func (s *State) HasReset(name string, hash InviteHash, now int64) bool {
-	uid, _ := s.Lookup(name)
-	if s.Mail().hasReset(uid, hash, now) {
+func (au *Auth) HasReset(name string, hash InviteHash, now int64) bool {
+	uid, _ := au.s.Lookup(name)
+	if au.s.Mail().hasReset(uid, hash, now) {
 		return true
 	}
-	l := lookup(s.resets, uid, compareReset)
+	l := lookup(au.resets, uid, compareReset)
 	return l != nil && l.hash == hash && now < l.expires
 }
 
-func (s *State) putReset(l *resetLink) {
-	if i, found := slices.BinarySearchFunc(s.resets, l.account, compareReset); found {
-		s.resets[i] = l
+func (au *Auth) putReset(l *resetLink) {
+	if i, found := slices.BinarySearchFunc(au.resets, l.account, compareReset); found {
+		au.resets[i] = l
 	} else {
-		s.resets = slices.Insert(s.resets, i, l)
+		au.resets = slices.Insert(au.resets, i, l)
 	}
 }
 
 // replaceReset gives an account a new reset link, which revokes its previous one.
-func (s *State) replaceReset(l *resetLink) {
-	if old := lookup(s.resets, l.account, compareReset); old != nil {
-		s.Mail().eraseInvitation(old.hash, old.account)
+func (au *Auth) replaceReset(l *resetLink) {
+	if old := lookup(au.resets, l.account, compareReset); old != nil {
+		au.s.Mail().eraseInvitation(old.hash, old.account)
 	}
-	s.putReset(l)
-	s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
+	au.putReset(l)
+	au.s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
 }
 
 // endResets revokes the password reset links that an account created for others. If own is set, it also revokes the
 // link for the account itself.
-func (s *State) endResets(a *account, own bool) {
-	s.revokeResets(func(l *resetLink) bool { return l.by == a.uid })
+func (au *Auth) endResets(a *account, own bool) {
+	au.revokeResets(func(l *resetLink) bool { return l.by == a.uid })
 	if own {
-		s.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
+		au.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
 	}
 }
 
 // revokeResets is deleteResets for links that stop because their creator's access has ended.
-func (s *State) revokeResets(matches func(*resetLink) bool) {
-	for _, l := range s.resets {
-		if matches(l) && s.access.now < l.expires {
-			s.credentials().note(s.credentials().describe(step{credential: l.credential(), verdict: revoked}, nil))
+func (au *Auth) revokeResets(matches func(*resetLink) bool) {
+	for _, l := range au.resets {
+		if matches(l) && au.s.access.now < l.expires {
+			au.s.credentials().note(au.s.credentials().describe(step{credential: l.credential(), verdict: revoked}, nil))
 		}
 	}
-	s.deleteResets(matches)
+	au.deleteResets(matches)
 }
 
-func (s *State) deleteResets(matches func(*resetLink) bool) {
-	s.resets = slices.DeleteFunc(s.resets, func(l *resetLink) bool {
+func (au *Auth) deleteResets(matches func(*resetLink) bool) {
+	au.resets = slices.DeleteFunc(au.resets, func(l *resetLink) bool {
 		ends := matches(l)
 		if ends {
-			s.Mail().eraseInvitation(l.hash, l.account)
-			s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
-			s.credentials().forget(l.credential())
+			au.s.Mail().eraseInvitation(l.hash, l.account)
+			au.s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
+			au.s.credentials().forget(l.credential())
 		}
 		return ends
 	})
@@ -227,16 +227,16 @@ func (l *resetLink) columns(c *columnVisitor) {
 }
 
 var resetLinkState = &table{
-	Table: resetLinkTable, loadRow: (*State).loadReset, check: (*State).checkResets,
+	Table: resetLinkTable, loadRow: func(s *State, v []row.Value) error { return s.auth.loadReset(v) }, check: func(s *State) error { return s.auth.checkResets() },
 	salvage: (*mender).resets,
-	forget:  func(s *State, d deletion) { s.endResets(d.account, true) },
+	forget:  func(s *State, d deletion) { s.auth.endResets(d.account, true) },
 	rows: func(s *State, each func(row.Row)) {
-		for _, l := range s.resets {
+		for _, l := range s.auth.resets {
 			each(l.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if l := lookup(s.resets, UID(key[0]), compareReset); l != nil {
+		if l := lookup(s.auth.resets, UID(key[0]), compareReset); l != nil {
 			return l.row(), true
 		}
 		return row.Row{}, false
@@ -248,21 +248,21 @@ func (l *resetLink) row() row.Row { return rowOf(resetLinkTable, l) }
 
 // loadReset loads a reset link. It leaves roles and suspensions for checkResets to validate, because they are loaded
 // after all tables.
-func (s *State) loadReset(v []row.Value) error {
+func (au *Auth) loadReset(v []row.Value) error {
 	l := new(resetLink)
 	if hashFits := readRow(v, l); !hashFits || l.hash == (InviteHash{}) {
 		return fmt.Errorf("the reset link of account %d has no hash", l.account)
 	}
-	s.putReset(l)
+	au.putReset(l)
 	return nil
 }
 
-func (s *State) checkResets() error {
-	for _, l := range s.resets {
-		if a := s.byUID(l.account); a == nil || a.ended != 0 || a.suspended {
+func (au *Auth) checkResets() error {
+	for _, l := range au.resets {
+		if a := au.s.byUID(l.account); a == nil || a.ended != 0 || a.suspended {
 			return fmt.Errorf("a reset link for account %d, which cannot log in", l.account)
 		}
-		if by := s.byUID(l.by); l.by != 0 && (by == nil || !by.admin || by.suspended) {
+		if by := au.s.byUID(l.by); l.by != 0 && (by == nil || !by.admin || by.suspended) {
 			return fmt.Errorf("a reset link made by account %d, which may not make one", l.by)
 		}
 	}
@@ -281,7 +281,7 @@ func (m *mender) resets(rows []row.Row) {
 		a := m.s.byUID(uid)
 		return a != nil && a.ended == 0 && !is(suspendedPrefix, uid)
 	}
-	m.loadValidRows(Teams, m.s.loadReset, rowsWhere(rows, func(l resetLink) bool {
+	m.loadValidRows(Teams, m.s.auth.loadReset, rowsWhere(rows, func(l resetLink) bool {
 		return active(l.account) && (l.by == 0 || (active(l.by) && is(rolePrefix, l.by)))
 	}))
 }

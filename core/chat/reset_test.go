@@ -77,7 +77,7 @@ func TestSalvagedResetLink(t *testing.T) {
 		if err := w.s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 			t.Fatal(err)
 		}
-		equal(t, "the link works", w.s.HasReset("cat", resetCode, w.at.Time), !lost)
+		equal(t, "the link works", w.s.auth.HasReset("cat", resetCode, w.at.Time), !lost)
 	}
 }
 

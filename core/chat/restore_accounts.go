@@ -49,7 +49,7 @@ func (c *historyComparison) compareDevices(a, b *account) {
 		if c.hasDiverged {
 			isGone = slices.ContainsFunc(c.later.ended, func(e endedDevice) bool { return e.id == d.id })
 		}
-		in, _ := c.restored.signInOf(d)
+		in, _ := c.restored.auth.signInOf(d)
 		if isGone {
 			signOuts = append(signOuts, AmendRestore{Op: amendDevice, Device: d.id})
 		} else if c.backup.Time < in.freshUntil && after != nil && (!c.isStillFresh(after) || c.losesMandatorySSO(a, b)) {
@@ -63,8 +63,8 @@ func (c *historyComparison) compareDevices(a, b *account) {
 
 // isStillFresh reports whether a device of the later state has authenticated recently.
 func (c *historyComparison) isStillFresh(d *device) bool {
-	in, _ := c.later.signInOf(d)
-	return c.laterTime < in.freshUntil && c.later.checkAuthMethod(d.owner, in.way) == OK
+	in, _ := c.later.auth.signInOf(d)
+	return c.laterTime < in.freshUntil && c.later.auth.checkMethod(d.owner, in.way) == OK
 }
 
 func (c *historyComparison) compareFactors(a, b *account) {
@@ -105,7 +105,7 @@ func (c *historyComparison) hasNewCredential(a, b *account) bool {
 // losesMandatorySSO reports whether an account must use SSO in either state, but the restored cluster can't require that.
 func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
 	was := c.backup.State
-	return (c.later.mustLink(b) || was.mustLink(was.byUID(a.uid))) && !c.restored.mustLink(a) && !c.restored.sso.isLinked(a)
+	return (c.later.auth.mustLink(b) || was.auth.mustLink(was.byUID(a.uid))) && !c.restored.auth.mustLink(a) && !c.restored.sso.isLinked(a)
 }
 
 // whyPasswordIsTooWeak explains why whatever replaces an account's password must not be enough to sign in either, such
@@ -204,10 +204,10 @@ func (s *State) signInLinks(a *account, now int64) (hashes []InviteHash) {
 			hashes = append(hashes, hash)
 		}
 	}
-	if l := lookup(s.resets, a.uid, compareReset); l != nil {
+	if l := lookup(s.auth.resets, a.uid, compareReset); l != nil {
 		add(l.hash, l.expires)
 	}
-	for _, g := range rowsOf(s.grants, a) {
+	for _, g := range rowsOf(s.auth.grants, a) {
 		add(g.hash, g.expires)
 	}
 	if e := a.email(); e != nil {

@@ -136,7 +136,7 @@ func TestRestoreRevokesAChangedPassword(t *testing.T) {
 	equal(t, "devices", len(plan.state.names["ada"].devices), 1)
 	equal(t, "can sign in after", plan.CanAdminSignIn(), false)
 	equal(t, "reset link for", plan.ResetAdmin(InviteHash{7}), "ada")
-	equal(t, "the link works", plan.state.HasReset("ada", InviteHash{7}, restored.at.Time), true)
+	equal(t, "the link works", plan.state.auth.HasReset("ada", InviteHash{7}, restored.at.Time), true)
 }
 
 // A 2FA method that was removed later stops working, but the password alone doesn't become enough.
@@ -150,7 +150,7 @@ func TestRestoreRevokesARemovedFactor(t *testing.T) {
 	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
 	ada := restored.s.names["ada"]
 	equal(t, "needs 2FA", ada.hasFactors(), true)
-	equal(t, "methods", fmt.Sprint(restored.s.Factors(ada.uid)), fmt.Sprint(FactorList{}))
+	equal(t, "methods", fmt.Sprint(restored.s.auth.Factors(ada.uid)), fmt.Sprint(FactorList{}))
 }
 
 // A restore keeps the settings that became safer after the backup, and no others.

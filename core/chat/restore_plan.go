@@ -58,7 +58,7 @@ func (p *RestorePlan) CanAdminSignIn() bool {
 	s := p.state
 	return slices.ContainsFunc(s.byKey, func(a *account) bool {
 		hasPassword := a.hasPassword() && a.hash != revokedPassword && !a.hasLostFactors()
-		hasOwnMethod := (hasPassword || len(a.factors().passkeys) > 0) && !s.mustLink(a)
+		hasOwnMethod := (hasPassword || len(a.factors().passkeys) > 0) && !s.auth.mustLink(a)
 		return s.admin.isActive(a) && (s.settings.OpenAuth || s.sso.isLinked(a) || hasOwnMethod)
 	})
 }

@@ -104,7 +104,7 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 		s.settings.RequireProvider = true // which Set then accepts and stores
 		s.set(x.at, Set{requireProviderName, "required"}, x.out)
 		for _, a := range s.byKey {
-			s.giveTimeToLink(x.at, a)
+			s.auth.giveTimeToLink(x.at, a)
 		}
 	case c.Op == restrictPause && s.HasToken(c.Account) && c.Value != 0:
 		c.pause(s, x, s.program(c.Account))
@@ -190,7 +190,7 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 	link, isLinked := findRow(s.sso.links, rowKey{uint64(a.uid)})
 	switch f := a.factors(); {
 	case c.Op == restrictPassword && !a.program:
-		s.setCredential(x.at, a, noPassword)
+		s.auth.setCredential(x.at, a, noPassword)
 	case c.Op == restrictToRules && isLinked:
 		link.matchedRule = true
 		putRow(s, &s.sso.links, link)
@@ -203,17 +203,17 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 		putRow(s, &s.sso.links, link)
 		s.sso.dropToken(a.uid)
 	case c.Op == restrictRecentAuth:
-		for _, in := range rowsOf(s.signIns, a) {
+		for _, in := range rowsOf(s.auth.signIns, a) {
 			if string(in.device[:]) == c.Text {
 				in.freshUntil = 0
-				putRow(s, &s.signIns, in)
+				putRow(s, &s.auth.signIns, in)
 			}
 		}
 	case c.Op == restrictCounter && f.passkey(c.ID) != nil:
 		f.passkey(c.ID).counter = max(f.passkey(c.ID).counter, c.Value)
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), c.ID})
 	case c.Op == restrictCounter && f.app.id == c.ID && c.ID != 0:
-		s.editFactors(a).app.counter = max(f.app.counter, c.Value)
+		s.auth.editFactors(a).app.counter = max(f.app.counter, c.Value)
 	case c.Op == restrictLink:
 		c.revokeLink(s, a)
 	}
@@ -221,10 +221,10 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 
 func (c RestrictRestore) revokeLink(s *State, a *account) {
 	isMeant := func(hash InviteHash) bool { return string(hash[:]) == c.Text }
-	s.deleteResets(func(l *resetLink) bool { return l.account == a.uid && isMeant(l.hash) })
-	for _, g := range slices.Clone(rowsOf(s.grants, a)) {
+	s.auth.deleteResets(func(l *resetLink) bool { return l.account == a.uid && isMeant(l.hash) })
+	for _, g := range slices.Clone(rowsOf(s.auth.grants, a)) {
 		if isMeant(g.hash) {
-			removeRow(s, &s.grants, g.key())
+			removeRow(s, &s.auth.grants, g.key())
 		}
 	}
 	if e := a.email(); e != nil && (isMeant(e.confirm.hash) || isMeant(e.reset.hash)) {

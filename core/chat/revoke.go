@@ -297,7 +297,7 @@ func (cs credentials) exists(c credential) bool {
 	case InviteCredential:
 		return s.invites.findInvite(c.hash) >= 0
 	case ResetCredential:
-		return lookup(s.resets, UID(c.id), compareReset) != nil
+		return lookup(s.auth.resets, UID(c.id), compareReset) != nil
 	}
 	return true
 }
@@ -324,7 +324,7 @@ func (cs credentials) stop(x execution, r *revocation, st step) bool {
 	case st.kind == InviteCredential:
 		s.invites.revoke(s.invites.findInvite(st.hash))
 	case st.kind == ResetCredential:
-		s.revokeResets(func(l *resetLink) bool { return l.account == UID(st.id) })
+		s.auth.revokeResets(func(l *resetLink) bool { return l.account == UID(st.id) })
 	case st.kind == ScheduledCredential:
 		it := s.Schedules().find(a.uid, ScheduledID(st.id))
 		s.Schedules().holdItemForReview(a, it, x.out)
@@ -335,7 +335,7 @@ func (cs credentials) stop(x execution, r *revocation, st step) bool {
 
 func (cs credentials) revokePasskey(a *account, k *storedPasskey) {
 	cs.note(Stop{Kind: PasskeyCredential, State: StopRevoked, ID: k.id, Account: a.uid, Name: k.Name})
-	cs.s.dropPasskey(a, k)
+	cs.s.auth.dropPasskey(a, k)
 }
 
 // revokeToken revokes a bot's token because someone who knows it has left.

@@ -58,7 +58,7 @@ func (s *State) revokeCreated(x execution, a *account, keep Keep) {
 		s.Schedules().holdAndAnnounce(x, a)
 		s.pauseHeldBy(x, a, PausedByRevocation)
 		s.invites.endInvitesOf(a)
-		s.endResets(a, false)
+		s.auth.endResets(a, false)
 	}
 	if keep&KeepAddress == 0 {
 		s.Mail().revokeForeignAddress(x, a)
@@ -131,7 +131,7 @@ func (s *State) pauseTree(x execution, root, p *program, cause PauseReason) {
 	if !p.isHook() {
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.invites.endInvitesOf(a)
-		s.endResets(a, false)
+		s.auth.endResets(a, false)
 		for _, held := range s.programs.all {
 			if held != root && held.isHeldBy(a) {
 				s.pauseTree(x, root, held, cause)

@@ -243,13 +243,13 @@ func TestSecondFactorsAndOtherDevices(t *testing.T) {
 	addPasskey("thief")
 	w.s = w.reload()
 	w.must(dev("ada"), Passwd{CloseOthers: true})
-	_, own, _ := w.s.FindPasskey("ada")
-	_, stolen, _ := w.s.FindPasskey("thief")
+	_, own, _ := w.s.auth.FindPasskey("ada")
+	_, stolen, _ := w.s.auth.FindPasskey("thief")
 	equal(t, "own passkey", own, w.uid("ada"))
 	equal(t, "the thief's passkey", stolen, 0)
 	equal(t, "announced", strings.Contains(w.deliverNotices(), `"thief"`), true)
 	w.operated(SetPassword{Name: "ada", Hash: "new"}, OK)
-	equal(t, "passkeys after an operator's change", w.s.HasPasskeys(), false)
+	equal(t, "passkeys after an operator's change", w.s.auth.HasPasskeys(), false)
 	w.refused(dev("new"), Login{Name: "ada"}, CodeNeeded)
 }
 
@@ -272,7 +272,7 @@ func TestResetLinkRemovesPasskeys(t *testing.T) {
 	w := underDemand(t, (*world).enrolAda)
 	reset := UseReset{Name: "ada"}
 	equal(t, "reset", w.try(dev("new"), reset, w.bestEvidence(reset, ByCode, linkCode)).Code, OK)
-	equal(t, "passkeys", w.s.HasPasskeys(), false)
+	equal(t, "passkeys", w.s.auth.HasPasskeys(), false)
 }
 
 // A user who loses an SSO group can't keep reading through a bot while the cause is unknown. Once the departure is

@@ -133,15 +133,15 @@ func (s *State) setTeamSetting(at Stamp, id int, c Set) Code {
 	if code := s.sso.refuseMandatory(next); code != OK {
 		return code
 	}
-	s.advanceLastUses(at, next)
+	s.auth.advanceLastUses(at, next)
 	wasRequired := s.settings.RequireProvider
 	s.settings = next
 	if next.RequireProvider && !wasRequired {
 		for _, a := range s.byKey {
-			s.giveTimeToLink(at, a)
+			s.auth.giveTimeToLink(at, a)
 		}
 	}
-	s.initSessionAges(at)
+	s.auth.initSessionAges(at)
 	s.touchRow(teamSettingTable, rowKey{uint64(id)})
 	return OK
 }

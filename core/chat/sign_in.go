@@ -58,7 +58,7 @@ func (c SignIn) apply(s *State, x execution) {
 	x.out.Result.Label = a.name
 	x.out.Result.Sent = who.account == nil
 	if x.evidence.proof().Way == ByRescue {
-		s.recordRescue(x, a)
+		s.auth.recordRescue(x, a)
 	}
 }
 
@@ -85,9 +85,9 @@ func (sso *SSO) identifySignIn(c SignIn, ev Evidence, now int64) (signInTarget, 
 		a = sso.s.byUID(p.Account)
 		refusal = cmp.Or(p.Refusal, BadProof)
 	case ByApproval:
-		a = sso.s.accountWithGrant(c.Name, p.Way, ApprovalCodeOf(c.Token).hash(), now)
+		a = sso.s.auth.accountWithGrant(c.Name, p.Way, ApprovalCodeOf(c.Token).hash(), now)
 	case ByRescue:
-		a = sso.s.accountWithGrant(c.Name, p.Way, ev.Invite, now)
+		a = sso.s.auth.accountWithGrant(c.Name, p.Way, ev.Invite, now)
 		refusal = NoSuchReset
 	}
 	if a == nil || a.ended != 0 {
@@ -121,9 +121,9 @@ func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 	if s.level >= levelResetsObeySSORules && sso.ResetEvadesRules(c, code, now) {
 		return signInTarget{}, p.notAdmitted(c)
 	}
-	if i := slices.IndexFunc(s.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
-		a := s.byUID(s.resets[i].account) // a reset link is only as strong as a password
-		return signInTarget{account: a, needsLink: true}, Result{Code: s.checkAuthBeforeLinking(a, ByPassword)}
+	if i := slices.IndexFunc(s.auth.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
+		a := s.byUID(s.auth.resets[i].account) // a reset link is only as strong as a password
+		return signInTarget{account: a, needsLink: true}, Result{Code: s.auth.checkMethodBeforeLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
 	switch a := sso.accountClaimableBy(c.Address); {

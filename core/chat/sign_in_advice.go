@@ -24,8 +24,8 @@ func (sso *SSO) NameToConfirm(c SignIn, ev Evidence, now int64) (proposal string
 
 // StrandedPasskeys returns the unsuspended users who have passkeys but none for any of hosts, and the hosts of their
 // newest passkeys.
-func (s *State) StrandedPasskeys(hosts []string) (people, madeAt []string) {
-	for _, a := range s.byKey {
+func (au *Auth) StrandedPasskeys(hosts []string) (people, madeAt []string) {
+	for _, a := range au.s.byKey {
 		keys := a.factors().passkeys
 		works := false
 		for _, k := range keys {

@@ -45,7 +45,6 @@ type State struct {
 	offSiteBackup   string // see ExpectsOffSiteBackup
 	callURL         string // see CallURL
 
-	resets []*resetLink      // by account
 	ended  []endedDevice     // by key, and so by time
 	domain *tlsdomain.Domain // nil: none
 	files  files
@@ -80,9 +79,6 @@ type State struct {
 	interactions  rowSet[interactionRecord]
 	slashCommands rowSet[slashCommandRecord]
 
-	grants  rowSet[signInGrant]
-	signIns rowSet[deviceSignIn]
-
 	pauses            rowSet[pausedProgram]
 	credentialDevices rowSet[credentialDevice]
 	chosen            rowSet[chosenSetting]
@@ -90,8 +86,6 @@ type State struct {
 
 	zones    rowSet[profileZone]
 	keywords keywords
-
-	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 
 	// Each feature's fields are private to its files: see doc.go.
 	admin    Admin
@@ -101,6 +95,7 @@ type State struct {
 	reports  Reports
 	imports  Imports
 	sso      SSO
+	auth     Auth
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -132,7 +127,7 @@ func (s *State) empty() {
 	}
 	s.rooms.tallies = map[UID]tally{}
 	s.days = map[UID]writingDay{}
-	s.passkeyOwners = map[string]*account{}
+	s.auth.passkeyOwners = map[string]*account{}
 	s.admin.s = s
 	s.invites.s = s
 	s.warnings.s = s
@@ -140,6 +135,7 @@ func (s *State) empty() {
 	s.reports.s = s
 	s.imports.s = s
 	s.sso.s = s
+	s.auth.s = s
 }
 
 // Settings are those in force.

@@ -262,7 +262,7 @@ func (cs credentials) hasExpired(c credential, now int64) bool {
 	case InviteCredential:
 		return cs.inviteOf(c).expires <= now
 	case ResetCredential:
-		return lookup(cs.s.resets, UID(c.id), compareReset).expires <= now
+		return lookup(cs.s.auth.resets, UID(c.id), compareReset).expires <= now
 	}
 	return false
 }

@@ -194,7 +194,7 @@ func (m *Machine) signedInName(r *Reply) string {
 // Apply: if admission control rejected the command, a client with an unconfirmed earlier attempt could never learn that
 // attempt's outcome.
 func (m *Machine) admitReset(w *waiting, c chat.UseReset, out *Output) {
-	m.countGuess(w, !m.chat.HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)), out)
+	m.countGuess(w, !m.chat.Auth().HasReset(c.Name, w.call.Invite, m.clusterNow(m.now)), out)
 	m.passwordPassed(*w, out)
 }
 

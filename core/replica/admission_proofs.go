@@ -110,7 +110,7 @@ func (m *Machine) passwordPassed(w waiting, out *Output) {
 	// A password alone must not change or delete an account that uses 2FA. With this evidence, Apply also requires a
 	// recent authentication with a second factor.
 	isSensitive := w.call.Way == chat.ByPassword && chat.InfoOf(w.call.Command).Ways.Has(chat.ByFreshProof)
-	if isSensitive && m.chat.HasFactors(chat.DeviceID(w.call.Device)) {
+	if isSensitive && m.chat.Auth().HasFactors(chat.DeviceID(w.call.Device)) {
 		w.evidence.Proof = &chat.Proof{Way: chat.ByFreshProof}
 	}
 	if isSecondFactor(w.call.Way) {
@@ -225,7 +225,7 @@ func (m *Machine) signInAccount(w *waiting) chat.UID {
 // false if there is no such password or the login uses another method.
 func (m *Machine) trySinglePassword(w waiting, out *Output) bool {
 	login, _ := w.call.Command.(chat.Login)
-	credential, version, ok := m.chat.SinglePassword(login.Name, m.clusterNow(m.now))
+	credential, version, ok := m.chat.Auth().SinglePassword(login.Name, m.clusterNow(m.now))
 	if !ok || w.call.Way != chat.ByPassword {
 		return false
 	}
@@ -241,13 +241,13 @@ func (m *Machine) trySinglePassword(w waiting, out *Output) bool {
 func (m *Machine) findFactor(p *pendingProof) {
 	switch info := chat.InfoOf(p.call.Command); p.call.Way {
 	case chat.ByPasskey:
-		p.request.Passkey, p.owner, p.factorID = m.chat.FindPasskey(p.call.Passkey)
+		p.request.Passkey, p.owner, p.factorID = m.chat.Auth().FindPasskey(p.call.Passkey)
 	case chat.ByCode:
 		uid, _, _ := m.chat.DeviceState(chat.DeviceID(p.call.Device))
 		if info.FirstContact {
 			uid, _ = m.chat.Lookup(info.Account)
 		}
-		p.request.Seed, p.factorID = m.chat.TOTPSecret(uid)
+		p.request.Seed, p.factorID = m.chat.Auth().TOTPSecret(uid)
 	}
 }
 

@@ -190,7 +190,7 @@ func (m *Machine) leadDeadline() time.Duration {
 	if len(p.items) > 0 {
 		d = p.nextHeard
 	}
-	if lapse := min(m.chat.NextLapse(), m.chat.NextSessionEnd()); lapse < int64(never)-int64(m.clockedAt) {
+	if lapse := min(m.chat.NextLapse(), m.chat.Auth().NextSessionEnd()); lapse < int64(never)-int64(m.clockedAt) {
 		d = min(d, max(p.nextExpire, m.clockedAt+time.Duration(max(0, lapse-int64(m.clock)))))
 	}
 	return d

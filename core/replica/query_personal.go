@@ -94,5 +94,5 @@ type ListFactors struct{}
 func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 }
 
 func (ListFactors) answer(m *Machine, a asking) {
-	m.respondWithList(a, Reply{Factors: new(m.chat.Factors(a.uid))})
+	m.respondWithList(a, Reply{Factors: new(m.chat.Auth().Factors(a.uid))})
 }

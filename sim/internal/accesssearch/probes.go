@@ -137,7 +137,7 @@ func (p *secretProber) try(x *secret) (rights, bool) {
 		}
 		return maySignIn, code == chat.OK
 	case singlePassword:
-		credential, _, _ := state.SinglePassword(x.user.name, p.stamp.Time)
+		credential, _, _ := state.Auth().SinglePassword(x.user.name, p.stamp.Time)
 		return maySignIn, credential == chat.TokenCredential(x.hash)
 	case passkey:
 		proof := &chat.Proof{Way: chat.ByPasskey, Account: x.user.uid, Version: x.id, Challenge: p.stamp.Index}
@@ -154,7 +154,7 @@ func (p *secretProber) try(x *secret) (rights, bool) {
 		newcomer.uid = p.apply(chat.Signup{Name: newcomer.name}, &chat.Evidence{Hash: "any", Invite: x.hash}).Result.UID
 		return p.rightsOf(state, newcomer), newcomer.uid != 0
 	case resetLink:
-		return maySignIn | isAdmin, state.HasReset(x.user.name, x.hash, p.stamp.Time)
+		return maySignIn | isAdmin, state.Auth().HasReset(x.user.name, x.hash, p.stamp.Time)
 	case scheduled:
 		p.stamp.Date = x.due
 		fire := chat.Fire{Account: x.user.uid, ID: chat.ScheduledID(x.id), Version: x.id, Due: x.due}

@@ -13,8 +13,8 @@ import (
 func (r directReadCheck) compareCredentials() {
 	s := r.state
 	hasPasskey := func(a *Account) bool { return a.Exists() && len(a.Factors().Passkeys) > 0 }
-	r.expect("HasPasskeys", nil, s.HasPasskeys(), slices.ContainsFunc(r.accounts, hasPasskey))
-	r.expect("LockedOut", nil, s.LockedOut(), r.sortedNames(func(a *Account) bool {
+	r.expect("HasPasskeys", nil, s.Auth().HasPasskeys(), slices.ContainsFunc(r.accounts, hasPasskey))
+	r.expect("LockedOut", nil, s.Auth().LockedOut(), r.sortedNames(func(a *Account) bool {
 		needsSSO := a.Exists() && a.noPassword.now() && !hasPasskey(a)
 		return needsSSO && !a.Suspended && !a.ssoIdentity.now().removed
 	}))
@@ -22,7 +22,7 @@ func (r directReadCheck) compareCredentials() {
 	if a := firstMatch(r.accounts, hasPasskey); a != nil {
 		host = oneOf(r, host, a.Factors().Passkeys[0].Passkey.Host)
 	}
-	stranded, _ := s.StrandedPasskeys([]string{host})
+	stranded, _ := s.Auth().StrandedPasskeys([]string{host})
 	r.expect("StrandedPasskeys", host, stranded, r.sortedNames(func(a *Account) bool {
 		works := slices.ContainsFunc(a.Factors().Passkeys, func(f Factor) bool { return f.Passkey.Host == host })
 		return hasPasskey(a) && !works && !a.Suspended

@@ -351,7 +351,7 @@ func (c *Client) awaitsCredential() bool {
 	case a.IsIntegration() || a.Suspended:
 		c.needsRelogin = false
 		c.handleLockout()
-	case cl.Checks.Ledger.Chat.HasReset(name, code, int64(cl.Checks.Log[len(cl.Checks.Log)-1].Time)):
+	case cl.Checks.Ledger.Chat.Auth().HasReset(name, code, int64(cl.Checks.Log[len(cl.Checks.Log)-1].Time)):
 		c.needsRelogin = false
 		c.resetCode = code
 		c.usesReset = true

@@ -248,7 +248,7 @@ func (w *simulation) useFactors(p *person) {
 	case 2:
 	default:
 		isPasskey := w.oneIn(2)
-		proof := w.enrolment(w.live, isPasskey, !w.live.state.HasFactors(w.device(p)) || w.oneIn(3))
+		proof := w.enrolment(w.live, isPasskey, !w.live.state.Auth().HasFactors(w.device(p)) || w.oneIn(3))
 		if !w.applyWithEvidence(p, chat.AddFactor{}, chat.Evidence{Proof: proof}) {
 			return
 		} else if isPasskey {

@@ -154,7 +154,7 @@ func useResetLink(c *client.Client, r *plan.Roll, op plan.Op) {
 	k := c.Cluster.Checks
 	code := drawResetCode(r)
 	for i := range c.Cluster.Plan.Clients {
-		if k.Ledger.Chat.HasReset(client.AccountName(i), code, int64(k.Log[len(k.Log)-1].Time)) {
+		if k.Ledger.Chat.Auth().HasReset(client.AccountName(i), code, int64(k.Log[len(k.Log)-1].Time)) {
 			c.UseReset(i, code)
 			return
 		}

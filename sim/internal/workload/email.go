@@ -82,7 +82,7 @@ func useEmail(c *client.Client, r *plan.Roll, op plan.Op) {
 		c.Send(invite)
 	case kind < 6:
 		pool.AskServer(r, invite)
-	case kind < 9 && c.Account == c.Number && pool.Checks.Ledger.Chat.HasReset(a.Name, reset, 0):
+	case kind < 9 && c.Account == c.Number && pool.Checks.Ledger.Chat.Auth().HasReset(a.Name, reset, 0):
 		c.UseReset(c.Account, reset)
 	case kind < 9:
 		pool.AskServer(r, chat.RequestReset{Account: a.UID, Address: e.Address, Link: link})
