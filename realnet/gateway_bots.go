@@ -192,7 +192,7 @@ type botErrorQueue struct {
 // tokens and doesn't wait for replication.
 func (g *Gateway) RecordBotError(hash chat.InviteHash, word, method, channel string) {
 	isKnown := func(state *chat.State) bool {
-		if state.IsPausedToken(hash) { // clients see an ordinary authentication error
+		if state.Revocations().IsPausedToken(hash) { // clients see an ordinary authentication error
 			word = chat.PausedRefusal
 			return true
 		}

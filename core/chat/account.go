@@ -224,7 +224,7 @@ func (s *State) remove(d *device, out *Outcome) {
 	a.devices = slices.Delete(a.devices, i, i+1)
 	s.changed.devices = append(s.changed.devices, d.id)
 	out.Closed = append(out.Closed, d.id)
-	s.credentials().deviceEnded(d)
+	s.revocations.deviceEnded(d)
 	s.trim(a, out)
 }
 
@@ -264,7 +264,7 @@ func (c Passwd) fields(v *codec.Visitor) Command {
 func (c Passwd) apply(s *State, x execution) {
 	s.passwd(x.at, x.device, c, x.evidence, x.out)
 	if x.out.Result.Code == OK {
-		s.credentials().revoke(x, distrustOthers(OnNewPassword, x.caller(), x.device, c.Keep))
+		s.revocations.revoke(x, distrustOthers(OnNewPassword, x.caller(), x.device, c.Keep))
 	}
 }
 

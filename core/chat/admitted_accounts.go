@@ -17,18 +17,18 @@ func (a *account) asCredential() credential {
 }
 
 // recordInviteUse records that the creator of an invite may control the account that has used it.
-func (cs credentials) recordInviteUse(a *account, v *invite) {
-	knowers := cs.knowersOf(v.credential())
+func (rv *Revocations) recordInviteUse(a *account, v *invite) {
+	knowers := rv.knowersOf(v.credential())
 	if knowers == nil && v.by != 0 {
-		knowers = cs.devicesSoFar(cs.s.byUID(v.by))
+		knowers = rv.devicesSoFar(rv.s.byUID(v.by))
 	}
-	cs.setKnowers(a.asCredential(), knowers...)
+	rv.setKnowers(a.asCredential(), knowers...)
 }
 
 // recordResetUse does the same for the link with this hash, unless the user has requested it by email.
-func (cs credentials) recordResetUse(a *account, hash InviteHash) {
-	if l := lookup(cs.s.auth.resets, a.uid, compareReset); l != nil && l.hash == hash {
-		cs.setKnowers(a.asCredential(), cs.knowersOf(l.credential())...)
+func (rv *Revocations) recordResetUse(a *account, hash InviteHash) {
+	if l := lookup(rv.s.auth.resets, a.uid, compareReset); l != nil && l.hash == hash {
+		rv.setKnowers(a.asCredential(), rv.knowersOf(l.credential())...)
 	}
 }
 

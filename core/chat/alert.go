@@ -41,7 +41,7 @@ func (s *State) AlertCount() int { return s.alertCount }
 // Notifies reports whether a pending push notification may still be sent to a device at cluster time now.
 func (s *State) Notifies(dev DeviceID, alert *Alert, now int64) bool {
 	d := s.devices[dev]
-	if d != nil && s.isPaused(d.owner) {
+	if d != nil && s.revocations.isPaused(d.owner) {
 		return false
 	}
 	return d != nil && !s.fenced(d) && now-alert.Time < AlertLifeNs && s.wantsAlert(d.owner, alert)

@@ -110,7 +110,7 @@ func (c SetBotToken) apply(s *State, x execution) {
 		x.out.Result = Result{Code: BadToken}
 	default:
 		s.replaceToken(x, p, c.Hash)
-		s.credentials().revoke(x, revocation{event: OnNewPassword, account: a, keep: c.Keep})
+		s.revocations.revoke(x, revocation{event: OnNewPassword, account: a, keep: c.Keep})
 		x.out.Name = a.name
 		if p.hasToken() {
 			s.Schedules().announceHold(x.at, s.responsibleUsers(a), a, "they were scheduled with an earlier token")
@@ -132,7 +132,7 @@ func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
 // recordTokenHolder records who received a bot's new token, which is normally the caller. If the caller is itself a bot
 // below feature level 13, the account responsible for the caller's own token is recorded instead.
 func (s *State) recordTokenHolder(x execution, bot *program) {
-	s.credentials().recordCreator(x, bot.credential())
+	s.revocations.recordCreator(x, bot.credential())
 	holder := cmp.Or(x.by(), bot.account.uid)
 	switch caller := s.program(x.by()); {
 	case caller == nil:

@@ -12,7 +12,7 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 		return 0, NoSuchHook
 	case p.account.suspended:
 		return 0, Suspended
-	case s.pauseOf(p.account.uid) != 0:
+	case s.revocations.pauseOf(p.account.uid) != 0:
 		return 0, Paused
 	default:
 		return p.account.uid, OK
@@ -30,7 +30,7 @@ func (s *State) UploaderOf(hash InviteHash) (UID, Code) {
 
 func (s *State) isUploadingHook(uid UID) bool {
 	p := s.program(uid)
-	return s.level >= levelHookUploads && p != nil && p.isHook() && s.pauseOf(uid) == 0
+	return s.level >= levelHookUploads && p != nil && p.isHook() && s.revocations.pauseOf(uid) == 0
 }
 
 // InnerCommand decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the

@@ -2,13 +2,10 @@ package chat
 
 import "parley/core/checksum"
 
-// credentials has the methods that track and revoke everything that lets someone in or acts for them.
-type credentials struct{ s *State }
+// Revocations tracks and revokes everything that lets someone in or acts for them.
+type Revocations struct {
+	s *State
 
-func (s *State) credentials() credentials { return credentials{s} }
-
-// credentialState is the part of State that belongs to credentials.
-type credentialState struct {
 	knowledge rowSet[knowledge]
 	reasons   rowSet[pauseReasons]
 	watched   rowSet[watchedBot]
@@ -18,7 +15,13 @@ type credentialState struct {
 	now        int64 // cluster time
 	stops      []Stop
 	roomLosses []revocation
+
+	pauses            rowSet[pausedProgram]
+	credentialDevices rowSet[credentialDevice]
 }
+
+// Revocations Revocations returns the state of revocation.
+func (s *State) Revocations() *Revocations { return &s.revocations }
 
 // credential identifies one credential, of any kind.
 type credential struct {
@@ -69,14 +72,14 @@ func (it *scheduledItem) credential() credential {
 }
 
 // partsOf lists the credentials that are part of an account, except its devices.
-func (cs credentials) partsOf(a *account) (list []credential) {
+func (rv *Revocations) partsOf(a *account) (list []credential) {
 	for _, k := range a.factors().passkeys {
 		list = append(list, a.credential(PasskeyCredential, k.id))
 	}
-	if cs.s.Mail().addedAddress(a) != "" {
+	if rv.s.Mail().addedAddress(a) != "" {
 		list = append(list, a.credential(AddressCredential, addressID))
 	}
-	for _, it := range cs.s.Schedules().agenda(a.uid).items {
+	for _, it := range rv.s.Schedules().agenda(a.uid).items {
 		if it.sends() && (it.Due != 0 || it.isInReview()) {
 			list = append(list, it.credential())
 		}
@@ -85,45 +88,44 @@ func (cs credentials) partsOf(a *account) (list []credential) {
 }
 
 // transferable lists the credentials that any account may know.
-func (cs credentials) transferable() (list []credential) {
-	for _, p := range cs.s.programs.all {
+func (rv *Revocations) transferable() (list []credential) {
+	for _, p := range rv.s.programs.all {
 		if p.hasToken() {
 			list = append(list, p.credential())
 		}
 	}
-	for i := range cs.s.invites.all {
-		list = append(list, cs.s.invites.all[i].credential())
+	for i := range rv.s.invites.all {
+		list = append(list, rv.s.invites.all[i].credential())
 	}
-	for _, l := range cs.s.auth.resets {
+	for _, l := range rv.s.auth.resets {
 		list = append(list, l.credential())
 	}
 	return list
 }
 
 // beginEntry runs before each entry's command.
-func (cs credentials) beginEntry(at Stamp, out *Outcome) {
-	cs.s.access.now = at.Time
-	if len(cs.s.access.doubts) > 0 {
+func (rv *Revocations) beginEntry(at Stamp, out *Outcome) {
+	rv.now = at.Time
+	if len(rv.doubts) > 0 {
 		x := execution{at: at, out: out}
-		cs.expireDoubts(x)
-		out.Overdue = cs.takeStops(x)
+		rv.expireDoubts(x)
+		out.Overdue = rv.takeStops(x)
 	}
 }
 
 // finishEntry runs after each entry's command. Decisions that depend on membership wait until here, so that they don't
 // depend on the order in which a command adds and removes members.
-func (cs credentials) finishEntry(x execution) {
-	state := &cs.s.access
-	for _, r := range state.roomLosses {
+func (rv *Revocations) finishEntry(x execution) {
+	for _, r := range rv.roomLosses {
 		if r.account.isLiving() && !r.room.isDeleted() && !r.room.readableBy(r.account) {
-			cs.revoke(x, r)
+			rv.revoke(x, r)
 		}
 	}
-	state.roomLosses = nil
-	if len(state.watched) > 0 {
-		cs.checkWatchedBots(x)
+	rv.roomLosses = nil
+	if len(rv.watched) > 0 {
+		rv.checkWatchedBots(x)
 	}
-	if len(state.stops) > 0 {
-		x.out.Stopped = cs.takeStops(x)
+	if len(rv.stops) > 0 {
+		x.out.Stopped = rv.takeStops(x)
 	}
 }

@@ -45,7 +45,7 @@ func (s *State) endAccount(at Stamp, departure revocation, out *Outcome) {
 	a := departure.account
 	out.Result.Discarded = a.queued()
 	out.Name = a.name
-	s.credentials().revoke(execution{at: at, out: out}, departure)
+	s.revocations.revoke(execution{at: at, out: out}, departure)
 	s.forgetAccount(at, a, out)
 }
 

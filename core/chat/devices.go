@@ -92,7 +92,7 @@ func (c EndDevices) apply(s *State, x execution) {
 		return
 	}
 	x.out.Result.UID = a.uid
-	r := s.credentials().planIfNeeded(c.revocation(s, a, x.device)) // while the devices' records still exist
+	r := s.revocations.planIfNeeded(c.revocation(s, a, x.device)) // while the devices' records still exist
 	for _, d := range slices.Clone(a.devices) {
 		if d != x.device && (c.All || d.id == c.Device) {
 			x.out.Result.Discarded += bit(!s.fenced(d))
@@ -106,7 +106,7 @@ func (c EndDevices) apply(s *State, x execution) {
 	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.
 	if c.All || len(x.out.Closed) > 0 {
 		s.auth.endGrants(a)
-		s.credentials().carryOut(x, r)
+		s.revocations.carryOut(x, r)
 	}
 }
 

@@ -37,7 +37,7 @@ func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
 	if s.level < levelRevocation {
 		return
 	}
-	s.credentials().revoke(x, revocation{event: OnGuestRole, account: a})
+	s.revocations.revoke(x, revocation{event: OnGuestRole, account: a})
 	for _, m := range slices.Clone(a.rooms) {
 		if !m.room.isGroup() && !slices.Contains(kept, m.room) {
 			s.emitLeft(x.at, m, true, x.out)

@@ -138,10 +138,10 @@ func (im *Imports) makePrivate(r *room) {
 			s.dropReadAlerts(m.account.uid, id)
 		}
 	}
-	for _, c := range s.credentials().transferable() {
+	for _, c := range s.revocations.transferable() {
 		if c.kind == HookCredential && r.hasHook(s.program(UID(c.id))) {
-			for _, k := range s.credentials().knowersOf(c) {
-				s.credentials().noteRoomLoss(execution{}, s.byUID(k.account), r, false)
+			for _, k := range s.revocations.knowersOf(c) {
+				s.revocations.noteRoomLoss(execution{}, s.byUID(k.account), r, false)
 			}
 		}
 	}

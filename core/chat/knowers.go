@@ -52,19 +52,19 @@ func (k *knower) fields(v *codec.Visitor) {
 	v.Flag(&k.isApprover)
 }
 
-func (cs credentials) knowersOf(c credential) []knower {
-	v, _ := findRow(cs.s.access.knowledge, c.key())
+func (rv *Revocations) knowersOf(c credential) []knower {
+	v, _ := findRow(rv.knowledge, c.key())
 	return v.list()
 }
 
-func (cs credentials) recordsOf(account UID, kind CredentialKind) []knowledge {
-	return rowsWithPrefix(cs.s.access.knowledge, knowledgePrefix(account, kind))
+func (rv *Revocations) recordsOf(account UID, kind CredentialKind) []knowledge {
+	return rowsWithPrefix(rv.knowledge, knowledgePrefix(account, kind))
 }
 
 // ofDevice returns a device as a credential. Its id is 0 if it has no record, because it signed in on its own.
-func (cs credentials) ofDevice(d *device) credential {
+func (rv *Revocations) ofDevice(d *device) credential {
 	c := credential{kind: DeviceCredential, account: d.owner.uid, device: d.id}
-	for _, v := range cs.recordsOf(c.account, DeviceCredential) {
+	for _, v := range rv.recordsOf(c.account, DeviceCredential) {
 		if v.id >= firstDeviceRecord && v.device == d.id {
 			c.id = v.id
 		}
@@ -73,26 +73,26 @@ func (cs credentials) ofDevice(d *device) credential {
 }
 
 // isCurrent reports whether a knower is a signed-in device or a valid token.
-func (cs credentials) isCurrent(k knower) bool {
-	if p := cs.s.program(k.account); p != nil {
+func (rv *Revocations) isCurrent(k knower) bool {
+	if p := rv.s.program(k.account); p != nil {
 		return p.hasToken() && p.asKnower().device == k.device
 	}
-	d := cs.s.devices[k.device]
+	d := rv.s.devices[k.device]
 	return d != nil && d.owner.uid == k.account
 }
 
 // hasApproved reports whether a knower has approved a device that is signed in, or that may still sign in.
-func (cs credentials) hasApproved(k knower) bool {
+func (rv *Revocations) hasApproved(k knower) bool {
 	k.isApprover = true
-	return slices.ContainsFunc(cs.recordsOf(k.account, DeviceCredential), func(v knowledge) bool {
+	return slices.ContainsFunc(rv.recordsOf(k.account, DeviceCredential), func(v knowledge) bool {
 		return slices.Contains(v.list(), k)
 	})
 }
 
-func (cs credentials) store(v knowledge, list []knower) {
+func (rv *Revocations) store(v knowledge, list []knower) {
 	var kept []knower
 	for _, k := range list {
-		if !cs.isCurrent(k) && !cs.hasApproved(k) {
+		if !rv.isCurrent(k) && !rv.hasApproved(k) {
 			k = knower{account: k.account}
 		}
 		if !slices.Contains(kept, k) {
@@ -101,24 +101,24 @@ func (cs credentials) store(v knowledge, list []knower) {
 	}
 	v.knowers = encodeKnowers(kept)
 	if len(kept) > 0 {
-		putRow(cs.s, &cs.s.access.knowledge, v)
+		putRow(rv.s, &rv.knowledge, v)
 	} else {
-		removeRow(cs.s, &cs.s.access.knowledge, v.key())
+		removeRow(rv.s, &rv.knowledge, v.key())
 	}
 }
 
 // setKnowers replaces the knowers of a credential. It does nothing below feature level 14.
-func (cs credentials) setKnowers(c credential, list ...knower) {
-	if cs.s.level >= LevelRevocationTable {
-		cs.store(knowledge{prefix: c.key()[0], id: c.id, device: c.device}, list)
+func (rv *Revocations) setKnowers(c credential, list ...knower) {
+	if rv.s.level >= LevelRevocationTable {
+		rv.store(knowledge{prefix: c.key()[0], id: c.id, device: c.device}, list)
 	}
 }
 
-func (cs credentials) forget(c credential) { removeRow(cs.s, &cs.s.access.knowledge, c.key()) }
+func (rv *Revocations) forget(c credential) { removeRow(rv.s, &rv.knowledge, c.key()) }
 
 // callerAs returns the calling device as a knower, or nothing for an operator. a is the caller's account.
-func (cs credentials) callerAs(x execution, a UID) []knower {
-	if p := cs.s.program(a); p != nil {
+func (rv *Revocations) callerAs(x execution, a UID) []knower {
+	if p := rv.s.program(a); p != nil {
 		return []knower{p.asKnower()}
 	} else if a != 0 {
 		return []knower{{account: a, device: x.id}}
@@ -127,78 +127,78 @@ func (cs credentials) callerAs(x execution, a UID) []knower {
 }
 
 // recordCreator records that only the caller knows a new credential.
-func (cs credentials) recordCreator(x execution, c credential) {
-	cs.setKnowers(c, cs.callerAs(x, x.by())...)
+func (rv *Revocations) recordCreator(x execution, c credential) {
+	rv.setKnowers(c, rv.callerAs(x, x.by())...)
 }
 
 // addCaller records that the caller knows a credential too. A credential without a record stays without one.
-func (cs credentials) addCaller(x execution, c credential) {
-	if list := cs.knowersOf(c); list != nil {
-		cs.setKnowers(c, append(list, cs.callerAs(x, x.by())...)...)
+func (rv *Revocations) addCaller(x execution, c credential) {
+	if list := rv.knowersOf(c); list != nil {
+		rv.setKnowers(c, append(list, rv.callerAs(x, x.by())...)...)
 	}
 }
 
 // recordUse records that the calling device has confirmed an account's address, or has added or used a passkey. The
 // device may be signing in, so that it is not x.device.
-func (cs credentials) recordUse(x execution, a *account, id uint64) {
-	caller := cs.callerAs(x, a.uid)
+func (rv *Revocations) recordUse(x execution, a *account, id uint64) {
+	caller := rv.callerAs(x, a.uid)
 	passkey := a.credential(PasskeyCredential, id)
-	switch others := cs.knowersOf(passkey); {
-	case cs.s.level < LevelRevocationTable:
-		cs.s.recordCredentialDevice(x, a, id)
+	switch others := rv.knowersOf(passkey); {
+	case rv.s.level < LevelRevocationTable:
+		rv.recordCredentialDevice(x, a, id)
 	case id == addressID:
-		cs.setKnowers(a.credential(AddressCredential, id), caller...)
+		rv.setKnowers(a.credential(AddressCredential, id), caller...)
 	case id == x.at.Index:
-		cs.setKnowers(passkey, caller...)
+		rv.setKnowers(passkey, caller...)
 	case others != nil:
-		cs.recordNewDevice(x, a, slices.DeleteFunc(slices.Clone(others), func(k knower) bool { return !cs.isCurrent(k) }))
-		cs.setKnowers(passkey, append(others, caller...)...)
+		rv.recordNewDevice(x, a, slices.DeleteFunc(slices.Clone(others), func(k knower) bool { return !rv.isCurrent(k) }))
+		rv.setKnowers(passkey, append(others, caller...)...)
 	}
 }
 
 // forgetUse is called when an account's address or passkey is removed.
-func (cs credentials) forgetUse(a *account, id uint64) {
-	cs.s.forgetCredentialDevice(a, id)
+func (rv *Revocations) forgetUse(a *account, id uint64) {
+	rv.forgetCredentialDevice(a, id)
 	if id == addressID {
-		cs.forget(a.credential(AddressCredential, id))
+		rv.forget(a.credential(AddressCredential, id))
 	} else {
-		cs.forget(a.credential(PasskeyCredential, id))
+		rv.forget(a.credential(PasskeyCredential, id))
 	}
 }
 
 // recordGrant records the caller as the approver of the device that will use a grant.
-func (cs credentials) recordGrant(x execution, kind Way) {
-	cs.setKnowers(x.caller().credential(DeviceCredential, uint64(kind)), knower{x.by(), x.id, true})
+func (rv *Revocations) recordGrant(x execution, kind Way) {
+	rv.setKnowers(x.caller().credential(DeviceCredential, uint64(kind)), knower{x.by(), x.id, true})
 }
 
 // useGrant passes the record of a grant to the calling device.
-func (cs credentials) useGrant(x execution, a *account, kind Way) {
+func (rv *Revocations) useGrant(x execution, a *account, kind Way) {
 	grant := a.credential(DeviceCredential, uint64(kind))
-	cs.recordNewDevice(x, a, cs.knowersOf(grant))
-	cs.forget(grant)
+	rv.recordNewDevice(x, a, rv.knowersOf(grant))
+	rv.forget(grant)
 }
 
 // recordNewDevice records the devices behind the calling device, if the entry has signed it in.
-func (cs credentials) recordNewDevice(x execution, a *account, behind []knower) {
+func (rv *Revocations) recordNewDevice(x execution, a *account, behind []knower) {
 	if x.device == nil {
-		cs.setKnowers(credential{kind: DeviceCredential, account: a.uid, id: firstDeviceRecord + x.at.Index, device: x.id},
+		rv.setKnowers(credential{kind: DeviceCredential, account: a.uid, id: firstDeviceRecord + x.at.Index, device: x.id},
 			behind...)
 	}
 }
 
 // deviceEnded is called after a device has been signed out, for any reason.
-func (cs credentials) deviceEnded(d *device) {
-	if c := cs.ofDevice(d); c.id != 0 {
-		cs.bequeath(knower{account: c.account, device: d.id}, c)
+func (rv *Revocations) deviceEnded(d *device) {
+	if c := rv.ofDevice(d); c.id != 0 {
+		rv.bequeath(knower{account: c.account, device: d.id}, c)
 	}
 }
 
 // bequeath passes what an ended device or token knew to those who knew it, and deletes its own record.
-func (cs credentials) bequeath(ended knower, own credential) {
-	heirs := cs.knowersOf(own)
+func (rv *Revocations) bequeath(ended knower, own credential) {
+	heirs := rv.knowersOf(own)
 	hasApprover := slices.ContainsFunc(heirs, func(k knower) bool { return k.isApprover })
 	for kind := range credentialKinds {
-		for _, v := range slices.Concat(cs.recordsOf(0, kind), cs.recordsOf(ended.account, kind)) {
+		for _, v := range slices.Concat(rv.recordsOf(0, kind), rv.recordsOf(ended.account, kind)) {
 			list := v.list()
 			i := slices.IndexFunc(list, func(k knower) bool { return k.account == ended.account && k.device == ended.device })
 			if i < 0 {
@@ -210,43 +210,43 @@ func (cs credentials) bequeath(ended knower, own credential) {
 			if hasApprover && list[i].isApprover { // a device needs only its nearest approver
 				list = slices.Delete(list, i, i+1)
 			}
-			cs.store(v, list)
+			rv.store(v, list)
 		}
 	}
-	cs.forget(own)
+	rv.forget(own)
 }
 
 // recordEarlier runs when feature level 14 is enabled, and stops nothing. It attributes each credential to the device
 // that level 13 recorded, or else to all devices that its holder has or has had.
-func (cs credentials) recordEarlier() {
-	s := cs.s
-	all := cs.transferable()
+func (rv *Revocations) recordEarlier() {
+	s := rv.s
+	all := rv.transferable()
 	for _, a := range s.byKey {
-		all = append(all, cs.partsOf(a)...)
+		all = append(all, rv.partsOf(a)...)
 	}
 	for _, c := range all {
 		if holder := s.byUID(c.holder); holder != nil {
-			cs.setKnowers(c, cs.devicesSoFar(holder)...)
+			rv.setKnowers(c, rv.devicesSoFar(holder)...)
 		}
 	}
-	for _, known := range slices.Clone(s.credentialDevices) {
+	for _, known := range slices.Clone(rv.credentialDevices) {
 		a := s.byUID(known.account)
 		c := a.credential(PasskeyCredential, known.credential)
 		if known.credential == addressID {
 			c.kind = AddressCredential
 		}
-		cs.setKnowers(c, knower{account: a.uid, device: known.device})
-		s.forgetCredentialDevice(a, known.credential)
+		rv.setKnowers(c, knower{account: a.uid, device: known.device})
+		rv.forgetCredentialDevice(a, known.credential)
 	}
 	for _, p := range s.programs.all {
-		cs.setReasons(p, cs.reasonsOf(p))
-		cs.watchEarlier(p)
+		rv.setReasons(p, rv.reasonsOf(p))
+		rv.watchEarlier(p)
 	}
 }
 
-func (cs credentials) devicesSoFar(a *account) []knower {
+func (rv *Revocations) devicesSoFar(a *account) []knower {
 	list := []knower{{account: a.uid}}
-	if p := cs.s.program(a.uid); p != nil {
+	if p := rv.s.program(a.uid); p != nil {
 		return append(list, p.asKnower())
 	}
 	for _, d := range a.devices {
@@ -270,7 +270,7 @@ var knowledgeTable = &row.Table{Name: "knower", Key: 2, Hot: true, Later: true, 
 // A row without its credential is harmless, so it is accepted.
 var knowledgeState = func() *table {
 	t := unownedRowSetTable(knowledgeTable, Level14,
-		func(s *State) *rowSet[knowledge] { return &s.access.knowledge },
+		func(s *State) *rowSet[knowledge] { return &s.revocations.knowledge },
 		validatingDecoder(func(s *State, v knowledge) bool {
 			list := v.list()
 			isUnknown := func(k knower) bool { return s.byUID(k.account) == nil }
@@ -278,10 +278,10 @@ var knowledgeState = func() *table {
 			return max(v.prefix, v.id) <= maxKey && isWellFormed && !slices.ContainsFunc(list, isUnknown)
 		}))
 	t.forget = func(s *State, d deletion) {
-		s.credentials().forget(d.account.asCredential())
+		s.revocations.forget(d.account.asCredential())
 		for kind := range credentialKinds {
-			for _, v := range slices.Clone(s.credentials().recordsOf(d.account.uid, kind)) {
-				removeRow(s, &s.access.knowledge, v.key())
+			for _, v := range slices.Clone(s.revocations.recordsOf(d.account.uid, kind)) {
+				removeRow(s, &s.revocations.knowledge, v.key())
 			}
 		}
 	}

@@ -102,11 +102,11 @@ func (c Raise) apply(s *State, x execution) {
 		s.dismissFromWarningRooms(x)
 	}
 	if before < levelRevocation && c.Level >= levelRevocation {
-		s.pauseAbandoned(x)
+		s.revocations.pauseAbandoned(x)
 	}
 	s.raise(x.at, c.Level)
 	if before < LevelRevocationTable && c.Level >= LevelRevocationTable {
-		s.credentials().recordEarlier()
+		s.revocations.recordEarlier()
 	}
 }
 

@@ -38,7 +38,7 @@ func (c Login) apply(s *State, x execution) {
 		s.enter(x, a, c.Label)
 		recordFirstSocket(s, x.at, a, c.Label)
 	} else if x.out.Result.Code == Paused {
-		s.credentials().noteRefused(x.at, a, "login")
+		s.revocations.noteRefused(x.at, a, "login")
 	}
 }
 
@@ -79,7 +79,7 @@ func (s *State) refuseLogin(x execution, a *account, c Login) Result {
 		return Result{Code: Retry}
 	case a.suspended:
 		return Result{Code: Suspended}
-	case s.pauseOf(a.uid) != 0:
+	case s.revocations.pauseOf(a.uid) != 0:
 		return Result{Code: Paused}
 	}
 	return s.refuseDevice(x, a, c.Takeover)

@@ -100,7 +100,7 @@ func (m Mail) confirmAddress(x execution, address string) {
 		m.notifyOldAddress(x, a)
 	}
 	e.Email = Email{Address: address, Off: e.Off && e.Address != "", Version: x.at.Index}
-	m.s.credentials().recordUse(x, a, addressID)
+	m.s.revocations.recordUse(x, a, addressID)
 	m.cancelLinks(a)
 	x.out.notifyChanged(a)
 }
@@ -145,7 +145,7 @@ func (RemoveEmail) audit(out *Outcome) string {
 // revokeAddress removes an account's address, and notifies that address by email.
 func (m Mail) revokeAddress(x execution, a *account) {
 	if address := m.addedAddress(a); address != "" {
-		m.s.credentials().note(Stop{Kind: AddressCredential, State: StopRevoked, Account: a.uid, Name: address})
+		m.s.revocations.note(Stop{Kind: AddressCredential, State: StopRevoked, Account: a.uid, Name: address})
 	}
 	m.notifyOldAddress(x, a)
 	m.removeAddress(a, x.out)
@@ -165,7 +165,7 @@ func (m Mail) removeAddress(a *account, out *Outcome) {
 	e := m.editAccount(a)
 	// The next sign-in restores an SSO address, but must not resume the missed-message emails.
 	e.Email = Email{Off: e.Off || e.FromSSO}
-	m.s.credentials().forgetUse(a, addressID)
+	m.s.revocations.forgetUse(a, addressID)
 	m.cancelLinks(a)
 	m.dropMissed(e, everyAlert)
 	out.notifyChanged(a)

@@ -214,7 +214,7 @@ var fates = []struct {
 		return w.stores(emailTable, "address", row.S("lea@example.org"))
 	}},
 	{"+++- ++- ---- --", "knower", "her address has knowers", func(w *leaver) bool {
-		return len(w.s.credentials().recordsOf(w.lea, AddressCredential)) > 0
+		return len(w.s.revocations.recordsOf(w.lea, AddressCredential)) > 0
 	}},
 	{"++++ ++- ---- --", "provider_doubt", "account", nil},
 	{"+++- ++- ---- --", "missed_message", "account", nil},
@@ -287,7 +287,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	}
 	withDoubtedLeaver := func() *leaver {
 		w := withLeaver(t, NewestLevel)
-		w.s.credentials().startDoubt(w.s.byUID(w.lea), w.at.Time)
+		w.s.revocations.startDoubt(w.s.byUID(w.lea), w.at.Time)
 		w.send("bob", "cy", "this entry stores the doubt")
 		return w
 	}

@@ -39,20 +39,20 @@ func (p *pause) fields(v *codec.Visitor) {
 	v.Number(&p.account, &p.root)
 }
 
-func (cs credentials) reasonsOf(p *program) []pause {
-	if v, found := findRow(cs.s.access.reasons, rowKey{uint64(p.account.uid)}); found {
+func (rv *Revocations) reasonsOf(p *program) []pause {
+	if v, found := findRow(rv.reasons, rowKey{uint64(p.account.uid)}); found {
 		return v.list()
 	}
-	if cause := cs.s.pauseOf(p.account.uid); cause != 0 {
-		return []pause{cs.inferReason(p, cause)}
+	if cause := rv.pauseOf(p.account.uid); cause != 0 {
+		return []pause{rv.inferReason(p, cause)}
 	}
 	return nil
 }
 
 // inferReason returns the reason for a pause of which only the cause is known, because it dates from level 13, a
 // restore or a salvage.
-func (cs credentials) inferReason(p *program, cause PauseReason) pause {
-	s := cs.s
+func (rv *Revocations) inferReason(p *program, cause PauseReason) pause {
+	s := rv.s
 	switch cause {
 	case PausedByRevocation:
 		return pause{event: OnNewPassword, root: p.account.uid}
@@ -61,7 +61,7 @@ func (cs credentials) inferReason(p *program, cause PauseReason) pause {
 	}
 	root := p
 	for range s.programs.all { // bots can hold each other's tokens, so bound the walk
-		if holder := s.program(root.responsible); holder != nil && s.isPaused(holder.account) {
+		if holder := s.program(root.responsible); holder != nil && rv.isPaused(holder.account) {
 			root = holder
 		}
 	}
@@ -72,27 +72,27 @@ func (cs credentials) inferReason(p *program, cause PauseReason) pause {
 }
 
 // setReasons stores the reasons, and the one that lists show: the first that doesn't end automatically.
-func (cs credentials) setReasons(p *program, list []pause) {
-	s := cs.s
+func (rv *Revocations) setReasons(p *program, list []pause) {
+	s := rv.s
 	uid := p.account.uid
 	if len(list) == 0 {
-		removeRow(s, &s.pauses, rowKey{uint64(uid)})
-		removeRow(s, &s.access.reasons, rowKey{uint64(uid)})
+		removeRow(s, &rv.pauses, rowKey{uint64(uid)})
+		removeRow(s, &rv.reasons, rowKey{uint64(uid)})
 		return
 	}
 	shown := max(0, slices.IndexFunc(list, func(why pause) bool { return revocationTable[why.event].reason != PausedBySuspension }))
-	putRow(s, &s.pauses, pausedProgram{uid, revocationTable[list[shown].event].reason})
-	putRow(s, &s.access.reasons, pauseReasons{uid, encodePauses(list)})
+	putRow(s, &rv.pauses, pausedProgram{uid, revocationTable[list[shown].event].reason})
+	putRow(s, &rv.reasons, pauseReasons{uid, encodePauses(list)})
 }
 
 // pause adds a reason to a bot or webhook.
-func (cs credentials) pause(x execution, p *program, why pause) {
-	s := cs.s
-	earlier := cs.reasonsOf(p)
+func (rv *Revocations) pause(x execution, p *program, why pause) {
+	s := rv.s
+	earlier := rv.reasonsOf(p)
 	if !slices.Contains(earlier, why) {
-		cs.setReasons(p, append(earlier, why))
+		rv.setReasons(p, append(earlier, why))
 	}
-	cs.noteProgram(p, StopPaused, earlier != nil)
+	rv.noteProgram(p, StopPaused, earlier != nil)
 	if earlier != nil {
 		return
 	}
@@ -107,82 +107,82 @@ func (cs credentials) pause(x execution, p *program, why pause) {
 		}
 	}
 	if a.holder() != nil { // it is running, and a refused feed never reaches the log
-		cs.noteRefused(x.at, a, "feed")
+		rv.noteRefused(x.at, a, "feed")
 	}
 }
 
 // restorePause pauses a bot or webhook for a restore or a salvage.
-func (cs credentials) restorePause(x execution, p *program, cause PauseReason) {
-	if cause != PausedBySuspension || cs.reasonsOf(p) == nil {
-		cs.pause(x, p, cs.inferReason(p, cause))
+func (rv *Revocations) restorePause(x execution, p *program, cause PauseReason) {
+	if cause != PausedBySuspension || rv.reasonsOf(p) == nil {
+		rv.pause(x, p, rv.inferReason(p, cause))
 	}
 }
 
 // dropReasons removes the matching reasons from a bot or webhook, and the same ones from whatever stopped with it.
-func (cs credentials) dropReasons(p *program, matches func(pause) bool) {
-	all := cs.reasonsOf(p)
+func (rv *Revocations) dropReasons(p *program, matches func(pause) bool) {
+	all := rv.reasonsOf(p)
 	left := slices.DeleteFunc(slices.Clone(all), matches)
 	if len(left) == len(all) {
 		return
 	}
-	cs.setReasons(p, left)
+	rv.setReasons(p, left)
 	if len(left) == 0 {
-		cs.noteProgram(p, StopResumed, false)
+		rv.noteProgram(p, StopResumed, false)
 	} else {
-		cs.noteProgram(p, StopPaused, true)
+		rv.noteProgram(p, StopPaused, true)
 	}
-	for _, other := range cs.s.programs.all {
-		if !p.isHook() && other.hasToken() && cs.wasCreatedWith(p, other.credential()) {
-			cs.dropReasons(other, func(why pause) bool { return matches(why) && slices.Contains(all, why) })
+	for _, other := range rv.s.programs.all {
+		if !p.isHook() && other.hasToken() && rv.wasCreatedWith(p, other.credential()) {
+			rv.dropReasons(other, func(why pause) bool { return matches(why) && slices.Contains(all, why) })
 		}
 	}
 }
 
 // resume ends the pause of a bot or webhook because the caller has decided that its token is safe.
-func (cs credentials) resume(x execution, p *program) {
-	if cs.s.level < levelPauseReasons {
-		cs.s.endPause(p)
+func (rv *Revocations) resume(x execution, p *program) {
+	if rv.s.level < levelPauseReasons {
+		rv.endPause(p)
 		return
 	}
-	cs.dropReasons(p, func(pause) bool { return true })
-	cs.unwatch(p)
+	rv.dropReasons(p, func(pause) bool { return true })
+	rv.unwatch(p)
 	if x.by() == p.responsible { // an intruder could otherwise resume what another stolen device knew
-		cs.addCaller(x, p.credential())
+		rv.addCaller(x, p.credential())
 	}
 }
 
 // lift ends the pauses that these events of an account have caused, because the account has access again.
-func (cs credentials) lift(a *account, events ...RevocationEvent) {
-	if cs.s.level < levelPauseReasons {
-		cs.s.endSuspensionPauses(a)
+func (rv *Revocations) lift(a *account, events ...RevocationEvent) {
+	if rv.s.level < levelPauseReasons {
+		rv.endSuspensionPauses(a)
 		return
 	}
-	for _, stopped := range slices.Clone(cs.s.pauses) {
-		cs.dropReasons(cs.s.program(stopped.account), func(why pause) bool {
+	for _, stopped := range slices.Clone(rv.pauses) {
+		rv.dropReasons(rv.s.program(stopped.account), func(why pause) bool {
 			return why.account == a.uid && slices.Contains(events, why.event)
 		})
 	}
 }
 
 // entrust lets a departing user keep a bot or webhook working. Deleting that user later doesn't stop the webhook.
-func (cs credentials) entrust(p *program, leaver *account) {
-	cs.dropReasons(p, func(why pause) bool {
+func (rv *Revocations) entrust(p *program, leaver *account) {
+	rv.dropReasons(p, func(why pause) bool {
 		return why.account == leaver.uid && revocationTable[why.event].reason == PausedBySuspension
 	})
-	cs.unwatch(p)
+	rv.unwatch(p)
 	if c := p.credential(); c.kind == HookCredential {
-		cs.setKnowers(c, slices.DeleteFunc(cs.knowersOf(c), func(k knower) bool { return k.account == leaver.uid })...)
+		rv.setKnowers(c, slices.DeleteFunc(rv.knowersOf(c), func(k knower) bool { return k.account == leaver.uid })...)
 	}
 }
 
 // tokenEnded is called when the token of a bot or webhook has been replaced or revoked.
-func (cs credentials) tokenEnded(p *program, old knower) {
-	cs.setReasons(p, nil)
-	cs.unwatch(p)
+func (rv *Revocations) tokenEnded(p *program, old knower) {
+	rv.setReasons(p, nil)
+	rv.unwatch(p)
 	if c := p.credential(); c.kind == BotCredential {
-		cs.bequeath(old, c)
+		rv.bequeath(old, c)
 	} else {
-		cs.forget(c)
+		rv.forget(c)
 	}
 }
 
@@ -200,7 +200,7 @@ var pauseReasonsTable = &row.Table{
 
 // Deleting a bot needs no work here, because setToken deletes the row.
 var pauseReasonsState = unownedRowSetTable(pauseReasonsTable, Level14,
-	func(s *State) *rowSet[pauseReasons] { return &s.access.reasons },
+	func(s *State) *rowSet[pauseReasons] { return &s.revocations.reasons },
 	validatingDecoder(func(s *State, v pauseReasons) bool {
-		return s.pauseOf(v.program) != 0 && v.isWellFormed()
+		return s.revocations.pauseOf(v.program) != 0 && v.isWellFormed()
 	})).onRestore(restoresTokens)

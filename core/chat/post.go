@@ -133,7 +133,7 @@ func (c Post) apply(s *State, x execution) {
 		x.out.Result = Result{Code: Retry}
 	case answerable.suspended && (!p.isHook() || s.level < levelRevocation):
 		x.out.Result = Result{Code: Suspended}
-	case s.pauseOf(p.account.uid) != 0:
+	case s.revocations.pauseOf(p.account.uid) != 0:
 		x.out.Result = Result{Code: Paused}
 	case c.Command != "":
 		s.applyBotCommand(x, p, &c)

@@ -19,50 +19,50 @@ type ssoDoubt struct {
 }
 
 // doubt stops what a rejected user could read with, except the kept kinds.
-func (cs credentials) doubt(x execution, a *account, since int64, kept kindSet) {
-	cs.revoke(x, revocation{event: OnSSODoubt, account: a, sparesOthersInvites: true, kinds: kept})
-	cs.startDoubt(a, since)
+func (rv *Revocations) doubt(x execution, a *account, since int64, kept kindSet) {
+	rv.revoke(x, revocation{event: OnSSODoubt, account: a, sparesOthersInvites: true, kinds: kept})
+	rv.startDoubt(a, since)
 }
 
-func (cs credentials) startDoubt(a *account, since int64) {
-	if cs.s.level >= LevelRevocationTable {
-		putRow(cs.s, &cs.s.access.doubts, ssoDoubt{a.uid, since})
+func (rv *Revocations) startDoubt(a *account, since int64) {
+	if rv.s.level >= LevelRevocationTable {
+		putRow(rv.s, &rv.doubts, ssoDoubt{a.uid, since})
 	}
 }
 
 // endDoubt is called when a user has signed in with SSO.
-func (cs credentials) endDoubt(a *account) {
-	removeRowsOf(cs.s, &cs.s.access.doubts, a)
-	cs.lift(a, OnSSODoubt, OnSSOOverdue)
+func (rv *Revocations) endDoubt(a *account) {
+	removeRowsOf(rv.s, &rv.doubts, a)
+	rv.lift(a, OnSSODoubt, OnSSOOverdue)
 }
 
 // depart carries out the revocation for a user who has certainly left, and returns its steps.
-func (cs credentials) depart(x execution, r revocation) []step {
-	removeRowsOf(cs.s, &cs.s.access.doubts, r.account)
-	r = cs.planIfNeeded(r)
-	cs.carryOut(x, r)
+func (rv *Revocations) depart(x execution, r revocation) []step {
+	removeRowsOf(rv.s, &rv.doubts, r.account)
+	r = rv.planIfNeeded(r)
+	rv.carryOut(x, r)
 	return r.steps
 }
 
 // expireDoubts runs before every command, so no webhook posts after its time is up.
-func (cs credentials) expireDoubts(x execution) {
-	s := cs.s
-	for i := len(s.access.doubts) - 1; i >= 0; i-- {
-		d := s.access.doubts[i]
+func (rv *Revocations) expireDoubts(x execution) {
+	s := rv.s
+	for i := len(rv.doubts) - 1; i >= 0; i-- {
+		d := rv.doubts[i]
 		if x.at.Time-d.since < s.settings.UnconfirmedNs() {
 			continue
 		}
-		removeRow(s, &s.access.doubts, d.key())
+		removeRow(s, &rv.doubts, d.key())
 		if link, _ := findRow(s.sso.links, d.key()); link.removed {
-			cs.revoke(x, revocation{event: OnSSOOverdue, account: s.byUID(d.account), sparesOthersInvites: true})
+			rv.revoke(x, revocation{event: OnSSOOverdue, account: s.byUID(d.account), sparesOthersInvites: true})
 		}
 	}
 }
 
 // describeSparedHooks returns the sentence of a warning that names the webhooks that this entry has spared, or "".
-func (cs credentials) describeSparedHooks(a *account) string {
+func (rv *Revocations) describeSparedHooks(a *account) string {
 	var names []string
-	for _, stop := range cs.s.access.stops {
+	for _, stop := range rv.stops {
 		if stop.Kind == HookCredential && stop.State == StopContinues {
 			names = append(names, stop.Name+" in "+stop.Room)
 		}
@@ -74,7 +74,7 @@ func (cs credentials) describeSparedHooks(a *account) string {
 		names = slices.Replace(names, maxNamedAccounts, len(names), fmt.Sprintf("and %d more", more))
 	}
 	return fmt.Sprintf(" These webhooks keep working, but are paused if %s has not signed in within %s: %s.",
-		a.name, formatPeriod(cs.s.settings.UnconfirmedNs()/second), strings.Join(names, ", "))
+		a.name, formatPeriod(rv.s.settings.UnconfirmedNs()/second), strings.Join(names, ", "))
 }
 
 func (v *ssoDoubt) columns(c *columnVisitor) {
@@ -88,5 +88,5 @@ func (v ssoDoubt) row() row.Row { return rowOf(ssoDoubtTable, &v) }
 var ssoDoubtTable = &row.Table{Name: "provider_doubt", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(ssoDoubt))}
 
 var ssoDoubtState = rowSetTableSince(ssoDoubtTable, Level14,
-	func(s *State) *rowSet[ssoDoubt] { return &s.access.doubts },
+	func(s *State) *rowSet[ssoDoubt] { return &s.revocations.doubts },
 	validatingDecoder(func(_ *State, v ssoDoubt) bool { return v.since >= 0 })).onRestore(restoresPasswords)

@@ -11,7 +11,7 @@ func (s *State) Access(dev DeviceID) (UID, Code) {
 		return 0, Fenced
 	case s.fenced(d):
 		return d.owner.uid, Fenced
-	case s.isPaused(d.owner):
+	case s.revocations.isPaused(d.owner):
 		return d.owner.uid, Paused
 	}
 	return d.owner.uid, OK

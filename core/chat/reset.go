@@ -62,7 +62,7 @@ func (c CreateReset) apply(s *State, x execution) {
 	default:
 		link := &resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
 		s.auth.replaceReset(link)
-		s.credentials().recordCreator(x, link.credential())
+		s.revocations.recordCreator(x, link.credential())
 	}
 }
 
@@ -127,7 +127,7 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	address := s.Mail().invitedAddress(x.evidence.Invite)
-	s.credentials().recordResetUse(a, x.evidence.Invite)
+	s.revocations.recordResetUse(a, x.evidence.Invite)
 	r := revocation{event: OnReset, account: a, kinds: kindsOf(AddressCredential)}
 	wasEmailed := s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time)
 	if !wasEmailed {
@@ -135,10 +135,10 @@ func (c UseReset) apply(s *State, x execution) {
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)
 	s.endAllDevices(x.at, a, "a password reset", x.out)
-	s.credentials().revoke(x, r)
+	s.revocations.revoke(x, r)
 	s.enter(x, a, c.Label)
 	if wasEmailed {
-		s.credentials().recordUse(x, a, addressID)
+		s.revocations.recordUse(x, a, addressID)
 	}
 	s.Mail().offerAddress(x.at, a, address)
 }
@@ -195,8 +195,8 @@ func (au *Auth) endResets(a *account, own bool) {
 // revokeResets is deleteResets for links that stop because their creator's access has ended.
 func (au *Auth) revokeResets(matches func(*resetLink) bool) {
 	for _, l := range au.resets {
-		if matches(l) && au.s.access.now < l.expires {
-			au.s.credentials().note(au.s.credentials().describe(step{credential: l.credential(), verdict: revoked}, nil))
+		if matches(l) && au.s.revocations.now < l.expires {
+			au.s.revocations.note(au.s.revocations.describe(step{credential: l.credential(), verdict: revoked}, nil))
 		}
 	}
 	au.deleteResets(matches)
@@ -208,7 +208,7 @@ func (au *Auth) deleteResets(matches func(*resetLink) bool) {
 		if ends {
 			au.s.Mail().eraseInvitation(l.hash, l.account)
 			au.s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
-			au.s.credentials().forget(l.credential())
+			au.s.revocations.forget(l.credential())
 		}
 		return ends
 	})

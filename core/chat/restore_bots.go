@@ -20,7 +20,7 @@ func (c *historyComparison) compareTokens() {
 // findStopped lists the bots and webhooks that work only in the later state. They need no restriction, but whatever
 // uses them stops, and its owner may not notice.
 func (c *historyComparison) findStopped() {
-	works := func(s *State, uid UID) bool { return s.HasToken(uid) && s.pauseOf(uid) == 0 }
+	works := func(s *State, uid UID) bool { return s.HasToken(uid) && s.revocations.pauseOf(uid) == 0 }
 	for _, q := range c.later.programs.all {
 		name := q.account.name
 		isOld := uint64(q.account.uid) <= c.shared && c.backup.State.IsProgram(q.account.uid)
@@ -58,11 +58,11 @@ func (c *historyComparison) compareBot(p, q *program) {
 			SetBotToken{Name: name, Keep: KeepAll})
 		return
 	}
-	c.notePause(p, c.later.pauseOf(p.account.uid), revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume %s", name)))
+	c.notePause(p, c.later.revocations.pauseOf(p.account.uid), revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume %s", name)))
 }
 
 func (c *historyComparison) compareHook(p, q *program) {
-	cause := c.later.pauseOf(p.account.uid)
+	cause := c.later.revocations.pauseOf(p.account.uid)
 	if after := c.later.roomByID(p.room); after != nil && after.isDeleted() {
 		cause = c.pauseInDeletedRoom(p, after)
 	} else if p.hash != q.hash {
@@ -79,7 +79,7 @@ func (c *historyComparison) pauseInDeletedRoom(hook *program, deleted *room) Pau
 	if last, isKnown := c.later.accessTo(deleted, hook.account.uid); isKnown && last.token != tokenFingerprint(hook) {
 		return PausedByRevocation
 	}
-	for _, k := range c.restored.credentials().knowersOf(hook.credential()) {
+	for _, k := range c.restored.revocations.knowersOf(hook.credential()) {
 		if k.account != hook.responsible && c.lossSince(deleted, k.account) != 0 {
 			return PausedByDeparture
 		}
@@ -106,7 +106,7 @@ func (c *historyComparison) notePause(p *program, cause PauseReason, change Post
 	uid := p.account.uid
 	reasons := c.laterReasons(p)
 	if reasons != nil && c.restored.level >= levelPauseReasons {
-		known := c.restored.credentials().reasonsOf(p)
+		known := c.restored.revocations.reasonsOf(p)
 		missing := slices.DeleteFunc(reasons, func(why pause) bool { return slices.Contains(known, why) })
 		if len(missing) > 0 {
 			c.note(change, RestrictRestore{Op: restrictPause, Account: uid, Value: uint64(cause), Text: encodePauses(missing)})
@@ -118,7 +118,7 @@ func (c *historyComparison) notePause(p *program, cause PauseReason, change Post
 	if cause == PausedBySuspension && !isOnlyHolders {
 		cause = PausedByDeparture
 	}
-	was := c.restored.pauseOf(uid)
+	was := c.restored.revocations.pauseOf(uid)
 	if cause != 0 && cause != was && (was == 0 || was == PausedBySuspension) {
 		c.note(change, RestrictRestore{Op: restrictPause, Account: uid, Value: uint64(cause)})
 	}
@@ -127,7 +127,7 @@ func (c *historyComparison) notePause(p *program, cause PauseReason, change Post
 // laterReasons returns the reasons for which the later state has paused the same token, if it lists them. One that names
 // a newer account becomes a reason that only a person can end, because the restored cluster may reuse that UID.
 func (c *historyComparison) laterReasons(p *program) []pause {
-	v, _ := findRow(c.later.access.reasons, rowKey{uint64(p.account.uid)})
+	v, _ := findRow(c.later.revocations.reasons, rowKey{uint64(p.account.uid)})
 	if c.later.program(p.account.uid).hash != p.hash {
 		return nil
 	}
@@ -141,9 +141,9 @@ func (c *historyComparison) laterReasons(p *program) []pause {
 }
 
 func (c *historyComparison) compareWatchedBots() {
-	for _, w := range c.later.access.watched {
+	for _, w := range c.later.revocations.watched {
 		bot := c.restored.program(w.bot)
-		_, isWatched := findRow(c.restored.access.watched, w.key())
+		_, isWatched := findRow(c.restored.revocations.watched, w.key())
 		isSameToken := bot != nil && bot.hash == c.later.program(w.bot).hash
 		if isSameToken && !isWatched && c.restored.level >= levelWatchedBots {
 			c.note(PostBackupChange{Kind: PostBackupUnlisted}, RestrictRestore{Op: restrictWatch, Account: w.knower, ID: uint64(w.bot)})

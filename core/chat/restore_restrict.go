@@ -116,18 +116,18 @@ func (c RestrictRestore) pause(s *State, x execution, p *program) {
 	if s.level >= levelPauseReasons {
 		reasons := pauseReasons{reasons: c.Text}
 		if !reasons.isWellFormed() {
-			s.credentials().restorePause(x, p, cause)
+			s.revocations.restorePause(x, p, cause)
 			return
 		}
 		for _, why := range reasons.list() {
-			s.credentials().pause(x, p, why)
+			s.revocations.pause(x, p, why)
 		}
 		return
 	}
-	if s.pauseOf(c.Account) == 0 {
-		s.announcePause(p, cause)
+	if s.revocations.pauseOf(c.Account) == 0 {
+		s.revocations.announcePause(p, cause)
 	}
-	putRow(s, &s.pauses, pausedProgram{c.Account, cause})
+	putRow(s, &s.revocations.pauses, pausedProgram{c.Account, cause})
 	s.closeAll(p.account, nil, DeviceClosed, x.out)
 }
 
@@ -177,7 +177,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		}
 	case restrictWatch:
 		if s.level >= levelWatchedBots && s.HasToken(UID(c.ID)) {
-			putRow(s, &s.access.watched, watchedBot{UID(c.ID), a.uid})
+			putRow(s, &s.revocations.watched, watchedBot{UID(c.ID), a.uid})
 		}
 	case restrictSchedule:
 		c.holdScheduled(s.Schedules(), a, x.out)
@@ -197,7 +197,7 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 	case c.Op == restrictRejected && isLinked:
 		if c.Value == 0 {
 			s.sso.setSignOutState(s.sso.ruleStatusOf(link), unexplained)
-			s.credentials().startDoubt(a, x.at.Time)
+			s.revocations.startDoubt(a, x.at.Time)
 		}
 		link.removed = true
 		putRow(s, &s.sso.links, link)

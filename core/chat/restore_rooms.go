@@ -175,7 +175,7 @@ func (s *State) accessTo(r *room, uid UID) (access roomAccess, isKnown bool) {
 		access.isOwner = m.owner
 		access.isGuest = m.account.isGuest()
 		access.first = m.firstUnread() - m.restoredHistory
-	case p != nil && r.hasHook(p) && s.pauseOf(uid) == 0:
+	case p != nil && r.hasHook(p) && s.revocations.pauseOf(uid) == 0:
 		access.token = tokenFingerprint(p)
 	}
 	return access, true

@@ -100,22 +100,22 @@ func distrustOthers(event RevocationEvent, a *account, caller *device, keep Keep
 }
 
 // revoke plans a revocation and carries it out.
-func (cs credentials) revoke(x execution, r revocation) { cs.carryOut(x, cs.planIfNeeded(r)) }
+func (rv *Revocations) revoke(x execution, r revocation) { rv.carryOut(x, rv.planIfNeeded(r)) }
 
-func (cs credentials) planIfNeeded(r revocation) revocation {
-	if cs.s.level >= LevelRevocationTable {
-		cs.plan(&r)
+func (rv *Revocations) planIfNeeded(r revocation) revocation {
+	if rv.s.level >= LevelRevocationTable {
+		rv.plan(&r)
 	}
 	return r
 }
 
 // plan decides what a revocation does, and changes nothing.
-func (cs credentials) plan(r *revocation) {
-	p := planner{credentials: cs, revocation: r, rule: &revocationTable[r.event], shared: cs.transferable()}
+func (rv *Revocations) plan(r *revocation) {
+	p := planner{Revocations: rv, revocation: r, rule: &revocationTable[r.event], shared: rv.transferable()}
 	if r.devices != nil {
 		p.followDevices()
 	}
-	for _, c := range append(cs.partsOf(r.account), p.shared...) {
+	for _, c := range append(rv.partsOf(r.account), p.shared...) {
 		if p.isKnown(c) {
 			p.decide(c, 0)
 		}
@@ -124,7 +124,7 @@ func (cs credentials) plan(r *revocation) {
 }
 
 type planner struct {
-	credentials
+	*Revocations
 	*revocation
 	rule   *revocationRule
 	shared []credential // the result of transferable
@@ -172,8 +172,8 @@ func (p *planner) isKnown(c credential) bool {
 
 // isKnownToAllDevices reports whether a credential counts as known to all of its holder's devices, because it has no
 // record or gets passed around.
-func (cs credentials) isKnownToAllDevices(c credential) bool {
-	return cs.knowersOf(c) == nil || (c.kind == InviteCredential && cs.s.invites.isForSeveral(cs.inviteOf(c)))
+func (rv *Revocations) isKnownToAllDevices(c credential) bool {
+	return rv.knowersOf(c) == nil || (c.kind == InviteCredential && rv.s.invites.isForSeveral(rv.inviteOf(c)))
 }
 
 func (r *revocation) distrusts(k knower) bool {
@@ -186,13 +186,13 @@ func (r *revocation) distrusts(k knower) bool {
 	return k.device != r.trusted || k.device == DeviceID{}
 }
 
-func (cs credentials) inviteOf(c credential) *invite {
-	return &cs.s.invites.all[cs.s.invites.findInvite(c.hash)]
+func (rv *Revocations) inviteOf(c credential) *invite {
+	return &rv.s.invites.all[rv.s.invites.findInvite(c.hash)]
 }
 
 // wasCreatedWith reports whether a bot's current token knows a credential.
-func (cs credentials) wasCreatedWith(bot *program, c credential) bool {
-	return slices.Contains(cs.knowersOf(c), bot.asKnower()) || (c.holder == bot.account.uid && cs.isKnownToAllDevices(c))
+func (rv *Revocations) wasCreatedWith(bot *program, c credential) bool {
+	return slices.Contains(rv.knowersOf(c), bot.asKnower()) || (c.holder == bot.account.uid && rv.isKnownToAllDevices(c))
 }
 
 // decide adds the steps for a credential that the distrusted party knows, directly or through a bot.
@@ -255,41 +255,41 @@ func (p *planner) givesLostRight(c credential) bool {
 }
 
 // carryOut takes the steps of a planned revocation.
-func (cs credentials) carryOut(x execution, r revocation) {
-	if cs.s.level == levelRevocation {
-		cs.s.revokeAtLevel13(x, r)
+func (rv *Revocations) carryOut(x execution, r revocation) {
+	if rv.s.level == levelRevocation {
+		rv.revokeAtLevel13(x, r)
 	}
-	if cs.s.level < LevelRevocationTable {
+	if rv.s.level < LevelRevocationTable {
 		return
 	}
 	// A pending confirmation or emailed reset link is short-lived, and isn't tied to a device.
 	if revocationTable[r.event].verdicts[AddressCredential] == revoked && r.keep&KeepAddress == 0 {
-		cs.s.Mail().cancelLinks(r.account)
+		rv.s.Mail().cancelLinks(r.account)
 	}
 	isHolding := false
 	for _, st := range r.steps {
 		switch {
-		case !cs.exists(st.credential):
+		case !rv.exists(st.credential):
 		case st.verdict == optedOut && x.by() == r.account.uid:
-			cs.addCaller(x, st.credential) // an intruder could otherwise keep what another stolen device knew
-		case st.verdict == optedOut && r.event == OnSuspension && cs.s.pauseOf(UID(st.id)) != 0:
-			cs.noteProgram(cs.s.program(UID(st.id)), StopPaused, true) // a retry names it again
+			rv.addCaller(x, st.credential) // an intruder could otherwise keep what another stolen device knew
+		case st.verdict == optedOut && r.event == OnSuspension && rv.pauseOf(UID(st.id)) != 0:
+			rv.noteProgram(rv.s.program(UID(st.id)), StopPaused, true) // a retry names it again
 		case st.verdict == listed:
-			cs.note(cs.describe(st, &r))
+			rv.note(rv.describe(st, &r))
 		case st.verdict == continues && st.kind == BotCredential && r.event == OnDemotion:
-			putRow(cs.s, &cs.s.access.watched, watchedBot{UID(st.id), r.account.uid})
+			putRow(rv.s, &rv.watched, watchedBot{UID(st.id), r.account.uid})
 		case st.verdict == paused, st.verdict == revoked, st.verdict == narrowed:
-			isHolding = cs.stop(x, &r, st) || isHolding
+			isHolding = rv.stop(x, &r, st) || isHolding
 		}
 	}
 	if isHolding {
-		cs.s.Schedules().announceBotsHold(x, r.account)
+		rv.s.Schedules().announceBotsHold(x, r.account)
 	}
 }
 
 // exists reports whether a credential is still there. The command or an earlier step may have removed it.
-func (cs credentials) exists(c credential) bool {
-	switch s := cs.s; c.kind {
+func (rv *Revocations) exists(c credential) bool {
+	switch s := rv.s; c.kind {
 	case DeviceCredential:
 		return s.devices[c.device] != nil
 	case BotCredential, HookCredential:
@@ -303,24 +303,24 @@ func (cs credentials) exists(c credential) bool {
 }
 
 // stop pauses, revokes or narrows one credential. It reports whether that has held a scheduled item.
-func (cs credentials) stop(x execution, r *revocation, st step) bool {
-	s := cs.s
+func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
+	s := rv.s
 	switch a := r.account; {
 	case st.kind == DeviceCredential:
-		cs.note(cs.describe(st, r))
+		rv.note(rv.describe(st, r))
 		x.out.Result.Discarded += bit(!s.fenced(s.devices[st.device]))
 		s.endDevice(x.at, s.devices[st.device], x.signOutActor(a), x.out)
 	case st.kind == PasskeyCredential:
-		cs.revokePasskey(a, a.factors().passkey(st.id))
+		rv.revokePasskey(a, a.factors().passkey(st.id))
 	case st.kind == AddressCredential:
 		s.Mail().revokeAddress(x, a)
 	case st.kind == BotCredential && st.verdict == revoked:
-		cs.revokeToken(x, s.program(UID(st.id)))
+		rv.revokeToken(x, s.program(UID(st.id)))
 		s.Schedules().holdForReview(s.byUID(UID(st.id)), x.out)
 	case st.kind == BotCredential, st.kind == HookCredential:
-		cs.pause(x, s.program(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
+		rv.pause(x, s.program(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
 	case st.verdict == narrowed:
-		s.invites.dropRoom(cs.inviteOf(st.credential), r.room)
+		s.invites.dropRoom(rv.inviteOf(st.credential), r.room)
 	case st.kind == InviteCredential:
 		s.invites.revoke(s.invites.findInvite(st.hash))
 	case st.kind == ResetCredential:
@@ -333,25 +333,25 @@ func (cs credentials) stop(x execution, r *revocation, st step) bool {
 	return false
 }
 
-func (cs credentials) revokePasskey(a *account, k *storedPasskey) {
-	cs.note(Stop{Kind: PasskeyCredential, State: StopRevoked, ID: k.id, Account: a.uid, Name: k.Name})
-	cs.s.auth.dropPasskey(a, k)
+func (rv *Revocations) revokePasskey(a *account, k *storedPasskey) {
+	rv.note(Stop{Kind: PasskeyCredential, State: StopRevoked, ID: k.id, Account: a.uid, Name: k.Name})
+	rv.s.auth.dropPasskey(a, k)
 }
 
 // revokeToken revokes a bot's token because someone who knows it has left.
-func (cs credentials) revokeToken(x execution, bot *program) {
-	cs.noteProgram(bot, StopRevoked, false)
-	cs.s.replaceToken(x, bot, InviteHash{})
+func (rv *Revocations) revokeToken(x execution, bot *program) {
+	rv.noteProgram(bot, StopRevoked, false)
+	rv.s.replaceToken(x, bot, InviteHash{})
 }
 
 // noteRoomLoss is called when an account may have lost access to a room. isForced is false if it has left the room
 // itself.
-func (cs credentials) noteRoomLoss(x execution, a *account, room *room, isForced bool) {
+func (rv *Revocations) noteRoomLoss(x execution, a *account, room *room, isForced bool) {
 	r := revocation{event: OnRoomLoss, account: a, room: room, sparesOthersInvites: !isForced}
 	switch {
-	case cs.s.level < LevelRevocationTable:
-		cs.carryOut(x, r)
+	case rv.s.level < LevelRevocationTable:
+		rv.carryOut(x, r)
 	case room.key != WarningRoom && (room.private || a.isGuest()): // access to WarningRoom ends with a demotion
-		cs.s.access.roomLosses = append(cs.s.access.roomLosses, r)
+		rv.roomLosses = append(rv.roomLosses, r)
 	}
 }

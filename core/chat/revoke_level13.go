@@ -11,30 +11,30 @@ import (
 // exception for passkeys and email addresses. These rules are released, and must not change.
 
 // revokeAtLevel13 applies a revocation. Some commands also call endSharedInvites and handOverPrograms.
-func (s *State) revokeAtLevel13(x execution, r revocation) {
+func (rv *Revocations) revokeAtLevel13(x execution, r revocation) {
 	switch a := r.account; r.event {
 	case OnSignOut:
-		s.revokeCreated(x, a, r.keep)
+		rv.revokeCreated(x, a, r.keep)
 	case OnNewPassword:
-		s.revokeCreated(x, a, r.keep)
+		rv.revokeCreated(x, a, r.keep)
 		if a.hash != noPassword { // Unlink keeps passkeys
-			s.revokeForeignPasskeys(x, a, r.keep)
+			rv.revokeForeignPasskeys(x, a, r.keep)
 		}
 	case OnReset:
-		s.revokeForeignPasskeys(x, a, 0)
+		rv.revokeForeignPasskeys(x, a, 0)
 	case OnRoomLoss:
-		s.pauseWhere(x, PausedByDeparture, func(p *program) bool { return r.room.private && r.room.hasHook(p) && p.isHeldBy(a) })
+		rv.pauseWhere(x, PausedByDeparture, func(p *program) bool { return r.room.private && r.room.hasHook(p) && p.isHeldBy(a) })
 	case OnDemotion: // the token of an administrator bot would give the role back
-		s.pauseWhere(x, PausedByDeparture, func(p *program) bool { return p.isHeldBy(a) && p.account.admin })
+		rv.pauseWhere(x, PausedByDeparture, func(p *program) bool { return p.isHeldBy(a) && p.account.admin })
 	case OnGuestRole:
-		s.endSharedInvites(a)
-		s.pauseHeldBy(x, a, PausedByDeparture)
+		rv.endSharedInvites(a)
+		rv.pauseHeldBy(x, a, PausedByDeparture)
 	case OnSuspension, OnSSODoubt:
 		if r.event == OnSSODoubt || !a.suspended {
-			s.pauseHeldBy(x, a, PausedBySuspension)
+			rv.pauseHeldBy(x, a, PausedBySuspension)
 		}
 	case OnDeparture:
-		s.endHeldTokens(x, a)
+		rv.endHeldTokens(x, a)
 	}
 }
 
@@ -42,7 +42,7 @@ func (s *State) revokeAtLevel13(x execution, r revocation) {
 func (r *revocation) isTakenAtLevel13(s *State, st step) bool {
 	switch st.kind {
 	case PasskeyCredential, AddressCredential:
-		isCallers := r.trusted != DeviceID{} && s.deviceOfCredential(r.account, st.id) == r.trusted
+		isCallers := r.trusted != DeviceID{} && s.revocations.deviceOfCredential(r.account, st.id) == r.trusted
 		return !isCallers && (st.kind == AddressCredential || r.event != OnSignOut)
 	case BotCredential:
 		return r.event != OnDemotion || s.byUID(UID(st.id)).admin
@@ -53,10 +53,11 @@ func (r *revocation) isTakenAtLevel13(s *State, st step) bool {
 }
 
 // revokeCreated stops what a thief may have created with an account whose password, token or devices are being revoked.
-func (s *State) revokeCreated(x execution, a *account, keep Keep) {
+func (rv *Revocations) revokeCreated(x execution, a *account, keep Keep) {
+	s := rv.s
 	if keep&KeepCreated == 0 {
 		s.Schedules().holdAndAnnounce(x, a)
-		s.pauseHeldBy(x, a, PausedByRevocation)
+		rv.pauseHeldBy(x, a, PausedByRevocation)
 		s.invites.endInvitesOf(a)
 		s.auth.endResets(a, false)
 	}
@@ -70,16 +71,17 @@ const maxNamedPrograms = 20
 
 // endHeldTokens stops the bots and webhooks of a user who was deleted or removed by the identity provider. The bots
 // lose their tokens. The webhooks are paused, so that someone can take them over.
-func (s *State) endHeldTokens(x execution, a *account) {
+func (rv *Revocations) endHeldTokens(x execution, a *account) {
+	s := rv.s
 	var bots []string
 	for _, p := range s.programs.all {
 		if p.isHeldBy(a) && !p.isHook() {
-			s.revokeLeaversToken(x, p)
+			rv.revokeLeaversToken(x, p)
 			s.Schedules().holdForReview(p.account, x.out)
 			bots = append(bots, p.account.name)
 		}
 	}
-	s.pauseHeldBy(x, a, PausedByDeparture)
+	rv.pauseHeldBy(x, a, PausedByDeparture)
 	if len(bots) == 0 {
 		return
 	}
@@ -92,107 +94,109 @@ func (s *State) endHeldTokens(x execution, a *account) {
 }
 
 // revokeLeaversToken revokes a bot's token because its holder has left, and pauses what was created with it.
-func (s *State) revokeLeaversToken(x execution, bot *program) {
-	s.credentials().revokeToken(x, bot)
-	s.pauseHeldBy(x, bot.account, PausedByDeparture)
+func (rv *Revocations) revokeLeaversToken(x execution, bot *program) {
+	rv.revokeToken(x, bot)
+	rv.pauseHeldBy(x, bot.account, PausedByDeparture)
 }
 
 // pauseHeldBy pauses the bots and webhooks whose tokens an account holds.
-func (s *State) pauseHeldBy(x execution, holder *account, cause PauseReason) {
-	s.pauseWhere(x, cause, func(p *program) bool { return p.isHeldBy(holder) })
+func (rv *Revocations) pauseHeldBy(x execution, holder *account, cause PauseReason) {
+	rv.pauseWhere(x, cause, func(p *program) bool { return p.isHeldBy(holder) })
 }
 
-func (s *State) pauseWhere(x execution, cause PauseReason, matches func(*program) bool) {
-	for _, p := range s.programs.all {
+func (rv *Revocations) pauseWhere(x execution, cause PauseReason, matches func(*program) bool) {
+	for _, p := range rv.s.programs.all {
 		if matches(p) {
-			s.pause(x, p, cause)
+			rv.pauseAtLevel13(x, p, cause)
 		}
 	}
 }
 
-// pause stops a bot or webhook, and everything that was created with a bot's token.
-func (s *State) pause(x execution, p *program, cause PauseReason) {
-	if s.level >= LevelRevocationTable { // a restore or a salvage
-		s.credentials().restorePause(x, p, cause)
+// pauseAtLevel13 stops a bot or webhook, and everything that was created with a bot's token.
+func (rv *Revocations) pauseAtLevel13(x execution, p *program, cause PauseReason) {
+	if rv.s.level >= LevelRevocationTable { // a restore or a salvage
+		rv.restorePause(x, p, cause)
 	} else {
-		s.pauseTree(x, p, p, cause)
+		rv.pauseTree(x, p, p, cause)
 	}
 }
 
 // pauseTree also descends into a bot that is already paused, because someone may have resumed what it holds. Bots can
 // hold each other's tokens, but each has one holder, so the only cycle leads back to root.
-func (s *State) pauseTree(x execution, root, p *program, cause PauseReason) {
+func (rv *Revocations) pauseTree(x execution, root, p *program, cause PauseReason) {
+	s := rv.s
 	a := p.account
-	was := s.pauseOf(a.uid)
+	was := rv.pauseOf(a.uid)
 	if was == 0 || (was == PausedBySuspension && cause != was) {
-		putRow(s, &s.pauses, pausedProgram{a.uid, cause})
+		putRow(s, &rv.pauses, pausedProgram{a.uid, cause})
 	}
-	s.credentials().noteProgram(p, StopPaused, was != 0)
+	rv.noteProgram(p, StopPaused, was != 0)
 	if !p.isHook() {
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.invites.endInvitesOf(a)
 		s.auth.endResets(a, false)
 		for _, held := range s.programs.all {
 			if held != root && held.isHeldBy(a) {
-				s.pauseTree(x, root, held, cause)
+				rv.pauseTree(x, root, held, cause)
 			}
 		}
 	}
 	if was == 0 {
-		s.announcePause(p, cause)
+		rv.announcePause(p, cause)
 	}
 }
 
 // announcePause queues the notice about a pause. It does not name the holder, whose account may be erased later.
-func (s *State) announcePause(p *program, cause PauseReason) {
+func (rv *Revocations) announcePause(p *program, cause PauseReason) {
 	name := p.account.name
 	if !p.isHook() {
-		s.Schedules().queueNotice(s.successorOrAdmins(nil), fmt.Sprintf("The bot %[1]s is paused, because %[2]s. "+
+		rv.s.Schedules().queueNotice(rv.s.successorOrAdmins(nil), fmt.Sprintf("The bot %[1]s is paused, because %[2]s. "+
 			"Issue a new token with `parley bot token %[1]s`, or keep the current one with `parley bot resume %[1]s`.",
 			name, pauseTexts[cause].reasonAtLevel13))
 		return
 	}
-	s.Schedules().queueNotice([]*account{p.account}, fmt.Sprintf("is paused, because %[2]s. "+
+	rv.s.Schedules().queueNotice([]*account{p.account}, fmt.Sprintf("is paused, because %[2]s. "+
 		"A room owner can get a new URL with `parley hook take %[1]s --new-url`, or keep the current one with `parley hook resume %[1]s`.",
-		s.hookArguments(p), pauseTexts[cause].reasonAtLevel13))
+		rv.hookArguments(p), pauseTexts[cause].reasonAtLevel13))
 }
 
 // endPause lets a bot or webhook work again.
-func (s *State) endPause(p *program) {
-	if s.pauseOf(p.account.uid) != 0 {
-		removeRow(s, &s.pauses, rowKey{uint64(p.account.uid)})
-		s.credentials().noteProgram(p, StopResumed, false)
+func (rv *Revocations) endPause(p *program) {
+	if rv.pauseOf(p.account.uid) != 0 {
+		removeRow(rv.s, &rv.pauses, rowKey{uint64(p.account.uid)})
+		rv.noteProgram(p, StopResumed, false)
 	}
-	s.endSuspensionPauses(p.account)
+	rv.endSuspensionPauses(p.account)
 }
 
 // endSuspensionPauses resumes an account's bots and webhooks that are PausedBySuspension, unless the account is itself
 // still suspended or paused.
-func (s *State) endSuspensionPauses(holder *account) {
-	if holder.suspended || s.pauseOf(holder.uid) != 0 || len(s.pauses) == 0 {
+func (rv *Revocations) endSuspensionPauses(holder *account) {
+	if holder.suspended || rv.pauseOf(holder.uid) != 0 || len(rv.pauses) == 0 {
 		return
 	}
-	s.endSuspensionPausesBelow(holder)
+	rv.endSuspensionPausesBelow(holder)
 }
 
 // endSuspensionPausesBelow descends through bots that stay paused for another reason, as pauseTree does. It starts at an
 // account that isn't paused, so it can't enter a cycle.
-func (s *State) endSuspensionPausesBelow(holder *account) {
-	for _, p := range s.programs.all {
+func (rv *Revocations) endSuspensionPausesBelow(holder *account) {
+	for _, p := range rv.s.programs.all {
 		if !p.isHeldBy(holder) {
 			continue
 		}
-		if cause := s.pauseOf(p.account.uid); cause == PausedBySuspension {
-			s.endPause(p)
+		if cause := rv.pauseOf(p.account.uid); cause == PausedBySuspension {
+			rv.endPause(p)
 		} else if cause != 0 && !p.account.suspended {
-			s.endSuspensionPausesBelow(p.account)
+			rv.endSuspensionPausesBelow(p.account)
 		}
 	}
 }
 
 // pauseAbandoned runs when feature level 13 is enabled. It pauses the tokens whose holders lost access under
 // the earlier rules.
-func (s *State) pauseAbandoned(x execution) {
+func (rv *Revocations) pauseAbandoned(x execution) {
+	s := rv.s
 	for _, p := range s.programs.all {
 		holder := s.byUID(p.responsible)
 		if holder == nil || !p.isHeldBy(holder) {
@@ -203,11 +207,11 @@ func (s *State) pauseAbandoned(x execution) {
 		switch {
 		case holder.suspended && p.isHook() && !hasLeftRoom:
 			// Its posts were already rejected, so there is nothing to announce.
-			putRow(s, &s.pauses, pausedProgram{p.account.uid, PausedBySuspension})
+			putRow(s, &rv.pauses, pausedProgram{p.account.uid, PausedBySuspension})
 		case !holder.isLiving(), s.sso.isKnownRemoved(link), hasLeftRoom:
-			s.pause(x, p, PausedByDeparture)
+			rv.pauseAtLevel13(x, p, PausedByDeparture)
 		case holder.suspended, link.removed:
-			s.pause(x, p, PausedBySuspension)
+			rv.pauseAtLevel13(x, p, PausedBySuspension)
 		}
 	}
 }
@@ -223,15 +227,15 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 		case p.isHook() && c.EndHooks:
 			s.endHooks(func(other *program) bool { return other == p })
 		case p.isHook() && !c.KeepHooks && s.level >= levelRevocation:
-			s.pause(x, p, PausedByDeparture)
+			s.revocations.pauseAtLevel13(x, p, PausedByDeparture)
 			if successor != nil && notices < s.sizes.NamedPrograms {
 				notices++
-				s.Schedules().queueNotice([]*account{successor}, s.handoverNotice(p, successor))
+				s.Schedules().queueNotice([]*account{successor}, s.revocations.handoverNotice(p, successor))
 			}
 		case !p.isHook() && !c.KeepTokens:
-			s.revokeLeaversToken(x, p)
-		case s.pauseOf(p.account.uid) == PausedBySuspension:
-			s.endPause(p)
+			s.revocations.revokeLeaversToken(x, p)
+		case s.revocations.pauseOf(p.account.uid) == PausedBySuspension:
+			s.revocations.endPause(p)
 		}
 		if p.isHook() && successor != nil {
 			s.setResponsibleUser(p, successor.uid)
@@ -240,17 +244,18 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 }
 
 // handoverNotice tells a successor how to restart a webhook. It does not name a private room to a non-member.
-func (s *State) handoverNotice(hook *program, successor *account) string {
+func (rv *Revocations) handoverNotice(hook *program, successor *account) string {
 	const heading = "You have taken over the webhook %s from a colleague who has left, and its URL is paused. "
-	if !s.roomByID(hook.room).readableBy(successor) {
+	if !rv.s.roomByID(hook.room).readableBy(successor) {
 		return fmt.Sprintf(heading+"It posts to a private room that you are not in, so only that room's owners can get a new URL.",
 			hook.account.name)
 	}
-	return fmt.Sprintf(heading+"Get a new one with `parley hook take %s --new-url`.", hook.account.name, s.hookArguments(hook))
+	return fmt.Sprintf(heading+"Get a new one with `parley hook take %s --new-url`.", hook.account.name, rv.hookArguments(hook))
 }
 
 // endSharedInvites revokes the invites that a user who loses access may know.
-func (s *State) endSharedInvites(a *account) {
+func (rv *Revocations) endSharedInvites(a *account) {
+	s := rv.s
 	for i := len(s.invites.all) - 1; i >= 0 && s.level == levelRevocation; i-- {
 		if s.invites.mayKnow(a, &s.invites.all[i]) {
 			s.invites.revoke(i)
@@ -260,7 +265,8 @@ func (s *State) endSharedInvites(a *account) {
 
 // announceSharedInvites tells the administrators that shared invites are about to be revoked, for a departure that none
 // of them has caused.
-func (s *State) announceSharedInvites(x execution, a *account) {
+func (rv *Revocations) announceSharedInvites(x execution, a *account) {
+	s := rv.s
 	if s.level == levelRevocation && len(s.invites.listShared(a, x.at.Time)) > 0 {
 		s.Schedules().queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
 			"because a user who may know them was removed at the identity provider. Create a new one with `parley invite --uses N`.")

@@ -420,7 +420,7 @@ func (s *State) leave(at Stamp, m *membership, out *Outcome) {
 	a := m.account
 	s.endMembership(at, m, out)
 	if r.private || a.isGuest() {
-		s.credentials().noteRoomLoss(execution{at: at, out: out}, a, r, false)
+		s.revocations.noteRoomLoss(execution{at: at, out: out}, a, r, false)
 	}
 	s.archiveIfAbandoned(r)
 }

@@ -76,7 +76,7 @@ func TestSalvageKeepsOtherRestrictions(t *testing.T) {
 	equal(t, "intact key", s.BackupRecipient(), w.s.BackupRecipient())
 
 	s, lost := w.salvage(pausedProgramTable, all)
-	equal(t, "paused", s.pauseOf(w.uid("ci")) != 0, true)
+	equal(t, "paused", s.revocations.pauseOf(w.uid("ci")) != 0, true)
 	equal(t, "named", strings.Contains(fmt.Sprint(lost), "parleyd bot resume ci"), true)
 
 	s, _ = w.salvage(settingTable, func(row.Row) bool { return false })

@@ -208,7 +208,7 @@ func (c Schedule) apply(s *State, x execution) {
 	l.retainFiles(&it, "", x.out)
 	l.put(it, x.out)
 	if it.sends() {
-		s.credentials().recordCreator(x, it.credential())
+		s.revocations.recordCreator(x, it.credential())
 	}
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }
@@ -483,6 +483,6 @@ func (l Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
 	it.unreported = 0
 	l.put(it, x.out)
-	l.s.credentials().addCaller(x, it.credential())
+	l.s.revocations.addCaller(x, it.credential())
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }

@@ -83,7 +83,7 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 
 // holdItemForReview withholds one item for review, unless it is already held.
 func (l Schedules) holdItemForReview(a *account, it *scheduledItem, out *Outcome) {
-	l.s.credentials().note(describeItem(a, it, StopPaused))
+	l.s.revocations.note(describeItem(a, it, StopPaused))
 	if it.Due != 0 {
 		l.hold(*it, ReviewLabel, out)
 	}

@@ -112,7 +112,7 @@ func (l Schedules) put(it scheduledItem, out *Outcome) {
 }
 
 func (l Schedules) remove(it *scheduledItem, out *Outcome) {
-	l.s.credentials().forget(it.credential())
+	l.s.revocations.forget(it.credential())
 	l.unindex(it)
 	l.touch(it, out)
 }

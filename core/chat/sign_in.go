@@ -180,10 +180,10 @@ func (sso *SSO) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 	a := who.account
 	claims := x.evidence.Proof.Claims
 	if a != nil {
-		s.credentials().recordResetUse(a, x.evidence.Invite)
+		s.revocations.recordResetUse(a, x.evidence.Invite)
 		s.setPassword(x.at, a, noPassword)
 		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
-		s.credentials().revoke(x, revocation{event: OnReset, account: a})
+		s.revocations.revoke(x, revocation{event: OnReset, account: a})
 		x.out.Name = "claimed the account with company sign-in"
 		if i := s.invites.findInvite(x.evidence.Invite); who.invited && i >= 0 {
 			s.invites.use(x, i, a)

@@ -79,23 +79,21 @@ type State struct {
 	interactions  rowSet[interactionRecord]
 	slashCommands rowSet[slashCommandRecord]
 
-	pauses            rowSet[pausedProgram]
-	credentialDevices rowSet[credentialDevice]
-	chosen            rowSet[chosenSetting]
-	access            credentialState // see credentials
+	chosen rowSet[chosenSetting]
 
 	zones    rowSet[profileZone]
 	keywords keywords
 
 	// Each feature's fields are private to its files: see doc.go.
-	admin    Admin
-	invites  Invites
-	warnings Warnings
-	erasure  Erasure
-	reports  Reports
-	imports  Imports
-	sso      SSO
-	auth     Auth
+	admin       Admin
+	invites     Invites
+	warnings    Warnings
+	erasure     Erasure
+	reports     Reports
+	imports     Imports
+	sso         SSO
+	auth        Auth
+	revocations Revocations
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -136,6 +134,7 @@ func (s *State) empty() {
 	s.imports.s = s
 	s.sso.s = s
 	s.auth.s = s
+	s.revocations.s = s
 }
 
 // Settings are those in force.
@@ -148,15 +147,15 @@ func (s *State) Len() int { return len(s.byKey) }
 // The session table has seen to the rest. It appends to out, which the caller has reset.
 func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Outcome) {
 	s.invites.expireInvites(at)
-	s.credentials().beginEntry(at, out)
+	s.revocations.beginEntry(at, out)
 	d, info := s.devices[dev], InfoOf(cmd)
 	if !s.admits(d, &info) {
 		out.Result = Result{Code: Fenced}
 		return
 	}
-	if _, isLogout := cmd.(Logout); d != nil && s.isPaused(d.owner) && !isLogout {
+	if _, isLogout := cmd.(Logout); d != nil && s.revocations.isPaused(d.owner) && !isLogout {
 		out.Result = Result{Code: Paused}
-		s.credentials().noteRefused(at, d.owner, info.Name)
+		s.revocations.noteRefused(at, d.owner, info.Name)
 		return
 	}
 	switch {
@@ -169,7 +168,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 		} else {
 			cmd.apply(s, x)
 		}
-		s.credentials().finishEntry(x)
+		s.revocations.finishEntry(x)
 		s.updateAlerts(out)
 		s.Mail().requestPurge(at)
 		s.finish(x, cmd)
@@ -208,10 +207,10 @@ func (s *State) admits(d *device, info *Info) bool {
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 	s.invites.expireInvites(at)
 	s.expireUnsent(at)
-	s.credentials().beginEntry(at, out)
+	s.revocations.beginEntry(at, out)
 	if InfoOf(cmd).From.Any(FromLeader) {
 		cmd.apply(s, execution{at: at, out: out})
-		s.credentials().finishEntry(execution{at: at, out: out})
+		s.revocations.finishEntry(execution{at: at, out: out})
 		s.updateAlerts(out)
 		s.Mail().requestPurge(at)
 	}

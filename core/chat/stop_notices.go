@@ -15,8 +15,8 @@ import (
 // PausedRefusal is the BotRefusal.Error of a call that was rejected because its bot or webhook is paused.
 const PausedRefusal = "paused"
 
-func (cs credentials) announce(x execution, stops []Stop) {
-	s := cs.s
+func (rv *Revocations) announce(x execution, stops []Stop) {
+	s := rv.s
 	admins := s.successorOrAdmins(nil)
 	var passkeys []string
 	var passkeyOwner *account
@@ -27,9 +27,9 @@ func (cs credentials) announce(x execution, stops []Stop) {
 		case stop.Kind == BotCredential:
 			to = admins
 		case stop.Kind == HookCredential && stop.State != StopContinues:
-			to = cs.stewardsOf(s.program(UID(stop.ID)))
+			to = rv.stewardsOf(s.program(UID(stop.ID)))
 		case stop.Kind == InviteCredential:
-			to = cs.replacersOf(x, stop, admins)
+			to = rv.replacersOf(x, stop, admins)
 		case stop.Kind == PasskeyCredential:
 			passkeys = append(passkeys, chars.Quote(stop.Name))
 			passkeyOwner = s.byUID(stop.Account)
@@ -48,8 +48,8 @@ func (cs credentials) announce(x execution, stops []Stop) {
 
 // stewardsOf returns who is told about a webhook: its room's owners and its holder, or else the administrators. Nobody
 // is told if the room is archived.
-func (cs credentials) stewardsOf(hook *program) []*account {
-	s := cs.s
+func (rv *Revocations) stewardsOf(hook *program) []*account {
+	s := rv.s
 	r := s.roomByID(hook.room)
 	if r.archived {
 		return nil
@@ -66,9 +66,9 @@ func (cs credentials) stewardsOf(hook *program) []*account {
 
 // replacersOf returns who is told about an invite: its creator, or else the administrators. A caller who is one of them
 // sees it in the response instead.
-func (cs credentials) replacersOf(x execution, stop Stop, admins []*account) []*account {
+func (rv *Revocations) replacersOf(x execution, stop Stop, admins []*account) []*account {
 	to := admins
-	if inviter := cs.s.byUID(stop.Account); inviter.isLiving() && cs.s.admin.isActive(inviter) {
+	if inviter := rv.s.byUID(stop.Account); inviter.isLiving() && rv.s.admin.isActive(inviter) {
 		to = []*account{inviter}
 	}
 	if slices.ContainsFunc(to, func(a *account) bool { return a.uid == x.by() }) {
@@ -125,38 +125,39 @@ func passkeyNotice(a *account, names []string) string {
 }
 
 // noteRefused records that a device of a paused bot was refused. It does nothing below feature level 14.
-func (cs credentials) noteRefused(at Stamp, bot *account, method string) {
-	if b := cs.s.botRecord(bot.uid); cs.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
+func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
+	if b := rv.s.botRecord(bot.uid); rv.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
 		b.refusal = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
-		putRow(cs.s, &cs.s.bots, b)
+		putRow(rv.s, &rv.s.bots, b)
 	}
 }
 
 // announceRefusal tells a paused webhook's stewards about the first post that it has lost.
-func (cs credentials) announceRefusal(before botRecord, refusal BotRefusal) {
-	p := cs.s.program(before.account)
+func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
+	p := rv.s.program(before.account)
 	isFirst := refusal.Error == PausedRefusal && before.refusal.Error != PausedRefusal
-	if isFirst && p.isHook() && cs.s.isPaused(p.account) && cs.s.level >= levelPauseNotices {
-		cs.s.Schedules().queueNotice(cs.stewardsOf(p),
-			cs.describeProgram(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
+	if isFirst && p.isHook() && rv.isPaused(p.account) && rv.s.level >= levelPauseNotices {
+		rv.s.Schedules().queueNotice(rv.stewardsOf(p),
+			rv.describeProgram(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
 	}
 }
 
 // IsPausedToken reports whether the token with this hash belongs to a paused bot or webhook.
-func (s *State) IsPausedToken(hash InviteHash) bool {
-	p := s.programs.byHash[hash]
-	return p != nil && s.isPaused(p.account)
+func (rv *Revocations) IsPausedToken(hash InviteHash) bool {
+	p := rv.s.programs.byHash[hash]
+	return p != nil && rv.isPaused(p.account)
 }
 
 // RefusedPrograms lists the paused bots and webhooks that something has tried to use during the pause.
-func (s *State) RefusedPrograms() (list []Stop) {
-	for _, stopped := range s.pauses {
+func (rv *Revocations) RefusedPrograms() (list []Stop) {
+	s := rv.s
+	for _, stopped := range rv.pauses {
 		p := s.program(stopped.account)
 		last := s.botRecord(stopped.account).refusal
 		// Below level 14, a new pause doesn't clear the refusals of an earlier one.
 		isCurrent := last.Error == PausedRefusal && (s.level >= levelPauseNotices || last.Date >= p.lastDate)
 		if isCurrent && !(p.isHook() && s.roomByID(p.room).archived) {
-			list = append(list, s.credentials().describeProgram(p, StopPaused))
+			list = append(list, rv.describeProgram(p, StopPaused))
 		}
 	}
 	return list

@@ -57,8 +57,8 @@ type StopList struct {
 const MaxListedStops = 500
 
 // note adds to the current entry's list. A credential appears once, with its latest state.
-func (cs credentials) note(stop Stop) {
-	list := cs.s.access.stops
+func (rv *Revocations) note(stop Stop) {
+	list := rv.stops
 	for i := len(list) - 1; i >= 0 && (stop.Kind != ScheduledCredential || stop.Again); i-- {
 		old := list[i]
 		isSameSecret := old.Device == stop.Device && old.Invite.Hash == stop.Invite.Hash
@@ -69,47 +69,47 @@ func (cs credentials) note(stop Stop) {
 			return
 		}
 	}
-	cs.s.access.stops = append(list, stop)
+	rv.stops = append(list, stop)
 }
 
-func (cs credentials) noteProgram(p *program, state StopState, again bool) {
-	stop := cs.describeProgram(p, state)
+func (rv *Revocations) noteProgram(p *program, state StopState, again bool) {
+	stop := rv.describeProgram(p, state)
 	stop.Again = again
-	cs.note(stop)
+	rv.note(stop)
 }
 
 // takeStops announces the stops that have been noted, and returns them.
-func (cs credentials) takeStops(x execution) []Stop {
-	list := cs.s.access.stops
-	cs.s.access.stops = nil
-	if cs.s.level >= levelPauseNotices {
-		cs.announce(x, list)
+func (rv *Revocations) takeStops(x execution) []Stop {
+	list := rv.stops
+	rv.stops = nil
+	if rv.s.level >= levelPauseNotices {
+		rv.announce(x, list)
 	}
 	return list
 }
 
-func (cs credentials) describeProgram(p *program, state StopState) Stop {
+func (rv *Revocations) describeProgram(p *program, state StopState) Stop {
 	stop := Stop{Kind: p.credential().kind, State: state, ID: uint64(p.account.uid), Name: p.account.name}
-	if r := cs.s.roomByID(p.room); r != nil {
+	if r := rv.s.roomByID(p.room); r != nil {
 		stop.Room = r.name
 		stop.RoomID = p.room
 	}
 	if state == StopPaused {
-		stop.Reason = cs.s.pauseOf(p.account.uid)
+		stop.Reason = rv.pauseOf(p.account.uid)
 	}
 	return stop
 }
 
 // describeInvite describes an invite that is about to be revoked, or to lose a room if lost is not nil.
-func (cs credentials) describeInvite(v *invite, lost *room) Stop {
-	stop := Stop{Kind: InviteCredential, State: StopRevoked, Account: v.by, Invite: cs.s.invites.describe(v, cs.s.access.now)}
+func (rv *Revocations) describeInvite(v *invite, lost *room) Stop {
+	stop := Stop{Kind: InviteCredential, State: StopRevoked, Account: v.by, Invite: rv.s.invites.describe(v, rv.now)}
 	if lost == nil {
 		return stop
 	}
 	stop.State = StopNarrowed
 	stop.Room = lost.name
 	stop.RoomID = lost.thread.id
-	if !mayInviteTo(cs.s.byUID(v.by), lost) { // the inviter is the one who has lost it
+	if !mayInviteTo(rv.s.byUID(v.by), lost) { // the inviter is the one who has lost it
 		stop.Invite.Rooms = strings.TrimPrefix(stop.Invite.Rooms+","+lost.name, ",")
 	}
 	return stop
@@ -121,8 +121,8 @@ func describeItem(a *account, it *scheduledItem, state StopState) Stop {
 }
 
 // describe returns the Stop of a step that has not been taken yet.
-func (cs credentials) describe(st step, r *revocation) Stop {
-	s := cs.s
+func (rv *Revocations) describe(st step, r *revocation) Stop {
+	s := rv.s
 	state := [...]StopState{listed: StopContinues, paused: StopPaused, revoked: StopRevoked, narrowed: StopNarrowed}[st.verdict]
 	stop := Stop{Kind: st.kind, State: state, Account: st.account}
 	switch st.kind {
@@ -135,14 +135,14 @@ func (cs credentials) describe(st step, r *revocation) Stop {
 	case AddressCredential:
 		stop.Name = s.Mail().addedAddress(r.account)
 	case BotCredential, HookCredential:
-		cause := s.pauseOf(UID(st.id))
+		cause := rv.pauseOf(UID(st.id))
 		if cause != 0 && state == StopContinues {
 			state = StopPaused
 		}
-		stop = cs.describeProgram(s.program(UID(st.id)), state)
+		stop = rv.describeProgram(s.program(UID(st.id)), state)
 		stop.Again = cause != 0 && state == StopPaused
 	case InviteCredential:
-		stop = cs.describeInvite(cs.inviteOf(st.credential), nil)
+		stop = rv.describeInvite(rv.inviteOf(st.credential), nil)
 	case ResetCredential, AccountCredential:
 		stop.Account = UID(st.id)
 		stop.Name = s.byUID(stop.Account).name
@@ -169,21 +169,21 @@ func ReportsStops(cmd Command) bool {
 }
 
 // ReportStops returns the list of the entry that was just applied, for its caller, who is 0 for an operator.
-func (s *State) ReportStops(caller UID, cmd Command, out *Outcome) *StopList {
-	viewer := s.byUID(caller)
+func (rv *Revocations) ReportStops(caller UID, cmd Command, out *Outcome) *StopList {
+	viewer := rv.s.byUID(caller)
 	stops := slices.Clone(out.Stopped)
 	// Any other command of someone who isn't an administrator stops only what that person knows.
 	if c, _ := cmd.(ChangeRoom); c.Op == RemoveMember && !viewer.admin {
 		stops = slices.DeleteFunc(stops, func(stop Stop) bool {
-			return stop.Kind != BotCredential && (stop.Kind != HookCredential || !s.roomByID(stop.RoomID).readableBy(viewer))
+			return stop.Kind != BotCredential && (stop.Kind != HookCredential || !rv.s.roomByID(stop.RoomID).readableBy(viewer))
 		})
 	}
-	return s.credentials().summarise(viewer, stops)
+	return rv.summarise(viewer, stops)
 }
 
 // summarise counts the scheduled items of each account, completes the stops, and limits their number.
-func (cs credentials) summarise(viewer *account, stops []Stop) *StopList {
-	s := cs.s
+func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
+	s := rv.s
 	list := &StopList{}
 	for _, stop := range stops {
 		switch stop.Kind {
@@ -220,7 +220,8 @@ func (stop Stop) isCountedWith(other Stop) bool {
 
 // PreviewStops sets b.AtRisk to what an event would stop at cluster time now, unless the caller kept it. asker is the
 // requesting device, or nil for an operator. For OnSignOut, lost is the device to sign out, or zero for all others.
-func (s *State) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEvent, lost DeviceID, now int64) {
+func (rv *Revocations) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEvent, lost DeviceID, now int64) {
+	s := rv.s
 	var caller *device
 	var viewer *account
 	if asker != nil {
@@ -236,7 +237,7 @@ func (s *State) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEve
 		r.event = event
 	}
 	r.sparesOthersInvites = viewer == r.account
-	cs := s.credentials()
+	cs := rv
 	cs.plan(&r)
 	var stops []Stop
 	for _, st := range r.steps {
@@ -257,12 +258,12 @@ func (s *State) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEve
 	b.More = b.More || list.More > 0
 }
 
-func (cs credentials) hasExpired(c credential, now int64) bool {
+func (rv *Revocations) hasExpired(c credential, now int64) bool {
 	switch c.kind {
 	case InviteCredential:
-		return cs.inviteOf(c).expires <= now
+		return rv.inviteOf(c).expires <= now
 	case ResetCredential:
-		return lookup(cs.s.auth.resets, UID(c.id), compareReset).expires <= now
+		return lookup(rv.s.auth.resets, UID(c.id), compareReset).expires <= now
 	}
 	return false
 }

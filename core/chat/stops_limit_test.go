@@ -11,7 +11,7 @@ func TestLongStopListCountsTheRest(t *testing.T) {
 	w := withLeaver(t, Level14)
 	for _, more := range []int{0, 2} {
 		stops := slices.Repeat([]Stop{{Kind: PasskeyCredential, State: StopRevoked}}, MaxListedStops+more)
-		list := w.s.credentials().summarise(nil, stops)
+		list := w.s.revocations.summarise(nil, stops)
 		equal(t, "listed", len(list.Stops), MaxListedStops)
 		equal(t, "counted", list.More, uint64(more))
 	}

@@ -29,10 +29,10 @@ func TestPreviewMatchesTheResponse(t *testing.T) {
 			w.login(dev("phone"), "lea")
 			w.login(dev("tablet"), "lea")
 			b, _ := w.s.admin.Belongings(w.lea, "lea", w.at.Time)
-			w.s.PreviewStops(b, new(dev("phone")), OnSignOut, dev(lost), w.at.Time)
+			w.s.revocations.PreviewStops(b, new(dev("phone")), OnSignOut, dev(lost), w.at.Time)
 			cmd := EndDevices{Device: dev(lost)}
 			w.must(dev("phone"), cmd)
-			got := describeStops(w.s.ReportStops(w.lea, cmd, &w.out).Stops)
+			got := describeStops(w.s.revocations.ReportStops(w.lea, cmd, &w.out).Stops)
 			equal(t, fmt.Sprint("level ", level, ", ", lost), describeStops(b.AtRisk), got)
 			equal(t, "the webhook stops", strings.Contains(got, "webhook paused"), lost == "lea" || level == Level13)
 		}
@@ -63,12 +63,12 @@ func TestResumedBotKeepsItsDevice(t *testing.T) {
 	_, code := w.s.Attach(dev("digest"))
 	equal(t, "its feed", code, Paused)
 	equal(t, "its message", w.do(dev("digest"), Send{To: "bob", Body: "hello"}).Code, Paused)
-	equal(t, "refused", describeStops(w.s.RefusedPrograms()), "bot paused")
+	equal(t, "refused", describeStops(w.s.revocations.RefusedPrograms()), "bot paused")
 	w.operated(Resume{"lea"}, OK)
 	equal(t, "the response", describeStops(w.out.Stopped), "bot resumed, webhook resumed")
 	w.wantNotices("cy: ", "The bot digest works again.")
 	w.send("digest", "bob", "hello")
-	equal(t, "refused afterwards", describeStops(w.s.RefusedPrograms()), "")
+	equal(t, "refused afterwards", describeStops(w.s.revocations.RefusedPrograms()), "")
 }
 
 // The first post that a paused webhook loses is announced, once.
@@ -80,7 +80,7 @@ func TestRefusedWebhookIsAnnounced(t *testing.T) {
 		w.operated(NoteRefusal{hookHash, BotRefusal{Error: PausedRefusal, Method: "webhook", Date: w.at.Date}}, OK)
 		equal(t, "announced", strings.Contains(w.deliverNotices(), "its posts are being rejected"), isFirst)
 	}
-	equal(t, "refused", strings.Contains(describeStops(w.s.RefusedPrograms()), "webhook paused"), true)
+	equal(t, "refused", strings.Contains(describeStops(w.s.revocations.RefusedPrograms()), "webhook paused"), true)
 }
 
 // Taking over a webhook without a new URL doesn't make its creator forget the URL.
@@ -91,7 +91,7 @@ func TestHandedOverWebhookStopsWithItsCreator(t *testing.T) {
 		w.must(dev("bob"), TakeHook{w.hook, hash})
 		w.operated(Offboard{Name: "lea", UID: w.lea}, OK)
 		equal(t, "the old URL posts", w.posts(hookHash), false)
-		equal(t, "paused", w.s.pauseOf(w.hook) != 0, hash == InviteHash{})
+		equal(t, "paused", w.s.revocations.pauseOf(w.hook) != 0, hash == InviteHash{})
 	}
 }
 
@@ -119,9 +119,9 @@ func TestRestoreKeepsWatchingABot(t *testing.T) {
 	restored := w.backUp()
 	w.operated(SetRole{Name: "ada"}, OK)
 	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
-	equal(t, "paused by the restore", restored.s.IsPausedToken(botHash), false)
+	equal(t, "paused by the restore", restored.s.revocations.IsPausedToken(botHash), false)
 	restored.send("bob", "digest", "a secret")
-	equal(t, "paused once it reads more", restored.s.IsPausedToken(botHash), true)
+	equal(t, "paused once it reads more", restored.s.revocations.IsPausedToken(botHash), true)
 }
 
 // A revocation lists the accounts that the distrusted device has let in, however it did so, and no others.
@@ -145,7 +145,7 @@ func TestAdmittedAccountsAreListed(t *testing.T) {
 		w.s = w.reload()
 		w.must(dev("lea"), cmd)
 		var names []string
-		for _, stop := range w.s.ReportStops(w.lea, cmd, &w.out).Stops {
+		for _, stop := range w.s.revocations.ReportStops(w.lea, cmd, &w.out).Stops {
 			if stop.Kind == AccountCredential && stop.State == StopContinues {
 				names = append(names, stop.Name)
 			}
@@ -164,7 +164,7 @@ func TestPasswordChangeReportsSharedInvites(t *testing.T) {
 	w.must(dev("lea"), CreateInvite{Hash: InviteHash{40}, Uses: 5, LifeNs: dayNs, Guest: true, Rooms: "#board"})
 	cmd := Passwd{Keep: KeepAll}
 	w.must(dev("lea"), cmd)
-	stops := w.s.ReportStops(w.lea, cmd, &w.out).Stops
+	stops := w.s.revocations.ReportStops(w.lea, cmd, &w.out).Stops
 	equal(t, "stops", describeStops(stops), "invite revoked")
 	v := stops[0].Invite
 	equal(t, "the invite", fmt.Sprint(v.Uses, " ", v.Guests, " ", v.Rooms, " ", stops[0].NeedsMember), "5 true #board false")
@@ -193,9 +193,9 @@ func TestRaiseWatchesPausedBots(t *testing.T) {
 		w.at.Level = Level14
 		w.internal(Raise{Level: Level14})
 		w.operated(Resume{"lea"}, OK)
-		equal(t, "paused after she is resumed", w.s.IsPausedToken(botHash), isToldBefore)
+		equal(t, "paused after she is resumed", w.s.revocations.IsPausedToken(botHash), isToldBefore)
 		w.send("bob", "digest", "another secret")
-		equal(t, "paused once it reads more", w.s.IsPausedToken(botHash), true)
+		equal(t, "paused once it reads more", w.s.revocations.IsPausedToken(botHash), true)
 	}
 }
 
@@ -214,7 +214,7 @@ func TestRestoreKeepsEveryReason(t *testing.T) {
 			restored.repeat(restored.compareWith(w.world, restored.at.Index), everyKind)
 			for i, name := range order {
 				restored.operated(Resume{name}, OK)
-				equal(t, fmt.Sprint("paused after resuming ", order[:i+1]), restored.s.IsPausedToken(hookHash), i == 0)
+				equal(t, fmt.Sprint("paused after resuming ", order[:i+1]), restored.s.revocations.IsPausedToken(hookHash), i == 0)
 			}
 		}
 	}
@@ -231,8 +231,8 @@ func TestRestoreToLevel13KeepsAnothersReason(t *testing.T) {
 	w.operateAll(Suspend{"lea"}, Suspend{"bob"})
 	restored.repeat(restored.compareWith(w.world, restored.at.Index), everyKind)
 	restored.operated(Resume{"lea"}, OK)
-	equal(t, "the webhook is paused", restored.s.IsPausedToken(hookHash), true)
-	equal(t, "her own bot is paused", restored.s.IsPausedToken(botHash), false)
+	equal(t, "the webhook is paused", restored.s.revocations.IsPausedToken(hookHash), true)
+	equal(t, "her own bot is paused", restored.s.revocations.IsPausedToken(botHash), false)
 }
 
 // Undoing a room's deletion doesn't revive a handed-over webhook whose creator has left since.
@@ -247,6 +247,6 @@ func TestRestoredRoomPausesAHandedOverWebhook(t *testing.T) {
 			w.operated(Offboard{Name: "lea", UID: w.lea}, OK)
 		}
 		restored.repeat(restored.compareWith(w.world, restored.at.Index), func(k PostBackupKind) bool { return k != PostBackupRoomDeletion })
-		equal(t, "paused", restored.s.IsPausedToken(hookHash), hasLeft)
+		equal(t, "paused", restored.s.revocations.IsPausedToken(hookHash), hasLeft)
 	}
 }

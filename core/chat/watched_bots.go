@@ -23,39 +23,39 @@ func readsMore(bot, a *account) bool {
 	return hasHigherRole || slices.ContainsFunc(bot.rooms, isHidden) || slices.ContainsFunc(bot.conversations, isWithOthers)
 }
 
-func (cs credentials) checkWatchedBots(x execution) {
-	s := cs.s
-	for _, w := range slices.Clone(s.access.watched) {
+func (rv *Revocations) checkWatchedBots(x execution) {
+	s := rv.s
+	for _, w := range slices.Clone(rv.watched) {
 		bot := s.program(w.bot)
 		a := s.byUID(w.knower)
 		if a.isLiving() && !a.admin && !readsMore(bot.account, a) {
 			continue
 		}
-		removeRow(s, &s.access.watched, w.key())
+		removeRow(s, &rv.watched, w.key())
 		if a.isLiving() && !a.admin {
-			p := planner{credentials: cs, revocation: &revocation{event: OnDemotion, account: a},
-				rule: &revocationTable[OnDemotion], shared: cs.transferable()}
+			p := planner{Revocations: rv, revocation: &revocation{event: OnDemotion, account: a},
+				rule: &revocationTable[OnDemotion], shared: rv.transferable()}
 			p.decide(bot.credential(), 0)
-			cs.carryOut(x, *p.revocation)
+			rv.carryOut(x, *p.revocation)
 		}
 	}
 }
 
-func (cs credentials) unwatch(p *program) { removeRowsOf(cs.s, &cs.s.access.watched, p.account) }
+func (rv *Revocations) unwatch(p *program) { removeRowsOf(rv.s, &rv.watched, p.account) }
 
 // watchEarlier runs when feature level 14 is enabled. That must stop nothing, so the administrators are only told about
 // a working bot that already reads more than its holder. A paused one must not start again when its holder is resumed.
-func (cs credentials) watchEarlier(p *program) {
-	holder := cs.s.byUID(p.responsible)
+func (rv *Revocations) watchEarlier(p *program) {
+	holder := rv.s.byUID(p.responsible)
 	isBot := p.hasToken() && !p.isHook()
 	switch {
 	case !isBot || !holder.isLiving() || holder.admin || holder.program:
 	case !readsMore(p.account, holder):
-		putRow(cs.s, &cs.s.access.watched, watchedBot{p.account.uid, holder.uid})
-	case cs.s.isPaused(p.account):
-		cs.pause(execution{}, p, pause{OnDemotion, holder.uid, p.account.uid})
+		putRow(rv.s, &rv.watched, watchedBot{p.account.uid, holder.uid})
+	case rv.isPaused(p.account):
+		rv.pause(execution{}, p, pause{OnDemotion, holder.uid, p.account.uid})
 	default:
-		cs.noteProgram(p, StopContinues, false)
+		rv.noteProgram(p, StopContinues, false)
 	}
 }
 
@@ -71,6 +71,6 @@ var watchedBotTable = &row.Table{Name: "watched_bot", Key: 2, Hot: true, Later: 
 
 // The entry that deletes a knower deletes its rows, in checkWatchedBots.
 var watchedBotState = rowSetTableSince(watchedBotTable, Level14,
-	func(s *State) *rowSet[watchedBot] { return &s.access.watched },
+	func(s *State) *rowSet[watchedBot] { return &s.revocations.watched },
 	validatingDecoder(func(s *State, v watchedBot) bool { return s.HasToken(v.bot) && s.byUID(v.knower) != nil }),
 ).onRestore(restoresWatches)

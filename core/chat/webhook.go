@@ -61,7 +61,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	p.responsible = caller.uid
 	p.date = x.at.Date
 	s.setToken(p, c.Hash)
-	s.credentials().recordCreator(x, p.credential())
+	s.revocations.recordCreator(x, p.credential())
 	s.postToRoom(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
 	x.out.Result.UID = p.account.uid
 	if !r.ownedBy(caller) {
@@ -190,7 +190,7 @@ func (c TakeHook) apply(s *State, x execution) {
 	case p.responsible != caller.uid && s.reachedHookLimit(caller):
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
-		s.credentials().takeOver(x, p, c.Hash)
+		s.revocations.takeOver(x, p, c.Hash)
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
 		if r := s.roomByID(p.room); !r.ownedBy(caller) {
 			x.out.Name = p.account.name + " of " + r.name
@@ -200,18 +200,18 @@ func (c TakeHook) apply(s *State, x execution) {
 
 // takeOver makes the caller the holder of a webhook and ends its pause. Unless hash is new, everyone who knew the URL
 // still knows it.
-func (cs credentials) takeOver(x execution, p *program, hash InviteHash) {
-	knowers := cs.knowersOf(p.credential())
+func (rv *Revocations) takeOver(x execution, p *program, hash InviteHash) {
+	knowers := rv.knowersOf(p.credential())
 	if knowers == nil {
-		knowers = cs.devicesSoFar(cs.s.byUID(p.responsible))
+		knowers = rv.devicesSoFar(rv.s.byUID(p.responsible))
 	}
-	cs.s.setResponsibleUser(p, x.by())
-	cs.resume(x, p)
+	rv.s.setResponsibleUser(p, x.by())
+	rv.resume(x, p)
 	if hash != (InviteHash{}) && hash != p.hash {
-		cs.s.setToken(p, hash)
+		rv.s.setToken(p, hash)
 		knowers = nil
 	}
-	cs.setKnowers(p.credential(), append(knowers, cs.callerAs(x, x.by())...)...)
+	rv.setKnowers(p.credential(), append(knowers, rv.callerAs(x, x.by())...)...)
 }
 
 // audit returns the audit log text if the caller could take over the webhook only as an administrator, and otherwise
@@ -274,7 +274,7 @@ func (c SetHookOption) audit(out *Outcome) string {
 func (s *State) endHooks(ends func(*program) bool) {
 	for _, p := range s.programs.all {
 		if p.isHook() && ends(p) {
-			s.credentials().noteProgram(p, StopRevoked, false)
+			s.revocations.noteProgram(p, StopRevoked, false)
 			s.retireProgram(p.account)
 		}
 	}
@@ -304,8 +304,8 @@ func (s *State) describeHook(p *program) Hook {
 	maker := s.byUID(p.responsible)
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
-		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.pauseOf(p.account.uid),
-		MakerSuspended: maker.suspended && s.pauseOf(p.account.uid) != 0,
+		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.revocations.pauseOf(p.account.uid),
+		MakerSuspended: maker.suspended && s.revocations.pauseOf(p.account.uid) != 0,
 		Refusal:        s.botRecord(p.account.uid).refusal,
 	}
 }

@@ -28,7 +28,7 @@ func (lists *recentStopLists) reportStops(m *Machine, caller chat.UID, cmd chat.
 	if m.outcome.Result.Code != chat.OK || !chat.ReportsStops(cmd) {
 		return nil
 	}
-	list := m.chat.ReportStops(caller, cmd, &m.outcome)
+	list := m.chat.Revocations().ReportStops(caller, cmd, &m.outcome)
 	*lists = lists.with(m.applied, list)
 	return list
 }
@@ -88,7 +88,7 @@ func (q ListBelongings) answer(m *Machine, a asking) {
 		return
 	}
 	m.chat.Admin().CheckHandover(b, a.uid, q.To)
-	m.chat.PreviewStops(b, new(chat.DeviceID(a.call.Device)), q.Event, q.Device, m.clusterNow(m.now))
+	m.chat.Revocations().PreviewStops(b, new(chat.DeviceID(a.call.Device)), q.Event, q.Device, m.clusterNow(m.now))
 	m.respondWithList(a, Reply{Belongings: b})
 }
 
@@ -98,7 +98,7 @@ func (m *Machine) Belongings(q ListBelongings) (*chat.Belongings, chat.Code) {
 	b, code := m.chat.Admin().Belongings(0, q.Name, m.clusterNow(m.now))
 	if code == chat.OK {
 		m.chat.Admin().CheckHandover(b, 0, q.To)
-		m.chat.PreviewStops(b, nil, q.Event, q.Device, m.clusterNow(m.now))
+		m.chat.Revocations().PreviewStops(b, nil, q.Event, q.Device, m.clusterNow(m.now))
 	}
 	return b, code
 }

@@ -98,9 +98,9 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 
 	last := p.lastRejection.now()
 	isPaused := p.pausedAt(Now) != 0
-	r.expect("IsPausedToken", a.Name, r.state.IsPausedToken(token), isPaused)
+	r.expect("IsPausedToken", a.Name, r.state.Revocations().IsPausedToken(token), isPaused)
 	if r.state.Level() >= levelPauseNotices {
-		isListed := slices.ContainsFunc(r.state.RefusedPrograms(), func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
+		isListed := slices.ContainsFunc(r.state.Revocations().RefusedPrograms(), func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
 		isInUse := last.Error == chat.PausedRefusal && (p.Room == nil || p.Room.Active(Now))
 		r.expect("RefusedPrograms", a.Name, isListed, isPaused && isInUse)
 	}
