@@ -181,7 +181,7 @@ func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effec
 // Readers returns the members of a conversation who may read message seq, and so should be told when the account "of"
 // changes it. In a direct conversation, a member who blocks that account is omitted.
 func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
-	if r := s.roomByID(id); r != nil {
+	if r := s.rooms.byID(id); r != nil {
 		for _, m := range r.members {
 			if m.first() <= seq {
 				list = append(list, m.account.uid)

@@ -26,28 +26,28 @@ type RoomOverview struct {
 // MaxShownOwners is the maximum length of RoomOverview.Owners.
 const MaxShownOwners = 5
 
-// AllRooms returns a page of all rooms with IDs above after, in ID order. It omits deleted rooms, group DMs and direct
+// Overviews returns a page of all rooms with IDs above after, in ID order. It omits deleted rooms, group DMs and direct
 // conversations.
-func (s *State) AllRooms(after ConversationID, limit int) (list []RoomOverview, more bool) {
-	for _, r := range sortedAfter(s.rooms.all, after, compareRoomID) {
+func (rs *RoomSet) Overviews(after ConversationID, limit int) (list []RoomOverview, more bool) {
+	for _, r := range sortedAfter(rs.all, after, compareRoomID) {
 		if r.isGroup() || r.isDeleted() {
 			continue
 		}
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, s.roomOverview(r, nil))
+		list = append(list, rs.overview(r, nil))
 	}
 	return list, false
 }
 
-// roomOverview summarises a room for administrators. The list of owners leaves out the account "but", which may be nil.
-func (s *State) roomOverview(r *room, but *account) RoomOverview {
+// overview summarises a room for administrators. The list of owners leaves out the account "but", which may be nil.
+func (rs *RoomSet) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
 		Archived: r.archived, RetentionSec: r.retention}
 	shown.Importing = r.importing
 	for _, m := range r.members {
-		if s.countsAsOwner(m) && m.account != but && len(shown.Owners) < s.sizes.ShownOwners {
+		if rs.countsAsOwner(m) && m.account != but && len(shown.Owners) < rs.s.sizes.ShownOwners {
 			shown.Owners = append(shown.Owners, m.account.name)
 		}
 	}
@@ -74,13 +74,13 @@ func (c ManageRoom) fields(v *codec.Visitor) Command {
 	return c
 }
 
-func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.manageRoom(x.at, c, x.out) }
+func (c ManageRoom) apply(s *State, x execution) { x.out.Result.Code = s.rooms.manage(x.at, c, x.out) }
 
-func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
-	r := s.room(Where{ID: c.Room})
-	user := s.recipient(c.Owner)
+func (rs *RoomSet) manage(at Stamp, c ManageRoom, out *Outcome) Code {
+	r := rs.find(Where{ID: c.Room})
+	user := rs.s.recipient(c.Owner)
 	if at.Level >= levelRoomAdoption && c.Owner != "" && r.isAdoptableBy(user) {
-		return s.adoptRoom(at, r, user, out)
+		return rs.adopt(at, r, user, out)
 	}
 	switch appoints := c.Owner != ""; {
 	case r == nil || r.isGroup() || (r.archived && appoints):
@@ -91,12 +91,12 @@ func (s *State) manageRoom(at Stamp, c ManageRoom, out *Outcome) Code {
 		return NotMember
 	case r.archived, appoints && r.member(user).owner:
 		return OK
-	case s.hasOwner(r):
+	case rs.hasOwner(r):
 		return NotAllowed
 	case appoints:
-		s.appointOwner(at, r.member(user), out)
+		rs.appointOwner(at, r.member(user), out)
 	default:
-		s.archive(r)
+		rs.archive(r)
 	}
 	out.Name = r.name
 	return OK
@@ -112,8 +112,8 @@ func (r *room) isAdoptableBy(user *account) bool {
 	return isAbandoned || (user != nil && r.ownedBy(user))
 }
 
-// adoptRoom makes user the owner of an abandoned private room, and reopens the room if possible.
-func (s *State) adoptRoom(at Stamp, r *room, user *account, out *Outcome) Code {
+// adopt makes user the owner of an abandoned private room, and reopens the room if possible.
+func (rs *RoomSet) adopt(at Stamp, r *room, user *account, out *Outcome) Code {
 	switch {
 	case user == nil:
 		return NoSuchUser
@@ -121,20 +121,20 @@ func (s *State) adoptRoom(at Stamp, r *room, user *account, out *Outcome) Code {
 		return OK
 	}
 	// If another room has taken the name or a limit is reached, the room stays archived, but its owner can read it.
-	s.unarchive(r)
-	m := s.join(r, user)
+	rs.unarchive(r)
+	m := rs.join(r, user)
 	m.owner = true
-	s.imports.grantHistory(m, 1)
-	s.emitJoined(at, m, out)
+	rs.s.imports.grantHistory(m, 1)
+	rs.s.emitJoined(at, m, out)
 	out.Name = r.name
 	return OK
 }
 
 // appointOwner promotes a room member to owner.
-func (s *State) appointOwner(at Stamp, m *membership, out *Outcome) {
+func (rs *RoomSet) appointOwner(at Stamp, m *membership, out *Outcome) {
 	m.owner = true
-	s.touchMembership(m)
-	s.emitRoleChange(at, m, out)
+	rs.touchMembership(m)
+	rs.s.emitRoleChange(at, m, out)
 }
 
 func (c ManageRoom) audit(out *Outcome) string {

@@ -20,7 +20,7 @@ func TestOperatorManagesAnAbandonedRoom(t *testing.T) {
 		equal(t, "log", Audit(cmd, &w.out), audit)
 	}
 	shown := func() string {
-		list, _ := w.reload().AllRooms(id-1, 1)
+		list, _ := w.reload().rooms.Overviews(id-1, 1)
 		return fmt.Sprint(list[0].Name, list[0].Owners, list[0].Members, list[0].Private, list[0].Archived)
 	}
 	manage("cat", NotAllowed, "")

@@ -87,7 +87,7 @@ func (s *State) dropReadAlerts(uid UID, id ConversationID) {
 
 // subscribersIn returns the members of a conversation who have a push subscription.
 func (s *State) subscribersIn(id ConversationID) (list []view) {
-	if r := s.roomByID(id); r != nil {
+	if r := s.rooms.byID(id); r != nil {
 		for _, m := range r.members {
 			if len(m.account.notifying().subscriptions) > 0 {
 				list = append(list, view{m.account, &r.thread, r, m})

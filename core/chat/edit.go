@@ -248,7 +248,7 @@ func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentio
 	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq,
 		To: msg.Seq, Said: msg.Index}
 	if v.room != nil {
-		s.touchRoom(v.room)
+		s.rooms.touch(v.room)
 		for _, m := range v.room.members {
 			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
 				own := e.datedFor(m.account, at)

@@ -97,7 +97,7 @@ func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *
 
 // markErasedRead marks the erased messages as read and delivered for all members.
 func (er *Erasure) markErasedRead(c *conversation, through uint64) {
-	if r := er.s.roomByID(c.id); r != nil {
+	if r := er.s.rooms.byID(c.id); r != nil {
 		for _, m := range r.members {
 			if m.readMark.advanceTo(through, c.last) {
 				er.s.touchMark(m.account, c.id)
@@ -280,7 +280,7 @@ func (er *Erasure) loadPart(v []row.Value) error {
 }
 
 func (er *Erasure) isValidPart(c *conversation, p erasedPart) bool {
-	r := er.s.roomByID(c.id)
+	r := er.s.rooms.byID(c.id)
 	inOrder := p.swept <= p.through && p.through <= c.last
 	isEmptiedRoom := r != nil && r.archived && len(r.members) == 0 && p.through == c.last
 	return inOrder && (!p.deleted || isEmptiedRoom)
@@ -317,8 +317,8 @@ func (m *mender) isSwept(id ConversationID, seq uint64) bool {
 func (m *mender) erasedParts(rows []row.Row) {
 	for _, stored := range rows {
 		id, p := erasedPartOf(stored.Values)
-		if r := m.s.roomByID(id); r != nil && !r.archived && p.deleted {
-			m.s.archive(r) // the room's own row was lost
+		if r := m.s.rooms.byID(id); r != nil && !r.archived && p.deleted {
+			m.s.rooms.archive(r) // the room's own row was lost
 		}
 	}
 	m.loadValidRows(Teams, m.s.erasure.loadPart, rows)

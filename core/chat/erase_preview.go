@@ -31,7 +31,7 @@ type Preview struct {
 
 // PreviewRoom reports what deleting a room would erase, without changing anything.
 func (er *Erasure) PreviewRoom(w Where) (Preview, Code) {
-	r := er.s.room(w)
+	r := er.s.rooms.find(w)
 	if code := refuseDeletion(r); code != OK {
 		return Preview{}, code
 	}
@@ -67,7 +67,7 @@ func (er *Erasure) PreviewAccount(by UID, name string, deleted bool) (Preview, C
 // cluster. The caller must find the expired messages in the returned conversations and pass them to CountExpiries.
 func (er *Erasure) PreviewRetention(w Where, seconds, now int64) (Preview, []RetentionCandidate, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
-	if named := er.s.room(w); named != nil {
+	if named := er.s.rooms.find(w); named != nil {
 		c.Room = named.thread.id
 	} else if !c.Cluster {
 		return Preview{}, nil, NoSuchRoom

@@ -31,10 +31,10 @@ func (r *room) isOpenGroup() bool { return r.isGroup() && !r.archived }
 
 // resolveGroupDM resolves a comma-separated list of user names as the given account sees them. It returns the accounts,
 // including that one and sorted by name, and their group DM, which is nil if it does not exist yet.
-func (s *State) resolveGroupDM(a *account, names string) ([]*account, *room, Code) {
+func (rs *RoomSet) resolveGroupDM(a *account, names string) ([]*account, *room, Code) {
 	people := []*account{a}
 	for name := range strings.SplitSeq(names, ",") {
-		other := s.seen(a, name)
+		other := rs.s.seen(a, name)
 		if other == nil {
 			return nil, nil, NoSuchUser
 		}
@@ -45,7 +45,7 @@ func (s *State) resolveGroupDM(a *account, names string) ([]*account, *room, Cod
 	if len(people) < MinGroupDMMembers || len(people) > MaxGroupDMMembers {
 		return nil, nil, BadGroup
 	}
-	return people, s.room(Where{Name: groupName(people)}), OK
+	return people, rs.find(Where{Name: groupName(people)}), OK
 }
 
 func groupName(people []*account) string {
@@ -65,8 +65,8 @@ func validGroupName(name string) bool {
 
 // groupView returns an account's view of the group DM with the listed users. A group without messages yields
 // NoSuchMessage, like a direct conversation.
-func (s *State) groupView(a *account, names string) (view, Code) {
-	switch _, r, code := s.resolveGroupDM(a, names); {
+func (rs *RoomSet) groupView(a *account, names string) (view, Code) {
+	switch _, r, code := rs.resolveGroupDM(a, names); {
 	case code != OK:
 		return view{}, code
 	case r == nil || r.member(a) == nil:
@@ -76,20 +76,20 @@ func (s *State) groupView(a *account, names string) (view, Code) {
 	}
 }
 
-func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
-	people, r, code := s.resolveGroupDM(from, c.To)
+func (rs *RoomSet) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
+	people, r, code := rs.resolveGroupDM(from, c.To)
 	out.Result.Code = code
 	if code != OK {
 		return
 	}
 	if r == nil {
-		if out.Result = s.refuseGroup(at, from, people, &c); out.Result.Code != OK {
+		if out.Result = rs.refuseGroup(at, from, people, &c); out.Result.Code != OK {
 			return
 		}
-		r = s.createGroupDM(at, from, people)
+		r = rs.createGroupDM(at, from, people)
 	}
 	c.To = r.name
-	s.sendToRoom(at, from, &c, out)
+	rs.s.sendToRoom(at, from, &c, out)
 	for _, a := range people {
 		noteSuspended(at, a, &out.Result)
 	}
@@ -97,7 +97,8 @@ func (s *State) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 
 // refuseGroup returns an error result unless the sender may start a group DM with this message. For the room limits,
 // that counts as creating a room and inviting the other members.
-func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send) Result {
+func (rs *RoomSet) refuseGroup(at Stamp, from *account, people []*account, c *Send) Result {
+	s := rs.s
 	switch {
 	case c.ToUID != 0:
 		return Result{Code: NoSuchRoom}
@@ -110,31 +111,31 @@ func (s *State) refuseGroup(at Stamp, from *account, people []*account, c *Send)
 	case c.ReplyTo != 0:
 		return Result{Code: NoSuchMessage}
 	}
-	refusal := s.checkCreateLimits(at, from)
+	refusal := rs.checkCreateLimits(at, from)
 	for _, a := range people {
 		if refusal.Code == OK && a != from {
-			refusal = s.checkJoinLimits(at, &room{}, from, a)
+			refusal = rs.checkJoinLimits(at, &room{}, from, a)
 		}
 	}
 	switch { // checkJoinLimits checked each membership separately, so check their sum
 	case refusal.Code != OK:
-	case s.isAtLimit(limitAdded, s.rooms.tallies[from.uid].added+len(people)-2):
+	case s.isAtLimit(limitAdded, rs.tallies[from.uid].added+len(people)-2):
 		return s.limitError(limitAdded, TooManyRooms)
-	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships+len(people)-1):
+	case s.isAtLimit(limitClusterMemberships, rs.memberships+len(people)-1):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
 	}
 	return refusal
 }
 
-func (s *State) createGroupDM(at Stamp, from *account, people []*account) *room {
-	r := s.openRoom(at, groupName(people))
+func (rs *RoomSet) createGroupDM(at Stamp, from *account, people []*account) *room {
+	r := rs.createEmpty(at, groupName(people))
 	r.private = true
 	// All members join before the first message, so the creator cannot be inferred and must be stored in a row.
 	r.hasCreatorRow = true
-	s.setCreator(r, from.uid)
-	s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
+	rs.setCreator(r, from.uid)
+	rs.s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	for _, a := range people {
-		s.recordAddedBy(at, s.join(r, a), from)
+		rs.recordAddedBy(at, rs.join(r, a), from)
 	}
 	return r
 }
@@ -143,9 +144,9 @@ func (s *State) createGroupDM(at Stamp, from *account, people []*account) *room 
 // because their names would no longer work for that user.
 func (m *mender) memberships(rows []row.Row) {
 	for _, r := range rows {
-		_ = m.s.loadMembership(r.Values) // a membership of a lost room or account is dropped
+		_ = m.s.rooms.loadMembership(r.Values) // a membership of a lost room or account is dropped
 	}
-	m.s.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool {
+	m.s.rooms.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool {
 		return r.isGroup() && len(r.members) != strings.Count(r.name, ",")+1
 	})
 }

@@ -64,7 +64,7 @@ func TestNobodyManagesAGroup(t *testing.T) {
 	w := withLimits(t)
 	w.operate(SetRole{Name: "eve", Admin: true})
 	in := Where{ID: w.send("ada", "bob,eve", "hi").Conversation}
-	rooms, _ := w.s.AllRooms(0, 9)
+	rooms, _ := w.s.rooms.Overviews(0, 9)
 	equal(t, "rooms for administrators", len(rooms), 1)
 	equal(t, "an operator appoints an owner", w.operate(ManageRoom{Room: in.ID, Owner: "eve"}).Code, NoSuchRoom)
 	for op := SetTopic; op <= SetMemberRole; op++ {

@@ -19,10 +19,10 @@ func (a *account) setProfile(p profile) {
 	a.editExtras().profile = &p
 }
 
-// roomsNamed returns the active rooms in a comma-separated list, or the first name that is not one.
-func (s *State) roomsNamed(list string) (rooms []*room, unknown string) {
+// findAll returns the active rooms in a comma-separated list, or the first name that is not one.
+func (rs *RoomSet) findAll(list string) (rooms []*room, unknown string) {
 	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
-		r := s.room(Where{Name: name})
+		r := rs.find(Where{Name: name})
 		if r == nil {
 			return nil, name
 		}
@@ -41,13 +41,13 @@ func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
 	for _, m := range slices.Clone(a.rooms) {
 		if !m.room.isGroup() && !slices.Contains(kept, m.room) {
 			s.emitLeft(x.at, m, true, x.out)
-			s.leave(x.at, m, x.out)
+			s.rooms.leave(x.at, m, x.out)
 		}
 	}
 }
 
-func (s *State) checkGuests() error {
-	for _, r := range s.rooms.all {
+func (rs *RoomSet) checkGuests() error {
+	for _, r := range rs.all {
 		if n := count(r.members, func(m *membership) bool { return m.account.isGuest() }); n != r.guests {
 			return fmt.Errorf("room %d has %d guests, counted were %d", r.thread.id, n, r.guests)
 		}

@@ -137,8 +137,8 @@ func (c BeginImport) apply(s *State, x execution) {
 		name := strings.Clone(c.Name)
 		r := &room{thread: conversation{id: ConversationID(x.at.Index)}, name: name, key: chars.Fold(name),
 			private: c.Private || direct, archived: true}
-		s.addRoom(r)
-		s.touchRoom(r)
+		s.rooms.add(r)
+		s.rooms.touch(r)
 		s.imports.add(&imported{id: r.thread.id, source: strings.Clone(c.Source), directMembers: pairOf(c.Pair[0], c.Pair[1])})
 		s.imports.touch(r.thread.id)
 		x.out.Result.Conversation = r.thread.id
@@ -158,7 +158,7 @@ func (im *Imports) add(c *imported) {
 	im.conversations = append(im.conversations, c)
 	im.conversationBySource[c.source] = c
 	if !c.done {
-		im.s.roomByID(c.id).importing = true
+		im.s.rooms.byID(c.id).importing = true
 	}
 }
 
@@ -228,7 +228,7 @@ func (c *imported) row() row.Row { return rowOf(importedTable, c) }
 func (im *Imports) load(v []row.Value) error {
 	c := new(imported)
 	readRow(v, c)
-	r := im.s.roomByID(c.id)
+	r := im.s.rooms.byID(c.id)
 	isClosedRoom := r != nil && r.archived && len(r.members) == 0
 	validPair := c.directMembers == [2]UID{} || im.s.canBeMembers(c.directMembers[:]...)
 	hidden := isClosedRoom && r.thread.last == c.messages && validPair

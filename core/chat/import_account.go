@@ -113,7 +113,7 @@ func (im *Imports) createAccount(at Stamp, name string, role ImportRole, p profi
 	}
 	switch role {
 	case AsMember:
-		s.joinAsNewcomer(a)
+		s.rooms.joinAsNewcomer(a)
 	case AsBot, AsLabel:
 		s.markProgram(a)
 	}

@@ -45,7 +45,7 @@ func (c AdjustImport) fields(v *codec.Visitor) Command {
 }
 
 func (c AdjustImport) apply(s *State, x execution) {
-	switch r := s.roomByID(c.Room); {
+	switch r := s.rooms.byID(c.Room); {
 	case c.Op < AdjustAddMember || c.Op > AdjustRecordRestore || refuseTopic(c.Text) != OK:
 		x.out.Result.Code = BadImport
 	case r == nil || s.imports.find(c.Room) == nil || r.isGroup() || r.importing != (c.Op == AdjustRecordRestore):
@@ -56,7 +56,7 @@ func (c AdjustImport) apply(s *State, x execution) {
 		x.out.Result = s.imports.adjustMember(x, r, c)
 	default:
 		if x.out.Result = s.imports.adjustRoom(x, r, c); x.out.Result.Code == OK && x.out.Name != "" {
-			s.touchRoom(r)
+			s.rooms.touch(r)
 			x.out.Result.Conversation = c.Room
 			x.out.Joined = r.memberUIDs()
 		}
@@ -82,14 +82,14 @@ func (im *Imports) adjustMember(x execution, r *room, c AdjustImport) Result {
 	case m != nil:
 		s.invites.dropRoomFromShared(m)
 		s.emitLeft(x.at, m, true, x.out)
-		s.leave(x.at, m, x.out)
+		s.rooms.leave(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)
 	case s.isAtLimit(limitMembers, len(r.members)):
 		return s.limitError(limitMembers, RoomFull)
 	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
 	default:
-		m = s.join(r, a)
+		m = s.rooms.join(r, a)
 		m.owner = c.Op == AdjustAddOwner
 		s.emitJoined(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("added %s to %s", a.name, r.name)
@@ -109,13 +109,13 @@ func (im *Imports) adjustRoom(x execution, r *room, c AdjustImport) (refusal Res
 		im.makePrivate(r)
 		x.out.Name = "made " + name + " private"
 	case c.Op == AdjustArchive && !r.archived:
-		im.s.archive(r)
+		im.s.rooms.archive(r)
 		x.out.Name = "archived " + name
 	case c.Op == AdjustReopen && r.archived:
-		_, refusal = im.s.unarchive(r)
+		_, refusal = im.s.rooms.unarchive(r)
 		x.out.Name = "reopened " + name
 	case c.Op == AdjustName && c.Text != name:
-		_, refusal = im.s.rename(x.at, r, c.Text)
+		_, refusal = im.s.rooms.rename(x.at, r, c.Text)
 		x.out.Name = "renamed " + name + " to " + c.Text
 	}
 	return refusal
@@ -130,7 +130,7 @@ func (im *Imports) makePrivate(r *room) {
 	s.touchRow(sharedHistoryTable, rowKey{uint64(id)})
 	s.touchRow(continuedTable, rowKey{uint64(id)})
 	if r.options[AutoJoin] {
-		s.putRoomOption(r, AutoJoin, false)
+		s.rooms.putOption(r, AutoJoin, false)
 	}
 	for _, m := range r.members { // in a private room, a read mark cannot precede the member's join
 		if m.readMark.advanceTo(m.joined, r.thread.last) {
@@ -146,7 +146,7 @@ func (im *Imports) makePrivate(r *room) {
 		}
 	}
 	if len(r.members) == 0 && !r.archived { // nobody could join it
-		s.archive(r)
+		s.rooms.archive(r)
 	}
 }
 
@@ -155,7 +155,7 @@ func (im *Imports) makePrivate(r *room) {
 func (im *Imports) HiddenFrom(uid UID) []ConversationID {
 	list := im.s.HiddenRooms()
 	for _, c := range im.conversations {
-		if c.wasPublic && im.s.roomByID(c.id).member(im.s.byUID(uid)) == nil {
+		if c.wasPublic && im.s.rooms.byID(c.id).member(im.s.byUID(uid)) == nil {
 			list = append(list, c.id)
 		}
 	}

@@ -98,7 +98,7 @@ type ImportedMember struct {
 // ImportSite returns the description of the cluster that an importer needs.
 func (im *Imports) ImportSite() ImportSite {
 	s := im.s
-	general := s.room(Where{Name: General})
+	general := s.rooms.find(Where{Name: General})
 	site := ImportSite{
 		Living: s.admin.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
@@ -123,7 +123,7 @@ func (im *Imports) ImportSite() ImportSite {
 	}
 	for _, c := range im.conversations {
 		// The room is nil if the import turned it into a direct conversation.
-		r := s.roomByID(c.id)
+		r := s.rooms.byID(c.id)
 		site.Conversations = append(site.Conversations,
 			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
 		site.States = append(site.States, im.stateOf(c))
@@ -132,7 +132,7 @@ func (im *Imports) ImportSite() ImportSite {
 		if r.isGroup() {
 			site.Groups = append(site.Groups, r.memberUIDs())
 		} else {
-			site.RoomNames = append(append(site.RoomNames, r.name), s.OldNames(r.thread.id)...)
+			site.RoomNames = append(append(site.RoomNames, r.name), s.rooms.OldNames(r.thread.id)...)
 		}
 	}
 	for _, c := range s.conversations {
@@ -151,7 +151,7 @@ func (im *Imports) stateOf(c *imported) ImportedState {
 	t := im.s.threadOf(c.id)
 	state := ImportedState{Total: c.totalImported(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest,
 		Used: t.last > c.totalImported(), Pair: c.directMembers}
-	if r := im.s.roomByID(c.id); r != nil {
+	if r := im.s.rooms.byID(c.id); r != nil {
 		state.Topic = r.topic
 		state.Archived = r.archived
 		state.SharedHistory = r.sharesHistory
@@ -171,7 +171,7 @@ func (im *Imports) AccountNames(ids map[string]bool) map[string]string {
 		}
 	}
 	for _, c := range im.conversations {
-		if r := im.s.roomByID(c.id); r != nil && !r.private && !r.archived {
+		if r := im.s.rooms.byID(c.id); r != nil && !r.private && !r.archived {
 			addBySourceID(names, ids, c.source, r.name)
 		}
 	}
@@ -186,7 +186,7 @@ func (im *Imports) IDsBySource(ids map[string]bool) map[string]uint64 {
 		addBySourceID(numbers, ids, a.source, uint64(a.uid))
 	}
 	for _, c := range im.conversations {
-		if r := im.s.roomByID(c.id); r == nil || !r.isDeleted() {
+		if r := im.s.rooms.byID(c.id); r == nil || !r.isDeleted() {
 			addBySourceID(numbers, ids, c.source, uint64(c.id))
 		}
 	}

@@ -39,7 +39,7 @@ func (c FinishImport) fields(v *codec.Visitor) Command {
 
 func (c FinishImport) apply(s *State, x execution) {
 	from := s.imports.find(c.Conversation)
-	r := s.roomByID(c.Conversation)
+	r := s.rooms.byID(c.Conversation)
 	out := x.out
 	switch {
 	case from == nil:
@@ -71,7 +71,7 @@ func (im *Imports) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) R
 	if code := refuseTopic(c.Topic); code != OK {
 		return Result{Code: code}
 	}
-	old := s.room(Where{Name: c.Name})
+	old := s.rooms.find(Where{Name: c.Name})
 	isEmptyGeneral := old != nil && old.key == General && old.thread.last == 0
 	replaces := isEmptyGeneral && !r.private && !c.Archived
 	c.Members = slices.Clip(c.Members)
@@ -89,7 +89,7 @@ func (im *Imports) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) R
 	if replaces {
 		s.erasure.putRetention(r, cmp.Or(r.retention, old.retention))
 		for len(old.members) > 0 {
-			s.leave(at, old.members[0], out)
+			s.rooms.leave(at, old.members[0], out)
 		}
 		s.erasure.deleteRoom(at, old, out)
 	}
@@ -116,7 +116,7 @@ func (im *Imports) finishGroupDM(r *room, c FinishImport, out *Outcome) Result {
 	switch {
 	case len(people) < MinGroupDMMembers || !r.private:
 		return Result{Code: BadGroup}
-	case !archived && s.room(Where{Name: groupName(people)}) != nil:
+	case !archived && s.rooms.find(Where{Name: groupName(people)}) != nil:
 		return Result{Code: NameTaken}
 	}
 	refusal := im.checkLimits(members)
@@ -161,7 +161,7 @@ func (im *Imports) publishRoom(r *room, name string, archived bool, members []*a
 	if !archived {
 		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
 	}
-	s.touchRoom(r)
+	s.rooms.touch(r)
 	if r.sharesHistory {
 		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 	}
@@ -170,7 +170,7 @@ func (im *Imports) publishRoom(r *room, name string, archived bool, members []*a
 		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
 	for _, a := range members {
-		s.join(r, a)
+		s.rooms.join(r, a)
 		out.Joined = append(out.Joined, a.uid)
 	}
 }
@@ -184,7 +184,7 @@ func (im *Imports) finishDM(r *room, pair [2]UID, out *Outcome) Code {
 	}
 	s.erasure.putRetention(r, 0)
 	s.rooms.all = without(s.rooms.all, r.thread.id, compareRoomID)
-	s.touchRoom(r)
+	s.rooms.touch(r)
 	c := &r.thread
 	c.members = [2]*account{s.byUID(pair[0]), s.byUID(pair[1])}
 	for _, a := range c.members {

@@ -24,7 +24,7 @@ func (c FinishLimitedImport) fields(v *codec.Visitor) Command {
 }
 
 func (c FinishLimitedImport) apply(s *State, x execution) {
-	r := s.roomByID(c.Finish.Conversation)
+	r := s.rooms.byID(c.Finish.Conversation)
 	if r == nil || !r.importing { // the room is unknown or already finished
 		c.Finish.apply(s, x)
 		return

@@ -25,6 +25,6 @@ func TestLimitedImport(t *testing.T) {
 	w.s = w.reload()
 	for name, first := range map[string]uint64{"ada": 1, "bob": 3, "eve": 4} {
 		equal(t, name, w.summary(name, board).First, first)
-		equal(t, name+" in an export", w.s.exportedRoom(w.s.room(board)).FirstReadable[w.uid(name)], first)
+		equal(t, name+" in an export", w.s.exportedRoom(w.s.rooms.find(board)).FirstReadable[w.uid(name)], first)
 	}
 }

@@ -200,8 +200,8 @@ func (im *Imports) addMessage(x execution, to *imported, c ImportMessage) Code {
 	}
 	im.invalidateUpdate(to.id, 0)
 	x.at.Time = c.timeAt(x.at.Time)
-	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.roomByID(to.id).thread}
-	s.postToRoom(x.at, s.roomByID(to.id), v.viewer,
+	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.rooms.byID(to.id).thread}
+	s.postToRoom(x.at, s.rooms.byID(to.id), v.viewer,
 		Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
 	msg := x.out.Message
 	to.messages = c.Seq

@@ -69,7 +69,7 @@ func (c FinishRestore) fields(v *codec.Visitor) Command {
 
 func (c FinishRestore) apply(s *State, x execution) {
 	id := c.Finish.Conversation
-	r := s.roomByID(id)
+	r := s.rooms.byID(id)
 	if r == nil || !r.importing { // the room is unknown or already finished
 		c.Finish.apply(s, x)
 		return
@@ -88,7 +88,7 @@ func (c FinishRestore) apply(s *State, x execution) {
 		s.imports.restrictHistory(r, c.Finish.Members, c.First)
 	}
 	if c.OwnersOnly {
-		s.putRoomOption(r, OwnersOnly, true)
+		s.rooms.putOption(r, OwnersOnly, true)
 	}
 	if c.Origin.Source != "" && s.imports.conversationBySource[c.Origin.Source] == nil {
 		s.imports.adoptOrigin(s.imports.find(id), c.Origin)
@@ -96,7 +96,7 @@ func (c FinishRestore) apply(s *State, x execution) {
 }
 
 func (c FinishRestore) refuse(s *State, r *room) Code {
-	former := s.roomByID(c.Former)
+	former := s.rooms.byID(c.Former)
 	firstFits := r.canLimitHistory(c.Finish.Members, c.First)
 	switch {
 	case former == nil || !former.isDeleted() || c.Former >= r.thread.id:
@@ -174,7 +174,7 @@ type RoomAccess struct {
 
 // RoomAccess returns the access rules of a room, or the zero value if it never existed.
 func (im *Imports) RoomAccess(id ConversationID) RoomAccess {
-	r := im.s.roomByID(id)
+	r := im.s.rooms.byID(id)
 	if r == nil {
 		return RoomAccess{}
 	}
@@ -200,12 +200,12 @@ func compareRestored(r *RestoredRoom, id ConversationID) int { return cmp.Compar
 // RestoredAs lists the rooms that replace a deleted room, oldest first. They are copies of it, of its copies, or of its
 // own original. It does not check permissions.
 func (im *Imports) RestoredAs(id ConversationID) (list []RestoredRoom) {
-	if r := im.s.roomByID(id); r == nil || !r.isDeleted() {
+	if r := im.s.rooms.byID(id); r == nil || !r.isDeleted() {
 		return nil
 	}
 	original := im.originalOf(id)
 	for _, r := range im.restored {
-		if !im.s.roomByID(r.ID).isDeleted() && im.originalOf(r.ID) == original {
+		if !im.s.rooms.byID(r.ID).isDeleted() && im.originalOf(r.ID) == original {
 			list = append(list, *r)
 		}
 	}
@@ -252,7 +252,7 @@ func (r *RestoredRoom) row() row.Row { return rowOf(restoredRoomTable, r) }
 func (im *Imports) loadRestoredRoom(v []row.Value) error {
 	r := new(RestoredRoom)
 	readRow(v, r)
-	if room := im.s.roomByID(r.ID); room == nil || room.importing || r.Former >= r.ID {
+	if room := im.s.rooms.byID(r.ID); room == nil || room.importing || r.Former >= r.ID {
 		return fmt.Errorf("no room %d that can be a copy of room %d", r.ID, r.Former)
 	}
 	im.restored = append(im.restored, r)
@@ -284,7 +284,7 @@ var restoredMemberState = &table{
 	Table: restoredMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
 	loadRow: func(s *State, v []row.Value) error { return s.imports.loadRestoredMember(v) }, level: Level9,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.membership(key).restoredRow() },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, room := range s.rooms.all {
 			for _, m := range room.members {
@@ -307,7 +307,7 @@ func (m *membership) restoredRow() (row.Row, bool) {
 func (im *Imports) loadRestoredMember(v []row.Value) error {
 	var stored restoredMember
 	readRow(v, &stored)
-	m := im.s.membership(stored.key())
+	m := im.s.rooms.membership(stored.key())
 	earlier := stored.earlier
 	isRestored := lookup(im.restored, stored.room, compareRestored) != nil
 	mayHaveRow := m != nil && m.room.private && (isRestored || im.s.level >= levelLimitedHistory)

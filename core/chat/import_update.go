@@ -258,7 +258,7 @@ func (im *Imports) appendUpdateMessage(x execution, to *imported, c ImportMessag
 	if code := cmp.Or(im.refuseMessage(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
-	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.roomByID(to.id)}
+	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.rooms.byID(to.id)}
 	im.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
 		Placement: c.Placement})
 	msg := x.out.Message
@@ -299,7 +299,7 @@ func (im *Imports) writeQuietly(x execution, v view, msg Message) {
 	}
 	s.write(x.at, t, v.viewer, msg, x.out)
 	if v.room != nil {
-		s.touchRoom(v.room)
+		s.rooms.touch(v.room)
 		for _, m := range v.room.members {
 			note(m.account, &m.readMark)
 		}
@@ -421,8 +421,8 @@ func (im *Imports) rewriteQuietly(x execution, t *conversation, msg *Message) {
 		row.Effect{Op: row.Put, Row: rowOf(referenceTable, &reference{t.id, x.at.Index, msg.Index, ""})})
 	s.erasure.recordChange(x.at)
 	t.edited = true
-	if r := s.roomByID(t.id); r != nil {
-		s.touchRoom(r)
+	if r := s.rooms.byID(t.id); r != nil {
+		s.rooms.touch(r)
 	} else {
 		s.touchConversation(t)
 	}
@@ -538,7 +538,7 @@ func (im *Imports) loadContinued(v []row.Value) error {
 	readRow(v, &stored)
 	c := im.find(stored.conversation)
 	loaded := importUpdates{newest: stored.newest, wasPublic: stored.wasPublic}
-	if c == nil || (loaded.wasPublic && im.s.roomByID(c.id) == nil) {
+	if c == nil || (loaded.wasPublic && im.s.rooms.byID(c.id) == nil) {
 		return fmt.Errorf("no imported conversation %d", stored.conversation)
 	}
 	for r, before := (codec.Reader{Rest: []byte(stored.lateRuns)}), c.messages; len(r.Rest) > 0; {

@@ -37,7 +37,7 @@ func TestInviteAddsToRooms(t *testing.T) {
 	equal(t, "notices", w.deliverNotices(),
 		"ada: @gus has signed up as a guest with your invite and joined #ops, #board.\ngus: added gus\n")
 	w.refused(dev("bob"), ChangeRoom{Op: RemoveMember, Room: Where{Name: "#board"}, User: "gus"}, NotAllowed)
-	equal(t, "added by", w.s.room(Where{Name: "#board"}).member(w.s.recipient("gus")).inviter(), w.uid("ada"))
+	equal(t, "added by", w.s.rooms.find(Where{Name: "#board"}).member(w.s.recipient("gus")).inviter(), w.uid("ada"))
 }
 
 // A guest without rooms sees only the inviter, can write to them, and both are told.
@@ -97,7 +97,7 @@ func TestInviteRoomsChange(t *testing.T) {
 		}, "#ops #top"},
 		"left":     {func(w *world) { w.inRoom("ada", "#board", LeaveRoom) }, "#ops"},
 		"archived": {func(w *world) { w.inRoom("ada", "#board", ArchiveRoom, CreateRoom) }, "#ops"},
-		"deleted":  {func(w *world) { w.operated(DeleteRoom{w.s.room(board).thread.id, board.Name}, OK) }, "#ops"},
+		"deleted":  {func(w *world) { w.operated(DeleteRoom{w.s.rooms.find(board).thread.id, board.Name}, OK) }, "#ops"},
 		"full":     {func(w *world) { w.operated(Set{"max-members", "2"}, OK) }, "#ops"},
 	} {
 		w := withRoomInvite(t)
@@ -125,7 +125,7 @@ func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
 		"public": {removal(Where{Name: "#ops"}, "gus"), "guests: #board; members: #board; single: #board"},
 		"left":   {func(w *world) { w.inRoom("bob", "#board", LeaveRoom) }, unchanged},
 		"after a restore": {func(w *world) {
-			w.operated(AmendRestore{Op: amendMember, Account: w.uid("gus"), Conversation: w.s.room(board).thread.id}, OK)
+			w.operated(AmendRestore{Op: amendMember, Account: w.uid("gus"), Conversation: w.s.rooms.find(board).thread.id}, OK)
 		}, "guests: #ops; members: #board; single: #board"},
 	} {
 		w := withRoomInvite(t)
@@ -171,7 +171,7 @@ func TestInviteToPublicRoomIsSelfJoin(t *testing.T) {
 		for _, name := range []string{"gus", "hal", "ivy"} {
 			equal(t, name, w.join(name, roomInvite), OK)
 		}
-		equal(t, fmt.Sprint("added, as guests: ", isGuest), len(w.reload().room(Where{Name: "#eng"}).members)-1, want)
+		equal(t, fmt.Sprint("added, as guests: ", isGuest), len(w.reload().rooms.find(Where{Name: "#eng"}).members)-1, want)
 	}
 }
 
@@ -208,7 +208,7 @@ func TestErasureAfterInviteAndAdding(t *testing.T) {
 		"added member": func(w *world) Command { return EraseUser{"bob", w.uid("bob")} },
 		"guest":        func(w *world) Command { return EraseUser{"gus", w.uid("gus")} },
 		"room": func(w *world) Command {
-			return DeleteRoom{w.s.room(Where{Name: "#board"}).thread.id, "#board"}
+			return DeleteRoom{w.s.rooms.find(Where{Name: "#board"}).thread.id, "#board"}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,7 +230,7 @@ func TestErasureAfterInviteAndAdding(t *testing.T) {
 // An invite still works after a corrupt store has lost one of its rooms.
 func TestSalvagedInviteRooms(t *testing.T) {
 	w := withRoomInvite(t)
-	board := w.s.room(Where{Name: "#board"}).thread.id
+	board := w.s.rooms.find(Where{Name: "#board"}).thread.id
 	w.s, _ = w.salvage(membershipTable, func(r row.Row) bool { return keyOf(r)[0] == uint64(board) })
 	equal(t, "listed", w.s.invites.ListOpen(w.at.Time)[0].Rooms, "#ops")
 }

@@ -115,7 +115,7 @@ func (s *State) Level() uint8 { return max(s.level, FirstLevel) }
 
 func (s *State) raise(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
-		s.openGeneral(at)
+		s.rooms.openGeneral(at)
 	}
 	// From feature level Teams on, edited and deleted text must be erased from the servers' files, so start blanking
 	// what earlier levels left there.

@@ -58,10 +58,10 @@ func escapeMentionsOnce(text string, literals []int, mentions func(string) bool)
 // with this token hash sends to the given destination. The predicate does not access the state, so any goroutine may
 // call it.
 func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
-	r := s.room(Where{Name: to})
+	r := s.rooms.find(Where{Name: to})
 	keys := map[string]bool{}
 	if p := s.programs.byHash[hash]; p != nil && p.room != 0 {
-		r = s.roomByID(p.room)
+		r = s.rooms.byID(p.room)
 	}
 	if r != nil {
 		for _, m := range r.members {

@@ -59,13 +59,13 @@ func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, 
 // otherwise 0.
 func (s *State) reachedMembers(out *Outcome) int {
 	msg := cmp.Or(out.Message, out.Edited)
-	if msg == nil || msg.Notice || s.roomByID(msg.Conversation) == nil {
+	if msg == nil || msg.Notice || s.rooms.byID(msg.Conversation) == nil {
 		return 0
 	}
 	if reachOf(msg.Body, max(s.level, levelRoomMentions)) == ScopeNamed && len(out.Mentions.userGroups()) == 0 {
 		return 0
 	}
-	return len(s.roomByID(msg.Conversation).members)
+	return len(s.rooms.byID(msg.Conversation).members)
 }
 
 // mentionQuoted records a quoting reply in a room as a mention of the quoted author.
@@ -79,7 +79,7 @@ func (s *State) mentionQuoted(x execution) {
 	if !answersQuoted || quoted.Notice {
 		return
 	}
-	m := s.membership(rowKey{uint64(msg.Conversation), uint64(quoted.Author)})
+	m := s.rooms.membership(rowKey{uint64(msg.Conversation), uint64(quoted.Author)})
 	if m != nil && m.account != x.caller() && !m.account.blocks(x.caller()) && s.setMention(x.at, m, msg.Seq, true) {
 		writeMention(x.at, m, msg, true, x.out)
 		x.out.Mentions.add(m.account.uid, x.out)

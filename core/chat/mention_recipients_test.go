@@ -36,7 +36,7 @@ func (w *world) told() string {
 			_, message := DecodeMentionListRow(a.uid, r)
 			return message == msg.Index
 		})
-		isDue := mention == Mentioned && w.s.roomByID(msg.Conversation) != nil
+		isDue := mention == Mentioned && w.s.rooms.byID(msg.Conversation) != nil
 		if live != mention || liveAs != as || isListed != isDue {
 			w.t.Fatalf("%s: stored %d %q, live %d %q, listed %t", a.name, mention, as, live, liveAs, isListed)
 		}

@@ -174,7 +174,7 @@ func (s *State) loadMentionSource(v []row.Value) error {
 	a := s.byUID(stored.account)
 	src := stored.mentionSource
 	validEntries := 1 <= src.from && src.from <= src.to && src.to <= maxKey
-	if !a.isLiving() || s.roomByID(src.room) == nil || a.mentionSource(src.room) != nil || !validEntries {
+	if !a.isLiving() || s.rooms.byID(src.room) == nil || a.mentionSource(src.room) != nil || !validEntries {
 		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d",
 			src.room, stored.account, src.from, src.to)
 	}

@@ -75,7 +75,7 @@ func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64)
 	}
 	switch {
 	case s.reports.find(in.ID, seq).isHandledBy(level, a):
-		return view{viewer: a, thread: s.threadOf(in.ID), room: s.roomByID(in.ID)}, OK
+		return view{viewer: a, thread: s.threadOf(in.ID), room: s.rooms.byID(in.ID)}, OK
 	case code != OK:
 		return v, code
 	case !v.has(seq):

@@ -154,13 +154,13 @@ var fates = []struct {
 	{"++++ +++ ++++ ++", "room_creator", "account", nil},
 	{"++++ +++ ---- --", "read_mark", "account", nil},
 	{"+-++ -++ ---+ --", "membership", "her room has an owner", func(w *leaver) bool {
-		return !w.s.managesRoom(w.s.recipient("cy"), w.s.room(w.board))
+		return !w.s.rooms.isManager(w.s.recipient("cy"), w.s.rooms.find(w.board))
 	}},
 	{"++++ +++ ++++ ++", "room", "bob reads her room, and cy does not", func(w *leaver) bool {
 		return w.reads("bob") && !w.reads("cy")
 	}},
 	{"++++ +++ ---- --", "room", "her group is open", func(w *leaver) bool {
-		return w.s.room(Where{Name: "bob,cy,lea"}) != nil
+		return w.s.rooms.find(Where{Name: "bob,cy,lea"}) != nil
 	}},
 	{"++++ +++ ++++ ++", "conversation", "high", nil},
 	{"++++ -+- ---- --", "feed", "a message to her needs no warning", func(w *leaver) bool {

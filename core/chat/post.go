@@ -172,7 +172,7 @@ func (s *State) PostFanout(c *Post) (payer UID, members int) {
 			to = info.In
 		}
 	}
-	if r := s.room(to); r != nil {
+	if r := s.rooms.find(to); r != nil {
 		members = len(r.members)
 	}
 	return p.quotaKey(), members
@@ -181,7 +181,7 @@ func (s *State) PostFanout(c *Post) (payer UID, members int) {
 func (s *State) sendPost(x execution, p *program, c *Post) {
 	out := x.out
 	files, code := s.attachmentsOfSend(p.account, &Send{Body: c.Body, Files: c.Files})
-	if r := s.roomByID(p.room); code != OK {
+	if r := s.rooms.byID(p.room); code != OK {
 		out.Result = Result{Code: code}
 	} else if r == nil {
 		s.send(x.at, &device{owner: p.account}, &Send{To: c.To, Body: c.Body}, out)

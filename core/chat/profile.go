@@ -256,7 +256,7 @@ func (v *storedProfile) columns(c *columnVisitor) {
 }
 
 var profileState = &table{
-	Table: profileTable, check: (*State).checkGuests, // the text fields are validated when set or loaded
+	Table: profileTable, check: func(s *State) error { return s.rooms.checkGuests() }, // the text fields are validated when set or loaded
 	forget:  func(s *State, d deletion) { s.putProfile(d.account, profile{}) },
 	loadRow: (*State).loadProfile, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).profileRow() },

@@ -43,7 +43,7 @@ func (g *generator) answers() []any {
 	all := []any{s.Exportable(), s.imports.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
 	for _, a := range s.byKey {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)
-		rooms, _ := s.ListRooms(a.uid, "", 999)
+		rooms, _ := s.rooms.ListRooms(a.uid, "", 999)
 		people, _ := s.People(a.uid, "", 999)
 		hooks, _ := s.Hooks(a.uid, Where{})
 		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)

@@ -63,12 +63,12 @@ func (c *historyComparison) compareBot(p, q *program) {
 
 func (c *historyComparison) compareHook(p, q *program) {
 	cause := c.later.revocations.pauseOf(p.account.uid)
-	if after := c.later.roomByID(p.room); after != nil && after.isDeleted() {
+	if after := c.later.rooms.byID(p.room); after != nil && after.isDeleted() {
 		cause = c.pauseInDeletedRoom(p, after)
 	} else if p.hash != q.hash {
 		cause = PausedByRevocation
 	}
-	r := c.restored.roomByID(p.room)
+	r := c.restored.rooms.byID(p.room)
 	c.notePause(p, cause, revokedAccess("the webhook "+p.account.name+" of "+r.name+": paused",
 		remedy("For a new URL", "parley hook take %s %s --new-url", r.name, p.account.name)).in(r))
 }

@@ -169,7 +169,7 @@ func TestRestoreKeepsSaferSettings(t *testing.T) {
 		"registration is closed; second-factor is required; the cluster has the longer retention; #board has the longer retention")
 	restored.repeat(changes, everyKind)
 	equal(t, "the cluster's retention", restored.s.erasure.RetentionSec(), 90*daySec)
-	equal(t, "the room's retention", restored.s.erasure.effectiveRetention(restored.s.roomByID(w.board.ID)), 0)
+	equal(t, "the room's retention", restored.s.erasure.effectiveRetention(restored.s.rooms.byID(w.board.ID)), 0)
 	equal(t, "closed", restored.s.settings.ClosedRegistration, true)
 	equal(t, "2FA", restored.s.settings.RequireFactor, true)
 }
@@ -273,7 +273,7 @@ func excessAccess(before, restored, later *State) (problems string) {
 			report((is == OK) != (was == OK && refusal == OK), "differs in a device")
 		}
 		for _, m := range a.rooms {
-			report(m.room.private && later.roomByID(m.room.thread.id).member(b) == nil, "is in "+m.room.name)
+			report(m.room.private && later.rooms.byID(m.room.thread.id).member(b) == nil, "is in "+m.room.name)
 		}
 	}
 	for _, v := range restored.invites.all {

@@ -78,9 +78,9 @@ func (c *historyComparison) compareConversations() {
 		if before == nil || uint64(after.id) > c.shared || (c.only != 0 && c.only != after.id) {
 			continue
 		}
-		r := old.roomByID(after.id)
+		r := old.rooms.byID(after.id)
 		through := min(after.erasedPart().through, before.last)
-		isSamePeriod := old.erasure.effectiveRetention(r) == c.later.erasure.effectiveRetention(c.later.roomByID(after.id))
+		isSamePeriod := old.erasure.effectiveRetention(r) == c.later.erasure.effectiveRetention(c.later.rooms.byID(after.id))
 		if after.erasedPart().deleted {
 			if r != nil && !r.isDeleted() {
 				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Room: after.id, Count: int(before.kept()),

@@ -74,7 +74,7 @@ func (c RestrictRestore) fields(v *codec.Visitor) Command {
 
 func (c RestrictRestore) apply(s *State, x execution) {
 	a := s.byUID(c.Account)
-	r := s.room(Where{ID: ConversationID(c.ID)})
+	r := s.rooms.find(Where{ID: ConversationID(c.ID)})
 	switch {
 	case s.level < FloorLevel:
 		x.out.Result.Code = NotAllowed
@@ -159,8 +159,8 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 	case restrictDeletion:
 		s.admin.setSuspended(a, false)
 		for _, m := range slices.Clone(a.rooms) {
-			s.endMembership(x.at, m, x.out)
-			s.archiveIfAbandoned(m.room)
+			s.rooms.endMembership(x.at, m, x.out)
+			s.rooms.archiveIfAbandoned(m.room)
 		}
 		x.at.Date = int64(c.Value & maxKey)
 		s.forgetAccount(x.at, a, x.out)
@@ -252,14 +252,14 @@ func (c RestrictRestore) restrictRoom(s *State, r *room) {
 	case r.isGroup():
 	case c.Op == restrictToPrivate && !r.private && s.imports.find(r.thread.id) != nil: // only an import does this
 		s.imports.makePrivate(r)
-		s.touchRoom(r)
+		s.rooms.touch(r)
 	case c.Op == restrictHistory:
 		r.sharesHistory = false
 		s.touchRow(sharedHistoryTable, rowKey{c.ID})
 	case c.Op == restrictToOwners:
-		s.putRoomOption(r, OwnersOnly, true)
+		s.rooms.putOption(r, OwnersOnly, true)
 	case c.Op == restrictToArchive && !r.archived:
-		s.archive(r)
+		s.rooms.archive(r)
 	}
 }
 
@@ -267,16 +267,16 @@ func (c RestrictRestore) restrictMember(s *State, x execution, m *membership) {
 	switch {
 	case c.Op == restrictOwner && m.owner:
 		m.owner = false
-		s.touchMembership(m)
+		s.rooms.touchMembership(m)
 		s.emitRoleChange(x.at, m, x.out)
 	case c.Op == restrictMembership:
 		s.emitLeft(x.at, m, true, x.out)
-		s.endMembership(x.at, m, x.out)
-		s.archiveIfAbandoned(m.room)
+		s.rooms.endMembership(x.at, m, x.out)
+		s.rooms.archiveIfAbandoned(m.room)
 	case c.Op == restrictToNewMessages && !m.room.isGroup():
 		s.emitLeft(x.at, m, true, x.out)
-		s.endMembership(x.at, m, x.out)
-		again := s.join(m.room, m.account)
+		s.rooms.endMembership(x.at, m, x.out)
+		again := s.rooms.join(m.room, m.account)
 		again.owner = m.owner
 		s.emitJoined(x.at, again, x.out)
 	}

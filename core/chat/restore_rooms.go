@@ -220,7 +220,7 @@ var deletedRoomAccessTable = &row.Table{
 var deletedRoomAccessState = func() *table {
 	rows := func(s *State) *rowSet[roomAccess] { return &s.deletedRoomAccess }
 	t := unownedRowSetTable(deletedRoomAccessTable, Level14, rows, validatingDecoder(func(s *State, v roomAccess) bool {
-		return s.roomByID(v.room) != nil && (v.account == 0 || s.byUID(v.account) != nil)
+		return s.rooms.byID(v.room) != nil && (v.account == 0 || s.byUID(v.account) != nil)
 	}))
 	t.forget = func(s *State, d deletion) { removeRowsOf(s, rows(s), d.account) }
 	return t.onRestore(restoresRooms | restoresMembers | restoresTokens)

@@ -119,7 +119,7 @@ func forLivingAccounts(compare func(c *historyComparison, a, b *account)) func(*
 func forRooms(compare func(c *historyComparison, r, after *room)) func(*historyComparison) {
 	return func(c *historyComparison) {
 		for _, r := range c.restored.rooms.all {
-			after := c.later.roomByID(r.thread.id)
+			after := c.later.rooms.byID(r.thread.id)
 			isSame := after != nil && uint64(r.thread.id) <= c.shared
 			if isSame && !r.isDeleted() && !r.importing {
 				compare(c, r, after)

@@ -80,7 +80,7 @@ func (c SetRetention) apply(s *State, x execution) {
 // message of the caller sooner. That would close the report.
 func (er *Erasure) shortensReported(caller UID, target *room, seconds int64) bool {
 	return slices.ContainsFunc(er.s.reports.open, func(open *report) bool {
-		in := er.s.roomByID(open.conversation)
+		in := er.s.rooms.byID(open.conversation)
 		before := cmp.Or(*er.ownRetention(in), er.retention)
 		after := before
 		if in == target || (target == nil && in.retention == 0) {
@@ -117,7 +117,7 @@ func (er *Erasure) retentionTarget(c SetRetention) (*room, Code) {
 	case c.Cluster:
 		return nil, OK
 	}
-	if r := er.s.room(Where{ID: c.Room}); r != nil && !r.isGroup() {
+	if r := er.s.rooms.find(Where{ID: c.Room}); r != nil && !r.isGroup() {
 		return r, OK
 	}
 	return nil, NoSuchRoom
@@ -229,7 +229,7 @@ func (c ExpireMessages) fields(v *codec.Visitor) Command {
 func (c ExpireMessages) apply(s *State, x execution) {
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
-		seconds := s.erasure.effectiveRetention(s.roomByID(e.Conversation))
+		seconds := s.erasure.effectiveRetention(s.rooms.byID(e.Conversation))
 		isKept := t != nil && t.erasedPart().through < e.Through && e.Through <= t.last
 		hasExpired := seconds > 0 && e.Time <= x.at.Time-seconds*second
 		if isKept && hasExpired {
@@ -242,7 +242,7 @@ func (c ExpireMessages) apply(s *State, x execution) {
 // move the read markers of all members of its conversation.
 func (er *Erasure) FirstExpiries(list []Expiry) []Expiry {
 	for i, marks := 0, 0; i < len(list); i++ {
-		if r := er.s.roomByID(list[i].Conversation); r != nil {
+		if r := er.s.rooms.byID(list[i].Conversation); r != nil {
 			marks += len(r.members)
 		}
 		if marks += 2; marks >= MaxItems {
@@ -272,7 +272,7 @@ var retentionState = &table{
 	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadRetention(v) }, salvage: (*mender).retentions,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		r := s.roomByID(ConversationID(key[0]))
+		r := s.rooms.byID(ConversationID(key[0]))
 		seconds := *s.erasure.ownRetention(r)
 		// An import may have turned the room into a direct conversation (see roomAt).
 		stored := storedRetention{ConversationID(key[0]), seconds}

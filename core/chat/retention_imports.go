@@ -121,7 +121,7 @@ func (c ExpireImported) apply(s *State, x execution) {
 	today := s.erasure.ImportsDateMs(x.at.Time)
 	for _, e := range c.Items {
 		t := s.threadOf(e.Conversation)
-		seconds := s.erasure.effectiveRetention(s.roomByID(e.Conversation))
+		seconds := s.erasure.effectiveRetention(s.rooms.byID(e.Conversation))
 		old := today != 0 && seconds > 0 && e.Time <= today-seconds*1000
 		if old && t != nil && t.erasedPart().through < e.Through &&
 			e.Through <= min(t.last, s.erasure.leadingImportedCount(e.Conversation)) {

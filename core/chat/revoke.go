@@ -246,7 +246,7 @@ func (p *planner) givesLostRight(c credential) bool {
 	case p.event == OnDemotion && c.kind == BotCredential:
 		return readsMore(s.byUID(UID(c.id)), p.account)
 	case p.event == OnDemotion && c.kind == HookCredential:
-		r := s.roomByID(s.program(UID(c.id)).room)
+		r := s.rooms.byID(s.program(UID(c.id)).room)
 		return r.key == WarningRoom && r.private
 	case p.event == OnDemotion && c.kind == InviteCredential:
 		return c.holder == p.account.uid || s.invites.adminUses(p.inviteOf(c), s.level) > 0

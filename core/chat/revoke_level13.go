@@ -203,7 +203,7 @@ func (rv *Revocations) pauseAbandoned(x execution) {
 			continue
 		}
 		link, _ := findRow(s.sso.links, rowKey{uint64(holder.uid)})
-		hasLeftRoom := p.isHook() && !s.roomByID(p.room).readableBy(holder)
+		hasLeftRoom := p.isHook() && !s.rooms.byID(p.room).readableBy(holder)
 		switch {
 		case holder.suspended && p.isHook() && !hasLeftRoom:
 			// Its posts were already rejected, so there is nothing to announce.
@@ -246,7 +246,7 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 // handoverNotice tells a successor how to restart a webhook. It does not name a private room to a non-member.
 func (rv *Revocations) handoverNotice(hook *program, successor *account) string {
 	const heading = "You have taken over the webhook %s from a colleague who has left, and its URL is paused. "
-	if !rv.s.roomByID(hook.room).readableBy(successor) {
+	if !rv.s.rooms.byID(hook.room).readableBy(successor) {
 		return fmt.Sprintf(heading+"It posts to a private room that you are not in, so only that room's owners can get a new URL.",
 			hook.account.name)
 	}

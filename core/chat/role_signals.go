@@ -20,12 +20,12 @@ func (ad *Admin) signalRole(at Stamp, changed *account, out *Outcome) {
 }
 
 // signalOwners tells a room's members that one of them has become or ceased to be an owner.
-func (s *State) signalOwners(at Stamp, r *room, changed *membership, out *Outcome) {
+func (rs *RoomSet) signalOwners(at Stamp, r *room, changed *membership, out *Outcome) {
 	if at.Level < levelRoleSignals {
 		return
 	}
 	for _, m := range r.members {
-		if m == changed || m.owner || len(r.members) <= s.sizes.SignalledMembers {
+		if m == changed || m.owner || len(r.members) <= rs.s.sizes.SignalledMembers {
 			out.notifyChanged(m.account)
 		}
 	}

@@ -59,14 +59,19 @@ type membership struct {
 	onlyNoticesRead bool
 }
 
-// rooms holds all rooms, including archived and deleted ones.
-type rooms struct {
+// RoomSet holds all rooms, including archived and deleted ones.
+type RoomSet struct {
+	s *State
+
 	all         []*room    // sorted by ID
 	live        []*room    // unarchived rooms, sorted by key
 	oldNames    []*oldName // former names of the unarchived rooms, sorted by key
 	memberships int
 	tallies     map[UID]tally // never iterated, so map order cannot affect determinism
 }
+
+// Rooms Rooms returns the rooms and group DMs.
+func (s *State) Rooms() *RoomSet { return &s.rooms }
 
 func compareRoomKey(r *room, key string) int       { return strings.Compare(r.key, key) }
 func compareRoomID(r *room, id ConversationID) int { return cmp.Compare(r.thread.id, id) }
@@ -94,21 +99,21 @@ func without[T, K any](list []T, key K, compare func(T, K) int) []T {
 	return slices.Delete(list, i, i+1)
 }
 
-func (s *State) roomByID(id ConversationID) *room { return lookup(s.rooms.all, id, compareRoomID) }
+func (rs *RoomSet) byID(id ConversationID) *room { return lookup(rs.all, id, compareRoomID) }
 
-// room returns the room that w identifies, or nil if it does not exist or is deleted. It does not check permissions.
-func (s *State) room(w Where) *room {
+// find returns the room that w identifies, or nil if it does not exist or is deleted. It does not check permissions.
+func (rs *RoomSet) find(w Where) *room {
 	if w.ID != 0 {
-		if r := s.roomByID(w.ID); r != nil && !r.isDeleted() {
+		if r := rs.byID(w.ID); r != nil && !r.isDeleted() {
 			return r
 		}
 		return nil
 	}
 	key := chars.Fold(w.Name)
-	if old := lookup(s.rooms.oldNames, key, compareOldName); old != nil {
+	if old := lookup(rs.oldNames, key, compareOldName); old != nil {
 		return old.room
 	}
-	return lookup(s.rooms.live, key, compareRoomKey)
+	return lookup(rs.live, key, compareRoomKey)
 }
 
 func (r *room) member(a *account) *membership { return lookup(r.members, a.uid, compareMember) }
@@ -117,21 +122,21 @@ func (r *room) readableBy(a *account) bool {
 	return (!r.private && !a.isGuest() && !r.importing) || r.member(a) != nil
 }
 
-// managesRoom reports whether an account owns a room, or is an administrator while the room has no owner.
+// isManager reports whether an account owns a room, or is an administrator while the room has no owner.
 // Administrators do not manage group DMs or rooms that are being imported.
-func (s *State) managesRoom(a *account, r *room) bool {
+func (rs *RoomSet) isManager(a *account, r *room) bool {
 	if r.ownedBy(a) {
 		return true
 	}
-	return a.admin && !r.isGroup() && !r.importing && !s.hasOwner(r)
+	return a.admin && !r.isGroup() && !r.importing && !rs.hasOwner(r)
 }
 
-func (s *State) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, s.countsAsOwner) }
+func (rs *RoomSet) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, rs.countsAsOwner) }
 
 // countsAsOwner reports whether a member is an effective owner of the room. From feature level Upkeep on, an owner does
 // not count while suspended.
-func (s *State) countsAsOwner(m *membership) bool {
-	return m.owner && (!m.account.suspended || s.level < levelSuspendedOwners)
+func (rs *RoomSet) countsAsOwner(m *membership) bool {
+	return m.owner && (!m.account.suspended || rs.s.level < levelSuspendedOwners)
 }
 
 func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
@@ -184,7 +189,7 @@ func (c ChangeRoom) fields(v *codec.Visitor) Command {
 	return c
 }
 
-func (c ChangeRoom) apply(s *State, x execution) { s.changeRoom(x.at, x.caller(), c, x.out) }
+func (c ChangeRoom) apply(s *State, x execution) { s.rooms.change(x.at, x.caller(), c, x.out) }
 
 // RoomOp is the operation of a ChangeRoom.
 type RoomOp uint8
@@ -213,26 +218,27 @@ func (op RoomOp) namesUser() bool {
 	return op == InviteMember || op == RemoveMember || op == SetMemberRole
 }
 
-func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
+func (rs *RoomSet) change(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
+	s := rs.s
 	if c.Op == CreateRoom {
-		s.createRoom(at, caller, c, out)
+		rs.create(at, caller, c, out)
 		return
 	}
-	r := s.room(c.Room)
+	r := rs.find(c.Room)
 	user := caller
 	if c.Op.namesUser() {
 		user = s.seen(caller, c.User)
 	}
-	if out.Result.Code = s.refuseRoomChange(at, r, caller, user, c); out.Result.Code != OK {
+	if out.Result.Code = rs.refuseChange(at, r, caller, user, c); out.Result.Code != OK {
 		return
 	}
 	if (c.Op == JoinRoom || c.Op == InviteMember) && r.member(user) == nil {
-		if out.Result = s.checkJoinLimits(at, r, caller, user); out.Result.Code != OK {
+		if out.Result = rs.checkJoinLimits(at, r, caller, user); out.Result.Code != OK {
 			return
 		}
 	}
 	out.Result = Result{Conversation: r.thread.id, UID: user.uid, Seq: r.thread.last}
-	if at.Level >= levelAuditLog && c.Op.needsManager() && !r.ownedBy(caller) && s.managesRoom(caller, r) {
+	if at.Level >= levelAuditLog && c.Op.needsManager() && !r.ownedBy(caller) && rs.isManager(caller, r) {
 		out.Name = r.name
 	}
 	wasMember := r.member(user) != nil
@@ -242,12 +248,12 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 		r.topic = strings.Clone(c.Topic)
 		s.postToRoom(at, r, caller, Message{Notice: true, Body: topicNotice(c.Topic)}, out)
 	case ArchiveRoom:
-		s.archive(r)
+		rs.archive(r)
 		s.postToRoom(at, r, caller, Message{Notice: true, Body: archivedNotice}, out)
 	case JoinRoom, InviteMember:
 		if m == nil && !user.blocks(caller) { // ignore it silently, because an error would reveal the block
-			m = s.join(r, user)
-			s.recordAddedBy(at, m, caller)
+			m = rs.join(r, user)
+			rs.recordAddedBy(at, m, caller)
 			s.emitJoined(at, m, out)
 		}
 	case LeaveRoom, RemoveMember:
@@ -255,16 +261,16 @@ func (s *State) changeRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome
 			s.invites.dropRoomFromShared(m)
 		}
 		s.emitLeft(at, m, user != caller, out)
-		s.leave(at, m, out)
+		rs.leave(at, m, out)
 	case SetMemberRole:
 		if m.owner != c.Owner {
 			m.owner = c.Owner
-			s.touchMembership(m)
+			rs.touchMembership(m)
 			s.emitRoleChange(at, m, out)
-			s.signalOwners(at, r, m, out)
+			rs.signalOwners(at, r, m, out)
 		}
 	}
-	s.postMembershipNotice(at, r, caller, user, wasMember, out)
+	rs.postMembershipNotice(at, r, caller, user, wasMember, out)
 	r.publishGuestCount(at, guests, out)
 }
 
@@ -280,13 +286,13 @@ func topicNotice(topic string) string {
 	return "set the topic: " + topic
 }
 
-// refuseRoomChange returns an error code unless the caller may make a ChangeRoom change that affects the given user. To
+// refuseChange returns an error code unless the caller may make a ChangeRoom change that affects the given user. To
 // a non-member, a private room is indistinguishable from a missing room.
-func (s *State) refuseRoomChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
+func (rs *RoomSet) refuseChange(at Stamp, r *room, caller, user *account, c ChangeRoom) Code {
 	if r == nil || (r.archived && c.Op != LeaveRoom) {
 		return NoSuchRoom
 	}
-	manages := c.Op.needsManager() && s.managesRoom(caller, r)
+	manages := c.Op.needsManager() && rs.isManager(caller, r)
 	joins := c.Op == JoinRoom || c.Op == InviteMember
 	switch {
 	case !manages && !r.readableBy(caller):
@@ -316,142 +322,143 @@ func refuseTopic(topic string) Code {
 	return OK
 }
 
-func (s *State) createRoom(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
-	if out.Result = s.refuseCreate(at, caller, c); out.Result.Code != OK {
+func (rs *RoomSet) create(at Stamp, caller *account, c ChangeRoom, out *Outcome) {
+	if out.Result = rs.refuseCreate(at, caller, c); out.Result.Code != OK {
 		return
 	}
-	r := s.openRoom(at, strings.Clone(c.Room.Name))
+	r := rs.createEmpty(at, strings.Clone(c.Room.Name))
 	r.topic = strings.Clone(c.Topic)
 	r.private = c.Private
-	s.join(r, caller).owner = true
-	s.postToRoom(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
+	rs.join(r, caller).owner = true
+	rs.s.postToRoom(at, r, caller, Message{Notice: true, Body: createdNotice}, out)
 	if at.Level >= levelAuditLog && r.key == General { // audited, because only an administrator may create #general
 		out.Name = r.name
 	}
 }
 
-func (s *State) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {
+func (rs *RoomSet) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result {
 	switch name := c.Room.Name; {
 	case caller.isGuest():
 		return Result{Code: NotAllowed}
 	case !validRoomName(name, at.Level):
 		return Result{Code: BadName}
-	case s.room(Where{Name: name}) != nil:
+	case rs.find(Where{Name: name}) != nil:
 		return Result{Code: NameTaken}
 	case chars.Fold(name) == General && !caller.admin: // its owner would reach every new user
 		return Result{Code: NotAllowed}
 	}
-	return cmp.Or(s.checkCreateLimits(at, caller), Result{Code: refuseTopic(c.Topic)})
+	return cmp.Or(rs.checkCreateLimits(at, caller), Result{Code: refuseTopic(c.Topic)})
 }
 
-func (s *State) openRoom(at Stamp, name string) *room {
+func (rs *RoomSet) createEmpty(at Stamp, name string) *room {
 	r := &room{thread: conversation{id: ConversationID(at.Index)}, name: name, key: chars.Fold(name)}
-	s.addRoom(r)
-	s.touchRoom(r)
+	rs.add(r)
+	rs.touch(r)
 	return r
 }
 
-// addRoom adds r to the indexes. Its ID must be higher than all existing room IDs.
-func (s *State) addRoom(r *room) {
-	s.rooms.all = append(s.rooms.all, r)
+// add adds r to the indexes. Its ID must be higher than all existing room IDs.
+func (rs *RoomSet) add(r *room) {
+	rs.all = append(rs.all, r)
 	if !r.archived {
-		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
+		rs.live = insert(rs.live, r, r.key, compareRoomKey)
 	}
 }
 
-func (s *State) archive(r *room) {
-	s.rooms.live = without(s.rooms.live, r.key, compareRoomKey)
-	s.markArchived(r)
+func (rs *RoomSet) archive(r *room) {
+	rs.live = without(rs.live, r.key, compareRoomKey)
+	rs.markArchived(r)
 }
 
 // markArchived is like archive, but leaves it to the caller to remove the room from rooms.live.
-func (s *State) markArchived(r *room) {
+func (rs *RoomSet) markArchived(r *room) {
 	for len(r.oldNames) > 0 {
-		s.freeOldName(r, r.oldNames[0].key)
+		rs.freeOldName(r, r.oldNames[0].key)
 	}
 	r.archived = true
-	s.addToTally(r.creator, tally{active: -1})
-	s.touchRoom(r)
+	rs.addToTally(r.creator, tally{active: -1})
+	rs.touch(r)
 }
 
 // openGeneral creates #general and adds the live accounts to it. It runs when feature level Rooms is enabled.
-func (s *State) openGeneral(at Stamp) {
-	if s.room(Where{Name: General}) == nil {
-		s.openRoom(at, General)
+func (rs *RoomSet) openGeneral(at Stamp) {
+	if rs.find(Where{Name: General}) == nil {
+		rs.createEmpty(at, General)
 	}
-	for _, a := range s.accounts {
+	for _, a := range rs.s.accounts {
 		if a.ended == 0 {
-			s.joinGeneral(a)
+			rs.joinGeneral(a)
 		}
 	}
 }
 
-func (s *State) joinGeneral(a *account) { s.joinIfOpen(s.room(Where{Name: General}), a) }
+func (rs *RoomSet) joinGeneral(a *account) { rs.joinIfOpen(rs.find(Where{Name: General}), a) }
 
 // joinIfOpen adds an account to a room without a feed event, unless a limit or the account's role forbids it. r may be
 // nil.
-func (s *State) joinIfOpen(r *room, a *account) {
+func (rs *RoomSet) joinIfOpen(r *room, a *account) {
 	mayJoin := r != nil && r.readableBy(a) && r.member(a) == nil
-	if mayJoin && !s.isAtLimit(limitMembers, len(r.members)) && !s.isAtLimit(limitClusterMemberships, s.rooms.memberships) {
-		s.join(r, a)
+	if mayJoin && !rs.s.isAtLimit(limitMembers, len(r.members)) && !rs.s.isAtLimit(limitClusterMemberships, rs.memberships) {
+		rs.join(r, a)
 	}
 }
 
-func (s *State) join(r *room, a *account) *membership {
-	m := s.addMembership(r, a, r.thread.last)
-	s.touchMembership(m)
+func (rs *RoomSet) join(r *room, a *account) *membership {
+	m := rs.addMembership(r, a, r.thread.last)
+	rs.touchMembership(m)
 	return m
 }
 
-func (s *State) addMembership(r *room, a *account, joined uint64) *membership {
+func (rs *RoomSet) addMembership(r *room, a *account, joined uint64) *membership {
 	m := &membership{room: r, account: a, joined: joined, readMark: readMark{read: joined}}
 	r.members = insert(r.members, m, a.uid, compareMember)
 	a.rooms = insert(a.rooms, m, r.thread.id, compareMembershipRoom)
-	s.rooms.memberships++
+	rs.memberships++
 	r.guests += int(bit(a.isGuest()))
 	if joined == 0 {
-		s.findCreator(r)
+		rs.findCreator(r)
 	}
 	return m
 }
 
-func (s *State) leave(at Stamp, m *membership, out *Outcome) {
+func (rs *RoomSet) leave(at Stamp, m *membership, out *Outcome) {
 	r := m.room
 	a := m.account
-	s.endMembership(at, m, out)
+	rs.endMembership(at, m, out)
 	if r.private || a.isGuest() {
-		s.revocations.noteRoomLoss(execution{at: at, out: out}, a, r, false)
+		rs.s.revocations.noteRoomLoss(execution{at: at, out: out}, a, r, false)
 	}
-	s.archiveIfAbandoned(r)
+	rs.archiveIfAbandoned(r)
 }
 
-func (s *State) endMembership(at Stamp, m *membership, out *Outcome) {
+func (rs *RoomSet) endMembership(at Stamp, m *membership, out *Outcome) {
+	s := rs.s
 	r := m.room
 	a := m.account
 	m.deferFrom(0)
 	r.members = without(r.members, a.uid, compareMember)
 	a.rooms = without(a.rooms, r.thread.id, compareMembershipRoom)
-	s.rooms.memberships--
+	rs.memberships--
 	r.guests -= int(bit(a.isGuest()))
-	s.touchMembership(m)
+	rs.touchMembership(m)
 	if m.restoredHistory != 0 {
 		s.touchRow(restoredMemberTable, m.key())
 	}
 	s.touchMark(a, r.thread.id)
-	s.clearOnlyNoticesRead(m)
-	s.recordMemberLeft(at, m)
+	rs.clearOnlyNoticesRead(m)
+	rs.recordMemberLeft(at, m)
 	s.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
 }
 
-func (s *State) archiveIfAbandoned(r *room) {
+func (rs *RoomSet) archiveIfAbandoned(r *room) {
 	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could join it again
-		s.archive(r)
+		rs.archive(r)
 	}
 }
 
-func (s *State) leaveAll(at Stamp, a *account, out *Outcome) {
+func (rs *RoomSet) leaveAll(at Stamp, a *account, out *Outcome) {
 	for len(a.rooms) > 0 {
-		s.leave(at, a.rooms[len(a.rooms)-1], out)
+		rs.leave(at, a.rooms[len(a.rooms)-1], out)
 	}
 }

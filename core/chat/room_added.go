@@ -18,22 +18,22 @@ func (m *membership) isNewlyAdded() bool {
 }
 
 // skipNotice moves a member's read marker past the membership notice that is about to be posted.
-func (s *State) skipNotice(at Stamp, m *membership) {
+func (rs *RoomSet) skipNotice(at Stamp, m *membership) {
 	wasNew := m.isNewlyAdded() && !m.hasWritten()
 	m.read = m.room.thread.last + 1
 	m.olderOwnCount = 0
-	s.touchMark(m.account, m.room.thread.id)
+	rs.s.touchMark(m.account, m.room.thread.id)
 	if at.Level >= levelAddedMembers && wasNew && !m.isNewlyAdded() {
 		m.onlyNoticesRead = true
-		s.touchRow(addedMemberTable, m.key())
+		rs.s.touchRow(addedMemberTable, m.key())
 	}
 }
 
 // clearOnlyNoticesRead is called when a member marks the room as read or unread, writes in it or leaves it.
-func (s *State) clearOnlyNoticesRead(m *membership) {
+func (rs *RoomSet) clearOnlyNoticesRead(m *membership) {
 	if m.onlyNoticesRead {
 		m.onlyNoticesRead = false
-		s.touchRow(addedMemberTable, m.key())
+		rs.s.touchRow(addedMemberTable, m.key())
 	}
 }
 
@@ -45,9 +45,9 @@ var addedMemberState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: addedMemberTable, check: checkedElsewhere,
 	forget:  outlivesAccounts, // the rows are deleted with their memberships
-	loadRow: (*State).loadAddedMember, level: Level13,
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadAddedMember(v) }, level: Level13,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		m := s.membership(key)
+		m := s.rooms.membership(key)
 		return numberRow(addedMemberTable, key[:]...), m != nil && m.onlyNoticesRead
 	},
 	rows: func(s *State, each func(row.Row)) {
@@ -62,10 +62,10 @@ var addedMemberState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) loadAddedMember(v []row.Value) error {
+func (rs *RoomSet) loadAddedMember(v []row.Value) error {
 	var stored memberKey
 	readRow(v, &stored)
-	m := s.membership(stored.key())
+	m := rs.membership(stored.key())
 	if m == nil || m.inviter() == 0 {
 		return fmt.Errorf("account %d was not added to room %d", stored.account, stored.room)
 	}

@@ -12,7 +12,7 @@ import "slices"
 // postMembershipNotice posts the notice for a membership change, if the command made one. It runs after the change, so
 // a new member sees the notice and a former member does not. The command's result is unchanged, except that it gets the
 // notice's date.
-func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
+func (rs *RoomSet) postMembershipNotice(at Stamp, r *room, caller, user *account, wasMember bool, out *Outcome) {
 	isBotJoining := at.Level >= levelJoinNotices && user == caller && user.program && !wasMember
 	isAnnounced := at.Level >= levelMembershipNotices && (r.private || isBotJoining)
 	if !isAnnounced || r.archived || wasMember == (r.member(user) != nil) {
@@ -34,11 +34,11 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 	}
 	for _, m := range r.members {
 		if m.unread(r.thread.last) == 0 { // the notice alone should not make the room unread
-			s.skipNotice(at, m)
+			rs.skipNotice(at, m)
 		}
 	}
 	result := out.Result
-	s.postToRoom(at, r, caller, Message{Notice: true, Body: text}, out)
+	rs.s.postToRoom(at, r, caller, Message{Notice: true, Body: text}, out)
 	result.Date = at.Date
 	out.Result = result
 }
@@ -48,12 +48,12 @@ func (s *State) postMembershipNotice(at Stamp, r *room, caller, user *account, w
 // Non-members are not charged, because a limit error would reveal the room. A bot pays for the notice about its join.
 func (s *State) announcementCost(d *device, cmd Command) int64 {
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= levelJoinNotices {
-		if r := s.room(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isOutsideBot() {
+		if r := s.rooms.find(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isOutsideBot() {
 			return rowBytes
 		}
 	}
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == InviteMember {
-		if r := s.room(c.Room); r != nil && r.private && r.member(d.owner) != nil {
+		if r := s.rooms.find(c.Room); r != nil && r.private && r.member(d.owner) != nil {
 			return 2 * rowBytes
 		}
 	}

@@ -57,7 +57,7 @@ func (c CleanRooms) audit(out *Outcome) string {
 
 func (c CleanRooms) apply(s *State, x execution) {
 	if c.Name == "" {
-		x.out.Result.Seq = s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
+		x.out.Result.Seq = s.rooms.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
 			return len(r.members) == 0 && r.key != General && (r.creator == 0 || s.byUID(r.creator).ended != 0)
 		})
 		return
@@ -74,7 +74,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 	}
 	spares := x.at.Level >= levelCleanupSparesGroups && !c.Spam
 	spared := uint64(0)
-	archived := s.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
+	archived := s.rooms.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
 		return r.createdBy(bearers) && !(spares && r.isGroup())
 	})
 	var unwanted []*membership
@@ -88,7 +88,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 		}
 	}
 	x.out.Result = Result{Seq: archived, Queued: spared,
-		Discarded: s.removeMemberships(x, unwanted, s.sizes.Cleaned-int(archived), true)}
+		Discarded: s.rooms.removeMemberships(x, unwanted, s.sizes.Cleaned-int(archived), true)}
 }
 
 // hasPrivateHistory reports whether a member who leaves the room permanently loses access to messages. The creation
@@ -131,7 +131,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isOpenGroup() })
 		x.out.Result.Queued = uint64(all - len(unwanted))
 	}
-	x.out.Result.Discarded = s.removeMemberships(x, unwanted, s.sizes.Cleaned, false)
+	x.out.Result.Discarded = s.rooms.removeMemberships(x, unwanted, s.sizes.Cleaned, false)
 }
 
 // accountsNamed returns the existing and deleted accounts with this name, sorted by UID. It omits placeholder accounts
@@ -177,24 +177,24 @@ func appendUnusedMemberships(list, from []*membership, bearers []*account) []*me
 
 // removeMemberships ends the memberships at the start of the list, up to the given maximum, and returns how many it
 // ended.
-func (s *State) removeMemberships(x execution, list []*membership, most int, removed bool) uint64 {
+func (rs *RoomSet) removeMemberships(x execution, list []*membership, most int, removed bool) uint64 {
 	list = list[:min(len(list), most)]
 	for _, m := range list {
-		s.emitLeft(x.at, m, removed, x.out)
-		s.leave(x.at, m, x.out)
+		rs.s.emitLeft(x.at, m, removed, x.out)
+		rs.leave(x.at, m, x.out)
 	}
 	return uint64(len(list))
 }
 
 // archiveWhere archives the active rooms for which due returns true, in name order and up to the given maximum. It
 // returns how many it archived.
-func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
-	s.rooms.live = slices.DeleteFunc(s.rooms.live, func(r *room) bool {
+func (rs *RoomSet) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
+	rs.live = slices.DeleteFunc(rs.live, func(r *room) bool {
 		if n == most || !due(r) {
 			return false
 		}
 		n++
-		s.markArchived(r)
+		rs.markArchived(r)
 		return true
 	})
 	return n
@@ -203,9 +203,9 @@ func (s *State) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 // archiveExcessRooms runs when an account is deleted. If the account has more active rooms than max-rooms, which is
 // possible when that limit is disabled, its rooms without members are archived. Other empty rooms stay active, because
 // users can read them without joining.
-func (s *State) archiveExcessRooms(d deletion) {
+func (rs *RoomSet) archiveExcessRooms(d deletion) {
 	if uid := d.account.uid; d.at.Level >= levelAccountLimits &&
-		int64(s.rooms.tallies[uid].active) > s.limits.value(limitRooms) {
-		s.archiveWhere(uint64(s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
+		int64(rs.tallies[uid].active) > rs.s.limits.value(limitRooms) {
+		rs.archiveWhere(uint64(rs.s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}
 }

@@ -58,14 +58,14 @@ const (
 )
 
 func (c ConfigureRoom) apply(s *State, x execution) {
-	r := s.room(c.Room)
+	r := s.rooms.find(c.Room)
 	caller := x.caller()
-	if x.out.Result.Code = s.refuseConfiguring(r, caller, c.Op); x.out.Result.Code != OK {
+	if x.out.Result.Code = s.rooms.refuseConfiguring(r, caller, c.Op); x.out.Result.Code != OK {
 		return
 	}
 	name := r.name
 	oldNames := len(r.oldNames)
-	notice, refusal := s.configureRoom(x.at, r, c)
+	notice, refusal := s.rooms.configure(x.at, r, c)
 	x.out.Result = refusal
 	if refusal.Code != OK {
 		return
@@ -91,11 +91,11 @@ func (c ConfigureRoom) audit(out *Outcome) string {
 	return fmt.Sprintf("changed %s: %s", out.Name, out.Message.Body)
 }
 
-func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code {
+func (rs *RoomSet) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code {
 	if r == nil || (r.archived && op != UnarchiveRoom) {
 		return NoSuchRoom
 	}
-	manages := s.managesRoom(caller, r)
+	manages := rs.isManager(caller, r)
 	member := r.member(caller) != nil
 	shares := op == ShareHistory || op == HideHistory
 	switch {
@@ -113,38 +113,39 @@ func (s *State) refuseConfiguring(r *room, caller *account, op ConfigureOp) Code
 	return OK
 }
 
-// configureRoom applies a ConfigureRoom command and returns the notice to post in the room, if any.
-func (s *State) configureRoom(at Stamp, r *room, c ConfigureRoom) (notice string, refusal Result) {
+// configure applies a ConfigureRoom command and returns the notice to post in the room, if any.
+func (rs *RoomSet) configure(at Stamp, r *room, c ConfigureRoom) (notice string, refusal Result) {
 	switch shared := c.Op == ShareHistory; {
 	case c.Op == RenameRoom:
-		return s.rename(at, r, c.Name)
+		return rs.rename(at, r, c.Name)
 	case c.Op == FreeRoomName:
-		s.freeOldName(r, chars.Fold(c.Name))
+		rs.freeOldName(r, chars.Fold(c.Name))
 	case c.Op == UnarchiveRoom:
-		return s.unarchive(r)
+		return rs.unarchive(r)
 	case shared != r.sharesHistory:
 		r.sharesHistory = shared
-		s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
+		rs.s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})
 		return [...]string{noticeHidden, noticeShared}[bit(shared)], Result{}
 	}
 	return "", Result{}
 }
 
-func (s *State) unarchive(r *room) (notice string, refusal Result) {
+func (rs *RoomSet) unarchive(r *room) (notice string, refusal Result) {
+	s := rs.s
 	switch {
 	case !r.archived:
 		return "", Result{}
-	case s.room(Where{Name: r.name}) != nil:
+	case rs.find(Where{Name: r.name}) != nil:
 		return "", Result{Code: NameTaken}
-	case s.isAtLimit(limitRooms, s.rooms.tallies[r.creator].active):
+	case s.isAtLimit(limitRooms, rs.tallies[r.creator].active):
 		return "", s.limitError(limitRooms, TooManyRooms)
-	case s.isAtLimit(limitClusterRooms, len(s.rooms.live)):
+	case s.isAtLimit(limitClusterRooms, len(rs.live)):
 		return "", s.limitError(limitClusterRooms, TooManyRooms)
 	}
 	r.archived = false
-	s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
-	s.addToTally(r.creator, tally{active: 1})
-	s.touchRoom(r)
+	rs.live = insert(rs.live, r, r.key, compareRoomKey)
+	rs.addToTally(r.creator, tally{active: 1})
+	rs.touch(r)
 	return noticeUnarchived, Result{}
 }
 
@@ -155,9 +156,9 @@ var sharedHistoryTable = &row.Table{Name: "shared_history", Key: 1, Hot: true, L
 var sharedHistoryState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: sharedHistoryTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadSharedHistory, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadSharedHistory(v) }, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return numberRow(sharedHistoryTable, key[0]), s.roomByID(ConversationID(key[0])).sharesHistory
+		return numberRow(sharedHistoryTable, key[0]), s.rooms.byID(ConversationID(key[0])).sharesHistory
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
@@ -169,9 +170,9 @@ var sharedHistoryState = &table{
 	restore: restoresRooms,
 }
 
-func (s *State) loadSharedHistory(v []row.Value) error {
+func (rs *RoomSet) loadSharedHistory(v []row.Value) error {
 	id := ConversationID(keyOfValues(v)[0])
-	r := s.roomByID(id)
+	r := rs.byID(id)
 	if r == nil || !r.private {
 		return fmt.Errorf("no private room %d", id)
 	}

@@ -33,7 +33,7 @@ func (c DeleteRoom) fields(v *codec.Visitor) Command {
 }
 
 func (c DeleteRoom) apply(s *State, x execution) {
-	r := s.roomByID(c.Room)
+	r := s.rooms.byID(c.Room)
 	code := refuseDeletion(r)
 	if code == OK && chars.Fold(c.Name) != r.key {
 		code = NotConfirmed
@@ -83,15 +83,15 @@ func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
 func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	s := er.s
 	if !r.archived {
-		s.archive(r)
+		s.rooms.archive(r)
 	}
 	for len(r.members) > 0 {
 		m := r.members[len(r.members)-1]
 		s.emitLeft(at, m, true, out)
-		s.leave(at, m, out)
+		s.rooms.leave(at, m, out)
 	}
 	r.topic = ""
-	s.touchRoom(r)
+	s.rooms.touch(r)
 	er.putRetention(r, 0)
 	s.endHooks(r.hasHook)
 	s.imports.forget(r)

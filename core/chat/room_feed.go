@@ -6,10 +6,10 @@ import "parley/core/checksum"
 // its own event or as part of a catch-up event.
 
 func (s *State) sendToRoom(at Stamp, from *account, c *Send, out *Outcome) {
-	r := s.room(Where{Name: c.To})
+	r := s.rooms.find(Where{Name: c.To})
 	switch out.Result.Code = s.refuseRoomSend(r, from, c); {
 	case out.Result.Code != OK:
-	case c.Placement != InThread && s.mayOnlyReply(from, r):
+	case c.Placement != InThread && s.rooms.mayOnlyReply(from, r):
 		out.Result = Result{Code: NotAllowed, Label: OwnersOnlyLabel}
 	default:
 		s.postToRoom(at, r, from, Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement}, out)
@@ -58,12 +58,12 @@ func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out
 func (s *State) postToRoom(at Stamp, r *room, from *account, msg Message, out *Outcome) {
 	t := &r.thread
 	s.write(at, t, from, msg, out)
-	s.touchRoom(r)
+	s.rooms.touch(r)
 	out.Result = Result{Conversation: t.id, Seq: t.last, Date: at.Date, Chain: t.chain, Sent: true}
 	if m := r.member(from); m != nil { // an administrator or webhook can post without being a member
 		m.recordOwn(s.sizes.KeptNumbers, t.last)
 		s.touchMark(from, t.id)
-		s.clearOnlyNoticesRead(m)
+		s.rooms.clearOnlyNoticesRead(m)
 	}
 	e := r.event(at, MessageEvent, t.last, t.last)
 	for _, m := range r.members {
@@ -72,7 +72,7 @@ func (s *State) postToRoom(at Stamp, r *room, from *account, msg Message, out *O
 			s.tell(m.account, e, out)
 		case m.deferred == 0:
 			m.deferFrom(t.last)
-			s.touchMembership(m)
+			s.rooms.touchMembership(m)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func (s *State) emitDeferred(at Stamp, m *membership, out *Outcome) {
 	}
 	m.unannounced = false
 	m.deferFrom(0)
-	s.touchMembership(m)
+	s.rooms.touchMembership(m)
 }
 
 // catchUpRooms adds an account's deferred room events to its feed while there is space.

@@ -18,13 +18,13 @@ type tally struct {
 	added   int // current memberships that the account created for other users
 }
 
-func (s *State) addToTally(uid UID, more tally) {
-	t := s.rooms.tallies[uid]
+func (rs *RoomSet) addToTally(uid UID, more tally) {
+	t := rs.tallies[uid]
 	t = tally{t.created + more.created, t.active + more.active, t.added + more.added}
 	if t == (tally{}) || uid == 0 {
-		delete(s.rooms.tallies, uid)
+		delete(rs.tallies, uid)
 	} else {
-		s.rooms.tallies[uid] = t
+		rs.tallies[uid] = t
 	}
 }
 
@@ -36,30 +36,32 @@ func count[T any](list []T, counts func(T) bool) (n int) {
 }
 
 // checkCreateLimits returns an error result if creating a room would exceed a limit of the caller or the cluster.
-func (s *State) checkCreateLimits(at Stamp, caller *account) Result {
-	switch t := s.rooms.tallies[caller.uid]; {
+func (rs *RoomSet) checkCreateLimits(at Stamp, caller *account) Result {
+	s := rs.s
+	switch t := rs.tallies[caller.uid]; {
 	case at.Level < levelAccountLimits:
-		if len(s.rooms.live) >= MaxRooms {
+		if len(rs.live) >= MaxRooms {
 			return Result{Code: TooManyRooms}
 		}
 	case s.isAtLimit(limitRooms, t.active):
 		return s.limitError(limitRooms, TooManyRooms)
 	case s.isAtLimit(limitCreated, t.created):
 		return s.limitError(limitCreated, TooManyRooms)
-	case s.isAtLimit(limitClusterRooms, len(s.rooms.live)):
+	case s.isAtLimit(limitClusterRooms, len(rs.live)):
 		return s.limitError(limitClusterRooms, TooManyRooms)
 	}
-	return s.checkJoinLimits(at, &room{}, caller, caller)
+	return rs.checkJoinLimits(at, &room{}, caller, caller)
 }
 
 // checkJoinLimits returns an error result if the caller would exceed a limit by adding a user, who may be the caller,
 // to a room.
-func (s *State) checkJoinLimits(at Stamp, r *room, caller, user *account) Result {
+func (rs *RoomSet) checkJoinLimits(at Stamp, r *room, caller, user *account) Result {
+	s := rs.s
 	if at.Level < levelAccountLimits {
 		switch {
 		case len(r.members) >= MaxMembers:
 			return Result{Code: RoomFull}
-		case len(user.rooms) >= MaxRoomsPerAccount || s.rooms.memberships >= MaxMemberships:
+		case len(user.rooms) >= MaxRoomsPerAccount || rs.memberships >= MaxMemberships:
 			return Result{Code: TooManyRooms}
 		}
 		return Result{}
@@ -76,11 +78,11 @@ func (s *State) checkJoinLimits(at Stamp, r *room, caller, user *account) Result
 		return s.limitError(limitJoined, TooManyRooms)
 	case invites && full(limitAddedPerson, user.rooms, byCaller):
 		return s.limitError(limitAddedPerson, TooManyRooms)
-	case invites && full(limitAddedRoom, r.members, byCaller) && !s.managesRoom(caller, r):
+	case invites && full(limitAddedRoom, r.members, byCaller) && !rs.isManager(caller, r):
 		return s.limitError(limitAddedRoom, TooManyRooms)
-	case invites && s.isAtLimit(limitAdded, s.rooms.tallies[caller.uid].added):
+	case invites && s.isAtLimit(limitAdded, rs.tallies[caller.uid].added):
 		return s.limitError(limitAdded, TooManyRooms)
-	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships):
+	case s.isAtLimit(limitClusterMemberships, rs.memberships):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
 	}
 	return Result{}
@@ -111,11 +113,11 @@ func (m *membership) isSelfJoined() bool {
 
 // findCreator recomputes a room's creator, who is the member that joined before the first message, after such a member
 // has joined or left.
-func (s *State) findCreator(r *room) {
+func (rs *RoomSet) findCreator(r *room) {
 	if r.hasCreatorRow || r.isSystemRoom() {
 		return
 	}
-	s.setCreator(r, r.firstMember())
+	rs.setCreator(r, r.firstMember())
 }
 
 // isSystemRoom reports whether the room is #general or #parley, which count towards no account's limits.
@@ -128,56 +130,56 @@ func (r *room) firstMember() UID {
 	return 0
 }
 
-func (s *State) setCreator(r *room, uid UID) {
+func (rs *RoomSet) setCreator(r *room, uid UID) {
 	active := int(bit(!r.archived))
-	s.addToTally(r.creator, tally{created: -1, active: -active})
+	rs.addToTally(r.creator, tally{created: -1, active: -active})
 	r.creator = uid
-	s.addToTally(r.creator, tally{created: 1, active: active})
+	rs.addToTally(r.creator, tally{created: 1, active: active})
 }
 
 // recordAddedBy records who created a new membership.
-func (s *State) recordAddedBy(at Stamp, m *membership, by *account) {
+func (rs *RoomSet) recordAddedBy(at Stamp, m *membership, by *account) {
 	if at.Level >= levelAccountLimits {
 		m.by = by.uid
-		s.addToTally(m.inviter(), tally{added: 1})
-		s.touchMembershipMaker(m)
+		rs.addToTally(m.inviter(), tally{added: 1})
+		rs.touchMembershipMaker(m)
 	}
 }
 
 // recordMemberLeft updates the inviter's usage of the room limits, and the room's creator, after a membership has
 // ended.
-func (s *State) recordMemberLeft(at Stamp, m *membership) {
+func (rs *RoomSet) recordMemberLeft(at Stamp, m *membership) {
 	r := m.room
 	if m.by != 0 {
-		s.addToTally(m.inviter(), tally{added: -1})
-		s.touchMembershipMaker(m)
+		rs.addToTally(m.inviter(), tally{added: -1})
+		rs.touchMembershipMaker(m)
 	}
 	if at.Level >= levelAccountLimits && r.creator == m.account.uid {
 		r.hasCreatorRow = true
-		s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
+		rs.s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
 	if m.joined == 0 {
-		s.findCreator(r)
+		rs.findCreator(r)
 	}
 }
 
 // checkTallies recomputes each account's usage of the room limits, and compares it with the cached values.
-func (s *State) checkTallies() error {
-	counted := State{rooms: rooms{tallies: map[UID]tally{}}}
-	for _, r := range s.rooms.all {
+func (rs *RoomSet) checkTallies() error {
+	counted := State{rooms: RoomSet{tallies: map[UID]tally{}}}
+	for _, r := range rs.all {
 		if !r.hasCreatorRow && !r.isSystemRoom() && r.creator != r.firstMember() {
 			return fmt.Errorf("room %d has the creator %d, and the first member %d",
 				r.thread.id, r.creator, r.firstMember())
 		}
-		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
+		counted.rooms.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
 		for _, m := range r.members {
 			if m.inviter() != 0 {
-				counted.addToTally(m.inviter(), tally{added: 1})
+				counted.rooms.addToTally(m.inviter(), tally{added: 1})
 			}
 		}
 	}
-	for _, a := range s.accounts {
-		if got, want := s.rooms.tallies[a.uid], counted.rooms.tallies[a.uid]; got != want {
+	for _, a := range rs.s.accounts {
+		if got, want := rs.tallies[a.uid], counted.rooms.tallies[a.uid]; got != want {
 			return fmt.Errorf("account %d has %+v, counted were %+v", a.uid, want, got)
 		}
 	}
@@ -190,8 +192,8 @@ var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later
 	Columns: columnsOf(new(memberKey))}
 
 var roomCreatorState = &table{
-	Table: roomCreatorTable, check: (*State).checkTallies, forget: (*State).archiveExcessRooms,
-	loadRow: (*State).loadCreator, level: Teams,
+	Table: roomCreatorTable, check: func(s *State) error { return s.rooms.checkTallies() }, forget: func(s *State, d deletion) { s.rooms.archiveExcessRooms(d) },
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadCreator(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			if r.hasCreatorRow {
@@ -200,7 +202,7 @@ var roomCreatorState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return s.roomByID(ConversationID(key[0])).creatorRow(), true
+		return s.rooms.byID(ConversationID(key[0])).creatorRow(), true
 	},
 	restore: restoresAsInBackup,
 }
@@ -209,16 +211,16 @@ func (r *room) creatorRow() row.Row {
 	return rowOf(roomCreatorTable, &memberKey{r.thread.id, r.creator})
 }
 
-func (s *State) loadCreator(v []row.Value) error {
+func (rs *RoomSet) loadCreator(v []row.Value) error {
 	var stored memberKey
 	readRow(v, &stored)
-	r := s.roomByID(stored.room)
+	r := rs.byID(stored.room)
 	uid := stored.account
-	if r == nil || (uid != 0 && s.byUID(uid) == nil) {
+	if r == nil || (uid != 0 && rs.s.byUID(uid) == nil) {
 		return fmt.Errorf("no room %d, or no account %d", stored.room, stored.account)
 	}
 	r.hasCreatorRow = true
-	s.setCreator(r, uid)
+	rs.setCreator(r, uid)
 	return nil
 }
 
@@ -241,7 +243,7 @@ func (v *storedMaker) columns(c *columnVisitor) {
 var membershipMakerState = &table{
 	Table: membershipMakerTable, check: checkedElsewhere, // validated by checkTallies
 	forget:  outlivesAccounts, // a row outlives the inviter, and is deleted with its membership
-	loadRow: (*State).loadMembershipMaker, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadMembershipMaker(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			for _, m := range r.members {
@@ -252,7 +254,7 @@ var membershipMakerState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if m := s.membership(key); m != nil && m.by != 0 {
+		if m := s.rooms.membership(key); m != nil && m.by != 0 {
 			return m.makerRow(), true
 		}
 		return row.Row{}, false
@@ -260,22 +262,22 @@ var membershipMakerState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) touchMembershipMaker(m *membership) { s.touchRow(membershipMakerTable, m.key()) }
+func (rs *RoomSet) touchMembershipMaker(m *membership) { rs.s.touchRow(membershipMakerTable, m.key()) }
 
 func (m *membership) makerRow() row.Row {
 	return rowOf(membershipMakerTable, &storedMaker{m.memberKey(), m.by})
 }
 
-func (s *State) loadMembershipMaker(v []row.Value) error {
+func (rs *RoomSet) loadMembershipMaker(v []row.Value) error {
 	var stored storedMaker
 	readRow(v, &stored)
-	m := s.membership(stored.key())
-	by := s.byUID(stored.maker)
+	m := rs.membership(stored.key())
+	by := rs.s.byUID(stored.maker)
 	if m == nil || m.by != 0 || by == nil {
 		return fmt.Errorf("no membership of %d in room %d that account %d can have made",
 			stored.account, stored.room, stored.maker)
 	}
 	m.by = by.uid
-	s.addToTally(m.inviter(), tally{added: 1})
+	rs.addToTally(m.inviter(), tally{added: 1})
 	return nil
 }

@@ -48,9 +48,9 @@ type oldName struct {
 
 func compareOldName(n *oldName, key string) int { return strings.Compare(n.key, key) }
 
-func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal Result) {
+func (rs *RoomSet) rename(at Stamp, r *room, name string) (notice string, refusal Result) {
 	key := chars.Fold(name)
-	bearer := s.room(Where{Name: name})
+	bearer := rs.find(Where{Name: name})
 	switch {
 	case name == r.name:
 		return "", Result{}
@@ -60,19 +60,19 @@ func (s *State) rename(at Stamp, r *room, name string) (notice string, refusal R
 		return "", Result{Code: NotAllowed}
 	case bearer != nil && bearer != r:
 		return "", Result{Code: NameTaken}
-	case bearer == nil && len(r.oldNames) >= s.sizes.OldNames:
-		return "", Result{Code: TooManyNames, Label: fmt.Sprintf("old-names=%d", s.sizes.OldNames)}
+	case bearer == nil && len(r.oldNames) >= rs.s.sizes.OldNames:
+		return "", Result{Code: TooManyNames, Label: fmt.Sprintf("old-names=%d", rs.s.sizes.OldNames)}
 	}
 	notice = renamedNotice + r.name + " to " + name
-	s.freeOldName(r, key)
+	rs.freeOldName(r, key)
 	if key != r.key {
-		s.touchOldName(s.addOldName(r, at.Index, r.name))
+		rs.touchOldName(rs.addOldName(r, at.Index, r.name))
 	}
-	s.rooms.live = without(s.rooms.live, r.key, compareRoomKey)
+	rs.live = without(rs.live, r.key, compareRoomKey)
 	r.name = strings.Clone(name)
 	r.key = chars.Fold(r.name)
-	s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
-	s.touchRoom(r)
+	rs.live = insert(rs.live, r, r.key, compareRoomKey)
+	rs.touch(r)
 	return notice, Result{}
 }
 
@@ -88,25 +88,25 @@ func (m *Message) RenamedFrom() string {
 	return old
 }
 
-func (s *State) addOldName(r *room, since uint64, name string) *oldName {
+func (rs *RoomSet) addOldName(r *room, since uint64, name string) *oldName {
 	n := &oldName{r, since, name, chars.Fold(name)}
 	r.oldNames = append(r.oldNames, n)
-	s.rooms.oldNames = insert(s.rooms.oldNames, n, n.key, compareOldName)
+	rs.oldNames = insert(rs.oldNames, n, n.key, compareOldName)
 	return n
 }
 
 // freeOldName releases a room's former name, if it has one with this key.
-func (s *State) freeOldName(r *room, key string) {
+func (rs *RoomSet) freeOldName(r *room, key string) {
 	if i := slices.IndexFunc(r.oldNames, func(n *oldName) bool { return n.key == key }); i >= 0 {
-		s.touchOldName(r.oldNames[i])
+		rs.touchOldName(r.oldNames[i])
 		r.oldNames = slices.Delete(r.oldNames, i, i+1)
-		s.rooms.oldNames = without(s.rooms.oldNames, key, compareOldName)
+		rs.oldNames = without(rs.oldNames, key, compareOldName)
 	}
 }
 
 // OldNames returns the former names that resolve to a room, oldest first.
-func (s *State) OldNames(id ConversationID) (names []string) {
-	if r := s.roomByID(id); r != nil {
+func (rs *RoomSet) OldNames(id ConversationID) (names []string) {
+	if r := rs.byID(id); r != nil {
 		for _, n := range r.oldNames {
 			names = append(names, n.name)
 		}
@@ -135,7 +135,7 @@ func (v *storedOldName) columns(c *columnVisitor) {
 var oldNameState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: oldNameTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadOldName, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadOldName(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			for _, n := range r.oldNames {
@@ -144,7 +144,7 @@ var oldNameState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		for _, n := range s.roomByID(ConversationID(key[0])).oldNames {
+		for _, n := range s.rooms.byID(ConversationID(key[0])).oldNames {
 			if n.since == key[1] {
 				return n.row(), true
 			}
@@ -154,22 +154,22 @@ var oldNameState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) touchOldName(n *oldName) {
-	s.touchRow(oldNameTable, rowKey{uint64(n.room.thread.id), n.since})
+func (rs *RoomSet) touchOldName(n *oldName) {
+	rs.s.touchRow(oldNameTable, rowKey{uint64(n.room.thread.id), n.since})
 }
 
 func (n *oldName) row() row.Row {
 	return rowOf(oldNameTable, &storedOldName{n.room.thread.id, n.since, n.name})
 }
 
-func (s *State) loadOldName(v []row.Value) error {
+func (rs *RoomSet) loadOldName(v []row.Value) error {
 	var stored storedOldName
 	readRow(v, &stored)
-	r := s.roomByID(stored.room)
+	r := rs.byID(stored.room)
 	name := stored.name
-	if r == nil || r.archived || !validRoomName(name, levelLongRoomNames) || s.room(Where{Name: name}) != nil {
+	if r == nil || r.archived || !validRoomName(name, levelLongRoomNames) || rs.find(Where{Name: name}) != nil {
 		return fmt.Errorf("no active room %d, or its old name %q is bad or taken", stored.room, name)
 	}
-	s.addOldName(r, stored.since, name)
+	rs.addOldName(r, stored.since, name)
 	return nil
 }

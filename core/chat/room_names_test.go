@@ -17,7 +17,7 @@ func TestOldNameLeadsToRoom(t *testing.T) {
 	w.s = w.reload().Clone()
 	w.inRoom("bob", "#OPS", JoinRoom)
 	equal(t, "where a script's message goes", w.send("bob", "#ops", "hi").Conversation, id)
-	equal(t, "names", fmt.Sprint(w.summary("bob", old).Name, w.s.OldNames(id)), "#运维[#ops #infra]")
+	equal(t, "names", fmt.Sprint(w.summary("bob", old).Name, w.s.rooms.OldNames(id)), "#运维[#ops #infra]")
 	w.refused(dev("bob"), ChangeRoom{Op: CreateRoom, Room: old}, NameTaken)
 	w.refused(dev("bob"), ConfigureRoom{FreeRoomName, old, "#ops"}, NotAllowed)
 

@@ -56,7 +56,7 @@ func (c SetRoomOption) fields(v *codec.Visitor) Command {
 }
 
 func (c SetRoomOption) apply(s *State, x execution) {
-	r := s.room(c.Room)
+	r := s.rooms.find(c.Room)
 	caller := s.byUID(x.by())
 	if x.out.Result.Code = c.refuse(s, r, caller); x.out.Result.Code != OK {
 		return
@@ -65,7 +65,7 @@ func (c SetRoomOption) apply(s *State, x execution) {
 	if r.options[c.Option] == c.On || (c.Option == AutoJoin && r.key == General) {
 		return
 	}
-	s.putRoomOption(r, c.Option, c.On)
+	s.rooms.putOption(r, c.Option, c.On)
 	if c.Option == OwnersOnly {
 		notice := [...]string{noticeAllWrite, noticeOwnersOnly}[bit(c.On)]
 		s.postToRoom(x.at, r, caller, Message{Notice: true, Body: s.noticeText(notice)}, x.out)
@@ -79,7 +79,7 @@ func (c SetRoomOption) apply(s *State, x execution) {
 func (c SetRoomOption) refuse(s *State, r *room, caller *account) Code {
 	switch {
 	case c.Option == OwnersOnly && caller != nil:
-		return s.refuseConfiguring(r, caller, RenameRoom) // requires the same permissions as a rename
+		return s.rooms.refuseConfiguring(r, caller, RenameRoom) // requires the same permissions as a rename
 	case r == nil || r.archived || (caller != nil && !r.readableBy(caller)):
 		return NoSuchRoom
 	case c.Option != AutoJoin, caller != nil && !caller.admin, r.private, r.key == General && !c.On:
@@ -102,26 +102,26 @@ func (c SetRoomOption) audit(out *Outcome) string {
 	return fmt.Sprintf("changed %s: newcomers no longer join it", out.Name)
 }
 
-func (s *State) putRoomOption(r *room, o RoomOption, on bool) {
+func (rs *RoomSet) putOption(r *room, o RoomOption, on bool) {
 	r.options[o] = on
-	s.touchRow(roomOptionTable, rowKey{uint64(r.thread.id), uint64(o)})
+	rs.s.touchRow(roomOptionTable, rowKey{uint64(r.thread.id), uint64(o)})
 }
 
 // mayOnlyReply reports whether the room's OwnersOnly option restricts an account to thread replies.
-func (s *State) mayOnlyReply(a *account, r *room) bool {
-	return r.options[OwnersOnly] && !s.managesRoom(a, r)
+func (rs *RoomSet) mayOnlyReply(a *account, r *room) bool {
+	return r.options[OwnersOnly] && !rs.isManager(a, r)
 }
 
 // joinAsNewcomer adds a new account to #general, and then to the rooms with AutoJoin, in name order.
-func (s *State) joinAsNewcomer(a *account) {
-	s.joinGeneral(a)
-	for _, r := range s.rooms.live {
+func (rs *RoomSet) joinAsNewcomer(a *account) {
+	rs.joinGeneral(a)
+	for _, r := range rs.live {
 		if r.options[AutoJoin] {
-			s.joinIfOpen(r, a)
+			rs.joinIfOpen(r, a)
 			// Record a self-join. Otherwise the account would count as invited by the room's creator.
 			if m := r.member(a); m != nil {
 				m.by = a.uid
-				s.touchMembershipMaker(m)
+				rs.touchMembershipMaker(m)
 			}
 		}
 	}
@@ -134,9 +134,9 @@ var roomOptionTable = &row.Table{Name: "room_option", Key: 2, Hot: true, Later: 
 var roomOptionState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: roomOptionTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadRoomOption, level: Upkeep,
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadOption(v) }, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return numberRow(roomOptionTable, key[:]...), s.roomByID(ConversationID(key[0])).options[key[1]]
+		return numberRow(roomOptionTable, key[:]...), s.rooms.byID(ConversationID(key[0])).options[key[1]]
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
@@ -150,9 +150,9 @@ var roomOptionState = &table{
 	restore: restoresRooms,
 }
 
-func (s *State) loadRoomOption(v []row.Value) error {
+func (rs *RoomSet) loadOption(v []row.Value) error {
 	key := keyOfValues(v)
-	r := s.roomByID(ConversationID(key[0]))
+	r := rs.byID(ConversationID(key[0]))
 	o := RoomOption(key[1])
 	takesOptions := r != nil && !r.importing && !r.isGroup()
 	isOption := uint64(o) == key[1] && o.known()

@@ -11,8 +11,8 @@ import (
 var roomTable = &row.Table{Name: "room", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(room))}
 
 var roomState = &table{
-	Table: roomTable, rows: (*State).roomRows, rowAt: (*State).roomAt, loadRow: (*State).loadRoom,
-	check: (*State).checkRooms, forget: outlivesAccounts,
+	Table: roomTable, rows: func(s *State, each func(row.Row)) { s.rooms.rows(each) }, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.rooms.rowAt(key) }, loadRow: func(s *State, v []row.Value) error { return s.rooms.load(v) },
+	check: func(s *State) error { return s.rooms.check() }, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds the rooms together with the direct conversations.
 	learn: (*mender).learnRoom, salvage: salvagedElsewhere,
 	restore: restoresRooms,
@@ -54,51 +54,51 @@ func (v *storedMembership) columns(c *columnVisitor) {
 }
 
 var membershipState = &table{
-	Table: membershipTable, rows: (*State).membershipRows, rowAt: (*State).membershipAt,
-	loadRow: (*State).loadMembership,
+	Table: membershipTable, rows: func(s *State, each func(row.Row)) { s.rooms.membershipRows(each) }, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membershipAt(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadMembership(v) },
 	check:   checkedElsewhere, // validated with their rooms
 	learn:   (*mender).learnMembership, salvage: (*mender).memberships,
-	forget:  func(s *State, d deletion) { s.leaveAll(d.at, d.account, d.out) },
+	forget:  func(s *State, d deletion) { s.rooms.leaveAll(d.at, d.account, d.out) },
 	restore: restoresMembers,
 }
 
-func (s *State) touchRoom(r *room) { s.touchRow(roomTable, rowKey{uint64(r.thread.id)}) }
+func (rs *RoomSet) touch(r *room) { rs.s.touchRow(roomTable, rowKey{uint64(r.thread.id)}) }
 
-func (s *State) touchMembership(m *membership) { s.touchRow(membershipTable, m.key()) }
+func (rs *RoomSet) touchMembership(m *membership) { rs.s.touchRow(membershipTable, m.key()) }
 
 func (m *membership) key() rowKey { return rowKey{uint64(m.room.thread.id), uint64(m.account.uid)} }
 
 // membership returns the membership with this row key, or nil.
-func (s *State) membership(key rowKey) *membership {
-	if a := s.byUID(UID(key[1])); a != nil {
+func (rs *RoomSet) membership(key rowKey) *membership {
+	if a := rs.s.byUID(UID(key[1])); a != nil {
 		return lookup(a.rooms, ConversationID(key[0]), compareMembershipRoom)
 	}
 	return nil
 }
 
-func (s *State) roomRows(each func(row.Row)) {
-	for _, r := range s.rooms.all {
+func (rs *RoomSet) rows(each func(row.Row)) {
+	for _, r := range rs.all {
 		each(r.row())
 	}
 }
 
-func (s *State) membershipRows(each func(row.Row)) {
-	for _, r := range s.rooms.all {
+func (rs *RoomSet) membershipRows(each func(row.Row)) {
+	for _, r := range rs.all {
 		for _, m := range r.members {
 			each(m.row())
 		}
 	}
 }
 
-func (s *State) roomAt(key rowKey) (row.Row, bool) {
-	if r := s.roomByID(ConversationID(key[0])); r != nil {
+func (rs *RoomSet) rowAt(key rowKey) (row.Row, bool) {
+	if r := rs.byID(ConversationID(key[0])); r != nil {
 		return r.row(), true
 	}
 	return row.Row{}, false // an import has turned the room into a direct conversation
 }
 
-func (s *State) membershipAt(key rowKey) (row.Row, bool) {
-	if m := s.membership(key); m != nil {
+func (rs *RoomSet) membershipAt(key rowKey) (row.Row, bool) {
+	if m := rs.membership(key); m != nil {
 		return m.row(), true
 	}
 	return row.Row{}, false
@@ -122,12 +122,12 @@ func (m *membership) row() row.Row {
 	return rowOf(membershipTable, &storedMembership{m.memberKey(), m.joined, m.deferred, m.unannounced, m.owner})
 }
 
-func (s *State) loadRoom(v []row.Value) error {
+func (rs *RoomSet) load(v []row.Value) error {
 	r := roomOf(v)
 	if err := r.check(); err != nil {
 		return err
 	}
-	s.addRoom(r)
+	rs.add(r)
 	return nil
 }
 
@@ -138,28 +138,28 @@ func roomOf(v []row.Value) *room {
 	return r
 }
 
-func (s *State) loadMembership(v []row.Value) error {
+func (rs *RoomSet) loadMembership(v []row.Value) error {
 	var stored storedMembership
 	readRow(v, &stored)
-	r := s.roomByID(stored.room)
-	a := s.byUID(stored.account)
+	r := rs.byID(stored.room)
+	a := rs.s.byUID(stored.account)
 	if r == nil || a == nil || a.ended != 0 {
 		return fmt.Errorf("no room %d, or no living account %d", stored.room, stored.account)
 	}
-	m := s.addMembership(r, a, stored.joined)
+	m := rs.addMembership(r, a, stored.joined)
 	m.deferFrom(stored.deferred)
 	m.unannounced = stored.unannounced
 	m.owner = stored.owner
 	return nil
 }
 
-func (s *State) checkRooms() error {
+func (rs *RoomSet) check() error {
 	live := 0
 	memberships := 0
-	for i, r := range s.rooms.all {
+	for i, r := range rs.all {
 		id := r.thread.id
-		foundByID := (i == 0 || s.rooms.all[i-1].thread.id < id) && s.byID[id] == nil
-		if !foundByID || (!r.archived && s.room(Where{Name: r.key}) != r) {
+		foundByID := (i == 0 || rs.all[i-1].thread.id < id) && rs.s.byID[id] == nil
+		if !foundByID || (!r.archived && rs.find(Where{Name: r.key}) != r) {
 			return fmt.Errorf("room %d (%s) is not found by its id or name", id, r.name)
 		}
 		if err := r.check(); err != nil {
@@ -169,7 +169,7 @@ func (s *State) checkRooms() error {
 		memberships += len(r.members)
 	}
 	ofAccounts := 0
-	for _, a := range s.accounts {
+	for _, a := range rs.s.accounts {
 		deferred := 0
 		for _, m := range a.rooms {
 			deferred += int(bit(m.deferred != 0))
@@ -179,9 +179,9 @@ func (s *State) checkRooms() error {
 			return fmt.Errorf("account %d has %d rooms deferred, counted were %d", a.uid, deferred, a.roomsDeferred)
 		}
 	}
-	if live != len(s.rooms.live) || memberships != s.rooms.memberships || memberships != ofAccounts {
+	if live != len(rs.live) || memberships != rs.memberships || memberships != ofAccounts {
 		return fmt.Errorf("%d rooms with %d names; %d memberships by room, %d by account, %d counted",
-			live, len(s.rooms.live), memberships, ofAccounts, s.rooms.memberships)
+			live, len(rs.live), memberships, ofAccounts, rs.memberships)
 	}
 	return nil
 }

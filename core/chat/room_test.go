@@ -161,7 +161,7 @@ func TestListsOfConversations(t *testing.T) {
 		page, more = w.s.Conversations(bob, page[0].ID, 1)
 	}
 	for page, more := []Summary{{}}, true; more; names += page[0].Name + " " {
-		page, more = w.s.ListRooms(bob, page[0].Name, 1)
+		page, more = w.s.rooms.ListRooms(bob, page[0].Name, 1)
 	}
 	equal(t, "conversations, then rooms", names, "#general ada #bobs #bobs #general #Zoo ")
 	equal(t, "a conversation of others", w.summary("bob", Where{ID: others}), Summary{})
@@ -307,7 +307,7 @@ func BenchmarkMillionMemberships(b *testing.B) {
 					seqs = append(seqs, do(0, Send{To: in.Name, Body: "x"}).Result.Seq)
 				}
 				for _, a := range s.accounts[1:] {
-					m := s.join(s.room(in), a)
+					m := s.rooms.join(s.rooms.find(in), a)
 					m.own = encodeNumberSet(seqs, kept)
 					m.mentions = encodeNumberSet(seqs, kept)
 				}

@@ -61,10 +61,10 @@ func (m *mender) room(id ConversationID, t *salvagedConversation) {
 		c.chain = r.thread.chain
 	}
 	r.thread = conversation{id: id, last: c.last, chain: c.chain, places: c.places, edited: r.thread.edited}
-	if earlier := m.s.room(Where{Name: r.name}); earlier != nil && !r.archived {
-		m.s.archive(earlier)
+	if earlier := m.s.rooms.find(Where{Name: r.name}); earlier != nil && !r.archived {
+		m.s.rooms.archive(earlier)
 	}
-	m.s.addRoom(r)
+	m.s.rooms.add(r)
 	m.s.level = max(m.s.level, Rooms)
 }
 

@@ -186,7 +186,7 @@ func randomRoomCommand(s *State, draw func(n int) int) Command {
 	}
 	seq := uint64(0)
 	user := []string{"ada", "bob", "eve", "nobody"}[draw(4)]
-	if r := s.room(in); r != nil {
+	if r := s.rooms.find(in); r != nil {
 		seq = uint64(max(int(r.thread.last)+1-draw(5), 0))
 	}
 	switch draw(10) {

@@ -270,7 +270,7 @@ func (l Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 	}
 	switch {
 	case IsRoom(c.To):
-		return l.resolveRoomTarget(from, s.room(Where{Name: c.To}), &c, it)
+		return l.resolveRoomTarget(from, s.rooms.find(Where{Name: c.To}), &c, it)
 	case IsGroup(c.To):
 		return l.resolveGroupTarget(x.at, from, &c, it)
 	}
@@ -287,7 +287,7 @@ func (l Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *schedu
 	if code := l.s.refuseRoomSend(r, from, c); code != OK {
 		return Result{Code: code}
 	}
-	if c.Placement != InThread && l.s.mayOnlyReply(from, r) {
+	if c.Placement != InThread && l.s.rooms.mayOnlyReply(from, r) {
 		return Result{Code: NotAllowed, Label: OwnersOnlyLabel}
 	}
 	it.To = r.name
@@ -296,7 +296,7 @@ func (l Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *schedu
 }
 
 func (l Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *scheduledItem) Result {
-	people, r, code := l.s.resolveGroupDM(from, c.To)
+	people, r, code := l.s.rooms.resolveGroupDM(from, c.To)
 	switch {
 	case code != OK:
 		return Result{Code: code}
@@ -310,7 +310,7 @@ func (l Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *sche
 	slices.Sort(uids)
 	it.To = groupName(people)
 	it.groupMembers = encodeNumberSet(uids, len(uids))
-	return l.s.refuseGroup(at, from, people, c)
+	return l.s.rooms.refuseGroup(at, from, people, c)
 }
 
 func (l Schedules) refuseText(it *scheduledItem) Result {

@@ -47,8 +47,8 @@ func (l Schedules) authorView(it *scheduledItem) Scheduled {
 func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
 	l := s.Schedules()
 	a := s.byUID(uid)
-	only := s.room(in)
-	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.managesRoom(a, only))) {
+	only := s.rooms.find(in)
+	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.rooms.isManager(a, only))) {
 		return nil, false, NoSuchRoom
 	}
 	for _, it := range sortedAfter(s.agendas.roomReminders, after, compareScheduledID) {

@@ -88,7 +88,7 @@ func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
 		return own
 	}
 	it := lookup(l.s.agendas.roomReminders, c.ID, compareScheduledID)
-	if it == nil || !l.isManagedBy(it, by) || l.s.room(Where{Name: c.Room}) != l.targetRoom(it) {
+	if it == nil || !l.isManagedBy(it, by) || l.s.rooms.find(Where{Name: c.Room}) != l.targetRoom(it) {
 		return nil
 	}
 	return it
@@ -136,7 +136,7 @@ func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 	if r == nil || r.archived {
 		return false
 	}
-	return l.s.managesRoom(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
+	return l.s.rooms.isManager(a, r) || (a.admin && l.s.byUID(it.account).suspended && r.readableBy(a))
 }
 
 // notifyRoomManagers notifies a room's managers that one of its reminders has stopped, because its author may never

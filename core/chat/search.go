@@ -65,7 +65,7 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 // may read them yet.
 func (s *State) HiddenRooms() (list []ConversationID) {
 	for _, c := range s.imports.conversations {
-		if !c.done && !s.roomByID(c.id).private {
+		if !c.done && !s.rooms.byID(c.id).private {
 			list = append(list, c.id)
 		}
 	}

@@ -165,7 +165,7 @@ func (s *State) send(at Stamp, d *device, c *Send, out *Outcome) {
 		return
 	}
 	if at.Level >= Teams && IsGroup(c.To) {
-		s.sendToGroup(at, d.owner, *c, out)
+		s.rooms.sendToGroup(at, d.owner, *c, out)
 		return
 	}
 	from, to := d.owner, s.seen(d.owner, c.To)

@@ -30,7 +30,6 @@ type State struct {
 	byID          map[ConversationID]*conversation
 	pairs         map[[2]UID]*conversation // members, sorted
 
-	rooms  rooms
 	unsent []unsent // by index
 
 	stretches []stretch          // by their first entries
@@ -94,6 +93,7 @@ type State struct {
 	sso         SSO
 	auth        Auth
 	revocations Revocations
+	rooms       RoomSet
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -135,6 +135,7 @@ func (s *State) empty() {
 	s.sso.s = s
 	s.auth.s = s
 	s.revocations.s = s
+	s.rooms.s = s
 }
 
 // Settings are those in force.

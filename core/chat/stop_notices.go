@@ -50,7 +50,7 @@ func (rv *Revocations) announce(x execution, stops []Stop) {
 // is told if the room is archived.
 func (rv *Revocations) stewardsOf(hook *program) []*account {
 	s := rv.s
-	r := s.roomByID(hook.room)
+	r := s.rooms.byID(hook.room)
 	if r.archived {
 		return nil
 	}
@@ -156,7 +156,7 @@ func (rv *Revocations) RefusedPrograms() (list []Stop) {
 		last := s.botRecord(stopped.account).refusal
 		// Below level 14, a new pause doesn't clear the refusals of an earlier one.
 		isCurrent := last.Error == PausedRefusal && (s.level >= levelPauseNotices || last.Date >= p.lastDate)
-		if isCurrent && !(p.isHook() && s.roomByID(p.room).archived) {
+		if isCurrent && !(p.isHook() && s.rooms.byID(p.room).archived) {
 			list = append(list, rv.describeProgram(p, StopPaused))
 		}
 	}

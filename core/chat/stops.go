@@ -90,7 +90,7 @@ func (rv *Revocations) takeStops(x execution) []Stop {
 
 func (rv *Revocations) describeProgram(p *program, state StopState) Stop {
 	stop := Stop{Kind: p.credential().kind, State: state, ID: uint64(p.account.uid), Name: p.account.name}
-	if r := rv.s.roomByID(p.room); r != nil {
+	if r := rv.s.rooms.byID(p.room); r != nil {
 		stop.Room = r.name
 		stop.RoomID = p.room
 	}
@@ -175,7 +175,7 @@ func (rv *Revocations) ReportStops(caller UID, cmd Command, out *Outcome) *StopL
 	// Any other command of someone who isn't an administrator stops only what that person knows.
 	if c, _ := cmd.(ChangeRoom); c.Op == RemoveMember && !viewer.admin {
 		stops = slices.DeleteFunc(stops, func(stop Stop) bool {
-			return stop.Kind != BotCredential && (stop.Kind != HookCredential || !rv.s.roomByID(stop.RoomID).readableBy(viewer))
+			return stop.Kind != BotCredential && (stop.Kind != HookCredential || !rv.s.rooms.byID(stop.RoomID).readableBy(viewer))
 		})
 	}
 	return rv.summarise(viewer, stops)
@@ -195,7 +195,7 @@ func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
 			}
 		case HookCredential:
 			holder := s.byUID(s.program(UID(stop.ID)).responsible)
-			stop.NeedsMember = stop.State == StopPaused && !s.roomByID(stop.RoomID).readableBy(holder)
+			stop.NeedsMember = stop.State == StopPaused && !s.rooms.byID(stop.RoomID).readableBy(holder)
 		case InviteCredential:
 			_, refusal := s.invites.resolveRooms(viewer, stop.Invite.Rooms)
 			stop.NeedsMember = refusal.Code != OK

@@ -138,7 +138,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 		s.touchMark(a, v.thread.id)
 	}
 	if v.room != nil {
-		s.clearOnlyNoticesRead(v.member)
+		s.rooms.clearOnlyNoticesRead(v.member)
 	}
 	out.Result = Result{Conversation: v.thread.id, Seq: m.read}
 	out.Reader = a.uid

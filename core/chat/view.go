@@ -19,7 +19,7 @@ type view struct {
 // error as one that does not exist.
 func (s *State) view(a *account, w Where) (view, Code) {
 	if w.ID == 0 && IsGroup(w.Name) && s.level >= LevelGroupDMs {
-		return s.groupView(a, w.Name)
+		return s.rooms.groupView(a, w.Name)
 	}
 	if w.ID == 0 && !IsRoom(w.Name) {
 		other := s.seen(a, w.Name)
@@ -34,7 +34,7 @@ func (s *State) view(a *account, w Where) (view, Code) {
 	if c := s.byID[w.ID]; c != nil && c.has(a) {
 		return view{viewer: a, thread: c}, OK
 	}
-	if r := s.room(w); r != nil && r.readableBy(a) {
+	if r := s.rooms.find(w); r != nil && r.readableBy(a) {
 		return r.view(a), OK
 	}
 	return view{}, NoSuchRoom
@@ -118,7 +118,7 @@ func (s *State) summary(v view) Summary {
 		sum.SharedHistory = r.sharesHistory
 		sum.OwnersOnly = r.options[OwnersOnly]
 		sum.AutoJoin = r.options[AutoJoin]
-		sum.RepliesOnly = s.mayOnlyReply(v.viewer, r)
+		sum.RepliesOnly = s.rooms.mayOnlyReply(v.viewer, r)
 		sum.Guests = r.guests
 		if v.member != nil {
 			sum.Owner = v.member.owner
@@ -166,7 +166,7 @@ func (s *State) threadOf(id ConversationID) *conversation {
 	if c := s.byID[id]; c != nil {
 		return c
 	}
-	if r := s.roomByID(id); r != nil {
+	if r := s.rooms.byID(id); r != nil {
 		return &r.thread
 	}
 	return nil
@@ -174,7 +174,7 @@ func (s *State) threadOf(id ConversationID) *conversation {
 
 // RoomName returns the name of a room, or "" if the conversation is not a room.
 func (s *State) RoomName(id ConversationID) string {
-	if r := s.roomByID(id); r != nil {
+	if r := s.rooms.byID(id); r != nil {
 		return r.name
 	}
 	return ""
@@ -234,19 +234,19 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 }
 
 // ListRooms returns a page of the unarchived rooms that an account may read, sorted by name.
-func (s *State) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
-	return s.listRooms(s.byUID(uid), sortedAfter(s.rooms.live, chars.Fold(after), compareRoomKey), limit)
+func (rs *RoomSet) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
+	return rs.list(rs.s.byUID(uid), sortedAfter(rs.live, chars.Fold(after), compareRoomKey), limit)
 }
 
-// ListArchivedRooms is like ListRooms, but returns archived rooms, sorted by ID.
-func (s *State) ListArchivedRooms(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
-	rooms := slices.Clone(sortedAfter(s.rooms.all, after, compareRoomID))
-	return s.listRooms(s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
+// ListArchived is like ListRooms, but returns archived rooms, sorted by ID.
+func (rs *RoomSet) ListArchived(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
+	rooms := slices.Clone(sortedAfter(rs.all, after, compareRoomID))
+	return rs.list(rs.s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
 		return !r.archived || r.isDeleted()
 	}), limit)
 }
 
-func (s *State) listRooms(a *account, rooms []*room, limit int) (list []Summary, more bool) {
+func (rs *RoomSet) list(a *account, rooms []*room, limit int) (list []Summary, more bool) {
 	for _, r := range rooms {
 		if !r.readableBy(a) || r.isGroup() {
 			continue
@@ -254,7 +254,7 @@ func (s *State) listRooms(a *account, rooms []*room, limit int) (list []Summary,
 		if len(list) == limit {
 			return list, true
 		}
-		list = append(list, s.summary(r.view(a)))
+		list = append(list, rs.s.summary(r.view(a)))
 	}
 	return list, false
 }
@@ -272,14 +272,14 @@ func sortedAfter[T, K any](list []T, key K, compare func(T, K) int) []T {
 // the room.
 func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	a := s.byUID(uid)
-	r := s.room(w)
+	r := s.rooms.find(w)
 	if w.ID == 0 && IsGroup(w.Name) {
-		_, r, _ = s.resolveGroupDM(a, w.Name)
+		_, r, _ = s.rooms.resolveGroupDM(a, w.Name)
 	}
-	if r == nil || (!r.readableBy(a) && !s.managesRoom(a, r)) {
+	if r == nil || (!r.readableBy(a) && !s.rooms.isManager(a, r)) {
 		return Summary{}, nil, NoSuchRoom
 	}
-	if r.view(a).isOutsideBot() && !s.managesRoom(a, r) {
+	if r.view(a).isOutsideBot() && !s.rooms.isManager(a, r) {
 		return Summary{}, nil, NotMember
 	}
 	var list []RoomMember

@@ -159,21 +159,21 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	if !slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		return false
 	}
-	r := s.room(Where{Name: WarningRoom})
+	r := s.rooms.find(Where{Name: WarningRoom})
 	if r == nil { // this is the first warning, or the room was archived
-		r = s.openRoom(at, WarningRoom)
+		r = s.rooms.createEmpty(at, WarningRoom)
 		r.private = true
 		r.topic = warningRoomTopic
 	}
 	for _, a := range s.byKey { // add members first, because a private room is archived when it becomes empty
 		if a.receivesWarnings() && r.member(a) == nil && len(r.members) < maxMembersBound {
-			s.emitJoined(at, s.join(r, a), out)
+			s.emitJoined(at, s.rooms.join(r, a), out)
 		}
 	}
 	for _, m := range slices.Clone(r.members) {
 		if !m.account.receivesWarnings() {
 			s.emitLeft(at, m, true, out)
-			s.leave(at, m, out)
+			s.rooms.leave(at, m, out)
 		}
 	}
 	if r.archived { // the room was full of non-administrators, and was archived when they left
@@ -196,7 +196,7 @@ func (s *State) dismissFromWarningRooms(x execution) {
 		for _, m := range slices.Clone(r.members) {
 			if !m.account.admin {
 				s.emitLeft(x.at, m, true, x.out)
-				s.leave(x.at, m, x.out)
+				s.rooms.leave(x.at, m, x.out)
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func (c CreateHook) fields(v *codec.Visitor) Command {
 }
 
 func (c CreateHook) apply(s *State, x execution) {
-	r := s.room(c.Room)
+	r := s.rooms.find(c.Room)
 	caller := x.caller()
 	if x.out.Result = s.refuseHook(r, caller, c); x.out.Result.Code != OK {
 		return
@@ -89,9 +89,9 @@ func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
 	switch {
 	case r == nil || r.archived || !r.readableBy(caller):
 		return Result{Code: NoSuchRoom}
-	case !s.managesRoom(caller, r) && r.member(caller) == nil:
+	case !s.rooms.isManager(caller, r) && r.member(caller) == nil:
 		return Result{Code: NotMember}
-	case !s.managesRoom(caller, r) || caller.isGuest():
+	case !s.rooms.isManager(caller, r) || caller.isGuest():
 		return Result{Code: NotAllowed}
 	case !validName(c.Name):
 		return Result{Code: BadName}
@@ -130,7 +130,7 @@ func (c RevokeHook) apply(s *State, x execution) {
 	}
 	s.retireProgram(p.account)
 	x.out.Result = Result{UID: c.ID, Conversation: p.room}
-	if r := s.roomByID(p.room); !r.ownedBy(caller) {
+	if r := s.rooms.byID(p.room); !r.ownedBy(caller) {
 		x.out.Name = p.account.name + " of " + r.name
 	}
 }
@@ -154,7 +154,7 @@ func (s *State) managedHook(a *account, id UID) *program {
 // managesHook reports whether an account is an administrator or owns a webhook's room. From feature level 13
 // on, the responsible user manages it too while able to read the room, so that a successor can get a new URL.
 func (s *State) managesHook(a *account, hook *program) bool {
-	r := s.roomByID(hook.room)
+	r := s.rooms.byID(hook.room)
 	isHolder := s.level >= levelRevocation && hook.isHeldBy(a) && r.readableBy(a)
 	return a.admin || r.ownedBy(a) || isHolder
 }
@@ -183,7 +183,7 @@ func (c TakeHook) apply(s *State, x execution) {
 	switch p := s.managedHook(caller, c.ID); {
 	case p == nil:
 		x.out.Result.Code = NoSuchHook
-	case caller.isGuest(), renews && !s.roomByID(p.room).readableBy(caller):
+	case caller.isGuest(), renews && !s.rooms.byID(p.room).readableBy(caller):
 		x.out.Result.Code = NotAllowed
 	case renews && c.Hash != p.hash && !s.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken
@@ -192,7 +192,7 @@ func (c TakeHook) apply(s *State, x execution) {
 	default:
 		s.revocations.takeOver(x, p, c.Hash)
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
-		if r := s.roomByID(p.room); !r.ownedBy(caller) {
+		if r := s.rooms.byID(p.room); !r.ownedBy(caller) {
 			x.out.Name = p.account.name + " of " + r.name
 		}
 	}
@@ -256,7 +256,7 @@ func (c SetHookOption) apply(s *State, x execution) {
 	default:
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
 		changed := s.botOptions.storeOption(s, botOptionValue{c.ID, c.Option, c.Value})
-		if r := s.roomByID(p.room); changed && !r.ownedBy(x.caller()) {
+		if r := s.rooms.byID(p.room); changed && !r.ownedBy(x.caller()) {
 			x.out.Name = p.account.name + " of " + r.name
 		}
 	}
@@ -300,7 +300,7 @@ type Hook struct {
 }
 
 func (s *State) describeHook(p *program) Hook {
-	r := s.roomByID(p.room)
+	r := s.rooms.byID(p.room)
 	maker := s.byUID(p.responsible)
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
@@ -314,7 +314,7 @@ func (s *State) describeHook(p *program) Hook {
 // for an administrator.
 func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	a := s.byUID(uid)
-	r := s.room(w)
+	r := s.rooms.find(w)
 	switch all := w == (Where{}); {
 	case all && !a.admin:
 		return nil, NotAdmin

@@ -122,7 +122,7 @@ func (m *Machine) Accounts(from string) *AccountList {
 // Rooms returns a page of all rooms for an operator, starting after the given ID. It reflects the state after the last
 // Step.
 func (m *Machine) Rooms(after chat.ConversationID) *RoomList {
-	list, more := m.chat.AllRooms(after, m.chat.Sizes().ListedItems)
+	list, more := m.chat.Rooms().Overviews(after, m.chat.Sizes().ListedItems)
 	return &RoomList{list, more}
 }
 

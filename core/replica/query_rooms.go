@@ -45,18 +45,18 @@ func (q ListConversations) answer(m *Machine, a asking) {
 
 func (q ListRooms) answer(m *Machine, a asking) {
 	if q.Archived {
-		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID, m.listLimit(q.Limit))
+		list, more := m.chat.Rooms().ListArchived(a.uid, chat.ParseWhere(q.After).ID, m.listLimit(q.Limit))
 		m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 		return
 	}
-	list, more := m.chat.ListRooms(a.uid, q.After, m.listLimit(q.Limit))
+	list, more := m.chat.Rooms().ListRooms(a.uid, q.After, m.listLimit(q.Limit))
 	m.respondWithListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
 func (q ListMembers) answer(m *Machine, a asking) {
 	room, members, code := m.chat.RoomMembers(a.uid, q.Room)
 	m.respondWithListing(a, Listing{Conversations: []chat.Summary{room}, Members: members,
-		OldNames: m.chat.OldNames(room.ID)}, code)
+		OldNames: m.chat.Rooms().OldNames(room.ID)}, code)
 }
 
 func (m *Machine) respondWithListing(a asking, l Listing, code chat.Code) {

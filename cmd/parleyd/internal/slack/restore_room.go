@@ -349,7 +349,7 @@ func (r *roomRestore) describeHooks(room string) string {
 // ownRetentionSec returns the room's retention setting in the backup, encoded as in chat.SetRetention. The cluster
 // dropped that setting when the room was deleted.
 func (r *roomRestore) ownRetentionSec() int64 {
-	rooms, _ := r.backupRows.state.AllRooms(r.room.ID-1, 1)
+	rooms, _ := r.backupRows.state.Rooms().Overviews(r.room.ID-1, 1)
 	return rooms[0].RetentionSec
 }
 
