@@ -16,7 +16,7 @@ import (
 // Outside implements wire.AdminServer.
 func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.OutsideReply, error) {
 	reply, err := readLinearizable(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
-		b := s.Bucket()
+		b := s.Files().Bucket()
 		r := &wire.OutsideReply{Bucket: b.URL, BucketFolder: b.Folder, BucketEpoch: b.Epoch}
 		r.PushInherited = a.server.machine.Status().WebPush.Unconfirmed
 		r.ProviderInherited = s.SSO().Provider().Issuer != "" && s.SSO().Provider().Epoch != a.server.home.Epoch

@@ -53,12 +53,12 @@ func (s *Server) fileRows(after chat.FileID, limit int) (rows []chat.FileRow, bu
 	if s.machine.Settings() == (chat.Settings{}) { // the replica has discarded its state
 		return nil, bucket
 	}
-	for row := range s.machine.Chat().FilesAfter(after) {
+	for row := range s.machine.Chat().Files().After(after) {
 		if rows = append(rows, *row); len(rows) == limit {
 			break
 		}
 	}
-	return rows, s.machine.Chat().Bucket()
+	return rows, s.machine.Chat().Files().Bucket()
 }
 
 func (h fileHost) IsSoleVoter() bool { return h.server.roster.now().IsSoleVoter(h.ID()) }

@@ -75,7 +75,7 @@ func newCerts(s *Server) *certs.Cluster {
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
 		s.certs.Publish(s.machine.Chat().Domain())
-		s.files.UpdateBucket(s.machine.Chat().Bucket())
+		s.files.UpdateBucket(s.machine.Chat().Files().Bucket())
 	}
 }
 

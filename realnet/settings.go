@@ -24,7 +24,7 @@ func (s *Server) noteSettings() {
 	s.choices.update(s.machine.Chat())
 	s.logExposure()
 	s.hasPasskeys.Store(s.machine.Chat().Auth().HasPasskeys())
-	s.emojiVersion.update(s.machine.Chat().Emoji().Version(), s.now())
+	s.emojiVersion.update(s.machine.Chat().Files().EmojiVersion(), s.now())
 	if now := (textSettings{s.machine.Chat().Contact(), s.machine.Chat().TeamName(),
 		s.machine.Chat().BackupRecipient(), s.machine.Chat().CallURL(), s.machine.Chat().BackupLocation(),
 		s.machine.Chat().ExpectsOffSiteBackup()}); now != *s.texts.Load() {

@@ -69,12 +69,12 @@ func TestGuestDailyFiles(t *testing.T) {
 	key := w.at.Index
 	w.upload("gil", "tiny", 1)
 	w.s = w.reload()
-	equal(t, "a retry", w.s.CheckUploadAt(w.at.Time, gil, key, 1), Result{})
-	equal(t, "before the upload", w.s.CheckUploadAt(w.at.Time, gil, 0, 1), refusal)
+	equal(t, "a retry", w.s.files.CheckUploadAt(w.at.Time, gil, key, 1), Result{})
+	equal(t, "before the upload", w.s.files.CheckUploadAt(w.at.Time, gil, 0, 1), refusal)
 	w.internal(w.reservation("gil", "b", 1))
 	equal(t, "after it", w.out.Result, refusal)
 	w.at.Time += dayNs
-	equal(t, "the next day", w.s.CheckUploadAt(w.at.Time, gil, 0, 10_000), Result{})
+	equal(t, "the next day", w.s.files.CheckUploadAt(w.at.Time, gil, 0, 10_000), Result{})
 	w.upload("gil", "c", 10_000)
 	w.operate(DeleteUser{Name: "gil", UID: gil})
 	equal(t, "days of a deleted guest", len(w.reload().days), 0)

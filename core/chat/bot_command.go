@@ -83,9 +83,9 @@ func (s *State) applyBotCommand(x execution, p *program, c *Post) {
 	record(x.at, p.account.name, cmd, x.out)
 }
 
-// UnattachedFile returns the stored but unattached file that an account uploaded with this key, or nil.
-func (s *State) UnattachedFile(owner UID, key uint64) *File {
-	for _, f := range s.files.unattached {
+// Unattached returns the stored but unattached file that an account uploaded with this key, or nil.
+func (fs *Files) Unattached(owner UID, key uint64) *File {
+	for _, f := range fs.unattached {
 		if f.owner == owner && f.upload == key && f.State == FileStored {
 			return new(f.File)
 		}
@@ -93,13 +93,13 @@ func (s *State) UnattachedFile(owner UID, key uint64) *File {
 	return nil
 }
 
-// FileOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike UnattachedFile, it
+// IDOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike UnattachedFile, it
 // also finds files that are already attached to a message, which keep their key from feature level 9 on.
-func (s *State) FileOfUpload(bot UID, key uint64) FileID {
-	if sent := s.files.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
+func (fs *Files) IDOfUpload(bot UID, key uint64) FileID {
+	if sent := fs.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
 		return sent[0].ID
 	}
-	if f := s.UnattachedFile(bot, key); f != nil {
+	if f := fs.Unattached(bot, key); f != nil {
 		return f.ID
 	}
 	return 0
@@ -113,10 +113,10 @@ type AttachedFile struct {
 	Seq          uint64
 }
 
-// FindFile describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
-func (s *State) FindFile(uid UID, id FileID) (AttachedFile, bool) {
-	f := s.files.byID(id)
-	if !s.MayReadFile(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
+// FindAttached describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
+func (fs *Files) FindAttached(uid UID, id FileID) (AttachedFile, bool) {
+	f := fs.byID(id)
+	if !fs.MayRead(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
 		return AttachedFile{}, false
 	}
 	return AttachedFile{f.File, f.owner, f.conversation, f.seq}, true

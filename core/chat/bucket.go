@@ -49,7 +49,7 @@ func (c SetBucket) fields(v *codec.Visitor) Command {
 }
 
 func (c SetBucket) apply(s *State, x execution) {
-	old := s.Bucket()
+	old := s.files.Bucket()
 	b := Bucket{x.at.Index, strings.Clone(c.URL), cmp.Or(old.Folder, strings.Clone(c.Folder)), c.Epoch}
 	switch {
 	case b.URL == old.URL && (b.Epoch == old.Epoch || b.URL == ""):
@@ -71,9 +71,9 @@ func (b *Bucket) wellFormed() bool {
 }
 
 // Bucket returns the most recently set bucket.
-func (s *State) Bucket() Bucket { return s.files.bucket() }
+func (fs *Files) Bucket() Bucket { return fs.bucket() }
 
-func (fs *files) bucket() Bucket {
+func (fs *Files) bucket() Bucket {
 	if len(fs.buckets) == 0 {
 		return Bucket{}
 	}
@@ -81,9 +81,9 @@ func (fs *files) bucket() Bucket {
 }
 
 // BucketSince returns the current or former bucket that was set at this log index, or the zero value.
-func (s *State) BucketSince(since uint64) Bucket {
-	if i := slices.IndexFunc(s.files.buckets, func(b Bucket) bool { return b.Since == since }); i >= 0 {
-		return s.files.buckets[i]
+func (fs *Files) BucketSince(since uint64) Bucket {
+	if i := slices.IndexFunc(fs.buckets, func(b Bucket) bool { return b.Since == since }); i >= 0 {
+		return fs.buckets[i]
 	}
 	return Bucket{}
 }
@@ -104,8 +104,8 @@ func (b *Bucket) columns(c *columnVisitor) {
 var bucketState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadBucket, level: Teams,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.BucketSince(key[0]).row(), true },
+	loadRow: func(s *State, v []row.Value) error { return s.files.loadBucket(v) }, level: Teams,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.files.BucketSince(key[0]).row(), true },
 	rows: func(s *State, each func(row.Row)) {
 		for _, b := range s.files.buckets {
 			each(b.row())
@@ -120,16 +120,16 @@ func (b Bucket) row() row.Row { return rowOf(bucketTable, &b) }
 func BucketsOf(rows []row.Row) ([]Bucket, error) {
 	var s State
 	err := loadAll(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Table != bucketTable }),
-		bucketTable, s.loadBucket)
+		bucketTable, s.files.loadBucket)
 	return s.files.buckets, err
 }
 
-func (s *State) loadBucket(v []row.Value) error {
+func (fs *Files) loadBucket(v []row.Value) error {
 	var b Bucket
 	readRow(v, &b)
-	if b.Since <= s.Bucket().Since || !b.wellFormed() {
+	if b.Since <= fs.Bucket().Since || !b.wellFormed() {
 		return fmt.Errorf("the bucket of entry %d is out of order, or has a bad URL", b.Since)
 	}
-	s.files.buckets = append(s.files.buckets, b)
+	fs.buckets = append(fs.buckets, b)
 	return nil
 }

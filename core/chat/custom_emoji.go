@@ -92,7 +92,7 @@ func (c AddEmoji) apply(s *State, x execution) {
 	by := x.by()
 	f := s.files.byID(c.File)
 	isReady := f != nil && f.owner == by && f.use == unattached && f.State == FileStored
-	switch refusal := s.Emoji().refuseAdder(by); {
+	switch refusal := s.files.refuseEmojiAdder(by); {
 	case refusal.Code != OK:
 		x.out.Result = refusal
 	case !ValidEmojiName(c.Name):
@@ -106,7 +106,7 @@ func (c AddEmoji) apply(s *State, x execution) {
 	case len(s.files.emoji.byName) >= s.sizes.CustomEmoji:
 		x.out.Result = Result{Code: Quota, Label: fmt.Sprint("cluster-emoji=", s.sizes.CustomEmoji)}
 	default:
-		s.changeFile(f, x.out, func() {
+		s.files.change(f, x.out, func() {
 			f.use = isEmoji
 			f.upload = 0
 			f.until = 0
@@ -133,10 +133,10 @@ func (c RemoveEmoji) apply(s *State, x execution) {
 	switch f := s.files.emoji.findByName(c.Name); {
 	case f == nil:
 		x.out.Result.Code = NoSuchEmoji
-	case !s.Emoji().mayRemove(x.by(), f):
+	case !s.files.mayRemoveEmoji(x.by(), f):
 		x.out.Result.Code = NotAllowed
 	default:
-		s.removeFile(f, x.out)
+		s.files.remove(f, x.out)
 	}
 }
 
@@ -188,58 +188,51 @@ type CustomEmoji struct {
 	MayRemove bool // the viewer may remove the emoji
 }
 
-// EmojiSet provides read access to the custom emoji. An account passed to its methods must exist, or be 0 for an
-// operator.
-type EmojiSet struct{ s *State }
-
-// Emoji returns the custom emoji.
-func (s *State) Emoji() EmojiSet { return EmojiSet{s} }
-
-// Version returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again,
+// EmojiVersion returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again,
 // even after a restore.
-func (e EmojiSet) Version() uint64 { return e.s.files.emoji.version }
+func (fs *Files) EmojiVersion() uint64 { return fs.emoji.version }
 
-// After returns up to limit emoji whose names sort after name, in name order, and whether more follow.
-func (e EmojiSet) After(viewer UID, name string, limit int) (list []CustomEmoji, more bool) {
-	rest := sortedAfter(e.s.files.emoji.byName, name, compareFileName)
+// EmojiAfter returns up to limit emoji whose names sort after name, in name order, and whether more follow.
+func (fs *Files) EmojiAfter(viewer UID, name string, limit int) (list []CustomEmoji, more bool) {
+	rest := sortedAfter(fs.emoji.byName, name, compareFileName)
 	for _, f := range rest[:min(limit, len(rest))] {
-		list = append(list, e.describeEmoji(viewer, f))
+		list = append(list, fs.describeEmoji(viewer, f))
 	}
 	return list, len(rest) > limit
 }
 
-// Named looks up an emoji by its name, without colons.
-func (e EmojiSet) Named(viewer UID, name string) (CustomEmoji, bool) {
-	if f := e.s.files.emoji.findByName(name); f != nil {
-		return e.describeEmoji(viewer, f), true
+// FindEmoji looks up an emoji by its name, without colons.
+func (fs *Files) FindEmoji(viewer UID, name string) (CustomEmoji, bool) {
+	if f := fs.emoji.findByName(name); f != nil {
+		return fs.describeEmoji(viewer, f), true
 	}
 	return CustomEmoji{}, false
 }
 
-// MayAdd reports whether an account has the right to add emoji.
-func (e EmojiSet) MayAdd(uid UID) bool { return e.refuseAdder(uid).Code == OK }
+// MayAddEmoji reports whether an account has the right to add emoji.
+func (fs *Files) MayAddEmoji(uid UID) bool { return fs.refuseEmojiAdder(uid).Code == OK }
 
-func (e EmojiSet) refuseAdder(uid UID) Result {
-	switch a := e.s.byUID(uid); {
+func (fs *Files) refuseEmojiAdder(uid UID) Result {
+	switch a := fs.s.byUID(uid); {
 	case uid == 0 || a.admin:
 	case a.isGuest():
 		return Result{Code: NotAllowed, Label: "guest"}
-	case e.s.settings.AdminsAddEmoji:
+	case fs.s.settings.AdminsAddEmoji:
 		return Result{Code: NotAllowed, Label: addEmojiName + "=admins"}
 	}
 	return Result{}
 }
 
-func (e EmojiSet) mayRemove(uid UID, f *file) bool {
-	a := e.s.byUID(uid)
+func (fs *Files) mayRemoveEmoji(uid UID, f *file) bool {
+	a := fs.s.byUID(uid)
 	return uid == 0 || a.admin || (f.owner == uid && !a.isGuest())
 }
 
-func (e EmojiSet) describeEmoji(viewer UID, f *file) CustomEmoji {
-	shown := CustomEmoji{Name: f.Name, File: f.File, MayRemove: e.mayRemove(viewer, f)}
+func (fs *Files) describeEmoji(viewer UID, f *file) CustomEmoji {
+	shown := CustomEmoji{Name: f.Name, File: f.File, MayRemove: fs.mayRemoveEmoji(viewer, f)}
 	shown.File.Type, _ = f.EmojiMediaType()
-	isGuest := viewer != 0 && e.s.IsGuest(viewer)
-	if by := e.s.byUID(f.owner); by != nil && !isGuest && !e.s.erasure.IsErased(f.owner) {
+	isGuest := viewer != 0 && fs.s.IsGuest(viewer)
+	if by := fs.s.byUID(f.owner); by != nil && !isGuest && !fs.s.erasure.IsErased(f.owner) {
 		shown.By = by.shownName()
 	}
 	return shown

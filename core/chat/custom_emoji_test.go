@@ -38,7 +38,7 @@ func (w *world) emojiUpload(owner, name string, changes ...func(*ReserveFile)) A
 
 // emojiSeenBy has a word for each emoji: its name, who added it, and a star if the viewer may remove it.
 func emojiSeenBy(s *State, viewer UID) string {
-	list, _ := s.Emoji().After(viewer, "", MaxCustomEmoji)
+	list, _ := s.files.EmojiAfter(viewer, "", MaxCustomEmoji)
 	var words []string
 	for _, e := range list {
 		words = append(words, e.Name+"/"+e.By+"*"[:bit(e.MayRemove)])
@@ -88,13 +88,13 @@ func TestEmojiRights(t *testing.T) {
 	equal(t, "for ada", emojiSeenBy(s, w.uid("ada")), "a/ada* b/bob c/cy d/")
 	equal(t, "for cy", emojiSeenBy(s, w.uid("cy")), "a/ada* b/bob* c/cy* d/*")
 	equal(t, "for gus", emojiSeenBy(s, w.uid("gus")), "a/ b/ c/ d/")
-	equal(t, "who may add", fmt.Sprint(s.Emoji().MayAdd(w.uid("ada")), s.Emoji().MayAdd(w.uid("cy"))), "false true")
-	equal(t, "gus may read", s.MayReadFile(w.uid("gus"), add.File), true)
+	equal(t, "who may add", fmt.Sprint(s.files.MayAddEmoji(w.uid("ada")), s.files.MayAddEmoji(w.uid("cy"))), "false true")
+	equal(t, "gus may read", s.files.MayRead(w.uid("gus"), add.File), true)
 
 	w.refused(dev("bob"), RemoveEmoji{"a"}, NotAllowed)
 	w.must(dev("ada"), RemoveEmoji{"a"})
 	w.refused(dev("ada"), RemoveEmoji{"a"}, NoSuchEmoji)
-	equal(t, "its file is gone", w.reload().File(add.File), nil)
+	equal(t, "its file is gone", w.reload().files.ByID(add.File), nil)
 	w.operated(SetRole{Name: "bob", Guest: true}, OK)
 	w.refused(dev("bob"), RemoveEmoji{"b"}, NotAllowed)
 	w.must(dev("cy"), RemoveEmoji{"b"})
@@ -110,14 +110,14 @@ func TestEmojiOutlivesItsUploader(t *testing.T) {
 	w.must(dev("ada"), w.emojiUpload("ada", "b"))
 	w.refused(dev("ada"), DropFile{first.File}, NoSuchFile)
 	w.refused(dev("ada"), SetPhoto{first.File}, NoSuchFile)
-	equal(t, "expires", w.s.HasExpiredUploads(w.at.Time+400*dayNs), false)
+	equal(t, "expires", w.s.files.HasExpiredUploads(w.at.Time+400*dayNs), false)
 	w.must(dev("bob"), w.emojiUpload("bob", "c"))
 	w.must(dev("bob"), DeleteAccount{})
 	w.must(dev("ada"), DeleteAccount{Erase: true})
 	s := w.reload()
 	equal(t, "emoji", emojiSeenBy(s, w.uid("cy")), "a/* b/* c/bob (deleted)*")
-	equal(t, "readable", s.MayReadFile(w.uid("gus"), first.File), true)
-	equal(t, "bytes of the cluster", s.FileTotals().All.Bytes, 300)
+	equal(t, "readable", s.files.MayRead(w.uid("gus"), first.File), true)
+	equal(t, "bytes of the cluster", s.files.Totals().All.Bytes, 300)
 }
 
 // A reaction can name an emoji while that exists. After its removal people can only join it where it is.
@@ -141,17 +141,17 @@ func TestReactWithCustomEmoji(t *testing.T) {
 func TestEmojiVersion(t *testing.T) {
 	w := withEmoji(t)
 	samePicture := func(c *ReserveFile) { c.Sum = [32]byte{1} }
-	versions := []uint64{w.s.Emoji().Version()}
+	versions := []uint64{w.s.files.EmojiVersion()}
 	for _, name := range []string{"a", "b", "c", "d"} {
 		w.must(dev("ada"), w.emojiUpload("ada", name, samePicture))
-		if slices.Contains(versions, w.s.Emoji().Version()) {
+		if slices.Contains(versions, w.s.files.EmojiVersion()) {
 			t.Errorf("the version with %s is among %x", name, versions)
 		}
-		versions = append(versions, w.reload().Emoji().Version())
+		versions = append(versions, w.reload().files.EmojiVersion())
 	}
 	for i, name := range slices.Backward([]string{"a", "b", "c", "d"}) {
 		w.must(dev("ada"), RemoveEmoji{name})
-		equal(t, "version", w.s.Emoji().Version(), versions[i])
+		equal(t, "version", w.s.files.EmojiVersion(), versions[i])
 	}
 	equal(t, "without emoji", versions[0], 0)
 }

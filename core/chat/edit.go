@@ -125,7 +125,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		// message texts started then and may miss it, so start another.
 		s.erasure.startBlankingWalk(at)
 	}
-	out.Edited.Files = s.Attachments(msg.Index)
+	out.Edited.Files = s.files.Attachments(msg.Index)
 	saveBlocks(s, at, &msg, out)
 	v.thread.edited = true
 	var mentions []mentionChange
@@ -148,7 +148,7 @@ func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 // unsend erases the original text of a message and its attachments, reactions and pin. The thread remains.
 func (s *State) unsend(x execution, v view, msg Message) {
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
-	s.removeFilesOf(msg.Index, x.out)
+	s.files.removeAttachments(msg.Index, x.out)
 	u := unsent{msg.Index, msg.Time}
 	if x.at.Level >= LevelErasure {
 		u.time = x.at.Time
@@ -529,7 +529,7 @@ func (s *State) WithRevisions(msg Message, revisions []Revision) Message {
 	}
 	msg.Program = s.IsProgram(msg.Author)
 	if !msg.Unsent() {
-		msg.Files = s.Attachments(msg.Index)
+		msg.Files = s.files.Attachments(msg.Index)
 	}
 	return msg
 }

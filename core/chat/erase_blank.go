@@ -169,7 +169,7 @@ func (er *Erasure) blankMessage(b *Blanked, out *Outcome) {
 	case !b.Text:
 	case er.IsErased(er.ownerOf(&msg)):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
-		s.removeFilesOf(msg.Index, out)
+		s.files.removeAttachments(msg.Index, out)
 		s.dropLayout(&msg, out)
 		dropBlocks(s, &msg, out)
 		s.Interactions().withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)

@@ -147,7 +147,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 		sweepCounterpart(s, k, x.out)
 		s.ThreadIndex().deleteErasedRow(k, x.out)
 		if sweptTables[k.Table] == messageTable {
-			s.removeFilesOf(k.Key[0]>>placeBits, x.out)
+			s.files.removeAttachments(k.Key[0]>>placeBits, x.out)
 		}
 	}
 	for b := t.erased.swept / threadBlock; b < c.To/threadBlock; b++ {

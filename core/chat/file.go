@@ -175,8 +175,11 @@ const (
 	isScheduled // attached to a scheduled message; file.message is the ScheduledID
 )
 
-// files holds all files and their indexes. Only index and unindex update the secondary indexes.
-type files struct {
+// Files holds all files, including custom emoji, and their indexes. Only index and unindex update the secondary
+// indexes. An account that is passed to a method for emoji must exist, or be 0 for an operator.
+type Files struct {
+	s *State
+
 	all        []*file // by ID
 	unattached []*file // unattached files, by expiry time
 	// byMessage maps a message's log index to its attachments, in order. None of these four maps is iterated, so map
@@ -190,6 +193,9 @@ type files struct {
 	totals   FileTotals
 	buckets  []Bucket // all buckets that were ever set, oldest first
 }
+
+// Files Files returns the files and custom emoji.
+func (s *State) Files() *Files { return &s.files }
 
 type uploadKey struct {
 	owner UID
@@ -221,9 +227,9 @@ func compareExpiry(a, b *file) int {
 	return cmp.Or(cmp.Compare(a.until, b.until), cmp.Compare(a.ID, b.ID))
 }
 
-func (fs *files) byID(id FileID) *file { return lookup(fs.all, id, compareFileID) }
+func (fs *Files) byID(id FileID) *file { return lookup(fs.all, id, compareFileID) }
 
-func (fs *files) add(f *file) {
+func (fs *Files) add(f *file) {
 	if fs.bytesOf == nil {
 		fs.byMessage = map[uint64][]*file{}
 		fs.photos = map[UID]*file{}
@@ -234,7 +240,7 @@ func (fs *files) add(f *file) {
 	fs.index(f)
 }
 
-func (fs *files) index(f *file) {
+func (fs *Files) index(f *file) {
 	fs.adjustTotals(f, 1)
 	if key := (uploadKey{f.owner, f.upload}); f.use == inMessage && key.key != 0 {
 		fs.byUpload[key] = insert(fs.byUpload[key], f, f.ID, compareFileID)
@@ -251,7 +257,7 @@ func (fs *files) index(f *file) {
 	}
 }
 
-func (fs *files) unindex(f *file) {
+func (fs *Files) unindex(f *file) {
 	fs.adjustTotals(f, -1)
 	if key := (uploadKey{f.owner, f.upload}); f.use == inMessage && key.key != 0 {
 		fs.byUpload[key] = without(fs.byUpload[key], f.ID, compareFileID)
@@ -274,7 +280,7 @@ func (fs *files) unindex(f *file) {
 	}
 }
 
-func (fs *files) adjustTotals(f *file, sign int64) {
+func (fs *Files) adjustTotals(f *file, sign int64) {
 	t := &fs.totals
 	if f.use != isEmoji { // emoji count towards no user's quota
 		fs.bytesOf[f.owner] += sign * f.Size
@@ -291,37 +297,37 @@ func (fs *files) adjustTotals(f *file, sign int64) {
 	}
 }
 
-// changeFile calls change to modify f, and keeps the indexes up to date.
-func (s *State) changeFile(f *file, out *Outcome, change func()) {
-	s.files.unindex(f)
+// change calls change to modify f, and keeps the indexes up to date.
+func (fs *Files) change(f *file, out *Outcome, change func()) {
+	fs.unindex(f)
 	change()
-	s.files.index(f)
-	s.touchFile(f, out)
+	fs.index(f)
+	fs.touch(f, out)
 }
 
-func (s *State) removeFile(f *file, out *Outcome) {
-	s.files.unindex(f)
-	s.files.all = without(s.files.all, f.ID, compareFileID)
-	s.touchFile(f, out)
+func (fs *Files) remove(f *file, out *Outcome) {
+	fs.unindex(f)
+	fs.all = without(fs.all, f.ID, compareFileID)
+	fs.touch(f, out)
 }
 
-func (s *State) touchFile(f *file, out *Outcome) {
-	s.touchRow(fileTable, rowKey{uint64(f.ID)})
+func (fs *Files) touch(f *file, out *Outcome) {
+	fs.s.touchRow(fileTable, rowKey{uint64(f.ID)})
 	out.Files = append(out.Files, f.FileRow)
 }
 
-// File returns the row of a file without checking permissions, or nil. The caller must not modify it.
-func (s *State) File(id FileID) *FileRow {
-	if f := s.files.byID(id); f != nil {
+// ByID returns the row of a file without checking permissions, or nil. The caller must not modify it.
+func (fs *Files) ByID(id FileID) *FileRow {
+	if f := fs.byID(id); f != nil {
 		return &f.FileRow
 	}
 	return nil
 }
 
-// FilesAfter iterates over the files with IDs above id, in order.
-func (s *State) FilesAfter(id FileID) func(yield func(*FileRow) bool) {
+// After iterates over the files with IDs above id, in order.
+func (fs *Files) After(id FileID) func(yield func(*FileRow) bool) {
 	return func(yield func(*FileRow) bool) {
-		for _, f := range sortedAfter(s.files.all, id, compareFileID) {
+		for _, f := range sortedAfter(fs.all, id, compareFileID) {
 			if !yield(&f.FileRow) {
 				return
 			}
@@ -329,5 +335,5 @@ func (s *State) FilesAfter(id FileID) func(yield func(*FileRow) bool) {
 	}
 }
 
-// FileTotals returns the totals for all files in the cluster.
-func (s *State) FileTotals() FileTotals { return s.files.totals }
+// Totals returns the totals for all files in the cluster.
+func (fs *Files) Totals() FileTotals { return fs.totals }

@@ -58,8 +58,8 @@ func cutFileLines(body string, names []string) (text string, found bool) {
 }
 
 // Attachments returns the files of the message at a log index, or nil if it has none.
-func (s *State) Attachments(message uint64) *Attachments {
-	list := s.files.byMessage[message]
+func (fs *Files) Attachments(message uint64) *Attachments {
+	list := fs.byMessage[message]
 	if len(list) == 0 {
 		return nil
 	}
@@ -70,36 +70,36 @@ func (s *State) Attachments(message uint64) *Attachments {
 	return a
 }
 
-// attachableFile returns a stored, unattached file that belongs to a, or nil.
-func (s *State) attachableFile(a *account, id FileID) *file {
-	if f := s.files.byID(id); f != nil && f.owner == a.uid && f.use == unattached && f.State == FileStored {
+// attachable returns a stored, unattached file that belongs to a, or nil.
+func (fs *Files) attachable(a *account, id FileID) *file {
+	if f := fs.byID(id); f != nil && f.owner == a.uid && f.use == unattached && f.State == FileStored {
 		return f
 	}
 	return nil
 }
 
 // sendFiles applies a Send that has attachments.
-func (s *State) sendFiles(x execution, c Send) {
-	list, code := s.attachmentsOfSend(x.caller(), &c)
+func (fs *Files) sendFiles(x execution, c Send) {
+	list, code := fs.attachmentsOfSend(x.caller(), &c)
 	x.out.Result.Code = code
 	if code != OK {
 		return
 	}
 	c.Files = ""
-	c.apply(s, x)
+	c.apply(fs.s, x)
 	if x.out.Result.Code == OK {
-		s.attachFiles(list, x.out.Message, x.out)
+		fs.attach(list, x.out.Message, x.out)
 	}
 }
 
-// attachFiles attaches files to a message, and makes its author their owner.
-func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
+// attach attaches files to a message, and makes its author their owner.
+func (fs *Files) attach(list []*file, msg *Message, out *Outcome) {
 	if len(list) == 0 {
 		return
 	}
 	for i, f := range list {
-		s.changeFile(f, out, func() {
-			if s.level < levelBotFileKeys || !s.IsProgram(f.owner) {
+		fs.change(f, out, func() {
+			if fs.s.level < levelBotFileKeys || !fs.s.IsProgram(f.owner) {
 				f.upload = 0
 			}
 			f.use = inMessage
@@ -111,12 +111,12 @@ func (s *State) attachFiles(list []*file, msg *Message, out *Outcome) {
 			f.place = uint64(i)
 		})
 	}
-	msg.Files = s.Attachments(msg.Index)
+	msg.Files = fs.Attachments(msg.Index)
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: list[0].listRow()})
 }
 
-func (s *State) attachmentsOfSend(from *account, c *Send) ([]*file, Code) {
-	return resolveAttachments(c.Body, c.Files, func(id FileID) *file { return s.attachableFile(from, id) })
+func (fs *Files) attachmentsOfSend(from *account, c *Send) ([]*file, Code) {
+	return resolveAttachments(c.Body, c.Files, func(id FileID) *file { return fs.attachable(from, id) })
 }
 
 // resolveAttachments looks up a message's files by ID, and checks that the body ends with the lines that name them.
@@ -141,14 +141,14 @@ func resolveAttachments(body string, files FileIDs, usable func(FileID) *file) (
 	return list, OK
 }
 
-// removeFilesOf removes the attachments of a deleted or erased message, which is identified by its log index.
-func (s *State) removeFilesOf(message uint64, out *Outcome) {
-	for i, f := range slices.Clone(s.files.byMessage[message]) {
+// removeAttachments removes the attachments of a deleted or erased message, which is identified by its log index.
+func (fs *Files) removeAttachments(message uint64, out *Outcome) {
+	for i, f := range slices.Clone(fs.byMessage[message]) {
 		if i == 0 {
 			out.Effects = append(out.Effects,
 				row.Effect{Op: row.Delete, Row: row.Row{Table: sharedFileTable, Values: f.listRow().Key()}})
 		}
-		s.removeFile(f, out)
+		fs.remove(f, out)
 	}
 }
 
@@ -167,7 +167,7 @@ func (c SetPhoto) fields(v *codec.Visitor) Command {
 
 func (c SetPhoto) apply(s *State, x execution) {
 	old := s.files.photos[x.caller().uid]
-	f := s.attachableFile(x.caller(), c.File)
+	f := s.files.attachable(x.caller(), c.File)
 	switch {
 	case c.File != 0 && f == nil:
 		x.out.Result.Code = NoSuchFile
@@ -176,10 +176,10 @@ func (c SetPhoto) apply(s *State, x execution) {
 		x.out.Result.Code = BadFile
 		return
 	case old != nil:
-		s.removeFile(old, x.out)
+		s.files.remove(old, x.out)
 	}
 	if f != nil {
-		s.changeFile(f, x.out, func() {
+		s.files.change(f, x.out, func() {
 			f.use = isPhoto
 			f.upload = 0
 			f.until = 0
@@ -196,19 +196,20 @@ func (f *File) isPicture() bool {
 }
 
 // photo returns the key of an account's photo, or zero.
-func (s *State) photo(a *account) FileKey {
-	if f := s.files.photos[a.uid]; f != nil && f.State == FileStored {
+func (fs *Files) photo(a *account) FileKey {
+	if f := fs.photos[a.uid]; f != nil && f.State == FileStored {
 		return f.Key()
 	}
 	return FileKey{}
 }
 
-// MayReadFile reports whether an account may read a file. An attachment is readable with its message, and by
+// MayRead reports whether an account may read a file. An attachment is readable with its message, and by
 // administrators while that message is reported. A profile photo is readable by accounts that can see its owner, and an
 // emoji by everyone. An unattached or scheduled file is readable only by its uploader.
-func (s *State) MayReadFile(uid UID, id FileID) bool {
+func (fs *Files) MayRead(uid UID, id FileID) bool {
+	s := fs.s
 	a := s.byUID(uid)
-	f := s.files.byID(id)
+	f := fs.byID(id)
 	switch {
 	case a == nil || f == nil || s.erasure.isErasedFile(f):
 		return false

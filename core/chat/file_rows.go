@@ -19,8 +19,8 @@ var (
 )
 
 var fileState = &table{
-	Table: fileTable, check: (*State).checkFiles, forget: (*State).forgetFiles,
-	loadRow: (*State).loadFile, learn: (*mender).learnFile, salvage: (*mender).files,
+	Table: fileTable, check: func(s *State) error { return s.files.check() }, forget: func(s *State, d deletion) { s.files.forgetAccount(d) },
+	loadRow: func(s *State, v []row.Value) error { return s.files.load(v) }, learn: (*mender).learnFile, salvage: (*mender).files,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if f := s.files.byID(FileID(key[0])); f != nil {
 			return f.row(), true
@@ -75,54 +75,54 @@ func fileOf(v []row.Value) (*file, error) {
 	return f, nil
 }
 
-func (s *State) loadFile(v []row.Value) error {
+func (fs *Files) load(v []row.Value) error {
 	f, err := fileOf(v)
 	if err != nil {
 		return err
 	}
-	hasTwin := (f.use == isPhoto && s.files.photos[f.owner] != nil) ||
-		(f.use == isEmoji && s.files.emoji.findByName(f.Name) != nil)
-	if s.files.byID(f.ID) != nil || hasTwin || !s.hasFileOwner(f) {
+	hasTwin := (f.use == isPhoto && fs.photos[f.owner] != nil) ||
+		(f.use == isEmoji && fs.emoji.findByName(f.Name) != nil)
+	if fs.byID(f.ID) != nil || hasTwin || !fs.hasOwner(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
-	s.files.add(f)
+	fs.add(f)
 	return nil
 }
 
-// hasFileOwner reports whether the message or account that a file belongs to exists. Emoji and the pending uploads
+// hasOwner reports whether the message or account that a file belongs to exists. Emoji and the pending uploads
 // of operators and webhooks need neither.
-func (s *State) hasFileOwner(f *file) bool {
+func (fs *Files) hasOwner(f *file) bool {
 	if f.use == inMessage {
-		t := s.threadOf(f.conversation)
+		t := fs.s.threadOf(f.conversation)
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
-	a := s.byUID(f.owner)
+	a := fs.s.byUID(f.owner)
 	isOfOperatorOrHook := f.owner == 0 || (a != nil && a.neverLived())
 	return a.isLiving() || (isOfOperatorOrHook && f.use == unattached) || f.use == isEmoji
 }
 
-func (s *State) checkFiles() error {
+func (fs *Files) check() error {
 	var all FileCount
 	waiting := 0
-	for _, f := range s.files.all {
-		if !s.hasFileOwner(f) {
+	for _, f := range fs.all {
+		if !fs.hasOwner(f) {
 			return fmt.Errorf("file %d belongs to no message or living account", f.ID)
 		}
 		all.add(1, f.Size)
 		waiting += int(bit(f.use == unattached))
 	}
-	if all != s.files.totals.All || waiting != len(s.files.unattached) {
+	if all != fs.totals.All || waiting != len(fs.unattached) {
 		return fmt.Errorf("files come to %v with %d waiting, counted were %v with %d",
-			all, waiting, s.files.totals.All, len(s.files.unattached))
+			all, waiting, fs.totals.All, len(fs.unattached))
 	}
 	return nil
 }
 
-// forgetFiles removes a deleted account's photo and unattached uploads. Its emoji and attachments remain.
-func (s *State) forgetFiles(d deletion) {
-	for _, f := range append(slices.Clone(s.files.unattached), s.files.photos[d.account.uid]) {
+// forgetAccount removes a deleted account's photo and unattached uploads. Its emoji and attachments remain.
+func (fs *Files) forgetAccount(d deletion) {
+	for _, f := range append(slices.Clone(fs.unattached), fs.photos[d.account.uid]) {
 		if f != nil && f.owner == d.account.uid {
-			s.removeFile(f, d.out)
+			fs.remove(f, d.out)
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (m *mender) learnFile(r row.Row) {
 // files recovers from a corrupt store the files whose message or account survived, and rebuilds the per-conversation
 // file lists.
 func (m *mender) files(rows []row.Row) {
-	m.loadValidRows(Teams, m.s.loadFile, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
+	m.loadValidRows(Teams, m.s.files.load, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		f, err := fileOf(r.Values)
 		return err == nil && f.use == inMessage && m.isSwept(f.conversation, f.seq)
 	}))

@@ -61,7 +61,7 @@ func TestMessageNamesOwnStoredFiles(t *testing.T) {
 	msg := *w.out.Message
 	equal(t, "body", msg.Body, "[file: ＠bob'.png]\n[file: a.png]")
 	equal(t, "text", msg.Text(), "")
-	equal(t, "files after a restart", strings.Join(w.reload().Attachments(msg.Index).Names(), " "), "@bob`.png a.png")
+	equal(t, "files after a restart", strings.Join(w.reload().files.Attachments(msg.Index).Names(), " "), "@bob`.png a.png")
 	general, _ := w.s.Find(w.uid("bob"), Where{Name: General})
 	equal(t, "mentions", general.Mentions, 0)
 	w.refused(dev("ada"), both, NoSuchFile)
@@ -74,7 +74,7 @@ func TestFileHasTheRightsOfItsMessage(t *testing.T) {
 	id := w.upload("ada", "plan.pdf", 10)
 	readers := func() string {
 		return strings.Join(slices.DeleteFunc([]string{"ada", "bob", "cy"}, func(name string) bool {
-			return !w.s.MayReadFile(w.uid(name), id)
+			return !w.s.files.MayRead(w.uid(name), id)
 		}), " ")
 	}
 	equal(t, "before the message", readers(), "ada")
@@ -106,7 +106,7 @@ func TestUnnamedFilesExpire(t *testing.T) {
 	for _, c := range []struct{ afterSec, bytes int64 }{{0, 1111}, {60, 1110}, {3600, 1100}, {1e8, 1100}} {
 		w.at.Time += c.afterSec * second
 		w.internal(ExpireFiles{})
-		equal(t, "bytes", w.s.FileTotals().All.Bytes, c.bytes)
+		equal(t, "bytes", w.s.files.Totals().All.Bytes, c.bytes)
 	}
 }
 
@@ -128,17 +128,17 @@ func TestFileLimits(t *testing.T) {
 		{"ada", 501, Result{Code: Quota, Label: "file-quota=1500B"}},
 		{"bob", 1001, Result{Code: Quota, Label: "file-quota-cluster=2kB"}},
 	} {
-		equal(t, "before the upload", w.s.CheckUpload(w.uid(c.who), 0, c.size), c.want)
+		equal(t, "before the upload", w.s.files.CheckUpload(w.uid(c.who), 0, c.size), c.want)
 		w.internal(w.reservation(c.who, "b", c.size))
 		equal(t, "after it", w.out.Result, c.want)
 	}
-	equal(t, "a retry", w.s.CheckUpload(w.uid("ada"), key, 1000), Result{})
+	equal(t, "a retry", w.s.files.CheckUpload(w.uid("ada"), key, 1000), Result{})
 	w.refused(dev("bob"), DropFile{id}, NoSuchFile)
 	w.must(dev("ada"), DropFile{id})
 	for range maxWaitingFiles {
 		w.upload("ada", "small", 1)
 	}
-	equal(t, "one more", w.s.CheckUpload(w.uid("ada"), 0, 1).Label, "waiting-files=100")
+	equal(t, "one more", w.s.files.CheckUpload(w.uid("ada"), 0, 1).Label, "waiting-files=100")
 	for _, bad := range []string{"0", "-1", "1.5GiB", "GiB", "9999999TiB", ""} {
 		if (Set{"file-quota", bad}).Check() == nil {
 			t.Errorf("a quota of %q is taken", bad)
@@ -164,12 +164,12 @@ func TestPhotoGoesWithItsAccount(t *testing.T) {
 	w.must(dev("ada"), SetPhoto{photo})
 	ada, _ := w.s.Person(w.uid("bob"), "ada")
 	equal(t, "photo", ada.Photo.ID, photo)
-	equal(t, "bob may see it", w.s.MayReadFile(w.uid("bob"), photo), true)
+	equal(t, "bob may see it", w.s.files.MayRead(w.uid("bob"), photo), true)
 	w.upload("ada", "waiting", 100)
 	w.must(dev("ada"), sharing("bob", "sent", w.upload("ada", "sent", 1000)))
-	equal(t, "bytes", w.s.FileTotals().All.Bytes, 1110)
+	equal(t, "bytes", w.s.files.Totals().All.Bytes, 1110)
 	w.must(dev("ada"), DeleteAccount{})
-	equal(t, "bytes without ada", w.reload().FileTotals().All.Bytes, 1000)
+	equal(t, "bytes without ada", w.reload().files.Totals().All.Bytes, 1000)
 }
 
 // What a bucket has acknowledged counts only while it is the one in force. A lost file that comes back from the disks
@@ -178,25 +178,25 @@ func TestBucketCountsWhileInForce(t *testing.T) {
 	w := withFiles(t)
 	set := func(url string, epoch uint64) Bucket {
 		w.internal(ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: SetBucket{url, "f" + url[:1], epoch}})
-		return w.s.Bucket()
+		return w.s.files.Bucket()
 	}
 	files := FileIDsOf(w.upload("ada", "a", 1))
 	first := set("a/?region=x", 1)
 	equal(t, "place", first.FolderURL(), "a/fa?region=x")
 	equal(t, "the same again", set("a/?region=x", 1), first)
 	w.internal(StoreFiles{Files: files, Bucket: first.Since})
-	equal(t, "in the first", w.s.FileTotals().InBucket.Files, 1)
+	equal(t, "in the first", w.s.files.Totals().InBucket.Files, 1)
 
 	second := set("b", 1)
 	equal(t, "folder", second.Folder, first.Folder)
 	w.internal(StoreFiles{Files: files, Bucket: first.Since})
-	equal(t, "a late acknowledgement", w.reload().FileTotals().InBucket.Files, 0)
+	equal(t, "a late acknowledgement", w.reload().files.Totals().InBucket.Files, 0)
 	w.internal(StoreFiles{Files: files, Bucket: second.Since})
 	w.internal(LoseFiles{Files: files})
 	w.internal(LoseFiles{Files: files, GiveUp: true})
-	equal(t, "given up", w.reload().FileTotals().GivenUp, FileCount{1, 1})
+	equal(t, "given up", w.reload().files.Totals().GivenUp, FileCount{1, 1})
 	w.internal(StoreFiles{Files: files})
-	equal(t, "revived", w.reload().FileTotals(), FileTotals{All: FileCount{1, 1}})
+	equal(t, "revived", w.reload().files.Totals(), FileTotals{All: FileCount{1, 1}})
 }
 
 // A damaged store keeps each file whose message or account stands, and lists it again.

@@ -79,22 +79,22 @@ func (c ReserveFile) fields(v *codec.Visitor) Command {
 }
 
 func (c ReserveFile) apply(s *State, x execution) {
-	if s.FileOfPendingUpload(c.Upload) != nil {
+	if s.files.PendingUpload(c.Upload) != nil {
 		return
 	}
 	f := &file{owner: c.Owner, upload: c.Key, until: fileExpiryTime(x.at, c.LifeNs)}
 	f.File = File{FileID(x.at.Index), c.Sum, c.Size, strings.Clone(c.Name), strings.Clone(c.Type), c.Width,
 		c.Height, FileReserved}
-	if x.out.Result = s.refuseFile(c.Owner, c.Size, nil); x.out.Result.Code == OK && !f.wellFormed() {
+	if x.out.Result = s.files.refuseUpload(c.Owner, c.Size, nil); x.out.Result.Code == OK && !f.wellFormed() {
 		x.out.Result.Code = BadFile
 	}
 	if x.out.Result.Code == OK {
-		x.out.Result = s.countUpload(x.at, c.Owner, c.Size)
+		x.out.Result = s.files.countUpload(x.at, c.Owner, c.Size)
 	}
 	if x.out.Result.Code == OK {
 		f.Changed = x.at.Index
 		s.files.add(f)
-		s.touchFile(f, x.out)
+		s.files.touch(f, x.out)
 	}
 }
 
@@ -108,10 +108,10 @@ func (f *File) wellFormed() bool {
 	return validSize && validType && f.Name == SanitizeFileName(f.Name)
 }
 
-// FileOfPendingUpload returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
+// PendingUpload returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
 // nil.
-func (s *State) FileOfPendingUpload(u Upload) *FileRow {
-	for _, f := range s.files.unattached {
+func (fs *Files) PendingUpload(u Upload) *FileRow {
+	for _, f := range fs.unattached {
 		if (Upload{f.owner, f.upload, f.Size, f.Sum, f.Name}) == u {
 			return &f.FileRow
 		}
@@ -121,16 +121,16 @@ func (s *State) FileOfPendingUpload(u Upload) *FileRow {
 
 // CheckUpload returns an error result if an account cannot upload a file of this size now. A retry with the same key
 // and size is exempt from the quotas.
-func (s *State) CheckUpload(owner UID, key uint64, size int64) Result {
-	return s.refuseFile(owner, size, matchesUpload(owner, key, size))
+func (fs *Files) CheckUpload(owner UID, key uint64, size int64) Result {
+	return fs.refuseUpload(owner, size, matchesUpload(owner, key, size))
 }
 
 func matchesUpload(owner UID, key uint64, size int64) func(*file) bool {
 	return func(f *file) bool { return f.owner == owner && f.upload == key && f.Size == size }
 }
 
-func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Result {
-	fs := &s.files
+func (fs *Files) refuseUpload(owner UID, size int64, isAttempt func(*file) bool) Result {
+	s := fs.s
 	settings := &s.settings
 	over := func(quota, used int64) bool { return quota != 0 && used+size > quota }
 	quota := settings.FileQuota
@@ -147,7 +147,7 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 	case isAttempt != nil && slices.ContainsFunc(fs.unattached, isAttempt):
 	case size > settings.LargestFile():
 		return Result{Code: TooLarge, Label: "max-file=" + formatSize(settings.LargestFile())}
-	case over(quota, s.fileQuotaUsage(owner)):
+	case over(quota, fs.quotaUsage(owner)):
 		return Result{Code: Quota, Label: "file-quota=" + formatSize(settings.FileQuota)}
 	case over(settings.ClusterFileQuota, fs.totals.All.Bytes):
 		return Result{Code: Quota, Label: "file-quota-cluster=" + formatSize(settings.ClusterFileQuota)}
@@ -159,16 +159,16 @@ func (s *State) refuseFile(owner UID, size int64, isAttempt func(*file) bool) Re
 	return Result{}
 }
 
-// fileQuotaUsage returns the bytes that count against an uploader's file-quota. As with the daily limit (see quotaKey), all
+// quotaUsage returns the bytes that count against an uploader's file-quota. As with the daily limit (see quotaKey), all
 // webhooks of one responsible user share a quota, including the revoked ones.
-func (s *State) fileQuotaUsage(owner UID) (bytes int64) {
-	if !s.isUploadingHook(owner) {
-		return s.files.bytesOf[owner]
+func (fs *Files) quotaUsage(owner UID) (bytes int64) {
+	if !fs.s.isUploadingHook(owner) {
+		return fs.bytesOf[owner]
 	}
-	key := s.program(owner).quotaKey()
-	for _, p := range s.programs.all {
+	key := fs.s.program(owner).quotaKey()
+	for _, p := range fs.s.programs.all {
 		if p.quotaKey() == key {
-			bytes += s.files.bytesOf[p.account.uid]
+			bytes += fs.bytesOf[p.account.uid]
 		}
 	}
 	return bytes
@@ -196,16 +196,16 @@ func (c StoreFiles) fields(v *codec.Visitor) Command {
 }
 
 func (c StoreFiles) apply(s *State, x execution) {
-	if b := s.Bucket(); c.Bucket != 0 && (c.Bucket != b.Since || b.URL == "") {
+	if b := s.files.Bucket(); c.Bucket != 0 && (c.Bucket != b.Since || b.URL == "") {
 		return
 	}
 	for _, id := range c.Files.List() {
 		f := s.files.byID(id)
-		movesOut := f != nil && f.Bucket != 0 && s.Bucket().URL == ""
+		movesOut := f != nil && f.Bucket != 0 && s.files.Bucket().URL == ""
 		if f == nil || (f.State == FileStored && c.Bucket <= f.Bucket && !movesOut) {
 			continue
 		}
-		s.changeFile(f, x.out, func() {
+		s.files.change(f, x.out, func() {
 			if f.State == FileReserved {
 				f.until = fileExpiryTime(x.at, c.LifeNs)
 			}
@@ -243,13 +243,13 @@ func (c LoseFiles) apply(s *State, x execution) {
 		if f := s.files.byID(id); f == nil {
 			x.out.Result.Code = NoSuchFile
 		} else if f.State == FileStored {
-			s.changeFile(f, x.out, func() {
+			s.files.change(f, x.out, func() {
 				f.State = FileLost
 				f.Changed = x.at.Index
 				f.declaredLost = c.GiveUp
 			})
 		} else if f.State == FileLost && c.GiveUp && !f.declaredLost {
-			s.changeFile(f, x.out, func() { f.declaredLost = true })
+			s.files.change(f, x.out, func() { f.declaredLost = true })
 		}
 	}
 }
@@ -267,15 +267,15 @@ func (ExpireFiles) info() Info {
 func (c ExpireFiles) fields(*codec.Visitor) Command { return c }
 
 func (ExpireFiles) apply(s *State, x execution) {
-	for n := 0; n < MaxItems && s.HasExpiredUploads(x.at.Time); n++ {
-		s.removeFile(s.files.unattached[0], x.out)
+	for n := 0; n < MaxItems && s.files.HasExpiredUploads(x.at.Time); n++ {
+		s.files.remove(s.files.unattached[0], x.out)
 	}
 }
 
 // HasExpiredUploads reports whether any unattached upload has expired by the given cluster time, so that the leader should
 // propose an ExpireFiles.
-func (s *State) HasExpiredUploads(at int64) bool {
-	return len(s.files.unattached) > 0 && s.files.unattached[0].until <= at
+func (fs *Files) HasExpiredUploads(at int64) bool {
+	return len(fs.unattached) > 0 && fs.unattached[0].until <= at
 }
 
 // DropFile removes an unattached file that the caller has uploaded.
@@ -292,7 +292,7 @@ func (c DropFile) fields(v *codec.Visitor) Command {
 
 func (c DropFile) apply(s *State, x execution) {
 	if f := s.files.byID(c.File); f != nil && f.owner == x.caller().uid && f.use == unattached {
-		s.removeFile(f, x.out)
+		s.files.remove(f, x.out)
 	} else {
 		x.out.Result.Code = NoSuchFile
 	}

@@ -194,7 +194,7 @@ func (im *Imports) addMessage(x execution, to *imported, c ImportMessage) Code {
 	s := im.s
 	root := lookup(to.threads, c.Root, compareOpenThread)
 	attached, refusedActivity := im.activityOf(&c)
-	files, refusedFiles := s.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	files, refusedFiles := s.files.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
 	if code := cmp.Or(im.refuseMessage(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
@@ -233,7 +233,7 @@ func (im *Imports) completeMessage(x execution, v view, c *ImportMessage, files 
 		x.out.Effects = appendEdit(x.out.Effects, x.at, msg)
 		v.thread.edited = true
 	}
-	s.attachFiles(files, msg, x.out)
+	s.files.attach(files, msg, x.out)
 
 	own := s.targetFromEvidence(v, Evidence{Message: msg})
 	own.activity = attached

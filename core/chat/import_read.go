@@ -179,7 +179,7 @@ func (r *importReader) applyCurrentState(s *State) {
 			m.Reactions = nil
 			m.PinnedBy = 0
 			m.Basis.Revised = true
-		} else if files := s.Attachments(msg.Index); files != nil {
+		} else if files := s.files.Attachments(msg.Index); files != nil {
 			m.Files = files.List
 		}
 		for j := range m.Reactions {

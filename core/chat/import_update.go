@@ -253,7 +253,7 @@ func (im *Imports) appendUpdateMessage(x execution, to *imported, c ImportMessag
 		return Retry
 	}
 	attached, refusedActivity := im.activityOf(&c)
-	files, refusedFiles := s.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	files, refusedFiles := s.files.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
 	hasRoot := root != nil && root.message.Placement == InConversation && t.last < maxReplySeq
 	if code := cmp.Or(im.refuseMessage(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
 		return code
@@ -361,7 +361,7 @@ func (im *Imports) amendMessage(x execution, to *imported, c ImportMessage) Code
 		// Move the old positions out of the way, so that they stay unique while the files are reordered.
 		f.place += MaxFiles
 	}
-	im.s.attachFiles(files, &msg, x.out)
+	im.s.files.attach(files, &msg, x.out)
 	sub.amend(&added, &c.Late)
 	im.s.saveActivity(x, sub)
 	saveMessageNote(&msg, basis.Written, c.Note, x.out)
@@ -400,7 +400,7 @@ func (im *Imports) amendedFiles(msg *Message, ids FileIDs) (list []*file, code C
 	has := im.s.files.byMessage[msg.Index]
 	for _, id := range ids.List() {
 		f := im.s.files.byID(id)
-		if (!slices.Contains(has, f) && im.s.attachableFile(&account{}, id) == nil) || slices.Contains(list, f) {
+		if (!slices.Contains(has, f) && im.s.files.attachable(&account{}, id) == nil) || slices.Contains(list, f) {
 			return nil, NoSuchFile
 		}
 		list = append(list, f)

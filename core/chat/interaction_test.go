@@ -258,9 +258,9 @@ func TestWebhooksShareAFileQuota(t *testing.T) {
 	w.operated(Set{"file-quota", "1000"}, OK)
 	w.internal(ReserveFile{Upload: Upload{Owner: w.hook, Key: 1, Size: 600, Name: "a.txt"}, LifeNs: 3600 * second})
 	w.must(dev("lea"), RevokeHook{w.hook})
-	equal(t, "the rest of the quota", w.s.CheckUpload(other, 1, 400).Code, OK)
-	equal(t, "more", w.s.CheckUpload(other, 1, 401).Code, Quota)
-	equal(t, "the creator", w.s.CheckUpload(w.lea, 1, 600).Code, OK)
+	equal(t, "the rest of the quota", w.s.files.CheckUpload(other, 1, 400).Code, OK)
+	equal(t, "more", w.s.files.CheckUpload(other, 1, 401).Code, Quota)
+	equal(t, "the creator", w.s.files.CheckUpload(w.lea, 1, 600).Code, OK)
 }
 
 // Reads expect blocks wherever a bot can store them.

@@ -180,7 +180,7 @@ func (s *State) PostFanout(c *Post) (payer UID, members int) {
 
 func (s *State) sendPost(x execution, p *program, c *Post) {
 	out := x.out
-	files, code := s.attachmentsOfSend(p.account, &Send{Body: c.Body, Files: c.Files})
+	files, code := s.files.attachmentsOfSend(p.account, &Send{Body: c.Body, Files: c.Files})
 	if r := s.rooms.byID(p.room); code != OK {
 		out.Result = Result{Code: code}
 	} else if r == nil {
@@ -194,7 +194,7 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 	if out.Result.Code != OK {
 		return
 	}
-	s.attachFiles(files, out.Message, out)
+	s.files.attach(files, out.Message, out)
 	s.savePost(x, p, c)
 	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members,
 		Seq: out.Result.Seq}

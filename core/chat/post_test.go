@@ -168,5 +168,5 @@ func TestWebhookAttachesItsUpload(t *testing.T) {
 	w.operated(post, NoSuchFile)
 	post.Files = FileIDsOf(own)
 	w.operated(post, OK)
-	equal(t, "bob may read it", w.reload().MayReadFile(w.s.Whoami(dev("bob")).UID, own), true)
+	equal(t, "bob may read it", w.reload().files.MayRead(w.s.Whoami(dev("bob")).UID, own), true)
 }

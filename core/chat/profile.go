@@ -195,7 +195,7 @@ type Person struct {
 
 func (s *State) directoryEntry(a *account) Person {
 	p := a.profile()
-	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.photo(a),
+	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.files.photo(a),
 		a.program, a.suspended, s.isUnclaimed(a), s.zoneOf(a)}
 }
 

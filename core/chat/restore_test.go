@@ -8,7 +8,7 @@ func TestConfirmRestore(t *testing.T) {
 	w := withDomain(t)
 	w.issue(testDomain, 1)
 	w.operate(SetBucket{URL: "https://s3.test/chat", Folder: "f", Epoch: 1})
-	old := w.s.Bucket()
+	old := w.s.files.Bucket()
 	w.operate(SetDomain{Name: testDomain, AccountKey: "key"})
 	equal(t, "inherited", w.reload().Domain().Inherited(old.Since), true)
 
@@ -16,12 +16,12 @@ func TestConfirmRestore(t *testing.T) {
 	s := w.reload()
 	equal(t, "inherited afterwards", s.Domain().Inherited(old.Since), false)
 	equal(t, "certificate", s.Domain().Certificate(testDomain).Chain, "chain")
-	equal(t, "place", s.Bucket().FolderURL(), old.FolderURL())
-	equal(t, "epoch", s.Bucket().Epoch, 2)
+	equal(t, "place", s.files.Bucket().FolderURL(), old.FolderURL())
+	equal(t, "epoch", s.files.Bucket().Epoch, 2)
 
-	confirmed := s.Bucket()
+	confirmed := s.files.Bucket()
 	w.operate(ConfirmRestore{Epoch: 2})
-	equal(t, "repeated", w.s.Bucket(), confirmed)
+	equal(t, "repeated", w.s.files.Bucket(), confirmed)
 }
 
 // A domain that a restored cluster has chosen itself needs no confirmation, and a cluster with nothing to
@@ -35,5 +35,5 @@ func TestOwnDomainIsNotInherited(t *testing.T) {
 	w.operate(SetDomain{})
 	equal(t, "confirm", w.operate(ConfirmRestore{Epoch: 2}).Code, OK)
 	equal(t, "domain", w.reload().Domain(), nil)
-	equal(t, "bucket", w.s.Bucket(), Bucket{})
+	equal(t, "bucket", w.s.files.Bucket(), Bucket{})
 }

@@ -260,7 +260,7 @@ func (l Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 	from := x.caller()
 	c := it.originalSend()
 	c.Files = it.files
-	if _, code := s.attachmentsOfSend(from, &c); code != OK {
+	if _, code := s.files.attachmentsOfSend(from, &c); code != OK {
 		return Result{Code: code}
 	}
 	if c.Placement != InConversation {
@@ -351,12 +351,12 @@ func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
 		if f := l.attachedFile(it, id); f != nil && !slices.Contains(ids, id) {
-			l.s.removeFile(f, out)
+			l.s.files.remove(f, out)
 		}
 	}
 	for _, id := range ids {
 		if f := l.s.files.byID(id); f.use == unattached {
-			l.s.changeFile(f, out, func() {
+			l.s.files.change(f, out, func() {
 				f.use = isScheduled
 				f.until = 0
 				f.message = uint64(it.ID)
@@ -469,7 +469,7 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Res
 	if !changesText {
 		return Result{}
 	}
-	usable := func(id FileID) *file { return cmp.Or(l.attachedFile(it, id), l.s.attachableFile(x.caller(), id)) }
+	usable := func(id FileID) *file { return cmp.Or(l.attachedFile(it, id), l.s.files.attachable(x.caller(), id)) }
 	_, code := resolveAttachments(c.Body, c.Files, usable)
 	grown := len(c.Body) - len(it.Body)
 	it.Body = strings.Clone(c.Body)

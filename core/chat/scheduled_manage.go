@@ -95,7 +95,7 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 func (l Schedules) eraseItem(at Stamp, it *scheduledItem, out *Outcome) {
 	for _, id := range it.files.List() {
 		if f := l.attachedFile(it, id); f != nil {
-			l.s.removeFile(f, out)
+			l.s.files.remove(f, out)
 		}
 	}
 	if it.Kind != StatusExpiry {

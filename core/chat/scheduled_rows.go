@@ -268,7 +268,7 @@ func salvageScheduledItems(m *mender, rows []row.Row) {
 	salvagedAt(Level10, loadScheduledItem)(m, rows)
 	for _, f := range slices.Clone(m.s.files.all) {
 		if m.s.Schedules().isOrphanedFile(f) {
-			m.s.removeFile(f, new(Outcome))
+			m.s.files.remove(f, new(Outcome))
 		}
 	}
 }

@@ -223,14 +223,14 @@ func TestScheduledReplyWithFiles(t *testing.T) {
 	w.refused(dev("ada"), DropFile{a}, NoSuchFile)
 	w.refused(dev("ada"), sharing("bob", "a.png", a), NoSuchFile)
 	equal(t, "ada and bob may read it",
-		fmt.Sprint(w.s.MayReadFile(w.uid("ada"), a), w.s.MayReadFile(w.uid("bob"), a)), "true false")
+		fmt.Sprint(w.s.files.MayRead(w.uid("ada"), a), w.s.files.MayRead(w.uid("bob"), a)), "true false")
 	c := w.upload("ada", "c.png", 1)
 	w.must(dev("ada"), ChangeScheduled{ID: id, Parts: ScheduledText, Body: WithFiles("", "c.png", "a.png"),
 		Files: FileIDsOf(c, a)})
 	w.at.Time += 2 * dayNs
 	w.internal(ExpireFiles{})
 	w.s = w.reload()
-	equal(t, "files", w.s.FileTotals().All.Files, 2)
+	equal(t, "files", w.s.files.Totals().All.Files, 2)
 
 	unread := w.fireOf(w.uid("ada"), id)
 	unread.Evidence = ""
@@ -239,7 +239,7 @@ func TestScheduledReplyWithFiles(t *testing.T) {
 	reply := w.fire(id).Seq
 	equal(t, "names", fmt.Sprint(w.out.Message.Files.Names()), "[c.png a.png]")
 	equal(t, "replies", w.out.Activity.activity.replies, 1)
-	equal(t, "bob may read it", w.s.MayReadFile(w.uid("bob"), a), true)
+	equal(t, "bob may read it", w.s.files.MayRead(w.uid("bob"), a), true)
 	nested := Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "#ops", Body: "x", ReplyTo: reply,
 		Placement: InThread}
 	w.refused(dev("ada"), nested, IsReply)
@@ -249,7 +249,7 @@ func TestScheduledReplyWithFiles(t *testing.T) {
 	w.operated(LoseFiles{Files: FileIDsOf(d)}, OK)
 	equal(t, "lost", w.fire(id).Code, LostFile)
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: CancelScheduled})
-	equal(t, "its file is left", w.s.File(d) != nil, false)
+	equal(t, "its file is left", w.s.files.ByID(d) != nil, false)
 	equal(t, "the last erasure", w.s.erasure.LastIndex(), w.at.Index)
 }
 
@@ -476,7 +476,7 @@ func TestErasureTakesWhatIsScheduled(t *testing.T) {
 	w.must(dev("ada"), DeleteAccount{Erase: true})
 	equal(t, "exported", strings.Contains(w.exportedText(self), "secret"), false)
 	(&testLeader{w: w, draw: seeded(1)}).finish(func() {})
-	equal(t, "files", w.reload().FileTotals().All.Files, 0)
+	equal(t, "files", w.reload().files.Totals().All.Files, 0)
 	for key, r := range w.store {
 		if slices.ContainsFunc(r.Values, func(v row.Value) bool { return strings.Contains(v.Str, "secret") }) {
 			t.Errorf("%s has the text", key)
@@ -543,7 +543,7 @@ func TestSalvageOfScheduledFiles(t *testing.T) {
 		if err := s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 			t.Fatal(err)
 		}
-		equal(t, lost.Name, fmt.Sprint(s.Schedules().Totals().all, s.FileTotals().All.Files), want)
+		equal(t, lost.Name, fmt.Sprint(s.Schedules().Totals().all, s.files.Totals().All.Files), want)
 	}
 }
 
@@ -579,5 +579,5 @@ func TestScheduledFileOfABotKeepsItsKey(t *testing.T) {
 	item := ScheduledID(w.out.Result.Seq)
 	w.s = w.reload()
 	w.internal(w.fireOf(bot, item))
-	equal(t, "the file of the upload", w.s.FileOfUpload(bot, 7), id)
+	equal(t, "the file of the upload", w.s.files.IDOfUpload(bot, 7), id)
 }

@@ -98,7 +98,7 @@ func (c Send) apply(s *State, x execution) {
 		return
 	}
 	if c.Files != "" {
-		s.sendFiles(x, c)
+		s.files.sendFiles(x, c)
 		return
 	}
 	if c.Placement != InConversation {

@@ -46,7 +46,6 @@ type State struct {
 
 	ended  []endedDevice     // by key, and so by time
 	domain *tlsdomain.Domain // nil: none
-	files  files
 
 	webPush     WebPush
 	subscribers []*account // those who have a subscription, by uid
@@ -94,6 +93,7 @@ type State struct {
 	auth        Auth
 	revocations Revocations
 	rooms       RoomSet
+	files       Files
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -136,6 +136,7 @@ func (s *State) empty() {
 	s.auth.s = s
 	s.revocations.s = s
 	s.rooms.s = s
+	s.files.s = s
 }
 
 // Settings are those in force.

@@ -162,7 +162,7 @@ func (w *world) fileCommand(kind, x, y byte) Command {
 	name := []string{"a", "a", "a", "../a"}[y%4]
 	return []Command{
 		ReserveFile{Upload{owner, uint64(y >> 4), int64(y>>2) << (y % 64), [32]byte{x}, name}, "image/png", uint32(y & 8), 1, int64(int8(x)) << (y % 64)},
-		StoreFiles{FileIDsOf(id, FileID(y)), w.s.Bucket().Since * uint64(y%2), int64(y) * second}, LoseFiles{FileIDsOf(id), y%2 == 0}, ExpireFiles{},
+		StoreFiles{FileIDsOf(id, FileID(y)), w.s.files.Bucket().Since * uint64(y%2), int64(y) * second}, LoseFiles{FileIDsOf(id), y%2 == 0}, ExpireFiles{},
 		Send{To: []string{"bob", General}[y>>7], Body: WithFiles("", name), Files: FileIDsOf(id)}, DropFile{id}, SetPhoto{id},
 		ByOperator{Seq: w.s.admin.OperatorSeq() + 1, Command: SetBucket{name[:y>>7], name, uint64(x % 2)}},
 	}[kind%8]

@@ -91,10 +91,10 @@ func TestFileForgetsTheBucketThatItHasLeft(t *testing.T) {
 	c.files.fails = pullsFailAt(0, 2)
 	c.ask(0, replica.Operate{Command: chat.SetBucket{}})
 	c.pass(2 * time.Second)
-	want(t, "with one copy, it needs the bucket", c.machines[0].Chat().File(f.ID).Bucket != 0, true)
+	want(t, "with one copy, it needs the bucket", c.machines[0].Chat().Files().ByID(f.ID).Bucket != 0, true)
 	c.files.fails = nil
 	c.pass(5 * time.Second)
-	want(t, "bucket", c.machines[0].Chat().File(f.ID).Bucket, 0)
+	want(t, "bucket", c.machines[0].Chat().Files().ByID(f.ID).Bucket, 0)
 	c.files.fails = pullsFailAt(0, 1, 2)
 	for at := range 3 {
 		c.damage(at, f)

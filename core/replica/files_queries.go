@@ -111,8 +111,8 @@ func (q OpenFile) answer(m *Machine, a asking) {
 	if !m.canServeFiles(a) {
 		return
 	}
-	switch f := m.chat.File(q.ID); {
-	case f == nil || f.State == chat.FileReserved || (!q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID)):
+	switch f := m.chat.Files().ByID(q.ID); {
+	case f == nil || f.State == chat.FileReserved || (!q.ByOperator && !m.chat.Files().MayRead(a.uid, q.ID)):
 		m.rejectQuery(a.call, chat.NoSuchFile, a.out)
 	case m.files.Open(m.filesHost(), f) || q.Describe:
 		m.respondNow(a, Reply{File: new(f.File), Result: chat.Result{UID: a.uid}})

@@ -140,13 +140,13 @@ func (q ListEmoji) limit() int { return clampPage(q.Limit, maxEmojiPage, maxEmoj
 func (q ListEmoji) price(*Machine) (messages, bytes int) { return 0, q.limit() * listItemBytes }
 
 func (q ListEmoji) answer(m *Machine, a asking) {
-	set := m.chat.Emoji()
-	page := EmojiList{MayAdd: set.MayAdd(a.uid)}
+	set := m.chat.Files()
+	page := EmojiList{MayAdd: set.MayAddEmoji(a.uid)}
 	if q.Only == "" {
-		page.List, page.More = set.After(a.uid, q.After, q.limit())
+		page.List, page.More = set.EmojiAfter(a.uid, q.After, q.limit())
 	}
 	for name := range strings.SplitSeq(q.Only, ",") {
-		if e, ok := set.Named(a.uid, name); ok && len(page.List) < q.limit() {
+		if e, ok := set.FindEmoji(a.uid, name); ok && len(page.List) < q.limit() {
 			page.List = append(page.List, e)
 		}
 	}

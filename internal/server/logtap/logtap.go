@@ -229,7 +229,7 @@ func (t *Tap) beginAtEnd(m *replica.Machine, applied raft.Index) {
 }
 
 func (t *Tap) begin(m *replica.Machine, after raft.Mark) {
-	t.bucket.Store(m.Chat().Bucket().FolderURL()) // for the attachments that were queued before a restart
+	t.bucket.Store(m.Chat().Files().Bucket().FolderURL()) // for the attachments that were queued before a restart
 	t.phase = capturing
 	t.start = after
 	t.last = after
@@ -263,12 +263,12 @@ func (t *Tap) findStoredFiles(state *chat.State, b *Batch) {
 	isSettled := func(f *chat.FileRow) bool {
 		if f != nil && f.State == chat.FileStored && f.Changed > uint64(t.start.Index) {
 			b.Files = append(b.Files, File{f.Changed, f.Key(), f.Size})
-			t.bucket.Store(state.Bucket().FolderURL())
+			t.bucket.Store(state.Files().Bucket().FolderURL())
 		}
 		return f == nil || f.State != chat.FileReserved
 	}
-	t.reserved = slices.DeleteFunc(t.reserved, func(id chat.FileID) bool { return isSettled(state.File(id)) })
-	for f := range state.FilesAfter(t.lastFile) {
+	t.reserved = slices.DeleteFunc(t.reserved, func(id chat.FileID) bool { return isSettled(state.Files().ByID(id)) })
+	for f := range state.Files().After(t.lastFile) {
 		t.lastFile = f.ID
 		if !isSettled(f) {
 			t.reserved = append(t.reserved, f.ID)

@@ -176,7 +176,7 @@ func (c *cluster) upload(key uint64, name string, size int64, body io.Reader, me
 	if _, err := c.step(chat.ReserveFile{Upload: upload, Type: mediaType, LifeNs: 1e12}); err != nil {
 		return chat.File{}, err
 	}
-	f := c.s.FileOfPendingUpload(upload).File
+	f := c.s.Files().PendingUpload(upload).File
 	c.apply(0, chat.StoreFiles{Files: chat.FileIDsOf(f.ID), LifeNs: 1e12})
 	c.contents[f.ID] = string(data)
 	return f, nil

@@ -35,7 +35,7 @@ func (c *cluster) groupsAndEmoji() (lines []string) {
 		lines = append(lines,
 			fmt.Sprintf("@%s %q %v by %v", g.Name, g.Description, names(g.Members), names(g.Managers)))
 	}
-	emoji, _ := c.s.Emoji().After(0, "", chat.MaxCustomEmoji)
+	emoji, _ := c.s.Files().EmojiAfter(0, "", chat.MaxCustomEmoji)
 	for _, e := range emoji {
 		lines = append(lines, ":"+e.Name+": "+c.contents[e.File.ID])
 	}

@@ -115,7 +115,7 @@ func (s *Service) hideUnknownObjects(ctx context.Context, listed []replica.Found
 		applied := s.cfg.Applied()
 		known = slices.DeleteFunc(slices.Clone(listed), func(o replica.FoundFile) bool {
 			seen.hasFutureObject = seen.hasFutureObject || uint64(o.Key.ID) > applied
-			f := state.File(o.Key.ID)
+			f := state.Files().ByID(o.Key.ID)
 			return f == nil || f.Key() != o.Key
 		})
 	})

@@ -144,13 +144,13 @@ func (r directReadCheck) compareFile(f *File) {
 	if a := r.someAccount(); a != nil {
 		isPhotoOrEmoji := !f.IsPending(Now) && f.Message == nil && f.scheduledItem == nil
 		visible := !isPhotoOrEmoji && f.State(Now) != chat.FileReserved && r.MayReadFile(a, f, Now)
-		found, _ := r.state.FindFile(a.UID, id)
+		found, _ := r.state.Files().FindAttached(a.UID, id)
 		r.expect("FindFile", []any{a.Name, id}, found.File, valueIf(visible, f.At(Now)))
 	}
 	isSent := f.Message != nil && r.UploadKey(f) != 0
 	if f.upload.Owner != 0 && (isSent || f.UsableBy(f.Owner)) {
 		// Several uploads may have the same key.
-		found := cmp.Or(r.File(r.state.FileOfUpload(f.upload.Owner, f.upload.Key)), &File{}).upload
+		found := cmp.Or(r.File(r.state.Files().IDOfUpload(f.upload.Owner, f.upload.Key)), &File{}).upload
 		r.expect("FileOfUpload", id, []any{found.Owner, found.Key}, []any{f.upload.Owner, f.upload.Key})
 	}
 	name := f.Key().String()

@@ -96,7 +96,7 @@ func (k *Checks) checkUploadKeys(msg *chatmodel.Message) {
 		return
 	}
 	for _, f := range msg.AllFiles() {
-		if key := k.Ledger.Model.UploadKey(f); key != 0 && k.Ledger.Chat.FileOfUpload(msg.Author, key) == 0 {
+		if key := k.Ledger.Model.UploadKey(f); key != 0 && k.Ledger.Chat.Files().IDOfUpload(msg.Author, key) == 0 {
 			k.fail(ofPrograms, "a bot's file lost the key of its upload\nit is in entry %d", msg.Index)
 		}
 	}

@@ -165,7 +165,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from exporter.So
 	}
 	from.Cluster = r.cluster
 	from.UserGroups = slices.Collect(r.state.UserGroupsAfter(0, ""))
-	from.Emoji, _ = r.state.Emoji().After(0, "", chat.MaxCustomEmoji)
+	from.Emoji, _ = r.state.Files().EmojiAfter(0, "", chat.MaxCustomEmoji)
 	from.Account = func(uid chat.UID) exporter.Account { return accounts[uid] }
 	from.Messages = func(c *exporter.Conversation) iter.Seq2[exporter.Message, error] {
 		return r.messages(ctx, c.ID, spans[c.ID][0], spans[c.ID][1])

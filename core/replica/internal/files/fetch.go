@@ -19,7 +19,7 @@ type fetchSource struct {
 func (fs *State) fetchFiles(h Host) {
 	for i := 0; i < len(fs.reports.received) && !usesBucket(h); i++ {
 		for _, id := range fs.reports.received[i].Holds {
-			if f := h.Chat().File(id); f != nil && f.State != chat.FileStored && !fs.hasGoodCopy(f) && fs.canStartJob(h, f) {
+			if f := h.Chat().Files().ByID(id); f != nil && f.State != chat.FileStored && !fs.hasGoodCopy(f) && fs.canStartJob(h, f) {
 				fs.startFetch(h, f, f.State == chat.FileReserved, false)
 			}
 		}
@@ -44,7 +44,7 @@ func (fs *State) fetchMissing(h Host) {
 			fs.scheduleWorkBy(h.Now() + firstRetryDelay)
 			return
 		}
-		if f := h.Chat().File(id); fs.canStartJob(h, f) {
+		if f := h.Chat().Files().ByID(id); fs.canStartJob(h, f) {
 			fs.startFetch(h, f, false, false)
 		}
 	}
@@ -89,7 +89,7 @@ func (fs *State) fetchSources(h Host, f *chat.FileRow, asked bool) []fetchSource
 	// A bucket that was inherited through a restore may hold more than fits on the disks, so its files are fetched only
 	// on demand.
 	moves := fs.bucket.URL == "" || (usesBucket(h) && h.IsLeader() && len(fs.awaitingBucketUpload) < h.Limits().MigrationBacklog)
-	if place := h.Chat().BucketSince(f.Bucket).FolderURL(); place != "" &&
+	if place := h.Chat().Files().BucketSince(f.Bucket).FolderURL(); place != "" &&
 		(asked || (f.State == chat.FileStored && moves)) {
 		sure = append(sure, fetchSource{bucket: place})
 	}

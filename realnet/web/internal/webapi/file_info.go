@@ -13,20 +13,20 @@ import (
 
 // findUpload finds one of the bot's files by its upload key.
 func (v botView) findUpload(key uint64) (chat.AttachedFile, bool) {
-	return v.state.FindFile(v.bot, v.state.FileOfUpload(v.bot, key))
+	return v.state.Files().FindAttached(v.bot, v.state.Files().IDOfUpload(v.bot, key))
 }
 
 // findFile finds a file by its file ID, its upload ID, or the key in a link to it.
 func (v botView) findFile(text string) (chat.AttachedFile, bool) {
 	if key, ok := chat.ParseFileKey(text); ok {
-		f, found := v.state.FindFile(v.bot, key.ID)
+		f, found := v.state.Files().FindAttached(v.bot, key.ID)
 		return f, found && f.Key() == key
 	}
 	number := v.api.ids.Number(text)
 	if f, found := v.findUpload(number); found {
 		return f, true
 	}
-	return v.state.FindFile(v.bot, chat.FileID(number))
+	return v.state.Files().FindAttached(v.bot, chat.FileID(number))
 }
 
 // formatFile returns Slack's file object for f. The permalink is the web app's URL for the file, which works for users

@@ -291,7 +291,7 @@ func (c *apiCall) copyFiles(files []chat.File, purpose string) (copies []chat.Fi
 		key := binary.BigEndian.Uint64(sum[:]) | 1
 		var original, copied chat.AttachedFile
 		err := c.withView(func(v botView) {
-			original, _ = v.state.FindFile(v.bot, f.ID)
+			original, _ = v.state.Files().FindAttached(v.bot, f.ID)
 			copied, _ = v.findUpload(key)
 		})
 		if original.Conversation != 0 {
