@@ -204,7 +204,7 @@ func TestPushFailuresShowNoSecrets(t *testing.T) {
 		}
 	}
 	secrets := []string{filepath.Base(d.Endpoint), d.PublicKey, d.Auth,
-		replayed(t, inputs).Machine.Chat().WebPush().Key.Private}
+		replayed(t, inputs).Machine.Chat().Notifications().WebPush().Key.Private}
 	for place, text := range map[string]string{
 		"the log": log.String(), "the status": status.String(), "the answer to another account": toAda,
 	} {

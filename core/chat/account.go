@@ -217,7 +217,7 @@ func (s *State) close(d *device, why EndReason, out *Outcome) {
 func (s *State) remove(d *device, out *Outcome) {
 	a := d.owner
 	s.release(d)
-	s.unsubscribe(d, out)
+	s.notifications.unsubscribe(d, out)
 	s.auth.forgetSignIn(d)
 	delete(s.devices, d.id)
 	i, _ := slices.BinarySearchFunc(a.devices, d.id, compareDevice)

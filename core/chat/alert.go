@@ -8,6 +8,20 @@ import (
 	"parley/core/row"
 )
 
+// Notifications holds the push configuration and indexes the subscriptions and alerts, which are stored with their
+// accounts.
+type Notifications struct {
+	s *State
+
+	webPush      WebPush
+	subscribers  []*account     // those who have a subscription, by uid
+	alertCount   int            // of all of them
+	sharedAlerts []*sharedAlert // by message
+}
+
+// Notifications Notifications returns the state of push notifications.
+func (s *State) Notifications() *Notifications { return &s.notifications }
+
 // Alert is a pending push notification for one unread message and one account. Apply creates it in the same log entry
 // as the message, so it is equally durable. It is removed when the message is read or deleted, when the account leaves
 // the conversation, or when all of the account's push subscriptions have handled it (see Subscription.Through).
@@ -33,61 +47,61 @@ const AlertLifeNs = 7 * dayNs
 
 // Alerts returns an account's pending push notifications, oldest first. The slice is valid only until the next log
 // entry is applied.
-func (s *State) Alerts(uid UID) []Alert { return s.byUID(uid).notifying().alerts }
+func (ns *Notifications) Alerts(uid UID) []Alert { return ns.s.byUID(uid).notifying().alerts }
 
 // AlertCount returns the number of pending push notifications across all accounts.
-func (s *State) AlertCount() int { return s.alertCount }
+func (ns *Notifications) AlertCount() int { return ns.alertCount }
 
-// Notifies reports whether a pending push notification may still be sent to a device at cluster time now.
-func (s *State) Notifies(dev DeviceID, alert *Alert, now int64) bool {
-	d := s.devices[dev]
-	if d != nil && s.revocations.isPaused(d.owner) {
+// ShouldPush reports whether a pending push notification may still be sent to a device at cluster time now.
+func (ns *Notifications) ShouldPush(dev DeviceID, alert *Alert, now int64) bool {
+	d := ns.s.devices[dev]
+	if d != nil && ns.s.revocations.isPaused(d.owner) {
 		return false
 	}
-	return d != nil && !s.fenced(d) && now-alert.Time < AlertLifeNs && s.wantsAlert(d.owner, alert)
+	return d != nil && !ns.s.fenced(d) && now-alert.Time < AlertLifeNs && ns.wantsAlert(d.owner, alert)
 }
 
-func (s *State) wantsAlert(a *account, alert *Alert) bool {
-	v, code := s.memberView(a, Where{ID: alert.Conversation})
-	return code == OK && alert.Seq >= v.first() && !s.Blocks(a.uid, alert.Author) &&
+func (ns *Notifications) wantsAlert(a *account, alert *Alert) bool {
+	v, code := ns.s.memberView(a, Where{ID: alert.Conversation})
+	return code == OK && alert.Seq >= v.first() && !ns.s.Blocks(a.uid, alert.Author) &&
 		a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
 }
 
 // updateAlerts updates the pending push notifications and the missed-message emails after a log entry has changed
 // messages or read markers.
-func (s *State) updateAlerts(out *Outcome) {
-	s.Mail().update(out)
-	if len(s.subscribers) == 0 || s.webPush.Off || out.Result.Code != OK {
+func (ns *Notifications) updateAlerts(out *Outcome) {
+	ns.s.Mail().update(out)
+	if len(ns.subscribers) == 0 || ns.webPush.Off || out.Result.Code != OK {
 		return
 	}
 	if msg := out.Message; msg != nil {
-		s.createAlerts(msg, out)
-		s.dropReadAlerts(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
+		ns.createAlerts(msg, out)
+		ns.dropReadAlerts(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
 	}
 	if out.Edited != nil {
-		s.reviseAlerts(out.Edited, out.Mentions)
+		ns.reviseAlerts(out.Edited, out.Mentions)
 	}
-	s.dropReadAlerts(out.Reader, out.Result.Conversation)
+	ns.dropReadAlerts(out.Reader, out.Result.Conversation)
 }
 
 // dropReadAlerts removes the pending push notifications for messages that an account has read in a conversation. It
 // skips replies in followed threads, which have their own read marker.
-func (s *State) dropReadAlerts(uid UID, id ConversationID) {
-	a := lookup(s.subscribers, uid, compareUID)
+func (ns *Notifications) dropReadAlerts(uid UID, id ConversationID) {
+	a := lookup(ns.subscribers, uid, compareUID)
 	if a == nil || len(a.notifying().alerts) == 0 {
 		return
 	}
-	if v, code := s.memberView(a, Where{ID: id}); code == OK {
-		read := s.mark(v).read
-		s.dropAlerts(a, func(alert *Alert) bool {
+	if v, code := ns.s.memberView(a, Where{ID: id}); code == OK {
+		read := ns.s.mark(v).read
+		ns.dropAlerts(a, func(alert *Alert) bool {
 			return alert.Conversation == id && alert.Seq <= read && !(alert.Reasons.InThread && alert.Reasons.Followed)
 		})
 	}
 }
 
 // subscribersIn returns the members of a conversation who have a push subscription.
-func (s *State) subscribersIn(id ConversationID) (list []view) {
-	if r := s.rooms.byID(id); r != nil {
+func (ns *Notifications) subscribersIn(id ConversationID) (list []view) {
+	if r := ns.s.rooms.byID(id); r != nil {
 		for _, m := range r.members {
 			if len(m.account.notifying().subscriptions) > 0 {
 				list = append(list, view{m.account, &r.thread, r, m})
@@ -95,7 +109,7 @@ func (s *State) subscribersIn(id ConversationID) (list []view) {
 		}
 		return list
 	}
-	c := s.byID[id]
+	c := ns.s.byID[id]
 	for i, a := range c.members {
 		if c.sideOf(a) == i && len(a.notifying().subscriptions) > 0 {
 			list = append(list, view{viewer: a, thread: c})
@@ -104,7 +118,7 @@ func (s *State) subscribersIn(id ConversationID) (list []view) {
 	return list
 }
 
-func (s *State) createAlerts(msg *Message, out *Outcome) {
+func (ns *Notifications) createAlerts(msg *Message, out *Outcome) {
 	alert := Alert{Message: msg.Index, Time: msg.Time, Conversation: msg.Conversation, Seq: msg.Seq, Author: msg.Author}
 	thread := &threadOfReplies{}
 	if msg.Placement != InConversation {
@@ -112,23 +126,23 @@ func (s *State) createAlerts(msg *Message, out *Outcome) {
 		thread = &out.Activity.activity.threadOfReplies
 	}
 	var accounts []UID
-	for _, v := range s.subscribersIn(msg.Conversation) {
+	for _, v := range ns.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
 		alert.Reasons = Reasons{
-			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, s.level, out.Mentions),
+			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, ns.s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}
-		if v.viewer.uid != msg.Author && !msg.Notice && s.wantsAlert(v.viewer, &alert) {
-			s.addAlert(v.viewer, alert)
+		if v.viewer.uid != msg.Author && !msg.Notice && ns.wantsAlert(v.viewer, &alert) {
+			ns.addAlert(v.viewer, alert)
 			accounts = append(accounts, v.viewer.uid)
 		}
 	}
-	if len(accounts) > 1 && s.level >= levelSharedAlerts {
+	if len(accounts) > 1 && ns.s.level >= levelSharedAlerts {
 		slices.Sort(accounts)
-		s.shareAlert(msg.Index, accounts)
+		ns.shareAlert(msg.Index, accounts)
 	}
 	for _, uid := range accounts {
-		s.touchAlert(s.byUID(uid), msg.Index)
+		ns.touchAlert(ns.s.byUID(uid), msg.Index)
 	}
 }
 
@@ -141,7 +155,7 @@ func (v view) isMentioned(msg *Message, level uint8, mentions *StoredMentions) b
 	return msg.Author == 0 || v.member.mentions.has(msg.Seq)
 }
 
-func (s *State) addAlert(a *account, alert Alert) {
+func (ns *Notifications) addAlert(a *account, alert Alert) {
 	n := a.editNotifying()
 	neighbours := make([]Alert, 0, MaxAlertsPerConversation)
 	for i := range n.alerts {
@@ -149,13 +163,13 @@ func (s *State) addAlert(a *account, alert Alert) {
 			neighbours = append(neighbours, *other)
 		}
 	}
-	if len(neighbours) >= s.sizes.AlertsInPlace {
-		s.dropAlert(a, n.alertToEvict(neighbours))
-	} else if len(n.alerts) >= s.sizes.Alerts {
-		s.dropAlert(a, n.alertToEvict(n.alerts))
+	if len(neighbours) >= ns.s.sizes.AlertsInPlace {
+		ns.dropAlert(a, n.alertToEvict(neighbours))
+	} else if len(n.alerts) >= ns.s.sizes.Alerts {
+		ns.dropAlert(a, n.alertToEvict(n.alerts))
 	}
 	n.alerts = append(n.alerts, alert)
-	s.alertCount++
+	ns.alertCount++
 }
 
 // alertToEvict chooses the pending notification to evict from a full list, and returns its message's log index. It
@@ -184,65 +198,65 @@ func (n *notifying) alertToEvict(alerts []Alert) uint64 {
 
 // reviseAlerts updates the pending push notifications after a message is edited or deleted. An edit can remove a
 // mention, but never creates a notification.
-func (s *State) reviseAlerts(msg *Message, mentions *StoredMentions) {
-	for _, v := range s.subscribersIn(msg.Conversation) {
+func (ns *Notifications) reviseAlerts(msg *Message, mentions *StoredMentions) {
+	for _, v := range ns.subscribersIn(msg.Conversation) {
 		switch alert := v.viewer.alert(msg.Index); {
 		case alert == nil:
 		case msg.Unsent():
-			s.dropAlert(v.viewer, msg.Index)
-		case alert.Reasons.Mentioned && !v.isMentioned(msg, s.level, mentions):
+			ns.dropAlert(v.viewer, msg.Index)
+		case alert.Reasons.Mentioned && !v.isMentioned(msg, ns.s.level, mentions):
 			alert.Reasons.Mentioned = false
-			s.touchAlert(v.viewer, msg.Index)
+			ns.touchAlert(v.viewer, msg.Index)
 		}
 	}
 }
 
 // dropThreadAlerts removes the viewer's alerts for a thread's replies up to seq, after the viewer has read them or
 // unfollowed the thread.
-func (s *State) dropThreadAlerts(root *activityTarget, seq uint64) {
+func (ns *Notifications) dropThreadAlerts(root *activityTarget, seq uint64) {
 	isRead := func(alert *Alert) bool {
 		return alert.Conversation == root.thread.id && alert.Root == root.message.Seq && alert.Seq <= seq
 	}
-	s.dropAlerts(root.viewer, isRead)
-	s.Mail().dropMissed(root.viewer.email(), isRead)
+	ns.dropAlerts(root.viewer, isRead)
+	ns.s.Mail().dropMissed(root.viewer.email(), isRead)
 }
 
 // stopNotifying clears the notification level, alerts and missed messages of an account that leaves a conversation.
-func (s *State) stopNotifying(a *account, id ConversationID, out *Outcome) {
-	if s.putNotifyLevel(a, id, NotifyDefault) {
+func (ns *Notifications) stopNotifying(a *account, id ConversationID, out *Outcome) {
+	if ns.putLevel(a, id, NotifyDefault) {
 		out.notifyChanged(a)
 	}
-	s.dropAlerts(a, func(alert *Alert) bool { return alert.Conversation == id })
-	s.Mail().dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
+	ns.dropAlerts(a, func(alert *Alert) bool { return alert.Conversation == id })
+	ns.s.Mail().dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
 }
 
 // dropSettledAlerts removes the pending notifications that every push subscription of the account has already handled.
-func (s *State) dropSettledAlerts(a *account) {
+func (ns *Notifications) dropSettledAlerts(a *account) {
 	through := ^uint64(0)
 	for _, sub := range a.notifying().subscriptions {
 		through = min(through, sub.Through)
 	}
-	s.dropAlerts(a, func(alert *Alert) bool { return alert.Message <= through })
+	ns.dropAlerts(a, func(alert *Alert) bool { return alert.Message <= through })
 }
 
-func (s *State) dropAlert(a *account, message uint64) {
+func (ns *Notifications) dropAlert(a *account, message uint64) {
 	n := a.notifying()
 	n.alerts = without(n.alerts, message, compareAlert)
-	s.alertDropped(a, message)
+	ns.alertDropped(a, message)
 }
 
-func (s *State) alertDropped(a *account, message uint64) {
-	s.alertCount--
-	s.touchAlert(a, message)
-	s.unshareAlert(a.uid, message)
+func (ns *Notifications) alertDropped(a *account, message uint64) {
+	ns.alertCount--
+	ns.touchAlert(a, message)
+	ns.unshareAlert(a.uid, message)
 }
 
-func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
+func (ns *Notifications) dropAlerts(a *account, drops func(*Alert) bool) {
 	n := a.notifying()
 	kept := 0
 	for i := range n.alerts {
 		if alert := &n.alerts[i]; drops(alert) {
-			s.alertDropped(a, alert.Message)
+			ns.alertDropped(a, alert.Message)
 		} else {
 			n.alerts[kept] = *alert
 			kept++
@@ -254,9 +268,9 @@ func (s *State) dropAlerts(a *account, drops func(*Alert) bool) {
 	}
 }
 
-func (s *State) dropAllAlerts() {
-	for _, a := range s.subscribers {
-		s.dropAlerts(a, everyAlert)
+func (ns *Notifications) dropAllAlerts() {
+	for _, a := range ns.subscribers {
+		ns.dropAlerts(a, everyAlert)
 	}
 }
 
@@ -270,11 +284,11 @@ func (a *account) alert(message uint64) *Alert {
 	return nil
 }
 
-func (s *State) touchAlert(a *account, message uint64) {
-	if s.sharedAlert(message) != nil {
-		s.touchRow(sharedAlertTable, rowKey{message})
+func (ns *Notifications) touchAlert(a *account, message uint64) {
+	if ns.sharedAlert(message) != nil {
+		ns.s.touchRow(sharedAlertTable, rowKey{message})
 	} else {
-		s.touchRow(alertTable, rowKey{message, uint64(a.uid)})
+		ns.s.touchRow(alertTable, rowKey{message, uint64(a.uid)})
 	}
 }
 
@@ -283,10 +297,10 @@ func (s *State) touchAlert(a *account, message uint64) {
 var alertTable = &row.Table{Name: "alert", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedAlert))}
 
 var alertState = &table{
-	Table: alertTable, loadRow: (*State).loadAlert, salvage: (*mender).alerts,
+	Table: alertTable, loadRow: func(s *State, v []row.Value) error { return s.notifications.loadAlert(v) }, salvage: (*mender).alerts,
 	// Rows are validated when they are created or loaded, so the consistency check skips this table.
 	check:  checkedElsewhere,
-	forget: func(s *State, d deletion) { s.dropSettledAlerts(d.account) },
+	forget: func(s *State, d deletion) { s.notifications.dropSettledAlerts(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if alert := s.byUID(UID(key[1])).alert(key[0]); alert != nil {
 			return alert.row(UID(key[1])), true
@@ -294,9 +308,9 @@ var alertState = &table{
 		return row.Row{}, false
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, a := range s.subscribers {
+		for _, a := range s.notifications.subscribers {
 			for _, alert := range a.notifying().alerts {
-				if s.sharedAlert(alert.Message) == nil {
+				if s.notifications.sharedAlert(alert.Message) == nil {
 					each(alert.row(a.uid))
 				}
 			}
@@ -326,14 +340,14 @@ func (a *storedAlert) columns(c *columnVisitor) {
 
 func (alert *Alert) row(uid UID) row.Row { return rowOf(alertTable, &storedAlert{uid, *alert}) }
 
-func (s *State) loadAlert(v []row.Value) error {
+func (ns *Notifications) loadAlert(v []row.Value) error {
 	var stored storedAlert
 	readRow(v, &stored)
-	return s.loadAlertOf(stored.account, stored.Alert)
+	return ns.loadAlertOf(stored.account, stored.Alert)
 }
 
-func (s *State) loadAlertOf(uid UID, alert Alert) error {
-	in, isMember := s.livingMember(uid, alert.Conversation)
+func (ns *Notifications) loadAlertOf(uid UID, alert Alert) error {
+	in, isMember := ns.s.livingMember(uid, alert.Conversation)
 	hasMessage := isMember && alert.Seq != 0 && alert.Seq <= in.thread.last
 	if !hasMessage || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
 		return fmt.Errorf("account %d cannot wait for message %d of conversation %d",
@@ -342,13 +356,13 @@ func (s *State) loadAlertOf(uid UID, alert Alert) error {
 	alert.Reasons.InRoom = in.inRoom()
 	n := in.viewer.editNotifying()
 	n.alerts = insert(n.alerts, alert, alert.Message, compareAlert)
-	s.alertCount++
+	ns.alertCount++
 	return nil
 }
 
 func (m *mender) alerts(rows []row.Row) {
 	standing := rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) })
-	m.loadValidRows(Teams, m.s.loadAlert, standing)
+	m.loadValidRows(Teams, m.s.notifications.loadAlert, standing)
 }
 
 // hasMessageOf reports whether the message of a pending notification was recovered from the corrupt store. Otherwise

@@ -20,19 +20,19 @@ func compareShared(shared *sharedAlert, message uint64) int {
 	return cmp.Compare(shared.message, message)
 }
 
-func (s *State) sharedAlert(message uint64) *sharedAlert {
-	return lookup(s.sharedAlerts, message, compareShared)
+func (ns *Notifications) sharedAlert(message uint64) *sharedAlert {
+	return lookup(ns.sharedAlerts, message, compareShared)
 }
 
-func (s *State) shareAlert(message uint64, accounts []UID) {
-	s.sharedAlerts = insert(s.sharedAlerts, &sharedAlert{message, accounts}, message, compareShared)
+func (ns *Notifications) shareAlert(message uint64, accounts []UID) {
+	ns.sharedAlerts = insert(ns.sharedAlerts, &sharedAlert{message, accounts}, message, compareShared)
 }
 
 // unshareAlert removes an account from a message's shared row after the account's alert was dropped.
-func (s *State) unshareAlert(uid UID, message uint64) {
-	if shared := s.sharedAlert(message); shared != nil {
+func (ns *Notifications) unshareAlert(uid UID, message uint64) {
+	if shared := ns.sharedAlert(message); shared != nil {
 		if shared.accounts = without(shared.accounts, uid, cmp.Compare); len(shared.accounts) == 0 {
-			s.sharedAlerts = without(s.sharedAlerts, message, compareShared)
+			ns.sharedAlerts = without(ns.sharedAlerts, message, compareShared)
 		}
 	}
 }
@@ -63,28 +63,28 @@ var sharedAlertTable = &row.Table{
 var sharedAlertState = &table{
 	Table: sharedAlertTable, salvage: (*mender).sharedAlerts,
 	// Rows are validated when they are created or loaded, so the consistency check skips this table.
-	loadRow: (*State).loadSharedAlert, check: checkedElsewhere,
+	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadSharedAlert(v) }, check: checkedElsewhere,
 	// Deleting an account needs no work here, because alertState removes it from the shared rows.
 	forget: outlivesAccounts,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if shared := s.sharedAlert(key[0]); shared != nil {
-			return s.sharedAlertRow(shared), true
+		if shared := s.notifications.sharedAlert(key[0]); shared != nil {
+			return s.notifications.sharedAlertRow(shared), true
 		}
 		return row.Row{}, false
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, shared := range s.sharedAlerts {
-			each(s.sharedAlertRow(shared))
+		for _, shared := range s.notifications.sharedAlerts {
+			each(s.notifications.sharedAlertRow(shared))
 		}
 	},
 	restore: restoresNothingPending,
 }
 
-func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
+func (ns *Notifications) sharedAlertRow(shared *sharedAlert) row.Row {
 	var alert *Alert
 	list := make([]uint64, len(shared.accounts))
 	for i, uid := range shared.accounts {
-		alert = s.byUID(uid).alert(shared.message)
+		alert = ns.s.byUID(uid).alert(shared.message)
 		list[i] = uint64(uid)<<2 | bit(alert.Reasons.Mentioned)<<1 | bit(alert.Reasons.Followed)
 	}
 	return rowOf(sharedAlertTable, &storedSharedAlert{*alert, string(encodeNumberSet(list, len(list)))})
@@ -92,7 +92,7 @@ func (s *State) sharedAlertRow(shared *sharedAlert) row.Row {
 
 // loadSharedAlert loads one row into a pending notification for each listed account. It skips accounts for which the
 // notification is invalid. Load still detects that, because encoding the state no longer reproduces the row.
-func (s *State) loadSharedAlert(v []row.Value) error {
+func (ns *Notifications) loadSharedAlert(v []row.Value) error {
 	var stored storedSharedAlert
 	readRow(v, &stored)
 	alert := stored.Alert
@@ -100,18 +100,18 @@ func (s *State) loadSharedAlert(v []row.Value) error {
 	for _, n := range numberSet(stored.accounts).list() {
 		alert.Reasons.Mentioned = n&2 != 0
 		alert.Reasons.Followed = n&1 != 0
-		if uid := UID(n >> 2); s.loadAlertOf(uid, alert) == nil {
+		if uid := UID(n >> 2); ns.loadAlertOf(uid, alert) == nil {
 			accounts = insert(accounts, uid, uid, cmp.Compare)
 		}
 	}
 	if len(accounts) == 0 {
 		return fmt.Errorf("nobody can wait for message %d of conversation %d", alert.Seq, alert.Conversation)
 	}
-	s.shareAlert(alert.Message, accounts)
+	ns.shareAlert(alert.Message, accounts)
 	return nil
 }
 
 func (m *mender) sharedAlerts(rows []row.Row) {
 	standing := rowsWhere(rows, func(a storedSharedAlert) bool { return m.hasMessageOf(a.Alert) })
-	m.loadValidRows(Upkeep, m.s.loadSharedAlert, standing)
+	m.loadValidRows(Upkeep, m.s.notifications.loadSharedAlert, standing)
 }

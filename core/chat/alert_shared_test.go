@@ -34,8 +34,8 @@ func TestAlertsOfOneMessageShareARow(t *testing.T) {
 			w.must(dev(step.who), step.does)
 			w.s = w.reload()
 			var mentioned []bool
-			for _, uid := range w.s.Subscribers() {
-				for _, alert := range w.s.Alerts(uid) {
+			for _, uid := range w.s.notifications.Subscribers() {
+				for _, alert := range w.s.notifications.Alerts(uid) {
 					mentioned = append(mentioned, alert.Reasons.Mentioned)
 				}
 			}

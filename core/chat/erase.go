@@ -87,9 +87,9 @@ func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *
 	p.changed = at.Index
 	er.changePart(at, c, p)
 	er.markErasedRead(c, through)
-	for _, v := range s.subscribersIn(c.id) {
-		s.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
-		s.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
+	for _, v := range s.notifications.subscribersIn(c.id) {
+		s.notifications.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
+		s.notifications.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
 	}
 	s.reports.closeWhere(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
 	out.ErasedChanged = true

@@ -91,8 +91,8 @@ func (er *Erasure) eraseAccount(x execution, a *account) {
 	at := x.at
 	er.accounts = insert(er.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
 	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
-	for _, other := range s.subscribers {
-		s.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
+	for _, other := range s.notifications.subscribers {
+		s.notifications.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
 	}
 	s.reports.eraseAccount(x, a)
 	s.retireProgram(a)

@@ -135,7 +135,7 @@ func (im *Imports) makePrivate(r *room) {
 	for _, m := range r.members { // in a private room, a read mark cannot precede the member's join
 		if m.readMark.advanceTo(m.joined, r.thread.last) {
 			s.touchMark(m.account, id)
-			s.dropReadAlerts(m.account.uid, id)
+			s.notifications.dropReadAlerts(m.account.uid, id)
 		}
 	}
 	for _, c := range s.revocations.transferable() {

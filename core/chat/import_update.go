@@ -263,7 +263,7 @@ func (im *Imports) appendUpdateMessage(x execution, to *imported, c ImportMessag
 		Placement: c.Placement})
 	msg := x.out.Message
 	im.recordUpdateMessage(to, msg)
-	s.dropReadAlerts(c.Author, to.id) // sending many messages can advance the author's read mark
+	s.notifications.dropReadAlerts(c.Author, to.id) // sending many messages can advance the author's read mark
 	im.completeMessage(x, v, &c, files, attached)
 	im.releaseActivity(to, msg.Seq)
 	if c.OpensThread {

@@ -56,16 +56,16 @@ func TestKeywordNotifies(t *testing.T) {
 	w.internal(Raise{Level: NewestLevel})
 	w.at.Level = NewestLevel
 	w.must(dev("bob"), keywordsAre("deploy"))
-	before := w.s.Badge(w.uid("bob"))
+	before := w.s.notifications.Badge(w.uid("bob"))
 	seq := w.send("ada", General, "deploy at noon").Seq
 	forAuthor, _ := w.out.Mentions.For(w.uid("ada"), w.out.Message)
 	equal(t, "for the author", forAuthor, MentionUntold)
 	equal(t, "alerts", w.alerts(), fmt.Sprint([]uint64{seq}))
-	equal(t, "badge", w.s.Badge(w.uid("bob")), before+1)
+	equal(t, "badge", w.s.notifications.Badge(w.uid("bob")), before+1)
 
 	w.must(dev("ada"), Edit{In: Where{Name: General}, Seq: seq, Body: "lunch at noon"})
 	equal(t, "after the edit", w.told(), "untold")
-	equal(t, "badge after the edit", w.s.Badge(w.uid("bob")), before)
+	equal(t, "badge after the edit", w.s.notifications.Badge(w.uid("bob")), before)
 }
 
 // A bot may change its notification settings, except for keywords.
@@ -84,7 +84,7 @@ func TestSetKeywords(t *testing.T) {
 		equal(t, list, w.refused(dev("bob"), keywordsAre(list), BadNotifySetting).Label, KeywordsLabel)
 	}
 	w.must(dev("bob"), SetNotify{Parts: NotifyText})
-	equal(t, "kept", w.reload().NotifySettings(w.uid("bob")).Keywords, most)
+	equal(t, "kept", w.reload().notifications.Settings(w.uid("bob")).Keywords, most)
 
 	w.send("ada", General, "on call")
 	msg := *w.out.Message

@@ -165,7 +165,7 @@ func (c SetNotify) apply(s *State, x execution) {
 	}
 	hasNewKeywords := c.Parts&NotifyKeywords != 0 && s.keywords.set(s, a.uid, given.Keywords)
 	if hasNewKeywords || next != a.notifying().settings {
-		s.putNotifySettings(a, next)
+		s.notifications.putSettings(a, next)
 		x.out.notifyChanged(a)
 	}
 }
@@ -187,13 +187,13 @@ func (c SetNotify) refusal(x execution, next NotifySettings) Result {
 	return Result{}
 }
 
-func (s *State) putNotifySettings(a *account, n NotifySettings) {
+func (ns *Notifications) putSettings(a *account, n NotifySettings) {
 	if n.QuietDays != a.notifying().settings.QuietDays {
-		s.touchRow(quietDaysTable, rowKey{uint64(a.uid)})
+		ns.s.touchRow(quietDaysTable, rowKey{uint64(a.uid)})
 	}
 	if n != a.notifying().settings {
 		a.editNotifying().settings = n
-		s.touchRow(notifySettingTable, rowKey{uint64(a.uid)})
+		ns.s.touchRow(notifySettingTable, rowKey{uint64(a.uid)})
 	}
 }
 
@@ -274,13 +274,13 @@ func (c SetNotifyLevel) apply(s *State, x execution) {
 		return
 	}
 	x.out.Result.Conversation = v.thread.id
-	if s.putNotifyLevel(v.viewer, v.thread.id, c.Level) {
+	if s.notifications.putLevel(v.viewer, v.thread.id, c.Level) {
 		x.out.notifyChanged(v.viewer)
 	}
 }
 
-// putNotifyLevel sets a notification level and reports whether it changed.
-func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel) bool {
+// putLevel sets a notification level and reports whether it changed.
+func (ns *Notifications) putLevel(a *account, id ConversationID, level NotifyLevel) bool {
 	was := a.notifyLevel(id)
 	if level == was {
 		return false
@@ -292,28 +292,28 @@ func (s *State) putNotifyLevel(a *account, id ConversationID, level NotifyLevel)
 	if level != NotifyDefault {
 		n.levels = insert(n.levels, ConversationLevel{id, level}, id, compareConversationLevel)
 	}
-	s.touchRow(notifyLevelTable, rowKey{uint64(a.uid), uint64(id)})
+	ns.s.touchRow(notifyLevelTable, rowKey{uint64(a.uid), uint64(id)})
 	return true
 }
 
-// NotifySettings returns the settings of an account.
-func (s *State) NotifySettings(uid UID) NotifySettings {
-	n := s.byUID(uid).notifying().settings
-	n.Keywords = s.keywords.of(uid)
+// Settings returns the settings of an account.
+func (ns *Notifications) Settings(uid UID) NotifySettings {
+	n := ns.s.byUID(uid).notifying().settings
+	n.Keywords = ns.s.keywords.of(uid)
 	return n
 }
 
-// NotifyLevels returns an account's non-default notification levels, sorted by conversation ID.
-func (s *State) NotifyLevels(uid UID) []ConversationLevel {
-	return slices.Clone(s.byUID(uid).notifying().levels)
+// Levels returns an account's non-default notification levels, sorted by conversation ID.
+func (ns *Notifications) Levels(uid UID) []ConversationLevel {
+	return slices.Clone(ns.s.byUID(uid).notifying().levels)
 }
 
 // Badge returns the count for an account's app icon. It counts the unread top-level messages in conversations where all
 // of those notify, nothing in muted conversations, and the unread mentions in the others.
-func (s *State) Badge(uid UID) (n uint64) {
-	a := s.byUID(uid)
+func (ns *Notifications) Badge(uid UID) (n uint64) {
+	a := ns.s.byUID(uid)
 	add := func(v view) {
-		switch level, mark := a.notifyLevel(v.thread.id), s.mark(v); {
+		switch level, mark := a.notifyLevel(v.thread.id), ns.s.mark(v); {
 		case level.Notifies(Reasons{InRoom: v.inRoom()}):
 			// The first count omits thread replies, so use the number of mentions if that is higher.
 			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read))
@@ -342,8 +342,8 @@ var notifySettingTable = &row.Table{
 var notifySettingState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: notifySettingTable, check: checkedElsewhere,
-	forget:  func(s *State, d deletion) { s.putNotifySettings(d.account, NotifySettings{}) },
-	loadRow: (*State).loadNotifySettings, level: Teams,
+	forget:  func(s *State, d deletion) { s.notifications.putSettings(d.account, NotifySettings{}) },
+	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadSettings(v) }, level: Teams,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.byUID(UID(key[0])).notifySettingRow() },
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
@@ -379,10 +379,10 @@ func (a *account) notifySettingRow() (row.Row, bool) {
 	return rowOf(notifySettingTable, &storedNotifySettings{a.uid, n}), true
 }
 
-func (s *State) loadNotifySettings(v []row.Value) error {
+func (ns *Notifications) loadSettings(v []row.Value) error {
 	var n storedNotifySettings
 	readRow(v, &n)
-	a := s.byUID(n.account)
+	a := ns.s.byUID(n.account)
 	if !a.isLiving() || !n.wellFormed() {
 		return fmt.Errorf("no living account %d, or a bad value in its settings for notifications", n.account)
 	}
@@ -409,10 +409,10 @@ func (v *storedNotifyLevel) columns(c *columnVisitor) {
 var notifyLevelState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: notifyLevelTable, check: checkedElsewhere,
-	loadRow: (*State).loadNotifyLevel, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadLevel(v) }, level: Teams,
 	forget: func(s *State, d deletion) {
-		for _, l := range s.NotifyLevels(d.account.uid) {
-			s.putNotifyLevel(d.account, l.Conversation, NotifyDefault)
+		for _, l := range s.notifications.Levels(d.account.uid) {
+			s.notifications.putLevel(d.account, l.Conversation, NotifyDefault)
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
@@ -430,11 +430,11 @@ var notifyLevelState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) loadNotifyLevel(v []row.Value) error {
+func (ns *Notifications) loadLevel(v []row.Value) error {
 	var stored storedNotifyLevel
 	readRow(v, &stored)
 	l := ConversationLevel{stored.conversation, NotifyLevel(stored.level)}
-	in, ok := s.livingMember(stored.account, l.Conversation)
+	in, ok := ns.s.livingMember(stored.account, l.Conversation)
 	if !ok || stored.level < int64(NotifyEverything) || stored.level > int64(NotifyNothing) ||
 		in.viewer.notifyLevel(l.Conversation) != NotifyDefault {
 		return fmt.Errorf("account %d cannot have the level %d in conversation %d",

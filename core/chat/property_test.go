@@ -40,7 +40,7 @@ func (g *generator) messages() (all []ExportedMessage) {
 func (g *generator) answers() []any {
 	s := g.s
 	reports, _ := s.reports.Reports(0, 0, 999)
-	all := []any{s.Exportable(), s.imports.ImportSite(), reports, s.AlertCount(), s.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
+	all := []any{s.Exportable(), s.imports.ImportSite(), reports, s.notifications.AlertCount(), s.notifications.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
 	for _, a := range s.byKey {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)
 		rooms, _ := s.rooms.ListRooms(a.uid, "", 999)
@@ -49,7 +49,7 @@ func (g *generator) answers() []any {
 		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)
 		all = append(all, s.Sections(a.uid))
 		all = append(all, scheduled, s.Schedules().Totals(), s.Schedules().FirstDue(), s.Schedules().Untold())
-		all = append(all, own, rooms, people, hooks, s.Alerts(a.uid), s.erasure.Erasures(a.uid, 0), s.Badge(a.uid), s.rooms.tallies[a.uid])
+		all = append(all, own, rooms, people, hooks, s.notifications.Alerts(a.uid), s.erasure.Erasures(a.uid, 0), s.notifications.Badge(a.uid), s.rooms.tallies[a.uid])
 	}
 	return all
 }

@@ -51,9 +51,9 @@ func (v *storedQuietDays) columns(c *columnVisitor) {
 var quietDaysState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: quietDaysTable, forget: notifySettingState.forget, check: checkedElsewhere,
-	loadRow: (*State).loadQuietDays, level: Upkeep,
+	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadQuietDays(v) }, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		days := s.NotifySettings(UID(key[0])).QuietDays
+		days := s.notifications.Settings(UID(key[0])).QuietDays
 		return rowOf(quietDaysTable, &storedQuietDays{UID(key[0]), int64(days)}), days != 0
 	},
 	rows: func(s *State, each func(row.Row)) {
@@ -66,10 +66,10 @@ var quietDaysState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) loadQuietDays(v []row.Value) error {
+func (ns *Notifications) loadQuietDays(v []row.Value) error {
 	var stored storedQuietDays
 	readRow(v, &stored)
-	a := s.byUID(stored.account)
+	a := ns.s.byUID(stored.account)
 	days := stored.days
 	if a == nil || a.ended != 0 || days < 1 || days > allDays {
 		return fmt.Errorf("account %d cannot have the quiet days %d", stored.account, days)

@@ -12,7 +12,7 @@ func TestQuietDays(t *testing.T) {
 	w.must(dev("ada"), SetNotify{NotifyQuiet, weekend})
 	w.must(dev("ada"), SetNotify{Parts: NotifyPause})
 	w.refused(dev("ada"), SetNotify{NotifyQuiet, NotifySettings{QuietDays: 129}}, BadNotifySetting)
-	equal(t, "stored", w.reload().NotifySettings(w.uid("ada")), weekend)
+	equal(t, "stored", w.reload().notifications.Settings(w.uid("ada")), weekend)
 	for _, offset := range []int{0, 345, -600} {
 		saturday := time.Date(2027, 1, 2, 0, 0, 0, 0, time.FixedZone("", offset*60))
 		for after, silent := range map[time.Duration]bool{
@@ -31,7 +31,7 @@ func TestQuietHoursKeepQuietDays(t *testing.T) {
 	} {
 		w.must(dev("ada"), SetNotify{NotifyQuiet, NotifySettings{QuietDays: 65}})
 		w.must(dev("ada"), SetNotify{NotifyQuiet, given})
-		equal(t, "stored", w.reload().NotifySettings(w.uid("ada")),
+		equal(t, "stored", w.reload().notifications.Settings(w.uid("ada")),
 			NotifySettings{QuietTo: given.QuietTo, QuietDays: want})
 	}
 }

@@ -245,7 +245,7 @@ func (c Follow) apply(s *State, x execution) {
 		root.followers = without(root.followers, uid, compareFollower)
 	}
 	if c.Stop {
-		s.dropThreadAlerts(root, root.lastReply())
+		s.notifications.dropThreadAlerts(root, root.lastReply())
 	}
 	s.saveActivity(x, root)
 	x.out.Result = Result{Conversation: root.thread.id, Seq: c.Seq}
@@ -292,7 +292,7 @@ func (c MarkThread) apply(s *State, x execution) {
 		s.markThreadUnread(x, root, c.Seq)
 		return
 	}
-	s.dropThreadAlerts(root, c.Seq)
+	s.notifications.dropThreadAlerts(root, c.Seq)
 	if f := root.follower(x.caller().uid); f != nil && !f.stopped {
 		f.read = max(f.read, min(c.Seq, root.lastReply()))
 		x.out.Result.Seq = f.read

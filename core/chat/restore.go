@@ -35,7 +35,7 @@ func (ConfirmRestore) audit(*Outcome) string {
 
 func (c ConfirmRestore) apply(s *State, x execution) {
 	SetBucket{URL: s.files.Bucket().URL, Epoch: c.Epoch}.apply(s, x)
-	s.confirmWebPush(c.Epoch, x.out)
+	s.notifications.confirmWebPush(c.Epoch, x.out)
 	s.sso.confirmProvider(c.Epoch)
 	s.Mail().confirmRestore(c.Epoch)
 	s.Schedules().confirmRestore(x.at, c.Epoch)

@@ -136,12 +136,12 @@ func TestRestoreDropsPendingWork(t *testing.T) {
 	id := w.must(dev("bob"), Interact{In: Where{Name: General}, Command: "/deploy", Date: w.at.Date}).Cursor
 	w.send("bob", "digest", "deploy v2")
 	length := w.s.byUID(bot).length
-	equal(t, "notifications in the backup", w.s.AlertCount() > 0 && w.s.mail.unsent > 0, true)
+	equal(t, "notifications in the backup", w.s.notifications.AlertCount() > 0 && w.s.mail.unsent > 0, true)
 
 	w.repeat(nil, everyKind)
 	w.refused(dev("socket"), HandleInteraction{id, ClaimInteraction}, InteractionExpired)
 	equal(t, "delivered through", w.s.BotDelivery(bot).Through, EnvelopePlace{After: length})
-	equal(t, "notifications", w.s.AlertCount()+w.s.mail.unsent, 0)
+	equal(t, "notifications", w.s.notifications.AlertCount()+w.s.mail.unsent, 0)
 	w.at.Time += 2 * interactionKeptNs
 	w.internal(ExpireInteractions{})
 	told := w.deliverNotices()

@@ -447,7 +447,7 @@ func (rs *RoomSet) endMembership(at Stamp, m *membership, out *Outcome) {
 	s.touchMark(a, r.thread.id)
 	rs.clearOnlyNoticesRead(m)
 	rs.recordMemberLeft(at, m)
-	s.stopNotifying(a, r.thread.id, out)
+	s.notifications.stopNotifying(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
 }
 

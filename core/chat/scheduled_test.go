@@ -268,9 +268,9 @@ func TestOwnReminder(t *testing.T) {
 		w.refused(dev("ada"), ManageScheduled{ID: id, Op: CancelScheduled}, Gone)
 		w.must(dev("ada"), ManageScheduled{ID: id, Op: PutOffReminder, Due: w.at.Date + hourMs})
 	}
-	equal(t, "alerts", len(w.s.Alerts(w.uid("ada"))), MaxAlertsPerConversation)
+	equal(t, "alerts", len(w.s.notifications.Alerts(w.uid("ada"))), MaxAlertsPerConversation)
 	w.must(dev("ada"), MarkRead{In: Where{Name: "ada"}, Seq: 999})
-	equal(t, "alerts that are left", len(w.s.Alerts(w.uid("ada"))), 0)
+	equal(t, "alerts that are left", len(w.s.notifications.Alerts(w.uid("ada"))), 0)
 	w.must(dev("ada"), ManageScheduled{ID: id, Op: ReminderDone})
 	equal(t, "done", w.items(), "")
 }

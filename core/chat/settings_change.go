@@ -63,7 +63,7 @@ func (c Set) apply(s *State, x execution) {
 		return
 	}
 	if isPushSetting(c.Name) {
-		x.out.Result.Code = s.setWebPush(x, c)
+		x.out.Result.Code = s.notifications.setWebPush(x, c)
 		return
 	}
 	// Only operators may change these settings. Below its feature level a setting does not exist, so the result

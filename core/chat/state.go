@@ -47,12 +47,6 @@ type State struct {
 	ended  []endedDevice     // by key, and so by time
 	domain *tlsdomain.Domain // nil: none
 
-	webPush     WebPush
-	subscribers []*account // those who have a subscription, by uid
-	alertCount  int        // of all of them
-
-	sharedAlerts []*sharedAlert // by message
-
 	threadBacklog rowSet[threadBacklog] // see ThreadIndex
 	mail          mailState             // see Mail
 
@@ -83,17 +77,18 @@ type State struct {
 	keywords keywords
 
 	// Each feature's fields are private to its files: see doc.go.
-	admin       Admin
-	invites     Invites
-	warnings    Warnings
-	erasure     Erasure
-	reports     Reports
-	imports     Imports
-	sso         SSO
-	auth        Auth
-	revocations Revocations
-	rooms       RoomSet
-	files       Files
+	admin         Admin
+	invites       Invites
+	warnings      Warnings
+	erasure       Erasure
+	reports       Reports
+	imports       Imports
+	sso           SSO
+	auth          Auth
+	revocations   Revocations
+	rooms         RoomSet
+	files         Files
+	notifications Notifications
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -137,6 +132,7 @@ func (s *State) empty() {
 	s.revocations.s = s
 	s.rooms.s = s
 	s.files.s = s
+	s.notifications.s = s
 }
 
 // Settings are those in force.
@@ -171,7 +167,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 			cmd.apply(s, x)
 		}
 		s.revocations.finishEntry(x)
-		s.updateAlerts(out)
+		s.notifications.updateAlerts(out)
 		s.Mail().requestPurge(at)
 		s.finish(x, cmd)
 	case info.From.Any(FromAdmins):
@@ -213,7 +209,7 @@ func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 	if InfoOf(cmd).From.Any(FromLeader) {
 		cmd.apply(s, execution{at: at, out: out})
 		s.revocations.finishEntry(execution{at: at, out: out})
-		s.updateAlerts(out)
+		s.notifications.updateAlerts(out)
 		s.Mail().requestPurge(at)
 	}
 }

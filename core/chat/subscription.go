@@ -66,23 +66,23 @@ func (c Subscribe) fields(v *codec.Visitor) Command {
 
 func (c Subscribe) apply(s *State, x execution) {
 	sub := Subscription{
-		ID: x.at.Index, Device: x.id, Through: x.at.Index, Service: s.webPush.service(c.Endpoint),
+		ID: x.at.Index, Device: x.id, Through: x.at.Index, Service: s.notifications.webPush.service(c.Endpoint),
 		Endpoint: strings.Clone(c.Endpoint), PublicKey: strings.Clone(c.PublicKey), Auth: strings.Clone(c.Auth),
 		Page: strings.Clone(c.Page),
 	}
-	switch refusal := s.refuseSubscription(&sub); {
-	case s.webPush.Off:
+	switch refusal := s.notifications.refuseSubscription(&sub); {
+	case s.notifications.webPush.Off:
 		x.out.Result.Code = PushOff
 	case refusal.Code != OK:
 		x.out.Result = refusal
-	case c.ServerKey != s.webPush.Key.Public:
+	case c.ServerKey != s.notifications.webPush.Key.Public:
 		x.out.Result = Result{Code: BadSubscription, Label: "server-key"}
 	default:
-		s.subscribe(x.caller(), sub, x.out)
+		s.notifications.subscribe(x.caller(), sub, x.out)
 	}
 }
 
-func (s *State) refuseSubscription(sub *Subscription) Result {
+func (ns *Notifications) refuseSubscription(sub *Subscription) Result {
 	bad := func(part string) Result { return Result{Code: BadSubscription, Label: part} }
 	switch host, ok := pushHostOf(sub.Endpoint); {
 	case !ok:
@@ -93,7 +93,7 @@ func (s *State) refuseSubscription(sub *Subscription) Result {
 		return bad("keys")
 	case !validOrigin(sub.Page):
 		return bad("page")
-	case s.webPush.Key == PushKey{}:
+	case ns.webPush.Key == PushKey{}:
 		return bad("server-key")
 	}
 	return Result{}
@@ -106,18 +106,18 @@ func validOrigin(page string) bool {
 	return isHTTP && isOnlyHost && len(page) <= maxPageOriginBytes
 }
 
-func (s *State) subscribe(a *account, sub Subscription, out *Outcome) {
-	if old, ok := s.SubscriptionOf(sub.Device); ok { // pending alerts go to the new endpoint
+func (ns *Notifications) subscribe(a *account, sub Subscription, out *Outcome) {
+	if old, ok := ns.SubscriptionOf(sub.Device); ok { // pending alerts go to the new endpoint
 		sub.Through = old.Through
 		old.ID = sub.ID
 		if sub == old {
 			return
 		}
 	}
-	s.addSubscription(a, sub)
-	s.touchRow(subscriptionTable, rowKey{uint64(a.uid), sub.ID})
-	for _, other := range slices.Clone(s.subscribers) {
-		s.endSubscriptions(other, out, func(old *Subscription) bool {
+	ns.addSubscription(a, sub)
+	ns.s.touchRow(subscriptionTable, rowKey{uint64(a.uid), sub.ID})
+	for _, other := range slices.Clone(ns.subscribers) {
+		ns.endSubscriptions(other, out, func(old *Subscription) bool {
 			return old.ID != sub.ID && (old.Device == sub.Device || old.Endpoint == sub.Endpoint)
 		})
 	}
@@ -126,10 +126,10 @@ func (s *State) subscribe(a *account, sub Subscription, out *Outcome) {
 
 func compareSubscription(sub Subscription, id uint64) int { return cmp.Compare(sub.ID, id) }
 
-func (s *State) addSubscription(a *account, sub Subscription) {
+func (ns *Notifications) addSubscription(a *account, sub Subscription) {
 	n := a.editNotifying()
 	if len(n.subscriptions) == 0 {
-		s.subscribers = insert(s.subscribers, a, a.uid, compareUID)
+		ns.subscribers = insert(ns.subscribers, a, a.uid, compareUID)
 	}
 	n.subscriptions = insert(n.subscriptions, sub, sub.ID, compareSubscription)
 }
@@ -144,23 +144,23 @@ func (a *account) subscription(id uint64) *Subscription {
 
 // endSubscriptions removes an account's subscriptions for which ends is true, and the alerts that were pending only for
 // them.
-func (s *State) endSubscriptions(a *account, out *Outcome, ends func(*Subscription) bool) {
+func (ns *Notifications) endSubscriptions(a *account, out *Outcome, ends func(*Subscription) bool) {
 	n := a.notifying()
 	for i := len(n.subscriptions) - 1; i >= 0; i-- {
 		if !ends(&n.subscriptions[i]) {
 			continue
 		}
-		s.touchRow(subscriptionTable, rowKey{uint64(a.uid), n.subscriptions[i].ID})
+		ns.s.touchRow(subscriptionTable, rowKey{uint64(a.uid), n.subscriptions[i].ID})
 		if n.subscriptions = slices.Delete(n.subscriptions, i, i+1); len(n.subscriptions) == 0 {
-			s.subscribers = without(s.subscribers, a.uid, compareUID)
+			ns.subscribers = without(ns.subscribers, a.uid, compareUID)
 		}
-		s.dropSettledAlerts(a)
+		ns.dropSettledAlerts(a)
 		out.notifyChanged(a)
 	}
 }
 
-func (s *State) unsubscribe(d *device, out *Outcome) {
-	s.endSubscriptions(d.owner, out, func(sub *Subscription) bool { return sub.Device == d.id })
+func (ns *Notifications) unsubscribe(d *device, out *Outcome) {
+	ns.endSubscriptions(d.owner, out, func(sub *Subscription) bool { return sub.Device == d.id })
 }
 
 // Unsubscribe removes the subscription of the calling device, if it has one.
@@ -172,7 +172,7 @@ func (Unsubscribe) info() Info {
 }
 func (c Unsubscribe) fields(*codec.Visitor) Command { return c }
 
-func (Unsubscribe) apply(s *State, x execution) { s.unsubscribe(x.device, x.out) }
+func (Unsubscribe) apply(s *State, x execution) { s.notifications.unsubscribe(x.device, x.out) }
 
 // Notified is the leader command that records the delivery progress of subscriptions. Items for removed subscriptions
 // are ignored.
@@ -203,22 +203,22 @@ func (c Notified) fields(v *codec.Visitor) Command {
 
 func (c Notified) apply(s *State, x execution) {
 	for _, item := range c.Items {
-		a := lookup(s.subscribers, item.Account, compareUID)
+		a := lookup(s.notifications.subscribers, item.Account, compareUID)
 		if a == nil {
 			continue
 		}
 		if sub := a.subscription(item.Subscription); sub != nil && item.Through > sub.Through {
 			sub.Through = min(item.Through, x.at.Index)
 			s.touchRow(subscriptionTable, rowKey{uint64(a.uid), sub.ID})
-			s.dropSettledAlerts(a)
+			s.notifications.dropSettledAlerts(a)
 		}
-		s.endSubscriptions(a, x.out, func(sub *Subscription) bool { return item.Gone && sub.ID == item.Subscription })
+		s.notifications.endSubscriptions(a, x.out, func(sub *Subscription) bool { return item.Gone && sub.ID == item.Subscription })
 	}
 }
 
 // SubscriptionOf finds the subscription of a device.
-func (s *State) SubscriptionOf(dev DeviceID) (Subscription, bool) {
-	if d := s.devices[dev]; d != nil {
+func (ns *Notifications) SubscriptionOf(dev DeviceID) (Subscription, bool) {
+	if d := ns.s.devices[dev]; d != nil {
 		for _, sub := range d.owner.notifying().subscriptions {
 			if sub.Device == dev {
 				return sub, true
@@ -229,12 +229,14 @@ func (s *State) SubscriptionOf(dev DeviceID) (Subscription, bool) {
 }
 
 // Subscriptions returns an account's subscriptions by ID. The slice is valid only until the next entry is applied.
-func (s *State) Subscriptions(uid UID) []Subscription { return s.byUID(uid).notifying().subscriptions }
+func (ns *Notifications) Subscriptions(uid UID) []Subscription {
+	return ns.s.byUID(uid).notifying().subscriptions
+}
 
 // Subscribers lists the accounts that have a subscription, by UID.
-func (s *State) Subscribers() []UID {
-	list := make([]UID, len(s.subscribers))
-	for i, a := range s.subscribers {
+func (ns *Notifications) Subscribers() []UID {
+	list := make([]UID, len(ns.subscribers))
+	for i, a := range ns.subscribers {
 		list[i] = a.uid
 	}
 	return list
@@ -245,10 +247,10 @@ var subscriptionTable = &row.Table{
 }
 
 var subscriptionState = &table{
-	Table: subscriptionTable, check: (*State).checkSubscriptions,
-	loadRow: (*State).loadSubscription, level: Teams,
+	Table: subscriptionTable, check: func(s *State) error { return s.notifications.checkSubscriptions() },
+	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadSubscription(v) }, level: Teams,
 	forget: func(s *State, d deletion) {
-		s.endSubscriptions(d.account, d.out, func(*Subscription) bool { return true })
+		s.notifications.endSubscriptions(d.account, d.out, func(*Subscription) bool { return true })
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if sub := s.byUID(UID(key[0])).subscription(key[1]); sub != nil {
@@ -257,7 +259,7 @@ var subscriptionState = &table{
 		return row.Row{}, false
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, a := range s.subscribers {
+		for _, a := range s.notifications.subscribers {
 			for _, sub := range a.notifying().subscriptions {
 				each(sub.row(a.uid))
 			}
@@ -287,26 +289,26 @@ func (sub *Subscription) row(uid UID) row.Row {
 	return rowOf(subscriptionTable, &storedSubscription{uid, *sub})
 }
 
-func (s *State) loadSubscription(v []row.Value) error {
+func (ns *Notifications) loadSubscription(v []row.Value) error {
 	var stored storedSubscription
 	deviceFits := readRow(v, &stored)
 	sub := stored.Subscription
-	sub.Service = s.webPush.service(sub.Endpoint)
-	d := s.devices[sub.Device]
-	if _, has := s.SubscriptionOf(sub.Device); d == nil || has || d.owner.uid != stored.account || !deviceFits {
+	sub.Service = ns.webPush.service(sub.Endpoint)
+	d := ns.s.devices[sub.Device]
+	if _, has := ns.SubscriptionOf(sub.Device); d == nil || has || d.owner.uid != stored.account || !deviceFits {
 		return fmt.Errorf("account %d has no device for the subscription of entry %d", stored.account, sub.ID)
 	}
-	if refusal := s.refuseSubscription(&sub); refusal.Code != OK {
+	if refusal := ns.refuseSubscription(&sub); refusal.Code != OK {
 		return fmt.Errorf("the subscription of entry %d is refused: %s %s", sub.ID, refusal.Code, refusal.Label)
 	}
-	s.addSubscription(d.owner, sub)
+	ns.addSubscription(d.owner, sub)
 	return nil
 }
 
-func (s *State) checkSubscriptions() error {
-	for _, a := range s.subscribers {
+func (ns *Notifications) checkSubscriptions() error {
+	for _, a := range ns.subscribers {
 		for _, sub := range a.notifying().subscriptions {
-			if d := s.devices[sub.Device]; d == nil || d.owner != a {
+			if d := ns.s.devices[sub.Device]; d == nil || d.owner != a {
 				return fmt.Errorf("the subscription of entry %d has outlived its device", sub.ID)
 			}
 		}

@@ -29,7 +29,7 @@ func withWebPush(t failer) *world {
 // alerts shows the numbers of the messages that wait for bob.
 func (w *world) alerts() string {
 	var list []uint64
-	for _, alert := range w.reload().Alerts(w.uid("bob")) {
+	for _, alert := range w.reload().notifications.Alerts(w.uid("bob")) {
 		list = append(list, alert.Seq)
 	}
 	return fmt.Sprint(list)
@@ -100,7 +100,7 @@ func TestBadSubscriptions(t *testing.T) {
 		c.spoil(&cmd)
 		equal(t, "part", w.refused(dev("bob"), cmd, BadSubscription).Label, c.label)
 	}
-	sub, _ := w.reload().SubscriptionOf(dev("bob"))
+	sub, _ := w.reload().notifications.SubscriptionOf(dev("bob"))
 	equal(t, "endpoint", sub.Endpoint, subscription("bob").Endpoint)
 }
 
@@ -114,7 +114,7 @@ func TestSubscriptionEnds(t *testing.T) {
 		"ended devices":   func(w *world) { w.operate(EndDevices{Name: "bob", All: true}) },
 		"host is removed": func(w *world) { w.operate(Set{"push-hosts", "none"}) },
 		"gone": func(w *world) {
-			sub, _ := w.s.SubscriptionOf(dev("bob"))
+			sub, _ := w.s.notifications.SubscriptionOf(dev("bob"))
 			w.internal(Notified{[]NotifiedItem{{Account: w.uid("bob"), Subscription: sub.ID, Gone: true}}})
 		},
 		"another account in the browser": func(w *world) {
@@ -131,9 +131,9 @@ func TestSubscriptionEnds(t *testing.T) {
 		w.must(dev("bob"), c)
 		equal(t, "a new endpoint gets what waits", w.alerts(), "[1]")
 		end(w)
-		_, subscribed := w.reload().SubscriptionOf(dev("bob"))
+		_, subscribed := w.reload().notifications.SubscriptionOf(dev("bob"))
 		equal(t, name+": subscribed", subscribed, false)
-		equal(t, name+": alerts", w.s.AlertCount(), 0)
+		equal(t, name+": alerts", w.s.notifications.AlertCount(), 0)
 	}
 }
 
@@ -174,11 +174,11 @@ func TestAlertsAreBounded(t *testing.T) {
 			w.must(dev("ada"), inThread("bob", seq+1))
 		}
 	}
-	equal(t, "of an account", w.reload().AlertCount(), MaxAlerts)
-	equal(t, "the other conversation", w.s.Alerts(w.uid("bob"))[1].Conversation, only)
+	equal(t, "of an account", w.reload().notifications.AlertCount(), MaxAlerts)
+	equal(t, "the other conversation", w.s.notifications.Alerts(w.uid("bob"))[1].Conversation, only)
 	w.operate(SetRole{Name: "bob", Admin: true})
 	w.operate(Warn{Topic: "disk", Text: "the disk is full"})
-	equal(t, "the newest", w.s.RoomName(w.s.Alerts(w.uid("bob"))[MaxAlerts-1].Conversation), WarningRoom)
+	equal(t, "the newest", w.s.RoomName(w.s.notifications.Alerts(w.uid("bob"))[MaxAlerts-1].Conversation), WarningRoom)
 }
 
 // A device whose service fails keeps the oldest alert. In a flood, the next alert of a healthy device stays too.
@@ -187,7 +187,7 @@ func TestFailingDeviceStarvesNoOther(t *testing.T) {
 	w.operate(Set{"login-policy", "multi"})
 	w.login(dev("phone"), "bob")
 	w.must(dev("phone"), subscription("phone"))
-	phone, _ := w.s.SubscriptionOf(dev("phone"))
+	phone, _ := w.s.notifications.SubscriptionOf(dev("phone"))
 	w.send("ada", "bob", "the phone has got this")
 	w.internal(Notified{[]NotifiedItem{{Account: w.uid("bob"), Subscription: phone.ID, Through: w.at.Index}}})
 	for range 19 {
@@ -207,7 +207,9 @@ func TestAlertIsCheckedAgain(t *testing.T) {
 	} {
 		w := withWebPush(t)
 		w.send("ada", General, "@bob")
-		notifies := func() bool { return w.reload().Notifies(dev("bob"), &w.s.Alerts(w.uid("bob"))[0], w.at.Time) }
+		notifies := func() bool {
+			return w.reload().notifications.ShouldPush(dev("bob"), &w.s.notifications.Alerts(w.uid("bob"))[0], w.at.Time)
+		}
 		equal(t, "before the "+name, notifies(), true)
 		change(w)
 		equal(t, "after the "+name, notifies(), false)
@@ -248,7 +250,7 @@ func TestSetNotify(t *testing.T) {
 		w.refused(dev("bob"), SetNotify{NotifyPause | NotifyQuiet, bad}, BadNotifySetting)
 	}
 	quiet.HideText = true
-	equal(t, "settings", w.reload().NotifySettings(w.uid("bob")), quiet)
+	equal(t, "settings", w.reload().notifications.Settings(w.uid("bob")), quiet)
 	w.must(dev("bob"), DeleteAccount{})
 	w.flush()
 	equal(t, "rows after the deletion", len(w.store.rows(notifySettingTable)), 0)
@@ -262,7 +264,7 @@ func TestBadge(t *testing.T) {
 	w.send("ada", General, "@bob")
 	for level, want := range []uint64{NotifyDefault: 2, NotifyEverything: 3, NotifyMentions: 2, NotifyNothing: 1} {
 		w.must(dev("bob"), SetNotifyLevel{Where{Name: General}, NotifyLevel(level)})
-		equal(t, fmt.Sprint("at level ", level), w.s.Badge(w.uid("bob")), want)
+		equal(t, fmt.Sprint("at level ", level), w.s.notifications.Badge(w.uid("bob")), want)
 	}
 }
 
@@ -272,7 +274,7 @@ func TestLevelEndsWithMembership(t *testing.T) {
 	w.must(dev("bob"), SetNotifyLevel{Where{Name: General}, NotifyNothing})
 	w.must(dev("bob"), ChangeRoom{Op: LeaveRoom, Room: Where{Name: General}})
 	equal(t, "told", fmt.Sprint(w.out.NotifyChanged), fmt.Sprint([]UID{w.uid("bob")}))
-	equal(t, "levels", len(w.reload().NotifyLevels(w.uid("bob"))), 0)
+	equal(t, "levels", len(w.reload().notifications.Levels(w.uid("bob"))), 0)
 }
 
 // A display name cannot pass for another account on a lock screen.

@@ -138,9 +138,9 @@ func (w *world) programCommand(kind, x, y byte) Command {
 // notifyCommand aims at the subscriptions that there are.
 func (w *world) notifyCommand(kind, x, y byte) Command {
 	item := NotifiedItem{UID(x), uint64(x), uint64(y), y > 200}
-	if all := w.s.subscribers; len(all) > 0 && x < 200 {
+	if all := w.s.notifications.subscribers; len(all) > 0 && x < 200 {
 		item.Account = all[int(x)%len(all)].uid
-		item.Subscription = w.s.Subscriptions(item.Account)[0].ID
+		item.Subscription = w.s.notifications.Subscriptions(item.Account)[0].ID
 	}
 	set := []Set{{"push", "off"}, {"push", "on"}, {"push-hosts", string([]byte{y})}, {"push-delay", fmt.Sprint(y, "m")}}[x%4]
 	return []Command{

@@ -46,15 +46,15 @@ const (
 )
 
 // WebPush returns the cluster's Web Push state.
-func (s *State) WebPush() WebPush { return s.webPush }
+func (ns *Notifications) WebPush() WebPush { return ns.webPush }
 
 // DelayNs returns how long a message must stay unread before its notification is sent.
 func (w WebPush) DelayNs() int64 { return cmp.Or(w.delaySec, defaultPushDelaySec) * second }
 
-func (s *State) putWebPush(w WebPush) {
-	if w != s.webPush {
-		s.webPush = w
-		s.touchRow(webPushTable, rowKey{})
+func (ns *Notifications) putWebPush(w WebPush) {
+	if w != ns.webPush {
+		ns.webPush = w
+		ns.s.touchRow(webPushTable, rowKey{})
 	}
 }
 
@@ -68,7 +68,7 @@ func (AskPushKey) info() Info {
 func (c AskPushKey) fields(*codec.Visitor) Command { return c }
 
 func (AskPushKey) apply(s *State, x execution) {
-	switch w := &s.webPush; {
+	switch w := &s.notifications.webPush; {
 	case w.Off:
 		x.out.Result.Code = PushOff
 	case w.Key == PushKey{}:
@@ -96,10 +96,10 @@ func (c SetPushKey) fields(v *codec.Visitor) Command {
 }
 
 func (c SetPushKey) apply(s *State, x execution) {
-	if w := s.webPush; w.Key == (PushKey{}) && c.Key.wellFormed() {
+	if w := s.notifications.webPush; w.Key == (PushKey{}) && c.Key.wellFormed() {
 		w.Key = PushKey{strings.Clone(c.Key.Private), strings.Clone(c.Key.Public)}
 		w.Epoch = c.Epoch
-		s.putWebPush(w)
+		s.notifications.putWebPush(w)
 		x.out.WebPushChanged = true
 	}
 }
@@ -109,10 +109,10 @@ func (k PushKey) wellFormed() bool {
 }
 
 // confirmWebPush allows a restored cluster to use the key and subscriptions that it inherited.
-func (s *State) confirmWebPush(epoch uint64, out *Outcome) {
-	if w := s.webPush; w.Key != (PushKey{}) && w.Epoch != epoch {
+func (ns *Notifications) confirmWebPush(epoch uint64, out *Outcome) {
+	if w := ns.webPush; w.Key != (PushKey{}) && w.Epoch != epoch {
 		w.Epoch = epoch
-		s.putWebPush(w)
+		ns.putWebPush(w)
 		out.WebPushChanged = true
 	}
 }
@@ -247,22 +247,22 @@ func parsePushHosts(value string) (string, error) {
 
 // setWebPush applies a Set of a push setting. Administrators may change only push-delay, because the operator decides
 // which hosts the servers contact.
-func (s *State) setWebPush(x execution, c Set) Code {
-	next, err := s.webPush.with(c.Name, c.Value)
+func (ns *Notifications) setWebPush(x execution, c Set) Code {
+	next, err := ns.webPush.with(c.Name, c.Value)
 	switch {
 	case err != nil || x.at.Level < levelWebPush:
 		return BadSetting
 	case c.Name != pushDelayName && x.device != nil:
 		return NotAllowed
 	}
-	x.out.WebPushChanged = next != s.webPush
-	s.putWebPush(next)
-	for _, a := range slices.Clone(s.subscribers) {
-		s.endSubscriptions(a, x.out, func(sub *Subscription) bool {
+	x.out.WebPushChanged = next != ns.webPush
+	ns.putWebPush(next)
+	for _, a := range slices.Clone(ns.subscribers) {
+		ns.endSubscriptions(a, x.out, func(sub *Subscription) bool {
 			sub.Service = next.service(sub.Endpoint)
 			return sub.Service == PushService{}
 		})
-		s.dropAlerts(a, func(*Alert) bool { return next.Off })
+		ns.dropAlerts(a, func(*Alert) bool { return next.Off })
 	}
 	return OK
 }
@@ -273,8 +273,8 @@ var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, 
 var webPushState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).webPushRow, loadRow: (*State).loadWebPush, level: Teams,
-	rows:    singleRow((*State).webPushRow),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.notifications.webPushRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.notifications.loadWebPush(v) }, level: Teams,
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.notifications.webPushRow(key) }),
 	restore: restoresSettings | restoresOnceConfirmed,
 }
 
@@ -295,11 +295,11 @@ func (w *storedWebPush) columns(c *columnVisitor) {
 	c.blob("public_key", &w.Key.Public)
 }
 
-func (s *State) webPushRow(rowKey) (row.Row, bool) {
-	return rowOf(webPushTable, &storedWebPush{WebPush: s.webPush}), s.webPush != WebPush{}
+func (ns *Notifications) webPushRow(rowKey) (row.Row, bool) {
+	return rowOf(webPushTable, &storedWebPush{WebPush: ns.webPush}), ns.webPush != WebPush{}
 }
 
-func (s *State) loadWebPush(v []row.Value) error {
+func (ns *Notifications) loadWebPush(v []row.Value) error {
 	var w storedWebPush
 	readRow(v, &w)
 	hosts, err := parsePushHosts(w.hosts)
@@ -309,6 +309,6 @@ func (s *State) loadWebPush(v []row.Value) error {
 		return fmt.Errorf("row %d has no key and settings for Web Push", w.id)
 	}
 	w.hosts = hosts
-	s.webPush = w.WebPush
+	ns.webPush = w.WebPush
 	return nil
 }

@@ -33,10 +33,10 @@ type NotifyState struct {
 func (ShowNotify) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (ShowNotify) answer(m *Machine, a asking) {
-	w := m.chat.WebPush()
-	sub, _ := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
+	w := m.chat.Notifications().WebPush()
+	sub, _ := m.chat.Notifications().SubscriptionOf(chat.DeviceID(a.call.Device))
 	m.respondNow(a, Reply{Notify: &NotifyState{
-		Settings: m.chat.NotifySettings(a.uid), Levels: m.chat.NotifyLevels(a.uid),
+		Settings: m.chat.Notifications().Settings(a.uid), Levels: m.chat.Notifications().Levels(a.uid),
 		ServerKey: w.Key.Public, Endpoint: sub.Endpoint, Off: w.Off, DelayMs: w.DelayNs() / 1e6,
 		Unconfirmed: notify.IsUnconfirmed(m.notifyHost()),
 	}})
@@ -101,12 +101,12 @@ func (TryNotify) answer(m *Machine, a asking) {
 	}
 	n := &m.notifier
 	caller := notify.TestCaller{Conn: uint64(a.call.Conn), ID: a.call.ID}
-	sub, subscribed := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
+	sub, subscribed := m.chat.Notifications().SubscriptionOf(chat.DeviceID(a.call.Device))
 	switch {
 	case a.call.Stale:
 		// A stale read might not show that the device has been signed out.
 		refuse(Code(session.Misuse), "a test cannot be a stale read")
-	case m.chat.WebPush().Off:
+	case m.chat.Notifications().WebPush().Off:
 		refuse(Code(chat.PushOff), "the push setting is off")
 	case notify.IsUnconfirmed(m.notifyHost()):
 		refuse(Code(chat.PushOff),

@@ -190,7 +190,7 @@ func TestAnswersOfAService(t *testing.T) {
 	c.do(0, chat.Send{To: "u1", Body: "a" + strings.Repeat("é", 3000)})
 	text := "u0: a" + strings.Repeat("é", 1999)
 	c.sends(15*time.Second, text, text+" (short)")
-	if _, subscribed := c.machines[c.leader].Chat().SubscriptionOf(chat.DeviceID(c.calls[1].Device)); subscribed {
+	if _, subscribed := c.machines[c.leader].Chat().Notifications().SubscriptionOf(chat.DeviceID(c.calls[1].Device)); subscribed {
 		t.Error("the subscription has stayed")
 	}
 }

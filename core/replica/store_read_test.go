@@ -18,7 +18,7 @@ func notifierReads(t *testing.T) (a *alone, ada, cat *person, sent chat.Result, 
 	a.apply(ada, chat.Send{To: "bob", Body: "first"})
 	read = &replica.Output{}
 	a.held = &read.Fetches
-	a.wait(time.Duration(a.m.Chat().WebPush().DelayNs()) + time.Second)
+	a.wait(time.Duration(a.m.Chat().Notifications().WebPush().DelayNs()) + time.Second)
 	a.held = nil
 	if len(read.Fetches) != 1 {
 		t.Fatalf("%d reads are out, want 1", len(read.Fetches))

@@ -38,7 +38,7 @@ func (m *Model) summariesDifference(s *chat.State, a *Account) *difference {
 
 func (m *Model) alertsDifference(s *chat.State, a *Account) *difference {
 	var got, want []uint64
-	for _, alert := range s.Alerts(a.UID) {
+	for _, alert := range s.Notifications().Alerts(a.UID) {
 		got = append(got, alert.Message)
 	}
 	for _, alert := range a.PendingAlerts() {

@@ -29,7 +29,7 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 			conversations = append(conversations, alert.Conversation)
 		}
 	}
-	late := h.ClusterNow()-due[0].Time >= summaryAfterDelays*h.Chat().WebPush().DelayNs()
+	late := h.ClusterNow()-due[0].Time >= summaryAfterDelays*h.Chat().Notifications().WebPush().DelayNs()
 	if n := len(conversations); n > maxSeparateConversations || (n > 1 && late) {
 		return Content{Kind: SummaryContent, Index: due[len(due)-1].Message, Messages: len(due), Conversations: n}, true
 	}
@@ -46,7 +46,7 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 	if alert.Reasons.InThread {
 		c.Root = alert.Root
 	}
-	if h.Chat().NotifySettings(uid).HideText {
+	if h.Chat().Notifications().Settings(uid).HideText {
 		return c, true
 	}
 	text, ok := n.texts.get(h, alert)
@@ -90,7 +90,7 @@ func (t *textCache) evict(edited *chat.Message) {
 // fetchTexts asks the store for the texts that were not cached in this round.
 func (n *Notifier) fetchTexts(h Host) {
 	t := &n.texts
-	if h.Chat().AlertCount() == 0 {
+	if h.Chat().Notifications().AlertCount() == 0 {
 		t.list = nil
 	}
 	wanted := t.alertsToFetch
@@ -111,7 +111,7 @@ func (n *Notifier) TextFetched(h Host, alert *chat.Alert, msg *chat.Message) {
 // IsSilent reports whether an account's alerts must wait, because notifications are paused, the account is in quiet
 // hours, or the clock has to be read first.
 func IsSilent(h Host, uid chat.UID) bool {
-	settings := h.Chat().NotifySettings(uid)
+	settings := h.Chat().Notifications().Settings(uid)
 	if settings.PausedUntil == 0 && !settings.HasQuietHours() {
 		return false
 	}

@@ -94,18 +94,18 @@ const (
 
 // isSender reports whether this replica is responsible for sending notifications.
 func isSender(h Host) bool {
-	return h.MayPropose() && !h.Chat().WebPush().Off && !IsUnconfirmed(h)
+	return h.MayPropose() && !h.Chat().Notifications().WebPush().Off && !IsUnconfirmed(h)
 }
 
 // IsUnconfirmed reports whether the cluster was restored from a backup and the operator has not yet confirmed that.
 func IsUnconfirmed(h Host) bool {
-	w := h.Chat().WebPush()
+	w := h.Chat().Notifications().WebPush()
 	return w.Key != (chat.PushKey{}) && w.Epoch != h.Epoch()
 }
 
 // Deadline returns the time at which RunDue next has work.
 func (n *Notifier) Deadline(h Host) time.Duration {
-	if h.Chat().AlertCount()+len(n.subs) == 0 || !isSender(h) {
+	if h.Chat().Notifications().AlertCount()+len(n.subs) == 0 || !isSender(h) {
 		return part.Never
 	}
 	return max(n.nextRoundAt, h.Now())
@@ -132,14 +132,14 @@ func (n *Notifier) RunDue(h Host) {
 	for i := range n.services {
 		n.services[i].startedInRound = 0
 	}
-	subscribers := h.Chat().Subscribers()
+	subscribers := h.Chat().Notifications().Subscribers()
 	first, _ := slices.BinarySearch(subscribers, n.nextAccount)
 	for _, uid := range slices.Concat(subscribers[first:], subscribers[:first]) {
-		if len(h.Chat().Alerts(uid)) == 0 {
+		if len(h.Chat().Notifications().Alerts(uid)) == 0 {
 			continue
 		}
 		silent := IsSilent(h, uid)
-		for _, sub := range h.Chat().Subscriptions(uid) {
+		for _, sub := range h.Chat().Notifications().Subscriptions(uid) {
 			n.serveSubscription(h, uid, &sub, silent)
 		}
 	}
@@ -151,7 +151,7 @@ func (n *Notifier) RunDue(h Host) {
 // serveSubscription sends the next notification to a device, if one is due and no limit, backoff or quiet period
 // prevents it.
 func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscription, silent bool) {
-	alerts := h.Chat().Alerts(uid)
+	alerts := h.Chat().Notifications().Alerts(uid)
 	if alerts[len(alerts)-1].Message <= sub.Through {
 		return
 	}
@@ -196,12 +196,12 @@ func (n *Notifier) findOrAddState(uid chat.UID, sub *chat.Subscription) *subscri
 // of an unavailable service.
 func dueAlerts(h Host, t *subscriptionState, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now := h.ClusterNow()
-	delay := h.Chat().WebPush().DelayNs()
+	delay := h.Chat().Notifications().WebPush().DelayNs()
 	i, _ := slices.BinarySearchFunc(alerts, t.handledThrough+1, func(a chat.Alert, message uint64) int {
 		return cmp.Compare(a.Message, message)
 	})
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
-		if alert := &alerts[i]; !t.hasAccepted(alert) && h.Chat().Notifies(dev, alert, now) {
+		if alert := &alerts[i]; !t.hasAccepted(alert) && h.Chat().Notifications().ShouldPush(dev, alert, now) {
 			due = append(due, alert)
 		} else if len(due) == 0 {
 			t.handledThrough = alert.Message
@@ -250,10 +250,10 @@ func (n *Notifier) startNotification(
 	n.findOrAddService(sub.Service.Name).inFlight++
 	n.requests = append(n.requests,
 		request{n.lastID, sub.Service.Name, uid, sub.ID, content.Conversation, content.Index, short, testers})
-	content.Badge = h.Chat().Badge(uid)
+	content.Badge = h.Chat().Notifications().Badge(uid)
 	h.Send(Notification{
 		ID: n.lastID, Account: uid, Device: sub.Device, Service: sub.Service.Name, Trusted: sub.Service.Added,
-		Endpoint: sub.Endpoint, PublicKey: sub.PublicKey, Auth: sub.Auth, Page: sub.Page, Key: h.Chat().WebPush().Key,
+		Endpoint: sub.Endpoint, PublicKey: sub.PublicKey, Auth: sub.Auth, Page: sub.Page, Key: h.Chat().Notifications().WebPush().Key,
 		Short: short, Content: content,
 	})
 	return n.lastID
@@ -311,8 +311,8 @@ func (n *Notifier) commitNotified(h Host) {
 	}
 	var items []chat.NotifiedItem
 	n.subs = slices.DeleteFunc(n.subs, func(t subscriptionState) bool {
-		list := h.Chat().Subscriptions(t.account)
-		alerts := h.Chat().Alerts(t.account)
+		list := h.Chat().Notifications().Subscriptions(t.account)
+		alerts := h.Chat().Notifications().Alerts(t.account)
 		i := slices.IndexFunc(list, func(sub chat.Subscription) bool { return sub.ID == t.subscription })
 		if i >= 0 && (t.isExpired || t.handledThrough > list[i].Through) {
 			items = append(items,
@@ -389,7 +389,7 @@ func (n *Notifier) KeepSpare(key chat.PushKey) { n.spareKey = key }
 
 // NeedsKey reports whether the cluster has no push key yet and this replica can propose one.
 func (n *Notifier) NeedsKey(h Host) bool {
-	return isSender(h) && h.Chat().WebPush().Key == (chat.PushKey{}) && n.spareKey != (chat.PushKey{})
+	return isSender(h) && h.Chat().Notifications().WebPush().Key == (chat.PushKey{}) && n.spareKey != (chat.PushKey{})
 }
 
 // ProposeKey proposes the spare key as the cluster's push key. NeedsKey must be true.

@@ -65,7 +65,7 @@ func (s *serviceStats) isFailing(now time.Duration) bool {
 
 // Status describes the waiting alerts and the results from each push service.
 func (n *Notifier) Status(h Host) WebPushStatus {
-	status := WebPushStatus{Off: h.Chat().WebPush().Off, Unconfirmed: IsUnconfirmed(h), Waiting: h.Chat().AlertCount()}
+	status := WebPushStatus{Off: h.Chat().Notifications().WebPush().Off, Unconfirmed: IsUnconfirmed(h), Waiting: h.Chat().Notifications().AlertCount()}
 	line := func(name string) *ServiceStatus {
 		for i := range status.Services {
 			if status.Services[i].Name == name {
@@ -91,8 +91,8 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 			l.Failure = s.lastFailure
 		}
 	}
-	for _, uid := range h.Chat().Subscribers() {
-		for _, sub := range h.Chat().Subscriptions(uid) {
+	for _, uid := range h.Chat().Notifications().Subscribers() {
+		for _, sub := range h.Chat().Notifications().Subscriptions(uid) {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
 			onlyAnother := func(s serviceStats) bool {
