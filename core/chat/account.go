@@ -154,11 +154,11 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	}
 	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
 	s.open(at, a, dev, c.Label)
-	address := s.Mail().invitedAddress(ev.Invite)
+	address := s.mail.invitedAddress(ev.Invite)
 	s.invites.admitNewcomer(x, ev.Invite, a)
 	s.warnings.repeatWarnings(x, a)
 	s.auth.entered(x, a)
-	s.Mail().offerAddress(at, a, address)
+	s.mail.offerAddress(at, a, address)
 	out.Opened = true
 	out.Result = Result{UID: a.uid, Recreated: a.recreated}
 }

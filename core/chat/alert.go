@@ -70,7 +70,7 @@ func (ns *Notifications) wantsAlert(a *account, alert *Alert) bool {
 // updateAlerts updates the pending push notifications and the missed-message emails after a log entry has changed
 // messages or read markers.
 func (ns *Notifications) updateAlerts(out *Outcome) {
-	ns.s.Mail().update(out)
+	ns.s.mail.update(out)
 	if len(ns.subscribers) == 0 || ns.webPush.Off || out.Result.Code != OK {
 		return
 	}
@@ -218,7 +218,7 @@ func (ns *Notifications) dropThreadAlerts(root *activityTarget, seq uint64) {
 		return alert.Conversation == root.thread.id && alert.Root == root.message.Seq && alert.Seq <= seq
 	}
 	ns.dropAlerts(root.viewer, isRead)
-	ns.s.Mail().dropMissed(root.viewer.email(), isRead)
+	ns.s.mail.dropMissed(root.viewer.email(), isRead)
 }
 
 // stopNotifying clears the notification level, alerts and missed messages of an account that leaves a conversation.
@@ -227,7 +227,7 @@ func (ns *Notifications) stopNotifying(a *account, id ConversationID, out *Outco
 		out.notifyChanged(a)
 	}
 	ns.dropAlerts(a, func(alert *Alert) bool { return alert.Conversation == id })
-	ns.s.Mail().dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
+	ns.s.mail.dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
 }
 
 // dropSettledAlerts removes the pending notifications that every push subscription of the account has already handled.

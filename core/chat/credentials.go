@@ -76,7 +76,7 @@ func (rv *Revocations) partsOf(a *account) (list []credential) {
 	for _, k := range a.factors().passkeys {
 		list = append(list, a.credential(PasskeyCredential, k.id))
 	}
-	if rv.s.Mail().addedAddress(a) != "" {
+	if rv.s.mail.addedAddress(a) != "" {
 		list = append(list, a.credential(AddressCredential, addressID))
 	}
 	for _, it := range rv.s.Schedules().agenda(a.uid).items {

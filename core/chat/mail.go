@@ -14,13 +14,10 @@ import (
 // This package decides which emails must be sent to whom, and core/replica/internal/mailer sends them. docs/internals/rules/email.md
 // specifies the rules.
 
-// Mail provides access to the email state of a State.
-type Mail struct{ s *State }
+// Mail holds the relay's configuration, the accounts' addresses and the emails that are waiting to be sent.
+type Mail struct {
+	s *State
 
-// Mail returns the email state.
-func (s *State) Mail() Mail { return Mail{s} }
-
-type mailState struct {
 	config   mailConfig
 	accounts []*emailAccount // by UID
 	queue    rowSet[queuedLetter]
@@ -32,6 +29,9 @@ type mailState struct {
 	// needsPurge is set from when an entry erases an invitation until that entry has been applied.
 	needsPurge bool
 }
+
+// Mail Mail returns the email state.
+func (s *State) Mail() *Mail { return &s.mail }
 
 // mailConfig is zero until a relay is first configured.
 type mailConfig struct {
@@ -94,12 +94,12 @@ func (r MailRelay) Check() error {
 }
 
 // Relay returns the current configuration.
-func (m Mail) Relay() MailRelay { return m.s.mail.config.MailRelay }
+func (m *Mail) Relay() MailRelay { return m.config.MailRelay }
 
 // IsUnconfirmed reports whether a cluster with this epoch has inherited its email state from a backup, and must send
 // nothing until ConfirmRestore.
-func (m Mail) IsUnconfirmed(epoch uint64) bool {
-	return m.s.mail.config.IsOn() && m.s.mail.config.epoch != epoch
+func (m *Mail) IsUnconfirmed(epoch uint64) bool {
+	return m.config.IsOn() && m.config.epoch != epoch
 }
 
 // SetMailRelay configures email. Turning it off discards unsent emails, but keeps the accounts' addresses.
@@ -124,7 +124,7 @@ func (c SetMailRelay) fields(v *codec.Visitor) Command {
 }
 
 func (c SetMailRelay) apply(s *State, x execution) {
-	m := s.Mail()
+	m := &s.mail
 	config := &s.mail.config
 	switch {
 	case c.Relay.Check() != nil:
@@ -170,8 +170,8 @@ func (c SetMailRelay) audit(*Outcome) string {
 
 // confirmRestore lets the cluster with this epoch send email. It also cancels emailed reset links, which may have been
 // used since the backup.
-func (m Mail) confirmRestore(epoch uint64) {
-	if config := &m.s.mail.config; config.since != 0 && config.epoch != epoch {
+func (m *Mail) confirmRestore(epoch uint64) {
+	if config := &m.config; config.since != 0 && config.epoch != epoch {
 		config.epoch = epoch
 		m.s.touchRow(mailRelayTable, rowKey{})
 		m.cancelResets()

@@ -34,7 +34,7 @@ type emailAccount struct {
 }
 
 // Email returns an account's email status, or the zero value if the account does not exist or has never used email.
-func (m Mail) Email(uid UID) Email {
+func (m *Mail) Email(uid UID) Email {
 	if e := m.findAccount(uid); e != nil {
 		return e.Email
 	}
@@ -43,10 +43,10 @@ func (m Mail) Email(uid UID) Email {
 
 // OwnerOf returns the name of the account that signs in with a confirmed address, or "" if there is none. An address
 // that several accounts share identifies one only if all the others are suspended.
-func (m Mail) OwnerOf(address string) string {
+func (m *Mail) OwnerOf(address string) string {
 	address = chars.Fold(address)
 	var active, suspended []string
-	for _, e := range m.s.mail.accounts {
+	for _, e := range m.accounts {
 		if address == "" || len(e.Address) != len(address) || chars.Fold(e.Address) != address {
 			continue
 		}
@@ -67,8 +67,8 @@ func (m Mail) OwnerOf(address string) string {
 
 func compareEmailAccount(e *emailAccount, uid UID) int { return cmp.Compare(e.account, uid) }
 
-func (m Mail) findAccount(uid UID) *emailAccount {
-	return lookup(m.s.mail.accounts, uid, compareEmailAccount)
+func (m *Mail) findAccount(uid UID) *emailAccount {
+	return lookup(m.accounts, uid, compareEmailAccount)
 }
 
 // email returns the account's email state, or nil if it has never used email.
@@ -80,7 +80,7 @@ func (a *account) email() *emailAccount {
 }
 
 // editAccount finds or creates an account's email state, and marks its row as changed.
-func (m Mail) editAccount(a *account) *emailAccount {
+func (m *Mail) editAccount(a *account) *emailAccount {
 	if a.email() == nil {
 		m.add(a, &emailAccount{account: a.uid})
 	}
@@ -88,12 +88,12 @@ func (m Mail) editAccount(a *account) *emailAccount {
 	return a.email()
 }
 
-func (m Mail) touch(e *emailAccount) { m.s.touchRow(emailTable, rowKey{uint64(e.account)}) }
+func (m *Mail) touch(e *emailAccount) { m.s.touchRow(emailTable, rowKey{uint64(e.account)}) }
 
-func (m Mail) add(a *account, e *emailAccount) {
+func (m *Mail) add(a *account, e *emailAccount) {
 	a.editExtras().email = e
-	m.s.mail.accounts = insert(m.s.mail.accounts, e, a.uid, compareEmailAccount)
-	m.s.mail.unsent += int(bit(e.batch != 0))
+	m.accounts = insert(m.accounts, e, a.uid, compareEmailAccount)
+	m.unsent += int(bit(e.batch != 0))
 }
 
 func (e *emailAccount) columns(c *columnVisitor) {
@@ -120,7 +120,7 @@ var emailState = &table{
 	Table: emailTable, check: checkUnsentMail,
 	loadRow: loadEmail, salvage: salvagedAt(Level11, loadEmail), forget: forgetEmail,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if e := s.Mail().findAccount(UID(key[0])); e != nil {
+		if e := s.mail.findAccount(UID(key[0])); e != nil {
 			return rowOf(emailTable, e), true
 		}
 		return row.Row{}, false
@@ -141,13 +141,13 @@ func loadEmail(s *State, v []row.Value) error {
 	if !a.isLiving() || a.email() != nil || !isValid(e.Address) || !isValid(e.Pending) {
 		return fmt.Errorf("account %d cannot have this email address", e.account)
 	}
-	s.Mail().add(a, e)
+	s.mail.add(a, e)
 	return nil
 }
 
 // forgetEmail deletes a deleted account's email state, missed messages, and queued and failed emails.
 func forgetEmail(s *State, d deletion) {
-	m := s.Mail()
+	m := &s.mail
 	m.dropLetters(func(l *queuedLetter) bool { return l.account == d.account.uid })
 	m.dropFailures(func(f *failedLetter) bool { return f.id.Account == d.account.uid })
 	if e := d.account.email(); e != nil {

@@ -43,7 +43,7 @@ func (c SetEmail) fields(v *codec.Visitor) Command {
 }
 
 func (c SetEmail) apply(s *State, x execution) {
-	m := s.Mail()
+	m := &s.mail
 	a := x.caller()
 	x.out.Result.Code = c.refusal(s, x)
 	if x.out.Result.Code != OK {
@@ -57,7 +57,7 @@ func (c SetEmail) apply(s *State, x execution) {
 }
 
 func (c SetEmail) refusal(s *State, x execution) Code {
-	switch code := s.Mail().refuseLetter(c.Address, c.Link); {
+	switch code := s.mail.refuseLetter(c.Address, c.Link); {
 	case x.caller().program:
 		return IsBot
 	case code != OK:
@@ -89,11 +89,11 @@ func (c ConfirmEmail) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchConfirmation
 		return
 	}
-	s.Mail().confirmAddress(x, e.Pending)
+	s.mail.confirmAddress(x, e.Pending)
 }
 
 // confirmAddress gives the caller's account an address that can reset its password.
-func (m Mail) confirmAddress(x execution, address string) {
+func (m *Mail) confirmAddress(x execution, address string) {
 	a := x.caller()
 	e := m.editAccount(a)
 	if address != e.Address {
@@ -128,10 +128,10 @@ func (c RemoveEmail) apply(s *State, x execution) {
 		return
 	}
 	x.out.Result.UID = a.uid
-	if s.Mail().Email(a.uid).Address != "" && a.uid != x.by() {
+	if s.mail.Email(a.uid).Address != "" && a.uid != x.by() {
 		x.out.Name = a.name
 	}
-	s.Mail().revokeAddress(x, a)
+	s.mail.revokeAddress(x, a)
 }
 
 // audit omits the address, because the audit log is never erased.
@@ -143,7 +143,7 @@ func (RemoveEmail) audit(out *Outcome) string {
 }
 
 // revokeAddress removes an account's address, and notifies that address by email.
-func (m Mail) revokeAddress(x execution, a *account) {
+func (m *Mail) revokeAddress(x execution, a *account) {
 	if address := m.addedAddress(a); address != "" {
 		m.s.revocations.note(Stop{Kind: AddressCredential, State: StopRevoked, Account: a.uid, Name: address})
 	}
@@ -151,13 +151,13 @@ func (m Mail) revokeAddress(x execution, a *account) {
 	m.removeAddress(a, x.out)
 }
 
-func (m Mail) notifyOldAddress(x execution, a *account) {
+func (m *Mail) notifyOldAddress(x execution, a *account) {
 	if old := m.Email(a.uid).Address; old != "" && m.Relay().IsOn() {
 		m.enqueue(x, queuedLetter{kind: ChangedMail, account: a.uid, to: old}, AlertLifeNs)
 	}
 }
 
-func (m Mail) removeAddress(a *account, out *Outcome) {
+func (m *Mail) removeAddress(a *account, out *Outcome) {
 	m.eraseOffer(a)
 	if a.email() == nil {
 		return
@@ -173,7 +173,7 @@ func (m Mail) removeAddress(a *account, out *Outcome) {
 
 // cancelLinks cancels the confirmation link and the reset link that were emailed for an account, and the offer of
 // its invitation's address.
-func (m Mail) cancelLinks(a *account) {
+func (m *Mail) cancelLinks(a *account) {
 	m.eraseOffer(a)
 	if a.email() != nil {
 		e := m.editAccount(a)
@@ -184,7 +184,7 @@ func (m Mail) cancelLinks(a *account) {
 }
 
 // adoptSSOAddress stores an address that the identity provider has verified, unless the user has confirmed one.
-func (m Mail) adoptSSOAddress(at Stamp, a *account, address string) {
+func (m *Mail) adoptSSOAddress(at Stamp, a *account, address string) {
 	old := m.Email(a.uid)
 	isReplaceable := old.Address == "" || old.FromSSO
 	if m.Relay().IsOn() && isReplaceable && address != old.Address && CheckEmail(address) == nil {
@@ -209,10 +209,10 @@ func (c SetEmailNotify) fields(v *codec.Visitor) Command {
 }
 
 func (c SetEmailNotify) apply(s *State, x execution) {
-	s.Mail().setMissedEmails(x.caller(), c.On, x.out)
+	s.mail.setMissedEmails(x.caller(), c.On, x.out)
 }
 
-func (m Mail) setMissedEmails(a *account, on bool, out *Outcome) {
+func (m *Mail) setMissedEmails(a *account, on bool, out *Outcome) {
 	e := m.editAccount(a)
 	e.Off = !on
 	if on {
@@ -244,8 +244,8 @@ func (c StopMail) fields(v *codec.Visitor) Command {
 }
 
 func (c StopMail) apply(s *State, x execution) {
-	if e := s.Mail().Email(c.Account); e.Address != "" && e.Version == c.Version {
-		s.Mail().setMissedEmails(s.byUID(c.Account), false, x.out)
+	if e := s.mail.Email(c.Account); e.Address != "" && e.Version == c.Version {
+		s.mail.setMissedEmails(s.byUID(c.Account), false, x.out)
 		x.out.Result.Sent = true
 	}
 }

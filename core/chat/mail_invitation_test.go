@@ -22,7 +22,7 @@ func withInvitation(t *testing.T, imported string) *world {
 }
 
 func (w *world) emailedInvites() (list []OpenInvite) {
-	for _, v := range append(w.s.invites.ListOpen(w.at.Time), w.s.Mail().PersonalInvites(w.at.Time)...) {
+	for _, v := range append(w.s.invites.ListOpen(w.at.Time), w.s.mail.PersonalInvites(w.at.Time)...) {
 		if v.Address != "" {
 			list = append(list, v)
 		}
@@ -30,7 +30,7 @@ func (w *world) emailedInvites() (list []OpenInvite) {
 	return list
 }
 
-func (w *world) offered(name string) string { return w.s.Mail().OfferedAddress(w.uid(name), w.at.Time) }
+func (w *world) offered(name string) string { return w.s.mail.OfferedAddress(w.uid(name), w.at.Time) }
 
 // wantErased checks that no row contains the invited address, and that an entry after since requested a purge.
 func (w *world) wantErased(t *testing.T, when string, since uint64) {
@@ -65,7 +65,7 @@ func (w *world) deleteCy() { w.operateAll(DeleteUser{Name: "cy", UID: w.uid("cy"
 // The list reports what became of an invitation's email.
 func TestInvitationShowsDelivery(t *testing.T) {
 	bounce := func(w *world) {
-		w.internal(Mailed{Done: []MailedItem{{Letter: w.s.Mail().Queued()[0], Bounced: true}}})
+		w.internal(Mailed{Done: []MailedItem{{Letter: w.s.mail.Queued()[0], Bounced: true}}})
 	}
 	for _, imported := range []string{"", "cy"} {
 		for name, c := range map[string]struct {
@@ -146,14 +146,14 @@ func TestInvitedAddressNeedsAYes(t *testing.T) {
 			w.s = w.reload()
 			equal(t, way+": offered", w.offered("cy"), invitedAddress)
 			equal(t, way+": listed", len(w.emailedInvites()), 0)
-			equal(t, way+": resets before the answer", len(w.s.Mail().ResetRequests(invitedAddress)), 0)
+			equal(t, way+": resets before the answer", len(w.s.mail.ResetRequests(invitedAddress)), 0)
 			return w
 		}
 		w := joined()
 		w.shows("bob", AnswerEmailOffer{Accept: true}, Evidence{}, NoSuchConfirmation)
 		w.must(dev("cy"), AnswerEmailOffer{Accept: true})
-		equal(t, way+": address", w.s.Mail().Email(w.uid("cy")).Address, invitedAddress)
-		equal(t, way+": resets", len(w.s.Mail().ResetRequests(invitedAddress)) == 1, !strings.HasPrefix(way, "SSO"))
+		equal(t, way+": address", w.s.mail.Email(w.uid("cy")).Address, invitedAddress)
+		equal(t, way+": resets", len(w.s.mail.ResetRequests(invitedAddress)) == 1, !strings.HasPrefix(way, "SSO"))
 		equal(t, way+": offered after a yes", w.offered("cy"), "")
 
 		for name, happens := range map[string]func(*world){
@@ -178,11 +178,11 @@ func TestInvitedAddressNeedsAYes(t *testing.T) {
 func TestInvitedAddressOfAnotherAccount(t *testing.T) {
 	w := withInvitation(t, "")
 	w.addEmail("bob", invitedAddress)
-	bobs := w.s.Mail().Email(w.uid("bob"))
+	bobs := w.s.mail.Email(w.uid("bob"))
 	joinByEmail["signup"].join(w)
 	w.must(dev("cy"), AnswerEmailOffer{Accept: true})
-	equal(t, "bob's address", w.s.Mail().Email(w.uid("bob")), bobs)
-	equal(t, "resets", len(w.s.Mail().ResetRequests(invitedAddress)), 2)
+	equal(t, "bob's address", w.s.mail.Email(w.uid("bob")), bobs)
+	equal(t, "resets", len(w.s.mail.ResetRequests(invitedAddress)), 2)
 }
 
 // A user isn't asked about an address that the SSO provider has just verified.
@@ -191,7 +191,7 @@ func TestVerifiedAddressIsNotOffered(t *testing.T) {
 	w.operated(MailInvite{Address: "Cy@example.org", LifeNs: dayNs, Link: MailLink{Hash: emailedCode}}, OK)
 	w.joinWithSSO()
 	equal(t, "offered", w.offered("cy"), "")
-	equal(t, "from SSO", w.s.Mail().Email(w.uid("cy")).FromSSO, true)
+	equal(t, "from SSO", w.s.mail.Email(w.uid("cy")).FromSSO, true)
 }
 
 // Below feature level 12, the address is not recorded.

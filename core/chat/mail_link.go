@@ -68,7 +68,7 @@ func (c RequestReset) fields(v *codec.Visitor) Command {
 }
 
 func (c RequestReset) apply(s *State, x execution) {
-	m := s.Mail()
+	m := &s.mail
 	now := x.at.Time
 	isOpen := func(e *emailAccount) bool { return now < e.reset.expires }
 	switch e := m.findAccount(c.Account); {
@@ -84,14 +84,14 @@ func (c RequestReset) apply(s *State, x execution) {
 }
 
 // OffersResets reports whether users can request a reset link by email.
-func (m Mail) OffersResets() bool {
+func (m *Mail) OffersResets() bool {
 	return m.Relay().IsOn() && !m.Relay().NoResets && !m.s.settings.OpenAuth
 }
 
 // mayReset reports whether an account may use an emailed reset link. It is checked when a link is requested, sent and
 // used. A link can only replace a password that would itself be accepted. Accounts that use SSO have no password, even
 // after SSO is turned off.
-func (m Mail) mayReset(e *emailAccount) bool {
+func (m *Mail) mayReset(e *emailAccount) bool {
 	if e == nil || e.Address == "" || e.FromSSO || !m.OffersResets() {
 		return false
 	}
@@ -99,13 +99,13 @@ func (m Mail) mayReset(e *emailAccount) bool {
 	return !a.suspended && a.hash != noPassword && !m.s.auth.mustLink(a)
 }
 
-func (m Mail) hasReset(uid UID, hash InviteHash, now int64) bool {
+func (m *Mail) hasReset(uid UID, hash InviteHash, now int64) bool {
 	e := m.findAccount(uid)
 	return m.mayReset(e) && e.reset.accepts(hash, now)
 }
 
-func (m Mail) cancelResets() {
-	for _, e := range m.s.mail.accounts {
+func (m *Mail) cancelResets() {
+	for _, e := range m.accounts {
 		if e.reset.expires != 0 {
 			e.reset.cancel()
 			m.touch(e)
@@ -119,10 +119,10 @@ const maxResetRequests = 5
 // ResetRequests returns a command, without its Link, for each eligible account with this name or address. Servers
 // resolve the input before proposing, because it may be a password typed into the wrong field, which must not enter the
 // log.
-func (m Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
+func (m *Mail) ResetRequests(nameOrAddress string) (list []RequestReset) {
 	uid, _ := m.s.Lookup(nameOrAddress)
 	address := chars.Fold(nameOrAddress)
-	for _, e := range m.s.mail.accounts {
+	for _, e := range m.accounts {
 		matches := e.account == uid || chars.Fold(e.Address) == address
 		if matches && m.mayReset(e) && len(list) < maxResetRequests {
 			list = append(list, RequestReset{Account: e.account, Address: e.Address})
@@ -168,7 +168,7 @@ func (c MailInvite) fields(v *codec.Visitor) Command {
 
 func (c MailInvite) apply(s *State, x execution) {
 	result := &x.out.Result
-	result.Code = s.Mail().refuseLetter(c.Address, c.Link)
+	result.Code = s.mail.refuseLetter(c.Address, c.Link)
 	a := s.names[chars.Fold(c.Name)]
 	switch {
 	case result.Code != OK:
@@ -187,9 +187,9 @@ func (c MailInvite) apply(s *State, x execution) {
 	if a != nil {
 		// Record the link's hash, so that a later MailInvite with KeepOpen can see that it was sent. Without an expiry
 		// time, this record does not itself work as a reset link.
-		s.Mail().editAccount(a).reset = emailedLink{hash: c.Link.Hash}
+		s.mail.editAccount(a).reset = emailedLink{hash: c.Link.Hash}
 	}
-	s.Mail().sendInvitation(x, queuedLetter{account: result.UID, by: x.by(), to: c.Address, link: c.Link}, c.LifeNs)
+	s.mail.sendInvitation(x, queuedLetter{account: result.UID, by: x.by(), to: c.Address, link: c.Link}, c.LifeNs)
 	result.Sent = true
 }
 
@@ -205,7 +205,7 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 
 // forgetInvitation clears the record of an invitation that was never delivered, so that a later MailInvite with
 // KeepOpen does not skip its account.
-func (m Mail) forgetInvitation(l *queuedLetter) {
+func (m *Mail) forgetInvitation(l *queuedLetter) {
 	if e := m.findAccount(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
 		e.reset = emailedLink{}
 		m.touch(e)

@@ -39,7 +39,7 @@ func (w *world) requestReset(code InviteHash) bool {
 	return w.operated(RequestReset{w.uid("ada"), adasAddress, MailLink{Hash: code}}, OK).Sent
 }
 
-func (w *world) openBatches() { w.internal(Mailed{Due: w.s.Mail().Due(w.at.Time)}) }
+func (w *world) openBatches() { w.internal(Mailed{Due: w.s.mail.Due(w.at.Time)}) }
 
 // deliver acts as a leader that has just restarted, and describes the emails that it sends.
 func (w *world) deliver() string {
@@ -47,9 +47,9 @@ func (w *world) deliver() string {
 	w.s = w.reload()
 	var sent []string
 	var progress Mailed
-	for _, id := range w.s.Mail().Queued() {
+	for _, id := range w.s.mail.Queued() {
 		progress.Done = append(progress.Done, MailedItem{Letter: id})
-		if l, ok := w.s.Mail().Letter(id, w.at.Time); ok {
+		if l, ok := w.s.mail.Letter(id, w.at.Time); ok {
 			text := []string{"", "confirm", "changed", "invite", "reset", "missed"}[l.Kind] + " " + l.To
 			for _, m := range l.Missed {
 				text += fmt.Sprint(" ", m.Room, m.Authors)
@@ -81,8 +81,8 @@ func TestChangeOfEmail(t *testing.T) {
 	w.shows("ada", SetEmail{Address: change.Address}, Evidence{}, BadEmail)
 	w.must(dev("ada"), change)
 	equal(t, "emails", w.deliver(), "confirm ada@work.example")
-	equal(t, "resets for the unconfirmed address", len(w.s.Mail().ResetRequests(change.Address)), 0)
-	equal(t, "resets for the old address", len(w.s.Mail().ResetRequests("ADA@home.example")), 1)
+	equal(t, "resets for the unconfirmed address", len(w.s.mail.ResetRequests(change.Address)), 0)
+	equal(t, "resets for the old address", len(w.s.mail.ResetRequests("ADA@home.example")), 1)
 
 	w.shows("bob", ConfirmEmail{change.Link.Hash}, Evidence{}, NoSuchConfirmation)
 	w.shows("ada", ConfirmEmail{change.Link.Hash}, Evidence{}, OK)
@@ -154,9 +154,9 @@ func TestSSOAddressOnlyNotifies(t *testing.T) {
 	w.at.Time += hourNs
 	equal(t, "emails", w.deliver(), "missed bob@example.org [ada]")
 	w.operateAll(SetProvider{}, CreateReset{"bob", resetCode, dayNs})
-	equal(t, "resets for the SSO address", len(w.s.Mail().ResetRequests("bob")), 0)
+	equal(t, "resets for the SSO address", len(w.s.mail.ResetRequests("bob")), 0)
 	w.shows("phone", UseReset{Name: "bob"}, Evidence{Hash: "chosen", Invite: resetCode}, OK)
-	equal(t, "resets for bob", len(w.s.Mail().ResetRequests("bob")), 0)
+	equal(t, "resets for bob", len(w.s.mail.ResetRequests("bob")), 0)
 	equal(t, "a reset for an account without a password", w.requestReset(emailedCode), false)
 }
 
@@ -172,7 +172,7 @@ func TestMailInviteForImportedAccount(t *testing.T) {
 	}
 	equal(t, "emails", w.deliver(), "invite cy@example.org")
 	w.shows("cy", UseReset{Name: "cy"}, Evidence{Hash: "chosen", Invite: emailedCode}, OK)
-	equal(t, "address", w.s.Mail().Email(uid), Email{})
+	equal(t, "address", w.s.mail.Email(uid), Email{})
 	w.operated(invite, NotAllowed)
 }
 
@@ -180,7 +180,7 @@ func TestMailInviteForImportedAccount(t *testing.T) {
 func TestUndeliveredMailInviteIsRepeated(t *testing.T) {
 	for name, happens := range map[string]func(*world){
 		"mail off": operating(SetMailRelay{Epoch: 1}, SetMailRelay{testRelay, 1}),
-		"a bounce": func(w *world) { w.internal(Mailed{Done: []MailedItem{{w.s.Mail().Queued()[0], true}}}) },
+		"a bounce": func(w *world) { w.internal(Mailed{Done: []MailedItem{{w.s.mail.Queued()[0], true}}}) },
 	} {
 		w := withEmail(t)
 		w.imported("cy", "")
@@ -199,7 +199,7 @@ func TestOnlyEmailedResetKeepsAddress(t *testing.T) {
 		w.requestReset(emailedCode)
 		w.must(dev("root"), CreateReset{"ada", resetCode, dayNs})
 		w.shows("phone", UseReset{Name: "ada"}, Evidence{Hash: "chosen", Invite: code}, OK)
-		equal(t, "address", w.s.Mail().Email(w.uid("ada")).Address, want)
+		equal(t, "address", w.s.mail.Email(w.uid("ada")).Address, want)
 		equal(t, "notified", w.deliver() == "changed "+adasAddress, want == "")
 	}
 }
@@ -220,7 +220,7 @@ func TestMissedMessagesAreBatched(t *testing.T) {
 	equal(t, "within the hour", w.deliver(), "")
 	w.at.Time += 60 * second
 	equal(t, "an hour later", w.deliver(), "missed "+adasAddress+" [root]")
-	equal(t, "idle", w.s.Mail().IsIdle(), true)
+	equal(t, "idle", w.s.mail.IsIdle(), true)
 }
 
 // Each of these stops an email whose batch is already open.
@@ -242,7 +242,7 @@ func TestMissedMessageIsCheckedAgain(t *testing.T) {
 		seq := w.send("bob", "#ops", "@ada").Seq
 		w.at.Time += hourNs
 		w.openBatches()
-		equal(t, "queued", len(w.s.Mail().Queued()), 1)
+		equal(t, "queued", len(w.s.mail.Queued()), 1)
 		happens(w, seq)
 		equal(t, name, w.deliver(), "")
 	}
@@ -257,7 +257,7 @@ func TestBounceStopsEmails(t *testing.T) {
 		w.openBatches()
 	}
 	miss()
-	w.internal(Mailed{Done: []MailedItem{{w.s.Mail().Queued()[0], true}}})
+	w.internal(Mailed{Done: []MailedItem{{w.s.mail.Queued()[0], true}}})
 	miss()
 	equal(t, "after a bounce", w.deliver(), "")
 	w.must(dev("ada"), SetEmailNotify{On: true})
@@ -269,9 +269,9 @@ func TestBounceStopsEmails(t *testing.T) {
 func TestOnlyConfirmRestoreReleasesEmail(t *testing.T) {
 	w := withEmail(t)
 	w.operateAll(SetMailRelay{Epoch: 2}, SetMailRelay{testRelay, 2})
-	equal(t, "unconfirmed", w.s.Mail().IsUnconfirmed(2), true)
+	equal(t, "unconfirmed", w.s.mail.IsUnconfirmed(2), true)
 	w.operateAll(ConfirmRestore{2})
-	equal(t, "unconfirmed", w.s.Mail().IsUnconfirmed(2), false)
+	equal(t, "unconfirmed", w.s.mail.IsUnconfirmed(2), false)
 }
 
 // An accepted address is a single address for net/mail too, and needs no quoting.
@@ -304,14 +304,14 @@ func TestMailFailures(t *testing.T) {
 		w.send("bob", "ada", "hi")
 		w.at.Time += hourNs
 		w.openBatches()
-		id := w.s.Mail().Queued()[0]
+		id := w.s.mail.Queued()[0]
 		w.internal(NoteMailFailures{Failures: []FailedItem{{id, "550 No", isFinal}}})
 		return id
 	}
 	want := func(when string, want ...MailFailure) {
 		t.Helper()
 		w.s = w.reload()
-		got := w.s.Mail().Failures(w.at.Time)
+		got := w.s.mail.Failures(w.at.Time)
 		for i := range got {
 			got[i].AgeNs = 0
 		}

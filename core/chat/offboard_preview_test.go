@@ -69,7 +69,7 @@ func withLeaver(t *testing.T, level uint8) *leaver {
 	if level >= Level11 {
 		w.createSection("lea", "Job search", 7)
 		w.addEmail("lea", "lea@example.org")
-		w.internal(NoteMailFailures{Failures: []FailedItem{{w.s.Mail().Queued()[0], "550 No", true}}})
+		w.internal(NoteMailFailures{Failures: []FailedItem{{w.s.mail.Queued()[0], "550 No", true}}})
 	}
 	if level >= Level13 {
 		w.must(dev("lea"), keywordsAre("merger"))

@@ -126,12 +126,12 @@ func (c UseReset) apply(s *State, x execution) {
 	if x.out.Result = a.refusal(x.at, s.auth.refuseEntry(x, a)); x.out.Result.Code != OK {
 		return
 	}
-	address := s.Mail().invitedAddress(x.evidence.Invite)
+	address := s.mail.invitedAddress(x.evidence.Invite)
 	s.revocations.recordResetUse(a, x.evidence.Invite)
 	r := revocation{event: OnReset, account: a, kinds: kindsOf(AddressCredential)}
-	wasEmailed := s.Mail().hasReset(a.uid, x.evidence.Invite, x.at.Time)
+	wasEmailed := s.mail.hasReset(a.uid, x.evidence.Invite, x.at.Time)
 	if !wasEmailed {
-		s.Mail().revokeAddress(x, a) // an attacker with the old password may have added the address
+		s.mail.revokeAddress(x, a) // an attacker with the old password may have added the address
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)
 	s.endAllDevices(x.at, a, "a password reset", x.out)
@@ -140,7 +140,7 @@ func (c UseReset) apply(s *State, x execution) {
 	if wasEmailed {
 		s.revocations.recordUse(x, a, addressID)
 	}
-	s.Mail().offerAddress(x.at, a, address)
+	s.mail.offerAddress(x.at, a, address)
 }
 
 func (UseReset) audit(*Outcome) string { return "set a new password with a reset link" }
@@ -159,7 +159,7 @@ func compareReset(l *resetLink, uid UID) int { return cmp.Compare(l.account, uid
 // HasReset reports whether the code with this hash resets the password of the account called name, at a cluster time.
 func (au *Auth) HasReset(name string, hash InviteHash, now int64) bool {
 	uid, _ := au.s.Lookup(name)
-	if au.s.Mail().hasReset(uid, hash, now) {
+	if au.s.mail.hasReset(uid, hash, now) {
 		return true
 	}
 	l := lookup(au.resets, uid, compareReset)
@@ -177,7 +177,7 @@ func (au *Auth) putReset(l *resetLink) {
 // replaceReset gives an account a new reset link, which revokes its previous one.
 func (au *Auth) replaceReset(l *resetLink) {
 	if old := lookup(au.resets, l.account, compareReset); old != nil {
-		au.s.Mail().eraseInvitation(old.hash, old.account)
+		au.s.mail.eraseInvitation(old.hash, old.account)
 	}
 	au.putReset(l)
 	au.s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
@@ -206,7 +206,7 @@ func (au *Auth) deleteResets(matches func(*resetLink) bool) {
 	au.resets = slices.DeleteFunc(au.resets, func(l *resetLink) bool {
 		ends := matches(l)
 		if ends {
-			au.s.Mail().eraseInvitation(l.hash, l.account)
+			au.s.mail.eraseInvitation(l.hash, l.account)
 			au.s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
 			au.s.revocations.forget(l.credential())
 		}

@@ -37,7 +37,7 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 	SetBucket{URL: s.files.Bucket().URL, Epoch: c.Epoch}.apply(s, x)
 	s.notifications.confirmWebPush(c.Epoch, x.out)
 	s.sso.confirmProvider(c.Epoch)
-	s.Mail().confirmRestore(c.Epoch)
+	s.mail.confirmRestore(c.Epoch)
 	s.Schedules().confirmRestore(x.at, c.Epoch)
 	if s.domain != nil {
 		next := s.domain.Clone()

@@ -159,8 +159,8 @@ func (c *historyComparison) compareLink(before, after providerLink) {
 }
 
 func (c *historyComparison) compareAddresses(a, b *account) {
-	before := c.restored.Mail().Email(a.uid)
-	after := c.later.Mail().Email(a.uid)
+	before := c.restored.mail.Email(a.uid)
+	after := c.later.mail.Email(a.uid)
 	mayBeNewer := c.hasDiverged && !c.hasNewCredential(a, b)
 	switch {
 	case before.Address == "" || mayBeNewer:

@@ -169,7 +169,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		s.dismissFromWarningRooms(x)
 		s.setGuest(a, a.isGuest() || c.Op == restrictToGuest)
 	case restrictAddress:
-		s.Mail().removeAddress(a, x.out)
+		s.mail.removeAddress(a, x.out)
 	case restrictSender:
 		if other := s.byUID(UID(c.ID)); other.isLiving() && other != a && !a.blocks(other) {
 			s.addBlock(a, other)
@@ -228,7 +228,7 @@ func (c RestrictRestore) revokeLink(s *State, a *account) {
 		}
 	}
 	if e := a.email(); e != nil && (isMeant(e.confirm.hash) || isMeant(e.reset.hash)) {
-		s.Mail().cancelLinks(a)
+		s.mail.cancelLinks(a)
 	}
 }
 

@@ -170,8 +170,8 @@ func (c *historyComparison) compareProvider() {
 }
 
 func (c *historyComparison) compareRelay() {
-	was := c.restored.Mail().Relay()
-	later := c.later.Mail().Relay()
+	was := c.restored.mail.Relay()
+	later := c.later.mail.Relay()
 	switch {
 	case !was.IsOn() || c.hasDiverged:
 	case later.Server != was.Server || later.PublicURL != was.PublicURL:

@@ -264,7 +264,7 @@ func (rv *Revocations) carryOut(x execution, r revocation) {
 	}
 	// A pending confirmation or emailed reset link is short-lived, and isn't tied to a device.
 	if revocationTable[r.event].verdicts[AddressCredential] == revoked && r.keep&KeepAddress == 0 {
-		rv.s.Mail().cancelLinks(r.account)
+		rv.s.mail.cancelLinks(r.account)
 	}
 	isHolding := false
 	for _, st := range r.steps {
@@ -313,7 +313,7 @@ func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
 	case st.kind == PasskeyCredential:
 		rv.revokePasskey(a, a.factors().passkey(st.id))
 	case st.kind == AddressCredential:
-		s.Mail().revokeAddress(x, a)
+		s.mail.revokeAddress(x, a)
 	case st.kind == BotCredential && st.verdict == revoked:
 		rv.revokeToken(x, s.program(UID(st.id)))
 		s.Schedules().holdForReview(s.byUID(UID(st.id)), x.out)

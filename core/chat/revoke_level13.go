@@ -62,7 +62,7 @@ func (rv *Revocations) revokeCreated(x execution, a *account, keep Keep) {
 		s.auth.endResets(a, false)
 	}
 	if keep&KeepAddress == 0 {
-		s.Mail().revokeForeignAddress(x, a)
+		s.mail.revokeForeignAddress(x, a)
 	}
 }
 

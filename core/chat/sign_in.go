@@ -46,14 +46,14 @@ func (c SignIn) apply(s *State, x execution) {
 		return
 	}
 	a := who.account
-	address := s.Mail().invitedAddress(x.evidence.Invite)
+	address := s.mail.invitedAddress(x.evidence.Invite)
 	if who.needsLink {
 		a = s.sso.admitIdentity(x, c, who)
 		s.sso.announceAdmission(x, a, who)
 	}
 	s.enter(x, a, c.Label)
-	if s.Mail().findInvitation(x.evidence.Invite) == nil { // the link was used
-		s.Mail().offerAddress(x.at, a, address)
+	if s.mail.findInvitation(x.evidence.Invite) == nil { // the link was used
+		s.mail.offerAddress(x.at, a, address)
 	}
 	x.out.Result.Label = a.name
 	x.out.Result.Sent = who.account == nil

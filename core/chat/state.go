@@ -48,7 +48,6 @@ type State struct {
 	domain *tlsdomain.Domain // nil: none
 
 	threadBacklog rowSet[threadBacklog] // see ThreadIndex
-	mail          mailState             // see Mail
 
 	releasedNames rowSet[releasedName]
 
@@ -89,6 +88,7 @@ type State struct {
 	rooms         RoomSet
 	files         Files
 	notifications Notifications
+	mail          Mail
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -133,6 +133,7 @@ func (s *State) empty() {
 	s.rooms.s = s
 	s.files.s = s
 	s.notifications.s = s
+	s.mail.s = s
 }
 
 // Settings are those in force.
@@ -168,7 +169,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 		}
 		s.revocations.finishEntry(x)
 		s.notifications.updateAlerts(out)
-		s.Mail().requestPurge(at)
+		s.mail.requestPurge(at)
 		s.finish(x, cmd)
 	case info.From.Any(FromAdmins):
 		out.Result.Code = NotAdmin
@@ -210,6 +211,6 @@ func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 		cmd.apply(s, execution{at: at, out: out})
 		s.revocations.finishEntry(execution{at: at, out: out})
 		s.notifications.updateAlerts(out)
-		s.Mail().requestPurge(at)
+		s.mail.requestPurge(at)
 	}
 }

@@ -133,7 +133,7 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		stop.ID = st.id
 		stop.Name = r.account.factors().passkey(st.id).Name
 	case AddressCredential:
-		stop.Name = s.Mail().addedAddress(r.account)
+		stop.Name = s.mail.addedAddress(r.account)
 	case BotCredential, HookCredential:
 		cause := rv.pauseOf(UID(st.id))
 		if cause != 0 && state == StopContinues {
