@@ -35,7 +35,7 @@ func (g *Gateway) ReadStateAsBot(
 ) string {
 	s := g.server
 	try := func(state *chat.State) string {
-		bot, code := state.BotOf(hash)
+		bot, code := state.Bots().ByToken(hash)
 		if code != chat.OK {
 			return string(code)
 		}
@@ -132,7 +132,7 @@ func (g *Gateway) ExplainMissedMentions(ctx context.Context, token chat.InviteHa
 	missed := make(chan string, 1)
 	g.server.post(happening{reached: func() {
 		s := g.server.machine.Chat()
-		sender, _ := s.FindPost(token, chat.PostKey{})
+		sender, _ := s.Bots().FindPost(token, chat.PostKey{})
 		missed <- s.ExplainMissedMentions(sender.UID, in, body)
 	}})
 	select {
@@ -196,7 +196,7 @@ func (g *Gateway) RecordBotError(hash chat.InviteHash, word, method, channel str
 			word = chat.PausedRefusal
 			return true
 		}
-		r, _ := state.FindPost(hash, chat.PostKey{})
+		r, _ := state.Bots().FindPost(hash, chat.PostKey{})
 		return r.Code == chat.OK
 	}
 	line := func(text string) string {
@@ -245,7 +245,7 @@ func (g *Gateway) replicateBotErrors(ctx context.Context) {
 			case <-g.botErrors.wake:
 			case <-ctx.Done():
 			}
-		case s.checkLocalState(func(state *chat.State) bool { return state.ShouldRecordRefusal(c) }):
+		case s.checkLocalState(func(state *chat.State) bool { return state.Bots().ShouldRecordRefusal(c) }):
 			_, _ = s.queryUntilFinal(ctx, replica.Operate{Command: c}) // best effort: the bot's next error tries again
 			spentUntil = max(spentUntil, s.now()) + botErrorInterval
 			rest(ctx, spentUntil-s.now()-botErrorBurst*botErrorInterval)

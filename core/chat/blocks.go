@@ -203,13 +203,13 @@ func dropBlocks(s *State, msg *Message, out *Outcome) {
 
 // MayHaveBlocks reports whether a message's author is or was a bot. Readers can skip BlocksRanges for other messages.
 func (s *State) MayHaveBlocks(msg *Message) bool {
-	p := s.program(msg.Author)
+	p := s.bots.find(msg.Author)
 	return s.level >= levelInteractions && p != nil && !p.account.isLabel()
 }
 
 // LongestBlocks returns the size of the blocks that a read must expect with each message.
-func (s *State) LongestBlocks() int {
-	if len(s.programs.all) == 0 {
+func (bs *Bots) LongestBlocks() int {
+	if len(bs.all) == 0 {
 		return 0
 	}
 	return MaxBlocksBytes

@@ -54,17 +54,17 @@ func (c CreateBot) fields(v *codec.Visitor) Command {
 
 func (c CreateBot) apply(s *State, x execution) {
 	badName := s.refuseNewName(x.at.Level, c.Name)
-	switch bearer, holder := s.recipient(c.Name), s.programs.byHash[c.Hash]; {
+	switch bearer, holder := s.recipient(c.Name), s.bots.byHash[c.Hash]; {
 	case holder != nil && holder.account == bearer:
 		x.out.Result.UID = bearer.uid
 	case badName.Code != OK:
 		x.out.Result = badName
-	case !s.isFreeToken(c.Hash):
+	case !s.bots.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken
 	default:
 		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
-		s.setToken(s.markProgram(a), c.Hash)
-		s.recordTokenHolder(x, s.program(a.uid))
+		s.bots.setToken(s.bots.register(a), c.Hash)
+		s.bots.recordTokenHolder(x, s.bots.find(a.uid))
 		limitBacklog(s, x.at, a.uid)
 		x.out.Result = Result{UID: a.uid, Recreated: a.recreated}
 		x.out.Name = a.name
@@ -102,14 +102,14 @@ func (c SetBotToken) apply(s *State, x execution) {
 	if a == nil {
 		return
 	}
-	switch p := s.program(a.uid); {
+	switch p := s.bots.find(a.uid); {
 	case p == nil:
 		x.out.Result = Result{Code: NotBot}
 	case p.hash == c.Hash:
-	case s.programs.byHash[c.Hash] != nil:
+	case s.bots.byHash[c.Hash] != nil:
 		x.out.Result = Result{Code: BadToken}
 	default:
-		s.replaceToken(x, p, c.Hash)
+		s.bots.replaceToken(x, p, c.Hash)
 		s.revocations.revoke(x, revocation{event: OnNewPassword, account: a, keep: c.Keep})
 		x.out.Name = a.name
 		if p.hasToken() {
@@ -118,38 +118,38 @@ func (c SetBotToken) apply(s *State, x execution) {
 	}
 }
 
-func (s *State) replaceToken(x execution, bot *program, hash InviteHash) {
+func (bs *Bots) replaceToken(x execution, bot *program, hash InviteHash) {
 	credential := ""
-	s.setToken(bot, hash)
+	bs.setToken(bot, hash)
 	if bot.hasToken() {
 		credential = TokenCredential(hash)
-		s.recordTokenHolder(x, bot)
+		bs.recordTokenHolder(x, bot)
 	}
-	s.setPassword(x.at, bot.account, credential)
-	s.closeAll(bot.account, nil, DeviceClosed, x.out)
+	bs.s.setPassword(x.at, bot.account, credential)
+	bs.s.closeAll(bot.account, nil, DeviceClosed, x.out)
 }
 
 // recordTokenHolder records who received a bot's new token, which is normally the caller. If the caller is itself a bot
 // below feature level 13, the account responsible for the caller's own token is recorded instead.
-func (s *State) recordTokenHolder(x execution, bot *program) {
-	s.revocations.recordCreator(x, bot.credential())
+func (bs *Bots) recordTokenHolder(x execution, bot *program) {
+	bs.s.revocations.recordCreator(x, bot.credential())
 	holder := cmp.Or(x.by(), bot.account.uid)
-	switch caller := s.program(x.by()); {
+	switch caller := bs.find(x.by()); {
 	case caller == nil:
-	case s.level < levelRevocation:
+	case bs.s.level < levelRevocation:
 		holder = cmp.Or(caller.responsible, holder)
-	case s.descendsFrom(caller, bot):
+	case bs.descendsFrom(caller, bot):
 		return // two bots that held each other's tokens would escape the revocation of their real holder
 	}
 	if x.at.Level >= levelTokenHolders {
-		s.setResponsibleUser(bot, holder)
+		bs.setResponsibleUser(bot, holder)
 	}
 }
 
 // descendsFrom reports whether a bot's token was issued to another bot, directly or through further bots.
-func (s *State) descendsFrom(bot, ancestor *program) bool {
-	for range s.programs.all { // a bot that an operator created is its own holder, so bound the walk
-		bot = s.program(bot.responsible)
+func (bs *Bots) descendsFrom(bot, ancestor *program) bool {
+	for range bs.all { // a bot that an operator created is its own holder, so bound the walk
+		bot = bs.find(bot.responsible)
 		if bot == nil || bot == ancestor {
 			break
 		}
@@ -157,14 +157,14 @@ func (s *State) descendsFrom(bot, ancestor *program) bool {
 	return bot == ancestor
 }
 
-func (s *State) tokenHolder(a *account) string {
-	switch p := s.program(a.uid); {
+func (bs *Bots) tokenHolder(a *account) string {
+	switch p := bs.find(a.uid); {
 	case p == nil || !p.hasToken() || p.responsible == 0:
 		return ""
 	case p.responsible == a.uid:
 		return "an operator"
 	default:
-		return s.ShownName(p.responsible)
+		return bs.s.ShownName(p.responsible)
 	}
 }
 

@@ -4,15 +4,15 @@ package chat
 // submitted them, but take no lease and fence no device. Any number of servers and devices can therefore act for one
 // bot concurrently.
 
-// BotOf returns the bot whose token has this hash. It rejects any other token with NoSuchHook, a suspended bot with
+// ByToken returns the bot whose token has this hash. It rejects any other token with NoSuchHook, a suspended bot with
 // Suspended, and a paused bot with Paused.
-func (s *State) BotOf(hash InviteHash) (UID, Code) {
-	switch p := s.programs.byHash[hash]; {
+func (bs *Bots) ByToken(hash InviteHash) (UID, Code) {
+	switch p := bs.byHash[hash]; {
 	case p == nil || p.room != 0:
 		return 0, NoSuchHook
 	case p.account.suspended:
 		return 0, Suspended
-	case s.revocations.pauseOf(p.account.uid) != 0:
+	case bs.s.revocations.pauseOf(p.account.uid) != 0:
 		return 0, Paused
 	default:
 		return p.account.uid, OK
@@ -21,16 +21,16 @@ func (s *State) BotOf(hash InviteHash) (UID, Code) {
 
 // UploaderOf is like BotOf, but it also accepts the token of a webhook. Servers upload the full text of a long post on
 // its behalf.
-func (s *State) UploaderOf(hash InviteHash) (UID, Code) {
-	if p := s.programs.byHash[hash]; p != nil && s.isUploadingHook(p.account.uid) {
+func (bs *Bots) UploaderOf(hash InviteHash) (UID, Code) {
+	if p := bs.byHash[hash]; p != nil && bs.isUploadingHook(p.account.uid) {
 		return p.account.uid, OK
 	}
-	return s.BotOf(hash)
+	return bs.ByToken(hash)
 }
 
-func (s *State) isUploadingHook(uid UID) bool {
-	p := s.program(uid)
-	return s.level >= levelHookUploads && p != nil && p.isHook() && s.revocations.pauseOf(uid) == 0
+func (bs *Bots) isUploadingHook(uid UID) bool {
+	p := bs.find(uid)
+	return bs.s.level >= levelHookUploads && p != nil && p.isHook() && bs.s.revocations.pauseOf(uid) == 0
 }
 
 // InnerCommand decodes the command that this Post wraps. It returns nil if bots may not submit that command, even at the
@@ -62,7 +62,7 @@ func isBotCommand(cmd Command, level uint8) bool {
 	return false
 }
 
-func (s *State) applyBotCommand(x execution, p *program, c *Post) {
+func (bs *Bots) applyCommand(x execution, p *program, c *Post) {
 	cmd := c.InnerCommand()
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
 	if !isBotCommand(cmd, x.at.Level) || err != nil || p.room != 0 {
@@ -72,13 +72,13 @@ func (s *State) applyBotCommand(x execution, p *program, c *Post) {
 	x.device = &device{owner: p.account}
 	x.evidence = evidence
 	x.out.Result = Result{}
-	if cost := s.dailyCost(x.at, x.device, cmd, new(cmd.info())); cost > 0 {
-		s.applyWithinDay(cmd, x, cost)
+	if cost := bs.s.dailyCost(x.at, x.device, cmd, new(cmd.info())); cost > 0 {
+		bs.s.applyWithinDay(cmd, x, cost)
 	} else {
-		cmd.apply(s, x)
+		cmd.apply(bs.s, x)
 	}
 	if x.out.Result.Code == OK {
-		s.savePost(x, p, c)
+		bs.savePost(x, p, c)
 	}
 	record(x.at, p.account.name, cmd, x.out)
 }

@@ -44,16 +44,16 @@ func TestBotRecordEndsWithItsBot(t *testing.T) {
 	}
 	again := NoteRefusal{roboHash, refusal}
 	again.Refusal.Date += 59_000
-	equal(t, "the same within a minute", w.s.ShouldRecordRefusal(again), false)
+	equal(t, "the same within a minute", w.s.bots.ShouldRecordRefusal(again), false)
 	again.Refusal.Date += 1000
-	equal(t, "the same later", w.s.ShouldRecordRefusal(again), true)
+	equal(t, "the same later", w.s.bots.ShouldRecordRefusal(again), true)
 
 	w.operated(SetBotToken{Name: "robo"}, OK)
 	shown := w.reload().admin.Accounts("robo", 1)[0]
 	equal(t, "shown", [2]any{shown.Options, shown.LastRefusal},
 		[2]any{BotOptions{EditEvents: true}, refusal})
 	w.operated(DeleteUser{Name: "robo", UID: shown.UID}, OK)
-	equal(t, "records", len(w.reload().bots), 0)
+	equal(t, "records", len(w.reload().bots.records), 0)
 }
 
 // A bot has legacy-api from the start if the state tells that it is older than level 9. The
@@ -100,9 +100,9 @@ func TestSetLegacyAPI(t *testing.T) {
 	var bot UID
 	for _, value := range []uint64{1, 1, 0, 0, 1} {
 		bot = w.operated(SetBotOption{"robo", BotLegacyAPI, value}, OK).UID
-		equal(t, "options", w.reload().BotOptions(bot), BotOptions{EditEvents: true})
+		equal(t, "options", w.reload().bots.Options(bot), BotOptions{EditEvents: true})
 		equal(t, "stored", storedLegacy(w.reload(), bot) == LegacyAPI, value == 1)
 	}
 	w.operated(DeleteUser{Name: "robo", UID: bot}, OK)
-	equal(t, "rows", len(w.reload().botOptions.rows), 0)
+	equal(t, "rows", len(w.reload().bots.laterOptions.rows), 0)
 }

@@ -89,7 +89,7 @@ func (rv *Revocations) partsOf(a *account) (list []credential) {
 
 // transferable lists the credentials that any account may know.
 func (rv *Revocations) transferable() (list []credential) {
-	for _, p := range rv.s.programs.all {
+	for _, p := range rv.s.bots.all {
 		if p.hasToken() {
 			list = append(list, p.credential())
 		}

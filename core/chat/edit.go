@@ -105,7 +105,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	s.imports.invalidateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
 	out := x.out
-	msg.Program = s.IsProgram(msg.Author)
+	msg.Program = s.bots.IsProgram(msg.Author)
 	msg.Edited = at.Index
 	out.Edited = &out.said
 	out.said = msg
@@ -527,7 +527,7 @@ func (s *State) WithRevisions(msg Message, revisions []Revision) Message {
 			msg.RemovedBy = s.ShownName(rev.RemovedBy)
 		}
 	}
-	msg.Program = s.IsProgram(msg.Author)
+	msg.Program = s.bots.IsProgram(msg.Author)
 	if !msg.Unsent() {
 		msg.Files = s.files.Attachments(msg.Index)
 	}

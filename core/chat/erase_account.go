@@ -95,7 +95,7 @@ func (er *Erasure) eraseAccount(x execution, a *account) {
 		s.notifications.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
 	}
 	s.reports.eraseAccount(x, a)
-	s.retireProgram(a)
+	s.bots.retire(a)
 	s.imports.pruneOpenThreads()
 	er.startBlankingWalk(at)
 	x.out.ErasedChanged = true

@@ -99,7 +99,7 @@ func (fs *Files) attach(list []*file, msg *Message, out *Outcome) {
 	}
 	for i, f := range list {
 		fs.change(f, out, func() {
-			if fs.s.level < levelBotFileKeys || !fs.s.IsProgram(f.owner) {
+			if fs.s.level < levelBotFileKeys || !fs.s.bots.IsProgram(f.owner) {
 				f.upload = 0
 			}
 			f.use = inMessage

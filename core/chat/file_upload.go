@@ -140,7 +140,7 @@ func (fs *Files) refuseUpload(owner UID, size int64, isAttempt func(*file) bool)
 		mayWait = s.sizes.WaitingImports
 	}
 	switch a := s.byUID(owner); {
-	case owner != 0 && !a.isLiving() && !s.isUploadingHook(owner):
+	case owner != 0 && !a.isLiving() && !s.bots.isUploadingHook(owner):
 		return Result{Code: NoSuchUser}
 	case size <= 0:
 		return Result{Code: Empty}
@@ -162,11 +162,11 @@ func (fs *Files) refuseUpload(owner UID, size int64, isAttempt func(*file) bool)
 // quotaUsage returns the bytes that count against an uploader's file-quota. As with the daily limit (see quotaKey), all
 // webhooks of one responsible user share a quota, including the revoked ones.
 func (fs *Files) quotaUsage(owner UID) (bytes int64) {
-	if !fs.s.isUploadingHook(owner) {
+	if !fs.s.bots.isUploadingHook(owner) {
 		return fs.bytesOf[owner]
 	}
-	key := fs.s.program(owner).quotaKey()
-	for _, p := range fs.s.programs.all {
+	key := fs.s.bots.find(owner).quotaKey()
+	for _, p := range fs.s.bots.all {
 		if p.quotaKey() == key {
 			bytes += fs.bytesOf[p.account.uid]
 		}

@@ -109,13 +109,13 @@ func (im *Imports) createAccount(at Stamp, name string, role ImportRole, p profi
 		a = s.newAccount(at, name, "")
 		s.putProfile(a, p)
 	} else {
-		a = s.addAuthor(at, name)
+		a = s.bots.addAuthor(at, name)
 	}
 	switch role {
 	case AsMember:
 		s.rooms.joinAsNewcomer(a)
 	case AsBot, AsLabel:
-		s.markProgram(a)
+		s.bots.register(a)
 	}
 	return a
 }

@@ -139,7 +139,7 @@ func (im *Imports) makePrivate(r *room) {
 		}
 	}
 	for _, c := range s.revocations.transferable() {
-		if c.kind == HookCredential && r.hasHook(s.program(UID(c.id))) {
+		if c.kind == HookCredential && r.hasHook(s.bots.find(UID(c.id))) {
 			for _, k := range s.revocations.knowersOf(c) {
 				s.revocations.noteRoomLoss(execution{}, s.byUID(k.account), r, false)
 			}

@@ -187,7 +187,7 @@ func (im *Imports) RoomAccess(id ConversationID) RoomAccess {
 
 // HookNames lists the webhooks of a room, which a restored copy doesn't get. It does not check permissions.
 func (im *Imports) HookNames(id ConversationID) (names []string) {
-	for _, p := range im.s.programs.all {
+	for _, p := range im.s.bots.all {
 		if p.isHook() && p.room == id {
 			names = append(names, p.account.name)
 		}

@@ -217,10 +217,10 @@ func TestNewBotStartsAtItsFirstSocket(t *testing.T) {
 		w.must(dev("socket"), connect)
 		first := w.at.Index
 		w.must(dev("socket"), connect)
-		equal(t, "backlog", w.s.BotOptions(bot).BacklogSec, backlogSec)
-		equal(t, "start", w.reload().SocketStart(bot), first*min(backlogSec, 1))
+		equal(t, "backlog", w.s.bots.Options(bot).BacklogSec, backlogSec)
+		equal(t, "start", w.reload().bots.SocketStart(bot), first*min(backlogSec, 1))
 		w.operated(SetBotOption{Name: "digest", Option: BotBacklog}, OK)
-		equal(t, "start with an unlimited backlog", w.s.SocketStart(bot), 0)
+		equal(t, "start with an unlimited backlog", w.s.bots.SocketStart(bot), 0)
 	}
 }
 
@@ -229,10 +229,10 @@ func TestWebhookKeepsItsLastRefusal(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	note := NoteRefusal{hookHash, BotRefusal{Error: "no_text", Method: "webhook", Date: 1000}}
 	w.operated(note, OK)
-	hooks, _ := w.reload().Hooks(w.lea, w.board)
+	hooks, _ := w.reload().bots.Hooks(w.lea, w.board)
 	equal(t, "refusal", hooks[0].Refusal, note.Refusal)
 	for date, want := range map[int64]bool{10_999: false, 11_000: true} {
-		equal(t, "recorded", w.s.ShouldRecordRefusal(NoteRefusal{hookHash, BotRefusal{Error: "other", Date: date}}), want)
+		equal(t, "recorded", w.s.bots.ShouldRecordRefusal(NoteRefusal{hookHash, BotRefusal{Error: "other", Date: date}}), want)
 	}
 	w.must(dev("lea"), RevokeHook{w.hook})
 	equal(t, "the row remains", w.stores(botTable, "account", row.I(int64(w.hook))), false)
@@ -254,7 +254,7 @@ func TestClickAfterALateClickFails(t *testing.T) {
 func TestWebhooksShareAFileQuota(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	w.must(dev("lea"), CreateHook{Room: w.board, Name: "second", Hash: InviteHash{77}})
-	other, _ := w.s.UploaderOf(InviteHash{77})
+	other, _ := w.s.bots.UploaderOf(InviteHash{77})
 	w.operated(Set{"file-quota", "1000"}, OK)
 	w.internal(ReserveFile{Upload: Upload{Owner: w.hook, Key: 1, Size: 600, Name: "a.txt"}, LifeNs: 3600 * second})
 	w.must(dev("lea"), RevokeHook{w.hook})
@@ -267,7 +267,7 @@ func TestWebhooksShareAFileQuota(t *testing.T) {
 func TestReadsExpectBlocks(t *testing.T) {
 	w := withApprover(t)
 	fetched, _, _ := BlocksOf(w.store.rows(blocksTable))
-	equal(t, "sizes", [...]int{w.s.LongestBlocks(), fetched.Bytes()}, [...]int{MaxBlocksBytes, len(approval.Encode())})
+	equal(t, "sizes", [...]int{w.s.bots.LongestBlocks(), fetched.Bytes()}, [...]int{MaxBlocksBytes, len(approval.Encode())})
 }
 
 // A stored feed keeps the date of an edit.

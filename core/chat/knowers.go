@@ -74,7 +74,7 @@ func (rv *Revocations) ofDevice(d *device) credential {
 
 // isCurrent reports whether a knower is a signed-in device or a valid token.
 func (rv *Revocations) isCurrent(k knower) bool {
-	if p := rv.s.program(k.account); p != nil {
+	if p := rv.s.bots.find(k.account); p != nil {
 		return p.hasToken() && p.asKnower().device == k.device
 	}
 	d := rv.s.devices[k.device]
@@ -118,7 +118,7 @@ func (rv *Revocations) forget(c credential) { removeRow(rv.s, &rv.knowledge, c.k
 
 // callerAs returns the calling device as a knower, or nothing for an operator. a is the caller's account.
 func (rv *Revocations) callerAs(x execution, a UID) []knower {
-	if p := rv.s.program(a); p != nil {
+	if p := rv.s.bots.find(a); p != nil {
 		return []knower{p.asKnower()}
 	} else if a != 0 {
 		return []knower{{account: a, device: x.id}}
@@ -238,7 +238,7 @@ func (rv *Revocations) recordEarlier() {
 		rv.setKnowers(c, knower{account: a.uid, device: known.device})
 		rv.forgetCredentialDevice(a, known.credential)
 	}
-	for _, p := range s.programs.all {
+	for _, p := range s.bots.all {
 		rv.setReasons(p, rv.reasonsOf(p))
 		rv.watchEarlier(p)
 	}
@@ -246,7 +246,7 @@ func (rv *Revocations) recordEarlier() {
 
 func (rv *Revocations) devicesSoFar(a *account) []knower {
 	list := []knower{{account: a.uid}}
-	if p := rv.s.program(a.uid); p != nil {
+	if p := rv.s.bots.find(a.uid); p != nil {
 		return append(list, p.asKnower())
 	}
 	for _, d := range a.devices {

@@ -94,7 +94,7 @@ func (c Raise) fields(v *codec.Visitor) Command {
 func (c Raise) apply(s *State, x execution) {
 	before := s.level
 	if before < levelLegacyBotOptions && c.Level >= levelLegacyBotOptions {
-		s.botOptions.storeLegacy(s, c)
+		s.bots.laterOptions.storeLegacy(s, c)
 	}
 	s.raise(x.at, min(c.Level, levelRevocation))
 	// Administrators who were demoted below level 9 may still be members of WarningRoom.

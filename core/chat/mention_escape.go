@@ -60,7 +60,7 @@ func escapeMentionsOnce(text string, literals []int, mentions func(string) bool)
 func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 	r := s.rooms.find(Where{Name: to})
 	keys := map[string]bool{}
-	if p := s.programs.byHash[hash]; p != nil && p.room != 0 {
+	if p := s.bots.byHash[hash]; p != nil && p.room != 0 {
 		r = s.rooms.byID(p.room)
 	}
 	if r != nil {

@@ -223,7 +223,7 @@ var fates = []struct {
 
 	{"+-+- -+- ---- --", "post", "her webhook posts", func(w *leaver) bool { return w.posts(hookHash) }},
 	{"+-+- -+- ---- --", "paused_program", "it is listed as working", func(w *leaver) bool {
-		list, _ := w.s.Hooks(w.uid("cy"), w.board)
+		list, _ := w.s.bots.Hooks(w.uid("cy"), w.board)
 		return len(list) == 1 && list[0].Paused == 0
 	}},
 	{"+-+- -+- ---- --", "device", "it gets its feed", func(w *leaver) bool {

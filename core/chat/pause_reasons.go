@@ -60,8 +60,8 @@ func (rv *Revocations) inferReason(p *program, cause PauseReason) pause {
 		return pause{event: OnDeparture, root: p.account.uid}
 	}
 	root := p
-	for range s.programs.all { // bots can hold each other's tokens, so bound the walk
-		if holder := s.program(root.responsible); holder != nil && rv.isPaused(holder.account) {
+	for range s.bots.all { // bots can hold each other's tokens, so bound the walk
+		if holder := s.bots.find(root.responsible); holder != nil && rv.isPaused(holder.account) {
 			root = holder
 		}
 	}
@@ -97,9 +97,9 @@ func (rv *Revocations) pause(x execution, p *program, why pause) {
 		return
 	}
 	a := p.account
-	if b := s.botRecord(a.uid); b.refusal.Error == PausedRefusal { // that was during an earlier pause
+	if b := s.bots.record(a.uid); b.refusal.Error == PausedRefusal { // that was during an earlier pause
 		b.refusal = BotRefusal{}
-		putRow(s, &s.bots, b)
+		putRow(s, &s.bots.records, b)
 	}
 	for _, d := range a.devices {
 		if !s.fenced(d) {
@@ -131,7 +131,7 @@ func (rv *Revocations) dropReasons(p *program, matches func(pause) bool) {
 	} else {
 		rv.noteProgram(p, StopPaused, true)
 	}
-	for _, other := range rv.s.programs.all {
+	for _, other := range rv.s.bots.all {
 		if !p.isHook() && other.hasToken() && rv.wasCreatedWith(p, other.credential()) {
 			rv.dropReasons(other, func(why pause) bool { return matches(why) && slices.Contains(all, why) })
 		}
@@ -158,7 +158,7 @@ func (rv *Revocations) lift(a *account, events ...RevocationEvent) {
 		return
 	}
 	for _, stopped := range slices.Clone(rv.pauses) {
-		rv.dropReasons(rv.s.program(stopped.account), func(why pause) bool {
+		rv.dropReasons(rv.s.bots.find(stopped.account), func(why pause) bool {
 			return why.account == a.uid && slices.Contains(events, why.event)
 		})
 	}

@@ -109,13 +109,13 @@ func (c Post) fields(v *codec.Visitor) Command {
 
 // FindPost looks up the post with this key by the holder of this token. It returns the original result and the post's log
 // index, which is 0 if the key is unknown.
-func (s *State) FindPost(hash InviteHash, key PostKey) (r Result, position uint64) {
-	p := s.programs.byHash[hash]
+func (bs *Bots) FindPost(hash InviteHash, key PostKey) (r Result, position uint64) {
+	p := bs.byHash[hash]
 	if p == nil {
 		return Result{Code: NoSuchHook}, 0
 	}
-	if known := s.findPost(p, key); known != nil {
-		members, _ := s.Members(known.conversation)
+	if known := bs.findPost(p, key); known != nil {
+		members, _ := bs.s.Members(known.conversation)
 		return Result{UID: p.account.uid, Conversation: known.conversation, Members: members, Seq: known.seq},
 			known.index
 	}
@@ -123,10 +123,10 @@ func (s *State) FindPost(hash InviteHash, key PostKey) (r Result, position uint6
 }
 
 func (c Post) apply(s *State, x execution) {
-	if x.out.Result, _ = s.FindPost(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
+	if x.out.Result, _ = s.bots.FindPost(c.Hash, c.Key); x.out.Result.Code != OK || x.out.Result.Seq != 0 {
 		return
 	}
-	p := s.programs.byHash[c.Hash]
+	p := s.bots.byHash[c.Hash]
 	x.at.Date = c.Date
 	switch answerable := s.byUID(p.quotaKey() &^ hookUsageBit); {
 	case c.Since < p.lastEvictedPost:
@@ -136,12 +136,12 @@ func (c Post) apply(s *State, x execution) {
 	case s.revocations.pauseOf(p.account.uid) != 0:
 		x.out.Result = Result{Code: Paused}
 	case c.Command != "":
-		s.applyBotCommand(x, p, &c)
+		s.bots.applyCommand(x, p, &c)
 	case s.settings.SendPerSec == 0:
-		s.sendPost(x, p, &c)
+		s.bots.sendPost(x, p, &c)
 	default:
 		if day, ok := s.dailyUsageWith(x, p.quotaKey(), int64(len(c.Body))+rowBytes); ok {
-			s.sendPost(x, p, &c)
+			s.bots.sendPost(x, p, &c)
 			s.saveDailyUsage(p.quotaKey(), day, x.out)
 		}
 	}
@@ -159,8 +159,8 @@ func (p *program) quotaKey() UID {
 
 // PostFanout returns the key of the daily limit that a post is charged to, and the number of room members who receive
 // the post.
-func (s *State) PostFanout(c *Post) (payer UID, members int) {
-	p := s.programs.byHash[c.Hash]
+func (bs *Bots) PostFanout(c *Post) (payer UID, members int) {
+	p := bs.byHash[c.Hash]
 	to := Where{Name: c.To}
 	switch {
 	case p == nil:
@@ -172,13 +172,14 @@ func (s *State) PostFanout(c *Post) (payer UID, members int) {
 			to = info.In
 		}
 	}
-	if r := s.rooms.find(to); r != nil {
+	if r := bs.s.rooms.find(to); r != nil {
 		members = len(r.members)
 	}
 	return p.quotaKey(), members
 }
 
-func (s *State) sendPost(x execution, p *program, c *Post) {
+func (bs *Bots) sendPost(x execution, p *program, c *Post) {
+	s := bs.s
 	out := x.out
 	files, code := s.files.attachmentsOfSend(p.account, &Send{Body: c.Body, Files: c.Files})
 	if r := s.rooms.byID(p.room); code != OK {
@@ -195,31 +196,31 @@ func (s *State) sendPost(x execution, p *program, c *Post) {
 		return
 	}
 	s.files.attach(files, out.Message, out)
-	s.savePost(x, p, c)
+	bs.savePost(x, p, c)
 	out.Result = Result{UID: p.account.uid, Conversation: out.Result.Conversation, Members: out.Result.Members,
 		Seq: out.Result.Seq}
 }
 
 // savePost completes a successful post and stores its key. A post that concerns no message is stored with sequence
 // number 1.
-func (s *State) savePost(x execution, p *program, c *Post) {
+func (bs *Bots) savePost(x execution, p *program, c *Post) {
 	saveLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
-	s.Schedules().checkPost(x.at, p, x.out)
+	bs.s.Schedules().checkPost(x.at, p, x.out)
 	p.posts = append(p.posts, postRecord{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
 	p.lastDate = c.Date
-	s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
-	s.evictPostKeys(p, max(len(p.posts)-s.sizes.KeptPosts, 0))
+	bs.s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
+	bs.evictPostKeys(p, max(len(p.posts)-bs.s.sizes.KeptPosts, 0))
 }
 
 // evictPostKeys evicts the n oldest idempotency keys of a bot or webhook.
-func (s *State) evictPostKeys(p *program, n int) {
+func (bs *Bots) evictPostKeys(p *program, n int) {
 	for _, old := range p.posts[:n] {
 		p.lastEvictedPost = old.index
-		s.touchRow(postTable, rowKey{uint64(p.account.uid), old.index})
+		bs.s.touchRow(postTable, rowKey{uint64(p.account.uid), old.index})
 	}
 	p.posts = p.posts[n:]
-	s.touchProgram(p)
+	bs.touch(p)
 }
 
 // TruncateText truncates text so that its length in bytes, including an ellipsis that marks the cut, does not exceed the
@@ -263,16 +264,16 @@ var postState = &table{
 	Table: postTable, check: checkedElsewhere,
 	// Deleting an account needs no work here, because retireProgram deletes its rows.
 	forget:  outlivesAccounts,
-	loadRow: (*State).loadPost, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.bots.loadPost(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
-		for _, p := range s.programs.all {
+		for _, p := range s.bots.all {
 			for i := range p.posts {
 				each(p.postRow(i))
 			}
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		p := s.program(UID(key[0]))
+		p := s.bots.find(UID(key[0]))
 		if i, found := slices.BinarySearchFunc(p.posts, key[1], func(p postRecord, index uint64) int {
 			return cmp.Compare(p.index, index)
 		}); found {
@@ -287,11 +288,11 @@ func (p *program) postRow(i int) row.Row {
 	return rowOf(postTable, &storedPost{p.account.uid, p.posts[i]})
 }
 
-func (s *State) loadPost(v []row.Value) error {
+func (bs *Bots) loadPost(v []row.Value) error {
 	var stored storedPost
 	keyFits := readRow(v, &stored)
-	p := s.program(stored.account)
-	if p == nil || len(p.posts) == s.sizes.KeptPosts || int64(stored.seq) < 1 || !keyFits {
+	p := bs.find(stored.account)
+	if p == nil || len(p.posts) == bs.s.sizes.KeptPosts || int64(stored.seq) < 1 || !keyFits {
 		return fmt.Errorf("no program %d that can have made the post of entry %d", stored.account, stored.index)
 	}
 	p.posts = append(p.posts, stored.postRecord)

@@ -32,13 +32,13 @@ func (k PostKey) isWithin(windowSec uint64, other PostKey) bool {
 
 // findPost returns the stored post with this key, or else the oldest post that matches it within the bot's
 // deduplication window, or nil.
-func (s *State) findPost(p *program, key PostKey) *postRecord {
+func (bs *Bots) findPost(p *program, key PostKey) *postRecord {
 	for i := range p.posts {
 		if p.posts[i].key == key {
 			return &p.posts[i]
 		}
 	}
-	windowSec := s.BotOptions(p.account.uid).RepeatSec
+	windowSec := bs.Options(p.account.uid).RepeatSec
 	for i := 0; windowSec > 0 && i < len(p.posts); i++ {
 		if p.posts[i].key.isWithin(windowSec, key) {
 			return &p.posts[i]
@@ -49,10 +49,10 @@ func (s *State) findPost(p *program, key PostKey) *postRecord {
 
 // IsDuplicatePost reports whether a post duplicates an earlier one (first) within the bot's deduplication window, although
 // their idempotency keys differ.
-func (s *State) IsDuplicatePost(c, first *Post) bool {
+func (bs *Bots) IsDuplicatePost(c, first *Post) bool {
 	if c.Hash != first.Hash || c.Key == first.Key {
 		return false
 	}
-	b, _ := s.botWithToken(c.Hash)
+	b, _ := bs.recordWithToken(c.Hash)
 	return b.options.RepeatSec > 0 && c.Key.isWithin(b.options.RepeatSec, first.Key)
 }

@@ -63,7 +63,7 @@ func saveLayout(x execution, attachmentsLine uint64) {
 
 // dropLayout deletes the layout row of a deleted or erased message.
 func (s *State) dropLayout(msg *Message, out *Outcome) {
-	if s.level >= levelPostLayouts && s.IsProgram(msg.Author) {
+	if s.level >= levelPostLayouts && s.bots.IsProgram(msg.Author) {
 		s.erasure.deleteRow(layoutTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		layoutKeys.drop(s, msg, out)
 	}

@@ -53,10 +53,10 @@ func TestWhoManagesHooks(t *testing.T) {
 	w.refused(dev("bob"), CreateHook{hookRoom, "ci", InviteHash{2}}, NotAllowed)
 	w.refused(dev("ada"), CreateHook{hookRoom, "ci", hookHash}, BadToken)
 	w.refused(dev("bob"), RevokeHook{hook}, NoSuchHook)
-	_, code := w.s.Hooks(w.uid("bob"), hookRoom)
+	_, code := w.s.bots.Hooks(w.uid("bob"), hookRoom)
 	equal(t, "a member's list", code, NotAllowed)
 	w.operated(SetRole{Name: "cy", Admin: true}, OK)
-	list, _ := w.s.Hooks(w.uid("cy"), Where{})
+	list, _ := w.s.bots.Hooks(w.uid("cy"), Where{})
 	equal(t, "an administrator's list", list[0].Name+list[0].RoomName+list[0].Maker, "cy#alertsada")
 	w.must(dev("cy"), RevokeHook{hook})
 	equal(t, "audit", Audit(RevokeHook{hook}, &w.out), "revoked the webhook cy of #alerts")
@@ -142,7 +142,7 @@ func TestBotToken(t *testing.T) {
 	}
 	uid := w.uid("ci")
 	w.operated(DeleteUser{Name: "ci", UID: uid}, OK)
-	equal(t, "still marked", w.reload().IsProgram(uid), true)
+	equal(t, "still marked", w.reload().bots.IsProgram(uid), true)
 }
 
 // A text is cut between characters.

@@ -45,7 +45,7 @@ func (g *generator) answers() []any {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)
 		rooms, _ := s.rooms.ListRooms(a.uid, "", 999)
 		people, _ := s.People(a.uid, "", 999)
-		hooks, _ := s.Hooks(a.uid, Where{})
+		hooks, _ := s.bots.Hooks(a.uid, Where{})
 		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)
 		all = append(all, s.Sections(a.uid))
 		all = append(all, scheduled, s.Schedules().Totals(), s.Schedules().FirstDue(), s.Schedules().Untold())

@@ -5,11 +5,11 @@ import "slices"
 // This file has the restore rules for bots and webhooks.
 
 func (c *historyComparison) compareTokens() {
-	for _, p := range c.restored.programs.all {
-		if !p.hasToken() || c.laterSelf(p.account) == nil || !c.later.IsProgram(p.account.uid) {
+	for _, p := range c.restored.bots.all {
+		if !p.hasToken() || c.laterSelf(p.account) == nil || !c.later.bots.IsProgram(p.account.uid) {
 			continue
 		}
-		if q := c.later.program(p.account.uid); p.isHook() {
+		if q := c.later.bots.find(p.account.uid); p.isHook() {
 			c.compareHook(p, q)
 		} else if q.account.isLiving() { // the operator may undo a deletion
 			c.compareBot(p, q)
@@ -20,10 +20,10 @@ func (c *historyComparison) compareTokens() {
 // findStopped lists the bots and webhooks that work only in the later state. They need no restriction, but whatever
 // uses them stops, and its owner may not notice.
 func (c *historyComparison) findStopped() {
-	works := func(s *State, uid UID) bool { return s.HasToken(uid) && s.revocations.pauseOf(uid) == 0 }
-	for _, q := range c.later.programs.all {
+	works := func(s *State, uid UID) bool { return s.bots.HasToken(uid) && s.revocations.pauseOf(uid) == 0 }
+	for _, q := range c.later.bots.all {
 		name := q.account.name
-		isOld := uint64(q.account.uid) <= c.shared && c.backup.State.IsProgram(q.account.uid)
+		isOld := uint64(q.account.uid) <= c.shared && c.backup.State.bots.IsProgram(q.account.uid)
 		if !works(c.later, q.account.uid) || (isOld && works(c.backup.State, q.account.uid)) {
 			continue
 		}
@@ -128,7 +128,7 @@ func (c *historyComparison) notePause(p *program, cause PauseReason, change Post
 // a newer account becomes a reason that only a person can end, because the restored cluster may reuse that UID.
 func (c *historyComparison) laterReasons(p *program) []pause {
 	v, _ := findRow(c.later.revocations.reasons, rowKey{uint64(p.account.uid)})
-	if c.later.program(p.account.uid).hash != p.hash {
+	if c.later.bots.find(p.account.uid).hash != p.hash {
 		return nil
 	}
 	list := v.list()
@@ -142,9 +142,9 @@ func (c *historyComparison) laterReasons(p *program) []pause {
 
 func (c *historyComparison) compareWatchedBots() {
 	for _, w := range c.later.revocations.watched {
-		bot := c.restored.program(w.bot)
+		bot := c.restored.bots.find(w.bot)
 		_, isWatched := findRow(c.restored.revocations.watched, w.key())
-		isSameToken := bot != nil && bot.hash == c.later.program(w.bot).hash
+		isSameToken := bot != nil && bot.hash == c.later.bots.find(w.bot).hash
 		if isSameToken && !isWatched && c.restored.level >= levelWatchedBots {
 			c.note(PostBackupChange{Kind: PostBackupUnlisted}, RestrictRestore{Op: restrictWatch, Account: w.knower, ID: uint64(w.bot)})
 		}

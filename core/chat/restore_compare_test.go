@@ -255,8 +255,8 @@ func excessAccess(before, restored, later *State) (problems string) {
 			}
 		}
 		report(restored.erasure.IsErased(a.uid) != later.erasure.IsErased(a.uid), "differs in erasure")
-		if p := restored.program(a.uid); p != nil && p.hasToken() && restored.revocations.pauseOf(a.uid) == 0 {
-			report(p.hash != later.program(a.uid).hash || later.revocations.pauseOf(a.uid) != 0, "has a revoked token")
+		if p := restored.bots.find(a.uid); p != nil && p.hasToken() && restored.revocations.pauseOf(a.uid) == 0 {
+			report(p.hash != later.bots.find(a.uid).hash || later.revocations.pauseOf(a.uid) != 0, "has a revoked token")
 		}
 		report(a.isLiving() != b.isLiving(), "differs in deletion")
 		if !a.isLiving() || !b.isLiving() {

@@ -6,12 +6,12 @@ package chat
 
 // hasPendingWork reports whether the state has work with effects outside the cluster.
 func (s *State) hasPendingWork(now int64) bool {
-	return s.Interactions().hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.hasPendingEnvelopes()
+	return s.Interactions().hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.bots.hasPendingEnvelopes()
 }
 
 func (s *State) dropPendingWork(at Stamp) {
 	s.Interactions().dropPending(at)
-	s.skipPendingEnvelopes(at)
+	s.bots.skipPendingEnvelopes(at)
 	s.notifications.dropAllAlerts()
 	s.mail.dropPending()
 }

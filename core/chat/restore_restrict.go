@@ -106,8 +106,8 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 		for _, a := range s.byKey {
 			s.auth.giveTimeToLink(x.at, a)
 		}
-	case c.Op == restrictPause && s.HasToken(c.Account) && c.Value != 0:
-		c.pause(s, x, s.program(c.Account))
+	case c.Op == restrictPause && s.bots.HasToken(c.Account) && c.Value != 0:
+		c.pause(s, x, s.bots.find(c.Account))
 	}
 }
 
@@ -176,7 +176,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 			s.changed.blocks = append(s.changed.blocks, [2]UID{a.uid, other.uid})
 		}
 	case restrictWatch:
-		if s.level >= levelWatchedBots && s.HasToken(UID(c.ID)) {
+		if s.level >= levelWatchedBots && s.bots.HasToken(UID(c.ID)) {
 			putRow(s, &s.revocations.watched, watchedBot{UID(c.ID), a.uid})
 		}
 	case restrictSchedule:

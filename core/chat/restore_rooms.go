@@ -166,7 +166,7 @@ func (s *State) accessTo(r *room, uid UID) (access roomAccess, isKnown bool) {
 		return access, isKnown
 	}
 	access = roomAccess{account: uid, room: r.thread.id}
-	switch m, p := lookup(r.members, uid, compareMember), s.program(uid); {
+	switch m, p := lookup(r.members, uid, compareMember), s.bots.find(uid); {
 	case uid == 0:
 		access.isArchived = r.archived
 		access.retention = r.retention
@@ -191,7 +191,7 @@ func (s *State) keepLastAccess(r *room) {
 	for _, m := range r.members {
 		keep(m.account.uid)
 	}
-	for _, p := range s.programs.all {
+	for _, p := range s.bots.all {
 		if r.hasHook(p) {
 			keep(p.account.uid)
 		}

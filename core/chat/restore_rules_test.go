@@ -140,7 +140,7 @@ func TestRestoreDropsPendingWork(t *testing.T) {
 
 	w.repeat(nil, everyKind)
 	w.refused(dev("socket"), HandleInteraction{id, ClaimInteraction}, InteractionExpired)
-	equal(t, "delivered through", w.s.BotDelivery(bot).Through, EnvelopePlace{After: length})
+	equal(t, "delivered through", w.s.bots.Delivery(bot).Through, EnvelopePlace{After: length})
 	equal(t, "notifications", w.s.notifications.AlertCount()+w.s.mail.unsent, 0)
 	w.at.Time += 2 * interactionKeptNs
 	w.internal(ExpireInteractions{})

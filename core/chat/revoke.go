@@ -210,7 +210,7 @@ func (p *planner) decide(c credential, root UID) {
 		root = UID(c.id)
 	}
 	for _, other := range p.shared {
-		if p.wasCreatedWith(p.s.program(UID(c.id)), other) {
+		if p.wasCreatedWith(p.s.bots.find(UID(c.id)), other) {
 			p.decide(other, root)
 		}
 	}
@@ -236,7 +236,7 @@ func (p *planner) givesLostRight(c credential) bool {
 	s := p.s
 	switch {
 	case p.event == OnRoomLoss && c.kind == HookCredential:
-		return p.room.hasHook(s.program(UID(c.id)))
+		return p.room.hasHook(s.bots.find(UID(c.id)))
 	case p.event == OnRoomLoss && c.kind == BotCredential: // an administrator can obtain any bot's token anyway
 		return !p.account.admin && p.room.readableBy(s.byUID(UID(c.id)))
 	case p.event == OnRoomLoss && c.kind == InviteCredential:
@@ -246,7 +246,7 @@ func (p *planner) givesLostRight(c credential) bool {
 	case p.event == OnDemotion && c.kind == BotCredential:
 		return readsMore(s.byUID(UID(c.id)), p.account)
 	case p.event == OnDemotion && c.kind == HookCredential:
-		r := s.rooms.byID(s.program(UID(c.id)).room)
+		r := s.rooms.byID(s.bots.find(UID(c.id)).room)
 		return r.key == WarningRoom && r.private
 	case p.event == OnDemotion && c.kind == InviteCredential:
 		return c.holder == p.account.uid || s.invites.adminUses(p.inviteOf(c), s.level) > 0
@@ -273,7 +273,7 @@ func (rv *Revocations) carryOut(x execution, r revocation) {
 		case st.verdict == optedOut && x.by() == r.account.uid:
 			rv.addCaller(x, st.credential) // an intruder could otherwise keep what another stolen device knew
 		case st.verdict == optedOut && r.event == OnSuspension && rv.pauseOf(UID(st.id)) != 0:
-			rv.noteProgram(rv.s.program(UID(st.id)), StopPaused, true) // a retry names it again
+			rv.noteProgram(rv.s.bots.find(UID(st.id)), StopPaused, true) // a retry names it again
 		case st.verdict == listed:
 			rv.note(rv.describe(st, &r))
 		case st.verdict == continues && st.kind == BotCredential && r.event == OnDemotion:
@@ -293,7 +293,7 @@ func (rv *Revocations) exists(c credential) bool {
 	case DeviceCredential:
 		return s.devices[c.device] != nil
 	case BotCredential, HookCredential:
-		return s.HasToken(UID(c.id))
+		return s.bots.HasToken(UID(c.id))
 	case InviteCredential:
 		return s.invites.findInvite(c.hash) >= 0
 	case ResetCredential:
@@ -315,10 +315,10 @@ func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
 	case st.kind == AddressCredential:
 		s.mail.revokeAddress(x, a)
 	case st.kind == BotCredential && st.verdict == revoked:
-		rv.revokeToken(x, s.program(UID(st.id)))
+		rv.revokeToken(x, s.bots.find(UID(st.id)))
 		s.Schedules().holdForReview(s.byUID(UID(st.id)), x.out)
 	case st.kind == BotCredential, st.kind == HookCredential:
-		rv.pause(x, s.program(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
+		rv.pause(x, s.bots.find(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
 	case st.verdict == narrowed:
 		s.invites.dropRoom(rv.inviteOf(st.credential), r.room)
 	case st.kind == InviteCredential:
@@ -341,7 +341,7 @@ func (rv *Revocations) revokePasskey(a *account, k *storedPasskey) {
 // revokeToken revokes a bot's token because someone who knows it has left.
 func (rv *Revocations) revokeToken(x execution, bot *program) {
 	rv.noteProgram(bot, StopRevoked, false)
-	rv.s.replaceToken(x, bot, InviteHash{})
+	rv.s.bots.replaceToken(x, bot, InviteHash{})
 }
 
 // noteRoomLoss is called when an account may have lost access to a room. isForced is false if it has left the room

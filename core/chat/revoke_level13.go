@@ -74,7 +74,7 @@ const maxNamedPrograms = 20
 func (rv *Revocations) endHeldTokens(x execution, a *account) {
 	s := rv.s
 	var bots []string
-	for _, p := range s.programs.all {
+	for _, p := range s.bots.all {
 		if p.isHeldBy(a) && !p.isHook() {
 			rv.revokeLeaversToken(x, p)
 			s.Schedules().holdForReview(p.account, x.out)
@@ -105,7 +105,7 @@ func (rv *Revocations) pauseHeldBy(x execution, holder *account, cause PauseReas
 }
 
 func (rv *Revocations) pauseWhere(x execution, cause PauseReason, matches func(*program) bool) {
-	for _, p := range rv.s.programs.all {
+	for _, p := range rv.s.bots.all {
 		if matches(p) {
 			rv.pauseAtLevel13(x, p, cause)
 		}
@@ -135,7 +135,7 @@ func (rv *Revocations) pauseTree(x execution, root, p *program, cause PauseReaso
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.invites.endInvitesOf(a)
 		s.auth.endResets(a, false)
-		for _, held := range s.programs.all {
+		for _, held := range s.bots.all {
 			if held != root && held.isHeldBy(a) {
 				rv.pauseTree(x, root, held, cause)
 			}
@@ -181,7 +181,7 @@ func (rv *Revocations) endSuspensionPauses(holder *account) {
 // endSuspensionPausesBelow descends through bots that stay paused for another reason, as pauseTree does. It starts at an
 // account that isn't paused, so it can't enter a cycle.
 func (rv *Revocations) endSuspensionPausesBelow(holder *account) {
-	for _, p := range rv.s.programs.all {
+	for _, p := range rv.s.bots.all {
 		if !p.isHeldBy(holder) {
 			continue
 		}
@@ -197,7 +197,7 @@ func (rv *Revocations) endSuspensionPausesBelow(holder *account) {
 // the earlier rules.
 func (rv *Revocations) pauseAbandoned(x execution) {
 	s := rv.s
-	for _, p := range s.programs.all {
+	for _, p := range s.bots.all {
 		holder := s.byUID(p.responsible)
 		if holder == nil || !p.isHeldBy(holder) {
 			continue
@@ -219,13 +219,13 @@ func (rv *Revocations) pauseAbandoned(x execution) {
 // handOverPrograms revokes, pauses or keeps the bots and webhooks of a departing user. The successor may be nil.
 func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *account) {
 	notices := 0
-	for _, p := range s.programs.all {
+	for _, p := range s.bots.all {
 		if !p.isHeldBy(leaver) {
 			continue
 		}
 		switch {
 		case p.isHook() && c.EndHooks:
-			s.endHooks(func(other *program) bool { return other == p })
+			s.bots.endHooks(func(other *program) bool { return other == p })
 		case p.isHook() && !c.KeepHooks && s.level >= levelRevocation:
 			s.revocations.pauseAtLevel13(x, p, PausedByDeparture)
 			if successor != nil && notices < s.sizes.NamedPrograms {
@@ -238,7 +238,7 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 			s.revocations.endPause(p)
 		}
 		if p.isHook() && successor != nil {
-			s.setResponsibleUser(p, successor.uid)
+			s.bots.setResponsibleUser(p, successor.uid)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (w *leaver) wantNotices(parts ...string) {
 func (w *leaver) working() string {
 	w.s = w.reload()
 	b, _ := w.s.admin.Belongings(0, "lea", w.at.Time)
-	_, botReads := w.s.BotOf(botHash)
+	_, botReads := w.s.bots.ByToken(botHash)
 	var list []string
 	for _, it := range []struct {
 		name  string
@@ -129,13 +129,13 @@ func TestRevocationReachesThroughPausedBots(t *testing.T) {
 		w.operated(SetRole{Name: "digest", Admin: true}, OK)
 		w.must(dev("digest"), CreateBot{"second", second})
 		w.operateAll(SetPassword{Name: "lea", Hash: "new"}, ResumeProgram{w.uid("second")})
-		_, code := w.s.BotOf(second)
+		_, code := w.s.bots.ByToken(second)
 		equal(t, "after resuming it", code, OK)
 		w.operated(revoke, OK)
-		_, code = w.s.BotOf(second)
+		_, code = w.s.bots.ByToken(second)
 		equal(t, "after the next revocation", code, Paused)
 		w.operated(Resume{"lea"}, OK)
-		_, code = w.s.BotOf(second)
+		_, code = w.s.bots.ByToken(second)
 		equal(t, "it works after lea is resumed", code == OK, revoke == Suspend{"lea"})
 		equal(t, "the bot that created it posts", w.posts(botHash), false)
 	}
@@ -285,7 +285,7 @@ func TestLosingAnSSOGroupStopsBots(t *testing.T) {
 	lost.Claims = w.claims[0]
 	lost.Claims.Groups = nil
 	w.answer(lost)
-	_, code := w.s.BotOf(botHash)
+	_, code := w.s.bots.ByToken(botHash)
 	equal(t, "the bot", code, Paused)
 	w.renew(1)
 	told := w.deliverNotices()

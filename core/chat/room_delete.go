@@ -93,7 +93,7 @@ func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	r.topic = ""
 	s.rooms.touch(r)
 	er.putRetention(r, 0)
-	s.endHooks(r.hasHook)
+	s.bots.endHooks(r.hasHook)
 	s.imports.forget(r)
 	er.eraseThrough(at, &r.thread, r.thread.last, out)
 	r.thread.erased.deleted = true

@@ -188,7 +188,7 @@ func TestNothingIsSentForWhoHasLeft(t *testing.T) {
 	later := Schedule{Kind: ScheduledMessage, Due: hourMs + l.at.Date, To: "bob", Body: "hi"}
 	l.internal(Post{Hash: botHash, Date: l.at.Date, Since: l.at.Index, Command: string(EncodeCommand(later))})
 	id := ScheduledID(l.out.Result.Seq)
-	repeated, _ := l.s.FindPost(botHash, PostKey{})
+	repeated, _ := l.s.bots.FindPost(botHash, PostKey{})
 	equal(t, "the id in a repeated answer", repeated.Seq, l.at.Index)
 	l.operated(Offboard{Name: "lea", UID: l.lea}, OK)
 	l.internal(l.fireOf(l.uid("digest"), id))

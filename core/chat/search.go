@@ -93,7 +93,7 @@ func (s *State) MatchingAuthors(viewer UID, name string) (list []UID) {
 
 // isHookInRoomsOf reports whether label is the author account of a webhook in one of member's rooms.
 func (s *State) isHookInRoomsOf(member, label UID) bool {
-	p := s.program(label)
+	p := s.bots.find(label)
 	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool {
 		return m.room.thread.id == p.room
 	})

@@ -60,13 +60,6 @@ type State struct {
 	sections      rowSet[storedSection]
 	sectionPlaces rowSet[sectionPlace]
 
-	programs programs
-	bots     rowSet[botRecord]
-
-	botOptions laterBotOptions
-	deliveries rowSet[deliveryRecord]
-	backlogs   rowSet[backlogRecord]
-
 	interactions  rowSet[interactionRecord]
 	slashCommands rowSet[slashCommandRecord]
 
@@ -89,6 +82,7 @@ type State struct {
 	files         Files
 	notifications Notifications
 	mail          Mail
+	bots          Bots
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -134,6 +128,7 @@ func (s *State) empty() {
 	s.files.s = s
 	s.notifications.s = s
 	s.mail.s = s
+	s.bots.s = s
 }
 
 // Settings are those in force.

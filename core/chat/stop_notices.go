@@ -27,7 +27,7 @@ func (rv *Revocations) announce(x execution, stops []Stop) {
 		case stop.Kind == BotCredential:
 			to = admins
 		case stop.Kind == HookCredential && stop.State != StopContinues:
-			to = rv.stewardsOf(s.program(UID(stop.ID)))
+			to = rv.stewardsOf(s.bots.find(UID(stop.ID)))
 		case stop.Kind == InviteCredential:
 			to = rv.replacersOf(x, stop, admins)
 		case stop.Kind == PasskeyCredential:
@@ -126,15 +126,15 @@ func passkeyNotice(a *account, names []string) string {
 
 // noteRefused records that a device of a paused bot was refused. It does nothing below feature level 14.
 func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
-	if b := rv.s.botRecord(bot.uid); rv.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
+	if b := rv.s.bots.record(bot.uid); rv.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
 		b.refusal = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
-		putRow(rv.s, &rv.s.bots, b)
+		putRow(rv.s, &rv.s.bots.records, b)
 	}
 }
 
 // announceRefusal tells a paused webhook's stewards about the first post that it has lost.
 func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
-	p := rv.s.program(before.account)
+	p := rv.s.bots.find(before.account)
 	isFirst := refusal.Error == PausedRefusal && before.refusal.Error != PausedRefusal
 	if isFirst && p.isHook() && rv.isPaused(p.account) && rv.s.level >= levelPauseNotices {
 		rv.s.Schedules().queueNotice(rv.stewardsOf(p),
@@ -144,7 +144,7 @@ func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
 
 // IsPausedToken reports whether the token with this hash belongs to a paused bot or webhook.
 func (rv *Revocations) IsPausedToken(hash InviteHash) bool {
-	p := rv.s.programs.byHash[hash]
+	p := rv.s.bots.byHash[hash]
 	return p != nil && rv.isPaused(p.account)
 }
 
@@ -152,8 +152,8 @@ func (rv *Revocations) IsPausedToken(hash InviteHash) bool {
 func (rv *Revocations) RefusedPrograms() (list []Stop) {
 	s := rv.s
 	for _, stopped := range rv.pauses {
-		p := s.program(stopped.account)
-		last := s.botRecord(stopped.account).refusal
+		p := s.bots.find(stopped.account)
+		last := s.bots.record(stopped.account).refusal
 		// Below level 14, a new pause doesn't clear the refusals of an earlier one.
 		isCurrent := last.Error == PausedRefusal && (s.level >= levelPauseNotices || last.Date >= p.lastDate)
 		if isCurrent && !(p.isHook() && s.rooms.byID(p.room).archived) {

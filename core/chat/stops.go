@@ -139,7 +139,7 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		if cause != 0 && state == StopContinues {
 			state = StopPaused
 		}
-		stop = rv.describeProgram(s.program(UID(st.id)), state)
+		stop = rv.describeProgram(s.bots.find(UID(st.id)), state)
 		stop.Again = cause != 0 && state == StopPaused
 	case InviteCredential:
 		stop = rv.describeInvite(rv.inviteOf(st.credential), nil)
@@ -194,7 +194,7 @@ func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
 				continue
 			}
 		case HookCredential:
-			holder := s.byUID(s.program(UID(stop.ID)).responsible)
+			holder := s.byUID(s.bots.find(UID(stop.ID)).responsible)
 			stop.NeedsMember = stop.State == StopPaused && !s.rooms.byID(stop.RoomID).readableBy(holder)
 		case InviteCredential:
 			_, refusal := s.invites.resolveRooms(viewer, stop.Invite.Rooms)

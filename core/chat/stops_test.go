@@ -102,12 +102,12 @@ func TestFormerAdministratorsBotIsWatched(t *testing.T) {
 	w.must(dev("ada"), CreateBot{"digest", botHash})
 	w.operated(SetRole{Name: "ada"}, OK)
 	w.s = w.reload()
-	_, code := w.s.BotOf(botHash)
+	_, code := w.s.bots.ByToken(botHash)
 	equal(t, "after the demotion", code, OK)
 	secret := Where{Name: "#secret"}
 	w.must(dev("bob"), ChangeRoom{Op: CreateRoom, Room: secret, Private: true})
 	w.must(dev("bob"), ChangeRoom{Op: InviteMember, Room: secret, User: "digest"})
-	_, code = w.s.BotOf(botHash)
+	_, code = w.s.bots.ByToken(botHash)
 	equal(t, "in a private room", code, Paused)
 }
 

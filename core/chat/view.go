@@ -65,7 +65,7 @@ func (s *State) readView(a *account, w Where) (view, Code) {
 func (v view) isOutsideBot() bool { return v.viewer.program && v.room != nil && v.member == nil }
 
 // ReadsOnlyOwnRooms reports whether an account reads a public room only as a member, as guests and bots do.
-func (s *State) ReadsOnlyOwnRooms(uid UID) bool { return s.IsGuest(uid) || s.IsProgram(uid) }
+func (s *State) ReadsOnlyOwnRooms(uid UID) bool { return s.IsGuest(uid) || s.bots.IsProgram(uid) }
 
 func (v view) first() uint64 {
 	switch {

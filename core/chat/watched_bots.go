@@ -26,7 +26,7 @@ func readsMore(bot, a *account) bool {
 func (rv *Revocations) checkWatchedBots(x execution) {
 	s := rv.s
 	for _, w := range slices.Clone(rv.watched) {
-		bot := s.program(w.bot)
+		bot := s.bots.find(w.bot)
 		a := s.byUID(w.knower)
 		if a.isLiving() && !a.admin && !readsMore(bot.account, a) {
 			continue
@@ -72,5 +72,5 @@ var watchedBotTable = &row.Table{Name: "watched_bot", Key: 2, Hot: true, Later: 
 // The entry that deletes a knower deletes its rows, in checkWatchedBots.
 var watchedBotState = rowSetTableSince(watchedBotTable, Level14,
 	func(s *State) *rowSet[watchedBot] { return &s.revocations.watched },
-	validatingDecoder(func(s *State, v watchedBot) bool { return s.HasToken(v.bot) && s.byUID(v.knower) != nil }),
+	validatingDecoder(func(s *State, v watchedBot) bool { return s.bots.HasToken(v.bot) && s.byUID(v.knower) != nil }),
 ).onRestore(restoresWatches)

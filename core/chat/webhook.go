@@ -53,14 +53,14 @@ func (c CreateHook) fields(v *codec.Visitor) Command {
 func (c CreateHook) apply(s *State, x execution) {
 	r := s.rooms.find(c.Room)
 	caller := x.caller()
-	if x.out.Result = s.refuseHook(r, caller, c); x.out.Result.Code != OK {
+	if x.out.Result = s.bots.refuseHook(r, caller, c); x.out.Result.Code != OK {
 		return
 	}
-	p := s.markProgram(s.addAuthor(x.at, strings.Clone(c.Name)))
+	p := s.bots.register(s.bots.addAuthor(x.at, strings.Clone(c.Name)))
 	p.room = r.thread.id
 	p.responsible = caller.uid
 	p.date = x.at.Date
-	s.setToken(p, c.Hash)
+	s.bots.setToken(p, c.Hash)
 	s.revocations.recordCreator(x, p.credential())
 	s.postToRoom(x.at, r, caller, Message{Notice: true, Body: hookNotice + c.Name}, x.out)
 	x.out.Result.UID = p.account.uid
@@ -81,11 +81,12 @@ func tooManyHooks(limit string, most int) Result {
 	return Result{Code: TooManyHooks, Label: fmt.Sprintf("%s=%d", limit, most)}
 }
 
-func (s *State) reachedHookLimit(a *account) bool {
-	return count(s.programs.all, func(p *program) bool { return p.room != 0 && p.responsible == a.uid }) >= s.sizes.OwnHooks
+func (bs *Bots) reachedHookLimit(a *account) bool {
+	return count(bs.all, func(p *program) bool { return p.room != 0 && p.responsible == a.uid }) >= bs.s.sizes.OwnHooks
 }
 
-func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
+func (bs *Bots) refuseHook(r *room, caller *account, c CreateHook) Result {
+	s := bs.s
 	switch {
 	case r == nil || r.archived || !r.readableBy(caller):
 		return Result{Code: NoSuchRoom}
@@ -95,11 +96,11 @@ func (s *State) refuseHook(r *room, caller *account, c CreateHook) Result {
 		return Result{Code: NotAllowed}
 	case !validName(c.Name):
 		return Result{Code: BadName}
-	case !s.isFreeToken(c.Hash):
+	case !bs.isFreeToken(c.Hash):
 		return Result{Code: BadToken}
-	case count(s.programs.all, r.hasHook) >= s.sizes.RoomHooks:
+	case count(bs.all, r.hasHook) >= s.sizes.RoomHooks:
 		return tooManyHooks("room-hooks", s.sizes.RoomHooks)
-	case s.reachedHookLimit(caller):
+	case bs.reachedHookLimit(caller):
 		return tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	}
 	return Result{}
@@ -122,13 +123,13 @@ func (c RevokeHook) fields(v *codec.Visitor) Command {
 }
 
 func (c RevokeHook) apply(s *State, x execution) {
-	p := s.managedHook(x.caller(), c.ID)
+	p := s.bots.managedHook(x.caller(), c.ID)
 	caller := x.caller()
 	if p == nil {
 		x.out.Result.Code = NoSuchHook
 		return
 	}
-	s.retireProgram(p.account)
+	s.bots.retire(p.account)
 	x.out.Result = Result{UID: c.ID, Conversation: p.room}
 	if r := s.rooms.byID(p.room); !r.ownedBy(caller) {
 		x.out.Name = p.account.name + " of " + r.name
@@ -144,8 +145,8 @@ func (RevokeHook) audit(out *Outcome) string {
 }
 
 // managedHook returns a webhook if the account may manage it, and otherwise nil.
-func (s *State) managedHook(a *account, id UID) *program {
-	if p := s.program(id); p != nil && p.isHook() && s.managesHook(a, p) {
+func (bs *Bots) managedHook(a *account, id UID) *program {
+	if p := bs.find(id); p != nil && p.isHook() && bs.managesHook(a, p) {
 		return p
 	}
 	return nil
@@ -153,9 +154,9 @@ func (s *State) managedHook(a *account, id UID) *program {
 
 // managesHook reports whether an account is an administrator or owns a webhook's room. From feature level 13
 // on, the responsible user manages it too while able to read the room, so that a successor can get a new URL.
-func (s *State) managesHook(a *account, hook *program) bool {
-	r := s.rooms.byID(hook.room)
-	isHolder := s.level >= levelRevocation && hook.isHeldBy(a) && r.readableBy(a)
+func (bs *Bots) managesHook(a *account, hook *program) bool {
+	r := bs.s.rooms.byID(hook.room)
+	isHolder := bs.s.level >= levelRevocation && hook.isHeldBy(a) && r.readableBy(a)
 	return a.admin || r.ownedBy(a) || isHolder
 }
 
@@ -180,14 +181,14 @@ func (c TakeHook) fields(v *codec.Visitor) Command {
 func (c TakeHook) apply(s *State, x execution) {
 	caller := x.caller()
 	renews := c.Hash != InviteHash{}
-	switch p := s.managedHook(caller, c.ID); {
+	switch p := s.bots.managedHook(caller, c.ID); {
 	case p == nil:
 		x.out.Result.Code = NoSuchHook
 	case caller.isGuest(), renews && !s.rooms.byID(p.room).readableBy(caller):
 		x.out.Result.Code = NotAllowed
-	case renews && c.Hash != p.hash && !s.isFreeToken(c.Hash):
+	case renews && c.Hash != p.hash && !s.bots.isFreeToken(c.Hash):
 		x.out.Result.Code = BadToken
-	case p.responsible != caller.uid && s.reachedHookLimit(caller):
+	case p.responsible != caller.uid && s.bots.reachedHookLimit(caller):
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
 	default:
 		s.revocations.takeOver(x, p, c.Hash)
@@ -205,10 +206,10 @@ func (rv *Revocations) takeOver(x execution, p *program, hash InviteHash) {
 	if knowers == nil {
 		knowers = rv.devicesSoFar(rv.s.byUID(p.responsible))
 	}
-	rv.s.setResponsibleUser(p, x.by())
+	rv.s.bots.setResponsibleUser(p, x.by())
 	rv.resume(x, p)
 	if hash != (InviteHash{}) && hash != p.hash {
-		rv.s.setToken(p, hash)
+		rv.s.bots.setToken(p, hash)
 		knowers = nil
 	}
 	rv.setKnowers(p.credential(), append(knowers, rv.callerAs(x, x.by())...)...)
@@ -246,7 +247,7 @@ func (c SetHookOption) fields(v *codec.Visitor) Command {
 }
 
 func (c SetHookOption) apply(s *State, x execution) {
-	switch p := s.managedHook(x.caller(), c.ID); {
+	switch p := s.bots.managedHook(x.caller(), c.ID); {
 	case p == nil:
 		x.out.Result.Code = NoSuchHook
 	case x.caller().isGuest():
@@ -255,7 +256,7 @@ func (c SetHookOption) apply(s *State, x execution) {
 		x.out.Result.Code = BadSetting
 	default:
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
-		changed := s.botOptions.storeOption(s, botOptionValue{c.ID, c.Option, c.Value})
+		changed := s.bots.laterOptions.storeOption(s, botOptionValue{c.ID, c.Option, c.Value})
 		if r := s.rooms.byID(p.room); changed && !r.ownedBy(x.caller()) {
 			x.out.Name = p.account.name + " of " + r.name
 		}
@@ -271,11 +272,11 @@ func (c SetHookOption) audit(out *Outcome) string {
 	return fmt.Sprintf("changed the webhook %s: %s is %s", out.Name, name, value)
 }
 
-func (s *State) endHooks(ends func(*program) bool) {
-	for _, p := range s.programs.all {
+func (bs *Bots) endHooks(ends func(*program) bool) {
+	for _, p := range bs.all {
 		if p.isHook() && ends(p) {
-			s.revocations.noteProgram(p, StopRevoked, false)
-			s.retireProgram(p.account)
+			bs.s.revocations.noteProgram(p, StopRevoked, false)
+			bs.retire(p.account)
 		}
 	}
 }
@@ -299,22 +300,23 @@ type Hook struct {
 	Refusal BotRefusal // the most recent rejected post; zero if none
 }
 
-func (s *State) describeHook(p *program) Hook {
+func (bs *Bots) describeHook(p *program) Hook {
+	s := bs.s
 	r := s.rooms.byID(p.room)
 	maker := s.byUID(p.responsible)
 	return Hook{
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
 		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.revocations.pauseOf(p.account.uid),
 		MakerSuspended: maker.suspended && s.revocations.pauseOf(p.account.uid) != 0,
-		Refusal:        s.botRecord(p.account.uid).refusal,
+		Refusal:        bs.record(p.account.uid).refusal,
 	}
 }
 
 // Hooks lists the webhooks of a room that an account manages, oldest first. With the zero Where, it lists all webhooks
 // for an administrator.
-func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
-	a := s.byUID(uid)
-	r := s.rooms.find(w)
+func (bs *Bots) Hooks(uid UID, w Where) (list []Hook, code Code) {
+	a := bs.s.byUID(uid)
+	r := bs.s.rooms.find(w)
 	switch all := w == (Where{}); {
 	case all && !a.admin:
 		return nil, NotAdmin
@@ -322,9 +324,9 @@ func (s *State) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	case r == nil || r.isGroup() || (!a.admin && !r.readableBy(a)):
 		return nil, NoSuchRoom
 	}
-	for _, p := range s.programs.all {
-		if p.isHook() && (r == nil || r.hasHook(p)) && s.managesHook(a, p) {
-			list = append(list, s.describeHook(p))
+	for _, p := range bs.all {
+		if p.isHook() && (r == nil || r.hasHook(p)) && bs.managesHook(a, p) {
+			list = append(list, bs.describeHook(p))
 		}
 	}
 	if list == nil && !a.admin && !r.ownedBy(a) {

@@ -103,6 +103,6 @@ func (m *Machine) postDelay(post *chat.Post, rate func() time.Duration) time.Dur
 }
 
 func (m *Machine) broadcastPauseForPost(post *chat.Post) (payer chat.UID, pause time.Duration) {
-	payer, members := m.chat.PostFanout(post)
+	payer, members := m.chat.Bots().PostFanout(post)
 	return payer, m.broadcastPause(members, len(post.Body)+len(post.Command))
 }

@@ -83,10 +83,10 @@ func isUpload(q Query) bool {
 // access returns the account on whose behalf a call reads, or an error code if it has no access.
 func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
 	if c.Bot && isUpload(c.Query) {
-		return m.chat.UploaderOf(chat.InviteHash(c.Token))
+		return m.chat.Bots().UploaderOf(chat.InviteHash(c.Token))
 	}
 	if c.Bot {
-		return m.chat.BotOf(chat.InviteHash(c.Token))
+		return m.chat.Bots().ByToken(chat.InviteHash(c.Token))
 	}
 	return m.chat.Access(chat.DeviceID(c.Device))
 }

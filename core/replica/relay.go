@@ -220,7 +220,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 // interactive messages.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
-		if _, stored := m.chat.FindPost(r.Post.Hash, r.Post.Key); stored != 0 || m.isStoreBehind() {
+		if _, stored := m.chat.Bots().FindPost(r.Post.Hash, r.Post.Key); stored != 0 || m.isStoreBehind() {
 			return nil
 		}
 		return []chat.Command{*r.Post}

@@ -29,7 +29,7 @@ func (q Post) needsNoRead(m *Machine) bool {
 	if m.chat.Level() < chat.LevelOf(q.Command) {
 		return false
 	}
-	known, stored := m.chat.FindPost(q.Hash, q.Key)
+	known, stored := m.chat.Bots().FindPost(q.Hash, q.Key)
 	return known.Code == chat.OK && stored == 0
 }
 
@@ -99,7 +99,7 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	w := waiting{post: post, finger: chat.Fingerprint(post.Hash[:]),
 		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true,
 			Command: post.InnerCommand()}}
-	known, stored := m.chat.FindPost(post.Hash, post.Key)
+	known, stored := m.chat.Bots().FindPost(post.Hash, post.Key)
 	_, isInProgress := m.door.waiting[w.ask()]
 	if isInProgress || stored != 0 || m.chat.Level() < chat.LevelOf(*post) || m.isStoreBehind() {
 		return
@@ -120,7 +120,7 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	}
 	// Record the command as in progress, but with no waiting callers, because postApplied sends the response.
 	m.door.waiting[w.ask()] = callers{}
-	if _, code := m.chat.BotOf(post.Hash); code == chat.OK {
+	if _, code := m.chat.Bots().ByToken(post.Hash); code == chat.OK {
 		w.lookup = m.lookupFor(&w.call)
 	}
 	m.door.batch = append(m.door.batch, w)

@@ -19,7 +19,7 @@ type HookList struct{ Hooks []chat.Hook }
 func (ListHooks) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
 
 func (q ListHooks) answer(m *Machine, a asking) {
-	list, code := m.chat.Hooks(a.uid, q.Room)
+	list, code := m.chat.Bots().Hooks(a.uid, q.Room)
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return
@@ -50,7 +50,7 @@ type Post struct {
 
 // attachmentsLine returns q.AttachmentsLine, or 0 for a webhook, which cannot edit its messages.
 func (q Post) attachmentsLine(m *Machine) uint64 {
-	if _, code := m.chat.BotOf(q.Hash); code != chat.OK {
+	if _, code := m.chat.Bots().ByToken(q.Hash); code != chat.OK {
 		return 0
 	}
 	return q.AttachmentsLine
@@ -63,7 +63,7 @@ func (Post) price(*Machine) (messages, bytes int) { return 0, 0 }
 const maxPostRecipientBytes = 1 << 10
 
 func (q Post) answer(m *Machine, a asking) {
-	known, stored := m.chat.FindPost(q.Hash, q.Key)
+	known, stored := m.chat.Bots().FindPost(q.Hash, q.Key)
 	if !a.call.Stale && (known.Code != chat.OK || stored != 0 || q.CheckOnly) {
 		m.reply(a.call, responseToPost(m, known, stored, true), a.out)
 		return
@@ -102,7 +102,7 @@ func postRateDelay(m *Machine, sender chat.UID) time.Duration {
 // an identical post, because another post with the same key may have a different text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.pauseAfterRemotePost(m, c)
-	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" && !isExemptFromRate(c.InnerCommand()) {
+	if bot, _ := m.chat.Bots().ByToken(c.Hash); c.Command != "" && !isExemptFromRate(c.InnerCommand()) {
 		chargeAdmittedCommand(m, time.Duration(m.clusterNow(m.now)), usage{bot, clusterBotCommands})
 		if action := chat.Audit(c.InnerCommand(), &m.outcome); action != "" {
 			m.noteAdministered(m.chat.ShownName(bot), action, out)
@@ -112,13 +112,13 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	// posts, which have none.
 	c.Evidence = ""
 	result := m.outcome.Result
-	_, stored := m.chat.FindPost(c.Hash, c.Key)
+	_, stored := m.chat.Bots().FindPost(c.Hash, c.Key)
 	rs.respondToWaiters(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
-		case w.Post != nil && m.chat.IsDuplicatePost(w.Post, c):
+		case w.Post != nil && m.chat.Bots().IsDuplicatePost(w.Post, c):
 			// The waiting post duplicates the applied one under another idempotency key, so the leader drops it once
 			// the applied one is stored.
-			known, at := m.chat.FindPost(w.Post.Hash, w.Post.Key)
+			known, at := m.chat.Bots().FindPost(w.Post.Hash, w.Post.Key)
 			return responseToPost(m, known, at, true), at == uint64(m.applied)
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key:
 			return r, false
@@ -145,7 +145,7 @@ func (w *relayWaiter) becameDuplicate(m *Machine) bool {
 	if w.Post == nil || w.sendAt > m.now {
 		return false
 	}
-	_, stored := m.chat.FindPost(w.Post.Hash, w.Post.Key)
+	_, stored := m.chat.Bots().FindPost(w.Post.Hash, w.Post.Key)
 	return stored != 0
 }
 

@@ -145,7 +145,7 @@ func (p *secretProber) try(x *secret) (rights, bool) {
 	case address:
 		return maySignIn, len(state.Mail().ResetRequests(addressOf(x.hash))) > 0
 	case botToken:
-		_, code := state.BotOf(x.hash)
+		_, code := state.Bots().ByToken(x.hash)
 		return p.rightsOf(state, x.user), code == chat.OK
 	case webhook:
 		return maySignIn | firstRoomBit<<x.room, p.apply(chat.Post{Hash: x.hash, Body: "alert"}, nil).Message != nil

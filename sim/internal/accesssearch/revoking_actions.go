@@ -171,7 +171,7 @@ func (s *search) currentSecret(fits func(*secret) bool) *secret {
 
 // isCurrent reports whether a token has been neither replaced nor revoked.
 func (s *search) isCurrent(token *secret) bool {
-	found, _ := s.state.FindPost(token.hash, chat.PostKey{})
+	found, _ := s.state.Bots().FindPost(token.hash, chat.PostKey{})
 	return found.Code == chat.OK
 }
 

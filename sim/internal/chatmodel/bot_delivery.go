@@ -82,7 +82,7 @@ func deliveryDifference(s *chat.State, a *Account) *difference {
 		return nil
 	}
 	want := chat.BotDelivery{Through: a.integration.delivery.through, Open: a.integration.delivery.unacknowledged}
-	got := s.BotDelivery(a.UID)
+	got := s.Bots().Delivery(a.UID)
 	return contentsDiffer(&got, &want)
 }
 

@@ -92,7 +92,7 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	if token == (chat.InviteHash{}) {
 		return
 	}
-	uid, code := r.state.UploaderOf(token)
+	uid, code := r.state.Bots().UploaderOf(token)
 	mayUpload := p.pausedAt(Now) == 0 && !a.Suspended
 	r.expect("UploaderOf", a.Name, []any{uid, code == chat.OK}, []any{valueIf(mayUpload, a.UID), mayUpload})
 
@@ -110,12 +110,12 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	next.Date += ageMs
 	isRepeat := next.Error == last.Error && ageMs < 60_000
 	isTooSoon := p.Room != nil && last.Error != "" && ageMs < 10_000
-	r.expect("ShouldRecordRefusal", next, r.state.ShouldRecordRefusal(chat.NoteRefusal{Hash: token, Refusal: next}),
+	r.expect("ShouldRecordRefusal", next, r.state.Bots().ShouldRecordRefusal(chat.NoteRefusal{Hash: token, Refusal: next}),
 		!isRepeat && !isTooSoon)
 
 	if _, isCreated := r.commandOf(uint64(a.UID)).(chat.CreateBot); isCreated {
 		isLimited := p.options.now().BacklogSec != 0
-		r.expect("SocketStart", a.Name, r.state.SocketStart(a.UID), valueIf(isLimited, r.firstSocketSignIn(a)))
+		r.expect("SocketStart", a.Name, r.state.Bots().SocketStart(a.UID), valueIf(isLimited, r.firstSocketSignIn(a)))
 	}
 }
 

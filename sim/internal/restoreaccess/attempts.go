@@ -169,7 +169,7 @@ func (l *attemptList) addDeviceUses(p *person) {
 	// A guest may see the bot through a different room in each state, and the bot may have had two tokens.
 	if !was.Guest && !is.Guest {
 		l.add("run a slash command", p.name, func(c *cluster) bool { return c.send(id, c.slashCommand()) }).mayFail =
-			!l.restored.state.HasToken(l.backup.uid(botName))
+			!l.restored.state.Bots().HasToken(l.backup.uid(botName))
 	}
 }
 

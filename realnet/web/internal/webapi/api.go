@@ -302,7 +302,7 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 		c.maxBody = m.Settings().MaxBody
 		c.caughtUp = c.caughtUp || current
 		c.maxPageMessages = m.Settings().PageMessages
-		c.options = m.Chat().BotOptions(bot)
+		c.options = m.Chat().Bots().Options(bot)
 		read(botView{m.Chat(), m.Sessions(), c.API, bot, c.options})
 	})
 	return errorOfReply(replica.Reply{Code: code})

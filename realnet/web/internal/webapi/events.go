@@ -68,7 +68,7 @@ type eventRules struct {
 }
 
 func (c *apiCall) eventRules(id chat.ConversationID) (rules eventRules, err error) {
-	err = c.withView(func(v botView) { rules = eventRules{v.findForEvent(id), v.state.SocketStart(v.bot)} })
+	err = c.withView(func(v botView) { rules = eventRules{v.findForEvent(id), v.state.Bots().SocketStart(v.bot)} })
 	return rules, err
 }
 

@@ -274,7 +274,7 @@ func (s *socketFeed) loadDeliveryState(ctx context.Context) error {
 		// The result is zero if the device was signed out, in which case the feed closes too.
 		attachment, _ := v.state.Attach(chat.DeviceID(s.device))
 		stored = redelivery.Stored{
-			Delivery: v.state.BotDelivery(v.bot), Cursor: attachment.Cursor,
+			Delivery: v.state.Bots().Delivery(v.bot), Cursor: attachment.Cursor,
 			RetryForever: v.options.RetryForever,
 		}
 	})
