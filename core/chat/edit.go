@@ -160,7 +160,7 @@ func (s *State) unsend(x execution, v view, msg Message) {
 	s.unsent = insert(s.unsent, u, u.index, compareUnsent)
 	s.touchUnsent(u.index)
 	s.dropLayout(&msg, x.out)
-	s.Interactions().withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
+	s.interactions.withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
 }
 
 // ReplacedBody replaces the original text in the row of an edited message. Only readers who may not see the current

@@ -172,7 +172,7 @@ func (er *Erasure) blankMessage(b *Blanked, out *Outcome) {
 		s.files.removeAttachments(msg.Index, out)
 		s.dropLayout(&msg, out)
 		dropBlocks(s, &msg, out)
-		s.Interactions().withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
+		s.interactions.withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
 		dropMentions(s, &msg, out)
 		if c.edited {
 			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {

@@ -153,7 +153,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 	for b := t.erased.swept / threadBlock; b < c.To/threadBlock; b++ {
 		s.erasure.deleteRow(threadTable, rowKey{uint64(t.id), b}, x.out)
 	}
-	s.Interactions().withdrawClicks(t.id, c.From, c.To)
+	s.interactions.withdrawClicks(t.id, c.From, c.To)
 	p := *t.erased
 	p.swept = c.To
 	x.out.Swept = true

@@ -63,7 +63,7 @@ func TestClickIsClaimedOnce(t *testing.T) {
 	first := w.interact("bob", w.click)
 	again := w.interact("bob", w.click)
 	equal(t, "results", [...]any{first.Sent, again.Sent, again.Cursor, len(w.out.Events)}, [...]any{true, false, first.Cursor, 0})
-	equal(t, "button", w.s.Interactions().Waiting(first.Cursor).Button, approval.Buttons[0])
+	equal(t, "button", w.s.interactions.Waiting(first.Cursor).Button, approval.Buttons[0])
 	equal(t, "a person's claim", w.do(dev("bob"), HandleInteraction{first.Cursor, ClaimInteraction}).Code, InteractionExpired)
 	equal(t, "first claim", w.handle(first.Cursor, ClaimInteraction), OK)
 	w.s = w.reload()
@@ -90,7 +90,7 @@ func TestLateClickNeverRuns(t *testing.T) {
 func TestUnansweredCommandIsReported(t *testing.T) {
 	w := withApprover(t)
 	id := w.interact("bob", Interact{In: w.board, Command: "/deploy", Text: "secret"}).Cursor
-	equal(t, "text", w.s.Interactions().Waiting(id).Text, "secret")
+	equal(t, "text", w.s.interactions.Waiting(id).Text, "secret")
 	equal(t, "claim", w.handle(id, ClaimInteraction), OK)
 	equal(t, "the text is stored", w.stores(interactionTable, "payload", row.S("secret")), false)
 	equal(t, "notice", w.expire("bob"),

@@ -6,11 +6,11 @@ package chat
 
 // hasPendingWork reports whether the state has work with effects outside the cluster.
 func (s *State) hasPendingWork(now int64) bool {
-	return s.Interactions().hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.bots.hasPendingEnvelopes()
+	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.bots.hasPendingEnvelopes()
 }
 
 func (s *State) dropPendingWork(at Stamp) {
-	s.Interactions().dropPending(at)
+	s.interactions.dropPending(at)
 	s.bots.skipPendingEnvelopes(at)
 	s.notifications.dropAllAlerts()
 	s.mail.dropPending()

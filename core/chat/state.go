@@ -60,7 +60,6 @@ type State struct {
 	sections      rowSet[storedSection]
 	sectionPlaces rowSet[sectionPlace]
 
-	interactions  rowSet[interactionRecord]
 	slashCommands rowSet[slashCommandRecord]
 
 	chosen rowSet[chosenSetting]
@@ -83,6 +82,7 @@ type State struct {
 	notifications Notifications
 	mail          Mail
 	bots          Bots
+	interactions  Interactions
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -129,6 +129,7 @@ func (s *State) empty() {
 	s.notifications.s = s
 	s.mail.s = s
 	s.bots.s = s
+	s.interactions.s = s
 }
 
 // Settings are those in force.
