@@ -152,8 +152,8 @@ func (c *historyComparison) compareWatchedBots() {
 }
 
 func (c *historyComparison) compareSlashCommands() {
-	for _, r := range c.restored.slashCommands {
-		after, _ := c.later.SlashCommands().find(r.name)
+	for _, r := range c.restored.slashCommands.records {
+		after, _ := c.later.slashCommands.find(r.name)
 		if r.id <= c.shared && after.bot != r.bot && c.later.byUID(r.bot).isLiving() {
 			c.note(revokedAccess("the command "+r.name+" is removed",
 				toUndo("parleyd bot command add %s %s", c.restored.ShownName(r.bot), r.name)),

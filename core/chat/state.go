@@ -60,8 +60,6 @@ type State struct {
 	sections      rowSet[storedSection]
 	sectionPlaces rowSet[sectionPlace]
 
-	slashCommands rowSet[slashCommandRecord]
-
 	chosen rowSet[chosenSetting]
 
 	zones    rowSet[profileZone]
@@ -83,6 +81,7 @@ type State struct {
 	mail          Mail
 	bots          Bots
 	interactions  Interactions
+	slashCommands SlashCommands
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -130,6 +129,7 @@ func (s *State) empty() {
 	s.mail.s = s
 	s.bots.s = s
 	s.interactions.s = s
+	s.slashCommands.s = s
 }
 
 // Settings are those in force.
