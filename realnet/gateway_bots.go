@@ -133,7 +133,7 @@ func (g *Gateway) ExplainMissedMentions(ctx context.Context, token chat.InviteHa
 	g.server.post(happening{reached: func() {
 		s := g.server.machine.Chat()
 		sender, _ := s.Bots().FindPost(token, chat.PostKey{})
-		missed <- s.ExplainMissedMentions(sender.UID, in, body)
+		missed <- s.Schedules().ExplainMissedMentions(sender.UID, in, body)
 	}})
 	select {
 	case text := <-missed:

@@ -113,7 +113,7 @@ func (c SetBotToken) apply(s *State, x execution) {
 		s.revocations.revoke(x, revocation{event: OnNewPassword, account: a, keep: c.Keep})
 		x.out.Name = a.name
 		if p.hasToken() {
-			s.Schedules().announceHold(x.at, s.responsibleUsers(a), a, "they were scheduled with an earlier token")
+			s.schedules.announceHold(x.at, s.responsibleUsers(a), a, "they were scheduled with an earlier token")
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (rv *Revocations) partsOf(a *account) (list []credential) {
 	if rv.s.mail.addedAddress(a) != "" {
 		list = append(list, a.credential(AddressCredential, addressID))
 	}
-	for _, it := range rv.s.Schedules().agenda(a.uid).items {
+	for _, it := range rv.s.schedules.agenda(a.uid).items {
 		if it.sends() && (it.Due != 0 || it.isInReview()) {
 			list = append(list, it.credential())
 		}

@@ -198,7 +198,7 @@ func TestInviteArrivalEndsWithAccount(t *testing.T) {
 	w.must(dev("gus"), DeleteAccount{})
 	s := w.reload()
 	equal(t, "rows", len(s.invites.arrivals)+len(s.invites.guestInviters), 0)
-	equal(t, "accounts to notify", fmt.Sprint(w.s.Schedules().Untold()), fmt.Sprint([]UID{w.uid("ada")}))
+	equal(t, "accounts to notify", fmt.Sprint(w.s.schedules.Untold()), fmt.Sprint([]UID{w.uid("ada")}))
 }
 
 // The state still loads after an erasure removes what the rows about an added member and a pending arrival refer to.

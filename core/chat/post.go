@@ -206,7 +206,7 @@ func (bs *Bots) sendPost(x execution, p *program, c *Post) {
 func (bs *Bots) savePost(x execution, p *program, c *Post) {
 	saveLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
-	bs.s.Schedules().checkPost(x.at, p, x.out)
+	bs.s.schedules.checkPost(x.at, p, x.out)
 	p.posts = append(p.posts, postRecord{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
 	p.lastDate = c.Date
 	bs.s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})

@@ -112,7 +112,7 @@ func (c SetProfile) apply(s *State, x execution) {
 		s.putZone(x.caller(), c.Zone)
 	}
 	if x.out.Result.Code == OK && c.Parts&ProfileStatus != 0 {
-		s.Schedules().dropStatusEnd(x.caller(), x.out)
+		s.schedules.dropStatusEnd(x.caller(), x.out)
 	}
 }
 

@@ -46,9 +46,9 @@ func (g *generator) answers() []any {
 		rooms, _ := s.rooms.ListRooms(a.uid, "", 999)
 		people, _ := s.People(a.uid, "", 999)
 		hooks, _ := s.bots.Hooks(a.uid, Where{})
-		scheduled, _ := s.ScheduledOf(a.uid, 0, 999)
+		scheduled, _ := s.schedules.ScheduledOf(a.uid, 0, 999)
 		all = append(all, s.Sections(a.uid))
-		all = append(all, scheduled, s.Schedules().Totals(), s.Schedules().FirstDue(), s.Schedules().Untold())
+		all = append(all, scheduled, s.schedules.Totals(), s.schedules.FirstDue(), s.schedules.Untold())
 		all = append(all, own, rooms, people, hooks, s.notifications.Alerts(a.uid), s.erasure.Erasures(a.uid, 0), s.notifications.Badge(a.uid), s.rooms.tallies[a.uid])
 	}
 	return all
@@ -108,7 +108,7 @@ func (g *generator) wantOnlyTextsOf(messages []ExportedMessage) {
 	for _, msg := range messages {
 		shown[textMark.FindString(msg.Body)] = true
 	}
-	for _, agenda := range g.s.agendas.all {
+	for _, agenda := range g.s.schedules.all {
 		for _, it := range agenda.items {
 			shown[textMark.FindString(it.Body)] = true
 		}

@@ -38,7 +38,7 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 	s.notifications.confirmWebPush(c.Epoch, x.out)
 	s.sso.confirmProvider(c.Epoch)
 	s.mail.confirmRestore(c.Epoch)
-	s.Schedules().confirmRestore(x.at, c.Epoch)
+	s.schedules.confirmRestore(x.at, c.Epoch)
 	if s.domain != nil {
 		next := s.domain.Clone()
 		next.Since = x.at.Index

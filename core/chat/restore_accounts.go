@@ -256,11 +256,11 @@ func (c *historyComparison) compareBlocks(a, b *account) {
 
 func (c *historyComparison) compareSchedules(a, _ *account) {
 	var commands []Command
-	for _, it := range c.restored.Schedules().agenda(a.uid).due {
+	for _, it := range c.restored.schedules.agenda(a.uid).due {
 		if !it.sends() || it.version > c.shared {
 			continue
 		}
-		after := c.later.Schedules().find(a.uid, it.ID)
+		after := c.later.schedules.find(a.uid, it.ID)
 		if after == nil || after.version != it.version || after.Due == 0 {
 			commands = append(commands, RestrictRestore{Op: restrictSchedule, Account: a.uid, ID: uint64(it.ID),
 				Value: bit(after != nil && after.isInReview())})

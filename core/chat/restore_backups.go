@@ -46,6 +46,6 @@ func (c *historyComparison) compareBackups() {
 func suspendBackups(s *State, at Stamp, notice string) {
 	backupRecipientText.set(s, at, UnconfirmedRecipient)
 	if notice != "" && validText(notice) {
-		s.Schedules().queueNotice(s.successorOrAdmins(nil), strings.Clone(notice))
+		s.schedules.queueNotice(s.successorOrAdmins(nil), strings.Clone(notice))
 	}
 }

@@ -180,7 +180,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 			putRow(s, &s.revocations.watched, watchedBot{UID(c.ID), a.uid})
 		}
 	case restrictSchedule:
-		c.holdScheduled(s.Schedules(), a, x.out)
+		c.holdScheduled(&s.schedules, a, x.out)
 	default:
 		c.restrictCredential(s, x, a)
 	}
@@ -232,7 +232,7 @@ func (c RestrictRestore) revokeLink(s *State, a *account) {
 	}
 }
 
-func (c RestrictRestore) holdScheduled(l Schedules, a *account, out *Outcome) {
+func (c RestrictRestore) holdScheduled(l *Schedules, a *account, out *Outcome) {
 	it := l.find(a.uid, ScheduledID(c.ID))
 	if it == nil || it.Due == 0 || !it.sends() {
 		return

@@ -283,7 +283,7 @@ func (rv *Revocations) carryOut(x execution, r revocation) {
 		}
 	}
 	if isHolding {
-		rv.s.Schedules().announceBotsHold(x, r.account)
+		rv.s.schedules.announceBotsHold(x, r.account)
 	}
 }
 
@@ -316,7 +316,7 @@ func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
 		s.mail.revokeAddress(x, a)
 	case st.kind == BotCredential && st.verdict == revoked:
 		rv.revokeToken(x, s.bots.find(UID(st.id)))
-		s.Schedules().holdForReview(s.byUID(UID(st.id)), x.out)
+		s.schedules.holdForReview(s.byUID(UID(st.id)), x.out)
 	case st.kind == BotCredential, st.kind == HookCredential:
 		rv.pause(x, s.bots.find(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
 	case st.verdict == narrowed:
@@ -326,8 +326,8 @@ func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
 	case st.kind == ResetCredential:
 		s.auth.revokeResets(func(l *resetLink) bool { return l.account == UID(st.id) })
 	case st.kind == ScheduledCredential:
-		it := s.Schedules().find(a.uid, ScheduledID(st.id))
-		s.Schedules().holdItemForReview(a, it, x.out)
+		it := s.schedules.find(a.uid, ScheduledID(st.id))
+		s.schedules.holdItemForReview(a, it, x.out)
 		return it.Due != 0
 	}
 	return false

@@ -56,7 +56,7 @@ func (r *revocation) isTakenAtLevel13(s *State, st step) bool {
 func (rv *Revocations) revokeCreated(x execution, a *account, keep Keep) {
 	s := rv.s
 	if keep&KeepCreated == 0 {
-		s.Schedules().holdAndAnnounce(x, a)
+		s.schedules.holdAndAnnounce(x, a)
 		rv.pauseHeldBy(x, a, PausedByRevocation)
 		s.invites.endInvitesOf(a)
 		s.auth.endResets(a, false)
@@ -77,7 +77,7 @@ func (rv *Revocations) endHeldTokens(x execution, a *account) {
 	for _, p := range s.bots.all {
 		if p.isHeldBy(a) && !p.isHook() {
 			rv.revokeLeaversToken(x, p)
-			s.Schedules().holdForReview(p.account, x.out)
+			s.schedules.holdForReview(p.account, x.out)
 			bots = append(bots, p.account.name)
 		}
 	}
@@ -89,7 +89,7 @@ func (rv *Revocations) endHeldTokens(x execution, a *account) {
 		bots = append(bots[:s.sizes.NamedPrograms], fmt.Sprintf("and %d more", more))
 	}
 	admins := slices.DeleteFunc(s.successorOrAdmins(nil), func(admin *account) bool { return admin == a })
-	s.Schedules().queueNotice(admins, fmt.Sprintf("These bots have stopped, because the holder of their tokens has left: %s. "+
+	s.schedules.queueNotice(admins, fmt.Sprintf("These bots have stopped, because the holder of their tokens has left: %s. "+
 		"To start one again, issue a new token with `parley bot token NAME`.", strings.Join(bots, ", ")))
 }
 
@@ -150,12 +150,12 @@ func (rv *Revocations) pauseTree(x execution, root, p *program, cause PauseReaso
 func (rv *Revocations) announcePause(p *program, cause PauseReason) {
 	name := p.account.name
 	if !p.isHook() {
-		rv.s.Schedules().queueNotice(rv.s.successorOrAdmins(nil), fmt.Sprintf("The bot %[1]s is paused, because %[2]s. "+
+		rv.s.schedules.queueNotice(rv.s.successorOrAdmins(nil), fmt.Sprintf("The bot %[1]s is paused, because %[2]s. "+
 			"Issue a new token with `parley bot token %[1]s`, or keep the current one with `parley bot resume %[1]s`.",
 			name, pauseTexts[cause].reasonAtLevel13))
 		return
 	}
-	rv.s.Schedules().queueNotice([]*account{p.account}, fmt.Sprintf("is paused, because %[2]s. "+
+	rv.s.schedules.queueNotice([]*account{p.account}, fmt.Sprintf("is paused, because %[2]s. "+
 		"A room owner can get a new URL with `parley hook take %[1]s --new-url`, or keep the current one with `parley hook resume %[1]s`.",
 		rv.hookArguments(p), pauseTexts[cause].reasonAtLevel13))
 }
@@ -230,7 +230,7 @@ func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *acc
 			s.revocations.pauseAtLevel13(x, p, PausedByDeparture)
 			if successor != nil && notices < s.sizes.NamedPrograms {
 				notices++
-				s.Schedules().queueNotice([]*account{successor}, s.revocations.handoverNotice(p, successor))
+				s.schedules.queueNotice([]*account{successor}, s.revocations.handoverNotice(p, successor))
 			}
 		case !p.isHook() && !c.KeepTokens:
 			s.revocations.revokeLeaversToken(x, p)
@@ -268,7 +268,7 @@ func (rv *Revocations) endSharedInvites(a *account) {
 func (rv *Revocations) announceSharedInvites(x execution, a *account) {
 	s := rv.s
 	if s.level == levelRevocation && len(s.invites.listShared(a, x.at.Time)) > 0 {
-		s.Schedules().queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
+		s.schedules.queueNotice(s.successorOrAdmins(nil), "The invites for several people were revoked, "+
 			"because a user who may know them was removed at the identity provider. Create a new one with `parley invite --uses N`.")
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 // deliverNotices has the leader deliver all queued notices, and returns them with their recipients.
 func (w *world) deliverNotices() (told string) {
-	for len(w.s.Schedules().Untold()) > 0 {
-		uid := w.s.Schedules().Untold()[0]
+	for len(w.s.schedules.Untold()) > 0 {
+		uid := w.s.schedules.Untold()[0]
 		w.internal(TellWriter{uid})
 		if m := w.out.Message; m != nil {
 			told += w.s.byUID(uid).name + ": " + m.Body + "\n"

@@ -178,7 +178,7 @@ func (c Schedule) hasValidFieldsForKind() bool {
 }
 
 func (c Schedule) apply(s *State, x execution) {
-	l := s.Schedules()
+	l := &s.schedules
 	a := x.caller()
 	it := scheduledItem{account: a.uid, version: x.at.Index, files: FileIDs(strings.Clone(string(c.Files)))}
 	it.Scheduled = Scheduled{
@@ -239,7 +239,7 @@ func (it *scheduledItem) setTime(x execution, due int64, repeat Repeat) Result {
 
 // resolveItem checks the recipient and text of a new scheduled message or reminder. It resolves names to IDs, so that a
 // later holder of a name receives nothing.
-func (l Schedules) resolveItem(x execution, it *scheduledItem) Result {
+func (l *Schedules) resolveItem(x execution, it *scheduledItem) Result {
 	if it.Kind == ScheduledMessage || it.To != "" {
 		return l.resolveTarget(x, it)
 	}
@@ -255,7 +255,7 @@ func (l Schedules) resolveItem(x execution, it *scheduledItem) Result {
 
 // resolveTarget resolves the destination of a scheduled message and applies the checks of an immediate Send. It ignores
 // a full recipient queue, which may have drained by the due time.
-func (l Schedules) resolveTarget(x execution, it *scheduledItem) Result {
+func (l *Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 	s := l.s
 	from := x.caller()
 	c := it.originalSend()
@@ -283,7 +283,7 @@ func (l Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 	return Result{}
 }
 
-func (l Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *scheduledItem) Result {
+func (l *Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *scheduledItem) Result {
 	if code := l.s.refuseRoomSend(r, from, c); code != OK {
 		return Result{Code: code}
 	}
@@ -295,7 +295,7 @@ func (l Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *schedu
 	return Result{}
 }
 
-func (l Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *scheduledItem) Result {
+func (l *Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *scheduledItem) Result {
 	people, r, code := l.s.rooms.resolveGroupDM(from, c.To)
 	switch {
 	case code != OK:
@@ -313,7 +313,7 @@ func (l Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *sche
 	return l.s.rooms.refuseGroup(at, from, people, c)
 }
 
-func (l Schedules) refuseText(it *scheduledItem) Result {
+func (l *Schedules) refuseText(it *scheduledItem) Result {
 	switch {
 	case it.Kind == StatusExpiry && it.Body != "":
 		return profile{status: it.Body}.refusal()
@@ -328,17 +328,17 @@ func (l Schedules) refuseText(it *scheduledItem) Result {
 	return Result{Code: TooLarge, Label: fmt.Sprint("reminder=", maxReminder)}
 }
 
-func (l Schedules) checkItemLimits(a *account) Result {
+func (l *Schedules) checkItemLimits(a *account) Result {
 	switch {
 	case l.s.isAtLimit(limitScheduled, len(l.agenda(a.uid).items)):
 		return l.s.limitError(limitScheduled, TooManyScheduled)
-	case l.s.isAtLimit(limitClusterScheduled, l.s.agendas.totals.all):
+	case l.s.isAtLimit(limitClusterScheduled, l.totals.all):
 		return l.s.limitError(limitClusterScheduled, TooManyScheduled)
 	}
 	return Result{}
 }
 
-func (l Schedules) checkByteLimit(a *account, more int) Result {
+func (l *Schedules) checkByteLimit(a *account, more int) Result {
 	if most := bytesPerItem * l.s.limit(limitScheduled); more > 0 && l.agenda(a.uid).bytes+int64(more) > most {
 		return Result{Code: TooManyScheduled, Label: fmt.Sprint("scheduled-bytes=", most)}
 	}
@@ -347,7 +347,7 @@ func (l Schedules) checkByteLimit(a *account, more int) Result {
 
 // retainFiles attaches a scheduled message's files to it, so that they do not expire. had lists its previous files, and
 // any that it no longer lists are removed.
-func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
+func (l *Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 	ids := it.files.List()
 	for _, id := range had.List() {
 		if f := l.attachedFile(it, id); f != nil && !slices.Contains(ids, id) {
@@ -367,14 +367,14 @@ func (l Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 
 // attachedFile returns a file that is attached to a scheduled message. It returns nil if the file is not attached to
 // it, or a corrupt store has lost the row.
-func (l Schedules) attachedFile(it *scheduledItem, id FileID) *file {
+func (l *Schedules) attachedFile(it *scheduledItem, id FileID) *file {
 	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
 		return f
 	}
 	return nil
 }
 
-func (l Schedules) findStatusExpiry(a *account) *scheduledItem {
+func (l *Schedules) findStatusExpiry(a *account) *scheduledItem {
 	due := l.agenda(a.uid).due
 	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusExpiry }); i >= 0 {
 		return due[i]
@@ -384,13 +384,13 @@ func (l Schedules) findStatusExpiry(a *account) *scheduledItem {
 
 // dropStatusEnd cancels the status expiry when an account sets its status, so that the new status does not expire at
 // the old time.
-func (l Schedules) dropStatusEnd(a *account, out *Outcome) {
+func (l *Schedules) dropStatusEnd(a *account, out *Outcome) {
 	if it := l.findStatusExpiry(a); it != nil {
 		l.remove(it, out)
 	}
 }
 
-func (l Schedules) setStatus(a *account, status string) {
+func (l *Schedules) setStatus(a *account, status string) {
 	p := a.profile()
 	p.status = status
 	l.s.putProfile(a, p)
@@ -435,7 +435,7 @@ func (c ChangeScheduled) fields(v *codec.Visitor) Command {
 }
 
 func (c ChangeScheduled) apply(s *State, x execution) {
-	l := s.Schedules()
+	l := &s.schedules
 	old := l.find(x.caller().uid, c.ID)
 	if old == nil || old.isFinished() {
 		x.out.Result.Code = Gone
@@ -455,7 +455,7 @@ func (c ChangeScheduled) apply(s *State, x execution) {
 	l.reschedule(x, it)
 }
 
-func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Result {
+func (c ChangeScheduled) change(l *Schedules, x execution, it *scheduledItem) Result {
 	changesText := c.Parts&ScheduledText != 0
 	fitsKind := !(changesText && it.Kind == StatusExpiry) && (c.Files == "" || it.Kind == ScheduledMessage)
 	if c.Parts == 0 || c.Parts > ScheduledText|ScheduledTime || !fitsKind {
@@ -479,7 +479,7 @@ func (c ChangeScheduled) change(l Schedules, x execution, it *scheduledItem) Res
 
 // reschedule stores a scheduled message or reminder that its author has changed. Its new version makes Apply ignore any
 // Fire for the old one that is still in flight.
-func (l Schedules) reschedule(x execution, it scheduledItem) {
+func (l *Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
 	it.unreported = 0
 	l.put(it, x.out)

@@ -167,7 +167,7 @@ func TestBotHolderLearnsOfAFailure(t *testing.T) {
 	equal(t, "news", w.news("lea"), "to bob, set by digest was not sent (E_BLOCKED).")
 	fail()
 	w.operated(DeleteUser{Name: "lea", UID: w.lea}, OK)
-	equal(t, "accounts that wait for news", len(w.reload().Schedules().Untold()), 0)
+	equal(t, "accounts that wait for news", len(w.reload().schedules.Untold()), 0)
 }
 
 // Below level 11, nothing follows a rename and nobody gets news.

@@ -39,7 +39,7 @@ func (c HoldScheduled) apply(s *State, x execution) {
 		x.out.Result.Code = code
 		return
 	}
-	held := s.Schedules().holdAndAnnounce(x, a)
+	held := s.schedules.holdAndAnnounce(x, a)
 	x.out.Result = Result{UID: a.uid, Discarded: held}
 	if held > 0 && a.uid != x.by() {
 		x.out.Name = a.name
@@ -47,7 +47,7 @@ func (c HoldScheduled) apply(s *State, x execution) {
 }
 
 // holdAndAnnounce is holdForReview, and also tells the holder of a bot's token, unless that is the caller.
-func (l Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
+func (l *Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
 	held = l.holdForReview(a, x.out)
 	if held > 0 {
 		l.announceBotsHold(x, a)
@@ -55,7 +55,7 @@ func (l Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
 	return held
 }
 
-func (l Schedules) announceBotsHold(x execution, a *account) {
+func (l *Schedules) announceBotsHold(x execution, a *account) {
 	if a.program {
 		others := slices.DeleteFunc(l.s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.by() })
 		l.announceHold(x.at, others, a, "someone else may have had access to the bot")
@@ -71,7 +71,7 @@ func (HoldScheduled) audit(out *Outcome) string {
 
 // holdForReview withholds an account's scheduled messages and reminders by clearing their due times, which also
 // invalidates any Fire in flight. It skips a status expiry, because that sends nothing.
-func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
+func (l *Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 	for _, waiting := range slices.Clone(l.agenda(a.uid).due) {
 		if waiting.sends() {
 			l.holdItemForReview(a, waiting, out)
@@ -82,14 +82,14 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 }
 
 // holdItemForReview withholds one item for review, unless it is already held.
-func (l Schedules) holdItemForReview(a *account, it *scheduledItem, out *Outcome) {
+func (l *Schedules) holdItemForReview(a *account, it *scheduledItem, out *Outcome) {
 	l.s.revocations.note(describeItem(a, it, StopPaused))
 	if it.Due != 0 {
 		l.hold(*it, ReviewLabel, out)
 	}
 }
 
-func (l Schedules) hold(it scheduledItem, label string, out *Outcome) {
+func (l *Schedules) hold(it scheduledItem, label string, out *Outcome) {
 	it.setState(Held)
 	it.Label = label
 	it.LastDue = it.Due
@@ -100,7 +100,7 @@ func (l Schedules) hold(it scheduledItem, label string, out *Outcome) {
 
 // holdLeaversBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing user,
 // even if that token is already revoked. Otherwise they would be sent once the bot has a new token.
-func (l Schedules) holdLeaversBotItems(x execution, leaver, successor *account) (held uint64) {
+func (l *Schedules) holdLeaversBotItems(x execution, leaver, successor *account) (held uint64) {
 	for _, p := range l.s.bots.all {
 		if !p.wasIssuedTo(leaver) {
 			continue
@@ -133,7 +133,7 @@ func (s *State) successorOrAdmins(successor *account) (list []*account) {
 
 // announceHold tells the given users if a bot has scheduled messages that are withheld for review, because the bot
 // itself receives no notices.
-func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
+func (l *Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
 	if at.Level < levelHoldNotices {
 		return
 	}
@@ -155,7 +155,7 @@ type BotItems struct {
 
 // botItemsOf counts, for each bot whose token a departing user received, the scheduled messages that offboarding would
 // withhold for review.
-func (l Schedules) botItemsOf(leaver *account) (list []BotItems) {
+func (l *Schedules) botItemsOf(leaver *account) (list []BotItems) {
 	for _, p := range l.s.bots.all {
 		if !p.wasIssuedTo(leaver) {
 			continue

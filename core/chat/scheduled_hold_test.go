@@ -62,7 +62,7 @@ func TestOffboardHoldsBotMessages(t *testing.T) {
 		}
 		w.must(dev("cy"), Offboard{Name: "lea", UID: w.lea, KeepTokens: c.keepTokens})
 		w.must(dev("cy"), SetBotToken{Name: "digest", Hash: InviteHash{9}})
-		list, _ := w.reload().ScheduledOf(w.uid("digest"), 0, 1)
+		list, _ := w.reload().schedules.ScheduledOf(w.uid("digest"), 0, 1)
 		equal(t, fmt.Sprintf("%+v", c), list[0].State, c.want)
 	}
 }
@@ -124,7 +124,7 @@ func TestHeldBotItemsAreAnnounced(t *testing.T) {
 func TestBotHolderLearnsOfAHoldAfterARestore(t *testing.T) {
 	for _, level := range []uint8{Level11, Level12} {
 		w := withBotItems(t, level)
-		items, _ := w.s.ScheduledOf(w.uid("digest"), 0, 1)
+		items, _ := w.s.schedules.ScheduledOf(w.uid("digest"), 0, 1)
 		fire := w.fireOf(w.uid("digest"), items[0].ID)
 		fire.Fork = w.at.Index
 		w.internal(fire)

@@ -33,10 +33,10 @@ var intervalState = &table{
 	forget:  func(*State, deletion) {},
 	loadRow: loadInterval, salvage: salvagedAt(Level11, loadInterval),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return intervalRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
+		return intervalRow(s.schedules.find(UID(key[0]), ScheduledID(key[1])))
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, g := range s.agendas.all {
+		for _, g := range s.schedules.all {
 			for _, it := range g.items {
 				if r, ok := intervalRow(it); ok {
 					each(r)
@@ -59,7 +59,7 @@ func intervalRow(it *scheduledItem) (_ row.Row, exists bool) {
 func loadInterval(s *State, values []row.Value) error {
 	var v storedInterval
 	readRow(values, &v)
-	it := s.Schedules().find(v.account, v.id)
+	it := s.schedules.find(v.account, v.id)
 	if it == nil {
 		return fmt.Errorf("account %d has no scheduled item %d for an interval", v.account, v.id)
 	}
@@ -75,7 +75,7 @@ func loadInterval(s *State, values []row.Value) error {
 
 // touchInterval marks a reminder's interval row as changed. It skips reminders without an interval, so that the table
 // is not created below feature level 11.
-func (l Schedules) touchInterval(it *scheduledItem) {
+func (l *Schedules) touchInterval(it *scheduledItem) {
 	if it.Repeat.Interval != 0 {
 		l.s.touchRow(intervalTable, rowKey{uint64(it.account), uint64(it.ID)})
 	}

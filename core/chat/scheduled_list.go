@@ -4,11 +4,11 @@ package chat
 const MaxScheduledPage = 256 << 10
 
 // ScheduledOf returns a page of an account's scheduled messages, reminders and status expiries, sorted by ID.
-func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
-	l := s.Schedules()
+func (sc *Schedules) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
+	l := sc
 	bytes := 0
 	for _, it := range sortedAfter(l.agenda(uid).items, after, compareScheduledID) {
-		if len(list) == limit || bytes >= s.sizes.ListedScheduledBytes {
+		if len(list) == limit || bytes >= sc.s.sizes.ListedScheduledBytes {
 			return list, true
 		}
 		list = append(list, l.authorView(it))
@@ -17,7 +17,7 @@ func (s *State) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Sched
 	return list, false
 }
 
-func (l Schedules) authorView(it *scheduledItem) Scheduled {
+func (l *Schedules) authorView(it *scheduledItem) Scheduled {
 	shown := it.Scheduled
 	a := l.s.byUID(it.account)
 	if r := l.targetRoom(it); r != nil && r.readableBy(a) {
@@ -44,14 +44,14 @@ func (l Schedules) authorView(it *scheduledItem) Scheduled {
 // rooms if in is zero. The list contains no text. Clients read the message that SentIn and SentSeq identify instead, so
 // they see only what was posted, including later edits and deletions. Both fields are 0 if the account may not read
 // that message.
-func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
-	l := s.Schedules()
-	a := s.byUID(uid)
-	only := s.rooms.find(in)
-	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !s.rooms.isManager(a, only))) {
+func (sc *Schedules) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
+	l := sc
+	a := sc.s.byUID(uid)
+	only := sc.s.rooms.find(in)
+	if in != (Where{}) && (only == nil || (!only.readableBy(a) && !sc.s.rooms.isManager(a, only))) {
 		return nil, false, NoSuchRoom
 	}
-	for _, it := range sortedAfter(s.agendas.roomReminders, after, compareScheduledID) {
+	for _, it := range sortedAfter(sc.roomReminders, after, compareScheduledID) {
 		if (only != nil && it.ToUID != UID(only.thread.id)) || !l.isManagedBy(it, a) {
 			continue
 		}
@@ -65,7 +65,7 @@ func (s *State) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (
 
 // managerView returns a room manager's view of a reminder. It hides why the reminder stopped, because the cause
 // concerns the author's account.
-func (l Schedules) managerView(it *scheduledItem, a *account) Scheduled {
+func (l *Schedules) managerView(it *scheduledItem, a *account) Scheduled {
 	r := l.targetRoom(it)
 	shown := Scheduled{ID: it.ID, Kind: it.Kind, State: Pending, Due: it.Due, Repeat: it.Repeat, Created: it.Created,
 		To: r.name, ToUID: it.ToUID, LastDue: it.LastDue, Author: l.s.byUID(it.account).name}
@@ -81,7 +81,7 @@ func (l Schedules) managerView(it *scheduledItem, a *account) Scheduled {
 
 // CountRoomReminders returns the number of recurring room reminders in the cluster, all of which RoomReminders may have
 // to examine.
-func (s *State) CountRoomReminders() int { return len(s.agendas.roomReminders) }
+func (l *Schedules) CountRoomReminders() int { return len(l.roomReminders) }
 
 // LeftReminder is a recurring room reminder that stops when its author leaves.
 type LeftReminder struct {
@@ -91,7 +91,7 @@ type LeftReminder struct {
 
 // roomRemindersOf lists the recurring room reminders that would stop if an account left, for the offboarding preview.
 // asker is nil for an operator.
-func (l Schedules) roomRemindersOf(a, asker *account) (list []LeftReminder) {
+func (l *Schedules) roomRemindersOf(a, asker *account) (list []LeftReminder) {
 	for _, it := range l.agenda(a.uid).items {
 		r := l.targetRoom(it)
 		if !it.repeatsInRoom() || r == nil || r.archived {

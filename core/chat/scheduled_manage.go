@@ -37,7 +37,7 @@ func (c ManageScheduled) fields(v *codec.Visitor) Command {
 }
 
 func (c ManageScheduled) apply(s *State, x execution) {
-	l := s.Schedules()
+	l := &s.schedules
 	found := l.find(x.caller().uid, c.ID)
 	x.out.Result.Code = c.refusal(found)
 	if x.out.Result.Code != OK {
@@ -92,7 +92,7 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 }
 
 // eraseItem removes a scheduled message or reminder and its files, and makes the servers purge its text from disk.
-func (l Schedules) eraseItem(at Stamp, it *scheduledItem, out *Outcome) {
+func (l *Schedules) eraseItem(at Stamp, it *scheduledItem, out *Outcome) {
 	for _, id := range it.files.List() {
 		if f := l.attachedFile(it, id); f != nil {
 			l.s.files.remove(f, out)

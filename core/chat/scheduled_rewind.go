@@ -72,7 +72,7 @@ func (c Rewind) fields(v *codec.Visitor) Command {
 }
 
 func (c Rewind) apply(s *State, x execution) {
-	l := s.Schedules()
+	l := &s.schedules
 	found := l.find(c.Account, c.ID)
 	isCurrent := found != nil && found.version == c.Version && found.Due == c.Due
 	if !isCurrent || !found.mayRewind() || !found.suspectedJump.isUndoneAt(x.at.Date) {
@@ -90,9 +90,9 @@ func (c Rewind) apply(s *State, x execution) {
 
 // Rewinds yields a Rewind and the recurrence for each reminder whose clock jump is undone at a date. The leader still
 // has to set Next.
-func (l Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
+func (l *Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	return func(yield func(Rewind, Repeat) bool) {
-		for _, it := range sortedAfter(l.s.agendas.rewindable, dueKey{date + clockJumpMs, 0}, compareClockJump) {
+		for _, it := range sortedAfter(l.rewindable, dueKey{date + clockJumpMs, 0}, compareClockJump) {
 			c := Rewind{Account: it.account, ID: it.ID, Version: it.version, Due: it.Due}
 			if it.suspectedJump.isUndoneAt(date) && !yield(c, it.Repeat) {
 				return
@@ -125,10 +125,10 @@ var leapState = &table{
 	forget:  func(*State, deletion) {},
 	loadRow: loadClockJump, salvage: salvagedAt(Level11, loadClockJump),
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return clockJumpRow(s.Schedules().find(UID(key[0]), ScheduledID(key[1])))
+		return clockJumpRow(s.schedules.find(UID(key[0]), ScheduledID(key[1])))
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, g := range s.agendas.all {
+		for _, g := range s.schedules.all {
 			for _, it := range g.items {
 				if r, ok := clockJumpRow(it); ok {
 					each(r)
@@ -151,7 +151,7 @@ func clockJumpRow(it *scheduledItem) (_ row.Row, exists bool) {
 func loadClockJump(s *State, values []row.Value) error {
 	var v storedClockJump
 	readRow(values, &v)
-	l := s.Schedules()
+	l := &s.schedules
 	it := l.find(v.account, v.id)
 	if it == nil || !it.repeats() || v.clockJump == (clockJump{}) {
 		return fmt.Errorf("account %d has no recurring reminder %d that can have leapt", v.account, v.id)
@@ -164,7 +164,7 @@ func loadClockJump(s *State, values []row.Value) error {
 
 // touchClockJump marks a reminder's clock jump row as changed. It skips reminders without a jump, so that the table is
 // not created below feature level 11.
-func (l Schedules) touchClockJump(it *scheduledItem) {
+func (l *Schedules) touchClockJump(it *scheduledItem) {
 	if it.suspectedJump != (clockJump{}) {
 		l.s.touchRow(clockJumpTable, rowKey{uint64(it.account), uint64(it.ID)})
 	}

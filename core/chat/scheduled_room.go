@@ -55,7 +55,7 @@ func (c ManageReminder) fields(v *codec.Visitor) Command {
 }
 
 func (c ManageReminder) apply(s *State, x execution) {
-	l := s.Schedules()
+	l := &s.schedules
 	by := x.caller()
 	it := c.target(l, by)
 	if it == nil {
@@ -83,11 +83,11 @@ func (c ManageReminder) apply(s *State, x execution) {
 }
 
 // target returns the reminder that c names, or nil if the caller may not act on it.
-func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
+func (c ManageReminder) target(l *Schedules, by *account) *scheduledItem {
 	if own := l.find(by.uid, c.ID); own != nil && c.Op == SkipReminder {
 		return own
 	}
-	it := lookup(l.s.agendas.roomReminders, c.ID, compareScheduledID)
+	it := lookup(l.s.schedules.roomReminders, c.ID, compareScheduledID)
 	if it == nil || !l.isManagedBy(it, by) || l.s.rooms.find(Where{Name: c.Room}) != l.targetRoom(it) {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (c ManageReminder) target(l Schedules, by *account) *scheduledItem {
 
 // skip postpones a recurring reminder. It keeps the reminder's version, so that a cluster restored from a backup still
 // treats it as inherited and withholds it. The new due time invalidates any Fire in flight.
-func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
+func (c ManageReminder) skip(l *Schedules, x execution, it scheduledItem) {
 	switch {
 	case !it.repeats() || it.Due == 0:
 		x.out.Result.Code = BadSchedule
@@ -113,7 +113,7 @@ func (c ManageReminder) skip(l Schedules, x execution, it scheduledItem) {
 
 // takeOver replaces a reminder with one of the caller's own. The new reminder inherits the old one's SentIn and
 // SentSeq, so that it belongs to the room from the start.
-func (c ManageReminder) takeOver(l Schedules, x execution, old *scheduledItem) {
+func (c ManageReminder) takeOver(l *Schedules, x execution, old *scheduledItem) {
 	Schedule{Kind: Reminder, Due: c.Due, Repeat: old.Repeat, To: l.targetRoom(old).name, Body: c.Body}.apply(l.s, x)
 	if x.out.Result.Code != OK {
 		return
@@ -131,7 +131,7 @@ func (it *scheduledItem) belongsToRoom() bool { return it.repeatsInRoom() && it.
 // isManagedBy reports whether an account may manage a recurring room reminder. Besides the room's managers,
 // administrators manage a suspended author's reminders in the rooms that they can read, so that they can keep those
 // reminders running after offboarding.
-func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
+func (l *Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 	r := l.targetRoom(it)
 	if r == nil || r.archived {
 		return false
@@ -141,7 +141,7 @@ func (l Schedules) isManagedBy(it *scheduledItem, a *account) bool {
 
 // notifyRoomManagers notifies a room's managers that one of its reminders has stopped, because its author may never
 // read the notice.
-func (l Schedules) notifyRoomManagers(at Stamp, it *scheduledItem, why string) {
+func (l *Schedules) notifyRoomManagers(at Stamp, it *scheduledItem, why string) {
 	r := l.targetRoom(it)
 	if at.Level < levelFailureNotices || !it.belongsToRoom() || r == nil || r.archived {
 		return

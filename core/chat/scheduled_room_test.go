@@ -21,7 +21,7 @@ func withRoomReminder(t *testing.T) (*world, ScheduledID) {
 // roomReminders shows the list of an account, as it is after a restart.
 func (w *world) roomReminders(name string) string {
 	var lines []string
-	list, _, _ := w.reload().RoomReminders(w.uid(name), Where{}, 0, 100)
+	list, _, _ := w.reload().schedules.RoomReminders(w.uid(name), Where{}, 0, 100)
 	for _, it := range list {
 		mustBeEmpty := it.Body + string(it.Cause) + it.Label
 		lines = append(lines,
@@ -30,7 +30,7 @@ func (w *world) roomReminders(name string) string {
 	return strings.Join(lines, "; ")
 }
 
-func (w *world) dueOf(id ScheduledID) int64 { return w.s.Schedules().find(w.uid("ada"), id).Due }
+func (w *world) dueOf(id ScheduledID) int64 { return w.s.schedules.find(w.uid("ada"), id).Due }
 
 // Only a room's managers see its reminder, and they get its last message only if they may read that.
 func TestRoomReminderIsListedForManagers(t *testing.T) {
@@ -47,7 +47,7 @@ func TestRoomReminderIsListedForManagers(t *testing.T) {
 			w.refused(dev(name), ManageReminder{id, op + 1, "#ops", w.dueOf(id) + dayMs, "mine"}, Gone)
 		}
 	}
-	_, _, code := w.s.RoomReminders(w.uid("eve"), ops, 0, 1)
+	_, _, code := w.s.schedules.RoomReminders(w.uid("eve"), ops, 0, 1)
 	equal(t, "an outsider", code, NoSuchRoom)
 	w.must(dev("bob"), ChangeRoom{Op: SetMemberRole, Room: ops, User: "cy", Owner: true})
 	equal(t, "an owner who came later", w.roomReminders("cy"), "ada #ops due=true readable=false")
@@ -136,7 +136,7 @@ func TestRewindAfterAClockJump(t *testing.T) {
 	w, id := withRoomReminder(t)
 	now := w.at.Date
 	rewinds := func(date int64) (list []Rewind) {
-		for c := range w.reload().Schedules().Rewinds(date) {
+		for c := range w.reload().schedules.Rewinds(date) {
 			list = append(list, c)
 		}
 		return list

@@ -52,24 +52,6 @@ type accountSchedule struct {
 	bytes      int64            // total size of the items' texts
 }
 
-// agendas holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan. Only
-// index and unindex change the lists of items.
-type agendas struct {
-	all              []*accountSchedule // sorted by account
-	byDue            []*accountSchedule // agendas with a due time, by earliest due time and account
-	accountsToNotify []UID              // sorted accounts with pending notices; see updateAccountsToNotify
-	totals           ScheduledTotals
-
-	roomReminders []*scheduledItem // reminders that belong to a room, by ID
-	// rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
-	rewindable []*scheduledItem
-
-	queuedNotices        rowSet[queuedNotice]
-	missedMentionNotices rowSet[missedMentionNotice]
-
-	confirmed restoreConfirmation
-}
-
 // dueKey orders items, or agendas, by time. id is the item's ID or the account's UID.
 type dueKey struct {
 	due int64
@@ -89,19 +71,19 @@ func compareAgenda(g *accountSchedule, uid UID) int            { return cmp.Comp
 func compareFirstDue(g *accountSchedule, k dueKey) int         { return g.dueKey().compare(k) }
 
 // agenda returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
-func (l Schedules) agenda(uid UID) *accountSchedule {
-	if g := lookup(l.s.agendas.all, uid, compareAgenda); g != nil {
+func (l *Schedules) agenda(uid UID) *accountSchedule {
+	if g := lookup(l.all, uid, compareAgenda); g != nil {
 		return g
 	}
 	return &accountSchedule{account: uid}
 }
 
-func (l Schedules) find(uid UID, id ScheduledID) *scheduledItem {
+func (l *Schedules) find(uid UID, id ScheduledID) *scheduledItem {
 	return lookup(l.agenda(uid).items, id, compareScheduledID)
 }
 
 // put adds or replaces a scheduled message, reminder or status expiry.
-func (l Schedules) put(it scheduledItem, out *Outcome) {
+func (l *Schedules) put(it scheduledItem, out *Outcome) {
 	if old := l.find(it.account, it.ID); old != nil {
 		l.touchClockJump(old)
 		l.unindex(old)
@@ -111,13 +93,13 @@ func (l Schedules) put(it scheduledItem, out *Outcome) {
 	l.touch(&it, out)
 }
 
-func (l Schedules) remove(it *scheduledItem, out *Outcome) {
+func (l *Schedules) remove(it *scheduledItem, out *Outcome) {
 	l.s.revocations.forget(it.credential())
 	l.unindex(it)
 	l.touch(it, out)
 }
 
-func (l Schedules) touch(it *scheduledItem, out *Outcome) {
+func (l *Schedules) touch(it *scheduledItem, out *Outcome) {
 	l.touchClockJump(it)
 	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
 	l.touchInterval(it)
@@ -126,13 +108,12 @@ func (l Schedules) touch(it *scheduledItem, out *Outcome) {
 	}
 }
 
-func (l Schedules) index(it *scheduledItem) {
-	all := &l.s.agendas
+func (l *Schedules) index(it *scheduledItem) {
 	if it.belongsToRoom() {
-		all.roomReminders = insert(all.roomReminders, it, it.ID, compareScheduledID)
+		l.roomReminders = insert(l.roomReminders, it, it.ID, compareScheduledID)
 	}
 	if it.mayRewind() {
-		all.rewindable = insert(all.rewindable, it, it.clockJumpKey(), compareClockJump)
+		l.rewindable = insert(l.rewindable, it, it.clockJumpKey(), compareClockJump)
 	}
 	l.changeAgenda(it, 1, func(g *accountSchedule) {
 		g.items = insert(g.items, it, it.ID, compareScheduledID)
@@ -145,13 +126,12 @@ func (l Schedules) index(it *scheduledItem) {
 	})
 }
 
-func (l Schedules) unindex(it *scheduledItem) {
-	all := &l.s.agendas
+func (l *Schedules) unindex(it *scheduledItem) {
 	if it.belongsToRoom() {
-		all.roomReminders = without(all.roomReminders, it.ID, compareScheduledID)
+		l.roomReminders = without(l.roomReminders, it.ID, compareScheduledID)
 	}
 	if it.mayRewind() {
-		all.rewindable = without(all.rewindable, it.clockJumpKey(), compareClockJump)
+		l.rewindable = without(l.rewindable, it.clockJumpKey(), compareClockJump)
 	}
 	l.changeAgenda(it, -1, func(g *accountSchedule) {
 		g.items = without(g.items, it.ID, compareScheduledID)
@@ -166,23 +146,22 @@ func (l Schedules) unindex(it *scheduledItem) {
 
 // changeAgenda calls change to add an item to its account's agenda (sign 1) or remove it (sign -1), and updates the
 // other indexes and the totals.
-func (l Schedules) changeAgenda(it *scheduledItem, sign int, change func(*accountSchedule)) {
-	all := &l.s.agendas
+func (l *Schedules) changeAgenda(it *scheduledItem, sign int, change func(*accountSchedule)) {
 	g := l.agenda(it.account)
 	if len(g.items) == 0 {
-		all.all = insert(all.all, g, g.account, compareAgenda)
+		l.all = insert(l.all, g, g.account, compareAgenda)
 	}
 	if len(g.due) > 0 {
-		all.byDue = without(all.byDue, g.dueKey(), compareFirstDue)
+		l.byDue = without(l.byDue, g.dueKey(), compareFirstDue)
 	}
 	change(g)
 	g.bytes += int64(sign * len(it.Body))
-	all.totals.count(it, sign)
+	l.totals.count(it, sign)
 	if len(g.items) == 0 {
-		all.all = without(all.all, g.account, compareAgenda)
+		l.all = without(l.all, g.account, compareAgenda)
 	}
 	if len(g.due) > 0 {
-		all.byDue = insert(all.byDue, g, g.dueKey(), compareFirstDue)
+		l.byDue = insert(l.byDue, g, g.dueKey(), compareFirstDue)
 	}
 	l.updateAccountsToNotify(g.account)
 }
@@ -191,17 +170,17 @@ var scheduledTable = &row.Table{Name: "scheduled", Key: 2, Hot: true, Later: tru
 
 var scheduledState = &table{
 	Table:   scheduledTable,
-	check:   func(s *State) error { return s.Schedules().check() },
-	forget:  func(s *State, d deletion) { s.Schedules().forget(d) },
+	check:   func(s *State) error { return s.schedules.check() },
+	forget:  func(s *State, d deletion) { s.schedules.forget(d) },
 	loadRow: loadScheduledItem, salvage: salvageScheduledItems,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if it := s.Schedules().find(UID(key[0]), ScheduledID(key[1])); it != nil {
+		if it := s.schedules.find(UID(key[0]), ScheduledID(key[1])); it != nil {
 			return rowOf(scheduledTable, it), true
 		}
 		return row.Row{}, false
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, g := range s.agendas.all {
+		for _, g := range s.schedules.all {
 			for _, it := range g.items {
 				each(rowOf(scheduledTable, it))
 			}
@@ -242,7 +221,7 @@ func (it *scheduledItem) columns(c *columnVisitor) {
 func loadScheduledItem(s *State, v []row.Value) error {
 	it := new(scheduledItem)
 	readRow(v, it)
-	l := s.Schedules()
+	l := &s.schedules
 	if !s.byUID(it.account).isLiving() || l.find(it.account, it.ID) != nil || !it.wellFormed() {
 		return fmt.Errorf("account %d cannot have the scheduled item %d", it.account, it.ID)
 	}
@@ -267,13 +246,13 @@ func (it *scheduledItem) wellFormed() bool {
 func salvageScheduledItems(m *mender, rows []row.Row) {
 	salvagedAt(Level10, loadScheduledItem)(m, rows)
 	for _, f := range slices.Clone(m.s.files.all) {
-		if m.s.Schedules().isOrphanedFile(f) {
+		if m.s.schedules.isOrphanedFile(f) {
 			m.s.files.remove(f, new(Outcome))
 		}
 	}
 }
 
-func (l Schedules) isOrphanedFile(f *file) bool {
+func (l *Schedules) isOrphanedFile(f *file) bool {
 	if f.use != isScheduled {
 		return false
 	}
@@ -281,10 +260,10 @@ func (l Schedules) isOrphanedFile(f *file) bool {
 	return it == nil || !slices.Contains(it.files.List(), f.ID)
 }
 
-func (l Schedules) check() error {
+func (l *Schedules) check() error {
 	var totals ScheduledTotals
 	waiting := 0
-	for _, g := range l.s.agendas.all {
+	for _, g := range l.all {
 		for _, it := range g.items {
 			if !l.s.byUID(it.account).isLiving() || !it.wellFormed() {
 				return fmt.Errorf("scheduled item %d of account %d is not valid", it.ID, it.account)
@@ -292,7 +271,7 @@ func (l Schedules) check() error {
 			totals.count(it, 1)
 		}
 	}
-	for _, g := range l.s.agendas.byDue {
+	for _, g := range l.byDue {
 		waiting += len(g.due)
 	}
 	if totals != l.Totals() || waiting != totals.Waiting {
@@ -306,7 +285,7 @@ func (l Schedules) check() error {
 }
 
 // forget erases the scheduled messages and reminders of a deleted account.
-func (l Schedules) forget(d deletion) {
+func (l *Schedules) forget(d deletion) {
 	items := slices.Clone(l.agenda(d.account.uid).items)
 	if len(items) == 0 {
 		return
@@ -348,7 +327,7 @@ var confirmationState = &table{
 }
 
 func confirmationRow(s *State, _ rowKey) (row.Row, bool) {
-	return rowOf(confirmationTable, &s.agendas.confirmed), s.agendas.confirmed.index != 0
+	return rowOf(confirmationTable, &s.schedules.confirmed), s.schedules.confirmed.index != 0
 }
 
 func loadConfirmation(s *State, v []row.Value) error {
@@ -357,6 +336,6 @@ func loadConfirmation(s *State, v []row.Value) error {
 	if c.id != 0 || c.index == 0 {
 		return fmt.Errorf("row %d has no confirmation of a restore", c.id)
 	}
-	s.agendas.confirmed = c
+	s.schedules.confirmed = c
 	return nil
 }

@@ -35,7 +35,7 @@ func (w *world) schedule(c Schedule) ScheduledID {
 
 // fireOf is the entry that a leader makes for an item, in UTC. It moves the date on to the item's time.
 func (w *world) fireOf(uid UID, id ScheduledID) Fire {
-	l := w.s.Schedules()
+	l := &w.s.schedules
 	it := l.find(uid, id)
 	w.at.Date = max(w.at.Date, it.Due-1000)
 	c := Fire{Account: uid, ID: id, Version: it.version, Due: it.Due,
@@ -55,7 +55,7 @@ func (w *world) fire(id ScheduledID) Result {
 // items shows the list of ada, as it is after a restart.
 func (w *world) items() string {
 	var lines []string
-	list, _ := w.reload().ScheduledOf(w.uid("ada"), 0, 100)
+	list, _ := w.reload().schedules.ScheduledOf(w.uid("ada"), 0, 100)
 	for _, it := range list {
 		state := [...]string{"", "pending", "failed", "held", "reminded", "late"}[it.State]
 		due := strings.Repeat("due", int(bit(it.Due != 0)))
@@ -84,7 +84,7 @@ func TestScheduledMessageIsSentOnce(t *testing.T) {
 	for _, to := range []string{"#OPS", "Bob", "ada", "cy,bob", "bob,cy"} {
 		id := w.schedule(Schedule{To: to, Body: "hi @bob"})
 		equal(t, "events and cold rows", len(w.out.Events)+len(w.out.Effects), 0)
-		others, _ := w.s.ScheduledOf(w.uid("bob"), 0, 9)
+		others, _ := w.s.schedules.ScheduledOf(w.uid("bob"), 0, 9)
 		equal(t, "bob's list", len(others), 0)
 		w.refused(dev("bob"), ManageScheduled{ID: id, Op: SendScheduledNow}, Gone)
 
@@ -193,7 +193,7 @@ func TestNothingIsSentForWhoHasLeft(t *testing.T) {
 	l.operated(Offboard{Name: "lea", UID: l.lea}, OK)
 	l.internal(l.fireOf(l.uid("digest"), id))
 	equal(t, "revoked", l.out.Result, Result{Code: Suspended, Label: "token"})
-	equal(t, "to be told", len(l.s.Schedules().Untold()), 0)
+	equal(t, "to be told", len(l.s.schedules.Untold()), 0)
 }
 
 // A message follows its room to a new name, which a writer who has left does not learn. A failed one can be sent later.
@@ -308,7 +308,7 @@ func TestRepeatingReminderAfterAnOutage(t *testing.T) {
 	for _, id := range once {
 		w.fire(id)
 	}
-	equal(t, "more is due", w.s.Schedules().HasDue(w.uid("ada"), w.at.Date), false)
+	equal(t, "more is due", w.s.schedules.HasDue(w.uid("ada"), w.at.Date), false)
 	notice := w.tellAda()
 	equal(t, notice, fmt.Sprint(strings.Count(notice, "was sent late."), strings.HasSuffix(notice, "And 2 more.")),
 		"5 true")
@@ -386,7 +386,7 @@ func TestStatusEnds(t *testing.T) {
 // A restored cluster holds what the old one may have sent: all that is due before the confirmation.
 func TestRestoredClusterHoldsWhatIsDue(t *testing.T) {
 	w := withSchedules(t)
-	l := w.s.Schedules()
+	l := &w.s.schedules
 	var ids []ScheduledID
 	for _, body := range []string{"drill", "before", "after"} {
 		ids = append(ids, w.schedule(Schedule{To: "bob", Body: body}))
@@ -409,7 +409,7 @@ func TestRestoredClusterHoldsWhatIsDue(t *testing.T) {
 	w.at.Date += 10 * minuteMs
 	w.operated(ConfirmRestore{Epoch: 2}, OK)
 	w.s = w.reload()
-	equal(t, "still waits", w.s.Schedules().AwaitsConfirmation(fork), false)
+	equal(t, "still waits", w.s.schedules.AwaitsConfirmation(fork), false)
 	equal(t, "confirmed", fire(ids[1])+fire(ids[2]), "ada: after")
 	w.tellAda()
 	equal(t, "the list", w.items(), "held bob before")
@@ -543,7 +543,7 @@ func TestSalvageOfScheduledFiles(t *testing.T) {
 		if err := s.Load(slices.DeleteFunc(rows, func(r row.Row) bool { return !r.Table.Hot })); err != nil {
 			t.Fatal(err)
 		}
-		equal(t, lost.Name, fmt.Sprint(s.Schedules().Totals().all, s.files.Totals().All.Files), want)
+		equal(t, lost.Name, fmt.Sprint(s.schedules.Totals().all, s.files.Totals().All.Files), want)
 	}
 }
 

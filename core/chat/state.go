@@ -53,8 +53,6 @@ type State struct {
 
 	deletedRoomAccess rowSet[roomAccess]
 
-	agendas agendas // see Schedules
-
 	userGroups userGroups
 
 	sections      rowSet[storedSection]
@@ -82,6 +80,7 @@ type State struct {
 	bots          Bots
 	interactions  Interactions
 	slashCommands SlashCommands
+	schedules     Schedules
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -130,6 +129,7 @@ func (s *State) empty() {
 	s.bots.s = s
 	s.interactions.s = s
 	s.slashCommands.s = s
+	s.schedules.s = s
 }
 
 // Settings are those in force.

@@ -38,11 +38,11 @@ func (rv *Revocations) announce(x execution, stops []Stop) {
 			to = slices.DeleteFunc(slices.Clone(to), func(a *account) bool { return a.uid == x.by() })
 		}
 		if len(to) > 0 {
-			s.Schedules().queueNotice(to, stop.notice())
+			s.schedules.queueNotice(to, stop.notice())
 		}
 	}
 	if passkeyOwner != nil {
-		s.Schedules().queueNotice([]*account{passkeyOwner}, passkeyNotice(passkeyOwner, passkeys))
+		s.schedules.queueNotice([]*account{passkeyOwner}, passkeyNotice(passkeyOwner, passkeys))
 	}
 }
 
@@ -137,7 +137,7 @@ func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
 	p := rv.s.bots.find(before.account)
 	isFirst := refusal.Error == PausedRefusal && before.refusal.Error != PausedRefusal
 	if isFirst && p.isHook() && rv.isPaused(p.account) && rv.s.level >= levelPauseNotices {
-		rv.s.Schedules().queueNotice(rv.stewardsOf(p),
+		rv.s.schedules.queueNotice(rv.stewardsOf(p),
 			rv.describeProgram(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
 	}
 }

@@ -147,7 +147,7 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		stop.Account = UID(st.id)
 		stop.Name = s.byUID(stop.Account).name
 	case ScheduledCredential:
-		it := s.Schedules().find(st.account, ScheduledID(st.id))
+		it := s.schedules.find(st.account, ScheduledID(st.id))
 		if it.isInReview() {
 			state = StopPaused
 		}

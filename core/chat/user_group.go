@@ -103,13 +103,13 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 	x.out.Result = Result{Seq: uint64(g.id), Label: g.name}
 	switch {
 	case c.Op == DeleteUserGroup:
-		s.Schedules().renameGroupMentions(x.at, old, "", x.out)
+		s.schedules.renameGroupMentions(x.at, old, "", x.out)
 		s.userGroups.remove(s, old, x.out)
 	case g == *old:
 		return
 	default:
 		if c.Op == RenameUserGroup {
-			s.Schedules().renameGroupMentions(x.at, old, g.name, x.out)
+			s.schedules.renameGroupMentions(x.at, old, g.name, x.out)
 		}
 		s.userGroups.put(s, x.at, g, x.out)
 	}

@@ -31,7 +31,7 @@ func (q ListScheduled) price(m *Machine) (messages, bytes int) {
 
 func (q ListScheduled) answer(m *Machine, a asking) {
 	var l ScheduledList
-	l.List, l.More = m.chat.ScheduledOf(a.uid, q.After, q.limit())
+	l.List, l.More = m.chat.Schedules().ScheduledOf(a.uid, q.After, q.limit())
 	m.shares.chargeRead(m, a.fetch.place, time.Duration(l.size())*costOfReading)
 	m.respondNow(a, Reply{Scheduled: &l})
 }
@@ -59,13 +59,13 @@ func (q ListRoomReminders) price(*Machine) (messages, bytes int) {
 }
 
 func (q ListRoomReminders) answer(m *Machine, a asking) {
-	list, more, code := m.chat.RoomReminders(a.uid, q.Room, q.After, q.limit())
+	list, more, code := m.chat.Schedules().RoomReminders(a.uid, q.Room, q.After, q.limit())
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return
 	}
 	l := ScheduledList{List: list, More: more}
-	searching := time.Duration(m.chat.CountRoomReminders()) * costOfName
+	searching := time.Duration(m.chat.Schedules().CountRoomReminders()) * costOfName
 	m.shares.chargeRead(m, a.fetch.place, searching+time.Duration(l.size())*costOfReading)
 	m.respondNow(a, Reply{Scheduled: &l})
 }

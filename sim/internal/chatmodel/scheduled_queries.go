@@ -89,10 +89,10 @@ func (m *Model) CompareItems(s *chat.State) bool {
 
 func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	const page = 500
-	got, more := s.ScheduledOf(a.UID, 0, page)
+	got, more := s.Schedules().ScheduledOf(a.UID, 0, page)
 	for more {
 		var next []chat.Scheduled
-		next, more = s.ScheduledOf(a.UID, got[len(got)-1].ID, page)
+		next, more = s.Schedules().ScheduledOf(a.UID, got[len(got)-1].ID, page)
 		got = append(got, next...)
 	}
 	var want []chat.Scheduled

@@ -127,7 +127,7 @@ func (c *apiCall) findScheduled(
 	for more := true; more && len(list) < enough && err == nil; {
 		err = c.withView(func(v botView) {
 			var items []chat.Scheduled
-			items, more = v.state.ScheduledOf(v.bot, after, step)
+			items, more = v.state.Schedules().ScheduledOf(v.bot, after, step)
 			for _, item := range items {
 				after = item.ID
 				if m := (listedMessage{item, v.channelOfScheduled(item)}); filter.matches(m) {
