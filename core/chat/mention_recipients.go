@@ -148,7 +148,7 @@ func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMenti
 	if at.Level < levelStoredMentions || !containsAtName(msg.Body) {
 		return
 	}
-	groups := s.userGroups.mentionedIn(s, at, v, msg.Body, earlier, &out.Result)
+	groups := s.userGroups.mentionedIn(at, v, msg.Body, earlier, &out.Result)
 	p := v.thread.partner(v.viewer)
 	isMeant := mentionsAt(at.Level, msg.Body, p.name) || inSorted(groups.reached(), uint64(p.uid))
 	var accounts []uint64

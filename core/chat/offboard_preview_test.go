@@ -183,7 +183,7 @@ var fates = []struct {
 	{"++++ +++ ++++ ++", "mention", "account", nil},
 	{"++++ +++ ---- --", "mention_source", "account", nil},
 	{"++++ ++- ---- --", "user_group", "she is a member or a manager", func(w *leaver) bool {
-		g, _ := w.s.FindUserGroup(0, 0, "finance")
+		g, _ := w.s.userGroups.Find(0, 0, "finance")
 		return len(g.Members)+len(g.Managers) > 1
 	}},
 	{"++++ ++- ---- --", "user_group", "it is among her belongings", func(w *leaver) bool {

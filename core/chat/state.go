@@ -53,8 +53,6 @@ type State struct {
 
 	deletedRoomAccess rowSet[roomAccess]
 
-	userGroups userGroups
-
 	sections      rowSet[storedSection]
 	sectionPlaces rowSet[sectionPlace]
 
@@ -81,6 +79,7 @@ type State struct {
 	interactions  Interactions
 	slashCommands SlashCommands
 	schedules     Schedules
+	userGroups    UserGroups
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -130,6 +129,7 @@ func (s *State) empty() {
 	s.interactions.s = s
 	s.slashCommands.s = s
 	s.schedules.s = s
+	s.userGroups.s = s
 }
 
 // Settings are those in force.

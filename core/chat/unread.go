@@ -150,7 +150,7 @@ func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 	if isPlain && s.keywords.index.IsEmpty() { // fast path for most messages
 		return
 	}
-	groups := s.userGroups.mentionedIn(s, at, r.view(from), out.Message.Body, nil, &out.Result)
+	groups := s.userGroups.mentionedIn(at, r.view(from), out.Message.Body, nil, &out.Result)
 	var changes []mentionChange
 	for _, m := range s.mentionedMembers(at, r, from, out.Message.Body, groups) {
 		if !m.account.blocks(from) {
@@ -166,7 +166,7 @@ func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 func (s *State) reviseMentions(
 	at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome,
 ) (changes []mentionChange) {
-	groups := s.userGroups.mentionedIn(s, at, r.view(from), msg.Body, earlier, &out.Result)
+	groups := s.userGroups.mentionedIn(at, r.view(from), msg.Body, earlier, &out.Result)
 	named := s.mentionedMembers(at, r, from, msg.Body, groups)
 	keeps := keepsMentions(msg, at.Level)
 	for _, m := range r.members {

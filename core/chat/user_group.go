@@ -13,6 +13,16 @@ import (
 // A user group is a name for several accounts, such as @oncall. User groups and accounts share one namespace, so an
 // @name is unambiguous. user_group_mention.go handles mentions, and user_group_rows.go storage and reads.
 
+// UserGroups holds all user groups.
+type UserGroups struct {
+	s *State
+
+	all []*userGroup // sorted by key
+}
+
+// UserGroups UserGroups returns the user groups.
+func (s *State) UserGroups() *UserGroups { return &s.userGroups }
+
 // UserGroupID is the log index of the entry that created a user group.
 type UserGroupID uint64
 
@@ -104,14 +114,14 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 	switch {
 	case c.Op == DeleteUserGroup:
 		s.schedules.renameGroupMentions(x.at, old, "", x.out)
-		s.userGroups.remove(s, old, x.out)
+		s.userGroups.remove(old, x.out)
 	case g == *old:
 		return
 	default:
 		if c.Op == RenameUserGroup {
 			s.schedules.renameGroupMentions(x.at, old, g.name, x.out)
 		}
-		s.userGroups.put(s, x.at, g, x.out)
+		s.userGroups.put(x.at, g, x.out)
 	}
 	x.out.Name = c.describe(s, old, &g)
 }

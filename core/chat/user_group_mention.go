@@ -44,8 +44,8 @@ func (l groupMentions) reached() (uids []uint64) {
 
 // mentionedIn finds the user groups that are mentioned in a text that the viewer writes, and records in result the
 // group members whom the message does not reach. For an edit, earlier contains the groups of the previous text.
-func (u *userGroups) mentionedIn(
-	s *State, at Stamp, v view, body string, earlier groupMentions, result *Result,
+func (u *UserGroups) mentionedIn(
+	at Stamp, v view, body string, earlier groupMentions, result *Result,
 ) (list groupMentions) {
 	if at.Level < LevelUserGroups || len(u.all)+len(earlier) == 0 {
 		return nil
@@ -54,16 +54,16 @@ func (u *userGroups) mentionedIn(
 	for word := range mentionedNames(body, at.Level) {
 		name := chars.Fold(word)
 		switch kept, g := earlier.index(name), u.findByKey(name); {
-		case len(list) == s.sizes.MentionedUserGroups || list.index(name) >= 0:
+		case len(list) == u.s.sizes.MentionedUserGroups || list.index(name) >= 0:
 		case kept >= 0:
 			list = append(list, earlier[kept])
 		case g != nil:
-			reached, missed := g.splitByReach(s, v)
+			reached, missed := g.splitByReach(u.s, v)
 			list = append(list, groupMention{g.key, reached})
 			unreached = append(unreached, missed...)
 		}
 	}
-	s.noteUnreached(newUserGroupViewer(s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
+	u.noteUnreached(newUserGroupViewer(u.s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
 	return list
 }
 
@@ -84,9 +84,9 @@ func (g *userGroup) splitByReach(s *State, v view) (reached, missed []uint64) {
 	return reached, missed
 }
 
-func (s *State) noteUnreached(people []UserGroupMember, result *Result) {
+func (u *UserGroups) noteUnreached(people []UserGroupMember, result *Result) {
 	var names []string
-	for _, p := range people[:min(len(people), s.sizes.NamedUnreached)] {
+	for _, p := range people[:min(len(people), u.s.sizes.NamedUnreached)] {
 		names = append(names, p.Name)
 	}
 	result.Unreached = strings.Join(names, ",")

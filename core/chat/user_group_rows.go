@@ -22,17 +22,12 @@ type userGroup struct {
 	updated       int64
 }
 
-// userGroups holds all user groups.
-type userGroups struct {
-	all []*userGroup // sorted by key
-}
-
 func compareUserGroup(g *userGroup, key string) int { return strings.Compare(g.key, key) }
 
-func (u *userGroups) findByKey(key string) *userGroup { return lookup(u.all, key, compareUserGroup) }
+func (u *UserGroups) findByKey(key string) *userGroup { return lookup(u.all, key, compareUserGroup) }
 
 // find returns the group with this ID, or with this name if id is 0. It returns nil if there is none.
-func (u *userGroups) find(id UserGroupID, name string) *userGroup {
+func (u *UserGroups) find(id UserGroupID, name string) *userGroup {
 	if id == 0 {
 		return u.findByKey(chars.Fold(name))
 	}
@@ -43,30 +38,30 @@ func (u *userGroups) find(id UserGroupID, name string) *userGroup {
 }
 
 // put adds a group, or replaces the one with its ID.
-func (u *userGroups) put(s *State, at Stamp, g userGroup, out *Outcome) {
+func (u *UserGroups) put(at Stamp, g userGroup, out *Outcome) {
 	g.changed = at.Index
 	g.updated = at.Date
-	u.remove(s, &g, out)
+	u.remove(&g, out)
 	u.all = insert(u.all, &g, g.key, compareUserGroup)
 }
 
-func (u *userGroups) remove(s *State, g *userGroup, out *Outcome) {
+func (u *UserGroups) remove(g *userGroup, out *Outcome) {
 	u.all = slices.DeleteFunc(u.all, func(other *userGroup) bool { return other.id == g.id })
-	s.touchRow(userGroupTable, rowKey{uint64(g.id)})
+	u.s.touchRow(userGroupTable, rowKey{uint64(g.id)})
 	out.UserGroupsChanged = true
 }
 
 // of returns the groups in which an account is a member or manager.
-func (u *userGroups) of(a *account) []*userGroup {
+func (u *UserGroups) of(a *account) []*userGroup {
 	return slices.DeleteFunc(slices.Clone(u.all), func(g *userGroup) bool {
 		return !g.members.has(uint64(a.uid)) && !g.managers.has(uint64(a.uid))
 	})
 }
 
 // removeAccount removes a departing account from all user groups.
-func (u *userGroups) removeAccount(s *State, at Stamp, a *account, out *Outcome) {
+func (u *UserGroups) removeAccount(at Stamp, a *account, out *Outcome) {
 	for _, g := range u.of(a) {
-		u.put(s, at, g.filtered(func(uid UID) bool { return uid != a.uid }), out)
+		u.put(at, g.filtered(func(uid UID) bool { return uid != a.uid }), out)
 	}
 }
 
@@ -102,13 +97,13 @@ type UserGroupMember struct {
 	Suspended bool
 }
 
-// UserGroupsAfter iterates, in name order, over the user groups after the given name that an account may see. A guest
+// After iterates, in name order, over the user groups after the given name that an account may see. A guest
 // sees the groups that have a member whom the guest can see. Viewer 0 is an operator and sees all groups. The state
 // must not change during the iteration.
-func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGroup) bool) {
+func (u *UserGroups) After(viewer UID, after string) func(yield func(UserGroup) bool) {
 	return func(yield func(UserGroup) bool) {
-		v := newUserGroupViewer(s, viewer)
-		for _, g := range sortedAfter(s.userGroups.all, chars.Fold(after), compareUserGroup) {
+		v := newUserGroupViewer(u.s, viewer)
+		for _, g := range sortedAfter(u.all, chars.Fold(after), compareUserGroup) {
 			if v.seesGroup(g) && !yield(v.show(g)) {
 				return
 			}
@@ -116,19 +111,19 @@ func (s *State) UserGroupsAfter(viewer UID, after string) func(yield func(UserGr
 	}
 }
 
-// FindUserGroup returns the user group with this ID, or with this name if id is 0, if the viewer may see it.
-func (s *State) FindUserGroup(viewer UID, id UserGroupID, name string) (UserGroup, bool) {
-	v := newUserGroupViewer(s, viewer)
-	if g := s.userGroups.find(id, name); g != nil && v.seesGroup(g) {
+// Find returns the user group with this ID, or with this name if id is 0, if the viewer may see it.
+func (u *UserGroups) Find(viewer UID, id UserGroupID, name string) (UserGroup, bool) {
+	v := newUserGroupViewer(u.s, viewer)
+	if g := u.find(id, name); g != nil && v.seesGroup(g) {
 		return v.show(g), true
 	}
 	return UserGroup{}, false
 }
 
-// IdentifyUserGroup is like FindUserGroup, but returns only the ID and name, or zero values. It does not list and sort
+// Identify is like FindUserGroup, but returns only the ID and name, or zero values. It does not list and sort
 // the members, so it is cheap enough to call for every mention in a page of messages.
-func (s *State) IdentifyUserGroup(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
-	if g := s.userGroups.find(id, name); g != nil && newUserGroupViewer(s, viewer).seesGroup(g) {
+func (u *UserGroups) Identify(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
+	if g := u.find(id, name); g != nil && newUserGroupViewer(u.s, viewer).seesGroup(g) {
 		return g.id, g.name
 	}
 	return 0, ""
@@ -213,7 +208,7 @@ var userGroupTable = &row.Table{Name: "user_group", Key: 1, Hot: true, Later: tr
 
 var userGroupState = &table{
 	Table: userGroupTable, check: checkUserGroups, loadRow: loadUserGroup, salvage: salvagedAt(Level10, loadUserGroup),
-	forget: func(s *State, d deletion) { s.userGroups.removeAccount(s, d.at, d.account, d.out) },
+	forget: func(s *State, d deletion) { s.userGroups.removeAccount(d.at, d.account, d.out) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if g := s.userGroups.find(UserGroupID(key[0]), ""); g != nil {
 			return rowOf(userGroupTable, g), true

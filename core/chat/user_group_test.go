@@ -27,7 +27,7 @@ func oncall(op UserGroupOp, people string) ChangeUserGroup {
 // userGroups shows the groups that somebody sees, as they are after a restart.
 func (w *world) userGroups(viewer string) string {
 	var lines []string
-	for g := range w.reload().UserGroupsAfter(w.uid(viewer), "") {
+	for g := range w.reload().userGroups.After(w.uid(viewer), "") {
 		line := g.Name + ":"
 		for _, p := range g.Members {
 			line += " " + p.Name
@@ -140,7 +140,7 @@ func TestWhoChangesAUserGroup(t *testing.T) {
 	w.refused(dev("ada"), oncall(SetUserGroupMembers, "ada"), NotAllowed)
 	w.operated(SetRole{Name: "cy", Guest: true}, OK)
 	w.refused(dev("cy"), oncall(AddToUserGroup, "cy"), NotAllowed)
-	g, _ := w.s.FindUserGroup(w.uid("cy"), 0, "oncall")
+	g, _ := w.s.userGroups.Find(w.uid("cy"), 0, "oncall")
 	equal(t, "a guest may change it", g.MayChange, false)
 }
 
@@ -177,11 +177,11 @@ func TestGuestSeesLittleOfUserGroups(t *testing.T) {
 	w.login(dev("gus"), "gus")
 	w.must(dev("root"), oncall(SetUserGroupManagers, "root"))
 	equal(t, "alone", w.userGroups("gus"), "")
-	_, name := w.s.IdentifyUserGroup(w.uid("gus"), 0, "oncall")
+	_, name := w.s.userGroups.Identify(w.uid("gus"), 0, "oncall")
 	equal(t, "its name, alone", name, "")
 	w.must(dev("ada"), ChangeRoom{Op: InviteMember, Room: Where{Name: "#ops"}, User: "gus"})
 	equal(t, "with bob", w.userGroups("gus"), "OnCall: bob")
-	equal(t, "changes", slices.Collect(w.s.UserGroupsAfter(w.uid("gus"), ""))[0].Changed, 0)
+	equal(t, "changes", slices.Collect(w.s.userGroups.After(w.uid("gus"), ""))[0].Changed, 0)
 	equal(t, "not reached in the room", w.send("gus", "#ops", "@oncall").UnreachedCount, 0)
 	equal(t, "not reached elsewhere", w.send("gus", "ada", "@oncall").Unreached, "bob")
 }
@@ -199,7 +199,7 @@ func TestUserGroupWithALostAccount(t *testing.T) {
 	if err := s.Load(stands(t, rows).hot()); err != nil {
 		t.Fatal(err)
 	}
-	salvaged, _ := s.FindUserGroup(0, 0, "oncall")
+	salvaged, _ := s.userGroups.Find(0, 0, "oncall")
 	equal(t, "members", fmt.Sprint(salvaged.Members), fmt.Sprint([]UserGroupMember{{UID: w.uid("cy"), Name: "cy"}}))
 
 	named := *w.s.userGroups.all[0]
@@ -219,7 +219,7 @@ func TestNamesOfUserGroupsCostNoPeople(t *testing.T) {
 	for name, read := range map[string]func(){
 		"Belongings":        func() { w.s.admin.Belongings(0, "cy", 0) },
 		"ImportSite":        func() { w.s.imports.ImportSite() },
-		"IdentifyUserGroup": func() { w.s.IdentifyUserGroup(0, 0, "oncall") },
+		"IdentifyUserGroup": func() { w.s.userGroups.Identify(0, 0, "oncall") },
 	} {
 		w.must(dev("root"), oncall(SetUserGroupMembers, "cy"))
 		withOne := testing.AllocsPerRun(1, read)

@@ -92,14 +92,14 @@ func (q ListUserGroups) answer(m *Machine, a asking) {
 
 func (q ListUserGroups) page(s *chat.State, viewer chat.UID) (page UserGroupList) {
 	if q.Only != "" {
-		if g, found := s.FindUserGroup(viewer, 0, q.Only); found {
+		if g, found := s.UserGroups().Find(viewer, 0, q.Only); found {
 			page.List = append(page.List, g)
 		}
 		return page
 	}
 	sizes := s.Sizes()
 	people := 0
-	for g := range s.UserGroupsAfter(viewer, q.After) {
+	for g := range s.UserGroups().After(viewer, q.After) {
 		if len(page.List) == sizes.ListedUserGroups || people >= sizes.ListedGroupMembers {
 			page.More = true
 			break

@@ -31,7 +31,7 @@ func (c *cluster) groupsAndEmoji() (lines []string) {
 		}
 		return list
 	}
-	for g := range c.s.UserGroupsAfter(0, "") {
+	for g := range c.s.UserGroups().After(0, "") {
 		lines = append(lines,
 			fmt.Sprintf("@%s %q %v by %v", g.Name, g.Description, names(g.Members), names(g.Managers)))
 	}
@@ -56,7 +56,7 @@ func TestUserGroupsAndEmojiComeOnce(t *testing.T) {
 		`"__emoji/logo.png" is not imported: refused: E_BAD_FILE`)
 	wantAll(t, report.Verdict(), "2 user groups, 1 emoji")
 	wantAll(t, c.shown(), `"@oncall :partyparrot:"`)
-	group, _ := c.s.FindUserGroup(0, 0, "oncall")
+	group, _ := c.s.UserGroups().Find(0, 0, "oncall")
 	if got := c.s.Imports().IDsBySource(map[string]bool{"S1": true})["S1"]; got != uint64(group.ID) {
 		t.Errorf("Slack's id leads to %d, want %d", got, group.ID)
 	}

@@ -175,7 +175,7 @@ func (r directReadCheck) compareUserGroups() {
 	a := r.someAccount()
 	for _, g := range valueIf(a != nil, r.UserGroups(Now)) {
 		want := cmp.Or(r.shownGroup(a, g, Now), &chat.UserGroup{})
-		id, name := r.state.IdentifyUserGroup(a.UID, g.ID, "")
+		id, name := r.state.UserGroups().Identify(a.UID, g.ID, "")
 		r.expect("IdentifyUserGroup", []any{a.Name, g.ID}, []any{id, name}, []any{want.ID, want.Name})
 	}
 }

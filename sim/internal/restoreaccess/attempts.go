@@ -188,12 +188,12 @@ func (l *attemptList) addAccountRights(p *person) {
 	l.add("administer", p.name, func(c *cluster) bool { return c.account(p.name).Admin })
 	l.add("act as a full member", p.name, func(c *cluster) bool { return !c.state.IsGuest(uid) })
 	l.add("be notified through a user group", p.name, func(c *cluster) bool {
-		g, _ := c.state.FindUserGroup(0, 0, groupName)
+		g, _ := c.state.UserGroups().Find(0, 0, groupName)
 		return slices.ContainsFunc(g.Members, func(m chat.UserGroupMember) bool { return m.UID == uid })
 	})
 	// The right may come from a different role in each state.
 	l.add("change a user group", p.name, func(c *cluster) bool {
-		g, _ := c.state.FindUserGroup(uid, 0, groupName)
+		g, _ := c.state.UserGroups().Find(uid, 0, groupName)
 		return g.MayChange
 	}).mayFail = true
 	for _, other := range l.people {

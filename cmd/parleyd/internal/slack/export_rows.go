@@ -164,7 +164,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from exporter.So
 		messages += int64(c.Last + 1 - c.First)
 	}
 	from.Cluster = r.cluster
-	from.UserGroups = slices.Collect(r.state.UserGroupsAfter(0, ""))
+	from.UserGroups = slices.Collect(r.state.UserGroups().After(0, ""))
 	from.Emoji, _ = r.state.Files().EmojiAfter(0, "", chat.MaxCustomEmoji)
 	from.Account = func(uid chat.UID) exporter.Account { return accounts[uid] }
 	from.Messages = func(c *exporter.Conversation) iter.Seq2[exporter.Message, error] {

@@ -192,7 +192,7 @@ func (v botView) nameOf(number uint64) string {
 // unknown.
 func (v botView) idOf(name string) string {
 	if handle, isGroup := strings.CutPrefix(name, "@"); isGroup {
-		if id, _ := v.state.IdentifyUserGroup(v.bot, 0, handle); id != 0 {
+		if id, _ := v.state.UserGroups().Identify(v.bot, 0, handle); id != 0 {
 			return v.api.userGroupID(id)
 		}
 		return ""

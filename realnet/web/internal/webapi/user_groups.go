@@ -43,7 +43,7 @@ func (a *API) addUserGroups(s *chat.State, viewer chat.UID, ids *slackIDs) {
 		if !isLabel {
 			label = ""
 		}
-		if id, name := s.IdentifyUserGroup(viewer, chat.UserGroupID(numbers[text]), label); id != 0 {
+		if id, name := s.UserGroups().Identify(viewer, chat.UserGroupID(numbers[text]), label); id != 0 {
 			ids.namesByID[text] = name
 		}
 	}
@@ -55,7 +55,7 @@ func (c *apiCall) userGroup() (g chat.UserGroup, _ error) {
 	var found bool
 	err := c.withView(func(v botView) {
 		id := chat.UserGroupID(c.userGroupNumbers(v.state, text)[text])
-		g, found = v.state.FindUserGroup(v.bot, id, strings.TrimPrefix(text, "@"))
+		g, found = v.state.UserGroups().Find(v.bot, id, strings.TrimPrefix(text, "@"))
 	})
 	if !found {
 		return g, cmp.Or(err, slackError("no_such_subteam", ""))
