@@ -90,8 +90,8 @@ func TestSetKeywords(t *testing.T) {
 	msg := *w.out.Message
 	w.must(dev("bob"), keywordsAre(""))
 	equal(t, "the index is empty", w.s.keywords.index.IsEmpty(), true)
-	equal(t, "read for bob", w.reload().MayMentionReader(w.uid("bob"), &msg), true)
-	equal(t, "read for eve", w.s.MayMentionReader(w.uid("eve"), &msg), false)
+	equal(t, "read for bob", w.reload().keywords.MayMentionReader(w.uid("bob"), &msg), true)
+	equal(t, "read for eve", w.s.keywords.MayMentionReader(w.uid("eve"), &msg), false)
 }
 
 // Keywords survive the recovery of a corrupt store, and leave the index with their account.
@@ -113,13 +113,13 @@ func FuzzKeywords(f *testing.F) {
 			return
 		}
 		s := New(Settings{})
-		s.keywords.set(s, 1, list)
+		s.keywords.set(1, list)
 		for _, word := range SplitKeywords(list) {
 			if !strings.Contains(word, "://") {
 				equal(t, word, len(s.keywords.index.AccountsIn(body+" "+word+" ")), 1)
 			}
 		}
-		s.keywords.set(s, 1, "")
+		s.keywords.set(1, "")
 		equal(t, "the index is empty", s.keywords.index.IsEmpty(), true)
 	})
 }

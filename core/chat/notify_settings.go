@@ -163,7 +163,7 @@ func (c SetNotify) apply(s *State, x execution) {
 	if x.out.Result = c.refusal(x, next); x.out.Result.Code != OK {
 		return
 	}
-	hasNewKeywords := c.Parts&NotifyKeywords != 0 && s.keywords.set(s, a.uid, given.Keywords)
+	hasNewKeywords := c.Parts&NotifyKeywords != 0 && s.keywords.set(a.uid, given.Keywords)
 	if hasNewKeywords || next != a.notifying().settings {
 		s.notifications.putSettings(a, next)
 		x.out.notifyChanged(a)

@@ -58,8 +58,7 @@ type State struct {
 
 	chosen rowSet[chosenSetting]
 
-	zones    rowSet[profileZone]
-	keywords keywords
+	zones rowSet[profileZone]
 
 	// Each feature's fields are private to its files: see doc.go.
 	admin         Admin
@@ -80,6 +79,7 @@ type State struct {
 	slashCommands SlashCommands
 	schedules     Schedules
 	userGroups    UserGroups
+	keywords      Keywords
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -130,6 +130,7 @@ func (s *State) empty() {
 	s.slashCommands.s = s
 	s.schedules.s = s
 	s.userGroups.s = s
+	s.keywords.s = s
 }
 
 // Settings are those in force.

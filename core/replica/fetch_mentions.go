@@ -65,7 +65,7 @@ func (f *fetch) mentionRanges(s *chat.State, reader chat.UID) (ranges []row.Rang
 	for _, stored := range f.got {
 		// A decoding error is reported later, when the row is decoded again.
 		msg, _ := chat.MessageOf(stored)
-		if !s.MayMentionReader(reader, &msg) && msg.Body != chat.ReplacedBody && f.edits.revisionOf(msg.Index) == nil {
+		if !s.Keywords().MayMentionReader(reader, &msg) && msg.Body != chat.ReplacedBody && f.edits.revisionOf(msg.Index) == nil {
 			continue
 		}
 		next := chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)
@@ -88,7 +88,7 @@ func (f *fetch) missesMentions(s *chat.State, reader chat.UID) bool {
 		if rev := f.edits.revisionOf(msg.Index); rev != nil {
 			msg.Body = rev.Body
 		}
-		if !s.MayMentionReader(reader, &msg) {
+		if !s.Keywords().MayMentionReader(reader, &msg) {
 			continue
 		}
 		missesEdit := s.HasEdits(msg.Conversation) && !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
