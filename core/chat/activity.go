@@ -144,7 +144,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.keyRow()})
 	}
 	out.Effects = appendDifference(out.Effects, before.indexRows(msg), sub.indexRows(msg))
-	s.ThreadIndex().update(x, msg, &before, &sub.activity)
+	s.threadIndex.update(x, msg, &before, &sub.activity)
 	s.markActive(sub.thread)
 	s.imports.cacheActivity(msg, stored.Bytes)
 }

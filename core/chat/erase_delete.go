@@ -145,7 +145,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 		}
 		s.erasure.deleteRow(sweptTables[k.Table], k.Key, x.out)
 		sweepCounterpart(s, k, x.out)
-		s.ThreadIndex().deleteErasedRow(k, x.out)
+		s.threadIndex.deleteErasedRow(k, x.out)
 		if sweptTables[k.Table] == messageTable {
 			s.files.removeAttachments(k.Key[0]>>placeBits, x.out)
 		}

@@ -123,7 +123,7 @@ func (s *State) raise(at Stamp, level uint8) {
 		s.erasure.startBlankingWalk(at)
 	}
 	if level >= levelThreadIndex && s.level < levelThreadIndex {
-		s.ThreadIndex().startBacklog()
+		s.threadIndex.startBacklog()
 	}
 	if level > s.Level() {
 		s.level = level

@@ -47,8 +47,6 @@ type State struct {
 	ended  []endedDevice     // by key, and so by time
 	domain *tlsdomain.Domain // nil: none
 
-	threadBacklog rowSet[threadBacklog] // see ThreadIndex
-
 	releasedNames rowSet[releasedName]
 
 	deletedRoomAccess rowSet[roomAccess]
@@ -80,6 +78,7 @@ type State struct {
 	schedules     Schedules
 	userGroups    UserGroups
 	keywords      Keywords
+	threadIndex   ThreadIndex
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.schedules.s = s
 	s.userGroups.s = s
 	s.keywords.s = s
+	s.threadIndex.s = s
 }
 
 // Settings are those in force.

@@ -10,7 +10,7 @@ import (
 // nextIndexStep builds the command that a leader would propose now.
 func (w *world) nextIndexStep() IndexThreads {
 	w.flush()
-	step, err := w.s.ThreadIndex().Step(w.store.sorted().read(w.s.ThreadIndex().NextWindow()...))
+	step, err := w.s.threadIndex.Step(w.store.sorted().read(w.s.threadIndex.NextWindow()...))
 	if err != nil {
 		w.t.Fatalf("index step: %v", err)
 	}
@@ -68,8 +68,8 @@ func TestThreadIndexAfterUpgrade(t *testing.T) {
 		act() // proposed before the Raise was applied
 		w.at.Level = Level11
 		var steps []IndexThreads
-		for w.s.ThreadIndex().HasBacklog() {
-			equal(t, "the list during the backlog", w.s.ThreadIndex().Candidates(1), FollowedList(1))
+		for w.s.threadIndex.HasBacklog() {
+			equal(t, "the list during the backlog", w.s.threadIndex.Candidates(1), FollowedList(1))
 			step := w.nextIndexStep()
 			steps = append(steps, step)
 			act()
