@@ -123,7 +123,7 @@ func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activity
 	if code != OK {
 		return nil, code
 	}
-	return sub, cmp.Or(sub.refuseWriting(), s.refuseUnsent(x.evidence))
+	return sub, cmp.Or(sub.refuseWriting(), s.edits.refuseUnsent(x.evidence))
 }
 
 // saveActivity writes a message's reactions, pin and thread summary, and their index rows, if the command has changed

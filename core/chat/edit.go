@@ -13,6 +13,16 @@ import (
 // or, below feature level Teams, the original text that the hash chain covers. Unsend clears both. Apply cannot read
 // rows, so the leader passes the message as evidence.
 
+// Edits changes and unsends messages, and remembers which messages were unsent recently.
+type Edits struct {
+	s *State
+
+	recentlyUnsent []unsent // by index
+}
+
+// Edits Edits returns the state of edited and unsent messages.
+func (s *State) Edits() *Edits { return &s.edits }
+
 // Edit replaces the text of one of the caller's messages.
 type Edit struct {
 	In   Where
@@ -42,7 +52,7 @@ func (c Edit) fields(v *codec.Visitor) Command {
 }
 
 func (c Edit) apply(s *State, x execution) {
-	s.applyRevision(x, c, false)
+	s.edits.applyRevision(x, c, false)
 }
 
 // Unsend deletes one of the caller's messages, with its attachments, reactions and pin.
@@ -65,7 +75,7 @@ func (c Unsend) fields(v *codec.Visitor) Command {
 }
 
 func (c Unsend) apply(s *State, x execution) {
-	s.applyRevision(x, Edit{In: c.In, Seq: c.Seq}, true)
+	s.edits.applyRevision(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
 // unsent is a tombstone for a deleted message. It is kept while the message could still be edited, or while a log entry
@@ -80,28 +90,29 @@ type unsent struct {
 func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
 
 // applyRevision applies an Edit, or an Unsend if unsend is set.
-func (s *State) applyRevision(x execution, c Edit, unsend bool) {
-	v, code := s.memberView(x.caller(), c.In)
+func (es *Edits) applyRevision(x execution, c Edit, unsend bool) {
+	v, code := es.s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
-		code = cmp.Or(s.refuseEdit(v, c.Body), c.Blocks.refuse(v.viewer))
+		code = cmp.Or(es.refuseEdit(v, c.Body), c.Blocks.refuse(v.viewer))
 	}
 	if code == OK {
-		code = s.refuseRevision(x, v, c.Seq, unsend)
+		code = es.refuseRevision(x, v, c.Seq, unsend)
 	}
 	if code == OK && !unsend {
-		code = s.refuseChangedVotes(x, v, c.Body)
+		code = es.s.refuseChangedVotes(x, v, c.Body)
 	}
 	x.out.Result.Code = code
 	if code == OK {
 		msg := *x.evidence.Message
 		msg.Body = c.Body
 		msg.Blocks = c.Blocks
-		s.rewrite(x, v, msg)
+		es.rewrite(x, v, msg)
 	}
 }
 
 // rewrite stores the new text of a message, which is empty for a deletion, and notifies its readers.
-func (s *State) rewrite(x execution, v view, msg Message) {
+func (es *Edits) rewrite(x execution, v view, msg Message) {
+	s := es.s
 	s.imports.invalidateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
 	out := x.out
@@ -114,7 +125,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 	out.Effects = append(appendEdit(out.Effects, at, &msg),
 		row.Effect{Op: row.Insert, Row: editLogRow(at, &msg)})
 	if msg.Unsent() {
-		s.unsend(x, v, msg)
+		es.unsend(x, v, msg)
 	} else if at.Level >= LevelErasure {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
 	}
@@ -135,7 +146,7 @@ func (s *State) rewrite(x execution, v view, msg Message) {
 		mentionPartner(s, at, v, &msg, x.evidence.userGroups(), out)
 	}
 	dropMentions(s, &msg, out)
-	s.emitEditEvents(at, v, &msg, mentions, out)
+	es.emitEvents(at, v, &msg, mentions, out)
 }
 
 // appendEdit appends the rows that store a message's current text.
@@ -146,7 +157,8 @@ func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 }
 
 // unsend erases the original text of a message and its attachments, reactions and pin. The thread remains.
-func (s *State) unsend(x execution, v view, msg Message) {
+func (es *Edits) unsend(x execution, v view, msg Message) {
+	s := es.s
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 	s.files.removeAttachments(msg.Index, x.out)
 	u := unsent{msg.Index, msg.Time}
@@ -157,8 +169,8 @@ func (s *State) unsend(x execution, v view, msg Message) {
 		sub.pinnedBy = 0
 		s.saveActivity(x, sub)
 	}
-	s.unsent = insert(s.unsent, u, u.index, compareUnsent)
-	s.touchUnsent(u.index)
+	es.recentlyUnsent = insert(es.recentlyUnsent, u, u.index, compareUnsent)
+	es.touchUnsent(u.index)
 	s.dropLayout(&msg, x.out)
 	s.interactions.withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
 }
@@ -181,8 +193,8 @@ func editedRow(edit Revision, removed bool) row.Row {
 	return rowOf(editedTable, &key)
 }
 
-func (s *State) refuseEdit(v view, body string) Code {
-	return cmp.Or(v.refuseWriting(), s.refuseBody(body))
+func (es *Edits) refuseEdit(v view, body string) Code {
+	return cmp.Or(v.refuseWriting(), es.s.refuseBody(body))
 }
 
 // refuseWriting returns an error code if the viewer may not make visible changes, because the room is archived or the
@@ -197,7 +209,7 @@ func (v view) refuseWriting() Code {
 	return OK
 }
 
-func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Code {
+func (es *Edits) refuseRevision(x execution, v view, seq uint64, unsend bool) Code {
 	switch msg := x.evidence.Message; {
 	case !v.has(seq):
 		return NoSuchMessage
@@ -205,46 +217,47 @@ func (s *State) refuseRevision(x execution, v view, seq uint64, unsend bool) Cod
 		return Retry
 	case msg.Author != v.viewer.uid || msg.Notice:
 		return NotAllowed
-	case x.at.Time-msg.Time >= EditWindowNs && !s.ignoresEditWindow(x.at, v.viewer, unsend):
+	case x.at.Time-msg.Time >= EditWindowNs && !es.ignoresEditWindow(x.at, v.viewer, unsend):
 		return TooLate
 	}
-	return s.refuseUnsent(x.evidence)
+	return es.refuseUnsent(x.evidence)
 }
 
-func (s *State) ignoresEditWindow(at Stamp, author *account, unsend bool) bool {
+func (es *Edits) ignoresEditWindow(at Stamp, author *account, unsend bool) bool {
 	if author.program && at.Level >= levelInteractions { // or a bot could never remove its old buttons
 		return true
 	}
 	if unsend {
-		return s.settings.UnsendAlways && at.Level >= levelUnsendAlways
+		return es.s.settings.UnsendAlways && at.Level >= levelUnsendAlways
 	}
-	return s.settings.EditAlways && at.Level >= levelEditAlways
+	return es.s.settings.EditAlways && at.Level >= levelEditAlways
 }
 
 // refuseEvidence returns an error code unless the leader attached message seq to the log entry and that message has not
 // been deleted.
-func (s *State) refuseEvidence(x execution, c *conversation, seq uint64) Code {
+func (es *Edits) refuseEvidence(x execution, c *conversation, seq uint64) Code {
 	if !x.evidence.hasMessage(c, seq) {
 		return Retry
 	}
-	return s.refuseUnsent(x.evidence)
+	return es.refuseUnsent(x.evidence)
 }
 
 // refuseUnsent returns the error Unsent if the message that the leader attached to the log entry was deleted or erased,
 // either before or after the leader read it.
-func (s *State) refuseUnsent(ev Evidence) Code {
-	if ev.Unsent || s.wasJustUnsent(ev.Message.Index) || s.erasure.IsErased(ev.Message.Author) {
+func (es *Edits) refuseUnsent(ev Evidence) Code {
+	if ev.Unsent || es.wasJustUnsent(ev.Message.Index) || es.s.erasure.IsErased(ev.Message.Author) {
 		return Unsent
 	}
 	return OK
 }
 
-func (s *State) wasJustUnsent(message uint64) bool {
-	_, found := slices.BinarySearchFunc(s.unsent, message, compareUnsent)
+func (es *Edits) wasJustUnsent(message uint64) bool {
+	_, found := slices.BinarySearchFunc(es.recentlyUnsent, message, compareUnsent)
 	return found
 }
 
-func (s *State) emitEditEvents(at Stamp, v view, msg *Message, mentions []mentionChange, out *Outcome) {
+func (es *Edits) emitEvents(at Stamp, v view, msg *Message, mentions []mentionChange, out *Outcome) {
+	s := es.s
 	e := Event{Kind: EditEvent, Index: msg.Edited, Conversation: msg.Conversation, From: msg.Seq,
 		To: msg.Seq, Said: msg.Index}
 	if v.room != nil {
@@ -288,10 +301,10 @@ func isNewMention(changes []mentionChange, m *membership, seq uint64) bool {
 // FollowsEdits reports whether an account's feed may show a message with a text that is newer than its event. It may
 // not after the account has left a private room or blocked the author of a direct message. Deleting an account removes
 // the blocks against it, so a deleted author counts as blocked.
-func (s *State) FollowsEdits(uid UID, msg *Message) bool {
-	a := s.byUID(uid)
-	author := s.byUID(msg.Author)
-	v, code := s.readView(a, Where{ID: msg.Conversation})
+func (es *Edits) FollowsEdits(uid UID, msg *Message) bool {
+	a := es.s.byUID(uid)
+	author := es.s.byUID(msg.Author)
+	v, code := es.s.readView(a, Where{ID: msg.Conversation})
 	switch {
 	case code != OK || msg.Seq < v.first():
 		return false
@@ -302,19 +315,19 @@ func (s *State) FollowsEdits(uid UID, msg *Message) bool {
 }
 
 // expireUnsent drops the tombstones that are older than the edit window.
-func (s *State) expireUnsent(at Stamp) {
-	s.unsent = slices.DeleteFunc(s.unsent, func(u unsent) bool {
+func (es *Edits) expireUnsent(at Stamp) {
+	es.recentlyUnsent = slices.DeleteFunc(es.recentlyUnsent, func(u unsent) bool {
 		old := at.Time-u.time >= EditWindowNs
 		if old {
-			s.touchUnsent(u.index)
+			es.touchUnsent(u.index)
 		}
 		return old
 	})
 }
 
 // HasEdits reports whether any message of a conversation was edited or deleted. If not, readers can skip EditRange.
-func (s *State) HasEdits(id ConversationID) bool {
-	t := s.threadOf(id)
+func (es *Edits) HasEdits(id ConversationID) bool {
+	t := es.s.threadOf(id)
 	return t != nil && t.edited
 }
 
@@ -329,20 +342,20 @@ var unsentState = &table{
 	// The order of the rows is validated on load, so the consistency check skips this table.
 	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
-		for _, u := range s.unsent {
+		for _, u := range s.edits.recentlyUnsent {
 			each(u.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if i, found := slices.BinarySearchFunc(s.unsent, key[0], compareUnsent); found {
-			return s.unsent[i].row(), true
+		if i, found := slices.BinarySearchFunc(s.edits.recentlyUnsent, key[0], compareUnsent); found {
+			return s.edits.recentlyUnsent[i].row(), true
 		}
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
 		var u unsent
 		readRow(v, &u)
-		s.unsent = append(s.unsent, u)
+		s.edits.recentlyUnsent = append(s.edits.recentlyUnsent, u)
 		return nil
 	},
 	restore: restoresAsInBackup,
@@ -350,7 +363,7 @@ var unsentState = &table{
 
 func (u unsent) row() row.Row { return rowOf(unsentTable, &u) }
 
-func (s *State) touchUnsent(index uint64) { s.touchRow(unsentTable, rowKey{index}) }
+func (es *Edits) touchUnsent(index uint64) { es.s.touchRow(unsentTable, rowKey{index}) }
 
 var (
 	editTable = &row.Table{
@@ -517,19 +530,19 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
 
 // WithRevisions returns a stored message with its current text and attachments. revisions must be sorted as by RevisionsOf.
-func (s *State) WithRevisions(msg Message, revisions []Revision) Message {
+func (es *Edits) WithRevisions(msg Message, revisions []Revision) Message {
 	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
 		rev := &revisions[i]
 		msg.Body = rev.Body
 		msg.Edited = rev.Index
 		msg.AuthorErased = rev.AuthorErased
 		if rev.RemovedBy != 0 {
-			msg.RemovedBy = s.ShownName(rev.RemovedBy)
+			msg.RemovedBy = es.s.ShownName(rev.RemovedBy)
 		}
 	}
-	msg.Program = s.bots.IsProgram(msg.Author)
+	msg.Program = es.s.bots.IsProgram(msg.Author)
 	if !msg.Unsent() {
-		msg.Files = s.files.Attachments(msg.Index)
+		msg.Files = es.s.files.Attachments(msg.Index)
 	}
 	return msg
 }

@@ -179,7 +179,7 @@ func (er *Erasure) blankMessage(b *Blanked, out *Outcome) {
 				er.deleteRow(t, rowKey{uint64(c.id), msg.Seq}, out)
 			}
 		}
-	case !s.wasJustUnsent(msg.Index):
+	case !s.edits.wasJustUnsent(msg.Index):
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
 	}
 }

@@ -169,7 +169,7 @@ func (s *State) ReadMessages(
 			return nil, fmt.Errorf("message %d of conversation %d is not in its place", from+uint64(i), id)
 		}
 		e := &list[i]
-		e.Message = s.WithRevisions(msg, revisions)
+		e.Message = s.edits.WithRevisions(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
 			a := s.erasure.prunedActivity(activities[0].activity, s.erasure.ownerOf(&msg))
 			e.Replies = a.replies
@@ -213,7 +213,7 @@ func (s *State) readRevisionsAndActivities(
 	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
 ) ([]Revision, []StoredActivity, error) {
 	var ranges []row.Range
-	if s.HasEdits(id) {
+	if s.edits.HasEdits(id) {
 		ranges = RevisionRanges(id, from, to)
 	}
 	if s.HasActivity(id) {

@@ -33,7 +33,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	caller := x.caller()
 	v, code := s.viewForModeration(x.at.Level, caller, c.In, c.Seq)
 	if code == OK {
-		code = s.refuseEvidence(x, v.thread, c.Seq)
+		code = s.edits.refuseEvidence(x, v.thread, c.Seq)
 	}
 	x.out.Result.Code = code
 	if code != OK {
@@ -44,7 +44,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	if v.room == nil { // notify both users as if the author had deleted the message
 		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
 	}
-	s.rewrite(x, v, msg)
+	s.edits.rewrite(x, v, msg)
 	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
 	s.reports.closeWhere(func(r *report) bool {
 		return r.message == msg.Index && (x.at.Level < levelReportProtection || r.isHandledBy(x.at.Level, caller))

@@ -30,8 +30,6 @@ type State struct {
 	byID          map[ConversationID]*conversation
 	pairs         map[[2]UID]*conversation // members, sorted
 
-	unsent []unsent // by index
-
 	stretches []stretch          // by their first entries
 	days      map[UID]writingDay // of living accounts; looked up only
 
@@ -79,6 +77,7 @@ type State struct {
 	userGroups    UserGroups
 	keywords      Keywords
 	threadIndex   ThreadIndex
+	edits         Edits
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.userGroups.s = s
 	s.keywords.s = s
 	s.threadIndex.s = s
+	s.edits.s = s
 }
 
 // Settings are those in force.
@@ -202,7 +202,7 @@ func (s *State) admits(d *device, info *Info) bool {
 // have become stale do nothing.
 func (s *State) ApplyInternal(at Stamp, cmd Command, out *Outcome) {
 	s.invites.expireInvites(at)
-	s.expireUnsent(at)
+	s.edits.expireUnsent(at)
 	s.revocations.beginEntry(at, out)
 	if InfoOf(cmd).From.Any(FromLeader) {
 		cmd.apply(s, execution{at: at, out: out})

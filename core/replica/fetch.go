@@ -235,7 +235,7 @@ func (m *Machine) threadFetched(f fetch, rows []row.Row, out *Output) {
 	r, t := *f.reply, *f.reply.Thread
 	r.Thread, t.Messages = &t, make([]chat.Message, len(rows))
 	// The conversation may have got its first edit or activity meanwhile.
-	incomplete := !f.withEdits && m.chat.HasEdits(id) || !f.withActivities && m.chat.HasActivity(id)
+	incomplete := !f.withEdits && m.chat.Edits().HasEdits(id) || !f.withActivities && m.chat.HasActivity(id)
 	if f.edits.after(r.Pos) && (incomplete || !m.updatePage(&f, &r)) { // the text of that position is gone: read again
 		f.overtaken(m, 0)
 		return

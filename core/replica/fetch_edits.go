@@ -20,7 +20,7 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	for _, r := range f.got {
 		msg, err := chat.MessageOf(r)
 		// A decoding error is reported later, when the row is decoded again.
-		if err != nil || !m.chat.HasEdits(msg.Conversation) {
+		if err != nil || !m.chat.Edits().HasEdits(msg.Conversation) {
 			continue
 		}
 		next := chat.EditRange(msg.Conversation, msg.Seq, msg.Seq)
@@ -132,9 +132,9 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 // the event and the account may not see that edit, the body is chat.ReplacedBody. Intermediate revisions are not
 // stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, f *fetch) *chat.Message {
-	msg := m.chat.WithRevisions(first, f.edits)
+	msg := m.chat.Edits().WithRevisions(first, f.edits)
 	switch {
-	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
+	case msg.Edited <= e.Index || msg.Unsent() || m.chat.Edits().FollowsEdits(e.Account, &msg):
 		msg = f.mentions.annotate(e.Account, msg)
 		msg.Blocks = f.blocks.Of(&msg)
 	default:
@@ -182,7 +182,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 // present returns a fetched message as the account should see it now, with its latest edit, mentions and activity. A
 // deleted message keeps its thread but loses its reactions and pin.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
-	msg = f.mentions.annotate(uid, m.chat.WithRevisions(msg, f.edits))
+	msg = f.mentions.annotate(uid, m.chat.Edits().WithRevisions(msg, f.edits))
 	msg.Blocks = f.blocks.Of(&msg)
 	msg.Blocks = msg.BlocksFor(uid)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {

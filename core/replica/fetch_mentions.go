@@ -91,7 +91,7 @@ func (f *fetch) missesMentions(s *chat.State, reader chat.UID) bool {
 		if !s.Keywords().MayMentionReader(reader, &msg) {
 			continue
 		}
-		missesEdit := s.HasEdits(msg.Conversation) && !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
+		missesEdit := s.Edits().HasEdits(msg.Conversation) && !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
 		if missesEdit || !f.hasRequested(chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)) {
 			return true
 		}

@@ -83,7 +83,7 @@ func (f *fetch) blocksRanges(s *chat.State) (ranges []row.Range) {
 func (f *fetch) missesBlocks(s *chat.State) bool {
 	for _, stored := range f.got {
 		msg, _ := chat.MessageOf(stored)
-		if !s.MayHaveBlocks(&msg) || !s.HasEdits(msg.Conversation) {
+		if !s.MayHaveBlocks(&msg) || !s.Edits().HasEdits(msg.Conversation) {
 			continue
 		}
 		if !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq)) ||

@@ -81,7 +81,7 @@ func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
 	}
 	msg, err := chat.MessageOf(rows[0])
 	revisions, revisionErr := chat.RevisionsOf(rows[1:])
-	return m.chat.WithRevisions(msg, revisions), cmp.Or(err, revisionErr)
+	return m.chat.Edits().WithRevisions(msg, revisions), cmp.Or(err, revisionErr)
 }
 
 // notifyHost gives the push notifier access to the replica, by implementing notify.Host.

@@ -104,7 +104,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 			return
 		}
 		// A report shows only what the message's author wrote, without other users' reactions and replies.
-		msg = f.mentions.annotate(uid, m.chat.WithRevisions(msg, f.edits))
+		msg = f.mentions.annotate(uid, m.chat.Edits().WithRevisions(msg, f.edits))
 		if r.Text == msg.Body {
 			r.Text = ""
 		}
