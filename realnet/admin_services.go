@@ -22,7 +22,7 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 		r.ProviderInherited = s.SSO().Provider().Issuer != "" && s.SSO().Provider().Epoch != a.server.home.Epoch
 		r.ScheduledInherited = s.Schedules().AwaitsConfirmation(a.server.home.Fork())
 		r.MailInherited = s.Mail().IsUnconfirmed(a.server.home.Epoch)
-		if d := s.Domain(); d != nil {
+		if d := s.Certificates().Domain(); d != nil {
 			r.Domain = d.Name
 			r.DomainInherited = d.Inherited(a.server.home.Fork())
 		}

@@ -74,7 +74,7 @@ func newCerts(s *Server) *certs.Cluster {
 // replica is refetching its state, the last known values stay in use. The event loop calls it.
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
-		s.certs.Publish(s.machine.Chat().Domain())
+		s.certs.Publish(s.machine.Chat().Certificates().Domain())
 		s.files.UpdateBucket(s.machine.Chat().Files().Bucket())
 	}
 }

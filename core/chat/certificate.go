@@ -44,18 +44,18 @@ func (c BeginOrder) audit(*Outcome) string {
 }
 
 func (c BeginOrder) apply(s *State, x execution) {
-	if s.domain == nil {
+	if s.certificates.domain == nil {
 		x.out.Result.Code = NoDomain
 		return
 	}
-	cert := s.domain.Certificate(c.Name)
+	cert := s.certificates.domain.Certificate(c.Name)
 	switch {
 	case cert.Open && cert.Order == c.Order: // a retry
-	case c.Name != s.domain.Name && c.Name != s.domain.ServerName(c.Server), c.Order == cert.Order,
-		s.domain.OrderDelay(tlsdomain.Order(c), x.at.Time) > 0:
+	case c.Name != s.certificates.domain.Name && c.Name != s.certificates.domain.ServerName(c.Server), c.Order == cert.Order,
+		s.certificates.domain.OrderDelay(tlsdomain.Order(c), x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
 	default:
-		s.putDomain(s.domain.WithOrder(tlsdomain.Order(c), x.at.Time))
+		s.certificates.putDomain(s.certificates.domain.WithOrder(tlsdomain.Order(c), x.at.Time))
 	}
 }
 
@@ -91,15 +91,15 @@ func (c UpdateOrder) audit(*Outcome) string {
 }
 
 func (c UpdateOrder) apply(s *State, x execution) {
-	if s.domain == nil {
+	if s.certificates.domain == nil {
 		x.out.Result.Code = NoDomain
 		return
 	}
-	if cert := s.domain.Certificate(c.Name); !cert.Open || cert.Order != c.Order {
+	if cert := s.certificates.domain.Certificate(c.Name); !cert.Open || cert.Order != c.Order {
 		x.out.Result.Code = OrderEnded
 		return
 	}
-	s.putDomain(s.domain.WithProgress(tlsdomain.Progress(c), x.at.Time))
+	s.certificates.putDomain(s.certificates.domain.WithProgress(tlsdomain.Progress(c), x.at.Time))
 }
 
 // RenewCertificates makes the servers order new certificates as soon as the CA's rate limits allow.
@@ -114,11 +114,11 @@ func (c RenewCertificates) fields(*codec.Visitor) Command { return c }
 func (RenewCertificates) audit(*Outcome) string { return "asked for new certificates" }
 
 func (RenewCertificates) apply(s *State, x execution) {
-	if s.domain == nil {
+	if s.certificates.domain == nil {
 		x.out.Result.Code = NoDomain
 		return
 	}
-	s.putDomain(s.domain.WithRenewal())
+	s.certificates.putDomain(s.certificates.domain.WithRenewal())
 }
 
 var certificateTable = &row.Table{
@@ -160,10 +160,10 @@ func certificateRow(c tlsdomain.Certificate) row.Row {
 	return rowOf(certificateTable, (*storedCertificate)(&c))
 }
 
-func (s *State) loadCertificate(values []row.Value) error {
+func (cs *Certificates) load(values []row.Value) error {
 	var c tlsdomain.Certificate
 	readRow(values, (*storedCertificate)(&c))
-	d := s.domain
+	d := cs.domain
 	conflicts := func(o tlsdomain.Certificate) bool { return o.Name == c.Name || o.ID >= c.ID }
 	if d == nil || c.Name == "" || c.ID > maxKey || slices.ContainsFunc(d.Certificates, conflicts) {
 		return fmt.Errorf("certificate %d has no domain, no name of its own, or is out of order", c.ID)
@@ -175,14 +175,14 @@ func (s *State) loadCertificate(values []row.Value) error {
 var certificateState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: certificateTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: (*State).loadCertificate,
+	loadRow: func(s *State, values []row.Value) error { return s.certificates.load(values) },
 	rows: func(s *State, each func(row.Row)) {
-		for _, c := range s.certificates() {
+		for _, c := range s.certificates.list() {
 			each(certificateRow(c))
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		for _, c := range s.certificates() {
+		for _, c := range s.certificates.list() {
 			if c.ID == key[0] {
 				return certificateRow(c), true
 			}
@@ -192,9 +192,9 @@ var certificateState = &table{
 	restore: restoresOnceConfirmed,
 }
 
-func (s *State) certificates() []tlsdomain.Certificate {
-	if s.domain == nil {
+func (cs *Certificates) list() []tlsdomain.Certificate {
+	if cs.domain == nil {
 		return nil
 	}
-	return s.domain.Certificates
+	return cs.domain.Certificates
 }

@@ -49,9 +49,9 @@ func TestDomainNames(t *testing.T) {
 func TestChangingTheDomain(t *testing.T) {
 	w := withDomain(t)
 	w.issue(testDomain, 1)
-	before := w.s.Domain()
+	before := w.s.certificates.Domain()
 	w.operate(SetDomain{Name: "other.test", AccountKey: "second"})
-	d := w.reload().Domain()
+	d := w.reload().certificates.Domain()
 	equal(t, "new name", fmt.Sprint(d.Name, d.Directory, d.AccountKey, d.Certificate(testDomain).Chain),
 		"other.testhttps://ca.testkeychain")
 	equal(t, "what others still read", before.Name, testDomain)
@@ -62,14 +62,14 @@ func TestChangingTheDomain(t *testing.T) {
 	w.operate(SetDomain{Name: testDomain, Directory: "https://next.test", AccountKey: "fourth"})
 	equal(t, "an order at the old CA",
 		w.operate(UpdateOrder{Name: "n1." + testDomain, Order: 3, Chain: "late"}).Code, OrderEnded)
-	equal(t, "new CA", w.s.Domain().AccountKey+w.s.Domain().Certificate(testDomain).Chain, "fourthchain")
+	equal(t, "new CA", w.s.certificates.Domain().AccountKey+w.s.certificates.Domain().Certificate(testDomain).Chain, "fourthchain")
 	w.issue(testDomain, 4)
 
 	w.operate(SetDomain{})
-	equal(t, "off", w.reload().Domain(), nil)
+	equal(t, "off", w.reload().certificates.Domain(), nil)
 	equal(t, "renew", w.operate(RenewCertificates{}).Code, NoDomain)
 	w.operate(SetDomain{Name: testDomain, AccountKey: "key"})
-	equal(t, "on again", fmt.Sprint(w.s.Domain().Directory, w.s.Domain().Certificates), tlsdomain.LetsEncrypt+"[]")
+	equal(t, "on again", fmt.Sprint(w.s.certificates.Domain().Directory, w.s.certificates.Domain().Certificates), tlsdomain.LetsEncrypt+"[]")
 }
 
 // One server orders at a time, only for its own names, and each step can be repeated.
@@ -96,7 +96,7 @@ func TestOneOrderAtATime(t *testing.T) {
 	} {
 		equal(t, fmt.Sprint("step ", i), w.operate(step.cmd).Code, step.want)
 	}
-	equal(t, "validations", w.reload().Domain().Certificate(testDomain).Validations[1], 0)
+	equal(t, "validations", w.reload().certificates.Domain().Certificate(testDomain).Validations[1], 0)
 }
 
 // orderer runs the orders for the shared name on a clock that jumps to the next one, with the rows loaded
@@ -123,9 +123,9 @@ func (o *orderer) begin(c BeginOrder) time.Duration {
 	ahead := c.DateMs
 	from := o.now
 	for c.Name, c.Order = testDomain,
-		o.order; ; o.now += max(time.Second, o.s.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now))/2).Truncate(time.Second) {
+		o.order; ; o.now += max(time.Second, o.s.certificates.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now))/2).Truncate(time.Second) {
 		c.DateMs = o.now.Milliseconds() + ahead
-		if o.s.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now)) <= 0 {
+		if o.s.certificates.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now)) <= 0 {
 			break
 		}
 	}
@@ -222,7 +222,7 @@ func TestYearsOfOrders(t *testing.T) {
 			server := 1 + random.Uint64N(3)
 			o.begin(BeginOrder{Server: server, Up: 1 + random.Uint64N(3), Down: random.Uint64N(4),
 				Addresses: fmt.Sprint(random.IntN(2))})
-			if cert := o.s.Domain().Certificate(testDomain); cert.Chain != "" &&
+			if cert := o.s.certificates.Domain().Certificate(testDomain); cert.Chain != "" &&
 				cert.NotAfterMs < o.now.Milliseconds() {
 				t.Fatalf("seed %d: the certificate has ended at %v", seed, o.now)
 			}
@@ -254,8 +254,8 @@ func TestEndedCertificatesGo(t *testing.T) {
 	o.issue("n1."+testDomain, 1)
 	o.now += 2 * day
 	o.begin(BeginOrder{Server: 2, DateMs: (365 * day).Milliseconds()})
-	equal(t, "with a wrong clock", len(o.s.Domain().Certificates), 2)
+	equal(t, "with a wrong clock", len(o.s.certificates.Domain().Certificates), 2)
 	o.now += 90 * day
 	o.begin(BeginOrder{Server: 2})
-	equal(t, "after its end", len(o.s.Domain().Certificates), 1)
+	equal(t, "after its end", len(o.s.certificates.Domain().Certificates), 1)
 }

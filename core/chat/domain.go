@@ -10,8 +10,18 @@ import (
 	"parley/core/row"
 )
 
+// Certificates holds the cluster's domain and the TLS certificates that were ordered for it.
+type Certificates struct {
+	s *State
+
+	domain *tlsdomain.Domain // nil: none
+}
+
+// Certificates Certificates returns the cluster's domain and certificates.
+func (s *State) Certificates() *Certificates { return &s.certificates }
+
 // Domain returns the cluster's domain, or nil.
-func (s *State) Domain() *tlsdomain.Domain { return s.domain }
+func (cs *Certificates) Domain() *tlsdomain.Domain { return cs.domain }
 
 // The errors for the commands for domains and certificates.
 const (
@@ -80,30 +90,30 @@ func (c SetDomain) apply(s *State, x execution) {
 	case c.Check() != nil || (c.Name != "" && c.AccountKey == ""):
 		x.out.Result.Code = BadDomain
 	case c.Name == "":
-		s.putDomain(nil)
-	case s.domain == nil && c.Directory == "":
+		s.certificates.putDomain(nil)
+	case s.certificates.domain == nil && c.Directory == "":
 		wanted.Directory = tlsdomain.LetsEncrypt
 		wanted.Root = ""
-		s.putDomain(wanted)
-	case s.domain == nil:
-		s.putDomain(wanted)
+		s.certificates.putDomain(wanted)
+	case s.certificates.domain == nil:
+		s.certificates.putDomain(wanted)
 	default:
-		s.putDomain(s.domain.ChangedTo(wanted))
+		s.certificates.putDomain(s.certificates.domain.ChangedTo(wanted))
 	}
 }
 
 // putDomain replaces the domain. It rewrites all of the domain's rows, which are few and rarely change.
-func (s *State) putDomain(next *tlsdomain.Domain) {
-	for _, d := range []*tlsdomain.Domain{s.domain, next} {
+func (cs *Certificates) putDomain(next *tlsdomain.Domain) {
+	for _, d := range []*tlsdomain.Domain{cs.domain, next} {
 		if d == nil {
 			continue
 		}
-		s.touchRow(domainTable, rowKey{})
+		cs.s.touchRow(domainTable, rowKey{})
 		for i := range d.Certificates {
-			s.touchRow(certificateTable, rowKey{d.Certificates[i].ID})
+			cs.s.touchRow(certificateTable, rowKey{d.Certificates[i].ID})
 		}
 	}
-	s.domain = next
+	cs.domain = next
 }
 
 // domainTable has one row while the cluster has a domain.
@@ -127,25 +137,25 @@ func (d *storedDomain) columns(c *columnVisitor) {
 var domainState = &table{
 	// The row is validated when it is set or loaded, so the consistency check skips this table.
 	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: (*State).domainRow, loadRow: (*State).loadDomain, level: Teams,
-	rows:    singleRow((*State).domainRow),
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.certificates.domainRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.certificates.loadDomain(v) }, level: Teams,
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.certificates.domainRow(key) }),
 	restore: restoresOnceConfirmed,
 }
 
-func (s *State) domainRow(rowKey) (row.Row, bool) {
-	if s.domain == nil {
+func (cs *Certificates) domainRow(rowKey) (row.Row, bool) {
+	if cs.domain == nil {
 		return row.Row{}, false
 	}
-	return rowOf(domainTable, (*storedDomain)(s.domain)), true
+	return rowOf(domainTable, (*storedDomain)(cs.domain)), true
 }
 
-func (s *State) loadDomain(v []row.Value) error {
+func (cs *Certificates) loadDomain(v []row.Value) error {
 	d := new(tlsdomain.Domain)
 	hasZeroKey := readRow(v, (*storedDomain)(d))
 	isComplete := d.Name != "" && d.Directory != "" && d.AccountKey != ""
 	if !hasZeroKey || !isComplete || (SetDomain{Name: d.Name}).Check() != nil {
 		return fmt.Errorf("the row of the domain %q has a bad key or name, or no CA or account key", d.Name)
 	}
-	s.domain = d
+	cs.domain = d
 	return nil
 }

@@ -39,9 +39,9 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 	s.sso.confirmProvider(c.Epoch)
 	s.mail.confirmRestore(c.Epoch)
 	s.schedules.confirmRestore(x.at, c.Epoch)
-	if s.domain != nil {
-		next := s.domain.Clone()
+	if s.certificates.domain != nil {
+		next := s.certificates.domain.Clone()
 		next.Since = x.at.Index
-		s.putDomain(next)
+		s.certificates.putDomain(next)
 	}
 }

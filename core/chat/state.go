@@ -2,7 +2,6 @@ package chat
 
 import (
 	"parley/core/chat/internal/codec"
-	"parley/core/chat/tlsdomain"
 	"parley/core/row"
 )
 
@@ -42,8 +41,7 @@ type State struct {
 	offSiteBackup   string // see ExpectsOffSiteBackup
 	callURL         string // see CallURL
 
-	ended  []endedDevice     // by key, and so by time
-	domain *tlsdomain.Domain // nil: none
+	ended []endedDevice // by key, and so by time
 
 	releasedNames rowSet[releasedName]
 
@@ -78,6 +76,7 @@ type State struct {
 	keywords      Keywords
 	threadIndex   ThreadIndex
 	edits         Edits
+	certificates  Certificates
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.keywords.s = s
 	s.threadIndex.s = s
 	s.edits.s = s
+	s.certificates.s = s
 }
 
 // Settings are those in force.

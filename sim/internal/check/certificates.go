@@ -31,7 +31,7 @@ func certificatesChecker() Checker {
 				}
 				k.Looked(ofCertificates)
 				if violation == "" {
-					violation = m.describeDifference(k.Ledger.Chat.Domain())
+					violation = m.describeDifference(k.Ledger.Chat.Certificates().Domain())
 				}
 				if violation != "" {
 					k.fail(ofCertificates, "entry %d (%s) has the wrong result %q: %s",

@@ -56,7 +56,7 @@ func orderCertificates(c *client.Client, r *plan.Roll, _ plan.Op) {
 // nextCertificateCommand returns a server's next certificate command. It also starts orders that aren't due, as a
 // server with stale state or a wrong clock would.
 func nextCertificateCommand(pool *client.Pool, s *cluster.Server, r *plan.Roll, lifetime time.Duration) chat.Command {
-	d := s.Machine.Chat().Domain()
+	d := s.Machine.Chat().Certificates().Domain()
 	self := uint64(s.ID)
 	switch n := r.UpTo(100); {
 	case d == nil || n < 2:
