@@ -25,6 +25,16 @@ import (
 // miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries have no
 // date.
 
+// LogSummary holds checksums of the applied log, with which a replica detects that two histories have diverged.
+type LogSummary struct {
+	s *State
+
+	termRuns []stretch // by their first entries
+}
+
+// LogSummary LogSummary returns the summary of the applied log.
+func (s *State) LogSummary() *LogSummary { return &s.logSummary }
+
 // stretch is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum
 // outlive compaction, so that a rollback of the log can be detected.
 type stretch struct {
@@ -42,10 +52,11 @@ const (
 	dateJumpMs = 30_000
 )
 
-// RecordInLogSummary records a log entry in the compact log summary (the stretches) that is used to detect rollbacks. It must be
+// Record records a log entry in the compact log summary (the stretches) that is used to detect rollbacks. It must be
 // called for each client command and each entry that produces events, before the result is published. at.Date is 0
 // unless a client submitted the entry. sum is the checksum of the log up to the entry.
-func (s *State) RecordInLogSummary(at Stamp, term, sum uint64) {
+func (ls *LogSummary) Record(at Stamp, term, sum uint64) {
+	s := ls.s
 	if s.Level() < levelLogSummary {
 		return
 	}
@@ -53,19 +64,19 @@ func (s *State) RecordInLogSummary(at Stamp, term, sum uint64) {
 	if at.Date != 0 {
 		next.offset = at.Date - at.Time/1e6
 	}
-	if n := len(s.stretches); n > 0 {
+	if n := len(ls.termRuns); n > 0 {
 		// A stretch that ends after this entry comes from a corrupt store.
-		if newest := &s.stretches[n-1]; newest.continuesWith(next) || newest.last >= at.Index {
+		if newest := &ls.termRuns[n-1]; newest.continuesWith(next) || newest.last >= at.Index {
 			newest.last = max(newest.last, at.Index)
 			s.touchRow(stretchTable, rowKey{newest.first})
 			return
 		}
 	}
-	if len(s.stretches) == s.sizes.KeptStretches {
-		s.touchRow(stretchTable, rowKey{s.stretches[0].first})
-		s.stretches = s.stretches[1:]
+	if len(ls.termRuns) == s.sizes.KeptStretches {
+		s.touchRow(stretchTable, rowKey{ls.termRuns[0].first})
+		ls.termRuns = ls.termRuns[1:]
 	}
-	s.stretches = append(s.stretches, next)
+	ls.termRuns = append(ls.termRuns, next)
 	s.touchRow(stretchTable, rowKey{next.first})
 }
 
@@ -74,37 +85,37 @@ func (a stretch) continuesWith(b stretch) bool {
 		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
-// LogSummaryAt returns the last log entry up to index that the log summary covers, and the checksum of the stretch (run of
+// At returns the last log entry up to index that the log summary covers, and the checksum of the stretch (run of
 // entries) that contains it. Both are 0 if none is known.
-func (s *State) LogSummaryAt(index uint64) (entry, sum uint64) {
-	i, found := slices.BinarySearchFunc(s.stretches, index, compareStretch)
+func (ls *LogSummary) At(index uint64) (entry, sum uint64) {
+	i, found := slices.BinarySearchFunc(ls.termRuns, index, compareStretch)
 	if !found {
 		i--
 	}
 	if i < 0 {
 		return 0, 0
 	}
-	return min(index, s.stretches[i].last), s.stretches[i].sum
+	return min(index, ls.termRuns[i].last), ls.termRuns[i].sum
 }
 
-// LogSummaryExcludes reports whether the log summary proves that this log has no entry at index in a stretch with this
+// Excludes reports whether the log summary proves that this log has no entry at index in a stretch with this
 // checksum, which indicates a rollback. For an entry before the oldest stretch, that is certain only if the list is not
 // full, because its stretch may otherwise have been dropped.
-func (s *State) LogSummaryExcludes(index, sum uint64) bool {
-	entry, have := s.LogSummaryAt(index)
+func (ls *LogSummary) Excludes(index, sum uint64) bool {
+	entry, have := ls.At(index)
 	if entry == 0 {
-		return len(s.stretches) < s.sizes.KeptStretches
+		return len(ls.termRuns) < ls.s.sizes.KeptStretches
 	}
 	return entry != index || have != sum
 }
 
-// LogSummaryMayReach reports whether an entry that has yet to be applied can extend the stretch with this checksum over
+// MayReach reports whether an entry that has yet to be applied can extend the stretch with this checksum over
 // index. term is that of the last applied entry.
-func (s *State) LogSummaryMayReach(index, sum, term uint64) bool {
-	if len(s.stretches) == 0 {
+func (ls *LogSummary) MayReach(index, sum, term uint64) bool {
+	if len(ls.termRuns) == 0 {
 		return false
 	}
-	newest := s.stretches[len(s.stretches)-1]
+	newest := ls.termRuns[len(ls.termRuns)-1]
 	return index > newest.last && sum == newest.sum && term == newest.term
 }
 
@@ -125,24 +136,24 @@ var stretchState = &table{
 	// The order of the rows is validated on load, so the consistency check skips this table.
 	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
-		for _, a := range s.stretches {
+		for _, a := range s.logSummary.termRuns {
 			each(a.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if i, found := slices.BinarySearchFunc(s.stretches, key[0], compareStretch); found {
-			return s.stretches[i].row(), true
+		if i, found := slices.BinarySearchFunc(s.logSummary.termRuns, key[0], compareStretch); found {
+			return s.logSummary.termRuns[i].row(), true
 		}
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
 		var a stretch
 		readRow(v, &a)
-		if n := len(s.stretches); n == s.sizes.KeptStretches || (n > 0 && s.stretches[n-1].last >= a.first) ||
+		if n := len(s.logSummary.termRuns); n == s.sizes.KeptStretches || (n > 0 && s.logSummary.termRuns[n-1].last >= a.first) ||
 			a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
 		}
-		s.stretches = append(s.stretches, a)
+		s.logSummary.termRuns = append(s.logSummary.termRuns, a)
 		return nil
 	},
 	restore: restoresAsInBackup,

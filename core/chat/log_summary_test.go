@@ -10,9 +10,9 @@ func TestStretches(t *testing.T) {
 		if !dated {
 			at.Date = 0
 		}
-		w.s.RecordInLogSummary(at, term, at.Index)
+		w.s.logSummary.Record(at, term, at.Index)
 		w.settled()
-		_, sum := w.s.LogSummaryAt(at.Index)
+		_, sum := w.s.logSummary.At(at.Index)
 		return sum
 	}
 	equal(t, "below the level", pass(1, true), 0)
@@ -26,22 +26,22 @@ func TestStretches(t *testing.T) {
 	w.at.Date += 3600_000
 	equal(t, "a date that jumps", pass(2, true), w.at.Index)
 	at := func(s *State, index uint64) [2]uint64 {
-		entry, sum := s.LogSummaryAt(index)
+		entry, sum := s.logSummary.At(index)
 		return [2]uint64{entry, sum}
 	}
 	equal(t, "an old entry of a clone", at(w.s.Clone(), first+1), [2]uint64{first + 1, first})
 	equal(t, "an entry that does not count", at(w.s, w.at.Index+5), [2]uint64{w.at.Index, w.at.Index})
-	equal(t, "lacks an entry of its own", w.s.LogSummaryExcludes(first+1, first), false)
-	equal(t, "lacks one with another checksum", w.s.LogSummaryExcludes(first+1, first+1), true)
-	equal(t, "lacks one after the last stretch", w.s.LogSummaryExcludes(w.at.Index+1, w.at.Index), true)
-	equal(t, "lacks one before the first stretch", w.s.LogSummaryExcludes(first-1, first), true)
+	equal(t, "lacks an entry of its own", w.s.logSummary.Excludes(first+1, first), false)
+	equal(t, "lacks one with another checksum", w.s.logSummary.Excludes(first+1, first+1), true)
+	equal(t, "lacks one after the last stretch", w.s.logSummary.Excludes(w.at.Index+1, w.at.Index), true)
+	equal(t, "lacks one before the first stretch", w.s.logSummary.Excludes(first-1, first), true)
 	for term := range uint64(maxStretches) {
-		w.s.RecordInLogSummary(w.next(), 3+term, 1)
+		w.s.logSummary.Record(w.next(), 3+term, 1)
 	}
 	w.settled()
 	equal(t, "an entry before all that are kept", at(w.s, first), [2]uint64{})
-	equal(t, "lacks one of a dropped stretch", w.s.LogSummaryExcludes(first, first), false)
-	equal(t, "stretches", len(w.s.stretches), maxStretches)
+	equal(t, "lacks one of a dropped stretch", w.s.logSummary.Excludes(first, first), false)
+	equal(t, "stretches", len(w.s.logSummary.termRuns), maxStretches)
 }
 
 // A checksum for an entry after the newest stretch proves no rollback while a later entry can still extend that stretch.
@@ -49,10 +49,10 @@ func TestLaggingLogSummaryMayReachAnEntry(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	const term = 7
 	const sum = 42
-	w.s.RecordInLogSummary(w.next(), term, sum)
+	w.s.logSummary.Record(w.next(), term, sum)
 	last := w.at.Index
-	equal(t, "in the same term", w.s.LogSummaryMayReach(last+1, sum, term), true)
-	equal(t, "after an election", w.s.LogSummaryMayReach(last+1, sum, term+1), false)
-	equal(t, "with another checksum", w.s.LogSummaryMayReach(last+1, sum+1, term), false)
-	equal(t, "already covered", w.s.LogSummaryMayReach(last, sum, term), false)
+	equal(t, "in the same term", w.s.logSummary.MayReach(last+1, sum, term), true)
+	equal(t, "after an election", w.s.logSummary.MayReach(last+1, sum, term+1), false)
+	equal(t, "with another checksum", w.s.logSummary.MayReach(last+1, sum+1, term), false)
+	equal(t, "already covered", w.s.logSummary.MayReach(last, sum, term), false)
 }

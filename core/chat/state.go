@@ -29,8 +29,7 @@ type State struct {
 	byID          map[ConversationID]*conversation
 	pairs         map[[2]UID]*conversation // members, sorted
 
-	stretches []stretch          // by their first entries
-	days      map[UID]writingDay // of living accounts; looked up only
+	days map[UID]writingDay // of living accounts; looked up only
 
 	longestBody int // see LongestBody; 0: MaxBody was never lowered
 
@@ -77,6 +76,7 @@ type State struct {
 	threadIndex   ThreadIndex
 	edits         Edits
 	certificates  Certificates
+	logSummary    LogSummary
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +131,7 @@ func (s *State) empty() {
 	s.threadIndex.s = s
 	s.edits.s = s
 	s.certificates.s = s
+	s.logSummary.s = s
 }
 
 // Settings are those in force.

@@ -65,7 +65,7 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 		return 0
 	}
 	var c logChecksum
-	if entry, sum := m.chat.LogSummaryAt(uint64(i)); entry != 0 {
+	if entry, sum := m.chat.LogSummary().At(uint64(i)); entry != 0 {
 		c.summary = sum
 		c.summaryOffset = uint64(i) - entry
 	}
@@ -91,7 +91,7 @@ func (m *Machine) entryMarkAt(i raft.Index) (raft.Mark, bool) {
 // passed records the entry that is being applied in the chat's log summaries. date is the date of the client's call, or
 // 0.
 func (m *Machine) passed(e *raft.Entry, date int64) {
-	m.chat.RecordInLogSummary(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), shortChainChecksum(e.Chain))
+	m.chat.LogSummary().Record(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), shortChainChecksum(e.Chain))
 }
 
 // anchorVerdict is the result of comparing a client's last known log position and checksum (its anchor) with this
@@ -125,7 +125,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	case m.summaryMayReach(a.Index-c.summaryOffset, c.summary):
 		return anchorHolds
 	}
-	if c.summary != 0 && m.chat.LogSummaryExcludes(a.Index-c.summaryOffset, c.summary) {
+	if c.summary != 0 && m.chat.LogSummary().Excludes(a.Index-c.summaryOffset, c.summary) {
 		return anchorLost
 	}
 	return anchorHolds
@@ -135,7 +135,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 // query's response can have an older position than the state of its server, whose log summary has grown since.
 func (m *Machine) summaryMayReach(index, sum uint64) bool {
 	applied, isKnown := m.entryMarkAt(m.applied)
-	return isKnown && m.chat.LogSummaryMayReach(index, sum, uint64(applied.Term))
+	return isKnown && m.chat.LogSummary().MayReach(index, sum, uint64(applied.Term))
 }
 
 // ahead reports whether a client has seen a log position beyond this replica's applied index. It returns false for a
@@ -230,7 +230,7 @@ func (a *arriving) checkHistory(m *Machine, out *Output) {
 	}
 	var request HistoryCheck
 	if m.cfg.SurveyWait != 0 && m.mending == nil && !m.unfit() {
-		request.Entry, request.Sum = m.chat.LogSummaryAt(uint64(m.applied))
+		request.Entry, request.Sum = m.chat.LogSummary().At(uint64(m.applied))
 	}
 	if a.checked = request.Entry == 0; !a.checked {
 		out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: a.from, History: &request})
@@ -245,13 +245,13 @@ func (m *Machine) hearHistoryCheck(from raft.ID, check HistoryCheck, out *Output
 	if !check.Response {
 		if check.Entry <= uint64(m.applied) {
 			check.Response = true
-			check.Missing = m.chat.LogSummaryExcludes(check.Entry, check.Sum)
+			check.Missing = m.chat.LogSummary().Excludes(check.Entry, check.Sum)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: from, History: &check})
 		}
 		return
 	}
 	a := m.courier.arriving
-	entry, sum := m.chat.LogSummaryAt(uint64(m.applied))
+	entry, sum := m.chat.LogSummary().At(uint64(m.applied))
 	switch {
 	case a == nil || a.from != from || check.Entry != entry || check.Sum != sum:
 	case check.Missing:
