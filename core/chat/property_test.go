@@ -47,7 +47,7 @@ func (g *generator) answers() []any {
 		people, _ := s.People(a.uid, "", 999)
 		hooks, _ := s.bots.Hooks(a.uid, Where{})
 		scheduled, _ := s.schedules.ScheduledOf(a.uid, 0, 999)
-		all = append(all, s.Sections(a.uid))
+		all = append(all, s.sidebars.Sections(a.uid))
 		all = append(all, scheduled, s.schedules.Totals(), s.schedules.FirstDue(), s.schedules.Untold())
 		all = append(all, own, rooms, people, hooks, s.notifications.Alerts(a.uid), s.erasure.Erasures(a.uid, 0), s.notifications.Badge(a.uid), s.rooms.tallies[a.uid])
 	}

@@ -10,7 +10,7 @@ import (
 // sidebarOf describes a sidebar as it is after a reload, with the built-in sections as numbers.
 func (w *world) sidebarOf(uid UID) string {
 	var parts []string
-	for _, s := range w.reload().Sections(uid) {
+	for _, s := range w.reload().sidebars.Sections(uid) {
 		text := fmt.Sprint(s.Name, s.Conversations)
 		if s.ID.IsBuiltIn() {
 			text = fmt.Sprint(s.ID)

@@ -46,9 +46,6 @@ type State struct {
 
 	deletedRoomAccess rowSet[roomAccess]
 
-	sections      rowSet[storedSection]
-	sectionPlaces rowSet[sectionPlace]
-
 	chosen rowSet[chosenSetting]
 
 	zones rowSet[profileZone]
@@ -77,6 +74,7 @@ type State struct {
 	edits         Edits
 	certificates  Certificates
 	logSummary    LogSummary
+	sidebars      Sidebars
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -132,6 +130,7 @@ func (s *State) empty() {
 	s.edits.s = s
 	s.certificates.s = s
 	s.logSummary.s = s
+	s.sidebars.s = s
 }
 
 // Settings are those in force.

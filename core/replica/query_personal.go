@@ -84,7 +84,7 @@ type ChoiceList struct {
 func (ListChoices) price(*Machine) (messages, bytes int) { return 0, chat.MaxChoices * 2 * perName }
 
 func (ListChoices) answer(m *Machine, a asking) {
-	m.respondWithList(a, Reply{Choices: &ChoiceList{m.chat.Preferences(a.uid), m.chat.Sections(a.uid)}})
+	m.respondWithList(a, Reply{Choices: &ChoiceList{m.chat.Preferences(a.uid), m.chat.Sidebars().Sections(a.uid)}})
 }
 
 // ListFactors asks for the 2FA methods of the device's account.

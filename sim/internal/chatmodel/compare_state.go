@@ -13,7 +13,7 @@ func (m *Model) CompareState(s *chat.State) {
 	for _, a := range filter(m.accounts, func(a *Account) bool { return len(a.Devices) > 0 }) {
 		if diff := cmp.Or(
 			m.summariesDifference(s, a), m.alertsDifference(s, a), deliveryDifference(s, a),
-			sectionsDiffer(s.Sections(a.UID), a.listedSections(Now)),
+			sectionsDiffer(s.Sidebars().Sections(a.UID), a.listedSections(Now)),
 		); diff != nil {
 			m.mismatch(ofAnswers, "an account's state differs from the chat model", diff,
 				"after", m.entryText(m.stamp.Index),
