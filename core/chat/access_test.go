@@ -77,5 +77,5 @@ func TestGuestDailyFiles(t *testing.T) {
 	equal(t, "the next day", w.s.files.CheckUploadAt(w.at.Time, gil, 0, 10_000), Result{})
 	w.upload("gil", "c", 10_000)
 	w.operate(DeleteUser{Name: "gil", UID: gil})
-	equal(t, "days of a deleted guest", len(w.reload().days), 0)
+	equal(t, "days of a deleted guest", len(w.reload().dailyLimit.usage), 0)
 }

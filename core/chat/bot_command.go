@@ -73,7 +73,7 @@ func (bs *Bots) applyCommand(x execution, p *program, c *Post) {
 	x.evidence = evidence
 	x.out.Result = Result{}
 	if cost := bs.s.dailyCost(x.at, x.device, cmd, new(cmd.info())); cost > 0 {
-		bs.s.applyWithinDay(cmd, x, cost)
+		bs.s.dailyLimit.applyWithinDay(cmd, x, cost)
 	} else {
 		cmd.apply(bs.s, x)
 	}

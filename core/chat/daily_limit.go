@@ -10,6 +10,13 @@ import (
 // The daily limit bounds how much one account can add to the servers' disks. Apply does the accounting, so the usage is
 // as durable as the rows, and exceeding the limit is a recorded result that clients do not retry.
 
+// dailyLimit tracks how much of its daily write limit each account has used.
+type dailyLimit struct {
+	s *State
+
+	usage map[UID]writingDay // of living accounts; looked up only
+}
+
 // DailyLimit means that the text would exceed the account's `daily-bytes` limit.
 // Rejected: wait up to 24 hours for the limit to reset, or ask for a higher limit. Clients do not retry.
 const DailyLimit Code = "E_DAILY_LIMIT"
@@ -48,39 +55,39 @@ func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 }
 
 // applyWithinDay applies a command and charges cost bytes, or rejects it if that would exceed the caller's daily limit.
-func (s *State) applyWithinDay(cmd Command, x execution, cost int64) {
+func (dl *dailyLimit) applyWithinDay(cmd Command, x execution, cost int64) {
 	uid := x.caller().uid
-	if day, ok := s.dailyUsageWith(x, uid, cost); ok {
-		cmd.apply(s, x)
-		s.saveDailyUsage(uid, day, x.out)
+	if day, ok := dl.usageWith(x, uid, cost); ok {
+		cmd.apply(dl.s, x)
+		dl.save(uid, day, x.out)
 	}
 }
 
-func (s *State) currentDailyUsage(key UID, now int64) writingDay {
-	if day, begun := s.days[key]; begun && now-day.start < dayNs {
+func (dl *dailyLimit) current(key UID, now int64) writingDay {
+	if day, begun := dl.usage[key]; begun && now-day.start < dayNs {
 		return day
 	}
 	return writingDay{start: now}
 }
 
-// dailyUsageWith returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and
+// usageWith returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and
 // returns false.
-func (s *State) dailyUsageWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
-	day = s.currentDailyUsage(uid, x.at.Time)
-	if day.bytes += cost; day.bytes > s.limit(limitDailyBytes) {
-		x.out.Result = s.limitError(limitDailyBytes, DailyLimit)
+func (dl *dailyLimit) usageWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
+	day = dl.current(uid, x.at.Time)
+	if day.bytes += cost; day.bytes > dl.s.limit(limitDailyBytes) {
+		x.out.Result = dl.s.limitError(limitDailyBytes, DailyLimit)
 		return day, false
 	}
 	return day, true
 }
 
-// saveDailyUsage stores the daily usage if the command succeeded.
-func (s *State) saveDailyUsage(uid UID, day writingDay, out *Outcome) {
+// save stores the daily usage if the command succeeded.
+func (dl *dailyLimit) save(uid UID, day writingDay, out *Outcome) {
 	if out.Result.Code == OK {
 		// The fan-out is known only now, so the last message of a day may exceed the limit.
-		day.bytes += eventBytes * int64(len(out.Events)+s.reachedMembers(out))
-		s.days[uid] = day
-		s.touchRow(writingDayTable, rowKey{uint64(uid)})
+		day.bytes += eventBytes * int64(len(out.Events)+dl.s.reachedMembers(out))
+		dl.usage[uid] = day
+		dl.s.touchRow(writingDayTable, rowKey{uint64(uid)})
 	}
 }
 
@@ -101,12 +108,12 @@ func (v *storedDailyUsage) columns(c *columnVisitor) {
 
 var writingDayState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: writingDayTable, rowAt: (*State).dayAt, check: checkedElsewhere,
-	loadRow: (*State).loadDay, level: Teams,
+	Table: writingDayTable, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.dailyLimit.rowAt(key) }, check: checkedElsewhere,
+	loadRow: func(s *State, v []row.Value) error { return s.dailyLimit.load(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, kind := range [...]UID{0, uploadUsageBit, hookUsageBit} {
 			for _, a := range s.accounts {
-				if r, ok := s.dayAt(rowKey{uint64(a.uid | kind)}); ok {
+				if r, ok := s.dailyLimit.rowAt(rowKey{uint64(a.uid | kind)}); ok {
 					each(r)
 				}
 			}
@@ -114,8 +121,8 @@ var writingDayState = &table{
 	},
 	forget: func(s *State, d deletion) {
 		for _, key := range [...]UID{d.account.uid, d.account.uid | uploadUsageBit} {
-			if _, begun := s.days[key]; begun {
-				delete(s.days, key)
+			if _, begun := s.dailyLimit.usage[key]; begun {
+				delete(s.dailyLimit.usage, key)
 				s.touchRow(writingDayTable, rowKey{uint64(key)})
 			}
 		}
@@ -123,22 +130,22 @@ var writingDayState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (s *State) dayAt(key rowKey) (row.Row, bool) {
-	day, begun := s.days[UID(key[0])]
+func (dl *dailyLimit) rowAt(key rowKey) (row.Row, bool) {
+	day, begun := dl.usage[UID(key[0])]
 	if !begun {
 		return row.Row{}, false
 	}
 	return rowOf(writingDayTable, &storedDailyUsage{UID(key[0]), day}), true
 }
 
-func (s *State) loadDay(v []row.Value) error {
+func (dl *dailyLimit) load(v []row.Value) error {
 	var stored storedDailyUsage
 	readRow(v, &stored)
 	uid := stored.account
 	kind := cmp.Or(uid&hookUsageBit, uid&uploadUsageBit)
-	if a := s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != hookUsageBit) || stored.bytes < 1 {
+	if a := dl.s.byUID(uid &^ kind); a == nil || (a.ended != 0 && kind != hookUsageBit) || stored.bytes < 1 {
 		return fmt.Errorf("no living account %d that can have written %d bytes", stored.account, stored.bytes)
 	}
-	s.days[uid] = stored.writingDay
+	dl.usage[uid] = stored.writingDay
 	return nil
 }

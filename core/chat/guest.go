@@ -92,7 +92,7 @@ func (fs *Files) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, 
 	if at.Level < levelGuestControls || most == 0 || owner == 0 || !fs.s.IsGuest(owner) {
 		return writingDay{}, Result{}
 	}
-	day := fs.s.currentDailyUsage(owner|uploadUsageBit, at.Time)
+	day := fs.s.dailyLimit.current(owner|uploadUsageBit, at.Time)
 	if day.bytes += max(size, most/maxGuestUploads); day.bytes > most {
 		return writingDay{}, Result{Code: Quota, Label: "guest-daily-files=" + formatSize(most)}
 	}
@@ -103,7 +103,7 @@ func (fs *Files) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, 
 func (fs *Files) countUpload(at Stamp, owner UID, size int64) Result {
 	day, refusal := fs.guestUploadUsage(at, owner, size)
 	if day.bytes > 0 {
-		fs.s.days[owner|uploadUsageBit] = day
+		fs.s.dailyLimit.usage[owner|uploadUsageBit] = day
 		fs.s.touchRow(writingDayTable, rowKey{uint64(owner | uploadUsageBit)})
 	}
 	return refusal

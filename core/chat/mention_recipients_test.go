@@ -152,9 +152,9 @@ func TestMentionOfUserGroupIsOneOfMany(t *testing.T) {
 	w := withOncall(t)
 	w.must(dev("root"), oncall(SetUserGroupMembers, w.signUpMany(manyMentioned)))
 	cost := func(text string) int64 {
-		before := w.s.days[w.uid("ada")].bytes
+		before := w.s.dailyLimit.usage[w.uid("ada")].bytes
 		w.send("ada", General, text)
-		return w.s.days[w.uid("ada")].bytes - before
+		return w.s.dailyLimit.usage[w.uid("ada")].bytes - before
 	}
 	equal(t, "cost", cost("@oncall!"), cost("@channel"))
 	equal(t, "rows", fmt.Sprint(len(w.store.rows(mentionTable)), len(w.store.rows(sharedMentionTable))), "0 2")

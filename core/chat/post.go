@@ -140,9 +140,9 @@ func (c Post) apply(s *State, x execution) {
 	case s.settings.SendPerSec == 0:
 		s.bots.sendPost(x, p, &c)
 	default:
-		if day, ok := s.dailyUsageWith(x, p.quotaKey(), int64(len(c.Body))+rowBytes); ok {
+		if day, ok := s.dailyLimit.usageWith(x, p.quotaKey(), int64(len(c.Body))+rowBytes); ok {
 			s.bots.sendPost(x, p, &c)
-			s.saveDailyUsage(p.quotaKey(), day, x.out)
+			s.dailyLimit.save(p.quotaKey(), day, x.out)
 		}
 	}
 }

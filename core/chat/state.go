@@ -29,8 +29,6 @@ type State struct {
 	byID          map[ConversationID]*conversation
 	pairs         map[[2]UID]*conversation // members, sorted
 
-	days map[UID]writingDay // of living accounts; looked up only
-
 	longestBody int // see LongestBody; 0: MaxBody was never lowered
 
 	contact         string // see Contact
@@ -75,6 +73,7 @@ type State struct {
 	certificates  Certificates
 	logSummary    LogSummary
 	sidebars      Sidebars
+	dailyLimit    dailyLimit
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -105,7 +104,7 @@ func (s *State) empty() {
 		byID:    map[ConversationID]*conversation{}, pairs: map[[2]UID]*conversation{},
 	}
 	s.rooms.tallies = map[UID]tally{}
-	s.days = map[UID]writingDay{}
+	s.dailyLimit.usage = map[UID]writingDay{}
 	s.auth.passkeyOwners = map[string]*account{}
 	s.admin.s = s
 	s.invites.s = s
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.certificates.s = s
 	s.logSummary.s = s
 	s.sidebars.s = s
+	s.dailyLimit.s = s
 }
 
 // Settings are those in force.
@@ -160,7 +160,7 @@ func (s *State) Apply(at Stamp, dev DeviceID, cmd Command, ev Evidence, out *Out
 	case info.From.Any(FromAccounts), info.From.Any(FromAdmins) && d.owner.admin:
 		x := execution{at: at, id: dev, device: d, evidence: ev, out: out}
 		if cost := s.dailyCost(at, d, cmd, &info); cost > 0 {
-			s.applyWithinDay(cmd, x, cost)
+			s.dailyLimit.applyWithinDay(cmd, x, cost)
 		} else {
 			cmd.apply(s, x)
 		}
