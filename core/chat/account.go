@@ -145,7 +145,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 		out.Result.Code = DeviceInUse
 		return
 	}
-	if out.Result = s.refuseSignupName(at.Level, c.Name, invited); out.Result.Code != OK {
+	if out.Result = s.nameReuse.refuseSignupName(at.Level, c.Name, invited); out.Result.Code != OK {
 		return
 	}
 	x := execution{at: at, id: dev, evidence: ev, out: out}

@@ -53,7 +53,7 @@ func (c CreateBot) fields(v *codec.Visitor) Command {
 }
 
 func (c CreateBot) apply(s *State, x execution) {
-	badName := s.refuseNewName(x.at.Level, c.Name)
+	badName := s.nameReuse.refuseNewName(x.at.Level, c.Name)
 	switch bearer, holder := s.recipient(c.Name), s.bots.byHash[c.Hash]; {
 	case holder != nil && holder.account == bearer:
 		x.out.Result.UID = bearer.uid

@@ -98,7 +98,7 @@ func (im *Imports) refuseAccount(at Stamp, c ImportAccount, p profile) Result {
 	case !validName(c.Name):
 		return Result{Code: BadName}
 	case c.Role.IsRealAccount():
-		return cmp.Or(im.s.refuseImportedName(at.Level, c.Name), p.refusal())
+		return cmp.Or(im.s.nameReuse.refuseImportedName(at.Level, c.Name), p.refusal())
 	}
 	return p.refusal()
 }

@@ -102,7 +102,7 @@ func (im *Imports) ImportSite() ImportSite {
 	site := ImportSite{
 		Living: s.admin.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
-		MaxMembers: s.limit(limitMembers), HeldNames: s.namesHeldFromImports(),
+		MaxMembers: s.limit(limitMembers), HeldNames: s.nameReuse.namesHeldFromImports(),
 	}
 	for _, known := range im.accounts {
 		a := s.byUID(known.uid)

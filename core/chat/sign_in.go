@@ -205,7 +205,7 @@ func (sso *SSO) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 func (sso *SSO) pickAccountName(level uint8, wish string, c Claims) string {
 	base := cmp.Or(accountNameFrom(wish), accountNameFrom(c.Username), accountNameFrom(c.Address), "user")
 	name := base
-	for n := 2; sso.s.refuseNewcomersName(level, name).Code != OK; n++ {
+	for n := 2; sso.s.nameReuse.refuseNewcomersName(level, name).Code != OK; n++ {
 		number := strconv.Itoa(n)
 		name = base[:min(len(base), maxName-len(number))] + number
 	}

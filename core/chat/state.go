@@ -40,8 +40,6 @@ type State struct {
 
 	ended []endedDevice // by key, and so by time
 
-	releasedNames rowSet[releasedName]
-
 	deletedRoomAccess rowSet[roomAccess]
 
 	chosen rowSet[chosenSetting]
@@ -74,6 +72,7 @@ type State struct {
 	logSummary    LogSummary
 	sidebars      Sidebars
 	dailyLimit    dailyLimit
+	nameReuse     nameReuse
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.logSummary.s = s
 	s.sidebars.s = s
 	s.dailyLimit.s = s
+	s.nameReuse.s = s
 }
 
 // Settings are those in force.
