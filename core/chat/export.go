@@ -79,7 +79,7 @@ func (s *State) Exportable() (e ExportCatalog) {
 	for _, a := range s.accounts {
 		p := a.profile()
 		e.Accounts = append(e.Accounts,
-			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended, s.zoneOf(a)})
+			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended, s.profileZones.of(a)})
 	}
 	for _, c := range s.conversations {
 		pair := c.uids()

@@ -109,7 +109,7 @@ func (c SetProfile) apply(s *State, x execution) {
 		s.putProfile(x.caller(), p)
 	}
 	if x.out.Result.Code == OK && setsZone {
-		s.putZone(x.caller(), c.Zone)
+		s.profileZones.put(x.caller(), c.Zone)
 	}
 	if x.out.Result.Code == OK && c.Parts&ProfileStatus != 0 {
 		s.schedules.dropStatusEnd(x.caller(), x.out)
@@ -196,7 +196,7 @@ type Person struct {
 func (s *State) directoryEntry(a *account) Person {
 	p := a.profile()
 	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.files.photo(a),
-		a.program, a.suspended, s.isUnclaimed(a), s.zoneOf(a)}
+		a.program, a.suspended, s.isUnclaimed(a), s.profileZones.of(a)}
 }
 
 // People returns a page of the accounts that the viewer may see, sorted by name.

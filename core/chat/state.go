@@ -44,8 +44,6 @@ type State struct {
 
 	chosen rowSet[chosenSetting]
 
-	zones rowSet[profileZone]
-
 	// Each feature's fields are private to its files: see doc.go.
 	admin         Admin
 	invites       Invites
@@ -73,6 +71,7 @@ type State struct {
 	sidebars      Sidebars
 	dailyLimit    dailyLimit
 	nameReuse     nameReuse
+	profileZones  profileZones
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.sidebars.s = s
 	s.dailyLimit.s = s
 	s.nameReuse.s = s
+	s.profileZones.s = s
 }
 
 // Settings are those in force.
