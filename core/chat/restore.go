@@ -14,6 +14,13 @@ import "parley/core/chat/internal/codec"
 // SSO tokens and sends no notifications. It also holds inherited scheduled messages. Any new feature with effects
 // outside the cluster must wait for the confirmation too.
 
+// restores holds the state that is kept only so that a restore can compare it with a backup.
+type restores struct {
+	s *State
+
+	deletedRoomAccess rowSet[roomAccess]
+}
+
 // ConfirmRestore is an operator's confirmation that a restored cluster replaces the cluster that it was restored from.
 type ConfirmRestore struct {
 	Epoch uint64 // epoch of the restored cluster

@@ -60,7 +60,7 @@ func (c *historyComparison) compareErasures(index uint64) {
 	forRooms(func(c *historyComparison, r, after *room) {
 		if id := r.thread.id; !after.isDeleted() && (c.only == 0 || c.only == id) {
 			c.roomSeenAt[id] = max(c.roomSeenAt[id], index)
-		} else if _, isKnown := c.later.accessTo(after, 0); after.isDeleted() && isKnown {
+		} else if _, isKnown := c.later.restores.accessTo(after, 0); after.isDeleted() && isKnown {
 			c.hasLastAccess[id] = true
 		}
 	})(c)

@@ -5,11 +5,13 @@ package chat
 // Scheduled messages are held instead (see Schedules.isHeld).
 
 // hasPendingWork reports whether the state has work with effects outside the cluster.
-func (s *State) hasPendingWork(now int64) bool {
+func (re *restores) hasPendingWork(now int64) bool {
+	s := re.s
 	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.bots.hasPendingEnvelopes()
 }
 
-func (s *State) dropPendingWork(at Stamp) {
+func (re *restores) dropPendingWork(at Stamp) {
+	s := re.s
 	s.interactions.dropPending(at)
 	s.bots.skipPendingEnvelopes(at)
 	s.notifications.dropAllAlerts()

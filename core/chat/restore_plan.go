@@ -44,7 +44,7 @@ func (p *RestorePlan) raiseToFloor() {
 
 // SettlePending drops the work that was pending in the backup. See restore_pending.go.
 func (p *RestorePlan) SettlePending() {
-	if p.state.hasPendingWork(p.at.Time) {
+	if p.state.restores.hasPendingWork(p.at.Time) {
 		p.raiseToFloor()
 		p.add(RestrictRestore{Op: restrictPending})
 	}

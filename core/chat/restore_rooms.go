@@ -28,7 +28,7 @@ func (c *historyComparison) compareRoom(r, after *room) {
 		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only %s off", r.name))
 	}
 	canBeReopened := !r.isGroup() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
-	if last, _ := c.later.accessTo(after, 0); last.isArchived && canBeReopened && !r.archived {
+	if last, _ := c.later.restores.accessTo(after, 0); last.isArchived && canBeReopened && !r.archived {
 		restrict(restrictToArchive, "archived", byOwner("parley room unarchive %s", r.name))
 	}
 }
@@ -51,7 +51,7 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 		c.note(revokedAccess(b.name+": "+text+" "+r.name, how...).in(r),
 			RestrictRestore{Op: op, Account: b.uid, ID: uint64(r.thread.id)})
 	}
-	last, isKnown := c.later.accessTo(after, b.uid)
+	last, isKnown := c.later.restores.accessTo(after, b.uid)
 	isNewGuest := b.isGuest() && !c.backup.State.IsGuest(b.uid)
 	// A new guest stays only in the rooms that were chosen for that, which a deleted room can't have been.
 	if after.isDeleted() && isNewGuest && !last.isGuest {
@@ -76,7 +76,7 @@ func (c *historyComparison) compareMember(m *membership, b *account, after *room
 func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
 	r := m.room
 	stays := func(other *membership) bool {
-		last, _ := c.later.accessTo(after, other.account.uid)
+		last, _ := c.later.restores.accessTo(after, other.account.uid)
 		return last.isMember
 	}
 	switch {
@@ -159,14 +159,14 @@ func tokenFingerprint(p *program) uint64 { return Fingerprint(p.hash[:]) >> 1 }
 
 // accessTo returns an account's access to a room. For a deleted room, it returns the access just before the deletion,
 // and reports whether that is known.
-func (s *State) accessTo(r *room, uid UID) (access roomAccess, isKnown bool) {
+func (re *restores) accessTo(r *room, uid UID) (access roomAccess, isKnown bool) {
 	if r.isDeleted() {
-		access, _ = findRow(s.deletedRoomAccess, rowKey{uint64(uid), uint64(r.thread.id)})
-		_, isKnown = findRow(s.deletedRoomAccess, rowKey{0, uint64(r.thread.id)})
+		access, _ = findRow(re.deletedRoomAccess, rowKey{uint64(uid), uint64(r.thread.id)})
+		_, isKnown = findRow(re.deletedRoomAccess, rowKey{0, uint64(r.thread.id)})
 		return access, isKnown
 	}
 	access = roomAccess{account: uid, room: r.thread.id}
-	switch m, p := lookup(r.members, uid, compareMember), s.bots.find(uid); {
+	switch m, p := lookup(r.members, uid, compareMember), re.s.bots.find(uid); {
 	case uid == 0:
 		access.isArchived = r.archived
 		access.retention = r.retention
@@ -175,23 +175,23 @@ func (s *State) accessTo(r *room, uid UID) (access roomAccess, isKnown bool) {
 		access.isOwner = m.owner
 		access.isGuest = m.account.isGuest()
 		access.first = m.firstUnread() - m.restoredHistory
-	case p != nil && r.hasHook(p) && s.revocations.pauseOf(uid) == 0:
+	case p != nil && r.hasHook(p) && re.s.revocations.pauseOf(uid) == 0:
 		access.token = tokenFingerprint(p)
 	}
 	return access, true
 }
 
 // keepLastAccess stores the access to a room that is about to be deleted.
-func (s *State) keepLastAccess(r *room) {
+func (re *restores) keepLastAccess(r *room) {
 	keep := func(uid UID) {
-		access, _ := s.accessTo(r, uid)
-		putRow(s, &s.deletedRoomAccess, access)
+		access, _ := re.accessTo(r, uid)
+		putRow(re.s, &re.deletedRoomAccess, access)
 	}
 	keep(0)
 	for _, m := range r.members {
 		keep(m.account.uid)
 	}
-	for _, p := range s.bots.all {
+	for _, p := range re.s.bots.all {
 		if r.hasHook(p) {
 			keep(p.account.uid)
 		}
@@ -218,7 +218,7 @@ var deletedRoomAccessTable = &row.Table{
 }
 
 var deletedRoomAccessState = func() *table {
-	rows := func(s *State) *rowSet[roomAccess] { return &s.deletedRoomAccess }
+	rows := func(s *State) *rowSet[roomAccess] { return &s.restores.deletedRoomAccess }
 	t := unownedRowSetTable(deletedRoomAccessTable, Level14, rows, validatingDecoder(func(s *State, v roomAccess) bool {
 		return s.rooms.byID(v.room) != nil && (v.account == 0 || s.byUID(v.account) != nil)
 	}))

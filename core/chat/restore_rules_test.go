@@ -170,7 +170,7 @@ func TestRestoreComparesADeletedRoom(t *testing.T) {
 		equal(t, "changes", describeChanges(changes), want)
 		equal(t, "warns about members", strings.Contains(diff.Unseen(changes[len(changes)-1]), "members"), level < Level14)
 		w.operateAll(DeleteUser{Name: "lea", UID: w.lea})
-		equal(t, "her rows", len(rowsWithPrefix(w.s.deletedRoomAccess, uint64(w.lea))), 0)
+		equal(t, "her rows", len(rowsWithPrefix(w.s.restores.deletedRoomAccess, uint64(w.lea))), 0)
 	}
 }
 

@@ -194,7 +194,7 @@ func (c *historyComparison) compareRetention() {
 			SetRetention{Cluster: true, Seconds: laterCluster})
 	}
 	forRooms(func(c *historyComparison, r, after *room) {
-		last, isKnown := c.later.accessTo(after, 0)
+		last, isKnown := c.later.restores.accessTo(after, 0)
 		if isKnown && last.retention != r.retention && isLonger(cmp.Or(r.retention, cluster), cmp.Or(last.retention, laterCluster)) {
 			c.note(saferSetting(r.name+" has the longer retention", toUndo("parleyd retention %s %s", r.name, retentionDays(r.retention))).in(r),
 				SetRetention{Room: r.thread.id, Seconds: last.retention})

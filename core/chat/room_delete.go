@@ -52,7 +52,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 		x.out.Result.Discarded = r.thread.kept()
 		s.imports.noteDeletedRoom(x.at, r)
 		if x.at.Level >= levelDeletedRoomAccess {
-			s.keepLastAccess(r)
+			s.restores.keepLastAccess(r)
 		}
 		s.erasure.deleteRoom(x.at, r, x.out)
 	}

@@ -40,8 +40,6 @@ type State struct {
 
 	ended []endedDevice // by key, and so by time
 
-	deletedRoomAccess rowSet[roomAccess]
-
 	chosen rowSet[chosenSetting]
 
 	// Each feature's fields are private to its files: see doc.go.
@@ -72,6 +70,7 @@ type State struct {
 	dailyLimit    dailyLimit
 	nameReuse     nameReuse
 	profileZones  profileZones
+	restores      restores
 
 	changed changes
 	chained []byte            // scratch of Chain
@@ -131,6 +130,7 @@ func (s *State) empty() {
 	s.dailyLimit.s = s
 	s.nameReuse.s = s
 	s.profileZones.s = s
+	s.restores.s = s
 }
 
 // Settings are those in force.
