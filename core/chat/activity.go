@@ -302,3 +302,78 @@ func ActivitiesOf(rows []row.Row) (list []StoredActivity, others []row.Row, err 
 	slices.SortFunc(list, func(a, b StoredActivity) int { return cmp.Compare(a.Message, b.Message) })
 	return list, others, nil
 }
+
+// Pin pins or unpins a message. Any member may do either. The command is idempotent.
+type Pin struct {
+	In     Where
+	Seq    uint64
+	Remove bool
+}
+
+func (c Pin) info() Info {
+	return Info{Kind: 24, Name: "pin", Level: Teams, From: FromAccounts, Rate: Writing, In: c.In, Seq: c.Seq,
+		NeedsMessage: true, NeedsActivity: true}
+}
+
+func (c Pin) fields(v *codec.Visitor) Command {
+	c.In.fields(v)
+	v.Number(&c.Seq)
+	v.Flag(&c.Remove)
+	return c
+}
+
+func (c Pin) apply(s *State, x execution) {
+	sub, code := s.findWritableTarget(x, c.In, c.Seq)
+	x.out.Result.Code = code
+	if code != OK {
+		return
+	}
+	if c.Remove {
+		sub.pinnedBy = 0
+	} else if sub.pinnedBy == 0 {
+		sub.pinnedBy = x.caller().uid
+	}
+	s.saveActivity(x, sub)
+	x.out.Result = Result{Conversation: sub.thread.id, Seq: c.Seq}
+}
+
+var (
+	pinTable = &row.Table{Name: "pin", Key: 2, Later: true, Columns: columnsOf(new(messageRef))}
+	// Recovery from a corrupt store rebuilds the pin rows from the activity rows.
+	pinState = &table{Table: pinTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
+		restore: restoresAsInBackup}
+)
+
+func pinRow(msg *Message) row.Row { return rowOf(pinTable, new(msg.ref())) }
+
+// PinList returns the database range of the pinned messages that an account may read in a conversation, newest first.
+func PinList(in Summary) row.Range { return listRange(pinTable, uint64(in.ID), in.First) }
+
+// Pins, files, mentions and followed threads are stored as lists in cold tables. A row's key is the list's owner and a
+// position in the list, and its last column is the log index of a message. A row does not grant access to that message,
+// so readers must check permissions.
+
+// messageRef identifies a message. Its columns start most rows that belong to one message.
+type messageRef struct {
+	conversation ConversationID
+	seq          uint64
+	message      uint64 // log index
+}
+
+func (v *messageRef) columns(c *columnVisitor) {
+	c.number("conversation", &v.conversation)
+	c.number("seq", &v.seq)
+	c.number("message", &v.message)
+}
+
+func (m *Message) ref() messageRef { return messageRef{m.Conversation, m.Seq, m.Index} }
+
+func listRange(t *row.Table, owner, from uint64) row.Range {
+	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: maxKey, Desc: true}
+}
+
+// DecodeListRow decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list and the
+// message's log index.
+func DecodeListRow(r row.Row) (place, message uint64) {
+	return keyOf(r)[1], uint64(column(r, "message").Int)
+}

@@ -1,11 +1,14 @@
 package chat
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"parley/core/chat/internal/codec"
 	"parley/core/row"
 )
 
@@ -165,21 +168,133 @@ func (s *State) loadAdminRow(name string, value int64) error {
 	return nil
 }
 
-func (iv *Invites) load(name string, value uint64) error {
-	v := invite{uses: value & (1<<32 - 1), admins: value &^ (1 << 62) >> 32, guests: value&(1<<62) != 0}
-	var hash []byte
-	var expires uint64
-	if _, err := fmt.Sscanf(name, invitePrefix+"%64x:%16x:%16x", &hash, &v.by, &expires); err != nil {
-		return err
-	}
-	copy(v.hash[:], hash)
-	v.expires = int64(expires)
-	if iv.findInvite(v.hash) >= 0 {
-		return errors.New("another invite has this hash")
-	}
-	if err := iv.checkInvite(&v); err != nil {
-		return err
-	}
-	iv.add(v)
-	return nil
+// Action is an audit log record of something that an administrator or operator did. It never contains message text, and
+// is never erased.
+type Action struct {
+	Index uint64 `json:"position"`
+	Date  int64  `json:"date_ms"`
+	By    string `json:"by"`   // account name; empty for an operator
+	Kind  string `json:"kind"` // Info.Name of the command
+	// Text describes what was done, such as "suspended eve". See Audit.
+	Text string `json:"text"`
 }
+
+// record appends a command to the audit log if Audit describes it. Background commands are omitted.
+func record(at Stamp, by string, cmd Command, out *Outcome) {
+	text := Audit(cmd, out)
+	if at.Level < levelAuditLog || text == "" || cmd.info().Background {
+		return
+	}
+	r := rowOf(actionTable, &Action{at.Index, at.Date, by, cmd.info().Name, strings.ToValidUTF8(text, "?")})
+	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: r})
+}
+
+// countOf formats a count with its noun, such as "1 day" or "30 days".
+func countOf(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// ActionRange selects the last n audit log records before a log index, newest first.
+func ActionRange(before uint64, n int) row.Range {
+	return row.Range{Table: actionTable, To: int64(before - 1), Desc: true, Limit: n}
+}
+
+// ActionOf decodes a row of an ActionRange.
+func ActionOf(r row.Row) (a Action) {
+	readRow(r.Values, &a)
+	return a
+}
+
+var actionTable = &row.Table{
+	Name: "admin_action", Key: 1, Sequential: true, Later: true,
+	Columns: columnsOf(new(Action)),
+}
+
+func (a *Action) columns(c *columnVisitor) {
+	c.number("entry", &a.Index)
+	c.number("date", &a.Date)
+	c.text("account", &a.By)
+	c.text("kind", &a.Kind)
+	c.text("text", &a.Text)
+}
+
+var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams,
+	restore: restoresAsInBackup}
+
+// actorName returns the name under which the audit log records a device's command.
+func (ad *Admin) actorName(x execution) string {
+	if ad.s.level >= levelRevocation && x.device != nil { // a bot's command may have paused that bot
+		return x.caller().name
+	}
+	return ad.s.Whoami(x.id).Name
+}
+
+// ByOperator is the leader command that wraps an operator's command. Operator commands are numbered consecutively
+// across the cluster, and only the next number is applied, so a delayed duplicate cannot undo a later command.
+type ByOperator struct {
+	Seq uint64
+	// Command is the operator's command. It must be one that IsOperatorCommand allows.
+	Command Command
+	// Date is the wall-clock time on the operator's server, and is set from feature level Teams on. It is needed
+	// because the leader learns the date only from client calls.
+	Date int64
+}
+
+func (c ByOperator) info() Info {
+	level := max(Administrators, LevelOf(c.Command))
+	switch c.Command.(type) {
+	case Suspend, Resume: // operators may submit these only from level Members on
+		level = Members
+	case DismissReport:
+		level = Level13
+	}
+	if c.Date != 0 {
+		level = max(level, Teams)
+	}
+	return Info{Kind: 68, Name: "byoperator", Level: level, From: FromLeader, Rate: Unlimited}
+}
+
+func (c ByOperator) fields(v *codec.Visitor) Command {
+	v.Number(&c.Seq)
+	if c.Date != 0 || bytes.HasPrefix(v.In.Rest, []byte{0}) {
+		v.Byte(new(byte)) // a zero marks the date, because no command has kind 0
+		v.Signed(&c.Date)
+		v.Require(c.Date != 0, codec.ErrNotCanonical)
+	}
+	if !v.IsDecoding() {
+		v.Out = AppendCommand(v.Out, c.Command)
+		return c
+	}
+	// This also rejects a nested ByOperator, so the input cannot control the recursion depth.
+	if inner := byKind[v.In.Byte()]; IsOperatorCommand(inner) {
+		c.Command = inner.fields(v)
+	} else {
+		v.In.Fail(codec.ErrUnknownKind)
+	}
+	return c
+}
+
+func (c ByOperator) apply(s *State, x execution) {
+	if c.Seq != s.admin.operatorSeq+1 {
+		x.out.Result.Code = Retry
+		return
+	}
+	s.admin.operatorSeq++
+	s.change(settingRow(operatorSeqName, int64(s.admin.operatorSeq)))
+	if IsOperatorCommand(c.Command) {
+		x.at.Date = cmp.Or(c.Date, x.at.Date)
+		c.Command.apply(s, x)
+		record(x.at, "", c.Command, x.out)
+	}
+}
+
+// IsOperatorCommand reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply twice in a
+// row, because an operator retries it if there is no response. If it signs out devices, it must also be added to the
+// linearizability checker's model.
+func IsOperatorCommand(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
+
+// OperatorSeq returns the number of the last operator command, or 0.
+func (ad *Admin) OperatorSeq() uint64 { return ad.operatorSeq }

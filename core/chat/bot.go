@@ -5,8 +5,216 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
+	"parley/core/row"
 )
+
+// A program is an account that is permanently marked as non-human. There are two kinds:
+//
+//   - A bot is a live account that signs in with its token (bot.go).
+//   - A label only appears as the author of messages. It is never live, so it reserves no name and cannot receive
+//     messages. Each webhook (webhook.go) and each imported integration has one.
+//
+// Both can post with only a token (post.go). As with invites, only a token's hash enters the state machine.
+
+// BadToken means that the hash of a new bot or webhook token is zero or already in use.
+// Rejected: retry with a new random token.
+const BadToken Code = "E_BAD_TOKEN"
+
+// program is the extra state of a non-human account: a bot, or the author label of a webhook or imported integration.
+type program struct {
+	account *account
+	hash    InviteHash // hash of the token; zero if there is none
+
+	// responsible is the account responsible for the token: the user who created or took over the webhook, or received
+	// the bot's token. It is the bot itself if an operator received the token, and 0 if unknown.
+	responsible UID
+
+	// These fields are for webhooks.
+	room ConversationID
+	date int64
+
+	lastDate        int64        // date of the last post
+	posts           []postRecord // idempotency records of the last KeptPosts posts, oldest first
+	lastEvictedPost uint64       // log index of the newest post that was evicted from posts
+}
+
+// Bots holds all non-human accounts (bots, webhooks and imported integrations), including revoked and deleted ones.
+type Bots struct {
+	s *State
+
+	all []*program // by UID
+	// byHash finds a bot or webhook by the hash of its token. It is never iterated, so map order cannot affect
+	// determinism.
+	byHash map[InviteHash]*program
+
+	records      rowSet[botRecord]
+	laterOptions laterBotOptions
+	deliveries   rowSet[deliveryRecord]
+	backlogs     rowSet[backlogRecord]
+}
+
+// Bots Bots returns the bots, webhooks and imported integrations.
+func (s *State) Bots() *Bots { return &s.bots }
+
+func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
+
+func (bs *Bots) find(uid UID) *program { return lookup(bs.all, uid, compareProgram) }
+
+// IsProgram reports whether an account is non-human: a bot, a webhook or an imported integration.
+func (bs *Bots) IsProgram(uid UID) bool { return bs.find(uid) != nil }
+
+// HasToken reports whether an account is a bot or a webhook whose token is not revoked.
+func (bs *Bots) HasToken(uid UID) bool { return bs.IsProgram(uid) && bs.find(uid).hasToken() }
+
+// neverLived reports whether the account was created only to be the author of messages. Such an account stands for a
+// webhook, an imported integration, or a user who had left before an import.
+func (a *account) neverLived() bool { return a.ended == uint64(a.uid) }
+
+func (a *account) isLabel() bool { return a.program && a.neverLived() }
+
+// addAuthor creates a placeholder account that can never sign in and only appears as the author of messages.
+func (bs *Bots) addAuthor(at Stamp, name string) *account {
+	a := &account{uid: UID(at.Index), name: name, key: chars.Fold(name), ended: at.Index}
+	bs.s.accounts = append(bs.s.accounts, a)
+	bs.s.touch(a)
+	return a
+}
+
+// register marks an account as non-human (a bot, webhook or imported integration). It must be the newest account,
+// which keeps the list sorted.
+func (bs *Bots) register(a *account) *program {
+	p := &program{account: a}
+	bs.add(p)
+	bs.touch(p)
+	return p
+}
+
+func (bs *Bots) add(p *program) {
+	if bs.byHash == nil {
+		bs.byHash = map[InviteHash]*program{}
+	}
+	p.account.program = true
+	bs.all = append(bs.all, p)
+	if p.hasToken() {
+		bs.byHash[p.hash] = p
+	}
+}
+
+func (p *program) hasToken() bool { return p.hash != InviteHash{} }
+
+// isHeldBy reports whether this bot or webhook has a valid token for which the given account is responsible. A bot
+// never counts as holding its own token.
+func (p *program) isHeldBy(a *account) bool {
+	return p.hasToken() && p.responsible == a.uid && p.account != a
+}
+
+func (bs *Bots) setResponsibleUser(p *program, maker UID) {
+	p.responsible = maker
+	bs.touch(p)
+}
+
+func (bs *Bots) isFreeToken(hash InviteHash) bool {
+	return hash != InviteHash{} && bs.byHash[hash] == nil
+}
+
+// setToken replaces the token of a bot or webhook, or revokes it if hash is zero. A pause applies only to the old token.
+func (bs *Bots) setToken(p *program, hash InviteHash) {
+	old := p.asKnower()
+	hadToken := p.hasToken()
+	delete(bs.byHash, p.hash)
+	p.hash = hash
+	if hadToken {
+		bs.s.revocations.tokenEnded(p, old)
+	}
+	if p.hasToken() {
+		bs.byHash[hash] = p
+	}
+	bs.touch(p)
+}
+
+// retire permanently revokes the token of a bot or webhook, and drops its idempotency keys, options and
+// undelivered notices. It does nothing for a human account.
+func (bs *Bots) retire(a *account) {
+	if p := bs.find(a.uid); p != nil {
+		bs.setToken(p, InviteHash{})
+		bs.evictPostKeys(p, len(p.posts))
+		removeRowsOf(bs.s, &bs.laterOptions.rows, a)
+		removeRowsOf(bs.s, &bs.records, a)
+		bs.s.schedules.dropNotices(a)
+	}
+}
+
+var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedProgram))}
+
+var programState = &table{
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: programTable, check: checkedElsewhere,
+	forget:  func(s *State, d deletion) { s.bots.retire(d.account) },
+	loadRow: func(s *State, v []row.Value) error { return s.bots.load(v) }, salvage: (*mender).programs,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.bots.find(UID(key[0])).row(), true },
+	rows: func(s *State, each func(row.Row)) {
+		for _, p := range s.bots.all {
+			each(p.row())
+		}
+	},
+	restore: restoresTokens,
+}
+
+func (bs *Bots) touch(p *program) { bs.s.touchRow(programTable, rowKey{uint64(p.account.uid)}) }
+
+// storedProgram is the database row of a bot or webhook. It refers to the account by UID instead of by pointer.
+type storedProgram struct {
+	uid UID
+	program
+}
+
+func (p *storedProgram) columns(c *columnVisitor) {
+	c.number("account", &p.uid)
+	c.number("room", &p.room)
+	c.number("maker", &p.responsible)
+	c.number("date", &p.date)
+	c.number("last_date", &p.lastDate)
+	c.number("forgotten", &p.lastEvictedPost)
+	c.array("hash", p.hash[:])
+}
+
+func (p *program) row() row.Row { return rowOf(programTable, &storedProgram{p.account.uid, *p}) }
+
+func (bs *Bots) load(v []row.Value) error {
+	var stored storedProgram
+	hashFits := readRow(v, &stored)
+	p := &stored.program
+	p.account = bs.s.byUID(stored.uid)
+	if p.account == nil || !hashFits || (p.hasToken() && !bs.mayHaveToken(p)) {
+		return fmt.Errorf("no account %d, or it cannot have this token", stored.uid)
+	}
+	bs.add(p)
+	return nil
+}
+
+func (bs *Bots) mayHaveToken(p *program) bool {
+	if p.room == 0 {
+		return bs.isFreeToken(p.hash) && p.account.hash == TokenCredential(p.hash)
+	}
+	return bs.isFreeToken(p.hash) && p.account.neverLived() && bs.s.rooms.find(Where{ID: p.room}) != nil &&
+		bs.s.byUID(p.responsible) != nil
+}
+
+// programs recovers the rows of bots and webhooks from a corrupt store. If a token is invalid, it drops the token but
+// keeps the account marked as non-human.
+func (m *mender) programs(rows []row.Row) {
+	salvagedAt(Teams, func(s *State, v []row.Value) error {
+		if s.bots.load(v) == nil {
+			return nil
+		}
+		var stored storedProgram
+		readRow(v, &stored)
+		stored.hash = InviteHash{}
+		return s.bots.load(rowOf(programTable, &stored).Values)
+	})(m, rows)
+}
 
 // A bot has one token, which serves as its password. It signs in like a user, and all account rules apply to it.
 

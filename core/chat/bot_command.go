@@ -83,41 +83,10 @@ func (bs *Bots) applyCommand(x execution, p *program, c *Post) {
 	record(x.at, p.account.name, cmd, x.out)
 }
 
-// Unattached returns the stored but unattached file that an account uploaded with this key, or nil.
-func (fs *Files) Unattached(owner UID, key uint64) *File {
-	for _, f := range fs.unattached {
-		if f.owner == owner && f.upload == key && f.State == FileStored {
-			return new(f.File)
-		}
-	}
-	return nil
-}
-
-// IDOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike UnattachedFile, it
-// also finds files that are already attached to a message, which keep their key from feature level 9 on.
-func (fs *Files) IDOfUpload(bot UID, key uint64) FileID {
-	if sent := fs.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
-		return sent[0].ID
-	}
-	if f := fs.Unattached(bot, key); f != nil {
-		return f.ID
-	}
-	return 0
-}
-
 // AttachedFile is a file together with its owner and the message that it is attached to.
 type AttachedFile struct {
 	File
 	Owner        UID
 	Conversation ConversationID // 0 if the file is not attached yet
 	Seq          uint64
-}
-
-// FindAttached describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
-func (fs *Files) FindAttached(uid UID, id FileID) (AttachedFile, bool) {
-	f := fs.byID(id)
-	if !fs.MayRead(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
-		return AttachedFile{}, false
-	}
-	return AttachedFile{f.File, f.owner, f.conversation, f.seq}, true
 }

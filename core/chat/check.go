@@ -39,25 +39,6 @@ func (s *State) checkAccounts() error {
 	return nil
 }
 
-func (iv *Invites) checkInvites() error {
-	for i := range iv.all {
-		if err := iv.checkInvite(&iv.all[i]); err != nil {
-			return fmt.Errorf("invite %.4x: %w", iv.all[i].hash[:], err)
-		}
-	}
-	return nil
-}
-
-func (iv *Invites) checkInvite(v *invite) error {
-	if v.uses == 0 || v.uses > MaxInviteUses || v.admins > v.uses {
-		return fmt.Errorf("%d uses, %d of them for administrators", v.uses, v.admins)
-	}
-	if a := iv.s.byUID(v.by); v.by != 0 && (a == nil || !a.admin || a.suspended) {
-		return fmt.Errorf("made by account %d, which may not invite", v.by)
-	}
-	return nil
-}
-
 // checkNames: names and living accounts correspond, one to one.
 func (s *State) checkNames() error {
 	living := 0

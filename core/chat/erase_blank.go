@@ -221,3 +221,7 @@ func (er *Erasure) BuildBlankErased(p SweepBatch, messages []Message, rows []row
 	}
 	return c, nil
 }
+
+// IsImportPaused reports whether imports must pause because the background pass that blanks erased content is running.
+// That pass writes back thread summaries as the leader read them, and would undo a reply imported in between.
+func (er *Erasure) IsImportPaused() bool { return er.walk.began != 0 }

@@ -227,3 +227,34 @@ func (fs *Files) MayRead(uid UID, id FileID) bool {
 // FileList returns the database range of a conversation's messages that have attachments, newest first, limited to
 // those that the account may read.
 func FileList(in Summary) row.Range { return listRange(sharedFileTable, uint64(in.ID), in.First) }
+
+// Unattached returns the stored but unattached file that an account uploaded with this key, or nil.
+func (fs *Files) Unattached(owner UID, key uint64) *File {
+	for _, f := range fs.unattached {
+		if f.owner == owner && f.upload == key && f.State == FileStored {
+			return new(f.File)
+		}
+	}
+	return nil
+}
+
+// IDOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike UnattachedFile, it
+// also finds files that are already attached to a message, which keep their key from feature level 9 on.
+func (fs *Files) IDOfUpload(bot UID, key uint64) FileID {
+	if sent := fs.byUpload[uploadKey{bot, key}]; len(sent) > 0 {
+		return sent[0].ID
+	}
+	if f := fs.Unattached(bot, key); f != nil {
+		return f.ID
+	}
+	return 0
+}
+
+// FindAttached describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
+func (fs *Files) FindAttached(uid UID, id FileID) (AttachedFile, bool) {
+	f := fs.byID(id)
+	if !fs.MayRead(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
+		return AttachedFile{}, false
+	}
+	return AttachedFile{f.File, f.owner, f.conversation, f.seq}, true
+}

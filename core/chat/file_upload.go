@@ -297,3 +297,37 @@ func (c DropFile) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchFile
 	}
 }
+
+// guestUploadUsage returns a guest's daily upload usage including one more file, or an error result if that exceeds the
+// limit. The usage is zero if no limit applies. Removing a file does not refund it, because backups may already contain
+// it.
+func (fs *Files) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, Result) {
+	most := fs.s.settings.GuestDailyFiles
+	if at.Level < levelGuestControls || most == 0 || owner == 0 || !fs.s.IsGuest(owner) {
+		return writingDay{}, Result{}
+	}
+	day := fs.s.dailyLimit.current(owner|uploadUsageBit, at.Time)
+	if day.bytes += max(size, most/maxGuestUploads); day.bytes > most {
+		return writingDay{}, Result{Code: Quota, Label: "guest-daily-files=" + formatSize(most)}
+	}
+	return day, Result{}
+}
+
+// countUpload charges a new file to its owner's daily upload limit, or returns an error result.
+func (fs *Files) countUpload(at Stamp, owner UID, size int64) Result {
+	day, refusal := fs.guestUploadUsage(at, owner, size)
+	if day.bytes > 0 {
+		fs.s.dailyLimit.usage[owner|uploadUsageBit] = day
+		fs.s.touchRow(writingDayTable, rowKey{uint64(owner | uploadUsageBit)})
+	}
+	return refusal
+}
+
+// CheckUploadAt is like CheckUpload, but also checks a guest's daily limit at cluster time now.
+func (fs *Files) CheckUploadAt(now int64, owner UID, key uint64, size int64) Result {
+	refusal := fs.CheckUpload(owner, key, size)
+	if refusal.Code == OK && !slices.ContainsFunc(fs.unattached, matchesUpload(owner, key, size)) {
+		_, refusal = fs.guestUploadUsage(Stamp{Time: now, Level: fs.s.Level()}, owner, size)
+	}
+	return refusal
+}

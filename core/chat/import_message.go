@@ -145,10 +145,6 @@ func (im *Imports) HasMessage(id ConversationID, seq uint64) bool {
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
-// IsImportPaused reports whether imports must pause because the background pass that blanks erased content is running.
-// That pass writes back thread summaries as the leader read them, and would undo a reply imported in between.
-func (er *Erasure) IsImportPaused() bool { return er.walk.began != 0 }
-
 // WithoutErased returns the import command without content that must not be stored, because an export may contain more
 // messages by an erased account. Servers call it before the message enters the log.
 func (im *Imports) WithoutErased(c ImportMessage) ImportMessage {

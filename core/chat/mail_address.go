@@ -1,8 +1,10 @@
 package chat
 
 import (
+	"fmt"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -248,4 +250,69 @@ func (c StopMail) apply(s *State, x execution) {
 		s.mail.setMissedEmails(s.byUID(c.Account), false, x.out)
 		x.out.Result.Sent = true
 	}
+}
+
+// addedAddress returns an account's email address, unless it comes from the identity provider.
+func (m *Mail) addedAddress(a *account) string {
+	if e := m.Email(a.uid); !e.FromSSO {
+		return e.Address
+	}
+	return ""
+}
+
+// revokeForeignAddress cancels an account's emailed links, and removes its address unless the calling device confirmed
+// it.
+func (m *Mail) revokeForeignAddress(x execution, a *account) {
+	if m.addedAddress(a) != "" && !m.s.revocations.isCallersCredential(x, a, addressID) {
+		m.revokeAddress(x, a)
+	} else {
+		m.cancelLinks(a)
+	}
+}
+
+// BadEmail means that the email address is invalid.
+// Rejected: enter a single ASCII address without a display name, such as `ada@example.com`.
+const BadEmail Code = "E_BAD_EMAIL"
+
+// CheckEmail returns an error if an email address is not accepted. It accepts a subset of RFC 5321, section 4.1.2, that
+// never needs quoting in a header or an SMTP command.
+func CheckEmail(address string) error {
+	if problem := emailProblem(address); problem != "" {
+		return fmt.Errorf("invalid email address %.80q: %s", address, problem)
+	}
+	return nil
+}
+
+func emailProblem(address string) string {
+	local, domain, _ := strings.Cut(address, "@")
+	switch {
+	case len(address) > 254 || (domain != "" && len(local) > 64):
+		return "it is too long"
+	case strings.ContainsFunc(address, func(r rune) bool { return r >= 0x80 }):
+		return "only ASCII is supported, so write an international domain in its xn-- form"
+	// %, ! and ? are excluded, because some relays route by % and !, and some decode =?…?= even inside an address.
+	case !isDotSeparated(local, "#$&'*+-/=^_`{|}~"), !isDotSeparated(domain, "-"), local[0] == '-':
+		return "expected one address like ada@example.com, without a name or spaces"
+	}
+	for label := range strings.SplitSeq(domain, ".") {
+		if len(label) > 63 || strings.Trim(label, "-") != label {
+			return "the domain is invalid"
+		}
+	}
+	if !strings.Contains(domain, ".") {
+		return "the domain is incomplete"
+	}
+	return ""
+}
+
+// isDotSeparated reports whether an ASCII string consists of words separated by single dots. The words may contain only
+// letters, digits and the given symbols.
+func isDotSeparated(text, symbols string) bool {
+	isInvalid := func(r rune) bool { return !chars.IsAlphanumeric(byte(r)) && !strings.ContainsRune(symbols, r) }
+	for word := range strings.SplitSeq(text, ".") {
+		if word == "" || strings.ContainsFunc(word, isInvalid) {
+			return false
+		}
+	}
+	return true
 }

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"parley/core/chat/internal/chars"
@@ -151,3 +152,178 @@ var (
 func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
 
 func (m *mender) mentions(rows []row.Row) { m.keepRowsWithMessage(rows) }
+
+// Adding a row to each member's mention list writes one disk page per member. From feature level Upkeep on, a message
+// that mentions many members therefore gets a single row, which lists them, in the room's shared list. Each account
+// records which shared lists it appears in, and reads them along with its own.
+
+// manyMentioned is the number of mentioned members from which a message is recorded once in the room's shared mention
+// list, instead of in each member's own list.
+const manyMentioned = 64
+
+// mentionSource is the part of a room's shared mention list in which an account may appear. Like the account's own
+// mention list, it outlives the membership.
+type mentionSource struct {
+	room     ConversationID
+	from, to uint64 // log indexes; to is maxKey until the account leaves
+}
+
+func compareSource(src *mentionSource, id ConversationID) int { return cmp.Compare(src.room, id) }
+
+func (a *account) mentionSource(id ConversationID) *mentionSource {
+	return lookup(a.extras().mentionSources, id, compareSource)
+}
+
+func (a *account) addMentionSource(src mentionSource) {
+	e := a.editExtras()
+	e.mentionSources = insert(e.mentionSources, &src, src.room, compareSource)
+}
+
+func (s *State) touchMentionSource(a *account, id ConversationID) {
+	s.touchRow(mentionSourceTable, rowKey{uint64(a.uid), uint64(id)})
+}
+
+// shareMention adds a message that mentions many members to the room's shared mention list, as a single row. The
+// members must be sorted by UID.
+func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) {
+	uids := make([]uint64, len(members))
+	for i, m := range members {
+		uids[i] = uint64(m.account.uid)
+		switch src := m.account.mentionSource(msg.Conversation); {
+		case src == nil:
+			m.account.addMentionSource(mentionSource{msg.Conversation, msg.Index, maxKey})
+		case msg.Index < src.from || src.to != maxKey:
+			src.from, src.to = min(src.from, msg.Index), maxKey
+		default:
+			continue
+		}
+		s.touchMentionSource(m.account, msg.Conversation)
+	}
+	r := rowOf(sharedMentionTable, &sharedMention{msg.Conversation, msg.Index, string(encodeNumberSet(uids, len(uids)))})
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
+}
+
+// closeMentionSource records that an account has left a room, so that it does not read later rows of the room's shared
+// mention list.
+func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
+	if src := a.mentionSource(id); src != nil && src.to == maxKey {
+		src.to = at.Index
+		s.touchMentionSource(a, id)
+	}
+}
+
+// MentionLists selects all rows that may contain an account's mentions: its MentionList and ranges of shared lists.
+// DecodeMentionListRow decodes them.
+func (s *State) MentionLists(uid UID) []row.Range {
+	lists := []row.Range{MentionList(uid)}
+	for _, src := range s.byUID(uid).extras().mentionSources {
+		list := listRange(sharedMentionTable, uint64(src.room), src.from)
+		list.To = int64(src.to)
+		lists = append(lists, list)
+	}
+	return lists
+}
+
+// DecodeMentionListRow decodes a row of MentionLists into its position in the list and its message's log index. For a shared row
+// that mentions only other accounts, message is 0.
+func DecodeMentionListRow(uid UID, r row.Row) (place, message uint64) {
+	if r.Table != sharedMentionTable {
+		return DecodeListRow(r)
+	}
+	var stored sharedMention
+	readRow(r.Values, &stored)
+	place = stored.message
+	if numberSet(stored.mentioned).has(uint64(uid)) {
+		message = place
+	}
+	return place, message
+}
+
+var sharedMentionTable = &row.Table{
+	Name: "shared_mention", Key: 2, Later: true,
+	Columns: columnsOf(new(sharedMention)),
+}
+
+// sharedMention is a row of sharedMentionTable.
+type sharedMention struct {
+	room      ConversationID
+	message   uint64
+	mentioned string // a numberSet of UIDs
+}
+
+func (v *sharedMention) columns(c *columnVisitor) {
+	c.number("room", &v.room)
+	c.number("message", &v.message)
+	c.blob("mentioned", &v.mentioned)
+}
+
+var sharedMentionState = &table{
+	Table: sharedMentionTable, forget: outlivesAccounts,
+	salvage: func(m *mender, rows []row.Row) {
+		m.keepRowsWithMessage(rows)
+		if len(rows) > 0 {
+			m.s.level = max(m.s.level, Upkeep)
+		}
+	},
+	restore: restoresAsInBackup,
+}
+
+var mentionSourceTable = &row.Table{Name: "mention_source", Key: 2, Hot: true, Later: true,
+	Columns: columnsOf(new(storedMentionSource))}
+
+// storedMentionSource is a row of mentionSourceTable.
+type storedMentionSource struct {
+	account UID
+	mentionSource
+}
+
+func (v *storedMentionSource) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.number("room", &v.room)
+	c.number("since", &v.from)
+	c.number("until", &v.to)
+}
+
+var mentionSourceState = &table{
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: mentionSourceTable, check: checkedElsewhere,
+	loadRow: (*State).loadMentionSource, level: Upkeep,
+	forget: func(s *State, d deletion) {
+		for _, src := range d.account.extras().mentionSources {
+			s.touchMentionSource(d.account, src.room)
+		}
+		d.account.editExtras().mentionSources = nil
+	},
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if src := s.byUID(UID(key[0])).mentionSource(ConversationID(key[1])); src != nil {
+			return src.row(UID(key[0])), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, a := range s.accounts {
+			for _, src := range a.extras().mentionSources {
+				each(src.row(a.uid))
+			}
+		}
+	},
+	restore: restoresAsInBackup,
+}
+
+func (src *mentionSource) row(uid UID) row.Row {
+	return rowOf(mentionSourceTable, &storedMentionSource{uid, *src})
+}
+
+func (s *State) loadMentionSource(v []row.Value) error {
+	var stored storedMentionSource
+	readRow(v, &stored)
+	a := s.byUID(stored.account)
+	src := stored.mentionSource
+	validEntries := 1 <= src.from && src.from <= src.to && src.to <= maxKey
+	if !a.isLiving() || s.rooms.byID(src.room) == nil || a.mentionSource(src.room) != nil || !validEntries {
+		return fmt.Errorf("room %d cannot have mentioned account %d in entries %d to %d",
+			src.room, stored.account, src.from, src.to)
+	}
+	a.addMentionSource(src)
+	return nil
+}

@@ -289,3 +289,115 @@ func (s *State) loadProfile(v []row.Value) error {
 	a.setProfile(p)
 	return nil
 }
+
+// From feature level 13 on, a profile can contain a time zone, so that colleagues can see the user's local time. The
+// servers store only its name, and clients compute the time. It does not affect quiet hours or reminders, which have
+// their own zones.
+
+// profileZones holds the time zones of all profiles.
+type profileZones struct {
+	s *State
+
+	all rowSet[profileZone]
+}
+
+// ZoneLabel is the Result.Label of a SetProfile with an invalid or unknown time zone. The code is BadText.
+const ZoneLabel = "zone"
+
+// profileZone is the time zone in an account's profile. It is never empty.
+type profileZone struct {
+	account UID
+	zone    string
+}
+
+// validZoneName reports whether a text is empty or has the syntax of an IANA time zone name.
+func validZoneName(zone string) bool {
+	inZone := func(r rune) bool { return r < 0x80 && (chars.IsAlphanumeric(byte(r)) || chars.OneOf(byte(r), "/_+-")) }
+	return len(zone) <= maxZone && strings.TrimFunc(zone, inZone) == ""
+}
+
+func (pz *profileZones) of(a *account) string {
+	v, _ := findRow(pz.all, rowKey{uint64(a.uid)})
+	return v.zone
+}
+
+func (pz *profileZones) put(a *account, zone string) {
+	if zone == "" {
+		removeRow(pz.s, &pz.all, rowKey{uint64(a.uid)})
+	} else {
+		putRow(pz.s, &pz.all, profileZone{a.uid, strings.Clone(zone)})
+	}
+}
+
+func (v *profileZone) columns(c *columnVisitor) {
+	c.number("account", &v.account)
+	c.text("zone", &v.zone)
+}
+
+func (v profileZone) key() rowKey  { return rowKey{uint64(v.account)} }
+func (v profileZone) row() row.Row { return rowOf(profileZoneTable, &v) }
+
+var profileZoneTable = &row.Table{
+	Name: "profile_zone", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(profileZone)),
+}
+
+var profileZoneState = rowSetTableSince(profileZoneTable, Level13,
+	func(s *State) *rowSet[profileZone] { return &s.profileZones.all },
+	validatingDecoder(func(_ *State, v profileZone) bool { return v.zone != "" && validZoneName(v.zone) })).onRestore(restoresAsInBackup)
+
+// This file contains the safeguards for guest accounts: rooms show their number of guests, a guest's inviter can remove
+// the guest, and guest uploads have a daily limit. profile.go defines what a guest can see.
+
+// setProfile sets an account's profile and updates the guest counts of its rooms.
+func (a *account) setProfile(p profile) {
+	if more := int(bit(p.guest)) - int(bit(a.isGuest())); more != 0 {
+		for _, m := range a.rooms {
+			m.room.guests += more
+		}
+	}
+	a.editExtras().profile = &p
+}
+
+// endMemberAccess takes from a member who is about to become a guest what a guest would never have been given: the
+// rooms that nobody chose, the shared invites and the tokens. Group DMs stay, because their members chose each other.
+func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
+	if s.level < levelRevocation {
+		return
+	}
+	s.revocations.revoke(x, revocation{event: OnGuestRole, account: a})
+	for _, m := range slices.Clone(a.rooms) {
+		if !m.room.isGroup() && !slices.Contains(kept, m.room) {
+			s.emitLeft(x.at, m, true, x.out)
+			s.rooms.leave(x.at, m, x.out)
+		}
+	}
+}
+
+// isGuestOf reports whether this room member is a guest whom the given account invited, and may therefore remove. The
+// membership may be nil.
+func (m *membership) isGuestOf(a *account, level uint8) bool {
+	if level < levelGuestControls || m == nil {
+		return false
+	}
+	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
+}
+
+// publishGuestCount pushes the room's summary to its members when the number of guests has changed. Public rooms post
+// no notice for that, and users need to know before they write.
+func (r *room) publishGuestCount(at Stamp, before int, out *Outcome) {
+	if at.Level < levelGuestControls || r.guests == before || out.Message != nil {
+		return
+	}
+	for _, m := range r.members {
+		if !slices.ContainsFunc(out.Events, func(e Event) bool { return e.Account == m.account.uid }) {
+			out.Joined = append(out.Joined, m.account.uid)
+		}
+	}
+}
+
+// uploadUsageBit is ORed into a guest's UID to form the key of the guest's daily upload usage. See writingDay.
+const uploadUsageBit UID = 1 << 61
+
+// maxGuestUploads is roughly the maximum number of uploads per guest and day, however small they are. Each file has a
+// row in every server's memory.
+const maxGuestUploads = 1000

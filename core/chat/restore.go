@@ -1,6 +1,10 @@
 package chat
 
-import "parley/core/chat/internal/codec"
+import (
+	"slices"
+
+	"parley/core/chat/internal/codec"
+)
 
 // A restored cluster must be confirmed before it uses the external resources that it has inherited.
 //
@@ -51,4 +55,126 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 		next.Since = x.at.Index
 		s.certificates.putDomain(next)
 	}
+}
+
+// Whatever was pending in a backup may have happened since, and no later state reliably shows whether it has. A restore
+// therefore drops that work. Where someone may be waiting for it, a notice says so without claiming an outcome.
+// Scheduled messages are held instead (see Schedules.isHeld).
+
+// hasPendingWork reports whether the state has work with effects outside the cluster.
+func (re *restores) hasPendingWork(now int64) bool {
+	s := re.s
+	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.bots.hasPendingEnvelopes()
+}
+
+func (re *restores) dropPendingWork(at Stamp) {
+	s := re.s
+	s.interactions.dropPending(at)
+	s.bots.skipPendingEnvelopes(at)
+	s.notifications.dropAllAlerts()
+	s.mail.dropPending()
+}
+
+// A restore writes the first entries of the new cluster's log itself, so that they are applied before any client is
+// served. A HistoryDiff decides what they contain. They are operators' commands where those have exactly the right
+// effect, and otherwise AmendRestore and RestrictRestore.
+
+// RestorePlan builds the commands with which a restored cluster's log begins.
+type RestorePlan struct {
+	// Commands is the result so far. Each command takes one log entry.
+	Commands []Command
+
+	state *State // the backup's state with Commands applied
+	at    Stamp  // of the last command
+}
+
+// NewRestorePlan starts a plan for a backup that ends at the given log index and cluster time, and takes ownership of
+// its state. date is the time of the restore.
+func NewRestorePlan(restored *State, index uint64, timeNs, date int64) *RestorePlan {
+	p := &RestorePlan{state: restored, at: Stamp{Index: index, Time: timeNs, Date: date}}
+	if restored.Level() < levelAuditLog { // earlier levels have no audit log and no erasure
+		p.add(Raise{Level: levelAuditLog})
+	}
+	return p
+}
+
+// Keep adds the commands that repeat a later change, and reports whether all of them succeed.
+func (p *RestorePlan) Keep(change PostBackupChange) bool {
+	p.raiseToFloor()
+	succeeded := true
+	for _, cmd := range change.commands {
+		succeeded = p.add(cmd) && succeeded
+	}
+	return succeeded
+}
+
+// raiseToFloor does what the first leader would do anyway, so that no restriction has to handle a lower level.
+func (p *RestorePlan) raiseToFloor() {
+	if p.state.Level() < FloorLevel {
+		p.add(Raise{Level: FloorLevel})
+	}
+}
+
+// SettlePending drops the work that was pending in the backup. See restore_pending.go.
+func (p *RestorePlan) SettlePending() {
+	if p.state.restores.hasPendingWork(p.at.Time) {
+		p.raiseToFloor()
+		p.add(RestrictRestore{Op: restrictPending})
+	}
+}
+
+// Record adds the restore's entry in the audit log.
+func (p *RestorePlan) Record(text string) { p.add(AmendRestore{Op: amendRecord, Body: text}) }
+
+// CanAdminSignIn reports whether an administrator has everything that it takes to sign in.
+func (p *RestorePlan) CanAdminSignIn() bool {
+	s := p.state
+	return slices.ContainsFunc(s.byKey, func(a *account) bool {
+		hasPassword := a.hasPassword() && a.hash != revokedPassword && !a.hasLostFactors()
+		hasOwnMethod := (hasPassword || len(a.factors().passkeys) > 0) && !s.auth.mustLink(a)
+		return s.admin.isActive(a) && (s.settings.OpenAuth || s.sso.isLinked(a) || hasOwnMethod)
+	})
+}
+
+// hasLostFactors reports whether an account requires 2FA, but has no code that could accompany a password.
+func (a *account) hasLostFactors() bool {
+	return a.hasFactors() && a.factors().app.id == 0 && a.factors().recoveryHashes == ""
+}
+
+// ResetAdmin adds a reset link for the oldest active administrator who can use one, and returns that administrator's
+// name. It returns "" if there is none.
+func (p *RestorePlan) ResetAdmin(code InviteHash) string {
+	s := p.state
+	for _, a := range s.accounts {
+		if !s.admin.isActive(a) || s.sso.isLinked(a) {
+			continue
+		}
+		if a.hasLostFactors() { // the link would ask for a code, and without 2FA the password would be enough
+			p.add(RestrictRestore{Op: restrictPassword, Account: a.uid})
+			p.add(ResetFactors{a.name})
+		}
+		if p.add(CreateReset{a.name, code, MaxResetLifeNs}) {
+			return a.name
+		}
+	}
+	return ""
+}
+
+func (p *RestorePlan) add(cmd Command) bool {
+	if IsOperatorCommand(cmd) {
+		cmd = ByOperator{Seq: p.state.admin.operatorSeq + 1, Command: cmd, Date: p.at.Date}
+	}
+	p.Commands = append(p.Commands, cmd)
+	p.at.Index++
+	p.at.Level = RestoreEntryLevel(p.state.Level(), cmd)
+	var out Outcome
+	p.state.ApplyInternal(p.at, cmd, &out)
+	return out.Result.Code == OK
+}
+
+// RestoreEntryLevel returns the feature level of the entry that holds a command of a RestorePlan, given that of the
+// previous entry or the backup.
+func RestoreEntryLevel(previous uint8, cmd Command) uint8 {
+	raise, _ := cmd.(Raise)
+	return max(previous, raise.Level, FirstLevel)
 }

@@ -3,6 +3,7 @@ package chat
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
@@ -208,4 +209,25 @@ func (rs *RoomSet) archiveExcessRooms(d deletion) {
 		int64(rs.tallies[uid].active) > rs.s.limits.value(limitRooms) {
 		rs.archiveWhere(uint64(rs.s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}
+}
+
+// findAll returns the active rooms in a comma-separated list, or the first name that is not one.
+func (rs *RoomSet) findAll(list string) (rooms []*room, unknown string) {
+	for name := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+		r := rs.find(Where{Name: name})
+		if r == nil {
+			return nil, name
+		}
+		rooms = append(rooms, r)
+	}
+	return rooms, ""
+}
+
+func (rs *RoomSet) checkGuests() error {
+	for _, r := range rs.all {
+		if n := count(r.members, func(m *membership) bool { return m.account.isGuest() }); n != r.guests {
+			return fmt.Errorf("room %d has %d guests, counted were %d", r.thread.id, n, r.guests)
+		}
+	}
+	return nil
 }

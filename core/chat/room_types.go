@@ -1,9 +1,11 @@
 package chat
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
 )
 
@@ -157,4 +159,30 @@ type RoomMember struct {
 type Span struct {
 	Conversation ConversationID
 	First        uint64
+}
+
+// ListRooms returns a page of the unarchived rooms that an account may read, sorted by name.
+func (rs *RoomSet) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
+	return rs.list(rs.s.byUID(uid), sortedAfter(rs.live, chars.Fold(after), compareRoomKey), limit)
+}
+
+// ListArchived is like ListRooms, but returns archived rooms, sorted by ID.
+func (rs *RoomSet) ListArchived(uid UID, after ConversationID, limit int) (list []Summary, more bool) {
+	rooms := slices.Clone(sortedAfter(rs.all, after, compareRoomID))
+	return rs.list(rs.s.byUID(uid), slices.DeleteFunc(rooms, func(r *room) bool {
+		return !r.archived || r.isDeleted()
+	}), limit)
+}
+
+func (rs *RoomSet) list(a *account, rooms []*room, limit int) (list []Summary, more bool) {
+	for _, r := range rooms {
+		if !r.readableBy(a) || r.isGroup() {
+			continue
+		}
+		if len(list) == limit {
+			return list, true
+		}
+		list = append(list, rs.s.summary(r.view(a)))
+	}
+	return list, false
 }

@@ -4,485 +4,462 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
-	"parley/core/chat/internal/codec"
+	"parley/core/row"
 )
 
-// A scheduled item is a message, reminder or status expiry that is waiting for its due time (see docs/internals/rules/later.md). Only
-// its author can see it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go contain
-// the author's commands, and scheduled_fire.go the leader's. scheduled_due.go tells the leader what is due, and
-// scheduled_rows.go stores the items.
+// This file lets a replica query which scheduled items are due, and how many there are. Only core/replica/scheduler.go
+// acts on the results.
 
-// ScheduledID identifies a scheduled message, reminder or status expiry. It is the log index of the entry that created
-// the item.
-type ScheduledID uint64
+// Schedules holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan.
+// Only index and unindex change the lists of items. The leader uses the exported methods to propose Fire, Rewind and
+// TellWriter. A client lists its own items with replica.ListScheduled.
+type Schedules struct {
+	s *State
 
-// ScheduledKind says whether a scheduled item is a message, a reminder or a status expiry.
-type ScheduledKind uint8
+	all              []*accountSchedule // sorted by account
+	byDue            []*accountSchedule // agendas with a due time, by earliest due time and account
+	accountsToNotify []UID              // sorted accounts with pending notices; see updateAccountsToNotify
+	totals           ScheduledTotals
 
-// The kinds of scheduled item.
-const (
-	ScheduledMessage ScheduledKind = iota + 1 // sent like a Send by its author
-	// Reminder without To is a personal reminder, which is delivered as a system message. With To, it is sent in its
-	// author's name.
-	Reminder
-	StatusExpiry // clears the author's status
-)
+	roomReminders []*scheduledItem // reminders that belong to a room, by ID
+	// rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
+	rewindable []*scheduledItem
 
-// ScheduledState is the outcome of the last occurrence of a scheduled message or reminder. Scheduled.Due shows whether
-// there is another.
-type ScheduledState uint8
+	queuedNotices        rowSet[queuedNotice]
+	missedMentionNotices rowSet[missedMentionNotice]
 
-// The states of a scheduled message or reminder.
-const (
-	Pending ScheduledState = iota + 1
-	Failed                 // rejected when it was due
-	// Held means that sending was withheld, either because the cluster was restored from a backup and the message may
-	// already have been sent, or for review (see ReviewLabel).
-	Held
-	Reminded // a personal reminder that was delivered but not marked as done
-	SentLate // sent, and kept only until its author is told about the delay
-)
-
-// Scheduled is a scheduled message, reminder or status expiry, as its author sees it. Dates are Unix milliseconds.
-type Scheduled struct {
-	ID    ScheduledID
-	Kind  ScheduledKind
-	State ScheduledState
-	// Due is when the item is next sent. It is 0 if nothing more will be sent unless its author acts.
-	Due     int64
-	Repeat  Repeat
-	Created int64
-
-	// To is the conversation's current name, or the last name that the author may know. It is empty for a personal
-	// reminder or a status expiry.
-	To        string
-	ToUID     UID // the recipient, room or group DM. 0 if there is none, or the group DM did not exist yet
-	Body      string
-	ReplyTo   uint64
-	Placement Placement
-	Files     *Attachments
-
-	// A reminder about a message stores only a reference to it. About.Name is empty if the author may not read the
-	// message.
-	About    Where
-	AboutSeq uint64
-
-	// If State is Failed, Cause and Label are the code and label of the error that rejected the message.
-	Cause Code
-	Label string
-
-	LastDue int64          // due time of the last occurrence that was sent, failed or held
-	SentIn  ConversationID // SentIn and SentSeq identify the last message that the item sent
-	SentSeq uint64
-
-	Author string // set only by State.RoomReminders
+	confirmed restoreConfirmation
 }
 
-// The limits on scheduled messages and reminders, in addition to the max-scheduled and cluster-scheduled settings.
-const (
-	maxAheadMs  int64 = 366 * dayMs
-	maxReminder       = 4000 // maximum bytes of a personal reminder's text
+// Schedules Schedules returns the scheduled messages, reminders and status expiries.
+func (s *State) Schedules() *Schedules { return &s.schedules }
 
-	// bytesPerItem bounds the average text size of an account's scheduled messages and reminders, because every server
-	// keeps them in memory.
-	bytesPerItem = 4096
-)
-
-// The errors for scheduled messages and reminders.
-const (
-	// BadTime means that the scheduled time is invalid. `Result.Label` is `past`, `max-ahead=366d` (too far ahead),
-	// `repeat` (invalid recurrence) or `zone` (unknown time zone).
-	// Rejected: choose another time, or compare your clock with the server's time in `Result.Date`.
-	BadTime Code = "E_BAD_TIME"
-	// TooManyScheduled means that there are too many scheduled messages and reminders, or their total size is too
-	// large. `Result.Label` identifies the limit: `max-scheduled`, `cluster-scheduled` or `scheduled-bytes`.
-	// Rejected: use `parley later` to cancel some items or mark them as done, or ask for a higher limit.
-	TooManyScheduled Code = "E_TOO_MANY_SCHEDULED"
-	// Gone means that the caller has no scheduled item with that ID. It was sent, cancelled or marked as done.
-	// Rejected: run `parley later` to list pending items. If the message was sent, you can edit or delete it.
-	Gone Code = "E_GONE"
-	// BadSchedule means that this kind of scheduled item does not support the field or operation. For example,
-	// reminders cannot have attachments, and only personal reminders can be snoozed.
-	// Rejected: omit the field, or schedule a different kind of item.
-	BadSchedule Code = "E_BAD_SCHEDULE"
-)
-
-// Schedule creates a scheduled message, reminder or status expiry. Result.Seq is its ScheduledID, and Result.Date its
-// due time. A StatusExpiry also sets the status to Body, and replaces the account's earlier StatusExpiry.
-type Schedule struct {
-	Kind   ScheduledKind
-	Due    int64  // Unix milliseconds of the first occurrence; see Repeat.Next
-	Repeat Repeat // only for a Reminder
-
-	// The following fields describe the message to send, and mean the same as in a Send command. A Reminder uses only
-	// To, ToUID and Body.
-	To        string
-	ToUID     UID
-	Body      string
-	ReplyTo   uint64
-	Placement Placement
-	Files     FileIDs
-
-	// A personal reminder can refer to a message.
-	About    Where
-	AboutSeq uint64
-}
-
-func (c Schedule) info() Info {
-	info := Info{Kind: 226, Name: "schedule", Level: c.Repeat.level(), From: FromAccounts, Rate: Writing,
-		Bytes: len(c.Body), Account: c.To}
-	info.In = c.About
-	info.Quiet = true
-	// For a thread reply, have the leader read the root message, because only its stored row shows whether it is itself
-	// a reply.
-	if c.Placement != InConversation && c.About == (Where{}) {
-		info.In = Where{Name: c.To}
-		info.Seq = c.ReplyTo
-		info.NeedsMessage = true
+// DueAuthors iterates over the accounts that have a scheduled message, reminder or status expiry due at a date, most
+// overdue first.
+func (l *Schedules) DueAuthors(date int64) func(yield func(UID) bool) {
+	return func(yield func(UID) bool) {
+		for _, g := range l.byDue {
+			if g.due[0].Due > date || !yield(g.account) {
+				return
+			}
+		}
 	}
-	return info
 }
 
-func (c Schedule) fields(v *codec.Visitor) Command {
-	v.Byte(&c.Kind)
-	v.Signed(&c.Due)
-	c.Repeat.fields(v)
-	v.Text(&c.To)
-	v.Number(&c.ToUID)
-	v.Text(&c.Body)
-	v.Number(&c.ReplyTo)
-	v.Byte(&c.Placement)
-	v.Text(&c.Files)
-	c.About.fields(v)
-	v.Number(&c.AboutSeq)
-	c.Repeat.intervalFields(v)
-	return c
+// DueOf iterates over an account's scheduled items that are due at a date, ordered by due time and ID, up to the given
+// maximum. For each, it yields the Fire command that sends it and its recurrence. The leader still has to set Next,
+// Fork and Evidence.
+func (l *Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
+	return func(yield func(Fire, Repeat) bool) {
+		for i, it := range l.agenda(uid).due {
+			if i == most || it.Due > date ||
+				!yield(Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat) {
+				return
+			}
+		}
+	}
 }
 
-// hasValidFieldsForKind reports whether the command sets only the fields that its Kind allows.
-func (c Schedule) hasValidFieldsForKind() bool {
-	isAbout := c.About != Where{}
-	hasTarget := c.To != "" || c.ToUID != 0
-	isPlain := c.ReplyTo == 0 && c.Placement == InConversation && c.Files == ""
-	switch {
-	case isAbout != (c.AboutSeq != 0):
+// HasDue reports whether an account has a scheduled message, reminder or status expiry that is due at a date.
+func (l *Schedules) HasDue(uid UID, date int64) bool {
+	due := l.agenda(uid).due
+	return len(due) > 0 && due[0].Due <= date
+}
+
+// MaxInFlight returns how many log entries that send scheduled messages or their notices (Fire and TellWriter) the
+// leader may have in flight.
+func (l *Schedules) MaxInFlight() int { return l.s.sizes.FiredAtOnce }
+
+// FirstDue returns the earliest due time of any scheduled message, reminder or status expiry, or 0 if there is none.
+func (l *Schedules) FirstDue() int64 { return l.NextAuthorDue(0) }
+
+// NextAuthorDue returns the next time after date at which another account's first scheduled item becomes due, or 0 if
+// there is none.
+func (l *Schedules) NextAuthorDue(date int64) int64 {
+	if later := sortedAfter(l.byDue, dueKey{date, maxKey}, compareFirstDue); len(later) > 0 {
+		return later[0].due[0].Due
+	}
+	return 0
+}
+
+// Untold returns the accounts that have yet to be told about failed, held or late scheduled messages, or that have
+// queued notices. The leader proposes a TellWriter for each. The slice is valid only until the next entry is applied.
+func (l *Schedules) Untold() []UID { return l.accountsToNotify }
+
+// AwaitsConfirmation reports whether a cluster that was restored from a backup at log index fork has inherited
+// scheduled messages or reminders that it would withhold until a ConfirmRestore.
+func (l *Schedules) AwaitsConfirmation(fork uint64) bool {
+	if fork == 0 || l.confirmed.index > fork {
 		return false
-	case c.Kind == ScheduledMessage:
-		return !isAbout && c.Placement.Known()
-	case c.Kind == Reminder:
-		return isPlain && (!hasTarget || (c.To != "" && !isAbout))
 	}
-	return c.Kind == StatusExpiry && isPlain && !hasTarget && !isAbout
-}
-
-func (c Schedule) apply(s *State, x execution) {
-	l := &s.schedules
-	a := x.caller()
-	it := scheduledItem{account: a.uid, version: x.at.Index, files: FileIDs(strings.Clone(string(c.Files)))}
-	it.Scheduled = Scheduled{
-		ID: ScheduledID(x.at.Index), Kind: c.Kind, Created: x.at.Date, To: c.To, ToUID: c.ToUID,
-		Body:    strings.Clone(c.Body),
-		ReplyTo: c.ReplyTo, Placement: c.Placement, About: c.About, AboutSeq: c.AboutSeq,
-	}
-	if !c.hasValidFieldsForKind() {
-		x.out.Result.Code = BadSchedule
-		return
-	}
-	refusal := it.setTime(x, c.Due, c.Repeat)
-	if refusal.Code == OK {
-		refusal = l.resolveItem(x, &it)
-	}
-	if refusal.Code == OK && (c.Kind != StatusExpiry || l.findStatusExpiry(a) == nil) {
-		refusal = cmp.Or(l.checkItemLimits(a), l.checkByteLimit(a, len(c.Body)))
-	}
-	x.out.Result = refusal
-	if refusal.Code != OK {
-		return
-	}
-	if c.Kind == StatusExpiry {
-		l.dropStatusEnd(a, x.out)
-		l.setStatus(a, it.Body)
-	}
-	l.retainFiles(&it, "", x.out)
-	l.put(it, x.out)
-	if it.sends() {
-		s.revocations.recordCreator(x, it.credential())
-	}
-	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
-}
-
-// setTime validates and sets the due time and recurrence of a scheduled message or reminder.
-func (it *scheduledItem) setTime(x execution, due int64, repeat Repeat) Result {
-	why := ""
-	switch repeats := repeat != (Repeat{}); {
-	case repeats && (it.Kind != Reminder || !repeat.isValid()):
-		why = "repeat"
-	case repeats && x.evidence.UnknownZone:
-		why = "zone"
-	case due <= max(x.at.Date, 0):
-		why = "past"
-	case due-maxAheadMs > x.at.Date:
-		why = fmt.Sprintf("max-ahead=%dd", maxAheadMs/dayMs)
-	}
-	if why != "" {
-		return Result{Code: BadTime, Label: why, Date: x.at.Date}
-	}
-	it.Due = due
-	it.Repeat = repeat
-	it.Repeat.Zone = strings.Clone(repeat.Zone)
-	it.suspectedJump = clockJump{}
-	it.setState(Pending)
-	return Result{}
-}
-
-// resolveItem checks the recipient and text of a new scheduled message or reminder. It resolves names to IDs, so that a
-// later holder of a name receives nothing.
-func (l *Schedules) resolveItem(x execution, it *scheduledItem) Result {
-	if it.Kind == ScheduledMessage || it.To != "" {
-		return l.resolveTarget(x, it)
-	}
-	if it.AboutSeq != 0 {
-		v, code := l.s.view(x.caller(), it.About)
-		if code != OK || !v.has(it.AboutSeq) {
-			return Result{Code: cmp.Or(code, NoSuchMessage)}
-		}
-		it.About = Where{ID: v.thread.id}
-	}
-	return l.refuseText(it)
-}
-
-// resolveTarget resolves the destination of a scheduled message and applies the checks of an immediate Send. It ignores
-// a full recipient queue, which may have drained by the due time.
-func (l *Schedules) resolveTarget(x execution, it *scheduledItem) Result {
-	s := l.s
-	from := x.caller()
-	c := it.originalSend()
-	c.Files = it.files
-	if _, code := s.files.attachmentsOfSend(from, &c); code != OK {
-		return Result{Code: code}
-	}
-	if c.Placement != InConversation {
-		if _, refusal := s.root(x, Where{Name: c.To}, c.ReplyTo); refusal.Code != OK {
-			return refusal
+	for _, g := range l.byDue {
+		for i := 0; i < len(g.items) && uint64(g.items[i].ID) <= fork; i++ {
+			if it := g.items[i]; it.Due != 0 && it.version <= fork && it.Kind != StatusExpiry {
+				return true
+			}
 		}
 	}
-	switch {
-	case IsRoom(c.To):
-		return l.resolveRoomTarget(from, s.rooms.find(Where{Name: c.To}), &c, it)
-	case IsGroup(c.To):
-		return l.resolveGroupTarget(x.at, from, &c, it)
-	}
-	to := s.seen(from, c.To)
-	if refusal := s.refuseSend(x.at, from, to, &c); refusal.Code != OK && refusal.Code != QueueFull {
-		return refusal
-	}
-	it.To = to.name
-	it.ToUID = to.uid
-	return Result{}
+	return false
 }
 
-func (l *Schedules) resolveRoomTarget(from *account, r *room, c *Send, it *scheduledItem) Result {
-	if code := l.s.refuseRoomSend(r, from, c); code != OK {
-		return Result{Code: code}
-	}
-	if c.Placement != InThread && l.s.rooms.mayOnlyReply(from, r) {
-		return Result{Code: NotAllowed, Label: OwnersOnlyLabel}
-	}
-	it.To = r.name
-	it.ToUID = UID(r.thread.id)
-	return Result{}
-}
-
-func (l *Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *scheduledItem) Result {
-	people, r, code := l.s.rooms.resolveGroupDM(from, c.To)
-	switch {
-	case code != OK:
-		return Result{Code: code}
-	case r != nil:
-		return l.resolveRoomTarget(from, r, c, it)
-	}
-	var uids []uint64
-	for _, a := range people {
-		uids = append(uids, uint64(a.uid))
-	}
-	slices.Sort(uids)
-	it.To = groupName(people)
-	it.groupMembers = encodeNumberSet(uids, len(uids))
-	return l.s.rooms.refuseGroup(at, from, people, c)
-}
-
-func (l *Schedules) refuseText(it *scheduledItem) Result {
-	switch {
-	case it.Kind == StatusExpiry && it.Body != "":
-		return profile{status: it.Body}.refusal()
-	case !it.isOwnReminder():
-		return Result{Code: l.s.refuseBody(it.originalSend().Body)}
-	case it.Body == "" && it.AboutSeq != 0:
-		return Result{}
-	}
-	if code := l.s.refuseBody(it.Body); code != OK || len(it.Body) <= maxReminder {
-		return Result{Code: code}
-	}
-	return Result{Code: TooLarge, Label: fmt.Sprint("reminder=", maxReminder)}
-}
-
-func (l *Schedules) checkItemLimits(a *account) Result {
-	switch {
-	case l.s.isAtLimit(limitScheduled, len(l.agenda(a.uid).items)):
-		return l.s.limitError(limitScheduled, TooManyScheduled)
-	case l.s.isAtLimit(limitClusterScheduled, l.totals.all):
-		return l.s.limitError(limitClusterScheduled, TooManyScheduled)
-	}
-	return Result{}
-}
-
-func (l *Schedules) checkByteLimit(a *account, more int) Result {
-	if most := bytesPerItem * l.s.limit(limitScheduled); more > 0 && l.agenda(a.uid).bytes+int64(more) > most {
-		return Result{Code: TooManyScheduled, Label: fmt.Sprint("scheduled-bytes=", most)}
-	}
-	return Result{}
-}
-
-// retainFiles attaches a scheduled message's files to it, so that they do not expire. had lists its previous files, and
-// any that it no longer lists are removed.
-func (l *Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
-	ids := it.files.List()
-	for _, id := range had.List() {
-		if f := l.attachedFile(it, id); f != nil && !slices.Contains(ids, id) {
-			l.s.files.remove(f, out)
+// SendOf returns the Send command that a scheduled message would submit now, without its files, so that the leader can
+// read the rows that it needs. It returns nil if nothing would be sent.
+func (l *Schedules) SendOf(uid UID, id ScheduledID) Command {
+	if it := l.find(uid, id); it != nil && it.To != "" {
+		if c, code := l.currentSend(it); code == OK {
+			return c
 		}
-	}
-	for _, id := range ids {
-		if f := l.s.files.byID(id); f.use == unattached {
-			l.s.files.change(f, out, func() {
-				f.use = isScheduled
-				f.until = 0
-				f.message = uint64(it.ID)
-			})
-		}
-	}
-}
-
-// attachedFile returns a file that is attached to a scheduled message. It returns nil if the file is not attached to
-// it, or a corrupt store has lost the row.
-func (l *Schedules) attachedFile(it *scheduledItem, id FileID) *file {
-	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
-		return f
 	}
 	return nil
 }
 
-func (l *Schedules) findStatusExpiry(a *account) *scheduledItem {
-	due := l.agenda(a.uid).due
-	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusExpiry }); i >= 0 {
-		return due[i]
+// ScheduledTotals counts the scheduled messages, reminders and status expiries of all accounts.
+type ScheduledTotals struct {
+	Waiting      int // items with a due time
+	Failed, Held int // Held excludes items that are held for review
+
+	all int
+}
+
+// Totals returns the numbers of waiting, failed and held scheduled items across all accounts.
+func (l *Schedules) Totals() ScheduledTotals { return l.totals }
+
+func (t *ScheduledTotals) count(it *scheduledItem, sign int) {
+	t.all += sign
+	t.Waiting += sign * int(bit(it.Due != 0))
+	t.Failed += sign * int(bit(it.State == Failed))
+	t.Held += sign * int(bit(it.State == Held && it.Label != ReviewLabel))
+}
+
+// scheduledItem is the stored form of a scheduled message, reminder or status expiry. It is immutable: commands replace
+// it. Its Files and About.Name are empty.
+type scheduledItem struct {
+	Scheduled
+	account UID
+	// version is the log index of the author's last change. Apply ignores a leader command that names another version.
+	version uint64
+	// groupMembers holds the UIDs of a group DM's members if that group DM did not exist yet when the message was
+	// scheduled. Otherwise it is empty.
+	groupMembers numberSet
+	files        FileIDs
+	// unreported is the outcome (Failed, Held or SentLate) that the author has yet to be told about, or 0 if there is
+	// none.
+	unreported    ScheduledState
+	suspectedJump clockJump
+}
+
+func (it *scheduledItem) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
+func (it *scheduledItem) repeats() bool       { return it.Repeat != Repeat{} }
+func (it *scheduledItem) targetsRoom() bool {
+	return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To))
+}
+
+// isFinished reports whether a scheduled message or reminder has been sent for the last time, so that it can no longer
+// be changed or cancelled.
+func (it *scheduledItem) isFinished() bool {
+	return it.State == SentLate || (it.State == Reminded && it.Due == 0)
+}
+
+func (it *scheduledItem) setState(state ScheduledState) {
+	it.State = state
+	it.Cause = OK
+	it.Label = ""
+}
+
+// accountSchedule holds the scheduled messages, reminders and status expiry of one account.
+type accountSchedule struct {
+	account    UID
+	items      []*scheduledItem // all items, sorted by ID
+	due        []*scheduledItem // items with a due time, sorted by due time and ID
+	unreported []*scheduledItem // items whose author must be notified, sorted by ID
+	bytes      int64            // total size of the items' texts
+}
+
+// dueKey orders items, or agendas, by time. id is the item's ID or the account's UID.
+type dueKey struct {
+	due int64
+	id  uint64
+}
+
+func (k dueKey) compare(other dueKey) int {
+	return cmp.Or(cmp.Compare(k.due, other.due), cmp.Compare(k.id, other.id))
+}
+
+func (it *scheduledItem) dueKey() dueKey  { return dueKey{it.Due, uint64(it.ID)} }
+func (g *accountSchedule) dueKey() dueKey { return dueKey{g.due[0].Due, uint64(g.account)} }
+
+func compareScheduledID(it *scheduledItem, id ScheduledID) int { return cmp.Compare(it.ID, id) }
+func compareDue(it *scheduledItem, key dueKey) int             { return it.dueKey().compare(key) }
+func compareAgenda(g *accountSchedule, uid UID) int            { return cmp.Compare(g.account, uid) }
+func compareFirstDue(g *accountSchedule, k dueKey) int         { return g.dueKey().compare(k) }
+
+// agenda returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
+func (l *Schedules) agenda(uid UID) *accountSchedule {
+	if g := lookup(l.all, uid, compareAgenda); g != nil {
+		return g
+	}
+	return &accountSchedule{account: uid}
+}
+
+func (l *Schedules) find(uid UID, id ScheduledID) *scheduledItem {
+	return lookup(l.agenda(uid).items, id, compareScheduledID)
+}
+
+// put adds or replaces a scheduled message, reminder or status expiry.
+func (l *Schedules) put(it scheduledItem, out *Outcome) {
+	if old := l.find(it.account, it.ID); old != nil {
+		l.touchClockJump(old)
+		l.unindex(old)
+		l.touchInterval(old)
+	}
+	l.index(&it)
+	l.touch(&it, out)
+}
+
+func (l *Schedules) remove(it *scheduledItem, out *Outcome) {
+	l.s.revocations.forget(it.credential())
+	l.unindex(it)
+	l.touch(it, out)
+}
+
+func (l *Schedules) touch(it *scheduledItem, out *Outcome) {
+	l.touchClockJump(it)
+	l.s.touchRow(scheduledTable, rowKey{uint64(it.account), uint64(it.ID)})
+	l.touchInterval(it)
+	if !slices.Contains(out.NotifyChanged, it.account) {
+		out.NotifyChanged = append(out.NotifyChanged, it.account)
+	}
+}
+
+func (l *Schedules) index(it *scheduledItem) {
+	if it.belongsToRoom() {
+		l.roomReminders = insert(l.roomReminders, it, it.ID, compareScheduledID)
+	}
+	if it.mayRewind() {
+		l.rewindable = insert(l.rewindable, it, it.clockJumpKey(), compareClockJump)
+	}
+	l.changeAgenda(it, 1, func(g *accountSchedule) {
+		g.items = insert(g.items, it, it.ID, compareScheduledID)
+		if it.Due != 0 {
+			g.due = insert(g.due, it, it.dueKey(), compareDue)
+		}
+		if it.unreported != 0 {
+			g.unreported = insert(g.unreported, it, it.ID, compareScheduledID)
+		}
+	})
+}
+
+func (l *Schedules) unindex(it *scheduledItem) {
+	if it.belongsToRoom() {
+		l.roomReminders = without(l.roomReminders, it.ID, compareScheduledID)
+	}
+	if it.mayRewind() {
+		l.rewindable = without(l.rewindable, it.clockJumpKey(), compareClockJump)
+	}
+	l.changeAgenda(it, -1, func(g *accountSchedule) {
+		g.items = without(g.items, it.ID, compareScheduledID)
+		if it.Due != 0 {
+			g.due = without(g.due, it.dueKey(), compareDue)
+		}
+		if it.unreported != 0 {
+			g.unreported = without(g.unreported, it.ID, compareScheduledID)
+		}
+	})
+}
+
+// changeAgenda calls change to add an item to its account's agenda (sign 1) or remove it (sign -1), and updates the
+// other indexes and the totals.
+func (l *Schedules) changeAgenda(it *scheduledItem, sign int, change func(*accountSchedule)) {
+	g := l.agenda(it.account)
+	if len(g.items) == 0 {
+		l.all = insert(l.all, g, g.account, compareAgenda)
+	}
+	if len(g.due) > 0 {
+		l.byDue = without(l.byDue, g.dueKey(), compareFirstDue)
+	}
+	change(g)
+	g.bytes += int64(sign * len(it.Body))
+	l.totals.count(it, sign)
+	if len(g.items) == 0 {
+		l.all = without(l.all, g.account, compareAgenda)
+	}
+	if len(g.due) > 0 {
+		l.byDue = insert(l.byDue, g, g.dueKey(), compareFirstDue)
+	}
+	l.updateAccountsToNotify(g.account)
+}
+
+var scheduledTable = &row.Table{Name: "scheduled", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(scheduledItem))}
+
+var scheduledState = &table{
+	Table:   scheduledTable,
+	check:   func(s *State) error { return s.schedules.check() },
+	forget:  func(s *State, d deletion) { s.schedules.forget(d) },
+	loadRow: loadScheduledItem, salvage: salvageScheduledItems,
+	rowAt: func(s *State, key rowKey) (row.Row, bool) {
+		if it := s.schedules.find(UID(key[0]), ScheduledID(key[1])); it != nil {
+			return rowOf(scheduledTable, it), true
+		}
+		return row.Row{}, false
+	},
+	rows: func(s *State, each func(row.Row)) {
+		for _, g := range s.schedules.all {
+			for _, it := range g.items {
+				each(rowOf(scheduledTable, it))
+			}
+		}
+	},
+	restore: restoresSchedules,
+}
+
+func (it *scheduledItem) columns(c *columnVisitor) {
+	c.number("account", &it.account)
+	c.number("id", &it.ID)
+	c.number("version", &it.version)
+	c.number("kind", &it.Kind)
+	c.number("state", &it.State)
+	c.number("untold", &it.unreported)
+	c.number("created", &it.Created)
+	c.number("due", &it.Due)
+	c.number("minute", &it.Repeat.Minute)
+	c.number("days", &it.Repeat.Days)
+	c.number("month_day", &it.Repeat.MonthDay)
+	c.number("target", &it.ToUID)
+	c.number("reply_to", &it.ReplyTo)
+	c.number("placement", &it.Placement)
+	c.number("about", &it.About.ID)
+	c.number("about_seq", &it.AboutSeq)
+	c.number("last_due", &it.LastDue)
+	c.number("sent_in", &it.SentIn)
+	c.number("sent_seq", &it.SentSeq)
+	c.blob("zone", &it.Repeat.Zone)
+	c.blob("target_name", &it.To)
+	c.blob("people", (*string)(&it.groupMembers))
+	c.blob("files", (*string)(&it.files))
+	c.blob("cause", (*string)(&it.Cause))
+	c.blob("label", &it.Label)
+	c.text("body", &it.Body)
+}
+
+func loadScheduledItem(s *State, v []row.Value) error {
+	it := new(scheduledItem)
+	readRow(v, it)
+	l := &s.schedules
+	if !s.byUID(it.account).isLiving() || l.find(it.account, it.ID) != nil || !it.wellFormed() {
+		return fmt.Errorf("account %d cannot have the scheduled item %d", it.account, it.ID)
+	}
+	l.index(it)
+	return nil
+}
+
+func (it *scheduledItem) wellFormed() bool {
+	made := Schedule{
+		Kind: it.Kind, To: it.To, ToUID: it.ToUID, ReplyTo: it.ReplyTo, Placement: it.Placement, Files: it.files,
+		About: it.About, AboutSeq: it.AboutSeq,
+	}
+	validState := Pending <= it.State && it.State <= SentLate && it.unreported <= SentLate && it.version >= uint64(it.ID)
+	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.isValid()))
+	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) &&
+		FileIDsOf(it.files.List()...) == it.files
+	return made.hasValidFieldsForKind() && validState && validTime && validTexts
+}
+
+// salvageScheduledItems recovers the scheduled messages and reminders from a corrupt store, and removes the files of
+// those that are lost. A message that has lost a file stays, and fails when it is due.
+func salvageScheduledItems(m *mender, rows []row.Row) {
+	salvagedAt(Level10, loadScheduledItem)(m, rows)
+	for _, f := range slices.Clone(m.s.files.all) {
+		if m.s.schedules.isOrphanedFile(f) {
+			m.s.files.remove(f, new(Outcome))
+		}
+	}
+}
+
+func (l *Schedules) isOrphanedFile(f *file) bool {
+	if f.use != isScheduled {
+		return false
+	}
+	it := l.find(f.owner, ScheduledID(f.message))
+	return it == nil || !slices.Contains(it.files.List(), f.ID)
+}
+
+func (l *Schedules) check() error {
+	var totals ScheduledTotals
+	waiting := 0
+	for _, g := range l.all {
+		for _, it := range g.items {
+			if !l.s.byUID(it.account).isLiving() || !it.wellFormed() {
+				return fmt.Errorf("scheduled item %d of account %d is not valid", it.ID, it.account)
+			}
+			totals.count(it, 1)
+		}
+	}
+	for _, g := range l.byDue {
+		waiting += len(g.due)
+	}
+	if totals != l.Totals() || waiting != totals.Waiting {
+		return fmt.Errorf("scheduled items come to %+v, counted were %+v, and %d are listed by time",
+			totals, l.Totals(), waiting)
+	}
+	if i := slices.IndexFunc(l.s.files.all, l.isOrphanedFile); i >= 0 {
+		return fmt.Errorf("file %d belongs to no scheduled message", l.s.files.all[i].ID)
 	}
 	return nil
 }
 
-// dropStatusEnd cancels the status expiry when an account sets its status, so that the new status does not expire at
-// the old time.
-func (l *Schedules) dropStatusEnd(a *account, out *Outcome) {
-	if it := l.findStatusExpiry(a); it != nil {
-		l.remove(it, out)
-	}
-}
-
-func (l *Schedules) setStatus(a *account, status string) {
-	p := a.profile()
-	p.status = status
-	l.s.putProfile(a, p)
-}
-
-// ChangeScheduled edits the text or time of a scheduled message or reminder, as selected by Parts. The result is the
-// same as for Schedule.
-type ChangeScheduled struct {
-	ID    ScheduledID
-	Parts ScheduledParts
-
-	Body  string
-	Files FileIDs // the complete list, including files that are already attached
-
-	Due    int64
-	Repeat Repeat
-}
-
-// ScheduledParts is a bit mask that selects fields of a scheduled item.
-type ScheduledParts uint8
-
-// The bits of ScheduledParts. An item's kind and target cannot be changed.
-const (
-	ScheduledText ScheduledParts = 1 << iota // Body and Files
-	ScheduledTime                            // Due and Repeat. A failed or held item becomes pending again
-)
-
-func (c ChangeScheduled) info() Info {
-	return Info{Kind: 227, Name: "changescheduled", Level: c.Repeat.level(), From: FromAccounts,
-		Rate: Writing, Bytes: len(c.Body)}
-}
-
-func (c ChangeScheduled) fields(v *codec.Visitor) Command {
-	v.Number(&c.ID)
-	v.Byte(&c.Parts)
-	v.Text(&c.Body)
-	v.Text(&c.Files)
-	v.Signed(&c.Due)
-	c.Repeat.fields(v)
-	c.Repeat.intervalFields(v)
-	return c
-}
-
-func (c ChangeScheduled) apply(s *State, x execution) {
-	l := &s.schedules
-	old := l.find(x.caller().uid, c.ID)
-	if old == nil || old.isFinished() {
-		x.out.Result.Code = Gone
+// forget erases the scheduled messages and reminders of a deleted account.
+func (l *Schedules) forget(d deletion) {
+	items := slices.Clone(l.agenda(d.account.uid).items)
+	if len(items) == 0 {
 		return
 	}
-	it := *old
-	x.out.Result = c.change(l, x, &it)
-	if x.out.Result.Code != OK {
-		return
+	told := len(d.out.NotifyChanged)
+	for _, it := range slices.Backward(items) {
+		l.notifyRoomManagers(d.at, it, "that account was deleted. To keep the reminder, set a new one.")
+		l.eraseItem(d.at, it, d.out)
 	}
-	if it.Body != old.Body {
-		s.erasure.recordChange(x.at)
-	}
-	if c.Parts&ScheduledText != 0 {
-		l.retainFiles(&it, old.files, x.out)
-	}
-	l.reschedule(x, it)
+	d.out.NotifyChanged = d.out.NotifyChanged[:told] // the account's feeds are ending, so do not notify it
+	l.s.erasure.recordChange(d.at)
 }
 
-func (c ChangeScheduled) change(l *Schedules, x execution, it *scheduledItem) Result {
-	changesText := c.Parts&ScheduledText != 0
-	fitsKind := !(changesText && it.Kind == StatusExpiry) && (c.Files == "" || it.Kind == ScheduledMessage)
-	if c.Parts == 0 || c.Parts > ScheduledText|ScheduledTime || !fitsKind {
-		return Result{Code: BadSchedule}
-	}
-	if c.Parts&ScheduledTime != 0 {
-		if refusal := it.setTime(x, c.Due, c.Repeat); refusal.Code != OK {
-			return refusal
-		}
-	}
-	if !changesText {
-		return Result{}
-	}
-	usable := func(id FileID) *file { return cmp.Or(l.attachedFile(it, id), l.s.files.attachable(x.caller(), id)) }
-	_, code := resolveAttachments(c.Body, c.Files, usable)
-	grown := len(c.Body) - len(it.Body)
-	it.Body = strings.Clone(c.Body)
-	it.files = FileIDs(strings.Clone(string(c.Files)))
-	return cmp.Or(Result{Code: code}, l.refuseText(it), l.checkByteLimit(x.caller(), grown))
+// restoreConfirmation records when an operator last confirmed a restore from a backup while scheduled messages or reminders
+// existed. Its table has one row, or none if index is 0.
+type restoreConfirmation struct {
+	// id is the key of the table's only row, and is always 0.
+	id            int64
+	index, epoch  uint64
+	confirmedDate int64
 }
 
-// reschedule stores a scheduled message or reminder that its author has changed. Its new version makes Apply ignore any
-// Fire for the old one that is still in flight.
-func (l *Schedules) reschedule(x execution, it scheduledItem) {
-	it.version = x.at.Index
-	it.unreported = 0
-	l.put(it, x.out)
-	l.s.revocations.addCaller(x, it.credential())
-	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
+func (v *restoreConfirmation) columns(c *columnVisitor) {
+	c.number("id", &v.id)
+	c.number("entry", &v.index)
+	c.number("epoch", &v.epoch)
+	c.number("date", &v.confirmedDate)
+}
+
+var confirmationTable = &row.Table{Name: "scheduled_restore", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(restoreConfirmation))}
+
+var confirmationState = &table{
+	// Rows are validated on load, so the consistency check skips this table.
+	Table: confirmationTable, forget: outlivesAccounts, check: checkedElsewhere,
+	rowAt: confirmationRow, rows: singleRow(confirmationRow),
+	loadRow: loadConfirmation, salvage: salvagedAt(Level10, loadConfirmation),
+	restore: restoresOnceConfirmed,
+}
+
+func confirmationRow(s *State, _ rowKey) (row.Row, bool) {
+	return rowOf(confirmationTable, &s.schedules.confirmed), s.schedules.confirmed.index != 0
+}
+
+func loadConfirmation(s *State, v []row.Value) error {
+	var c restoreConfirmation
+	readRow(v, &c)
+	if c.id != 0 || c.index == 0 {
+		return fmt.Errorf("row %d has no confirmation of a restore", c.id)
+	}
+	s.schedules.confirmed = c
+	return nil
 }

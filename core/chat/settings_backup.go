@@ -1,5 +1,156 @@
 package chat
 
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"parley/core/row"
+)
+
+// The backup location belongs to the cluster, so that a server that joins, takes over or is restored keeps using it.
+// Only operators may change it. An administrator could otherwise send the backups to a bucket of their own.
+
+const (
+	// BackupLocationName names the setting with the bucket URL or directory in which servers keep their backups.
+	BackupLocationName = "backup-location"
+	// OffSiteBackupName names the setting which records that the cluster has had a backup outside the servers' default
+	// folders. It also covers a location that only one server's flags named.
+	OffSiteBackupName = "backup-off-site"
+
+	defaultBackupLocation = "default"
+)
+
+var (
+	backupLocationSetting = &textSetting{
+		name: BackupLocationName, meaning: "S3 URL or directory for each server's backups; only operators set it",
+		allowed: "default, an S3 URL or an absolute path", unset: defaultBackupLocation, isForOperators: true,
+		maxBytes: 1000, level: Level13, checkForm: checkBackupLocation,
+		value: func(s *State) *string { return &s.backupLocation },
+		table: &row.Table{Name: "backup_location", Key: 1, Hot: true, Later: true, Columns: textColumns},
+	}
+	offSiteBackupSetting = &textSetting{
+		name:    OffSiteBackupName,
+		meaning: "whether status expects a backup outside the default folders; only operators set it",
+		allowed: "off or on", unset: "off", isForOperators: true,
+		maxBytes: 1000, level: Level13, checkForm: checkOffSiteBackup,
+		value: func(s *State) *string { return &s.offSiteBackup },
+		table: &row.Table{Name: "backup_off_site", Key: 1, Hot: true, Later: true, Columns: textColumns},
+	}
+
+	backupLocationState = backupLocationSetting.state().onRestore(restoresBackups)
+	offSiteBackupState  = offSiteBackupSetting.state().onRestore(restoresSettings)
+)
+
+// BackupLocation returns the value of the setting backup-location, or "" if each server uses its default folder.
+func (s *State) BackupLocation() string { return s.backupLocation }
+
+// ExpectsOffSiteBackup reports whether the setting backup-off-site is on.
+func (s *State) ExpectsOffSiteBackup() bool { return s.offSiteBackup != "" }
+
+// checkBackupLocation checks only the outline of a URL, which the executables parse. Administrators can read the
+// setting, so it must not contain credentials, and the error doesn't quote it.
+func checkBackupLocation(location string) error {
+	isURL := strings.HasPrefix(location, "https://") || strings.HasPrefix(location, "http://")
+	isDirectory := strings.HasPrefix(location, "/") || (len(location) > 2 && location[1:3] == `:\`)
+	if location == defaultBackupLocation || isDirectory || (isURL && !strings.Contains(location, "@")) {
+		return nil
+	}
+	return errors.New(BackupLocationName + " must be default, an S3 URL without credentials or an absolute path")
+}
+
+func checkOffSiteBackup(value string) error {
+	if value != "off" && value != "on" {
+		return errors.New(OffSiteBackupName + " must be off or on")
+	}
+	return nil
+}
+
+// endOffSiteBackup stops expecting an off-site backup if c, which has succeeded, is an operator's choice to have none.
+func (s *State) endOffSiteBackup(x execution, c Set) {
+	isChoice := c == Set{"backup-every", "off"} || c == Set{BackupLocationName, defaultBackupLocation}
+	if isChoice && x.device == nil && s.ExpectsOffSiteBackup() {
+		offSiteBackupSetting.set(s, x.at, "off")
+	}
+}
+
+// The backup-recipient setting lists the public keys with which servers encrypt scheduled backups. Only operators may
+// set it. An administrator could otherwise add a key to read private rooms from backups, or make all backups unusable.
+//
+// Continuous backup also keeps text that was erased within seconds, so it can be on only while there is a recipient.
+
+const (
+	// ContinuousBackupName names the setting that turns on continuous backup.
+	ContinuousBackupName = "backup-continuous"
+
+	backupRecipientName = "backup-recipient"
+	maxBackupRecipients = 4
+
+	// A post-quantum key is valid from level 14 on.
+	postQuantumPrefix = "age1pq1"
+	postQuantumDigits = 1952
+)
+
+// BackupRecipient returns the comma-separated public keys of the backup-recipient setting, or "" if it is off.
+func (s *State) BackupRecipient() string { return s.backupRecipient }
+
+// checkBackupRecipient validates the syntax of the keys but not their checksums, which the executables verify. The
+// error does not quote the value, which may be a secret key.
+func checkBackupRecipient(value string) error {
+	if value == "off" {
+		return nil
+	}
+	for i, key := range strings.Split(value, ",") {
+		prefix := "age1"
+		length := 58
+		if strings.HasPrefix(key, postQuantumPrefix) {
+			prefix = postQuantumPrefix
+			length = postQuantumDigits
+		}
+		digits, ok := strings.CutPrefix(key, prefix)
+		if !ok || i == maxBackupRecipients || len(digits) != length ||
+			strings.Trim(digits, "023456789acdefghjklmnpqrstuvwxyz") != "" {
+			return fmt.Errorf("%s takes off, or up to %d public keys of age with commas between them",
+				backupRecipientName, maxBackupRecipients)
+		}
+	}
+	return nil
+}
+
+func (s *State) setBackupRecipient(x execution, value string) Code {
+	switch {
+	case x.at.Level < levelBackupEncryption:
+		return BadSetting
+	case x.device != nil:
+		return NotAllowed
+	case checkBackupRecipient(value) != nil, value == "off" && s.settings.ContinuousBackup:
+		return BadSetting
+	case x.at.Level < LevelPostQuantumKeys && strings.Contains(value, postQuantumPrefix):
+		return BadSetting
+	case value == "off":
+		value = ""
+	}
+	return backupRecipientText.set(s, x.at, value)
+}
+
+func (s *State) describeBackupRecipient() Setting {
+	return Setting{backupRecipientName, cmp.Or(s.backupRecipient, "off"),
+		fmt.Sprintf("off or up to %d keys", maxBackupRecipients),
+		"public keys of age for which scheduled backups are encrypted; only operators set it"}
+}
+
+// The backup encryption keys are stored like any other text setting, but are not shown to unauthenticated clients.
+var (
+	backupRecipientText = &textSetting{
+		name: backupRecipientName, level: Upkeep,
+		maxBytes: (len(postQuantumPrefix) + postQuantumDigits + 1) * maxBackupRecipients,
+		value:    func(s *State) *string { return &s.backupRecipient },
+		table:    &row.Table{Name: "backup_recipient", Key: 1, Hot: true, Later: true, Columns: textColumns},
+	}
+	backupRecipientState = backupRecipientText.state().onRestore(restoresBackups)
+)
+
 // WithoutBackupChange replaces a device's change of backup-every or backup-keep with a command that Apply rejects with
 // NotAllowed. Together, those settings would let an administrator's account delete every backup within seconds. The
 // leader does this when it admits a command, because the rules of a closed level cannot change.
