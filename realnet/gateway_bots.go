@@ -25,7 +25,7 @@ import (
 // device.
 
 // ReadStateAsBot authenticates a bot token and calls look on the event loop's goroutine. On failure it returns an error
-// code instead: one from chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE. look must be fast, must not modify the
+// code instead: one from chat.Bots.ByToken, E_OLDER_SERVER or E_UNAVAILABLE. look must be fast, must not modify the
 // state, and must check the bot's permissions itself.
 //
 // If current is set, the read is linearizable. A token is only ever rejected after a linearizable read, because it may

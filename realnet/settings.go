@@ -112,7 +112,7 @@ func (s *Server) logIgnored() {
 	}
 }
 
-// emojiVersion is the chat.EmojiSet.Version that the server announces in its hello. Every change sends a hello to all
+// emojiVersion is the chat.Files.EmojiVersion that the server announces in its hello. Every change sends a hello to all
 // clients and makes browser tabs reload the emoji list, so changes are rate-limited. That matters while a user uploads
 // a whole folder of emoji.
 type emojiVersion struct {

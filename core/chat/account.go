@@ -30,7 +30,7 @@ type account struct {
 	length uint64 // number of the feed's last event
 	cursor uint64 // the furthest that any device has acknowledged
 	floor  uint64 // events up to here are no longer kept
-	tail   []byte // the events behind the last whole block: see block.go
+	tail   []byte // the events behind the last whole block: see feed_block.go
 
 	devices       []*device       // open ones, by id
 	conversations []*conversation // by id
@@ -40,7 +40,7 @@ type account struct {
 
 	admin     bool
 	suspended bool // it has no devices, and gets none
-	program   bool // see bot_accounts.go
+	program   bool // see bot.go
 
 	dirty, busy bool // the account row, the mailbox row differs from what was flushed
 }

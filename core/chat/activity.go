@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// A message's activity consists of its reactions (reaction.go), its pin (pin.go) and the thread that starts at it
-// (replies.go). It is stored as one cold row, so it uses no memory, and readers fetch it together with edits.
+// A message's activity consists of its reactions (activity_reaction.go), its pin and the thread that starts at it
+// (activity_replies.go). It is stored as one cold row, so it uses no memory, and readers fetch it together with edits.
 //
 // Apply cannot read rows. The leader therefore passes the current row as evidence, and proposes only one command per
 // message at a time (see core/replica/evidence.go).
@@ -59,7 +59,8 @@ type StoredActivity struct {
 // checked that the viewer may read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
-	shown := &Activity{Changed: a.changed, Reactions: s.showReactions(viewer, s.erasure.withoutErased(a.reactions), s.sizes.ShownReactors)}
+	shown := &Activity{Changed: a.changed,
+		Reactions: s.showReactions(viewer, s.erasure.withoutErased(a.reactions), s.sizes.ShownReactors)}
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}

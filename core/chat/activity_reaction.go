@@ -38,7 +38,7 @@ func (c React) fields(v *codec.Visitor) Command {
 
 func (c React) apply(s *State, x execution) {
 	sub, code := s.findWritableTarget(x, c.In, c.Seq)
-	isKnown := validEmoji(c.Emoji) || s.files.emoji.hasReaction(c.Emoji)
+	isKnown := validEmoji(c.Emoji) || s.files.isCustomReaction(c.Emoji)
 	// An emoji already on the message is allowed, even if it was imported or has been removed.
 	if code == OK && !isKnown && sub.findReaction(c.Emoji) < 0 {
 		code = BadEmoji

@@ -14,7 +14,7 @@ import (
 // whose ReplyTo is the thread's first message, called the root. Ordering, feeds, permissions and search therefore need
 // no thread support, and older clients show a quoting reply.
 //
-// The root's activity counts the replies and lists the followers. reply_runs.go finds the messages that are not
+// The root's activity counts the replies and lists the followers. activity_reply_runs.go finds the messages that are not
 // replies. In older names, such as those in thread.go, "thread" means a whole conversation.
 
 // Placement determines where a message is shown.

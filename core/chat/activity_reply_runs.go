@@ -181,7 +181,7 @@ var activeState = &table{
 				each(c.activeRow())
 			}
 		}
-		for _, r := range s.rooms.all {
+		for r := range s.rooms.each {
 			if r.thread.active != nil {
 				each(r.thread.activeRow())
 			}

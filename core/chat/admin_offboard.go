@@ -2,7 +2,6 @@ package chat
 
 import (
 	"slices"
-	"strings"
 
 	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
@@ -16,7 +15,7 @@ import (
 // other credentials that the departing user knows (see revocationTable).
 //
 // The command adds nobody to a room and creates no token, so it grants no access to private rooms.
-// It is idempotent, and repeating it with another To hands over what remains. State.Belongings lists what it affects.
+// It is idempotent, and repeating it with another To hands over what remains. Admin.Belongings lists what it affects.
 type Offboard struct {
 	Name string
 	UID  UID // keeps a retry from hitting a newer account with this name. The account may be deleted
@@ -74,7 +73,7 @@ func (c Offboard) apply(s *State, x execution) {
 	}
 	x.out.Result.UID = a.uid
 	if c.Refuse != "" {
-		putRow(s, &s.sso.refusedAddresses, refusedAddresses{a.uid, strings.Clone(chars.Fold(c.Refuse))})
+		s.sso.refuseAddresses(a, chars.Fold(c.Refuse))
 	}
 	if a.ended == 0 {
 		s.admin.setRole(a, false)
@@ -88,7 +87,8 @@ func (c Offboard) apply(s *State, x execution) {
 		}
 	}
 	if c.ArchiveRooms {
-		s.rooms.archiveWhere(uint64(len(a.rooms)), func(r *room) bool { return s.admin.isOrphanedBy(a, r) && !r.isSystemRoom() })
+		s.rooms.archiveWhere(uint64(len(a.rooms)),
+			func(r *room) bool { return s.admin.isOrphanedBy(a, r) && !r.isSystemRoom() })
 	}
 	if s.level < LevelRevocationTable {
 		c.handOverPrograms(s, x, a, to)
@@ -120,7 +120,7 @@ func (c Offboard) revokeAndHandOver(cs *Revocations, x execution, leaver, succes
 			cs.entrust(cs.s.bots.find(UID(st.id)), leaver)
 		}
 	}
-	for _, p := range cs.s.bots.all {
+	for p := range cs.s.bots.each {
 		if p.isHook() && p.isHeldBy(leaver) && successor != nil {
 			cs.s.bots.setResponsibleUser(p, successor.uid)
 		}
@@ -260,7 +260,7 @@ func (ad *Admin) Belongings(asker UID, name string, now int64) (*Belongings, Cod
 		LastAdmin: ad.isHuman(a) && !slices.ContainsFunc(s.byKey, func(o *account) bool {
 			return o != a && ad.isActive(o)
 		}),
-		ResetLinks: count(s.auth.resets, func(l *resetLink) bool { return l.by == a.uid && now < l.expires }),
+		ResetLinks: s.auth.countOpenResetsBy(a.uid, now),
 		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
 		Invites:    slices.DeleteFunc(s.invites.ListOpen(now), func(v OpenInvite) bool { return v.By != a.name }),
 	}
@@ -273,7 +273,7 @@ func (ad *Admin) Belongings(asker UID, name string, now int64) (*Belongings, Cod
 			b.Rooms = appendBelonging(s, b, b.Rooms, s.rooms.overview(m.room, a))
 		}
 	}
-	for _, p := range s.bots.all {
+	for p := range s.bots.each {
 		switch {
 		case p.isHeldBy(a) && !p.isHook():
 			b.Bots = appendBelonging(s, b, b.Bots, p.account.name)
@@ -390,12 +390,12 @@ func (ad *Admin) isActive(a *account) bool {
 	if !ad.isHuman(a) {
 		return false
 	}
-	link, _ := findRow(ad.s.sso.links, rowKey{uint64(a.uid)})
+	link, _ := ad.s.sso.storedLink(a.uid)
 	return !link.removed || !ad.s.sso.isLinked(a)
 }
 
 // isHuman reports whether a is an administrator that is claimed, not suspended and not a bot. Unlike
-// isActiveAdmin, it includes users whom the identity provider has removed.
+// isActive, it includes users whom the identity provider has removed.
 func (ad *Admin) isHuman(a *account) bool {
 	return a.admin && !a.suspended && !a.program && !ad.s.isUnclaimed(a)
 }

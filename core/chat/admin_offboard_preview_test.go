@@ -127,7 +127,8 @@ var fates = []struct {
 	{"++++ +++ ---- --", "profile", "account", nil},
 	{"++++ +++ ---- --", "writing_day", "account", nil},
 	{"++++ +++ ++++ ++", "imported_account", "account", nil},
-	{"++++ +++ ++++ --", "erased_account", "she is not erased", func(w *leaver) bool { return !w.s.erasure.IsErased(w.lea) }},
+	{"++++ +++ ++++ --", "erased_account", "she is not erased",
+		func(w *leaver) bool { return !w.s.erasure.IsErased(w.lea) }},
 	{"--++ ++- ---- --", "setting", "she is an administrator", func(w *leaver) bool { return w.s.byUID(w.lea).admin }},
 	{"---- --- ---- --", "setting", "her invite is open", func(w *leaver) bool {
 		return len(w.s.invites.ListOpen(w.at.Time)) > 0

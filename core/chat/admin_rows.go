@@ -80,8 +80,8 @@ func (s *State) flushAdmin(eff []row.Effect) []row.Effect {
 
 // adminRows returns the invite, role, suspension and related rows of the setting table, sorted by key.
 func (s *State) adminRows() (rows []row.Row) {
-	for i := range s.invites.all {
-		rows = append(rows, s.invites.all[i].row())
+	for v := range s.invites.each {
+		rows = append(rows, v.row())
 	}
 	if s.settings.InviteOnly {
 		rows = append(rows, settingRow(inviteOnlyName, 1))

@@ -1,6 +1,6 @@
 package chat
 
-// Every command that signs in a device calls checkAuthMethod to check that its authentication method is strong enough
+// Every command that signs in a device calls checkMethod to check that its authentication method is strong enough
 // for the account. TestNoWayInIsWeaker covers all of them.
 
 // Auth decides who may sign in and for how long. It holds reset links, single-use grants and the record of how each
@@ -87,7 +87,7 @@ func (au *Auth) checkMethod(a *account, way Way) Code {
 	return OK
 }
 
-// checkMethodBeforeLinking is checkAuthMethod for the last authentication before an account is linked or gets its first
+// checkMethodBeforeLinking is checkMethod for the last authentication before an account is linked or gets its first
 // factor. It does not require the link or factor that is about to be added.
 func (au *Auth) checkMethodBeforeLinking(a *account, way Way) Code {
 	if code := au.checkMethod(a, way); code != LinkNeeded && code != FactorNeeded {
@@ -109,8 +109,8 @@ func (au *Auth) refuseEntry(x execution, a *account) Code {
 // against a blank account, because the real one does not exist yet.
 func (au *Auth) refuseNewcomer(x execution) Code {
 	blank := &account{}
-	if i := au.s.invites.findInvite(x.evidence.Invite); i >= 0 {
-		blank.setProfile(profile{guest: au.s.invites.all[i].guests})
+	if v := au.s.invites.byHash(x.evidence.Invite); v != nil {
+		blank.setProfile(profile{guest: v.guests})
 	}
 	if code := au.refuseEntry(x, blank); code != LinkNeeded {
 		return code
@@ -119,7 +119,7 @@ func (au *Auth) refuseNewcomer(x execution) Code {
 }
 
 func (au *Auth) mustLink(a *account) bool {
-	isRequired := au.s.settings.RequireProvider && au.s.sso.provider.isOn()
+	isRequired := au.s.settings.RequireProvider && au.s.sso.isOn()
 	return isRequired && !a.program && !a.isGuest() && !au.s.sso.isLinked(a)
 }
 
@@ -143,9 +143,7 @@ func (au *Auth) setCredential(at Stamp, a *account, hash string) {
 	a.version = at.Index
 	s.touch(a)
 	removeRowsOf(s, &au.grants, a)
-	removeRowsOf(s, &s.sso.claimAddresses, a)
-	removeRowsOf(s, &s.sso.links, a)
-	removeRowsOf(s, &s.sso.tokens, a)
+	s.sso.forgetIdentity(a)
 	s.mail.cancelLinks(a)
 }
 
@@ -158,7 +156,7 @@ func (au *Auth) hasLocalCredential(a *account) bool {
 // were signed out by the provider, because they should not be offered another method.
 func (au *Auth) LockedOut() (names []string) {
 	for _, a := range au.s.byKey {
-		if l, _ := findRow(au.s.sso.links, rowKey{uint64(a.uid)}); !au.hasLocalCredential(a) && !a.suspended && !l.removed {
+		if l, _ := au.s.sso.storedLink(a.uid); !au.hasLocalCredential(a) && !a.suspended && !l.removed {
 			names = append(names, a.name)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // This file adds, removes and lists 2FA methods: authenticator apps (RFC 6238) and passkeys. An account's first factor
-// comes with recovery codes. factor_proof.go decides whether a code or signature is accepted, and docs/internals/rules/factors.md
+// comes with recovery codes. auth_factor_proof.go decides whether a code or signature is accepted, and docs/internals/rules/factors.md
 // specifies the rules.
 
 // The errors for changes to second factors.
@@ -237,7 +237,8 @@ func (c RemoveFactor) fields(v *codec.Visitor) Command {
 
 func (c RemoveFactor) apply(s *State, x execution) {
 	a := x.caller()
-	if x.out.Result.Code = cmp.Or(s.auth.requireRecent(x), s.auth.refuseToRemoveFactor(a, c.ID)); x.out.Result.Code != OK {
+	if x.out.Result.Code = cmp.Or(s.auth.requireRecent(x),
+		s.auth.refuseToRemoveFactor(a, c.ID)); x.out.Result.Code != OK {
 		return
 	}
 	switch f := s.auth.editFactors(a); {

@@ -14,7 +14,8 @@ var factorTable = &row.Table{
 var factorState = &table{
 	// Rows are validated when they are added or loaded, so the consistency check skips this table.
 	Table: factorTable, check: checkedElsewhere,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.auth.factorRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.auth.loadFactors(v) }, level: Upkeep,
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.auth.factorRow(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.auth.loadFactors(v) }, level: Upkeep,
 	forget: func(s *State, d deletion) { s.auth.dropFactors(d.account) },
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {

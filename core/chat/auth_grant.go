@@ -3,6 +3,7 @@ package chat
 import (
 	"encoding/base32"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,6 +47,17 @@ func (au *Auth) endGrants(a *account) {
 	removeRow(au.s, &au.grants, grantKey(a.uid, ByApproval))
 	removeRow(au.s, &au.grants, grantKey(a.uid, BySinglePassword))
 }
+
+// deleteGrants deletes those of an account's grants that match.
+func (au *Auth) deleteGrants(a *account, matches func(signInGrant) bool) {
+	for _, g := range slices.Clone(rowsOf(au.grants, a)) {
+		if matches(g) {
+			removeRow(au.s, &au.grants, g.key())
+		}
+	}
+}
+
+func (au *Auth) deleteAllGrants(a *account) { removeRowsOf(au.s, &au.grants, a) }
 
 // createGrant creates a single-use credential (an approval or single-use password) with which one device can sign in to
 // the caller's account. The calling device must have authenticated recently, and the credential inherits its

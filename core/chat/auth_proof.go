@@ -54,7 +54,7 @@ func (ev Evidence) proof() Proof {
 }
 
 // refuseProof returns an error code if the credential that the caller presented is invalid for an account.
-// checkAuthMethod decides separately whether the method is strong enough.
+// checkMethod decides separately whether the method is strong enough.
 func (au *Auth) refuseProof(x execution, a *account) Code {
 	switch p := x.evidence.proof(); p.Way {
 	case ByPassword, ByApproval, ByRescue: // approvals and rescue links were checked when they identified the account

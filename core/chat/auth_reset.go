@@ -166,6 +166,27 @@ func (au *Auth) HasReset(name string, hash InviteHash, now int64) bool {
 	return l != nil && l.hash == hash && now < l.expires
 }
 
+// resetOf returns an account's reset link, or nil.
+func (au *Auth) resetOf(uid UID) *resetLink { return lookup(au.resets, uid, compareReset) }
+
+// findOpenReset returns the reset link with this hash, or nil if there is none or it has expired.
+func (au *Auth) findOpenReset(hash InviteHash, now int64) *resetLink {
+	for _, l := range au.resets {
+		if l.hash == hash && now < l.expires {
+			return l
+		}
+	}
+	return nil
+}
+
+// countOpenResetsBy counts the unexpired reset links that an account has created.
+func (au *Auth) countOpenResetsBy(creator UID, now int64) int {
+	return count(au.resets, func(l *resetLink) bool { return l.by == creator && now < l.expires })
+}
+
+// eachReset iterates over the reset links, by account.
+func (au *Auth) eachReset(yield func(*resetLink) bool) { slices.Values(au.resets)(yield) }
+
 func (au *Auth) putReset(l *resetLink) {
 	if i, found := slices.BinarySearchFunc(au.resets, l.account, compareReset); found {
 		au.resets[i] = l
@@ -195,8 +216,8 @@ func (au *Auth) endResets(a *account, own bool) {
 // revokeResets is deleteResets for links that stop because their creator's access has ended.
 func (au *Auth) revokeResets(matches func(*resetLink) bool) {
 	for _, l := range au.resets {
-		if matches(l) && au.s.revocations.now < l.expires {
-			au.s.revocations.note(au.s.revocations.describe(step{credential: l.credential(), verdict: revoked}, nil))
+		if matches(l) {
+			au.s.revocations.noteRevokedReset(l)
 		}
 	}
 	au.deleteResets(matches)
@@ -227,7 +248,8 @@ func (l *resetLink) columns(c *columnVisitor) {
 }
 
 var resetLinkState = &table{
-	Table: resetLinkTable, loadRow: func(s *State, v []row.Value) error { return s.auth.loadReset(v) }, check: func(s *State) error { return s.auth.checkResets() },
+	Table: resetLinkTable, loadRow: func(s *State, v []row.Value) error { return s.auth.loadReset(v) },
+	check:   func(s *State) error { return s.auth.checkResets() },
 	salvage: (*mender).resets,
 	forget:  func(s *State, d deletion) { s.auth.endResets(d.account, true) },
 	rows: func(s *State, each func(row.Row)) {
@@ -236,7 +258,7 @@ var resetLinkState = &table{
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if l := lookup(s.auth.resets, UID(key[0]), compareReset); l != nil {
+		if l := s.auth.resetOf(UID(key[0])); l != nil {
 			return l.row(), true
 		}
 		return row.Row{}, false
@@ -308,8 +330,8 @@ type Link struct {
 func (l Link) IsOpen(s *State, now int64) bool {
 	switch l.Kind {
 	case InviteLink:
-		i := s.invites.findInvite(l.Hash)
-		return i >= 0 && now < s.invites.all[i].expires
+		v := s.invites.byHash(l.Hash)
+		return v != nil && now < v.expires
 	case ResetLink:
 		return s.auth.HasReset(l.Name, l.Hash, now)
 	case RescueLink:

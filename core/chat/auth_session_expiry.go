@@ -40,6 +40,19 @@ func (au *Auth) signInOf(d *device) (in deviceSignIn, found bool) {
 	return in, false
 }
 
+// signInsOf returns how each of an account's devices signed in. The caller must not change the list.
+func (au *Auth) signInsOf(a *account) []deviceSignIn { return rowsOf(au.signIns, a) }
+
+// expireRecentAuth makes the account's device with these ID bytes authenticate again before a sensitive action.
+func (au *Auth) expireRecentAuth(a *account, deviceID string) {
+	for _, in := range au.signInsOf(a) {
+		if string(in.device[:]) == deviceID {
+			in.freshUntil = 0
+			putRow(au.s, &au.signIns, in)
+		}
+	}
+}
+
 // entered records the authentication with which the calling device signed in, and spends its proof.
 //
 // A device that signs in with only a password does not count as recently authenticated. Neither does a new device that
@@ -78,7 +91,7 @@ func (au *Auth) forgetSignIn(d *device) {
 }
 
 func (au *Auth) limitsSessionAge() bool {
-	return au.s.level >= levelSessionExpiry && (au.s.settings.SessionMaxSec != 0 || au.s.sso.provider.isOn())
+	return au.s.level >= levelSessionExpiry && (au.s.settings.SessionMaxSec != 0 || au.s.sso.isOn())
 }
 
 // initSessionAges runs after the session limits have changed. Devices whose age is unknown start ageing now.
@@ -147,7 +160,7 @@ func (au *Auth) maxSessionAgeNs(a *account) int64 {
 	if most == 0 && (linked || au.mustLink(a)) {
 		most = ssoSessionMaxNs
 	}
-	if linked && l.token == "" && len(rowsOf(au.s.sso.tokens, a)) == 0 {
+	if linked && l.token == "" && !au.s.sso.hasSessionTokens(a) {
 		most = min(most, noTokenSessionMaxNs)
 	}
 	return most

@@ -198,7 +198,7 @@ func TestEveryWayInIsListed(t *testing.T) {
 		}
 	}
 	equal(t, "the places that open a device",
-		strings.Join(callers, " "), "account.go login.go login.go reset.go sign_in.go")
+		strings.Join(callers, " "), "account.go auth_reset.go login.go login.go sso_sign_in.go")
 }
 
 // An approval, a single-use password and a rescue link end with their time, and with whatever is meant to

@@ -3,6 +3,7 @@ package chat
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"parley/core/chat/internal/chars"
@@ -12,11 +13,11 @@ import (
 
 // A program is an account that is permanently marked as non-human. There are two kinds:
 //
-//   - A bot is a live account that signs in with its token (bot.go).
+//   - A bot is a live account that signs in with its token.
 //   - A label only appears as the author of messages. It is never live, so it reserves no name and cannot receive
-//     messages. Each webhook (webhook.go) and each imported integration has one.
+//     messages. Each webhook (bot_webhook.go) and each imported integration has one.
 //
-// Both can post with only a token (post.go). As with invites, only a token's hash enters the state machine.
+// Both can post with only a token (bot_post.go). As with invites, only a token's hash enters the state machine.
 
 // BadToken means that the hash of a new bot or webhook token is zero or already in use.
 // Rejected: retry with a new random token.
@@ -61,6 +62,12 @@ func (s *State) Bots() *Bots { return &s.bots }
 func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
 
 func (bs *Bots) find(uid UID) *program { return lookup(bs.all, uid, compareProgram) }
+
+// withToken returns the bot or webhook whose token has this hash, or nil.
+func (bs *Bots) withToken(hash InviteHash) *program { return bs.byHash[hash] }
+
+// each iterates over all bots, webhooks and imported integrations, by UID.
+func (bs *Bots) each(yield func(*program) bool) { slices.Values(bs.all)(yield) }
 
 // IsProgram reports whether an account is non-human: a bot, a webhook or an imported integration.
 func (bs *Bots) IsProgram(uid UID) bool { return bs.find(uid) != nil }

@@ -19,7 +19,7 @@ func (bs *Bots) ByToken(hash InviteHash) (UID, Code) {
 	}
 }
 
-// UploaderOf is like BotOf, but it also accepts the token of a webhook. Servers upload the full text of a long post on
+// UploaderOf is like ByToken, but it also accepts the token of a webhook. Servers upload the full text of a long post on
 // its behalf.
 func (bs *Bots) UploaderOf(hash InviteHash) (UID, Code) {
 	if p := bs.byHash[hash]; p != nil && bs.isUploadingHook(p.account.uid) {

@@ -8,7 +8,7 @@ import (
 )
 
 // A webhook is a token that can post to one room. It is paused when the access of someone who knows its URL
-// ends (see program_pause.go).
+// ends (see revocation_pause.go).
 
 // The errors for webhooks.
 const (

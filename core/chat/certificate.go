@@ -137,7 +137,8 @@ func (d *storedDomain) columns(c *columnVisitor) {
 var domainState = &table{
 	// The row is validated when it is set or loaded, so the consistency check skips this table.
 	Table: domainTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.certificates.domainRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.certificates.loadDomain(v) }, level: Teams,
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.certificates.domainRow(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.certificates.loadDomain(v) }, level: Teams,
 	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.certificates.domainRow(key) }),
 	restore: restoresOnceConfirmed,
 }
@@ -202,7 +203,8 @@ func (c BeginOrder) apply(s *State, x execution) {
 	cert := s.certificates.domain.Certificate(c.Name)
 	switch {
 	case cert.Open && cert.Order == c.Order: // a retry
-	case c.Name != s.certificates.domain.Name && c.Name != s.certificates.domain.ServerName(c.Server), c.Order == cert.Order,
+	case c.Name != s.certificates.domain.Name &&
+		c.Name != s.certificates.domain.ServerName(c.Server), c.Order == cert.Order,
 		s.certificates.domain.OrderDelay(tlsdomain.Order(c), x.at.Time) > 0:
 		x.out.Result.Code = OrderNotDue
 	default:

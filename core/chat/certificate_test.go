@@ -62,14 +62,16 @@ func TestChangingTheDomain(t *testing.T) {
 	w.operate(SetDomain{Name: testDomain, Directory: "https://next.test", AccountKey: "fourth"})
 	equal(t, "an order at the old CA",
 		w.operate(UpdateOrder{Name: "n1." + testDomain, Order: 3, Chain: "late"}).Code, OrderEnded)
-	equal(t, "new CA", w.s.certificates.Domain().AccountKey+w.s.certificates.Domain().Certificate(testDomain).Chain, "fourthchain")
+	equal(t, "new CA", w.s.certificates.Domain().AccountKey+w.s.certificates.Domain().Certificate(testDomain).Chain,
+		"fourthchain")
 	w.issue(testDomain, 4)
 
 	w.operate(SetDomain{})
 	equal(t, "off", w.reload().certificates.Domain(), nil)
 	equal(t, "renew", w.operate(RenewCertificates{}).Code, NoDomain)
 	w.operate(SetDomain{Name: testDomain, AccountKey: "key"})
-	equal(t, "on again", fmt.Sprint(w.s.certificates.Domain().Directory, w.s.certificates.Domain().Certificates), tlsdomain.LetsEncrypt+"[]")
+	equal(t, "on again", fmt.Sprint(w.s.certificates.Domain().Directory, w.s.certificates.Domain().Certificates),
+		tlsdomain.LetsEncrypt+"[]")
 }
 
 // One server orders at a time, only for its own names, and each step can be repeated.
@@ -123,7 +125,8 @@ func (o *orderer) begin(c BeginOrder) time.Duration {
 	ahead := c.DateMs
 	from := o.now
 	for c.Name, c.Order = testDomain,
-		o.order; ; o.now += max(time.Second, o.s.certificates.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now))/2).Truncate(time.Second) {
+		o.order; ; o.now += max(time.Second,
+		o.s.certificates.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now))/2).Truncate(time.Second) {
 		c.DateMs = o.now.Milliseconds() + ahead
 		if o.s.certificates.Domain().OrderDelay(tlsdomain.Order(c), int64(o.now)) <= 0 {
 			break

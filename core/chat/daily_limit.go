@@ -86,9 +86,13 @@ func (dl *dailyLimit) save(uid UID, day writingDay, out *Outcome) {
 	if out.Result.Code == OK {
 		// The fan-out is known only now, so the last message of a day may exceed the limit.
 		day.bytes += eventBytes * int64(len(out.Events)+dl.s.reachedMembers(out))
-		dl.usage[uid] = day
-		dl.s.touchRow(writingDayTable, rowKey{uint64(uid)})
+		dl.put(uid, day)
 	}
+}
+
+func (dl *dailyLimit) put(key UID, day writingDay) {
+	dl.usage[key] = day
+	dl.s.touchRow(writingDayTable, rowKey{uint64(key)})
 }
 
 var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true,
@@ -108,7 +112,8 @@ func (v *storedDailyUsage) columns(c *columnVisitor) {
 
 var writingDayState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: writingDayTable, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.dailyLimit.rowAt(key) }, check: checkedElsewhere,
+	Table: writingDayTable, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.dailyLimit.rowAt(key) },
+	check:   checkedElsewhere,
 	loadRow: func(s *State, v []row.Value) error { return s.dailyLimit.load(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, kind := range [...]UID{0, uploadUsageBit, hookUsageBit} {

@@ -24,9 +24,9 @@ import (
 // The sweep goes through the log, so all replicas change the same rows at the same position and their digests stay
 // comparable. Its progress is replicated, which lets a new leader continue it after a crash.
 //
-// This file handles erasing the oldest messages of a conversation, as retention (retention.go) and room deletion
-// (room_delete.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
-// edit.go, moderation.go and erase_account.go.
+// This file handles erasing the oldest messages of a conversation, as retention (erase_retention.go) and room deletion
+// (erase_room.go) do. A message in the middle of a conversation keeps its number and loses only its content: see
+// edit.go, report_moderation.go and erase_account.go.
 
 // Erasure is the replicated state of data erasure: what has been erased, how far the background deletion of its rows
 // has progressed, and the cluster-wide retention period.
@@ -88,7 +88,8 @@ func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *
 	er.changePart(at, c, p)
 	er.markErasedRead(c, through)
 	for _, v := range s.notifications.subscribersIn(c.id) {
-		s.notifications.dropAlerts(v.viewer, func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
+		s.notifications.dropAlerts(v.viewer,
+			func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
 		s.notifications.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
 	}
 	s.reports.closeWhere(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
@@ -246,7 +247,8 @@ func (v *storedErasedPart) columns(c *columnVisitor) {
 
 var erasedState = &table{
 	Table: erasedTable, forget: outlivesAccounts, check: func(s *State) error { return s.erasure.check() },
-	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadPart(v) }, learn: (*mender).learnErased, salvage: (*mender).erasedParts,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadPart(v) }, learn: (*mender).learnErased,
+	salvage: (*mender).erasedParts,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return s.threadOf(ConversationID(key[0])).erasedRow(), true
 	},
@@ -369,7 +371,8 @@ func (er *Erasure) loadProgress(v []row.Value) error {
 func (m *mender) erasure(rows []row.Row) {
 	s := m.s
 	m.loadValidRows(Teams, m.s.erasure.loadProgress, rows)
-	needed := len(s.erasure.accounts) > 0 || s.erasure.ErasedCount() > 0 || (s.level >= LevelErasure && s.erasure.anyEdited())
+	needed := len(s.erasure.accounts) > 0 || s.erasure.ErasedCount() > 0 ||
+		(s.level >= LevelErasure && s.erasure.anyEdited())
 	if needed && (m.rebuiltMessage || s.erasure.last == 0) {
 		s.erasure.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})
 	}
@@ -383,5 +386,5 @@ func (m *mender) mayHoldErasedAuthors() bool {
 
 func (er *Erasure) anyEdited() bool {
 	return slices.ContainsFunc(er.s.conversations, func(c *conversation) bool { return c.edited }) ||
-		slices.ContainsFunc(er.s.rooms.all, func(r *room) bool { return r.thread.edited })
+		er.s.rooms.anyEdited()
 }

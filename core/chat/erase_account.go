@@ -17,7 +17,7 @@ import (
 // account with DeleteAccount.
 type EraseUser struct {
 	Name string
-	UID  UID // keeps a retry from erasing a newer account with this name; see State.PreviewAccount
+	UID  UID // keeps a retry from erasing a newer account with this name; see Erasure.PreviewAccount
 }
 
 func (EraseUser) info() Info {
@@ -91,9 +91,7 @@ func (er *Erasure) eraseAccount(x execution, a *account) {
 	at := x.at
 	er.accounts = insert(er.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
 	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
-	for _, other := range s.notifications.subscribers {
-		s.notifications.dropAlerts(other, func(alert *Alert) bool { return alert.Author == a.uid })
-	}
+	s.notifications.dropAllAlerts(func(alert *Alert) bool { return alert.Author == a.uid })
 	s.reports.eraseAccount(x, a)
 	s.bots.retire(a)
 	s.imports.pruneOpenThreads()

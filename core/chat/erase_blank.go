@@ -81,9 +81,8 @@ func (er *Erasure) threadFrom(id ConversationID) (first *conversation) {
 	if i, _ := slices.BinarySearchFunc(s.conversations, id, compareConversation); i < len(s.conversations) {
 		first = s.conversations[i]
 	}
-	if i, _ := slices.BinarySearchFunc(s.rooms.all, id, compareRoomID); i < len(s.rooms.all) &&
-		(first == nil || s.rooms.all[i].thread.id < first.id) {
-		first = &s.rooms.all[i].thread
+	if r := s.rooms.firstFrom(id); r != nil && (first == nil || r.thread.id < first.id) {
+		first = &r.thread
 	}
 	return first
 }

@@ -55,7 +55,7 @@ func (er *Erasure) PreviewAccount(by UID, name string, deleted bool) (Preview, C
 		return Preview{}, Yourself
 	}
 	p := Preview{UID: a.uid, Name: a.name, Deleted: a.ended != 0}
-	for _, f := range er.s.files.all {
+	for f := range er.s.files.each {
 		if f.owner == a.uid && f.use != isEmoji && !er.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}
@@ -76,7 +76,8 @@ func (er *Erasure) PreviewRetention(w Where, seconds, now int64) (Preview, []Ret
 	if code != OK {
 		return Preview{}, nil, code
 	}
-	p := Preview{Room: c.Room, Name: er.s.RoomName(c.Room), Seconds: *er.ownRetention(r), ByDate: er.ImportsDateMs(now) != 0}
+	p := Preview{Room: c.Room, Name: er.s.RoomName(c.Room), Seconds: *er.ownRetention(r),
+		ByDate: er.ImportsDateMs(now) != 0}
 	return p, er.candidatesWith(now, func(in *room) int64 {
 		switch {
 		case in != nil && in.importing:
@@ -100,7 +101,7 @@ func (er *Erasure) CountExpiries(p *Preview, list []Expiry) {
 			p.Conversations++
 		}
 	}
-	for _, f := range er.s.files.all {
+	for f := range er.s.files.each {
 		if f.use == inMessage && f.seq <= through[f.conversation] && !er.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}

@@ -3,7 +3,6 @@ package chat
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"parley/core/chat/internal/codec"
 	"parley/core/row"
@@ -79,7 +78,7 @@ func (c SetRetention) apply(s *State, x execution) {
 // shortensReported reports whether a new period for the target, which is nil for the cluster, would expire a reported
 // message of the caller sooner. That would close the report.
 func (er *Erasure) shortensReported(caller UID, target *room, seconds int64) bool {
-	return slices.ContainsFunc(er.s.reports.open, func(open *report) bool {
+	return er.s.reports.anyOpen(func(open *report) bool {
 		in := er.s.rooms.byID(open.conversation)
 		before := cmp.Or(*er.ownRetention(in), er.retention)
 		after := before
@@ -161,7 +160,7 @@ func (er *Erasure) RetentionSec() int64 { return er.retention }
 // ShortestRetentionSec returns the shortest retention of the cluster or any room, or 0 if none is set.
 func (er *Erasure) ShortestRetentionSec() int64 {
 	shortest := er.retention
-	for _, r := range er.s.rooms.all {
+	for r := range er.s.rooms.each {
 		if r.retention > 0 && (shortest == 0 || r.retention < shortest) {
 			shortest = r.retention
 		}
@@ -194,7 +193,7 @@ func (er *Erasure) candidatesWith(now int64, retention func(*room) int64) (list 
 	for _, c := range er.s.conversations {
 		add(c, retention(nil))
 	}
-	for _, r := range er.s.rooms.all {
+	for r := range er.s.rooms.each {
 		add(&r.thread, retention(r))
 	}
 	return list
@@ -274,7 +273,7 @@ var retentionState = &table{
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		r := s.rooms.byID(ConversationID(key[0]))
 		seconds := *s.erasure.ownRetention(r)
-		// An import may have turned the room into a direct conversation (see roomAt).
+		// An import may have turned the room into a direct conversation (see rowAt).
 		stored := storedRetention{ConversationID(key[0]), seconds}
 		return rowOf(retentionTable, &stored), seconds != 0 && (r != nil || key[0] == 0)
 	},
@@ -282,7 +281,7 @@ var retentionState = &table{
 		if seconds := s.erasure.retention; seconds != 0 {
 			each(rowOf(retentionTable, &storedRetention{0, seconds}))
 		}
-		for _, r := range s.rooms.all {
+		for r := range s.rooms.each {
 			if r.retention != 0 {
 				each(rowOf(retentionTable, &storedRetention{r.thread.id, r.retention}))
 			}
@@ -447,7 +446,8 @@ func (v *dateMapping) columns(c *columnVisitor) {
 var calendarState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.erasure.loadCalendar(v) }, level: Upkeep,
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadCalendar(v) }, level: Upkeep,
 	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) }),
 	restore: restoresRetention,
 }

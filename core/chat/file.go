@@ -15,7 +15,7 @@ import (
 // the content: the leader reports when it is durable. docs/internals/rules/file-safety.md describes the protocol.
 //
 // file_upload.go takes a file from reservation to the stored state. file_message.go attaches it to a message or profile
-// and checks read access. bucket.go configures object storage, and file_rows.go defines the tables.
+// and checks read access. file_bucket.go configures object storage, and file_rows.go defines the tables.
 
 // FileID is the log index of the entry that reserved a file.
 type FileID uint64
@@ -171,7 +171,7 @@ const (
 	unattached fileUse = iota
 	inMessage
 	isPhoto
-	isEmoji     // a custom emoji; see custom_emoji.go
+	isEmoji     // a custom emoji; see file_emoji.go
 	isScheduled // attached to a scheduled message; file.message is the ScheduledID
 )
 
@@ -228,6 +228,14 @@ func compareExpiry(a, b *file) int {
 }
 
 func (fs *Files) byID(id FileID) *file { return lookup(fs.all, id, compareFileID) }
+
+// each iterates over all files, by ID.
+func (fs *Files) each(yield func(*file) bool) { slices.Values(fs.all)(yield) }
+
+// ofMessage returns the attachments of the message at a log index. The caller must not change the list.
+func (fs *Files) ofMessage(message uint64) []*file { return fs.byMessage[message] }
+
+func (fs *Files) bytesOwnedBy(uid UID) int64 { return fs.bytesOf[uid] }
 
 func (fs *Files) add(f *file) {
 	if fs.bytesOf == nil {

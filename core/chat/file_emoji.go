@@ -172,12 +172,6 @@ func (f *File) fingerprint() uint64 {
 	return n ^ n>>32
 }
 
-// hasReaction reports whether a reaction such as :partyparrot: names a custom emoji.
-func (e *emojiIndex) hasReaction(emoji string) bool {
-	name := strings.Trim(emoji, ":")
-	return emoji == ":"+name+":" && e.findByName(name) != nil
-}
-
 // CustomEmoji describes a custom emoji to a viewer.
 type CustomEmoji struct {
 	Name string // without colons
@@ -236,4 +230,18 @@ func (fs *Files) describeEmoji(viewer UID, f *file) CustomEmoji {
 		shown.By = by.shownName()
 	}
 	return shown
+}
+
+// isCustomReaction reports whether a reaction such as :partyparrot: names a custom emoji.
+func (fs *Files) isCustomReaction(emoji string) bool {
+	name := strings.Trim(emoji, ":")
+	return emoji == ":"+name+":" && fs.emoji.findByName(name) != nil
+}
+
+// emojiNames returns the sorted names of the custom emoji.
+func (fs *Files) emojiNames() (names []string) {
+	for _, f := range fs.emoji.byName {
+		names = append(names, f.Name)
+	}
+	return names
 }

@@ -238,7 +238,7 @@ func (fs *Files) Unattached(owner UID, key uint64) *File {
 	return nil
 }
 
-// IDOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike UnattachedFile, it
+// IDOfUpload returns the ID of the file that a bot uploaded with this idempotency key, or 0. Unlike Files.Unattached, it
 // also finds files that are already attached to a message, which keep their key from feature level 9 on.
 func (fs *Files) IDOfUpload(bot UID, key uint64) FileID {
 	if sent := fs.byUpload[uploadKey{bot, key}]; len(sent) > 0 {

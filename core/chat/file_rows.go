@@ -19,8 +19,10 @@ var (
 )
 
 var fileState = &table{
-	Table: fileTable, check: func(s *State) error { return s.files.check() }, forget: func(s *State, d deletion) { s.files.forgetAccount(d) },
-	loadRow: func(s *State, v []row.Value) error { return s.files.load(v) }, learn: (*mender).learnFile, salvage: (*mender).files,
+	Table: fileTable, check: func(s *State) error { return s.files.check() },
+	forget:  func(s *State, d deletion) { s.files.forgetAccount(d) },
+	loadRow: func(s *State, v []row.Value) error { return s.files.load(v) }, learn: (*mender).learnFile,
+	salvage: (*mender).files,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if f := s.files.byID(FileID(key[0])); f != nil {
 			return f.row(), true

@@ -166,7 +166,7 @@ func (fs *Files) quotaUsage(owner UID) (bytes int64) {
 		return fs.bytesOf[owner]
 	}
 	key := fs.s.bots.find(owner).quotaKey()
-	for _, p := range fs.s.bots.all {
+	for p := range fs.s.bots.each {
 		if p.quotaKey() == key {
 			bytes += fs.bytesOf[p.account.uid]
 		}
@@ -317,8 +317,7 @@ func (fs *Files) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, 
 func (fs *Files) countUpload(at Stamp, owner UID, size int64) Result {
 	day, refusal := fs.guestUploadUsage(at, owner, size)
 	if day.bytes > 0 {
-		fs.s.dailyLimit.usage[owner|uploadUsageBit] = day
-		fs.s.touchRow(writingDayTable, rowKey{uint64(owner | uploadUsageBit)})
+		fs.s.dailyLimit.put(owner|uploadUsageBit, day)
 	}
 	return refusal
 }

@@ -11,7 +11,7 @@ import (
 	"parley/core/row"
 )
 
-// An import copies accounts (import_account.go) and conversations from another chat system. Only operators can submit
+// An import copies accounts and conversations from another chat system. Only operators can submit
 // its commands. docs/internals/rules/imports.md specifies the rules.
 //
 // An import can take a million entries. It has to run alongside live traffic and survive crashes of the importer and
@@ -139,7 +139,8 @@ func (c BeginImport) apply(s *State, x execution) {
 			private: c.Private || direct, archived: true}
 		s.rooms.add(r)
 		s.rooms.touch(r)
-		s.imports.add(&imported{id: r.thread.id, source: strings.Clone(c.Source), directMembers: pairOf(c.Pair[0], c.Pair[1])})
+		s.imports.add(&imported{id: r.thread.id, source: strings.Clone(c.Source),
+			directMembers: pairOf(c.Pair[0], c.Pair[1])})
 		s.imports.touch(r.thread.id)
 		x.out.Result.Conversation = r.thread.id
 	}
@@ -404,4 +405,15 @@ func (im *Imports) loadAccount(v []row.Value) error {
 	}
 	im.addAccount(a)
 	return nil
+}
+
+// HiddenRooms lists the public rooms that are still being imported. Their Audience is public, but nobody
+// may read them yet.
+func (im *Imports) HiddenRooms() (list []ConversationID) {
+	for _, c := range im.conversations {
+		if !c.done && !im.s.rooms.byID(c.id).private {
+			list = append(list, c.id)
+		}
+	}
+	return list
 }

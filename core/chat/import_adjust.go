@@ -86,7 +86,7 @@ func (im *Imports) adjustMember(x execution, r *room, c AdjustImport) Result {
 		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)
 	case s.isAtLimit(limitMembers, len(r.members)):
 		return s.limitError(limitMembers, RoomFull)
-	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships):
+	case s.isAtLimit(limitClusterMemberships, s.rooms.membershipCount()):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
 	default:
 		m = s.rooms.join(r, a)
@@ -153,7 +153,7 @@ func (im *Imports) makePrivate(r *room) {
 // HiddenFrom returns the rooms to hide from an account: those in HiddenRooms, plus the imported rooms that have changed
 // from public to private and that the account is not in.
 func (im *Imports) HiddenFrom(uid UID) []ConversationID {
-	list := im.s.HiddenRooms()
+	list := im.HiddenRooms()
 	for _, c := range im.conversations {
 		if c.wasPublic && im.s.rooms.byID(c.id).member(im.s.byUID(uid)) == nil {
 			list = append(list, c.id)

@@ -128,7 +128,7 @@ func (im *Imports) ImportSite() ImportSite {
 			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
 		site.States = append(site.States, im.stateOf(c))
 	}
-	for _, r := range s.rooms.live {
+	for r := range s.rooms.eachActive {
 		if r.isGroup() {
 			site.Groups = append(site.Groups, r.memberUIDs())
 		} else {
@@ -138,12 +138,10 @@ func (im *Imports) ImportSite() ImportSite {
 	for _, c := range s.conversations {
 		site.Pairs = append(site.Pairs, c.uids())
 	}
-	for _, g := range s.userGroups.all {
+	for g := range s.userGroups.each {
 		site.UserGroups = append(site.UserGroups, UserGroup{ID: g.id, Name: g.name})
 	}
-	for _, f := range s.files.emoji.byName {
-		site.Emoji = append(site.Emoji, f.Name)
-	}
+	site.Emoji = s.files.emojiNames()
 	return site
 }
 

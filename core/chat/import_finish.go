@@ -144,9 +144,9 @@ func (im *Imports) checkLimits(members []*account) Result {
 	switch {
 	case s.isAtLimit(limitMembers, len(members)-1):
 		return s.limitError(limitMembers, RoomFull)
-	case s.isAtLimit(limitClusterRooms, len(s.rooms.live)):
+	case s.isAtLimit(limitClusterRooms, s.rooms.activeCount()):
 		return s.limitError(limitClusterRooms, TooManyRooms)
-	case s.isAtLimit(limitClusterMemberships, s.rooms.memberships+len(members)-1):
+	case s.isAtLimit(limitClusterMemberships, s.rooms.membershipCount()+len(members)-1):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
 	}
 	return Result{}
@@ -159,7 +159,7 @@ func (im *Imports) publishRoom(r *room, name string, archived bool, members []*a
 	r.archived = archived
 	r.sharesHistory = r.private
 	if !archived {
-		s.rooms.live = insert(s.rooms.live, r, r.key, compareRoomKey)
+		s.rooms.addActive(r)
 	}
 	s.rooms.touch(r)
 	if r.sharesHistory {
@@ -183,8 +183,7 @@ func (im *Imports) finishDM(r *room, pair [2]UID, out *Outcome) Code {
 		return NameTaken
 	}
 	s.erasure.putRetention(r, 0)
-	s.rooms.all = without(s.rooms.all, r.thread.id, compareRoomID)
-	s.rooms.touch(r)
+	s.rooms.removeHidden(r)
 	c := &r.thread
 	c.members = [2]*account{s.byUID(pair[0]), s.byUID(pair[1])}
 	for _, a := range c.members {

@@ -377,7 +377,8 @@ func (im *Imports) loadOpenThread(v []row.Value) error {
 	readRow(v, t)
 	root := &t.root
 	c := im.find(root.Conversation)
-	if _, err := decodeActivity(t.activity); err != nil || c == nil || root.Seq == 0 || root.Seq > im.s.threadOf(c.id).last {
+	if _, err := decodeActivity(t.activity); err != nil || c == nil || root.Seq == 0 ||
+		root.Seq > im.s.threadOf(c.id).last {
 		return fmt.Errorf("no import of conversation %d that can have a thread at message %d",
 			root.Conversation, root.Seq)
 	}

@@ -23,7 +23,7 @@ const (
 )
 
 // UserGroupNote is the key prefix of the note for an imported user group. The group's source follows it. The note
-// contains the group's UserGroupID in decimal, which ImportedIDs reads.
+// contains the group's UserGroupID in decimal, which IDsBySource reads.
 const UserGroupNote = "usergroup "
 
 // NoteImport stores an opaque note for the importer under a key, replacing any previous note.

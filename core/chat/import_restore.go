@@ -187,7 +187,7 @@ func (im *Imports) RoomAccess(id ConversationID) RoomAccess {
 
 // HookNames lists the webhooks of a room, which a restored copy doesn't get. It does not check permissions.
 func (im *Imports) HookNames(id ConversationID) (names []string) {
-	for _, p := range im.s.bots.all {
+	for p := range im.s.bots.each {
 		if p.isHook() && p.room == id {
 			names = append(names, p.account.name)
 		}
@@ -286,7 +286,7 @@ var restoredMemberState = &table{
 	loadRow: func(s *State, v []row.Value) error { return s.imports.loadRestoredMember(v) }, level: Level9,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membership(key).restoredRow() },
 	rows: func(s *State, each func(row.Row)) {
-		for _, room := range s.rooms.all {
+		for room := range s.rooms.each {
 			for _, m := range room.members {
 				if r, has := m.restoredRow(); has {
 					each(r)

@@ -129,7 +129,8 @@ func TestImportCanBeRepeated(t *testing.T) {
 	}
 	w.operated(ImportMessage{Conversation: id, Seq: 2, Body: "late"}, NotAllowed)
 	equal(t, "messages", w.exportedText(id), `dan at 0: "hi"`)
-	equal(t, "site", w.s.imports.ImportSite().Conversations[0], ImportedConversation{"C1", id, "#ops", true, 1, "1.5", true})
+	equal(t, "site", w.s.imports.ImportSite().Conversations[0],
+		ImportedConversation{"C1", id, "#ops", true, 1, "1.5", true})
 
 	w.operated(DeleteRoom{id, "#ops"}, OK)
 	w.operated(msg, NoSuchRoom)

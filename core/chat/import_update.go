@@ -209,7 +209,8 @@ func (im *Imports) stepWithoutErased(c ImportMessage) ImportMessage {
 // applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
 func (im *Imports) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := im.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || im.findUpdatable(to.id) == nil || im.s.erasure.IsImportPaused():
+	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || im.findUpdatable(to.id) == nil ||
+		im.s.erasure.IsImportPaused():
 		return Retry
 	case len(c.Note) > maxMessageNote:
 		return BadImport
@@ -397,7 +398,7 @@ func (a *activity) amend(added *activity, step *LateImport) {
 // amendedFiles checks that a non-empty list contains all of a message's files, and otherwise only an operator's
 // uploads.
 func (im *Imports) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
-	has := im.s.files.byMessage[msg.Index]
+	has := im.s.files.ofMessage(msg.Index)
 	for _, id := range ids.List() {
 		f := im.s.files.byID(id)
 		if (!slices.Contains(has, f) && im.s.files.attachable(&account{}, id) == nil) || slices.Contains(list, f) {
@@ -567,7 +568,8 @@ var updateState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere,
 	salvage: salvagedElsewhere, // salvage closes the open update
-	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) }, rows: singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) }),
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) },
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) }),
 	loadRow: func(s *State, v []row.Value) error {
 		readRow(v, &s.imports.update)
 		return nil

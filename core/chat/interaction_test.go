@@ -232,7 +232,8 @@ func TestWebhookKeepsItsLastRefusal(t *testing.T) {
 	hooks, _ := w.reload().bots.Hooks(w.lea, w.board)
 	equal(t, "refusal", hooks[0].Refusal, note.Refusal)
 	for date, want := range map[int64]bool{10_999: false, 11_000: true} {
-		equal(t, "recorded", w.s.bots.ShouldRecordRefusal(NoteRefusal{hookHash, BotRefusal{Error: "other", Date: date}}), want)
+		equal(t, "recorded",
+			w.s.bots.ShouldRecordRefusal(NoteRefusal{hookHash, BotRefusal{Error: "other", Date: date}}), want)
 	}
 	w.must(dev("lea"), RevokeHook{w.hook})
 	equal(t, "the row remains", w.stores(botTable, "account", row.I(int64(w.hook))), false)
@@ -267,7 +268,8 @@ func TestWebhooksShareAFileQuota(t *testing.T) {
 func TestReadsExpectBlocks(t *testing.T) {
 	w := withApprover(t)
 	fetched, _, _ := BlocksOf(w.store.rows(blocksTable))
-	equal(t, "sizes", [...]int{w.s.bots.LongestBlocks(), fetched.Bytes()}, [...]int{MaxBlocksBytes, len(approval.Encode())})
+	equal(t, "sizes", [...]int{w.s.bots.LongestBlocks(), fetched.Bytes()},
+		[...]int{MaxBlocksBytes, len(approval.Encode())})
 }
 
 // A stored feed keeps the date of an edit.

@@ -125,7 +125,8 @@ func TestRemovalDropsRoomFromSharedInvites(t *testing.T) {
 		"public": {removal(Where{Name: "#ops"}, "gus"), "guests: #board; members: #board; single: #board"},
 		"left":   {func(w *world) { w.inRoom("bob", "#board", LeaveRoom) }, unchanged},
 		"after a restore": {func(w *world) {
-			w.operated(AmendRestore{Op: amendMember, Account: w.uid("gus"), Conversation: w.s.rooms.find(board).thread.id}, OK)
+			w.operated(AmendRestore{Op: amendMember, Account: w.uid("gus"),
+				Conversation: w.s.rooms.find(board).thread.id}, OK)
 		}, "guests: #ops; members: #board; single: #board"},
 	} {
 		w := withRoomInvite(t)
@@ -171,7 +172,8 @@ func TestInviteToPublicRoomIsSelfJoin(t *testing.T) {
 		for _, name := range []string{"gus", "hal", "ivy"} {
 			equal(t, name, w.join(name, roomInvite), OK)
 		}
-		equal(t, fmt.Sprint("added, as guests: ", isGuest), len(w.reload().rooms.find(Where{Name: "#eng"}).members)-1, want)
+		equal(t, fmt.Sprint("added, as guests: ", isGuest), len(w.reload().rooms.find(Where{Name: "#eng"}).members)-1,
+			want)
 	}
 }
 

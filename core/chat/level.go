@@ -43,7 +43,7 @@ const (
 	// Level12 notifies a user when a bot's scheduled items are held, and lets the founding invite create an
 	// administrator only if the team has none.
 	Level12 uint8 = 12
-	// Level13 makes a revocation end what the revoked access created (revoke.go), closes several leaks, and adds
+	// Level13 makes a revocation end what the revoked access created (revocation_plan.go), closes several leaks, and adds
 	// buttons, slash commands and reaction events for bots.
 	Level13 uint8 = 13
 	// Level14 is open. It records who knows each credential, decides revocation from revocationTable, and keeps who had
@@ -94,7 +94,7 @@ func (c Raise) fields(v *codec.Visitor) Command {
 func (c Raise) apply(s *State, x execution) {
 	before := s.level
 	if before < levelLegacyBotOptions && c.Level >= levelLegacyBotOptions {
-		s.bots.laterOptions.storeLegacy(s, c)
+		s.bots.storeLegacy(c)
 	}
 	s.raise(x.at, min(c.Level, levelRevocation))
 	// Administrators who were demoted below level 9 may still be members of WarningRoom.

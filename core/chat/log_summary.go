@@ -21,7 +21,7 @@ import (
 // the lost history then lies either outside all stretches or in a stretch with a different checksum.
 //
 // Only client commands and entries that produce events count, so an election alone changes no row. The state keeps a
-// limited number of stretches, and LogSummaryExcludes draws no conclusion about entries older than those. Stretches can also
+// limited number of stretches, and LogSummary.Excludes draws no conclusion about entries older than those. Stretches can also
 // miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries have no
 // date.
 
@@ -38,7 +38,7 @@ func (s *State) LogSummary() *LogSummary { return &s.logSummary }
 // stretch is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum
 // outlive compaction, so that a rollback of the log can be detected.
 type stretch struct {
-	first, last uint64 // log indexes of the first and last entry passed to RecordInLogSummary
+	first, last uint64 // log indexes of the first and last entry passed to LogSummary.Record
 	term        uint64
 	offset      int64  // date minus cluster time, in milliseconds; 0 if the first entry has no date
 	sum         uint64 // checksum of the log up to first
@@ -149,7 +149,8 @@ var stretchState = &table{
 	loadRow: func(s *State, v []row.Value) error {
 		var a stretch
 		readRow(v, &a)
-		if n := len(s.logSummary.termRuns); n == s.sizes.KeptStretches || (n > 0 && s.logSummary.termRuns[n-1].last >= a.first) ||
+		if n := len(s.logSummary.termRuns); n == s.sizes.KeptStretches ||
+			(n > 0 && s.logSummary.termRuns[n-1].last >= a.first) ||
 			a.last < a.first {
 			return fmt.Errorf("the stretch from entry %d is out of order, or one too many", a.first)
 		}

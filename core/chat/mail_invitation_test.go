@@ -114,7 +114,8 @@ func TestEndedInvitationIsErased(t *testing.T) {
 			before := w.s.erasure.LastIndex()
 			happens(w)
 			w.wantErased(t, name+" "+imported, before)
-			equal(t, name+": works", w.s.invites.findInvite(emailedCode) >= 0 || w.s.auth.HasReset("cy", emailedCode, w.at.Time), false)
+			equal(t, name+": works", w.s.invites.findInvite(emailedCode) >= 0 ||
+				w.s.auth.HasReset("cy", emailedCode, w.at.Time), false)
 		}
 	}
 }

@@ -34,9 +34,9 @@ func mentionSyntax(level uint8) textscan.Syntax {
 // is not a mention. Clients use it to highlight the same names as the server.
 func ContinuesWord(text string) bool { return textscan.ContinuesWord(text) }
 
-// Bots and webhooks can send text in which an @ is meant literally. This file replaces it with a full-width ＠, but only
-// where it would mention someone, so that a command such as "npm install @acme/widgets" can still be copied. Servers do
-// this before the text enters the log.
+// Bots and webhooks can send text in which an @ is meant literally. EscapeMentions replaces it with a full-width ＠,
+// but only where it would mention someone, so that a command such as "npm install @acme/widgets" can still be copied.
+// Servers do this before the text enters the log.
 
 // EscapeMentions keeps text that is meant literally from mentioning anyone, and truncates it to "most" bytes like TruncateText.
 // literals holds the ascending offsets of the @ signs to check. Each is replaced with a full-width ＠ if mentions
@@ -87,7 +87,7 @@ func escapeMentionsOnce(text string, literals []int, mentions func(string) bool)
 func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 	r := s.rooms.find(Where{Name: to})
 	keys := map[string]bool{}
-	if p := s.bots.byHash[hash]; p != nil && p.room != 0 {
+	if p := s.bots.withToken(hash); p != nil && p.room != 0 {
 		r = s.rooms.byID(p.room)
 	}
 	if r != nil {
@@ -99,7 +99,7 @@ func (s *State) Mentionable(hash InviteHash, to string) func(name string) bool {
 			keys[chars.Fold(name)] = true
 		}
 	}
-	for _, g := range s.userGroups.all {
+	for g := range s.userGroups.each {
 		keys[g.key] = true
 	}
 	hasMembers := r != nil || IsGroup(to)

@@ -268,9 +268,10 @@ func (ns *Notifications) dropAlerts(a *account, drops func(*Alert) bool) {
 	}
 }
 
-func (ns *Notifications) dropAllAlerts() {
+// dropAllAlerts is dropAlerts for every account.
+func (ns *Notifications) dropAllAlerts(drops func(*Alert) bool) {
 	for _, a := range ns.subscribers {
-		ns.dropAlerts(a, everyAlert)
+		ns.dropAlerts(a, drops)
 	}
 }
 
@@ -297,7 +298,8 @@ func (ns *Notifications) touchAlert(a *account, message uint64) {
 var alertTable = &row.Table{Name: "alert", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedAlert))}
 
 var alertState = &table{
-	Table: alertTable, loadRow: func(s *State, v []row.Value) error { return s.notifications.loadAlert(v) }, salvage: (*mender).alerts,
+	Table: alertTable, loadRow: func(s *State, v []row.Value) error { return s.notifications.loadAlert(v) },
+	salvage: (*mender).alerts,
 	// Rows are validated when they are created or loaded, so the consistency check skips this table.
 	check:  checkedElsewhere,
 	forget: func(s *State, d deletion) { s.notifications.dropSettledAlerts(d.account) },

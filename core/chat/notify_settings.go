@@ -13,9 +13,9 @@ import (
 // This file stores what an account wants to be notified about, and when (see docs/internals/rules/notifications.md). Clients apply
 // these settings too. The rest of the feature is in:
 //
-//   - web_push.go: the cluster's key and the allowed push services.
-//   - subscription.go: the devices that receive Web Push.
-//   - alert.go: the messages that are waiting to be pushed. core/replica/internal/notify sends them.
+//   - notify_web_push.go: the cluster's key and the allowed push services.
+//   - notify_subscription.go: the devices that receive Web Push.
+//   - notify.go: the messages that are waiting to be pushed. core/replica/internal/notify sends them.
 
 // notifying is an account's notification state.
 type notifying struct {

@@ -212,7 +212,8 @@ func (c Notified) apply(s *State, x execution) {
 			s.touchRow(subscriptionTable, rowKey{uint64(a.uid), sub.ID})
 			s.notifications.dropSettledAlerts(a)
 		}
-		s.notifications.endSubscriptions(a, x.out, func(sub *Subscription) bool { return item.Gone && sub.ID == item.Subscription })
+		s.notifications.endSubscriptions(a, x.out,
+			func(sub *Subscription) bool { return item.Gone && sub.ID == item.Subscription })
 	}
 }
 

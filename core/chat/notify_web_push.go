@@ -273,7 +273,8 @@ var webPushTable = &row.Table{Name: "web_push", Key: 1, Hot: true, Later: true, 
 var webPushState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: webPushTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.notifications.webPushRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.notifications.loadWebPush(v) }, level: Teams,
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.notifications.webPushRow(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadWebPush(v) }, level: Teams,
 	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.notifications.webPushRow(key) }),
 	restore: restoresSettings | restoresOnceConfirmed,
 }

@@ -27,7 +27,7 @@ type Outcome struct {
 	NotifyChanged  []UID
 	WebPushChanged bool // the cluster's Web Push settings have changed
 
-	ErasedChanged    bool // State.Erasures, a retention or Settings.UnsendAlways has changed
+	ErasedChanged    bool // Erasure.Erasures, a retention or Settings.UnsendAlways has changed
 	RetentionChanged bool
 	Swept            bool // it was a step of a sweep, whose rows are to be written without waiting for others
 

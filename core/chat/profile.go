@@ -345,8 +345,8 @@ var profileZoneState = rowSetTableSince(profileZoneTable, Level13,
 	func(s *State) *rowSet[profileZone] { return &s.profileZones.all },
 	validatingDecoder(func(_ *State, v profileZone) bool { return v.zone != "" && validZoneName(v.zone) })).onRestore(restoresAsInBackup)
 
-// This file contains the safeguards for guest accounts: rooms show their number of guests, a guest's inviter can remove
-// the guest, and guest uploads have a daily limit. profile.go defines what a guest can see.
+// Guest accounts have these safeguards: rooms show their number of guests, a guest's inviter can remove
+// the guest, and guest uploads have a daily limit.
 
 // setProfile sets an account's profile and updates the guest counts of its rooms.
 func (a *account) setProfile(p profile) {

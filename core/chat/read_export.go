@@ -79,7 +79,8 @@ func (s *State) Exportable() (e ExportCatalog) {
 	for _, a := range s.accounts {
 		p := a.profile()
 		e.Accounts = append(e.Accounts,
-			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended, s.profileZones.of(a)})
+			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended,
+				s.profileZones.of(a)})
 	}
 	for _, c := range s.conversations {
 		pair := c.uids()
@@ -87,7 +88,7 @@ func (s *State) Exportable() (e ExportCatalog) {
 			ID: c.id, Private: true, Members: slices.Compact(pair[:]), First: c.erasedPart().through + 1, Last: c.last,
 		})
 	}
-	for _, r := range s.rooms.all {
+	for r := range s.rooms.each {
 		if !r.importing && !r.isDeleted() {
 			e.Conversations = append(e.Conversations, s.exportedRoom(r))
 		}

@@ -61,17 +61,6 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 	return list
 }
 
-// HiddenRooms lists the public rooms that are still being imported. Their Audience is public, but nobody
-// may read them yet.
-func (s *State) HiddenRooms() (list []ConversationID) {
-	for _, c := range s.imports.conversations {
-		if !c.done && !s.rooms.byID(c.id).private {
-			list = append(list, c.id)
-		}
-	}
-	return list
-}
-
 // MatchingAuthors returns the accounts that match an author name in a search, among those that the viewer may see. The
 // first is the result of lastAccountNamed. Unless that is an existing human user, it is followed by all author-only
 // placeholder accounts with the name, because several webhooks often share a name.

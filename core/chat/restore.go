@@ -1,7 +1,9 @@
 package chat
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"parley/core/chat/internal/codec"
 )
@@ -64,14 +66,15 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 // hasPendingWork reports whether the state has work with effects outside the cluster.
 func (re *restores) hasPendingWork(now int64) bool {
 	s := re.s
-	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 || s.bots.hasPendingEnvelopes()
+	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 ||
+		s.bots.hasPendingEnvelopes()
 }
 
 func (re *restores) dropPendingWork(at Stamp) {
 	s := re.s
 	s.interactions.dropPending(at)
 	s.bots.skipPendingEnvelopes(at)
-	s.notifications.dropAllAlerts()
+	s.notifications.dropAllAlerts(everyAlert)
 	s.mail.dropPending()
 }
 
@@ -115,7 +118,7 @@ func (p *RestorePlan) raiseToFloor() {
 	}
 }
 
-// SettlePending drops the work that was pending in the backup. See restore_pending.go.
+// SettlePending drops the work that was pending in the backup. See hasPendingWork.
 func (p *RestorePlan) SettlePending() {
 	if p.state.restores.hasPendingWork(p.at.Time) {
 		p.raiseToFloor()
@@ -177,4 +180,48 @@ func (p *RestorePlan) add(cmd Command) bool {
 func RestoreEntryLevel(previous uint8, cmd Command) uint8 {
 	raise, _ := cmd.(Raise)
 	return max(previous, raise.Level, FirstLevel)
+}
+
+// A restore can use neither a backup key or location that was replaced, nor its replacement, which may be an attacker's.
+// It therefore sets UnconfirmedRecipient. Servers then take no backups and report that as a problem, until an operator
+// sets backup-recipient.
+
+func (c *historyComparison) compareBackups() {
+	was := c.restored
+	later := c.later
+	keysOf := func(s *State) []string { return slices.Sorted(strings.SplitSeq(s.backupRecipient, ",")) }
+	// If encryption was only turned off, the backup's key is the stricter choice.
+	hasNewKey := later.backupRecipient != "" && !slices.Equal(keysOf(was), keysOf(later))
+	hasMoved := later.backupLocation != was.backupLocation && (later.backupLocation != "" || !c.hasDiverged)
+	if was.backupRecipient == UnconfirmedRecipient || (!hasNewKey && !hasMoved) {
+		return
+	}
+	change := saferSetting("backups wait for an operator, because their key or location was changed after the backup")
+	choose := func(purpose, name, value string) {
+		change.Remedies = append(change.Remedies, remedy(purpose, "parleyd set %s %s", name, value))
+	}
+	if hasMoved {
+		choose("If the later location is yours, first run", BackupLocationName, cmp.Or(later.backupLocation, defaultBackupLocation))
+	}
+	if hasNewKey && later.backupRecipient != UnconfirmedRecipient {
+		choose("If the later key is yours, resume with", backupRecipientName, later.backupRecipient)
+	}
+	if was.backupRecipient != "" {
+		choose("To resume with the backup's key", backupRecipientName, was.backupRecipient)
+	} else {
+		choose("To resume without encryption, with backup-continuous off", backupRecipientName, "off")
+	}
+	notice := "The servers were restored from a backup, and " + change.Text + "."
+	for _, r := range change.Remedies {
+		notice += " " + r.Purpose + ": `" + strings.Join(r.Command, " ") + "`."
+	}
+	c.note(change, RestrictRestore{Op: restrictBackups, Text: notice})
+}
+
+// suspendBackups makes backups wait, and tells the administrators.
+func suspendBackups(s *State, at Stamp, notice string) {
+	backupRecipientText.set(s, at, UnconfirmedRecipient)
+	if notice != "" && validText(notice) {
+		s.schedules.queueNotice(s.successorOrAdmins(nil), strings.Clone(notice))
+	}
 }

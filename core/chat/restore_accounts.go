@@ -105,7 +105,8 @@ func (c *historyComparison) hasNewCredential(a, b *account) bool {
 // losesMandatorySSO reports whether an account must use SSO in either state, but the restored cluster can't require that.
 func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
 	was := c.backup.State
-	return (c.later.auth.mustLink(b) || was.auth.mustLink(was.byUID(a.uid))) && !c.restored.auth.mustLink(a) && !c.restored.sso.isLinked(a)
+	return (c.later.auth.mustLink(b) || was.auth.mustLink(was.byUID(a.uid))) && !c.restored.auth.mustLink(a) &&
+		!c.restored.sso.isLinked(a)
 }
 
 // whyPasswordIsTooWeak explains why whatever replaces an account's password must not be enough to sign in either, such
@@ -128,8 +129,8 @@ func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
 func (c *historyComparison) comparePassword(a, b *account) {
 	reset := remedy("For a reset link", "parleyd user reset %s", a.name)
 	remove := RestrictRestore{Op: restrictPassword, Account: a.uid}
-	before, isLinked := findRow(c.restored.sso.links, rowKey{uint64(a.uid)})
-	after, _ := findRow(c.later.sso.links, rowKey{uint64(a.uid)})
+	before, isLinked := c.restored.sso.storedLink(a.uid)
+	after, _ := c.later.sso.storedLink(a.uid)
 	isReplaced := b.version > c.shared && (after.subject != before.subject || after.issuer != before.issuer)
 	switch why := c.whyPasswordIsTooWeak(a, b); {
 	case isLinked && isReplaced:
@@ -174,8 +175,9 @@ func (c *historyComparison) compareAddresses(a, b *account) {
 	}
 	claim, isClaimable := findRow(c.restored.sso.claimAddresses, rowKey{uint64(a.uid)})
 	kept, _ := findRow(c.later.sso.claimAddresses, rowKey{uint64(a.uid)})
-	link, _ := findRow(c.later.sso.links, rowKey{uint64(a.uid)})
-	hasClaimed := after.FromSSO && chars.Fold(after.Address) == claim.address && link.issuer == c.restored.sso.provider.Issuer
+	link, _ := c.later.sso.storedLink(a.uid)
+	hasClaimed := after.FromSSO && chars.Fold(after.Address) == claim.address &&
+		link.issuer == c.restored.sso.provider.Issuer
 	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
 	if isClaimable && !isKept && !mayBeNewer {
 		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",
@@ -204,7 +206,7 @@ func (s *State) signInLinks(a *account, now int64) (hashes []InviteHash) {
 			hashes = append(hashes, hash)
 		}
 	}
-	if l := lookup(s.auth.resets, a.uid, compareReset); l != nil {
+	if l := s.auth.resetOf(a.uid); l != nil {
 		add(l.hash, l.expires)
 	}
 	for _, g := range rowsOf(s.auth.grants, a) {
@@ -223,12 +225,11 @@ func (c *historyComparison) compareInvites() {
 	}
 	another := remedy("For a new one", "parleyd invite")
 	for _, v := range c.restored.invites.all {
-		i := c.later.invites.findInvite(v.hash)
-		if i < 0 || c.later.invites.all[i].expires <= c.laterTime {
+		after := c.later.invites.byHash(v.hash)
+		if after == nil || after.expires <= c.laterTime {
 			c.note(revokedAccess("the invite "+v.hash.ID()+" is revoked", another), RevokeInvite{v.hash})
 			continue
 		}
-		after := &c.later.invites.all[i]
 		hash := string(v.hash[:])
 		admins := c.later.invites.adminUses(after, c.later.Level())
 		if after.uses < v.uses || admins < c.restored.invites.adminUses(&v, c.restored.Level()) {

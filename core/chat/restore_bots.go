@@ -58,7 +58,8 @@ func (c *historyComparison) compareBot(p, q *program) {
 			SetBotToken{Name: name, Keep: KeepAll})
 		return
 	}
-	c.notePause(p, c.later.revocations.pauseOf(p.account.uid), revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume %s", name)))
+	c.notePause(p, c.later.revocations.pauseOf(p.account.uid),
+		revokedAccess("the bot "+name+": paused", toUndo("parleyd bot resume %s", name)))
 }
 
 func (c *historyComparison) compareHook(p, q *program) {
@@ -76,7 +77,8 @@ func (c *historyComparison) compareHook(p, q *program) {
 // pauseInDeletedRoom returns the reason why a webhook must be paused if the deletion of its room is undone, or 0. That
 // deletion has revoked the webhook, so nothing has paused it when someone who knows its URL lost access afterwards.
 func (c *historyComparison) pauseInDeletedRoom(hook *program, deleted *room) PauseReason {
-	if last, isKnown := c.later.restores.accessTo(deleted, hook.account.uid); isKnown && last.token != tokenFingerprint(hook) {
+	if last, isKnown := c.later.restores.accessTo(deleted, hook.account.uid); isKnown &&
+		last.token != tokenFingerprint(hook) {
 		return PausedByRevocation
 	}
 	for _, k := range c.restored.revocations.knowersOf(hook.credential()) {

@@ -2,7 +2,6 @@ package chat
 
 import (
 	"slices"
-	"strings"
 
 	"parley/core/chat/internal/codec"
 )
@@ -100,7 +99,7 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 		s.restores.dropPendingWork(x.at)
 	case c.Op == restrictBackups:
 		suspendBackups(s, x.at, c.Text)
-	case c.Op == restrictToSSO && s.sso.provider.isOn():
+	case c.Op == restrictToSSO && s.sso.isOn():
 		s.settings.RequireProvider = true // which Set then accepts and stores
 		s.set(x.at, Set{requireProviderName, "required"}, x.out)
 		for _, a := range s.byKey {
@@ -124,23 +123,19 @@ func (c RestrictRestore) pause(s *State, x execution, p *program) {
 		}
 		return
 	}
-	if s.revocations.pauseOf(c.Account) == 0 {
-		s.revocations.announcePause(p, cause)
-	}
-	putRow(s, &s.revocations.pauses, pausedProgram{c.Account, cause})
-	s.closeAll(p.account, nil, DeviceClosed, x.out)
+	s.revocations.restorePauseAtLevel13(x, p, cause)
 }
 
 func (c RestrictRestore) restrictInvite(s *State) {
-	i := slices.IndexFunc(s.invites.all, func(v invite) bool { return string(v.hash[:]) == c.Text })
-	if i < 0 {
+	if len(c.Text) != len(InviteHash{}) {
 		return
 	}
-	v := &s.invites.all[i]
+	v := s.invites.byHash(InviteHash([]byte(c.Text)))
+	if v == nil {
+		return
+	}
 	if c.Op == restrictInviteRoom {
-		ids := difference(s.invites.roomIDs(v), []uint64{c.ID})
-		removeRow(s, &s.invites.rooms, v.ref().key())
-		s.invites.putRooms(v, ids)
+		s.invites.replaceRooms(v, difference(s.invites.roomIDs(v), []uint64{c.ID}))
 		return
 	}
 	v.uses = max(min(v.uses, c.ID), 1)
@@ -154,7 +149,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		s.admin.setSuspended(a, true)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		if c.Text != "" && (Offboard{Refuse: c.Text}).CheckAddresses() == nil {
-			putRow(s, &s.sso.refusedAddresses, refusedAddresses{a.uid, strings.Clone(c.Text)})
+			s.sso.refuseAddresses(a, c.Text)
 		}
 	case restrictDeletion:
 		s.admin.setSuspended(a, false)
@@ -177,7 +172,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		}
 	case restrictWatch:
 		if s.level >= levelWatchedBots && s.bots.HasToken(UID(c.ID)) {
-			putRow(s, &s.revocations.watched, watchedBot{UID(c.ID), a.uid})
+			s.revocations.watch(watchedBot{UID(c.ID), a.uid})
 		}
 	case restrictSchedule:
 		c.holdScheduled(&s.schedules, a, x.out)
@@ -187,28 +182,23 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 }
 
 func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
-	link, isLinked := findRow(s.sso.links, rowKey{uint64(a.uid)})
+	link, isLinked := s.sso.storedLink(a.uid)
 	switch f := a.factors(); {
 	case c.Op == restrictPassword && !a.program:
 		s.auth.setCredential(x.at, a, noPassword)
 	case c.Op == restrictToRules && isLinked:
 		link.matchedRule = true
-		putRow(s, &s.sso.links, link)
+		s.sso.putLink(link)
 	case c.Op == restrictRejected && isLinked:
 		if c.Value == 0 {
 			s.sso.setSignOutState(s.sso.ruleStatusOf(link), unexplained)
 			s.revocations.startDoubt(a, x.at.Time)
 		}
 		link.removed = true
-		putRow(s, &s.sso.links, link)
+		s.sso.putLink(link)
 		s.sso.dropToken(a.uid)
 	case c.Op == restrictRecentAuth:
-		for _, in := range rowsOf(s.auth.signIns, a) {
-			if string(in.device[:]) == c.Text {
-				in.freshUntil = 0
-				putRow(s, &s.auth.signIns, in)
-			}
-		}
+		s.auth.expireRecentAuth(a, c.Text)
 	case c.Op == restrictCounter && f.passkey(c.ID) != nil:
 		f.passkey(c.ID).counter = max(f.passkey(c.ID).counter, c.Value)
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), c.ID})
@@ -222,11 +212,7 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 func (c RestrictRestore) revokeLink(s *State, a *account) {
 	isMeant := func(hash InviteHash) bool { return string(hash[:]) == c.Text }
 	s.auth.deleteResets(func(l *resetLink) bool { return l.account == a.uid && isMeant(l.hash) })
-	for _, g := range slices.Clone(rowsOf(s.auth.grants, a)) {
-		if isMeant(g.hash) {
-			removeRow(s, &s.auth.grants, g.key())
-		}
-	}
+	s.auth.deleteGrants(a, func(g signInGrant) bool { return isMeant(g.hash) })
 	if e := a.email(); e != nil && (isMeant(e.confirm.hash) || isMeant(e.reset.hash)) {
 		s.mail.cancelLinks(a)
 	}

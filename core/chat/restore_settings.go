@@ -102,14 +102,14 @@ func (c *historyComparison) compareSettings() {
 		if was.Name == "session-max" && value != "off" && c.hasDefaultSSOLimit() {
 			value = shorterPeriod(value, formatPeriod(ssoSessionMaxNs/second))
 		}
-		if was.Name == "registration" && c.requiresSSO() && !c.restored.sso.provider.isOn() {
+		if was.Name == "registration" && c.requiresSSO() && !c.restored.sso.isOn() {
 			value = "closed" // nothing else would stop sign-ups with a password
 		}
 		if value != was.Value {
 			c.note(saferSetting(was.Name+" is "+value, toUndo("parleyd set %s %s", was.Name, was.Value)), Set{was.Name, value})
 		}
 	}
-	if c.requiresSSO() && c.restored.sso.provider.isOn() && !c.restored.settings.RequireProvider {
+	if c.requiresSSO() && c.restored.sso.isOn() && !c.restored.settings.RequireProvider {
 		c.note(saferSetting(requireProviderName+" is required", toUndo("parleyd set %s optional", requireProviderName)),
 			RestrictRestore{Op: restrictToSSO})
 	}
@@ -117,13 +117,13 @@ func (c *historyComparison) compareSettings() {
 
 // hasDefaultSSOLimit reports whether either state limits SSO sessions because session-max is off.
 func (c *historyComparison) hasDefaultSSOLimit() bool {
-	hasLimit := func(s *State) bool { return s.sso.provider.isOn() && s.settings.SessionMaxSec == 0 }
+	hasLimit := func(s *State) bool { return s.sso.isOn() && s.settings.SessionMaxSec == 0 }
 	return hasLimit(c.backup.State) || hasLimit(c.later)
 }
 
 // requiresSSO reports whether either state requires SSO.
 func (c *historyComparison) requiresSSO() bool {
-	requires := func(s *State) bool { return s.sso.provider.isOn() && s.settings.RequireProvider }
+	requires := func(s *State) bool { return s.sso.isOn() && s.settings.RequireProvider }
 	return requires(c.backup.State) || requires(c.later)
 }
 
@@ -211,48 +211,4 @@ func retentionDays(seconds int64) string {
 		return "cluster"
 	}
 	return fmt.Sprint((seconds + daySec - 1) / daySec)
-}
-
-// A restore can use neither a backup key or location that was replaced, nor its replacement, which may be an attacker's.
-// It therefore sets UnconfirmedRecipient. Servers then take no backups and report that as a problem, until an operator
-// sets backup-recipient.
-
-func (c *historyComparison) compareBackups() {
-	was := c.restored
-	later := c.later
-	keysOf := func(s *State) []string { return slices.Sorted(strings.SplitSeq(s.backupRecipient, ",")) }
-	// If encryption was only turned off, the backup's key is the stricter choice.
-	hasNewKey := later.backupRecipient != "" && !slices.Equal(keysOf(was), keysOf(later))
-	hasMoved := later.backupLocation != was.backupLocation && (later.backupLocation != "" || !c.hasDiverged)
-	if was.backupRecipient == UnconfirmedRecipient || (!hasNewKey && !hasMoved) {
-		return
-	}
-	change := saferSetting("backups wait for an operator, because their key or location was changed after the backup")
-	choose := func(purpose, name, value string) {
-		change.Remedies = append(change.Remedies, remedy(purpose, "parleyd set %s %s", name, value))
-	}
-	if hasMoved {
-		choose("If the later location is yours, first run", BackupLocationName, cmp.Or(later.backupLocation, defaultBackupLocation))
-	}
-	if hasNewKey && later.backupRecipient != UnconfirmedRecipient {
-		choose("If the later key is yours, resume with", backupRecipientName, later.backupRecipient)
-	}
-	if was.backupRecipient != "" {
-		choose("To resume with the backup's key", backupRecipientName, was.backupRecipient)
-	} else {
-		choose("To resume without encryption, with backup-continuous off", backupRecipientName, "off")
-	}
-	notice := "The servers were restored from a backup, and " + change.Text + "."
-	for _, r := range change.Remedies {
-		notice += " " + r.Purpose + ": `" + strings.Join(r.Command, " ") + "`."
-	}
-	c.note(change, RestrictRestore{Op: restrictBackups, Text: notice})
-}
-
-// suspendBackups makes backups wait, and tells the administrators.
-func suspendBackups(s *State, at Stamp, notice string) {
-	backupRecipientText.set(s, at, UnconfirmedRecipient)
-	if notice != "" && validText(notice) {
-		s.schedules.queueNotice(s.successorOrAdmins(nil), strings.Clone(notice))
-	}
 }

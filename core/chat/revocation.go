@@ -89,15 +89,15 @@ func (rv *Revocations) partsOf(a *account) (list []credential) {
 
 // transferable lists the credentials that any account may know.
 func (rv *Revocations) transferable() (list []credential) {
-	for _, p := range rv.s.bots.all {
+	for p := range rv.s.bots.each {
 		if p.hasToken() {
 			list = append(list, p.credential())
 		}
 	}
-	for i := range rv.s.invites.all {
-		list = append(list, rv.s.invites.all[i].credential())
+	for v := range rv.s.invites.each {
+		list = append(list, v.credential())
 	}
-	for _, l := range rv.s.auth.resets {
+	for l := range rv.s.auth.eachReset {
 		list = append(list, l.credential())
 	}
 	return list
@@ -112,6 +112,9 @@ func (rv *Revocations) beginEntry(at Stamp, out *Outcome) {
 		out.Overdue = rv.takeStops(x)
 	}
 }
+
+// setTime sets the time for changes that are made outside a log entry.
+func (rv *Revocations) setTime(at Stamp) { rv.now = at.Time }
 
 // finishEntry runs after each entry's command. Decisions that depend on membership wait until here, so that they don't
 // depend on the order in which a command adds and removes members.

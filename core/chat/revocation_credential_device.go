@@ -10,7 +10,7 @@ import (
 
 // An email address can reset the password, and a passkey signs in without it, so a thief who adds either keeps access
 // after the password has changed. At feature level 13, the state records which device last proved that it has
-// each of them, and a revocation keeps those of the calling device. Level 14 moves these records to knowers.go.
+// each of them, and a revocation keeps those of the calling device. Level 14 moves these records to revocation_knowers.go.
 
 // credentialDevice is the device that confirmed an account's email address, or that last added or used one of its
 // passkeys. The device may have signed out since.

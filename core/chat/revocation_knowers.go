@@ -182,7 +182,8 @@ func (rv *Revocations) useGrant(x execution, a *account, kind Way) {
 // recordNewDevice records the devices behind the calling device, if the entry has signed it in.
 func (rv *Revocations) recordNewDevice(x execution, a *account, behind []knower) {
 	if x.device == nil {
-		rv.setKnowers(credential{kind: DeviceCredential, account: a.uid, id: firstDeviceRecord + x.at.Index, device: x.id},
+		rv.setKnowers(credential{kind: DeviceCredential, account: a.uid, id: firstDeviceRecord + x.at.Index,
+			device: x.id},
 			behind...)
 	}
 }
@@ -239,7 +240,7 @@ func (rv *Revocations) recordEarlier() {
 		rv.setKnowers(c, knower{account: a.uid, device: known.device})
 		rv.forgetCredentialDevice(a, known.credential)
 	}
-	for _, p := range s.bots.all {
+	for p := range s.bots.each {
 		rv.setReasons(p, rv.reasonsOf(p))
 		rv.watchEarlier(p)
 	}
@@ -311,7 +312,7 @@ func (rv *Revocations) recordInviteUse(a *account, v *invite) {
 
 // recordResetUse does the same for the link with this hash, unless the user has requested it by email.
 func (rv *Revocations) recordResetUse(a *account, hash InviteHash) {
-	if l := lookup(rv.s.auth.resets, a.uid, compareReset); l != nil && l.hash == hash {
+	if l := rv.s.auth.resetOf(a.uid); l != nil && l.hash == hash {
 		rv.setKnowers(a.asCredential(), rv.knowersOf(l.credential())...)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // This file has the revocation rules of feature level 13, which Apply needs for that level's entries. They don't know
-// which device created what, so a revocation covers everything that the account holds. credential_device.go has the
+// which device created what, so a revocation covers everything that the account holds. revocation_credential_device.go has the
 // exception for passkeys and email addresses. These rules are released, and must not change.
 
 // revokeAtLevel13 applies a revocation. Some commands also call endSharedInvites and handOverPrograms.
@@ -23,7 +23,8 @@ func (rv *Revocations) revokeAtLevel13(x execution, r revocation) {
 	case OnReset:
 		rv.revokeForeignPasskeys(x, a, 0)
 	case OnRoomLoss:
-		rv.pauseWhere(x, PausedByDeparture, func(p *program) bool { return r.room.private && r.room.hasHook(p) && p.isHeldBy(a) })
+		rv.pauseWhere(x, PausedByDeparture,
+			func(p *program) bool { return r.room.private && r.room.hasHook(p) && p.isHeldBy(a) })
 	case OnDemotion: // the token of an administrator bot would give the role back
 		rv.pauseWhere(x, PausedByDeparture, func(p *program) bool { return p.isHeldBy(a) && p.account.admin })
 	case OnGuestRole:
@@ -74,7 +75,7 @@ const maxNamedPrograms = 20
 func (rv *Revocations) endHeldTokens(x execution, a *account) {
 	s := rv.s
 	var bots []string
-	for _, p := range s.bots.all {
+	for p := range s.bots.each {
 		if p.isHeldBy(a) && !p.isHook() {
 			rv.revokeLeaversToken(x, p)
 			s.schedules.holdForReview(p.account, x.out)
@@ -89,8 +90,9 @@ func (rv *Revocations) endHeldTokens(x execution, a *account) {
 		bots = append(bots[:s.sizes.NamedPrograms], fmt.Sprintf("and %d more", more))
 	}
 	admins := slices.DeleteFunc(s.successorOrAdmins(nil), func(admin *account) bool { return admin == a })
-	s.schedules.queueNotice(admins, fmt.Sprintf("These bots have stopped, because the holder of their tokens has left: %s. "+
-		"To start one again, issue a new token with `parley bot token NAME`.", strings.Join(bots, ", ")))
+	s.schedules.queueNotice(admins,
+		fmt.Sprintf("These bots have stopped, because the holder of their tokens has left: %s. "+
+			"To start one again, issue a new token with `parley bot token NAME`.", strings.Join(bots, ", ")))
 }
 
 // revokeLeaversToken revokes a bot's token because its holder has left, and pauses what was created with it.
@@ -105,7 +107,7 @@ func (rv *Revocations) pauseHeldBy(x execution, holder *account, cause PauseReas
 }
 
 func (rv *Revocations) pauseWhere(x execution, cause PauseReason, matches func(*program) bool) {
-	for _, p := range rv.s.bots.all {
+	for p := range rv.s.bots.each {
 		if matches(p) {
 			rv.pauseAtLevel13(x, p, cause)
 		}
@@ -135,7 +137,7 @@ func (rv *Revocations) pauseTree(x execution, root, p *program, cause PauseReaso
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		s.invites.endInvitesOf(a)
 		s.auth.endResets(a, false)
-		for _, held := range s.bots.all {
+		for held := range s.bots.each {
 			if held != root && held.isHeldBy(a) {
 				rv.pauseTree(x, root, held, cause)
 			}
@@ -160,6 +162,15 @@ func (rv *Revocations) announcePause(p *program, cause PauseReason) {
 		rv.hookArguments(p), pauseTexts[cause].reasonAtLevel13))
 }
 
+// restorePauseAtLevel13 reapplies a pause that began after the backup that was restored.
+func (rv *Revocations) restorePauseAtLevel13(x execution, p *program, cause PauseReason) {
+	if rv.pauseOf(p.account.uid) == 0 {
+		rv.announcePause(p, cause)
+	}
+	putRow(rv.s, &rv.pauses, pausedProgram{p.account.uid, cause})
+	rv.s.closeAll(p.account, nil, DeviceClosed, x.out)
+}
+
 // endPause lets a bot or webhook work again.
 func (rv *Revocations) endPause(p *program) {
 	if rv.pauseOf(p.account.uid) != 0 {
@@ -181,7 +192,7 @@ func (rv *Revocations) endSuspensionPauses(holder *account) {
 // endSuspensionPausesBelow descends through bots that stay paused for another reason, as pauseTree does. It starts at an
 // account that isn't paused, so it can't enter a cycle.
 func (rv *Revocations) endSuspensionPausesBelow(holder *account) {
-	for _, p := range rv.s.bots.all {
+	for p := range rv.s.bots.each {
 		if !p.isHeldBy(holder) {
 			continue
 		}
@@ -197,12 +208,12 @@ func (rv *Revocations) endSuspensionPausesBelow(holder *account) {
 // the earlier rules.
 func (rv *Revocations) pauseAbandoned(x execution) {
 	s := rv.s
-	for _, p := range s.bots.all {
+	for p := range s.bots.each {
 		holder := s.byUID(p.responsible)
 		if holder == nil || !p.isHeldBy(holder) {
 			continue
 		}
-		link, _ := findRow(s.sso.links, rowKey{uint64(holder.uid)})
+		link, _ := s.sso.storedLink(holder.uid)
 		hasLeftRoom := p.isHook() && !s.rooms.byID(p.room).readableBy(holder)
 		switch {
 		case holder.suspended && p.isHook() && !hasLeftRoom:
@@ -219,7 +230,7 @@ func (rv *Revocations) pauseAbandoned(x execution) {
 // handOverPrograms revokes, pauses or keeps the bots and webhooks of a departing user. The successor may be nil.
 func (c Offboard) handOverPrograms(s *State, x execution, leaver, successor *account) {
 	notices := 0
-	for _, p := range s.bots.all {
+	for p := range s.bots.each {
 		if !p.isHeldBy(leaver) {
 			continue
 		}
@@ -255,11 +266,8 @@ func (rv *Revocations) handoverNotice(hook *program, successor *account) string 
 
 // endSharedInvites revokes the invites that a user who loses access may know.
 func (rv *Revocations) endSharedInvites(a *account) {
-	s := rv.s
-	for i := len(s.invites.all) - 1; i >= 0 && s.level == levelRevocation; i-- {
-		if s.invites.mayKnow(a, &s.invites.all[i]) {
-			s.invites.revoke(i)
-		}
+	if rv.s.level == levelRevocation {
+		rv.s.invites.revokeKnownTo(a)
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// A bot or webhook is paused when the access of someone who knows its token ends (see revoke.go). The token then neither
+// A bot or webhook is paused when the access of someone who knows its token ends (see revocation_plan.go). The token then neither
 // reads nor writes, but it stays valid, so that one command restores a team's alerts if the token is known to be safe.
-// pause_reasons.go records why, and stop_notices.go tells those who can act.
+// pauseReasons records why, and revocation_stops.go tells those who can act.
 
 // Paused means that the bot or webhook is paused, because the access of someone who knew its token has ended.
 // Rejected: replace the token with `parley bot token NAME` or `parley hook take ROOM NAME --new-url`. If it is safe, keep it with
@@ -219,7 +219,7 @@ func (rv *Revocations) inferReason(p *program, cause PauseReason) pause {
 		return pause{event: OnDeparture, root: p.account.uid}
 	}
 	root := p
-	for range s.bots.all { // bots can hold each other's tokens, so bound the walk
+	for range s.bots.each { // bots can hold each other's tokens, so bound the walk
 		if holder := s.bots.find(root.responsible); holder != nil && rv.isPaused(holder.account) {
 			root = holder
 		}
@@ -258,7 +258,7 @@ func (rv *Revocations) pause(x execution, p *program, why pause) {
 	a := p.account
 	if b := s.bots.record(a.uid); b.refusal.Error == PausedRefusal { // that was during an earlier pause
 		b.refusal = BotRefusal{}
-		putRow(s, &s.bots.records, b)
+		s.bots.putRecord(b)
 	}
 	for _, d := range a.devices {
 		if !s.fenced(d) {
@@ -290,7 +290,7 @@ func (rv *Revocations) dropReasons(p *program, matches func(pause) bool) {
 	} else {
 		rv.noteProgram(p, StopPaused, true)
 	}
-	for _, other := range rv.s.bots.all {
+	for other := range rv.s.bots.each {
 		if !p.isHook() && other.hasToken() && rv.wasCreatedWith(p, other.credential()) {
 			rv.dropReasons(other, func(why pause) bool { return matches(why) && slices.Contains(all, why) })
 		}
@@ -416,6 +416,8 @@ func (rv *Revocations) checkWatchedBots(x execution) {
 }
 
 func (rv *Revocations) unwatch(p *program) { removeRowsOf(rv.s, &rv.watched, p.account) }
+
+func (rv *Revocations) watch(w watchedBot) { putRow(rv.s, &rv.watched, w) }
 
 // watchEarlier runs when feature level 14 is enabled. That must stop nothing, so the administrators are only told about
 // a working bot that already reads more than its holder. A paused one must not start again when its holder is resumed.

@@ -11,7 +11,7 @@ import (
 // bot, or added an email address. The same is true of a colleague who leaves.
 //
 // A command that ends access therefore describes whom it distrusts in a revocation. This file finds what that party
-// knows (knowers.go), and stops it as revocationTable says. Whatever was created with a stopped bot token stops with it.
+// knows (revocation_knowers.go), and stops it as revocationTable says. Whatever was created with a stopped bot token stops with it.
 // Whoever knows that a change is routine opts out with Keep.
 //
 // These rules depend on the state's level instead of the entry's. An entry from before a raise can be applied after
@@ -163,7 +163,7 @@ func (p *planner) isKnown(c credential) bool {
 	case c.holder == p.account.uid && (p.rule.isAccountWide || p.isKnownToAllDevices(c)):
 		return true
 	case c.kind == InviteCredential && p.rule.isAccountWide && !p.sparesOthersInvites:
-		if p.s.invites.mayKnow(p.account, p.inviteOf(c)) {
+		if p.s.invites.mayKnow(p.account, p.s.invites.byHash(c.hash)) {
 			return true
 		}
 	}
@@ -173,7 +173,8 @@ func (p *planner) isKnown(c credential) bool {
 // isKnownToAllDevices reports whether a credential counts as known to all of its holder's devices, because it has no
 // record or gets passed around.
 func (rv *Revocations) isKnownToAllDevices(c credential) bool {
-	return rv.knowersOf(c) == nil || (c.kind == InviteCredential && rv.s.invites.isForSeveral(rv.inviteOf(c)))
+	return rv.knowersOf(c) == nil ||
+		(c.kind == InviteCredential && rv.s.invites.isForSeveral(rv.s.invites.byHash(c.hash)))
 }
 
 func (r *revocation) distrusts(k knower) bool {
@@ -184,10 +185,6 @@ func (r *revocation) distrusts(k knower) bool {
 		return slices.Contains(r.devices, k.device)
 	}
 	return k.device != r.trusted || k.device == DeviceID{}
-}
-
-func (rv *Revocations) inviteOf(c credential) *invite {
-	return &rv.s.invites.all[rv.s.invites.findInvite(c.hash)]
 }
 
 // wasCreatedWith reports whether a bot's current token knows a credential.
@@ -241,7 +238,7 @@ func (p *planner) givesLostRight(c credential) bool {
 		return !p.account.admin && p.room.readableBy(s.byUID(UID(c.id)))
 	case p.event == OnRoomLoss && c.kind == InviteCredential:
 		// An invite never leads to a private room that its creator has left, so that needs no step.
-		isNamed := slices.Contains(s.invites.roomIDs(p.inviteOf(c)), uint64(p.room.thread.id))
+		isNamed := slices.Contains(s.invites.roomIDs(p.s.invites.byHash(c.hash)), uint64(p.room.thread.id))
 		return isNamed && !p.room.archived && !p.sparesOthersInvites
 	case p.event == OnDemotion && c.kind == BotCredential:
 		return readsMore(s.byUID(UID(c.id)), p.account)
@@ -249,7 +246,7 @@ func (p *planner) givesLostRight(c credential) bool {
 		r := s.rooms.byID(s.bots.find(UID(c.id)).room)
 		return r.key == WarningRoom && r.private
 	case p.event == OnDemotion && c.kind == InviteCredential:
-		return c.holder == p.account.uid || s.invites.adminUses(p.inviteOf(c), s.level) > 0
+		return c.holder == p.account.uid || s.invites.adminUses(p.s.invites.byHash(c.hash), s.level) > 0
 	}
 	return true
 }
@@ -297,7 +294,7 @@ func (rv *Revocations) exists(c credential) bool {
 	case InviteCredential:
 		return s.invites.findInvite(c.hash) >= 0
 	case ResetCredential:
-		return lookup(s.auth.resets, UID(c.id), compareReset) != nil
+		return s.auth.resetOf(UID(c.id)) != nil
 	}
 	return true
 }
@@ -320,7 +317,7 @@ func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
 	case st.kind == BotCredential, st.kind == HookCredential:
 		rv.pause(x, s.bots.find(UID(st.id)), pause{r.event, a.uid, cmp.Or(st.root, UID(st.id))})
 	case st.verdict == narrowed:
-		s.invites.dropRoom(rv.inviteOf(st.credential), r.room)
+		s.invites.dropRoom(rv.s.invites.byHash(st.credential.hash), r.room)
 	case st.kind == InviteCredential:
 		s.invites.revoke(s.invites.findInvite(st.hash))
 	case st.kind == ResetCredential:

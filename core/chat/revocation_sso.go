@@ -53,7 +53,7 @@ func (rv *Revocations) expireDoubts(x execution) {
 			continue
 		}
 		removeRow(s, &rv.doubts, d.key())
-		if link, _ := findRow(s.sso.links, d.key()); link.removed {
+		if link, _ := s.sso.storedLink(d.account); link.removed {
 			rv.revoke(x, revocation{event: OnSSOOverdue, account: s.byUID(d.account), sparesOthersInvites: true})
 		}
 	}

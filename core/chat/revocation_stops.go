@@ -75,6 +75,13 @@ func (rv *Revocations) note(stop Stop) {
 	rv.stops = append(list, stop)
 }
 
+// noteRevokedReset records that a reset link is being revoked, unless it has already expired.
+func (rv *Revocations) noteRevokedReset(l *resetLink) {
+	if rv.now < l.expires {
+		rv.note(rv.describe(step{credential: l.credential(), verdict: revoked}, nil))
+	}
+}
+
 func (rv *Revocations) noteProgram(p *program, state StopState, again bool) {
 	stop := rv.describeProgram(p, state)
 	stop.Again = again
@@ -145,7 +152,7 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		stop = rv.describeProgram(s.bots.find(UID(st.id)), state)
 		stop.Again = cause != 0 && state == StopPaused
 	case InviteCredential:
-		stop = rv.describeInvite(rv.inviteOf(st.credential), nil)
+		stop = rv.describeInvite(rv.s.invites.byHash(st.credential.hash), nil)
 	case ResetCredential, AccountCredential:
 		stop.Account = UID(st.id)
 		stop.Name = s.byUID(stop.Account).name
@@ -178,7 +185,8 @@ func (rv *Revocations) ReportStops(caller UID, cmd Command, out *Outcome) *StopL
 	// Any other command of someone who isn't an administrator stops only what that person knows.
 	if c, _ := cmd.(ChangeRoom); c.Op == RemoveMember && !viewer.admin {
 		stops = slices.DeleteFunc(stops, func(stop Stop) bool {
-			return stop.Kind != BotCredential && (stop.Kind != HookCredential || !rv.s.rooms.byID(stop.RoomID).readableBy(viewer))
+			return stop.Kind != BotCredential &&
+				(stop.Kind != HookCredential || !rv.s.rooms.byID(stop.RoomID).readableBy(viewer))
 		})
 	}
 	return rv.summarise(viewer, stops)
@@ -250,7 +258,7 @@ func (rv *Revocations) PreviewStops(b *Belongings, asker *DeviceID, event Revoca
 		}
 		stop := cs.describe(st, &r)
 		if stop.Kind == InviteCredential {
-			stop.Invite = s.invites.describe(cs.inviteOf(st.credential), now)
+			stop.Invite = s.invites.describe(cs.s.invites.byHash(st.credential.hash), now)
 		}
 		if stop.Kind == ScheduledCredential || !slices.Contains(stops, stop) {
 			stops = append(stops, stop)
@@ -264,9 +272,9 @@ func (rv *Revocations) PreviewStops(b *Belongings, asker *DeviceID, event Revoca
 func (rv *Revocations) hasExpired(c credential, now int64) bool {
 	switch c.kind {
 	case InviteCredential:
-		return rv.inviteOf(c).expires <= now
+		return rv.s.invites.byHash(c.hash).expires <= now
 	case ResetCredential:
-		return lookup(rv.s.auth.resets, UID(c.id), compareReset).expires <= now
+		return rv.s.auth.resetOf(UID(c.id)).expires <= now
 	}
 	return false
 }
@@ -391,7 +399,7 @@ func passkeyNotice(a *account, names []string) string {
 func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
 	if b := rv.s.bots.record(bot.uid); rv.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
 		b.refusal = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
-		putRow(rv.s, &rv.s.bots.records, b)
+		rv.s.bots.putRecord(b)
 	}
 }
 
@@ -407,7 +415,7 @@ func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
 
 // IsPausedToken reports whether the token with this hash belongs to a paused bot or webhook.
 func (rv *Revocations) IsPausedToken(hash InviteHash) bool {
-	p := rv.s.bots.byHash[hash]
+	p := rv.s.bots.withToken(hash)
 	return p != nil && rv.isPaused(p.account)
 }
 

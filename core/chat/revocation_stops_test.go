@@ -214,7 +214,8 @@ func TestRestoreKeepsEveryReason(t *testing.T) {
 			restored.repeat(restored.compareWith(w.world, restored.at.Index), everyKind)
 			for i, name := range order {
 				restored.operated(Resume{name}, OK)
-				equal(t, fmt.Sprint("paused after resuming ", order[:i+1]), restored.s.revocations.IsPausedToken(hookHash), i == 0)
+				equal(t, fmt.Sprint("paused after resuming ", order[:i+1]),
+					restored.s.revocations.IsPausedToken(hookHash), i == 0)
 			}
 		}
 	}

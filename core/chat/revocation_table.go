@@ -1,7 +1,7 @@
 package chat
 
 // This table decides what stops when access ends, from feature level 14 on. A row applies only to the credentials that
-// the distrusted party knows (knowers.go), and revoke.go carries it out. The manual's table is generated from it.
+// the distrusted party knows (revocation_knowers.go), and revocation_plan.go carries it out. The manual's table is generated from it.
 
 // CredentialKind is a kind of thing that lets someone in or acts for them.
 type CredentialKind uint8
@@ -17,7 +17,7 @@ const (
 	InviteCredential
 	ResetCredential
 	ScheduledCredential
-	AccountCredential // the password of another account, see admitted_accounts.go
+	AccountCredential // the password of another account, see revocation_knowers.go
 
 	credentialKinds
 )

@@ -55,7 +55,7 @@ type membership struct {
 	// recorded, for example for a room's creator, for #general at sign-up, and below feature level Teams.
 	by UID
 	readMark
-	// onlyNoticesRead is set while only membership notices have moved the read marker of an added member (room_added.go).
+	// onlyNoticesRead is set while only membership notices have moved the read marker of an added member (room_notices.go).
 	onlyNoticesRead bool
 }
 
@@ -100,6 +100,37 @@ func without[T, K any](list []T, key K, compare func(T, K) int) []T {
 }
 
 func (rs *RoomSet) byID(id ConversationID) *room { return lookup(rs.all, id, compareRoomID) }
+
+// each iterates over all rooms, including archived and deleted ones, by ID.
+func (rs *RoomSet) each(yield func(*room) bool) { slices.Values(rs.all)(yield) }
+
+// eachActive iterates over the unarchived rooms, by key.
+func (rs *RoomSet) eachActive(yield func(*room) bool) { slices.Values(rs.live)(yield) }
+
+// firstFrom returns the room with the lowest ID that is at least id, or nil.
+func (rs *RoomSet) firstFrom(id ConversationID) *room {
+	if i, _ := slices.BinarySearchFunc(rs.all, id, compareRoomID); i < len(rs.all) {
+		return rs.all[i]
+	}
+	return nil
+}
+
+func (rs *RoomSet) activeCount() int     { return len(rs.live) }
+func (rs *RoomSet) membershipCount() int { return rs.memberships }
+
+// addActive lists a room among the unarchived rooms, under its key.
+func (rs *RoomSet) addActive(r *room) { rs.live = insert(rs.live, r, r.key, compareRoomKey) }
+
+// removeHidden removes the hidden room of an import, which has no members and is not listed as active.
+func (rs *RoomSet) removeHidden(r *room) {
+	rs.all = without(rs.all, r.thread.id, compareRoomID)
+	rs.touch(r)
+}
+
+// anyEdited reports whether any room has an edited message.
+func (rs *RoomSet) anyEdited() bool {
+	return slices.ContainsFunc(rs.all, func(r *room) bool { return r.thread.edited })
+}
 
 // find returns the room that w identifies, or nil if it does not exist or is deleted. It does not check permissions.
 func (rs *RoomSet) find(w Where) *room {
@@ -398,7 +429,8 @@ func (rs *RoomSet) joinGeneral(a *account) { rs.joinIfOpen(rs.find(Where{Name: G
 // nil.
 func (rs *RoomSet) joinIfOpen(r *room, a *account) {
 	mayJoin := r != nil && r.readableBy(a) && r.member(a) == nil
-	if mayJoin && !rs.s.isAtLimit(limitMembers, len(r.members)) && !rs.s.isAtLimit(limitClusterMemberships, rs.memberships) {
+	if mayJoin && !rs.s.isAtLimit(limitMembers, len(r.members)) &&
+		!rs.s.isAtLimit(limitClusterMemberships, rs.memberships) {
 		rs.join(r, a)
 	}
 }

@@ -207,7 +207,8 @@ func (rs *RoomSet) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 func (rs *RoomSet) archiveExcessRooms(d deletion) {
 	if uid := d.account.uid; d.at.Level >= levelAccountLimits &&
 		int64(rs.tallies[uid].active) > rs.s.limits.value(limitRooms) {
-		rs.archiveWhere(uint64(rs.s.sizes.ExcessRooms), func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
+		rs.archiveWhere(uint64(rs.s.sizes.ExcessRooms),
+			func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}
 }
 

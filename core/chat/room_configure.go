@@ -143,7 +143,7 @@ func (rs *RoomSet) unarchive(r *room) (notice string, refusal Result) {
 		return "", s.limitError(limitClusterRooms, TooManyRooms)
 	}
 	r.archived = false
-	rs.live = insert(rs.live, r, r.key, compareRoomKey)
+	rs.addActive(r)
 	rs.addToTally(r.creator, tally{active: 1})
 	rs.touch(r)
 	return noticeUnarchived, Result{}

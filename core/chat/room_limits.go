@@ -165,21 +165,21 @@ func (rs *RoomSet) recordMemberLeft(at Stamp, m *membership) {
 
 // checkTallies recomputes each account's usage of the room limits, and compares it with the cached values.
 func (rs *RoomSet) checkTallies() error {
-	counted := State{rooms: RoomSet{tallies: map[UID]tally{}}}
+	counted := RoomSet{tallies: map[UID]tally{}}
 	for _, r := range rs.all {
 		if !r.hasCreatorRow && !r.isSystemRoom() && r.creator != r.firstMember() {
 			return fmt.Errorf("room %d has the creator %d, and the first member %d",
 				r.thread.id, r.creator, r.firstMember())
 		}
-		counted.rooms.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
+		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
 		for _, m := range r.members {
 			if m.inviter() != 0 {
-				counted.rooms.addToTally(m.inviter(), tally{added: 1})
+				counted.addToTally(m.inviter(), tally{added: 1})
 			}
 		}
 	}
 	for _, a := range rs.s.accounts {
-		if got, want := rs.tallies[a.uid], counted.rooms.tallies[a.uid]; got != want {
+		if got, want := rs.tallies[a.uid], counted.tallies[a.uid]; got != want {
 			return fmt.Errorf("account %d has %+v, counted were %+v", a.uid, want, got)
 		}
 	}
@@ -192,7 +192,8 @@ var roomCreatorTable = &row.Table{Name: "room_creator", Key: 1, Hot: true, Later
 	Columns: columnsOf(new(memberKey))}
 
 var roomCreatorState = &table{
-	Table: roomCreatorTable, check: func(s *State) error { return s.rooms.checkTallies() }, forget: func(s *State, d deletion) { s.rooms.archiveExcessRooms(d) },
+	Table: roomCreatorTable, check: func(s *State) error { return s.rooms.checkTallies() },
+	forget:  func(s *State, d deletion) { s.rooms.archiveExcessRooms(d) },
 	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadCreator(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {

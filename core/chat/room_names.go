@@ -71,7 +71,7 @@ func (rs *RoomSet) rename(at Stamp, r *room, name string) (notice string, refusa
 	rs.live = without(rs.live, r.key, compareRoomKey)
 	r.name = strings.Clone(name)
 	r.key = chars.Fold(r.name)
-	rs.live = insert(rs.live, r, r.key, compareRoomKey)
+	rs.addActive(r)
 	rs.touch(r)
 	return notice, Result{}
 }

@@ -11,8 +11,10 @@ import (
 var roomTable = &row.Table{Name: "room", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(room))}
 
 var roomState = &table{
-	Table: roomTable, rows: func(s *State, each func(row.Row)) { s.rooms.rows(each) }, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.rooms.rowAt(key) }, loadRow: func(s *State, v []row.Value) error { return s.rooms.load(v) },
-	check: func(s *State) error { return s.rooms.check() }, forget: outlivesAccounts,
+	Table: roomTable, rows: func(s *State, each func(row.Row)) { s.rooms.rows(each) },
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.rooms.rowAt(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.load(v) },
+	check:   func(s *State) error { return s.rooms.check() }, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds the rooms together with the direct conversations.
 	learn: (*mender).learnRoom, salvage: salvagedElsewhere,
 	restore: restoresRooms,
@@ -54,7 +56,8 @@ func (v *storedMembership) columns(c *columnVisitor) {
 }
 
 var membershipState = &table{
-	Table: membershipTable, rows: func(s *State, each func(row.Row)) { s.rooms.membershipRows(each) }, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membershipAt(key) },
+	Table: membershipTable, rows: func(s *State, each func(row.Row)) { s.rooms.membershipRows(each) },
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membershipAt(key) },
 	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadMembership(v) },
 	check:   checkedElsewhere, // validated with their rooms
 	learn:   (*mender).learnMembership, salvage: (*mender).memberships,

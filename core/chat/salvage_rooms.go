@@ -8,7 +8,7 @@ import (
 	"parley/core/row"
 )
 
-// This file salvages rooms. See Salvage.
+// This file salvages rooms and activities. See Salvage.
 
 func (m *mender) learnRoom(stored row.Row) {
 	r := roomOf(stored.Values)
@@ -80,7 +80,7 @@ func (m *mender) announceRooms(a *account, out *Outcome) {
 	}
 }
 
-// This file salvages activities (see Salvage). Only reactions, pins and followers are taken from the stored rows. Reply
+// Of an activity, only reactions, pins and followers are taken from the stored rows. Reply
 // counts and reply indexes are rebuilt from the messages, so they are consistent with them.
 
 func (m *mender) learnActivity(r row.Row) {

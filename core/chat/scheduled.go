@@ -8,8 +8,8 @@ import (
 	"parley/core/row"
 )
 
-// This file lets a replica query which scheduled items are due, and how many there are. Only core/replica/scheduler.go
-// acts on the results.
+// This file stores the scheduled items, and lets a replica query which are due and how many there are. Only
+// core/replica/scheduler.go acts on the results.
 
 // Schedules holds the scheduled items of all accounts in memory, sorted so that finding the due items needs no scan.
 // Only index and unindex change the lists of items. The leader uses the exported methods to propose Fire, Rewind and
@@ -18,7 +18,7 @@ type Schedules struct {
 	s *State
 
 	all              []*accountSchedule // sorted by account
-	byDue            []*accountSchedule // agendas with a due time, by earliest due time and account
+	byDue            []*accountSchedule // those with a due time, by earliest due time and account
 	accountsToNotify []UID              // sorted accounts with pending notices; see updateAccountsToNotify
 	totals           ScheduledTotals
 
@@ -369,7 +369,7 @@ func (it *scheduledItem) wellFormed() bool {
 // those that are lost. A message that has lost a file stays, and fails when it is due.
 func salvageScheduledItems(m *mender, rows []row.Row) {
 	salvagedAt(Level10, loadScheduledItem)(m, rows)
-	for _, f := range slices.Clone(m.s.files.all) {
+	for _, f := range slices.Collect(m.s.files.each) {
 		if m.s.schedules.isOrphanedFile(f) {
 			m.s.files.remove(f, new(Outcome))
 		}
@@ -402,8 +402,10 @@ func (l *Schedules) check() error {
 		return fmt.Errorf("scheduled items come to %+v, counted were %+v, and %d are listed by time",
 			totals, l.Totals(), waiting)
 	}
-	if i := slices.IndexFunc(l.s.files.all, l.isOrphanedFile); i >= 0 {
-		return fmt.Errorf("file %d belongs to no scheduled message", l.s.files.all[i].ID)
+	for f := range l.s.files.each {
+		if l.isOrphanedFile(f) {
+			return fmt.Errorf("file %d belongs to no scheduled message", f.ID)
+		}
 	}
 	return nil
 }

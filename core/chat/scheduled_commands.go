@@ -11,8 +11,8 @@ import (
 
 // A scheduled item is a message, reminder or status expiry that is waiting for its due time (see docs/internals/rules/later.md). Only
 // its author can see it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go contain
-// the author's commands, and scheduled_fire.go the leader's. scheduled_due.go tells the leader what is due, and
-// scheduled_rows.go stores the items.
+// the author's commands, and scheduled_fire.go the leader's. scheduled.go tells the leader what is due, and
+// scheduled.go stores the items.
 
 // ScheduledID identifies a scheduled message, reminder or status expiry. It is the log index of the entry that created
 // the item.
@@ -77,7 +77,7 @@ type Scheduled struct {
 	SentIn  ConversationID // SentIn and SentSeq identify the last message that the item sent
 	SentSeq uint64
 
-	Author string // set only by State.RoomReminders
+	Author string // set only by Schedules.RoomReminders
 }
 
 // The limits on scheduled messages and reminders, in addition to the max-scheduled and cluster-scheduled settings.

@@ -101,7 +101,7 @@ func (l *Schedules) hold(it scheduledItem, label string, out *Outcome) {
 // holdLeaversBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing user,
 // even if that token is already revoked. Otherwise they would be sent once the bot has a new token.
 func (l *Schedules) holdLeaversBotItems(x execution, leaver, successor *account) (held uint64) {
-	for _, p := range l.s.bots.all {
+	for p := range l.s.bots.each {
 		if !p.wasIssuedTo(leaver) {
 			continue
 		}
@@ -156,7 +156,7 @@ type BotItems struct {
 // botItemsOf counts, for each bot whose token a departing user received, the scheduled messages that offboarding would
 // withhold for review.
 func (l *Schedules) botItemsOf(leaver *account) (list []BotItems) {
-	for _, p := range l.s.bots.all {
+	for p := range l.s.bots.each {
 		if !p.wasIssuedTo(leaver) {
 			continue
 		}

@@ -148,7 +148,9 @@ func (l *Schedules) authorView(it *scheduledItem) Scheduled {
 // rooms if in is zero. The list contains no text. Clients read the message that SentIn and SentSeq identify instead, so
 // they see only what was posted, including later edits and deletions. Both fields are 0 if the account may not read
 // that message.
-func (sc *Schedules) RoomReminders(uid UID, in Where, after ScheduledID, limit int) (list []Scheduled, more bool, _ Code) {
+func (sc *Schedules) RoomReminders(
+	uid UID, in Where, after ScheduledID, limit int,
+) (list []Scheduled, more bool, _ Code) {
 	l := sc
 	a := sc.s.byUID(uid)
 	only := sc.s.rooms.find(in)

@@ -15,7 +15,7 @@ import (
 const maxSkipMs = 3 * maxAheadMs
 
 // ManageReminder acts on a recurring reminder, and notifies its author unless that is the caller. It is rejected with
-// Gone unless the reminder is in the caller's State.RoomReminders. Authors can also skip any of their own reminders.
+// Gone unless the reminder is in the caller's Schedules.RoomReminders. Authors can also skip any of their own reminders.
 //
 // Result.Seq is the reminder's ID, which changes with a takeover. Result.Date is its next due time.
 type ManageReminder struct {

@@ -50,7 +50,7 @@ var accountState = &table{
 
 // mailboxTable stores the fields of an account that change with every message, so its rows are kept small. leases has
 // 24 bytes for each device that holds a lease, sorted by device: its ID and the big-endian expiry time. tail contains
-// the feed's latest events (see block.go). Deleted accounts have no row.
+// the feed's latest events (see feed_block.go). Deleted accounts have no row.
 var mailboxTable = &row.Table{
 	Name: "mailbox",
 	Columns: []row.Column{
@@ -153,7 +153,7 @@ var threadState = &table{
 	restore: restoresAsInBackup,
 }
 
-// feedTable stores the older events of each account's event feed, one block of events per row (see block.go).
+// feedTable stores the older events of each account's event feed, one block of events per row (see feed_block.go).
 var feedTable = &row.Table{
 	Name: "feed",
 	Columns: []row.Column{

@@ -151,7 +151,7 @@ func (s *State) DescribeSettings() []Setting {
 	}
 	list = slices.Concat(s.settings.Describe(), []Setting{s.describeBackupRecipient(), contactSetting.describe(s),
 		teamNameSetting.describe(s), callURLSetting.describe(s), backupLocationSetting.describe(s),
-		offSiteBackupSetting.describe(s)}, s.notifications.webPush.describe(), list)
+		offSiteBackupSetting.describe(s)}, s.notifications.WebPush().describe(), list)
 	level := func(d Setting) int { return int(max(Set{Name: d.Name}.info().Level, Teams)) }
 	slices.SortStableFunc(list, func(a, b Setting) int { return level(a) - level(b) })
 	return list

@@ -196,6 +196,8 @@ func (sso *SSO) refuseClaims(p Proof) Code {
 // Provider returns the SSO configuration, or the zero value if SSO is off.
 func (sso *SSO) Provider() Provider { return sso.provider }
 
+func (sso *SSO) isOn() bool { return sso.provider.isOn() }
+
 // SetProvider configures SSO, or turns it off if Issuer is empty. It signs out no devices. Links to a former issuer are
 // ignored, but kept in case that issuer is configured again. Apply assigns the Version.
 type SetProvider struct{ Provider Provider }
@@ -336,7 +338,8 @@ func (v *storedProvider) columns(c *columnVisitor) {
 var providerState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: providerTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.sso.providerRow(key) }, loadRow: func(s *State, v []row.Value) error { return s.sso.loadProvider(v) }, level: Upkeep,
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.sso.providerRow(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.sso.loadProvider(v) }, level: Upkeep,
 	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.sso.providerRow(key) }),
 	restore: restoresSSO,
 }
@@ -397,7 +400,7 @@ func (c MoveProvider) apply(s *State, x execution) {
 			x.out.Result.Queued++
 		default:
 			l.issuer = s.sso.provider.Issuer
-			putRow(s, &s.sso.links, l)
+			s.sso.putLink(l)
 			s.auth.resetSessionAges(x.at, s.byUID(l.account))
 			x.out.Result.Seq++
 		}

@@ -76,7 +76,8 @@ func (v *claimAddress) columns(c *columnVisitor) {
 	c.blob("address", &v.address)
 }
 
-var claimAddressState = rowSetTable(claimAddressTable, func(s *State) *rowSet[claimAddress] { return &s.sso.claimAddresses },
+var claimAddressState = rowSetTable(claimAddressTable,
+	func(s *State) *rowSet[claimAddress] { return &s.sso.claimAddresses },
 	validatingDecoder(func(s *State, c claimAddress) bool {
 		return validClaimAddress(c.address) && s.isUnclaimed(s.byUID(c.account))
 	})).onRestore(restoresAddresses)

@@ -154,8 +154,9 @@ func (sso *SSO) recordAdmittingRules(a *account, c Claims, askedAfter uint64) {
 		}
 	}
 	l, _ := sso.linkOf(a)
-	putRow(sso.s, &sso.ruleStatuses, standing{account: a.uid, rules: cmp.Or(sso.provider.rulesMatching(c), l.placeholderRule()),
-		after: askedAfter})
+	putRow(sso.s, &sso.ruleStatuses,
+		standing{account: a.uid, rules: cmp.Or(sso.provider.rulesMatching(c), l.placeholderRule()),
+			after: askedAfter})
 }
 
 func (sso *SSO) setSignOutState(st standing, state signOutState) {
@@ -364,9 +365,9 @@ func (sso *SSO) reportLeavers(x execution, lost []standing) (reports []string) {
 func (sso *SSO) openRuleWarning(at Stamp, lost []standing) string {
 	s := sso.s
 	w := warning{at.Index, RuleWarningTopic, sso.describeLoss(lost)}
-	if s.warnings.find(w.topic) < 0 && s.warnings.refuse(w) == OK && slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
-		s.warnings.active = append(s.warnings.active, w)
-		s.touchRow(warningTable, rowKey{w.index})
+	if s.warnings.find(w.topic) < 0 && s.warnings.refuse(w) == OK &&
+		slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
+		s.warnings.add(w)
 	}
 	return "Warning: " + w.text
 }

@@ -116,14 +116,16 @@ func TestRenamedGroupIsNoDeparture(t *testing.T) {
 		}
 		w.renew(0)
 		for n := range w.claims {
-			equal(t, fmt.Sprint(name, ": p", n, " is signed out"), w.s.admin.Accounts(fmt.Sprint("p", n), 1)[0].Devices == 0,
+			equal(t, fmt.Sprint(name, ": p", n, " is signed out"),
+				w.s.admin.Accounts(fmt.Sprint("p", n), 1)[0].Devices == 0,
 				n < row.changed)
 		}
 		equal(t, name+": messages", len(w.told), 1)
 		w.wantTold(name, 1-min(1, row.offers), row.offers)
 		equal(t, name+": cause in "+w.told[0], strings.Contains(w.told[0], row.cause), true)
 		equal(t, name+": status warns", w.s.sso.RuleWarning() != "", row.offers == 0)
-		equal(t, name+": the warning is open", slices.Contains(w.s.warnings.Warnings(), RuleWarningTopic), row.offers == 0)
+		equal(t, name+": the warning is open", slices.Contains(w.s.warnings.Warnings(), RuleWarningTopic),
+			row.offers == 0)
 	}
 }
 

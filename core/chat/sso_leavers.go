@@ -59,11 +59,19 @@ func (sso *SSO) leaverWithAddress(c Claims) *account {
 	return nil
 }
 
+// refuseAddresses records the email addresses with which a leaver could otherwise sign up again.
+func (sso *SSO) refuseAddresses(leaver *account, list string) {
+	putRow(sso.s, &sso.refusedAddresses, refusedAddresses{leaver.uid, strings.Clone(list)})
+}
+
+// allowAddresses undoes refuseAddresses.
+func (sso *SSO) allowAddresses(a *account) { removeRowsOf(sso.s, &sso.refusedAddresses, a) }
+
 // ResetEvadesRules reports whether an SSO sign-in with this reset code would link an identity that LinkProvider would
 // reject. Removing the user's company account would then not revoke access.
 func (sso *SSO) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
-	opens := func(l *resetLink) bool { return l.hash == code && now < l.expires }
-	return !sso.provider.MatchesRules(c) && sso.accountOfSubject(c.Subject) == nil && slices.ContainsFunc(sso.s.auth.resets, opens)
+	return !sso.provider.MatchesRules(c) && sso.accountOfSubject(c.Subject) == nil &&
+		sso.s.auth.findOpenReset(code, now) != nil
 }
 
 // announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity

@@ -40,6 +40,20 @@ func (sso *SSO) linkOf(a *account) (providerLink, bool) {
 	return providerLink{}, false
 }
 
+// storedLink is like linkOf, but also returns a link to an earlier identity provider.
+func (sso *SSO) storedLink(uid UID) (providerLink, bool) {
+	return findRow(sso.links, rowKey{uint64(uid)})
+}
+
+func (sso *SSO) putLink(l providerLink) { putRow(sso.s, &sso.links, l) }
+
+// forgetIdentity deletes an account's link and refresh tokens, and the email address that could claim the account.
+func (sso *SSO) forgetIdentity(a *account) {
+	removeRowsOf(sso.s, &sso.claimAddresses, a)
+	removeRowsOf(sso.s, &sso.links, a)
+	removeRowsOf(sso.s, &sso.tokens, a)
+}
+
 func (sso *SSO) isLinked(a *account) bool {
 	_, linked := sso.linkOf(a)
 	return linked

@@ -77,7 +77,7 @@ func (c Refreshed) apply(s *State, x execution) {
 // applyToLink applies a token refresh under the rules of feature level Upkeep, where an account has a single refresh
 // token that is stored in its SSO link.
 func (c Refreshed) applyToLink(s *State, x execution) {
-	l, _ := findRow(s.sso.links, rowKey{uint64(c.Account)})
+	l, _ := s.sso.storedLink(c.Account)
 	if l.token == "" || l.version != c.TokenVersion {
 		return
 	}
@@ -229,11 +229,7 @@ func (sso *SSO) endSignIns(x execution, a *account, ends func(authOrigin) bool) 
 			x.out.Name = a.name
 		}
 	}
-	for _, g := range slices.Clone(rowsOf(s.auth.grants, a)) {
-		if g.kind != ByRescue && ends(g.authOrigin) {
-			removeRow(s, &s.auth.grants, g.key())
-		}
-	}
+	s.auth.deleteGrants(a, func(g signInGrant) bool { return g.kind != ByRescue && ends(g.authOrigin) })
 }
 
 func (EndProviderSession) audit(out *Outcome) string {

@@ -121,8 +121,8 @@ func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 	if s.level >= levelResetsObeySSORules && sso.ResetEvadesRules(c, code, now) {
 		return signInTarget{}, p.notAdmitted(c)
 	}
-	if i := slices.IndexFunc(s.auth.resets, func(l *resetLink) bool { return l.hash == code && now < l.expires }); i >= 0 {
-		a := s.byUID(s.auth.resets[i].account) // a reset link is only as strong as a password
+	if l := s.auth.findOpenReset(code, now); l != nil {
+		a := s.byUID(l.account) // a reset link is only as strong as a password
 		return signInTarget{account: a, needsLink: true}, Result{Code: s.auth.checkMethodBeforeLinking(a, ByPassword)}
 	}
 	invited := code != InviteHash{}
@@ -130,7 +130,8 @@ func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 	case invited && s.invites.findInvite(code) < 0:
 		return signInTarget{}, Result{Code: NoSuchInvite}
 	case a != nil && (invited || p.MatchesRules(c)):
-		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) || s.invites.namesRooms(code)}, Result{}
+		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) ||
+			s.invites.namesRooms(code)}, Result{}
 	case !invited && !p.matches(c):
 		return signInTarget{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:

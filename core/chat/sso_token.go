@@ -143,7 +143,7 @@ func (l providerLink) sessionToken() sessionToken {
 func (sso *SSO) migrateAndListTokens(a *account) []sessionToken {
 	if l, _ := sso.linkOf(a); l.token != "" {
 		t := l.sessionToken()
-		for _, in := range rowsOf(sso.s.auth.signIns, a) {
+		for _, in := range sso.s.auth.signInsOf(a) {
 			if in.way == ByProvider && in.since <= l.checked && in.issuedAt > t.issuedAt {
 				t.session = in.session
 				t.issuedAt = in.issuedAt
@@ -175,6 +175,9 @@ func (sso *SSO) newestToken(a *account) sessionToken {
 	return sessionToken{}
 }
 
+// hasSessionTokens reports whether an account has a refresh token other than the one in its link.
+func (sso *SSO) hasSessionTokens(a *account) bool { return len(rowsOf(sso.tokens, a)) > 0 }
+
 // signedInAtProvider marks an account as confirmed and stores the sign-in's refresh token. Older tokens are kept only
 // for other sessions that still have a device.
 func (sso *SSO) signedInAtProvider(at Stamp, a *account, c Claims) {
@@ -183,7 +186,7 @@ func (sso *SSO) signedInAtProvider(at Stamp, a *account, c Claims) {
 		next := sessionToken{account: a.uid, signInIndex: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
 		next.accept(at, c)
 		for _, t := range sso.migrateAndListTokens(a) {
-			inUse := slices.ContainsFunc(rowsOf(s.auth.signIns, a),
+			inUse := slices.ContainsFunc(s.auth.signInsOf(a),
 				func(in deviceSignIn) bool { return t.coversSignIn(in.authOrigin) })
 			if next.text != "" && (!inUse || t.coversSignIn(next.origin()) || t.text == next.text) {
 				removeRow(s, &sso.tokens, t.key())

@@ -24,6 +24,7 @@ type State struct {
 	// idleFrom is a time before which no device can be idle: see Idle. It says nothing about the
 	// log, and replicas may differ in it.
 	idleFrom int64
+	ended    []endedDevice // by key, and so by time
 
 	conversations []*conversation // by id
 	byID          map[ConversationID]*conversation
@@ -37,10 +38,7 @@ type State struct {
 	backupLocation  string // see BackupLocation
 	offSiteBackup   string // see ExpectsOffSiteBackup
 	callURL         string // see CallURL
-
-	ended []endedDevice // by key, and so by time
-
-	chosen rowSet[chosenSetting]
+	chosen          rowSet[chosenSetting]
 
 	// Each feature's fields are private to its files: see doc.go.
 	admin         Admin

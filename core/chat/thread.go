@@ -8,7 +8,7 @@ import (
 )
 
 // Messages are stored in the order of the log, so that they are appended. Where those of one
-// conversation are is kept in blocks, as feeds are (block.go): an index with an entry for each message
+// conversation are is kept in blocks, as feeds are (feed_block.go): an index with an entry for each message
 // cost as much as all else about it, and more with every conversation.
 //
 // Block b of a conversation has the places of its messages b·threadBlock+1 … (b+1)·threadBlock. The

@@ -16,7 +16,7 @@ type readMark struct {
 	read          uint64
 	own, mentions numberSet
 	// olderOwnCount is the number of the user's own messages after the read position that are too old to be listed in
-	// own (see unread_own_count.go). If it is not 0, all of own is after the read position.
+	// own (see OwnCount). If it is not 0, all of own is after the read position.
 	olderOwnCount uint64
 }
 
@@ -147,7 +147,7 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 // recordMentions records the mentions in the room message that the log entry has just written.
 func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 	isPlain := !out.Message.quotes() && strings.IndexByte(out.Message.Body, '@') < 0
-	if isPlain && s.keywords.index.IsEmpty() { // fast path for most messages
+	if isPlain && s.keywords.isEmpty() { // fast path for most messages
 		return
 	}
 	groups := s.userGroups.mentionedIn(at, r.view(from), out.Message.Body, nil, &out.Result)
@@ -249,7 +249,7 @@ func (s *State) touchMark(a *account, id ConversationID) {
 }
 
 func (s *State) markRows(each func(row.Row)) {
-	for _, r := range s.rooms.all {
+	for r := range s.rooms.each {
 		for _, m := range r.members {
 			if m.hasMarkRow() {
 				each(markRow(m.account, r.thread.id, m.readMark))

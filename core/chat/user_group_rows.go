@@ -26,6 +26,9 @@ func compareUserGroup(g *userGroup, key string) int { return strings.Compare(g.k
 
 func (u *UserGroups) findByKey(key string) *userGroup { return lookup(u.all, key, compareUserGroup) }
 
+// each iterates over all user groups, by key.
+func (u *UserGroups) each(yield func(*userGroup) bool) { slices.Values(u.all)(yield) }
+
 // find returns the group with this ID, or with this name if id is 0. It returns nil if there is none.
 func (u *UserGroups) find(id UserGroupID, name string) *userGroup {
 	if id == 0 {
@@ -120,7 +123,7 @@ func (u *UserGroups) Find(viewer UID, id UserGroupID, name string) (UserGroup, b
 	return UserGroup{}, false
 }
 
-// Identify is like FindUserGroup, but returns only the ID and name, or zero values. It does not list and sort
+// Identify is like UserGroups.Find, but returns only the ID and name, or zero values. It does not list and sort
 // the members, so it is cheap enough to call for every mention in a page of messages.
 func (u *UserGroups) Identify(viewer UID, id UserGroupID, name string) (UserGroupID, string) {
 	if g := u.find(id, name); g != nil && newUserGroupViewer(u.s, viewer).seesGroup(g) {

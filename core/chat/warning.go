@@ -115,6 +115,10 @@ func (ws *Warnings) begin(at Stamp, w warning, out *Outcome) {
 		out.Result.Code = NoSuchUser
 		return
 	}
+	ws.add(w)
+}
+
+func (ws *Warnings) add(w warning) {
 	ws.active = append(ws.active, w)
 	ws.s.touchRow(warningTable, rowKey{w.index})
 }
@@ -190,7 +194,7 @@ func (s *State) dismissFromWarningRooms(x execution) {
 	if s.level < levelWarningsForAdmins {
 		return
 	}
-	for _, r := range s.rooms.all {
+	for r := range s.rooms.each {
 		if r.key != WarningRoom {
 			continue
 		}
@@ -279,7 +283,7 @@ type HealthSample struct {
 	// Silent lists the servers that did not respond, or that are still catching up or crashing repeatedly. Their
 	// warnings stay open, because a server's crash does not resolve a problem such as a full disk.
 	Silent     []string
-	OpenTopics []string // topics of the open warnings, from State.Warnings
+	OpenTopics []string // topics of the open warnings, from Warnings.Warnings
 	IsLeader   bool     // this server leads, and a majority follows it
 
 	NoMajority bool          // no leader has a majority

@@ -16,7 +16,7 @@ import (
 // up to five stages: a read index, the password check, the shell's verification, hashing a new password, and the log.
 //
 // The state can change during verification, so the evidence names the version of the provider or factor that was used.
-// Apply checks that version and makes the final decision (for 2FA, see core/chat/factor_proof.go). A retry is not
+// Apply checks that version and makes the final decision (for 2FA, see core/chat/auth_factor_proof.go). A retry is not
 // verified while an earlier attempt is in progress, because a provider accepts each code only once.
 //
 // A proof that the shell rejects goes into the log too. An earlier attempt with the same command number may have

@@ -65,7 +65,8 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 		return
 	}
 	now := m.clusterNow(m.now)
-	e.survey = survey{unsearched: m.chat.Erasure().AddImportCandidates(m.chat.Erasure().Aging(now), now, m.chat.Erasure().ImportsDateMs(now)), isForErasure: true}
+	e.survey = survey{unsearched: m.chat.Erasure().AddImportCandidates(m.chat.Erasure().Aging(now), now,
+		m.chat.Erasure().ImportsDateMs(now)), isForErasure: true}
 	e.nextSurveyAt = m.now + min(max(shortest/surveysPerRetention, minSurveyInterval), maxSurveyInterval)
 	// A new leader resumes cluster time from the last entry, so an idle cluster would lose all the time since then. An
 	// empty entry records the current time.

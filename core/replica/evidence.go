@@ -359,7 +359,7 @@ func (w *waiting) setMessageEvidence(msg chat.Message, s *chat.State) {
 	}
 }
 
-// Apply rejects an edit that would change the meaning of a vote (core/chat/poll.go). It needs the message's current
+// Apply rejects an edit that would change the meaning of a vote (core/chat/activity_reaction.go). It needs the message's current
 // reactions and text for that. An edit reserves its message as a reaction does, so no vote or other edit
 // can come between the proposal and the entry. The following code keeps the text current while the edit waits to be proposed.
 

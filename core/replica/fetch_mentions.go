@@ -65,7 +65,8 @@ func (f *fetch) mentionRanges(s *chat.State, reader chat.UID) (ranges []row.Rang
 	for _, stored := range f.got {
 		// A decoding error is reported later, when the row is decoded again.
 		msg, _ := chat.MessageOf(stored)
-		if !s.Keywords().MayMentionReader(reader, &msg) && msg.Body != chat.ReplacedBody && f.edits.revisionOf(msg.Index) == nil {
+		if !s.Keywords().MayMentionReader(reader, &msg) && msg.Body != chat.ReplacedBody &&
+			f.edits.revisionOf(msg.Index) == nil {
 			continue
 		}
 		next := chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)
@@ -91,7 +92,8 @@ func (f *fetch) missesMentions(s *chat.State, reader chat.UID) bool {
 		if !s.Keywords().MayMentionReader(reader, &msg) {
 			continue
 		}
-		missesEdit := s.Edits().HasEdits(msg.Conversation) && !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
+		missesEdit := s.Edits().HasEdits(msg.Conversation) &&
+			!f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
 		if missesEdit || !f.hasRequested(chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)) {
 			return true
 		}

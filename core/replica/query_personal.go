@@ -44,7 +44,7 @@ func (l *ScheduledList) size() (n int) {
 }
 
 // ListRoomReminders asks for a page of the recurring reminders in the rooms that the account manages: see
-// chat.State.RoomReminders. The response is a ScheduledList. No push announces changes.
+// chat.Schedules.RoomReminders. The response is a ScheduledList. No push announces changes.
 type ListRoomReminders struct {
 	Room  chat.Where // zero means all rooms
 	After chat.ScheduledID

@@ -19,7 +19,7 @@ import (
 // that its successor would need. It limits the relays in its log, and simply drops those that it cannot accept yet.
 //
 // Resending is safe because Apply gives effect only to the first successful copy. It recognises posts by their
-// idempotency keys (core/chat/post.go) and imported messages by their numbers (core/chat/import.go). The leader also
+// idempotency keys (core/chat/bot_post.go) and imported messages by their numbers (core/chat/import.go). The leader also
 // skips copies that are already in its log, but that is only an optimisation.
 //
 // If the entry does not arrive in time, or may be covered by a snapshot, the replica responds with Unknown, because a
@@ -229,7 +229,8 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	for _, p := range rs.proposed {
 		batches += int(flag(p.id.conversation != 0))
 	}
-	if batches >= m.cfg.Limits.ImportBatches || m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 || m.chat.Erasure().IsImportPaused() {
+	if batches >= m.cfg.Limits.ImportBatches || m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 ||
+		m.chat.Erasure().IsImportPaused() {
 		return nil
 	}
 	for _, msg := range notImported(m, r.Messages) {

@@ -10,7 +10,7 @@ import (
 	"parley/core/session"
 )
 
-// ListHooks asks for the webhooks of a room, or of all rooms if Room is zero (see chat.State.Hooks).
+// ListHooks asks for the webhooks of a room, or of all rooms if Room is zero (see chat.Bots.Hooks).
 type ListHooks struct{ Room chat.Where }
 
 // HookList is the response to ListHooks.

@@ -64,10 +64,10 @@ func (f *feeds) endPaused(m *Machine, out *Output) {
 }
 
 // ListBelongings asks for the rooms, bots and other resources that an account would leave behind if it were offboarded
-// (see chat.State.Belongings). It changes nothing, so it is available at every feature level.
+// (see chat.Admin.Belongings). It changes nothing, so it is available at every feature level.
 type ListBelongings struct {
 	Name string
-	// To optionally names the account that would take over (see chat.State.CheckHandover).
+	// To optionally names the account that would take over (see chat.Admin.CheckHandover).
 	To string
 	// Event is the event whose effect Belongings.AtRisk shows. Device is the device to sign out for chat.OnSignOut, or
 	// zero for all but the caller.

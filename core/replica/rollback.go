@@ -91,7 +91,8 @@ func (m *Machine) entryMarkAt(i raft.Index) (raft.Mark, bool) {
 // passed records the entry that is being applied in the chat's log summaries. date is the date of the client's call, or
 // 0.
 func (m *Machine) passed(e *raft.Entry, date int64) {
-	m.chat.LogSummary().Record(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), shortChainChecksum(e.Chain))
+	m.chat.LogSummary().Record(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term),
+		shortChainChecksum(e.Chain))
 }
 
 // anchorVerdict is the result of comparing a client's last known log position and checksum (its anchor) with this

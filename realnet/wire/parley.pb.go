@@ -882,7 +882,7 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{13}
 }
 
-// Scheduled messages, reminders and the ends of statuses, field by field as in core/chat/scheduled.go. Dates are Unix milliseconds.
+// Scheduled messages, reminders and the ends of statuses, field by field as in core/chat/scheduled_commands.go. Dates are Unix milliseconds.
 type ScheduledKind int32
 
 const (

@@ -114,7 +114,8 @@ func (w *Worker) testRefresh(
 // evaluateClaims returns what the admission rules would decide for a user, without changing anything.
 func (w *Worker) evaluateClaims(ctx context.Context, person openid.Person) (*wire.TrialVerdict, error) {
 	claims, _ := json.Marshal(person.All) // can't fail: the claims were decoded from JSON
-	v, err := worker.Read(ctx, w.host, func(s *chat.State) chat.SignInPreview { return s.SSO().PreviewSignIn(person.Claims) })
+	v, err := worker.Read(ctx, w.host,
+		func(s *chat.State) chat.SignInPreview { return s.SSO().PreviewSignIn(person.Claims) })
 	if err != nil {
 		return nil, worker.ErrNoMajority
 	}

@@ -305,7 +305,8 @@ func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 			fmt.Sprintf("an SSO session was renewed without checking the user's domain and groups: %.200v. To investigate, run parleyd sso test",
 				last.cause))
 	}
-	if d := r.Chat().Certificates().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
+	if d := r.Chat().Certificates().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) &&
+		reply.Page != page {
 		warn("provider page", fmt.Sprintf("SSO redirects to %s, but the cluster's domain is %s. Change the redirect URI at the provider and run parleyd sso set --url %s", page,
 			d.Name, "https://"+d.Name))
 	}

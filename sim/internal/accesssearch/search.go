@@ -240,7 +240,8 @@ func (s *search) proofOf(u *user) chat.Evidence {
 	if u.usesSSO {
 		u.ssoToken = s.stamp.Index + 1
 		claims := chat.Claims{Subject: u.name, Domain: "example.org", Session: "one", RefreshToken: "token"}
-		return chat.Evidence{Proof: &chat.Proof{Way: chat.ByProvider, Version: s.state.SSO().Provider().Version, Claims: claims}}
+		return chat.Evidence{Proof: &chat.Proof{Way: chat.ByProvider, Version: s.state.SSO().Provider().Version,
+			Claims: claims}}
 	}
 	_, app := s.state.Auth().TOTPSecret(u.uid)
 	return chat.Evidence{Proof: &chat.Proof{Way: chat.ByCode, Version: app, Counter: s.stamp.Index}}

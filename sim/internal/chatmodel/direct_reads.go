@@ -100,7 +100,8 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	isPaused := p.pausedAt(Now) != 0
 	r.expect("IsPausedToken", a.Name, r.state.Revocations().IsPausedToken(token), isPaused)
 	if r.state.Level() >= levelPauseNotices {
-		isListed := slices.ContainsFunc(r.state.Revocations().RefusedPrograms(), func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
+		isListed := slices.ContainsFunc(r.state.Revocations().RefusedPrograms(),
+			func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
 		isInUse := last.Error == chat.PausedRefusal && (p.Room == nil || p.Room.Active(Now))
 		r.expect("RefusedPrograms", a.Name, isListed, isPaused && isInUse)
 	}
@@ -110,7 +111,8 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	next.Date += ageMs
 	isRepeat := next.Error == last.Error && ageMs < 60_000
 	isTooSoon := p.Room != nil && last.Error != "" && ageMs < 10_000
-	r.expect("ShouldRecordRefusal", next, r.state.Bots().ShouldRecordRefusal(chat.NoteRefusal{Hash: token, Refusal: next}),
+	r.expect("ShouldRecordRefusal", next,
+		r.state.Bots().ShouldRecordRefusal(chat.NoteRefusal{Hash: token, Refusal: next}),
 		!isRepeat && !isTooSoon)
 
 	if _, isCreated := r.commandOf(uint64(a.UID)).(chat.CreateBot); isCreated {

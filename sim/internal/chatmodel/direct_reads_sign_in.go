@@ -116,7 +116,8 @@ func (r directReadCheck) previewOf(c chat.Claims) chat.SignInPreview {
 // proposed name is free.
 func (r directReadCheck) compareNameToConfirm(c chat.Claims, wantedName string, isNew bool) {
 	proof := &chat.Proof{Way: chat.ByProvider, Version: r.state.SSO().Provider().Version, Claims: c}
-	proposal, needed := r.state.SSO().NameToConfirm(chat.SignIn{Name: wantedName}, chat.Evidence{Proof: proof}, r.stamp.Time)
+	proposal, needed := r.state.SSO().NameToConfirm(chat.SignIn{Name: wantedName}, chat.Evidence{Proof: proof},
+		r.stamp.Time)
 	r.expect("NameToConfirm", []any{wantedName, c}, []bool{needed, r.isTaken(proposal)},
 		[]bool{isNew && (wantedName == "" || r.isTaken(wantedName)), false})
 }

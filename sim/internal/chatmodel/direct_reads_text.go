@@ -71,7 +71,8 @@ func (r directReadCheck) compareMentionsBy(p *Integration) {
 		want := a == to
 		if p.Room != nil {
 			want = p.Room.Member(a, Now) != nil
-			r.expect("ExplainMissedMentions", a.Name, r.state.Schedules().ExplainMissedMentions(p.Account.UID, p.Room.ID, "@"+a.Name), "")
+			r.expect("ExplainMissedMentions", a.Name,
+				r.state.Schedules().ExplainMissedMentions(p.Account.UID, p.Room.ID, "@"+a.Name), "")
 		}
 		r.expect("Mentionable", []any{p.Account.Name, a.Name}, notifies(a.Name), want)
 	}

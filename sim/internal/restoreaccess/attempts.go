@@ -36,7 +36,8 @@ var unknownIdentities = []string{"pat", "quin", "rob", "uma"}
 
 func (w *simulation) attempts(backup, restored *cluster) []accessAttempt {
 	l := &attemptList{simulation: w, backup: backup, restored: restored}
-	l.isSSOChanged = backup.state.SSO().Provider().Issuer != "" && backup.state.SSO().Provider().Version != w.live.state.SSO().Provider().Version
+	l.isSSOChanged = backup.state.SSO().Provider().Issuer != "" &&
+		backup.state.SSO().Provider().Version != w.live.state.SSO().Provider().Version
 	l.isMailChanged = backup.state.Mail().Relay().Server != w.live.state.Mail().Relay().Server
 	l.addSignUps()
 	l.addIntegrationAttempts()
@@ -159,7 +160,8 @@ func (l *attemptList) addDeviceUses(p *person) {
 			l.add("stay signed in", fmt.Sprint(p.name, " for ", period), func(c *cluster) bool {
 				c.isChanged = true // Idle modifies the state, because it remembers the time
 				return !slices.Contains(c.state.Idle(c.stamp.Time+int64(period)), id)
-			}).mayFail = period > 30*day && (l.backup.state.SSO().Provider().Issuer != "" || l.live.state.SSO().Provider().Issuer != "")
+			}).mayFail = period > 30*day &&
+				(l.backup.state.SSO().Provider().Issuer != "" || l.live.state.SSO().Provider().Issuer != "")
 		}
 	}
 	// A device may have authenticated with a different method in each state.

@@ -91,7 +91,8 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	then := c.backupRows.state
 	id := c.room.ID
 	var ordinals []uint64
-	for n, last := then.Imports().ImportedThrough(id, from-1), then.Imports().ImportedThrough(id, to); c.continuesImport && n < last; n++ {
+	for n, last := then.Imports().ImportedThrough(id, from-1), then.Imports().ImportedThrough(id,
+		to); c.continuesImport && n < last; n++ {
 		ordinals = append(ordinals, n+1)
 	}
 	look := func(see func(*chat.State)) error { see(then); return nil }

@@ -19,7 +19,8 @@ type fetchSource struct {
 func (fs *State) fetchFiles(h Host) {
 	for i := 0; i < len(fs.reports.received) && !usesBucket(h); i++ {
 		for _, id := range fs.reports.received[i].Holds {
-			if f := h.Chat().Files().ByID(id); f != nil && f.State != chat.FileStored && !fs.hasGoodCopy(f) && fs.canStartJob(h, f) {
+			if f := h.Chat().Files().ByID(id); f != nil && f.State != chat.FileStored && !fs.hasGoodCopy(f) &&
+				fs.canStartJob(h, f) {
 				fs.startFetch(h, f, f.State == chat.FileReserved, false)
 			}
 		}

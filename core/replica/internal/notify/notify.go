@@ -253,7 +253,8 @@ func (n *Notifier) startNotification(
 	content.Badge = h.Chat().Notifications().Badge(uid)
 	h.Send(Notification{
 		ID: n.lastID, Account: uid, Device: sub.Device, Service: sub.Service.Name, Trusted: sub.Service.Added,
-		Endpoint: sub.Endpoint, PublicKey: sub.PublicKey, Auth: sub.Auth, Page: sub.Page, Key: h.Chat().Notifications().WebPush().Key,
+		Endpoint: sub.Endpoint, PublicKey: sub.PublicKey, Auth: sub.Auth, Page: sub.Page,
+		Key:   h.Chat().Notifications().WebPush().Key,
 		Short: short, Content: content,
 	})
 	return n.lastID

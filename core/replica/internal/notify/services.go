@@ -65,7 +65,8 @@ func (s *serviceStats) isFailing(now time.Duration) bool {
 
 // Status describes the waiting alerts and the results from each push service.
 func (n *Notifier) Status(h Host) WebPushStatus {
-	status := WebPushStatus{Off: h.Chat().Notifications().WebPush().Off, Unconfirmed: IsUnconfirmed(h), Waiting: h.Chat().Notifications().AlertCount()}
+	status := WebPushStatus{Off: h.Chat().Notifications().WebPush().Off, Unconfirmed: IsUnconfirmed(h),
+		Waiting: h.Chat().Notifications().AlertCount()}
 	line := func(name string) *ServiceStatus {
 		for i := range status.Services {
 			if status.Services[i].Name == name {

@@ -64,7 +64,7 @@ func (o backlogCutoff) excludes(options chat.BotOptions, start, position uint64,
 // eventRules is what decides which events a bot gets from a conversation.
 type eventRules struct {
 	in    apiChannel
-	start uint64 // see chat.State.SocketStart
+	start uint64 // see chat.Bots.SocketStart
 }
 
 func (c *apiCall) eventRules(id chat.ConversationID) (rules eventRules, err error) {
