@@ -29,11 +29,11 @@
 //
 // Server: opens and stops a server, classifies the errors that stop it, and connects its background workers.
 //
-//	server.go server_errors.go server_disk_failure.go server_workers.go
+//	server.go server_*.go
 //
 // Loop: runs the replica, commits in groups, and takes calls from other goroutines.
 //
-//	loop.go gathered.go loop_calls.go loop_commit_notices.go loop_events.go loop_keepalive.go loop_waits.go
+//	loop.go gathered.go loop_*.go
 //
 // Store: saves, snapshots, free space and purges.
 //
@@ -41,7 +41,7 @@
 //
 // Settings: publishes the cluster's settings, and overrides unsafe values that nobody chose.
 //
-//	settings.go settings_defaults.go settings_trial.go
+//	settings.go settings_*.go
 //
 // Feature levels: exchanges them with peers, and raises the cluster's level.
 //
@@ -49,42 +49,41 @@
 //
 // Connections: the port that clients and peers share, and its limits. A "guest" is any connection except a peer's.
 //
-//	grpc.go conn_addresses.go conn_tls.go conn_limits.go conn_buffers.go
+//	grpc.go conn_*.go
 //
 // Peers: both ends of a link between servers, and routes around a broken link.
 //
-//	peers.go accept.go peer_handshake.go peer_keys.go peer_detour.go peer_tunnel.go peer_link_quality.go
+//	peers.go accept.go peer_*.go
 //
 // Members: which servers may connect, and how they join and leave.
 //
-//	member_roster.go member_join.go
+//	member_*.go
 //
 // Restarts: what a server remembers across them, and detection of a rolled-back, cloned or replaced data directory.
 //
-//	lives.go witness.go restart_voting.go restart_records.go restart_clones.go restart_successor.go
+//	lives.go witness.go restart_*.go
 //
 // Sessions: a client's incoming frames, its outgoing queue, and forwarding its commands to the leader.
 //
-//	session.go outbox.go session_stream.go session_pushes.go session_heartbeats.go session_forward.go
+//	session.go outbox.go session_*.go
 //
 // Sign-in: checks passwords and 2FA outside the loop, and limits guessing.
 //
-//	passwords.go signin_factors.go signin_guesses.go
+//	passwords.go signin_*.go
 //
 // Gateway: the server's API for the web app, webhooks and the Web API.
 //
-//	gateway.go gateway_session.go gateway_forward.go gateway_bots.go gateway_services.go gateway_readiness.go
-//	gateway_web_addresses.go
+//	gateway.go gateway_*.go
 //
 // Attachments: connects realnet/internal/attachments to the server and its peers.
 //
-//	file_host.go file_fetch.go
+//	file_*.go
 //
 // Admin socket: the handlers for operators' calls, and the client for imports.
 //
-//	admin.go admin_commands.go admin_reads.go admin_services.go admin_import.go
+//	admin.go admin_*.go
 //
 // Status: what a server reports about its state, its warnings and its latencies.
 //
-//	status.go status_warnings.go status_send_times.go status_save_times.go status_delivery_times.go
+//	status.go status_*.go
 package realnet

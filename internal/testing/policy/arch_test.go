@@ -163,7 +163,7 @@ var rooms = []room{
 	{name: "sim/internal/restores", ours: ofSim("callers describe disk"), std: simStd},
 	{name: "sim/internal/load", ours: ofSim("disk tape check result") + "internal/testing/webfailover", std: simStd},
 	{name: "sim/internal/record", ours: ofSim("check describe tape view") + judge, std: simStd},
-	{name: "sim/internal/cluster", ours: ofSim("callers chatmodel check coverage describe disk proofs record "+
+	{name: "sim/internal/cluster", ours: ofSim("callers chatmodel check coverage describe disk proofs record " +
 		"result tape timing view"), std: simStd, tests: inSim("simtest workload world") + judge},
 	{name: "sim/internal/service", ours: ofSim("chatfuzz chatmodel check cluster describe disk proofs tape timing"), std: simStd},
 	{name: "sim/internal/client", ours: ofSim("chatfuzz chatmodel check cluster coverage describe disk proofs "+
@@ -171,7 +171,7 @@ var rooms = []room{
 	{name: "sim/internal/explain", ours: ofSim("chatmodel check cluster describe result service tape") + judge, std: simStd},
 	{name: "sim/internal/world", ours: ofSim("callers chatmodel check client cluster coverage disk explain "+
 		"load record result service tape timing view") + judge, std: simStd, tests: inSim("describe fault simtest workload")},
-	{name: "sim/internal/fault", ours: ofSim("chatfuzz chatmodel check client cluster coverage disk service "+
+	{name: "sim/internal/fault", ours: ofSim("chatfuzz chatmodel check client cluster coverage disk service " +
 		"tape timing world"), std: simStd},
 	{name: "sim/internal/scenario", ours: ofSim("chatfuzz chatmodel check client cluster coverage describe disk "+
 		"fault proofs restoreaccess restores result service tape timing world") + "core/successor", std: simStd},

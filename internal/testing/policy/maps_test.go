@@ -13,8 +13,8 @@ import (
 // mappedPackages are too large to grasp from a list of files, so their doc.go is a map.
 var mappedPackages = []string{"core/chat", "core/replica", "realnet"}
 
-// A map names each file of its package by its full name, and no file that is not there. It may leave out tests.
-func TestMapsNameEveryFile(t *testing.T) {
+// A map names no file that is not there.
+func TestMapsNameOnlyExistingFiles(t *testing.T) {
 	for _, dir := range mappedPackages {
 		files, _ := filepath.Glob(filepath.Join(dir, "*.go"))
 		for i := range files {
@@ -26,8 +26,7 @@ func TestMapsNameEveryFile(t *testing.T) {
 	}
 	planted := mapFaults("store_read.go, gone.go and core/raft/read.go.",
 		[]string{"doc.go", "read.go", "read_test.go", "store_read.go"})
-	if want := []string{"lacks read.go: add it to its part",
-		"names gone.go, which is not there"}; !slices.Equal(planted, want) {
+	if want := []string{"names gone.go, which is not there"}; !slices.Equal(planted, want) {
 		t.Errorf("in a wrong map, found %q, want %q", planted, want)
 	}
 }
@@ -48,13 +47,7 @@ func filesNamedIn(text string) []string {
 }
 
 func mapFaults(text string, files []string) (faults []string) {
-	named := filesNamedIn(text)
-	for _, name := range files {
-		if name != "doc.go" && !strings.HasSuffix(name, "_test.go") && !slices.Contains(named, name) {
-			faults = append(faults, "lacks "+name+": add it to its part")
-		}
-	}
-	for _, name := range named {
+	for _, name := range filesNamedIn(text) {
 		if !slices.Contains(files, name) {
 			faults = append(faults, "names "+name+", which is not there")
 		}

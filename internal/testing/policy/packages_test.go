@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io"
 	"io/fs"
 	"log"
@@ -84,6 +85,43 @@ func goList(t *testing.T, args ...string) []pkg {
 		list = append(list, p)
 	}
 }
+
+// checkedPackage is a package's source with its types, and without its tests.
+type checkedPackage struct {
+	fset       *token.FileSet
+	files      []*ast.File
+	pkg        *types.Package
+	uses       map[*ast.Ident]types.Object
+	selections map[*ast.SelectorExpr]*types.Selection
+}
+
+// typeCheck loads the package in a directory. It appends the planted code to the files that it is listed for.
+func typeCheck(t *testing.T, dir string, planted map[string]string) checkedPackage {
+	t.Helper()
+	c := checkedPackage{fset: token.NewFileSet(), uses: map[*ast.Ident]types.Object{},
+		selections: map[*ast.SelectorExpr]*types.Selection{}}
+	p := goList(t, "./"+dir)[0]
+	for _, name := range p.GoFiles {
+		text, err := os.ReadFile(filepath.Join(p.Dir, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f, err := parser.ParseFile(c.fset, name, string(text)+planted[name], parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.files = append(c.files, f)
+	}
+	conf := types.Config{Importer: exports(t, p.Imports...)}
+	var err error
+	c.pkg, err = conf.Check(p.ImportPath, c.fset, c.files, &types.Info{Uses: c.uses, Selections: c.selections})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func (c checkedPackage) fileAt(pos token.Pos) string { return c.fset.Position(pos).Filename }
 
 // ours are the packages of the module by their name in it.
 func ours(t *testing.T) (module string, byName map[string]pkg) {

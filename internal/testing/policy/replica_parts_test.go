@@ -2,12 +2,8 @@ package policy
 
 import (
 	"fmt"
-	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,38 +46,12 @@ func TestReplicaPartBansBite(t *testing.T) {
 }
 
 // replicaCode is core/replica with its types.
-type replicaCode struct {
-	fset *token.FileSet
-	pkg  *types.Package
-	uses map[*ast.Ident]types.Object
-}
+type replicaCode struct{ checkedPackage }
 
-// loadReplica appends the planted code to the files that it is listed for.
 func loadReplica(t *testing.T, planted map[string]string) replicaCode {
 	t.Helper()
-	c := replicaCode{fset: token.NewFileSet(), uses: map[*ast.Ident]types.Object{}}
-	p := goList(t, "./core/replica")[0]
-	var files []*ast.File
-	for _, name := range p.GoFiles {
-		text, err := os.ReadFile(filepath.Join(p.Dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		f, err := parser.ParseFile(c.fset, name, string(text)+planted[name], 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = append(files, f)
-	}
-	conf := types.Config{Importer: exports(t, p.Imports...)}
-	var err error
-	if c.pkg, err = conf.Check(p.ImportPath, c.fset, files, &types.Info{Uses: c.uses}); err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return replicaCode{typeCheck(t, "core/replica", planted)}
 }
-
-func (c replicaCode) fileAt(pos token.Pos) string { return c.fset.Position(pos).Filename }
 
 // field gives a field of a struct, or nil.
 func (c replicaCode) field(of, name string) types.Object {
@@ -127,10 +97,10 @@ func (c replicaCode) faults(doc string) (faults []string) {
 
 func (c replicaCode) faultsOfPart(state, section string, common []string) (faults []string) {
 	report := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
-	files := filesNamedIn(section)
+	prefix := strings.TrimSuffix(filesNamedIn(section)[0], ".go")
 	entries := listedAs("Entry points", section)
 	fields := listedAs("Uses", section)
-	inside := func(pos token.Pos) bool { return slices.Contains(files, c.fileAt(pos)) }
+	inside := func(pos token.Pos) bool { return hasFilePrefix(c.fileAt(pos), prefix) }
 	for method := range c.pkg.Scope().Lookup("Machine").Type().(*types.Named).Methods() {
 		if inside(method.Pos()) {
 			report("%s declares Machine.%s: make it a method of %s", c.fileAt(method.Pos()), method.Name(), state)
