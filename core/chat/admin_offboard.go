@@ -97,7 +97,7 @@ func (c Offboard) apply(s *State, x execution) {
 		x.out.Result.Discarded = s.schedules.holdLeaversBotItems(x, a, to)
 	}
 	if s.level >= LevelRevocationTable {
-		c.revokeAndHandOver(&s.revocations, x, a, to)
+		c.revokeAndHandOver(s, x, a, to)
 	}
 	s.dismissFromWarningRooms(x)
 	s.userGroups.removeAccount(x.at, a, x.out)
@@ -106,8 +106,8 @@ func (c Offboard) apply(s *State, x execution) {
 
 // revokeAndHandOver stops what a departing user knows, and gives the webhooks that the user holds to a successor, who
 // may be nil.
-func (c Offboard) revokeAndHandOver(cs *Revocations, x execution, leaver, successor *account) {
-	cs.s.bots.endHooks(func(p *program) bool { return c.EndHooks && p.isHeldBy(leaver) })
+func (c Offboard) revokeAndHandOver(s *State, x execution, leaver, successor *account) {
+	s.bots.endHooks(func(p *program) bool { return c.EndHooks && p.isHeldBy(leaver) })
 	r := revocation{event: OnDeparture, account: leaver}
 	if c.KeepHooks {
 		r.kinds |= kindsOf(HookCredential)
@@ -115,14 +115,14 @@ func (c Offboard) revokeAndHandOver(cs *Revocations, x execution, leaver, succes
 	if c.KeepTokens {
 		r.kinds |= kindsOf(BotCredential)
 	}
-	for _, st := range cs.depart(x, r) {
+	for _, st := range s.revocations.depart(x, r) {
 		if st.verdict == optedOut {
-			cs.entrust(cs.s.bots.find(UID(st.id)), leaver)
+			s.revocations.entrust(s.bots.find(UID(st.id)), leaver)
 		}
 	}
-	for p := range cs.s.bots.each {
+	for p := range s.bots.each {
 		if p.isHook() && p.isHeldBy(leaver) && successor != nil {
-			cs.s.bots.setResponsibleUser(p, successor.uid)
+			s.bots.setResponsibleUser(p, successor.uid)
 		}
 	}
 }

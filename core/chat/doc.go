@@ -33,9 +33,9 @@
 // other files call its methods. TestFeaturesOwnTheirFields in internal/testing/policy checks this and lists the
 // exceptions. Records such as account, room and file are passed between features, and the test doesn't cover them.
 //
-// To add a feature, declare its type in FEATURE.go, add a field to State and set its pointer in State.empty. Its
-// commands are listed in command.go and its tables in tables.go, which is how encoding, storage, salvage and the
-// deletion of an account reach them.
+// To add a feature, declare its type in a file with the feature's name, add a field to State and set its pointer in
+// State.empty. Its commands are listed in command.go and its tables in tables.go, which is how encoding, storage,
+// salvage and the deletion of an account reach them.
 //
 // These prefixes need an explanation:
 //
