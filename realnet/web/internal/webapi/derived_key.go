@@ -41,7 +41,7 @@ func keyOfChange(s *chat.State, token chat.InviteHash, c hookformat.Change) chat
 	for last := uint64(0); ; {
 		previous := last
 		for _, state := range c.States {
-			if _, index := s.FindPost(token, keyAfter(previous, state)); index > last {
+			if _, index := s.Bots().FindPost(token, keyAfter(previous, state)); index > last {
 				last = index
 				key = keyAfter(index, c.State)
 				if state == c.State {
