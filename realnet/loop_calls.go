@@ -164,7 +164,7 @@ func (s *Server) hasAuditRecord(ctx context.Context, after uint64, matches func(
 		return false, err
 	}
 	for before := uint64(math.MaxInt64); before > after; {
-		page, err := s.store.Rows([]row.Range{chat.ActionRange(before, 500)})
+		page, err := s.store.Rows([]row.Range{chat.AuditLogRange(before, 500)})
 		if err != nil {
 			return false, status.Errorf(codes.Internal, "read the audit log: %v", err)
 		}

@@ -17,7 +17,7 @@ import (
 //
 // The blocked account's messages in rooms are still delivered, but do not mention or notify the blocking user.
 
-// maxBlocked is the default of the max-blocked limit.
+// maxBlocked is the default number of accounts that one user may block (the max-blocked setting).
 const maxBlocked = 1000
 
 // Block keeps an account's future direct messages out of the caller's feed until Unblock.
@@ -132,8 +132,8 @@ func (s *State) Blocked(uid UID) []string {
 	return names
 }
 
-// Blocks are stored in the setting table, like the feature level, so that stores of all versions have the same tables.
-// A row's name is blockPrefix followed by both UIDs in fixed-width hexadecimal, which sorts numerically. Its value is
+// Each blocked user is stored as a row of the setting table, so that the stores of all versions have the same tables.
+// The row's name is blockPrefix followed by both UIDs in fixed-width hexadecimal, which sorts numerically. Its value is
 // 1.
 const blockPrefix = "block:"
 
@@ -141,7 +141,7 @@ func blockRow(a, other UID) row.Row {
 	return settingRow(fmt.Sprintf("%s%016x:%016x", blockPrefix, uint64(a), uint64(other)), 1)
 }
 
-func isBlock(r row.Row) bool {
+func isBlockRow(r row.Row) bool {
 	return len(r.Values) == len(settingTable.Columns) && strings.HasPrefix(settingName(r), blockPrefix)
 }
 
@@ -161,10 +161,10 @@ func (s *State) flushBlocks(eff []row.Effect) []row.Effect {
 	return eff
 }
 
-// splitBlocks separates the block rows, which sort first, from the other setting rows.
+// splitBlocks separates the setting rows that record blocked users, which sort first, from the other rows.
 func splitBlocks(settings []row.Row) (blocks, rest []row.Row) {
 	for i, r := range settings {
-		if isBlock(r) {
+		if isBlockRow(r) {
 			blocks = append(blocks, r)
 		} else {
 			rest = append(rest, settings[i])
@@ -173,7 +173,7 @@ func splitBlocks(settings []row.Row) (blocks, rest []row.Row) {
 	return blocks, rest
 }
 
-// loadBlocks loads the block rows. The accounts must already be loaded.
+// loadBlocks loads the rows that record blocked users. The accounts must already be loaded.
 func (s *State) loadBlocks(rows []row.Row) error {
 	for i, r := range rows {
 		var pair [2]uint64

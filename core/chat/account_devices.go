@@ -21,8 +21,8 @@ type Device struct {
 }
 
 // Devices lists the devices of the named account, most recent sign-in first. asker is a signed-in device, or nil for an
-// operator. An empty name means the asker's account. Fenced devices are omitted, because they need the password to
-// continue.
+// operator. An empty name means the asker's account. Devices that were locked out when another took over the account
+// are omitted, because they need the password to continue.
 func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, list []Device, code Code) {
 	var caller *device
 	if asker != nil {
@@ -30,7 +30,7 @@ func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, 
 			return "", nil, Fenced
 		}
 	}
-	a, code := s.deviceOwner(caller, name)
+	a, code := s.findDeviceOwner(caller, name)
 	if code != OK {
 		return "", nil, code
 	}
@@ -43,9 +43,9 @@ func (s *State) Devices(asker *DeviceID, name string, now int64) (owner string, 
 	return a.name, list, OK
 }
 
-// deviceOwner resolves the account whose devices the caller wants to list or sign out, and checks permission. caller is
-// nil for an operator.
-func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
+// findDeviceOwner resolves the account whose devices the caller wants to list or sign out, and checks permission.
+// caller is nil for an operator.
+func (s *State) findDeviceOwner(caller *device, name string) (*account, Code) {
 	a := s.names[chars.Fold(name)]
 	switch {
 	case caller != nil && (name == "" || a == caller.owner):
@@ -58,9 +58,9 @@ func (s *State) deviceOwner(caller *device, name string) (*account, Code) {
 	return a, OK
 }
 
-// EndDevices signs out one device of an account, or all except the caller. Result.Discarded counts the unfenced devices
-// among them, and from feature level 14 on those that were signed in from them. An unknown device is not an error,
-// so the command is idempotent. A device signs itself out with Logout.
+// EndDevices signs out one device of an account, or all except the caller. Result.Discarded counts those that had not
+// already been locked out by a takeover, and from feature level 14 on also the devices that were signed in from them.
+// An unknown device is not an error, so the command is idempotent. A device signs itself out with Logout.
 type EndDevices struct {
 	// Name is empty for the caller's own account. Only administrators and operators may name another account.
 	Name   string
@@ -83,7 +83,7 @@ func (c EndDevices) fields(v *codec.Visitor) Command {
 }
 
 func (c EndDevices) apply(s *State, x execution) {
-	a, code := s.deviceOwner(x.device, c.Name)
+	a, code := s.findDeviceOwner(x.device, c.Name)
 	if code == OK && !c.All && x.device != nil && c.Device == x.id {
 		code = Yourself
 	}
@@ -92,25 +92,27 @@ func (c EndDevices) apply(s *State, x execution) {
 		return
 	}
 	x.out.Result.UID = a.uid
-	r := s.revocations.planIfNeeded(c.revocation(s, a, x.device)) // while the devices' records still exist
+	r := s.revocations.planIfNeeded(c.revocation(s, a, x.device)) // plan before the sign-out deletes the devices' records
 	for _, d := range slices.Clone(a.devices) {
 		if d != x.device && (c.All || d.id == c.Device) {
 			x.out.Result.Discarded += bit(!s.fenced(d))
-			s.endDevice(x.at, d, x.signOutActor(a), x.out)
+			s.endDevice(x.at, d, x.describeSignOutActor(a), x.out)
 		}
 	}
 	revokes := len(x.out.Closed) > 0 || (c.All && s.level >= levelRevocation)
-	if a.uid != x.by() && revokes {
+	if a.uid != x.callerUID() && revokes {
 		x.out.Name = a.name
 	}
-	// Also revoke the pending sign-in grants, or an attacker could return with one that the signed-out device created.
+	// Also revoke pending device approvals and single-use passwords, or an attacker could sign in again with one that
+	// the signed-out device created.
 	if c.All || len(x.out.Closed) > 0 {
 		s.auth.endGrants(a)
 		s.revocations.carryOut(x, r)
 	}
 }
 
-// revocation returns what the command distrusts. A bot's devices all act with the same token.
+// revocation returns which devices the command treats as compromised. For a bot that is all of them, because they share
+// one token.
 func (c EndDevices) revocation(s *State, a *account, caller *device) revocation {
 	r := distrustOthers(OnSignOut, a, caller, c.Keep)
 	if d := s.devices[c.Device]; !c.All && !a.program && d != nil && d.owner == a {
@@ -129,8 +131,8 @@ func (c EndDevices) audit(out *Outcome) string {
 	return fmt.Sprintf("ended the device %x of %s", c.Device[:4], out.Name) + c.Keep.auditSuffix()
 }
 
-// signOutActor describes the caller to a device of a, completing the phrase "signed out by".
-func (x execution) signOutActor(a *account) string {
+// describeSignOutActor names the caller for a device of account a, as in "signed out by an operator".
+func (x execution) describeSignOutActor(a *account) string {
 	switch {
 	case x.device == nil:
 		return "an operator"
@@ -148,7 +150,7 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	if !s.fenced(d) {
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: DeviceClosed, By: by})
 	}
-	for len(s.ended) >= s.sizes.KeptEndings || (len(s.ended) > 0 && at.Time-s.ended[0].time >= endedDeviceTTLNs) {
+	for len(s.ended) >= s.sizes.KeptEndings || (len(s.ended) > 0 && at.Time-s.ended[0].signOutTime >= endedDeviceTTLNs) {
 		s.touchRow(endedDeviceTable, s.ended[0].key)
 		s.ended = s.ended[1:]
 	}
@@ -158,15 +160,15 @@ func (s *State) endDevice(at Stamp, d *device, by string, out *Outcome) {
 	s.remove(d, out)
 }
 
-func (s *State) endAllDevices(at Stamp, a *account, by string, out *Outcome) {
+func (s *State) signOutAllDevices(at Stamp, a *account, by string, out *Outcome) {
 	for _, d := range slices.Clone(a.devices) {
 		s.endDevice(at, d, by, out)
 	}
 }
 
-// endOtherDevices signs out all devices but the caller when an account gets a stronger authentication method. It does
+// signOutOtherDevices signs out all devices but the caller when an account gets a stronger authentication method. It does
 // nothing below feature level 13.
-func (s *State) endOtherDevices(x execution, a *account, by string) {
+func (s *State) signOutOtherDevices(x execution, a *account, by string) {
 	for _, d := range slices.Clone(a.devices) {
 		if d.id != x.id && s.level >= levelRevocation {
 			s.endDevice(x.at, d, by, x.out)
@@ -177,11 +179,11 @@ func (s *State) endOtherDevices(x execution, a *account, by string) {
 // endedDevice is a tombstone that records who signed out a device. Its key is the log index and the device's position
 // among those that the entry signed out.
 type endedDevice struct {
-	key   rowKey
-	owner UID
-	time  int64
-	id    DeviceID
-	by    string
+	key         rowKey
+	owner       UID
+	signOutTime int64
+	id          DeviceID
+	signedOutBy string
 }
 
 const (
@@ -192,9 +194,9 @@ const (
 // SignedOutBy returns who signed out a device, like Ending.By. It returns "" if that is unknown or happened a week or more
 // ago.
 func (s *State) SignedOutBy(dev DeviceID, now int64) string {
-	for i := len(s.ended) - 1; i >= 0 && now-s.ended[i].time < endedDeviceTTLNs; i-- {
+	for i := len(s.ended) - 1; i >= 0 && now-s.ended[i].signOutTime < endedDeviceTTLNs; i-- {
 		if s.ended[i].id == dev {
-			return s.ended[i].by
+			return s.ended[i].signedOutBy
 		}
 	}
 	return ""
@@ -211,9 +213,9 @@ func (e *endedDevice) columns(c *columnVisitor) {
 	c.number("entry", &e.key[0])
 	c.number("place", &e.key[1])
 	c.number("account", &e.owner)
-	c.number("time", &e.time)
+	c.number("time", &e.signOutTime)
 	c.array("device", e.id[:])
-	c.text("ended_by", &e.by)
+	c.text("ended_by", &e.signedOutBy)
 }
 
 var endedDeviceState = &table{
@@ -248,7 +250,7 @@ func (s *State) loadEndedDevice(v []row.Value) error {
 	var e endedDevice
 	idFits := readRow(v, &e)
 	i, found := slices.BinarySearchFunc(s.ended, e.key, compareEndedDevice)
-	if found || !s.byUID(e.owner).isLiving() || !idFits || len(e.by) > 2*maxLabel {
+	if found || !s.byUID(e.owner).isLiving() || !idFits || len(e.signedOutBy) > 2*maxLabel {
 		return fmt.Errorf("no living account %d whose device entry %d can have ended", e.owner, e.key[0])
 	}
 	s.ended = slices.Insert(s.ended, i, e)

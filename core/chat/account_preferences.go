@@ -17,9 +17,9 @@ type Choice struct{ Key, Value string }
 
 // The limits on an account's preferences.
 const (
-	MaxChoices     = 1000
-	maxChoiceKey   = 48 // bytes
-	maxChoiceValue = 32
+	MaxChoices              = 1000
+	maxPreferenceKeyBytes   = 48 // bytes
+	maxPreferenceValueBytes = 32
 )
 
 // The errors for setting a user preference with SetChoice.
@@ -33,7 +33,7 @@ const (
 )
 
 func (c Choice) wellFormed() bool {
-	return c.Key != "" && len(c.Key) <= maxChoiceKey && len(c.Value) <= maxChoiceValue &&
+	return c.Key != "" && len(c.Key) <= maxPreferenceKeyBytes && len(c.Value) <= maxPreferenceValueBytes &&
 		chars.PrintableASCII(strings.ReplaceAll(c.Key+c.Value, " ", ""))
 }
 
@@ -43,7 +43,7 @@ type storedChoice struct {
 	Choice
 }
 
-func compareChoice(c *storedChoice, entry uint64) int { return cmp.Compare(c.entry, entry) }
+func comparePreference(c *storedChoice, entry uint64) int { return cmp.Compare(c.entry, entry) }
 
 // SetChoice sets one of the caller's preferences, or removes it if Value is empty. Other keys are unaffected, so
 // devices do not overwrite each other's changes.
@@ -60,7 +60,7 @@ func (c SetChoice) fields(v *codec.Visitor) Command {
 
 func (c SetChoice) apply(s *State, x execution) {
 	a := x.caller()
-	switch old := a.choice(c.Key); {
+	switch old := a.preference(c.Key); {
 	case !Choice(c).wellFormed():
 		x.out.Result.Code = BadChoice
 	case old.Value == c.Value:
@@ -68,14 +68,14 @@ func (c SetChoice) apply(s *State, x execution) {
 		x.out.Result.Code = TooManyChoices
 	default:
 		entry := cmp.Or(old.entry, x.at.Index)
-		a.putChoice(entry, Choice(c))
-		s.touchRow(choiceTable, rowKey{uint64(a.uid), entry})
+		a.putPreference(entry, Choice(c))
+		s.touchRow(preferenceTable, rowKey{uint64(a.uid), entry})
 		x.out.notifyChanged(a)
 	}
 }
 
-// choice returns the preference with this key, or the zero value.
-func (a *account) choice(key string) storedChoice {
+// preference returns the preference with this key, or the zero value.
+func (a *account) preference(key string) storedChoice {
 	for _, c := range a.extras().choices {
 		if c.Key == key {
 			return *c
@@ -84,14 +84,14 @@ func (a *account) choice(key string) storedChoice {
 	return storedChoice{}
 }
 
-func (a *account) putChoice(entry uint64, c Choice) {
+func (a *account) putPreference(entry uint64, c Choice) {
 	e := a.editExtras()
-	if lookup(e.choices, entry, compareChoice) != nil {
-		e.choices = without(e.choices, entry, compareChoice)
+	if lookup(e.choices, entry, comparePreference) != nil {
+		e.choices = without(e.choices, entry, comparePreference)
 	}
 	if c.Value != "" {
 		e.choices = insert(e.choices, &storedChoice{entry, Choice{strings.Clone(c.Key), strings.Clone(c.Value)}},
-			entry, compareChoice)
+			entry, comparePreference)
 	}
 }
 
@@ -103,18 +103,18 @@ func (s *State) Preferences(uid UID) (list []Choice) {
 	return list
 }
 
-var choiceTable = &row.Table{
+var preferenceTable = &row.Table{
 	Name: "choice", Key: 2, Hot: true, Later: true,
-	Columns: columnsOf(new(ownedChoice)),
+	Columns: columnsOf(new(preferenceRow)),
 }
 
-// ownedChoice is a row of choiceTable.
-type ownedChoice struct {
+// preferenceRow is a row of preferenceTable.
+type preferenceRow struct {
 	account UID
 	storedChoice
 }
 
-func (v *ownedChoice) columns(c *columnVisitor) {
+func (v *preferenceRow) columns(c *columnVisitor) {
 	c.number("account", &v.account)
 	c.number("entry", &v.entry)
 	c.text("name", &v.Key)
@@ -123,16 +123,16 @@ func (v *ownedChoice) columns(c *columnVisitor) {
 
 var choiceState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
-	Table: choiceTable, check: checkedElsewhere,
-	loadRow: (*State).loadChoice, level: Upkeep,
+	Table: preferenceTable, check: checkedElsewhere,
+	loadRow: (*State).loadPreference, level: Upkeep,
 	forget: func(s *State, d deletion) {
 		for _, c := range slices.Backward(d.account.extras().choices) {
-			s.touchRow(choiceTable, rowKey{uint64(d.account.uid), c.entry})
-			d.account.putChoice(c.entry, Choice{})
+			s.touchRow(preferenceTable, rowKey{uint64(d.account.uid), c.entry})
+			d.account.putPreference(c.entry, Choice{})
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if c := lookup(s.byUID(UID(key[0])).extras().choices, key[1], compareChoice); c != nil {
+		if c := lookup(s.byUID(UID(key[0])).extras().choices, key[1], comparePreference); c != nil {
 			return c.row(UID(key[0])), true
 		}
 		return row.Row{}, false
@@ -147,17 +147,17 @@ var choiceState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (c *storedChoice) row(uid UID) row.Row { return rowOf(choiceTable, &ownedChoice{uid, *c}) }
+func (c *storedChoice) row(uid UID) row.Row { return rowOf(preferenceTable, &preferenceRow{uid, *c}) }
 
-func (s *State) loadChoice(v []row.Value) error {
-	var stored ownedChoice
+func (s *State) loadPreference(v []row.Value) error {
+	var stored preferenceRow
 	readRow(v, &stored)
 	a := s.byUID(stored.account)
 	c := stored.Choice
 	isChoice := int64(stored.entry) > 0 && c.wellFormed() && c.Value != ""
-	if !a.isLiving() || !isChoice || a.choice(c.Key).entry != 0 {
+	if !a.isLiving() || !isChoice || a.preference(c.Key).entry != 0 {
 		return fmt.Errorf("account %d cannot have the choice of entry %d", stored.account, stored.entry)
 	}
-	a.putChoice(stored.entry, c)
+	a.putPreference(stored.entry, c)
 	return nil
 }

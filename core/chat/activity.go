@@ -9,11 +9,12 @@ import (
 	"parley/core/row"
 )
 
-// A message's activity consists of its reactions (activity_reaction.go), its pin and the thread that starts at it
-// (activity_replies.go). It is stored as one cold row, so it uses no memory, and readers fetch it together with edits.
+// A message's activity consists of its reactions (activity_activity_reaction.go), its pin and the thread that starts at
+// it (activity_activity_replies.go). It is stored as one database row that is not kept in memory, and readers fetch it
+// together with edits.
 //
-// Apply cannot read rows. The leader therefore passes the current row as evidence, and proposes only one command per
-// message at a time (see core/replica/evidence.go).
+// Apply cannot read the database. The leader therefore attaches the current row to the log entry (see Evidence), and
+// proposes only one command per message at a time (see core/replica/evidence.go).
 
 // Activity contains the reactions, pin and thread summary of a message, as one account sees them.
 type Activity struct {
@@ -50,7 +51,7 @@ type StoredActivity struct {
 	Conversation ConversationID
 	Seq          uint64
 	Message      uint64 // log index of the message
-	Bytes        string // the encoded activity, as passed in Evidence.Activity
+	Bytes        string // the encoded reactions, pin and thread summary
 
 	activity activity
 }
@@ -60,7 +61,7 @@ type StoredActivity struct {
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
 	shown := &Activity{Changed: a.changed,
-		Reactions: s.showReactions(viewer, s.erasure.withoutErased(a.reactions), s.sizes.ShownReactors)}
+		Reactions: s.showReactions(viewer, s.erasure.withoutErasedReactions(a.reactions), s.sizes.ShownReactors)}
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}
@@ -70,18 +71,18 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 
 // AllReactions returns a message's reactions with the names of all users who reacted.
 func (s *State) AllReactions(viewer UID, stored *StoredActivity) []Reaction {
-	return s.showReactions(viewer, s.erasure.withoutErased(stored.activity.reactions), MaxTotalReactions)
+	return s.showReactions(viewer, s.erasure.withoutErasedReactions(stored.activity.reactions), MaxTotalReactions)
 }
 
 // activityTarget is the message whose reactions, pin or thread a command changes, together with the caller's view of
 // its conversation.
 type activityTarget struct {
 	view
-	message  *Message
-	activity        // the activity as modified by the command
-	stored   string // encoding in the stored row; empty if there is no row
-	// originalEncoding is the encoded activity before the command changed it, but after erased content was pruned.
-	// Comparing with it shows whether anything needs saving.
+	message        *Message
+	activity              // the reactions, pin and thread summary, as modified by the command
+	storedEncoding string // encoding in the stored row; empty if there is no row
+	// originalEncoding is the encoding of the reactions, pin and thread summary before the command changed them, but
+	// after erased content was removed. Comparing with it shows whether anything needs saving.
 	originalEncoding string
 }
 
@@ -98,7 +99,7 @@ func (s *State) findActivityTarget(x execution, in Where, seq uint64) (*activity
 	if !x.evidence.hasMessage(v.thread, seq) {
 		return nil, Retry
 	}
-	return s.targetFromEvidence(v, x.evidence), OK
+	return s.newActivityTarget(v, x.evidence), OK
 }
 
 // hasMessage reports whether the data that the leader attached to the log entry contains message seq of the
@@ -109,22 +110,22 @@ func (ev Evidence) hasMessage(c *conversation, seq uint64) bool {
 	return ev.Message != nil && ev.Message.Conversation == c.id && ev.Message.Seq == seq && err == nil
 }
 
-// targetFromEvidence builds an activityTarget from the message and activity row that the leader attached to the log
+// newActivityTarget builds an activityTarget from the message and activity row that the leader attached to the log
 // entry. The caller must have validated them with hasMessage.
-func (s *State) targetFromEvidence(v view, ev Evidence) *activityTarget {
+func (s *State) newActivityTarget(v view, ev Evidence) *activityTarget {
 	a, _ := decodeActivity(ev.Activity)
-	a = s.erasure.prunedActivity(a, s.erasure.ownerOf(ev.Message))
+	a = s.erasure.withoutErasedActivity(a, s.erasure.ownerOf(ev.Message))
 	return &activityTarget{v, ev.Message, a, ev.Activity, string(a.appendTo(nil))}
 }
 
-// findWritableTarget is like findActivityTarget, for a change that other users see. It fails if the room is archived,
+// findWritableMessage is like findActivityTarget, for a change that other users see. It fails if the room is archived,
 // the caller blocks the other user, or the message was deleted.
-func (s *State) findWritableTarget(x execution, in Where, seq uint64) (*activityTarget, Code) {
+func (s *State) findWritableMessage(x execution, in Where, seq uint64) (*activityTarget, Code) {
 	sub, code := s.findActivityTarget(x, in, seq)
 	if code != OK {
 		return nil, code
 	}
-	return sub, cmp.Or(sub.refuseWriting(), s.edits.refuseUnsent(x.evidence))
+	return sub, cmp.Or(sub.refuseIfReadOnly(), s.edits.refuseIfDeleted(x.evidence))
 }
 
 // saveActivity writes a message's reactions, pin and thread summary, and their index rows, if the command has changed
@@ -133,7 +134,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 	if string(sub.activity.appendTo(nil)) == sub.originalEncoding {
 		return
 	}
-	before, _ := decodeActivity(sub.stored) // already validated by hasMessage
+	before, _ := decodeActivity(sub.storedEncoding) // already validated by hasMessage
 	msg := sub.message
 	out := x.out
 	sub.changed = x.at.Index
@@ -141,17 +142,17 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 	out.Activity = stored
 	out.Actor = sub.viewer.uid
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()})
-	if sub.stored == "" {
+	if sub.storedEncoding == "" {
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: stored.keyRow()})
 	}
-	out.Effects = appendDifference(out.Effects, before.indexRows(msg), sub.indexRows(msg))
+	out.Effects = appendRowChanges(out.Effects, before.indexRows(msg), sub.indexRows(msg))
 	s.threadIndex.update(x, msg, &before, &sub.activity)
 	s.markActive(sub.thread)
 	s.imports.cacheActivity(msg, stored.Bytes)
 }
 
-// indexRows returns the index rows (followed threads and pins) for a message with this activity, sorted as
-// appendDifference requires.
+// indexRows returns the rows that put a message on the pin list and on its followers' thread lists. They are sorted as
+// appendRowChanges requires.
 func (a *activity) indexRows(msg *Message) []row.Row {
 	rows := a.followedRows(msg)
 	if a.pinnedBy != 0 {
@@ -160,9 +161,9 @@ func (a *activity) indexRows(msg *Message) []row.Row {
 	return rows
 }
 
-// appendDifference appends the puts and deletes that turn one sorted list of rows into another. Rows with equal keys
+// appendRowChanges appends the puts and deletes that turn one sorted list of rows into another. Rows with equal keys
 // are assumed to be equal.
-func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effect {
+func appendRowChanges(effects []row.Effect, before, after []row.Row) []row.Effect {
 	compare := func(a, b row.Row) int {
 		return cmp.Or(cmp.Compare(a.Table.Name, b.Table.Name), row.CompareKeys(a.Table, a.Values, b.Values))
 	}
@@ -179,9 +180,9 @@ func appendDifference(effects []row.Effect, before, after []row.Row) []row.Effec
 	return effects
 }
 
-// Readers returns the members of a conversation who may read message seq, and so should be told when the account "of"
-// changes it. In a direct conversation, a member who blocks that account is omitted.
-func (s *State) Readers(id ConversationID, seq uint64, of UID) (list []UID) {
+// ReadersOfMessage returns the members of a conversation who may read message seq, and so should be told when it
+// changes. In a direct conversation, it omits a member who has blocked the account that made the change.
+func (s *State) ReadersOfMessage(id ConversationID, seq uint64, of UID) (list []UID) {
 	if r := s.rooms.byID(id); r != nil {
 		for _, m := range r.members {
 			if m.first() <= seq {
@@ -214,7 +215,7 @@ func (a *activity) fields(v *codec.Visitor) {
 	a.threadOfReplies.fields(v)
 }
 
-// decodeActivity decodes an activity. An empty string stands for a message without an activity row.
+// decodeActivity decodes a message's reactions, pin and thread summary. An empty string means that it has none.
 func decodeActivity(bytes string) (activity, error) {
 	if bytes == "" {
 		return activity{}, nil
@@ -230,14 +231,14 @@ var (
 		Name: "activity", Key: 2, Later: true,
 		Columns: columnsOf(new(StoredActivity)),
 	}
-	// activityKeyTable duplicates the keys of activityTable. Most messages have no activity, so a reader could not
-	// otherwise detect a lost row.
+	// activityKeyTable duplicates the keys of activityTable. Most messages have no row there, so a reader could not
+	// otherwise tell that a row was lost to corruption.
 	activityKeyTable = &row.Table{Name: "activity_key", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq")}
 
 	activityState = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnActivity,
-		salvage: (*mender).activities, restore: restoresAsInBackup}
-	// Key rows are rebuilt when the activities are salvaged.
+		salvage: (*mender).salvageActivities, restore: restoresAsInBackup}
+	// Recovery from a corrupt store rebuilds these rows from those of activityTable.
 	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
 		restore: restoresAsInBackup}
 )
@@ -275,8 +276,8 @@ func ActivityRanges(id ConversationID, from, to uint64) []row.Range {
 	return []row.Range{rows, keys}
 }
 
-// ActivitiesOf extracts the rows of ActivityRanges from a list and sorts them by message. It returns an error if a key
-// has no activity row.
+// ActivitiesOf decodes the reactions, pins and thread summaries among rows that were read for ActivityRanges, and sorts
+// them by message. It returns an error if a duplicated key shows that a row was lost.
 func ActivitiesOf(rows []row.Row) (list []StoredActivity, others []row.Row, err error) {
 	var wanted []row.Row
 	there := map[rowKey]bool{}
@@ -324,7 +325,7 @@ func (c Pin) fields(v *codec.Visitor) Command {
 }
 
 func (c Pin) apply(s *State, x execution) {
-	sub, code := s.findWritableTarget(x, c.In, c.Seq)
+	sub, code := s.findWritableMessage(x, c.In, c.Seq)
 	x.out.Result.Code = code
 	if code != OK {
 		return
@@ -348,11 +349,11 @@ var (
 func pinRow(msg *Message) row.Row { return rowOf(pinTable, new(msg.ref())) }
 
 // PinList returns the database range of the pinned messages that an account may read in a conversation, newest first.
-func PinList(in Summary) row.Range { return listRange(pinTable, uint64(in.ID), in.First) }
+func PinList(in Summary) row.Range { return messageListRange(pinTable, uint64(in.ID), in.First) }
 
-// Pins, files, mentions and followed threads are stored as lists in cold tables. A row's key is the list's owner and a
-// position in the list, and its last column is the log index of a message. A row does not grant access to that message,
-// so readers must check permissions.
+// Pins, files, mentions and followed threads are stored as lists in tables that are not kept in memory. A row's key is
+// the list's owner and a position in the list, and its last column is the log index of a message. A row does not grant
+// access to that message, so readers must check permissions.
 
 // messageRef identifies a message. Its columns start most rows that belong to one message.
 type messageRef struct {
@@ -369,12 +370,12 @@ func (v *messageRef) columns(c *columnVisitor) {
 
 func (m *Message) ref() messageRef { return messageRef{m.Conversation, m.Seq, m.Index} }
 
-func listRange(t *row.Table, owner, from uint64) row.Range {
+func messageListRange(t *row.Table, owner, from uint64) row.Range {
 	return row.Range{Table: t, Eq: int64(owner), From: int64(from), To: maxKey, Desc: true}
 }
 
-// DecodeListRow decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list and the
-// message's log index.
+// DecodeListRow decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list
+// and the message's log index.
 func DecodeListRow(r row.Row) (place, message uint64) {
 	return keyOf(r)[1], uint64(column(r, "message").Int)
 }

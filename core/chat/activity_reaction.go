@@ -37,7 +37,7 @@ func (c React) fields(v *codec.Visitor) Command {
 }
 
 func (c React) apply(s *State, x execution) {
-	sub, code := s.findWritableTarget(x, c.In, c.Seq)
+	sub, code := s.findWritableMessage(x, c.In, c.Seq)
 	isKnown := validEmoji(c.Emoji) || s.files.isCustomReaction(c.Emoji)
 	// An emoji already on the message is allowed, even if it was imported or has been removed.
 	if code == OK && !isKnown && sub.findReaction(c.Emoji) < 0 {
@@ -302,7 +302,7 @@ func (s *State) refuseChangedVotes(x execution, v view, body string) Code {
 	if x.at.Level < levelPolls {
 		return OK
 	}
-	target := s.targetFromEvidence(v, x.evidence)
+	target := s.newActivityTarget(v, x.evidence)
 	before := ballot(x.evidence.Text)
 	after := ballotOf(body)
 	for i := range maxPollOptions {

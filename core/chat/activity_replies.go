@@ -406,7 +406,7 @@ func (t *threadOfReplies) followedRows(root *Message) (rows []row.Row) {
 }
 
 // FollowedList selects the threads that an account follows, the one with the newest reply first.
-func FollowedList(uid UID) row.Range { return listRange(followedTable, uint64(uid), 0) }
+func FollowedList(uid UID) row.Range { return messageListRange(followedTable, uint64(uid), 0) }
 
 // ReplyRange selects the replies to root among messages from…to of a conversation.
 func ReplyRange(id ConversationID, root, from, to uint64) row.Range {

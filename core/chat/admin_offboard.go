@@ -68,7 +68,7 @@ func (c Offboard) fields(v *codec.Visitor) Command {
 func (c Offboard) apply(s *State, x execution) {
 	a := s.byUID(c.UID)
 	to := s.recipient(c.To)
-	if x.out.Result.Code = s.admin.refuseOffboard(x.by(), a, to, c); x.out.Result.Code != OK {
+	if x.out.Result.Code = s.admin.refuseOffboard(x.callerUID(), a, to, c); x.out.Result.Code != OK {
 		return
 	}
 	x.out.Result.UID = a.uid
@@ -261,7 +261,7 @@ func (ad *Admin) Belongings(asker UID, name string, now int64) (*Belongings, Cod
 			return o != a && ad.isActive(o)
 		}),
 		ResetLinks: s.auth.countOpenResetsBy(a.uid, now),
-		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isOpenGroup() }),
+		Groups:     count(a.rooms, func(m *membership) bool { return m.room.isActiveGroupDM() }),
 		Invites:    slices.DeleteFunc(s.invites.ListOpen(now), func(v OpenInvite) bool { return v.By != a.name }),
 	}
 	if seesAll {
@@ -305,8 +305,8 @@ func (ad *Admin) Belongings(asker UID, name string, now int64) (*Belongings, Cod
 	}
 	b.Scheduled = uint64(count(s.schedules.agenda(a.uid).due, (*scheduledItem).sends))
 	b.HeldItems = uint64(count(s.schedules.agenda(a.uid).items, (*scheduledItem).isInReview))
-	b.Address = s.mail.addedAddress(a)
-	b.AddressDevice = s.revocations.deviceOfCredential(a, addressID)
+	b.Address = s.mail.userAddedAddress(a)
+	b.AddressDevice = s.revocations.deviceThatProvedCredential(a, addressID)
 	b.Passkeys = len(a.factors().passkeys)
 	ad.listMemberships(b, a, by)
 	if seesAll {
@@ -324,7 +324,7 @@ func (r *room) hidesMembersFrom(asker *account) bool {
 func (ad *Admin) listMemberships(b *Belongings, a, asker *account) {
 	for _, m := range a.rooms {
 		switch r := m.room; {
-		case r.archived || r.isGroup():
+		case r.archived || r.isGroupDM():
 		case r.hidesMembersFrom(asker):
 			b.OtherRooms++
 		default:

@@ -215,7 +215,7 @@ var fates = []struct {
 		return w.stores(emailTable, "address", row.S("lea@example.org"))
 	}},
 	{"+++- ++- ---- --", "knower", "her address has knowers", func(w *leaver) bool {
-		return len(w.s.revocations.recordsOf(w.lea, AddressCredential)) > 0
+		return len(w.s.revocations.knowerRecordsOf(w.lea, AddressCredential)) > 0
 	}},
 	{"++++ ++- ---- --", "provider_doubt", "account", nil},
 	{"+++- ++- ---- --", "missed_message", "account", nil},

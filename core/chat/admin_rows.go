@@ -12,7 +12,7 @@ import (
 	"parley/core/row"
 )
 
-// Invites, roles and suspensions are stored in the setting table, like blocks, so that stores of all versions have the
+// Invites, roles and suspensions are stored as rows of the setting table, so that the stores of all versions have the
 // same tables. Numbers in row names are hexadecimal. Rows with the value 0 are omitted.
 const (
 	// An invite's row is named invitePrefix + "hash:creator:expiry". Its value packs the invite's counters as
@@ -36,20 +36,20 @@ func settingRow(name string, value int64) row.Row {
 
 func compareSettings(a, b row.Row) int { return strings.Compare(settingName(a), settingName(b)) }
 
-func flagRow(prefix string, uid UID, set bool) row.Row {
+func accountFlagRow(prefix string, uid UID, set bool) row.Row {
 	return settingRow(fmt.Sprintf("%s%016x", prefix, uint64(uid)), int64(bit(set)))
 }
 
-func (v *invite) name() string {
+func (v *invite) settingName() string {
 	return fmt.Sprintf("%s%x:%016x:%016x", invitePrefix, v.hash[:], uint64(v.by), uint64(v.expires))
 }
 
 func (v *invite) row() row.Row {
-	return settingRow(v.name(), int64(bit(v.guests)<<62|v.admins<<32|v.uses))
+	return settingRow(v.settingName(), int64(bit(v.createsGuests)<<62|v.admins<<32|v.uses))
 }
 
-// GenesisWithInvite returns the rows of Genesis plus the founding invite. The invite's first user becomes an
-// administrator, but from feature level 12 on only if the team has no administrator who can sign in.
+// GenesisWithInvite returns the initial rows of a new cluster, including its first invite. The first user of that
+// invite becomes an administrator, but from feature level 12 on only if the team has no administrator who can sign in.
 // settings.InviteOnly must be set.
 func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}
@@ -94,10 +94,10 @@ func (s *State) adminRows() (rows []row.Row) {
 	}
 	for _, a := range s.accounts {
 		if a.admin {
-			rows = append(rows, flagRow(rolePrefix, a.uid, true))
+			rows = append(rows, accountFlagRow(rolePrefix, a.uid, true))
 		}
 		if a.suspended {
-			rows = append(rows, flagRow(suspendedPrefix, a.uid, true))
+			rows = append(rows, accountFlagRow(suspendedPrefix, a.uid, true))
 		}
 	}
 	slices.SortFunc(rows, compareSettings)
@@ -189,20 +189,20 @@ func record(at Stamp, by string, cmd Command, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Insert, Row: r})
 }
 
-// countOf formats a count with its noun, such as "1 day" or "30 days".
-func countOf(n int64, noun string) string {
+// formatCount formats a count with its noun, such as "1 day" or "30 days".
+func formatCount(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// ActionRange selects the last n audit log records before a log index, newest first.
-func ActionRange(before uint64, n int) row.Range {
+// AuditLogRange selects the last n audit log records before a log index, newest first.
+func AuditLogRange(before uint64, n int) row.Range {
 	return row.Range{Table: actionTable, To: int64(before - 1), Desc: true, Limit: n}
 }
 
-// ActionOf decodes a row of an ActionRange.
+// ActionOf decodes a row of an AuditLogRange.
 func ActionOf(r row.Row) (a Action) {
 	readRow(r.Values, &a)
 	return a
@@ -226,7 +226,8 @@ var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: 
 
 // actorName returns the name under which the audit log records a device's command.
 func (ad *Admin) actorName(x execution) string {
-	if ad.s.level >= levelRevocation && x.device != nil { // a bot's command may have paused that bot
+	// Take the name from the account, because the command may have paused the calling bot.
+	if ad.s.level >= levelRevocation && x.device != nil {
 		return x.caller().name
 	}
 	return ad.s.Whoami(x.id).Name
@@ -291,9 +292,9 @@ func (c ByOperator) apply(s *State, x execution) {
 	}
 }
 
-// IsOperatorCommand reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply twice in a
-// row, because an operator retries it if there is no response. If it signs out devices, it must also be added to the
-// linearizability checker's model.
+// IsOperatorCommand reports whether a command may be wrapped in a ByOperator. Such a command must be safe to apply
+// twice in a row, because an operator retries it if there is no response. If it signs out devices, it must also be
+// added to the linearizability checker's model.
 func IsOperatorCommand(cmd Command) bool { return InfoOf(cmd).From.Any(FromOperators) }
 
 // OperatorSeq returns the number of the last operator command, or 0.

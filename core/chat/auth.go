@@ -14,13 +14,14 @@ type Auth struct {
 	passkeyOwners map[string]*account // by Passkey.Credential; looked up only
 }
 
-// Auth Auth returns the state of authentication.
+// Auth returns the state of authentication.
 func (s *State) Auth() *Auth { return &s.auth }
 
 // Way is an authentication method.
 type Way uint8
 
-// The authentication methods. The leader's shell verifies the first five and the last, and Apply verifies the others.
+// The authentication methods. The leader verifies the first five and the last before it proposes a command, and Apply
+// verifies the others.
 const (
 	ByPassword     Way = iota // also used for a bot's token, a sign-up and a reset link
 	ByProvider                // SSO
@@ -31,11 +32,10 @@ const (
 	ByRescue                  // an operator's rescue link; see CreateRescue
 	// ByFreshProof relies on the device having authenticated again recently, with a Prove command.
 	ByFreshProof
-	// BySinglePassword is a single-use password from CreateSinglePassword. Clients send it in an ordinary Login without
-	// naming this method.
+	// BySinglePassword is a single-use password from CreateSinglePassword. Clients send it like an ordinary password.
 	BySinglePassword
-	// ByNewFactor is the first code of a new app, or a new passkey (see AddFactor). An account without 2FA can sign in
-	// with it and its password.
+	// ByNewFactor is the first code of a newly enrolled authenticator app, or a new passkey (see AddFactor). An account
+	// without 2FA can sign in with it and its password.
 	ByNewFactor
 )
 
@@ -66,20 +66,20 @@ const (
 
 // checkMethod returns an error code unless an authentication method is strong enough for an account. For a sign-up,
 // the account is empty except for its role.
-func (au *Auth) checkMethod(a *account, way Way) Code {
+func (au *Auth) checkMethod(a *account, method Way) Code {
 	switch {
-	case a.program, way == ByRescue:
+	case a.program, method == ByRescue:
 		return OK
-	case au.s.sso.isLinked(a) && way == ByProvider:
+	case au.s.sso.isLinked(a) && method == ByProvider:
 		return OK
 	case au.s.sso.isLinked(a):
 		return CompanySignIn
-	case way == ByProvider:
+	case method == ByProvider:
 		// The identity provider's confirmation was obtained before SSO was turned off.
 		return NoProvider
-	case a.hasFactors() && !way.isFactor():
+	case a.hasFactors() && !method.isSecondFactor():
 		return CodeNeeded
-	case au.needsFactor(a) && !way.isFactor():
+	case au.requires2FA(a) && !method.isSecondFactor():
 		return FactorNeeded
 	case au.mustLink(a):
 		return LinkNeeded
@@ -87,10 +87,10 @@ func (au *Auth) checkMethod(a *account, way Way) Code {
 	return OK
 }
 
-// checkMethodBeforeLinking is checkMethod for the last authentication before an account is linked or gets its first
-// factor. It does not require the link or factor that is about to be added.
-func (au *Auth) checkMethodBeforeLinking(a *account, way Way) Code {
-	if code := au.checkMethod(a, way); code != LinkNeeded && code != FactorNeeded {
+// checkMethodBeforeLinking is like checkMethod, for an account that is about to be linked to SSO or to add its first
+// 2FA method. It does not require the link or method that is about to be added.
+func (au *Auth) checkMethodBeforeLinking(a *account, method Way) Code {
+	if code := au.checkMethod(a, method); code != LinkNeeded && code != FactorNeeded {
 		return code
 	}
 	return OK
@@ -102,7 +102,7 @@ func (au *Auth) refuseEntry(x execution, a *account) Code {
 	if code := au.refuseProof(x, a); code != OK {
 		return code
 	}
-	return au.checkMethod(a, au.originOf(x, a).way)
+	return au.checkMethod(a, au.originOf(x, a).method)
 }
 
 // refuseNewcomer returns an error code unless the caller's authentication method is strong enough to sign up. It checks
@@ -110,7 +110,7 @@ func (au *Auth) refuseEntry(x execution, a *account) Code {
 func (au *Auth) refuseNewcomer(x execution) Code {
 	blank := &account{}
 	if v := au.s.invites.byHash(x.evidence.Invite); v != nil {
-		blank.setProfile(profile{guest: v.guests})
+		blank.setProfile(profile{guest: v.createsGuests})
 	}
 	if code := au.refuseEntry(x, blank); code != LinkNeeded {
 		return code
@@ -123,20 +123,21 @@ func (au *Auth) mustLink(a *account) bool {
 	return isRequired && !a.program && !a.isGuest() && !au.s.sso.isLinked(a)
 }
 
-// noPassword is the password hash of a claimed account that has no password. No password matches it, and the account
-// does not count as unclaimed.
+// noPassword is the password hash of an account that is in use but has no password, such as an SSO account. No password
+// matches it. Unlike an empty hash, it does not let anyone claim the account.
 const noPassword = "$none$"
 
-// removeCredentials removes an account's password, factors and reset link, which would otherwise keep working after the
-// user has left the company.
+// removeCredentials removes an account's password, 2FA methods and reset link, which would otherwise keep working after
+// the user has left the company.
 func (au *Auth) removeCredentials(at Stamp, a *account) {
 	au.setCredential(at, a, noPassword)
 	au.dropFactors(a)
 	au.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
 }
 
-// setCredential sets an account's password hash. It also revokes the other ways to access the account: pending sign-in
-// grants, the email address that could claim it, SSO links and tokens, and emailed links.
+// setCredential sets an account's password hash. It also revokes the other ways to access the account: unused device
+// approvals, single-use passwords and rescue links, the email address that could claim it, SSO links and tokens, and
+// emailed links.
 func (au *Auth) setCredential(at Stamp, a *account, hash string) {
 	s := au.s
 	a.hash = hash
@@ -152,9 +153,9 @@ func (au *Auth) hasLocalCredential(a *account) bool {
 	return a.hash != noPassword || len(a.factors().passkeys) > 0
 }
 
-// LockedOut returns the sorted names of the users who cannot sign in without SSO. It omits users who are suspended or
-// were signed out by the provider, because they should not be offered another method.
-func (au *Auth) LockedOut() (names []string) {
+// UsersDependentOnSSO returns the sorted names of the users who cannot sign in without SSO. It omits users who are
+// suspended or were signed out by the provider, because they should not be offered another method.
+func (au *Auth) UsersDependentOnSSO() (names []string) {
 	for _, a := range au.s.byKey {
 		if l, _ := au.s.sso.storedLink(a.uid); !au.hasLocalCredential(a) && !a.suspended && !l.removed {
 			names = append(names, a.name)

@@ -10,8 +10,8 @@ import (
 )
 
 // This file adds, removes and lists 2FA methods: authenticator apps (RFC 6238) and passkeys. An account's first factor
-// comes with recovery codes. auth_factor_proof.go decides whether a code or signature is accepted, and docs/internals/rules/factors.md
-// specifies the rules.
+// comes with recovery codes. auth_factor_proof.go decides whether a code or signature is accepted, and
+// docs/internals/rules/factors.md specifies the rules.
 
 // The errors for changes to second factors.
 const (
@@ -46,7 +46,7 @@ func (k Passkey) wellFormed() bool {
 	return validCredential && validKey && validHost
 }
 
-func validSeed(seed string) bool { return 16 <= len(seed) && len(seed) <= 64 }
+func validTOTPSecret(seed string) bool { return 16 <= len(seed) && len(seed) <= 64 }
 
 // NewFactor is the 2FA method that a user is enrolling: an authenticator app or a passkey, recovery codes, or both.
 type NewFactor struct {
@@ -60,7 +60,7 @@ func (n *NewFactor) wellFormed(first bool) bool {
 	case (first || n.Recovery != "") && len(n.Recovery) != RecoveryCodes*recoveryHashLen:
 		return false
 	case n.Seed != "":
-		return validSeed(n.Seed) && !key
+		return validTOTPSecret(n.Seed) && !key
 	case key:
 		return n.Passkey.wellFormed()
 	}
@@ -72,33 +72,34 @@ func (n *NewFactor) fields(v *codec.Visitor) {
 }
 
 // factors holds the 2FA methods of one account. An account that has this value cannot sign in with only its password.
-// It has an app or a passkey, unless they were lost in a salvage or revoked with the password.
+// It includes an authenticator app or a passkey, unless those were lost to store corruption or revoked by a password
+// change.
 type factors struct {
-	app            authenticator // zero if there is no app
+	app            authenticatorApp // zero if there is no app
 	passkeys       []*storedPasskey
 	recoveryHashes string // concatenated hashes of the unused recovery codes
 
-	failures    uint64 // wrong codes since the last accepted factor
-	lockedUntil int64  // cluster time until which the app's codes are rejected
+	failedAttempts uint64 // wrong codes since the last accepted factor
+	lockedUntil    int64  // cluster time until which the app's codes are rejected
 	// lastChallengeIndex is the log index at which a passkey was last used or added. WebAuthn challenges issued before
 	// it are invalid.
 	lastChallengeIndex uint64
 }
 
-// factorUse records when a 2FA method, either an authenticator app or a passkey, was added and last used.
-type factorUse struct {
+// factorMetadata records when a 2FA method, either an authenticator app or a passkey, was added and last used.
+type factorMetadata struct {
 	id          uint64 // log index of the entry that added the factor
 	added, used int64  // dates of creation and last use
 	counter     uint64 // the last accepted time step of an app, or the signature counter of a passkey
 }
 
-type authenticator struct {
-	factorUse
-	seed string
+type authenticatorApp struct {
+	factorMetadata
+	totpSecret string
 }
 
 type storedPasskey struct {
-	factorUse
+	factorMetadata
 	Passkey
 }
 
@@ -118,9 +119,9 @@ func (f factors) count() uint64 { return bit(f.app.id != 0) + uint64(len(f.passk
 
 func (f factors) passkey(id uint64) *storedPasskey { return lookup(f.passkeys, id, comparePasskey) }
 
-// editFactors returns an account's factors for modification, creating them if necessary, and marks their row as
+// mutableFactors returns an account's factors for modification, creating them if necessary, and marks their row as
 // changed.
-func (au *Auth) editFactors(a *account) *factors {
+func (au *Auth) mutableFactors(a *account) *factors {
 	if !a.hasFactors() {
 		a.editExtras().factors = &factors{}
 	}
@@ -128,9 +129,9 @@ func (au *Auth) editFactors(a *account) *factors {
 	return a.extra.factors
 }
 
-// AddFactor adds a 2FA method to the caller's account. The method arrives in the ByNewFactor proof that the leader
-// attaches to the log entry. A new app or new recovery codes replace the old ones. The device must have authenticated
-// recently.
+// AddFactor adds a 2FA method to the caller's account. The leader verifies the method and attaches it to the log entry
+// as a ByNewFactor proof. A new authenticator app or new recovery codes replace the old ones. The device must have
+// authenticated recently.
 type AddFactor struct{}
 
 func (AddFactor) info() Info {
@@ -145,31 +146,31 @@ func (AddFactor) apply(s *State, x execution) {
 	unproved := s.auth.requireRecent(x)
 	in, _ := s.auth.signInOf(x.device)
 	// The account has no factor yet, so a recent password is enough.
-	if x.at.Time < in.freshUntil && s.auth.checkMethod(a, in.way) == FactorNeeded {
+	if x.at.Time < in.freshUntil && s.auth.checkMethod(a, in.method) == FactorNeeded {
 		unproved = OK
 	}
 	if x.out.Result.Code = cmp.Or(
-		s.auth.refuseFactors(a), unproved, s.auth.refuseEnrolment(x.at, a, x.evidence.Proof),
+		s.auth.refuseIf2FAUnsupported(a), unproved, s.auth.refuseEnrolment(x.at, a, x.evidence.Proof),
 	); x.out.Result.Code != OK {
 		return
 	}
 	if n := x.evidence.Proof.Factor; (n.Seed != "" && a.factors().app.id != 0) || (n.Recovery != "" && a.hasFactors()) {
-		// Revoke pending sign-in grants, or whoever holds the replaced 2FA methods could use one to replace the new
-		// methods.
+		// Revoke pending device approvals and single-use passwords, or whoever has the old 2FA method could use one to
+		// replace the new method.
 		s.auth.endGrants(a)
 		s.auth.endOtherProofs(x.device)
 	}
 	s.auth.spendProof(x, a)
 	// Count the device as signed in with 2FA. Otherwise its next sensitive command would ask for a one-time code, and
 	// the current code has just been used.
-	if in.way == ByPassword {
-		in.way = ByNewFactor
+	if in.method == ByPassword {
+		in.method = ByNewFactor
 		putRow(s, &s.auth.signIns, in)
 	}
 }
 
-// refuseFactors returns an error code if an account cannot use 2FA.
-func (au *Auth) refuseFactors(a *account) Code {
+// refuseIf2FAUnsupported returns an error code if an account cannot use 2FA.
+func (au *Auth) refuseIf2FAUnsupported(a *account) Code {
 	switch {
 	case au.s.settings.OpenAuth:
 		return NoPasswords
@@ -191,7 +192,7 @@ func (au *Auth) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
 		return BadProof
 	case p.Factor.Passkey == Passkey{}:
 		return OK
-	case a.factors().isChallengeSpent(at, p.Challenge):
+	case a.factors().isChallengeExpired(at, p.Challenge):
 		return ProofSpent
 	case len(a.factors().passkeys) >= au.s.sizes.Passkeys:
 		return TooManyPasskeys
@@ -200,10 +201,10 @@ func (au *Auth) refuseEnrolment(at Stamp, a *account, p *Proof) Code {
 }
 
 func (au *Auth) enrolFactor(at Stamp, a *account, p *Proof) {
-	f := au.editFactors(a)
-	use := factorUse{id: at.Index, added: at.Date, counter: p.Counter}
+	f := au.mutableFactors(a)
+	use := factorMetadata{id: at.Index, added: at.Date, counter: p.Counter}
 	if p.Factor.Seed != "" {
-		f.app = authenticator{use, strings.Clone(p.Factor.Seed)}
+		f.app = authenticatorApp{use, strings.Clone(p.Factor.Seed)}
 	}
 	if p.Factor.Passkey != (Passkey{}) {
 		f.lastChallengeIndex = at.Index
@@ -213,7 +214,7 @@ func (au *Auth) enrolFactor(at Stamp, a *account, p *Proof) {
 	f.recoveryHashes = cmp.Or(strings.Clone(p.Factor.Recovery), f.recoveryHashes)
 }
 
-func (au *Auth) putPasskey(a *account, use factorUse, k Passkey) {
+func (au *Auth) putPasskey(a *account, use factorMetadata, k Passkey) {
 	k = Passkey{strings.Clone(k.Credential), strings.Clone(k.Key), strings.Clone(k.Host),
 		strings.Clone(cleanLabel(k.Name))}
 	f := a.extra.factors
@@ -241,11 +242,11 @@ func (c RemoveFactor) apply(s *State, x execution) {
 		s.auth.refuseToRemoveFactor(a, c.ID)); x.out.Result.Code != OK {
 		return
 	}
-	switch f := s.auth.editFactors(a); {
+	switch f := s.auth.mutableFactors(a); {
 	case f.count() == 1:
 		s.auth.dropFactors(a)
 	case f.app.id == c.ID:
-		f.app = authenticator{}
+		f.app = authenticatorApp{}
 	default:
 		s.auth.dropPasskey(a, f.passkey(c.ID))
 	}
@@ -257,7 +258,7 @@ func (au *Auth) refuseToRemoveFactor(a *account, id uint64) Code {
 	switch f := a.factors(); {
 	case id == 0 || (f.app.id != id && f.passkey(id) == nil):
 		return NoSuchFactor
-	case f.count() == 1 && au.needsFactor(a):
+	case f.count() == 1 && au.requires2FA(a):
 		return FactorNeeded
 	}
 	return OK
@@ -278,7 +279,7 @@ func (c ResetFactors) fields(v *codec.Visitor) Command {
 }
 
 func (c ResetFactors) apply(s *State, x execution) {
-	switch a := s.admin.targetAccount(x.by(), c.Name, x.out); {
+	switch a := s.admin.findTargetAccount(x.callerUID(), c.Name, x.out); {
 	case a == nil:
 	case x.device != nil && s.auth.requireRecent(x) != OK:
 		x.out.Result = Result{Code: ProofNeeded}
@@ -303,7 +304,7 @@ func (au *Auth) dropFactors(a *account) {
 	if !a.hasFactors() {
 		return
 	}
-	for _, k := range slices.Backward(au.editFactors(a).passkeys) {
+	for _, k := range slices.Backward(au.mutableFactors(a).passkeys) {
 		au.dropPasskey(a, k)
 	}
 	a.extra.factors = nil
@@ -312,7 +313,7 @@ func (au *Auth) dropFactors(a *account) {
 func (au *Auth) dropPasskey(a *account, k *storedPasskey) {
 	a.extra.factors.passkeys = without(a.extra.factors.passkeys, k.id, comparePasskey)
 	delete(au.passkeyOwners, k.Credential)
-	au.s.revocations.forgetUse(a, k.id)
+	au.s.revocations.forgetPasskeyOrEmail(a, k.id)
 	au.s.touchRow(passkeyTable, rowKey{uint64(a.uid), k.id})
 }
 
@@ -358,8 +359,8 @@ func (au *Auth) HasFactors(dev DeviceID) bool {
 // HasPasskeys reports whether any account has a passkey.
 func (au *Auth) HasPasskeys() bool { return len(au.passkeyOwners) > 0 }
 
-// describeInAccount fills in the 2FA fields of the administrators' view of an account.
-func (f factors) describeInAccount(shown *Account) {
+// fillAccountSummary fills in the 2FA fields of the administrators' view of an account.
+func (f factors) fillAccountSummary(shown *Account) {
 	shown.App = f.app.id != 0
 	shown.Passkeys = len(f.passkeys)
 	if shown.Passkeys > 0 {

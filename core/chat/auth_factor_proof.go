@@ -10,10 +10,11 @@ import (
 // Each of these may be used only once, and guesses must be limited. A server that tracked this in its own memory would
 // accept a code again after a restart or failover. However, Apply has neither a wall clock nor cryptography.
 //
-// The work is therefore split. The leader's shell verifies the proof (core/replica/admission_proofs.go) and records the
-// result in the entry, such as the time step that a code belongs to. Apply then checks that result against the
-// replicated state. A code must be for a later time step than the last accepted code, a recovery code must still be on
-// the account's list, and a passkey challenge must not predate the account's last use of a passkey.
+// The work is therefore split. The leader verifies the proof outside the state machine
+// (core/replica/admission_proofs.go) and records the result in the entry, such as the time step that a code belongs to.
+// Apply then checks that result against the replicated state. A code must be for a later time step than the last
+// accepted code, a recovery code must still be on the account's list, and a passkey challenge must not predate the
+// account's last use of a passkey.
 //
 // The entry that uses a proof also spends it, so only the first of two concurrent attempts succeeds, whichever servers
 // lead. Wrong codes go through the log too, which makes the failure count and the lockout survive crashes. The entry
@@ -51,20 +52,22 @@ const (
 	longestLockNs      = dayNs
 )
 
-func (w Way) isFactor() bool { return waysOf(ByCode, ByRecoveryCode, ByPasskey, ByNewFactor).Has(w) }
-
-// needsFactor reports whether the second-factor setting requires 2FA for an account.
-func (au *Auth) needsFactor(a *account) bool {
-	return au.s.settings.RequireFactor && au.refuseFactors(a) == OK && !au.mustLink(a)
+func (w Way) isSecondFactor() bool {
+	return waysOf(ByCode, ByRecoveryCode, ByPasskey, ByNewFactor).Has(w)
 }
 
-func (au *Auth) mustEnrol(a *account) bool { return au.needsFactor(a) && !a.hasFactors() }
+// requires2FA reports whether the second-factor setting requires 2FA for an account.
+func (au *Auth) requires2FA(a *account) bool {
+	return au.s.settings.RequireFactor && au.refuseIf2FAUnsupported(a) == OK && !au.mustLink(a)
+}
+
+func (au *Auth) mustEnrol(a *account) bool { return au.requires2FA(a) && !a.hasFactors() }
 
 // TOTPSecret returns the secret and ID of an account's authenticator app, so that the leader can verify a one-time code
 // outside the state machine. Both are zero if there is no app.
 func (au *Auth) TOTPSecret(uid UID) (seed string, id uint64) {
 	if a := au.s.byUID(uid); a != nil {
-		return a.factors().app.seed, a.factors().app.id
+		return a.factors().app.totpSecret, a.factors().app.id
 	}
 	return "", 0
 }
@@ -87,22 +90,22 @@ func (au *Auth) FindPasskey(credential string) (key Passkey, owner UID, id uint6
 func (au *Auth) refuseFactorProof(at Stamp, a *account, p *Proof) Code {
 	switch f := a.factors(); {
 	case p.Way == ByCode:
-		return au.refuseCode(at, a, p)
+		return au.refuseOneTimeCode(at, a, p)
 	case p.Way == ByPasskey:
 		return f.refusePasskey(at, p)
 	case p.Way == ByNewFactor && a.hasFactors():
 		// The account already has 2FA, and the password alone must not be enough to replace it.
 		return CodeNeeded
 	case p.Way == ByNewFactor:
-		return cmp.Or(au.refuseFactors(a), au.refuseEnrolment(at, a, p))
-	case p.Refusal != OK || f.findRecovery(p.Data) < 0:
+		return cmp.Or(au.refuseIf2FAUnsupported(a), au.refuseEnrolment(at, a, p))
+	case p.Refusal != OK || f.findRecoveryCode(p.Data) < 0:
 		// Recovery codes have 80 bits and need no lockout, so the owner can sign in while an attacker is guessing.
 		return BadCode
 	}
 	return OK
 }
 
-func (au *Auth) refuseCode(at Stamp, a *account, p *Proof) Code {
+func (au *Auth) refuseOneTimeCode(at Stamp, a *account, p *Proof) Code {
 	switch f := a.factors(); {
 	case f.app.id == 0:
 		return BadCode
@@ -111,7 +114,7 @@ func (au *Auth) refuseCode(at Stamp, a *account, p *Proof) Code {
 	case at.Time < f.lockedUntil:
 		return CodesLocked
 	case p.Refusal != OK:
-		au.editFactors(a).countFailure(at)
+		au.mutableFactors(a).countFailure(at)
 		return BadCode
 	case p.Counter <= f.app.counter:
 		return CodeUsed
@@ -120,13 +123,12 @@ func (au *Auth) refuseCode(at Stamp, a *account, p *Proof) Code {
 }
 
 func (f *factors) countFailure(at Stamp) {
-	if f.failures++; f.failures >= failuresBeforeLock {
-		f.lockedUntil = at.Time + min(int64(firstLockNs)<<min(f.failures-failuresBeforeLock, 20), longestLockNs)
+	if f.failedAttempts++; f.failedAttempts >= failuresBeforeLock {
+		f.lockedUntil = at.Time + min(int64(firstLockNs)<<min(f.failedAttempts-failuresBeforeLock, 20), longestLockNs)
 	}
 }
 
-// refusal converts a sign-in error code to a Result. If one-time codes are locked, it adds the remaining lockout time
-// in seconds.
+// refusal converts a sign-in error code to a Result. If one-time codes are locked out, it adds the remaining seconds.
 func (a *account) refusal(at Stamp, code Code) Result {
 	if code == CodesLocked {
 		return Result{Code: code, Seq: uint64((a.factors().lockedUntil - at.Time + second - 1) / second)}
@@ -140,7 +142,7 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 		return p.Refusal
 	case k == nil:
 		return BadProof
-	case f.isChallengeSpent(at, p.Challenge):
+	case f.isChallengeExpired(at, p.Challenge):
 		return ProofSpent
 	case p.Counter != 0 && p.Counter <= k.counter:
 		// A counter that has not increased suggests a cloned passkey. Synced passkeys report 0.
@@ -149,15 +151,15 @@ func (f factors) refusePasskey(at Stamp, p *Proof) Code {
 	return OK
 }
 
-// isChallengeSpent reports whether a passkey challenge that was issued at a log index is no longer valid. Challenges
-// are never stored, so unauthenticated clients can request any number of them. An index in the future belongs to a
-// history that was rolled back.
-func (f factors) isChallengeSpent(at Stamp, issued uint64) bool {
+// isChallengeExpired reports whether a passkey challenge that was issued at a log index is no longer valid. Challenges
+// are never stored, so unauthenticated clients can safely request any number of them. An index in the future means that
+// the log has been rolled back since.
+func (f factors) isChallengeExpired(at Stamp, issued uint64) bool {
 	return issued < f.lastChallengeIndex || issued >= at.Index
 }
 
-// findRecovery returns the offset of a recovery code's hash in f.recoveryHashes, or -1.
-func (f factors) findRecovery(hash string) int {
+// findRecoveryCode returns the offset of a recovery code's hash in f.recoveryHashes, or -1.
+func (f factors) findRecoveryCode(hash string) int {
 	for i := 0; i < len(f.recoveryHashes); i += recoveryHashLen {
 		if f.recoveryHashes[i:i+recoveryHashLen] == hash {
 			return i
@@ -166,18 +168,18 @@ func (f factors) findRecovery(hash string) int {
 	return -1
 }
 
-// spendFactorProof marks a one-time code, recovery code or passkey challenge as used, or enrols the new 2FA method,
+// consumeFactorProof marks a one-time code, recovery code or passkey challenge as used, or enrols the new 2FA method,
 // after the command that presented it has succeeded.
-func (au *Auth) spendFactorProof(at Stamp, a *account, p *Proof) {
-	f := au.editFactors(a)
-	f.failures = 0
+func (au *Auth) consumeFactorProof(at Stamp, a *account, p *Proof) {
+	f := au.mutableFactors(a)
+	f.failedAttempts = 0
 	f.lockedUntil = 0
 	switch p.Way {
 	case ByCode:
 		f.app.counter = p.Counter
 		f.app.used = at.Date
 	case ByRecoveryCode:
-		for i := f.findRecovery(p.Data); i >= 0; i = f.findRecovery(p.Data) {
+		for i := f.findRecoveryCode(p.Data); i >= 0; i = f.findRecoveryCode(p.Data) {
 			f.recoveryHashes = f.recoveryHashes[:i] + f.recoveryHashes[i+recoveryHashLen:]
 		}
 	case ByPasskey:

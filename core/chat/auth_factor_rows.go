@@ -40,10 +40,10 @@ func (f *storedFactors) columns(c *columnVisitor) {
 	c.number("added", &f.app.added)
 	c.number("used", &f.app.used)
 	c.number("step", &f.app.counter)
-	c.number("failures", &f.failures)
+	c.number("failures", &f.failedAttempts)
 	c.number("locked_until", &f.lockedUntil)
 	c.number("challenged", &f.lastChallengeIndex)
-	c.blob("seed", &f.app.seed)
+	c.blob("seed", &f.app.totpSecret)
 	c.blob("recovery", &f.recoveryHashes)
 }
 
@@ -57,7 +57,7 @@ func (au *Auth) loadFactors(v []row.Value) error {
 	readRow(v, &stored)
 	a := au.s.byUID(stored.account)
 	f := &stored.factors
-	badApp := f.app != authenticator{} && (f.app.id == 0 || !validSeed(f.app.seed))
+	badApp := f.app != authenticatorApp{} && (f.app.id == 0 || !validTOTPSecret(f.app.totpSecret))
 	if !a.isLiving() || a.hasFactors() || badApp || len(f.recoveryHashes)%recoveryHashLen != 0 {
 		return fmt.Errorf("account %d cannot have these second factors", stored.account)
 	}
@@ -65,12 +65,12 @@ func (au *Auth) loadFactors(v []row.Value) error {
 	return nil
 }
 
-var passkeyTable = &row.Table{Name: "passkey", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(ownedPasskey))}
+var passkeyTable = &row.Table{Name: "passkey", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(passkeyRow))}
 
 var passkeyState = &table{
 	// Rows are validated when they are added or loaded, so the consistency check skips this table.
 	Table: passkeyTable, check: checkedElsewhere,
-	loadRow: func(s *State, v []row.Value) error { return s.auth.loadPasskey(v) }, salvage: (*mender).passkeys,
+	loadRow: func(s *State, v []row.Value) error { return s.auth.loadPasskey(v) }, salvage: (*mender).salvagePasskeys,
 	forget: func(s *State, d deletion) { s.auth.dropFactors(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if k := s.byUID(UID(key[0])).factors().passkey(key[1]); k != nil {
@@ -88,13 +88,13 @@ var passkeyState = &table{
 	restore: restoresFactors,
 }
 
-// ownedPasskey is the row of a passkey, which includes its owner.
-type ownedPasskey struct {
+// passkeyRow is the row of a passkey, which includes its owner.
+type passkeyRow struct {
 	account UID
 	storedPasskey
 }
 
-func (k *ownedPasskey) columns(c *columnVisitor) {
+func (k *passkeyRow) columns(c *columnVisitor) {
 	c.number("account", &k.account)
 	c.number("entry", &k.id)
 	c.number("added", &k.added)
@@ -106,25 +106,25 @@ func (k *ownedPasskey) columns(c *columnVisitor) {
 	c.blob("name", &k.Name)
 }
 
-func (k *storedPasskey) row(owner UID) row.Row { return rowOf(passkeyTable, &ownedPasskey{owner, *k}) }
+func (k *storedPasskey) row(owner UID) row.Row { return rowOf(passkeyTable, &passkeyRow{owner, *k}) }
 
 func (au *Auth) loadPasskey(v []row.Value) error {
-	var k ownedPasskey
+	var k passkeyRow
 	readRow(v, &k)
 	a := au.s.byUID(k.account)
 	isPasskey := k.id > 0 && k.id <= maxKey && k.wellFormed()
 	if a == nil || !a.hasFactors() || !isPasskey || au.passkeyOwners[k.Credential] != nil {
 		return fmt.Errorf("account %d cannot have the passkey of entry %d", k.account, k.id)
 	}
-	au.putPasskey(a, k.factorUse, k.Passkey)
+	au.putPasskey(a, k.factorMetadata, k.Passkey)
 	return nil
 }
 
-// passkeys recovers passkeys from a corrupt store, recreating their account's row in factorTable if it was lost.
+// salvagePasskeys recovers passkeys from a corrupt store, recreating their account's row in factorTable if it was lost.
 // Otherwise the password alone would be enough to sign in.
-func (m *mender) passkeys(rows []row.Row) {
+func (m *mender) salvagePasskeys(rows []row.Row) {
 	for _, r := range rows {
-		var k ownedPasskey
+		var k passkeyRow
 		readRow(r.Values, &k)
 		factorState.keepSound(m, []row.Row{rowOf(factorTable, &storedFactors{account: k.account})})
 	}

@@ -74,8 +74,8 @@ func (au *Auth) createGrant(x execution, kind Way, hash InviteHash) Code {
 		return BadProof
 	}
 	in, _ := au.signInOf(x.device)
-	putRow(au.s, &au.grants, signInGrant{x.by(), kind, x.at.Index, x.at.Time + recentAuthNs, hash, in.authOrigin})
-	au.s.revocations.recordGrant(x, kind)
+	putRow(au.s, &au.grants, signInGrant{x.callerUID(), kind, x.at.Index, x.at.Time + recentAuthNs, hash, in.authOrigin})
+	au.s.revocations.recordGrantApprover(x, kind)
 	return OK
 }
 
@@ -205,7 +205,7 @@ var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[sign
 // originColumns lists the columns that signInGrantTable and deviceSignInTable share.
 func (o *authOrigin) originColumns(c *columnVisitor) {
 	c.number("fresh_until", &o.freshUntil)
-	c.number("way", &o.way)
+	c.number("way", &o.method)
 	c.number("issued_at", &o.issuedAt)
 	c.blob("session", &o.session)
 }

@@ -79,16 +79,16 @@ func (au *Auth) spendProof(x execution, a *account) {
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, ByRescue, BySinglePassword:
 		removeRow(s, &au.grants, grantKey(a.uid, p.Way))
-		s.revocations.useGrant(x, a, p.Way)
+		s.revocations.transferGrantToDevice(x, a, p.Way)
 	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
 		if !a.hasFactors() {
-			s.endOtherDevices(x, a, "the set-up of two-factor authentication") // they have shown only the password
+			s.signOutOtherDevices(x, a, "the set-up of two-factor authentication") // they have shown only the password
 		}
-		au.spendFactorProof(x.at, a, &p)
+		au.consumeFactorProof(x.at, a, &p)
 		if p.Way == ByPasskey {
-			s.revocations.recordUse(x, a, p.Version)
+			s.revocations.recordPasskeyOrEmailUse(x, a, p.Version)
 		} else if a.factors().passkey(x.at.Index) != nil {
-			s.revocations.recordUse(x, a, x.at.Index)
+			s.revocations.recordPasskeyOrEmailUse(x, a, x.at.Index)
 		}
 	case ByProvider:
 		s.sso.signedInAtProvider(x.at, a, p.Claims)
@@ -98,7 +98,7 @@ func (au *Auth) spendProof(x execution, a *account) {
 // authOrigin describes the original authentication behind a signed-in device, or behind an approval or single-use
 // password that such a device created.
 type authOrigin struct {
-	way        Way
+	method     Way
 	session    string // the identity provider's session ID, if any
 	issuedAt   int64  // Unix seconds, by the provider's clock for SSO and otherwise by the leader's
 	freshUntil int64  // cluster time until which the authentication counts as recent; 0: never
@@ -118,7 +118,7 @@ func (au *Auth) originOf(x execution, a *account) authOrigin {
 		}
 		return o
 	default:
-		return authOrigin{way: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + recentAuthNs}
+		return authOrigin{method: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + recentAuthNs}
 	}
 }
 
@@ -140,13 +140,13 @@ func (c Prove) fields(*codec.Visitor) Command { return c }
 
 func (Prove) apply(s *State, x execution) {
 	a := x.caller()
-	way := x.evidence.proof().Way
-	if way != ByProvider && way != ByPasskey && s.stale(a, x.evidence) {
+	method := x.evidence.proof().Way
+	if method != ByProvider && method != ByPasskey && s.stale(a, x.evidence) {
 		x.out.Result.Code = Retry
 		return
 	}
 	if x.out.Result = a.refusal(x.at,
-		cmp.Or(s.auth.refuseProof(x, a), s.auth.checkMethodBeforeLinking(a, way))); x.out.Result.Code != OK {
+		cmp.Or(s.auth.refuseProof(x, a), s.auth.checkMethodBeforeLinking(a, method))); x.out.Result.Code != OK {
 		return
 	}
 	if x.evidence.proof().Claims.OldSession {
@@ -155,7 +155,7 @@ func (Prove) apply(s *State, x execution) {
 	}
 	in, hasAge := s.auth.signInOf(x.device)
 	in.authOrigin = s.auth.originOf(x, a)
-	if !hasAge || s.auth.checkMethod(a, way) == OK {
+	if !hasAge || s.auth.checkMethod(a, method) == OK {
 		in.since = x.at.Time
 	}
 	putRow(s, &s.auth.signIns, in)
@@ -166,7 +166,7 @@ func (Prove) apply(s *State, x execution) {
 // still strong enough for its account.
 func (au *Auth) requireRecent(x execution) Code {
 	in, _ := au.signInOf(x.device)
-	switch code := au.checkMethod(x.caller(), in.way); {
+	switch code := au.checkMethod(x.caller(), in.method); {
 	case code == LinkNeeded:
 		return code
 	case code != OK || x.at.Time >= in.freshUntil:

@@ -60,7 +60,7 @@ func (c CreateReset) apply(s *State, x execution) {
 	case s.sso.isLinked(a):
 		x.out.Result = Result{Code: CompanySignIn}
 	default:
-		link := &resetLink{account: a.uid, by: x.by(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
+		link := &resetLink{account: a.uid, by: x.callerUID(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
 		s.auth.replaceReset(link)
 		s.revocations.recordCreator(x, link.credential())
 	}
@@ -69,7 +69,7 @@ func (c CreateReset) apply(s *State, x execution) {
 // resetLinkTarget returns the account for a new password reset link or rescue link, or sets an error result and returns
 // nil.
 func (au *Auth) resetLinkTarget(x execution, c CreateReset, maxLifeNs int64) *account {
-	switch a := au.s.admin.targetAccount(x.by(), c.Name, x.out); {
+	switch a := au.s.admin.findTargetAccount(x.callerUID(), c.Name, x.out); {
 	case a == nil:
 	case au.s.settings.OpenAuth:
 		x.out.Result = Result{Code: NoPasswords}
@@ -127,18 +127,18 @@ func (c UseReset) apply(s *State, x execution) {
 		return
 	}
 	address := s.mail.invitedAddress(x.evidence.Invite)
-	s.revocations.recordResetUse(a, x.evidence.Invite)
+	s.revocations.recordResetLinkUse(a, x.evidence.Invite)
 	r := revocation{event: OnReset, account: a, kinds: kindsOf(AddressCredential)}
 	wasEmailed := s.mail.hasReset(a.uid, x.evidence.Invite, x.at.Time)
 	if !wasEmailed {
 		s.mail.revokeAddress(x, a) // an attacker with the old password may have added the address
 	}
 	s.setPassword(x.at, a, x.evidence.Hash)
-	s.endAllDevices(x.at, a, "a password reset", x.out)
+	s.signOutAllDevices(x.at, a, "a password reset", x.out)
 	s.revocations.revoke(x, r)
 	s.enter(x, a, c.Label)
 	if wasEmailed {
-		s.revocations.recordUse(x, a, addressID)
+		s.revocations.recordPasskeyOrEmailUse(x, a, addressID)
 	}
 	s.mail.offerAddress(x.at, a, address)
 }
@@ -229,7 +229,7 @@ func (au *Auth) deleteResets(matches func(*resetLink) bool) {
 		if ends {
 			au.s.mail.eraseInvitation(l.hash, l.account)
 			au.s.touchRow(resetLinkTable, rowKey{uint64(l.account)})
-			au.s.revocations.forget(l.credential())
+			au.s.revocations.deleteKnowers(l.credential())
 		}
 		return ends
 	})
@@ -296,7 +296,7 @@ func (au *Auth) checkResets() error {
 func (m *mender) resets(rows []row.Row) {
 	is := func(prefix string, uid UID) bool {
 		return slices.ContainsFunc(m.rowsByTable[settingTable], func(r row.Row) bool {
-			return compareSettings(r, flagRow(prefix, uid, true)) == 0
+			return compareSettings(r, accountFlagRow(prefix, uid, true)) == 0
 		})
 	}
 	active := func(uid UID) bool {
@@ -314,7 +314,7 @@ type LinkKind uint8
 // The kinds of links that work without signing in first.
 const (
 	InviteLink LinkKind = iota + 1
-	ResetLink           // includes personal invites
+	ResetLink           // includes invites that claim an imported account
 	RescueLink
 )
 

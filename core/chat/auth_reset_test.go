@@ -70,7 +70,7 @@ func TestWhatEndsAResetLink(t *testing.T) {
 func TestSalvagedResetLink(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		w := linked(t)
-		role := flagRow(rolePrefix, w.uid("bob"), true)
+		role := accountFlagRow(rolePrefix, w.uid("bob"), true)
 		rows, _ := Salvage(SurvivingRows{Applied: w.at.Index, Rows: slices.DeleteFunc(w.store.hot(), func(r row.Row) bool {
 			return lost && sameRow(r, role)
 		})})

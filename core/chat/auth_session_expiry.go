@@ -60,11 +60,11 @@ func (au *Auth) expireRecentAuth(a *account, deviceID string) {
 // that is already signed in makes its authentication only as recent as the approving device's, so grants cannot renew
 // each other indefinitely.
 func (au *Auth) entered(x execution, a *account) {
-	way := x.evidence.proof().Way
-	if in, found := au.signInOf(au.s.devices[x.id]); found || way != ByPassword || au.limitsSessionAge() {
+	method := x.evidence.proof().Way
+	if in, found := au.signInOf(au.s.devices[x.id]); found || method != ByPassword || au.limitsSessionAge() {
 		in.since = x.at.Time
 		in.authOrigin = au.originOf(x, a)
-		if way == ByPassword || way == BySinglePassword || (way == ByApproval && x.device == nil) {
+		if method == ByPassword || method == BySinglePassword || (method == ByApproval && x.device == nil) {
 			in.freshUntil = 0
 		}
 		putRow(au.s, &au.signIns, in)

@@ -56,7 +56,7 @@ type Bots struct {
 	backlogs     rowSet[backlogRecord]
 }
 
-// Bots Bots returns the bots, webhooks and imported integrations.
+// Bots returns the bots, webhooks and imported integrations.
 func (s *State) Bots() *Bots { return &s.bots }
 
 func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
@@ -79,10 +79,10 @@ func (bs *Bots) HasToken(uid UID) bool { return bs.IsProgram(uid) && bs.find(uid
 // webhook, an imported integration, or a user who had left before an import.
 func (a *account) neverLived() bool { return a.ended == uint64(a.uid) }
 
-func (a *account) isLabel() bool { return a.program && a.neverLived() }
+func (a *account) isIntegrationPlaceholder() bool { return a.program && a.neverLived() }
 
-// addAuthor creates a placeholder account that can never sign in and only appears as the author of messages.
-func (bs *Bots) addAuthor(at Stamp, name string) *account {
+// addPlaceholderAuthor creates a placeholder account that can never sign in and only appears as the author of messages.
+func (bs *Bots) addPlaceholderAuthor(at Stamp, name string) *account {
 	a := &account{uid: UID(at.Index), name: name, key: chars.Fold(name), ended: at.Index}
 	bs.s.accounts = append(bs.s.accounts, a)
 	bs.s.touch(a)
@@ -111,8 +111,8 @@ func (bs *Bots) add(p *program) {
 
 func (p *program) hasToken() bool { return p.hash != InviteHash{} }
 
-// isHeldBy reports whether this bot or webhook has a valid token for which the given account is responsible. A bot
-// never counts as holding its own token.
+// isHeldBy reports whether this bot or webhook has a valid token for which the given account is responsible. It is
+// false for the bot's own account.
 func (p *program) isHeldBy(a *account) bool {
 	return p.hasToken() && p.responsible == a.uid && p.account != a
 }
@@ -122,11 +122,12 @@ func (bs *Bots) setResponsibleUser(p *program, maker UID) {
 	bs.touch(p)
 }
 
-func (bs *Bots) isFreeToken(hash InviteHash) bool {
+func (bs *Bots) isTokenAvailable(hash InviteHash) bool {
 	return hash != InviteHash{} && bs.byHash[hash] == nil
 }
 
-// setToken replaces the token of a bot or webhook, or revokes it if hash is zero. A pause applies only to the old token.
+// setToken replaces the token of a bot or webhook, or revokes it if hash is zero. If the old token was paused, the new
+// one is not.
 func (bs *Bots) setToken(p *program, hash InviteHash) {
 	old := p.asKnower()
 	hadToken := p.hasToken()
@@ -141,9 +142,9 @@ func (bs *Bots) setToken(p *program, hash InviteHash) {
 	bs.touch(p)
 }
 
-// retire permanently revokes the token of a bot or webhook, and drops its idempotency keys, options and
+// revokePermanently permanently revokes the token of a bot or webhook, and drops its idempotency keys, options and
 // undelivered notices. It does nothing for a human account.
-func (bs *Bots) retire(a *account) {
+func (bs *Bots) revokePermanently(a *account) {
 	if p := bs.find(a.uid); p != nil {
 		bs.setToken(p, InviteHash{})
 		bs.evictPostKeys(p, len(p.posts))
@@ -158,8 +159,8 @@ var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, C
 var programState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: programTable, check: checkedElsewhere,
-	forget:  func(s *State, d deletion) { s.bots.retire(d.account) },
-	loadRow: func(s *State, v []row.Value) error { return s.bots.load(v) }, salvage: (*mender).programs,
+	forget:  func(s *State, d deletion) { s.bots.revokePermanently(d.account) },
+	loadRow: func(s *State, v []row.Value) error { return s.bots.load(v) }, salvage: (*mender).salvageIntegrations,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.bots.find(UID(key[0])).row(), true },
 	rows: func(s *State, each func(row.Row)) {
 		for _, p := range s.bots.all {
@@ -194,24 +195,24 @@ func (bs *Bots) load(v []row.Value) error {
 	hashFits := readRow(v, &stored)
 	p := &stored.program
 	p.account = bs.s.byUID(stored.uid)
-	if p.account == nil || !hashFits || (p.hasToken() && !bs.mayHaveToken(p)) {
+	if p.account == nil || !hashFits || (p.hasToken() && !bs.hasConsistentToken(p)) {
 		return fmt.Errorf("no account %d, or it cannot have this token", stored.uid)
 	}
 	bs.add(p)
 	return nil
 }
 
-func (bs *Bots) mayHaveToken(p *program) bool {
+func (bs *Bots) hasConsistentToken(p *program) bool {
 	if p.room == 0 {
-		return bs.isFreeToken(p.hash) && p.account.hash == TokenCredential(p.hash)
+		return bs.isTokenAvailable(p.hash) && p.account.hash == TokenCredential(p.hash)
 	}
-	return bs.isFreeToken(p.hash) && p.account.neverLived() && bs.s.rooms.find(Where{ID: p.room}) != nil &&
+	return bs.isTokenAvailable(p.hash) && p.account.neverLived() && bs.s.rooms.find(Where{ID: p.room}) != nil &&
 		bs.s.byUID(p.responsible) != nil
 }
 
-// programs recovers the rows of bots and webhooks from a corrupt store. If a token is invalid, it drops the token but
-// keeps the account marked as non-human.
-func (m *mender) programs(rows []row.Row) {
+// salvageIntegrations recovers the rows of bots and webhooks from a corrupt store. If a token is invalid, it drops the
+// token but keeps the account marked as non-human.
+func (m *mender) salvageIntegrations(rows []row.Row) {
 	salvagedAt(Teams, func(s *State, v []row.Value) error {
 		if s.bots.load(v) == nil {
 			return nil
@@ -274,13 +275,13 @@ func (c CreateBot) apply(s *State, x execution) {
 		x.out.Result.UID = bearer.uid
 	case badName.Code != OK:
 		x.out.Result = badName
-	case !s.bots.isFreeToken(c.Hash):
+	case !s.bots.isTokenAvailable(c.Hash):
 		x.out.Result.Code = BadToken
 	default:
 		a := s.newAccount(x.at, strings.Clone(c.Name), TokenCredential(c.Hash))
 		s.bots.setToken(s.bots.register(a), c.Hash)
 		s.bots.recordTokenHolder(x, s.bots.find(a.uid))
-		limitBacklog(s, x.at, a.uid)
+		setDefaultBacklog(s, x.at, a.uid)
 		x.out.Result = Result{UID: a.uid, Recreated: a.recreated}
 		x.out.Name = a.name
 	}
@@ -313,7 +314,7 @@ func (c SetBotToken) fields(v *codec.Visitor) Command {
 }
 
 func (c SetBotToken) apply(s *State, x execution) {
-	a := s.admin.targetAccount(x.by(), c.Name, x.out)
+	a := s.admin.findTargetAccount(x.callerUID(), c.Name, x.out)
 	if a == nil {
 		return
 	}
@@ -348,22 +349,22 @@ func (bs *Bots) replaceToken(x execution, bot *program, hash InviteHash) {
 // below feature level 13, the account responsible for the caller's own token is recorded instead.
 func (bs *Bots) recordTokenHolder(x execution, bot *program) {
 	bs.s.revocations.recordCreator(x, bot.credential())
-	holder := cmp.Or(x.by(), bot.account.uid)
-	switch caller := bs.find(x.by()); {
+	holder := cmp.Or(x.callerUID(), bot.account.uid)
+	switch caller := bs.find(x.callerUID()); {
 	case caller == nil:
 	case bs.s.level < levelRevocation:
 		holder = cmp.Or(caller.responsible, holder)
-	case bs.descendsFrom(caller, bot):
-		return // two bots that held each other's tokens would escape the revocation of their real holder
+	case bs.isTokenHeldThrough(caller, bot):
+		return // if two bots were responsible for each other, revoking their real owner's access would affect neither
 	}
 	if x.at.Level >= levelTokenHolders {
 		bs.setResponsibleUser(bot, holder)
 	}
 }
 
-// descendsFrom reports whether a bot's token was issued to another bot, directly or through further bots.
-func (bs *Bots) descendsFrom(bot, ancestor *program) bool {
-	for range bs.all { // a bot that an operator created is its own holder, so bound the walk
+// isTokenHeldThrough reports whether ancestor received a bot's token, either directly or through a chain of other bots.
+func (bs *Bots) isTokenHeldThrough(bot, ancestor *program) bool {
+	for range bs.all { // bound the loop, because a bot that an operator created is responsible for itself
 		bot = bs.find(bot.responsible)
 		if bot == nil || bot == ancestor {
 			break
@@ -372,7 +373,7 @@ func (bs *Bots) descendsFrom(bot, ancestor *program) bool {
 	return bot == ancestor
 }
 
-func (bs *Bots) tokenHolder(a *account) string {
+func (bs *Bots) tokenHolderName(a *account) string {
 	switch p := bs.find(a.uid); {
 	case p == nil || !p.hasToken() || p.responsible == 0:
 		return ""

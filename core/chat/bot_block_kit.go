@@ -43,7 +43,7 @@ type Button struct {
 	Confirm  Confirmation
 }
 
-// Confirmation is the question that clients ask before they send a click. The zero value means that they ask none.
+// Confirmation is the dialog that clients show before they send a button click. The zero value means no dialog.
 type Confirmation struct{ Title, Text, Yes, No string }
 
 // ButtonStyle is how a button is drawn.
@@ -57,7 +57,8 @@ const (
 	UnavailableControl // stands for an unsupported control, such as a menu, and cannot be clicked
 )
 
-// EncodedBlocks is the encoding of Blocks, which keeps commands and messages comparable. Empty means no blocks.
+// EncodedBlocks is the encoding of a message's buttons and layout (Blocks). It is a string so that commands and
+// messages can be compared with ==, and is empty if there are none.
 type EncodedBlocks string
 
 // Check returns an error that names the first limit that the blocks exceed.
@@ -145,7 +146,7 @@ func (m *Message) Buttons() []Button {
 	return b.Buttons
 }
 
-// BlocksFor returns the message's blocks as an account may read them. Only the author gets the layout.
+// BlocksFor returns a message's buttons as an account may read them. Only the author also gets the Slack layout.
 func (m *Message) BlocksFor(reader UID) EncodedBlocks {
 	if m.Blocks == "" || reader == m.Author {
 		return m.Blocks
@@ -156,8 +157,8 @@ func (m *Message) BlocksFor(reader UID) EncodedBlocks {
 // Version identifies the current text and buttons of a message. It is the log index of the entry that wrote them.
 func (m *Message) Version() uint64 { return max(m.Index, m.Edited) }
 
-// refuse returns an error code unless the author may attach these blocks to a message.
-func (e EncodedBlocks) refuse(author *account) Code {
+// refuseIfInvalid returns an error code unless the author is a bot and the buttons are valid.
+func (e EncodedBlocks) refuseIfInvalid(author *account) Code {
 	switch b, ok := e.Decode(); {
 	case e == "":
 	case !author.program:
@@ -168,10 +169,10 @@ func (e EncodedBlocks) refuse(author *account) Code {
 	return OK
 }
 
-// sendWithBlocks applies a Send that has blocks.
+// sendWithBlocks applies a Send of a message that has buttons.
 func sendWithBlocks(s *State, x execution, c Send) {
 	blocks := c.Blocks
-	x.out.Result.Code = blocks.refuse(x.caller())
+	x.out.Result.Code = blocks.refuseIfInvalid(x.caller())
 	if x.out.Result.Code != OK {
 		return
 	}
@@ -183,7 +184,7 @@ func sendWithBlocks(s *State, x execution, c Send) {
 	}
 }
 
-// saveBlocks stores the blocks of a new, edited or deleted message in place of its earlier ones.
+// saveBlocks replaces the stored buttons of a new, edited or deleted message.
 func saveBlocks(s *State, at Stamp, msg *Message, out *Outcome) {
 	if msg.Blocks == "" {
 		dropBlocks(s, msg, out)
@@ -201,21 +202,22 @@ func dropBlocks(s *State, msg *Message, out *Outcome) {
 	}
 }
 
-// MayHaveBlocks reports whether a message's author is or was a bot. Readers can skip BlocksRanges for other messages.
+// MayHaveBlocks reports whether a message can have buttons, because its author is or was a bot. For other messages,
+// readers need not read the rows of BlocksRanges.
 func (s *State) MayHaveBlocks(msg *Message) bool {
 	p := s.bots.find(msg.Author)
-	return s.level >= levelInteractions && p != nil && !p.account.isLabel()
+	return s.level >= levelInteractions && p != nil && !p.account.isIntegrationPlaceholder()
 }
 
-// LongestBlocks returns the size of the blocks that a read must expect with each message.
-func (bs *Bots) LongestBlocks() int {
+// MaxBlocksSize returns how many bytes of buttons a read must allow for with each message.
+func (bs *Bots) MaxBlocksSize() int {
 	if len(bs.all) == 0 {
 		return 0
 	}
 	return MaxBlocksBytes
 }
 
-// storedBlocks is the row that holds the blocks of one message.
+// storedBlocks is the database row that holds the buttons of one message.
 type storedBlocks struct {
 	conversation ConversationID
 	seq          uint64
@@ -239,7 +241,8 @@ var blocksState = &table{
 	salvage: func(m *mender, rows []row.Row) {
 		m.keepRowsWithMessage(rowsWhere(rows, func(b storedBlocks) bool {
 			msg := m.messages[b.message]
-			return msg != nil && !msg.Unsent() && msg.Body != lostBody // it may have been deleted or erased
+			// A message whose text was lost may have been deleted or erased.
+			return msg != nil && !msg.Unsent() && msg.Body != lostBody
 		}))
 		if len(rows) > 0 {
 			m.s.level = max(m.s.level, Level13)
@@ -248,15 +251,15 @@ var blocksState = &table{
 	restore: restoresAsInBackup,
 }
 
-// BlocksRanges returns the database ranges that hold the blocks of the messages from…to of a conversation.
+// BlocksRanges returns the database ranges that hold the buttons of the messages from…to of a conversation.
 func BlocksRanges(id ConversationID, from, to uint64) []row.Range {
 	return WithKeyCopies(row.Range{Table: blocksTable, Eq: int64(id), From: int64(from), To: int64(to)})
 }
 
-// FetchedBlocks holds the stored blocks of some messages.
+// FetchedBlocks holds the buttons of some messages, as read from the store.
 type FetchedBlocks struct{ list []storedBlocks }
 
-// BlocksOf extracts the rows of BlocksRanges from a list. It returns an error if a row has been lost.
+// BlocksOf decodes the buttons among rows that were read for BlocksRanges. It returns an error if a row has been lost.
 func BlocksOf(rows []row.Row) (fetched FetchedBlocks, others []row.Row, err error) {
 	var keys []row.Row
 	for _, r := range rows {
@@ -287,25 +290,26 @@ func (f FetchedBlocks) find(message uint64) storedBlocks {
 	return storedBlocks{}
 }
 
-// Bytes returns the total size of the blocks.
-func (f FetchedBlocks) Bytes() (n int) {
+// TotalBytes returns the total size of the blocks.
+func (f FetchedBlocks) TotalBytes() (n int) {
 	for _, b := range f.list {
 		n += len(b.encoded)
 	}
 	return n
 }
 
-// Of returns the blocks of a message, which must already include its latest edit.
-func (f FetchedBlocks) Of(msg *Message) EncodedBlocks {
+// ForMessage returns the buttons of a message, which must already include its latest edit.
+func (f FetchedBlocks) ForMessage(msg *Message) EncodedBlocks {
 	if b := f.find(msg.Index); b.version == msg.Version() && !msg.Unsent() {
 		return EncodedBlocks(b.encoded)
 	}
 	return ""
 }
 
-// ClickEvidence returns the Evidence.Text for a click on the message with this log index. It consists of the stored
-// version and the clicked button, if that exists, and is empty if the message has no blocks.
-func (f FetchedBlocks) ClickEvidence(message uint64, c Interact) string {
+// EncodeClickedButton returns the data that the leader attaches to the log entry of a button click, as Evidence.Text. It
+// consists of the message's stored version and the clicked button, if that exists. It is empty if the message with this
+// log index has no buttons.
+func (f FetchedBlocks) EncodeClickedButton(message uint64, c Interact) string {
 	stored := f.find(message)
 	if stored.encoded == "" {
 		return ""
@@ -317,7 +321,8 @@ func (f FetchedBlocks) ClickEvidence(message uint64, c Interact) string {
 	return string(evidence)
 }
 
-// clickedButton decodes the result of ClickEvidence. The version is 0 if the message has no blocks.
+// clickedButton decodes the message version and button that the leader attached to a click's log entry (see
+// EncodeClickedButton). The version is 0 if the message has no buttons.
 func (ev Evidence) clickedButton() (version uint64, b Button, exists bool) {
 	v := codec.Decoder([]byte(ev.Text))
 	v.Number(&version)

@@ -1,8 +1,8 @@
 package chat
 
 // A bot can submit some commands with only its token, wrapped in a Post. They run as if one of its devices had
-// submitted them, but take no lease and fence no device. Any number of servers and devices can therefore act for one
-// bot concurrently.
+// submitted them, but take no session lease and lock out no other device. Any number of servers and devices can
+// therefore act for one bot concurrently.
 
 // ByToken returns the bot whose token has this hash. It rejects any other token with NoSuchHook, a suspended bot with
 // Suspended, and a paused bot with Paused.
@@ -19,16 +19,16 @@ func (bs *Bots) ByToken(hash InviteHash) (UID, Code) {
 	}
 }
 
-// UploaderOf is like ByToken, but it also accepts the token of a webhook. Servers upload the full text of a long post on
-// its behalf.
-func (bs *Bots) UploaderOf(hash InviteHash) (UID, Code) {
-	if p := bs.byHash[hash]; p != nil && bs.isUploadingHook(p.account.uid) {
+// AuthenticateUploader is like ByToken, but it also accepts the token of a webhook. Servers upload the full text of a
+// long post on its behalf.
+func (bs *Bots) AuthenticateUploader(hash InviteHash) (UID, Code) {
+	if p := bs.byHash[hash]; p != nil && bs.isHookAllowedToUpload(p.account.uid) {
 		return p.account.uid, OK
 	}
 	return bs.ByToken(hash)
 }
 
-func (bs *Bots) isUploadingHook(uid UID) bool {
+func (bs *Bots) isHookAllowedToUpload(uid UID) bool {
 	p := bs.find(uid)
 	return bs.s.level >= levelHookUploads && p != nil && p.isHook() && bs.s.revocations.pauseOf(uid) == 0
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// EventSet is the set of Socket Mode event types that a bot subscribes to. Zero, which is called "all", means messages
-// and mentions. Reactions must be named, because they take space in the bot's feed.
+// EventSet is the set of Socket Mode event types that a bot subscribes to. Zero is shown as "all", and means messages
+// and mentions. Reactions must be requested explicitly, because they take space in the bot's event feed.
 type EventSet uint8
 
 // The event types. The first four are messages in public rooms, private rooms, direct conversations and group DMs.
@@ -111,7 +111,7 @@ func emitReactionEvents(s *State, x execution, v view, c React) {
 			continue
 		}
 		bot := s.byUID(o.bot)
-		if !s.canRead(bot, v.thread.id, c.Seq) || bot.blocks(v.viewer) {
+		if !s.canReadMessage(bot, v.thread.id, c.Seq) || bot.blocks(v.viewer) {
 			continue
 		}
 		if s.feedHasSpace(bot) && (v.room == nil || s.receivesLiveEvents(v.room.member(bot))) {

@@ -47,8 +47,8 @@ type Post struct {
 	// been this one, and the result is E_RETRY. A duplicate is therefore never stored, however late it arrives.
 	Since uint64
 
-	// Command is an encoded bot command that is applied instead of To and Body (see InnerCommand). The first attempt returns
-	// that command's own result.
+	// Command is an encoded bot command that is applied instead of To and Body (see InnerCommand). The first attempt
+	// returns that command's own result.
 	Command string
 	// Evidence holds the encoded rows that the leader read for Command, such as the message to edit.
 	Evidence string
@@ -141,7 +141,7 @@ func (c Post) apply(s *State, x execution) {
 	case s.settings.SendPerSec == 0:
 		s.bots.sendPost(x, p, &c)
 	default:
-		if day, ok := s.dailyLimit.usageWith(x, p.quotaKey(), int64(len(c.Body))+rowBytes); ok {
+		if day, ok := s.dailyLimit.projectedUsage(x, p.quotaKey(), int64(len(c.Body))+rowBytes); ok {
 			s.bots.sendPost(x, p, &c)
 			s.dailyLimit.save(p.quotaKey(), day, x.out)
 		}
@@ -182,7 +182,7 @@ func (bs *Bots) PostFanout(c *Post) (payer UID, members int) {
 func (bs *Bots) sendPost(x execution, p *program, c *Post) {
 	s := bs.s
 	out := x.out
-	files, code := s.files.attachmentsOfSend(p.account, &Send{Body: c.Body, Files: c.Files})
+	files, code := s.files.resolveSendAttachments(p.account, &Send{Body: c.Body, Files: c.Files})
 	if r := s.rooms.byID(p.room); code != OK {
 		out.Result = Result{Code: code}
 	} else if r == nil {

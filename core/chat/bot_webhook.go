@@ -56,7 +56,7 @@ func (c CreateHook) apply(s *State, x execution) {
 	if x.out.Result = s.bots.refuseHook(r, caller, c); x.out.Result.Code != OK {
 		return
 	}
-	p := s.bots.register(s.bots.addAuthor(x.at, strings.Clone(c.Name)))
+	p := s.bots.register(s.bots.addPlaceholderAuthor(x.at, strings.Clone(c.Name)))
 	p.room = r.thread.id
 	p.responsible = caller.uid
 	p.date = x.at.Date
@@ -96,7 +96,7 @@ func (bs *Bots) refuseHook(r *room, caller *account, c CreateHook) Result {
 		return Result{Code: NotAllowed}
 	case !validName(c.Name):
 		return Result{Code: BadName}
-	case !bs.isFreeToken(c.Hash):
+	case !bs.isTokenAvailable(c.Hash):
 		return Result{Code: BadToken}
 	case count(bs.all, r.hasHook) >= s.sizes.RoomHooks:
 		return tooManyHooks("room-hooks", s.sizes.RoomHooks)
@@ -129,7 +129,7 @@ func (c RevokeHook) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchHook
 		return
 	}
-	s.bots.retire(p.account)
+	s.bots.revokePermanently(p.account)
 	x.out.Result = Result{UID: c.ID, Conversation: p.room}
 	if r := s.rooms.byID(p.room); !r.ownedBy(caller) {
 		x.out.Name = p.account.name + " of " + r.name
@@ -186,7 +186,7 @@ func (c TakeHook) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchHook
 	case caller.isGuest(), renews && !s.rooms.byID(p.room).readableBy(caller):
 		x.out.Result.Code = NotAllowed
-	case renews && c.Hash != p.hash && !s.bots.isFreeToken(c.Hash):
+	case renews && c.Hash != p.hash && !s.bots.isTokenAvailable(c.Hash):
 		x.out.Result.Code = BadToken
 	case p.responsible != caller.uid && s.bots.reachedHookLimit(caller):
 		x.out.Result = tooManyHooks("own-hooks", s.sizes.OwnHooks)
@@ -260,7 +260,7 @@ func (bs *Bots) endHooks(ends func(*program) bool) {
 	for _, p := range bs.all {
 		if p.isHook() && ends(p) {
 			bs.s.revocations.noteProgram(p, StopRevoked, false)
-			bs.retire(p.account)
+			bs.revokePermanently(p.account)
 		}
 	}
 }
@@ -292,7 +292,7 @@ func (bs *Bots) describeHook(p *program) Hook {
 		ID: p.account.uid, Name: p.account.name, Room: p.room, RoomName: r.name, Maker: maker.shownName(),
 		Date: p.date, LastDate: p.lastDate, RoomArchived: r.archived, Paused: s.revocations.pauseOf(p.account.uid),
 		MakerSuspended: maker.suspended && s.revocations.pauseOf(p.account.uid) != 0,
-		Refusal:        bs.record(p.account.uid).refusal,
+		Refusal:        bs.record(p.account.uid).lastError,
 	}
 }
 
@@ -305,7 +305,7 @@ func (bs *Bots) Hooks(uid UID, w Where) (list []Hook, code Code) {
 	case all && !a.admin:
 		return nil, NotAdmin
 	case all:
-	case r == nil || r.isGroup() || (!a.admin && !r.readableBy(a)):
+	case r == nil || r.isGroupDM() || (!a.admin && !r.readableBy(a)):
 		return nil, NoSuchRoom
 	}
 	for _, p := range bs.all {

@@ -17,7 +17,7 @@ type Certificates struct {
 	domain *tlsdomain.Domain // nil: none
 }
 
-// Certificates Certificates returns the cluster's domain and certificates.
+// Certificates returns the cluster's domain and certificates.
 func (s *State) Certificates() *Certificates { return &s.certificates }
 
 // Domain returns the cluster's domain, or nil.
@@ -66,7 +66,7 @@ func (c SetDomain) Check() error {
 	switch {
 	case c.Name == "":
 		return nil
-	case len(c.Name) > maxDomainName || len(labels) < 2 || slices.ContainsFunc(labels, badLabel) ||
+	case len(c.Name) > maxDomainName || len(labels) < 2 || slices.ContainsFunc(labels, isInvalidDNSLabel) ||
 		strings.Trim(labels[len(labels)-1], "0123456789") == "":
 		return fmt.Errorf(
 			"the domain is %.80q, want a DNS name such as chat.example.com, without a port, a path or a wildcard",
@@ -78,7 +78,7 @@ func (c SetDomain) Check() error {
 	return nil
 }
 
-func badLabel(label string) bool {
+func isInvalidDNSLabel(label string) bool {
 	return label == "" || len(label) > 63 || strings.Trim(label, "-") != label ||
 		strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != ""
 }
@@ -126,7 +126,7 @@ var domainTable = &row.Table{
 type storedDomain tlsdomain.Domain
 
 func (d *storedDomain) columns(c *columnVisitor) {
-	c.zero("id")
+	c.singletonKey("id")
 	c.blob("name", &d.Name)
 	c.blob("directory", &d.Directory)
 	c.blob("root", &d.Root)
@@ -321,7 +321,8 @@ func (cs *Certificates) load(values []row.Value) error {
 	if d == nil || c.Name == "" || c.ID > maxKey || slices.ContainsFunc(d.Certificates, conflicts) {
 		return fmt.Errorf("certificate %d has no domain, no name of its own, or is out of order", c.ID)
 	}
-	d.Certificates = append(d.Certificates, c) // safe because the domain is not shared yet
+	// Modifying the domain is safe, because nothing else refers to it during loading.
+	d.Certificates = append(d.Certificates, c)
 	return nil
 }
 

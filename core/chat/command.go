@@ -13,8 +13,8 @@ import (
 // Each command is defined in its feature's file. Input logs store the type names, so they must never change.
 type Command interface {
 	info() Info
-	// fields passes each field to v in the order of the encoding, and returns the command. It encodes the bytes that follow
-	// the kind, or decodes them when it is called on the zero value.
+	// fields passes each field to v in the order of the encoding, and returns the command. It encodes the bytes that
+	// follow the kind, or decodes them when it is called on the zero value.
 	fields(v *codec.Visitor) Command
 	// apply executes the command. It is called only for a sender that Info.From allows.
 	apply(s *State, x execution)
@@ -86,9 +86,9 @@ type Info struct {
 	// Bytes is the total size of the strings that may be longer than a name. It counts towards the server's memory
 	// limit while the command is pending.
 	Bytes int
-	// In is the conversation that the command targets. In a room, rate limiting charges the command one feed event per
-	// member unless it is Quiet. From feature level Teams on, a ChangeRoom in a private room is charged even then,
-	// because it may post a notice.
+	// In is the conversation that the command targets. In a room, the rate limiter charges the command once per member,
+	// unless Quiet is set. From feature level Teams on, a ChangeRoom in a private room is charged even then, because it
+	// may post a notice.
 	In    Where
 	Quiet bool
 	// If NeedsMessage is set, the leader reads message Seq of In and passes it to Apply as Evidence.Message.
@@ -107,7 +107,7 @@ type Info struct {
 
 	// WhenDiskIsShort allows the command while disk space is low, because it frees space or is small and urgent.
 	WhenDiskIsShort bool
-	Background      bool // sent automatically, so it never triggers a feature level upgrade
+	Background      bool // sent automatically, so it must not cause the cluster to raise its feature level
 
 	// If NeedsActivity is set, the leader also reads the reactions, pin and thread summary of message Seq, which the
 	// command may change. See activity.go.
@@ -134,7 +134,7 @@ const (
 	FromOperators                     // an operator, through a ByOperator; see IsOperatorCommand
 	FromLeader
 
-	// FromClients covers the commands that arrive over the wire with a command number.
+	// FromClients covers the commands that clients send in a session, with a sequence number.
 	FromClients = FromAccounts | FromAdmins
 )
 

@@ -25,20 +25,20 @@ const (
 	dayNs = 24 * 3600 * second
 	// rowBytes is the approximate storage overhead of a message, excluding its text.
 	rowBytes = 128
-	// eventBytes is the approximate size of a message's event in one feed, which an abandoned device can retain for
-	// months. A row in a mention list has a similar size.
+	// eventBytes is the approximate size of the event that a message adds to each recipient's feed, where an abandoned
+	// device can keep it for months. A row in a mention list has a similar size.
 	eventBytes = 10
 )
 
-// hookUsageBit is ORed into an account's UID to form the key of the daily usage that its webhooks share. Like the
-// webhooks, that usage outlives the account.
+// hookUsageBit is ORed into an account's UID to form the key under which the daily usage of all its webhooks is
+// counted. Like the webhooks, that usage outlives the account.
 const hookUsageBit UID = 1 << 62
 
 // writingDay counts the bytes that an account has written in its current 24-hour window, for the daily limit. A window
 // starts with the first write after the previous one ended.
 type writingDay struct {
-	start int64 // cluster time at which the window started
-	bytes int64
+	windowStart int64 // cluster time at which the window started
+	bytes       int64
 }
 
 // dailyCost returns the bytes charged to the daily limit if a command succeeds. Commands that add no text are free, so
@@ -57,22 +57,22 @@ func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 // applyWithinDay applies a command and charges cost bytes, or rejects it if that would exceed the caller's daily limit.
 func (dl *dailyLimit) applyWithinDay(cmd Command, x execution, cost int64) {
 	uid := x.caller().uid
-	if day, ok := dl.usageWith(x, uid, cost); ok {
+	if day, ok := dl.projectedUsage(x, uid, cost); ok {
 		cmd.apply(dl.s, x)
 		dl.save(uid, day, x.out)
 	}
 }
 
 func (dl *dailyLimit) current(key UID, now int64) writingDay {
-	if day, begun := dl.usage[key]; begun && now-day.start < dayNs {
+	if day, begun := dl.usage[key]; begun && now-day.windowStart < dayNs {
 		return day
 	}
-	return writingDay{start: now}
+	return writingDay{windowStart: now}
 }
 
-// usageWith returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and
+// projectedUsage returns an account's daily usage plus cost. If that exceeds the limit, it sets the error result and
 // returns false.
-func (dl *dailyLimit) usageWith(x execution, uid UID, cost int64) (day writingDay, ok bool) {
+func (dl *dailyLimit) projectedUsage(x execution, uid UID, cost int64) (day writingDay, ok bool) {
 	day = dl.current(uid, x.at.Time)
 	if day.bytes += cost; day.bytes > dl.s.limit(limitDailyBytes) {
 		x.out.Result = dl.s.limitError(limitDailyBytes, DailyLimit)
@@ -92,13 +92,13 @@ func (dl *dailyLimit) save(uid UID, day writingDay, out *Outcome) {
 
 func (dl *dailyLimit) put(key UID, day writingDay) {
 	dl.usage[key] = day
-	dl.s.touchRow(writingDayTable, rowKey{uint64(key)})
+	dl.s.touchRow(dailyUsageTable, rowKey{uint64(key)})
 }
 
-var writingDayTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true,
+var dailyUsageTable = &row.Table{Name: "writing_day", Key: 1, Hot: true, Later: true,
 	Columns: columnsOf(new(storedDailyUsage))}
 
-// storedDailyUsage is a row of writingDayTable.
+// storedDailyUsage is a row of dailyUsageTable.
 type storedDailyUsage struct {
 	account UID
 	writingDay
@@ -106,13 +106,13 @@ type storedDailyUsage struct {
 
 func (v *storedDailyUsage) columns(c *columnVisitor) {
 	c.number("account", &v.account)
-	c.number("since", &v.start)
+	c.number("since", &v.windowStart)
 	c.number("bytes", &v.bytes)
 }
 
 var writingDayState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: writingDayTable, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.dailyLimit.rowAt(key) },
+	Table: dailyUsageTable, rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.dailyLimit.rowAt(key) },
 	check:   checkedElsewhere,
 	loadRow: func(s *State, v []row.Value) error { return s.dailyLimit.load(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
@@ -128,7 +128,7 @@ var writingDayState = &table{
 		for _, key := range [...]UID{d.account.uid, d.account.uid | uploadUsageBit} {
 			if _, begun := s.dailyLimit.usage[key]; begun {
 				delete(s.dailyLimit.usage, key)
-				s.touchRow(writingDayTable, rowKey{uint64(key)})
+				s.touchRow(dailyUsageTable, rowKey{uint64(key)})
 			}
 		}
 	},
@@ -140,7 +140,7 @@ func (dl *dailyLimit) rowAt(key rowKey) (row.Row, bool) {
 	if !begun {
 		return row.Row{}, false
 	}
-	return rowOf(writingDayTable, &storedDailyUsage{UID(key[0]), day}), true
+	return rowOf(dailyUsageTable, &storedDailyUsage{UID(key[0]), day}), true
 }
 
 func (dl *dailyLimit) load(v []row.Value) error {

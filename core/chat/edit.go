@@ -11,16 +11,16 @@ import (
 
 // The current text of an edited message is stored in the edit table. The message's own row then contains ReplacedBody
 // or, below feature level Teams, the original text that the hash chain covers. Unsend clears both. Apply cannot read
-// rows, so the leader passes the message as evidence.
+// the database, so the leader attaches the message to the log entry.
 
 // Edits changes and unsends messages, and remembers which messages were unsent recently.
 type Edits struct {
 	s *State
 
-	recentlyUnsent []unsent // by index
+	tombstones []unsent // by index
 }
 
-// Edits Edits returns the state of edited and unsent messages.
+// Edits returns the state of edited and unsent messages.
 func (s *State) Edits() *Edits { return &s.edits }
 
 // Edit replaces the text of one of the caller's messages.
@@ -52,7 +52,7 @@ func (c Edit) fields(v *codec.Visitor) Command {
 }
 
 func (c Edit) apply(s *State, x execution) {
-	s.edits.applyRevision(x, c, false)
+	s.edits.applyEditOrUnsend(x, c, false)
 }
 
 // Unsend deletes one of the caller's messages, with its attachments, reactions and pin.
@@ -75,28 +75,28 @@ func (c Unsend) fields(v *codec.Visitor) Command {
 }
 
 func (c Unsend) apply(s *State, x execution) {
-	s.edits.applyRevision(x, Edit{In: c.In, Seq: c.Seq}, true)
+	s.edits.applyEditOrUnsend(x, Edit{In: c.In, Seq: c.Seq}, true)
 }
 
 // unsent is a tombstone for a deleted message. It is kept while the message could still be edited, or while a log entry
 // may be in flight with a copy of the message that the leader read before the deletion.
 type unsent struct {
-	index uint64
-	// time is the cluster time at which the message was deleted. Below feature level Teams, it is when the message was
-	// sent.
-	time int64
+	messageIndex uint64
+	// deletionTime is the cluster time at which the message was deleted. Below feature level Teams, it is when the
+	// message was sent.
+	deletionTime int64
 }
 
-func compareUnsent(u unsent, index uint64) int { return cmp.Compare(u.index, index) }
+func compareTombstone(u unsent, index uint64) int { return cmp.Compare(u.messageIndex, index) }
 
-// applyRevision applies an Edit, or an Unsend if unsend is set.
-func (es *Edits) applyRevision(x execution, c Edit, unsend bool) {
+// applyEditOrUnsend applies an Edit, or an Unsend if unsend is set.
+func (es *Edits) applyEditOrUnsend(x execution, c Edit, unsend bool) {
 	v, code := es.s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
-		code = cmp.Or(es.refuseEdit(v, c.Body), c.Blocks.refuse(v.viewer))
+		code = cmp.Or(es.refuseEdit(v, c.Body), c.Blocks.refuseIfInvalid(v.viewer))
 	}
 	if code == OK {
-		code = es.refuseRevision(x, v, c.Seq, unsend)
+		code = es.refuseEditOrUnsend(x, v, c.Seq, unsend)
 	}
 	if code == OK && !unsend {
 		code = es.s.refuseChangedVotes(x, v, c.Body)
@@ -106,12 +106,12 @@ func (es *Edits) applyRevision(x execution, c Edit, unsend bool) {
 		msg := *x.evidence.Message
 		msg.Body = c.Body
 		msg.Blocks = c.Blocks
-		es.rewrite(x, v, msg)
+		es.replaceMessageText(x, v, msg)
 	}
 }
 
-// rewrite stores the new text of a message, which is empty for a deletion, and notifies its readers.
-func (es *Edits) rewrite(x execution, v view, msg Message) {
+// replaceMessageText stores the new text of a message, which is empty for a deletion, and notifies its readers.
+func (es *Edits) replaceMessageText(x execution, v view, msg Message) {
 	s := es.s
 	s.imports.invalidateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
@@ -125,16 +125,16 @@ func (es *Edits) rewrite(x execution, v view, msg Message) {
 	out.Effects = append(appendEdit(out.Effects, at, &msg),
 		row.Effect{Op: row.Insert, Row: editLogRow(at, &msg)})
 	if msg.Unsent() {
-		es.unsend(x, v, msg)
+		es.deleteMessageContent(x, v, msg)
 	} else if at.Level >= LevelErasure {
-		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.WithPlaceholderBody())})
 	}
 	if at.Level >= LevelErasure {
 		s.erasure.recordChange(at)
 	} else if s.level >= LevelErasure {
-		// This edit was proposed before the feature level was raised to Teams. The background pass that blanks old
-		// message texts started then and may miss it, so start another.
-		s.erasure.startBlankingWalk(at)
+		// This edit was proposed before the feature level was raised to Teams, so it leaves the old text in place. The
+		// background pass that erases such texts may already have passed this message, so start another.
+		s.erasure.startBlankingPass(at)
 	}
 	out.Edited.Files = s.files.Attachments(msg.Index)
 	saveBlocks(s, at, &msg, out)
@@ -153,53 +153,53 @@ func (es *Edits) rewrite(x execution, v view, msg Message) {
 func appendEdit(effects []row.Effect, at Stamp, msg *Message) []row.Effect {
 	edit := Revision{Index: at.Index, Message: msg.Index, Conversation: msg.Conversation, Seq: msg.Seq, Body: msg.Body}
 	return append(effects, row.Effect{Op: row.Put, Row: rowOf(editTable, &edit)},
-		row.Effect{Op: row.Put, Row: editedRow(edit, msg.RemovedBy != "")})
+		row.Effect{Op: row.Put, Row: editKeyRow(edit, msg.RemovedBy != "")})
 }
 
-// unsend erases the original text of a message and its attachments, reactions and pin. The thread remains.
-func (es *Edits) unsend(x execution, v view, msg Message) {
+// deleteMessageContent erases the original text of a message and its attachments, reactions and pin. The thread remains.
+func (es *Edits) deleteMessageContent(x execution, v view, msg Message) {
 	s := es.s
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg)})
 	s.files.removeAttachments(msg.Index, x.out)
 	u := unsent{msg.Index, msg.Time}
 	if x.at.Level >= LevelErasure {
-		u.time = x.at.Time
-		sub := s.targetFromEvidence(v, x.evidence)
+		u.deletionTime = x.at.Time
+		sub := s.newActivityTarget(v, x.evidence)
 		sub.reactions = nil
 		sub.pinnedBy = 0
 		s.saveActivity(x, sub)
 	}
-	es.recentlyUnsent = insert(es.recentlyUnsent, u, u.index, compareUnsent)
-	es.touchUnsent(u.index)
+	es.tombstones = insert(es.tombstones, u, u.messageIndex, compareTombstone)
+	es.touchTombstone(u.messageIndex)
 	s.dropLayout(&msg, x.out)
-	s.interactions.withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
+	s.interactions.cancelClicks(msg.Conversation, msg.Seq, msg.Seq)
 }
 
 // ReplacedBody replaces the original text in the row of an edited message. Only readers who may not see the current
 // text receive it.
 const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
 
-// Replaced returns the message with ReplacedBody.
-func (m Message) Replaced() Message {
+// WithPlaceholderBody returns the message with ReplacedBody.
+func (m Message) WithPlaceholderBody() Message {
 	m.Body = ReplacedBody
 	return m
 }
 
-func editedRow(edit Revision, removed bool) row.Row {
-	key := editedKey{edit.Conversation, edit.Seq, int64(edit.Index), edit.Message}
+func editKeyRow(edit Revision, removed bool) row.Row {
+	key := storedEditKey{edit.Conversation, edit.Seq, int64(edit.Index), edit.Message}
 	if removed {
-		key.index *= -1
+		key.signedEditIndex *= -1
 	}
 	return rowOf(editedTable, &key)
 }
 
 func (es *Edits) refuseEdit(v view, body string) Code {
-	return cmp.Or(v.refuseWriting(), es.s.refuseBody(body))
+	return cmp.Or(v.refuseIfReadOnly(), es.s.refuseBody(body))
 }
 
-// refuseWriting returns an error code if the viewer may not make visible changes, because the room is archived or the
+// refuseIfReadOnly returns an error code if the viewer may not make visible changes, because the room is archived or the
 // viewer blocks the other user.
-func (v view) refuseWriting() Code {
+func (v view) refuseIfReadOnly() Code {
 	switch {
 	case v.room != nil && v.room.archived:
 		return NoSuchRoom
@@ -209,7 +209,7 @@ func (v view) refuseWriting() Code {
 	return OK
 }
 
-func (es *Edits) refuseRevision(x execution, v view, seq uint64, unsend bool) Code {
+func (es *Edits) refuseEditOrUnsend(x execution, v view, seq uint64, unsend bool) Code {
 	switch msg := x.evidence.Message; {
 	case !v.has(seq):
 		return NoSuchMessage
@@ -220,11 +220,11 @@ func (es *Edits) refuseRevision(x execution, v view, seq uint64, unsend bool) Co
 	case x.at.Time-msg.Time >= EditWindowNs && !es.ignoresEditWindow(x.at, v.viewer, unsend):
 		return TooLate
 	}
-	return es.refuseUnsent(x.evidence)
+	return es.refuseIfDeleted(x.evidence)
 }
 
 func (es *Edits) ignoresEditWindow(at Stamp, author *account, unsend bool) bool {
-	if author.program && at.Level >= levelInteractions { // or a bot could never remove its old buttons
+	if author.program && at.Level >= levelInteractions { // otherwise a bot could never remove its old buttons
 		return true
 	}
 	if unsend {
@@ -233,26 +233,26 @@ func (es *Edits) ignoresEditWindow(at Stamp, author *account, unsend bool) bool 
 	return es.s.settings.EditAlways && at.Level >= levelEditAlways
 }
 
-// refuseEvidence returns an error code unless the leader attached message seq to the log entry and that message has not
-// been deleted.
-func (es *Edits) refuseEvidence(x execution, c *conversation, seq uint64) Code {
+// refuseIfMessageUnavailable returns an error code unless the leader attached message seq to the log entry and that
+// message has not been deleted.
+func (es *Edits) refuseIfMessageUnavailable(x execution, c *conversation, seq uint64) Code {
 	if !x.evidence.hasMessage(c, seq) {
 		return Retry
 	}
-	return es.refuseUnsent(x.evidence)
+	return es.refuseIfDeleted(x.evidence)
 }
 
-// refuseUnsent returns the error Unsent if the message that the leader attached to the log entry was deleted or erased,
+// refuseIfDeleted returns the error Unsent if the message that the leader attached to the log entry was deleted or erased,
 // either before or after the leader read it.
-func (es *Edits) refuseUnsent(ev Evidence) Code {
-	if ev.Unsent || es.wasJustUnsent(ev.Message.Index) || es.s.erasure.IsErased(ev.Message.Author) {
+func (es *Edits) refuseIfDeleted(ev Evidence) Code {
+	if ev.Unsent || es.wasRecentlyDeleted(ev.Message.Index) || es.s.erasure.IsErased(ev.Message.Author) {
 		return Unsent
 	}
 	return OK
 }
 
-func (es *Edits) wasJustUnsent(message uint64) bool {
-	_, found := slices.BinarySearchFunc(es.recentlyUnsent, message, compareUnsent)
+func (es *Edits) wasRecentlyDeleted(message uint64) bool {
+	_, found := slices.BinarySearchFunc(es.tombstones, message, compareTombstone)
 	return found
 }
 
@@ -264,7 +264,7 @@ func (es *Edits) emitEvents(at Stamp, v view, msg *Message, mentions []mentionCh
 		s.rooms.touch(v.room)
 		for _, m := range v.room.members {
 			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
-				own := e.datedFor(m.account, at)
+				own := e.withDateForBot(m.account, at)
 				own.NewMention = at.Level >= levelEditMentionEvents && m.account.program && isNewMention(mentions, m, msg.Seq)
 				s.tell(m.account, own, out)
 			}
@@ -273,35 +273,35 @@ func (es *Edits) emitEvents(at Stamp, v view, msg *Message, mentions []mentionCh
 	}
 	s.touchConversation(v.thread)
 	if v.viewer.ended == 0 && s.feedHasSpace(v.viewer) {
-		s.tell(v.viewer, e.datedFor(v.viewer, at), out)
+		s.tell(v.viewer, e.withDateForBot(v.viewer, at), out)
 	}
 	p := v.thread.partner(v.viewer)
 	if p == v.viewer || p.ended != 0 || !s.feedHasSpace(p) {
 		return
 	}
 	if !p.blocks(v.viewer) || msg.RemovedBy != "" {
-		s.tell(p, e.datedFor(p, at), out)
+		s.tell(p, e.withDateForBot(p, at), out)
 	}
 }
 
-// datedFor adds the date to a bot's edit event, because its backlog setting applies to the age of the edit.
-func (e Event) datedFor(reader *account, at Stamp) Event {
+// withDateForBot adds the date to an edit event if the reader is a bot, because bots skip events that are too old.
+func (e Event) withDateForBot(reader *account, at Stamp) Event {
 	if at.Level >= levelBotBacklog && reader.program {
 		e.Date = at.Date
 	}
 	return e
 }
 
-// isNewMention reports whether an edit has added a mention of a member. If the message is older than all mentions that the
-// member's read marker keeps, it is unknown whether the earlier text had the mention too.
+// isNewMention reports whether an edit has added a mention of a member. Only a member's most recent mentions are kept,
+// so it returns false for an older message, whose earlier text may have had the mention too.
 func isNewMention(changes []mentionChange, m *membership, seq uint64) bool {
 	return slices.Contains(changes, mentionChange{m, true, true}) && m.mentions.has(seq)
 }
 
-// FollowsEdits reports whether an account's feed may show a message with a text that is newer than its event. It may
-// not after the account has left a private room or blocked the author of a direct message. Deleting an account removes
-// the blocks against it, so a deleted author counts as blocked.
-func (es *Edits) FollowsEdits(uid UID, msg *Message) bool {
+// MaySeeLaterEdits reports whether an account's feed may show the current text of a message that was edited after it was
+// delivered. It may not after the account has left a private room or blocked the author of a direct message. Deleting
+// an account removes the blocks against it, so a deleted author counts as blocked.
+func (es *Edits) MaySeeLaterEdits(uid UID, msg *Message) bool {
 	a := es.s.byUID(uid)
 	author := es.s.byUID(msg.Author)
 	v, code := es.s.readView(a, Where{ID: msg.Conversation})
@@ -314,12 +314,12 @@ func (es *Edits) FollowsEdits(uid UID, msg *Message) bool {
 	return author.ended == 0 && !a.blocks(author)
 }
 
-// expireUnsent drops the tombstones that are older than the edit window.
+// expireUnsent drops the tombstones of deleted messages once those messages are too old to be edited.
 func (es *Edits) expireUnsent(at Stamp) {
-	es.recentlyUnsent = slices.DeleteFunc(es.recentlyUnsent, func(u unsent) bool {
-		old := at.Time-u.time >= EditWindowNs
+	es.tombstones = slices.DeleteFunc(es.tombstones, func(u unsent) bool {
+		old := at.Time-u.deletionTime >= EditWindowNs
 		if old {
-			es.touchUnsent(u.index)
+			es.touchTombstone(u.messageIndex)
 		}
 		return old
 	})
@@ -334,28 +334,28 @@ func (es *Edits) HasEdits(id ConversationID) bool {
 var unsentTable = &row.Table{Name: "unsent", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(unsent))}
 
 func (u *unsent) columns(c *columnVisitor) {
-	c.number("message", &u.index)
-	c.number("time", &u.time)
+	c.number("message", &u.messageIndex)
+	c.number("time", &u.deletionTime)
 }
 
 var unsentState = &table{
 	// The order of the rows is validated on load, so the consistency check skips this table.
 	Table: unsentTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
-		for _, u := range s.edits.recentlyUnsent {
+		for _, u := range s.edits.tombstones {
 			each(u.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if i, found := slices.BinarySearchFunc(s.edits.recentlyUnsent, key[0], compareUnsent); found {
-			return s.edits.recentlyUnsent[i].row(), true
+		if i, found := slices.BinarySearchFunc(s.edits.tombstones, key[0], compareTombstone); found {
+			return s.edits.tombstones[i].row(), true
 		}
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
 		var u unsent
 		readRow(v, &u)
-		s.edits.recentlyUnsent = append(s.edits.recentlyUnsent, u)
+		s.edits.tombstones = append(s.edits.tombstones, u)
 		return nil
 	},
 	restore: restoresAsInBackup,
@@ -363,29 +363,30 @@ var unsentState = &table{
 
 func (u unsent) row() row.Row { return rowOf(unsentTable, &u) }
 
-func (es *Edits) touchUnsent(index uint64) { es.s.touchRow(unsentTable, rowKey{index}) }
+func (es *Edits) touchTombstone(index uint64) { es.s.touchRow(unsentTable, rowKey{index}) }
 
 var (
 	editTable = &row.Table{
 		Name: "edit", Key: 2, Later: true,
 		Columns: columnsOf(new(Revision)),
 	}
-	// editedTable duplicates the keys of editTable. Most messages have no edit, so a reader could not otherwise detect
-	// a lost row. For the same reason, the index column is negated if the message must have a row in removalTable.
+	// editedTable duplicates the keys of editTable. Most messages have no edit, so a reader could not otherwise tell
+	// that a row was lost to corruption. For the same reason, the index column is negated if a moderator removed the
+	// message, which must then have a row in removalTable.
 	editedTable = &row.Table{Name: "edited", Key: 2, Later: true,
-		Columns: columnsOf(new(editedKey))}
+		Columns: columnsOf(new(storedEditKey))}
 	// editLogTable lets the search index find what has changed since a log index.
 	editLogTable = &row.Table{
 		Name: "edit_log", Key: 1, Sequential: true, Later: true,
 		Columns: columnsOf(new(editLogEntry)),
 	}
 
-	editState = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
-		salvage: (*mender).revisions, restore: restoresErasures}
-	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnRevision,
-		salvage: (*mender).revisions, restore: restoresErasures}
+	editState = &table{Table: editTable, forget: outlivesAccounts, learn: (*mender).learnFromEditRow,
+		salvage: (*mender).salvageRevisions, restore: restoresErasures}
+	editLogState = &table{Table: editLogTable, forget: outlivesAccounts, learn: (*mender).learnFromEditRow,
+		salvage: (*mender).salvageRevisions, restore: restoresErasures}
 	editedState = &table{Table: editedTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
-		restore: restoresErasures} // salvaged with the edits
+		restore: restoresErasures} // recovering editTable from a corrupt store rebuilds these rows
 )
 
 func (r *Revision) columns(c *columnVisitor) {
@@ -396,22 +397,22 @@ func (r *Revision) columns(c *columnVisitor) {
 	c.text("body", &r.Body)
 }
 
-// editedKey is a row of editedTable.
-type editedKey struct {
-	conversation ConversationID
-	seq          uint64
-	index        int64
-	message      uint64
+// storedEditKey is a row of editedTable.
+type storedEditKey struct {
+	conversation    ConversationID
+	seq             uint64
+	signedEditIndex int64
+	message         uint64
 }
 
-func (v *editedKey) columns(c *columnVisitor) {
+func (v *storedEditKey) columns(c *columnVisitor) {
 	c.number("conversation", &v.conversation)
 	c.number("seq", &v.seq)
-	c.number("index", &v.index)
+	c.number("index", &v.signedEditIndex)
 	c.number("message", &v.message)
 }
 
-func (m *mender) learnRevision(r row.Row) {
+func (m *mender) learnFromEditRow(r row.Row) {
 	if rev, err := RevisionOf(r); err == nil {
 		t := m.thread(rev.Conversation)
 		t.edited = true
@@ -434,25 +435,25 @@ func editLogRow(at Stamp, msg *Message) row.Row {
 		Conversation: msg.Conversation, Seq: msg.Seq})
 }
 
-// revisions salvages the edit rows of the salvaged conversations.
-func (m *mender) revisions(rows []row.Row) {
+// salvageRevisions recovers from a corrupt store the edit rows of the conversations that survived.
+func (m *mender) salvageRevisions(rows []row.Row) {
 	removed := map[uint64]bool{}
 	for _, r := range m.withSalvagedMessage(m.rowsByTable[removalTable]) {
 		removed[removalOf(r).message] = true
 	}
 	for _, r := range rows {
 		rev, err := RevisionOf(r)
-		if err != nil || m.s.threadOf(rev.Conversation) == nil || m.isSwept(rev.Conversation, rev.Seq) {
+		if err != nil || m.s.threadOf(rev.Conversation) == nil || m.wereRowsDeleted(rev.Conversation, rev.Seq) {
 			continue
 		}
 		if msg := m.messages[rev.Message]; msg != nil && msg.Body == lostBody && rev.Body != "" &&
-			m.mayHoldErasedAuthors() {
+			m.mayContainErasedAuthors() {
 			continue // the author is unknown, and may be an erased account
 		}
 		m.s.threadOf(rev.Conversation).edited = true
 		m.cold = append(m.cold, r)
 		if r.Table == editTable { // rebuild the key row, because a key without its edit would make reads fail
-			m.cold = append(m.cold, editedRow(rev, removed[rev.Message]))
+			m.cold = append(m.cold, editKeyRow(rev, removed[rev.Message]))
 		}
 		if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
 			msg.Body = "" // a deleted text must not be restored from the log
@@ -477,8 +478,8 @@ func EditRange(id ConversationID, from, to uint64) row.Range {
 	return row.Range{Table: editTable, Eq: int64(id), From: int64(from), To: int64(to)}
 }
 
-// EditedRange selects the keys of the messages in an EditRange that must have a revision.
-func EditedRange(edits row.Range) row.Range {
+// EditKeyRange returns the range of the duplicated keys for an EditRange, which reveal a lost edit row.
+func EditKeyRange(edits row.Range) row.Range {
 	edits.Table = editedTable
 	return edits
 }
@@ -486,11 +487,11 @@ func EditedRange(edits row.Range) row.Range {
 // RevisionRanges returns all ranges that RevisionsOf needs to detect a lost row. The EditRange comes first.
 func RevisionRanges(id ConversationID, from, to uint64) []row.Range {
 	edits := EditRange(id, from, to)
-	return []row.Range{edits, EditedRange(edits), RemovalRange(edits)}
+	return []row.Range{edits, EditKeyRange(edits), RemovalRange(edits)}
 }
 
-// RevisionsOf decodes the rows of EditRanges, their EditedRanges and RemovalRanges, and sorts them by message. It fails
-// if a row is missing.
+// RevisionsOf decodes the edits and deletions in rows that were read for RevisionRanges, and sorts them by message. It
+// fails if a row has been lost.
 func RevisionsOf(rows []row.Row) ([]Revision, error) {
 	var list, wanted, removed []Revision
 	removedBy := map[uint64]UID{}
@@ -529,7 +530,8 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 
 func compareRevisions(a, b Revision) int { return cmp.Compare(a.Message, b.Message) }
 
-// WithRevisions returns a stored message with its current text and attachments. revisions must be sorted as by RevisionsOf.
+// WithRevisions returns a stored message with its current text and attachments. revisions must be sorted as by
+// RevisionsOf.
 func (es *Edits) WithRevisions(msg Message, revisions []Revision) Message {
 	if i, found := slices.BinarySearchFunc(revisions, Revision{Message: msg.Index}, compareRevisions); found {
 		rev := &revisions[i]
@@ -553,16 +555,16 @@ func EditLogRange(from, to uint64) row.Range {
 	return row.Range{Table: editLogTable, From: int64(from), To: int64(to)}
 }
 
-// RevisionOf decodes a row of an EditRange, an EditedRange or an EditLogRange.
+// RevisionOf decodes a row of an EditRange, an EditKeyRange or an EditLogRange.
 func RevisionOf(r row.Row) (rev Revision, err error) {
 	switch {
 	case r.Table == editLogTable && fits(r, editLogTable) == nil:
 		readRow(r.Values, (*editLogEntry)(&rev))
 	case r.Table == editedTable && fits(r, editedTable) == nil:
-		var key editedKey
+		var key storedEditKey
 		readRow(r.Values, &key)
 		rev = Revision{Conversation: key.conversation, Seq: key.seq,
-			Index: uint64(max(key.index, -key.index)), Message: key.message}
+			Index: uint64(max(key.signedEditIndex, -key.signedEditIndex)), Message: key.message}
 	default:
 		if err = fits(r, editTable); err == nil {
 			readRow(r.Values, &rev)

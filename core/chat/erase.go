@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// Erasure removes content from responses immediately, and from the servers' disks shortly afterwards. docs/internals/rules/erasure.md
-// specifies what each command erases.
+// Erasure removes content from responses immediately, and from the servers' disks shortly afterwards.
+// docs/internals/rules/erasure.md specifies what each command erases.
 //
 // A single entry cannot delete the rows of a large room. The transaction would block the log, and Apply does not know
 // the rows' keys because it never reads the store. Deleting rows is also not enough, because the text remains in the
@@ -33,27 +33,27 @@ import (
 type Erasure struct {
 	s *State
 
-	last uint64 // log index of the last entry that erased or swept data
+	lastIndex uint64 // log index of the last entry that erased data or deleted erased rows
 	// conversations lists the conversations whose oldest messages have been erased, sorted by ID.
 	conversations []*conversation
-	// unsweptMessages counts the messages that are erased but whose database rows have not been deleted yet.
-	unsweptMessages uint64
-	accounts        []erasedAccount // by UID
-	walk            blankingPass
-	retention       int64 // the cluster's retention in seconds; 0: none
-	calendar        dateMapping
+	// pendingDeletions counts the messages that are erased but whose database rows have not been deleted yet.
+	pendingDeletions uint64
+	accounts         []erasedAccount // by UID
+	walk             blankingPass
+	retentionSec     int64 // the cluster's retention in seconds; 0: none
+	calendar         dateMapping
 }
 
-// Erasure Erasure returns the state of erasure and retention.
+// Erasure returns the state of erasure and retention.
 func (s *State) Erasure() *Erasure { return &s.erasure }
 
-// erasedPart describes the oldest messages of a conversation that have been erased, and how many of their rows have
-// been deleted. Invariant: swept ≤ through ≤ the last sequence number.
+// erasedPart describes the oldest messages of a conversation that have been erased, and how far the background deletion
+// of their rows has progressed. Invariant: swept ≤ through ≤ the last sequence number.
 type erasedPart struct {
-	through uint64 // sequence number of the last erased message
-	swept   uint64 // sequence number of the last message whose rows are deleted
-	changed uint64 // log index of the entry that last advanced through
-	deleted bool   // the conversation is a deleted room
+	through       uint64 // sequence number of the last erased message
+	swept         uint64 // sequence number of the last message whose rows are deleted
+	changedIndex  uint64 // log index of the entry that last advanced through
+	isDeletedRoom bool   // the conversation is a deleted room
 }
 
 func (c *conversation) erasedPart() erasedPart {
@@ -63,17 +63,17 @@ func (c *conversation) erasedPart() erasedPart {
 	return *c.erased
 }
 
-func (er *Erasure) putPart(c *conversation, p erasedPart) {
+func (er *Erasure) putErasedPart(c *conversation, p erasedPart) {
 	if c.erased == nil {
 		er.conversations = insert(er.conversations, c, c.id, compareConversation)
 	}
 	before := c.erasedPart()
-	er.unsweptMessages += p.through - p.swept - (before.through - before.swept)
+	er.pendingDeletions += p.through - p.swept - (before.through - before.swept)
 	c.erased = &p
 }
 
-func (er *Erasure) changePart(at Stamp, c *conversation, p erasedPart) {
-	er.putPart(c, p)
+func (er *Erasure) changeErasedPart(at Stamp, c *conversation, p erasedPart) {
+	er.putErasedPart(c, p)
 	er.s.touchRow(erasedTable, rowKey{uint64(c.id)})
 	er.recordChange(at)
 }
@@ -84,13 +84,14 @@ func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *
 	s.imports.invalidateUpdate(c.id, 0)
 	p := c.erasedPart()
 	p.through = through
-	p.changed = at.Index
-	er.changePart(at, c, p)
+	p.changedIndex = at.Index
+	er.changeErasedPart(at, c, p)
 	er.markErasedRead(c, through)
 	for _, v := range s.notifications.subscribersIn(c.id) {
 		s.notifications.dropAlerts(v.viewer,
 			func(alert *Alert) bool { return alert.Conversation == c.id && alert.Seq <= through })
-		s.notifications.dropReadAlerts(v.viewer.uid, c.id) // the read mark may have advanced past through
+		// Marking the erased messages as read may have marked later ones too.
+		s.notifications.dropReadAlerts(v.viewer.uid, c.id)
 	}
 	s.reports.closeWhere(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
 	out.ErasedChanged = true
@@ -115,8 +116,8 @@ func (er *Erasure) markErasedRead(c *conversation, through uint64) {
 	}
 }
 
-// advanceTo advances the read marker to at least seq, and reports whether it moved. The user's own messages that are
-// only counted in olderOwnCount have unknown sequence numbers, so the marker moves past all of them.
+// advanceTo advances a read marker to at least seq, and reports whether it moved. It also moves past the user's own
+// older messages that are only counted in olderOwnCount, because their sequence numbers are unknown.
 func (m *readMark) advanceTo(seq, last uint64) bool {
 	if m.read >= seq {
 		return false
@@ -131,12 +132,12 @@ func (m *readMark) advanceTo(seq, last uint64) bool {
 
 // recordChange records that the servers' files may now contain erased bytes that must be purged.
 func (er *Erasure) recordChange(at Stamp) {
-	er.last = at.Index
+	er.lastIndex = at.Index
 	er.s.touchRow(erasureTable, rowKey{})
 }
 
-// LastIndex returns the log index of the last entry that erased or swept data, or 0.
-func (er *Erasure) LastIndex() uint64 { return er.last }
+// LastIndex returns the log index of the last entry that erased data or deleted erased rows, or 0.
+func (er *Erasure) LastIndex() uint64 { return er.lastIndex }
 
 // ErasedThrough returns the sequence number up to which a conversation's messages are erased. Their rows may be
 // missing.
@@ -147,8 +148,8 @@ func (er *Erasure) ErasedThrough(id ConversationID) uint64 {
 	return 0
 }
 
-// ErasedCount returns the number of conversations whose oldest messages have been erased.
-func (er *Erasure) ErasedCount() int { return len(er.conversations) }
+// ErasedConversationCount returns the number of conversations whose oldest messages have been erased.
+func (er *Erasure) ErasedConversationCount() int { return len(er.conversations) }
 
 // ErasedEvent replaces a feed event whose message lies in the erased prefix of its conversation. From and To are that
 // message's sequence number. Servers generate it when they read a feed, and never store it.
@@ -168,7 +169,7 @@ type ErasedSpan struct {
 }
 
 func (e *Erasures) add(id ConversationID, p erasedPart) {
-	if p.deleted {
+	if p.isDeletedRoom {
 		e.Rooms = append(e.Rooms, id)
 	} else {
 		e.Conversations = append(e.Conversations, ErasedSpan{id, p.through})
@@ -180,10 +181,10 @@ func (e *Erasures) add(id ConversationID, p erasedPart) {
 func (er *Erasure) Erasures(uid UID, after uint64) (list Erasures) {
 	a := er.s.byUID(uid)
 	for _, c := range er.conversations {
-		if c.erased.changed <= after {
+		if c.erased.changedIndex <= after {
 			continue
 		}
-		if _, code := er.s.readView(a, Where{ID: c.id}); code == OK || c.erased.deleted {
+		if _, code := er.s.readView(a, Where{ID: c.id}); code == OK || c.erased.isDeletedRoom {
 			list.add(c.id, *c.erased)
 		}
 	}
@@ -241,14 +242,14 @@ func (v *storedErasedPart) columns(c *columnVisitor) {
 	c.number("conversation", &v.conversation)
 	c.number("through", &v.through)
 	c.number("swept", &v.swept)
-	c.number("changed", &v.changed)
-	c.flag("deleted", &v.deleted)
+	c.number("changed", &v.changedIndex)
+	c.flag("deleted", &v.isDeletedRoom)
 }
 
 var erasedState = &table{
 	Table: erasedTable, forget: outlivesAccounts, check: func(s *State) error { return s.erasure.check() },
-	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadPart(v) }, learn: (*mender).learnErased,
-	salvage: (*mender).erasedParts,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadErasedPart(v) }, learn: (*mender).learnFromErasedRow,
+	salvage: (*mender).salvageErasedParts,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return s.threadOf(ConversationID(key[0])).erasedRow(), true
 	},
@@ -270,60 +271,60 @@ func erasedPartOf(v []row.Value) (ConversationID, erasedPart) {
 	return stored.conversation, stored.erasedPart
 }
 
-func (er *Erasure) loadPart(v []row.Value) error {
+func (er *Erasure) loadErasedPart(v []row.Value) error {
 	id, p := erasedPartOf(v)
 	c := er.s.threadOf(id)
-	if c == nil || !er.isValidPart(c, p) {
+	if c == nil || !er.isValidErasedPart(c, p) {
 		return fmt.Errorf("conversation %d is not there, or cannot be erased up to %d and swept up to %d",
 			id, p.through, p.swept)
 	}
-	er.putPart(c, p)
+	er.putErasedPart(c, p)
 	return nil
 }
 
-func (er *Erasure) isValidPart(c *conversation, p erasedPart) bool {
+func (er *Erasure) isValidErasedPart(c *conversation, p erasedPart) bool {
 	r := er.s.rooms.byID(c.id)
 	inOrder := p.swept <= p.through && p.through <= c.last
 	isEmptiedRoom := r != nil && r.archived && len(r.members) == 0 && p.through == c.last
-	return inOrder && (!p.deleted || isEmptiedRoom)
+	return inOrder && (!p.isDeletedRoom || isEmptiedRoom)
 }
 
 func (er *Erasure) check() error {
 	toDelete := uint64(0)
 	for _, c := range er.conversations {
 		toDelete += c.erased.through - c.erased.swept
-		if !er.isValidPart(c, *c.erased) {
+		if !er.isValidErasedPart(c, *c.erased) {
 			return fmt.Errorf("conversation %d with %d messages cannot be erased so: %+v", c.id, c.last, *c.erased)
 		}
 	}
-	if toDelete != er.unsweptMessages {
-		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, er.unsweptMessages)
+	if toDelete != er.pendingDeletions {
+		return fmt.Errorf("%d messages wait for the sweep, counted were %d", toDelete, er.pendingDeletions)
 	}
 	return nil
 }
 
-func (m *mender) learnErased(r row.Row) {
+func (m *mender) learnFromErasedRow(r row.Row) {
 	id, p := erasedPartOf(r.Values)
 	t := m.thread(id)
 	t.erased = p
-	t.isRoom = t.isRoom || t.erased.deleted
+	t.isRoom = t.isRoom || t.erased.isDeletedRoom
 	m.noteMessage(t, t.erased.through, 0)
 }
 
-// isSwept reports whether an erased message's rows were already deleted in the background. Salvage drops any remaining
-// row that refers to such a message.
-func (m *mender) isSwept(id ConversationID, seq uint64) bool {
+// wereRowsDeleted reports whether an erased message's rows were already deleted in the background. Salvage drops any
+// remaining row that refers to such a message.
+func (m *mender) wereRowsDeleted(id ConversationID, seq uint64) bool {
 	return m.threads[id] != nil && seq <= m.threads[id].erased.swept
 }
 
-func (m *mender) erasedParts(rows []row.Row) {
+func (m *mender) salvageErasedParts(rows []row.Row) {
 	for _, stored := range rows {
 		id, p := erasedPartOf(stored.Values)
-		if r := m.s.rooms.byID(id); r != nil && !r.archived && p.deleted {
-			m.s.rooms.archive(r) // the room's own row was lost
+		if r := m.s.rooms.byID(id); r != nil && !r.archived && p.isDeletedRoom {
+			m.s.rooms.archive(r) // a deleted room must be archived, but the row that said so was lost
 		}
 	}
-	m.loadValidRows(Teams, m.s.erasure.loadPart, rows)
+	m.loadValidRows(Teams, m.s.erasure.loadErasedPart, rows)
 }
 
 // erasureTable has a single row, which the first erasure creates.
@@ -333,21 +334,21 @@ var erasureTable = &row.Table{
 }
 
 func (er *Erasure) columns(c *columnVisitor) {
-	c.zero("zero")
-	c.number("last_entry", &er.last)
+	c.singletonKey("zero")
+	c.number("last_entry", &er.lastIndex)
 	c.number("walk", &er.walk.began)
 	c.number("conversation", &er.walk.cursor.Conversation)
 	c.number("seq", &er.walk.cursor.Seq)
-	c.flag("again", &er.walk.needsAnotherWalk)
+	c.flag("again", &er.walk.needsAnotherPass)
 }
 
 var erasureState = &table{
 	// The row is validated on load, so the consistency check skips this table.
 	Table: erasureTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadProgress(v) }, salvage: (*mender).erasure,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadProgress(v) }, salvage: (*mender).salvageErasureProgress,
 	rowAt: func(s *State, _ rowKey) (row.Row, bool) { return s.erasure.row(), true },
 	rows: func(s *State, each func(row.Row)) {
-		if s.erasure.last != 0 {
+		if s.erasure.lastIndex != 0 {
 			each(s.erasure.row())
 		}
 	},
@@ -358,33 +359,34 @@ func (er *Erasure) row() row.Row { return rowOf(erasureTable, er) }
 
 func (er *Erasure) loadProgress(v []row.Value) error {
 	var stored Erasure
-	if hasZeroKey := readRow(v, &stored); !hasZeroKey || int64(stored.last) <= 0 {
-		return fmt.Errorf("the key is not 0, or the last erasure %d is not a log index", stored.last)
+	if hasZeroKey := readRow(v, &stored); !hasZeroKey || int64(stored.lastIndex) <= 0 {
+		return fmt.Errorf("the key is not 0, or the last erasure %d is not a log index", stored.lastIndex)
 	}
-	er.last = stored.last
+	er.lastIndex = stored.lastIndex
 	er.walk = stored.walk
 	return nil
 }
 
-// erasure recovers the erasure progress from a corrupt store. It restarts the background pass that blanks erased text
-// if a message had to be rebuilt, possibly from the log, or if the pass's progress was lost.
-func (m *mender) erasure(rows []row.Row) {
+// salvageErasureProgress recovers the erasure progress from a corrupt store. It restarts the background pass that
+// blanks erased text if a message had to be rebuilt, possibly from the log, or if the pass's progress was lost.
+func (m *mender) salvageErasureProgress(rows []row.Row) {
 	s := m.s
 	m.loadValidRows(Teams, m.s.erasure.loadProgress, rows)
-	needed := len(s.erasure.accounts) > 0 || s.erasure.ErasedCount() > 0 ||
-		(s.level >= LevelErasure && s.erasure.anyEdited())
-	if needed && (m.rebuiltMessage || s.erasure.last == 0) {
-		s.erasure.startBlankingWalk(Stamp{Index: max(m.remains.Applied, 1)})
+	needed := len(s.erasure.accounts) > 0 || s.erasure.ErasedConversationCount() > 0 ||
+		(s.level >= LevelErasure && s.erasure.hasEditedMessages())
+	if needed && (m.rebuiltMessage || s.erasure.lastIndex == 0) {
+		s.erasure.startBlankingPass(Stamp{Index: max(m.remains.Applied, 1)})
 	}
 }
 
-// mayHoldErasedAuthors reports whether the rows of an erased account may not all be blanked yet.
-func (m *mender) mayHoldErasedAuthors() bool {
+// mayContainErasedAuthors reports whether a corrupt store may still contain the text of an erased account's messages,
+// because the background pass that removes it may not have finished.
+func (m *mender) mayContainErasedAuthors() bool {
 	rows := m.rowsByTable[erasureTable]
 	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || column(rows[0], "walk").Int != 0)
 }
 
-func (er *Erasure) anyEdited() bool {
+func (er *Erasure) hasEditedMessages() bool {
 	return slices.ContainsFunc(er.s.conversations, func(c *conversation) bool { return c.edited }) ||
-		er.s.rooms.anyEdited()
+		er.s.rooms.hasEditedMessages()
 }

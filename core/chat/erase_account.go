@@ -10,8 +10,8 @@ import (
 	"parley/core/row"
 )
 
-// An erased account's messages can be in any conversation, so reads hide them by author until the sweep has blanked
-// their rows. The messages keep their sequence numbers, and the account keeps its name.
+// An erased account's messages can be in any conversation, so reads hide them by author until a background pass has
+// removed the text from their rows. The messages keep their sequence numbers, and the account keeps its name.
 
 // EraseUser deletes an account if necessary, and erases its messages, reactions and files. Users erase their own
 // account with DeleteAccount.
@@ -37,7 +37,7 @@ func (c EraseUser) apply(s *State, x execution) {
 	case a == nil || a.key != chars.Fold(c.Name):
 		x.out.Result.Code = NoSuchUser
 		return
-	case a.uid == x.by():
+	case a.uid == x.callerUID():
 		x.out.Result.Code = Yourself
 		return
 	case a.ended == 0:
@@ -57,9 +57,9 @@ func (EraseUser) audit(out *Outcome) string {
 	return "erased the account " + out.Name
 }
 
-// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a system
-// reminder. The placeholder for a lost message also has no author, and below feature level 10 it must be treated
-// as older servers treat it.
+// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a system reminder.
+// It returns 0 for all messages without an author below feature level 10, as older servers do, because the placeholder
+// for a lost message also has no author.
 func (er *Erasure) ownerOf(msg *Message) UID {
 	if msg.Author != 0 || er.s.level < levelScheduling {
 		return msg.Author
@@ -76,11 +76,11 @@ type erasedAccount struct {
 	index uint64 // log index of the erasure
 }
 
-func compareErased(e erasedAccount, uid UID) int { return cmp.Compare(e.uid, uid) }
+func compareErasedAccount(e erasedAccount, uid UID) int { return cmp.Compare(e.uid, uid) }
 
 // erasedAt returns the log index at which an account was erased, or 0.
 func (er *Erasure) erasedAt(uid UID) uint64 {
-	if i, found := slices.BinarySearchFunc(er.accounts, uid, compareErased); found {
+	if i, found := slices.BinarySearchFunc(er.accounts, uid, compareErasedAccount); found {
 		return er.accounts[i].index
 	}
 	return 0
@@ -89,18 +89,18 @@ func (er *Erasure) erasedAt(uid UID) uint64 {
 func (er *Erasure) eraseAccount(x execution, a *account) {
 	s := er.s
 	at := x.at
-	er.accounts = insert(er.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErased)
+	er.accounts = insert(er.accounts, erasedAccount{a.uid, at.Index}, a.uid, compareErasedAccount)
 	s.touchRow(erasedAccountTable, rowKey{uint64(a.uid)})
 	s.notifications.dropAllAlerts(func(alert *Alert) bool { return alert.Author == a.uid })
 	s.reports.eraseAccount(x, a)
-	s.bots.retire(a)
+	s.bots.revokePermanently(a)
 	s.imports.pruneOpenThreads()
-	er.startBlankingWalk(at)
+	er.startBlankingPass(at)
 	x.out.ErasedChanged = true
 }
 
-// WithErasedAuthors hides the text of messages whose author has been erased, by adding an empty revision for each of
-// them. The result is sorted by message, like that of RevisionsOf.
+// WithErasedAuthors adds an empty revision for each message whose author has been erased, which hides its text. The
+// result is sorted by message, like that of RevisionsOf.
 func (er *Erasure) WithErasedAuthors(messages []row.Row, revisions []Revision) []Revision {
 	if len(er.accounts) == 0 {
 		return revisions
@@ -121,8 +121,8 @@ func (er *Erasure) WithErasedAuthors(messages []row.Row, revisions []Revision) [
 // IsErased reports whether the messages of an account are erased.
 func (er *Erasure) IsErased(uid UID) bool { return er.erasedAt(uid) != 0 }
 
-// withoutErased returns reactions without those of erased accounts. It does not change its argument.
-func (er *Erasure) withoutErased(reactions []reaction) (left []reaction) {
+// withoutErasedReactions returns reactions without those of erased accounts. It does not change its argument.
+func (er *Erasure) withoutErasedReactions(reactions []reaction) (left []reaction) {
 	if len(er.accounts) == 0 {
 		return reactions
 	}
@@ -134,11 +134,11 @@ func (er *Erasure) withoutErased(reactions []reaction) (left []reaction) {
 	return left
 }
 
-// prunedActivity removes the reactions of erased accounts from a message's activity, and all reactions and the pin if
-// the message's owner is erased. The background erasure sweep does the same to the stored rows. Commands start from
-// this value, so their results do not depend on the sweep's progress.
-func (er *Erasure) prunedActivity(a activity, owner UID) activity {
-	a.reactions = er.withoutErased(a.reactions)
+// withoutErasedActivity removes the reactions of erased accounts from a message, and all reactions and the pin if the
+// message's owner is erased. A background pass does the same to the stored rows. Commands start from this value, so
+// their results do not depend on how far that pass has progressed.
+func (er *Erasure) withoutErasedActivity(a activity, owner UID) activity {
+	a.reactions = er.withoutErasedReactions(a.reactions)
 	if er.IsErased(owner) {
 		a.reactions = nil
 		a.pinnedBy = 0

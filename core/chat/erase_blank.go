@@ -8,18 +8,19 @@ import (
 	"parley/core/row"
 )
 
-// The blanking sweep removes content from rows in the middle of conversations (see erase.go). It covers the messages
-// and reactions of erased accounts, and the original text of messages that were edited below feature level Teams.
+// The blanking pass removes erased content from rows in the middle of conversations (see erase.go). It covers the
+// messages and reactions of erased accounts, and the original text of messages that were edited below feature level
+// Teams.
 //
-// No index lists those rows, so the leader walks through every conversation that may contain one. Each BlankErased
-// carries the rows that the leader read and advances a replicated cursor. A step names the walk that it belongs to, and
-// Apply ignores steps of other walks. If another account is erased during a walk, a second walk follows, because the
-// cursor may already have passed that account's messages.
+// No index lists those rows, so the leader scans every conversation that may contain one. Each step is a BlankErased
+// command, which carries the rows that the leader read and advances a replicated cursor. A step names the pass that it
+// belongs to, and Apply ignores steps of other passes. If another account is erased during a pass, a second pass
+// follows, because the cursor may already be beyond that account's messages.
 //
-// A step overwrites a message's activity with a pruned copy, so it must not undo a concurrent reaction or reply. The
-// leader rereads the piece if an unapplied entry may change one of those activities (core/replica/erase_sweep.go), and
-// imports wait until the walk ends. Commands prune an activity in the same way before they change it, so a later
-// command cannot bring erased reactions back.
+// A step overwrites the row with a message's reactions, pin and thread summary, so it must not undo a concurrent
+// reaction or reply. The leader rereads the batch if an unapplied entry may change one of those rows
+// (core/replica/erase_sweep.go), and imports wait until the pass ends. Commands remove erased content from such a row
+// in the same way before they change it, so a later command cannot bring erased reactions back.
 
 // blankingPass is the progress of the background pass over all conversations that blanks erased text and reactions in the
 // stored rows.
@@ -27,8 +28,8 @@ type blankingPass struct {
 	// began is the log index of the entry that started the pass, or 0 if none is running.
 	began  uint64
 	cursor Cursor
-	// needsAnotherWalk is set if an account was erased during this pass, which may already have gone past its messages.
-	needsAnotherWalk bool
+	// needsAnotherPass is set if an account was erased during this pass, which may already have gone past its messages.
+	needsAnotherPass bool
 }
 
 // Cursor is the position of the background pass that blanks erased content. All conversations with lower IDs are done,
@@ -42,19 +43,19 @@ func (c Cursor) before(other Cursor) bool {
 	return cmp.Or(cmp.Compare(c.Conversation, other.Conversation), cmp.Compare(c.Seq, other.Seq)) < 0
 }
 
-func (er *Erasure) startBlankingWalk(at Stamp) {
+func (er *Erasure) startBlankingPass(at Stamp) {
 	if w := &er.walk; w.began == 0 {
 		*w = blankingPass{began: at.Index}
 	} else {
-		w.needsAnotherWalk = true
+		w.needsAnotherPass = true
 	}
 	er.recordChange(at)
 }
 
-func (er *Erasure) nextBlankingPiece(walked SweepBatch, n uint64) SweepBatch {
+func (er *Erasure) nextBlankingBatch(walked SweepBatch, n uint64) SweepBatch {
 	w := er.walk
-	if walked.Walk == w.began && w.cursor.before(walked.Done) {
-		w.cursor = walked.Done
+	if walked.PassStartIndex == w.began && w.cursor.before(walked.NextCursor) {
+		w.cursor = walked.NextCursor
 	}
 	for c := er.threadFrom(w.cursor.Conversation); c != nil; c = er.threadFrom(c.id + 1) {
 		done := c.erasedPart().through
@@ -64,15 +65,15 @@ func (er *Erasure) nextBlankingPiece(walked SweepBatch, n uint64) SweepBatch {
 		if done >= c.last || !er.mayNeedBlanking(c) {
 			continue
 		}
-		p := SweepBatch{Conversation: c.id, From: done + 1, To: min(done+n, c.last), Walk: w.began}
-		p.Done = Cursor{c.id, p.To}
-		// Messages that are sent from now on never need blanking, so move to the next conversation.
+		p := SweepBatch{Conversation: c.id, From: done + 1, To: min(done+n, c.last), PassStartIndex: w.began}
+		p.NextCursor = Cursor{c.id, p.To}
+		// Messages that are sent from now on contain nothing to erase, so move to the next conversation.
 		if p.To == c.last {
-			p.Done = Cursor{Conversation: c.id + 1}
+			p.NextCursor = Cursor{Conversation: c.id + 1}
 		}
 		return p
 	}
-	return SweepBatch{Walk: w.began}
+	return SweepBatch{PassStartIndex: w.began}
 }
 
 // threadFrom returns the room or direct conversation with the lowest ID that is at least id, or nil.
@@ -96,12 +97,12 @@ func (er *Erasure) mayNeedBlanking(c *conversation) bool {
 	return c.edited || er.IsErased(c.members[0].uid) || er.IsErased(c.members[1].uid)
 }
 
-// BlankErased is the leader command for one step of the background pass (a walk) that blanks erased text and reactions.
-// It contains the rows that the leader read, because Apply cannot read them.
+// BlankErased is the leader command for one step of the background pass that removes erased text and reactions from the
+// stored rows. It contains the rows that the leader read, because Apply cannot read them.
 type BlankErased struct {
-	Walk     uint64    // log index at which the walk began
-	Done     Cursor    // the cursor after this step; zero ends the walk
-	Messages []Blanked // only the messages that need blanking
+	Walk     uint64    // log index at which the pass began
+	Done     Cursor    // the cursor after this step; zero ends the pass
+	Messages []Blanked // only the messages that contain something to erase
 }
 
 // Blanked is a message whose stored text or reactions a BlankErased command must erase.
@@ -141,7 +142,7 @@ func (c BlankErased) apply(s *State, x execution) {
 	switch {
 	case c.Done != Cursor{}:
 		w.cursor = c.Done
-	case w.needsAnotherWalk:
+	case w.needsAnotherPass:
 		*w = blankingPass{began: x.at.Index}
 	default:
 		*w = blankingPass{}
@@ -158,10 +159,10 @@ func (er *Erasure) blankMessage(b *Blanked, out *Outcome) {
 		return
 	}
 	if a, err := decodeActivity(b.Activity); err == nil && b.Activity != "" {
-		left := er.prunedActivity(a, er.ownerOf(&msg))
+		left := er.withoutErasedActivity(a, er.ownerOf(&msg))
 		stored := StoredActivity{Conversation: c.id, Seq: msg.Seq, Message: msg.Index,
 			Bytes: string(left.appendTo(nil))}
-		out.Effects = appendDifference(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}),
+		out.Effects = appendRowChanges(append(out.Effects, row.Effect{Op: row.Put, Row: stored.row()}),
 			a.indexRows(&msg), left.indexRows(&msg))
 	}
 	switch {
@@ -171,20 +172,20 @@ func (er *Erasure) blankMessage(b *Blanked, out *Outcome) {
 		s.files.removeAttachments(msg.Index, out)
 		s.dropLayout(&msg, out)
 		dropBlocks(s, &msg, out)
-		s.interactions.withdrawClicks(msg.Conversation, msg.Seq, msg.Seq)
+		s.interactions.cancelClicks(msg.Conversation, msg.Seq, msg.Seq)
 		dropMentions(s, &msg, out)
 		if c.edited {
 			for _, t := range [...]*row.Table{editTable, editedTable, removalTable} {
 				er.deleteRow(t, rowKey{uint64(c.id), msg.Seq}, out)
 			}
 		}
-	case !s.edits.wasJustUnsent(msg.Index):
-		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())})
+	case !s.edits.wasRecentlyDeleted(msg.Index):
+		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: MessageRow(msg.WithPlaceholderBody())})
 	}
 }
 
-// BuildBlankErased builds the command that blanks the erased content in a range of messages, given those messages and the rows
-// that SweepRanges selects. To bound its size, the command may cover only the start of the range.
+// BuildBlankErased builds the command that blanks the erased content in a range of messages, given those messages and
+// the rows that SweepRanges selects. To bound its size, the command may cover only the start of the range.
 func (er *Erasure) BuildBlankErased(p SweepBatch, messages []Message, rows []row.Row) (BlankErased, error) {
 	activities, others, err := ActivitiesOf(rows)
 	if err != nil {
@@ -194,7 +195,7 @@ func (er *Erasure) BuildBlankErased(p SweepBatch, messages []Message, rows []row
 	for _, r := range others {
 		edited[keyOf(r)[1]] = true
 	}
-	c := BlankErased{Walk: p.Walk, Done: p.Done}
+	c := BlankErased{Walk: p.PassStartIndex, Done: p.NextCursor}
 	size := 0
 	for _, msg := range messages {
 		if size > MaxCommand/4 {
@@ -205,7 +206,7 @@ func (er *Erasure) BuildBlankErased(p SweepBatch, messages []Message, rows []row
 			Text: msg.Body != "" && (er.IsErased(er.ownerOf(&msg)) || (edited[msg.Seq] && msg.Body != ReplacedBody)),
 		}
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			if left := er.prunedActivity(activities[0].activity, er.ownerOf(&msg)); string(left.appendTo(nil)) !=
+			if left := er.withoutErasedActivity(activities[0].activity, er.ownerOf(&msg)); string(left.appendTo(nil)) !=
 				activities[0].Bytes {
 				b.Activity = activities[0].Bytes
 			}
@@ -221,6 +222,6 @@ func (er *Erasure) BuildBlankErased(p SweepBatch, messages []Message, rows []row
 	return c, nil
 }
 
-// IsImportPaused reports whether imports must pause because the background pass that blanks erased content is running.
+// IsImportPaused reports whether imports must wait because the background pass that removes erased content is running.
 // That pass writes back thread summaries as the leader read them, and would undo a reply imported in between.
 func (er *Erasure) IsImportPaused() bool { return er.walk.began != 0 }

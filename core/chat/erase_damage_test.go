@@ -19,7 +19,7 @@ func TestSweepWithALostRow(t *testing.T) {
 	w.must(dev("bob"), React{In: in, Seq: first.Seq, Emoji: "👍"})
 	w.operated(EraseUser{"bob", w.uid("bob")}, OK)
 	for _, walk := range []uint64{0, 1} {
-		p := SweepBatch{Conversation: first.Conversation, From: first.Seq, To: first.Seq, Walk: walk}
+		p := SweepBatch{Conversation: first.Conversation, From: first.Seq, To: first.Seq, PassStartIndex: walk}
 		stepWithout := func(lost *row.Table) (Command, error) {
 			rows := slices.DeleteFunc(w.store.sorted().read(w.s.erasure.SweepRanges(p)...), func(r row.Row) bool {
 				return r.Table == lost

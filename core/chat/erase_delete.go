@@ -9,81 +9,81 @@ import (
 	"parley/core/row"
 )
 
-// The deleting sweep removes the rows of a conversation's oldest messages after they have been erased (see erase.go).
+// A background job deletes the rows of a conversation's oldest messages after they have been erased (see erase.go).
 //
 // Apply cannot look up which rows belong to a message. The leader therefore reads a SweepBatch of the conversation and
 // proposes a DeleteErased that lists the keys. No command may change an erased message, so the list is still complete
-// when the entry is applied. Apply accepts a step only if it starts directly after the swept messages and ends within
-// the erased ones. A duplicate or late step from a former leader therefore cannot skip messages or advance into
-// messages that are still visible.
+// when the entry is applied. Apply accepts a step only if it starts directly after the messages whose rows are already
+// deleted, and ends within the erased messages. A duplicate or late step from a former leader therefore cannot skip
+// messages or advance into messages that are still visible.
 
 // SweepBatch is the range of messages that the leader reads for one step of a sweep, the background job that deletes or
 // blanks the rows of erased messages.
 type SweepBatch struct {
-	// Conversation is 0 if no messages remain, in which case the step ends the blanking pass.
+	// Conversation is 0 if no messages remain, in which case this step ends the pass over all conversations.
 	Conversation ConversationID
 	From, To     uint64
-	// Walk is the log index at which the blanking pass began. It is 0 if the step deletes rows instead of blanking
-	// them.
-	Walk uint64
-	// Done is the position of the blanking pass after these messages.
-	Done Cursor
+	// PassStartIndex is the log index at which the blanking pass began. It is 0 if the step deletes rows instead of
+	// blanking them.
+	PassStartIndex uint64
+	// NextCursor is the position of the blanking pass after these messages.
+	NextCursor Cursor
 
-	// referencesFrom is the log index from which to read referenceTable. The references before it all belong to
-	// messages after the piece (see SkipReferences).
-	referencesFrom uint64
+	// firstReferenceIndex is the log index from which to read referenceTable. All rows before it refer to messages that
+	// come after this batch (see SkipReferences).
+	firstReferenceIndex uint64
 	// rowLimit is roughly the number of rows that one step may delete. Zero means maxSweepStepRows.
 	rowLimit int
 }
 
 func (p SweepBatch) maxRows() int { return cmp.Or(p.rowLimit, maxSweepStepRows) }
 
-// PendingSweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted yet, and
-// whether a pass that blanks erased text is running.
+// PendingSweeps reports the pending background erasure work: the number of erased messages whose rows are not deleted
+// yet, and whether a pass that blanks erased text is running.
 func (er *Erasure) PendingSweeps() (toDelete uint64, walking bool) {
-	return er.unsweptMessages, er.walk.began != 0
+	return er.pendingDeletions, er.walk.began != 0
 }
 
-// NextSweepBatch returns the next range of up to n messages whose erased rows the leader should delete or blank. Some such
-// work must be pending. walked is the last range that the leader read and found nothing to blank in, so the search
-// resumes after it.
+// NextSweepBatch returns the next range of up to n messages whose erased rows the leader should delete or blank. Some
+// such work must be pending. The search resumes after the given batch, which is the last one in which the leader found
+// nothing to erase.
 func (er *Erasure) NextSweepBatch(walked SweepBatch, n uint64) SweepBatch {
 	n = min(n, uint64(er.s.sizes.SweptMessages))
-	for i := 0; er.unsweptMessages > 0; i++ {
+	for i := 0; er.pendingDeletions > 0; i++ {
 		if c := er.conversations[i]; c.erased.swept < c.erased.through {
 			return SweepBatch{Conversation: c.id, From: c.erased.swept + 1, To: min(c.erased.swept+n, c.erased.through),
 				rowLimit: er.s.sizes.SweptRows}
 		}
 	}
-	return er.nextBlankingPiece(walked, n)
+	return er.nextBlankingBatch(walked, n)
 }
 
-// IsSweepBatchStale reports whether some rows of a message range may already have been deleted, because an earlier deletion step
-// was in flight when the range was chosen.
+// IsSweepBatchStale reports whether some rows of a message range may already have been deleted, because an earlier
+// deletion step was in flight when the range was chosen.
 func (er *Erasure) IsSweepBatchStale(p SweepBatch) bool {
 	return p.From <= er.s.threadOf(p.Conversation).erasedPart().swept
 }
 
 // SweepRanges returns the database ranges, other than the messages themselves, that the leader must read to erase a
-// range of messages. If two tables share a key, it selects both, so that a row that the leader has lost does not leave
-// erased text on the other replicas.
+// range of messages. If a table's keys are duplicated in a second table, it selects both. Otherwise a row that the
+// leader's store has lost would leave erased text on the other replicas.
 func (er *Erasure) SweepRanges(p SweepBatch) (ranges []row.Range) {
 	c := er.s.threadOf(p.Conversation)
 	if c.edited {
 		edits := EditRange(c.id, p.From, p.To)
-		ranges = append(ranges, EditedRange(edits), edits)
+		ranges = append(ranges, EditKeyRange(edits), edits)
 	}
 	if c.active != nil {
 		ranges = append(ranges, ActivityRanges(c.id, p.From, p.To)...)
 	}
-	if p.Walk == 0 {
+	if p.PassStartIndex == 0 {
 		ranges = append(ranges, messageNoteRange(c.id, p.From, p.To))
 		ranges = append(ranges, WithKeyCopies(LayoutRange(c.id, p.From, p.To))...)
 		ranges = append(ranges, WithKeyCopies(MentionRange(c.id, p.From, p.To))...)
 		ranges = append(ranges, BlocksRanges(c.id, p.From, p.To)...)
 		ranges = append(ranges,
 			row.Range{Table: runTable, Eq: int64(c.id), To: int64(p.To)},
-			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.referencesFrom), To: maxKey,
+			row.Range{Table: referenceTable, Eq: int64(c.id), From: int64(p.firstReferenceIndex), To: maxKey,
 				Limit: p.maxReferenceRows()})
 	}
 	return ranges
@@ -144,7 +144,7 @@ func (c DeleteErased) apply(s *State, x execution) {
 			continue
 		}
 		s.erasure.deleteRow(sweptTables[k.Table], k.Key, x.out)
-		sweepCounterpart(s, k, x.out)
+		deleteKeyCopyOrOriginal(s, k, x.out)
 		s.threadIndex.deleteErasedRow(k, x.out)
 		if sweptTables[k.Table] == messageTable {
 			s.files.removeAttachments(k.Key[0]>>placeBits, x.out)
@@ -153,11 +153,11 @@ func (c DeleteErased) apply(s *State, x execution) {
 	for b := t.erased.swept / threadBlock; b < c.To/threadBlock; b++ {
 		s.erasure.deleteRow(threadTable, rowKey{uint64(t.id), b}, x.out)
 	}
-	s.interactions.withdrawClicks(t.id, c.From, c.To)
+	s.interactions.cancelClicks(t.id, c.From, c.To)
 	p := *t.erased
 	p.swept = c.To
 	x.out.Swept = true
-	s.erasure.changePart(x.at, t, p)
+	s.erasure.changeErasedPart(x.at, t, p)
 }
 
 func (er *Erasure) deleteRow(t *row.Table, key rowKey, out *Outcome) {
@@ -175,8 +175,8 @@ func BuildDeleteErased(p SweepBatch, messages []Message, rows []row.Row) (Delete
 	c := DeleteErased{Conversation: p.Conversation, From: p.From, To: p.From - 1}
 	d := deletionBatch{messages: messages}
 	references := 0
-	// A missing activity row is an error, because only that row shows which pin and followed-thread lists contain its
-	// message.
+	// A lost row of reactions, pin and thread summary is an error, because only that row shows which pin lists and
+	// thread lists contain its message.
 	_, _, err := ActivitiesOf(rows)
 	for _, r := range rows {
 		if r.Table != referenceTable {
@@ -198,7 +198,7 @@ func BuildDeleteErased(p SweepBatch, messages []Message, rows []row.Row) (Delete
 			d.addRow(msg.Index, replyRow(msg, 0))
 		}
 	}
-	slices.SortStableFunc(d.rows, func(a, b batchRow) int { return cmp.Compare(a.message, b.message) })
+	slices.SortStableFunc(d.rows, func(a, b rowToDelete) int { return cmp.Compare(a.message, b.message) })
 	for i, rest := 0, d.rows; i < len(messages) && len(c.Rows) < p.maxRows(); i++ {
 		for c.To = messages[i].Seq; len(rest) > 0 && rest[0].message <= messages[i].Index; rest = rest[1:] {
 			c.Rows = append(c.Rows, rest[0].RowKey)
@@ -209,16 +209,16 @@ func BuildDeleteErased(p SweepBatch, messages []Message, rows []row.Row) (Delete
 
 // maxReferenceRows returns how many rows of referenceTable the leader reads along with this range of messages.
 func (p SweepBatch) maxReferenceRows() int {
-	if p.referencesFrom != 0 {
+	if p.firstReferenceIndex != 0 {
 		// Read more rows while skipping references to later messages, because most of them are not deleted.
 		return 8 * p.maxRows()
 	}
 	return int(max(p.To+1-p.From, uint64(min(threadBlock, p.maxRows()))))
 }
 
-// SkipReferences reports whether the leader must read further rows of referenceTable before it can call BuildDeleteErased, and
-// if so advances the piece to those rows. They are ordered by log index, so the row for a late edit of an old message
-// can follow any number of rows for newer messages.
+// SkipReferences reports whether the leader must read further rows of referenceTable before it can call
+// BuildDeleteErased, and if so advances the batch to those rows. They are ordered by log index, so the row for a late
+// edit of an old message can follow any number of rows for newer messages.
 func (p *SweepBatch) SkipReferences(messages []Message, rows []row.Row) bool {
 	var references int
 	var lastRead, lastEdit uint64
@@ -231,18 +231,18 @@ func (p *SweepBatch) SkipReferences(messages []Message, rows []row.Row) bool {
 			references++
 			lastRead = max(lastRead, referenceOf(r).entry)
 		case editedTable, editTable:
-			rev, _ := RevisionOf(r) // BuildDeleteErased reports a corrupt row
+			rev, _ := RevisionOf(r) // ignore the error, because BuildDeleteErased reports it
 			lastEdit = max(lastEdit, rev.Index)
 		}
 	}
 	if references < p.maxReferenceRows() || lastEdit <= lastRead {
 		return false
 	}
-	p.referencesFrom = lastRead + 1
+	p.firstReferenceIndex = lastRead + 1
 	return true
 }
 
-func sweptKey(t *row.Table, key rowKey) RowKey {
+func newRowKey(t *row.Table, key rowKey) RowKey {
 	return RowKey{uint8(slices.Index(sweptTables, t)), key}
 }
 
@@ -250,16 +250,16 @@ func sweptKey(t *row.Table, key rowKey) RowKey {
 // to.
 func (c *DeleteErased) addReferencedRows(r row.Row) error {
 	ref := referenceOf(r)
-	c.Rows = append(c.Rows, sweptKey(referenceTable, keyOf(r)))
+	c.Rows = append(c.Rows, newRowKey(referenceTable, keyOf(r)))
 	if ref.entry != ref.message {
-		c.Rows = append(c.Rows, sweptKey(editLogTable, rowKey{ref.entry}))
+		c.Rows = append(c.Rows, newRowKey(editLogTable, rowKey{ref.entry}))
 	}
-	accounts := codec.Reader{Rest: []byte(ref.mentioned)}
+	accounts := codec.Reader{Rest: []byte(ref.mentionedUIDs)}
 	for len(accounts.Rest) > 0 {
 		if uid := accounts.Number(); uid != 0 {
-			c.Rows = append(c.Rows, sweptKey(mentionTable, rowKey{uid, ref.message}))
+			c.Rows = append(c.Rows, newRowKey(mentionTable, rowKey{uid, ref.message}))
 		} else {
-			c.Rows = append(c.Rows, sweptKey(sharedMentionTable, rowKey{uint64(ref.conversation), ref.message}))
+			c.Rows = append(c.Rows, newRowKey(sharedMentionTable, rowKey{uint64(ref.conversation), ref.message}))
 		}
 	}
 	if err := accounts.End(); err != nil {
@@ -271,17 +271,17 @@ func (c *DeleteErased) addReferencedRows(r row.Row) error {
 // deletionBatch collects the rows to delete together with a range of consecutive messages.
 type deletionBatch struct {
 	messages   []Message
-	rows       []batchRow
+	rows       []rowToDelete
 	editedSeqs []uint64 // sequence numbers of the messages whose edit rows were added
 }
 
-type batchRow struct {
+type rowToDelete struct {
 	message uint64 // log index of the message
 	RowKey
 }
 
 func (d *deletionBatch) add(message uint64, t *row.Table, key rowKey) {
-	d.rows = append(d.rows, batchRow{message, sweptKey(t, key)})
+	d.rows = append(d.rows, rowToDelete{message, newRowKey(t, key)})
 }
 
 func (d *deletionBatch) addRow(message uint64, r row.Row) { d.add(message, r.Table, keyOf(r)) }
@@ -321,31 +321,31 @@ func (d *deletionBatch) addRelatedRows(r row.Row) error {
 	return nil
 }
 
-// referenceTable lets erasure find those rows of a message whose keys do not start with the conversation. It has a row
-// for each log entry that edited a message (pointing to edit_log) or added it to mention lists. Account 0 stands for
-// the room's shared mention list.
+// referenceTable is an index that lets erasure find a message's rows in tables that are not keyed by conversation. It
+// has a row for each log entry that edited a message (pointing to edit_log) or added it to mention lists. Account 0
+// stands for the room's shared mention list.
 var referenceTable = &row.Table{
 	Name: "reference", Key: 2, Later: true,
-	Columns: columnsOf(new(reference)),
+	Columns: columnsOf(new(messageReference)),
 }
 
-// reference is a row of referenceTable.
-type reference struct {
+// messageReference is a row of referenceTable.
+type messageReference struct {
 	conversation   ConversationID
 	entry, message uint64
-	mentioned      string // the encoded UIDs
+	mentionedUIDs  string // encoded UIDs of the accounts whose mention lists contain the message
 }
 
-func referenceOf(r row.Row) (v reference) {
+func referenceOf(r row.Row) (v messageReference) {
 	readRow(r.Values, &v)
 	return v
 }
 
-func (v *reference) columns(c *columnVisitor) {
+func (v *messageReference) columns(c *columnVisitor) {
 	c.number("conversation", &v.conversation)
 	c.number("entry", &v.entry)
 	c.number("message", &v.message)
-	c.blob("mentioned", &v.mentioned)
+	c.blob("mentioned", &v.mentionedUIDs)
 }
 
 var referenceState = &table{
@@ -370,7 +370,7 @@ func noteReferences(at Stamp, out *Outcome) {
 		}
 	}
 	if accounts != nil || out.Edited != nil {
-		r := rowOf(referenceTable, &reference{msg.Conversation, at.Index, msg.Index, string(accounts)})
+		r := rowOf(referenceTable, &messageReference{msg.Conversation, at.Index, msg.Index, string(accounts)})
 		out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: r})
 	}
 }

@@ -69,14 +69,14 @@ func (l *testLeader) prepare(size uint64) {
 	rows := l.w.store.sorted()
 	p := s.erasure.NextSweepBatch(l.walked, size)
 	if p.Conversation == 0 {
-		l.waiting = append(l.waiting, BlankErased{Walk: p.Walk})
+		l.waiting = append(l.waiting, BlankErased{Walk: p.PassStartIndex})
 		return
 	}
 	messages := storedMessages(l.w.t, s, rows, p.Conversation, p.From, p.To)
 	others := rows.read(s.erasure.SweepRanges(p)...)
 	var step Command
 	var err error
-	if p.Walk == 0 {
+	if p.PassStartIndex == 0 {
 		for p.SkipReferences(messages, others) {
 			others = rows.read(s.erasure.SweepRanges(p)...)
 		}

@@ -36,7 +36,7 @@ func (er *Erasure) PreviewRoom(w Where) (Preview, Code) {
 		return Preview{}, code
 	}
 	p := Preview{Room: r.thread.id, Name: r.name, Seconds: r.retention}
-	er.CountExpiries(&p, []Expiry{{Conversation: r.thread.id, Through: r.thread.last}})
+	er.AddExpiriesToPreview(&p, []Expiry{{Conversation: r.thread.id, Through: r.thread.last}})
 	return p, OK
 }
 
@@ -56,7 +56,7 @@ func (er *Erasure) PreviewAccount(by UID, name string, deleted bool) (Preview, C
 	}
 	p := Preview{UID: a.uid, Name: a.name, Deleted: a.ended != 0}
 	for f := range er.s.files.each {
-		if f.owner == a.uid && f.use != isEmoji && !er.isErasedFile(f) {
+		if f.owner == a.uid && f.attachedTo != isEmoji && !er.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}
 	}
@@ -64,7 +64,7 @@ func (er *Erasure) PreviewAccount(by UID, name string, deleted bool) (Preview, C
 }
 
 // PreviewRetention reports what a new retention period would erase at cluster time now. The zero Where means the whole
-// cluster. The caller must find the expired messages in the returned conversations and pass them to CountExpiries.
+// cluster. The caller must find the expired messages in the returned conversations and pass them to AddExpiriesToPreview.
 func (er *Erasure) PreviewRetention(w Where, seconds, now int64) (Preview, []RetentionCandidate, Code) {
 	c := SetRetention{Cluster: w == Where{}, Seconds: seconds}
 	if named := er.s.rooms.find(w); named != nil {
@@ -84,15 +84,15 @@ func (er *Erasure) PreviewRetention(w Where, seconds, now int64) (Preview, []Ret
 		case c.Cluster && (in == nil || in.retention == 0):
 			return seconds
 		case !c.Cluster && in == r:
-			return cmp.Or(seconds, er.retention)
+			return cmp.Or(seconds, er.retentionSec)
 		}
 		return 0
 	}), OK
 }
 
-// CountExpiries adds to a preview the numbers of messages, conversations and files that would be erased if the listed
-// messages expired.
-func (er *Erasure) CountExpiries(p *Preview, list []Expiry) {
+// AddExpiriesToPreview adds to a preview the numbers of messages, conversations and files that would be erased if the
+// listed messages expired.
+func (er *Erasure) AddExpiriesToPreview(p *Preview, list []Expiry) {
 	through := map[ConversationID]uint64{}
 	for _, e := range list {
 		if erased := er.ErasedThrough(e.Conversation); e.Through > erased {
@@ -102,7 +102,7 @@ func (er *Erasure) CountExpiries(p *Preview, list []Expiry) {
 		}
 	}
 	for f := range er.s.files.each {
-		if f.use == inMessage && f.seq <= through[f.conversation] && !er.isErasedFile(f) {
+		if f.attachedTo == inMessage && f.seq <= through[f.conversation] && !er.isErasedFile(f) {
 			p.Files.add(1, f.Size)
 		}
 	}
@@ -111,5 +111,5 @@ func (er *Erasure) CountExpiries(p *Preview, list []Expiry) {
 // isErasedFile reports whether a file belongs to an erased message, so that it only remains until the background
 // deletion reaches it.
 func (er *Erasure) isErasedFile(f *file) bool {
-	return f.use == inMessage && (f.seq <= er.ErasedThrough(f.conversation) || er.IsErased(f.owner))
+	return f.attachedTo == inMessage && (f.seq <= er.ErasedThrough(f.conversation) || er.IsErased(f.owner))
 }

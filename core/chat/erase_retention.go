@@ -60,7 +60,7 @@ func (c SetRetention) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.erasure.shortensReported(x.by(), r, c.Seconds) {
+	if x.at.Level >= levelReportProtection && s.erasure.shortensReported(x.callerUID(), r, c.Seconds) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
@@ -80,20 +80,20 @@ func (c SetRetention) apply(s *State, x execution) {
 func (er *Erasure) shortensReported(caller UID, target *room, seconds int64) bool {
 	return er.s.reports.anyOpen(func(open *report) bool {
 		in := er.s.rooms.byID(open.conversation)
-		before := cmp.Or(*er.ownRetention(in), er.retention)
+		before := cmp.Or(*er.ownRetention(in), er.retentionSec)
 		after := before
 		if in == target || (target == nil && in.retention == 0) {
 			after = seconds
 		}
 		if target != nil {
-			after = cmp.Or(after, er.retention)
+			after = cmp.Or(after, er.retentionSec)
 		}
 		return !open.isShownTo(caller) && after > 0 && (before <= 0 || after < before)
 	})
 }
 
 func (c SetRetention) audit(out *Outcome) string {
-	to := countOf(c.Seconds, "second")
+	to := formatCount(c.Seconds, "second")
 	switch {
 	case out.Name == "":
 		return ""
@@ -102,7 +102,7 @@ func (c SetRetention) audit(out *Outcome) string {
 	case c.Seconds == 0:
 		to = "that of the cluster"
 	case c.Seconds%daySec == 0:
-		to = countOf(c.Seconds/daySec, "day")
+		to = formatCount(c.Seconds/daySec, "day")
 	}
 	return fmt.Sprintf("set the retention of %s to %s", out.Name, to)
 }
@@ -116,7 +116,7 @@ func (er *Erasure) retentionTarget(c SetRetention) (*room, Code) {
 	case c.Cluster:
 		return nil, OK
 	}
-	if r := er.s.rooms.find(Where{ID: c.Room}); r != nil && !r.isGroup() {
+	if r := er.s.rooms.find(Where{ID: c.Room}); r != nil && !r.isGroupDM() {
 		return r, OK
 	}
 	return nil, NoSuchRoom
@@ -125,7 +125,7 @@ func (er *Erasure) retentionTarget(c SetRetention) (*room, Code) {
 // ownRetention returns a pointer to a room's own retention setting, or to the cluster's if the room is nil.
 func (er *Erasure) ownRetention(r *room) *int64 {
 	if r == nil {
-		return &er.retention
+		return &er.retentionSec
 	}
 	return &r.retention
 }
@@ -151,15 +151,15 @@ func (er *Erasure) effectiveRetention(r *room) int64 {
 	if r != nil && r.importing {
 		return 0
 	}
-	return max(cmp.Or(*er.ownRetention(r), er.retention), 0)
+	return max(cmp.Or(*er.ownRetention(r), er.retentionSec), 0)
 }
 
 // RetentionSec returns the cluster's retention period, or 0 if there is none.
-func (er *Erasure) RetentionSec() int64 { return er.retention }
+func (er *Erasure) RetentionSec() int64 { return er.retentionSec }
 
 // ShortestRetentionSec returns the shortest retention of the cluster or any room, or 0 if none is set.
 func (er *Erasure) ShortestRetentionSec() int64 {
-	shortest := er.retention
+	shortest := er.retentionSec
 	for r := range er.s.rooms.each {
 		if r.retention > 0 && (shortest == 0 || r.retention < shortest) {
 			shortest = r.retention
@@ -278,7 +278,7 @@ var retentionState = &table{
 		return rowOf(retentionTable, &stored), seconds != 0 && (r != nil || key[0] == 0)
 	},
 	rows: func(s *State, each func(row.Row)) {
-		if seconds := s.erasure.retention; seconds != 0 {
+		if seconds := s.erasure.retentionSec; seconds != 0 {
 			each(rowOf(retentionTable, &storedRetention{0, seconds}))
 		}
 		for r := range s.rooms.each {
@@ -372,8 +372,8 @@ func (er *Erasure) leadingImportedCount(id ConversationID) uint64 {
 	return 0
 }
 
-// AddImportCandidates extends the retention candidates that Aging(now) returned with a ByDate entry for each conversation that
-// has imported messages. dateMs is the date at cluster time now. If it is 0, nothing is added.
+// AddImportCandidates extends the retention candidates that Aging(now) returned with a ByDate entry for each
+// conversation that has imported messages. dateMs is the date at cluster time now. If it is 0, nothing is added.
 func (er *Erasure) AddImportCandidates(list []RetentionCandidate, now, dateMs int64) []RetentionCandidate {
 	for _, a := range list {
 		if last := er.leadingImportedCount(a.Conversation); dateMs > 0 && last > er.ErasedThrough(a.Conversation) {
@@ -384,7 +384,8 @@ func (er *Erasure) AddImportCandidates(list []RetentionCandidate, now, dateMs in
 	return list
 }
 
-// CountExpiriesWithImports is like CountExpiries, but also handles imported messages that have expired by their original dates.
+// CountExpiriesWithImports is like AddExpiriesToPreview, but also handles imported messages that have expired by their
+// original dates.
 func (er *Erasure) CountExpiriesWithImports(p *Preview, byTime, byDate []Expiry) {
 	both := append([]Expiry(nil), byTime...)
 	place := map[ConversationID]int{}
@@ -399,12 +400,12 @@ func (er *Erasure) CountExpiriesWithImports(p *Preview, byTime, byDate []Expiry)
 		}
 	}
 	if p.ByDate {
-		er.CountExpiries(p, both)
+		er.AddExpiriesToPreview(p, both)
 		return
 	}
 	all := *p
-	er.CountExpiries(&all, both)
-	er.CountExpiries(p, byTime)
+	er.AddExpiriesToPreview(&all, both)
+	er.AddExpiriesToPreview(p, byTime)
 	p.Imported = all.Messages - p.Messages
 }
 
@@ -438,7 +439,7 @@ var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later
 	Columns: columnsOf(new(dateMapping))}
 
 func (v *dateMapping) columns(c *columnVisitor) {
-	c.zero("id")
+	c.singletonKey("id")
 	c.number("date", &v.dateMs)
 	c.number("time", &v.time)
 }

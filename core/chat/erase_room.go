@@ -42,7 +42,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.reports.isReportedIn(c.Room, x.by()) {
+	if x.at.Level >= levelReportProtection && s.reports.isReportedIn(c.Room, x.callerUID()) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
@@ -50,7 +50,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if !r.isDeleted() {
 		x.out.Name = r.name
 		x.out.Result.Discarded = r.thread.kept()
-		s.imports.noteDeletedRoom(x.at, r)
+		s.imports.recordDeletedRoomNote(x.at, r)
 		if x.at.Level >= levelDeletedRoomAccess {
 			s.restores.keepLastAccess(r)
 		}
@@ -62,12 +62,12 @@ func (DeleteRoom) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	return fmt.Sprintf("deleted the room %s with %s", out.Name, countOf(int64(out.Result.Discarded), "message"))
+	return fmt.Sprintf("deleted the room %s with %s", out.Name, formatCount(int64(out.Result.Discarded), "message"))
 }
 
 func refuseDeletion(r *room) Code {
 	switch {
-	case r == nil || r.isGroup():
+	case r == nil || r.isGroupDM():
 		return NoSuchRoom
 	case r.key == General && !r.archived: // new accounts must be able to join #general
 		return NotAllowed
@@ -75,7 +75,7 @@ func refuseDeletion(r *room) Code {
 	return OK
 }
 
-func (r *room) isDeleted() bool { return r.thread.erasedPart().deleted }
+func (r *room) isDeleted() bool { return r.thread.erasedPart().isDeletedRoom }
 
 // kept returns the number of messages in the conversation that retention or room deletion has not erased.
 func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
@@ -96,5 +96,5 @@ func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	s.bots.endHooks(r.hasHook)
 	s.imports.forget(r)
 	er.eraseThrough(at, &r.thread, r.thread.last, out)
-	r.thread.erased.deleted = true
+	r.thread.erased.isDeletedRoom = true
 }

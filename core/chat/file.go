@@ -56,7 +56,7 @@ func ParseFileKey(text string) (key FileKey, ok bool) {
 	return key, true
 }
 
-// File is the metadata of a file. Only State ever changes.
+// File is the metadata of an uploaded file. All fields except State are immutable.
 type File struct {
 	ID   FileID
 	Sum  [32]byte
@@ -139,8 +139,8 @@ func SanitizeFileName(raw string) string {
 type FileRow struct {
 	File
 	Changed uint64 // log index of the last change to State or Bucket
-	// Bucket identifies, by its Bucket.Since, the last object storage bucket that acknowledged the content. It is 0 if
-	// none has, or if the content has moved back to the servers' disks.
+	// Bucket is the last object storage bucket that acknowledged the content, identified by the log index at which it
+	// was set (Bucket.Since). It is 0 if none has, or if the content has moved back to the servers' disks.
 	Bucket uint64
 }
 
@@ -148,19 +148,18 @@ type FileRow struct {
 type file struct {
 	FileRow
 	owner        UID
-	use          fileUse
+	attachedTo   fileUse
 	declaredLost bool // an operator has declared the file lost
 
-	// These fields are set while the file is unattached.
-	// upload is the idempotency key that the client chose for the upload. A bot's file keeps it after attachment,
-	// because the Web API uses it as the file ID.
-	upload uint64
-	until  int64 // cluster time at which the file expires
+	// These fields are set while the file is unattached. The first is the idempotency key that the client chose for the
+	// upload. A bot's file keeps that key after it is attached, because the Web API uses it as the file ID.
+	uploadKey uint64
+	expiresAt int64 // cluster time at which the file expires
 
 	// These fields are set once the file is attached to a message.
 	conversation ConversationID
 	seq, message uint64
-	place        uint64 // position among the message's files
+	position     uint64 // position among the message's files
 }
 
 // fileUse is what a file is attached to. It can change from unattached to any other value, and from isScheduled to
@@ -186,15 +185,15 @@ type Files struct {
 	// order cannot affect determinism.
 	byMessage map[uint64][]*file
 	// byUpload finds the attachments of bots' messages by their upload key. Each list is sorted by file ID.
-	byUpload map[uploadKey][]*file
-	photos   map[UID]*file
-	bytesOf  map[UID]int64
-	emoji    emojiIndex
-	totals   FileTotals
-	buckets  []Bucket // all buckets that were ever set, oldest first
+	byUpload     map[uploadKey][]*file
+	photos       map[UID]*file
+	bytesByOwner map[UID]int64
+	emoji        emojiIndex
+	totals       FileTotals
+	buckets      []Bucket // all buckets that were ever set, oldest first
 }
 
-// Files Files returns the files and custom emoji.
+// Files returns the files and custom emoji.
 func (s *State) Files() *Files { return &s.files }
 
 type uploadKey struct {
@@ -220,11 +219,11 @@ func (c *FileCount) add(sign, size int64) {
 }
 
 func compareFileID(f *file, id FileID) int { return cmp.Compare(f.ID, id) }
-func comparePlace(a, b *file) int {
-	return cmp.Or(cmp.Compare(a.place, b.place), cmp.Compare(a.ID, b.ID))
+func compareFilePosition(a, b *file) int {
+	return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.ID, b.ID))
 }
-func compareExpiry(a, b *file) int {
-	return cmp.Or(cmp.Compare(a.until, b.until), cmp.Compare(a.ID, b.ID))
+func compareFileExpiry(a, b *file) int {
+	return cmp.Or(cmp.Compare(a.expiresAt, b.expiresAt), cmp.Compare(a.ID, b.ID))
 }
 
 func (fs *Files) byID(id FileID) *file { return lookup(fs.all, id, compareFileID) }
@@ -235,13 +234,13 @@ func (fs *Files) each(yield func(*file) bool) { slices.Values(fs.all)(yield) }
 // ofMessage returns the attachments of the message at a log index. The caller must not change the list.
 func (fs *Files) ofMessage(message uint64) []*file { return fs.byMessage[message] }
 
-func (fs *Files) bytesOwnedBy(uid UID) int64 { return fs.bytesOf[uid] }
+func (fs *Files) bytesOwnedBy(uid UID) int64 { return fs.bytesByOwner[uid] }
 
 func (fs *Files) add(f *file) {
-	if fs.bytesOf == nil {
+	if fs.bytesByOwner == nil {
 		fs.byMessage = map[uint64][]*file{}
 		fs.photos = map[UID]*file{}
-		fs.bytesOf = map[UID]int64{}
+		fs.bytesByOwner = map[UID]int64{}
 		fs.byUpload = map[uploadKey][]*file{}
 	}
 	fs.all = insert(fs.all, f, f.ID, compareFileID)
@@ -250,14 +249,14 @@ func (fs *Files) add(f *file) {
 
 func (fs *Files) index(f *file) {
 	fs.adjustTotals(f, 1)
-	if key := (uploadKey{f.owner, f.upload}); f.use == inMessage && key.key != 0 {
+	if key := (uploadKey{f.owner, f.uploadKey}); f.attachedTo == inMessage && key.key != 0 {
 		fs.byUpload[key] = insert(fs.byUpload[key], f, f.ID, compareFileID)
 	}
-	switch f.use {
+	switch f.attachedTo {
 	case unattached:
-		fs.unattached = insert(fs.unattached, f, f, compareExpiry)
+		fs.unattached = insert(fs.unattached, f, f, compareFileExpiry)
 	case inMessage:
-		fs.byMessage[f.message] = insert(fs.byMessage[f.message], f, f, comparePlace)
+		fs.byMessage[f.message] = insert(fs.byMessage[f.message], f, f, compareFilePosition)
 	case isPhoto:
 		fs.photos[f.owner] = f
 	case isEmoji:
@@ -267,31 +266,31 @@ func (fs *Files) index(f *file) {
 
 func (fs *Files) unindex(f *file) {
 	fs.adjustTotals(f, -1)
-	if key := (uploadKey{f.owner, f.upload}); f.use == inMessage && key.key != 0 {
+	if key := (uploadKey{f.owner, f.uploadKey}); f.attachedTo == inMessage && key.key != 0 {
 		fs.byUpload[key] = without(fs.byUpload[key], f.ID, compareFileID)
 		if len(fs.byUpload[key]) == 0 {
 			delete(fs.byUpload, key)
 		}
 	}
 	switch {
-	case f.use == unattached:
-		fs.unattached = without(fs.unattached, f, compareExpiry)
-	case f.use == isPhoto:
+	case f.attachedTo == unattached:
+		fs.unattached = without(fs.unattached, f, compareFileExpiry)
+	case f.attachedTo == isPhoto:
 		delete(fs.photos, f.owner)
-	case f.use == isScheduled:
-	case f.use == isEmoji:
+	case f.attachedTo == isScheduled:
+	case f.attachedTo == isEmoji:
 		fs.emoji.remove(f)
 	case len(fs.byMessage[f.message]) == 1:
 		delete(fs.byMessage, f.message)
 	default:
-		fs.byMessage[f.message] = without(fs.byMessage[f.message], f, comparePlace)
+		fs.byMessage[f.message] = without(fs.byMessage[f.message], f, compareFilePosition)
 	}
 }
 
 func (fs *Files) adjustTotals(f *file, sign int64) {
 	t := &fs.totals
-	if f.use != isEmoji { // emoji count towards no user's quota
-		fs.bytesOf[f.owner] += sign * f.Size
+	if f.attachedTo != isEmoji { // emoji count towards no user's quota
+		fs.bytesByOwner[f.owner] += sign * f.Size
 	}
 	t.All.add(sign, f.Size)
 	switch {

@@ -80,8 +80,8 @@ func (fs *Files) bucket() Bucket {
 	return fs.buckets[len(fs.buckets)-1]
 }
 
-// BucketSince returns the current or former bucket that was set at this log index, or the zero value.
-func (fs *Files) BucketSince(since uint64) Bucket {
+// BucketSetAt returns the current or former bucket that was set at this log index, or the zero value.
+func (fs *Files) BucketSetAt(since uint64) Bucket {
 	if i := slices.IndexFunc(fs.buckets, func(b Bucket) bool { return b.Since == since }); i >= 0 {
 		return fs.buckets[i]
 	}
@@ -105,7 +105,7 @@ var bucketState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: bucketTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: func(s *State, v []row.Value) error { return s.files.loadBucket(v) }, level: Teams,
-	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.files.BucketSince(key[0]).row(), true },
+	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.files.BucketSetAt(key[0]).row(), true },
 	rows: func(s *State, each func(row.Row)) {
 		for _, b := range s.files.buckets {
 			each(b.row())

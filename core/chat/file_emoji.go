@@ -10,12 +10,12 @@ import (
 	"parley/core/chat/internal/codec"
 )
 
-// A custom emoji is a file with its own fileUse, like a profile photo. The file's name is the emoji's name, and its
+// A custom emoji is stored as a file, like a profile photo. The file's name is the emoji's name, and its
 // owner is the user who added it. Messages and reactions contain only :name:, so they show the image that has that name
 // when they are read.
 //
 // Apply cannot decode images, and does not know the names of the standard emoji, which grow with Unicode. The server
-// that receives the upload checks both, and records the check in the file's type (see EmojiType).
+// that receives the upload checks both, and records the check in the file's type (see EmojiUploadType).
 
 // The limits of custom emoji.
 const (
@@ -44,10 +44,10 @@ const (
 	emojiTypeSuffix = ";use=emoji"
 )
 
-// EmojiType returns the File.Type of an upload that a server has checked for use as a custom emoji.
-func EmojiType(mediaType string) string { return mediaType + emojiTypeSuffix }
+// EmojiUploadType returns the File.Type of an upload that a server has checked for use as a custom emoji.
+func EmojiUploadType(mediaType string) string { return mediaType + emojiTypeSuffix }
 
-// EmojiMediaType is the reverse of EmojiType. For any other file it returns the unchanged type and false.
+// EmojiMediaType is the reverse of EmojiUploadType. For any other file it returns the unchanged type and false.
 func (f *File) EmojiMediaType() (mediaType string, forEmoji bool) {
 	return strings.CutSuffix(f.Type, emojiTypeSuffix)
 }
@@ -89,10 +89,10 @@ func (c AddEmoji) fields(v *codec.Visitor) Command {
 }
 
 func (c AddEmoji) apply(s *State, x execution) {
-	by := x.by()
+	by := x.callerUID()
 	f := s.files.byID(c.File)
-	isReady := f != nil && f.owner == by && f.use == unattached && f.State == FileStored
-	switch refusal := s.files.refuseEmojiAdder(by); {
+	isReady := f != nil && f.owner == by && f.attachedTo == unattached && f.State == FileStored
+	switch refusal := s.files.refuseAddingEmoji(by); {
 	case refusal.Code != OK:
 		x.out.Result = refusal
 	case !ValidEmojiName(c.Name):
@@ -107,9 +107,9 @@ func (c AddEmoji) apply(s *State, x execution) {
 		x.out.Result = Result{Code: Quota, Label: fmt.Sprint("cluster-emoji=", s.sizes.CustomEmoji)}
 	default:
 		s.files.change(f, x.out, func() {
-			f.use = isEmoji
-			f.upload = 0
-			f.until = 0
+			f.attachedTo = isEmoji
+			f.uploadKey = 0
+			f.expiresAt = 0
 		})
 	}
 }
@@ -133,7 +133,7 @@ func (c RemoveEmoji) apply(s *State, x execution) {
 	switch f := s.files.emoji.findByName(c.Name); {
 	case f == nil:
 		x.out.Result.Code = NoSuchEmoji
-	case !s.files.mayRemoveEmoji(x.by(), f):
+	case !s.files.mayRemoveEmoji(x.callerUID(), f):
 		x.out.Result.Code = NotAllowed
 	default:
 		s.files.remove(f, x.out)
@@ -142,7 +142,7 @@ func (c RemoveEmoji) apply(s *State, x execution) {
 
 func (c RemoveEmoji) audit(*Outcome) string { return "removed the emoji :" + c.Name + ":" }
 
-// emojiIndex indexes the custom emoji files by name. Only files.index and files.unindex change it.
+// emojiIndex indexes the custom emoji files by name. It is updated together with the other file indexes.
 type emojiIndex struct {
 	byName []*file
 	// version is the XOR of all emoji fingerprints. Clients use it to detect a change in the set.
@@ -163,8 +163,8 @@ func (e *emojiIndex) remove(f *file) {
 	e.version ^= f.fingerprint()
 }
 
-// fingerprint hashes a file's key to 64 bits. The mixing keeps files with identical content from cancelling out in the
-// XOR.
+// fingerprint hashes a file's ID and checksum to 64 bits. The bits are mixed so that two files with identical content
+// do not cancel out when their fingerprints are XORed.
 func (f *File) fingerprint() uint64 {
 	const odd = 0x9e3779b97f4a7c15
 	n := (binary.BigEndian.Uint64(f.Sum[:]) + uint64(f.ID)) * odd
@@ -175,15 +175,15 @@ func (f *File) fingerprint() uint64 {
 // CustomEmoji describes a custom emoji to a viewer.
 type CustomEmoji struct {
 	Name string // without colons
-	File File   // File.Type is the media type without the suffix that EmojiType adds
+	File File   // File.Type is the media type without the suffix that EmojiUploadType adds
 	// By names the user who added the emoji. It is empty if that was an operator or an erased account, or if the viewer
 	// is a guest.
 	By        string
 	MayRemove bool // the viewer may remove the emoji
 }
 
-// EmojiVersion returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask again,
-// even after a restore.
+// EmojiVersion returns a checksum of the set, and 0 if it is empty. A client that has seen this version need not ask
+// again, even after a restore.
 func (fs *Files) EmojiVersion() uint64 { return fs.emoji.version }
 
 // EmojiAfter returns up to limit emoji whose names sort after name, in name order, and whether more follow.
@@ -204,9 +204,9 @@ func (fs *Files) FindEmoji(viewer UID, name string) (CustomEmoji, bool) {
 }
 
 // MayAddEmoji reports whether an account has the right to add emoji.
-func (fs *Files) MayAddEmoji(uid UID) bool { return fs.refuseEmojiAdder(uid).Code == OK }
+func (fs *Files) MayAddEmoji(uid UID) bool { return fs.refuseAddingEmoji(uid).Code == OK }
 
-func (fs *Files) refuseEmojiAdder(uid UID) Result {
+func (fs *Files) refuseAddingEmoji(uid UID) Result {
 	switch a := fs.s.byUID(uid); {
 	case uid == 0 || a.admin:
 	case a.isGuest():

@@ -26,7 +26,7 @@ func (w *world) emojiUpload(owner, name string, changes ...func(*ReserveFile)) A
 	if owner != "" {
 		c.Owner = w.uid(owner)
 	}
-	c.Type = EmojiType("image/gif")
+	c.Type = EmojiUploadType("image/gif")
 	for _, change := range changes {
 		change(&c)
 	}

@@ -9,7 +9,8 @@ import (
 )
 
 // This file attaches files to messages and profiles. A message's text ends with one line for each attachment. Clients
-// without attachment support therefore show the names, search finds them, and the hash chain covers them.
+// without attachment support therefore show the names, search finds them, and the conversation's hash chain covers
+// them.
 
 // MaxFiles is the maximum number of attachments per message.
 const MaxFiles = 10
@@ -72,7 +73,7 @@ func (fs *Files) Attachments(message uint64) *Attachments {
 
 // attachable returns a stored, unattached file that belongs to a, or nil.
 func (fs *Files) attachable(a *account, id FileID) *file {
-	if f := fs.byID(id); f != nil && f.owner == a.uid && f.use == unattached && f.State == FileStored {
+	if f := fs.byID(id); f != nil && f.owner == a.uid && f.attachedTo == unattached && f.State == FileStored {
 		return f
 	}
 	return nil
@@ -80,7 +81,7 @@ func (fs *Files) attachable(a *account, id FileID) *file {
 
 // sendFiles applies a Send that has attachments.
 func (fs *Files) sendFiles(x execution, c Send) {
-	list, code := fs.attachmentsOfSend(x.caller(), &c)
+	list, code := fs.resolveSendAttachments(x.caller(), &c)
 	x.out.Result.Code = code
 	if code != OK {
 		return
@@ -100,22 +101,22 @@ func (fs *Files) attach(list []*file, msg *Message, out *Outcome) {
 	for i, f := range list {
 		fs.change(f, out, func() {
 			if fs.s.level < levelBotFileKeys || !fs.s.bots.IsProgram(f.owner) {
-				f.upload = 0
+				f.uploadKey = 0
 			}
-			f.use = inMessage
+			f.attachedTo = inMessage
 			f.owner = msg.Author
-			f.until = 0
+			f.expiresAt = 0
 			f.conversation = msg.Conversation
 			f.seq = msg.Seq
 			f.message = msg.Index
-			f.place = uint64(i)
+			f.position = uint64(i)
 		})
 	}
 	msg.Files = fs.Attachments(msg.Index)
-	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: list[0].listRow()})
+	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: list[0].sharedFileRow()})
 }
 
-func (fs *Files) attachmentsOfSend(from *account, c *Send) ([]*file, Code) {
+func (fs *Files) resolveSendAttachments(from *account, c *Send) ([]*file, Code) {
 	return resolveAttachments(c.Body, c.Files, func(id FileID) *file { return fs.attachable(from, id) })
 }
 
@@ -146,7 +147,7 @@ func (fs *Files) removeAttachments(message uint64, out *Outcome) {
 	for i, f := range slices.Clone(fs.byMessage[message]) {
 		if i == 0 {
 			out.Effects = append(out.Effects,
-				row.Effect{Op: row.Delete, Row: row.Row{Table: sharedFileTable, Values: f.listRow().Key()}})
+				row.Effect{Op: row.Delete, Row: row.Row{Table: sharedFileTable, Values: f.sharedFileRow().Key()}})
 		}
 		fs.remove(f, out)
 	}
@@ -180,9 +181,9 @@ func (c SetPhoto) apply(s *State, x execution) {
 	}
 	if f != nil {
 		s.files.change(f, x.out, func() {
-			f.use = isPhoto
-			f.upload = 0
-			f.until = 0
+			f.attachedTo = isPhoto
+			f.uploadKey = 0
+			f.expiresAt = 0
 		})
 	}
 }
@@ -213,11 +214,11 @@ func (fs *Files) MayRead(uid UID, id FileID) bool {
 	switch {
 	case a == nil || f == nil || s.erasure.isErasedFile(f):
 		return false
-	case f.use == isEmoji:
+	case f.attachedTo == isEmoji:
 		return true
-	case f.use == unattached, f.use == isScheduled:
+	case f.attachedTo == unattached, f.attachedTo == isScheduled:
 		return f.owner == uid
-	case f.use == isPhoto:
+	case f.attachedTo == isPhoto:
 		return s.Sees(uid, f.owner)
 	}
 	v, code := s.readView(a, Where{ID: f.conversation})
@@ -226,12 +227,14 @@ func (fs *Files) MayRead(uid UID, id FileID) bool {
 
 // FileList returns the database range of a conversation's messages that have attachments, newest first, limited to
 // those that the account may read.
-func FileList(in Summary) row.Range { return listRange(sharedFileTable, uint64(in.ID), in.First) }
+func FileList(in Summary) row.Range {
+	return messageListRange(sharedFileTable, uint64(in.ID), in.First)
+}
 
 // Unattached returns the stored but unattached file that an account uploaded with this key, or nil.
 func (fs *Files) Unattached(owner UID, key uint64) *File {
 	for _, f := range fs.unattached {
-		if f.owner == owner && f.upload == key && f.State == FileStored {
+		if f.owner == owner && f.uploadKey == key && f.State == FileStored {
 			return new(f.File)
 		}
 	}
@@ -253,7 +256,7 @@ func (fs *Files) IDOfUpload(bot UID, key uint64) FileID {
 // FindAttached describes a file that an account may read. It does not find profile photos, emoji or unfinished uploads.
 func (fs *Files) FindAttached(uid UID, id FileID) (AttachedFile, bool) {
 	f := fs.byID(id)
-	if !fs.MayRead(uid, id) || f.use == isPhoto || f.use == isEmoji || f.State == FileReserved {
+	if !fs.MayRead(uid, id) || f.attachedTo == isPhoto || f.attachedTo == isEmoji || f.State == FileReserved {
 		return AttachedFile{}, false
 	}
 	return AttachedFile{f.File, f.owner, f.conversation, f.seq}, true

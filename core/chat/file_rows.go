@@ -13,7 +13,7 @@ var (
 	sharedFileTable = &row.Table{Name: "shared_file", Key: 2, Later: true,
 		Columns: columnsOf(new(messageRef))}
 
-	// A corrupt store's rows of this table are not kept, because recovering the files rebuilds them.
+	// Recovery from a corrupt store rebuilds these rows from those of fileTable.
 	sharedFileState = &table{Table: sharedFileTable, forget: outlivesAccounts, salvage: salvagedElsewhere,
 		restore: restoresAsInBackup}
 )
@@ -21,8 +21,8 @@ var (
 var fileState = &table{
 	Table: fileTable, check: func(s *State) error { return s.files.check() },
 	forget:  func(s *State, d deletion) { s.files.forgetAccount(d) },
-	loadRow: func(s *State, v []row.Value) error { return s.files.load(v) }, learn: (*mender).learnFile,
-	salvage: (*mender).files,
+	loadRow: func(s *State, v []row.Value) error { return s.files.load(v) }, learn: (*mender).learnFromFileRow,
+	salvage: (*mender).salvageFiles,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if f := s.files.byID(FileID(key[0])); f != nil {
 			return f.row(), true
@@ -46,13 +46,13 @@ func (f *file) columns(c *columnVisitor) {
 	c.number("changed", &f.Changed)
 	c.number("bucket", &f.Bucket)
 	c.number("owner", &f.owner)
-	c.number("use", &f.use)
-	c.number("upload", &f.upload)
-	c.number("until", &f.until)
+	c.number("use", &f.attachedTo)
+	c.number("upload", &f.uploadKey)
+	c.number("until", &f.expiresAt)
 	c.number("conversation", &f.conversation)
 	c.number("seq", &f.seq)
 	c.number("message", &f.message)
-	c.number("place", &f.place)
+	c.number("place", &f.position)
 	c.flag("given_up", &f.declaredLost)
 	c.array("sha256", f.Sum[:])
 	c.text("name", &f.Name)
@@ -61,7 +61,7 @@ func (f *file) columns(c *columnVisitor) {
 
 func (f *file) row() row.Row { return rowOf(fileTable, f) }
 
-func (f *file) listRow() row.Row {
+func (f *file) sharedFileRow() row.Row {
 	return rowOf(sharedFileTable, &messageRef{f.conversation, f.seq, f.message})
 }
 
@@ -69,8 +69,8 @@ func fileOf(v []row.Value) (*file, error) {
 	f := new(file)
 	sumFits := readRow(v, f)
 	validState := FileReserved <= f.State && f.State <= FileLost
-	validUse := f.use <= isScheduled && (f.use == unattached || f.State != FileReserved)
-	validFile := f.wellFormed() && (f.use != isEmoji || f.isValidEmoji())
+	validUse := f.attachedTo <= isScheduled && (f.attachedTo == unattached || f.State != FileReserved)
+	validFile := f.wellFormed() && (f.attachedTo != isEmoji || f.isValidEmoji())
 	if !sumFits || !validFile || !validState || !validUse {
 		return nil, fmt.Errorf("file %d has a bad size, name, sum or state", f.ID)
 	}
@@ -82,8 +82,8 @@ func (fs *Files) load(v []row.Value) error {
 	if err != nil {
 		return err
 	}
-	hasTwin := (f.use == isPhoto && fs.photos[f.owner] != nil) ||
-		(f.use == isEmoji && fs.emoji.findByName(f.Name) != nil)
+	hasTwin := (f.attachedTo == isPhoto && fs.photos[f.owner] != nil) ||
+		(f.attachedTo == isEmoji && fs.emoji.findByName(f.Name) != nil)
 	if fs.byID(f.ID) != nil || hasTwin || !fs.hasOwner(f) {
 		return fmt.Errorf("file %d is there twice, or belongs to no message or living account", f.ID)
 	}
@@ -94,13 +94,13 @@ func (fs *Files) load(v []row.Value) error {
 // hasOwner reports whether the message or account that a file belongs to exists. Emoji and the pending uploads
 // of operators and webhooks need neither.
 func (fs *Files) hasOwner(f *file) bool {
-	if f.use == inMessage {
+	if f.attachedTo == inMessage {
 		t := fs.s.threadOf(f.conversation)
 		return t != nil && f.seq >= 1 && f.seq <= t.last
 	}
 	a := fs.s.byUID(f.owner)
 	isOfOperatorOrHook := f.owner == 0 || (a != nil && a.neverLived())
-	return a.isLiving() || (isOfOperatorOrHook && f.use == unattached) || f.use == isEmoji
+	return a.isLiving() || (isOfOperatorOrHook && f.attachedTo == unattached) || f.attachedTo == isEmoji
 }
 
 func (fs *Files) check() error {
@@ -111,7 +111,7 @@ func (fs *Files) check() error {
 			return fmt.Errorf("file %d belongs to no message or living account", f.ID)
 		}
 		all.add(1, f.Size)
-		waiting += int(bit(f.use == unattached))
+		waiting += int(bit(f.attachedTo == unattached))
 	}
 	if all != fs.totals.All || waiting != len(fs.unattached) {
 		return fmt.Errorf("files come to %v with %d waiting, counted were %v with %d",
@@ -147,9 +147,9 @@ func FilesOf(rows []row.Row) (list []FileRow, err error) {
 	return list, nil
 }
 
-func (m *mender) learnFile(r row.Row) {
+func (m *mender) learnFromFileRow(r row.Row) {
 	f, err := fileOf(r.Values)
-	if err == nil && f.use == inMessage {
+	if err == nil && f.attachedTo == inMessage {
 		m.noteMessage(m.thread(f.conversation), f.seq, f.message)
 	}
 	if err == nil {
@@ -157,16 +157,16 @@ func (m *mender) learnFile(r row.Row) {
 	}
 }
 
-// files recovers from a corrupt store the files whose message or account survived, and rebuilds the per-conversation
-// file lists.
-func (m *mender) files(rows []row.Row) {
+// salvageFiles recovers from a corrupt store the files whose message or account survived, and rebuilds the
+// per-conversation file lists.
+func (m *mender) salvageFiles(rows []row.Row) {
 	m.loadValidRows(Teams, m.s.files.load, slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
 		f, err := fileOf(r.Values)
-		return err == nil && f.use == inMessage && m.isSwept(f.conversation, f.seq)
+		return err == nil && f.attachedTo == inMessage && m.wereRowsDeleted(f.conversation, f.seq)
 	}))
 	for _, f := range m.s.files.all {
-		if f.use == inMessage && m.s.files.byMessage[f.message][0] == f {
-			m.cold = append(m.cold, f.listRow())
+		if f.attachedTo == inMessage && m.s.files.byMessage[f.message][0] == f {
+			m.cold = append(m.cold, f.sharedFileRow())
 		}
 	}
 	if len(m.s.files.emoji.byName) > 0 {

@@ -135,7 +135,7 @@ func TestFileLimits(t *testing.T) {
 	equal(t, "a retry", w.s.files.CheckUpload(w.uid("ada"), key, 1000), Result{})
 	w.refused(dev("bob"), DropFile{id}, NoSuchFile)
 	w.must(dev("ada"), DropFile{id})
-	for range maxWaitingFiles {
+	for range maxUnattachedFiles {
 		w.upload("ada", "small", 1)
 	}
 	equal(t, "one more", w.s.files.CheckUpload(w.uid("ada"), 0, 1).Label, "waiting-files=100")

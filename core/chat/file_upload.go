@@ -14,11 +14,11 @@ import (
 // only they have seen the content.
 
 const (
-	maxWaitingFiles   = 100       // unattached files per account
-	maxWaitingImports = 1000      // unattached files uploaded by operators
-	maxClusterFiles   = 1_000_000 // limited because file rows are kept in memory
-	maxFileType       = 100       // bytes
-	maxFileWaitNs     = 365 * dayNs
+	maxUnattachedFiles       = 100       // unattached files per account
+	maxUnattachedImportFiles = 1000      // unattached files uploaded by operators
+	maxClusterFiles          = 1_000_000 // limited because file rows are kept in memory
+	maxFileType              = 100       // bytes
+	maxUnattachedLifeNs      = 365 * dayNs
 )
 
 // FileIDs is a list of file IDs, encoded as a string so that commands remain comparable with ==.
@@ -82,14 +82,14 @@ func (c ReserveFile) apply(s *State, x execution) {
 	if s.files.PendingUpload(c.Upload) != nil {
 		return
 	}
-	f := &file{owner: c.Owner, upload: c.Key, until: fileExpiryTime(x.at, c.LifeNs)}
+	f := &file{owner: c.Owner, uploadKey: c.Key, expiresAt: fileExpiryTime(x.at, c.LifeNs)}
 	f.File = File{FileID(x.at.Index), c.Sum, c.Size, strings.Clone(c.Name), strings.Clone(c.Type), c.Width,
 		c.Height, FileReserved}
 	if x.out.Result = s.files.refuseUpload(c.Owner, c.Size, nil); x.out.Result.Code == OK && !f.wellFormed() {
 		x.out.Result.Code = BadFile
 	}
 	if x.out.Result.Code == OK {
-		x.out.Result = s.files.countUpload(x.at, c.Owner, c.Size)
+		x.out.Result = s.files.chargeUpload(x.at, c.Owner, c.Size)
 	}
 	if x.out.Result.Code == OK {
 		f.Changed = x.at.Index
@@ -99,7 +99,7 @@ func (c ReserveFile) apply(s *State, x execution) {
 }
 
 func fileExpiryTime(at Stamp, lifeNs int64) int64 {
-	return at.Time + min(max(lifeNs, 0), maxFileWaitNs)
+	return at.Time + min(max(lifeNs, 0), maxUnattachedLifeNs)
 }
 
 func (f *File) wellFormed() bool {
@@ -108,11 +108,11 @@ func (f *File) wellFormed() bool {
 	return validSize && validType && f.Name == SanitizeFileName(f.Name)
 }
 
-// PendingUpload returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it returns
-// nil.
+// PendingUpload returns the file that an upload created, as long as it is not attached to anything yet. Otherwise it
+// returns nil.
 func (fs *Files) PendingUpload(u Upload) *FileRow {
 	for _, f := range fs.unattached {
-		if (Upload{f.owner, f.upload, f.Size, f.Sum, f.Name}) == u {
+		if (Upload{f.owner, f.uploadKey, f.Size, f.Sum, f.Name}) == u {
 			return &f.FileRow
 		}
 	}
@@ -126,7 +126,7 @@ func (fs *Files) CheckUpload(owner UID, key uint64, size int64) Result {
 }
 
 func matchesUpload(owner UID, key uint64, size int64) func(*file) bool {
-	return func(f *file) bool { return f.owner == owner && f.upload == key && f.Size == size }
+	return func(f *file) bool { return f.owner == owner && f.uploadKey == key && f.Size == size }
 }
 
 func (fs *Files) refuseUpload(owner UID, size int64, isAttempt func(*file) bool) Result {
@@ -140,7 +140,7 @@ func (fs *Files) refuseUpload(owner UID, size int64, isAttempt func(*file) bool)
 		mayWait = s.sizes.WaitingImports
 	}
 	switch a := s.byUID(owner); {
-	case owner != 0 && !a.isLiving() && !s.bots.isUploadingHook(owner):
+	case owner != 0 && !a.isLiving() && !s.bots.isHookAllowedToUpload(owner):
 		return Result{Code: NoSuchUser}
 	case size <= 0:
 		return Result{Code: Empty}
@@ -162,20 +162,21 @@ func (fs *Files) refuseUpload(owner UID, size int64, isAttempt func(*file) bool)
 // quotaUsage returns the bytes that count against an uploader's file-quota. As with the daily limit (see quotaKey), all
 // webhooks of one responsible user share a quota, including the revoked ones.
 func (fs *Files) quotaUsage(owner UID) (bytes int64) {
-	if !fs.s.bots.isUploadingHook(owner) {
-		return fs.bytesOf[owner]
+	if !fs.s.bots.isHookAllowedToUpload(owner) {
+		return fs.bytesByOwner[owner]
 	}
 	key := fs.s.bots.find(owner).quotaKey()
 	for p := range fs.s.bots.each {
 		if p.quotaKey() == key {
-			bytes += fs.bytesOf[p.account.uid]
+			bytes += fs.bytesByOwner[p.account.uid]
 		}
 	}
 	return bytes
 }
 
-// StoreFiles is the leader command that records that a majority of voters has synced these files, or that a bucket has
-// acknowledged them. While no bucket is set, a sync to the disks also completes a file's move out of an earlier bucket.
+// StoreFiles is the leader command that records that files are durable, because a majority of voters has synced them or
+// a bucket has acknowledged them. If the cluster has stopped using a bucket, a sync to the disks also completes a
+// file's move out of that bucket.
 type StoreFiles struct {
 	Files FileIDs
 	// Bucket identifies the bucket that stored the files by its Bucket.Since, or is 0 for the servers' disks. The
@@ -207,7 +208,7 @@ func (c StoreFiles) apply(s *State, x execution) {
 		}
 		s.files.change(f, x.out, func() {
 			if f.State == FileReserved {
-				f.until = fileExpiryTime(x.at, c.LifeNs)
+				f.expiresAt = fileExpiryTime(x.at, c.LifeNs)
 			}
 			if f.State == FileLost || movesOut { // the bucket may have lost the file
 				f.Bucket = 0
@@ -275,7 +276,7 @@ func (ExpireFiles) apply(s *State, x execution) {
 // HasExpiredUploads reports whether any unattached upload has expired by the given cluster time, so that the leader should
 // propose an ExpireFiles.
 func (fs *Files) HasExpiredUploads(at int64) bool {
-	return len(fs.unattached) > 0 && fs.unattached[0].until <= at
+	return len(fs.unattached) > 0 && fs.unattached[0].expiresAt <= at
 }
 
 // DropFile removes an unattached file that the caller has uploaded.
@@ -291,7 +292,7 @@ func (c DropFile) fields(v *codec.Visitor) Command {
 }
 
 func (c DropFile) apply(s *State, x execution) {
-	if f := s.files.byID(c.File); f != nil && f.owner == x.caller().uid && f.use == unattached {
+	if f := s.files.byID(c.File); f != nil && f.owner == x.caller().uid && f.attachedTo == unattached {
 		s.files.remove(f, x.out)
 	} else {
 		x.out.Result.Code = NoSuchFile
@@ -313,8 +314,8 @@ func (fs *Files) guestUploadUsage(at Stamp, owner UID, size int64) (writingDay, 
 	return day, Result{}
 }
 
-// countUpload charges a new file to its owner's daily upload limit, or returns an error result.
-func (fs *Files) countUpload(at Stamp, owner UID, size int64) Result {
+// chargeUpload charges a new file to its owner's daily upload limit, or returns an error result.
+func (fs *Files) chargeUpload(at Stamp, owner UID, size int64) Result {
 	day, refusal := fs.guestUploadUsage(at, owner, size)
 	if day.bytes > 0 {
 		fs.s.dailyLimit.put(owner|uploadUsageBit, day)

@@ -248,13 +248,13 @@ func (g *generator) nextOfImport() Command {
 		Body: g.text("Body"), OpensThread: true,
 		Edited: g.draw(4) == 0, PinnedBy: pick(g, 0, g.anyUID()),
 		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}})}
-	if len(to.threads) > 0 && g.draw(3) > 0 {
-		msg.Root = to.threads[0].root.Seq
+	if len(to.openThreads) > 0 && g.draw(3) > 0 {
+		msg.Root = to.openThreads[0].root.Seq
 		msg.Placement = InThread
 		msg.OpensThread = false
 		msg.EndsThread = g.draw(2) == 0
 	}
-	return g.s.imports.WithoutErased(msg)
+	return g.s.imports.WithoutErasedContent(msg)
 }
 
 // nextOfUpdate opens an update, or takes a step.
@@ -266,7 +266,7 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 	step := ImportMessage{Conversation: to.id, Seq: to.totalImported() + 1, Author: cmp.Or(to.directMembers[0], g.anyUID()),
 		Body: g.text("Body"), Note: "n",
 		Reactions: pick(g, nil, []ImportedReaction{{":party:", []UID{g.anyUID()}}}),
-		Late:      LateImport{Update: u.since, Step: u.appliedSteps + 1}}
+		Late:      LateImport{Update: u.startIndex, Step: u.appliedSteps + 1}}
 	rows := g.store.sorted()
 	read, err := ReadImported(to.id, []uint64{uint64(g.draw(int(step.Seq)))}, func(look func(*State)) error {
 		look(g.s)
@@ -290,7 +290,7 @@ func (g *generator) nextOfUpdate(to *imported) Command {
 			step.Placement = InThread
 		}
 	}
-	return pick[Command](g, g.s.imports.WithoutErased(step), g.s.imports.WithoutErased(step),
+	return pick[Command](g, g.s.imports.WithoutErasedContent(step), g.s.imports.WithoutErasedContent(step),
 		AdjustImport{AdjustOp(1 + g.draw(9)), to.id, g.anyUID(), g.roomName()})
 }
 

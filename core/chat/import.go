@@ -30,8 +30,8 @@ import (
 // Rejected: report it as a bug, with the output of `parleyd import`.
 const BadImport Code = "E_BAD_IMPORT"
 
-// maxSource is the maximum size in bytes of an account, conversation or message ID from the exporting system.
-const maxSource = 200
+// maxSourceIDBytes is the maximum size in bytes of an account, conversation or message ID from the exporting system.
+const maxSourceIDBytes = 200
 
 // Imports is the replicated state of all imports.
 type Imports struct {
@@ -50,26 +50,26 @@ type Imports struct {
 	noteByKey map[string]*importNote
 	update    importUpdateProgress
 
-	restored []*RestoredRoom // by ID
+	restoredRooms []*RestoredRoom // by ID
 }
 
-// Imports Imports returns the state of imports.
+// Imports returns the state of imports.
 func (s *State) Imports() *Imports { return &s.imports }
 
 // imported is a conversation whose import has started, and may have finished.
 type imported struct {
 	id            ConversationID
-	source        string
+	sourceID      string
 	directMembers [2]UID // sorted members of a direct conversation; otherwise zero
 	done          bool
-	// messages counts the messages that were imported before the conversation became visible. For a restored room, it
-	// comes from FinishRestore.Origin.
+	// messages counts the messages that were imported before the conversation became visible. For a room that was
+	// restored from a backup, it is taken over from the original room's import.
 	messages uint64
-	// mark is the ID, in the export, of the last message of the initial import. Messages from later updates do not
-	// change it.
-	mark string
-	// threads holds the threads whose replies are still being imported, sorted by the root message's sequence number.
-	threads []*openThread
+	// lastSourceMessageID is the ID, in the export, of the last message of the initial import. Messages from later
+	// updates do not change it.
+	lastSourceMessageID string
+	// openThreads holds the threads whose replies are still being imported, sorted by the root message's sequence number.
+	openThreads []*openThread
 	importUpdates
 }
 
@@ -79,8 +79,8 @@ func (im *Imports) find(id ConversationID) *imported {
 	return lookup(im.conversations, id, compareImported)
 }
 
-func validSource(source string) bool {
-	return source != "" && len(source) <= maxSource && validText(source)
+func validSourceID(source string) bool {
+	return source != "" && len(source) <= maxSourceIDBytes && validText(source)
 }
 
 // RecordImport only records the start of an import in the audit log.
@@ -99,7 +99,7 @@ func (RecordImport) apply(*State, execution) {}
 
 func (c RecordImport) audit(*Outcome) string {
 	return fmt.Sprintf("began an import of %s and %s",
-		countOf(int64(c.Accounts), "account"), countOf(int64(c.Conversations), "conversation"))
+		formatCount(int64(c.Accounts), "account"), formatCount(int64(c.Conversations), "conversation"))
 }
 
 // BeginImport creates the hidden room into which a conversation is imported, unless that conversation (Source) already
@@ -127,7 +127,7 @@ func (c BeginImport) apply(s *State, x execution) {
 	switch known := s.imports.conversationBySource[c.Source]; {
 	case known != nil:
 		x.out.Result.Conversation = known.id
-	case !validSource(c.Source):
+	case !validSourceID(c.Source):
 		x.out.Result.Code = BadImport
 	case !validRoomName(c.Name, levelLongRoomNames):
 		x.out.Result.Code = BadName
@@ -139,7 +139,7 @@ func (c BeginImport) apply(s *State, x execution) {
 			private: c.Private || direct, archived: true}
 		s.rooms.add(r)
 		s.rooms.touch(r)
-		s.imports.add(&imported{id: r.thread.id, source: strings.Clone(c.Source),
+		s.imports.add(&imported{id: r.thread.id, sourceID: strings.Clone(c.Source),
 			directMembers: pairOf(c.Pair[0], c.Pair[1])})
 		s.imports.touch(r.thread.id)
 		x.out.Result.Conversation = r.thread.id
@@ -147,9 +147,9 @@ func (c BeginImport) apply(s *State, x execution) {
 }
 
 // canBeMembers reports whether all of these accounts can be current or former members of a conversation. Each must
-// exist, and must not merely be the author label of a webhook or integration.
+// exist, and must not be the placeholder author of a webhook or integration.
 func (s *State) canBeMembers(uids ...UID) bool {
-	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isLabel() })
+	return !slices.ContainsFunc(uids, func(uid UID) bool { return s.byUID(uid) == nil || s.byUID(uid).isIntegrationPlaceholder() })
 }
 
 func (im *Imports) add(c *imported) {
@@ -157,7 +157,7 @@ func (im *Imports) add(c *imported) {
 		im.conversationBySource = map[string]*imported{}
 	}
 	im.conversations = append(im.conversations, c)
-	im.conversationBySource[c.source] = c
+	im.conversationBySource[c.sourceID] = c
 	if !c.done {
 		im.s.rooms.byID(c.id).importing = true
 	}
@@ -166,16 +166,16 @@ func (im *Imports) add(c *imported) {
 // forget removes the import record of a deleted room, so that it can be imported again.
 func (im *Imports) forget(r *room) {
 	if c := im.find(r.thread.id); c != nil {
-		im.end(r, c)
-		if _, has := c.continuedRow(); has {
-			im.s.touchRow(continuedTable, rowKey{uint64(c.id)})
+		im.finishImport(r, c)
+		if _, has := c.updatesRow(); has {
+			im.s.touchRow(importUpdatesTable, rowKey{uint64(c.id)})
 		}
 		im.conversations = without(im.conversations, c.id, compareImported)
-		delete(im.conversationBySource, c.source)
+		delete(im.conversationBySource, c.sourceID)
 	}
 }
 
-func (im *Imports) end(r *room, c *imported) {
+func (im *Imports) finishImport(r *room, c *imported) {
 	im.invalidateUpdate(c.id, 0)
 	im.dropOpenThreads(c)
 	r.importing = false
@@ -184,10 +184,10 @@ func (im *Imports) end(r *room, c *imported) {
 }
 
 func (im *Imports) dropOpenThreads(c *imported) {
-	for _, t := range c.threads {
+	for _, t := range c.openThreads {
 		im.touchOpenThread(t)
 	}
-	c.threads = nil
+	c.openThreads = nil
 }
 
 var importedTable = &row.Table{
@@ -197,7 +197,7 @@ var importedTable = &row.Table{
 var importedState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: importedTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: func(s *State, v []row.Value) error { return s.imports.load(v) }, salvage: (*mender).imports,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.load(v) }, salvage: (*mender).salvageImports,
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
 			each(c.row())
@@ -220,8 +220,8 @@ func (im *imported) columns(c *columnVisitor) {
 	c.number("messages", &im.messages)
 	c.number("low", &im.directMembers[0])
 	c.number("high", &im.directMembers[1])
-	c.text("source", &im.source)
-	c.text("mark", &im.mark)
+	c.text("source", &im.sourceID)
+	c.text("mark", &im.lastSourceMessageID)
 }
 
 func (c *imported) row() row.Row { return rowOf(importedTable, c) }
@@ -233,17 +233,17 @@ func (im *Imports) load(v []row.Value) error {
 	isClosedRoom := r != nil && r.archived && len(r.members) == 0
 	validPair := c.directMembers == [2]UID{} || im.s.canBeMembers(c.directMembers[:]...)
 	hidden := isClosedRoom && r.thread.last == c.messages && validPair
-	if im.s.threadOf(c.id) == nil || (!c.done && !hidden) || im.conversationBySource[c.source] != nil {
+	if im.s.threadOf(c.id) == nil || (!c.done && !hidden) || im.conversationBySource[c.sourceID] != nil {
 		return fmt.Errorf("no conversation %d with %d imported messages, or its source %q has another",
-			c.id, c.messages, c.source)
+			c.id, c.messages, c.sourceID)
 	}
 	im.add(c)
 	return nil
 }
 
-// imports recovers the records of finished imports from a corrupt store. Unfinished imports are abandoned, because
+// salvageImports recovers the records of finished imports from a corrupt store. Unfinished imports are abandoned, because
 // their threads may have lost replies. Their rooms remain archived.
-func (m *mender) imports(rows []row.Row) {
+func (m *mender) salvageImports(rows []row.Row) {
 	m.loadValidRows(Teams, m.s.imports.load, rowsWhere(rows, func(c imported) bool { return c.done }))
 }
 
@@ -255,7 +255,7 @@ type ImportAccount struct {
 	Role        ImportRole
 	DisplayName string
 	Title       string
-	Existing    UID // if non-zero, Source is mapped to this account instead, whose name must be Name
+	Existing    UID // if non-zero, the existing account to use instead of creating one; its name must be Name
 }
 
 // ImportRole is the kind of an imported account.
@@ -278,9 +278,9 @@ func (r ImportRole) IsRealAccount() bool { return r < AsDeleted }
 // importedAccount maps a user's ID in the exporting system (the source) to an account. Several sources may map to the
 // same account.
 type importedAccount struct {
-	entry  uint64
-	uid    UID
-	source string
+	logIndex uint64
+	uid      UID
+	sourceID string
 }
 
 func (ImportAccount) info() Info {
@@ -323,7 +323,7 @@ func (c ImportAccount) audit(out *Outcome) string {
 
 func (im *Imports) refuseAccount(at Stamp, c ImportAccount, p profile) Result {
 	switch bearer := im.s.recipient(c.Name); {
-	case !validSource(c.Source):
+	case !validSourceID(c.Source):
 		return Result{Code: BadImport}
 	case c.Existing != 0 && (bearer == nil || bearer.uid != c.Existing):
 		return Result{Code: NoSuchUser}
@@ -345,7 +345,7 @@ func (im *Imports) createAccount(at Stamp, name string, role ImportRole, p profi
 		a = s.newAccount(at, name, "")
 		s.putProfile(a, p)
 	} else {
-		a = s.bots.addAuthor(at, name)
+		a = s.bots.addPlaceholderAuthor(at, name)
 	}
 	switch role {
 	case AsMember:
@@ -361,7 +361,7 @@ func (im *Imports) addAccount(a importedAccount) {
 		im.accountBySource = map[string]UID{}
 	}
 	im.accounts = append(im.accounts, a)
-	im.accountBySource[a.source] = a.uid
+	im.accountBySource[a.sourceID] = a.uid
 }
 
 var importedAccountTable = &row.Table{
@@ -370,9 +370,9 @@ var importedAccountTable = &row.Table{
 }
 
 func (a *importedAccount) columns(c *columnVisitor) {
-	c.number("entry", &a.entry)
+	c.number("entry", &a.logIndex)
 	c.number("account", &a.uid)
-	c.text("source", &a.source)
+	c.text("source", &a.sourceID)
 }
 
 var importedAccountState = &table{
@@ -388,7 +388,7 @@ var importedAccountState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		i, _ := slices.BinarySearchFunc(s.imports.accounts, key[0], func(a importedAccount, entry uint64) int {
-			return cmp.Compare(a.entry, entry)
+			return cmp.Compare(a.logIndex, entry)
 		})
 		return s.imports.accounts[i].row(), true
 	},
@@ -400,8 +400,8 @@ func (a importedAccount) row() row.Row { return rowOf(importedAccountTable, &a) 
 func (im *Imports) loadAccount(v []row.Value) error {
 	var a importedAccount
 	readRow(v, &a)
-	if im.s.byUID(a.uid) == nil || im.accountBySource[a.source] != 0 {
-		return fmt.Errorf("no account %d, or its source %q has another", a.uid, a.source)
+	if im.s.byUID(a.uid) == nil || im.accountBySource[a.sourceID] != 0 {
+		return fmt.Errorf("no account %d, or its source %q has another", a.uid, a.sourceID)
 	}
 	im.addAccount(a)
 	return nil

@@ -29,7 +29,7 @@ const (
 	AdjustReopen
 	AdjustName
 	AdjustTopic
-	AdjustRecordRestore // only records in the audit log that a hidden room is filled from a backup
+	AdjustRecordRestore // only writes to the audit log that a room is being restored from a backup
 )
 
 func (AdjustImport) info() Info {
@@ -48,7 +48,7 @@ func (c AdjustImport) apply(s *State, x execution) {
 	switch r := s.rooms.byID(c.Room); {
 	case c.Op < AdjustAddMember || c.Op > AdjustRecordRestore || refuseTopic(c.Text) != OK:
 		x.out.Result.Code = BadImport
-	case r == nil || s.imports.find(c.Room) == nil || r.isGroup() || r.importing != (c.Op == AdjustRecordRestore):
+	case r == nil || s.imports.find(c.Room) == nil || r.isGroupDM() || r.importing != (c.Op == AdjustRecordRestore):
 		x.out.Result.Code = NoSuchRoom
 	case c.Op == AdjustRecordRestore:
 		x.out.Name = fmt.Sprintf("restored %s from %s", r.name, c.Text)
@@ -80,7 +80,7 @@ func (im *Imports) adjustMember(x execution, r *room, c AdjustImport) Result {
 	switch m := r.member(a); {
 	case (m == nil) == (c.Op == AdjustRemoveMember):
 	case m != nil:
-		s.invites.dropRoomFromShared(m)
+		s.invites.dropRoomFromKnownInvites(m)
 		s.emitLeft(x.at, m, true, x.out)
 		s.rooms.leave(x.at, m, x.out)
 		x.out.Name = fmt.Sprintf("removed %s from %s", a.name, r.name)
@@ -128,24 +128,24 @@ func (im *Imports) makePrivate(r *room) {
 	r.private = true
 	r.sharesHistory = true
 	s.touchRow(sharedHistoryTable, rowKey{uint64(id)})
-	s.touchRow(continuedTable, rowKey{uint64(id)})
+	s.touchRow(importUpdatesTable, rowKey{uint64(id)})
 	if r.options[AutoJoin] {
 		s.rooms.putOption(r, AutoJoin, false)
 	}
-	for _, m := range r.members { // in a private room, a read mark cannot precede the member's join
+	for _, m := range r.members { // in a private room, a member's read marker must not be before the point of joining
 		if m.readMark.advanceTo(m.joined, r.thread.last) {
 			s.touchMark(m.account, id)
 			s.notifications.dropReadAlerts(m.account.uid, id)
 		}
 	}
-	for _, c := range s.revocations.transferable() {
+	for _, c := range s.revocations.transferableCredentials() {
 		if c.kind == HookCredential && r.hasHook(s.bots.find(UID(c.id))) {
 			for _, k := range s.revocations.knowersOf(c) {
 				s.revocations.noteRoomLoss(execution{}, s.byUID(k.account), r, false)
 			}
 		}
 	}
-	if len(r.members) == 0 && !r.archived { // nobody could join it
+	if len(r.members) == 0 && !r.archived { // nobody could ever join a private room without members
 		s.rooms.archive(r)
 	}
 }
@@ -164,8 +164,8 @@ func (im *Imports) HiddenFrom(uid UID) []ConversationID {
 }
 
 // RematchImport maps a user of the exporting system (Source) to an existing account, instead of the account that an
-// import created for that user. The created account must be unclaimed, or a departed user who is not erased. Its
-// messages stay attributed to it.
+// import created for that user. The created account must never have been claimed, or must be the placeholder for a
+// departed user whose messages are not erased. Its messages stay attributed to it.
 type RematchImport struct {
 	Source string
 	UID    UID
@@ -182,27 +182,27 @@ func (c RematchImport) fields(v *codec.Visitor) Command {
 }
 
 func (c RematchImport) apply(s *State, x execution) {
-	i := slices.IndexFunc(s.imports.accounts, func(a importedAccount) bool { return a.source == c.Source })
+	i := slices.IndexFunc(s.imports.accounts, func(a importedAccount) bool { return a.sourceID == c.Source })
 	switch a := s.byUID(c.UID); {
 	case i < 0 || a == nil || a.ended != 0:
 		x.out.Result.Code = NoSuchUser
 	case s.imports.accounts[i].uid == c.UID:
-	case !s.imports.mayRematch(s.imports.accounts[i]):
+	case !s.imports.mayRemapAccount(s.imports.accounts[i]):
 		x.out.Result.Code = NotAllowed
 	default:
 		known := &s.imports.accounts[i]
 		known.uid = c.UID
-		s.imports.accountBySource[known.source] = c.UID
+		s.imports.accountBySource[known.sourceID] = c.UID
 		x.out.Name = a.name
-		s.touchRow(importedAccountTable, rowKey{known.entry})
+		s.touchRow(importedAccountTable, rowKey{known.logIndex})
 	}
 }
 
 func (c RematchImport) audit(out *Outcome) string { return ImportAccount{Source: c.Source}.audit(out) }
 
-func (im *Imports) mayRematch(known importedAccount) bool {
+func (im *Imports) mayRemapAccount(known importedAccount) bool {
 	a := im.s.byUID(known.uid)
-	if known.entry != uint64(a.uid) { // the import did not create this account
+	if known.logIndex != uint64(a.uid) { // the import did not create this account
 		return false
 	}
 	return im.s.isUnclaimed(a) || (a.neverLived() && !a.program && !im.s.erasure.IsErased(a.uid))

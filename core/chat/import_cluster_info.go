@@ -10,11 +10,11 @@ import (
 
 // ImportSite describes a cluster to an importer, which uses it to plan an import.
 type ImportSite struct {
-	// The results of earlier imports, including unfinished ones.
+	// These fields describe the results of earlier imports, including unfinished ones.
 	Accounts      []ImportedAccount
 	Conversations []ImportedConversation
 
-	// The names and conversations that already exist.
+	// These fields list the names and conversations that already exist.
 	Living       []Account
 	RoomNames    []string // current and former names of the rooms that are not archived
 	Pairs        [][2]UID // sorted members of each direct conversation
@@ -27,8 +27,8 @@ type ImportSite struct {
 	MaxFile    int64
 	MaxMembers int64
 
-	// The fields needed to update conversations. Servers of release 0.3 leave them empty.
-	// States holds the current state of each element of Conversations, in the same order.
+	// These fields are needed to update imported conversations, and servers of release 0.3 leave them empty. States
+	// holds the current state of each element of Conversations, in the same order.
 	States []ImportedState
 	Notes  []NoteImport
 	// Deleted lists the export IDs of the imported rooms that were deleted. They are recorded from feature level Upkeep
@@ -39,7 +39,8 @@ type ImportSite struct {
 	UserGroups []UserGroup
 	Emoji      []string // sorted names of the custom emoji
 
-	// HeldNames lists the keys of the deleted accounts' names that imported accounts cannot use. See ReleaseName.
+	// HeldNames lists the case-folded names of deleted accounts that are still reserved, so that imported accounts
+	// cannot use them. See ReleaseName.
 	HeldNames []string
 }
 
@@ -54,7 +55,7 @@ type ImportedAccount struct {
 	Unclaimed bool
 
 	Erased     bool
-	MayRematch bool // a RematchImport may map the source to another account
+	MayRematch bool // RematchImport may still map this user to another account
 	// Former is the account that the import created, if a RematchImport has since mapped the user to another one.
 	Former     UID
 	FormerName string // name of Former
@@ -76,7 +77,7 @@ type ImportedConversation struct {
 // ImportedState is the current state of an imported conversation.
 type ImportedState struct {
 	Total   uint64 // number of imported messages, including those from updates
-	Expired uint64 // how many of Total retention has erased
+	Expired uint64 // how many of those messages the retention policy has erased
 	Newest  int64  // latest date of the messages added by updates
 	Used    bool   // the conversation has messages or notices that were not imported
 	// Pair holds the two members of a direct conversation, and is zero otherwise.
@@ -92,7 +93,7 @@ type ImportedState struct {
 type ImportedMember struct {
 	UID   UID
 	Owner bool
-	Added bool // the member joined or was invited in Parley
+	Added bool // the member joined or was invited in Parley, instead of being imported
 }
 
 // ImportSite returns the description of the cluster that an importer needs.
@@ -107,12 +108,12 @@ func (im *Imports) ImportSite() ImportSite {
 	for _, known := range im.accounts {
 		a := s.byUID(known.uid)
 		former := &account{}
-		if made := s.byUID(UID(known.entry)); made != nil && made != a {
+		if made := s.byUID(UID(known.logIndex)); made != nil && made != a {
 			former = made
 		}
 		site.Accounts = append(site.Accounts,
-			ImportedAccount{known.source, a.uid, a.name, a.importRole(), known.entry != uint64(a.uid), s.isUnclaimed(a),
-				s.erasure.IsErased(a.uid), im.mayRematch(known), former.uid, former.name})
+			ImportedAccount{known.sourceID, a.uid, a.name, a.importRole(), known.logIndex != uint64(a.uid), s.isUnclaimed(a),
+				s.erasure.IsErased(a.uid), im.mayRemapAccount(known), former.uid, former.name})
 	}
 	for _, n := range im.notes {
 		if source, deleted := strings.CutPrefix(n.Key, deletedRoomNote); deleted {
@@ -125,11 +126,11 @@ func (im *Imports) ImportSite() ImportSite {
 		// The room is nil if the import turned it into a direct conversation.
 		r := s.rooms.byID(c.id)
 		site.Conversations = append(site.Conversations,
-			ImportedConversation{c.source, c.id, s.RoomName(c.id), c.done, c.messages, c.mark, r != nil && !r.private})
+			ImportedConversation{c.sourceID, c.id, s.RoomName(c.id), c.done, c.messages, c.lastSourceMessageID, r != nil && !r.private})
 		site.States = append(site.States, im.stateOf(c))
 	}
 	for r := range s.rooms.eachActive {
-		if r.isGroup() {
+		if r.isGroupDM() {
 			site.Groups = append(site.Groups, r.memberUIDs())
 		} else {
 			site.RoomNames = append(append(site.RoomNames, r.name), s.rooms.OldNames(r.thread.id)...)
@@ -147,7 +148,7 @@ func (im *Imports) ImportSite() ImportSite {
 
 func (im *Imports) stateOf(c *imported) ImportedState {
 	t := im.s.threadOf(c.id)
-	state := ImportedState{Total: c.totalImported(), Expired: c.countThrough(t.erasedPart().through), Newest: c.newest,
+	state := ImportedState{Total: c.totalImported(), Expired: c.countImportedThrough(t.erasedPart().through), Newest: c.newestDate,
 		Used: t.last > c.totalImported(), Pair: c.directMembers}
 	if r := im.s.rooms.byID(c.id); r != nil {
 		state.Topic = r.topic
@@ -165,12 +166,12 @@ func (im *Imports) AccountNames(ids map[string]bool) map[string]string {
 	names := map[string]string{}
 	for _, known := range im.accounts {
 		if a := im.s.byUID(known.uid); a.ended == 0 {
-			addBySourceID(names, ids, known.source, a.name)
+			addBySourceID(names, ids, known.sourceID, a.name)
 		}
 	}
 	for _, c := range im.conversations {
 		if r := im.s.rooms.byID(c.id); r != nil && !r.private && !r.archived {
-			addBySourceID(names, ids, c.source, r.name)
+			addBySourceID(names, ids, c.sourceID, r.name)
 		}
 	}
 	return names
@@ -181,11 +182,11 @@ func (im *Imports) AccountNames(ids map[string]bool) map[string]string {
 func (im *Imports) IDsBySource(ids map[string]bool) map[string]uint64 {
 	numbers := map[string]uint64{}
 	for _, a := range im.accounts {
-		addBySourceID(numbers, ids, a.source, uint64(a.uid))
+		addBySourceID(numbers, ids, a.sourceID, uint64(a.uid))
 	}
 	for _, c := range im.conversations {
 		if r := im.s.rooms.byID(c.id); r == nil || !r.isDeleted() {
-			addBySourceID(numbers, ids, c.source, uint64(c.id))
+			addBySourceID(numbers, ids, c.sourceID, uint64(c.id))
 		}
 	}
 	for _, n := range im.notes {
@@ -216,7 +217,7 @@ func (r *room) memberUIDs() (list []UID) {
 
 func (a *account) importRole() ImportRole {
 	switch {
-	case a.isLabel():
+	case a.isIntegrationPlaceholder():
 		return AsLabel
 	case a.ended != 0:
 		return AsDeleted

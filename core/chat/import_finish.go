@@ -57,8 +57,9 @@ func (c FinishImport) apply(s *State, x execution) {
 		out.Result = s.imports.finishGroupDM(r, c, out)
 	}
 	if out.Result.Code == OK && !from.done {
-		s.imports.end(r, from)
-		out.RetentionChanged = true // retention did not apply during the import
+		s.imports.finishImport(r, from)
+		// The retention policy did not apply during the import, so the leader must check it again.
+		out.RetentionChanged = true
 	}
 	out.Result.Conversation = c.Conversation
 }
@@ -79,7 +80,7 @@ func (im *Imports) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) R
 		c.Members = append(c.Members, old.members[i].account.uid)
 	}
 	members := s.liveAccounts(c.Members)
-	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could join it
+	c.Archived = c.Archived || (r.private && len(members) == 0) // nobody could ever join a private room without members
 	if old != nil && !c.Archived && !replaces {
 		return Result{Code: NameTaken}
 	}
@@ -116,13 +117,13 @@ func (im *Imports) finishGroupDM(r *room, c FinishImport, out *Outcome) Result {
 	switch {
 	case len(people) < MinGroupDMMembers || !r.private:
 		return Result{Code: BadGroup}
-	case !archived && s.rooms.find(Where{Name: groupName(people)}) != nil:
+	case !archived && s.rooms.find(Where{Name: groupDMName(people)}) != nil:
 		return Result{Code: NameTaken}
 	}
 	refusal := im.checkLimits(members)
 	if refusal.Code == OK {
 		s.erasure.putRetention(r, 0)
-		im.publishRoom(r, groupName(people), archived, members, out)
+		im.publishRoom(r, groupDMName(people), archived, members, out)
 	}
 	return refusal
 }
@@ -236,7 +237,8 @@ func (r *room) canLimitHistory(members []UID, first []uint64) bool {
 	return r.private && len(first) == len(members) && !slices.ContainsFunc(first, outside)
 }
 
-// restrictHistory lets each member of a newly imported room read it only from the corresponding element of first on.
+// restrictHistory limits what the members of a newly imported room may read: members[i] may read from sequence number
+// first[i] on.
 func (im *Imports) restrictHistory(r *room, members []UID, first []uint64) {
 	r.sharesHistory = false
 	im.s.touchRow(sharedHistoryTable, rowKey{uint64(r.thread.id)})

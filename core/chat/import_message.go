@@ -28,8 +28,8 @@ type ImportMessage struct {
 	Edited bool
 	Quote  uint64 // sequence number of the quoted message
 
-	// Root is the first message of the thread that this message replies in. The root must have had OpensThread set, and
-	// no reply since may have had EndsThread set.
+	// Root is the first message of the thread that this message replies in. The root must have been imported with
+	// OpensThread, and the thread must not have been closed since by a reply with EndsThread.
 	Root        uint64
 	Placement   Placement
 	OpensThread bool
@@ -47,13 +47,13 @@ type ImportMessage struct {
 	Late LateImport
 }
 
-func (c *ImportMessage) hasUpkeepFields() bool {
+func (c *ImportMessage) hasOptionalFields() bool {
 	return c.Note != "" || c.Time != 0 || c.Late.Update != 0
 }
 
-// timeAt returns the Message.Time of the imported message: the time from the backup if there is one, but never later
+// messageTime returns the Message.Time of the imported message: the time from the backup if there is one, but never later
 // than cluster time now.
-func (c *ImportMessage) timeAt(now int64) int64 { return min(cmp.Or(c.Time, now), now) }
+func (c *ImportMessage) messageTime(now int64) int64 { return min(cmp.Or(c.Time, now), now) }
 
 // ImportedReaction is an emoji and the users who reacted with it, in order.
 type ImportedReaction struct {
@@ -82,7 +82,7 @@ func ValidImportedEmoji(emoji string) bool {
 // Size returns an upper bound on the command's encoded size.
 func (c *ImportMessage) Size() int {
 	n := 100 + len(c.Mark) + len(c.Body) + len(c.Files)
-	if c.hasUpkeepFields() {
+	if c.hasOptionalFields() {
 		n += 150 + len(c.Note) + len(c.Late.Basis.Activity)
 	}
 	for _, r := range append(slices.Clip(c.Reactions), c.Late.Withdrawn...) {
@@ -93,7 +93,7 @@ func (c *ImportMessage) Size() int {
 
 func (c ImportMessage) info() Info {
 	info := Info{Kind: 77, Name: "importmessage", Level: Teams, From: FromLeader, Rate: Unlimited, Bytes: len(c.Body)}
-	if c.hasUpkeepFields() || !c.Late.isZero() {
+	if c.hasOptionalFields() || !c.Late.isZero() {
 		info.Level = Upkeep
 	}
 	return info
@@ -115,13 +115,13 @@ func (c ImportMessage) fields(v *codec.Visitor) Command {
 	}
 	v.Number(&c.PinnedBy)
 	v.Text(&c.Files)
-	hasMore := c.hasUpkeepFields()
+	hasMore := c.hasOptionalFields()
 	v.OptionalBits(&hasMore)
 	if hasMore {
 		v.Text(&c.Note)
 		v.Signed(&c.Time)
 		c.Late.fields(v)
-		v.Require(c.hasUpkeepFields(), codec.ErrNotCanonical)
+		v.Require(c.hasOptionalFields(), codec.ErrNotCanonical)
 	}
 	return c
 }
@@ -145,11 +145,11 @@ func (im *Imports) HasMessage(id ConversationID, seq uint64) bool {
 	return c != nil && 1 <= seq && seq <= c.messages
 }
 
-// WithoutErased returns the import command without content that must not be stored, because an export may contain more
-// messages by an erased account. Servers call it before the message enters the log.
-func (im *Imports) WithoutErased(c ImportMessage) ImportMessage {
+// WithoutErasedContent removes the text, reactions and files from an imported message if its author has been erased,
+// because an export may still contain them. Servers call it before the message enters the log.
+func (im *Imports) WithoutErasedContent(c ImportMessage) ImportMessage {
 	if c.Late.Update != 0 {
-		return im.stepWithoutErased(c)
+		return im.updateStepWithoutErased(c)
 	}
 	if im.s.erasure.IsErased(c.Author) || c.Body == "" {
 		c.Body = ""
@@ -166,9 +166,9 @@ func (c ImportMessage) apply(s *State, x execution) {
 	switch to := s.imports.find(c.Conversation); {
 	case to == nil:
 		x.out.Result.Code = NoSuchRoom
-	case s.imports.HasApplied(&c):
+	case s.imports.HasAppliedMessage(&c):
 	case c.Late.Update != 0:
-		code := s.imports.applyUpdateStep(x, to, s.imports.WithoutErased(c))
+		code := s.imports.applyUpdateStep(x, to, s.imports.WithoutErasedContent(c))
 		x.out.Result.Code = code
 		x.out.Message = nil
 	case to.done:
@@ -176,7 +176,7 @@ func (c ImportMessage) apply(s *State, x execution) {
 	case c.Seq != to.messages+1 || s.erasure.IsImportPaused():
 		x.out.Result.Code = Retry
 	default:
-		code := s.imports.addMessage(x, to, s.imports.WithoutErased(c))
+		code := s.imports.addMessage(x, to, s.imports.WithoutErasedContent(c))
 		x.out.Result = Result{Code: code}
 		// Imported messages notify nobody.
 		x.out.Message = nil
@@ -188,26 +188,26 @@ func (c ImportMessage) apply(s *State, x execution) {
 
 func (im *Imports) addMessage(x execution, to *imported, c ImportMessage) Code {
 	s := im.s
-	root := lookup(to.threads, c.Root, compareOpenThread)
-	attached, refusedActivity := im.activityOf(&c)
-	files, refusedFiles := s.files.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	root := lookup(to.openThreads, c.Root, compareOpenThread)
+	attached, refusedActivity := im.reactionsAndPinOf(&c)
+	files, refusedFiles := s.files.resolveSendAttachments(&account{}, &Send{Body: c.Body, Files: c.Files})
 	if code := cmp.Or(im.refuseMessage(to, &c, root != nil), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
 	im.invalidateUpdate(to.id, 0)
-	x.at.Time = c.timeAt(x.at.Time)
+	x.at.Time = c.messageTime(x.at.Time)
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: &s.rooms.byID(to.id).thread}
 	s.postToRoom(x.at, s.rooms.byID(to.id), v.viewer,
 		Message{Notice: c.Notice, Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, x.out)
 	msg := x.out.Message
 	to.messages = c.Seq
-	to.mark = strings.Clone(c.Mark)
+	to.lastSourceMessageID = strings.Clone(c.Mark)
 	im.touch(to.id)
-	im.completeMessage(x, v, &c, files, attached)
+	im.writeMessageMetadata(x, v, &c, files, attached)
 	if c.OpensThread {
 		t := &openThread{Message{Index: msg.Index, Conversation: to.id, Seq: c.Seq, Author: c.Author},
-			bytesOf(x.out.Activity)}
-		to.threads = append(to.threads, t)
+			encodedActivity(x.out.Activity)}
+		to.openThreads = append(to.openThreads, t)
 		im.touchOpenThread(t)
 	}
 	if root != nil {
@@ -216,9 +216,9 @@ func (im *Imports) addMessage(x execution, to *imported, c ImportMessage) Code {
 	return OK
 }
 
-// completeMessage writes the remaining rows of the message that was just imported: its importer note, edit,
+// writeMessageMetadata writes the remaining rows of the message that was just imported: its importer note, edit,
 // attachments, reactions and pin.
-func (im *Imports) completeMessage(x execution, v view, c *ImportMessage, files []*file, attached activity) {
+func (im *Imports) writeMessageMetadata(x execution, v view, c *ImportMessage, files []*file, attached activity) {
 	s := im.s
 	msg := x.out.Message
 	if c.Note != "" {
@@ -231,7 +231,7 @@ func (im *Imports) completeMessage(x execution, v view, c *ImportMessage, files 
 	}
 	s.files.attach(files, msg, x.out)
 
-	own := s.targetFromEvidence(v, Evidence{Message: msg})
+	own := s.newActivityTarget(v, Evidence{Message: msg})
 	own.activity = attached
 	s.saveActivity(x, own)
 }
@@ -239,7 +239,7 @@ func (im *Imports) completeMessage(x execution, v view, c *ImportMessage, files 
 func (im *Imports) refuseMessage(to *imported, c *ImportMessage, hasRoot bool) Code {
 	direct := to.directMembers != [2]UID{}
 	switch reply := c.Root != 0; {
-	case len(c.Mark) > maxSource || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(),
+	case len(c.Mark) > maxSourceIDBytes || !validText(c.Mark) || len(c.Note) > maxMessageNote, !c.Placement.Known(),
 		reply != (c.Placement != InConversation),
 		reply && (c.Quote != 0 || c.OpensThread || c.Notice), direct && c.Notice:
 		return BadImport
@@ -249,7 +249,7 @@ func (im *Imports) refuseMessage(to *imported, c *ImportMessage, hasRoot bool) C
 		return NotMember
 	case reply && !hasRoot, c.Quote >= c.Seq:
 		return NoSuchMessage
-	case c.Seq >= maxReplySeq, c.OpensThread && len(to.threads) >= maxOpenThreads:
+	case c.Seq >= maxReplySeq, c.OpensThread && len(to.openThreads) >= maxOpenThreads:
 		return TooLarge
 	case c.Body == "":
 		return OK
@@ -257,8 +257,8 @@ func (im *Imports) refuseMessage(to *imported, c *ImportMessage, hasRoot bool) C
 	return im.s.refuseBody(c.Body)
 }
 
-// activityOf builds the reactions and pin of an imported message. Duplicate reactions count once.
-func (im *Imports) activityOf(c *ImportMessage) (a activity, code Code) {
+// reactionsAndPinOf builds the reactions and pin of an imported message. Duplicate reactions count once.
+func (im *Imports) reactionsAndPinOf(c *ImportMessage) (a activity, code Code) {
 	total := 0
 	for _, r := range c.Reactions {
 		switch total += len(r.By); {
@@ -277,14 +277,14 @@ func (im *Imports) activityOf(c *ImportMessage) (a activity, code Code) {
 		return a, NoSuchUser
 	}
 	a.pinnedBy = c.PinnedBy
-	return im.s.erasure.prunedActivity(a, c.Author), OK
+	return im.s.erasure.withoutErasedActivity(a, c.Author), OK
 }
 
 // addReply adds the message that was just imported to its thread. After the last reply, the root's author and the
 // recent repliers follow the thread, which is marked as read for them.
 func (im *Imports) addReply(x execution, v view, t *openThread, last bool) {
 	msg := x.out.Message
-	root := im.s.targetFromEvidence(v, Evidence{Message: &t.root, Activity: t.activity})
+	root := im.s.newActivityTarget(v, Evidence{Message: &t.root, Activity: t.encodedActivity})
 	if last {
 		for _, r := range append([]reply{{author: t.root.Author}, {author: msg.Author}}, root.recent...) {
 			if a := im.s.byUID(r.author); a != nil && a.ended == 0 {
@@ -292,27 +292,27 @@ func (im *Imports) addReply(x execution, v view, t *openThread, last bool) {
 			}
 		}
 		to := im.find(msg.Conversation)
-		to.threads = without(to.threads, t.root.Seq, compareOpenThread)
+		to.openThreads = without(to.openThreads, t.root.Seq, compareOpenThread)
 	}
 	im.s.saveReply(x, root, msg)
-	t.activity = bytesOf(x.out.Activity)
+	t.encodedActivity = encodedActivity(x.out.Activity)
 	im.touchOpenThread(t)
 }
 
-// bytesOf returns the encoding of an activity, or "" for nil.
-func bytesOf(a *StoredActivity) string {
+// encodedActivity returns the encoding of a message's reactions, pin and thread summary, or "" for nil.
+func encodedActivity(a *StoredActivity) string {
 	if a == nil {
 		return ""
 	}
 	return a.Bytes
 }
 
-// openThread is a thread whose replies are not all imported yet. It caches the root message and its activity row, so
-// that importing a reply does not wait for a store read. An import update caches other messages in the same way (see
-// cacheActivity).
+// openThread is a thread whose replies are not all imported yet. It caches the root message with its reactions, pin and
+// thread summary, so that importing a reply does not wait for a store read. An import update caches other messages in
+// the same way (see cacheActivity).
 type openThread struct {
-	root     Message // only Index, Conversation, Seq and Author are set
-	activity string  // the root's encoded activity, as stored in its row
+	root            Message // only Index, Conversation, Seq and Author are set
+	encodedActivity string  // the root's encoded reactions, pin and thread summary
 }
 
 func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.root.Seq, seq) }
@@ -321,10 +321,10 @@ func compareOpenThread(t *openThread, seq uint64) int { return cmp.Compare(t.roo
 // background erasure will do for the stored rows.
 func (im *Imports) pruneOpenThreads() {
 	for _, c := range im.conversations {
-		for _, t := range c.threads {
-			if a, _ := decodeActivity(t.activity); t.activity != "" {
-				a = im.s.erasure.prunedActivity(a, t.root.Author)
-				t.activity = string(a.appendTo(nil))
+		for _, t := range c.openThreads {
+			if a, _ := decodeActivity(t.encodedActivity); t.encodedActivity != "" {
+				a = im.s.erasure.withoutErasedActivity(a, t.root.Author)
+				t.encodedActivity = string(a.appendTo(nil))
 				im.touchOpenThread(t)
 			}
 		}
@@ -341,7 +341,7 @@ func (t *openThread) columns(c *columnVisitor) {
 	c.number("seq", &t.root.Seq)
 	c.number("message", &t.root.Index)
 	c.number("author", &t.root.Author)
-	c.blob("activity", &t.activity)
+	c.blob("activity", &t.encodedActivity)
 }
 
 var openThreadState = &table{
@@ -350,14 +350,14 @@ var openThreadState = &table{
 	loadRow: func(s *State, v []row.Value) error { return s.imports.loadOpenThread(v) }, salvage: salvagedElsewhere, // salvage abandons unfinished imports
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
-			for _, t := range c.threads {
+			for _, t := range c.openThreads {
 				each(t.row())
 			}
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if c := s.imports.find(ConversationID(key[0])); c != nil {
-			if t := lookup(c.threads, key[1], compareOpenThread); t != nil {
+			if t := lookup(c.openThreads, key[1], compareOpenThread); t != nil {
 				return t.row(), true
 			}
 		}
@@ -377,11 +377,11 @@ func (im *Imports) loadOpenThread(v []row.Value) error {
 	readRow(v, t)
 	root := &t.root
 	c := im.find(root.Conversation)
-	if _, err := decodeActivity(t.activity); err != nil || c == nil || root.Seq == 0 ||
+	if _, err := decodeActivity(t.encodedActivity); err != nil || c == nil || root.Seq == 0 ||
 		root.Seq > im.s.threadOf(c.id).last {
 		return fmt.Errorf("no import of conversation %d that can have a thread at message %d",
 			root.Conversation, root.Seq)
 	}
-	c.threads = append(c.threads, t)
+	c.openThreads = append(c.openThreads, t)
 	return nil
 }

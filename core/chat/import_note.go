@@ -17,20 +17,20 @@ const (
 	maxMessageNote = 32 << 10
 	maxImportNote  = 512 << 10
 
-	// deletedRoomNote is the key prefix of the note that Apply writes when an imported room is deleted. The room's
-	// source follows it.
+	// deletedRoomNote is the key prefix of the importer note that Apply writes when an imported room is deleted. The
+	// room's ID in the export follows it.
 	deletedRoomNote = "deleted "
 )
 
-// UserGroupNote is the key prefix of the note for an imported user group. The group's source follows it. The note
-// contains the group's UserGroupID in decimal, which IDsBySource reads.
+// UserGroupNote is the key prefix of the importer note for an imported user group. The group's ID in the export follows
+// it. The note contains the group's UserGroupID in decimal, which IDsBySource reads.
 const UserGroupNote = "usergroup "
 
 // NoteImport stores an opaque note for the importer under a key, replacing any previous note.
 type NoteImport struct{ Key, Note string }
 
 type importNote struct {
-	entry uint64 // log index of the entry that first used the key
+	logIndex uint64 // log index of the entry that first used the key
 	NoteImport
 }
 
@@ -44,13 +44,13 @@ func (c NoteImport) fields(v *codec.Visitor) Command {
 }
 
 func (c NoteImport) apply(s *State, x execution) {
-	validKey := c.Key != "" && len(c.Key) <= 2*maxSource && validText(c.Key)
+	validKey := c.Key != "" && len(c.Key) <= 2*maxSourceIDBytes && validText(c.Key)
 	validNote := len(c.Note) <= maxImportNote && validText(c.Note)
 	if !validKey || !validNote {
 		x.out.Result.Code = BadImport
 		return
 	}
-	s.touchRow(importNoteTable, rowKey{s.imports.putNote(x.at.Index, c).entry})
+	s.touchRow(importNoteTable, rowKey{s.imports.putNote(x.at.Index, c).logIndex})
 }
 
 func (im *Imports) putNote(entry uint64, c NoteImport) *importNote {
@@ -67,12 +67,12 @@ func (im *Imports) putNote(entry uint64, c NoteImport) *importNote {
 	return n
 }
 
-// noteDeletedRoom stores a note that tells importers that a room was deleted. Deleting an unfinished import only
+// recordDeletedRoomNote stores a note that tells importers that a room was deleted. Deleting an unfinished import only
 // abandons it, and leaves no note.
-func (im *Imports) noteDeletedRoom(at Stamp, r *room) {
+func (im *Imports) recordDeletedRoomNote(at Stamp, r *room) {
 	if c := im.find(r.thread.id); c != nil && c.done && at.Level >= levelDeletedRoomNotes {
 		im.s.touchRow(importNoteTable,
-			rowKey{im.putNote(at.Index, NoteImport{Key: deletedRoomNote + c.source}).entry})
+			rowKey{im.putNote(at.Index, NoteImport{Key: deletedRoomNote + c.sourceID}).logIndex})
 	}
 }
 
@@ -82,7 +82,7 @@ var importNoteTable = &row.Table{
 }
 
 func (n *importNote) columns(c *columnVisitor) {
-	c.number("entry", &n.entry)
+	c.number("entry", &n.logIndex)
 	c.text("name", &n.Key)
 	c.text("note", &n.Note)
 }
@@ -93,7 +93,7 @@ var importNoteState = &table{
 	loadRow: func(s *State, v []row.Value) error { return s.imports.loadNote(v) }, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		return lookup(s.imports.notes, key[0], func(n *importNote, entry uint64) int {
-			return cmp.Compare(n.entry, entry)
+			return cmp.Compare(n.logIndex, entry)
 		}).row(), true
 	},
 	rows: func(s *State, each func(row.Row)) {
@@ -112,7 +112,7 @@ func (im *Imports) loadNote(v []row.Value) error {
 	if im.noteByKey[n.Key] != nil {
 		return fmt.Errorf("two notes have the key %q", n.Key)
 	}
-	im.putNote(n.entry, n.NoteImport)
+	im.putNote(n.logIndex, n.NoteImport)
 	return nil
 }
 
@@ -126,13 +126,13 @@ var messageNoteTable = &row.Table{
 // messageNote is a row of messageNoteTable.
 type messageNote struct {
 	messageRef
-	written uint64
-	note    string
+	textWriteIndex uint64
+	note           string
 }
 
 func (v *messageNote) columns(c *columnVisitor) {
 	v.messageRef.columns(c)
-	c.number("written", &v.written)
+	c.number("written", &v.textWriteIndex)
 	c.blob("note", &v.note)
 }
 

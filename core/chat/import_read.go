@@ -17,7 +17,8 @@ type ImportedMessage struct {
 	Basis   ImportBasis
 	Note    string
 
-	// Body is empty if the message was edited or deleted in Parley after it was imported (Basis.Revised).
+	// Body is empty if the message was edited or deleted in Parley after it was imported, which Basis.Revised
+	// indicates.
 	Body      string
 	Edited    bool
 	Files     []File
@@ -27,27 +28,27 @@ type ImportedMessage struct {
 	Touched bool
 }
 
-// ReadImported returns the messages with the given ascending ordinals, except those that retention has erased. look
-// calls its argument with the state, and fetch reads the store. If the store is missing rows that the state knows
-// about, ReadImported fails, and the caller should retry after the store has caught up.
+// ReadImported reads back imported messages by their ascending positions among the imported ones, except those that
+// retention has erased. look calls its argument with the state, and fetch reads the store. If the store is missing rows
+// that the state knows about, ReadImported fails, and the caller should retry after the store has caught up.
 func ReadImported(
 	id ConversationID, ordinals []uint64, look func(func(*State)) error, fetch func([]row.Range) ([][]row.Row, error),
 ) ([]ImportedMessage, error) {
 	r := importReader{id: id}
-	if err := look(func(s *State) { r.planReads(s, ordinals) }); err != nil || len(r.list) == 0 {
+	if err := look(func(s *State) { r.planReads(s, ordinals) }); err != nil || len(r.messages) == 0 {
 		return nil, err
 	}
 	if err := r.read(fetch); err != nil {
 		return nil, fmt.Errorf("read the imported messages of conversation %d: %w", id, err)
 	}
-	return r.list, look(r.applyCurrentState)
+	return r.messages, look(r.applyCurrentState)
 }
 
 type importReader struct {
 	id           ConversationID
 	initialCount uint64 // number of messages from the first import
-	list         []ImportedMessage
-	spans        []threadOnlyRun // sequence numbers of the messages in list
+	messages     []ImportedMessage
+	seqRanges    []threadOnlyRun // sequence numbers of the messages in list
 	// recentIndexes holds the log indexes of the messages after lastStoredSeq, which the state has in memory.
 	recentIndexes []uint64
 	// lastStoredSeq is the last message whose log index must be read from the store.
@@ -63,25 +64,25 @@ func (r *importReader) planReads(s *State, ordinals []uint64) {
 	r.initialCount = c.messages
 	r.lastStoredSeq = placesStart(t.last)
 	r.recentIndexes = s.Places(r.id, 1, t.last)
-	r.list = make([]ImportedMessage, 0, len(ordinals))
+	r.messages = make([]ImportedMessage, 0, len(ordinals))
 	for _, ordinal := range ordinals {
-		switch seq, n := c.seqOfOrdinal(ordinal), len(r.spans); {
-		case seq <= t.erasedPart().through, n > 0 && seq <= r.spans[n-1].last:
+		switch seq, n := c.seqOfOrdinal(ordinal), len(r.seqRanges); {
+		case seq <= t.erasedPart().through, n > 0 && seq <= r.seqRanges[n-1].last:
 			continue
-		case n > 0 && seq == r.spans[n-1].last+1:
-			r.spans[n-1].last = seq
+		case n > 0 && seq == r.seqRanges[n-1].last+1:
+			r.seqRanges[n-1].last = seq
 		default:
-			r.spans = append(r.spans, threadOnlyRun{seq, seq})
+			r.seqRanges = append(r.seqRanges, threadOnlyRun{seq, seq})
 		}
-		r.list = append(r.list, ImportedMessage{Ordinal: ordinal})
+		r.messages = append(r.messages, ImportedMessage{Ordinal: ordinal})
 	}
 }
 
-// ranges returns the database ranges to read: one per message, followed by the ranges of their edits, importer notes
-// and activity rows.
+// ranges returns the database ranges to read: one per message, followed by those of the messages' edits, importer notes
+// and reactions.
 func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (messages []row.Range, _ error) {
 	var blocks, others []row.Range
-	for _, span := range r.spans {
+	for _, span := range r.seqRanges {
 		if span.first <= r.lastStoredSeq {
 			blocks = append(blocks, ThreadRange(r.id, span.first, min(span.last, r.lastStoredSeq)))
 		}
@@ -90,8 +91,8 @@ func (r *importReader) ranges(fetch func([]row.Range) ([][]row.Row, error)) (mes
 		others = append(others, ActivityRanges(r.id, span.first, span.last)...)
 	}
 	sets, err := fetch(blocks)
-	for i := 0; i < len(r.spans) && err == nil; i++ {
-		span := r.spans[i]
+	for i := 0; i < len(r.seqRanges) && err == nil; i++ {
+		span := r.seqRanges[i]
 		places := []uint64(nil)
 		if i < len(sets) {
 			places, err = PlacesOf(sets[i], r.id, span.first, min(span.last, r.lastStoredSeq))
@@ -116,9 +117,9 @@ func (r *importReader) read(fetch func([]row.Range) ([][]row.Row, error)) error 
 	if err != nil {
 		return err
 	}
-	bySeq := make(map[uint64]*ImportedMessage, len(r.list))
-	for i := range r.list {
-		m := &r.list[i]
+	bySeq := make(map[uint64]*ImportedMessage, len(r.messages))
+	for i := range r.messages {
+		m := &r.messages[i]
 		if len(sets[i]) != 1 {
 			return fmt.Errorf("imported message %d is missing", m.Ordinal)
 		}
@@ -131,13 +132,13 @@ func (r *importReader) read(fetch func([]row.Range) ([][]row.Row, error)) error 
 		m.Basis = ImportBasis{Message: msg, Written: msg.Index}
 		bySeq[msg.Seq] = m
 	}
-	return r.applyChangeRows(bySeq, slices.Concat(sets[len(r.list):]...))
+	return r.applyEditsAndReactions(bySeq, slices.Concat(sets[len(r.messages):]...))
 }
 
-func (r *importReader) applyChangeRows(bySeq map[uint64]*ImportedMessage, rows []row.Row) error {
+func (r *importReader) applyEditsAndReactions(bySeq map[uint64]*ImportedMessage, rows []row.Row) error {
 	if slices.ContainsFunc(rows, func(stored row.Row) bool { return bySeq[keyOf(stored)[1]] == nil }) {
 		return fmt.Errorf("one of the messages %d to %d is not in its place",
-			r.spans[0].first, r.spans[len(r.spans)-1].last)
+			r.seqRanges[0].first, r.seqRanges[len(r.seqRanges)-1].last)
 	}
 	activities, rows, err := ActivitiesOf(rows)
 	if err != nil {
@@ -155,7 +156,7 @@ func (r *importReader) applyChangeRows(bySeq map[uint64]*ImportedMessage, rows [
 		if m := bySeq[keyOf(stored)[1]]; stored.Table == messageNoteTable {
 			var n messageNote
 			readRow(stored.Values, &n)
-			m.Basis.Written = n.written
+			m.Basis.Written = n.textWriteIndex
 			m.Note = n.note
 		}
 		return stored.Table == messageNoteTable
@@ -172,8 +173,8 @@ func (r *importReader) applyChangeRows(bySeq map[uint64]*ImportedMessage, rows [
 // applyCurrentState adds the attachments to the messages that were read, and removes content that is erased but still
 // present in the stored rows.
 func (r *importReader) applyCurrentState(s *State) {
-	for i := range r.list {
-		m := &r.list[i]
+	for i := range r.messages {
+		m := &r.messages[i]
 		if msg := &m.Basis.Message; s.erasure.IsErased(msg.Author) || msg.Seq <= s.erasure.ErasedThrough(r.id) {
 			m.Body = ""
 			m.Reactions = nil
@@ -192,19 +193,20 @@ func (r *importReader) applyCurrentState(s *State) {
 	}
 }
 
-// OutOfOrderRanges returns the first and last sequence numbers of the runs of messages whose dates may be out of order, and
-// an upper bound on those dates. Later exports add such runs, and a room restored from a backup may be one.
+// OutOfOrderRanges returns the ranges of sequence numbers in which message dates may be out of order, and an upper
+// bound on those dates. Importing a newer export appends such ranges, and a room that was restored from a backup may be
+// one.
 func (im *Imports) OutOfOrderRanges(id ConversationID) (runs [][2]uint64, newest int64) {
 	c := im.find(id)
 	if c == nil {
 		return nil, 0
 	}
-	newest = c.newest
-	if strings.HasPrefix(c.source, "backup ") { // the source that parleyd room restore uses
+	newest = c.newestDate
+	if strings.HasPrefix(c.sourceID, "backup ") { // "parleyd room restore" gives its imports this prefix
 		runs = append(runs, [2]uint64{1, c.messages})
 		newest = maxKey
 	}
-	for _, r := range c.lateRuns {
+	for _, r := range c.appendedRanges {
 		runs = append(runs, [2]uint64{r.first, r.last})
 	}
 	return runs, newest

@@ -23,10 +23,11 @@ type FinishRestore struct {
 	// First contains the first sequence number that each of Finish.Members may read. If it is empty, a private room
 	// shares its history with all members.
 	First []uint64
-	// Origin describes the import that the deleted room came from. If it has a Source, later exports can update the
-	// restored room, unless another room now has that source.
+	// Origin describes the import that the deleted room came from. If it has a Source, newer exports can update the
+	// restored room, unless that conversation has since been imported into another room.
 	Origin ImportOrigin
-	// OwnersOnly turns on that room option before anyone can post. It requires feature level 14.
+	// OwnersOnly allows only owners to post, from the moment that the room becomes visible. It requires feature level
+	// 14.
 	OwnersOnly bool
 }
 
@@ -35,7 +36,7 @@ type ImportOrigin struct {
 	// Source and Mark are the export's IDs of the conversation and of the last message in the initial import.
 	Source, Mark string
 	Messages     uint64   // number of imported messages at the start of the room
-	Late         []uint64 // first and last sequence number of each later imported run
+	Late         []uint64 // first and last sequence number of each range that a newer export appended
 	// Newest is the latest date of the messages that import updates have added.
 	Newest int64
 }
@@ -74,7 +75,7 @@ func (c FinishRestore) apply(s *State, x execution) {
 		c.Finish.apply(s, x)
 		return
 	}
-	if code := c.refuse(s, r); code != OK {
+	if code := c.refuseIfInvalid(s, r); code != OK {
 		x.out.Result = Result{Code: code, Conversation: id}
 		return
 	}
@@ -82,7 +83,7 @@ func (c FinishRestore) apply(s *State, x execution) {
 	if x.out.Result.Code != OK {
 		return
 	}
-	s.imports.restored = insert(s.imports.restored, &RestoredRoom{id, c.Former, c.Backup}, id, compareRestored)
+	s.imports.restoredRooms = insert(s.imports.restoredRooms, &RestoredRoom{id, c.Former, c.Backup}, id, compareRestoredRoom)
 	s.touchRow(restoredRoomTable, rowKey{uint64(id)})
 	if len(c.First) > 0 {
 		s.imports.restrictHistory(r, c.Finish.Members, c.First)
@@ -95,13 +96,13 @@ func (c FinishRestore) apply(s *State, x execution) {
 	}
 }
 
-func (c FinishRestore) refuse(s *State, r *room) Code {
+func (c FinishRestore) refuseIfInvalid(s *State, r *room) Code {
 	former := s.rooms.byID(c.Former)
 	firstFits := r.canLimitHistory(c.Finish.Members, c.First)
 	switch {
 	case former == nil || !former.isDeleted() || c.Former >= r.thread.id:
 		return NoSuchRoom
-	case c.Finish.Name == "", len(c.First) > 0 && !firstFits, !c.Origin.fits(r.thread.last):
+	case c.Finish.Name == "", len(c.First) > 0 && !firstFits, !c.Origin.isValidFor(r.thread.last):
 		return BadImport
 	case former.private && !r.private:
 		return NotAllowed
@@ -113,9 +114,9 @@ func (c FinishRestore) refuse(s *State, r *room) Code {
 	return OK
 }
 
-func (o ImportOrigin) fits(last uint64) bool {
-	badSource := o.Source != "" && !validSource(o.Source)
-	badMark := o.Mark != "" && !validSource(o.Mark)
+func (o ImportOrigin) isValidFor(last uint64) bool {
+	badSource := o.Source != "" && !validSourceID(o.Source)
+	badMark := o.Mark != "" && !validSourceID(o.Mark)
 	if badSource || badMark || len(o.Late)%2 != 0 {
 		return false
 	}
@@ -130,28 +131,28 @@ func (o ImportOrigin) fits(last uint64) bool {
 }
 
 func (im *Imports) adoptOrigin(c *imported, o ImportOrigin) {
-	delete(im.conversationBySource, c.source)
-	c.source = strings.Clone(o.Source)
-	c.mark = strings.Clone(o.Mark)
+	delete(im.conversationBySource, c.sourceID)
+	c.sourceID = strings.Clone(o.Source)
+	c.lastSourceMessageID = strings.Clone(o.Mark)
 	c.messages = o.Messages
-	c.newest = o.Newest
+	c.newestDate = o.Newest
 	for late := range slices.Chunk(o.Late, 2) {
-		c.lateRuns = append(c.lateRuns, threadOnlyRun{late[0], late[1]})
+		c.appendedRanges = append(c.appendedRanges, threadOnlyRun{late[0], late[1]})
 	}
-	im.conversationBySource[c.source] = c
+	im.conversationBySource[c.sourceID] = c
 	im.touch(c.id)
-	im.s.touchRow(continuedTable, rowKey{uint64(c.id)})
+	im.s.touchRow(importUpdatesTable, rowKey{uint64(c.id)})
 }
 
-// Origin describes which messages came from an export, for a copy of a room that omits the first skipped
-// messages. It returns the zero value if the room was not imported.
+// Origin describes which of a room's messages came from an export. The sequence numbers are those of a copy that omits
+// the room's oldest messages, whose count is skipped. It returns the zero value if the room was not imported.
 func (im *Imports) Origin(id ConversationID, skipped uint64) ImportOrigin {
 	c := im.find(id)
 	if c == nil {
 		return ImportOrigin{}
 	}
-	o := ImportOrigin{Source: c.source, Mark: c.mark, Messages: max(c.messages, skipped) - skipped, Newest: c.newest}
-	for _, late := range c.lateRuns {
+	o := ImportOrigin{Source: c.sourceID, Mark: c.lastSourceMessageID, Messages: max(c.messages, skipped) - skipped, Newest: c.newestDate}
+	for _, late := range c.appendedRanges {
 		if late.last > skipped {
 			o.Late = append(o.Late, max(late.first, skipped+1)-skipped, late.last-skipped)
 		}
@@ -159,12 +160,12 @@ func (im *Imports) Origin(id ConversationID, skipped uint64) ImportOrigin {
 	return o
 }
 
-// ImportedThrough returns the number of imported messages in a conversation up to sequence number seq.
-func (im *Imports) ImportedThrough(id ConversationID, seq uint64) uint64 {
-	return cmp.Or(im.find(id), &imported{}).countThrough(seq)
+// ImportedCountThrough returns the number of imported messages in a conversation up to sequence number seq.
+func (im *Imports) ImportedCountThrough(id ConversationID, seq uint64) uint64 {
+	return cmp.Or(im.find(id), &imported{}).countImportedThrough(seq)
 }
 
-// RoomAccess describes who may read a room and post in it. A deleted room keeps Private, Shared and OwnersOnly.
+// RoomAccess describes who may read a room and post in it. After a room is deleted, only First is lost.
 type RoomAccess struct {
 	Private, Shared, OwnersOnly bool
 	// First maps each member to the first message that the member may read, unless the history is shared. It is never
@@ -195,16 +196,16 @@ func (im *Imports) HookNames(id ConversationID) (names []string) {
 	return names
 }
 
-func compareRestored(r *RestoredRoom, id ConversationID) int { return cmp.Compare(r.ID, id) }
+func compareRestoredRoom(r *RestoredRoom, id ConversationID) int { return cmp.Compare(r.ID, id) }
 
-// RestoredAs lists the rooms that replace a deleted room, oldest first. They are copies of it, of its copies, or of its
-// own original. It does not check permissions.
-func (im *Imports) RestoredAs(id ConversationID) (list []RestoredRoom) {
+// RestoredCopies lists the restored rooms that replace a deleted room, oldest first. It includes every copy that descends
+// from the same original room. It does not check permissions.
+func (im *Imports) RestoredCopies(id ConversationID) (list []RestoredRoom) {
 	if r := im.s.rooms.byID(id); r == nil || !r.isDeleted() {
 		return nil
 	}
 	original := im.originalOf(id)
-	for _, r := range im.restored {
+	for _, r := range im.restoredRooms {
 		if !im.s.rooms.byID(r.ID).isDeleted() && im.originalOf(r.ID) == original {
 			list = append(list, *r)
 		}
@@ -214,7 +215,7 @@ func (im *Imports) RestoredAs(id ConversationID) (list []RestoredRoom) {
 
 func (im *Imports) originalOf(id ConversationID) ConversationID {
 	for {
-		r := lookup(im.restored, id, compareRestored)
+		r := lookup(im.restoredRooms, id, compareRestoredRoom)
 		if r == nil {
 			return id
 		}
@@ -237,10 +238,10 @@ var restoredRoomState = &table{
 	Table: restoredRoomTable, forget: outlivesAccounts, check: checkedElsewhere,
 	loadRow: func(s *State, v []row.Value) error { return s.imports.loadRestoredRoom(v) }, level: Level9,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return lookup(s.imports.restored, ConversationID(key[0]), compareRestored).row(), true
+		return lookup(s.imports.restoredRooms, ConversationID(key[0]), compareRestoredRoom).row(), true
 	},
 	rows: func(s *State, each func(row.Row)) {
-		for _, r := range s.imports.restored {
+		for _, r := range s.imports.restoredRooms {
 			each(r.row())
 		}
 	},
@@ -255,13 +256,13 @@ func (im *Imports) loadRestoredRoom(v []row.Value) error {
 	if room := im.s.rooms.byID(r.ID); room == nil || room.importing || r.Former >= r.ID {
 		return fmt.Errorf("no room %d that can be a copy of room %d", r.ID, r.Former)
 	}
-	im.restored = append(im.restored, r)
+	im.restoredRooms = append(im.restoredRooms, r)
 	return nil
 }
 
-// restoredMemberTable stores how many messages from before joining each member of a private room may read
-// (membership.restoredHistory). Below feature level 13, only restored rooms have such members. The row
-// duplicates membership.joined, so that salvaging a corrupt store cannot apply it to a later membership.
+// restoredMemberTable stores, for a member of a private room, how many messages from before joining the member may read
+// (membership.restoredHistory). Below feature level 13, only restored rooms have such members. The row repeats
+// membership.joined, so that recovery from a corrupt store cannot apply it to a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
 	Columns: columnsOf(new(restoredMember)),
@@ -270,13 +271,13 @@ var restoredMemberTable = &row.Table{
 // restoredMember is a row of restoredMemberTable.
 type restoredMember struct {
 	memberKey
-	joined, earlier uint64
+	joinedSeq, readableBeforeJoin uint64
 }
 
 func (v *restoredMember) columns(c *columnVisitor) {
 	v.memberKey.columns(c)
-	c.number("joined", &v.joined)
-	c.number("earlier", &v.earlier)
+	c.number("joined", &v.joinedSeq)
+	c.number("earlier", &v.readableBeforeJoin)
 }
 
 var restoredMemberState = &table{
@@ -308,10 +309,10 @@ func (im *Imports) loadRestoredMember(v []row.Value) error {
 	var stored restoredMember
 	readRow(v, &stored)
 	m := im.s.rooms.membership(stored.key())
-	earlier := stored.earlier
-	isRestored := lookup(im.restored, stored.room, compareRestored) != nil
+	earlier := stored.readableBeforeJoin
+	isRestored := lookup(im.restoredRooms, stored.room, compareRestoredRoom) != nil
 	mayHaveRow := m != nil && m.room.private && (isRestored || im.s.level >= levelLimitedHistory)
-	if !mayHaveRow || m.joined != stored.joined || earlier > m.joined {
+	if !mayHaveRow || m.joined != stored.joinedSeq || earlier > m.joined {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", stored.account, earlier, stored.room)
 	}
 	m.restoredHistory = earlier

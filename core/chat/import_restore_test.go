@@ -55,7 +55,7 @@ func TestOldIDsLeadToTheCopy(t *testing.T) {
 	}
 	w.s = w.reload()
 	for _, id := range ids[:3] {
-		equal(t, "copies", fmt.Sprint(w.s.imports.RestoredAs(id)),
+		equal(t, "copies", fmt.Sprint(w.s.imports.RestoredCopies(id)),
 			fmt.Sprint([]RestoredRoom{{ID: ids[3], Former: ids[0]}}))
 	}
 	equal(t, "Slack's id", w.s.imports.IDsBySource(map[string]bool{"C1": true})["C1"], uint64(ids[3]))

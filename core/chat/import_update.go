@@ -18,17 +18,17 @@ import (
 // Apply cannot read rows, so a step carries the message that it changes, as the importer read it. Users may have
 // changed that message since. Three rules keep the step from overwriting their changes:
 //
-//   - While an update is open, Apply keeps every changed activity of an imported message in memory and uses it instead
-//     of the copy in the step. If there are too many, the update ends.
+//   - While an update is open, Apply keeps the changed reactions, pins and thread summaries of imported messages in
+//     memory and uses them instead of the copy in the step. If there are too many, the update ends.
 //   - Editing or erasing an imported message ends the update. The importer then opens a new update and reads again.
 //   - While steps for a conversation are in the leader's log but not yet applied, the leader holds back users' changes
-//     to activities in that conversation (core/replica/evidence.go). Those commands therefore cannot overwrite a step
-//     either.
+//     to reactions, pins and threads in that conversation (core/replica/evidence.go). Those commands therefore cannot
+//     overwrite a step either.
 
-// importUpdateProgress is the progress of the running import update, which applies a newer export to conversations that were imported
-// earlier.
+// importUpdateProgress is the progress of the running import update, which applies a newer export to conversations that
+// were imported earlier.
 type importUpdateProgress struct {
-	since        uint64 // log index at which the update was opened; 0 if none is open
+	startIndex   uint64 // log index at which the update was opened; 0 if none is open
 	appliedSteps uint64 // number of applied steps
 }
 
@@ -46,18 +46,18 @@ func (c UpdateImport) fields(v *codec.Visitor) Command {
 }
 
 func (c UpdateImport) apply(s *State, x execution) {
-	if c.End == 0 || c.End == s.imports.update.since {
+	if c.End == 0 || c.End == s.imports.update.startIndex {
 		s.imports.endUpdate()
 	}
 	if c.End == 0 {
-		s.imports.putUpdate(importUpdateProgress{since: x.at.Index})
+		s.imports.putUpdate(importUpdateProgress{startIndex: x.at.Index})
 		x.out.Result.Seq = x.at.Index
 	}
 }
 
 func (im *Imports) putUpdate(u importUpdateProgress) {
 	im.update = u
-	im.s.touchRow(updateTable, rowKey{})
+	im.s.touchRow(updateProgressTable, rowKey{})
 }
 
 func (im *Imports) endUpdate() {
@@ -72,7 +72,7 @@ func (im *Imports) endUpdate() {
 // findUpdatable returns the import record of a conversation if the running import update may change it, and nil
 // otherwise.
 func (im *Imports) findUpdatable(id ConversationID) *imported {
-	if uint64(id) >= im.update.since {
+	if uint64(id) >= im.update.startIndex {
 		return nil
 	}
 	return im.find(id)
@@ -81,7 +81,7 @@ func (im *Imports) findUpdatable(id ConversationID) *imported {
 // invalidateUpdate aborts the running import update if the changed message seq was imported, so that the importer reads
 // it again. A seq of 0 means that the whole conversation has changed.
 func (im *Imports) invalidateUpdate(id ConversationID, seq uint64) {
-	if c := im.findUpdatable(id); c != nil && (seq == 0 || c.has(seq)) {
+	if c := im.findUpdatable(id); c != nil && (seq == 0 || c.isImportedMessage(seq)) {
 		im.endUpdate()
 	}
 }
@@ -90,45 +90,46 @@ func (im *Imports) invalidateUpdate(id ConversationID, seq uint64) {
 // steps of the running import update do not overwrite them with a stale copy.
 func (im *Imports) cacheActivity(msg *Message, activity string) {
 	c := im.findUpdatable(msg.Conversation)
-	if c == nil || !c.has(msg.Seq) {
+	if c == nil || !c.isImportedMessage(msg.Seq) {
 		return
 	}
-	t := lookup(c.threads, msg.Seq, compareOpenThread)
+	t := lookup(c.openThreads, msg.Seq, compareOpenThread)
 	if t == nil {
 		t = &openThread{root: Message{Index: msg.Index, Conversation: c.id, Seq: msg.Seq, Author: msg.Author}}
-		c.threads = insert(c.threads, t, msg.Seq, compareOpenThread)
+		c.openThreads = insert(c.openThreads, t, msg.Seq, compareOpenThread)
 	}
-	t.activity = activity
+	t.encodedActivity = activity
 	im.touchOpenThread(t)
-	if c.done && len(c.threads) > maxOpenThreads {
+	if c.done && len(c.openThreads) > maxOpenThreads {
 		im.endUpdate()
 	}
 }
 
-func (im *Imports) releaseActivity(c *imported, seq uint64) {
-	if t := lookup(c.threads, seq, compareOpenThread); t != nil {
-		c.threads = without(c.threads, seq, compareOpenThread)
+func (im *Imports) evictCachedActivity(c *imported, seq uint64) {
+	if t := lookup(c.openThreads, seq, compareOpenThread); t != nil {
+		c.openThreads = without(c.openThreads, seq, compareOpenThread)
 		im.touchOpenThread(t)
 	}
 }
 
 // LateImport turns an ImportMessage into one step of an import update, which applies a newer export. Seq, Root and
-// Quote are then ordinals, which count only the conversation's imported messages, so the importer knows them in
-// advance. OpensThread means that later steps may refer to the message, and EndsThread that no later step refers to its
-// root.
+// Quote then count only the conversation's imported messages, so the importer knows them in advance even if users have
+// posted in between. OpensThread means that later steps may refer to the message, and EndsThread that no later step
+// refers to its root.
 type LateImport struct {
 	// Update identifies the update, as returned by UpdateImport. If that update is closed, the result is E_RETRY.
 	Update uint64
 	Step   uint64 // starts at 1. A step that was already applied is ignored
 
-	// Amends means that message Seq already exists. The step sets its Note, adds the Reactions, and sets the Body and
-	// pin unless they are empty. Files, unless empty, must list both its existing and its new files.
+	// Amends means that the step changes the existing message Seq instead of adding one. It sets the Note, adds the
+	// Reactions, and sets the Body and pin unless they are empty. Files, unless empty, must list both the existing and
+	// the new files.
 	Amends    bool
 	Withdrawn []ImportedReaction
 	Unpins    bool
 
-	// Basis is the stored message that this step amends. For a reply, it is the thread's root, unless this update
-	// imported that root.
+	// Basis is the stored message that this step changes, as the importer read it. For a reply, it is the thread's
+	// root, unless this update imported that root.
 	Basis ImportBasis
 	Shows bool // push the new summary to the members, so that open browser tabs reload it
 }
@@ -167,23 +168,24 @@ func (l *LateImport) fields(v *codec.Visitor) {
 	v.Flag(&l.Basis.Revised)
 }
 
-// HasApplied reports whether an ImportMessage is a retry, because its message or update step has already been applied.
-func (im *Imports) HasApplied(c *ImportMessage) bool {
+// HasAppliedMessage reports whether an ImportMessage is a retry, because its message or update step has already been
+// applied.
+func (im *Imports) HasAppliedMessage(c *ImportMessage) bool {
 	if c.Late.Update == 0 {
 		return im.HasMessage(c.Conversation, c.Seq)
 	}
-	return c.Late.Update == im.update.since && c.Late.Step <= im.update.appliedSteps
+	return c.Late.Update == im.update.startIndex && c.Late.Step <= im.update.appliedSteps
 }
 
-// stepWithoutErased removes erased content from a step of an import update before it enters the log. A step of a closed
-// update loses all its content, because a user may just have deleted that text.
-func (im *Imports) stepWithoutErased(c ImportMessage) ImportMessage {
+// updateStepWithoutErased removes erased content from a step of an import update before it enters the log. A step of a
+// closed update loses all its content, because a user may just have deleted that text.
+func (im *Imports) updateStepWithoutErased(c ImportMessage) ImportMessage {
 	basis := &c.Late.Basis
-	outdated := c.Late.Update != im.update.since
+	outdated := c.Late.Update != im.update.startIndex
 	if a, err := decodeActivity(basis.Activity); outdated {
 		basis.Activity = ""
 	} else if err == nil && basis.Activity != "" {
-		a = im.s.erasure.prunedActivity(a, basis.Message.Author)
+		a = im.s.erasure.withoutErasedActivity(a, basis.Message.Author)
 		basis.Activity = string(a.appendTo(nil))
 	}
 	author := c.Author
@@ -209,7 +211,7 @@ func (im *Imports) stepWithoutErased(c ImportMessage) ImportMessage {
 // applyUpdateStep applies the next step of an import update, which either appends a message or amends an imported one.
 func (im *Imports) applyUpdateStep(x execution, to *imported, c ImportMessage) (code Code) {
 	switch u := im.update; {
-	case c.Late.Update != u.since || c.Late.Step != u.appliedSteps+1 || im.findUpdatable(to.id) == nil ||
+	case c.Late.Update != u.startIndex || c.Late.Step != u.appliedSteps+1 || im.findUpdatable(to.id) == nil ||
 		im.s.erasure.IsImportPaused():
 		return Retry
 	case len(c.Note) > maxMessageNote:
@@ -219,22 +221,22 @@ func (im *Imports) applyUpdateStep(x execution, to *imported, c ImportMessage) (
 	default:
 		code = im.appendUpdateMessage(x, to, c)
 	}
-	if code == OK && im.update.since != 0 {
+	if code == OK && im.update.startIndex != 0 {
 		im.putUpdate(importUpdateProgress{c.Late.Update, c.Late.Step})
 	}
 	if code == OK && c.Late.Shows {
-		x.out.Joined = im.s.Readers(to.id, im.s.threadOf(to.id).last, 0)
+		x.out.Joined = im.s.ReadersOfMessage(to.id, im.s.threadOf(to.id).last, 0)
 	}
 	return code
 }
 
-// findTarget returns an imported message with its current activity, or nil if it does not exist or retention
-// has erased it.
-func (im *Imports) findTarget(to *imported, seq uint64, basis *ImportBasis) *activityTarget {
+// findImportedMessage returns an imported message with its current reactions, pin and thread summary, or nil if it does
+// not exist or retention has erased it.
+func (im *Imports) findImportedMessage(to *imported, seq uint64, basis *ImportBasis) *activityTarget {
 	v := view{viewer: &account{}, thread: im.s.threadOf(to.id)}
 	ev := Evidence{Message: &basis.Message, Activity: basis.Activity}
-	if held := lookup(to.threads, seq, compareOpenThread); held != nil {
-		ev.Activity = held.activity
+	if held := lookup(to.openThreads, seq, compareOpenThread); held != nil {
+		ev.Activity = held.encodedActivity
 		if !ev.hasMessage(v.thread, seq) {
 			ev.Message = &held.root
 		}
@@ -242,47 +244,48 @@ func (im *Imports) findTarget(to *imported, seq uint64, basis *ImportBasis) *act
 	if seq <= v.thread.erasedPart().through || !ev.hasMessage(v.thread, seq) {
 		return nil
 	}
-	return im.s.targetFromEvidence(v, ev)
+	return im.s.newActivityTarget(v, ev)
 }
 
 // appendUpdateMessage appends a message from a newer export to the end of an imported conversation.
 func (im *Imports) appendUpdateMessage(x execution, to *imported, c ImportMessage) Code {
 	s := im.s
 	t := s.threadOf(to.id)
-	root := im.findTarget(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
+	root := im.findImportedMessage(to, to.seqOfOrdinal(c.Root), &c.Late.Basis)
 	if c.Seq != to.totalImported()+1 {
 		return Retry
 	}
-	attached, refusedActivity := im.activityOf(&c)
-	files, refusedFiles := s.files.attachmentsOfSend(&account{}, &Send{Body: c.Body, Files: c.Files})
+	attached, refusedActivity := im.reactionsAndPinOf(&c)
+	files, refusedFiles := s.files.resolveSendAttachments(&account{}, &Send{Body: c.Body, Files: c.Files})
 	hasRoot := root != nil && root.message.Placement == InConversation && t.last < maxReplySeq
 	if code := cmp.Or(im.refuseMessage(to, &c, hasRoot), refusedActivity, refusedFiles); code != OK {
 		return code
 	}
 	v := view{viewer: cmp.Or(s.byUID(c.Author), &account{}), thread: t, room: s.rooms.byID(to.id)}
-	im.writeQuietly(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
+	im.appendWithoutEvents(x, v, Message{Notice: c.Notice, Body: c.Body, ReplyTo: to.seqOfOrdinal(c.Root + c.Quote),
 		Placement: c.Placement})
 	msg := x.out.Message
 	im.recordUpdateMessage(to, msg)
 	s.notifications.dropReadAlerts(c.Author, to.id) // sending many messages can advance the author's read mark
-	im.completeMessage(x, v, &c, files, attached)
-	im.releaseActivity(to, msg.Seq)
+	im.writeMessageMetadata(x, v, &c, files, attached)
+	im.evictCachedActivity(to, msg.Seq)
 	if c.OpensThread {
-		im.cacheActivity(msg, bytesOf(x.out.Activity))
+		im.cacheActivity(msg, encodedActivity(x.out.Activity))
 	}
 	x.out.Activity = nil
 	if c.Root != 0 {
-		im.followUpdateThread(root, msg, !to.done)
+		im.updateImportedThreadFollowers(root, msg, !to.done)
 		s.saveReply(x, root, msg)
 		if c.EndsThread {
-			im.releaseActivity(to, msg.ReplyTo)
+			im.evictCachedActivity(to, msg.ReplyTo)
 		}
 	}
 	return OK
 }
 
-// writeQuietly appends a message without feed events. It counts as read for members who had read all earlier messages.
-func (im *Imports) writeQuietly(x execution, v view, msg Message) {
+// appendWithoutEvents appends a message without feed events. It counts as read for members who had read all earlier
+// messages.
+func (im *Imports) appendWithoutEvents(x execution, v view, msg Message) {
 	s := im.s
 	t := v.thread
 	note := func(a *account, m *readMark) {
@@ -317,10 +320,11 @@ func (im *Imports) writeQuietly(x execution, v view, msg Message) {
 	}
 }
 
-// followUpdateThread updates a thread's followers after an import update adds a reply. The reply's author follows the
-// thread. The root's author follows from the first reply on, and in a hidden room so do all recent repliers. Users who
-// have unfollowed stay unfollowed. The reply counts as read for followers who had read all other replies.
-func (im *Imports) followUpdateThread(root *activityTarget, msg *Message, hidden bool) {
+// updateImportedThreadFollowers updates a thread's followers after an import update adds a reply. The reply's author
+// follows the thread. The root's author follows from the first reply on, and in a hidden room so do all recent
+// repliers. Users who have unfollowed stay unfollowed. The reply counts as read for followers who had read all other
+// replies.
+func (im *Imports) updateImportedThreadFollowers(root *activityTarget, msg *Message, hidden bool) {
 	authors := []reply{{author: msg.Author}}
 	if hidden || root.replies == 0 {
 		authors = append(append(authors, reply{author: root.message.Author}), root.recent...)
@@ -340,12 +344,12 @@ func (im *Imports) followUpdateThread(root *activityTarget, msg *Message, hidden
 // amendMessage changes the text, files, reactions or pin of an imported message to match a newer export.
 func (im *Imports) amendMessage(x execution, to *imported, c ImportMessage) Code {
 	basis := &c.Late.Basis
-	sub := im.findTarget(to, to.seqOfOrdinal(c.Seq), basis)
+	sub := im.findImportedMessage(to, to.seqOfOrdinal(c.Seq), basis)
 	if sub == nil || sub.message != &basis.Message {
 		return NoSuchMessage
 	}
-	added, code := im.activityOf(&c)
-	files, refusedFiles := im.amendedFiles(sub.message, c.Files)
+	added, code := im.reactionsAndPinOf(&c)
+	files, refusedFiles := im.resolveAmendedFiles(sub.message, c.Files)
 	if code = cmp.Or(code, refusedFiles); code == OK && c.Body != "" {
 		code = im.s.refuseBody(c.Body)
 	}
@@ -355,24 +359,24 @@ func (im *Imports) amendMessage(x execution, to *imported, c ImportMessage) Code
 	msg := basis.Message
 	msg.Body = c.Body
 	if c.Body != "" {
-		im.rewriteQuietly(x, sub.thread, &msg)
+		im.editWithoutEvents(x, sub.thread, &msg)
 		basis.Written = x.at.Index
 	}
 	for _, f := range files {
 		// Move the old positions out of the way, so that they stay unique while the files are reordered.
-		f.place += MaxFiles
+		f.position += MaxFiles
 	}
 	im.s.files.attach(files, &msg, x.out)
-	sub.amend(&added, &c.Late)
+	sub.applyImportChanges(&added, &c.Late)
 	im.s.saveActivity(x, sub)
 	saveMessageNote(&msg, basis.Written, c.Note, x.out)
 	if !c.OpensThread {
-		im.releaseActivity(to, msg.Seq)
+		im.evictCachedActivity(to, msg.Seq)
 	}
 	return OK
 }
 
-func (a *activity) amend(added *activity, step *LateImport) {
+func (a *activity) applyImportChanges(added *activity, step *LateImport) {
 	for _, r := range step.Withdrawn {
 		for _, uid := range r.By {
 			a.removeReaction(r.Emoji, uid)
@@ -395,9 +399,9 @@ func (a *activity) amend(added *activity, step *LateImport) {
 	}
 }
 
-// amendedFiles checks that a non-empty list contains all of a message's files, and otherwise only an operator's
-// uploads.
-func (im *Imports) amendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
+// resolveAmendedFiles resolves the new attachment list of an imported message. A non-empty list must contain all of the
+// message's existing files, and may add only files that an operator has uploaded.
+func (im *Imports) resolveAmendedFiles(msg *Message, ids FileIDs) (list []*file, code Code) {
 	has := im.s.files.ofMessage(msg.Index)
 	for _, id := range ids.List() {
 		f := im.s.files.byID(id)
@@ -413,13 +417,13 @@ func (im *Imports) amendedFiles(msg *Message, ids FileIDs) (list []*file, code C
 	return list, OK
 }
 
-// rewriteQuietly replaces a message's text without creating feed events or mentions.
-func (im *Imports) rewriteQuietly(x execution, t *conversation, msg *Message) {
+// editWithoutEvents replaces a message's text without creating feed events or mentions.
+func (im *Imports) editWithoutEvents(x execution, t *conversation, msg *Message) {
 	s := im.s
 	x.out.Effects = append(appendEdit(x.out.Effects, x.at, msg),
 		row.Effect{Op: row.Insert, Row: editLogRow(x.at, msg)},
-		row.Effect{Op: row.Put, Row: MessageRow(msg.Replaced())},
-		row.Effect{Op: row.Put, Row: rowOf(referenceTable, &reference{t.id, x.at.Index, msg.Index, ""})})
+		row.Effect{Op: row.Put, Row: MessageRow(msg.WithPlaceholderBody())},
+		row.Effect{Op: row.Put, Row: rowOf(referenceTable, &messageReference{t.id, x.at.Index, msg.Index, ""})})
 	s.erasure.recordChange(x.at)
 	t.edited = true
 	if r := s.rooms.byID(t.id); r != nil {
@@ -431,39 +435,39 @@ func (im *Imports) rewriteQuietly(x execution, t *conversation, msg *Message) {
 
 // importUpdates records the changes that newer exports have made to an imported conversation.
 type importUpdates struct {
-	// lateRuns holds the sequence number ranges of the messages that were imported after the conversation became
+	// appendedRanges holds the sequence number ranges of the messages that were imported after the conversation became
 	// visible.
-	lateRuns  []threadOnlyRun
-	newest    int64 // latest date of the messages that updates have added
-	wasPublic bool  // search indexes may still treat the room as public
+	appendedRanges []threadOnlyRun
+	newestDate     int64 // latest date of the messages that updates have added
+	wasPublic      bool  // search indexes may still treat the room as public
 }
 
 func (im *Imports) recordUpdateMessage(c *imported, msg *Message) {
-	switch n := len(c.lateRuns); {
+	switch n := len(c.appendedRanges); {
 	case !c.done:
 		c.messages++
 		im.touch(c.id)
-	case n > 0 && c.lateRuns[n-1].last == msg.Seq-1:
-		c.lateRuns[n-1].last++
+	case n > 0 && c.appendedRanges[n-1].last == msg.Seq-1:
+		c.appendedRanges[n-1].last++
 	default:
-		c.lateRuns = append(c.lateRuns, threadOnlyRun{msg.Seq, msg.Seq})
+		c.appendedRanges = append(c.appendedRanges, threadOnlyRun{msg.Seq, msg.Seq})
 	}
-	c.newest = max(c.newest, msg.Date)
-	im.s.touchRow(continuedTable, rowKey{uint64(c.id)})
+	c.newestDate = max(c.newestDate, msg.Date)
+	im.s.touchRow(importUpdatesTable, rowKey{uint64(c.id)})
 }
 
-// has reports whether message seq is an imported one.
-func (c *imported) has(seq uint64) bool {
-	return seq <= c.messages || slices.ContainsFunc(c.lateRuns, func(r threadOnlyRun) bool { return r.first <= seq && seq <= r.last })
+// isImportedMessage reports whether message seq is an imported one.
+func (c *imported) isImportedMessage(seq uint64) bool {
+	return seq <= c.messages || slices.ContainsFunc(c.appendedRanges, func(r threadOnlyRun) bool { return r.first <= seq && seq <= r.last })
 }
 
 // totalImported returns the number of imported messages in the conversation, including those from updates.
-func (c *imported) totalImported() uint64 { return c.countThrough(maxKey) }
+func (c *imported) totalImported() uint64 { return c.countImportedThrough(maxKey) }
 
-// countThrough returns the number of imported messages up to sequence number seq.
-func (c *imported) countThrough(seq uint64) uint64 {
+// countImportedThrough returns the number of imported messages up to sequence number seq.
+func (c *imported) countImportedThrough(seq uint64) uint64 {
 	n := min(c.messages, seq)
-	for _, r := range c.lateRuns {
+	for _, r := range c.appendedRanges {
 		if r.first <= seq {
 			n += min(r.last, seq) + 1 - r.first
 		}
@@ -477,7 +481,7 @@ func (c *imported) seqOfOrdinal(ordinal uint64) uint64 {
 		return ordinal
 	}
 	ordinal -= c.messages + 1
-	for _, r := range c.lateRuns {
+	for _, r := range c.appendedRanges {
 		if ordinal <= r.last-r.first {
 			return r.first + ordinal
 		}
@@ -486,36 +490,36 @@ func (c *imported) seqOfOrdinal(ordinal uint64) uint64 {
 	return 0
 }
 
-var continuedTable = &row.Table{
+var importUpdatesTable = &row.Table{
 	Name: "import_continued", Key: 1, Hot: true, Later: true,
 	Columns: columnsOf(new(storedImportUpdates)),
 }
 
-// storedImportUpdates is a row of continuedTable.
+// storedImportUpdates is a row of importUpdatesTable.
 type storedImportUpdates struct {
-	conversation ConversationID
-	newest       int64
-	wasPublic    bool
-	lateRuns     string // the first and last sequence number of each run
+	conversation   ConversationID
+	newestDate     int64
+	wasPublic      bool
+	appendedRanges string // the encoded first and last sequence number of each range
 }
 
 func (v *storedImportUpdates) columns(c *columnVisitor) {
 	c.number("conversation", &v.conversation)
-	c.number("newest", &v.newest)
+	c.number("newest", &v.newestDate)
 	c.flag("was_public", &v.wasPublic)
-	c.blob("late", &v.lateRuns)
+	c.blob("late", &v.appendedRanges)
 }
 
 var continuedState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: continuedTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: func(s *State, v []row.Value) error { return s.imports.loadContinued(v) }, level: Upkeep,
+	Table: importUpdatesTable, forget: outlivesAccounts, check: checkedElsewhere,
+	loadRow: func(s *State, v []row.Value) error { return s.imports.loadImportUpdates(v) }, level: Upkeep,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return s.imports.find(ConversationID(key[0])).continuedRow()
+		return s.imports.find(ConversationID(key[0])).updatesRow()
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.imports.conversations {
-			if r, ok := c.continuedRow(); ok {
+			if r, ok := c.updatesRow(); ok {
 				each(r)
 			}
 		}
@@ -523,53 +527,53 @@ var continuedState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (c *imported) continuedRow() (row.Row, bool) {
-	if c == nil || (c.lateRuns == nil && c.newest == 0 && !c.wasPublic) {
+func (c *imported) updatesRow() (row.Row, bool) {
+	if c == nil || (c.appendedRanges == nil && c.newestDate == 0 && !c.wasPublic) {
 		return row.Row{}, false
 	}
 	b := []byte(nil)
-	for _, late := range c.lateRuns {
+	for _, late := range c.appendedRanges {
 		b = codec.AppendNumber(codec.AppendNumber(b, late.first), late.last)
 	}
-	return rowOf(continuedTable, &storedImportUpdates{c.id, c.newest, c.wasPublic, string(b)}), true
+	return rowOf(importUpdatesTable, &storedImportUpdates{c.id, c.newestDate, c.wasPublic, string(b)}), true
 }
 
-func (im *Imports) loadContinued(v []row.Value) error {
+func (im *Imports) loadImportUpdates(v []row.Value) error {
 	var stored storedImportUpdates
 	readRow(v, &stored)
 	c := im.find(stored.conversation)
-	loaded := importUpdates{newest: stored.newest, wasPublic: stored.wasPublic}
+	loaded := importUpdates{newestDate: stored.newestDate, wasPublic: stored.wasPublic}
 	if c == nil || (loaded.wasPublic && im.s.rooms.byID(c.id) == nil) {
 		return fmt.Errorf("no imported conversation %d", stored.conversation)
 	}
-	for r, before := (codec.Reader{Rest: []byte(stored.lateRuns)}), c.messages; len(r.Rest) > 0; {
+	for r, before := (codec.Reader{Rest: []byte(stored.appendedRanges)}), c.messages; len(r.Rest) > 0; {
 		late := threadOnlyRun{r.Number(), r.Number()}
 		if late.first <= before || late.last < late.first || late.last > im.s.threadOf(c.id).last {
 			return fmt.Errorf("conversation %d cannot have the late messages %d to %d", c.id, late.first, late.last)
 		}
-		loaded.lateRuns = append(loaded.lateRuns, late)
+		loaded.appendedRanges = append(loaded.appendedRanges, late)
 		before = late.last
 	}
 	c.importUpdates = loaded
 	return nil
 }
 
-// updateTable stores the progress of the running import update in a single row. It is empty if none is running.
-var updateTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true,
+// updateProgressTable stores the progress of the running import update in a single row. It is empty if none is running.
+var updateProgressTable = &row.Table{Name: "import_update", Key: 1, Hot: true, Later: true,
 	Columns: columnsOf(new(importUpdateProgress))}
 
 func (u *importUpdateProgress) columns(c *columnVisitor) {
-	c.zero("zero")
-	c.number("since", &u.since)
+	c.singletonKey("zero")
+	c.number("since", &u.startIndex)
 	c.number("steps", &u.appliedSteps)
 }
 
 var updateState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: updateTable, forget: outlivesAccounts, check: checkedElsewhere,
-	salvage: salvagedElsewhere, // salvage closes the open update
-	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) },
-	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateRow(key) }),
+	Table: updateProgressTable, forget: outlivesAccounts, check: checkedElsewhere,
+	salvage: salvagedElsewhere, // recovery from a corrupt store aborts the running import update
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateProgressRow(key) },
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.imports.updateProgressRow(key) }),
 	loadRow: func(s *State, v []row.Value) error {
 		readRow(v, &s.imports.update)
 		return nil
@@ -577,7 +581,7 @@ var updateState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (im *Imports) updateRow(rowKey) (row.Row, bool) {
+func (im *Imports) updateProgressRow(rowKey) (row.Row, bool) {
 	u := im.update
-	return rowOf(updateTable, &u), u.since != 0
+	return rowOf(updateProgressTable, &u), u.startIndex != 0
 }

@@ -37,7 +37,7 @@ func (w *approver) interact(name string, c Interact) Result {
 	c.Date += w.at.Date
 	ev := w.evidence(dev(name), c)
 	if blocks, _, err := BlocksOf(w.store.rows(blocksTable)); err == nil && ev.Message != nil {
-		ev.Text = blocks.ClickEvidence(ev.Message.Index, c)
+		ev.Text = blocks.EncodeClickedButton(ev.Message.Index, c)
 	}
 	return w.try(dev(name), c, ev)
 }
@@ -48,7 +48,7 @@ func (w *approver) handle(id uint64, step InteractionStep) Code {
 
 // expire lets all interactions expire, and returns the notices for a user.
 func (w *approver) expire(name string) string {
-	w.at.Time += interactionKeptNs
+	w.at.Time += interactionRetentionNs
 	w.internal(ExpireInteractions{})
 	w.internal(TellWriter{w.uid(name)})
 	if w.out.Message == nil {
@@ -218,9 +218,9 @@ func TestNewBotStartsAtItsFirstSocket(t *testing.T) {
 		first := w.at.Index
 		w.must(dev("socket"), connect)
 		equal(t, "backlog", w.s.bots.Options(bot).BacklogSec, backlogSec)
-		equal(t, "start", w.reload().bots.SocketStart(bot), first*min(backlogSec, 1))
+		equal(t, "start", w.reload().bots.SocketStartIndex(bot), first*min(backlogSec, 1))
 		w.operated(SetBotOption{Name: "digest", Option: BotBacklog}, OK)
-		equal(t, "start with an unlimited backlog", w.s.bots.SocketStart(bot), 0)
+		equal(t, "start with an unlimited backlog", w.s.bots.SocketStartIndex(bot), 0)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestClickAfterALateClickFails(t *testing.T) {
 func TestWebhooksShareAFileQuota(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	w.must(dev("lea"), CreateHook{Room: w.board, Name: "second", Hash: InviteHash{77}})
-	other, _ := w.s.bots.UploaderOf(InviteHash{77})
+	other, _ := w.s.bots.AuthenticateUploader(InviteHash{77})
 	w.operated(Set{"file-quota", "1000"}, OK)
 	w.internal(ReserveFile{Upload: Upload{Owner: w.hook, Key: 1, Size: 600, Name: "a.txt"}, LifeNs: 3600 * second})
 	w.must(dev("lea"), RevokeHook{w.hook})
@@ -268,7 +268,7 @@ func TestWebhooksShareAFileQuota(t *testing.T) {
 func TestReadsExpectBlocks(t *testing.T) {
 	w := withApprover(t)
 	fetched, _, _ := BlocksOf(w.store.rows(blocksTable))
-	equal(t, "sizes", [...]int{w.s.bots.LongestBlocks(), fetched.Bytes()},
+	equal(t, "sizes", [...]int{w.s.bots.MaxBlocksSize(), fetched.TotalBytes()},
 		[...]int{MaxBlocksBytes, len(approval.Encode())})
 }
 

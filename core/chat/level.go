@@ -12,8 +12,8 @@ import (
 // applied with that level's rules, so an old log produces the same rows in every later version.
 // docs/reference/compatibility.md explains the effect on operators, and docs/internals/extending.md how to add a level.
 //
-// A level is closed once it has been released, and release 0.9 includes all levels up to Level13. A new command,
-// field, table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in internal/testing/released).
+// A level is closed once it has been released, and release 0.9 includes all levels up to Level13. A new command, field,
+// table, setting, event or rule needs a higher level (see TestReleasedLevelsAreClosed in internal/testing/released).
 const (
 	// FirstLevel is supported by every version.
 	FirstLevel uint8 = 1
@@ -29,12 +29,13 @@ const (
 	Members uint8 = 5
 	// Rooms adds rooms, read marks and edits.
 	Rooms uint8 = 6
-	// Teams adds per-account limits, revocable invites, log stretches, threads, reactions, pins, group DMs, profiles,
+	// Teams adds per-account limits, revocable invites, the log summary, threads, reactions, pins, group DMs, profiles,
 	// guests, files and erasure. Rooms can have longer names, and can be renamed, reopened and share their history.
 	Teams uint8 = 7
 	// Upkeep adds features for long-running teams, such as SSO, 2FA and offboarding.
 	Upkeep uint8 = 8
-	// Level9 keeps departed users out, and keeps an identity provider's outage from locking users out.
+	// Level9 keeps users who have left the company from signing in, and keeps an identity provider's outage from
+	// locking out the others.
 	Level9 uint8 = 9
 	// Level10 adds scheduled messages, user groups, custom emoji and more bot features.
 	Level10 uint8 = 10
@@ -43,11 +44,11 @@ const (
 	// Level12 notifies a user when a bot's scheduled items are held, and lets the founding invite create an
 	// administrator only if the team has none.
 	Level12 uint8 = 12
-	// Level13 makes a revocation end what the revoked access created (revocation_plan.go), closes several leaks, and adds
-	// buttons, slash commands and reaction events for bots.
+	// Level13 makes revoking someone's access also revoke the credentials that they created (revocation_plan.go). It
+	// also closes several leaks, and adds buttons, slash commands and reaction events for bots.
 	Level13 uint8 = 13
-	// Level14 is open. It records who knows each credential, decides revocation from revocationTable, and keeps who had
-	// access to a deleted room.
+	// Level14 is not released yet, so its rules may still change. It records who knows each credential, uses
+	// revocationTable to decide what to revoke, and stores who had access to a deleted room.
 	Level14 uint8 = 14
 
 	// FloorLevel is the lowest level at which a cluster serves clients. Lower levels are only ever applied from a stored
@@ -68,7 +69,8 @@ func LevelOf(cmd Command) uint8 {
 // Raise is the leader command that enables a feature level, starting with the next entry. The level never decreases.
 type Raise struct {
 	Level uint8
-	// NoLegacy occurs only in logs of 0.7 and 0.8. It lists the rows that storeLegacy omits.
+	// NoLegacy occurs only in logs of releases 0.7 and 0.8. It lists the backward-compatibility options that existing
+	// bots do not get.
 	NoLegacy LegacySet
 }
 
@@ -94,9 +96,9 @@ func (c Raise) fields(v *codec.Visitor) Command {
 func (c Raise) apply(s *State, x execution) {
 	before := s.level
 	if before < levelLegacyBotOptions && c.Level >= levelLegacyBotOptions {
-		s.bots.storeLegacy(c)
+		s.bots.storeLegacyOptions(c)
 	}
-	s.raise(x.at, min(c.Level, levelRevocation))
+	s.raiseLevel(x.at, min(c.Level, levelRevocation))
 	// Administrators who were demoted below level 9 may still be members of WarningRoom.
 	if before < levelWarningsForAdmins {
 		s.dismissFromWarningRooms(x)
@@ -104,23 +106,23 @@ func (c Raise) apply(s *State, x execution) {
 	if before < levelRevocation && c.Level >= levelRevocation {
 		s.revocations.pauseAbandoned(x)
 	}
-	s.raise(x.at, c.Level)
+	s.raiseLevel(x.at, c.Level)
 	if before < LevelRevocationTable && c.Level >= LevelRevocationTable {
-		s.revocations.recordEarlier()
+		s.revocations.backfillKnowers()
 	}
 }
 
 // Level returns the current feature level.
 func (s *State) Level() uint8 { return max(s.level, FirstLevel) }
 
-func (s *State) raise(at Stamp, level uint8) {
+func (s *State) raiseLevel(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
 		s.rooms.openGeneral(at)
 	}
 	// From feature level Teams on, edited and deleted text must be erased from the servers' files, so start blanking
 	// what earlier levels left there.
-	if level >= LevelErasure && s.level < LevelErasure && s.erasure.anyEdited() {
-		s.erasure.startBlankingWalk(at)
+	if level >= LevelErasure && s.level < LevelErasure && s.erasure.hasEditedMessages() {
+		s.erasure.startBlankingPass(at)
 	}
 	if level >= levelThreadIndex && s.level < levelThreadIndex {
 		s.threadIndex.startBacklog()

@@ -130,7 +130,7 @@ func spellDuration(text string) string {
 		name   string
 	}{{24 * time.Hour, "day"}, {time.Hour, "hour"}, {time.Minute, "minute"}} {
 		if err == nil && d%unit.length == 0 {
-			return countOf(int64(d/unit.length), unit.name)
+			return formatCount(int64(d/unit.length), unit.name)
 		}
 	}
 	return text

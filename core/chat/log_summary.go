@@ -21,9 +21,9 @@ import (
 // the lost history then lies either outside all stretches or in a stretch with a different checksum.
 //
 // Only client commands and entries that produce events count, so an election alone changes no row. The state keeps a
-// limited number of stretches, and LogSummary.Excludes draws no conclusion about entries older than those. Stretches can also
-// miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries have no
-// date.
+// limited number of stretches, and LogSummary.Excludes draws no conclusion about entries older than those. Stretches
+// can also miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries
+// have no date.
 
 // LogSummary holds checksums of the applied log, with which a replica detects that two histories have diverged.
 type LogSummary struct {
@@ -32,7 +32,7 @@ type LogSummary struct {
 	termRuns []stretch // by their first entries
 }
 
-// LogSummary LogSummary returns the summary of the applied log.
+// LogSummary returns the summary of the applied log.
 func (s *State) LogSummary() *LogSummary { return &s.logSummary }
 
 // stretch is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum

@@ -11,8 +11,8 @@ import (
 	"parley/core/row"
 )
 
-// This package decides which emails must be sent to whom, and core/replica/internal/mailer sends them. docs/internals/rules/email.md
-// specifies the rules.
+// This package decides which emails must be sent to whom, and core/replica/internal/mailer sends them.
+// docs/internals/rules/email.md specifies the rules.
 
 // Mail holds the relay's configuration, the accounts' addresses and the emails that are waiting to be sent.
 type Mail struct {
@@ -30,7 +30,7 @@ type Mail struct {
 	needsPurge bool
 }
 
-// Mail Mail returns the email state.
+// Mail returns the email state.
 func (s *State) Mail() *Mail { return &s.mail }
 
 // mailConfig is zero until a relay is first configured.

@@ -102,7 +102,7 @@ func (m *Mail) confirmAddress(x execution, address string) {
 		m.notifyOldAddress(x, a)
 	}
 	e.Email = Email{Address: address, Off: e.Off && e.Address != "", Version: x.at.Index}
-	m.s.revocations.recordUse(x, a, addressID)
+	m.s.revocations.recordPasskeyOrEmailUse(x, a, addressID)
 	m.cancelLinks(a)
 	x.out.notifyChanged(a)
 }
@@ -124,13 +124,13 @@ func (c RemoveEmail) fields(v *codec.Visitor) Command {
 }
 
 func (c RemoveEmail) apply(s *State, x execution) {
-	a, code := s.deviceOwner(x.device, c.Name)
+	a, code := s.findDeviceOwner(x.device, c.Name)
 	if code != OK {
 		x.out.Result.Code = code
 		return
 	}
 	x.out.Result.UID = a.uid
-	if s.mail.Email(a.uid).Address != "" && a.uid != x.by() {
+	if s.mail.Email(a.uid).Address != "" && a.uid != x.callerUID() {
 		x.out.Name = a.name
 	}
 	s.mail.revokeAddress(x, a)
@@ -146,7 +146,7 @@ func (RemoveEmail) audit(out *Outcome) string {
 
 // revokeAddress removes an account's address, and notifies that address by email.
 func (m *Mail) revokeAddress(x execution, a *account) {
-	if address := m.addedAddress(a); address != "" {
+	if address := m.userAddedAddress(a); address != "" {
 		m.s.revocations.note(Stop{Kind: AddressCredential, State: StopRevoked, Account: a.uid, Name: address})
 	}
 	m.notifyOldAddress(x, a)
@@ -167,7 +167,7 @@ func (m *Mail) removeAddress(a *account, out *Outcome) {
 	e := m.editAccount(a)
 	// The next sign-in restores an SSO address, but must not resume the missed-message emails.
 	e.Email = Email{Off: e.Off || e.FromSSO}
-	m.s.revocations.forgetUse(a, addressID)
+	m.s.revocations.forgetPasskeyOrEmail(a, addressID)
 	m.cancelLinks(a)
 	m.dropMissed(e, everyAlert)
 	out.notifyChanged(a)
@@ -252,18 +252,18 @@ func (c StopMail) apply(s *State, x execution) {
 	}
 }
 
-// addedAddress returns an account's email address, unless it comes from the identity provider.
-func (m *Mail) addedAddress(a *account) string {
+// userAddedAddress returns an account's email address, unless it comes from the identity provider.
+func (m *Mail) userAddedAddress(a *account) string {
 	if e := m.Email(a.uid); !e.FromSSO {
 		return e.Address
 	}
 	return ""
 }
 
-// revokeForeignAddress cancels an account's emailed links, and removes its address unless the calling device confirmed
-// it.
-func (m *Mail) revokeForeignAddress(x execution, a *account) {
-	if m.addedAddress(a) != "" && !m.s.revocations.isCallersCredential(x, a, addressID) {
+// revokeAddressFromOtherDevice cancels an account's emailed links, and removes its address unless the calling device
+// confirmed it.
+func (m *Mail) revokeAddressFromOtherDevice(x execution, a *account) {
+	if m.userAddedAddress(a) != "" && !m.s.revocations.isCallersCredential(x, a, addressID) {
 		m.revokeAddress(x, a)
 	} else {
 		m.cancelLinks(a)

@@ -189,7 +189,7 @@ func (c MailInvite) apply(s *State, x execution) {
 		// time, this record does not itself work as a reset link.
 		s.mail.editAccount(a).reset = emailedLink{hash: c.Link.Hash}
 	}
-	s.mail.sendInvitation(x, queuedLetter{account: result.UID, by: x.by(), to: c.Address, link: c.Link}, c.LifeNs)
+	s.mail.sendInvitation(x, queuedLetter{account: result.UID, by: x.callerUID(), to: c.Address, link: c.Link}, c.LifeNs)
 	result.Sent = true
 }
 

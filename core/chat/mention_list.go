@@ -22,8 +22,8 @@ const (
 	ScopeEveryone              // @channel, @everyone
 )
 
-// MentionScopeOf returns how much of a room a message body mentions through @here, @channel or @everyone, under the rules of
-// the newest feature level.
+// MentionScopeOf returns how much of a room a message body mentions through @here, @channel or @everyone, under the
+// rules of the newest feature level.
 func MentionScopeOf(body string) MentionScope { return reachOf(body, NewestLevel) }
 
 func reachOf(body string, level uint8) (reach MentionScope) {
@@ -45,7 +45,7 @@ func reachOf(body string, level uint8) (reach MentionScope) {
 // keyword or with @here or @channel. They are sorted by UID. groups are the user groups in the body.
 func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
 	named := groups.addTo(s.namedMembers(at, r, from, body), r)
-	named = s.keywords.addTo(named, at, r, from, body)
+	named = s.keywords.addMatchingMembers(named, at, r, from, body)
 	reach := reachOf(body, at.Level)
 	if reach == ScopeNamed {
 		return named
@@ -149,7 +149,7 @@ var (
 
 // MentionList returns the database range of an account's own mention list, newest first. State.MentionLists also
 // includes the lists that rooms share.
-func MentionList(uid UID) row.Range { return listRange(mentionTable, uint64(uid), 0) }
+func MentionList(uid UID) row.Range { return messageListRange(mentionTable, uint64(uid), 0) }
 
 func (m *mender) mentions(rows []row.Row) { m.keepRowsWithMessage(rows) }
 
@@ -217,15 +217,15 @@ func (s *State) closeMentionSource(at Stamp, a *account, id ConversationID) {
 func (s *State) MentionLists(uid UID) []row.Range {
 	lists := []row.Range{MentionList(uid)}
 	for _, src := range s.byUID(uid).extras().mentionSources {
-		list := listRange(sharedMentionTable, uint64(src.room), src.from)
+		list := messageListRange(sharedMentionTable, uint64(src.room), src.from)
 		list.To = int64(src.to)
 		lists = append(lists, list)
 	}
 	return lists
 }
 
-// DecodeMentionListRow decodes a row of MentionLists into its position in the list and its message's log index. For a shared row
-// that mentions only other accounts, message is 0.
+// DecodeMentionListRow decodes a row of MentionLists into its position in the list and its message's log index. For a
+// shared row that mentions only other accounts, message is 0.
 func DecodeMentionListRow(uid UID, r row.Row) (place, message uint64) {
 	if r.Table != sharedMentionTable {
 		return DecodeListRow(r)

@@ -19,7 +19,7 @@ type Notifications struct {
 	sharedAlerts []*sharedAlert // by message
 }
 
-// Notifications Notifications returns the state of push notifications.
+// Notifications returns the state of push notifications.
 func (s *State) Notifications() *Notifications { return &s.notifications }
 
 // Alert is a pending push notification for one unread message and one account. Apply creates it in the same log entry
@@ -35,8 +35,8 @@ type Alert struct {
 	Reasons      Reasons
 }
 
-// The maximum number of alerts per account, and per conversation or thread. A notification shows only the newest
-// message of a conversation. Older alerts are the fallback if that message is deleted.
+// The maximum number of pending push notifications per account, and per conversation or thread. A notification shows
+// only the newest message of a conversation. The older ones are the fallback if that message is deleted.
 const (
 	MaxAlerts                = 256
 	MaxAlertsPerConversation = 16
@@ -79,7 +79,7 @@ func (ns *Notifications) updateAlerts(out *Outcome) {
 		ns.dropReadAlerts(msg.Author, msg.Conversation) // sending many messages can advance the author's read mark
 	}
 	if out.Edited != nil {
-		ns.reviseAlerts(out.Edited, out.Mentions)
+		ns.updateAlertsAfterEdit(out.Edited, out.Mentions)
 	}
 	ns.dropReadAlerts(out.Reader, out.Result.Conversation)
 }
@@ -139,7 +139,7 @@ func (ns *Notifications) createAlerts(msg *Message, out *Outcome) {
 	}
 	if len(accounts) > 1 && ns.s.level >= levelSharedAlerts {
 		slices.Sort(accounts)
-		ns.shareAlert(msg.Index, accounts)
+		ns.addSharedAlert(msg.Index, accounts)
 	}
 	for _, uid := range accounts {
 		ns.touchAlert(ns.s.byUID(uid), msg.Index)
@@ -196,9 +196,9 @@ func (n *notifying) alertToEvict(alerts []Alert) uint64 {
 	return first
 }
 
-// reviseAlerts updates the pending push notifications after a message is edited or deleted. An edit can remove a
+// updateAlertsAfterEdit updates the pending push notifications after a message is edited or deleted. An edit can remove a
 // mention, but never creates a notification.
-func (ns *Notifications) reviseAlerts(msg *Message, mentions *StoredMentions) {
+func (ns *Notifications) updateAlertsAfterEdit(msg *Message, mentions *StoredMentions) {
 	for _, v := range ns.subscribersIn(msg.Conversation) {
 		switch alert := v.viewer.alert(msg.Index); {
 		case alert == nil:
@@ -221,8 +221,8 @@ func (ns *Notifications) dropThreadAlerts(root *activityTarget, seq uint64) {
 	ns.s.mail.dropMissed(root.viewer.email(), isRead)
 }
 
-// stopNotifying clears the notification level, alerts and missed messages of an account that leaves a conversation.
-func (ns *Notifications) stopNotifying(a *account, id ConversationID, out *Outcome) {
+// clearNotifications clears the notification level, alerts and missed messages of an account that leaves a conversation.
+func (ns *Notifications) clearNotifications(a *account, id ConversationID, out *Outcome) {
 	if ns.putLevel(a, id, NotifyDefault) {
 		out.notifyChanged(a)
 	}
@@ -230,8 +230,8 @@ func (ns *Notifications) stopNotifying(a *account, id ConversationID, out *Outco
 	ns.s.mail.dropMissed(a.email(), func(alert *Alert) bool { return alert.Conversation == id })
 }
 
-// dropSettledAlerts removes the pending notifications that every push subscription of the account has already handled.
-func (ns *Notifications) dropSettledAlerts(a *account) {
+// dropDeliveredAlerts removes the pending notifications that every push subscription of the account has already handled.
+func (ns *Notifications) dropDeliveredAlerts(a *account) {
 	through := ^uint64(0)
 	for _, sub := range a.notifying().subscriptions {
 		through = min(through, sub.Through)
@@ -242,13 +242,13 @@ func (ns *Notifications) dropSettledAlerts(a *account) {
 func (ns *Notifications) dropAlert(a *account, message uint64) {
 	n := a.notifying()
 	n.alerts = without(n.alerts, message, compareAlert)
-	ns.alertDropped(a, message)
+	ns.onAlertDropped(a, message)
 }
 
-func (ns *Notifications) alertDropped(a *account, message uint64) {
+func (ns *Notifications) onAlertDropped(a *account, message uint64) {
 	ns.alertCount--
 	ns.touchAlert(a, message)
-	ns.unshareAlert(a.uid, message)
+	ns.removeFromSharedAlert(a.uid, message)
 }
 
 func (ns *Notifications) dropAlerts(a *account, drops func(*Alert) bool) {
@@ -256,7 +256,7 @@ func (ns *Notifications) dropAlerts(a *account, drops func(*Alert) bool) {
 	kept := 0
 	for i := range n.alerts {
 		if alert := &n.alerts[i]; drops(alert) {
-			ns.alertDropped(a, alert.Message)
+			ns.onAlertDropped(a, alert.Message)
 		} else {
 			n.alerts[kept] = *alert
 			kept++
@@ -299,10 +299,10 @@ var alertTable = &row.Table{Name: "alert", Key: 2, Hot: true, Later: true, Colum
 
 var alertState = &table{
 	Table: alertTable, loadRow: func(s *State, v []row.Value) error { return s.notifications.loadAlert(v) },
-	salvage: (*mender).alerts,
+	salvage: (*mender).salvageAlerts,
 	// Rows are validated when they are created or loaded, so the consistency check skips this table.
 	check:  checkedElsewhere,
-	forget: func(s *State, d deletion) { s.notifications.dropSettledAlerts(d.account) },
+	forget: func(s *State, d deletion) { s.notifications.dropDeliveredAlerts(d.account) },
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if alert := s.byUID(UID(key[1])).alert(key[0]); alert != nil {
 			return alert.row(UID(key[1])), true
@@ -345,10 +345,10 @@ func (alert *Alert) row(uid UID) row.Row { return rowOf(alertTable, &storedAlert
 func (ns *Notifications) loadAlert(v []row.Value) error {
 	var stored storedAlert
 	readRow(v, &stored)
-	return ns.loadAlertOf(stored.account, stored.Alert)
+	return ns.loadAccountAlert(stored.account, stored.Alert)
 }
 
-func (ns *Notifications) loadAlertOf(uid UID, alert Alert) error {
+func (ns *Notifications) loadAccountAlert(uid UID, alert Alert) error {
 	in, isMember := ns.s.livingMember(uid, alert.Conversation)
 	hasMessage := isMember && alert.Seq != 0 && alert.Seq <= in.thread.last
 	if !hasMessage || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
@@ -362,14 +362,14 @@ func (ns *Notifications) loadAlertOf(uid UID, alert Alert) error {
 	return nil
 }
 
-func (m *mender) alerts(rows []row.Row) {
-	standing := rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageOf(a.Alert) })
+func (m *mender) salvageAlerts(rows []row.Row) {
+	standing := rowsWhere(rows, func(a storedAlert) bool { return m.hasMessageForAlert(a.Alert) })
 	m.loadValidRows(Teams, m.s.notifications.loadAlert, standing)
 }
 
-// hasMessageOf reports whether the message of a pending notification was recovered from the corrupt store. Otherwise
+// hasMessageForAlert reports whether the message of a pending notification was recovered from the corrupt store. Otherwise
 // the notification must be dropped, because the leader reads the message to send it.
-func (m *mender) hasMessageOf(alert Alert) bool {
+func (m *mender) hasMessageForAlert(alert Alert) bool {
 	msg := m.salvagedMessage(alert.Message)
 	return msg != nil && !msg.Unsent() && msg.Conversation == alert.Conversation && msg.Seq == alert.Seq
 }
@@ -383,23 +383,24 @@ type sharedAlert struct {
 	accounts []UID // ascending
 }
 
-func compareShared(shared *sharedAlert, message uint64) int {
+func compareSharedAlert(shared *sharedAlert, message uint64) int {
 	return cmp.Compare(shared.message, message)
 }
 
 func (ns *Notifications) sharedAlert(message uint64) *sharedAlert {
-	return lookup(ns.sharedAlerts, message, compareShared)
+	return lookup(ns.sharedAlerts, message, compareSharedAlert)
 }
 
-func (ns *Notifications) shareAlert(message uint64, accounts []UID) {
-	ns.sharedAlerts = insert(ns.sharedAlerts, &sharedAlert{message, accounts}, message, compareShared)
+func (ns *Notifications) addSharedAlert(message uint64, accounts []UID) {
+	ns.sharedAlerts = insert(ns.sharedAlerts, &sharedAlert{message, accounts}, message, compareSharedAlert)
 }
 
-// unshareAlert removes an account from a message's shared row after the account's alert was dropped.
-func (ns *Notifications) unshareAlert(uid UID, message uint64) {
+// removeFromSharedAlert removes an account from the recipients of a message's shared notification row, after the
+// account's own notification was dropped.
+func (ns *Notifications) removeFromSharedAlert(uid UID, message uint64) {
 	if shared := ns.sharedAlert(message); shared != nil {
 		if shared.accounts = without(shared.accounts, uid, cmp.Compare); len(shared.accounts) == 0 {
-			ns.sharedAlerts = without(ns.sharedAlerts, message, compareShared)
+			ns.sharedAlerts = without(ns.sharedAlerts, message, compareSharedAlert)
 		}
 	}
 }
@@ -428,10 +429,10 @@ var sharedAlertTable = &row.Table{
 }
 
 var sharedAlertState = &table{
-	Table: sharedAlertTable, salvage: (*mender).sharedAlerts,
+	Table: sharedAlertTable, salvage: (*mender).salvageSharedAlerts,
 	// Rows are validated when they are created or loaded, so the consistency check skips this table.
 	loadRow: func(s *State, v []row.Value) error { return s.notifications.loadSharedAlert(v) }, check: checkedElsewhere,
-	// Deleting an account needs no work here, because alertState removes it from the shared rows.
+	// Deleting an account needs no work here, because dropping its notifications also updates the shared rows.
 	forget: outlivesAccounts,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		if shared := s.notifications.sharedAlert(key[0]); shared != nil {
@@ -458,7 +459,8 @@ func (ns *Notifications) sharedAlertRow(shared *sharedAlert) row.Row {
 }
 
 // loadSharedAlert loads one row into a pending notification for each listed account. It skips accounts for which the
-// notification is invalid. Load still detects that, because encoding the state no longer reproduces the row.
+// notification is invalid. Load still reports such a row, because it checks that the loaded state encodes to the same
+// rows.
 func (ns *Notifications) loadSharedAlert(v []row.Value) error {
 	var stored storedSharedAlert
 	readRow(v, &stored)
@@ -467,18 +469,18 @@ func (ns *Notifications) loadSharedAlert(v []row.Value) error {
 	for _, n := range numberSet(stored.accounts).list() {
 		alert.Reasons.Mentioned = n&2 != 0
 		alert.Reasons.Followed = n&1 != 0
-		if uid := UID(n >> 2); ns.loadAlertOf(uid, alert) == nil {
+		if uid := UID(n >> 2); ns.loadAccountAlert(uid, alert) == nil {
 			accounts = insert(accounts, uid, uid, cmp.Compare)
 		}
 	}
 	if len(accounts) == 0 {
 		return fmt.Errorf("nobody can wait for message %d of conversation %d", alert.Seq, alert.Conversation)
 	}
-	ns.shareAlert(alert.Message, accounts)
+	ns.addSharedAlert(alert.Message, accounts)
 	return nil
 }
 
-func (m *mender) sharedAlerts(rows []row.Row) {
-	standing := rowsWhere(rows, func(a storedSharedAlert) bool { return m.hasMessageOf(a.Alert) })
+func (m *mender) salvageSharedAlerts(rows []row.Row) {
+	standing := rowsWhere(rows, func(a storedSharedAlert) bool { return m.hasMessageForAlert(a.Alert) })
 	m.loadValidRows(Upkeep, m.s.notifications.loadSharedAlert, standing)
 }

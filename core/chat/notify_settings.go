@@ -10,8 +10,8 @@ import (
 	"parley/core/row"
 )
 
-// This file stores what an account wants to be notified about, and when (see docs/internals/rules/notifications.md). Clients apply
-// these settings too. The rest of the feature is in:
+// This file stores what an account wants to be notified about, and when (see docs/internals/rules/notifications.md).
+// Clients apply these settings too. The rest of the feature is in:
 //
 //   - notify_web_push.go: the cluster's key and the allowed push services.
 //   - notify_subscription.go: the devices that receive Web Push.
@@ -299,7 +299,7 @@ func (ns *Notifications) putLevel(a *account, id ConversationID, level NotifyLev
 // Settings returns the settings of an account.
 func (ns *Notifications) Settings(uid UID) NotifySettings {
 	n := ns.s.byUID(uid).notifying().settings
-	n.Keywords = ns.s.keywords.of(uid)
+	n.Keywords = ns.s.keywords.forAccount(uid)
 	return n
 }
 
@@ -332,7 +332,7 @@ func (ns *Notifications) Badge(uid UID) (n uint64) {
 	return n
 }
 
-func (v view) inRoom() bool { return v.room != nil && !v.room.isGroup() }
+func (v view) inRoom() bool { return v.room != nil && !v.room.isGroupDM() }
 
 // notifySettingTable has a row for each live account whose settings are not zero.
 var notifySettingTable = &row.Table{

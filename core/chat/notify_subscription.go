@@ -154,7 +154,7 @@ func (ns *Notifications) endSubscriptions(a *account, out *Outcome, ends func(*S
 		if n.subscriptions = slices.Delete(n.subscriptions, i, i+1); len(n.subscriptions) == 0 {
 			ns.subscribers = without(ns.subscribers, a.uid, compareUID)
 		}
-		ns.dropSettledAlerts(a)
+		ns.dropDeliveredAlerts(a)
 		out.notifyChanged(a)
 	}
 }
@@ -210,7 +210,7 @@ func (c Notified) apply(s *State, x execution) {
 		if sub := a.subscription(item.Subscription); sub != nil && item.Through > sub.Through {
 			sub.Through = min(item.Through, x.at.Index)
 			s.touchRow(subscriptionTable, rowKey{uint64(a.uid), sub.ID})
-			s.notifications.dropSettledAlerts(a)
+			s.notifications.dropDeliveredAlerts(a)
 		}
 		s.notifications.endSubscriptions(a, x.out,
 			func(sub *Subscription) bool { return item.Gone && sub.ID == item.Subscription })

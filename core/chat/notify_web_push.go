@@ -180,7 +180,7 @@ func validPushHost(host string) bool {
 	name, port, hasPort := strings.Cut(host, ":")
 	n, err := strconv.ParseUint(port, 10, 16)
 	validPort := err == nil && n != 0 && n != 443 && port[0] != '0'
-	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), badLabel) &&
+	return len(name) <= maxDomainName && !slices.ContainsFunc(strings.Split(name, "."), isInvalidDNSLabel) &&
 		(!hasPort || validPort)
 }
 

@@ -163,8 +163,8 @@ func (s *State) seen(a *account, name string) *account {
 // IsGuest reports whether an account, which must exist, is a guest.
 func (s *State) IsGuest(uid UID) bool { return s.byUID(uid).isGuest() }
 
-// ReadableSpans returns the readable range of each of an account's conversations. A guest may read nothing else. The span of a
-// direct conversation includes its erased messages (see ErasedThrough).
+// ReadableSpans returns the readable range of each of an account's conversations. A guest may read nothing else. The
+// span of a direct conversation includes its erased messages (see ErasedThrough).
 func (s *State) ReadableSpans(uid UID) (list []Span) {
 	a := s.byUID(uid)
 	for _, c := range a.conversations {
@@ -358,32 +358,32 @@ func (a *account) setProfile(p profile) {
 	a.editExtras().profile = &p
 }
 
-// endMemberAccess takes from a member who is about to become a guest what a guest would never have been given: the
-// rooms that nobody chose, the shared invites and the tokens. Group DMs stay, because their members chose each other.
-func (s *State) endMemberAccess(x execution, a *account, kept []*room) {
+// revokeMemberAccess removes the access that a member must not keep as a guest: all rooms except those in kept, and the
+// invites and tokens that the member knows. Group DMs stay, because their members chose each other.
+func (s *State) revokeMemberAccess(x execution, a *account, kept []*room) {
 	if s.level < levelRevocation {
 		return
 	}
 	s.revocations.revoke(x, revocation{event: OnGuestRole, account: a})
 	for _, m := range slices.Clone(a.rooms) {
-		if !m.room.isGroup() && !slices.Contains(kept, m.room) {
+		if !m.room.isGroupDM() && !slices.Contains(kept, m.room) {
 			s.emitLeft(x.at, m, true, x.out)
 			s.rooms.leave(x.at, m, x.out)
 		}
 	}
 }
 
-// isGuestOf reports whether this room member is a guest whom the given account invited, and may therefore remove. The
-// membership may be nil.
-func (m *membership) isGuestOf(a *account, level uint8) bool {
+// isGuestInvitedBy reports whether this room member is a guest whom the given account invited, and may therefore
+// remove. The membership may be nil.
+func (m *membership) isGuestInvitedBy(a *account, level uint8) bool {
 	if level < levelGuestControls || m == nil {
 		return false
 	}
 	return m.account.isGuest() && !m.owner && m.inviter() == a.uid
 }
 
-// publishGuestCount pushes the room's summary to its members when the number of guests has changed. Public rooms post
-// no notice for that, and users need to know before they write.
+// publishGuestCount pushes the room's summary to its members when the number of guests has changed. Public rooms do not
+// announce new members, and users need to know that guests can read along before they write.
 func (r *room) publishGuestCount(at Stamp, before int, out *Outcome) {
 	if at.Level < levelGuestControls || r.guests == before || out.Message != nil {
 		return
@@ -395,7 +395,7 @@ func (r *room) publishGuestCount(at Stamp, before int, out *Outcome) {
 	}
 }
 
-// uploadUsageBit is ORed into a guest's UID to form the key of the guest's daily upload usage. See writingDay.
+// uploadUsageBit is ORed into a guest's UID to form the key under which the guest's daily uploads are counted.
 const uploadUsageBit UID = 1 << 61
 
 // maxGuestUploads is roughly the maximum number of uploads per guest and day, however small they are. Each file has a

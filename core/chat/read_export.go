@@ -10,8 +10,8 @@ import (
 	"parley/core/row"
 )
 
-// An operator's export reads a state and the rows at the same log index. It sees what a member of every conversation
-// would see.
+// An operator's export reads the in-memory state and the database rows at the same log index. It sees what a member of
+// every conversation would see.
 
 // RecordExport only records the start of an export in the audit log.
 type RecordExport struct {
@@ -33,9 +33,9 @@ func (RecordExport) apply(*State, execution) {}
 
 func (c RecordExport) audit(*Outcome) string {
 	if c.Private {
-		return "exported " + countOf(int64(c.Conversations), "conversation") + ", with all private ones"
+		return "exported " + formatCount(int64(c.Conversations), "conversation") + ", with all private ones"
 	}
-	return "exported " + countOf(int64(c.Conversations), "public room")
+	return "exported " + formatCount(int64(c.Conversations), "public room")
 }
 
 // ExportCatalog lists all accounts and conversations, except deleted rooms and unfinished imports.
@@ -100,7 +100,7 @@ func (s *State) Exportable() (e ExportCatalog) {
 func (s *State) exportedRoom(r *room) ExportedConversation {
 	t := &r.thread
 	c := ExportedConversation{
-		ID: t.id, Name: r.name, Topic: r.topic, Group: r.isGroup(), Private: r.private,
+		ID: t.id, Name: r.name, Topic: r.topic, Group: r.isGroupDM(), Private: r.private,
 		Archived: r.archived, Members: r.memberUIDs(), First: t.erasedPart().through + 1, Last: t.last,
 	}
 	if r.private && !r.sharesHistory && !c.Group {
@@ -117,9 +117,10 @@ func (s *State) exportedRoom(r *room) ExportedConversation {
 	return c
 }
 
-// originalGroupMembers resolves the names in a group DM's name to accounts. For a former member, it picks the last
-// account that had the name before the group was created. An import can also create groups with users who had already
-// left, so in an imported group a live account is picked only if no other account had the name.
+// originalGroupMembers finds the accounts that a group DM was created with, from its comma-separated name. For a former
+// member, it picks the last account that had the name before the group was created. An import can also create groups
+// with users who had already left, so in an imported group a live account is picked only if no other account had the
+// name.
 func (s *State) originalGroupMembers(r *room) (list []UID) {
 	for name := range strings.SplitSeq(r.name, ",") {
 		if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.account.name == name }); i >= 0 {
@@ -127,7 +128,7 @@ func (s *State) originalGroupMembers(r *room) (list []UID) {
 			continue
 		}
 		earlier := slices.DeleteFunc(s.authorsNamed(name), func(a *account) bool {
-			return a.isLabel() || uint64(a.uid) > uint64(r.thread.id)
+			return a.isIntegrationPlaceholder() || uint64(a.uid) > uint64(r.thread.id)
 		})
 		if n := len(earlier); n > 1 && earlier[n-1].ended == 0 && s.imports.find(r.thread.id) != nil {
 			earlier = earlier[:n-1]
@@ -158,7 +159,7 @@ func (s *State) ReadMessages(
 	if err != nil {
 		return nil, fmt.Errorf("read messages %d to %d of conversation %d: %w", from, to, id, err)
 	}
-	revisions, activities, err := s.readRevisionsAndActivities(id, from, to, fetch)
+	revisions, activities, err := s.readEditsAndReactions(id, from, to, fetch)
 	if err != nil {
 		return nil, fmt.Errorf("read edits and activities of conversation %d: %w", id, err)
 	}
@@ -172,7 +173,7 @@ func (s *State) ReadMessages(
 		e := &list[i]
 		e.Message = s.edits.WithRevisions(msg, revisions)
 		if len(activities) > 0 && activities[0].Message == msg.Index {
-			a := s.erasure.prunedActivity(activities[0].activity, s.erasure.ownerOf(&msg))
+			a := s.erasure.withoutErasedActivity(activities[0].activity, s.erasure.ownerOf(&msg))
 			e.Replies = a.replies
 			activities = activities[1:]
 			if !e.Unsent() {
@@ -210,7 +211,7 @@ func (s *State) messageRows(
 	return rows, err
 }
 
-func (s *State) readRevisionsAndActivities(
+func (s *State) readEditsAndReactions(
 	id ConversationID, from, to uint64, fetch func([]row.Range) ([]row.Row, error),
 ) ([]Revision, []StoredActivity, error) {
 	var ranges []row.Range

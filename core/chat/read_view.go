@@ -17,7 +17,7 @@ type view struct {
 // error as one that does not exist.
 func (s *State) view(a *account, w Where) (view, Code) {
 	if w.ID == 0 && IsGroup(w.Name) && s.level >= LevelGroupDMs {
-		return s.rooms.groupView(a, w.Name)
+		return s.rooms.groupDMView(a, w.Name)
 	}
 	if w.ID == 0 && !IsRoom(w.Name) {
 		other := s.seen(a, w.Name)
@@ -112,7 +112,7 @@ func (s *State) summary(v view) Summary {
 		sum.Members = len(r.members)
 		sum.Private = r.private
 		sum.Archived = r.archived
-		sum.Group = r.isGroup()
+		sum.Group = r.isGroupDM()
 		sum.SharedHistory = r.sharesHistory
 		sum.OwnersOnly = r.options[OwnersOnly]
 		sum.AutoJoin = r.options[AutoJoin]
@@ -142,7 +142,7 @@ func (sum *Summary) setUnreadCounts(c *conversation, m readMark) {
 
 func (a *account) shownName() string {
 	switch {
-	case a.isLabel():
+	case a.isIntegrationPlaceholder():
 		return a.name + " (bot)"
 	case a.ended != 0:
 		return a.name + " (deleted)"
@@ -213,7 +213,7 @@ func (s *State) ListConversations(uid UID, after ConversationID, limit int, grou
 		if len(direct) == 0 || (len(rooms) > 0 && rooms[0].room.thread.id < direct[0].id) {
 			v = rooms[0].room.view(a)
 			rooms = rooms[1:]
-			if !groups && v.room.isGroup() {
+			if !groups && v.room.isGroupDM() {
 				continue
 			}
 		} else {
@@ -258,7 +258,7 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	byName := func(a, b *membership) int { return strings.Compare(a.account.key, b.account.key) }
 	for _, m := range slices.SortedFunc(slices.Values(r.members), byName) {
 		list = append(list, RoomMember{m.account.uid, m.account.name, m.owner, m.account.suspended, m.account.isGuest(),
-			!r.isGroup() && m.isGuestOf(a, s.level)})
+			!r.isGroupDM() && m.isGuestInvitedBy(a, s.level)})
 	}
 	return s.summary(r.view(a)), list, OK
 }

@@ -33,7 +33,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	caller := x.caller()
 	v, code := s.viewForModeration(x.at.Level, caller, c.In, c.Seq)
 	if code == OK {
-		code = s.edits.refuseEvidence(x, v.thread, c.Seq)
+		code = s.edits.refuseIfMessageUnavailable(x, v.thread, c.Seq)
 	}
 	x.out.Result.Code = code
 	if code != OK {
@@ -44,7 +44,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	if v.room == nil { // notify both users as if the author had deleted the message
 		v.viewer = v.thread.members[bit(v.thread.members[0].uid != msg.Author)]
 	}
-	s.edits.rewrite(x, v, msg)
+	s.edits.replaceMessageText(x, v, msg)
 	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
 	s.reports.closeWhere(func(r *report) bool {
 		return r.message == msg.Index && (x.at.Level < levelReportProtection || r.isHandledBy(x.at.Level, caller))
@@ -80,15 +80,15 @@ func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64)
 		return v, code
 	case !v.has(seq):
 		return v, NoSuchMessage
-	case v.room == nil || v.room.isGroup() || (!a.admin && !v.room.ownedBy(a)):
+	case v.room == nil || v.room.isGroupDM() || (!a.admin && !v.room.ownedBy(a)):
 		return v, NotAllowed
 	}
 	return v, OK
 }
 
-// ConversationToRead returns the conversation from which the leader must read message seq, in order to attach it to an account's
-// command. It returns 0 if the account may neither read nor remove that message, in which case Apply rejects the
-// command.
+// ConversationToRead returns the conversation from which the leader must read message seq, in order to attach it to an
+// account's command. It returns 0 if the account may neither read nor remove that message, in which case Apply rejects
+// the command.
 func (s *State) ConversationToRead(uid UID, in Where, seq uint64) ConversationID {
 	a := s.byUID(uid)
 	if a == nil {
@@ -113,7 +113,7 @@ func (s *State) describeMessage(id ConversationID, seq uint64, author UID) strin
 // "ada,bob".
 func (s *State) ConversationName(id ConversationID) string {
 	if c := s.byID[id]; c != nil {
-		return groupName(c.members[:])
+		return groupDMName(c.members[:])
 	}
 	return s.RoomName(id)
 }

@@ -56,7 +56,7 @@ func (c *historyComparison) compareDevices(a, b *account) {
 			stale = append(stale, RestrictRestore{Op: restrictRecentAuth, Account: a.uid, Text: string(d.id[:])})
 		}
 	}
-	c.note(revokedAccess(a.name+": signed out on "+countOf(int64(len(signOuts)), "device"),
+	c.note(revokedAccess(a.name+": signed out on "+formatCount(int64(len(signOuts)), "device"),
 		remedy("To sign in again", "parley login %s", b.name)), signOuts...)
 	c.note(PostBackupChange{Kind: PostBackupUnlisted}, stale...)
 }
@@ -64,14 +64,14 @@ func (c *historyComparison) compareDevices(a, b *account) {
 // isStillFresh reports whether a device of the later state has authenticated recently.
 func (c *historyComparison) isStillFresh(d *device) bool {
 	in, _ := c.later.auth.signInOf(d)
-	return c.laterTime < in.freshUntil && c.later.auth.checkMethod(d.owner, in.way) == OK
+	return c.laterTime < in.freshUntil && c.later.auth.checkMethod(d.owner, in.method) == OK
 }
 
 func (c *historyComparison) compareFactors(a, b *account) {
 	before := a.factors()
 	after := b.factors()
 	var revoked, used []Command
-	compare := func(was, is factorUse) {
+	compare := func(was, is factorMetadata) {
 		switch {
 		case was.id == 0 || was.id > c.shared:
 		case is.id != was.id:
@@ -80,12 +80,12 @@ func (c *historyComparison) compareFactors(a, b *account) {
 			used = append(used, RestrictRestore{Op: restrictCounter, Account: a.uid, ID: was.id, Value: is.counter})
 		}
 	}
-	compare(before.app.factorUse, after.app.factorUse)
+	compare(before.app.factorMetadata, after.app.factorMetadata)
 	for _, k := range before.passkeys {
 		if is := after.passkey(k.id); is != nil && !c.losesMandatorySSO(a, b) {
-			compare(k.factorUse, is.factorUse)
+			compare(k.factorMetadata, is.factorMetadata)
 		} else {
-			compare(k.factorUse, factorUse{})
+			compare(k.factorMetadata, factorMetadata{})
 		}
 	}
 	unused := commonRecoveryCodes(before.recoveryHashes, after.recoveryHashes)
@@ -195,7 +195,7 @@ func (c *historyComparison) compareLinks(a, b *account) {
 			commands = append(commands, RestrictRestore{Op: restrictLink, Account: a.uid, Text: string(hash[:])})
 		}
 	}
-	c.note(revokedAccess(a.name+": "+countOf(int64(len(commands)), "sign-in or reset link")+" revoked",
+	c.note(revokedAccess(a.name+": "+formatCount(int64(len(commands)), "sign-in or reset link")+" revoked",
 		remedy("For a new one", "parleyd user reset %s", a.name)), commands...)
 }
 
@@ -234,7 +234,7 @@ func (c *historyComparison) compareInvites() {
 		admins := c.later.invites.adminUses(after, c.later.Level())
 		if after.uses < v.uses || admins < c.restored.invites.adminUses(&v, c.restored.Level()) {
 			c.note(revokedAccess(fmt.Sprintf("the invite %s has %s left, %d for administrators",
-				v.hash.ID(), countOf(int64(after.uses), "use"), admins), another),
+				v.hash.ID(), formatCount(int64(after.uses), "use"), admins), another),
 				RestrictRestore{Op: restrictInviteUses, ID: after.uses, Value: admins, Text: hash})
 		}
 		for _, id := range difference(c.restored.invites.roomIDs(&v), c.later.invites.roomIDs(after)) {
@@ -251,7 +251,7 @@ func (c *historyComparison) compareBlocks(a, b *account) {
 			commands = append(commands, RestrictRestore{Op: restrictSender, Account: a.uid, ID: uint64(other.uid)})
 		}
 	}
-	c.note(revokedAccess(a.name+": blocks "+countOf(int64(len(commands)), "more account"),
+	c.note(revokedAccess(a.name+": blocks "+formatCount(int64(len(commands)), "more account"),
 		remedy("The user can undo that with", "parley unblock NAME")), commands...)
 }
 
@@ -267,6 +267,6 @@ func (c *historyComparison) compareSchedules(a, _ *account) {
 				Value: bit(after != nil && after.isInReview())})
 		}
 	}
-	c.note(revokedAccess(a.name+": "+countOf(int64(len(commands)), "scheduled message")+" held",
+	c.note(revokedAccess(a.name+": "+formatCount(int64(len(commands)), "scheduled message")+" held",
 		remedy("The account can review them with", "parley later")), commands...)
 }

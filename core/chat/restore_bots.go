@@ -94,7 +94,7 @@ func (c *historyComparison) lossSince(deleted *room, uid UID) PauseReason {
 	switch a := c.later.byUID(uid); {
 	case !a.isLiving(), a.isGuest() && !c.backup.State.IsGuest(uid):
 		return PausedByDeparture
-	case a.version > deleted.thread.erasedPart().changed:
+	case a.version > deleted.thread.erasedPart().changedIndex:
 		return PausedByRevocation
 	case a.suspended:
 		return PausedBySuspension
@@ -129,7 +129,7 @@ func (c *historyComparison) notePause(p *program, cause PauseReason, change Post
 // laterReasons returns the reasons for which the later state has paused the same token, if it lists them. One that names
 // a newer account becomes a reason that only a person can end, because the restored cluster may reuse that UID.
 func (c *historyComparison) laterReasons(p *program) []pause {
-	v, _ := findRow(c.later.revocations.reasons, rowKey{uint64(p.account.uid)})
+	v, _ := findRow(c.later.revocations.pauseReasons, rowKey{uint64(p.account.uid)})
 	if c.later.bots.find(p.account.uid).hash != p.hash {
 		return nil
 	}
@@ -143,9 +143,9 @@ func (c *historyComparison) laterReasons(p *program) []pause {
 }
 
 func (c *historyComparison) compareWatchedBots() {
-	for _, w := range c.later.revocations.watched {
+	for _, w := range c.later.revocations.watchedBots {
 		bot := c.restored.bots.find(w.bot)
-		_, isWatched := findRow(c.restored.revocations.watched, w.key())
+		_, isWatched := findRow(c.restored.revocations.watchedBots, w.key())
 		isSameToken := bot != nil && bot.hash == c.later.bots.find(w.bot).hash
 		if isSameToken && !isWatched && c.restored.level >= levelWatchedBots {
 			c.note(PostBackupChange{Kind: PostBackupUnlisted}, RestrictRestore{Op: restrictWatch, Account: w.knower, ID: uint64(w.bot)})

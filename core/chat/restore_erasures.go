@@ -81,10 +81,10 @@ func (c *historyComparison) compareConversations() {
 		r := old.rooms.byID(after.id)
 		through := min(after.erasedPart().through, before.last)
 		isSamePeriod := old.erasure.effectiveRetention(r) == c.later.erasure.effectiveRetention(c.later.rooms.byID(after.id))
-		if after.erasedPart().deleted {
+		if after.erasedPart().isDeletedRoom {
 			if r != nil && !r.isDeleted() {
 				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Room: after.id, Count: int(before.kept()),
-					Index: after.erasedPart().changed}, DeleteRoom{after.id, r.name})
+					Index: after.erasedPart().changedIndex}, DeleteRoom{after.id, r.name})
 			}
 		} else if !isSamePeriod && !c.hasDiverged && before.keeps(through) && !r.isBeingImported() {
 			expiry.Count += int(through - before.erasedPart().through)

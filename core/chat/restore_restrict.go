@@ -203,7 +203,7 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 		f.passkey(c.ID).counter = max(f.passkey(c.ID).counter, c.Value)
 		s.touchRow(passkeyTable, rowKey{uint64(a.uid), c.ID})
 	case c.Op == restrictCounter && f.app.id == c.ID && c.ID != 0:
-		s.auth.editFactors(a).app.counter = max(f.app.counter, c.Value)
+		s.auth.mutableFactors(a).app.counter = max(f.app.counter, c.Value)
 	case c.Op == restrictLink:
 		c.revokeLink(s, a)
 	}
@@ -235,7 +235,7 @@ func (c RestrictRestore) holdScheduled(l *Schedules, a *account, out *Outcome) {
 
 func (c RestrictRestore) restrictRoom(s *State, r *room) {
 	switch {
-	case r.isGroup():
+	case r.isGroupDM():
 	case c.Op == restrictToPrivate && !r.private && s.imports.find(r.thread.id) != nil: // only an import does this
 		s.imports.makePrivate(r)
 		s.rooms.touch(r)
@@ -259,7 +259,7 @@ func (c RestrictRestore) restrictMember(s *State, x execution, m *membership) {
 		s.emitLeft(x.at, m, true, x.out)
 		s.rooms.endMembership(x.at, m, x.out)
 		s.rooms.archiveIfAbandoned(m.room)
-	case c.Op == restrictToNewMessages && !m.room.isGroup():
+	case c.Op == restrictToNewMessages && !m.room.isGroupDM():
 		s.emitLeft(x.at, m, true, x.out)
 		s.rooms.endMembership(x.at, m, x.out)
 		again := s.rooms.join(m.room, m.account)

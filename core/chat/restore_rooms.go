@@ -27,7 +27,7 @@ func (c *historyComparison) compareRoom(r, after *room) {
 	if after.options[OwnersOnly] && !r.options[OwnersOnly] {
 		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only %s off", r.name))
 	}
-	canBeReopened := !r.isGroup() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
+	canBeReopened := !r.isGroupDM() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
 	if last, _ := c.later.restores.accessTo(after, 0); last.isArchived && canBeReopened && !r.archived {
 		restrict(restrictToArchive, "archived", byOwner("parley room unarchive %s", r.name))
 	}
@@ -80,7 +80,7 @@ func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
 		return last.isMember
 	}
 	switch {
-	case r.isGroup():
+	case r.isGroupDM():
 		return []Remedy{remedy("To start a new group DM", "parley send %s TEXT", r.name)}
 	case r.private && !slices.ContainsFunc(r.members, stays):
 		archived := fmt.Sprint(r.name, ":", r.thread.id) // the name alone doesn't identify an archived room

@@ -142,7 +142,7 @@ func TestRestoreDropsPendingWork(t *testing.T) {
 	w.refused(dev("socket"), HandleInteraction{id, ClaimInteraction}, InteractionExpired)
 	equal(t, "delivered through", w.s.bots.Delivery(bot).Through, EnvelopePlace{After: length})
 	equal(t, "notifications", w.s.notifications.AlertCount()+w.s.mail.unsent, 0)
-	w.at.Time += 2 * interactionKeptNs
+	w.at.Time += 2 * interactionRetentionNs
 	w.internal(ExpireInteractions{})
 	told := w.deliverNotices()
 	for text, want := range map[string]bool{

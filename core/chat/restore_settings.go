@@ -186,8 +186,8 @@ func (c *historyComparison) compareRelay() {
 }
 
 func (c *historyComparison) compareRetention() {
-	cluster := c.restored.erasure.retention
-	laterCluster := c.later.erasure.retention
+	cluster := c.restored.erasure.retentionSec
+	laterCluster := c.later.erasure.retentionSec
 	isLonger := func(was, later int64) bool { return was > 0 && (later <= 0 || later > was) }
 	if isLonger(cluster, laterCluster) {
 		c.note(saferSetting("the cluster has the longer retention", toUndo("parleyd retention %s", retentionDays(cluster))),

@@ -2,47 +2,48 @@ package chat
 
 import "parley/core/checksum"
 
-// Revocations tracks and revokes everything that lets someone in or acts for them.
+// Revocations tracks and revokes everything that grants access: devices, passkeys, email addresses, tokens, invites,
+// reset links and scheduled messages.
 type Revocations struct {
 	s *State
 
-	knowledge rowSet[knowledge]
-	reasons   rowSet[pauseReasons]
-	watched   rowSet[watchedBot]
-	doubts    rowSet[ssoDoubt]
+	knowerRecords    rowSet[knowerRecord]
+	pauseReasons     rowSet[pauseReasons]
+	watchedBots      rowSet[watchedBot]
+	unconfirmedUsers rowSet[ssoDoubt]
 
-	// These describe the entry that is being applied. stops and roomLosses are empty between entries.
-	now        int64 // cluster time
-	stops      []Stop
-	roomLosses []revocation
+	// These fields describe the log entry that is being applied. The two lists are empty between entries.
+	now                    int64 // cluster time
+	stopped                []Stop
+	pendingRoomRevocations []revocation
 
 	pauses            rowSet[pausedProgram]
 	credentialDevices rowSet[credentialDevice]
 }
 
-// Revocations Revocations returns the state of revocation.
+// Revocations returns the state of revocation.
 func (s *State) Revocations() *Revocations { return &s.revocations }
 
 // credential identifies one credential, of any kind.
 type credential struct {
 	kind CredentialKind
-	// account is the account that the credential is part of. It is 0 for a bot, webhook, invite, reset link or
-	// AccountCredential, which other accounts may know.
+	// account is the account that the credential belongs to. It is 0 for the kinds that other accounts may know: bots,
+	// webhooks, invites, reset links and AccountCredential.
 	account UID
 	// id is the UID of a bot, a webhook or the account that a reset link or AccountCredential is for, or the ID of a
-	// passkey or scheduled item. For a device or an invite, it only completes the key.
+	// passkey or scheduled item. For a device or an invite, it only makes the row's key unique.
 	id     uint64
 	holder UID // the responsible account; 0 for an operator
 
-	device DeviceID   // of a device
-	hash   InviteHash // of an invite
+	device DeviceID   // set only for a device
+	hash   InviteHash // set only for an invite
 }
 
-func knowledgePrefix(account UID, kind CredentialKind) uint64 {
+func credentialKeyPrefix(account UID, kind CredentialKind) uint64 {
 	return uint64(account)<<4 | uint64(kind)
 }
 
-func (c credential) key() rowKey { return rowKey{knowledgePrefix(c.account, c.kind), c.id} }
+func (c credential) key() rowKey { return rowKey{credentialKeyPrefix(c.account, c.kind), c.id} }
 
 func (a *account) credential(kind CredentialKind, id uint64) credential {
 	return credential{kind: kind, account: a.uid, id: id, holder: a.uid}
@@ -71,12 +72,13 @@ func (it *scheduledItem) credential() credential {
 	return credential{kind: ScheduledCredential, account: it.account, id: uint64(it.ID), holder: it.account}
 }
 
-// partsOf lists the credentials that are part of an account, except its devices.
-func (rv *Revocations) partsOf(a *account) (list []credential) {
+// accountCredentials lists an account's own credentials other than devices: its passkeys, email address and scheduled
+// messages.
+func (rv *Revocations) accountCredentials(a *account) (list []credential) {
 	for _, k := range a.factors().passkeys {
 		list = append(list, a.credential(PasskeyCredential, k.id))
 	}
-	if rv.s.mail.addedAddress(a) != "" {
+	if rv.s.mail.userAddedAddress(a) != "" {
 		list = append(list, a.credential(AddressCredential, addressID))
 	}
 	for _, it := range rv.s.schedules.agenda(a.uid).items {
@@ -87,8 +89,9 @@ func (rv *Revocations) partsOf(a *account) (list []credential) {
 	return list
 }
 
-// transferable lists the credentials that any account may know.
-func (rv *Revocations) transferable() (list []credential) {
+// transferableCredentials lists the credentials that can be passed between users: bot and webhook tokens, invites and
+// reset links.
+func (rv *Revocations) transferableCredentials() (list []credential) {
 	for p := range rv.s.bots.each {
 		if p.hasToken() {
 			list = append(list, p.credential())
@@ -106,7 +109,7 @@ func (rv *Revocations) transferable() (list []credential) {
 // beginEntry runs before each entry's command.
 func (rv *Revocations) beginEntry(at Stamp, out *Outcome) {
 	rv.now = at.Time
-	if len(rv.doubts) > 0 {
+	if len(rv.unconfirmedUsers) > 0 {
 		x := execution{at: at, out: out}
 		rv.expireDoubts(x)
 		out.Overdue = rv.takeStops(x)
@@ -116,19 +119,19 @@ func (rv *Revocations) beginEntry(at Stamp, out *Outcome) {
 // setTime sets the time for changes that are made outside a log entry.
 func (rv *Revocations) setTime(at Stamp) { rv.now = at.Time }
 
-// finishEntry runs after each entry's command. Decisions that depend on membership wait until here, so that they don't
-// depend on the order in which a command adds and removes members.
+// finishEntry runs after each log entry's command. Revocations that depend on room membership are deferred until here,
+// so that they don't depend on the order in which a command adds and removes members.
 func (rv *Revocations) finishEntry(x execution) {
-	for _, r := range rv.roomLosses {
+	for _, r := range rv.pendingRoomRevocations {
 		if r.account.isLiving() && !r.room.isDeleted() && !r.room.readableBy(r.account) {
 			rv.revoke(x, r)
 		}
 	}
-	rv.roomLosses = nil
-	if len(rv.watched) > 0 {
+	rv.pendingRoomRevocations = nil
+	if len(rv.watchedBots) > 0 {
 		rv.checkWatchedBots(x)
 	}
-	if len(rv.stops) > 0 {
+	if len(rv.stopped) > 0 {
 		x.out.Stopped = rv.takeStops(x)
 	}
 }

@@ -9,8 +9,9 @@ import (
 )
 
 // An email address can reset the password, and a passkey signs in without it, so a thief who adds either keeps access
-// after the password has changed. At feature level 13, the state records which device last proved that it has
-// each of them, and a revocation keeps those of the calling device. Level 14 moves these records to revocation_knowers.go.
+// after the password has changed. At feature level 13, the state records which device last added or used each of them,
+// and a password change keeps only those of the calling device. Level 14 replaces these records with those in
+// revocation_revocation_knowers.go.
 
 // credentialDevice is the device that confirmed an account's email address, or that last added or used one of its
 // passkeys. The device may have signed out since.
@@ -20,7 +21,7 @@ type credentialDevice struct {
 	device     DeviceID
 }
 
-// addressID stands for the email address where a passkey would have its ID.
+// addressID is the value of credentialDevice.credential that means the account's email address.
 const addressID = 0
 
 func (rv *Revocations) recordCredentialDevice(x execution, a *account, credential uint64) {
@@ -33,19 +34,20 @@ func (rv *Revocations) forgetCredentialDevice(a *account, credential uint64) {
 	removeRow(rv.s, &rv.credentialDevices, rowKey{uint64(a.uid), credential})
 }
 
-// deviceOfCredential returns zero if the device is unknown.
-func (rv *Revocations) deviceOfCredential(a *account, credential uint64) DeviceID {
+// deviceThatProvedCredential returns the device that last added or used a passkey or email address, or zero if it is
+// unknown.
+func (rv *Revocations) deviceThatProvedCredential(a *account, credential uint64) DeviceID {
 	known, _ := findRow(rv.credentialDevices, rowKey{uint64(a.uid), credential})
 	return known.device
 }
 
 func (rv *Revocations) isCallersCredential(x execution, a *account, credential uint64) bool {
-	return x.by() == a.uid && rv.deviceOfCredential(a, credential) == x.id
+	return x.callerUID() == a.uid && rv.deviceThatProvedCredential(a, credential) == x.id
 }
 
-// revokeForeignPasskeys removes the passkeys of other devices when an account's password changes. The account still
-// requires 2FA, so that setting a password is no way around it.
-func (rv *Revocations) revokeForeignPasskeys(x execution, a *account, keep Keep) {
+// revokePasskeysOfOtherDevices removes the passkeys that the calling device did not add or last use, when an account's
+// password changes. The account still requires 2FA afterwards, so that setting a password cannot bypass it.
+func (rv *Revocations) revokePasskeysOfOtherDevices(x execution, a *account, keep Keep) {
 	if keep&KeepCreated != 0 {
 		return
 	}

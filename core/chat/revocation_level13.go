@@ -7,8 +7,8 @@ import (
 )
 
 // This file has the revocation rules of feature level 13, which Apply needs for that level's entries. They don't know
-// which device created what, so a revocation covers everything that the account holds. revocation_credential_device.go has the
-// exception for passkeys and email addresses. These rules are released, and must not change.
+// which device created what, so a revocation covers everything that the account holds. revocation_credential_device.go
+// has the exception for passkeys and email addresses. These rules are released, and must not change.
 
 // revokeAtLevel13 applies a revocation. Some commands also call endSharedInvites and handOverPrograms.
 func (rv *Revocations) revokeAtLevel13(x execution, r revocation) {
@@ -18,10 +18,10 @@ func (rv *Revocations) revokeAtLevel13(x execution, r revocation) {
 	case OnNewPassword:
 		rv.revokeCreated(x, a, r.keep)
 		if a.hash != noPassword { // Unlink keeps passkeys
-			rv.revokeForeignPasskeys(x, a, r.keep)
+			rv.revokePasskeysOfOtherDevices(x, a, r.keep)
 		}
 	case OnReset:
-		rv.revokeForeignPasskeys(x, a, 0)
+		rv.revokePasskeysOfOtherDevices(x, a, 0)
 	case OnRoomLoss:
 		rv.pauseWhere(x, PausedByDeparture,
 			func(p *program) bool { return r.room.private && r.room.hasHook(p) && p.isHeldBy(a) })
@@ -43,7 +43,7 @@ func (rv *Revocations) revokeAtLevel13(x execution, r revocation) {
 func (r *revocation) isTakenAtLevel13(s *State, st step) bool {
 	switch st.kind {
 	case PasskeyCredential, AddressCredential:
-		isCallers := r.trusted != DeviceID{} && s.revocations.deviceOfCredential(r.account, st.id) == r.trusted
+		isCallers := r.trusted != DeviceID{} && s.revocations.deviceThatProvedCredential(r.account, st.id) == r.trusted
 		return !isCallers && (st.kind == AddressCredential || r.event != OnSignOut)
 	case BotCredential:
 		return r.event != OnDemotion || s.byUID(UID(st.id)).admin
@@ -63,7 +63,7 @@ func (rv *Revocations) revokeCreated(x execution, a *account, keep Keep) {
 		s.auth.endResets(a, false)
 	}
 	if keep&KeepAddress == 0 {
-		s.mail.revokeForeignAddress(x, a)
+		s.mail.revokeAddressFromOtherDevice(x, a)
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// A bot or webhook is paused when the access of someone who knows its token ends (see revocation_plan.go). The token then neither
-// reads nor writes, but it stays valid, so that one command restores a team's alerts if the token is known to be safe.
-// pauseReasons records why, and revocation_stops.go tells those who can act.
+// A bot or webhook is paused when the access of someone who knows its token ends (see revocation_plan.go). The token
+// then neither reads nor writes, but it stays valid, so that one command restores a team's alerts if the token is known
+// to be safe. pauseReasons records why, and revocation_stops.go tells those who can act.
 
 // Paused means that the bot or webhook is paused, because the access of someone who knew its token has ended.
 // Rejected: replace the token with `parley bot token NAME` or `parley hook take ROOM NAME --new-url`. If it is safe, keep it with
@@ -199,7 +199,7 @@ func (p *pause) fields(v *codec.Visitor) {
 }
 
 func (rv *Revocations) reasonsOf(p *program) []pause {
-	if v, found := findRow(rv.reasons, rowKey{uint64(p.account.uid)}); found {
+	if v, found := findRow(rv.pauseReasons, rowKey{uint64(p.account.uid)}); found {
 		return v.list()
 	}
 	if cause := rv.pauseOf(p.account.uid); cause != 0 {
@@ -236,12 +236,12 @@ func (rv *Revocations) setReasons(p *program, list []pause) {
 	uid := p.account.uid
 	if len(list) == 0 {
 		removeRow(s, &rv.pauses, rowKey{uint64(uid)})
-		removeRow(s, &rv.reasons, rowKey{uint64(uid)})
+		removeRow(s, &rv.pauseReasons, rowKey{uint64(uid)})
 		return
 	}
 	shown := max(0, slices.IndexFunc(list, func(why pause) bool { return revocationTable[why.event].reason != PausedBySuspension }))
 	putRow(s, &rv.pauses, pausedProgram{uid, revocationTable[list[shown].event].reason})
-	putRow(s, &rv.reasons, pauseReasons{uid, encodePauses(list)})
+	putRow(s, &rv.pauseReasons, pauseReasons{uid, encodePauses(list)})
 }
 
 // pause adds a reason to a bot or webhook.
@@ -256,8 +256,8 @@ func (rv *Revocations) pause(x execution, p *program, why pause) {
 		return
 	}
 	a := p.account
-	if b := s.bots.record(a.uid); b.refusal.Error == PausedRefusal { // that was during an earlier pause
-		b.refusal = BotRefusal{}
+	if b := s.bots.record(a.uid); b.lastError.Error == PausedRefusal { // that was during an earlier pause
+		b.lastError = BotRefusal{}
 		s.bots.putRecord(b)
 	}
 	for _, d := range a.devices {
@@ -305,8 +305,8 @@ func (rv *Revocations) resume(x execution, p *program) {
 	}
 	rv.dropReasons(p, func(pause) bool { return true })
 	rv.unwatch(p)
-	if x.by() == p.responsible { // an intruder could otherwise resume what another stolen device knew
-		rv.addCaller(x, p.credential())
+	if x.callerUID() == p.responsible { // an intruder could otherwise resume what another stolen device knew
+		rv.addCallerAsKnower(x, p.credential())
 	}
 }
 
@@ -339,9 +339,9 @@ func (rv *Revocations) tokenEnded(p *program, old knower) {
 	rv.setReasons(p, nil)
 	rv.unwatch(p)
 	if c := p.credential(); c.kind == BotCredential {
-		rv.bequeath(old, c)
+		rv.passKnowledgeToApprovers(old, c)
 	} else {
-		rv.forget(c)
+		rv.deleteKnowers(c)
 	}
 }
 
@@ -359,7 +359,7 @@ var pauseReasonsTable = &row.Table{
 
 // Deleting a bot needs no work here, because setToken deletes the row.
 var pauseReasonsState = unownedRowSetTable(pauseReasonsTable, Level14,
-	func(s *State) *rowSet[pauseReasons] { return &s.revocations.reasons },
+	func(s *State) *rowSet[pauseReasons] { return &s.revocations.pauseReasons },
 	validatingDecoder(func(s *State, v pauseReasons) bool {
 		return s.revocations.pauseOf(v.program) != 0 && v.isWellFormed()
 	})).onRestore(restoresTokens)
@@ -369,15 +369,15 @@ var pauseReasonsState = unownedRowSetTable(pauseReasonsTable, Level14,
 func (rv *Revocations) takeOver(x execution, p *program, hash InviteHash) {
 	knowers := rv.knowersOf(p.credential())
 	if knowers == nil {
-		knowers = rv.devicesSoFar(rv.s.byUID(p.responsible))
+		knowers = rv.pastAndCurrentDevices(rv.s.byUID(p.responsible))
 	}
-	rv.s.bots.setResponsibleUser(p, x.by())
+	rv.s.bots.setResponsibleUser(p, x.callerUID())
 	rv.resume(x, p)
 	if hash != (InviteHash{}) && hash != p.hash {
 		rv.s.bots.setToken(p, hash)
 		knowers = nil
 	}
-	rv.setKnowers(p.credential(), append(knowers, rv.callerAs(x, x.by())...)...)
+	rv.setKnowers(p.credential(), append(knowers, rv.callerAsKnower(x, x.callerUID())...)...)
 }
 
 // Only administrators receive bot tokens, and they may read whatever a bot reads. Someone who loses that role still
@@ -399,25 +399,25 @@ func readsMore(bot, a *account) bool {
 
 func (rv *Revocations) checkWatchedBots(x execution) {
 	s := rv.s
-	for _, w := range slices.Clone(rv.watched) {
+	for _, w := range slices.Clone(rv.watchedBots) {
 		bot := s.bots.find(w.bot)
 		a := s.byUID(w.knower)
 		if a.isLiving() && !a.admin && !readsMore(bot.account, a) {
 			continue
 		}
-		removeRow(s, &rv.watched, w.key())
+		removeRow(s, &rv.watchedBots, w.key())
 		if a.isLiving() && !a.admin {
 			p := planner{Revocations: rv, revocation: &revocation{event: OnDemotion, account: a},
-				rule: &revocationTable[OnDemotion], shared: rv.transferable()}
+				rule: &revocationTable[OnDemotion], shared: rv.transferableCredentials()}
 			p.decide(bot.credential(), 0)
 			rv.carryOut(x, *p.revocation)
 		}
 	}
 }
 
-func (rv *Revocations) unwatch(p *program) { removeRowsOf(rv.s, &rv.watched, p.account) }
+func (rv *Revocations) unwatch(p *program) { removeRowsOf(rv.s, &rv.watchedBots, p.account) }
 
-func (rv *Revocations) watch(w watchedBot) { putRow(rv.s, &rv.watched, w) }
+func (rv *Revocations) watch(w watchedBot) { putRow(rv.s, &rv.watchedBots, w) }
 
 // watchEarlier runs when feature level 14 is enabled. That must stop nothing, so the administrators are only told about
 // a working bot that already reads more than its holder. A paused one must not start again when its holder is resumed.
@@ -427,7 +427,7 @@ func (rv *Revocations) watchEarlier(p *program) {
 	switch {
 	case !isBot || !holder.isLiving() || holder.admin || holder.program:
 	case !readsMore(p.account, holder):
-		putRow(rv.s, &rv.watched, watchedBot{p.account.uid, holder.uid})
+		putRow(rv.s, &rv.watchedBots, watchedBot{p.account.uid, holder.uid})
 	case rv.isPaused(p.account):
 		rv.pause(execution{}, p, pause{OnDemotion, holder.uid, p.account.uid})
 	default:
@@ -447,6 +447,6 @@ var watchedBotTable = &row.Table{Name: "watched_bot", Key: 2, Hot: true, Later: 
 
 // The entry that deletes a knower deletes its rows, in checkWatchedBots.
 var watchedBotState = rowSetTableSince(watchedBotTable, Level14,
-	func(s *State) *rowSet[watchedBot] { return &s.revocations.watched },
+	func(s *State) *rowSet[watchedBot] { return &s.revocations.watchedBots },
 	validatingDecoder(func(s *State, v watchedBot) bool { return s.bots.HasToken(v.bot) && s.byUID(v.knower) != nil }),
 ).onRestore(restoresWatches)

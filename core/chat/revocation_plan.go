@@ -11,8 +11,8 @@ import (
 // bot, or added an email address. The same is true of a colleague who leaves.
 //
 // A command that ends access therefore describes whom it distrusts in a revocation. This file finds what that party
-// knows (revocation_knowers.go), and stops it as revocationTable says. Whatever was created with a stopped bot token stops with it.
-// Whoever knows that a change is routine opts out with Keep.
+// knows (revocation_knowers.go), and stops it as revocationTable says. Whatever was created with a stopped bot token
+// stops with it. Whoever knows that a change is routine opts out with Keep.
 //
 // These rules depend on the state's level instead of the entry's. An entry from before a raise can be applied after
 // it, and what that entry failed to revoke would never be revoked.
@@ -111,16 +111,16 @@ func (rv *Revocations) planIfNeeded(r revocation) revocation {
 
 // plan decides what a revocation does, and changes nothing.
 func (rv *Revocations) plan(r *revocation) {
-	p := planner{Revocations: rv, revocation: r, rule: &revocationTable[r.event], shared: rv.transferable()}
+	p := planner{Revocations: rv, revocation: r, rule: &revocationTable[r.event], shared: rv.transferableCredentials()}
 	if r.devices != nil {
 		p.followDevices()
 	}
-	for _, c := range append(rv.partsOf(r.account), p.shared...) {
+	for _, c := range append(rv.accountCredentials(r.account), p.shared...) {
 		if p.isKnown(c) {
 			p.decide(c, 0)
 		}
 	}
-	p.listAccounts()
+	p.listAccountsToReview()
 }
 
 type planner struct {
@@ -141,7 +141,7 @@ func (p *planner) followDevices() {
 	for i := 0; i < len(p.devices) && !p.keeps(DeviceCredential); i++ {
 		isBehind := func(k knower) bool { return k.device == p.devices[i] }
 		for _, d := range p.account.devices {
-			c := p.ofDevice(d)
+			c := p.deviceCredential(d)
 			if d.id != p.trusted && !slices.Contains(p.devices, d.id) && slices.ContainsFunc(p.knowersOf(c), isBehind) {
 				p.devices = append(p.devices, d.id)
 				p.steps = append(p.steps, step{credential: c, verdict: p.rule.verdicts[DeviceCredential]})
@@ -149,8 +149,8 @@ func (p *planner) followDevices() {
 		}
 	}
 	for _, id := range slices.Clone(p.devices) {
-		for _, k := range p.knowersOf(p.ofDevice(p.s.devices[id])) {
-			if k.isApprover && !p.isCurrent(k) {
+		for _, k := range p.knowersOf(p.deviceCredential(p.s.devices[id])) {
+			if k.isApprover && !p.isActiveKnower(k) {
 				p.devices = append(p.devices, k.device)
 			}
 		}
@@ -163,7 +163,7 @@ func (p *planner) isKnown(c credential) bool {
 	case c.holder == p.account.uid && (p.rule.isAccountWide || p.isKnownToAllDevices(c)):
 		return true
 	case c.kind == InviteCredential && p.rule.isAccountWide && !p.sparesOthersInvites:
-		if p.s.invites.mayKnow(p.account, p.s.invites.byHash(c.hash)) {
+		if p.s.invites.mayBeKnownTo(p.account, p.s.invites.byHash(c.hash)) {
 			return true
 		}
 	}
@@ -174,7 +174,7 @@ func (p *planner) isKnown(c credential) bool {
 // record or gets passed around.
 func (rv *Revocations) isKnownToAllDevices(c credential) bool {
 	return rv.knowersOf(c) == nil ||
-		(c.kind == InviteCredential && rv.s.invites.isForSeveral(rv.s.invites.byHash(c.hash)))
+		(c.kind == InviteCredential && rv.s.invites.isShared(rv.s.invites.byHash(c.hash)))
 }
 
 func (r *revocation) distrusts(k knower) bool {
@@ -267,14 +267,14 @@ func (rv *Revocations) carryOut(x execution, r revocation) {
 	for _, st := range r.steps {
 		switch {
 		case !rv.exists(st.credential):
-		case st.verdict == optedOut && x.by() == r.account.uid:
-			rv.addCaller(x, st.credential) // an intruder could otherwise keep what another stolen device knew
+		case st.verdict == optedOut && x.callerUID() == r.account.uid:
+			rv.addCallerAsKnower(x, st.credential) // an intruder could otherwise keep what another stolen device knew
 		case st.verdict == optedOut && r.event == OnSuspension && rv.pauseOf(UID(st.id)) != 0:
 			rv.noteProgram(rv.s.bots.find(UID(st.id)), StopPaused, true) // a retry names it again
 		case st.verdict == listed:
 			rv.note(rv.describe(st, &r))
 		case st.verdict == continues && st.kind == BotCredential && r.event == OnDemotion:
-			putRow(rv.s, &rv.watched, watchedBot{UID(st.id), r.account.uid})
+			putRow(rv.s, &rv.watchedBots, watchedBot{UID(st.id), r.account.uid})
 		case st.verdict == paused, st.verdict == revoked, st.verdict == narrowed:
 			isHolding = rv.stop(x, &r, st) || isHolding
 		}
@@ -306,7 +306,7 @@ func (rv *Revocations) stop(x execution, r *revocation, st step) bool {
 	case st.kind == DeviceCredential:
 		rv.note(rv.describe(st, r))
 		x.out.Result.Discarded += bit(!s.fenced(s.devices[st.device]))
-		s.endDevice(x.at, s.devices[st.device], x.signOutActor(a), x.out)
+		s.endDevice(x.at, s.devices[st.device], x.describeSignOutActor(a), x.out)
 	case st.kind == PasskeyCredential:
 		rv.revokePasskey(a, a.factors().passkey(st.id))
 	case st.kind == AddressCredential:
@@ -349,6 +349,6 @@ func (rv *Revocations) noteRoomLoss(x execution, a *account, room *room, isForce
 	case rv.s.level < LevelRevocationTable:
 		rv.carryOut(x, r)
 	case room.key != WarningRoom && (room.private || a.isGuest()): // access to WarningRoom ends with a demotion
-		rv.roomLosses = append(rv.roomLosses, r)
+		rv.pendingRoomRevocations = append(rv.pendingRoomRevocations, r)
 	}
 }

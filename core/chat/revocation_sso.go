@@ -26,19 +26,19 @@ func (rv *Revocations) doubt(x execution, a *account, since int64, kept kindSet)
 
 func (rv *Revocations) startDoubt(a *account, since int64) {
 	if rv.s.level >= LevelRevocationTable {
-		putRow(rv.s, &rv.doubts, ssoDoubt{a.uid, since})
+		putRow(rv.s, &rv.unconfirmedUsers, ssoDoubt{a.uid, since})
 	}
 }
 
 // endDoubt is called when a user has signed in with SSO.
 func (rv *Revocations) endDoubt(a *account) {
-	removeRowsOf(rv.s, &rv.doubts, a)
+	removeRowsOf(rv.s, &rv.unconfirmedUsers, a)
 	rv.lift(a, OnSSODoubt, OnSSOOverdue)
 }
 
 // depart carries out the revocation for a user who has certainly left, and returns its steps.
 func (rv *Revocations) depart(x execution, r revocation) []step {
-	removeRowsOf(rv.s, &rv.doubts, r.account)
+	removeRowsOf(rv.s, &rv.unconfirmedUsers, r.account)
 	r = rv.planIfNeeded(r)
 	rv.carryOut(x, r)
 	return r.steps
@@ -47,12 +47,12 @@ func (rv *Revocations) depart(x execution, r revocation) []step {
 // expireDoubts runs before every command, so no webhook posts after its time is up.
 func (rv *Revocations) expireDoubts(x execution) {
 	s := rv.s
-	for i := len(rv.doubts) - 1; i >= 0; i-- {
-		d := rv.doubts[i]
+	for i := len(rv.unconfirmedUsers) - 1; i >= 0; i-- {
+		d := rv.unconfirmedUsers[i]
 		if x.at.Time-d.since < s.settings.UnconfirmedNs() {
 			continue
 		}
-		removeRow(s, &rv.doubts, d.key())
+		removeRow(s, &rv.unconfirmedUsers, d.key())
 		if link, _ := s.sso.storedLink(d.account); link.removed {
 			rv.revoke(x, revocation{event: OnSSOOverdue, account: s.byUID(d.account), sparesOthersInvites: true})
 		}
@@ -62,7 +62,7 @@ func (rv *Revocations) expireDoubts(x execution) {
 // describeSparedHooks returns the sentence of a warning that names the webhooks that this entry has spared, or "".
 func (rv *Revocations) describeSparedHooks(a *account) string {
 	var names []string
-	for _, stop := range rv.stops {
+	for _, stop := range rv.stopped {
 		if stop.Kind == HookCredential && stop.State == StopContinues {
 			names = append(names, stop.Name+" in "+stop.Room)
 		}
@@ -88,5 +88,5 @@ func (v ssoDoubt) row() row.Row { return rowOf(ssoDoubtTable, &v) }
 var ssoDoubtTable = &row.Table{Name: "provider_doubt", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(ssoDoubt))}
 
 var ssoDoubtState = rowSetTableSince(ssoDoubtTable, Level14,
-	func(s *State) *rowSet[ssoDoubt] { return &s.revocations.doubts },
+	func(s *State) *rowSet[ssoDoubt] { return &s.revocations.unconfirmedUsers },
 	validatingDecoder(func(_ *State, v ssoDoubt) bool { return v.since >= 0 })).onRestore(restoresPasswords)

@@ -61,7 +61,7 @@ const MaxListedStops = 500
 
 // note adds to the current entry's list. A credential appears once, with its latest state.
 func (rv *Revocations) note(stop Stop) {
-	list := rv.stops
+	list := rv.stopped
 	for i := len(list) - 1; i >= 0 && (stop.Kind != ScheduledCredential || stop.Again); i-- {
 		old := list[i]
 		isSameSecret := old.Device == stop.Device && old.Invite.Hash == stop.Invite.Hash
@@ -72,7 +72,7 @@ func (rv *Revocations) note(stop Stop) {
 			return
 		}
 	}
-	rv.stops = append(list, stop)
+	rv.stopped = append(list, stop)
 }
 
 // noteRevokedReset records that a reset link is being revoked, unless it has already expired.
@@ -90,8 +90,8 @@ func (rv *Revocations) noteProgram(p *program, state StopState, again bool) {
 
 // takeStops announces the stops that have been noted, and returns them.
 func (rv *Revocations) takeStops(x execution) []Stop {
-	list := rv.stops
-	rv.stops = nil
+	list := rv.stopped
+	rv.stopped = nil
 	if rv.s.level >= levelPauseNotices {
 		rv.announce(x, list)
 	}
@@ -143,7 +143,7 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		stop.ID = st.id
 		stop.Name = r.account.factors().passkey(st.id).Name
 	case AddressCredential:
-		stop.Name = s.mail.addedAddress(r.account)
+		stop.Name = s.mail.userAddedAddress(r.account)
 	case BotCredential, HookCredential:
 		cause := rv.pauseOf(UID(st.id))
 		if cause != 0 && state == StopContinues {
@@ -306,7 +306,7 @@ func (rv *Revocations) announce(x execution, stops []Stop) {
 			passkeyOwner = s.byUID(stop.Account)
 		}
 		if stop.State == StopResumed {
-			to = slices.DeleteFunc(slices.Clone(to), func(a *account) bool { return a.uid == x.by() })
+			to = slices.DeleteFunc(slices.Clone(to), func(a *account) bool { return a.uid == x.callerUID() })
 		}
 		if len(to) > 0 {
 			s.schedules.queueNotice(to, stop.notice())
@@ -342,7 +342,7 @@ func (rv *Revocations) replacersOf(x execution, stop Stop, admins []*account) []
 	if inviter := rv.s.byUID(stop.Account); inviter.isLiving() && rv.s.admin.isActive(inviter) {
 		to = []*account{inviter}
 	}
-	if slices.ContainsFunc(to, func(a *account) bool { return a.uid == x.by() }) {
+	if slices.ContainsFunc(to, func(a *account) bool { return a.uid == x.callerUID() }) {
 		return nil
 	}
 	return to
@@ -355,7 +355,7 @@ func (stop Stop) subject() string {
 	case HookCredential:
 		return "The webhook " + stop.Name + " in " + stop.Room
 	default:
-		people := countOf(int64(v.Uses), roleName(v.Admins == v.Uses, v.Guests))
+		people := formatCount(int64(v.Uses), roleName(v.Admins == v.Uses, v.Guests))
 		rooms := strings.ReplaceAll(v.Rooms, ",", ", ")
 		return strings.TrimSuffix(fmt.Sprintf("The invite %s for %s in %s", v.Hash.ID(), people, rooms), " in ")
 	}
@@ -397,8 +397,8 @@ func passkeyNotice(a *account, names []string) string {
 
 // noteRefused records that a device of a paused bot was refused. It does nothing below feature level 14.
 func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
-	if b := rv.s.bots.record(bot.uid); rv.s.level >= levelPauseNotices && b.refusal.Error != PausedRefusal {
-		b.refusal = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
+	if b := rv.s.bots.record(bot.uid); rv.s.level >= levelPauseNotices && b.lastError.Error != PausedRefusal {
+		b.lastError = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
 		rv.s.bots.putRecord(b)
 	}
 }
@@ -406,7 +406,7 @@ func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
 // announceRefusal tells a paused webhook's stewards about the first post that it has lost.
 func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
 	p := rv.s.bots.find(before.account)
-	isFirst := refusal.Error == PausedRefusal && before.refusal.Error != PausedRefusal
+	isFirst := refusal.Error == PausedRefusal && before.lastError.Error != PausedRefusal
 	if isFirst && p.isHook() && rv.isPaused(p.account) && rv.s.level >= levelPauseNotices {
 		rv.s.schedules.queueNotice(rv.stewardsOf(p),
 			rv.describeProgram(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
@@ -424,7 +424,7 @@ func (rv *Revocations) RefusedPrograms() (list []Stop) {
 	s := rv.s
 	for _, stopped := range rv.pauses {
 		p := s.bots.find(stopped.account)
-		last := s.bots.record(stopped.account).refusal
+		last := s.bots.record(stopped.account).lastError
 		// Below level 14, a new pause doesn't clear the refusals of an earlier one.
 		isCurrent := last.Error == PausedRefusal && (s.level >= levelPauseNotices || last.Date >= p.lastDate)
 		if isCurrent && !(p.isHook() && s.rooms.byID(p.room).archived) {

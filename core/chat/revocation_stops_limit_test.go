@@ -22,12 +22,12 @@ func TestOnlyTheNewestAdmittedAccountsAreListed(t *testing.T) {
 	w := withLeaver(t, Level14)
 	w.operated(Set{"login-policy", "multi"}, OK)
 	w.login(dev("thief"), "lea")
-	w.must(dev("thief"), CreateInvite{Hash: InviteHash{40}, Uses: maxListedAccounts + 1, LifeNs: dayNs})
-	for i := range maxListedAccounts + 1 {
+	w.must(dev("thief"), CreateInvite{Hash: InviteHash{40}, Uses: maxAccountsToReview + 1, LifeNs: dayNs})
+	for i := range maxAccountsToReview + 1 {
 		equal(t, "joining", w.join(fmt.Sprint("user", i), InviteHash{40}), OK)
 	}
 	w.must(dev("lea"), EndDevices{Device: dev("thief")})
 	listed := slices.DeleteFunc(w.out.Stopped, func(stop Stop) bool { return stop.Kind != AccountCredential })
-	equal(t, "listed", len(listed), maxListedAccounts)
+	equal(t, "listed", len(listed), maxAccountsToReview)
 	equal(t, "the last one", listed[len(listed)-1].Name, "user1")
 }

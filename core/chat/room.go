@@ -55,7 +55,8 @@ type membership struct {
 	// recorded, for example for a room's creator, for #general at sign-up, and below feature level Teams.
 	by UID
 	readMark
-	// onlyNoticesRead is set while only membership notices have moved the read marker of an added member (room_notices.go).
+	// onlyNoticesRead is set while only membership notices have moved the read marker of an added member
+	// (room_notices.go).
 	onlyNoticesRead bool
 }
 
@@ -70,7 +71,7 @@ type RoomSet struct {
 	tallies     map[UID]tally // never iterated, so map order cannot affect determinism
 }
 
-// Rooms Rooms returns the rooms and group DMs.
+// Rooms returns the rooms and group DMs.
 func (s *State) Rooms() *RoomSet { return &s.rooms }
 
 func compareRoomKey(r *room, key string) int       { return strings.Compare(r.key, key) }
@@ -127,8 +128,8 @@ func (rs *RoomSet) removeHidden(r *room) {
 	rs.touch(r)
 }
 
-// anyEdited reports whether any room has an edited message.
-func (rs *RoomSet) anyEdited() bool {
+// hasEditedMessages reports whether any room has an edited message.
+func (rs *RoomSet) hasEditedMessages() bool {
 	return slices.ContainsFunc(rs.all, func(r *room) bool { return r.thread.edited })
 }
 
@@ -159,7 +160,7 @@ func (rs *RoomSet) isManager(a *account, r *room) bool {
 	if r.ownedBy(a) {
 		return true
 	}
-	return a.admin && !r.isGroup() && !r.importing && !rs.hasOwner(r)
+	return a.admin && !r.isGroupDM() && !r.importing && !rs.hasOwner(r)
 }
 
 func (rs *RoomSet) hasOwner(r *room) bool { return slices.ContainsFunc(r.members, rs.countsAsOwner) }
@@ -289,7 +290,7 @@ func (rs *RoomSet) change(at Stamp, caller *account, c ChangeRoom, out *Outcome)
 		}
 	case LeaveRoom, RemoveMember:
 		if user != caller {
-			s.invites.dropRoomFromShared(m)
+			s.invites.dropRoomFromKnownInvites(m)
 		}
 		s.emitLeft(at, m, user != caller, out)
 		rs.leave(at, m, out)
@@ -328,13 +329,13 @@ func (rs *RoomSet) refuseChange(at Stamp, r *room, caller, user *account, c Chan
 	switch {
 	case !manages && !r.readableBy(caller):
 		return NoSuchRoom
-	case r.isGroup() && !r.archived, c.Op == InviteMember && caller.isGuest():
+	case r.isGroupDM() && !r.archived, c.Op == InviteMember && caller.isGuest():
 		return NotAllowed
 	case user == nil:
 		return NoSuchUser
 	case !manages && c.Op != JoinRoom && r.member(caller) == nil, !joins && c.Op.namesUser() && r.member(user) == nil:
 		return NotMember
-	case c.Op == RemoveMember && r.member(user).isGuestOf(caller, at.Level):
+	case c.Op == RemoveMember && r.member(user).isGuestInvitedBy(caller, at.Level):
 	case !manages && c.Op.needsManager():
 		return NotAllowed
 	case c.Op == SetTopic:
@@ -479,12 +480,12 @@ func (rs *RoomSet) endMembership(at Stamp, m *membership, out *Outcome) {
 	s.touchMark(a, r.thread.id)
 	rs.clearOnlyNoticesRead(m)
 	rs.recordMemberLeft(at, m)
-	s.notifications.stopNotifying(a, r.thread.id, out)
+	s.notifications.clearNotifications(a, r.thread.id, out)
 	s.closeMentionSource(at, a, r.thread.id)
 }
 
 func (rs *RoomSet) archiveIfAbandoned(r *room) {
-	if r.private && !r.archived && (len(r.members) == 0 || r.isGroup()) { // nobody could join it again
+	if r.private && !r.archived && (len(r.members) == 0 || r.isGroupDM()) { // nobody could join it again
 		rs.archive(r)
 	}
 }

@@ -30,7 +30,7 @@ const MaxShownOwners = 5
 // conversations.
 func (rs *RoomSet) Overviews(after ConversationID, limit int) (list []RoomOverview, more bool) {
 	for _, r := range sortedAfter(rs.all, after, compareRoomID) {
-		if r.isGroup() || r.isDeleted() {
+		if r.isGroupDM() || r.isDeleted() {
 			continue
 		}
 		if len(list) == limit {
@@ -41,7 +41,7 @@ func (rs *RoomSet) Overviews(after ConversationID, limit int) (list []RoomOvervi
 	return list, false
 }
 
-// overview summarises a room for administrators. The list of owners leaves out the account "but", which may be nil.
+// overview summarises a room for administrators. The list of owners omits the given account, which may be nil.
 func (rs *RoomSet) overview(r *room, but *account) RoomOverview {
 	shown := RoomOverview{ID: r.thread.id, Name: r.name, Members: len(r.members), Private: r.private,
 		Archived: r.archived, RetentionSec: r.retention}
@@ -83,7 +83,7 @@ func (rs *RoomSet) manage(at Stamp, c ManageRoom, out *Outcome) Code {
 		return rs.adopt(at, r, user, out)
 	}
 	switch appoints := c.Owner != ""; {
-	case r == nil || r.isGroup() || (r.archived && appoints):
+	case r == nil || r.isGroupDM() || (r.archived && appoints):
 		return NoSuchRoom
 	case appoints && user == nil:
 		return NoSuchUser
@@ -102,10 +102,10 @@ func (rs *RoomSet) manage(at Stamp, c ManageRoom, out *Outcome) Code {
 	return OK
 }
 
-// isAdoptableBy reports whether r is a private room that has no members or, in case of a retry, that user already owns.
-// Both r and user may be nil.
+// isAdoptableBy reports whether an operator may make user the owner of r. That requires a private room that has no
+// members or, in case of a retry, that user already owns. Both r and user may be nil.
 func (r *room) isAdoptableBy(user *account) bool {
-	if r == nil || !r.private || r.isGroup() {
+	if r == nil || !r.private || r.isGroupDM() {
 		return false
 	}
 	isAbandoned := len(r.members) == 0 && !r.importing && r.key != WarningRoom

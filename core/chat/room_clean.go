@@ -76,14 +76,14 @@ func (c CleanRooms) apply(s *State, x execution) {
 	spares := x.at.Level >= levelCleanupSparesGroups && !c.Spam
 	spared := uint64(0)
 	archived := s.rooms.archiveWhere(uint64(s.sizes.Cleaned), func(r *room) bool {
-		return r.createdBy(bearers) && !(spares && r.isGroup())
+		return r.createdBy(bearers) && !(spares && r.isGroupDM())
 	})
 	var unwanted []*membership
 	for _, r := range s.rooms.all {
 		switch {
 		case len(r.members) == 0 || !r.createdBy(bearers):
 		case spares && r.hasPrivateHistory():
-			spared += bit(r.isOpenGroup() || len(appendUnusedMemberships(nil, r.members, bearers)) > 0)
+			spared += bit(r.isActiveGroupDM() || len(appendUnusedMemberships(nil, r.members, bearers)) > 0)
 		case len(unwanted) < s.sizes.Cleaned && r.archived:
 			unwanted = appendUnusedMemberships(unwanted, r.members, bearers)
 		}
@@ -94,7 +94,7 @@ func (c CleanRooms) apply(s *State, x execution) {
 
 // hasPrivateHistory reports whether a member who leaves the room permanently loses access to messages. The creation
 // notice does not count.
-func (r *room) hasPrivateHistory() bool { return r.isGroup() || (r.private && r.thread.last > 1) }
+func (r *room) hasPrivateHistory() bool { return r.isGroupDM() || (r.private && r.thread.last > 1) }
 
 // LeaveRooms removes the caller from the rooms to which an account invited the caller, except rooms in which the caller
 // has written. Result.Discarded counts them. One command does a bounded amount of work, so repeat it until that is 0.
@@ -129,7 +129,7 @@ func (c LeaveRooms) apply(s *State, x execution) {
 		x.out.Result.Code = NoSuchUser
 	}
 	if all := len(unwanted); x.at.Level >= levelCleanupSparesGroups {
-		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isOpenGroup() })
+		unwanted = slices.DeleteFunc(unwanted, func(m *membership) bool { return m.room.isActiveGroupDM() })
 		x.out.Result.Queued = uint64(all - len(unwanted))
 	}
 	x.out.Result.Discarded = s.rooms.removeMemberships(x, unwanted, s.sizes.Cleaned, false)

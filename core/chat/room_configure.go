@@ -230,7 +230,7 @@ func (c SetRoomOption) fields(v *codec.Visitor) Command {
 
 func (c SetRoomOption) apply(s *State, x execution) {
 	r := s.rooms.find(c.Room)
-	caller := s.byUID(x.by())
+	caller := s.byUID(x.callerUID())
 	if x.out.Result.Code = c.refuse(s, r, caller); x.out.Result.Code != OK {
 		return
 	}
@@ -327,7 +327,7 @@ func (rs *RoomSet) loadOption(v []row.Value) error {
 	key := keyOfValues(v)
 	r := rs.byID(ConversationID(key[0]))
 	o := RoomOption(key[1])
-	takesOptions := r != nil && !r.importing && !r.isGroup()
+	takesOptions := r != nil && !r.importing && !r.isGroupDM()
 	isOption := uint64(o) == key[1] && o.known()
 	if !takesOptions || !isOption || (o == AutoJoin && r.private) {
 		return fmt.Errorf("room %d cannot have the option %d", key[0], key[1])

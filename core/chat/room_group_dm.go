@@ -25,9 +25,9 @@ const BadGroup Code = "E_BAD_GROUP"
 // own name may be omitted.
 func IsGroup(name string) bool { return !IsRoom(name) && strings.IndexByte(name, ',') >= 0 }
 
-func (r *room) isGroup() bool { return IsGroup(r.name) }
+func (r *room) isGroupDM() bool { return IsGroup(r.name) }
 
-func (r *room) isOpenGroup() bool { return r.isGroup() && !r.archived }
+func (r *room) isActiveGroupDM() bool { return r.isGroupDM() && !r.archived }
 
 // resolveGroupDM resolves a comma-separated list of user names as the given account sees them. It returns the accounts,
 // including that one and sorted by name, and their group DM, which is nil if it does not exist yet.
@@ -45,10 +45,10 @@ func (rs *RoomSet) resolveGroupDM(a *account, names string) ([]*account, *room, 
 	if len(people) < MinGroupDMMembers || len(people) > MaxGroupDMMembers {
 		return nil, nil, BadGroup
 	}
-	return people, rs.find(Where{Name: groupName(people)}), OK
+	return people, rs.find(Where{Name: groupDMName(people)}), OK
 }
 
-func groupName(people []*account) string {
+func groupDMName(people []*account) string {
 	names := make([]string, len(people))
 	for i, a := range people {
 		names[i] = a.name
@@ -56,16 +56,16 @@ func groupName(people []*account) string {
 	return strings.Join(names, ",")
 }
 
-func validGroupName(name string) bool {
+func validGroupDMName(name string) bool {
 	names := strings.Split(name, ",")
 	return MinGroupDMMembers <= len(names) && len(names) <= MaxGroupDMMembers && !slices.ContainsFunc(names, func(name string) bool {
 		return !validName(name)
 	})
 }
 
-// groupView returns an account's view of the group DM with the listed users. A group without messages yields
+// groupDMView returns an account's view of the group DM with the listed users. A group without messages yields
 // NoSuchMessage, like a direct conversation.
-func (rs *RoomSet) groupView(a *account, names string) (view, Code) {
+func (rs *RoomSet) groupDMView(a *account, names string) (view, Code) {
 	switch _, r, code := rs.resolveGroupDM(a, names); {
 	case code != OK:
 		return view{}, code
@@ -83,7 +83,7 @@ func (rs *RoomSet) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 		return
 	}
 	if r == nil {
-		if out.Result = rs.refuseGroup(at, from, people, &c); out.Result.Code != OK {
+		if out.Result = rs.refuseNewGroupDM(at, from, people, &c); out.Result.Code != OK {
 			return
 		}
 		r = rs.createGroupDM(at, from, people)
@@ -95,9 +95,9 @@ func (rs *RoomSet) sendToGroup(at Stamp, from *account, c Send, out *Outcome) {
 	}
 }
 
-// refuseGroup returns an error result unless the sender may start a group DM with this message. For the room limits,
+// refuseNewGroupDM returns an error result unless the sender may start a group DM with this message. For the room limits,
 // that counts as creating a room and inviting the other members.
-func (rs *RoomSet) refuseGroup(at Stamp, from *account, people []*account, c *Send) Result {
+func (rs *RoomSet) refuseNewGroupDM(at Stamp, from *account, people []*account, c *Send) Result {
 	s := rs.s
 	switch {
 	case c.ToUID != 0:
@@ -128,9 +128,10 @@ func (rs *RoomSet) refuseGroup(at Stamp, from *account, people []*account, c *Se
 }
 
 func (rs *RoomSet) createGroupDM(at Stamp, from *account, people []*account) *room {
-	r := rs.createEmpty(at, groupName(people))
+	r := rs.createEmpty(at, groupDMName(people))
 	r.private = true
-	// All members join before the first message, so the creator cannot be inferred and must be stored in a row.
+	// A room's creator is normally inferred from who joined first. Here all members join together, so the creator must
+	// be stored in a row.
 	r.hasCreatorRow = true
 	rs.setCreator(r, from.uid)
 	rs.s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
@@ -140,13 +141,13 @@ func (rs *RoomSet) createGroupDM(at Stamp, from *account, people []*account) *ro
 	return r
 }
 
-// memberships recovers the room memberships from a corrupt store. It archives group DMs that have lost a member,
+// salvageMemberships recovers the room memberships from a corrupt store. It archives group DMs that have lost a member,
 // because their names would no longer work for that user.
-func (m *mender) memberships(rows []row.Row) {
+func (m *mender) salvageMemberships(rows []row.Row) {
 	for _, r := range rows {
 		_ = m.s.rooms.loadMembership(r.Values) // a membership of a lost room or account is dropped
 	}
 	m.s.rooms.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool {
-		return r.isGroup() && len(r.members) != strings.Count(r.name, ",")+1
+		return r.isGroupDM() && len(r.members) != strings.Count(r.name, ",")+1
 	})
 }

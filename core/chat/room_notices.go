@@ -73,7 +73,7 @@ func (s *State) announcementCost(d *device, cmd Command) int64 {
 func (m *membership) isNewlyAdded() bool {
 	// A private room also has a notice about the join (see postMembershipNotice).
 	isAtStart := m.read <= m.joined+bit(m.room.private)
-	return !m.room.isGroup() && m.inviter() != 0 && (isAtStart || m.onlyNoticesRead)
+	return !m.room.isGroupDM() && m.inviter() != 0 && (isAtStart || m.onlyNoticesRead)
 }
 
 // skipNotice moves a member's read marker past the membership notice that is about to be posted.

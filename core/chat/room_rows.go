@@ -60,7 +60,7 @@ var membershipState = &table{
 	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membershipAt(key) },
 	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadMembership(v) },
 	check:   checkedElsewhere, // validated with their rooms
-	learn:   (*mender).learnMembership, salvage: (*mender).memberships,
+	learn:   (*mender).learnMembership, salvage: (*mender).salvageMemberships,
 	forget:  func(s *State, d deletion) { s.rooms.leaveAll(d.at, d.account, d.out) },
 	restore: restoresMembers,
 }
@@ -192,13 +192,13 @@ func (rs *RoomSet) check() error {
 func (r *room) check() error {
 	t := &r.thread
 	hasValidName := validRoomName(r.name, levelLongRoomNames) || r.name == WarningRoom ||
-		(r.private && validGroupName(r.name))
+		(r.private && validGroupDMName(r.name))
 	switch {
 	case !hasValidName || refuseTopic(r.topic) != OK:
 		return errors.New("bad name or topic")
 	case (t.last == 0) != (t.chain == Chain{}):
 		return fmt.Errorf("last %d, chain %x", t.last, t.chain)
-	case len(r.members) > maxMembersBound:
+	case len(r.members) > maxMembersUpperBound:
 		return fmt.Errorf("%d members", len(r.members))
 	}
 	for i, m := range r.members {

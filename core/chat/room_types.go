@@ -176,7 +176,7 @@ func (rs *RoomSet) ListArchived(uid UID, after ConversationID, limit int) (list 
 
 func (rs *RoomSet) list(a *account, rooms []*room, limit int) (list []Summary, more bool) {
 	for _, r := range rooms {
-		if !r.readableBy(a) || r.isGroup() {
+		if !r.readableBy(a) || r.isGroupDM() {
 			continue
 		}
 		if len(list) == limit {

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// columnVisitor is a visitor for the fields of a stored value, in the order of its table's columns. The same method describes
-// the table, writes a row and reads a row, so the three cannot disagree.
+// columnVisitor is a visitor for the fields of a stored value, in the order of its table's columns. The same method
+// describes the table, writes a row and reads a row, so the three cannot disagree.
 //
 // To store a type, add a method that lists each column once, starting with the key:
 //
@@ -18,17 +18,18 @@ import (
 //	}
 //
 // Then declare the table with Columns: columnsOf(new(report)), write a row with rowOf(reportTable, r), and read one
-// with readRow(values, r). Use validatingDecoder to decode the rows of a rowSet, and rowsWhere to filter rows during salvage.
+// with readRow(values, r). Use validatingDecoder to decode the rows of a rowSet, and rowsWhere to filter rows during
+// salvage.
 //
 // The method must only list columns, without conditions, computation or validation. If a row contains more than the
 // value, such as its owner, wrap both in a struct like storedAlert. Once a table has been released, its columns must
 // never change.
 type columnVisitor struct {
-	pass        columnPass
-	list        []row.Column // the columns collected by the describing pass
-	row         row.Row      // the row that is being written or read
-	position    int          // the index of the next column
-	isMalformed bool         // a value that was read does not fit its array, or a zero column is not zero
+	pass             columnPass
+	describedColumns []row.Column // the columns collected by the describing pass
+	row              row.Row      // the row that is being written or read
+	position         int          // the index of the next column
+	isMalformed      bool         // a value that was read does not fit its array, or a zero column is not zero
 }
 
 type columnPass uint8
@@ -52,7 +53,7 @@ type storedPointer[T any] interface {
 func columnsOf(v storedValue) []row.Column {
 	c := columnVisitor{pass: describingColumns}
 	v.columns(&c)
-	return c.list
+	return c.describedColumns
 }
 
 // rowOf returns v as a row of its table. It must stay small enough to be inlined, because only then do the visitor and v
@@ -85,12 +86,12 @@ func keyOfValues(values []row.Value) (key rowKey) {
 	return key
 }
 
-// validatingDecoder returns a function that decodes a database row for a rowSet. The function also reports whether
-// canStand accepts the decoded value in the given state.
+// validatingDecoder returns a function that decodes a database row for a rowSet, and also reports whether the given
+// check accepts the decoded value in the current state.
 func validatingDecoder[T any, P storedPointer[T]](canStand func(*State, T) bool) func(*State, []row.Value) (T, bool) {
 	return func(s *State, values []row.Value) (T, bool) {
 		var v T
-		readRow(values, P(&v)) // Load detects a wrong array length because the row does not round-trip
+		readRow(values, P(&v)) // Load detects a wrong array length, because the value then encodes to a different row
 		return v, canStand(s, v)
 	}
 }
@@ -107,7 +108,7 @@ func rowsWhere[T any, P storedPointer[T]](rows []row.Row, keep func(T) bool) []r
 // next advances to the next column and returns its value. In the describing pass, the value is a dummy.
 func (c *columnVisitor) next(name string, kind row.Kind) *row.Value {
 	if c.pass == describingColumns {
-		c.list = append(c.list, row.Column{Name: name, Kind: kind})
+		c.describedColumns = append(c.describedColumns, row.Column{Name: name, Kind: kind})
 		return new(row.Value)
 	}
 	if c.pass == writingColumns && c.position == 0 {
@@ -126,8 +127,8 @@ func (c *columnVisitor) number[N ~int | ~int64 | ~uint8 | ~uint32 | ~uint64](nam
 	}
 }
 
-// zero visits the key column of a table that has at most one row.
-func (c *columnVisitor) zero(name string) {
+// singletonKey visits the key column of a table that has at most one row.
+func (c *columnVisitor) singletonKey(name string) {
 	if c.next(name, row.Int).Int != 0 {
 		c.isMalformed = true
 	}

@@ -7,8 +7,8 @@ import (
 	"parley/core/row"
 )
 
-// Most messages have no layout or blocks and mention no user group, so a reader could not tell that such a row was lost. From
-// feature level 11 on, a second table therefore duplicates the keys of those rows. A key without its row
+// Most messages have no layout or buttons and mention no user group, so a reader could not tell that such a row was
+// lost. From feature level 11 on, a second table therefore duplicates the keys of those rows. A key without its row
 // indicates corruption. A row without its key is valid, because it may have been written at an earlier level.
 
 // keyCopy pairs a table (original) with a second table (keys) that duplicates its first three columns, so that a reader
@@ -59,9 +59,9 @@ func (c keyCopy) drop(s *State, msg *Message, out *Outcome) {
 	}
 }
 
-// sweepCounterpart completes the deletion of an erased row by also deleting its duplicated key, or the other way round.
-// The deletion command does not list that counterpart if the leader's store has lost it.
-func sweepCounterpart(s *State, swept RowKey, out *Outcome) {
+// deleteKeyCopyOrOriginal completes the deletion of an erased row by also deleting its duplicated key, or the other way
+// round. The deletion command does not list that counterpart if the leader's store has lost it.
+func deleteKeyCopyOrOriginal(s *State, swept RowKey, out *Outcome) {
 	if s.level < levelKeyCopies {
 		return
 	}

@@ -41,7 +41,7 @@ func LoggedMessageOf(cmd Command, dev DeviceID, time, date int64) (LoggedMessage
 		if c.Late.Update != 0 {
 			return LoggedMessage{dev, Send{Body: c.Body}, time, c.Date}, !c.Late.Amends
 		}
-		return LoggedMessage{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.timeAt(time), c.Date},
+		return LoggedMessage{dev, Send{Body: c.Body, ReplyTo: c.Root + c.Quote, Placement: c.Placement}, c.messageTime(time), c.Date},
 			true
 	}
 	return LoggedMessage{}, false
@@ -136,8 +136,8 @@ func Salvage(left SurvivingRows) ([]row.Row, []LostData) {
 	return m.rows(), m.lost
 }
 
-// MinAppliedIndex returns a lower bound on the log index up to which rows were applied, for a store that has lost its applied
-// index. It relies on each message and each account having its own entry.
+// MinAppliedIndex returns a lower bound on the log index up to which rows were applied, for a store that has lost its
+// applied index. It relies on each message and each account having its own entry.
 func MinAppliedIndex(rows []row.Row) (at uint64) {
 	m := newMender(SurvivingRows{Rows: rows})
 	by := m.rowsByTable
@@ -217,10 +217,10 @@ type mender struct {
 
 // salvagedConversation is what the surviving rows show about one conversation.
 type salvagedConversation struct {
-	row     *row.Row // the conversation's row; nil if lost
-	last    uint64
-	places  map[uint64]uint64 // log index of each message, by sequence number
-	members []UID             // accounts that wrote in it or have feed events for it
+	row            *row.Row // the conversation's row; nil if lost
+	last           uint64
+	messageIndexes map[uint64]uint64 // log index of each message, by sequence number
+	members        []UID             // accounts that wrote in it or have feed events for it
 	// authors is the bit mask from the conversation's row that records which member wrote each recent message.
 	authors uint64
 	edited  bool
@@ -237,7 +237,7 @@ func (m *mender) reportLoss(l LostData) { m.lost = append(m.lost, l) }
 
 func (m *mender) thread(id ConversationID) *salvagedConversation {
 	if m.threads[id] == nil {
-		m.threads[id] = &salvagedConversation{places: map[uint64]uint64{}}
+		m.threads[id] = &salvagedConversation{messageIndexes: map[uint64]uint64{}}
 	}
 	return m.threads[id]
 }
@@ -246,7 +246,7 @@ func (m *mender) thread(id ConversationID) *salvagedConversation {
 func (m *mender) noteMessage(t *salvagedConversation, seq, index uint64) {
 	t.last = max(t.last, seq)
 	if index != 0 {
-		t.places[seq] = index
+		t.messageIndexes[seq] = index
 		m.messageIndexes[index] = true
 	}
 }
@@ -269,7 +269,7 @@ func (m *mender) learnConversation(r row.Row) {
 	}
 }
 
-func (m *mender) learnPlaces(r row.Row) {
+func (m *mender) learnFromIndexBlock(r row.Row) {
 	id := ConversationID(keyOf(r)[0])
 	places, err := decodePlaces(id, threadBlock, []byte(column(r, "places").Str))
 	for i := 0; i < len(places) && err == nil; i++ {
@@ -346,7 +346,7 @@ func (m *mender) blocksAndRoles() {
 
 // conversations rebuilds all conversations and rooms, including those whose row is lost.
 func (m *mender) conversations([]row.Row) {
-	maps.DeleteFunc(m.messages, func(_ uint64, msg *Message) bool { return m.isSwept(msg.Conversation, msg.Seq) })
+	maps.DeleteFunc(m.messages, func(_ uint64, msg *Message) bool { return m.wereRowsDeleted(msg.Conversation, msg.Seq) })
 	for _, id := range m.conversationIDs {
 		m.conversation(id, m.threads[id])
 	}
@@ -422,13 +422,13 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 	// These erased messages have no rows any more, but their log indexes are still needed because they share a row with
 	// those of later messages.
 	for seq := min(swept/threadBlock*threadBlock, placesStart(t.last)) + 1; seq <= swept; seq++ {
-		places = codec.AppendNumber(places, max(t.places[seq], uint64(c.id))-uint64(c.id))
+		places = codec.AppendNumber(places, max(t.messageIndexes[seq], uint64(c.id))-uint64(c.id))
 	}
 	if swept > 0 {
 		before.Chain = before.Chain.Next(swept, 0, "") // the real chain value is unknown
 	}
 	for seq := swept + 1; seq <= t.last; seq++ {
-		index := t.places[seq]
+		index := t.messageIndexes[seq]
 		if index == 0 {
 			index = m.unusedIndex(max(before.Index, uint64(c.id)))
 			m.guessedIndexes[index] = true
@@ -438,7 +438,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 		if msg == nil {
 			var next *Message
 			if seq < t.last {
-				next = m.messages[t.places[seq+1]]
+				next = m.messages[t.messageIndexes[seq+1]]
 			}
 			msg = m.rebuildMessage(c,
 				Message{Index: index, Conversation: c.id, Seq: seq, Time: before.Time, Date: before.Date},

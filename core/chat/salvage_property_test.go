@@ -59,7 +59,7 @@ func (g *generator) wantWholeBack(but ...*row.Table) *generator {
 	for _, c := range g.s.imports.conversations {
 		g.operated(FinishImport{Conversation: c.id, Name: "#old", Archived: true}, OK)
 	}
-	g.operated(UpdateImport{End: max(g.s.imports.update.since, 1)}, OK) // Salvage ends it
+	g.operated(UpdateImport{End: max(g.s.imports.update.startIndex, 1)}, OK) // Salvage ends it
 	// Salvage then begins a walk for imported edits, which it cannot tell from others
 	if g.s.erasure.LastIndex() == 0 {
 		but = append(but, erasureTable)

@@ -89,7 +89,7 @@ func (m *mender) learnActivity(r row.Row) {
 	}
 }
 
-func (m *mender) activities(rows []row.Row) {
+func (m *mender) salvageActivities(rows []row.Row) {
 	byMessage := map[uint64]*activity{}
 	for _, r := range rows {
 		if a, err := activityOf(r); err == nil && m.salvagedMessage(a.Message) != nil {
@@ -123,7 +123,7 @@ func (m *mender) salvagedMessage(index uint64) *Message {
 func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.conversationIDs {
 		c := m.s.threadOf(id)
-		places := m.threads[id].places
+		places := m.threads[id].messageIndexes
 		runs := map[uint64]threadOnlyRun{}
 		// orphans holds the thread summaries of root messages whose rows have been erased, by sequence number.
 		orphans := map[uint64]*activity{}
@@ -134,7 +134,7 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 			}
 			roots := byMessage
 			root := places[msg.ReplyTo]
-			if m.isSwept(id, msg.ReplyTo) {
+			if m.wereRowsDeleted(id, msg.ReplyTo) {
 				roots = orphans
 				root = msg.ReplyTo
 			}

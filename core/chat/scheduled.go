@@ -32,7 +32,7 @@ type Schedules struct {
 	confirmed restoreConfirmation
 }
 
-// Schedules Schedules returns the scheduled messages, reminders and status expiries.
+// Schedules returns the scheduled messages, reminders and status expiries.
 func (s *State) Schedules() *Schedules { return &s.schedules }
 
 // DueAuthors iterates over the accounts that have a scheduled message, reminder or status expiry due at a date, most
@@ -218,7 +218,7 @@ func (l *Schedules) put(it scheduledItem, out *Outcome) {
 }
 
 func (l *Schedules) remove(it *scheduledItem, out *Outcome) {
-	l.s.revocations.forget(it.credential())
+	l.s.revocations.deleteKnowers(it.credential())
 	l.unindex(it)
 	l.touch(it, out)
 }
@@ -377,7 +377,7 @@ func salvageScheduledItems(m *mender, rows []row.Row) {
 }
 
 func (l *Schedules) isOrphanedFile(f *file) bool {
-	if f.use != isScheduled {
+	if f.attachedTo != isScheduled {
 		return false
 	}
 	it := l.find(f.owner, ScheduledID(f.message))
@@ -425,8 +425,8 @@ func (l *Schedules) forget(d deletion) {
 	l.s.erasure.recordChange(d.at)
 }
 
-// restoreConfirmation records when an operator last confirmed a restore from a backup while scheduled messages or reminders
-// existed. Its table has one row, or none if index is 0.
+// restoreConfirmation records when an operator last confirmed a restore from a backup while scheduled messages or
+// reminders existed. Its table has one row, or none if index is 0.
 type restoreConfirmation struct {
 	// id is the key of the table's only row, and is always 0.
 	id            int64

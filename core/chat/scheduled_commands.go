@@ -9,10 +9,10 @@ import (
 	"parley/core/chat/internal/codec"
 )
 
-// A scheduled item is a message, reminder or status expiry that is waiting for its due time (see docs/internals/rules/later.md). Only
-// its author can see it, unless it is a room's reminder (scheduled_room.go). This file and scheduled_manage.go contain
-// the author's commands, and scheduled_fire.go the leader's. scheduled.go tells the leader what is due, and
-// scheduled.go stores the items.
+// A scheduled item is a message, reminder or status expiry that is waiting for its due time (see
+// docs/internals/rules/later.md). Only its author can see it, unless it is a room's reminder (scheduled_room.go). This
+// file and scheduled_manage.go contain the author's commands, and scheduled_fire.go the leader's. scheduled.go tells
+// the leader what is due, and scheduled.go stores the items.
 
 // ScheduledID identifies a scheduled message, reminder or status expiry. It is the log index of the entry that created
 // the item.
@@ -260,7 +260,7 @@ func (l *Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 	from := x.caller()
 	c := it.originalSend()
 	c.Files = it.files
-	if _, code := s.files.attachmentsOfSend(from, &c); code != OK {
+	if _, code := s.files.resolveSendAttachments(from, &c); code != OK {
 		return Result{Code: code}
 	}
 	if c.Placement != InConversation {
@@ -308,9 +308,9 @@ func (l *Schedules) resolveGroupTarget(at Stamp, from *account, c *Send, it *sch
 		uids = append(uids, uint64(a.uid))
 	}
 	slices.Sort(uids)
-	it.To = groupName(people)
+	it.To = groupDMName(people)
 	it.groupMembers = encodeNumberSet(uids, len(uids))
-	return l.s.rooms.refuseGroup(at, from, people, c)
+	return l.s.rooms.refuseNewGroupDM(at, from, people, c)
 }
 
 func (l *Schedules) refuseText(it *scheduledItem) Result {
@@ -355,10 +355,10 @@ func (l *Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 		}
 	}
 	for _, id := range ids {
-		if f := l.s.files.byID(id); f.use == unattached {
+		if f := l.s.files.byID(id); f.attachedTo == unattached {
 			l.s.files.change(f, out, func() {
-				f.use = isScheduled
-				f.until = 0
+				f.attachedTo = isScheduled
+				f.expiresAt = 0
 				f.message = uint64(it.ID)
 			})
 		}
@@ -368,7 +368,7 @@ func (l *Schedules) retainFiles(it *scheduledItem, had FileIDs, out *Outcome) {
 // attachedFile returns a file that is attached to a scheduled message. It returns nil if the file is not attached to
 // it, or a corrupt store has lost the row.
 func (l *Schedules) attachedFile(it *scheduledItem, id FileID) *file {
-	if f := l.s.files.byID(id); f != nil && f.use == isScheduled && f.message == uint64(it.ID) {
+	if f := l.s.files.byID(id); f != nil && f.attachedTo == isScheduled && f.message == uint64(it.ID) {
 		return f
 	}
 	return nil
@@ -483,6 +483,6 @@ func (l *Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
 	it.unreported = 0
 	l.put(it, x.out)
-	l.s.revocations.addCaller(x, it.credential())
+	l.s.revocations.addCallerAsKnower(x, it.credential())
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
 }

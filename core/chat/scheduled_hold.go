@@ -34,14 +34,14 @@ func (c HoldScheduled) fields(v *codec.Visitor) Command {
 }
 
 func (c HoldScheduled) apply(s *State, x execution) {
-	a, code := s.deviceOwner(x.device, c.Name)
+	a, code := s.findDeviceOwner(x.device, c.Name)
 	if code != OK {
 		x.out.Result.Code = code
 		return
 	}
 	held := s.schedules.holdAndAnnounce(x, a)
 	x.out.Result = Result{UID: a.uid, Discarded: held}
-	if held > 0 && a.uid != x.by() {
+	if held > 0 && a.uid != x.callerUID() {
 		x.out.Name = a.name
 	}
 }
@@ -57,7 +57,7 @@ func (l *Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
 
 func (l *Schedules) announceBotsHold(x execution, a *account) {
 	if a.program {
-		others := slices.DeleteFunc(l.s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.by() })
+		others := slices.DeleteFunc(l.s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.callerUID() })
 		l.announceHold(x.at, others, a, "someone else may have had access to the bot")
 	}
 }

@@ -149,7 +149,7 @@ var threadTable = &row.Table{
 var threadState = &table{
 	Table: threadTable, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds these rows together with their conversations.
-	learn: (*mender).learnPlaces, salvage: salvagedElsewhere,
+	learn: (*mender).learnFromIndexBlock, salvage: salvagedElsewhere,
 	restore: restoresAsInBackup,
 }
 

@@ -9,14 +9,14 @@ import (
 	"parley/core/row"
 )
 
-// The backup location belongs to the cluster, so that a server that joins, takes over or is restored keeps using it.
-// Only operators may change it. An administrator could otherwise send the backups to a bucket of their own.
+// The backup location is a cluster-wide setting, so that a server that joins, takes over or is restored keeps using it.
+// Only operators may change it, because an administrator could otherwise send the backups to a bucket of their own.
 
 const (
 	// BackupLocationName names the setting with the bucket URL or directory in which servers keep their backups.
 	BackupLocationName = "backup-location"
-	// OffSiteBackupName names the setting which records that the cluster has had a backup outside the servers' default
-	// folders. It also covers a location that only one server's flags named.
+	// OffSiteBackupName names the setting which records that backups have been stored outside the servers' default
+	// folders, so that status expects them there. It is also set if only one server's flags named such a location.
 	OffSiteBackupName = "backup-off-site"
 
 	defaultBackupLocation = "default"
@@ -49,8 +49,8 @@ func (s *State) BackupLocation() string { return s.backupLocation }
 // ExpectsOffSiteBackup reports whether the setting backup-off-site is on.
 func (s *State) ExpectsOffSiteBackup() bool { return s.offSiteBackup != "" }
 
-// checkBackupLocation checks only the outline of a URL, which the executables parse. Administrators can read the
-// setting, so it must not contain credentials, and the error doesn't quote it.
+// checkBackupLocation does only a rough syntax check, because the executables parse the URL. Administrators can read
+// the setting, so it must not contain credentials, and the error doesn't quote it.
 func checkBackupLocation(location string) error {
 	isURL := strings.HasPrefix(location, "https://") || strings.HasPrefix(location, "http://")
 	isDirectory := strings.HasPrefix(location, "/") || (len(location) > 2 && location[1:3] == `:\`)
@@ -67,8 +67,9 @@ func checkOffSiteBackup(value string) error {
 	return nil
 }
 
-// endOffSiteBackup stops expecting an off-site backup if c, which has succeeded, is an operator's choice to have none.
-func (s *State) endOffSiteBackup(x execution, c Set) {
+// stopExpectingOffSiteBackup turns off the setting backup-off-site after an operator has turned backups off or moved
+// them back to the default location. The command c must have succeeded.
+func (s *State) stopExpectingOffSiteBackup(x execution, c Set) {
 	isChoice := c == Set{"backup-every", "off"} || c == Set{BackupLocationName, defaultBackupLocation}
 	if isChoice && x.device == nil && s.ExpectsOffSiteBackup() {
 		offSiteBackupSetting.set(s, x.at, "off")
@@ -87,7 +88,7 @@ const (
 	backupRecipientName = "backup-recipient"
 	maxBackupRecipients = 4
 
-	// A post-quantum key is valid from level 14 on.
+	// The prefix and length of an age post-quantum public key, which is accepted from feature level 14 on.
 	postQuantumPrefix = "age1pq1"
 	postQuantumDigits = 1952
 )

@@ -17,7 +17,7 @@ type Set struct{ Name, Value string }
 
 func (c Set) info() Info {
 	info := Info{Kind: 40, Name: "set", Level: Members, From: FromAdmins | FromOperators, Rate: Unlimited}
-	l, isLimit := limitNamed(c.Name)
+	l, isLimit := findLimitByName(c.Name)
 	if _, forTeam := teamSettingNamed(c.Name); isLimit || forTeam || isPushSetting(c.Name) {
 		info.Level = max(l.level(), teamSettingLevel(c.Name))
 	}
@@ -32,7 +32,7 @@ func (c Set) info() Info {
 
 // Check returns an error if the cluster would reject the command.
 func (c Set) Check() (err error) {
-	if l, ok := limitNamed(c.Name); ok {
+	if l, ok := findLimitByName(c.Name); ok {
 		_, err = l.parse(c.Value)
 	} else if t := textSettingNamed(c.Name); t != nil {
 		err = t.check(c.Value)
@@ -49,7 +49,7 @@ func (c Set) Check() (err error) {
 // LimitsWriting reports whether the command changes one of the limits that apply only while rate limiting is on, that
 // is, while Settings.SendPerSec is not 0.
 func (c Set) LimitsWriting() bool {
-	l, ok := limitNamed(c.Name)
+	l, ok := findLimitByName(c.Name)
 	return ok && limitRules[l].onWriting
 }
 
@@ -80,8 +80,8 @@ func (c Set) apply(s *State, x execution) {
 	before := s.settings.UnsendAlways
 	s.set(x.at, c, x.out)
 	if x.out.Result.Code == OK {
-		s.recordChoice(c.Name)
-		s.endOffSiteBackup(x, c)
+		s.recordChosenSetting(c.Name)
+		s.stopExpectingOffSiteBackup(x, c)
 	}
 	x.out.ErasedChanged = s.settings.UnsendAlways != before
 }
@@ -100,8 +100,8 @@ type Setting struct {
 	Meaning string `json:"meaning"`
 }
 
-// settingOption maps a user-facing setting name to fields of Settings. Its value is either one of a list of words or a number.
-// Names and ranges determine the result of an entry, so changing them needs a new feature level.
+// settingOption maps a user-facing setting name to fields of Settings. Its value is either one of a list of words or a
+// number. Names and ranges determine the result of an entry, so changing them needs a new feature level.
 type settingOption struct {
 	name, meaning string
 
@@ -225,7 +225,7 @@ func (s *State) LongestBody() int { return max(s.longestBody, s.settings.MaxBody
 
 // set changes a setting, and adjusts any state that the new value does not allow.
 func (s *State) set(at Stamp, c Set, out *Outcome) {
-	if l, ok := limitNamed(c.Name); ok && at.Level >= l.level() {
+	if l, ok := findLimitByName(c.Name); ok && at.Level >= l.level() {
 		out.Result.Code = s.setLimit(l, c.Value)
 		return
 	}
@@ -259,7 +259,7 @@ func (s *State) set(at Stamp, c Set, out *Outcome) {
 		case next.MultiLogin && !was.MultiLogin:
 			s.switchToMultiLogin(a, out)
 		case was.MultiLogin && !next.MultiLogin && len(a.devices) > 1:
-			s.fenceAll(a, out)
+			s.fenceAllDevices(a, out)
 		case next.MaxQueue > was.MaxQueue:
 			s.catchUp(at, a, out)
 		}
@@ -283,9 +283,9 @@ func (s *State) switchToMultiLogin(a *account, out *Outcome) {
 	}
 }
 
-// fenceAll locks out all of an account's devices when the login policy changes to exclusive (one device at a time). The
-// user then chooses a device by signing in on it.
-func (s *State) fenceAll(a *account, out *Outcome) {
+// fenceAllDevices locks out all of an account's devices when the login policy changes to exclusive (one device at a
+// time). The user then chooses a device by signing in on it.
+func (s *State) fenceAllDevices(a *account, out *Outcome) {
 	for _, d := range a.devices {
 		s.release(d)
 		out.Endings = append(out.Endings, Ending{Device: d.id, Reason: TakenOver, By: "a change of the login policy"})
@@ -314,7 +314,7 @@ func (s *State) IsExplicitlySet(name string) bool {
 	return id >= 0 && found
 }
 
-func (s *State) recordChoice(name string) {
+func (s *State) recordChosenSetting(name string) {
 	id := slices.Index(choosableSettings, name)
 	isRecorded := s.level >= LevelMoreChosenSettings || (s.level >= levelChosenSettings && id < choosableAtLevel13)
 	if id >= 0 && isRecorded {

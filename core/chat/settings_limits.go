@@ -9,7 +9,8 @@ import (
 )
 
 // These limits keep one account from exhausting shared resources. They are settings that Set changes, and
-// docs/reference/limits.md explains them. Their defaults are part of the rules of the level that introduced them.
+// docs/reference/limits.md explains them. Apply depends on their defaults, so a default can change only at a new
+// feature level.
 
 // limit identifies a limit. The value is the key of its row, so new limits must be appended.
 type limit uint8
@@ -34,8 +35,8 @@ const (
 	limitCount
 )
 
-// limitRules gives the name, default and maximum of each limit. A limit with onWriting set rejects commands that
-// feature level Rooms allowed, so it is disabled when rate limiting is off (Settings.SendPerSec is 0).
+// limitRules gives the name, default and maximum of each limit. A limit with onWriting set is disabled when rate
+// limiting is off (Settings.SendPerSec is 0), because it rejects commands that earlier feature levels allowed.
 var limitRules = [limitCount]struct {
 	name           string
 	standard, most int64
@@ -51,9 +52,9 @@ var limitRules = [limitCount]struct {
 		"invitations to rooms that one account has made, while those people are members"},
 	limitAddedPerson: {"max-added-person", MaxRoomsPerAccount, 100_000, false,
 		"rooms to which one account has invited the same person"},
-	limitAddedRoom: {"max-added-room", MaxMembers / 2, maxMembersBound, true,
+	limitAddedRoom: {"max-added-room", MaxMembers / 2, maxMembersUpperBound, true,
 		"people whom a member who is no owner has invited to one room"},
-	limitMembers:      {"max-members", MaxMembers, maxMembersBound, false, "members of a room"},
+	limitMembers:      {"max-members", MaxMembers, maxMembersUpperBound, false, "members of a room"},
 	limitClusterRooms: {"cluster-rooms", MaxRooms, 10_000_000, false, "active rooms in the whole cluster"},
 	limitClusterMemberships: {"cluster-memberships", MaxMemberships, 100_000_000, false,
 		"members of all rooms, added up"},
@@ -76,9 +77,9 @@ func (l limit) level() uint8 {
 	return Teams
 }
 
-// maxMembersBound is the highest allowed value of the max-members setting. It therefore also bounds the feed events
+// maxMembersUpperBound is the highest allowed value of the max-members setting. It therefore also bounds the feed events
 // that one message creates.
-const maxMembersBound = 10_000
+const maxMembersUpperBound = 10_000
 
 // limits holds the configured values. 0 means the default.
 type limits [limitCount]int64
@@ -106,7 +107,7 @@ func (s *State) limitError(l limit, code Code) Result {
 	return Result{Code: code, Label: fmt.Sprintf("%s=%d", limitRules[l].name, s.limit(l))}
 }
 
-func limitNamed(name string) (limit, bool) {
+func findLimitByName(name string) (limit, bool) {
 	for l := range limitCount {
 		if limitRules[l].name == name {
 			return l, true
@@ -158,7 +159,7 @@ func (s *State) DescribeSettings() []Setting {
 }
 
 // LoginsPerDay returns how many new devices an account may sign in per day. The leader enforces it before proposing,
-// because even a sign-in that Apply rejects leaves a tombstone.
+// because even a sign-in that Apply rejects leaves a tombstone in the session table.
 func (s *State) LoginsPerDay() int { return int(s.limits.value(limitLogins)) }
 
 // ConversationCount returns how many rooms and direct conversations an account is in.

@@ -23,7 +23,7 @@ func settingsReference(list []Setting) (page string, lacking []string) {
 			meaning += "; requires feature level " + level
 		}
 		row := []string{refpage.Code(s.Name), refpage.Code(s.Value), s.Allowed, meaning}
-		if _, isLimit := limitNamed(s.Name); isLimit {
+		if _, isLimit := findLimitByName(s.Name); isLimit {
 			limits = append(limits, row)
 		} else {
 			settings = append(settings, row)

@@ -97,7 +97,7 @@ func (t *textSetting) describe(s *State) Setting {
 type storedTextSetting struct{ text string }
 
 func (v *storedTextSetting) columns(c *columnVisitor) {
-	c.zero("id")
+	c.singletonKey("id")
 	c.text("text", &v.text)
 }
 

@@ -24,7 +24,7 @@ type SSO struct {
 	ruleStatuses     rowSet[standing]
 }
 
-// SSO SSO returns the state of single sign-on.
+// SSO returns the state of single sign-on.
 func (s *State) SSO() *SSO { return &s.sso }
 
 // Provider is the SSO configuration: the identity provider and the rules that admit users. The client secret is not
@@ -136,8 +136,8 @@ func (p *Provider) matches(c Claims) bool {
 		slices.ContainsFunc(p.Groups, func(g string) bool { return slices.Contains(c.Groups, g) })
 }
 
-// MatchesRules reports whether the claims match an allowed domain or group, or no such rules exist. That is sufficient for a
-// user who already has an account.
+// MatchesRules reports whether the claims match an allowed domain or group, or no such rules exist. That is sufficient
+// for a user who already has an account.
 func (p Provider) MatchesRules(c Claims) bool {
 	return len(p.Domains)+len(p.Groups) == 0 || p.matches(c)
 }
@@ -331,7 +331,7 @@ var providerTable = &row.Table{Name: "provider", Key: 1, Hot: true, Later: true,
 type storedProvider struct{ config string }
 
 func (v *storedProvider) columns(c *columnVisitor) {
-	c.zero("id")
+	c.singletonKey("id")
 	c.blob("config", &v.config)
 }
 
@@ -411,5 +411,5 @@ func (c MoveProvider) audit(out *Outcome) string {
 	if out.Result.Seq == 0 {
 		return SetProvider{c.Provider}.audit(out)
 	}
-	return fmt.Sprintf("moved %s from %s to %s", countOf(int64(out.Result.Seq), "link"), c.From, c.Provider.Issuer)
+	return fmt.Sprintf("moved %s from %s to %s", formatCount(int64(out.Result.Seq), "link"), c.From, c.Provider.Issuer)
 }

@@ -130,7 +130,7 @@ func (LinkProvider) apply(s *State, x execution) {
 	switch in, _ := s.auth.signInOf(x.device); {
 	case a.program:
 		x.out.Result.Code = IsBot
-	case x.at.Time >= in.freshUntil || s.auth.checkMethodBeforeLinking(a, in.way) != OK:
+	case x.at.Time >= in.freshUntil || s.auth.checkMethodBeforeLinking(a, in.method) != OK:
 		x.out.Result.Code = ProofNeeded
 	case s.sso.refuseClaims(p) != OK:
 		x.out.Result.Code = s.sso.refuseClaims(p)
@@ -145,7 +145,7 @@ func (LinkProvider) apply(s *State, x execution) {
 	default:
 		s.sso.linkIdentity(x.at, a, p.Claims.Subject)
 		s.auth.entered(x, a)
-		s.endOtherDevices(x, a, "the link to SSO") // they would outlast a removal at the provider
+		s.signOutOtherDevices(x, a, "the link to SSO") // they would outlast a removal at the provider
 		x.out.Name = "linked the account to company sign-in"
 	}
 }
@@ -168,13 +168,13 @@ func (c Unlink) fields(v *codec.Visitor) Command {
 }
 
 func (c Unlink) apply(s *State, x execution) {
-	switch a := s.admin.targetAccount(x.by(), c.Name, x.out); {
+	switch a := s.admin.findTargetAccount(x.callerUID(), c.Name, x.out); {
 	case a == nil:
 	case x.device != nil && s.auth.requireRecent(x) != OK:
 		x.out.Result = Result{Code: ProofNeeded}
 	case len(rowsOf(s.sso.links, a)) > 0:
 		s.setPassword(x.at, a, noPassword)
-		s.endAllDevices(x.at, a, x.signOutActor(a), x.out)
+		s.signOutAllDevices(x.at, a, x.describeSignOutActor(a), x.out)
 		x.out.Name = a.name
 		s.mail.removeAddress(a, x.out)
 		s.revocations.revoke(x, revocation{event: OnNewPassword, account: a})

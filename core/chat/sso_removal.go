@@ -137,7 +137,7 @@ func (sso *SSO) removeByProvider(x execution, a *account, why string) {
 // providerLink.removed.
 func (sso *SSO) signOutByProvider(x execution, a *account) {
 	sso.dropToken(a.uid)
-	sso.s.endAllDevices(x.at, a, signedOutByProvider, x.out)
+	sso.s.signOutAllDevices(x.at, a, signedOutByProvider, x.out)
 	sso.s.auth.endGrants(a)
 	l, _ := sso.linkOf(a)
 	l.removed = true
@@ -237,5 +237,5 @@ func (EndProviderSession) audit(out *Outcome) string {
 		return ""
 	}
 	return fmt.Sprintf("ended %s of %s after a logout at the identity provider",
-		countOf(int64(len(out.Closed)), "device"), out.Name)
+		formatCount(int64(len(out.Closed)), "device"), out.Name)
 }

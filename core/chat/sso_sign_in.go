@@ -131,7 +131,7 @@ func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 		return signInTarget{}, Result{Code: NoSuchInvite}
 	case a != nil && (invited || p.MatchesRules(c)):
 		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) ||
-			s.invites.namesRooms(code)}, Result{}
+			s.invites.hasRooms(code)}, Result{}
 	case !invited && !p.matches(c):
 		return signInTarget{}, p.notAdmitted(c)
 	case s.settings.ClosedRegistration:
@@ -181,9 +181,9 @@ func (sso *SSO) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 	a := who.account
 	claims := x.evidence.Proof.Claims
 	if a != nil {
-		s.revocations.recordResetUse(a, x.evidence.Invite)
+		s.revocations.recordResetLinkUse(a, x.evidence.Invite)
 		s.setPassword(x.at, a, noPassword)
-		s.endAllDevices(x.at, a, signedOutByProvider, x.out)
+		s.signOutAllDevices(x.at, a, signedOutByProvider, x.out)
 		s.revocations.revoke(x, revocation{event: OnReset, account: a})
 		x.out.Name = "claimed the account with company sign-in"
 		if i := s.invites.findInvite(x.evidence.Invite); who.invited && i >= 0 {
@@ -224,8 +224,8 @@ func accountNameFrom(text string) string {
 	return string(name)
 }
 
-// SignInPreview describes what an SSO sign-in without an invite would do. If it succeeds with neither flag set, it claims an
-// imported account by its address.
+// SignInPreview describes what an SSO sign-in without an invite would do. If it succeeds with neither flag set, it
+// claims an imported account by its address.
 type SignInPreview struct {
 	Code    Code
 	Why     string // the Label of the error

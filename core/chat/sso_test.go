@@ -186,7 +186,7 @@ func TestChangeOfProvider(t *testing.T) {
 	w.shows("late", SignIn{}, outdated, ProofSpent)
 	equal(t, "account", w.signIn("namesake", employee("root"), OK).Label, "root2")
 	equal(t, "required", w.s.Settings().RequireProvider, true)
-	equal(t, "locked out", fmt.Sprint(w.s.auth.LockedOut()), "[root root2]")
+	equal(t, "locked out", fmt.Sprint(w.s.auth.UsersDependentOnSSO()), "[root root2]")
 	w.operated(SetProvider{}, OK)
 	equal(t, "required without SSO", w.s.Settings().RequireProvider, false)
 	w.signIn("off", employee("root"), NoProvider)
@@ -222,7 +222,7 @@ func TestRemovalAtTheProvider(t *testing.T) {
 		equal(t, "notice", strings.Contains(w.out.Message.Body, "parley user offboard lea"), !answer.Revoked)
 		w.s = w.reload()
 		shown := w.s.admin.Accounts("lea", 1)[0]
-		equal(t, "left", shown.Devices+len(w.s.invites.all)+len(w.s.auth.resets)+len(w.s.auth.grants)+len(w.s.auth.LockedOut()), 0)
+		equal(t, "left", shown.Devices+len(w.s.invites.all)+len(w.s.auth.resets)+len(w.s.auth.grants)+len(w.s.auth.UsersDependentOnSSO()), 0)
 		equal(t, "removed, not suspended", shown.Removed && !shown.Suspended, !answer.Revoked)
 		w.signIn("outside", Claims{Subject: "id-lea"}, NotAdmitted)
 		w.signIn("back", employee("lea"), OK)

@@ -126,11 +126,11 @@ func (t *sessionToken) accept(at Stamp, c Claims) {
 // coversSignIn reports whether a sign-in belongs to the token's session. If the provider sends no session ID, each
 // sign-in is its own session.
 func (t sessionToken) coversSignIn(o authOrigin) bool {
-	return o.way == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
+	return o.method == ByProvider && o.session == t.session && (t.session != "" || o.issuedAt == t.issuedAt)
 }
 
 func (t sessionToken) origin() authOrigin {
-	return authOrigin{way: ByProvider, session: t.session, issuedAt: t.issuedAt}
+	return authOrigin{method: ByProvider, session: t.session, issuedAt: t.issuedAt}
 }
 
 func (l providerLink) sessionToken() sessionToken {
@@ -144,7 +144,7 @@ func (sso *SSO) migrateAndListTokens(a *account) []sessionToken {
 	if l, _ := sso.linkOf(a); l.token != "" {
 		t := l.sessionToken()
 		for _, in := range sso.s.auth.signInsOf(a) {
-			if in.way == ByProvider && in.since <= l.checked && in.issuedAt > t.issuedAt {
+			if in.method == ByProvider && in.since <= l.checked && in.issuedAt > t.issuedAt {
 				t.session = in.session
 				t.issuedAt = in.issuedAt
 			}
@@ -413,7 +413,7 @@ func (c RefreshFailed) isExpiry(t sessionToken, refusedAt int64) bool {
 // those links are meant for outages.
 func (sso *SSO) askForSignIn(x execution, a *account) {
 	sso.dropToken(a.uid)
-	sso.endSignIns(x, a, func(o authOrigin) bool { return o.way != ByRescue })
+	sso.endSignIns(x, a, func(o authOrigin) bool { return o.method != ByRescue })
 	sso.s.auth.scheduleExpiryCheck(a)
 }
 
@@ -433,5 +433,5 @@ func (RefreshFailed) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
 	}
-	return "ended " + countOf(int64(len(out.Closed)), "device") + " of " + out.Name
+	return "ended " + formatCount(int64(len(out.Closed)), "device") + " of " + out.Name
 }

@@ -73,7 +73,7 @@ func TestThreadIndexAfterUpgrade(t *testing.T) {
 			step := w.nextIndexStep()
 			steps = append(steps, step)
 			act()
-			if seed%4 == 0 && len(step.Threads) > 0 && step.To < roots && w.s.erasure.ErasedCount() == 0 {
+			if seed%4 == 0 && len(step.Threads) > 0 && step.To < roots && w.s.erasure.ErasedConversationCount() == 0 {
 				w.operated(DeleteRoom{last.Conversation, in.Name}, OK)
 				g.leader.finish(func() {})
 			}

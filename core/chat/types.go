@@ -53,7 +53,7 @@ type Evidence struct {
 	// UserGroups encodes the user groups that Message mentions, for an edit and for a reply in its thread: see StoredMentions.
 	UserGroups string
 	// Text is derived from the current text of Message: see Reports.TextEvidence. For a click, it is the clicked button
-	// instead: see FetchedBlocks.ClickEvidence.
+	// instead: see FetchedBlocks.EncodeClickedButton.
 	Text string
 }
 

@@ -20,7 +20,7 @@ type UserGroups struct {
 	all []*userGroup // sorted by key
 }
 
-// UserGroups UserGroups returns the user groups.
+// UserGroups returns the user groups.
 func (s *State) UserGroups() *UserGroups { return &s.userGroups }
 
 // UserGroupID is the log index of the entry that created a user group.
@@ -101,7 +101,7 @@ func (c ChangeUserGroup) apply(s *State, x execution) {
 	if c.Op == CreateUserGroup {
 		old = &userGroup{id: UserGroupID(x.at.Index), created: x.at.Date}
 	}
-	x.out.Result.Code = c.refuseCaller(s.byUID(x.by()), old)
+	x.out.Result.Code = c.refuseCaller(s.byUID(x.callerUID()), old)
 	if x.out.Result.Code != OK {
 		return
 	}

@@ -93,7 +93,8 @@ func (u *UserGroups) noteUnreached(people []UserGroupMember, result *Result) {
 	result.UnreachedCount = uint64(len(people))
 }
 
-// addTo adds to a list the members of the room whom these user group mentions reach. The list is sorted by UID.
+// addMatchingMembers adds to a list the members of the room whom these user group mentions reach. The list is sorted by
+// UID.
 func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 	for _, uid := range l.reached() {
 		if m := lookup(r.members, UID(uid), compareMember); m != nil && lookup(list, UID(uid), compareMember) == nil {

@@ -17,8 +17,8 @@ import (
 // A server may retry a Warn, and a new leader observes the same problems as its predecessor. To avoid duplicate
 // messages, the state keeps the open warnings by topic. Apply posts a warning only if its topic is not open, and posts
 // a resolution only if it is. The same entry writes the message and updates the list, so administrators receive one
-// message for each transition, regardless of retries and leader changes. WarningDebouncer decides when a problem has lasted
-// long enough.
+// message for each transition, regardless of retries and leader changes. WarningDebouncer decides when a problem has
+// lasted long enough.
 
 // Warnings holds the problems that have been announced to the administrators and are not yet resolved.
 type Warnings struct {
@@ -27,7 +27,7 @@ type Warnings struct {
 	active []warning // in the order in which they were told
 }
 
-// Warnings Warnings returns the active warnings.
+// Warnings returns the active warnings.
 func (s *State) Warnings() *Warnings { return &s.warnings }
 
 // WarningRoom is the room in which administrators receive warnings. The name is reserved, so users cannot create it.
@@ -171,7 +171,7 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 		r.topic = warningRoomTopic
 	}
 	for _, a := range s.byKey { // add members first, because a private room is archived when it becomes empty
-		if a.receivesWarnings() && r.member(a) == nil && len(r.members) < maxMembersBound {
+		if a.receivesWarnings() && r.member(a) == nil && len(r.members) < maxMembersUpperBound {
 			s.emitJoined(at, s.rooms.join(r, a), out)
 		}
 	}

@@ -79,7 +79,7 @@ const (
 
 // maxMessageBytes returns the maximum size of one message in a response.
 func (m *Machine) maxMessageBytes() int {
-	return m.chat.LongestBody() + m.chat.Bots().LongestBlocks() + perMessage
+	return m.chat.LongestBody() + m.chat.Bots().MaxBlocksSize() + perMessage
 }
 
 // size estimates the size of a response in bytes.

@@ -63,7 +63,7 @@ func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBy
 
 func (q ListErased) answer(m *Machine, a asking) {
 	// Charge the caller's read quota in proportion to the number of erasures, because the query scans them all.
-	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.Erasure().ErasedCount()/8)*costOfName)
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.Erasure().ErasedConversationCount()/8)*costOfName)
 	m.respondWithList(a, Reply{Erased: &ErasedList{m.chat.Erasure().Erasures(a.uid, uint64(q.After)),
 		m.chat.Erasure().RetentionSec(),
 		m.chat.Settings().UnsendAlways}})

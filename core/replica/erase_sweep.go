@@ -66,7 +66,7 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 	w.batch = p
 	w.startedAt = m.now
 	if p.Conversation == 0 {
-		w.propose(m, chat.BlankErased{Walk: p.Walk}, out)
+		w.propose(m, chat.BlankErased{Walk: p.PassStartIndex}, out)
 		return
 	}
 	w.logIndexes = m.chat.Places(p.Conversation, p.From, p.To)
@@ -159,7 +159,7 @@ func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) 
 	}
 	w.nextBatchSize = max(min(uint64(m.cfg.Limits.PieceBytes*len(messages)/bytes), 2*cmp.Or(w.nextBatchSize, firstSweepBatchSize),
 		maxSweepBatchSize), uint64(m.cfg.Limits.PieceMessages))
-	if p.Walk != 0 {
+	if p.PassStartIndex != 0 {
 		return w.proposeBlanking(m, messages, others, out)
 	}
 	if w.batch.SkipReferences(messages, others) {

@@ -28,7 +28,7 @@ func (m *Machine) pushActivity(out *Output) {
 	}
 	readers := []chat.UID{m.outcome.Actor}
 	if !m.outcome.Unseen {
-		readers = m.chat.Readers(changed.Conversation, changed.Seq, m.outcome.Actor)
+		readers = m.chat.ReadersOfMessage(changed.Conversation, changed.Seq, m.outcome.Actor)
 	}
 	for _, uid := range readers {
 		if m.feeds.hub.Readers(uint64(uid)) > 0 {
@@ -148,7 +148,7 @@ func (m *Machine) pushTypist(t *Typist, out *Output) {
 	if !m.feeds.anyLive {
 		return
 	}
-	for _, uid := range m.chat.Readers(t.Conversation, ^uint64(0), t.UID) {
+	for _, uid := range m.chat.ReadersOfMessage(t.Conversation, ^uint64(0), t.UID) {
 		if uid != t.UID && m.feeds.hub.Readers(uint64(uid)) > 0 && !m.chat.Blocks(uid, t.UID) {
 			m.pushLive(uid, Push{Typist: t}, out)
 		}

@@ -34,7 +34,7 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	}
 	f.withEdits = len(ranges) > 0
 	for i := range len(ranges) {
-		ranges = append(ranges, chat.EditedRange(ranges[i]), chat.RemovalRange(ranges[i]))
+		ranges = append(ranges, chat.EditKeyRange(ranges[i]), chat.RemovalRange(ranges[i]))
 	}
 	// Only responses to queries include reactions, pins and thread summaries. Events in a feed don't.
 	if f.call != nil {
@@ -64,7 +64,7 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read blocks: %v; verify the store", err)
 		return
 	}
-	if size := f.blocks.Bytes(); size > 0 {
+	if size := f.blocks.TotalBytes(); size > 0 {
 		m.shares.chargeRead(m, f.place, time.Duration(size)*costOfReading)
 	}
 	if f.edits, err = chat.RevisionsOf(rows); err != nil {
@@ -134,11 +134,11 @@ func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.Conversation
 func (m *Machine) shown(e *chat.Event, first chat.Message, f *fetch) *chat.Message {
 	msg := m.chat.Edits().WithRevisions(first, f.edits)
 	switch {
-	case msg.Edited <= e.Index || msg.Unsent() || m.chat.Edits().FollowsEdits(e.Account, &msg):
+	case msg.Edited <= e.Index || msg.Unsent() || m.chat.Edits().MaySeeLaterEdits(e.Account, &msg):
 		msg = f.mentions.annotate(e.Account, msg)
-		msg.Blocks = f.blocks.Of(&msg)
+		msg.Blocks = f.blocks.ForMessage(&msg)
 	default:
-		msg = msg.Replaced()
+		msg = msg.WithPlaceholderBody()
 	}
 	return &msg
 }
@@ -183,7 +183,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 // deleted message keeps its thread but loses its reactions and pin.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
 	msg = f.mentions.annotate(uid, m.chat.Edits().WithRevisions(msg, f.edits))
-	msg.Blocks = f.blocks.Of(&msg)
+	msg.Blocks = f.blocks.ForMessage(&msg)
 	msg.Blocks = msg.BlocksFor(uid)
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
 		return cmp.Compare(a.Message, index)

@@ -36,7 +36,7 @@ func (w *waiting) usesBlocks(msg *chat.Message, s *chat.State) bool {
 // handleBlocksRows completes the evidence for a click.
 func (w *waiting) handleBlocksRows(rows []row.Row) error {
 	blocks, _, err := chat.BlocksOf(rows)
-	w.evidence.Text = blocks.ClickEvidence(w.evidence.Message.Index, w.call.Command.(chat.Interact))
+	w.evidence.Text = blocks.EncodeClickedButton(w.evidence.Message.Index, w.call.Command.(chat.Interact))
 	w.lookup = lookup{}
 	return err
 }

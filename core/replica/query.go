@@ -83,7 +83,7 @@ func isUpload(q Query) bool {
 // access returns the account on whose behalf a call reads, or an error code if it has no access.
 func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
 	if c.Bot && isUpload(c.Query) {
-		return m.chat.Bots().UploaderOf(chat.InviteHash(c.Token))
+		return m.chat.Bots().AuthenticateUploader(chat.InviteHash(c.Token))
 	}
 	if c.Bot {
 		return m.chat.Bots().ByToken(chat.InviteHash(c.Token))

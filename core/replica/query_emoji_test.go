@@ -13,7 +13,7 @@ func withEmoji(a *alone, names ...string) *person {
 	ada, _ := uploaded(a)
 	for _, name := range names {
 		u := uploadOf(name)
-		u.Type = chat.EmojiType("image/png")
+		u.Type = chat.EmojiUploadType("image/png")
 		a.apply(ada, chat.AddEmoji{Name: name, File: a.ask(ada, u).File.ID})
 	}
 	return ada

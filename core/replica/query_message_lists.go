@@ -181,7 +181,7 @@ func (m *Machine) mayReferToErased(q ListMessages, uid chat.UID) bool {
 	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
 		return in.Erased > 0
 	}
-	return m.chat.Erasure().ErasedCount() > 0
+	return m.chat.Erasure().ErasedConversationCount() > 0
 }
 
 // isVisibleInList reports whether a message that the index refers to should appear in the response.

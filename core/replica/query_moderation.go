@@ -152,7 +152,7 @@ func (q ListActions) answer(m *Machine, a asking) {
 		if q.Before != 0 {
 			before = min(before, q.Before)
 		}
-		m.fetch(f, []row.Range{chat.ActionRange(before, q.limit()+1)}, a.out)
+		m.fetch(f, []row.Range{chat.AuditLogRange(before, q.limit()+1)}, a.out)
 	}
 }
 

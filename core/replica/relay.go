@@ -234,7 +234,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 		return nil
 	}
 	for _, msg := range notImported(m, r.Messages) {
-		list = append(list, m.chat.Imports().WithoutErased(msg))
+		list = append(list, m.chat.Imports().WithoutErasedContent(msg))
 	}
 	return list
 }
@@ -335,7 +335,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 
 // notImported returns the suffix of list that starts with the first message that has not been applied.
 func notImported(m *Machine, list []chat.ImportMessage) []chat.ImportMessage {
-	for len(list) > 0 && m.chat.Imports().HasApplied(&list[0]) {
+	for len(list) > 0 && m.chat.Imports().HasAppliedMessage(&list[0]) {
 		list = list[1:]
 	}
 	return list

@@ -118,7 +118,7 @@ func (r *feedReader) deliverInteraction(ctx context.Context, p *replica.Push, be
 	}
 	claim := chat.HandleInteraction{ID: in.ID, Step: chat.ClaimInteraction}
 	reply, err := r.awaitReply(ctx, "claim a click or slash command", client.Request{Command: claim})
-	if chat.Code(reply.Code) == chat.InteractionExpired || (err == nil && in.IsLate(time.Now().UnixMilli())) {
+	if chat.Code(reply.Code) == chat.InteractionExpired || (err == nil && in.IsExpired(time.Now().UnixMilli())) {
 		return nil
 	} else if err != nil {
 		return err

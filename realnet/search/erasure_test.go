@@ -49,7 +49,7 @@ func (f *fixture) sweep() {
 	}
 	p := f.chat.Erasure().NextSweepBatch(chat.SweepBatch{}, 20)
 	if p.Conversation == 0 {
-		f.internal(chat.BlankErased{Walk: p.Walk})
+		f.internal(chat.BlankErased{Walk: p.PassStartIndex})
 		return
 	}
 	view, _ := f.rows(append(f.chat.Erasure().SweepRanges(p), chat.ChangesAfter(0, 0)[0]))
@@ -60,7 +60,7 @@ func (f *fixture) sweep() {
 		return m.Conversation != p.Conversation || m.Seq < p.From || m.Seq > p.To
 	})
 	var step chat.Command
-	if others := slices.Concat(view.Sets[:last]...); p.Walk == 0 {
+	if others := slices.Concat(view.Sets[:last]...); p.PassStartIndex == 0 {
 		step, err = chat.BuildDeleteErased(p, messages, others)
 	} else {
 		step, err = f.chat.Erasure().BuildBlankErased(p, messages, others)

@@ -162,7 +162,7 @@ func (c *cluster) UploadEmoji(
 	if !bytes.HasPrefix(data, []byte("GIF")) {
 		return chat.File{}, &operator.RejectedError{Code: chat.BadFile}
 	}
-	return c.upload(key, name, size, bytes.NewReader(data), chat.EmojiType("image/gif"))
+	return c.upload(key, name, size, bytes.NewReader(data), chat.EmojiUploadType("image/gif"))
 }
 
 func (c *cluster) upload(key uint64, name string, size int64, body io.Reader, mediaType string) (chat.File, error) {

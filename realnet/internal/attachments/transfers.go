@@ -216,7 +216,7 @@ func (s *Service) awaitStored(
 		if err := s.validateEmojiImage(draft, u.Size); err != nil {
 			return chat.File{}, err
 		}
-		info.Type = chat.EmojiType(info.Type)
+		info.Type = chat.EmojiUploadType(info.Type)
 	}
 	q := replica.Upload{Key: u.Key, Temp: temp, Size: u.Size, Sum: draft.Sum, Name: chat.SanitizeFileName(u.Name),
 		Type: info.Type, Width: info.Width, Height: info.Height, ByOperator: c.byOperator}

@@ -23,7 +23,7 @@ func (w *Worker) HandleAdminRequest(ctx context.Context, r *wire.ProviderRequest
 	reply, err := worker.Read(ctx, w.host, func(s *chat.State) *wire.ProviderReply {
 		p = s.SSO().Provider()
 		return &wire.ProviderReply{Provider: chat.EncodeCommand(chat.SetProvider{Provider: p}),
-			LockedOut: s.Auth().LockedOut()}
+			LockedOut: s.Auth().UsersDependentOnSSO()}
 	})
 	if err != nil {
 		return nil, err

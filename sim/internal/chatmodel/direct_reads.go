@@ -92,7 +92,7 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	if token == (chat.InviteHash{}) {
 		return
 	}
-	uid, code := r.state.Bots().UploaderOf(token)
+	uid, code := r.state.Bots().AuthenticateUploader(token)
 	mayUpload := p.pausedAt(Now) == 0 && !a.Suspended
 	r.expect("UploaderOf", a.Name, []any{uid, code == chat.OK}, []any{valueIf(mayUpload, a.UID), mayUpload})
 
@@ -117,7 +117,7 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 
 	if _, isCreated := r.commandOf(uint64(a.UID)).(chat.CreateBot); isCreated {
 		isLimited := p.options.now().BacklogSec != 0
-		r.expect("SocketStart", a.Name, r.state.Bots().SocketStart(a.UID), valueIf(isLimited, r.firstSocketSignIn(a)))
+		r.expect("SocketStart", a.Name, r.state.Bots().SocketStartIndex(a.UID), valueIf(isLimited, r.firstSocketSignIn(a)))
 	}
 }
 

@@ -68,7 +68,7 @@ func (r directReadCheck) originalRoomOf(v *Conversation) *Conversation {
 
 func (r directReadCheck) compareRestoredAs(deleted *Conversation) {
 	var got, want []chat.ConversationID
-	for _, room := range r.state.Imports().RestoredAs(deleted.ID) {
+	for _, room := range r.state.Imports().RestoredCopies(deleted.ID) {
 		got = append(got, room.ID)
 	}
 	for _, v := range r.conversations {

@@ -107,7 +107,7 @@ func readPageAt(w *world.World, s *cluster.Server, c *client.Client, id chat.Con
 // message. It prefers deletions because they are rare, and reports whether it corrupted a row.
 func corruptRevision(w *world.World, s *cluster.Server, c *client.Client, id chat.ConversationID, r *plan.Roll) bool {
 	edits := chat.EditRange(id, 1, 1<<62)
-	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditedRange(edits)} {
+	for _, where := range []row.Range{chat.RemovalRange(edits), edits, chat.EditKeyRange(edits)} {
 		if rows, err := s.Disk.Scan(where); err == nil && len(rows) > 0 && r.UpTo(2) == 0 {
 			victim := rows[r.UpTo(len(rows))]
 			corruptRow(w, s, victim, r)

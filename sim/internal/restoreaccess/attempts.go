@@ -366,7 +366,7 @@ func (l *attemptList) addPendingWork() {
 	for _, id := range l.interactions {
 		l.add("hand a waiting slash command to its bot", id, func(c *cluster) bool {
 			in := c.state.Interactions().Waiting(id)
-			return in != nil && !in.IsLate(l.backup.stamp.Date)
+			return in != nil && !in.IsExpired(l.backup.stamp.Date)
 		}).laterState = nil
 	}
 	l.add("email the backup's missed messages", "the cluster", func(c *cluster) bool {

@@ -260,7 +260,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 
 // findEarlier returns the conversation that an earlier run created for this room from this backup, or the zero value.
 func (c *roomCopy) findEarlier(site *chat.ImportSite, source string) chat.ImportedConversation {
-	copies := c.liveRows.state.Imports().RestoredAs(c.room.ID)
+	copies := c.liveRows.state.Imports().RestoredCopies(c.room.ID)
 	for _, to := range site.Conversations {
 		if to.Source == source ||
 			slices.Contains(copies, chat.RestoredRoom{ID: to.ID, Former: c.room.ID, Backup: c.backupIndex}) {

@@ -77,7 +77,7 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 	if c.continuesImport {
 		cmd.Origin = then.Imports().Origin(id, c.skipped)
 		for _, note := range importer.NotesOfCopy(
-			then.Imports().ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.Imports().ImportedThrough(id, c.skipped),
+			then.Imports().ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.Imports().ImportedCountThrough(id, c.skipped),
 		) {
 			list = append(list, note)
 		}
@@ -91,7 +91,7 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	then := c.backupRows.state
 	id := c.room.ID
 	var ordinals []uint64
-	for n, last := then.Imports().ImportedThrough(id, from-1), then.Imports().ImportedThrough(id,
+	for n, last := then.Imports().ImportedCountThrough(id, from-1), then.Imports().ImportedCountThrough(id,
 		to); c.continuesImport && n < last; n++ {
 		ordinals = append(ordinals, n+1)
 	}
@@ -134,7 +134,7 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 }
 
 func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
-	msg := c.liveRows.state.Imports().WithoutErased(chat.ImportMessage{
+	msg := c.liveRows.state.Imports().WithoutErasedContent(chat.ImportMessage{
 		Conversation: c.dest.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
 		Time: max(m.Time, 1),
 		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions,

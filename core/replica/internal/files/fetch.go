@@ -90,7 +90,7 @@ func (fs *State) fetchSources(h Host, f *chat.FileRow, asked bool) []fetchSource
 	// A bucket that was inherited through a restore may hold more than fits on the disks, so its files are fetched only
 	// on demand.
 	moves := fs.bucket.URL == "" || (usesBucket(h) && h.IsLeader() && len(fs.awaitingBucketUpload) < h.Limits().MigrationBacklog)
-	if place := h.Chat().Files().BucketSince(f.Bucket).FolderURL(); place != "" &&
+	if place := h.Chat().Files().BucketSetAt(f.Bucket).FolderURL(); place != "" &&
 		(asked || (f.State == chat.FileStored && moves)) {
 		sure = append(sure, fetchSource{bucket: place})
 	}

@@ -64,11 +64,11 @@ func (o backlogCutoff) excludes(options chat.BotOptions, start, position uint64,
 // eventRules is what decides which events a bot gets from a conversation.
 type eventRules struct {
 	in    apiChannel
-	start uint64 // see chat.Bots.SocketStart
+	start uint64 // see chat.Bots.SocketStartIndex
 }
 
 func (c *apiCall) eventRules(id chat.ConversationID) (rules eventRules, err error) {
-	err = c.withView(func(v botView) { rules = eventRules{v.findForEvent(id), v.state.Bots().SocketStart(v.bot)} })
+	err = c.withView(func(v botView) { rules = eventRules{v.findForEvent(id), v.state.Bots().SocketStartIndex(v.bot)} })
 	return rules, err
 }
 

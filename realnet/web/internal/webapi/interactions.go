@@ -40,7 +40,7 @@ var errMessageChanged = slackError("message_changed", "")
 // awaitPong waits until the bot has just answered a ping, because a claim can't be undone if the connection turns out to
 // be dead. A busy bot keeps its turn, and otherwise a standby notices the stall and takes the feed.
 func (s *socketFeed) awaitPong(in *chat.Interaction) error {
-	for !in.IsLate(time.Now().UnixMilli()) {
+	for !in.IsExpired(time.Now().UnixMilli()) {
 		// The context of the turn would close the connection if it ended while the ping is being written.
 		answered := httpbase.PingAnswered(s.r.Context(), s.ws.Ping, claimPongTimeout)
 		if err := cmp.Or(context.Cause(s.ctx), s.checkTurn()); err != nil || answered {
@@ -52,7 +52,7 @@ func (s *socketFeed) awaitPong(in *chat.Interaction) error {
 
 // sendInteraction sends an interaction unless it has expired, its message has changed or another socket has claimed it.
 func (s *socketFeed) sendInteraction(in *chat.Interaction) error {
-	if err := s.awaitPong(in); err != nil || in.IsLate(time.Now().UnixMilli()) {
+	if err := s.awaitPong(in); err != nil || in.IsExpired(time.Now().UnixMilli()) {
 		return err
 	}
 	var envelope object
@@ -63,7 +63,7 @@ func (s *socketFeed) sendInteraction(in *chat.Interaction) error {
 		}
 		return c.handleInteraction(in.ID, chat.ClaimInteraction)
 	})
-	if isPermanent(err) || in.IsLate(time.Now().UnixMilli()) {
+	if isPermanent(err) || in.IsExpired(time.Now().UnixMilli()) {
 		return nil // if the token was revoked, the feed closes too
 	} else if err != nil {
 		return err

@@ -77,7 +77,7 @@ func (v botView) resolveIDs(ids ...string) []uint64 {
 		}
 		if numbers[i] = cmp.Or(v.api.ids.Number(id), v.api.exportIDs.Number(id)); numbers[i] == 0 {
 			foreign[id] = true
-		} else if copies := v.state.Imports().RestoredAs(chat.ConversationID(numbers[i])); copies != nil {
+		} else if copies := v.state.Imports().RestoredCopies(chat.ConversationID(numbers[i])); copies != nil {
 			numbers[i] = uint64(copies[0].ID)
 		}
 	}

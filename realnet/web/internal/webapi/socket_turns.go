@@ -42,7 +42,7 @@ func (s *botSocket) readProgress() (p feedProgress, length uint64, _ error) {
 		var feed chat.Attachment
 		feed, code = v.state.Attach(chat.DeviceID(s.device))
 		delivery := v.state.Bots().Delivery(v.bot)
-		p = feedProgress{v.state.Bots().FeedSocket(v.bot), max(feed.Cursor, delivery.Through.After), delivery.Through,
+		p = feedProgress{v.state.Bots().ActiveSocketID(v.bot), max(feed.Cursor, delivery.Through.After), delivery.Through,
 			len(delivery.Open)}
 		length = feed.Length
 	})
@@ -81,7 +81,7 @@ func (s *botSocket) takeFeed() error {
 // checkTurn returns errReplaced if another socket has the feed.
 func (s *botSocket) checkTurn() error {
 	var holder uint64
-	err := s.withView(s.r.Context(), func(v botView) { holder = v.state.Bots().FeedSocket(v.bot) })
+	err := s.withView(s.r.Context(), func(v botView) { holder = v.state.Bots().ActiveSocketID(v.bot) })
 	if err == nil && holder != s.id {
 		return errReplaced
 	}
