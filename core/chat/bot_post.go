@@ -263,7 +263,7 @@ func (v *storedPost) columns(c *columnVisitor) {
 var postState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
 	Table: postTable, check: checkedElsewhere,
-	// Deleting an account needs no work here, because Bots.retire deletes its rows.
+	// Deleting an account needs no work here, because Bots.revokePermanently deletes its rows.
 	forget:  outlivesAccounts,
 	loadRow: func(s *State, v []row.Value) error { return s.bots.loadPost(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {

@@ -142,7 +142,7 @@ func (b *blockList) has(ctx context.Context, name string) bool {
 }
 
 // shouldHideEdit reports whether a message from history has edited text that the event feed would not deliver to this
-// account, for example because its author is blocked. See chat.Edits.FollowsEdits.
+// account, for example because its author is blocked. See chat.Edits.MaySeeLaterEdits.
 func (b *blockList) shouldHideEdit(ctx context.Context, m *event.Event) bool {
 	if !m.Edited || m.Unsent() || m.InRoom() || m.Own() {
 		return false
