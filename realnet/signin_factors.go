@@ -161,7 +161,7 @@ func (l *loop) describePasskeys(reply *wire.StatusReply) {
 	for _, note := range l.pages.View().Announcements {
 		hosts = append(hosts, pages.Host(note.GetShared()), pages.Host(note.GetAddress()))
 	}
-	people, madeAt := l.machine.Chat().Auth().StrandedPasskeys(hosts)
+	people, madeAt := l.machine.Chat().Auth().UsersWithUnusablePasskeys(hosts)
 	if len(people) == 0 {
 		return
 	}

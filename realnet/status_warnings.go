@@ -120,7 +120,7 @@ func describePaused(reply *wire.StatusReply, state *chat.State) {
 	if reply.Role != wire.Role_ROLE_LEADER {
 		return
 	}
-	list := state.Revocations().RefusedPrograms()
+	list := state.Revocations().PausedIntegrationsInUse()
 	for _, p := range list[:min(len(list), maxPausedWarnings)] {
 		text := "the bot " + p.Name + " is paused, and its requests are being rejected. An administrator can give it a new token, resume it or revoke it"
 		if p.Kind == chat.HookCredential {

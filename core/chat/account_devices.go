@@ -106,8 +106,8 @@ func (c EndDevices) apply(s *State, x execution) {
 	// Also revoke pending device approvals and single-use passwords, or an attacker could sign in again with one that
 	// the signed-out device created.
 	if c.All || len(x.out.Closed) > 0 {
-		s.auth.endGrants(a)
-		s.revocations.carryOut(x, r)
+		s.auth.revokeSignInGrants(a)
+		s.revocations.executeRevocation(x, r)
 	}
 }
 
@@ -116,7 +116,7 @@ func (c EndDevices) apply(s *State, x execution) {
 func (c EndDevices) revocation(s *State, a *account, caller *device) revocation {
 	r := distrustOthers(OnSignOut, a, caller, c.Keep)
 	if d := s.devices[c.Device]; !c.All && !a.program && d != nil && d.owner == a {
-		r.devices = []DeviceID{c.Device}
+		r.distrustedDevices = []DeviceID{c.Device}
 	}
 	return r
 }

@@ -65,7 +65,7 @@ func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}
-	s.showThread(viewer, &a.threadOfReplies, shown)
+	s.fillThreadSummary(viewer, &a.threadOfReplies, shown)
 	return shown
 }
 
@@ -93,7 +93,7 @@ func (s *State) findActivityTarget(x execution, in Where, seq uint64) (*activity
 	if code != OK {
 		return nil, code
 	}
-	if !v.has(seq) {
+	if !v.canReadSeq(seq) {
 		return nil, NoSuchMessage
 	}
 	if !x.evidence.hasMessage(v.thread, seq) {
@@ -147,7 +147,7 @@ func (s *State) saveActivity(x execution, sub *activityTarget) {
 	}
 	out.Effects = appendRowChanges(out.Effects, before.indexRows(msg), sub.indexRows(msg))
 	s.threadIndex.update(x, msg, &before, &sub.activity)
-	s.markActive(sub.thread)
+	s.ensureThreadRuns(sub.thread)
 	s.imports.cacheActivity(msg, stored.Bytes)
 }
 
@@ -185,7 +185,7 @@ func appendRowChanges(effects []row.Effect, before, after []row.Row) []row.Effec
 func (s *State) ReadersOfMessage(id ConversationID, seq uint64, of UID) (list []UID) {
 	if r := s.rooms.byID(id); r != nil {
 		for _, m := range r.members {
-			if m.first() <= seq {
+			if m.firstReadableSeq() <= seq {
 				list = append(list, m.account.uid)
 			}
 		}
@@ -236,7 +236,7 @@ var (
 	activityKeyTable = &row.Table{Name: "activity_key", Key: 2, Later: true,
 		Columns: numberColumns("conversation", "seq")}
 
-	activityState = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnActivity,
+	activityState = &table{Table: activityTable, forget: outlivesAccounts, learn: (*mender).learnFromActivityRow,
 		salvage: (*mender).salvageActivities, restore: restoresAsInBackup}
 	// Recovery from a corrupt store rebuilds these rows from those of activityTable.
 	activityKeyState = &table{Table: activityKeyTable, forget: outlivesAccounts, salvage: salvagedElsewhere,

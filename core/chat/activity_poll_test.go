@@ -74,6 +74,6 @@ func FuzzParsePoll(f *testing.F) {
 		for i, option := range poll.Options {
 			lines = append(lines, fmt.Sprintf("%d. %s", i+1, option))
 		}
-		equal(t, "ballot", ballotOf(strings.Join(lines, "\n")), ballotOf(body))
+		equal(t, "ballot", pollChecksumsOf(strings.Join(lines, "\n")), pollChecksumsOf(body))
 	})
 }

@@ -89,8 +89,8 @@ type Reaction struct {
 
 // reaction is an emoji and the users who reacted with it, in order. Invariant: by is non-empty and has no duplicates.
 type reaction struct {
-	emoji string
-	by    []UID
+	emoji    string
+	reactors []UID
 }
 
 // findReaction returns an index into a.reactions, or -1.
@@ -102,10 +102,10 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 	i := a.findReaction(emoji)
 	total := 0
 	for _, r := range a.reactions {
-		total += len(r.by)
+		total += len(r.reactors)
 	}
 	switch {
-	case i >= 0 && slices.Contains(a.reactions[i].by, by):
+	case i >= 0 && slices.Contains(a.reactions[i].reactors, by):
 	case i < 0 && s.isAtLimit(limitReactions, len(a.reactions)):
 		return s.limitError(limitReactions, TooManyReactions)
 	case total >= s.sizes.TotalReactions:
@@ -118,23 +118,23 @@ func (s *State) addReaction(a *activity, emoji string, by UID) Result {
 func (a *activity) addReaction(emoji string, by UID) {
 	if i := a.findReaction(emoji); i < 0 {
 		a.reactions = append(a.reactions, reaction{emoji, []UID{by}})
-	} else if !slices.Contains(a.reactions[i].by, by) {
-		a.reactions[i].by = append(a.reactions[i].by, by)
+	} else if !slices.Contains(a.reactions[i].reactors, by) {
+		a.reactions[i].reactors = append(a.reactions[i].reactors, by)
 	}
 }
 
 func (a *activity) removeReaction(emoji string, by UID) {
 	if i := a.findReaction(emoji); i >= 0 {
-		a.reactions[i].by = slices.DeleteFunc(a.reactions[i].by, func(uid UID) bool { return uid == by })
-		a.reactions = slices.DeleteFunc(a.reactions, func(r reaction) bool { return len(r.by) == 0 })
+		a.reactions[i].reactors = slices.DeleteFunc(a.reactions[i].reactors, func(uid UID) bool { return uid == by })
+		a.reactions = slices.DeleteFunc(a.reactions, func(r reaction) bool { return len(r.reactors) == 0 })
 	}
 }
 
 // showReactions lists up to maxNames users for each emoji.
 func (s *State) showReactions(viewer UID, reactions []reaction, maxNames int) (list []Reaction) {
 	for _, r := range reactions {
-		shown := Reaction{Emoji: r.emoji, Count: len(r.by), Mine: slices.Contains(r.by, viewer)}
-		for _, uid := range r.by[:min(len(r.by), maxNames)] {
+		shown := Reaction{Emoji: r.emoji, Count: len(r.reactors), Mine: slices.Contains(r.reactors, viewer)}
+		for _, uid := range r.reactors[:min(len(r.reactors), maxNames)] {
 			shown.Names = append(shown.Names, s.ShownName(uid))
 		}
 		list = append(list, shown)
@@ -144,7 +144,7 @@ func (s *State) showReactions(viewer UID, reactions []reaction, maxNames int) (l
 
 func (r *reaction) fields(v *codec.Visitor) {
 	v.Text(&r.emoji)
-	v.NumberList(&r.by)
+	v.NumberList(&r.reactors)
 }
 
 // The code points that modify or combine emoji (Unicode Technical Standard 51).
@@ -199,8 +199,8 @@ var (
 // belongs to a position in the list, and an edit could give it another meaning. From feature level 13 on, Apply rejects
 // such an edit.
 //
-// Apply cannot read the text that an edit replaces, so the leader passes that text's ballot as evidence
-// (core/replica/evidence.go). A ballot consists of checksums, which keeps the replaced text out of the log.
+// Apply cannot read the text that an edit replaces, so the leader attaches a checksum of each of its options to the log
+// entry (core/replica/evidence.go). Using checksums keeps the replaced text out of the log.
 
 // PollHasVotes means that an edit would change the meaning of a vote. While a message has a number reaction such as
 // 2️⃣, an edit cannot change the poll's question, or add, change or remove the option with that number.
@@ -260,32 +260,33 @@ func collapseSpaces(text string) string {
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' }), " ")
 }
 
-// A ballot records what each vote on a text means. It consists of ballotMark and, if the text is a poll, one checksum
-// of the question and the option for each option. The mark distinguishes any other text from missing evidence.
-type ballot string
+// pollChecksums identifies what each vote on a text means. It consists of pollChecksumsPrefix followed, if the text is
+// a poll, by a checksum for each option that covers the question and that option. The prefix distinguishes a text that
+// is not a poll from one that the leader did not read.
+type pollChecksums string
 
 const (
-	ballotMark       = "b"
-	ballotEntryBytes = 16
+	pollChecksumsPrefix = "b"
+	pollChecksumBytes   = 16
 )
 
-func ballotOf(body string) ballot {
+func pollChecksumsOf(body string) pollChecksums {
 	poll, _ := ParsePoll(body)
-	b := []byte(ballotMark)
+	b := []byte(pollChecksumsPrefix)
 	for _, option := range poll.Options {
 		sum := checksum.Of([]byte(poll.Question + "\n" + option)).Bytes()
 		b = append(b, sum[:]...)
 	}
-	return ballot(b)
+	return pollChecksums(b)
 }
 
-// meaning returns the checksum for the option with index i, or "" if there is no such option.
-func (b ballot) meaning(i int) ballot {
-	start := len(ballotMark) + i*ballotEntryBytes
-	if start+ballotEntryBytes > len(b) {
+// optionChecksum returns the checksum for the option with index i, or "" if there is no such option.
+func (b pollChecksums) optionChecksum(i int) pollChecksums {
+	start := len(pollChecksumsPrefix) + i*pollChecksumBytes
+	if start+pollChecksumBytes > len(b) {
 		return ""
 	}
-	return b[start : start+ballotEntryBytes]
+	return b[start : start+pollChecksumBytes]
 }
 
 // voteEmoji returns the reaction that votes for the option with index i.
@@ -303,14 +304,14 @@ func (s *State) refuseChangedVotes(x execution, v view, body string) Code {
 		return OK
 	}
 	target := s.newActivityTarget(v, x.evidence)
-	before := ballot(x.evidence.Text)
-	after := ballotOf(body)
+	before := pollChecksums(x.evidence.Text)
+	after := pollChecksumsOf(body)
 	for i := range maxPollOptions {
 		switch {
 		case target.findReaction(voteEmoji(i)) < 0:
 		case before == "": // the leader read the message before the feature level was raised
 			return Retry
-		case before.meaning(i) != after.meaning(i):
+		case before.optionChecksum(i) != after.optionChecksum(i):
 			return PollHasVotes
 		}
 	}

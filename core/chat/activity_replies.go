@@ -101,9 +101,9 @@ func (t *threadOfReplies) recordReply(msg *Message, kept int) {
 	t.recent = append(t.recent[max(len(t.recent)+1-kept, 0):], reply{msg.Seq, msg.Author})
 }
 
-// root finds the message that starts a thread, like findActivityTarget. It fails with IsReply if that message is itself
-// a reply.
-func (s *State) root(x execution, in Where, seq uint64) (*activityTarget, Result) {
+// findThreadRoot finds the message that starts a thread, like findActivityTarget. It fails with IsReply if that message
+// is itself a reply.
+func (s *State) findThreadRoot(x execution, in Where, seq uint64) (*activityTarget, Result) {
 	sub, code := s.findActivityTarget(x, in, seq)
 	if code == OK && sub.message.Placement != InConversation {
 		return nil, Result{Code: IsReply, Seq: sub.message.ReplyTo}
@@ -113,7 +113,7 @@ func (s *State) root(x execution, in Where, seq uint64) (*activityTarget, Result
 
 // sendReply applies a Send to a thread.
 func (s *State) sendReply(x execution, c *Send) {
-	root, refusal := s.root(x, Where{Name: c.To}, c.ReplyTo)
+	root, refusal := s.findThreadRoot(x, Where{Name: c.To}, c.ReplyTo)
 	if refusal.Code == OK && root.thread.last >= maxReplySeq {
 		refusal.Code = TooLarge
 	}
@@ -134,7 +134,7 @@ func (s *State) saveReply(x execution, root *activityTarget, msg *Message) {
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
 	s.saveActivity(x, root)
 	if msg.Placement == InThread {
-		s.extendRun(root.thread, x.out)
+		s.extendThreadOnlyRun(root.thread, x.out)
 	}
 }
 
@@ -142,7 +142,7 @@ func (s *State) saveReply(x execution, root *activityTarget, msg *Message) {
 // the root.
 func (s *State) updateFollowers(x execution, root *activityTarget, msg *Message) {
 	if root.replies == 0 {
-		for _, uid := range s.firstFollowers(x, root) {
+		for _, uid := range s.initialFollowers(x, root) {
 			if root.follower(uid) == nil {
 				root.follow(uid, root.message.Seq)
 			}
@@ -150,7 +150,7 @@ func (s *State) updateFollowers(x execution, root *activityTarget, msg *Message)
 	}
 	root.follow(msg.Author, msg.Seq)
 	if root.room != nil {
-		for _, m := range x.out.Mentions.userGroups().addTo(
+		for _, m := range x.out.Mentions.userGroups().addReachedMembers(
 			s.namedMembers(x.at, root.room, x.caller(), msg.Body), root.room) {
 			if !m.account.blocks(x.caller()) {
 				root.follow(m.account.uid, msg.Seq-1)
@@ -163,13 +163,13 @@ func (s *State) updateFollowers(x execution, root *activityTarget, msg *Message)
 			return true
 		}
 		v, code := s.memberView(a, Where{ID: root.thread.id})
-		return code != OK || v.first() > root.message.Seq
+		return code != OK || v.firstReadableSeq() > root.message.Seq
 	})
 }
 
-// firstFollowers returns the users whom the first reply subscribes. In a direct conversation those are both members. In
-// a room they are the root's author and the users whom the root mentions by name or user group.
-func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
+// initialFollowers returns the users whom the first reply subscribes. In a direct conversation those are both members.
+// In a room they are the root's author and the users whom the root mentions by name or user group.
+func (s *State) initialFollowers(x execution, root *activityTarget) []UID {
 	if root.room == nil {
 		return []UID{root.thread.members[0].uid, root.thread.members[1].uid}
 	}
@@ -177,7 +177,7 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 	if s.erasure.IsErased(root.message.Author) { // the root's row may still contain the erased text
 		return list
 	}
-	for _, m := range x.evidence.userGroups().addTo(s.namedMembers(x.at, root.room, nil, x.evidence.Named), root.room) {
+	for _, m := range x.evidence.userGroups().addReachedMembers(s.namedMembers(x.at, root.room, nil, x.evidence.Named), root.room) {
 		if !s.Blocks(m.account.uid, root.message.Author) {
 			list = append(list, m.account.uid)
 		}
@@ -187,15 +187,15 @@ func (s *State) firstFollowers(x execution, root *activityTarget) []UID {
 
 // NamedIn returns the @names in a message body, like State.NamedIn, but with the parsing rules that applied below
 // feature level 9.
-func NamedIn(body string) string { return namedIn(body, levelMentionsSkipCode) }
+func NamedIn(body string) string { return extractAtNames(body, levelMentionsSkipCode) }
 
 // NamedIn returns the @names in the body of a thread's first message, under the rules of the current feature level. The
 // leader attaches them to a reply as Evidence.Named, so that the mentioned users follow the thread.
 func (s *State) NamedIn(body string) string {
-	return namedIn(body, max(s.level, levelMentionsSkipCode))
+	return extractAtNames(body, max(s.level, levelMentionsSkipCode))
 }
 
-func namedIn(body string, level uint8) string {
+func extractAtNames(body string, level uint8) string {
 	const most = 2000 // bytes
 	var names strings.Builder
 	for name := range mentionedNames(body, level) {
@@ -229,7 +229,7 @@ func (c Follow) fields(v *codec.Visitor) Command {
 }
 
 func (c Follow) apply(s *State, x execution) {
-	root, refusal := s.root(x, c.In, c.Seq)
+	root, refusal := s.findThreadRoot(x, c.In, c.Seq)
 	x.out.Result = refusal
 	if refusal.Code != OK {
 		return
@@ -252,14 +252,14 @@ func (c Follow) apply(s *State, x execution) {
 	x.out.Unseen = true
 }
 
-// MarkThread advances the caller's read marker in the thread of message Root to Seq. Result.Seq is the new mark, or 0
-// if the caller does not follow the thread and so has no mark.
+// MarkThread advances the caller's read marker in the thread of message Root to Seq. Result.Seq is the new position, or
+// 0 if the caller does not follow the thread and so has no read marker.
 type MarkThread struct {
 	In        Where
 	Root, Seq uint64
 
-	// Back moves the mark back to Seq instead ("mark as unread"). This also makes the caller follow the thread, because
-	// only followers have a mark. It requires feature level 9.
+	// Back moves the read marker back to Seq instead ("mark as unread"). This also makes the caller follow the thread,
+	// because only followers have a read marker. It requires feature level 9.
 	Back bool
 }
 
@@ -282,7 +282,7 @@ func (c MarkThread) fields(v *codec.Visitor) Command {
 }
 
 func (c MarkThread) apply(s *State, x execution) {
-	root, refusal := s.root(x, c.In, c.Root)
+	root, refusal := s.findThreadRoot(x, c.In, c.Root)
 	x.out.Result = refusal
 	if refusal.Code != OK {
 		return
@@ -313,7 +313,7 @@ func (s *State) markThreadUnread(x execution, root *activityTarget, seq uint64) 
 	s.saveActivity(x, root)
 }
 
-func (s *State) showThread(viewer UID, t *threadOfReplies, shown *Activity) {
+func (s *State) fillThreadSummary(viewer UID, t *threadOfReplies, shown *Activity) {
 	shown.Replies = t.replies
 	shown.LastReply = t.lastReply()
 	shown.LastReplyDate = t.lastDate
@@ -348,8 +348,8 @@ func (t *threadOfReplies) fields(v *codec.Visitor) {
 }
 
 var (
-	// replyTable indexes the replies of each thread. place is root<<32 | seq. ordinal numbers the replies from 1, so a
-	// reader can detect a gap.
+	// replyTable indexes the replies of each thread. The column "place" is root<<32 | seq. The column "ordinal" numbers
+	// the replies from 1, so that a reader can detect a gap.
 	replyTable = &row.Table{Name: "reply", Key: 2, Later: true,
 		Columns: columnsOf(new(storedReply))}
 	// followedTable lists the roots of the threads that an account follows, ordered by the log index of each thread's

@@ -30,18 +30,18 @@ func (s *State) HasActivity(id ConversationID) bool {
 	return c != nil && c.active != nil
 }
 
-func (s *State) markActive(c *conversation) {
+func (s *State) ensureThreadRuns(c *conversation) {
 	if c.active == nil {
 		c.active = &active{}
-		s.touchRow(activeTable, rowKey{uint64(c.id)})
+		s.touchRow(threadRunsTable, rowKey{uint64(c.id)})
 	}
 }
 
-// extendRun records that the conversation's last message is shown only in its thread, by extending or starting a run of
-// such replies.
-func (s *State) extendRun(c *conversation, out *Outcome) {
+// extendThreadOnlyRun records that the conversation's last message is shown only in its thread, by extending or
+// starting a run of such replies.
+func (s *State) extendThreadOnlyRun(c *conversation, out *Outcome) {
 	out.Effects = append(out.Effects, row.Effect{Op: row.Put, Row: c.active.add(c.last, s.sizes.KeptRuns).row(c.id)})
-	s.touchRow(activeTable, rowKey{uint64(c.id)})
+	s.touchRow(threadRunsTable, rowKey{uint64(c.id)})
 }
 
 // add records a sequence number that is higher than all previous ones, and returns the run that contains it.
@@ -59,17 +59,17 @@ func (c *conversation) unreadReplies(m readMark) (n uint64) {
 	if c.active == nil {
 		return 0
 	}
-	own := m.own.list()
+	own := m.ownSeqs.list()
 	for _, r := range slices.Backward(c.active.runs) {
-		if r.last <= m.read {
+		if r.last <= m.lastReadSeq {
 			break
 		}
-		first := max(r.first, m.read+1)
+		first := max(r.first, m.lastReadSeq+1)
 		from, _ := slices.BinarySearch(own, first)
 		to, _ := slices.BinarySearch(own, r.last+1)
 		n += r.last + 1 - first - uint64(to-from)
 	}
-	return min(n, m.unread(c.last))
+	return min(n, m.unreadCount(c.last))
 }
 
 var (
@@ -149,59 +149,59 @@ func (w PageWindow) WithoutReplies(rows []row.Row) (seqs []uint64) {
 	return seqs
 }
 
-// activeTable has a row for each conversation in which a message has a reaction, pin or thread. The runs column stores
-// two numbers for each run of thread-only replies: its distance from the previous run, and its length minus one.
-var activeTable = &row.Table{
+// threadRunsTable has a row for each conversation in which a message has a reaction, pin or thread. The runs column
+// stores two numbers for each run of thread-only replies: its distance from the previous run, and its length minus one.
+var threadRunsTable = &row.Table{
 	Name: "active_conversation", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(storedActive)),
+	Columns: columnsOf(new(storedThreadRuns)),
 }
 
-// storedActive is a row of activeTable.
-type storedActive struct {
+// storedThreadRuns is a row of threadRunsTable.
+type storedThreadRuns struct {
 	conversation ConversationID
 	runs         string
 }
 
-func (v *storedActive) columns(c *columnVisitor) {
+func (v *storedThreadRuns) columns(c *columnVisitor) {
 	c.number("conversation", &v.conversation)
 	c.blob("runs", &v.runs)
 }
 
 var activeState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: activeTable, forget: outlivesAccounts, check: checkedElsewhere,
+	Table: threadRunsTable, forget: outlivesAccounts, check: checkedElsewhere,
 	// Recovery from a corrupt store rebuilds these rows from the messages and their activity rows.
-	loadRow: (*State).loadActive, salvage: salvagedElsewhere,
+	loadRow: (*State).loadThreadRuns, salvage: salvagedElsewhere,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		return s.threadOf(ConversationID(key[0])).activeRow(), true
+		return s.threadOf(ConversationID(key[0])).threadRunsRow(), true
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, c := range s.conversations {
 			if c.active != nil {
-				each(c.activeRow())
+				each(c.threadRunsRow())
 			}
 		}
 		for r := range s.rooms.each {
 			if r.thread.active != nil {
-				each(r.thread.activeRow())
+				each(r.thread.threadRunsRow())
 			}
 		}
 	},
 	restore: restoresAsInBackup,
 }
 
-func (c *conversation) activeRow() row.Row {
+func (c *conversation) threadRunsRow() row.Row {
 	b := []byte(nil)
 	before := uint64(0)
 	for _, r := range c.active.runs {
 		b = codec.AppendNumber(codec.AppendNumber(b, r.first-before), r.last-r.first)
 		before = r.last
 	}
-	return rowOf(activeTable, &storedActive{c.id, string(b)})
+	return rowOf(threadRunsTable, &storedThreadRuns{c.id, string(b)})
 }
 
-func (s *State) loadActive(v []row.Value) error {
-	var stored storedActive
+func (s *State) loadThreadRuns(v []row.Value) error {
+	var stored storedThreadRuns
 	readRow(v, &stored)
 	c := s.threadOf(stored.conversation)
 	if c == nil {

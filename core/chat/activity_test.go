@@ -30,7 +30,7 @@ func TestReactionsAreBounded(t *testing.T) {
 	w.send("ada", General, "hi")
 	full := activity{reactions: []reaction{{emoji: "👍"}}}
 	for i := range MaxTotalReactions - 1 {
-		full.reactions[0].by = append(full.reactions[0].by, UID(1000+i))
+		full.reactions[0].reactors = append(full.reactions[0].reactors, UID(1000+i))
 	}
 	react := React{In: general, Seq: 1, Emoji: "👍"}
 	ev := w.evidence(dev("ada"), react)

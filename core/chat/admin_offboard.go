@@ -9,16 +9,16 @@ import (
 
 // Offboard handles a user's departure in one entry. It suspends the account and removes its administrator role, which
 // revokes its devices, invites and reset links. It hands the account's rooms and webhooks to a successor, revokes the
-// bot tokens that the account received, and removes the account from its user groups. From feature level 11 on,
-// the scheduled messages of those bots are held for review, and Result.Discarded counts them. From level 12 on,
-// To is notified of the hold, or the administrators are if To is empty. From level 13 on, it also stops the
-// other credentials that the departing user knows (see revocationTable).
+// bot tokens that the account received, and removes the account from its user groups. From feature level 11 on, the
+// scheduled messages of those bots are held for review, and Result.Discarded counts them. From level 12 on, To is
+// notified of the hold, or the administrators are if To is empty. From level 13 on, it also revokes or pauses the other
+// credentials that the departing user knows (see revocationTable).
 //
-// The command adds nobody to a room and creates no token, so it grants no access to private rooms.
-// It is idempotent, and repeating it with another To hands over what remains. Admin.Belongings lists what it affects.
+// The command adds nobody to a room and creates no token, so it grants no access to private rooms. It is idempotent,
+// and repeating it with another To hands over what remains. Admin.PreviewOffboarding lists what it affects.
 type Offboard struct {
 	Name string
-	UID  UID // keeps a retry from hitting a newer account with this name. The account may be deleted
+	UID  UID // prevents a retry from affecting a newer account with this name; the account may be deleted
 	// To optionally names the user who takes over from the departing user. That user gets the webhooks, and becomes
 	// an owner of the rooms that the user is a member of and that have no other owner.
 	To string
@@ -73,13 +73,13 @@ func (c Offboard) apply(s *State, x execution) {
 	}
 	x.out.Result.UID = a.uid
 	if c.Refuse != "" {
-		s.sso.refuseAddresses(a, chars.Fold(c.Refuse))
+		s.sso.blockAddresses(a, chars.Fold(c.Refuse))
 	}
 	if a.ended == 0 {
 		s.admin.setRole(a, false)
 		s.admin.suspend(x, a)
 	} else {
-		s.revocations.endSharedInvites(a)
+		s.revocations.revokeSharedInvites(a)
 	}
 	for _, m := range a.rooms {
 		if to != nil && s.admin.isOrphanedBy(a, m.room) && m.room.member(to) != nil {
@@ -91,33 +91,33 @@ func (c Offboard) apply(s *State, x execution) {
 			func(r *room) bool { return s.admin.isOrphanedBy(a, r) && !r.isSystemRoom() })
 	}
 	if s.level < LevelRevocationTable {
-		c.handOverPrograms(s, x, a, to)
+		c.handOverIntegrations(s, x, a, to)
 	}
 	if x.at.Level >= levelHeldBotItems && !c.KeepTokens {
-		x.out.Result.Discarded = s.schedules.holdLeaversBotItems(x, a, to)
+		x.out.Result.Discarded = s.schedules.holdDepartedUsersBotItems(x, a, to)
 	}
 	if s.level >= LevelRevocationTable {
 		c.revokeAndHandOver(s, x, a, to)
 	}
-	s.dismissFromWarningRooms(x)
+	s.removeNonAdminsFromWarningRooms(x)
 	s.userGroups.removeAccount(x.at, a, x.out)
 	s.mail.removeAddress(a, x.out)
 }
 
-// revokeAndHandOver stops what a departing user knows, and gives the webhooks that the user holds to a successor, who
-// may be nil.
+// revokeAndHandOver revokes or pauses the credentials that a departing user knows, and transfers the user's webhooks to
+// a successor, who may be nil.
 func (c Offboard) revokeAndHandOver(s *State, x execution, leaver, successor *account) {
-	s.bots.endHooks(func(p *program) bool { return c.EndHooks && p.isHeldBy(leaver) })
+	s.bots.revokeHooks(func(p *integration) bool { return c.EndHooks && p.isHeldBy(leaver) })
 	r := revocation{event: OnDeparture, account: leaver}
 	if c.KeepHooks {
-		r.kinds |= kindsOf(HookCredential)
+		r.extraKeptKinds |= kindsOf(HookCredential)
 	}
 	if c.KeepTokens {
-		r.kinds |= kindsOf(BotCredential)
+		r.extraKeptKinds |= kindsOf(BotCredential)
 	}
-	for _, st := range s.revocations.depart(x, r) {
-		if st.verdict == optedOut {
-			s.revocations.entrust(s.bots.find(UID(st.id)), leaver)
+	for _, st := range s.revocations.revokeForDeparture(x, r) {
+		if st.action == optedOut {
+			s.revocations.keepRunningAfterOffboarding(s.bots.find(UID(st.id)), leaver)
 		}
 	}
 	for p := range s.bots.each {
@@ -133,7 +133,7 @@ func (ad *Admin) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 		return NoSuchUser
 	case a.uid == by, bot != nil && bot.isHeldBy(a): // the departing user could be acting through that bot
 		return Yourself
-	case c.To != "" && (to == a || !to.mayTakeOver()):
+	case c.To != "" && (to == a || !to.canBeSuccessor()):
 		return BadHandover
 	case c.CheckAddresses() != nil, c.Refuse != "" && a.ended != 0:
 		return BadText
@@ -141,9 +141,11 @@ func (ad *Admin) refuseOffboard(by UID, a, to *account, c Offboard) Code {
 	return OK
 }
 
-// mayTakeOver reports whether an account can inherit the rooms and webhooks of a departing user. The account may be
+// canBeSuccessor reports whether an account can inherit the rooms and webhooks of a departing user. The account may be
 // nil.
-func (a *account) mayTakeOver() bool { return a != nil && !a.suspended && !a.program && !a.isGuest() }
+func (a *account) canBeSuccessor() bool {
+	return a != nil && !a.suspended && !a.program && !a.isGuest()
+}
 
 // isOrphanedBy reports whether an active room is left without an owner because the given account, which owns it, has
 // been suspended.
@@ -215,8 +217,8 @@ type Belongings struct {
 	BotItems []BotItems
 
 	Scheduled  uint64   // scheduled messages and reminders that have a due time
-	HeldItems  uint64   // those that are held for review
-	PausedBots []string // those of Bots that are paused
+	HeldItems  uint64   // scheduled messages and reminders that are held for review
+	PausedBots []string // the bots in Bots that are paused
 	// SharedInvites lists other people's invites that the account may know, which offboarding revokes. It is set only
 	// for administrators and operators.
 	SharedInvites []OpenInvite
@@ -232,18 +234,18 @@ type Belongings struct {
 	MemberOf   []string
 	OtherRooms int
 
-	Passkeys int // setting the password may remove them
+	Passkeys int // number of passkeys, which setting a new password may remove
 
-	// AtRisk lists what a revocation would stop. PreviewStops fills it in.
+	// AtRisk lists the credentials that would be paused or revoked. PreviewStops fills it in.
 	AtRisk []Stop
 }
 
-// maxBelongings is the maximum length of a list that appendBelonging builds.
-const maxBelongings = 1000
+// maxOffboardListItems is the maximum length of each list in an offboarding preview.
+const maxOffboardListItems = 1000
 
-// Belongings describes the most recent account with this name at cluster time now. The asker must be that account, an
-// administrator, or 0 for an operator.
-func (ad *Admin) Belongings(asker UID, name string, now int64) (*Belongings, Code) {
+// PreviewOffboarding describes the most recent account with this name at cluster time now. The asker must be that
+// account, an administrator, or 0 for an operator.
+func (ad *Admin) PreviewOffboarding(asker UID, name string, now int64) (*Belongings, Code) {
 	s := ad.s
 	by := s.byUID(asker)
 	bearers := s.accountsNamed(name)
@@ -270,41 +272,41 @@ func (ad *Admin) Belongings(asker UID, name string, now int64) (*Belongings, Cod
 	_, b.Devices, _ = s.Devices(nil, a.name, now)
 	for _, m := range a.rooms {
 		if m.owner && !m.room.archived {
-			b.Rooms = appendBelonging(s, b, b.Rooms, s.rooms.overview(m.room, a))
+			b.Rooms = appendUpToLimit(s, b, b.Rooms, s.rooms.overview(m.room, a))
 		}
 	}
 	for p := range s.bots.each {
 		switch {
 		case p.isHeldBy(a) && !p.isHook():
-			b.Bots = appendBelonging(s, b, b.Bots, p.account.name)
+			b.Bots = appendUpToLimit(s, b, b.Bots, p.account.name)
 			if s.revocations.pauseOf(p.account.uid) != 0 {
-				b.PausedBots = appendBelonging(s, b, b.PausedBots, p.account.name)
+				b.PausedBots = appendUpToLimit(s, b, b.PausedBots, p.account.name)
 			}
 		case p.isHeldBy(a) && (seesAll || s.bots.managesHook(a, p)):
-			b.Hooks = appendBelonging(s, b, b.Hooks, s.bots.describeHook(p))
+			b.Hooks = appendUpToLimit(s, b, b.Hooks, s.bots.describeHook(p))
 		case p.hasToken() && p.responsible == 0 && seesAll:
-			b.OtherBots = appendBelonging(s, b, b.OtherBots, p.account.name)
+			b.OtherBots = appendUpToLimit(s, b, b.OtherBots, p.account.name)
 		}
 	}
 	viewer := newUserGroupViewer(s, asker)
-	for _, g := range s.userGroups.of(a) {
+	for _, g := range s.userGroups.groupsOf(a) {
 		if viewer.seesGroup(g) {
-			b.UserGroups = appendBelonging(s, b, b.UserGroups, g.name)
+			b.UserGroups = appendUpToLimit(s, b, b.UserGroups, g.name)
 		}
 		if seesAll && slices.Equal(g.members.list(), []uint64{uint64(a.uid)}) {
-			b.EmptiedGroups = appendBelonging(s, b, b.EmptiedGroups, g.name)
+			b.EmptiedGroups = appendUpToLimit(s, b, b.EmptiedGroups, g.name)
 		}
 	}
 	for _, left := range s.schedules.roomRemindersOf(a, by) {
-		b.Reminders = appendBelonging(s, b, b.Reminders, left)
+		b.Reminders = appendUpToLimit(s, b, b.Reminders, left)
 	}
 	if seesAll {
 		for _, items := range s.schedules.botItemsOf(a) {
-			b.BotItems = appendBelonging(s, b, b.BotItems, items)
+			b.BotItems = appendUpToLimit(s, b, b.BotItems, items)
 		}
 	}
-	b.Scheduled = uint64(count(s.schedules.agenda(a.uid).due, (*scheduledItem).sends))
-	b.HeldItems = uint64(count(s.schedules.agenda(a.uid).items, (*scheduledItem).isInReview))
+	b.Scheduled = uint64(count(s.schedules.scheduleOf(a.uid).due, (*scheduledItem).sendsMessage))
+	b.HeldItems = uint64(count(s.schedules.scheduleOf(a.uid).items, (*scheduledItem).isInReview))
 	b.Address = s.mail.userAddedAddress(a)
 	b.AddressDevice = s.revocations.deviceThatProvedCredential(a, addressID)
 	b.Passkeys = len(a.factors().passkeys)
@@ -328,14 +330,15 @@ func (ad *Admin) listMemberships(b *Belongings, a, asker *account) {
 		case r.hidesMembersFrom(asker):
 			b.OtherRooms++
 		default:
-			b.MemberOf = appendBelonging(ad.s, b, b.MemberOf, r.name)
+			b.MemberOf = appendUpToLimit(ad.s, b, b.MemberOf, r.name)
 		}
 	}
 }
 
-// proposeSuccessor returns Belongings.Successor. The oldest account wins a tie.
+// proposeSuccessor returns the name of the user who is best placed to take over a departing user's rooms and webhooks
+// (see Belongings.Successor). The oldest account wins a tie.
 func (ad *Admin) proposeSuccessor(b *Belongings) (name string) {
-	shared := map[*account]int{} // looked up only
+	shared := map[*account]int{} // never iterated, so map order cannot affect determinism
 	countMembers := func(id ConversationID, weight int) {
 		for _, m := range ad.s.rooms.byID(id).members {
 			shared[m.account] += weight
@@ -349,7 +352,7 @@ func (ad *Admin) proposeSuccessor(b *Belongings) (name string) {
 	}
 	most := 0
 	for _, a := range ad.s.accounts {
-		if shared[a] > most && a.uid != b.UID && a.mayTakeOver() {
+		if shared[a] > most && a.uid != b.UID && a.canBeSuccessor() {
 			most = shared[a]
 			name = a.name
 		}
@@ -377,7 +380,7 @@ func (ad *Admin) CheckHandover(b *Belongings, asker UID, to string) {
 	}
 }
 
-func appendBelonging[T any](s *State, b *Belongings, list []T, item T) []T {
+func appendUpToLimit[T any](s *State, b *Belongings, list []T, item T) []T {
 	if len(list) == s.sizes.ListedBelongings {
 		b.More = true
 		return list
@@ -391,7 +394,7 @@ func (ad *Admin) isActive(a *account) bool {
 		return false
 	}
 	link, _ := ad.s.sso.storedLink(a.uid)
-	return !link.removed || !ad.s.sso.isLinked(a)
+	return !link.signedOutByProvider || !ad.s.sso.isLinked(a)
 }
 
 // isHuman reports whether a is an administrator that is claimed, not suspended and not a bot. Unlike

@@ -188,7 +188,7 @@ var fates = []struct {
 		return len(g.Members)+len(g.Managers) > 1
 	}},
 	{"++++ ++- ---- --", "user_group", "it is among her belongings", func(w *leaver) bool {
-		b, _ := w.s.admin.Belongings(w.uid("cy"), "lea", w.at.Time)
+		b, _ := w.s.admin.PreviewOffboarding(w.uid("cy"), "lea", w.at.Time)
 		return slices.Equal(b.UserGroups, []string{"finance"})
 	}},
 	{"++++ +++ ++++ --", "file", "owner", nil},
@@ -240,7 +240,7 @@ var fates = []struct {
 	// This comes after the facts above, because its DM lets the bot read more than a demoted holder, which pauses it.
 	{"+-+- -+- ---- --", "post", "her bot posts", func(w *leaver) bool { return w.posts(botHash) }},
 	{"++++ ++- ---- --", "program", "administrators are told that she has its token", func(w *leaver) bool {
-		b, _ := w.s.admin.Belongings(w.uid("cy"), "lea", w.at.Time)
+		b, _ := w.s.admin.PreviewOffboarding(w.uid("cy"), "lea", w.at.Time)
 		return slices.Equal(b.Bots, []string{"digest"}) &&
 			strings.HasPrefix(w.s.admin.Accounts("digest", 1)[0].TokenHolder, "lea")
 	}},
@@ -288,7 +288,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	}
 	withDoubtedLeaver := func() *leaver {
 		w := withLeaver(t, NewestLevel)
-		w.s.revocations.startDoubt(w.s.byUID(w.lea), w.at.Time)
+		w.s.revocations.recordSSORejection(w.s.byUID(w.lea), w.at.Time)
 		w.send("bob", "cy", "this entry stores the doubt")
 		return w
 	}

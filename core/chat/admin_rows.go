@@ -221,7 +221,7 @@ func (a *Action) columns(c *columnVisitor) {
 	c.text("text", &a.Text)
 }
 
-var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepAtTeams,
+var actionState = &table{Table: actionTable, forget: outlivesAccounts, salvage: (*mender).keepRowsAndRaiseLevel,
 	restore: restoresAsInBackup}
 
 // actorName returns the name under which the audit log records a device's command.
@@ -247,7 +247,7 @@ type ByOperator struct {
 func (c ByOperator) info() Info {
 	level := max(Administrators, LevelOf(c.Command))
 	switch c.Command.(type) {
-	case Suspend, Resume: // operators may submit these only from level Members on
+	case Suspend, Resume: // operators may submit these only from the feature level named Members on
 		level = Members
 	case DismissReport:
 		level = Level13
@@ -261,7 +261,7 @@ func (c ByOperator) info() Info {
 func (c ByOperator) fields(v *codec.Visitor) Command {
 	v.Number(&c.Seq)
 	if c.Date != 0 || bytes.HasPrefix(v.In.Rest, []byte{0}) {
-		v.Byte(new(byte)) // a zero marks the date, because no command has kind 0
+		v.Byte(new(byte)) // a zero byte precedes the date, which is unambiguous because no command has kind 0
 		v.Signed(&c.Date)
 		v.Require(c.Date != 0, codec.ErrNotCanonical)
 	}

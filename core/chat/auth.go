@@ -157,7 +157,7 @@ func (au *Auth) hasLocalCredential(a *account) bool {
 // suspended or were signed out by the provider, because they should not be offered another method.
 func (au *Auth) UsersDependentOnSSO() (names []string) {
 	for _, a := range au.s.byKey {
-		if l, _ := au.s.sso.storedLink(a.uid); !au.hasLocalCredential(a) && !a.suspended && !l.removed {
+		if l, _ := au.s.sso.storedLink(a.uid); !au.hasLocalCredential(a) && !a.suspended && !l.signedOutByProvider {
 			names = append(names, a.name)
 		}
 	}

@@ -146,7 +146,7 @@ func (AddFactor) apply(s *State, x execution) {
 	unproved := s.auth.requireRecent(x)
 	in, _ := s.auth.signInOf(x.device)
 	// The account has no factor yet, so a recent password is enough.
-	if x.at.Time < in.freshUntil && s.auth.checkMethod(a, in.method) == FactorNeeded {
+	if x.at.Time < in.recentAuthUntil && s.auth.checkMethod(a, in.method) == FactorNeeded {
 		unproved = OK
 	}
 	if x.out.Result.Code = cmp.Or(
@@ -157,10 +157,10 @@ func (AddFactor) apply(s *State, x execution) {
 	if n := x.evidence.Proof.Factor; (n.Seed != "" && a.factors().app.id != 0) || (n.Recovery != "" && a.hasFactors()) {
 		// Revoke pending device approvals and single-use passwords, or whoever has the old 2FA method could use one to
 		// replace the new method.
-		s.auth.endGrants(a)
+		s.auth.revokeSignInGrants(a)
 		s.auth.endOtherProofs(x.device)
 	}
-	s.auth.spendProof(x, a)
+	s.auth.consumeProof(x, a)
 	// Count the device as signed in with 2FA. Otherwise its next sensitive command would ask for a one-time code, and
 	// the current code has just been used.
 	if in.method == ByPassword {
@@ -250,7 +250,7 @@ func (c RemoveFactor) apply(s *State, x execution) {
 	default:
 		s.auth.dropPasskey(a, f.passkey(c.ID))
 	}
-	s.auth.endGrants(a)
+	s.auth.revokeSignInGrants(a)
 	s.auth.endOtherProofs(x.device)
 }
 
@@ -287,7 +287,7 @@ func (c ResetFactors) apply(s *State, x execution) {
 		x.out.Name = a.name
 		x.out.Result.Discarded = a.factors().count()
 		s.auth.dropFactors(a)
-		s.auth.endGrants(a)
+		s.auth.revokeSignInGrants(a)
 		// Make all devices authenticate again, or the lost phone could add a new 2FA method.
 		s.auth.endOtherProofs(&device{owner: a})
 	}

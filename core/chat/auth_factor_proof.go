@@ -193,9 +193,9 @@ func (au *Auth) consumeFactorProof(at Stamp, a *account, p *Proof) {
 	}
 }
 
-// StrandedPasskeys returns the unsuspended users who have passkeys but none for any of hosts, and the hosts of their
-// newest passkeys.
-func (au *Auth) StrandedPasskeys(hosts []string) (people, madeAt []string) {
+// UsersWithUnusablePasskeys returns the unsuspended users who have passkeys but none for any of hosts, and the hosts of
+// their newest passkeys.
+func (au *Auth) UsersWithUnusablePasskeys(hosts []string) (people, madeAt []string) {
 	for _, a := range au.s.byKey {
 		keys := a.factors().passkeys
 		works := false

@@ -201,7 +201,7 @@ func TestReplacedFactorEndsProofsAndGrants(t *testing.T) {
 		w.asAda("thief", CreateSinglePassword{InviteHash{1}}, nil, OK)
 		w.asAda("ada", AddFactor{}, &Proof{Way: ByNewFactor, Factor: n}, OK)
 		w.asAda("thief", AddFactor{}, newApp(), ProofNeeded)
-		_, _, left := w.s.auth.SinglePassword("ada", w.at.Time)
+		_, _, left := w.s.auth.SingleUsePassword("ada", w.at.Time)
 		equal(t, "single-use password", left, false)
 	}
 }

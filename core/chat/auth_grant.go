@@ -15,11 +15,11 @@ import (
 // A signInGrant is a single-use credential that signs in one device: an approval, a single-use password or a rescue
 // link. An account has at most one of each kind, so expired grants need no cleanup.
 type signInGrant struct {
-	account UID
-	kind    Way
-	entry   uint64 // log index of the entry that created the grant
-	expires int64  // cluster time
-	hash    InviteHash
+	account  UID
+	kind     Way
+	logIndex uint64 // log index of the entry that created the grant
+	expires  int64  // cluster time
+	hash     InviteHash
 	authOrigin
 }
 
@@ -42,8 +42,8 @@ func (au *Auth) accountWithGrant(name string, kind Way, hash InviteHash, now int
 	return nil
 }
 
-// endGrants revokes an account's approval and single-use password, but not an operator's rescue link.
-func (au *Auth) endGrants(a *account) {
+// revokeSignInGrants revokes an account's approval and single-use password, but not an operator's rescue link.
+func (au *Auth) revokeSignInGrants(a *account) {
 	removeRow(au.s, &au.grants, grantKey(a.uid, ByApproval))
 	removeRow(au.s, &au.grants, grantKey(a.uid, BySinglePassword))
 }
@@ -68,7 +68,7 @@ func (au *Auth) createGrant(x execution, kind Way, hash InviteHash) Code {
 		return IsBot
 	case code != OK:
 		return code
-	case au.s.sso.isUnconfirmed(x.caller()): // a new SSO sign-in confirms the account again
+	case au.s.sso.hasFailingRefresh(x.caller()): // a new SSO sign-in confirms the account again
 		return ProofNeeded
 	case hash == InviteHash{}:
 		return BadProof
@@ -142,12 +142,12 @@ func (c CreateSinglePassword) apply(s *State, x execution) {
 	x.out.Result.Code = s.auth.createGrant(x, BySinglePassword, c.Hash)
 }
 
-// SinglePassword returns the hash and version of an account's single-use password, if it has one that is valid at
+// SingleUsePassword returns the hash and version of an account's single-use password, if it has one that is valid at
 // cluster time now. The leader checks a Login against it as it does against Credential.
-func (au *Auth) SinglePassword(name string, now int64) (credential string, version uint64, ok bool) {
+func (au *Auth) SingleUsePassword(name string, now int64) (credential string, version uint64, ok bool) {
 	if a := au.s.names[chars.Fold(name)]; a != nil {
 		if g, ok := au.grantOf(a, BySinglePassword, now); ok {
-			return TokenCredential(g.hash), g.entry, true
+			return TokenCredential(g.hash), g.logIndex, true
 		}
 	}
 	return "", 0, false
@@ -175,7 +175,7 @@ func (c CreateRescue) fields(v *codec.Visitor) Command {
 
 func (c CreateRescue) apply(s *State, x execution) {
 	if a := s.auth.resetLinkTarget(x, CreateReset(c), MaxRescueLifeNs); a != nil {
-		putRow(s, &s.auth.grants, signInGrant{account: a.uid, kind: ByRescue, entry: x.at.Index,
+		putRow(s, &s.auth.grants, signInGrant{account: a.uid, kind: ByRescue, logIndex: x.at.Index,
 			expires: x.at.Time + c.LifeNs, hash: c.Hash})
 	}
 }
@@ -204,7 +204,7 @@ var signInGrantState = rowSetTable(signInGrantTable, func(s *State) *rowSet[sign
 
 // originColumns lists the columns that signInGrantTable and deviceSignInTable share.
 func (o *authOrigin) originColumns(c *columnVisitor) {
-	c.number("fresh_until", &o.freshUntil)
+	c.number("fresh_until", &o.recentAuthUntil)
 	c.number("way", &o.method)
 	c.number("issued_at", &o.issuedAt)
 	c.blob("session", &o.session)
@@ -215,7 +215,7 @@ func (g signInGrant) key() rowKey { return grantKey(g.account, g.kind) }
 func (g *signInGrant) columns(c *columnVisitor) {
 	c.number("account", &g.account)
 	c.number("kind", &g.kind)
-	c.number("entry", &g.entry)
+	c.number("entry", &g.logIndex)
 	c.number("expires", &g.expires)
 	g.originColumns(c)
 	c.array("hash", g.hash[:])

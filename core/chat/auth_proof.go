@@ -60,7 +60,7 @@ func (au *Auth) refuseProof(x execution, a *account) Code {
 	case ByPassword, ByApproval, ByRescue: // approvals and rescue links were checked when they identified the account
 		return OK
 	case BySinglePassword:
-		if g, ok := au.grantOf(a, p.Way, x.at.Time); !ok || g.entry != p.Version {
+		if g, ok := au.grantOf(a, p.Way, x.at.Time); !ok || g.logIndex != p.Version {
 			return Retry
 		}
 		return OK
@@ -72,9 +72,9 @@ func (au *Auth) refuseProof(x execution, a *account) Code {
 	return BadProof
 }
 
-// spendProof prevents the caller's single-use credential from being reused, or records an SSO sign-in. It is called
+// consumeProof prevents the caller's single-use credential from being reused, or records an SSO sign-in. It is called
 // after the command has succeeded.
-func (au *Auth) spendProof(x execution, a *account) {
+func (au *Auth) consumeProof(x execution, a *account) {
 	s := au.s
 	switch p := x.evidence.proof(); p.Way {
 	case ByApproval, ByRescue, BySinglePassword:
@@ -82,7 +82,8 @@ func (au *Auth) spendProof(x execution, a *account) {
 		s.revocations.transferGrantToDevice(x, a, p.Way)
 	case ByCode, ByRecoveryCode, ByPasskey, ByNewFactor:
 		if !a.hasFactors() {
-			s.signOutOtherDevices(x, a, "the set-up of two-factor authentication") // they have shown only the password
+			// The other devices signed in with only a password.
+			s.signOutOtherDevices(x, a, "the set-up of two-factor authentication")
 		}
 		au.consumeFactorProof(x.at, a, &p)
 		if p.Way == ByPasskey {
@@ -91,17 +92,17 @@ func (au *Auth) spendProof(x execution, a *account) {
 			s.revocations.recordPasskeyOrEmailUse(x, a, x.at.Index)
 		}
 	case ByProvider:
-		s.sso.signedInAtProvider(x.at, a, p.Claims)
+		s.sso.recordSignIn(x.at, a, p.Claims)
 	}
 }
 
 // authOrigin describes the original authentication behind a signed-in device, or behind an approval or single-use
 // password that such a device created.
 type authOrigin struct {
-	method     Way
-	session    string // the identity provider's session ID, if any
-	issuedAt   int64  // Unix seconds, by the provider's clock for SSO and otherwise by the leader's
-	freshUntil int64  // cluster time until which the authentication counts as recent; 0: never
+	method          Way
+	session         string // the identity provider's session ID, if any
+	issuedAt        int64  // Unix seconds, by the provider's clock for SSO and otherwise by the leader's
+	recentAuthUntil int64  // cluster time until which the authentication counts as recent; 0: never
 }
 
 // originOf describes how and when the caller authenticated. For an approval or single-use password, it describes
@@ -114,11 +115,11 @@ func (au *Auth) originOf(x execution, a *account) authOrigin {
 	case ByProvider:
 		o := authOrigin{p.Way, strings.Clone(p.Claims.Session), p.Claims.IssuedAt, x.at.Time + recentAuthNs}
 		if p.Claims.OldSession {
-			o.freshUntil = 0
+			o.recentAuthUntil = 0
 		}
 		return o
 	default:
-		return authOrigin{method: p.Way, issuedAt: x.at.Date / 1000, freshUntil: x.at.Time + recentAuthNs}
+		return authOrigin{method: p.Way, issuedAt: x.at.Date / 1000, recentAuthUntil: x.at.Time + recentAuthNs}
 	}
 }
 
@@ -156,10 +157,10 @@ func (Prove) apply(s *State, x execution) {
 	in, hasAge := s.auth.signInOf(x.device)
 	in.authOrigin = s.auth.originOf(x, a)
 	if !hasAge || s.auth.checkMethod(a, method) == OK {
-		in.since = x.at.Time
+		in.sessionStart = x.at.Time
 	}
 	putRow(s, &s.auth.signIns, in)
-	s.auth.spendProof(x, a)
+	s.auth.consumeProof(x, a)
 }
 
 // requireRecent returns an error code unless the calling device has authenticated recently, with a method that is
@@ -169,7 +170,7 @@ func (au *Auth) requireRecent(x execution) Code {
 	switch code := au.checkMethod(x.caller(), in.method); {
 	case code == LinkNeeded:
 		return code
-	case code != OK || x.at.Time >= in.freshUntil:
+	case code != OK || x.at.Time >= in.recentAuthUntil:
 		return ProofNeeded
 	}
 	return OK
@@ -187,8 +188,8 @@ func (au *Auth) refuseHolder(at Stamp, d *device, ev Evidence) Code {
 	return OK
 }
 
-// proofMark marks that the data which the leader attached to a log entry (Evidence) starts with a Proof. It is a
-// non-canonical varint, so no other encoded Evidence starts with it.
+// proofMark is the prefix of an encoded Evidence value that contains a Proof. It is a non-canonical varint, so no other
+// encoded Evidence starts with it.
 const proofMark = "\x80\x00"
 
 func (p *Proof) fields(v *codec.Visitor) {

@@ -60,7 +60,7 @@ func (c CreateReset) apply(s *State, x execution) {
 	case s.sso.isLinked(a):
 		x.out.Result = Result{Code: CompanySignIn}
 	default:
-		link := &resetLink{account: a.uid, by: x.callerUID(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
+		link := &resetLink{account: a.uid, creator: x.callerUID(), expires: x.at.Time + c.LifeNs, hash: c.Hash}
 		s.auth.replaceReset(link)
 		s.revocations.recordCreator(x, link.credential())
 	}
@@ -128,7 +128,7 @@ func (c UseReset) apply(s *State, x execution) {
 	}
 	address := s.mail.invitedAddress(x.evidence.Invite)
 	s.revocations.recordResetLinkUse(a, x.evidence.Invite)
-	r := revocation{event: OnReset, account: a, kinds: kindsOf(AddressCredential)}
+	r := revocation{event: OnReset, account: a, extraKeptKinds: kindsOf(AddressCredential)}
 	wasEmailed := s.mail.hasReset(a.uid, x.evidence.Invite, x.at.Time)
 	if !wasEmailed {
 		s.mail.revokeAddress(x, a) // an attacker with the old password may have added the address
@@ -149,7 +149,7 @@ func (UseReset) audit(*Outcome) string { return "set a new password with a reset
 // cleanup. Invariant: the account is live and not suspended.
 type resetLink struct {
 	account UID
-	by      UID   // the creator: an unsuspended administrator, or 0 for an operator
+	creator UID   // the creator: an unsuspended administrator, or 0 for an operator
 	expires int64 // cluster time
 	hash    InviteHash
 }
@@ -181,7 +181,7 @@ func (au *Auth) findOpenReset(hash InviteHash, now int64) *resetLink {
 
 // countOpenResetsBy counts the unexpired reset links that an account has created.
 func (au *Auth) countOpenResetsBy(creator UID, now int64) int {
-	return count(au.resets, func(l *resetLink) bool { return l.by == creator && now < l.expires })
+	return count(au.resets, func(l *resetLink) bool { return l.creator == creator && now < l.expires })
 }
 
 // eachReset iterates over the reset links, by account.
@@ -207,17 +207,18 @@ func (au *Auth) replaceReset(l *resetLink) {
 // endResets revokes the password reset links that an account created for others. If own is set, it also revokes the
 // link for the account itself.
 func (au *Auth) endResets(a *account, own bool) {
-	au.revokeResets(func(l *resetLink) bool { return l.by == a.uid })
+	au.revokeResets(func(l *resetLink) bool { return l.creator == a.uid })
 	if own {
 		au.deleteResets(func(l *resetLink) bool { return l.account == a.uid })
 	}
 }
 
-// revokeResets is deleteResets for links that stop because their creator's access has ended.
+// revokeResets deletes the matching password reset links because their creator has lost access, and lists the unexpired
+// ones in the command's response.
 func (au *Auth) revokeResets(matches func(*resetLink) bool) {
 	for _, l := range au.resets {
 		if matches(l) {
-			au.s.revocations.noteRevokedReset(l)
+			au.s.revocations.recordRevokedResetLink(l)
 		}
 	}
 	au.deleteResets(matches)
@@ -242,7 +243,7 @@ var resetLinkTable = &row.Table{
 
 func (l *resetLink) columns(c *columnVisitor) {
 	c.number("account", &l.account)
-	c.number("maker", &l.by)
+	c.number("maker", &l.creator)
 	c.number("expires", &l.expires)
 	c.array("hash", l.hash[:])
 }
@@ -250,7 +251,7 @@ func (l *resetLink) columns(c *columnVisitor) {
 var resetLinkState = &table{
 	Table: resetLinkTable, loadRow: func(s *State, v []row.Value) error { return s.auth.loadReset(v) },
 	check:   func(s *State) error { return s.auth.checkResets() },
-	salvage: (*mender).resets,
+	salvage: (*mender).salvageResetLinks,
 	forget:  func(s *State, d deletion) { s.auth.endResets(d.account, true) },
 	rows: func(s *State, each func(row.Row)) {
 		for _, l := range s.auth.resets {
@@ -284,16 +285,16 @@ func (au *Auth) checkResets() error {
 		if a := au.s.byUID(l.account); a == nil || a.ended != 0 || a.suspended {
 			return fmt.Errorf("a reset link for account %d, which cannot log in", l.account)
 		}
-		if by := au.s.byUID(l.by); l.by != 0 && (by == nil || !by.admin || by.suspended) {
-			return fmt.Errorf("a reset link made by account %d, which may not make one", l.by)
+		if by := au.s.byUID(l.creator); l.creator != 0 && (by == nil || !by.admin || by.suspended) {
+			return fmt.Errorf("a reset link made by account %d, which may not make one", l.creator)
 		}
 	}
 	return nil
 }
 
-// resets recovers from a corrupt store the password reset links whose account and creator are still valid. Roles and
-// suspensions are not loaded yet, so it reads their rows.
-func (m *mender) resets(rows []row.Row) {
+// salvageResetLinks recovers from a corrupt store the password reset links whose account and creator are still valid.
+// Roles and suspensions are not loaded yet, so it reads their rows.
+func (m *mender) salvageResetLinks(rows []row.Row) {
 	is := func(prefix string, uid UID) bool {
 		return slices.ContainsFunc(m.rowsByTable[settingTable], func(r row.Row) bool {
 			return compareSettings(r, accountFlagRow(prefix, uid, true)) == 0
@@ -304,7 +305,7 @@ func (m *mender) resets(rows []row.Row) {
 		return a != nil && a.ended == 0 && !is(suspendedPrefix, uid)
 	}
 	m.loadValidRows(Teams, m.s.auth.loadReset, rowsWhere(rows, func(l resetLink) bool {
-		return active(l.account) && (l.by == 0 || (active(l.by) && is(rolePrefix, l.by)))
+		return active(l.account) && (l.creator == 0 || (active(l.creator) && is(rolePrefix, l.creator)))
 	}))
 }
 

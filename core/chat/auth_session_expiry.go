@@ -20,9 +20,9 @@ const (
 type deviceSignIn struct {
 	account UID
 	// slot is an arbitrary number that is unique among the account's devices. It completes the row's key.
-	slot   uint64
-	device DeviceID
-	since  int64 // cluster time from which the session's age is measured
+	slot         uint64
+	device       DeviceID
+	sessionStart int64 // cluster time from which the session's age is measured
 	authOrigin
 }
 
@@ -47,7 +47,7 @@ func (au *Auth) signInsOf(a *account) []deviceSignIn { return rowsOf(au.signIns,
 func (au *Auth) expireRecentAuth(a *account, deviceID string) {
 	for _, in := range au.signInsOf(a) {
 		if string(in.device[:]) == deviceID {
-			in.freshUntil = 0
+			in.recentAuthUntil = 0
 			putRow(au.s, &au.signIns, in)
 		}
 	}
@@ -62,14 +62,14 @@ func (au *Auth) expireRecentAuth(a *account, deviceID string) {
 func (au *Auth) entered(x execution, a *account) {
 	method := x.evidence.proof().Way
 	if in, found := au.signInOf(au.s.devices[x.id]); found || method != ByPassword || au.limitsSessionAge() {
-		in.since = x.at.Time
+		in.sessionStart = x.at.Time
 		in.authOrigin = au.originOf(x, a)
 		if method == ByPassword || method == BySinglePassword || (method == ByApproval && x.device == nil) {
-			in.freshUntil = 0
+			in.recentAuthUntil = 0
 		}
 		putRow(au.s, &au.signIns, in)
 	}
-	au.spendProof(x, a)
+	au.consumeProof(x, a)
 	au.scheduleExpiryCheck(a)
 }
 
@@ -77,8 +77,8 @@ func (au *Auth) entered(x execution, a *account) {
 // credentials.
 func (au *Auth) endOtherProofs(d *device) {
 	for _, in := range rowsOf(au.signIns, d.owner) {
-		if in.device != d.id && in.freshUntil != 0 {
-			in.freshUntil = 0
+		if in.device != d.id && in.recentAuthUntil != 0 {
+			in.recentAuthUntil = 0
 			putRow(au.s, &au.signIns, in)
 		}
 	}
@@ -103,7 +103,7 @@ func (au *Auth) initSessionAges(at Stamp) {
 	for _, a := range au.s.accounts {
 		for _, d := range a.devices {
 			if in, found := au.signInOf(d); !found {
-				in.since = at.Time
+				in.sessionStart = at.Time
 				putRow(au.s, &au.signIns, in)
 			}
 		}
@@ -115,15 +115,15 @@ func (au *Auth) initSessionAges(at Stamp) {
 func (au *Auth) resetSessionAges(at Stamp, a *account) {
 	for _, d := range a.devices {
 		in, _ := au.signInOf(d)
-		in.since = at.Time
+		in.sessionStart = at.Time
 		putRow(au.s, &au.signIns, in)
 	}
 	au.scheduleExpiryCheck(a)
 }
 
-// giveTimeToLink resets the session ages of an account that must now link to SSO, because linking needs a signed-in
-// device.
-func (au *Auth) giveTimeToLink(at Stamp, a *account) {
+// startSSOLinkGracePeriod resets the session ages of an account that must now link to SSO, because linking needs a
+// signed-in device.
+func (au *Auth) startSSOLinkGracePeriod(at Stamp, a *account) {
 	if au.mustLink(a) && au.s.settings.SessionMaxSec == 0 {
 		au.resetSessionAges(at, a)
 	}
@@ -177,7 +177,7 @@ func (au *Auth) sessionEnd(d *device) int64 {
 	}
 	if most := au.maxSessionAgeNs(d.owner); most != 0 {
 		in, _ := au.signInOf(d)
-		end = min(end, in.since+most)
+		end = min(end, in.sessionStart+most)
 	}
 	return end
 }
@@ -203,9 +203,9 @@ var deviceSignInTable = &row.Table{
 }
 
 var deviceSignInState = rowSetTable(deviceSignInTable, func(s *State) *rowSet[deviceSignIn] { return &s.auth.signIns },
-	validatingDecoder(func(s *State, in deviceSignIn) bool { return s.auth.canHaveSignIn(in) })).onRestore(restoresDevices)
+	validatingDecoder(func(s *State, in deviceSignIn) bool { return s.auth.isValidSignInRecord(in) })).onRestore(restoresDevices)
 
-func (au *Auth) canHaveSignIn(in deviceSignIn) bool {
+func (au *Auth) isValidSignInRecord(in deviceSignIn) bool {
 	d := au.s.devices[in.device]
 	if d == nil || d.owner.uid != in.account {
 		return false
@@ -219,7 +219,7 @@ func (in deviceSignIn) key() rowKey { return rowKey{uint64(in.account), in.slot}
 func (in *deviceSignIn) columns(c *columnVisitor) {
 	c.number("account", &in.account)
 	c.number("place", &in.slot)
-	c.number("since", &in.since)
+	c.number("since", &in.sessionStart)
 	in.originColumns(c)
 	c.array("device", in.device[:])
 }

@@ -133,7 +133,7 @@ func (w *world) bestEvidence(cmd Command, way Way, code InviteHash) Evidence {
 	case ByNewFactor:
 		p.Factor = adasApp
 	case BySinglePassword:
-		_, p.Version, _ = w.s.auth.SinglePassword("ada", w.at.Time)
+		_, p.Version, _ = w.s.auth.SingleUsePassword("ada", w.at.Time)
 	}
 	ev.Hash = "new hash"
 	ev.Invite = code

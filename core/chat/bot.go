@@ -11,7 +11,7 @@ import (
 	"parley/core/row"
 )
 
-// A program is an account that is permanently marked as non-human. There are two kinds:
+// An integration is an account that is permanently marked as non-human (account.program). There are two kinds:
 //
 //   - A bot is a live account that signs in with its token.
 //   - A label only appears as the author of messages. It is never live, so it reserves no name and cannot receive
@@ -23,8 +23,9 @@ import (
 // Rejected: retry with a new random token.
 const BadToken Code = "E_BAD_TOKEN"
 
-// program is the extra state of a non-human account: a bot, or the author label of a webhook or imported integration.
-type program struct {
+// integration is the extra state of a non-human account: a bot, or the author label of a webhook or imported
+// integration.
+type integration struct {
 	account *account
 	hash    InviteHash // hash of the token; zero if there is none
 
@@ -45,13 +46,13 @@ type program struct {
 type Bots struct {
 	s *State
 
-	all []*program // by UID
+	all []*integration // by UID
 	// byHash finds a bot or webhook by the hash of its token. It is never iterated, so map order cannot affect
 	// determinism.
-	byHash map[InviteHash]*program
+	byHash map[InviteHash]*integration
 
 	records      rowSet[botRecord]
-	laterOptions laterBotOptions
+	extraOptions extraBotOptions
 	deliveries   rowSet[deliveryRecord]
 	backlogs     rowSet[backlogRecord]
 }
@@ -59,21 +60,21 @@ type Bots struct {
 // Bots returns the bots, webhooks and imported integrations.
 func (s *State) Bots() *Bots { return &s.bots }
 
-func compareProgram(p *program, uid UID) int { return compareUID(p.account, uid) }
+func compareIntegration(p *integration, uid UID) int { return compareUID(p.account, uid) }
 
-func (bs *Bots) find(uid UID) *program { return lookup(bs.all, uid, compareProgram) }
+func (bs *Bots) find(uid UID) *integration { return lookup(bs.all, uid, compareIntegration) }
 
 // withToken returns the bot or webhook whose token has this hash, or nil.
-func (bs *Bots) withToken(hash InviteHash) *program { return bs.byHash[hash] }
+func (bs *Bots) withToken(hash InviteHash) *integration { return bs.byHash[hash] }
 
 // each iterates over all bots, webhooks and imported integrations, by UID.
-func (bs *Bots) each(yield func(*program) bool) { slices.Values(bs.all)(yield) }
+func (bs *Bots) each(yield func(*integration) bool) { slices.Values(bs.all)(yield) }
 
-// IsProgram reports whether an account is non-human: a bot, a webhook or an imported integration.
-func (bs *Bots) IsProgram(uid UID) bool { return bs.find(uid) != nil }
+// IsIntegration reports whether an account is non-human: a bot, a webhook or an imported integration.
+func (bs *Bots) IsIntegration(uid UID) bool { return bs.find(uid) != nil }
 
 // HasToken reports whether an account is a bot or a webhook whose token is not revoked.
-func (bs *Bots) HasToken(uid UID) bool { return bs.IsProgram(uid) && bs.find(uid).hasToken() }
+func (bs *Bots) HasToken(uid UID) bool { return bs.IsIntegration(uid) && bs.find(uid).hasToken() }
 
 // neverLived reports whether the account was created only to be the author of messages. Such an account stands for a
 // webhook, an imported integration, or a user who had left before an import.
@@ -91,16 +92,16 @@ func (bs *Bots) addPlaceholderAuthor(at Stamp, name string) *account {
 
 // register marks an account as non-human (a bot, webhook or imported integration). It must be the newest account,
 // which keeps the list sorted.
-func (bs *Bots) register(a *account) *program {
-	p := &program{account: a}
+func (bs *Bots) register(a *account) *integration {
+	p := &integration{account: a}
 	bs.add(p)
 	bs.touch(p)
 	return p
 }
 
-func (bs *Bots) add(p *program) {
+func (bs *Bots) add(p *integration) {
 	if bs.byHash == nil {
-		bs.byHash = map[InviteHash]*program{}
+		bs.byHash = map[InviteHash]*integration{}
 	}
 	p.account.program = true
 	bs.all = append(bs.all, p)
@@ -109,15 +110,15 @@ func (bs *Bots) add(p *program) {
 	}
 }
 
-func (p *program) hasToken() bool { return p.hash != InviteHash{} }
+func (p *integration) hasToken() bool { return p.hash != InviteHash{} }
 
 // isHeldBy reports whether this bot or webhook has a valid token for which the given account is responsible. It is
 // false for the bot's own account.
-func (p *program) isHeldBy(a *account) bool {
+func (p *integration) isHeldBy(a *account) bool {
 	return p.hasToken() && p.responsible == a.uid && p.account != a
 }
 
-func (bs *Bots) setResponsibleUser(p *program, maker UID) {
+func (bs *Bots) setResponsibleUser(p *integration, maker UID) {
 	p.responsible = maker
 	bs.touch(p)
 }
@@ -128,13 +129,13 @@ func (bs *Bots) isTokenAvailable(hash InviteHash) bool {
 
 // setToken replaces the token of a bot or webhook, or revokes it if hash is zero. If the old token was paused, the new
 // one is not.
-func (bs *Bots) setToken(p *program, hash InviteHash) {
+func (bs *Bots) setToken(p *integration, hash InviteHash) {
 	old := p.asKnower()
 	hadToken := p.hasToken()
 	delete(bs.byHash, p.hash)
 	p.hash = hash
 	if hadToken {
-		bs.s.revocations.tokenEnded(p, old)
+		bs.s.revocations.onTokenEnded(p, old)
 	}
 	if p.hasToken() {
 		bs.byHash[hash] = p
@@ -148,17 +149,17 @@ func (bs *Bots) revokePermanently(a *account) {
 	if p := bs.find(a.uid); p != nil {
 		bs.setToken(p, InviteHash{})
 		bs.evictPostKeys(p, len(p.posts))
-		removeRowsOf(bs.s, &bs.laterOptions.rows, a)
+		removeRowsOf(bs.s, &bs.extraOptions.rows, a)
 		removeRowsOf(bs.s, &bs.records, a)
 		bs.s.schedules.dropNotices(a)
 	}
 }
 
-var programTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedProgram))}
+var integrationTable = &row.Table{Name: "program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(storedIntegration))}
 
 var programState = &table{
 	// Rows are validated on load, so the consistency check skips this table.
-	Table: programTable, check: checkedElsewhere,
+	Table: integrationTable, check: checkedElsewhere,
 	forget:  func(s *State, d deletion) { s.bots.revokePermanently(d.account) },
 	loadRow: func(s *State, v []row.Value) error { return s.bots.load(v) }, salvage: (*mender).salvageIntegrations,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) { return s.bots.find(UID(key[0])).row(), true },
@@ -170,15 +171,15 @@ var programState = &table{
 	restore: restoresTokens,
 }
 
-func (bs *Bots) touch(p *program) { bs.s.touchRow(programTable, rowKey{uint64(p.account.uid)}) }
+func (bs *Bots) touch(p *integration) { bs.s.touchRow(integrationTable, rowKey{uint64(p.account.uid)}) }
 
-// storedProgram is the database row of a bot or webhook. It refers to the account by UID instead of by pointer.
-type storedProgram struct {
+// storedIntegration is the database row of a bot or webhook. It refers to the account by UID instead of by pointer.
+type storedIntegration struct {
 	uid UID
-	program
+	integration
 }
 
-func (p *storedProgram) columns(c *columnVisitor) {
+func (p *storedIntegration) columns(c *columnVisitor) {
 	c.number("account", &p.uid)
 	c.number("room", &p.room)
 	c.number("maker", &p.responsible)
@@ -188,12 +189,14 @@ func (p *storedProgram) columns(c *columnVisitor) {
 	c.array("hash", p.hash[:])
 }
 
-func (p *program) row() row.Row { return rowOf(programTable, &storedProgram{p.account.uid, *p}) }
+func (p *integration) row() row.Row {
+	return rowOf(integrationTable, &storedIntegration{p.account.uid, *p})
+}
 
 func (bs *Bots) load(v []row.Value) error {
-	var stored storedProgram
+	var stored storedIntegration
 	hashFits := readRow(v, &stored)
-	p := &stored.program
+	p := &stored.integration
 	p.account = bs.s.byUID(stored.uid)
 	if p.account == nil || !hashFits || (p.hasToken() && !bs.hasConsistentToken(p)) {
 		return fmt.Errorf("no account %d, or it cannot have this token", stored.uid)
@@ -202,7 +205,7 @@ func (bs *Bots) load(v []row.Value) error {
 	return nil
 }
 
-func (bs *Bots) hasConsistentToken(p *program) bool {
+func (bs *Bots) hasConsistentToken(p *integration) bool {
 	if p.room == 0 {
 		return bs.isTokenAvailable(p.hash) && p.account.hash == TokenCredential(p.hash)
 	}
@@ -217,10 +220,10 @@ func (m *mender) salvageIntegrations(rows []row.Row) {
 		if s.bots.load(v) == nil {
 			return nil
 		}
-		var stored storedProgram
+		var stored storedIntegration
 		readRow(v, &stored)
 		stored.hash = InviteHash{}
-		return s.bots.load(rowOf(programTable, &stored).Values)
+		return s.bots.load(rowOf(integrationTable, &stored).Values)
 	})(m, rows)
 }
 
@@ -334,7 +337,7 @@ func (c SetBotToken) apply(s *State, x execution) {
 	}
 }
 
-func (bs *Bots) replaceToken(x execution, bot *program, hash InviteHash) {
+func (bs *Bots) replaceToken(x execution, bot *integration, hash InviteHash) {
 	credential := ""
 	bs.setToken(bot, hash)
 	if bot.hasToken() {
@@ -347,7 +350,7 @@ func (bs *Bots) replaceToken(x execution, bot *program, hash InviteHash) {
 
 // recordTokenHolder records who received a bot's new token, which is normally the caller. If the caller is itself a bot
 // below feature level 13, the account responsible for the caller's own token is recorded instead.
-func (bs *Bots) recordTokenHolder(x execution, bot *program) {
+func (bs *Bots) recordTokenHolder(x execution, bot *integration) {
 	bs.s.revocations.recordCreator(x, bot.credential())
 	holder := cmp.Or(x.callerUID(), bot.account.uid)
 	switch caller := bs.find(x.callerUID()); {
@@ -363,7 +366,7 @@ func (bs *Bots) recordTokenHolder(x execution, bot *program) {
 }
 
 // isTokenHeldThrough reports whether ancestor received a bot's token, either directly or through a chain of other bots.
-func (bs *Bots) isTokenHeldThrough(bot, ancestor *program) bool {
+func (bs *Bots) isTokenHeldThrough(bot, ancestor *integration) bool {
 	for range bs.all { // bound the loop, because a bot that an operator created is responsible for itself
 		bot = bs.find(bot.responsible)
 		if bot == nil || bot == ancestor {

@@ -62,7 +62,7 @@ func isBotCommand(cmd Command, level uint8) bool {
 	return false
 }
 
-func (bs *Bots) applyCommand(x execution, p *program, c *Post) {
+func (bs *Bots) applyCommand(x execution, p *integration, c *Post) {
 	cmd := c.InnerCommand()
 	evidence, err := DecodeEvidence([]byte(c.Evidence))
 	if !isBotCommand(cmd, x.at.Level) || err != nil || p.room != 0 {

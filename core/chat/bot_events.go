@@ -106,7 +106,7 @@ func emitReactionEvents(s *State, x execution, v view, c React) {
 		e.Kind = ReactionRemovedEvent
 		subscription = ReactionsRemoved
 	}
-	for _, o := range s.bots.laterOptions.rows {
+	for _, o := range s.bots.extraOptions.rows {
 		if o.option != BotEvents || !EventSet(o.value).Has(subscription) || o.bot == e.Actor {
 			continue
 		}

@@ -32,7 +32,7 @@ func TestUpgradeStoresLegacySettings(t *testing.T) {
 // storedLegacy returns the legacy settings for which a bot or webhook has rows.
 func storedLegacy(s *State, uid UID) (set LegacySet) {
 	for _, setting := range legacySettings {
-		if s.bots.laterOptions.value(uid, setting.option) != 0 {
+		if s.bots.extraOptions.value(uid, setting.option) != 0 {
 			set |= setting.bit
 		}
 	}
@@ -50,5 +50,5 @@ func TestSetHookOption(t *testing.T) {
 	w.must(dev("lea"), TakeHook{w.hook, InviteHash{9}})
 	equal(t, "with a new URL", storedLegacy(w.reload(), w.hook), LegacyMentions)
 	w.must(dev("lea"), RevokeHook{w.hook})
-	equal(t, "rows", len(w.reload().bots.laterOptions.rows), 0)
+	equal(t, "rows", len(w.reload().bots.extraOptions.rows), 0)
 }

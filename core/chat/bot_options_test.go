@@ -22,7 +22,7 @@ func withRobo(t *testing.T) *world {
 func TestRepeatWindow(t *testing.T) {
 	w := withRobo(t)
 	post := func(sum uint64, second int64) uint64 {
-		return w.operated(Post{Hash: roboHash, Key: DerivedKey(sum, w.at.Index, second*1000), To: "ada", Body: "hi"},
+		return w.operated(Post{Hash: roboHash, Key: DeriveIdempotencyKey(sum, w.at.Index, second*1000), To: "ada", Body: "hi"},
 			OK).Seq
 	}
 	equal(t, "without a window", [2]uint64{post(1, 100), post(1, 100)}, [2]uint64{1, 2})
@@ -104,5 +104,5 @@ func TestSetLegacyAPI(t *testing.T) {
 		equal(t, "stored", storedLegacy(w.reload(), bot) == LegacyAPI, value == 1)
 	}
 	w.operated(DeleteUser{Name: "robo", UID: bot}, OK)
-	equal(t, "rows", len(w.reload().bots.laterOptions.rows), 0)
+	equal(t, "rows", len(w.reload().bots.extraOptions.rows), 0)
 }

@@ -15,7 +15,7 @@ import (
 //
 // Posts have no device or command number, so the session table cannot deduplicate them. Yet the sender may retry at any
 // server, and that server may send the post to the leader several times (core/replica/relay.go). Each post therefore
-// has an idempotency key. The state keeps the keys of each program's most recent successful posts, and Apply returns
+// has an idempotency key. The state keeps the keys of each sender's most recent successful posts, and Apply returns
 // the original result for a key that it knows.
 //
 // Forgetting old keys would allow a very late copy to be stored again. To prevent this, the server that accepts a post
@@ -151,7 +151,7 @@ func (c Post) apply(s *State, x execution) {
 // quotaKey returns the key of the daily write limit that this bot's or webhook's posts are charged to. All webhooks of
 // one creator share a limit that is separate from the creator's own, so creating more webhooks gains nothing, and a
 // flooding webhook does not silence its creator.
-func (p *program) quotaKey() UID {
+func (p *integration) quotaKey() UID {
 	if p.room == 0 {
 		return p.account.uid
 	}
@@ -179,7 +179,7 @@ func (bs *Bots) PostFanout(c *Post) (payer UID, members int) {
 	return p.quotaKey(), members
 }
 
-func (bs *Bots) sendPost(x execution, p *program, c *Post) {
+func (bs *Bots) sendPost(x execution, p *integration, c *Post) {
 	s := bs.s
 	out := x.out
 	files, code := s.files.resolveSendAttachments(p.account, &Send{Body: c.Body, Files: c.Files})
@@ -202,12 +202,12 @@ func (bs *Bots) sendPost(x execution, p *program, c *Post) {
 		Seq: out.Result.Seq}
 }
 
-// savePost completes a successful post and stores its key. A post that concerns no message is stored with sequence
-// number 1.
-func (bs *Bots) savePost(x execution, p *program, c *Post) {
+// savePost completes a successful post and stores its idempotency key. If the post did not create or change a message,
+// it is stored with sequence number 1.
+func (bs *Bots) savePost(x execution, p *integration, c *Post) {
 	saveLayout(x, c.AttachmentsLine)
 	noteReferences(x.at, x.out)
-	bs.s.schedules.checkPost(x.at, p, x.out)
+	bs.s.schedules.reportMissedMentionsInPost(x.at, p, x.out)
 	p.posts = append(p.posts, postRecord{x.at.Index, x.out.Result.Conversation, max(x.out.Result.Seq, 1), c.Key})
 	p.lastDate = c.Date
 	bs.s.touchRow(postTable, rowKey{uint64(p.account.uid), x.at.Index})
@@ -215,7 +215,7 @@ func (bs *Bots) savePost(x execution, p *program, c *Post) {
 }
 
 // evictPostKeys evicts the n oldest idempotency keys of a bot or webhook.
-func (bs *Bots) evictPostKeys(p *program, n int) {
+func (bs *Bots) evictPostKeys(p *integration, n int) {
 	for _, old := range p.posts[:n] {
 		p.lastEvictedPost = old.index
 		bs.s.touchRow(postTable, rowKey{uint64(p.account.uid), old.index})
@@ -285,7 +285,7 @@ var postState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (p *program) postRow(i int) row.Row {
+func (p *integration) postRow(i int) row.Row {
 	return rowOf(postTable, &storedPost{p.account.uid, p.posts[i]})
 }
 
@@ -300,14 +300,14 @@ func (bs *Bots) loadPost(v []row.Value) error {
 	return nil
 }
 
-// DerivedKey returns an idempotency key for a message whose sender supplied none. sum is a hash of the message and its
-// destination. Keys survive erasure, so the hash must be keyed with the token. The key consists of 6 bytes of sum, 6
-// bytes of random and the date in seconds.
+// DeriveIdempotencyKey returns an idempotency key for a message whose sender supplied none. sum is a hash of the
+// message and its destination. Keys survive erasure, so the hash must be keyed with the token. The key consists of 6
+// bytes of sum, 6 bytes of random and the date in seconds.
 //
 // Derived keys are normally as distinct as random ones. For a bot with BotOptions.RepeatSec, however, two keys match if
 // they have the same sum and are at most that many seconds apart. The deduplication window therefore needs no extra
 // state, and starts at the stored post.
-func DerivedKey(sum, random uint64, dateMs int64) (key PostKey) {
+func DeriveIdempotencyKey(sum, random uint64, dateMs int64) (key PostKey) {
 	binary.LittleEndian.PutUint64(key[:], sum)
 	binary.LittleEndian.PutUint64(key[keySumBytes:], random)
 	binary.LittleEndian.PutUint32(key[keySecondAt:], uint32(dateMs/1000))
@@ -319,18 +319,18 @@ const (
 	keySecondAt = 12
 )
 
-func (k PostKey) second() uint64 { return uint64(binary.LittleEndian.Uint32(k[keySecondAt:])) }
+func (k PostKey) unixSeconds() uint64 { return uint64(binary.LittleEndian.Uint32(k[keySecondAt:])) }
 
 // isWithin reports whether two keys are derived from one message, and at most a window apart.
 func (k PostKey) isWithin(windowSec uint64, other PostKey) bool {
-	earlier := min(k.second(), other.second())
-	later := max(k.second(), other.second())
+	earlier := min(k.unixSeconds(), other.unixSeconds())
+	later := max(k.unixSeconds(), other.unixSeconds())
 	return [keySumBytes]byte(k[:]) == [keySumBytes]byte(other[:]) && earlier != 0 && later-earlier <= windowSec
 }
 
 // findPost returns the stored post with this key, or else the oldest post that matches it within the bot's
 // deduplication window, or nil.
-func (bs *Bots) findPost(p *program, key PostKey) *postRecord {
+func (bs *Bots) findPost(p *integration, key PostKey) *postRecord {
 	for i := range p.posts {
 		if p.posts[i].key == key {
 			return &p.posts[i]
@@ -412,7 +412,7 @@ func saveLayout(x execution, attachmentsLine uint64) {
 
 // dropLayout deletes the layout row of a deleted or erased message.
 func (s *State) dropLayout(msg *Message, out *Outcome) {
-	if s.level >= levelPostLayouts && s.bots.IsProgram(msg.Author) {
+	if s.level >= levelPostLayouts && s.bots.IsIntegration(msg.Author) {
 		s.erasure.deleteRow(layoutTable, rowKey{uint64(msg.Conversation), msg.Seq}, out)
 		layoutKeys.drop(s, msg, out)
 	}

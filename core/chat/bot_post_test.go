@@ -142,7 +142,7 @@ func TestBotToken(t *testing.T) {
 	}
 	uid := w.uid("ci")
 	w.operated(DeleteUser{Name: "ci", UID: uid}, OK)
-	equal(t, "still marked", w.reload().bots.IsProgram(uid), true)
+	equal(t, "still marked", w.reload().bots.IsIntegration(uid), true)
 }
 
 // A text is cut between characters.

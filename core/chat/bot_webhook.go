@@ -24,7 +24,7 @@ const (
 const (
 	maxRoomHooks = 20
 	// maxOwnHooks limits the webhooks that one account is responsible for. Revoked webhooks count too, because their
-	// label accounts are permanent.
+	// author accounts are permanent.
 	maxOwnHooks = 1000
 )
 
@@ -82,7 +82,7 @@ func tooManyHooks(limit string, most int) Result {
 }
 
 func (bs *Bots) reachedHookLimit(a *account) bool {
-	return count(bs.all, func(p *program) bool { return p.room != 0 && p.responsible == a.uid }) >= bs.s.sizes.OwnHooks
+	return count(bs.all, func(p *integration) bool { return p.room != 0 && p.responsible == a.uid }) >= bs.s.sizes.OwnHooks
 }
 
 func (bs *Bots) refuseHook(r *room, caller *account, c CreateHook) Result {
@@ -106,9 +106,9 @@ func (bs *Bots) refuseHook(r *room, caller *account, c CreateHook) Result {
 	return Result{}
 }
 
-func (p *program) isHook() bool { return p.room != 0 && p.hasToken() }
+func (p *integration) isHook() bool { return p.room != 0 && p.hasToken() }
 
-func (r *room) hasHook(p *program) bool { return p.room == r.thread.id && p.hasToken() }
+func (r *room) hasHook(p *integration) bool { return p.room == r.thread.id && p.hasToken() }
 
 // RevokeHook revokes a webhook. Its messages remain. The caller must manage the webhook.
 type RevokeHook struct{ ID UID }
@@ -123,7 +123,7 @@ func (c RevokeHook) fields(v *codec.Visitor) Command {
 }
 
 func (c RevokeHook) apply(s *State, x execution) {
-	p := s.bots.managedHook(x.caller(), c.ID)
+	p := s.bots.findManagedHook(x.caller(), c.ID)
 	caller := x.caller()
 	if p == nil {
 		x.out.Result.Code = NoSuchHook
@@ -144,8 +144,8 @@ func (RevokeHook) audit(out *Outcome) string {
 	return "revoked the webhook " + out.Name
 }
 
-// managedHook returns a webhook if the account may manage it, and otherwise nil.
-func (bs *Bots) managedHook(a *account, id UID) *program {
+// findManagedHook returns a webhook if the account may manage it, and otherwise nil.
+func (bs *Bots) findManagedHook(a *account, id UID) *integration {
 	if p := bs.find(id); p != nil && p.isHook() && bs.managesHook(a, p) {
 		return p
 	}
@@ -154,7 +154,7 @@ func (bs *Bots) managedHook(a *account, id UID) *program {
 
 // managesHook reports whether an account is an administrator or owns a webhook's room. From feature level 13
 // on, the responsible user manages it too while able to read the room, so that a successor can get a new URL.
-func (bs *Bots) managesHook(a *account, hook *program) bool {
+func (bs *Bots) managesHook(a *account, hook *integration) bool {
 	r := bs.s.rooms.byID(hook.room)
 	isHolder := bs.s.level >= levelRevocation && hook.isHeldBy(a) && r.readableBy(a)
 	return a.admin || r.ownedBy(a) || isHolder
@@ -181,7 +181,7 @@ func (c TakeHook) fields(v *codec.Visitor) Command {
 func (c TakeHook) apply(s *State, x execution) {
 	caller := x.caller()
 	renews := c.Hash != InviteHash{}
-	switch p := s.bots.managedHook(caller, c.ID); {
+	switch p := s.bots.findManagedHook(caller, c.ID); {
 	case p == nil:
 		x.out.Result.Code = NoSuchHook
 	case caller.isGuest(), renews && !s.rooms.byID(p.room).readableBy(caller):
@@ -231,7 +231,7 @@ func (c SetHookOption) fields(v *codec.Visitor) Command {
 }
 
 func (c SetHookOption) apply(s *State, x execution) {
-	switch p := s.bots.managedHook(x.caller(), c.ID); {
+	switch p := s.bots.findManagedHook(x.caller(), c.ID); {
 	case p == nil:
 		x.out.Result.Code = NoSuchHook
 	case x.caller().isGuest():
@@ -240,7 +240,7 @@ func (c SetHookOption) apply(s *State, x execution) {
 		x.out.Result.Code = BadSetting
 	default:
 		x.out.Result = Result{UID: c.ID, Conversation: p.room}
-		changed := s.bots.laterOptions.storeOption(s, botOptionValue{c.ID, c.Option, c.Value})
+		changed := s.bots.extraOptions.storeOption(s, botOptionValue{c.ID, c.Option, c.Value})
 		if r := s.rooms.byID(p.room); changed && !r.ownedBy(x.caller()) {
 			x.out.Name = p.account.name + " of " + r.name
 		}
@@ -256,10 +256,10 @@ func (c SetHookOption) audit(out *Outcome) string {
 	return fmt.Sprintf("changed the webhook %s: %s is %s", out.Name, name, value)
 }
 
-func (bs *Bots) endHooks(ends func(*program) bool) {
+func (bs *Bots) revokeHooks(ends func(*integration) bool) {
 	for _, p := range bs.all {
 		if p.isHook() && ends(p) {
-			bs.s.revocations.noteProgram(p, StopRevoked, false)
+			bs.s.revocations.recordIntegrationChange(p, StopRevoked, false)
 			bs.revokePermanently(p.account)
 		}
 	}
@@ -284,7 +284,7 @@ type Hook struct {
 	Refusal BotRefusal // the most recent rejected post; zero if none
 }
 
-func (bs *Bots) describeHook(p *program) Hook {
+func (bs *Bots) describeHook(p *integration) Hook {
 	s := bs.s
 	r := s.rooms.byID(p.room)
 	maker := s.byUID(p.responsible)

@@ -43,13 +43,13 @@ type writingDay struct {
 
 // dailyCost returns the bytes charged to the daily limit if a command succeeds. Commands that add no text are free, so
 // an account at its limit can still delete messages, leave rooms and archive them. Other limits bound what those
-// commands store. The exception is an invitation to a private room (see announcementCost).
+// commands store. The exception is an invitation to a private room (see membershipNoticeCost).
 func (s *State) dailyCost(at Stamp, d *device, cmd Command, info *Info) int64 {
 	if at.Level < levelDailyLimit || info.Rate != Writing || s.settings.SendPerSec == 0 {
 		return 0
 	}
 	if c, ok := cmd.(ChangeRoom); info.Bytes == 0 && !(ok && c.Op == SetTopic) { // removing a topic posts a notice
-		return s.announcementCost(d, cmd)
+		return s.membershipNoticeCost(d, cmd)
 	}
 	return int64(info.Bytes) + rowBytes
 }
@@ -85,7 +85,7 @@ func (dl *dailyLimit) projectedUsage(x execution, uid UID, cost int64) (day writ
 func (dl *dailyLimit) save(uid UID, day writingDay, out *Outcome) {
 	if out.Result.Code == OK {
 		// The fan-out is known only now, so the last message of a day may exceed the limit.
-		day.bytes += eventBytes * int64(len(out.Events)+dl.s.reachedMembers(out))
+		day.bytes += eventBytes * int64(len(out.Events)+dl.s.broadcastMentionFanout(out))
 		dl.put(uid, day)
 	}
 }

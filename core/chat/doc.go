@@ -17,8 +17,8 @@
 //     identified by its sequence number.
 //   - A time is cluster time, which is replicated and stops while there is no leader. A date is wall-clock time.
 //   - Evidence is data that the leader adds to an entry because Apply cannot compute or read it, such as a cold row.
-//   - A live account is one that has not been deleted. A program is a bot, or the label account of a webhook or an
-//     imported integration.
+//   - A live account is one that has not been deleted. An integration, which older names call a program, is a bot or
+//     the placeholder account of a webhook or an imported app.
 //   - A function named refuse… validates a command and returns OK or the error. A function named touch… marks a hot row
 //     as changed for the next Flush.
 //

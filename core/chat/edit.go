@@ -116,7 +116,7 @@ func (es *Edits) replaceMessageText(x execution, v view, msg Message) {
 	s.imports.invalidateUpdate(msg.Conversation, msg.Seq)
 	at := x.at
 	out := x.out
-	msg.Program = s.bots.IsProgram(msg.Author)
+	msg.Program = s.bots.IsIntegration(msg.Author)
 	msg.Edited = at.Index
 	out.Edited = &out.said
 	out.said = msg
@@ -141,7 +141,7 @@ func (es *Edits) replaceMessageText(x execution, v view, msg Message) {
 	v.thread.edited = true
 	var mentions []mentionChange
 	if v.room != nil && (msg.Unsent() || at.Level >= levelMentionLists) {
-		mentions = s.reviseMentions(at, v.room, v.viewer, &msg, x.evidence.userGroups(), out)
+		mentions = s.updateMentionsAfterEdit(at, v.room, v.viewer, &msg, x.evidence.userGroups(), out)
 	} else if v.room == nil {
 		mentionPartner(s, at, v, &msg, x.evidence.userGroups(), out)
 	}
@@ -211,7 +211,7 @@ func (v view) refuseIfReadOnly() Code {
 
 func (es *Edits) refuseEditOrUnsend(x execution, v view, seq uint64, unsend bool) Code {
 	switch msg := x.evidence.Message; {
-	case !v.has(seq):
+	case !v.canReadSeq(seq):
 		return NoSuchMessage
 	case !x.evidence.hasMessage(v.thread, seq):
 		return Retry
@@ -263,7 +263,7 @@ func (es *Edits) emitEvents(at Stamp, v view, msg *Message, mentions []mentionCh
 	if v.room != nil {
 		s.rooms.touch(v.room)
 		for _, m := range v.room.members {
-			if m.first() <= msg.Seq && s.receivesLiveEvents(m) {
+			if m.firstReadableSeq() <= msg.Seq && s.receivesLiveEvents(m) {
 				own := e.withDateForBot(m.account, at)
 				own.NewMention = at.Level >= levelEditMentionEvents && m.account.program && isNewMention(mentions, m, msg.Seq)
 				s.tell(m.account, own, out)
@@ -306,7 +306,7 @@ func (es *Edits) MaySeeLaterEdits(uid UID, msg *Message) bool {
 	author := es.s.byUID(msg.Author)
 	v, code := es.s.readView(a, Where{ID: msg.Conversation})
 	switch {
-	case code != OK || msg.Seq < v.first():
+	case code != OK || msg.Seq < v.firstReadableSeq():
 		return false
 	case v.room != nil || author == nil:
 		return true
@@ -414,9 +414,9 @@ func (v *storedEditKey) columns(c *columnVisitor) {
 
 func (m *mender) learnFromEditRow(r row.Row) {
 	if rev, err := RevisionOf(r); err == nil {
-		t := m.thread(rev.Conversation)
+		t := m.findOrAddConversation(rev.Conversation)
 		t.edited = true
-		m.noteMessage(t, rev.Seq, rev.Message)
+		m.recordMessageIndex(t, rev.Seq, rev.Message)
 	}
 }
 
@@ -451,9 +451,9 @@ func (m *mender) salvageRevisions(rows []row.Row) {
 			continue // the author is unknown, and may be an erased account
 		}
 		m.s.threadOf(rev.Conversation).edited = true
-		m.cold = append(m.cold, r)
+		m.diskRows = append(m.diskRows, r)
 		if r.Table == editTable { // rebuild the key row, because a key without its edit would make reads fail
-			m.cold = append(m.cold, editKeyRow(rev, removed[rev.Message]))
+			m.diskRows = append(m.diskRows, editKeyRow(rev, removed[rev.Message]))
 		}
 		if msg := m.messages[rev.Message]; msg != nil && r.Table == editTable && rev.Body == "" {
 			msg.Body = "" // a deleted text must not be restored from the log
@@ -542,7 +542,7 @@ func (es *Edits) WithRevisions(msg Message, revisions []Revision) Message {
 			msg.RemovedBy = es.s.ShownName(rev.RemovedBy)
 		}
 	}
-	msg.Program = es.s.bots.IsProgram(msg.Author)
+	msg.Program = es.s.bots.IsIntegration(msg.Author)
 	if !msg.Unsent() {
 		msg.Files = es.s.files.Attachments(msg.Index)
 	}

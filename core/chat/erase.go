@@ -37,11 +37,11 @@ type Erasure struct {
 	// conversations lists the conversations whose oldest messages have been erased, sorted by ID.
 	conversations []*conversation
 	// pendingDeletions counts the messages that are erased but whose database rows have not been deleted yet.
-	pendingDeletions uint64
-	accounts         []erasedAccount // by UID
-	walk             blankingPass
-	retentionSec     int64 // the cluster's retention in seconds; 0: none
-	calendar         dateMapping
+	pendingDeletions  uint64
+	accounts          []erasedAccount // by UID
+	walk              blankingPass
+	retentionSec      int64 // the cluster's retention in seconds; 0: none
+	importDateMapping dateMapping
 }
 
 // Erasure returns the state of erasure and retention.
@@ -102,7 +102,7 @@ func (er *Erasure) markErasedRead(c *conversation, through uint64) {
 	if r := er.s.rooms.byID(c.id); r != nil {
 		for _, m := range r.members {
 			if m.readMark.advanceTo(through, c.last) {
-				er.s.touchMark(m.account, c.id)
+				er.s.touchReadMarker(m.account, c.id)
 			}
 		}
 		return
@@ -119,12 +119,12 @@ func (er *Erasure) markErasedRead(c *conversation, through uint64) {
 // advanceTo advances a read marker to at least seq, and reports whether it moved. It also moves past the user's own
 // older messages that are only counted in olderOwnCount, because their sequence numbers are unknown.
 func (m *readMark) advanceTo(seq, last uint64) bool {
-	if m.read >= seq {
+	if m.lastReadSeq >= seq {
 		return false
 	}
-	m.read = seq
+	m.lastReadSeq = seq
 	if m.olderOwnCount > 0 {
-		m.read = max(seq, append(m.own.list(), last+1)[0]-1)
+		m.lastReadSeq = max(seq, append(m.ownSeqs.list(), last+1)[0]-1)
 		m.olderOwnCount = 0
 	}
 	return true
@@ -305,16 +305,16 @@ func (er *Erasure) check() error {
 
 func (m *mender) learnFromErasedRow(r row.Row) {
 	id, p := erasedPartOf(r.Values)
-	t := m.thread(id)
+	t := m.findOrAddConversation(id)
 	t.erased = p
 	t.isRoom = t.isRoom || t.erased.isDeletedRoom
-	m.noteMessage(t, t.erased.through, 0)
+	m.recordMessageIndex(t, t.erased.through, 0)
 }
 
 // wereRowsDeleted reports whether an erased message's rows were already deleted in the background. Salvage drops any
 // remaining row that refers to such a message.
 func (m *mender) wereRowsDeleted(id ConversationID, seq uint64) bool {
-	return m.threads[id] != nil && seq <= m.threads[id].erased.swept
+	return m.salvagedByID[id] != nil && seq <= m.salvagedByID[id].erased.swept
 }
 
 func (m *mender) salvageErasedParts(rows []row.Row) {
@@ -374,8 +374,8 @@ func (m *mender) salvageErasureProgress(rows []row.Row) {
 	m.loadValidRows(Teams, m.s.erasure.loadProgress, rows)
 	needed := len(s.erasure.accounts) > 0 || s.erasure.ErasedConversationCount() > 0 ||
 		(s.level >= LevelErasure && s.erasure.hasEditedMessages())
-	if needed && (m.rebuiltMessage || s.erasure.lastIndex == 0) {
-		s.erasure.startBlankingPass(Stamp{Index: max(m.remains.Applied, 1)})
+	if needed && (m.hasRebuiltMessages || s.erasure.lastIndex == 0) {
+		s.erasure.startBlankingPass(Stamp{Index: max(m.surviving.Applied, 1)})
 	}
 }
 

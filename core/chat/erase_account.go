@@ -127,7 +127,7 @@ func (er *Erasure) withoutErasedReactions(reactions []reaction) (left []reaction
 		return reactions
 	}
 	for _, r := range reactions {
-		if r.by = slices.DeleteFunc(slices.Clone(r.by), er.IsErased); len(r.by) > 0 {
+		if r.reactors = slices.DeleteFunc(slices.Clone(r.reactors), er.IsErased); len(r.reactors) > 0 {
 			left = append(left, r)
 		}
 	}

@@ -60,7 +60,7 @@ func (c SetRetention) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.erasure.shortensReported(x.callerUID(), r, c.Seconds) {
+	if x.at.Level >= levelReportProtection && s.erasure.expiresReportedMessageSooner(x.callerUID(), r, c.Seconds) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
@@ -75,9 +75,9 @@ func (c SetRetention) apply(s *State, x execution) {
 	}
 }
 
-// shortensReported reports whether a new period for the target, which is nil for the cluster, would expire a reported
-// message of the caller sooner. That would close the report.
-func (er *Erasure) shortensReported(caller UID, target *room, seconds int64) bool {
+// expiresReportedMessageSooner reports whether a new retention period would make a reported message that the caller
+// wrote expire sooner, which would close the report. target is the room, or nil for the whole cluster.
+func (er *Erasure) expiresReportedMessageSooner(caller UID, target *room, seconds int64) bool {
 	return er.s.reports.anyOpen(func(open *report) bool {
 		in := er.s.rooms.byID(open.conversation)
 		before := cmp.Or(*er.ownRetention(in), er.retentionSec)
@@ -186,7 +186,7 @@ func (er *Erasure) Aging(now int64) []RetentionCandidate {
 // It passes nil to that function for direct conversations.
 func (er *Erasure) candidatesWith(now int64, retention func(*room) int64) (list []RetentionCandidate) {
 	add := func(c *conversation, seconds int64) {
-		if seconds > 0 && c.kept() > 0 {
+		if seconds > 0 && c.unerasedCount() > 0 {
 			list = append(list, RetentionCandidate{Conversation: c.id, Last: c.last, Cutoff: now - seconds*second})
 		}
 	}
@@ -237,9 +237,9 @@ func (c ExpireMessages) apply(s *State, x execution) {
 	}
 }
 
-// FirstExpiries returns as many expiries from the start of the list as one log entry can apply, given that each may
-// move the read markers of all members of its conversation.
-func (er *Erasure) FirstExpiries(list []Expiry) []Expiry {
+// ExpiriesForOneEntry returns as many expiries from the start of the list as one log entry can apply, given that each
+// may move the read markers of all members of its conversation.
+func (er *Erasure) ExpiriesForOneEntry(list []Expiry) []Expiry {
 	for i, marks := 0, 0; i < len(list); i++ {
 		if r := er.s.rooms.byID(list[i].Conversation); r != nil {
 			marks += len(r.members)
@@ -269,7 +269,7 @@ func (v *storedRetention) columns(c *columnVisitor) {
 var retentionState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
 	Table: retentionTable, forget: outlivesAccounts, check: checkedElsewhere,
-	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadRetention(v) }, salvage: (*mender).retentions,
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadRetention(v) }, salvage: (*mender).salvageRetention,
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		r := s.rooms.byID(ConversationID(key[0]))
 		seconds := *s.erasure.ownRetention(r)
@@ -301,9 +301,9 @@ func (er *Erasure) loadRetention(v []row.Value) error {
 	return nil
 }
 
-// retentions recovers the rooms' retention settings from a corrupt store. It turns the cluster's retention off, because
-// a row that exempted a room may have been lost undetectably.
-func (m *mender) retentions(rows []row.Row) {
+// salvageRetention recovers the rooms' retention settings from a corrupt store. It turns the cluster's retention off,
+// because a row that exempted a room may have been lost undetectably.
+func (m *mender) salvageRetention(rows []row.Row) {
 	m.loadValidRows(Teams, m.s.erasure.loadRetention, rows)
 	if m.s.erasure.putRetention(nil, 0) {
 		m.reportLoss(LostData{Kind: LostRetention})
@@ -347,18 +347,18 @@ func (c AgeImports) apply(s *State, x execution) {
 		x.out.Result.Code = BadRetention
 		return
 	}
-	s.erasure.calendar = dateMapping{}
+	s.erasure.importDateMapping = dateMapping{}
 	if c.DateMs != 0 {
-		s.erasure.calendar = dateMapping{c.DateMs, x.at.Time}
+		s.erasure.importDateMapping = dateMapping{c.DateMs, x.at.Time}
 	}
-	s.touchRow(calendarTable, rowKey{})
+	s.touchRow(dateMappingTable, rowKey{})
 	x.out.RetentionChanged = true
 }
 
 // ImportsDateMs returns the date at cluster time now that is used to measure the age of imported messages. It returns 0
 // if their age is measured from their import.
 func (er *Erasure) ImportsDateMs(now int64) int64 {
-	if c := er.calendar; c.dateMs != 0 {
+	if c := er.importDateMapping; c.dateMs != 0 {
 		return c.dateMs + (now-c.time)/1e6
 	}
 	return 0
@@ -434,8 +434,8 @@ func (c ExpireImported) apply(s *State, x execution) {
 	}
 }
 
-// calendarTable has one row while the age of imported messages is measured from their original dates.
-var calendarTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later: true,
+// dateMappingTable has one row while the age of imported messages is measured from their original dates.
+var dateMappingTable = &row.Table{Name: "import_calendar", Key: 1, Hot: true, Later: true,
 	Columns: columnsOf(new(dateMapping))}
 
 func (v *dateMapping) columns(c *columnVisitor) {
@@ -446,23 +446,23 @@ func (v *dateMapping) columns(c *columnVisitor) {
 
 var calendarState = &table{
 	// Rows are validated when they are set or loaded, so the consistency check skips this table.
-	Table: calendarTable, forget: outlivesAccounts, check: checkedElsewhere,
-	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) },
-	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadCalendar(v) }, level: Upkeep,
-	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.erasure.calendarRow(key) }),
+	Table: dateMappingTable, forget: outlivesAccounts, check: checkedElsewhere,
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.erasure.dateMappingRow(key) },
+	loadRow: func(s *State, v []row.Value) error { return s.erasure.loadDateMapping(v) }, level: Upkeep,
+	rows:    singleRow(func(s *State, key rowKey) (row.Row, bool) { return s.erasure.dateMappingRow(key) }),
 	restore: restoresRetention,
 }
 
-func (er *Erasure) calendarRow(rowKey) (row.Row, bool) {
-	c := er.calendar
-	return rowOf(calendarTable, &c), c.dateMs != 0
+func (er *Erasure) dateMappingRow(rowKey) (row.Row, bool) {
+	c := er.importDateMapping
+	return rowOf(dateMappingTable, &c), c.dateMs != 0
 }
 
-func (er *Erasure) loadCalendar(v []row.Value) error {
+func (er *Erasure) loadDateMapping(v []row.Value) error {
 	var c dateMapping
 	if hasZeroKey := readRow(v, &c); !hasZeroKey || c.dateMs <= 0 || c.dateMs > maxDateMs {
 		return fmt.Errorf("the key of the calendar is not 0, or its date %d is invalid", c.dateMs)
 	}
-	er.calendar = c
+	er.importDateMapping = c
 	return nil
 }

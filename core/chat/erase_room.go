@@ -49,10 +49,10 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	x.out.Result.Conversation = c.Room
 	if !r.isDeleted() {
 		x.out.Name = r.name
-		x.out.Result.Discarded = r.thread.kept()
+		x.out.Result.Discarded = r.thread.unerasedCount()
 		s.imports.recordDeletedRoomNote(x.at, r)
 		if x.at.Level >= levelDeletedRoomAccess {
-			s.restores.keepLastAccess(r)
+			s.restores.saveAccessBeforeDeletion(r)
 		}
 		s.erasure.deleteRoom(x.at, r, x.out)
 	}
@@ -77,8 +77,8 @@ func refuseDeletion(r *room) Code {
 
 func (r *room) isDeleted() bool { return r.thread.erasedPart().isDeletedRoom }
 
-// kept returns the number of messages in the conversation that retention or room deletion has not erased.
-func (c *conversation) kept() uint64 { return c.last - c.erasedPart().through }
+// unerasedCount returns the number of messages in the conversation that retention or room deletion has not erased.
+func (c *conversation) unerasedCount() uint64 { return c.last - c.erasedPart().through }
 
 func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	s := er.s
@@ -93,7 +93,7 @@ func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	r.topic = ""
 	s.rooms.touch(r)
 	er.putRetention(r, 0)
-	s.bots.endHooks(r.hasHook)
+	s.bots.revokeHooks(r.hasHook)
 	s.imports.forget(r)
 	er.eraseThrough(at, &r.thread, r.thread.last, out)
 	r.thread.erased.isDeletedRoom = true

@@ -100,7 +100,7 @@ func (fs *Files) attach(list []*file, msg *Message, out *Outcome) {
 	}
 	for i, f := range list {
 		fs.change(f, out, func() {
-			if fs.s.level < levelBotFileKeys || !fs.s.bots.IsProgram(f.owner) {
+			if fs.s.level < levelBotFileKeys || !fs.s.bots.IsIntegration(f.owner) {
 				f.uploadKey = 0
 			}
 			f.attachedTo = inMessage
@@ -222,7 +222,7 @@ func (fs *Files) MayRead(uid UID, id FileID) bool {
 		return s.Sees(uid, f.owner)
 	}
 	v, code := s.readView(a, Where{ID: f.conversation})
-	return (code == OK && f.seq >= v.first()) || s.reports.find(f.conversation, f.seq).isHandledBy(NewestLevel, a)
+	return (code == OK && f.seq >= v.firstReadableSeq()) || s.reports.find(f.conversation, f.seq).mayBeClosedBy(NewestLevel, a)
 }
 
 // FileList returns the database range of a conversation's messages that have attachments, newest first, limited to

@@ -150,7 +150,7 @@ func FilesOf(rows []row.Row) (list []FileRow, err error) {
 func (m *mender) learnFromFileRow(r row.Row) {
 	f, err := fileOf(r.Values)
 	if err == nil && f.attachedTo == inMessage {
-		m.noteMessage(m.thread(f.conversation), f.seq, f.message)
+		m.recordMessageIndex(m.findOrAddConversation(f.conversation), f.seq, f.message)
 	}
 	if err == nil {
 		m.lastFileChange = max(m.lastFileChange, f.Changed)
@@ -166,7 +166,7 @@ func (m *mender) salvageFiles(rows []row.Row) {
 	}))
 	for _, f := range m.s.files.all {
 		if f.attachedTo == inMessage && m.s.files.byMessage[f.message][0] == f {
-			m.cold = append(m.cold, f.sharedFileRow())
+			m.diskRows = append(m.diskRows, f.sharedFileRow())
 		}
 	}
 	if len(m.s.files.emoji.byName) > 0 {

@@ -200,7 +200,7 @@ func (g *generator) erase(from DeviceID) {
 // later schedules something, or has its writer or the leader go on with an item.
 func (g *generator) later(from DeviceID) {
 	due := g.at.Date + 5000
-	items := g.s.schedules.agenda(g.who.uid).items
+	items := g.s.schedules.scheduleOf(g.who.uid).items
 	if len(items) == 0 || g.draw(3) == 0 {
 		body := g.text("Body")
 		repeat := pick(g, Repeat{}, Repeat{Zone: "UTC", Days: EveryDay})

@@ -349,7 +349,7 @@ func (im *Imports) createAccount(at Stamp, name string, role ImportRole, p profi
 	}
 	switch role {
 	case AsMember:
-		s.rooms.joinAsNewcomer(a)
+		s.rooms.joinDefaultRooms(a)
 	case AsBot, AsLabel:
 		s.bots.register(a)
 	}

@@ -133,15 +133,15 @@ func (im *Imports) makePrivate(r *room) {
 		s.rooms.putOption(r, AutoJoin, false)
 	}
 	for _, m := range r.members { // in a private room, a member's read marker must not be before the point of joining
-		if m.readMark.advanceTo(m.joined, r.thread.last) {
-			s.touchMark(m.account, id)
+		if m.readMark.advanceTo(m.joinedAtSeq, r.thread.last) {
+			s.touchReadMarker(m.account, id)
 			s.notifications.dropReadAlerts(m.account.uid, id)
 		}
 	}
 	for _, c := range s.revocations.transferableCredentials() {
 		if c.kind == HookCredential && r.hasHook(s.bots.find(UID(c.id))) {
 			for _, k := range s.revocations.knowersOf(c) {
-				s.revocations.noteRoomLoss(execution{}, s.byUID(k.account), r, false)
+				s.revocations.onRoomAccessLost(execution{}, s.byUID(k.account), r, false)
 			}
 		}
 	}

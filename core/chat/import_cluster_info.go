@@ -103,7 +103,7 @@ func (im *Imports) ImportSite() ImportSite {
 	site := ImportSite{
 		Living: s.admin.Accounts("", len(s.byKey)), EmptyGeneral: general != nil && general.thread.last == 0,
 		Level: s.Level(), OpenAuth: s.settings.OpenAuth, MaxBody: s.settings.MaxBody, MaxFile: s.settings.LargestFile(),
-		MaxMembers: s.limit(limitMembers), HeldNames: s.nameReuse.namesHeldFromImports(),
+		MaxMembers: s.limit(limitMembers), HeldNames: s.nameReuse.namesReservedFromImports(),
 	}
 	for _, known := range im.accounts {
 		a := s.byUID(known.uid)
@@ -155,7 +155,7 @@ func (im *Imports) stateOf(c *imported) ImportedState {
 		state.Archived = r.archived
 		state.SharedHistory = r.sharesHistory
 		for _, m := range r.members {
-			state.Members = append(state.Members, ImportedMember{m.account.uid, m.owner, m.by != 0})
+			state.Members = append(state.Members, ImportedMember{m.account.uid, m.owner, m.addedBy != 0})
 		}
 	}
 	return state

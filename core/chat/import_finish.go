@@ -251,6 +251,6 @@ func (im *Imports) restrictHistory(r *room, members []UID, first []uint64) {
 
 // grantHistory lets a member of a private room read from sequence number first on, which may precede the join.
 func (im *Imports) grantHistory(m *membership, first uint64) {
-	m.restoredHistory = m.joined + 1 - first
+	m.restoredHistory = m.joinedAtSeq + 1 - first
 	im.s.touchRow(restoredMemberTable, m.key())
 }

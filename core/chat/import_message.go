@@ -133,7 +133,7 @@ func (r *ImportedReaction) fields(v *codec.Visitor) {
 
 func importedReactions(reactions []reaction) (list []ImportedReaction) {
 	for _, r := range reactions {
-		list = append(list, ImportedReaction{r.emoji, r.by})
+		list = append(list, ImportedReaction{r.emoji, r.reactors})
 	}
 	return list
 }

@@ -262,7 +262,7 @@ func (im *Imports) loadRestoredRoom(v []row.Value) error {
 
 // restoredMemberTable stores, for a member of a private room, how many messages from before joining the member may read
 // (membership.restoredHistory). Below feature level 13, only restored rooms have such members. The row repeats
-// membership.joined, so that recovery from a corrupt store cannot apply it to a later membership.
+// membership.joinedAtSeq, so that recovery from a corrupt store cannot apply it to a later membership.
 var restoredMemberTable = &row.Table{
 	Name: "restored_member", Key: 2, Hot: true, Later: true,
 	Columns: columnsOf(new(restoredMember)),
@@ -302,7 +302,7 @@ func (m *membership) restoredRow() (row.Row, bool) {
 	if m == nil || m.restoredHistory == 0 {
 		return row.Row{}, false
 	}
-	return rowOf(restoredMemberTable, &restoredMember{m.memberKey(), m.joined, m.restoredHistory}), true
+	return rowOf(restoredMemberTable, &restoredMember{m.memberKey(), m.joinedAtSeq, m.restoredHistory}), true
 }
 
 func (im *Imports) loadRestoredMember(v []row.Value) error {
@@ -312,7 +312,7 @@ func (im *Imports) loadRestoredMember(v []row.Value) error {
 	earlier := stored.readableBeforeJoin
 	isRestored := lookup(im.restoredRooms, stored.room, compareRestoredRoom) != nil
 	mayHaveRow := m != nil && m.room.private && (isRestored || im.s.level >= levelLimitedHistory)
-	if !mayHaveRow || m.joined != stored.joinedSeq || earlier > m.joined {
+	if !mayHaveRow || m.joinedAtSeq != stored.joinedSeq || earlier > m.joinedAtSeq {
 		return fmt.Errorf("account %d cannot read %d earlier messages of room %d", stored.account, earlier, stored.room)
 	}
 	m.restoredHistory = earlier

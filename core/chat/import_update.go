@@ -289,19 +289,19 @@ func (im *Imports) appendWithoutEvents(x execution, v view, msg Message) {
 	s := im.s
 	t := v.thread
 	note := func(a *account, m *readMark) {
-		if m.read == t.last-1 || m.unread(t.last-1) == 0 {
-			m.read = t.last
+		if m.lastReadSeq == t.last-1 || m.unreadCount(t.last-1) == 0 {
+			m.lastReadSeq = t.last
 			m.olderOwnCount = 0
 		}
-		s.touchMark(a, t.id)
+		s.touchReadMarker(a, t.id)
 		if a == v.viewer {
-			m.recordOwn(s.sizes.KeptNumbers, t.last)
+			m.recordOwnMessages(s.sizes.KeptNumbers, t.last)
 		}
 	}
 	if v.room == nil {
 		s.flushAuthorBits(t)
 	}
-	s.write(x.at, t, v.viewer, msg, x.out)
+	s.appendMessage(x.at, t, v.viewer, msg, x.out)
 	if v.room != nil {
 		s.rooms.touch(v.room)
 		for _, m := range v.room.members {
@@ -384,10 +384,10 @@ func (a *activity) applyImportChanges(added *activity, step *LateImport) {
 	}
 	total := 0
 	for _, r := range a.reactions {
-		total += len(r.by)
+		total += len(r.reactors)
 	}
 	for _, r := range added.reactions {
-		for _, uid := range r.by {
+		for _, uid := range r.reactors {
 			if total++; total <= MaxTotalReactions {
 				a.addReaction(r.emoji, uid)
 			}

@@ -101,10 +101,10 @@ func (c Raise) apply(s *State, x execution) {
 	s.raiseLevel(x.at, min(c.Level, levelRevocation))
 	// Administrators who were demoted below level 9 may still be members of WarningRoom.
 	if before < levelWarningsForAdmins {
-		s.dismissFromWarningRooms(x)
+		s.removeNonAdminsFromWarningRooms(x)
 	}
 	if before < levelRevocation && c.Level >= levelRevocation {
-		s.revocations.pauseAbandoned(x)
+		s.revocations.pauseOrphanedIntegrations(x)
 	}
 	s.raiseLevel(x.at, c.Level)
 	if before < LevelRevocationTable && c.Level >= LevelRevocationTable {
@@ -117,7 +117,7 @@ func (s *State) Level() uint8 { return max(s.level, FirstLevel) }
 
 func (s *State) raiseLevel(at Stamp, level uint8) {
 	if level >= Rooms && s.level < Rooms {
-		s.rooms.openGeneral(at)
+		s.rooms.createGeneralRoom(at)
 	}
 	// From feature level Teams on, edited and deleted text must be erased from the servers' files, so start blanking
 	// what earlier levels left there.

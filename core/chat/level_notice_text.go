@@ -7,9 +7,9 @@ import (
 )
 
 // Text that Apply stores is part of the replicated state, so it can't simply be edited: servers of different versions
-// must write the same bytes, and what is already stored stays. This file maps such text to today's wording. Readers
-// apply it to the audit log and to notices. From feature level 13 on, Apply stores notices in the new wording,
-// so those entries must not change.
+// must write the same bytes, and existing text is never rewritten. This file maps such text to the current wording,
+// which readers use for the audit log and for notices. From feature level 13 on, Apply stores notices in the new
+// wording, so those mappings must not change.
 
 // rewordings holds each stored text with its current wording. In stored, %s is any value and %v is a duration.
 var rewordings = []struct{ stored, current string }{
@@ -68,7 +68,7 @@ var scheduledRewordings = []struct{ stored, current string }{
 // any other text unchanged. Don't pass a message that a user wrote.
 func CurrentWording(stored string) string {
 	for _, r := range rewordings {
-		if values, ok := matchStored(r.stored, stored); ok {
+		if values, ok := matchTemplate(r.stored, stored); ok {
 			return fmt.Sprintf(r.current, values...)
 		}
 	}
@@ -94,8 +94,8 @@ func (s *State) scheduledNoticeText(text string) string {
 	return text
 }
 
-// matchStored returns the values in text, if all of it matches the template.
-func matchStored(template, text string) (values []any, ok bool) {
+// matchTemplate returns the values in text, if all of it matches the template.
+func matchTemplate(template, text string) (values []any, ok bool) {
 	parts := strings.Split(template, "%")
 	if text, ok = strings.CutPrefix(text, parts[0]); !ok {
 		return nil, false
@@ -115,15 +115,15 @@ func matchStored(template, text string) (values []any, ok bool) {
 			return nil, false
 		}
 		if part[0] == 'v' {
-			value = spellDuration(value)
+			value = formatDurationInWords(value)
 		}
 		values = append(values, value)
 	}
 	return values, text == ""
 }
 
-// spellDuration rewrites a duration such as 168h0m0s in the largest unit that divides it.
-func spellDuration(text string) string {
+// formatDurationInWords rewrites a duration such as 168h0m0s in the largest unit that divides it.
+func formatDurationInWords(text string) string {
 	d, err := time.ParseDuration(text)
 	for _, unit := range []struct {
 		length time.Duration

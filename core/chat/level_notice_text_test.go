@@ -42,7 +42,7 @@ func TestNoticesChangeWithTheLevel(t *testing.T) {
 // The notices about scheduled messages change their wording with the level too.
 func TestScheduledNoticesChangeWithTheLevel(t *testing.T) {
 	for _, cause := range []Code{NoSuchUser, NotAllowed, NoSuchMessage, LostFile, QueueFull, BadText} {
-		text := "was not sent: " + causeInWords(cause)
+		text := "was not sent: " + describeFailureCause(cause)
 		before := (&State{level: Level12}).scheduledNoticeText(text)
 		after := (&State{level: Level13}).scheduledNoticeText(text)
 		if before != text || after == text {

@@ -8,20 +8,20 @@ import (
 	"parley/core/row"
 )
 
-// Stretches are a compact summary of the log that outlives compaction.
+// The log summary is a compact description of the log that outlives compaction.
 //
 // To detect a rollback, a server must decide whether an entry that a device or peer once saw belongs to this log (see
 // core/replica/rollback.go). The entry may have been compacted long ago, and keeping a checksum for every entry would
-// take too much space. The state therefore divides the log into stretches, and keeps the bounds of each stretch and the
-// log's checksum at its first entry.
+// take too much space. The state therefore divides the log into runs of entries, and keeps the bounds of each run and
+// the log's checksum at its first entry.
 //
-// This is sufficient if a new stretch begins wherever two histories can diverge. Servers that restart from older disks
-// elect a leader, so every term begins a stretch. Servers that are rolled back together with their memory may keep
-// their leader, but then the date jumps relative to cluster time, so such a jump also begins a stretch. An entry from
-// the lost history then lies either outside all stretches or in a stretch with a different checksum.
+// This is sufficient if a new run begins wherever two histories can diverge. Servers that restart from older disks
+// elect a leader, so every term begins a run. Servers that are rolled back together with their memory may keep
+// their leader, but then the date jumps relative to cluster time, so such a jump also begins a run. An entry from
+// the lost history then lies either outside all runs or in a run with a different checksum.
 //
 // Only client commands and entries that produce events count, so an election alone changes no row. The state keeps a
-// limited number of stretches, and LogSummary.Excludes draws no conclusion about entries older than those. Stretches
+// limited number of runs, and LogSummary.Excludes draws no conclusion about entries older than those. Stretches
 // can also miss a rollback that keeps the leader, if the date moves by less than dateJumpMs or the first new entries
 // have no date.
 
@@ -29,15 +29,15 @@ import (
 type LogSummary struct {
 	s *State
 
-	termRuns []stretch // by their first entries
+	termRuns []termRun // by their first entries
 }
 
 // LogSummary returns the summary of the applied log.
 func (s *State) LogSummary() *LogSummary { return &s.logSummary }
 
-// stretch is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum
+// termRun is a run of log entries from one Raft term during which the wall clock did not jump. Its bounds and checksum
 // outlive compaction, so that a rollback of the log can be detected.
-type stretch struct {
+type termRun struct {
 	first, last uint64 // log indexes of the first and last entry passed to LogSummary.Record
 	term        uint64
 	offset      int64  // date minus cluster time, in milliseconds; 0 if the first entry has no date
@@ -45,14 +45,14 @@ type stretch struct {
 }
 
 const (
-	// maxStretches is the default number of log stretches that are kept. An election starts one or two.
-	maxStretches = 1024
-	// dateJumpMs is the wall-clock jump that starts a new stretch. It allows for the delay between dating a call and
+	// maxTermRuns is the default number of runs of log entries that are kept. An election starts one or two.
+	maxTermRuns = 1024
+	// dateJumpMs is the wall-clock jump that starts a new run. It allows for the delay between dating a call and
 	// appending its entry.
 	dateJumpMs = 30_000
 )
 
-// Record records a log entry in the compact log summary (the stretches) that is used to detect rollbacks. It must be
+// Record records a log entry in the compact log summary that is used to detect rollbacks. It must be
 // called for each client command and each entry that produces events, before the result is published. at.Date is 0
 // unless a client submitted the entry. sum is the checksum of the log up to the entry.
 func (ls *LogSummary) Record(at Stamp, term, sum uint64) {
@@ -60,35 +60,35 @@ func (ls *LogSummary) Record(at Stamp, term, sum uint64) {
 	if s.Level() < levelLogSummary {
 		return
 	}
-	next := stretch{first: at.Index, last: at.Index, term: term, sum: sum}
+	next := termRun{first: at.Index, last: at.Index, term: term, sum: sum}
 	if at.Date != 0 {
 		next.offset = at.Date - at.Time/1e6
 	}
 	if n := len(ls.termRuns); n > 0 {
-		// A stretch that ends after this entry comes from a corrupt store.
+		// A run that ends after this entry comes from a corrupt store.
 		if newest := &ls.termRuns[n-1]; newest.continuesWith(next) || newest.last >= at.Index {
 			newest.last = max(newest.last, at.Index)
-			s.touchRow(stretchTable, rowKey{newest.first})
+			s.touchRow(termRunTable, rowKey{newest.first})
 			return
 		}
 	}
 	if len(ls.termRuns) == s.sizes.KeptStretches {
-		s.touchRow(stretchTable, rowKey{ls.termRuns[0].first})
+		s.touchRow(termRunTable, rowKey{ls.termRuns[0].first})
 		ls.termRuns = ls.termRuns[1:]
 	}
 	ls.termRuns = append(ls.termRuns, next)
-	s.touchRow(stretchTable, rowKey{next.first})
+	s.touchRow(termRunTable, rowKey{next.first})
 }
 
-func (a stretch) continuesWith(b stretch) bool {
+func (a termRun) continuesWith(b termRun) bool {
 	return a.term == b.term &&
 		(b.offset == 0 || (a.offset != 0 && max(a.offset-b.offset, b.offset-a.offset) < dateJumpMs))
 }
 
-// At returns the last log entry up to index that the log summary covers, and the checksum of the stretch (run of
-// entries) that contains it. Both are 0 if none is known.
+// At returns the last log entry up to index that the log summary covers, and the checksum of the run
+// that contains it. Both are 0 if none is known.
 func (ls *LogSummary) At(index uint64) (entry, sum uint64) {
-	i, found := slices.BinarySearchFunc(ls.termRuns, index, compareStretch)
+	i, found := slices.BinarySearchFunc(ls.termRuns, index, compareTermRun)
 	if !found {
 		i--
 	}
@@ -98,9 +98,9 @@ func (ls *LogSummary) At(index uint64) (entry, sum uint64) {
 	return min(index, ls.termRuns[i].last), ls.termRuns[i].sum
 }
 
-// Excludes reports whether the log summary proves that this log has no entry at index in a stretch with this
-// checksum, which indicates a rollback. For an entry before the oldest stretch, that is certain only if the list is not
-// full, because its stretch may otherwise have been dropped.
+// Excludes reports whether the log summary proves that this log has no entry at index in a run with this
+// checksum, which indicates a rollback. For an entry before the oldest run, that is certain only if the list is not
+// full, because its run may otherwise have been dropped.
 func (ls *LogSummary) Excludes(index, sum uint64) bool {
 	entry, have := ls.At(index)
 	if entry == 0 {
@@ -109,7 +109,7 @@ func (ls *LogSummary) Excludes(index, sum uint64) bool {
 	return entry != index || have != sum
 }
 
-// MayReach reports whether an entry that has yet to be applied can extend the stretch with this checksum over
+// MayReach reports whether an entry that has yet to be applied can extend the run with this checksum over
 // index. term is that of the last applied entry.
 func (ls *LogSummary) MayReach(index, sum, term uint64) bool {
 	if len(ls.termRuns) == 0 {
@@ -119,12 +119,12 @@ func (ls *LogSummary) MayReach(index, sum, term uint64) bool {
 	return index > newest.last && sum == newest.sum && term == newest.term
 }
 
-func compareStretch(a stretch, index uint64) int { return cmp.Compare(a.first, index) }
+func compareTermRun(a termRun, index uint64) int { return cmp.Compare(a.first, index) }
 
-var stretchTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(stretch))}
+var termRunTable = &row.Table{Name: "stretch", Key: 1, Hot: true, Later: true,
+	Columns: columnsOf(new(termRun))}
 
-func (a *stretch) columns(c *columnVisitor) {
+func (a *termRun) columns(c *columnVisitor) {
 	c.number("first_entry", &a.first)
 	c.number("last_entry", &a.last)
 	c.number("term", &a.term)
@@ -134,20 +134,20 @@ func (a *stretch) columns(c *columnVisitor) {
 
 var stretchState = &table{
 	// The order of the rows is validated on load, so the consistency check skips this table.
-	Table: stretchTable, forget: outlivesAccounts, check: checkedElsewhere,
+	Table: termRunTable, forget: outlivesAccounts, check: checkedElsewhere,
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.logSummary.termRuns {
 			each(a.row())
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if i, found := slices.BinarySearchFunc(s.logSummary.termRuns, key[0], compareStretch); found {
+		if i, found := slices.BinarySearchFunc(s.logSummary.termRuns, key[0], compareTermRun); found {
 			return s.logSummary.termRuns[i].row(), true
 		}
 		return row.Row{}, false
 	},
 	loadRow: func(s *State, v []row.Value) error {
-		var a stretch
+		var a termRun
 		readRow(v, &a)
 		if n := len(s.logSummary.termRuns); n == s.sizes.KeptStretches ||
 			(n > 0 && s.logSummary.termRuns[n-1].last >= a.first) ||
@@ -160,4 +160,4 @@ var stretchState = &table{
 	restore: restoresAsInBackup,
 }
 
-func (a stretch) row() row.Row { return rowOf(stretchTable, &a) }
+func (a termRun) row() row.Row { return rowOf(termRunTable, &a) }

@@ -2,7 +2,7 @@ package chat
 
 import "testing"
 
-// A stretch begins with each term, with a term's first date, and where the date jumps. Only the newest ones are kept.
+// A run begins with each term, with a term's first date, and where the date jumps. Only the newest ones are kept.
 func TestStretches(t *testing.T) {
 	w := newWorld(t)
 	pass := func(term uint64, dated bool) uint64 {
@@ -35,16 +35,16 @@ func TestStretches(t *testing.T) {
 	equal(t, "lacks one with another checksum", w.s.logSummary.Excludes(first+1, first+1), true)
 	equal(t, "lacks one after the last stretch", w.s.logSummary.Excludes(w.at.Index+1, w.at.Index), true)
 	equal(t, "lacks one before the first stretch", w.s.logSummary.Excludes(first-1, first), true)
-	for term := range uint64(maxStretches) {
+	for term := range uint64(maxTermRuns) {
 		w.s.logSummary.Record(w.next(), 3+term, 1)
 	}
 	w.settled()
 	equal(t, "an entry before all that are kept", at(w.s, first), [2]uint64{})
 	equal(t, "lacks one of a dropped stretch", w.s.logSummary.Excludes(first, first), false)
-	equal(t, "stretches", len(w.s.logSummary.termRuns), maxStretches)
+	equal(t, "stretches", len(w.s.logSummary.termRuns), maxTermRuns)
 }
 
-// A checksum for an entry after the newest stretch proves no rollback while a later entry can still extend that stretch.
+// A checksum for an entry after the newest run proves no rollback while a later entry can still extend that run.
 func TestLaggingLogSummaryMayReachAnEntry(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	const term = 7

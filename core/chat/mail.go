@@ -20,13 +20,15 @@ type Mail struct {
 
 	config   mailConfig
 	accounts []*emailAccount // by UID
-	queue    rowSet[queuedLetter]
-	failures rowSet[failedLetter]
-	// unsent counts, across all accounts, the missed messages and the batches of them that are waiting to be emailed.
-	unsent int
+	queue    rowSet[queuedEmail]
+	failures rowSet[failedEmail]
+	// pendingMissedCount counts, across all accounts, the missed messages and the missed-message emails (digests) that
+	// are waiting to be sent.
+	pendingMissedCount int
 
 	invitations rowSet[invitation] // in order of expiry
-	// needsPurge is set from when an entry erases an invitation until that entry has been applied.
+	// needsPurge is true while Apply is executing an entry that has erased an invitation's address, which the servers
+	// must then purge from disk.
 	needsPurge bool
 }
 
@@ -36,7 +38,7 @@ func (s *State) Mail() *Mail { return &s.mail }
 // mailConfig is zero until a relay is first configured.
 type mailConfig struct {
 	MailRelay
-	since uint64 // log index of the first SetMailRelay
+	configuredAtIndex uint64 // log index of the first SetMailRelay
 	// epoch identifies the cluster that may send email. A cluster restored from a backup has another epoch, and sends
 	// nothing until the restore is confirmed.
 	epoch uint64
@@ -132,8 +134,8 @@ func (c SetMailRelay) apply(s *State, x execution) {
 		return
 	case c.Relay == config.MailRelay:
 		return
-	case config.since == 0:
-		config.since = x.at.Index
+	case config.configuredAtIndex == 0:
+		config.configuredAtIndex = x.at.Index
 		config.epoch = c.Epoch
 	}
 	config.MailRelay = c.Relay
@@ -147,11 +149,11 @@ func (c SetMailRelay) apply(s *State, x execution) {
 	}
 	if !config.IsOn() {
 		for i := range s.mail.queue {
-			m.forgetInvitation(&s.mail.queue[i])
-			m.noteDelivery(&s.mail.queue[i], DeliveryFailed)
+			m.clearUndeliveredInvitation(&s.mail.queue[i])
+			m.recordInvitationDelivery(&s.mail.queue[i], DeliveryFailed)
 		}
-		m.dropLetters(func(*queuedLetter) bool { return true })
-		m.dropFailures(func(*failedLetter) bool { return true })
+		m.dropQueuedEmails(func(*queuedEmail) bool { return true })
+		m.dropFailures(func(*failedEmail) bool { return true })
 		for _, e := range s.mail.accounts {
 			m.dropMissed(e, everyAlert)
 		}
@@ -171,7 +173,7 @@ func (c SetMailRelay) audit(*Outcome) string {
 // confirmRestore lets the cluster with this epoch send email. It also cancels emailed reset links, which may have been
 // used since the backup.
 func (m *Mail) confirmRestore(epoch uint64) {
-	if config := &m.config; config.since != 0 && config.epoch != epoch {
+	if config := &m.config; config.configuredAtIndex != 0 && config.epoch != epoch {
 		config.epoch = epoch
 		m.s.touchRow(mailRelayTable, rowKey{})
 		m.cancelResets()
@@ -180,7 +182,7 @@ func (m *Mail) confirmRestore(epoch uint64) {
 
 func (r *mailConfig) columns(c *columnVisitor) {
 	c.number("id", new(uint64))
-	c.number("since", &r.since)
+	c.number("since", &r.configuredAtIndex)
 	c.number("epoch", &r.epoch)
 	c.number("delay", &r.DelayNs)
 	c.flag("no_resets", &r.NoResets)
@@ -201,13 +203,13 @@ var mailRelayState = &table{
 }
 
 func mailRelayRow(s *State, _ rowKey) (row.Row, bool) {
-	return rowOf(mailRelayTable, &s.mail.config), s.mail.config.since != 0
+	return rowOf(mailRelayTable, &s.mail.config), s.mail.config.configuredAtIndex != 0
 }
 
 func loadMailRelay(s *State, v []row.Value) error {
 	var config mailConfig
 	readRow(v, &config)
-	if config.since == 0 || config.Check() != nil {
+	if config.configuredAtIndex == 0 || config.Check() != nil {
 		return errors.New("the mail relay is invalid")
 	}
 	s.mail.config = config
@@ -218,25 +220,25 @@ func loadMailRelay(s *State, v []row.Value) error {
 type Email struct {
 	Address string
 	Pending string // an address that is waiting for confirmation
-	FromSSO bool   // the identity provider verified Address; it receives no reset links
+	FromSSO bool   // the identity provider verified Address; password reset links are never sent to such an address
 	Off     bool   // the user has turned off missed-message emails
 	Bounced bool   // the relay permanently rejected Address, which stops missed-message emails
 	Version uint64 // log index of the entry that set Address
 }
 
-// emailAccount is the email state of a live account. It outlasts the address, so that removing the address does not
-// reset the rate limits.
+// emailAccount is the email state of an account that has not been deleted. It is kept when the address is removed, so
+// that removing the address does not reset the rate limits.
 type emailAccount struct {
 	account UID
 	Email
-	confirm, reset emailedLink
+	confirmLink, resetLink emailedLink
 
-	missed []Alert // unread mentions and direct messages that have not been emailed, by log index
-	// batch is the log index at which the pending missed-message email was created. That email covers all earlier
-	// missed messages. It is 0 if none is pending.
-	batch uint64
-	// nextBatchAt is the earliest cluster time for the next missed-message email.
-	nextBatchAt int64
+	missedMessages []Alert // unread mentions and direct messages that have not been emailed, by log index
+	// digestIndex is the log index at which the pending missed-message email (digest) was created, or 0 if none is
+	// pending. That email covers all earlier missed messages.
+	digestIndex uint64
+	// nextDigestAt is the earliest cluster time for the next missed-message email.
+	nextDigestAt int64
 }
 
 // Email returns an account's email status, or the zero value if the account does not exist or has never used email.
@@ -285,39 +287,39 @@ func (a *account) email() *emailAccount {
 	return a.extra.email
 }
 
-// editAccount finds or creates an account's email state, and marks its row as changed.
-func (m *Mail) editAccount(a *account) *emailAccount {
+// mutableAccount finds or creates an account's email state, and marks its row as changed.
+func (m *Mail) mutableAccount(a *account) *emailAccount {
 	if a.email() == nil {
-		m.add(a, &emailAccount{account: a.uid})
+		m.addAccount(a, &emailAccount{account: a.uid})
 	}
-	m.touch(a.email())
+	m.touchAccountRow(a.email())
 	return a.email()
 }
 
-func (m *Mail) touch(e *emailAccount) { m.s.touchRow(emailTable, rowKey{uint64(e.account)}) }
+func (m *Mail) touchAccountRow(e *emailAccount) { m.s.touchRow(emailTable, rowKey{uint64(e.account)}) }
 
-func (m *Mail) add(a *account, e *emailAccount) {
+func (m *Mail) addAccount(a *account, e *emailAccount) {
 	a.editExtras().email = e
 	m.accounts = insert(m.accounts, e, a.uid, compareEmailAccount)
-	m.unsent += int(bit(e.batch != 0))
+	m.pendingMissedCount += int(bit(e.digestIndex != 0))
 }
 
 func (e *emailAccount) columns(c *columnVisitor) {
 	c.number("account", &e.account)
 	c.number("version", &e.Version)
-	c.number("batch", &e.batch)
-	c.number("next_at", &e.nextBatchAt)
+	c.number("batch", &e.digestIndex)
+	c.number("next_at", &e.nextDigestAt)
 	c.flag("from_sso", &e.FromSSO)
 	c.flag("unsubscribed", &e.Off)
 	c.flag("bounced", &e.Bounced)
 	c.text("address", &e.Address)
 	c.text("pending", &e.Pending)
-	c.number("confirm_expires", &e.confirm.expires)
-	c.number("confirm_refilled", &e.confirm.bucketFullAt)
-	c.array("confirm_hash", e.confirm.hash[:])
-	c.number("reset_expires", &e.reset.expires)
-	c.number("reset_refilled", &e.reset.bucketFullAt)
-	c.array("reset_hash", e.reset.hash[:])
+	c.number("confirm_expires", &e.confirmLink.expires)
+	c.number("confirm_refilled", &e.confirmLink.bucketFullAt)
+	c.array("confirm_hash", e.confirmLink.hash[:])
+	c.number("reset_expires", &e.resetLink.expires)
+	c.number("reset_refilled", &e.resetLink.bucketFullAt)
+	c.array("reset_hash", e.resetLink.hash[:])
 }
 
 var emailTable = &row.Table{Name: "email", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(emailAccount))}
@@ -347,18 +349,18 @@ func loadEmail(s *State, v []row.Value) error {
 	if !a.isLiving() || a.email() != nil || !isValid(e.Address) || !isValid(e.Pending) {
 		return fmt.Errorf("account %d cannot have this email address", e.account)
 	}
-	s.mail.add(a, e)
+	s.mail.addAccount(a, e)
 	return nil
 }
 
 // forgetEmail deletes a deleted account's email state, missed messages, and queued and failed emails.
 func forgetEmail(s *State, d deletion) {
 	m := &s.mail
-	m.dropLetters(func(l *queuedLetter) bool { return l.account == d.account.uid })
-	m.dropFailures(func(f *failedLetter) bool { return f.id.Account == d.account.uid })
+	m.dropQueuedEmails(func(l *queuedEmail) bool { return l.account == d.account.uid })
+	m.dropFailures(func(f *failedEmail) bool { return f.id.Account == d.account.uid })
 	if e := d.account.email(); e != nil {
 		m.dropMissed(e, everyAlert)
-		m.setBatch(e, 0)
+		m.setDigestIndex(e, 0)
 		s.mail.accounts = without(s.mail.accounts, e.account, compareEmailAccount)
 	}
 }
@@ -366,10 +368,10 @@ func forgetEmail(s *State, d deletion) {
 func checkUnsentMail(s *State) error {
 	unsent := 0
 	for _, e := range s.mail.accounts {
-		unsent += len(e.missed) + int(bit(e.batch != 0))
+		unsent += len(e.missedMessages) + int(bit(e.digestIndex != 0))
 	}
-	if unsent != s.mail.unsent {
-		return fmt.Errorf("%d missed messages and batches, but %d are counted", unsent, s.mail.unsent)
+	if unsent != s.mail.pendingMissedCount {
+		return fmt.Errorf("%d missed messages and batches, but %d are counted", unsent, s.mail.pendingMissedCount)
 	}
 	return nil
 }

@@ -51,20 +51,20 @@ func (c SetEmail) apply(s *State, x execution) {
 	if x.out.Result.Code != OK {
 		return
 	}
-	e := m.editAccount(a)
+	e := m.mutableAccount(a)
 	e.Pending = strings.Clone(c.Address)
-	e.confirm.issue(c.Link, x.at.Time, confirmLifeNs)
-	m.enqueue(x, queuedLetter{kind: ConfirmMail, account: a.uid, to: c.Address, link: c.Link}, confirmLifeNs)
+	e.confirmLink.issue(c.Link, x.at.Time, confirmLifeNs)
+	m.enqueue(x, queuedEmail{kind: ConfirmMail, account: a.uid, to: c.Address, link: c.Link}, confirmLifeNs)
 	x.out.notifyChanged(a)
 }
 
 func (c SetEmail) refusal(s *State, x execution) Code {
-	switch code := s.mail.refuseLetter(c.Address, c.Link); {
+	switch code := s.mail.refuseLinkEmail(c.Address, c.Link); {
 	case x.caller().program:
 		return IsBot
 	case code != OK:
 		return code
-	case x.caller().email() != nil && !x.caller().email().confirm.mayIssue(x.at.Time, confirmBurst):
+	case x.caller().email() != nil && !x.caller().email().confirmLink.mayIssue(x.at.Time, confirmBurst):
 		return TooManyEmails
 	}
 	return s.auth.requireRecent(x)
@@ -87,7 +87,7 @@ func (c ConfirmEmail) fields(v *codec.Visitor) Command {
 
 func (c ConfirmEmail) apply(s *State, x execution) {
 	e := x.caller().email()
-	if e == nil || !e.confirm.accepts(c.Hash, x.at.Time) {
+	if e == nil || !e.confirmLink.accepts(c.Hash, x.at.Time) {
 		x.out.Result.Code = NoSuchConfirmation
 		return
 	}
@@ -97,7 +97,7 @@ func (c ConfirmEmail) apply(s *State, x execution) {
 // confirmAddress gives the caller's account an address that can reset its password.
 func (m *Mail) confirmAddress(x execution, address string) {
 	a := x.caller()
-	e := m.editAccount(a)
+	e := m.mutableAccount(a)
 	if address != e.Address {
 		m.notifyOldAddress(x, a)
 	}
@@ -147,7 +147,7 @@ func (RemoveEmail) audit(out *Outcome) string {
 // revokeAddress removes an account's address, and notifies that address by email.
 func (m *Mail) revokeAddress(x execution, a *account) {
 	if address := m.userAddedAddress(a); address != "" {
-		m.s.revocations.note(Stop{Kind: AddressCredential, State: StopRevoked, Account: a.uid, Name: address})
+		m.s.revocations.recordStop(Stop{Kind: AddressCredential, State: StopRevoked, Account: a.uid, Name: address})
 	}
 	m.notifyOldAddress(x, a)
 	m.removeAddress(a, x.out)
@@ -155,17 +155,17 @@ func (m *Mail) revokeAddress(x execution, a *account) {
 
 func (m *Mail) notifyOldAddress(x execution, a *account) {
 	if old := m.Email(a.uid).Address; old != "" && m.Relay().IsOn() {
-		m.enqueue(x, queuedLetter{kind: ChangedMail, account: a.uid, to: old}, AlertLifeNs)
+		m.enqueue(x, queuedEmail{kind: ChangedMail, account: a.uid, to: old}, AlertLifeNs)
 	}
 }
 
 func (m *Mail) removeAddress(a *account, out *Outcome) {
-	m.eraseOffer(a)
+	m.eraseAddressOffer(a)
 	if a.email() == nil {
 		return
 	}
-	e := m.editAccount(a)
-	// The next sign-in restores an SSO address, but must not resume the missed-message emails.
+	e := m.mutableAccount(a)
+	// Signing in with SSO adds the address again, so record that missed-message emails must stay off.
 	e.Email = Email{Off: e.Off || e.FromSSO}
 	m.s.revocations.forgetPasskeyOrEmail(a, addressID)
 	m.cancelLinks(a)
@@ -173,15 +173,15 @@ func (m *Mail) removeAddress(a *account, out *Outcome) {
 	out.notifyChanged(a)
 }
 
-// cancelLinks cancels the confirmation link and the reset link that were emailed for an account, and the offer of
-// its invitation's address.
+// cancelLinks cancels the confirmation link and the reset link that were emailed for an account. It also withdraws the
+// offer to adopt the address that the user's invitation was sent to.
 func (m *Mail) cancelLinks(a *account) {
-	m.eraseOffer(a)
+	m.eraseAddressOffer(a)
 	if a.email() != nil {
-		e := m.editAccount(a)
+		e := m.mutableAccount(a)
 		e.Pending = ""
-		e.confirm.cancel()
-		e.reset.cancel()
+		e.confirmLink.cancel()
+		e.resetLink.cancel()
 	}
 }
 
@@ -190,7 +190,7 @@ func (m *Mail) adoptSSOAddress(at Stamp, a *account, address string) {
 	old := m.Email(a.uid)
 	isReplaceable := old.Address == "" || old.FromSSO
 	if m.Relay().IsOn() && isReplaceable && address != old.Address && CheckEmail(address) == nil {
-		m.editAccount(a).Email = Email{
+		m.mutableAccount(a).Email = Email{
 			Address: strings.Clone(address), Pending: old.Pending, FromSSO: true, Off: old.Off, Version: at.Index,
 		}
 	}
@@ -215,7 +215,7 @@ func (c SetEmailNotify) apply(s *State, x execution) {
 }
 
 func (m *Mail) setMissedEmails(a *account, on bool, out *Outcome) {
-	e := m.editAccount(a)
+	e := m.mutableAccount(a)
 	e.Off = !on
 	if on {
 		e.Bounced = false

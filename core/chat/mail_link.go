@@ -70,15 +70,15 @@ func (c RequestReset) fields(v *codec.Visitor) Command {
 func (c RequestReset) apply(s *State, x execution) {
 	m := &s.mail
 	now := x.at.Time
-	isOpen := func(e *emailAccount) bool { return now < e.reset.expires }
+	isOpen := func(e *emailAccount) bool { return now < e.resetLink.expires }
 	switch e := m.findAccount(c.Account); {
-	case !m.mayReset(e), e.Address != c.Address, m.refuseLetter(c.Address, c.Link) != OK:
-	case e.reset.hash == c.Link.Hash: // a retry
-	case !e.reset.mayIssue(now, mailResetBurst), count(s.mail.accounts, isOpen) >= s.sizes.EmailedResets:
+	case !m.mayReset(e), e.Address != c.Address, m.refuseLinkEmail(c.Address, c.Link) != OK:
+	case e.resetLink.hash == c.Link.Hash: // the command is a retry
+	case !e.resetLink.mayIssue(now, mailResetBurst), count(s.mail.accounts, isOpen) >= s.sizes.EmailedResets:
 	default:
-		e.reset.issue(c.Link, now, mailResetLifeNs)
-		m.touch(e)
-		m.enqueue(x, queuedLetter{kind: ResetMail, account: e.account, to: e.Address, link: c.Link}, mailResetLifeNs)
+		e.resetLink.issue(c.Link, now, mailResetLifeNs)
+		m.touchAccountRow(e)
+		m.enqueue(x, queuedEmail{kind: ResetMail, account: e.account, to: e.Address, link: c.Link}, mailResetLifeNs)
 		x.out.Result.Sent = true
 	}
 }
@@ -101,14 +101,14 @@ func (m *Mail) mayReset(e *emailAccount) bool {
 
 func (m *Mail) hasReset(uid UID, hash InviteHash, now int64) bool {
 	e := m.findAccount(uid)
-	return m.mayReset(e) && e.reset.accepts(hash, now)
+	return m.mayReset(e) && e.resetLink.accepts(hash, now)
 }
 
 func (m *Mail) cancelResets() {
 	for _, e := range m.accounts {
-		if e.reset.expires != 0 {
-			e.reset.cancel()
-			m.touch(e)
+		if e.resetLink.expires != 0 {
+			e.resetLink.cancel()
+			m.touchAccountRow(e)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func (c MailInvite) fields(v *codec.Visitor) Command {
 
 func (c MailInvite) apply(s *State, x execution) {
 	result := &x.out.Result
-	result.Code = s.mail.refuseLetter(c.Address, c.Link)
+	result.Code = s.mail.refuseLinkEmail(c.Address, c.Link)
 	a := s.names[chars.Fold(c.Name)]
 	switch {
 	case result.Code != OK:
@@ -187,9 +187,9 @@ func (c MailInvite) apply(s *State, x execution) {
 	if a != nil {
 		// Record the link's hash, so that a later MailInvite with KeepOpen can see that it was sent. Without an expiry
 		// time, this record does not itself work as a reset link.
-		s.mail.editAccount(a).reset = emailedLink{hash: c.Link.Hash}
+		s.mail.mutableAccount(a).resetLink = emailedLink{hash: c.Link.Hash}
 	}
-	s.mail.sendInvitation(x, queuedLetter{account: result.UID, by: x.callerUID(), to: c.Address, link: c.Link}, c.LifeNs)
+	s.mail.sendInvitation(x, queuedEmail{account: result.UID, by: x.callerUID(), to: c.Address, link: c.Link}, c.LifeNs)
 	result.Sent = true
 }
 
@@ -199,16 +199,16 @@ func (c MailInvite) isRedundant(s *State, a *account, now int64) bool {
 	if a == nil {
 		return s.invites.findInvite(c.Link.Hash) >= 0
 	}
-	wasEmailed := a.email() != nil && s.auth.HasReset(a.name, a.email().reset.hash, now)
+	wasEmailed := a.email() != nil && s.auth.HasReset(a.name, a.email().resetLink.hash, now)
 	return s.auth.HasReset(a.name, c.Link.Hash, now) || (c.KeepOpen && wasEmailed)
 }
 
-// forgetInvitation clears the record of an invitation that was never delivered, so that a later MailInvite with
-// KeepOpen does not skip its account.
-func (m *Mail) forgetInvitation(l *queuedLetter) {
-	if e := m.findAccount(l.account); l.kind == InviteMail && e != nil && e.reset.hash == l.link.Hash {
-		e.reset = emailedLink{}
-		m.touch(e)
+// clearUndeliveredInvitation clears the record of an invitation that was never delivered, so that a later MailInvite
+// with KeepOpen does not skip its account.
+func (m *Mail) clearUndeliveredInvitation(l *queuedEmail) {
+	if e := m.findAccount(l.account); l.kind == InviteMail && e != nil && e.resetLink.hash == l.link.Hash {
+		e.resetLink = emailedLink{}
+		m.touchAccountRow(e)
 	}
 }
 

@@ -39,7 +39,7 @@ func (w *world) requestReset(code InviteHash) bool {
 	return w.operated(RequestReset{w.uid("ada"), adasAddress, MailLink{Hash: code}}, OK).Sent
 }
 
-func (w *world) openBatches() { w.internal(Mailed{Due: w.s.mail.Due(w.at.Time)}) }
+func (w *world) openBatches() { w.internal(Mailed{Due: w.s.mail.AccountsDueForDigest(w.at.Time)}) }
 
 // deliver acts as a leader that has just restarted, and describes the emails that it sends.
 func (w *world) deliver() string {
@@ -49,7 +49,7 @@ func (w *world) deliver() string {
 	var progress Mailed
 	for _, id := range w.s.mail.Queued() {
 		progress.Done = append(progress.Done, MailedItem{Letter: id})
-		if l, ok := w.s.mail.Letter(id, w.at.Time); ok {
+		if l, ok := w.s.mail.EmailToSend(id, w.at.Time); ok {
 			text := []string{"", "confirm", "changed", "invite", "reset", "missed"}[l.Kind] + " " + l.To
 			for _, m := range l.Missed {
 				text += fmt.Sprint(" ", m.Room, m.Authors)

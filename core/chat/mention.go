@@ -42,7 +42,7 @@ func ContinuesWord(text string) bool { return textscan.ContinuesWord(text) }
 // literals holds the ascending offsets of the @ signs to check. Each is replaced with a full-width ＠ if mentions
 // reports that the name after it would notify someone.
 func EscapeMentions(text string, literals []int, most int, mentions func(name string) bool) string {
-	for { // ＠ is longer than @, and each truncation may shorten a name or cut off the end of a code span or link
+	for { // Repeat, because ＠ is longer than @, and truncating can shorten a name or break a code span or link.
 		text, literals = escapeMentionsOnce(TruncateText(text, most), literals, mentions)
 		if len(text) <= most {
 			return text

@@ -10,9 +10,9 @@ import (
 )
 
 // This file handles mentions other than plain names (@here, @channel and quotes), and each account's list of mentions.
-// All of these were introduced at feature level Teams.
+// All of these were introduced at the feature level named Teams.
 
-// MentionScope is how much of a room a text mentions through @here, @channel or @everyone.
+// MentionScope says which of a room's members a text mentions through @here, @channel or @everyone.
 type MentionScope uint8
 
 // The values of MentionScope, from narrowest to widest.
@@ -24,9 +24,9 @@ const (
 
 // MentionScopeOf returns how much of a room a message body mentions through @here, @channel or @everyone, under the
 // rules of the newest feature level.
-func MentionScopeOf(body string) MentionScope { return reachOf(body, NewestLevel) }
+func MentionScopeOf(body string) MentionScope { return mentionScopeAt(body, NewestLevel) }
 
-func reachOf(body string, level uint8) (reach MentionScope) {
+func mentionScopeAt(body string, level uint8) (reach MentionScope) {
 	if level < levelRoomMentions {
 		return ScopeNamed
 	}
@@ -44,9 +44,9 @@ func reachOf(body string, level uint8) (reach MentionScope) {
 // mentionedMembers returns the room members, except the sender, whom a message body mentions by name, by user group, by
 // keyword or with @here or @channel. They are sorted by UID. groups are the user groups in the body.
 func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
-	named := groups.addTo(s.namedMembers(at, r, from, body), r)
+	named := groups.addReachedMembers(s.namedMembers(at, r, from, body), r)
 	named = s.keywords.addMatchingMembers(named, at, r, from, body)
-	reach := reachOf(body, at.Level)
+	reach := mentionScopeAt(body, at.Level)
 	if reach == ScopeNamed {
 		return named
 	}
@@ -56,14 +56,14 @@ func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, 
 	})
 }
 
-// reachedMembers returns the room's size if the entry wrote @here, @channel or a user group's name in a room, and
-// otherwise 0.
-func (s *State) reachedMembers(out *Outcome) int {
+// broadcastMentionFanout returns the room's number of members if the log entry wrote a room message that contains
+// @here, @channel or a user group's name, and otherwise 0.
+func (s *State) broadcastMentionFanout(out *Outcome) int {
 	msg := cmp.Or(out.Message, out.Edited)
 	if msg == nil || msg.Notice || s.rooms.byID(msg.Conversation) == nil {
 		return 0
 	}
-	if reachOf(msg.Body, max(s.level, levelRoomMentions)) == ScopeNamed && len(out.Mentions.userGroups()) == 0 {
+	if mentionScopeAt(msg.Body, max(s.level, levelRoomMentions)) == ScopeNamed && len(out.Mentions.userGroups()) == 0 {
 		return 0
 	}
 	return len(s.rooms.byID(msg.Conversation).members)
@@ -87,11 +87,11 @@ func (s *State) mentionQuoted(x execution) {
 	}
 }
 
-// keepsMentions reports whether an edit must keep all existing mentions, because the text does not determine them: the
-// message quotes another or uses @here.
-func keepsMentions(msg *Message, level uint8) bool {
+// editKeepsMentions reports whether an edit must keep all existing mentions, because the text does not determine them:
+// the message quotes another or uses @here.
+func editKeepsMentions(msg *Message, level uint8) bool {
 	quotes := msg.ReplyTo != 0 && msg.Placement == InConversation
-	return level >= levelMentionLists && !msg.Unsent() && (quotes || reachOf(msg.Body, level) == ScopeOnline)
+	return level >= levelMentionLists && !msg.Unsent() && (quotes || mentionScopeAt(msg.Body, level) == ScopeOnline)
 }
 
 // writeMention adds a message to a member's own mention list, or removes it.
@@ -130,7 +130,7 @@ func (s *State) updateMentionLists(at Stamp, msg *Message, changes []mentionChan
 		return !c.mentioned && c.account.mentionSource(msg.Conversation) != nil
 	})
 	if shares {
-		s.shareMention(msg, mentioned, out)
+		s.addSharedMention(msg, mentioned, out)
 	} else if unshares {
 		s.erasure.deleteRow(sharedMentionTable, rowKey{uint64(msg.Conversation), msg.Index}, out)
 	}
@@ -143,7 +143,7 @@ func (s *State) updateMentionLists(at Stamp, msg *Message, changes []mentionChan
 
 var (
 	mentionTable = &row.Table{Name: "mention", Key: 2, Later: true, Columns: numberColumns("account", "message")}
-	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).mentions,
+	mentionState = &table{Table: mentionTable, forget: outlivesAccounts, salvage: (*mender).salvageMentions,
 		restore: restoresAsInBackup}
 )
 
@@ -151,7 +151,7 @@ var (
 // includes the lists that rooms share.
 func MentionList(uid UID) row.Range { return messageListRange(mentionTable, uint64(uid), 0) }
 
-func (m *mender) mentions(rows []row.Row) { m.keepRowsWithMessage(rows) }
+func (m *mender) salvageMentions(rows []row.Row) { m.keepRowsWithMessage(rows) }
 
 // Adding a row to each member's mention list writes one disk page per member. From feature level Upkeep on, a message
 // that mentions many members therefore gets a single row, which lists them, in the room's shared list. Each account
@@ -183,9 +183,9 @@ func (s *State) touchMentionSource(a *account, id ConversationID) {
 	s.touchRow(mentionSourceTable, rowKey{uint64(a.uid), uint64(id)})
 }
 
-// shareMention adds a message that mentions many members to the room's shared mention list, as a single row. The
+// addSharedMention adds a message that mentions many members to the room's shared mention list, as a single row. The
 // members must be sorted by UID.
-func (s *State) shareMention(msg *Message, members []*membership, out *Outcome) {
+func (s *State) addSharedMention(msg *Message, members []*membership, out *Outcome) {
 	uids := make([]uint64, len(members))
 	for i, m := range members {
 		uids[i] = uint64(m.account.uid)

@@ -65,29 +65,29 @@ func (m *Message) MentionsReader(reader UID, name string, hasMembers bool) bool 
 type StoredMentions struct {
 	Message uint64 // log index of the message
 
-	conversation ConversationID
-	seq          uint64
-	written      uint64   // log index of the entry that wrote this text
-	accounts     []uint64 // ascending
-	groups       groupMentions
+	conversation   ConversationID
+	seq            uint64
+	textWriteIndex uint64   // log index of the entry that wrote this text
+	accounts       []uint64 // ascending
+	groups         groupMentions
 }
 
 // For reports whether a message mentions the reader, and through which user groups (comma-separated). The results are
 // the values for Message.Mention and Message.MentionedAs. The receiver may be nil.
 func (t *StoredMentions) For(reader UID, msg *Message) (Mention, string) {
-	if t == nil || t.written != max(msg.Index, msg.Edited) {
+	if t == nil || t.textWriteIndex != max(msg.Index, msg.Edited) {
 		return MentionUntold, ""
 	}
 	switch {
 	case t.has(reader):
 	case msg.MayMention():
 		return NotMentioned, ""
-	default: // the row exists for someone else's keyword, which is private
+	default: // the row exists only because of another user's keyword, which must stay private
 		return MentionUntold, ""
 	}
 	var names []string
 	for _, g := range t.groups {
-		if inSorted(g.reached, uint64(reader)) {
+		if inSorted(g.notifiedUIDs, uint64(reader)) {
 			names = append(names, g.name)
 		}
 	}
@@ -111,10 +111,10 @@ func (t *StoredMentions) UserGroups() string { return t.userGroups().encode() }
 // saveMentions writes the row that lists the accounts and user groups that a new or edited message mentions. The
 // accounts must be sorted.
 func saveMentions(at Stamp, msg *Message, accounts []uint64, groups groupMentions, out *Outcome) {
-	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, written: at.Index,
+	t := &StoredMentions{Message: msg.Index, conversation: msg.Conversation, seq: msg.Seq, textWriteIndex: at.Index,
 		accounts: accounts}
 	for _, g := range groups {
-		g.reached = slices.DeleteFunc(slices.Clone(g.reached), func(uid uint64) bool {
+		g.notifiedUIDs = slices.DeleteFunc(slices.Clone(g.notifiedUIDs), func(uid uint64) bool {
 			return !inSorted(accounts, uid)
 		})
 		t.groups = append(t.groups, g)
@@ -150,7 +150,7 @@ func mentionPartner(s *State, at Stamp, v view, msg *Message, earlier groupMenti
 	}
 	groups := s.userGroups.mentionedIn(at, v, msg.Body, earlier, &out.Result)
 	p := v.thread.partner(v.viewer)
-	isMeant := mentionsAt(at.Level, msg.Body, p.name) || inSorted(groups.reached(), uint64(p.uid))
+	isMeant := mentionsAt(at.Level, msg.Body, p.name) || inSorted(groups.notifiedUIDs(), uint64(p.uid))
 	var accounts []uint64
 	if isMeant && p != v.viewer && p.isLiving() && !p.blocks(v.viewer) {
 		accounts = []uint64{uint64(p.uid)}
@@ -180,16 +180,16 @@ func dropMentions(s *State, msg *Message, out *Outcome) {
 // mentionedRow is the stored form of StoredMentions.
 type mentionedRow struct {
 	StoredMentions
-	accountSet, groupBytes string
+	encodedAccounts, encodedGroups string
 }
 
 func (r *mentionedRow) columns(c *columnVisitor) {
 	c.number("conversation", &r.conversation)
 	c.number("seq", &r.seq)
 	c.number("message", &r.Message)
-	c.number("written", &r.written)
-	c.blob("accounts", &r.accountSet)
-	c.blob("user_groups", &r.groupBytes)
+	c.number("written", &r.textWriteIndex)
+	c.blob("accounts", &r.encodedAccounts)
+	c.blob("user_groups", &r.encodedGroups)
 }
 
 var mentionedTable = &row.Table{Name: "mentioned", Key: 2, Later: true, Columns: columnsOf(new(mentionedRow))}
@@ -219,8 +219,8 @@ func storedMentionsOf(r row.Row) (StoredMentions, error) {
 	var stored mentionedRow
 	var err error
 	readRow(r.Values, &stored)
-	stored.accounts = numberSet(stored.accountSet).appendTo(nil)
-	if stored.groups, err = decodeGroupMentions(stored.groupBytes); err != nil {
+	stored.accounts = numberSet(stored.encodedAccounts).appendTo(nil)
+	if stored.groups, err = decodeGroupMentions(stored.encodedGroups); err != nil {
 		err = fmt.Errorf("the user groups of message %d of conversation %d: %w", stored.seq, stored.conversation, err)
 	}
 	return stored.StoredMentions, err

@@ -32,7 +32,7 @@ type Alert struct {
 	Seq          uint64
 	Root         uint64 // sequence number of the thread's root; 0 if not a thread reply
 	Author       UID
-	Reasons      Reasons
+	Reasons      NotifyReasons
 }
 
 // The maximum number of pending push notifications per account, and per conversation or thread. A notification shows
@@ -47,7 +47,7 @@ const AlertLifeNs = 7 * dayNs
 
 // Alerts returns an account's pending push notifications, oldest first. The slice is valid only until the next log
 // entry is applied.
-func (ns *Notifications) Alerts(uid UID) []Alert { return ns.s.byUID(uid).notifying().alerts }
+func (ns *Notifications) Alerts(uid UID) []Alert { return ns.s.byUID(uid).notifications().alerts }
 
 // AlertCount returns the number of pending push notifications across all accounts.
 func (ns *Notifications) AlertCount() int { return ns.alertCount }
@@ -63,14 +63,14 @@ func (ns *Notifications) ShouldPush(dev DeviceID, alert *Alert, now int64) bool 
 
 func (ns *Notifications) wantsAlert(a *account, alert *Alert) bool {
 	v, code := ns.s.memberView(a, Where{ID: alert.Conversation})
-	return code == OK && alert.Seq >= v.first() && !ns.s.Blocks(a.uid, alert.Author) &&
+	return code == OK && alert.Seq >= v.firstReadableSeq() && !ns.s.Blocks(a.uid, alert.Author) &&
 		a.notifyLevel(alert.Conversation).Notifies(alert.Reasons)
 }
 
 // updateAlerts updates the pending push notifications and the missed-message emails after a log entry has changed
 // messages or read markers.
 func (ns *Notifications) updateAlerts(out *Outcome) {
-	ns.s.mail.update(out)
+	ns.s.mail.updateMissedMessages(out)
 	if len(ns.subscribers) == 0 || ns.webPush.Off || out.Result.Code != OK {
 		return
 	}
@@ -88,11 +88,11 @@ func (ns *Notifications) updateAlerts(out *Outcome) {
 // skips replies in followed threads, which have their own read marker.
 func (ns *Notifications) dropReadAlerts(uid UID, id ConversationID) {
 	a := lookup(ns.subscribers, uid, compareUID)
-	if a == nil || len(a.notifying().alerts) == 0 {
+	if a == nil || len(a.notifications().alerts) == 0 {
 		return
 	}
 	if v, code := ns.s.memberView(a, Where{ID: id}); code == OK {
-		read := ns.s.mark(v).read
+		read := ns.s.readMarkerOf(v).lastReadSeq
 		ns.dropAlerts(a, func(alert *Alert) bool {
 			return alert.Conversation == id && alert.Seq <= read && !(alert.Reasons.InThread && alert.Reasons.Followed)
 		})
@@ -103,7 +103,7 @@ func (ns *Notifications) dropReadAlerts(uid UID, id ConversationID) {
 func (ns *Notifications) subscribersIn(id ConversationID) (list []view) {
 	if r := ns.s.rooms.byID(id); r != nil {
 		for _, m := range r.members {
-			if len(m.account.notifying().subscriptions) > 0 {
+			if len(m.account.notifications().subscriptions) > 0 {
 				list = append(list, view{m.account, &r.thread, r, m})
 			}
 		}
@@ -111,7 +111,7 @@ func (ns *Notifications) subscribersIn(id ConversationID) (list []view) {
 	}
 	c := ns.s.byID[id]
 	for i, a := range c.members {
-		if c.sideOf(a) == i && len(a.notifying().subscriptions) > 0 {
+		if c.sideOf(a) == i && len(a.notifications().subscriptions) > 0 {
 			list = append(list, view{viewer: a, thread: c})
 		}
 	}
@@ -128,8 +128,8 @@ func (ns *Notifications) createAlerts(msg *Message, out *Outcome) {
 	var accounts []UID
 	for _, v := range ns.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
-		alert.Reasons = Reasons{
-			InRoom: v.inRoom(), Mentioned: v.isMentioned(msg, ns.s.level, out.Mentions),
+		alert.Reasons = NotifyReasons{
+			InRoom: v.isNamedRoom(), Mentioned: v.isMentioned(msg, ns.s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}
 		if v.viewer.uid != msg.Author && !msg.Notice && ns.wantsAlert(v.viewer, &alert) {
@@ -156,7 +156,7 @@ func (v view) isMentioned(msg *Message, level uint8, mentions *StoredMentions) b
 }
 
 func (ns *Notifications) addAlert(a *account, alert Alert) {
-	n := a.editNotifying()
+	n := a.mutableNotifications()
 	neighbours := make([]Alert, 0, MaxAlertsPerConversation)
 	for i := range n.alerts {
 		if other := &n.alerts[i]; other.Conversation == alert.Conversation && other.Root == alert.Root {
@@ -233,14 +233,14 @@ func (ns *Notifications) clearNotifications(a *account, id ConversationID, out *
 // dropDeliveredAlerts removes the pending notifications that every push subscription of the account has already handled.
 func (ns *Notifications) dropDeliveredAlerts(a *account) {
 	through := ^uint64(0)
-	for _, sub := range a.notifying().subscriptions {
+	for _, sub := range a.notifications().subscriptions {
 		through = min(through, sub.Through)
 	}
 	ns.dropAlerts(a, func(alert *Alert) bool { return alert.Message <= through })
 }
 
 func (ns *Notifications) dropAlert(a *account, message uint64) {
-	n := a.notifying()
+	n := a.notifications()
 	n.alerts = without(n.alerts, message, compareAlert)
 	ns.onAlertDropped(a, message)
 }
@@ -252,7 +252,7 @@ func (ns *Notifications) onAlertDropped(a *account, message uint64) {
 }
 
 func (ns *Notifications) dropAlerts(a *account, drops func(*Alert) bool) {
-	n := a.notifying()
+	n := a.notifications()
 	kept := 0
 	for i := range n.alerts {
 		if alert := &n.alerts[i]; drops(alert) {
@@ -278,7 +278,7 @@ func (ns *Notifications) dropAllAlerts(drops func(*Alert) bool) {
 func compareAlert(alert Alert, message uint64) int { return cmp.Compare(alert.Message, message) }
 
 func (a *account) alert(message uint64) *Alert {
-	list := a.notifying().alerts
+	list := a.notifications().alerts
 	if i, found := slices.BinarySearchFunc(list, message, compareAlert); found {
 		return &list[i]
 	}
@@ -311,7 +311,7 @@ var alertState = &table{
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.notifications.subscribers {
-			for _, alert := range a.notifying().alerts {
+			for _, alert := range a.notifications().alerts {
 				if s.notifications.sharedAlert(alert.Message) == nil {
 					each(alert.row(a.uid))
 				}
@@ -349,14 +349,14 @@ func (ns *Notifications) loadAlert(v []row.Value) error {
 }
 
 func (ns *Notifications) loadAccountAlert(uid UID, alert Alert) error {
-	in, isMember := ns.s.livingMember(uid, alert.Conversation)
+	in, isMember := ns.s.memberViewByID(uid, alert.Conversation)
 	hasMessage := isMember && alert.Seq != 0 && alert.Seq <= in.thread.last
-	if !hasMessage || len(in.viewer.notifying().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
+	if !hasMessage || len(in.viewer.notifications().subscriptions) == 0 || in.viewer.alert(alert.Message) != nil {
 		return fmt.Errorf("account %d cannot wait for message %d of conversation %d",
 			uid, alert.Seq, alert.Conversation)
 	}
-	alert.Reasons.InRoom = in.inRoom()
-	n := in.viewer.editNotifying()
+	alert.Reasons.InRoom = in.isNamedRoom()
+	n := in.viewer.mutableNotifications()
 	n.alerts = insert(n.alerts, alert, alert.Message, compareAlert)
 	ns.alertCount++
 	return nil

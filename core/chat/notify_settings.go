@@ -25,16 +25,16 @@ type notifying struct {
 	alerts        []Alert             // sorted by the message's log index
 }
 
-// notifying returns the account's notification state for reading.
-func (a *account) notifying() *notifying {
+// notifications returns the account's notification state for reading.
+func (a *account) notifications() *notifying {
 	if a.extra == nil || a.extra.notifying == nil {
 		return &notifying{}
 	}
 	return a.extra.notifying
 }
 
-// editNotifying returns the account's notification state for modification, creating it if necessary.
-func (a *account) editNotifying() *notifying {
+// mutableNotifications returns the account's notification state for modification, creating it if necessary.
+func (a *account) mutableNotifications() *notifying {
 	if a.editExtras().notifying == nil {
 		a.extra.notifying = &notifying{}
 	}
@@ -136,7 +136,8 @@ func (c SetNotify) fields(v *codec.Visitor) Command {
 	v.Text(&n.Zone)
 	v.Flag(&n.HideText)
 	if rest := v.In.Rest; n.Keywords != "" || (len(rest) > 1 && rest[0] == 0) {
-		v.Byte(new(byte)) // a zero marks the keywords, because it is never the encoding of QuietDays
+		// A zero byte precedes the keywords, which is unambiguous because QuietDays is omitted when it is 0.
+		v.Byte(new(byte))
 		v.NonEmptyText(&n.Keywords)
 	}
 	v.OptionalByte(&n.QuietDays, 255)
@@ -146,7 +147,7 @@ func (c SetNotify) fields(v *codec.Visitor) Command {
 func (c SetNotify) apply(s *State, x execution) {
 	a := x.caller()
 	given := &c.Settings
-	next := a.notifying().settings
+	next := a.notifications().settings
 	if c.Parts&NotifyPause != 0 {
 		next.PausedUntil = given.PausedUntil
 	}
@@ -164,7 +165,7 @@ func (c SetNotify) apply(s *State, x execution) {
 		return
 	}
 	hasNewKeywords := c.Parts&NotifyKeywords != 0 && s.keywords.set(a.uid, given.Keywords)
-	if hasNewKeywords || next != a.notifying().settings {
+	if hasNewKeywords || next != a.notifications().settings {
 		s.notifications.putSettings(a, next)
 		x.out.notifyChanged(a)
 	}
@@ -179,7 +180,7 @@ func (c SetNotify) refusal(x execution, next NotifySettings) Result {
 	switch {
 	case c.Parts > known || !next.wellFormed():
 		return Result{Code: BadNotifySetting}
-	case c.Parts&NotifyKeywords != 0 && x.caller().program: // a bot would take a keyword for a mention of its name
+	case c.Parts&NotifyKeywords != 0 && x.caller().program: // a bot would mistake a keyword match for a mention of its name
 		return Result{Code: NotAllowed}
 	case c.Parts&NotifyKeywords != 0 && CheckKeywords(c.Settings.Keywords) != nil:
 		return Result{Code: BadNotifySetting, Label: KeywordsLabel}
@@ -188,11 +189,11 @@ func (c SetNotify) refusal(x execution, next NotifySettings) Result {
 }
 
 func (ns *Notifications) putSettings(a *account, n NotifySettings) {
-	if n.QuietDays != a.notifying().settings.QuietDays {
+	if n.QuietDays != a.notifications().settings.QuietDays {
 		ns.s.touchRow(quietDaysTable, rowKey{uint64(a.uid)})
 	}
-	if n != a.notifying().settings {
-		a.editNotifying().settings = n
+	if n != a.notifications().settings {
+		a.mutableNotifications().settings = n
 		ns.s.touchRow(notifySettingTable, rowKey{uint64(a.uid)})
 	}
 }
@@ -213,8 +214,8 @@ const (
 // IsValid reports whether l is a valid level.
 func (l NotifyLevel) IsValid() bool { return l <= NotifyNothing }
 
-// Reasons holds the facts about a message and its reader that determine whether it notifies.
-type Reasons struct {
+// NotifyReasons holds the facts about a message and its reader that determine whether it notifies.
+type NotifyReasons struct {
 	InRoom    bool // false in a direct conversation or group DM
 	Mentioned bool // a server warning counts as a mention
 	Followed  bool // the message is a reply in a thread that the reader follows
@@ -223,7 +224,7 @@ type Reasons struct {
 
 // Notifies reports whether a message triggers a notification at this notification level. The caller must already have
 // excluded the reader's own messages, notices and blocked authors.
-func (l NotifyLevel) Notifies(r Reasons) bool {
+func (l NotifyLevel) Notifies(r NotifyReasons) bool {
 	everything := l == NotifyEverything || (l == NotifyDefault && !r.InRoom)
 	concernsReader := r.Mentioned || r.Followed
 	return l != NotifyNothing && (concernsReader || (everything && !r.InThread))
@@ -240,7 +241,7 @@ func compareConversationLevel(l ConversationLevel, id ConversationID) int {
 }
 
 func (a *account) notifyLevel(id ConversationID) NotifyLevel {
-	levels := a.notifying().levels
+	levels := a.notifications().levels
 	if i, found := slices.BinarySearchFunc(levels, id, compareConversationLevel); found {
 		return levels[i].Level
 	}
@@ -285,7 +286,7 @@ func (ns *Notifications) putLevel(a *account, id ConversationID, level NotifyLev
 	if level == was {
 		return false
 	}
-	n := a.editNotifying()
+	n := a.mutableNotifications()
 	if was != NotifyDefault {
 		n.levels = without(n.levels, id, compareConversationLevel)
 	}
@@ -298,14 +299,14 @@ func (ns *Notifications) putLevel(a *account, id ConversationID, level NotifyLev
 
 // Settings returns the settings of an account.
 func (ns *Notifications) Settings(uid UID) NotifySettings {
-	n := ns.s.byUID(uid).notifying().settings
+	n := ns.s.byUID(uid).notifications().settings
 	n.Keywords = ns.s.keywords.forAccount(uid)
 	return n
 }
 
 // Levels returns an account's non-default notification levels, sorted by conversation ID.
 func (ns *Notifications) Levels(uid UID) []ConversationLevel {
-	return slices.Clone(ns.s.byUID(uid).notifying().levels)
+	return slices.Clone(ns.s.byUID(uid).notifications().levels)
 }
 
 // Badge returns the count for an account's app icon. It counts the unread top-level messages in conversations where all
@@ -313,12 +314,12 @@ func (ns *Notifications) Levels(uid UID) []ConversationLevel {
 func (ns *Notifications) Badge(uid UID) (n uint64) {
 	a := ns.s.byUID(uid)
 	add := func(v view) {
-		switch level, mark := a.notifyLevel(v.thread.id), ns.s.mark(v); {
-		case level.Notifies(Reasons{InRoom: v.inRoom()}):
+		switch level, mark := a.notifyLevel(v.thread.id), ns.s.readMarkerOf(v); {
+		case level.Notifies(NotifyReasons{InRoom: v.isNamedRoom()}):
 			// The first count omits thread replies, so use the number of mentions if that is higher.
-			n += max(mark.unread(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.read))
+			n += max(mark.unreadCount(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.lastReadSeq))
 		case level != NotifyNothing:
-			n += mark.mentions.countAfter(mark.read)
+			n += mark.mentions.countAfter(mark.lastReadSeq)
 		}
 	}
 	for _, m := range a.rooms {
@@ -332,7 +333,7 @@ func (ns *Notifications) Badge(uid UID) (n uint64) {
 	return n
 }
 
-func (v view) inRoom() bool { return v.room != nil && !v.room.isGroupDM() }
+func (v view) isNamedRoom() bool { return v.room != nil && !v.room.isGroupDM() }
 
 // notifySettingTable has a row for each live account whose settings are not zero.
 var notifySettingTable = &row.Table{
@@ -372,7 +373,7 @@ func (n *storedNotifySettings) columns(c *columnVisitor) {
 }
 
 func (a *account) notifySettingRow() (row.Row, bool) {
-	n := a.notifying().settings
+	n := a.notifications().settings
 	if n == (NotifySettings{QuietDays: n.QuietDays}) { // quiet days have their own table
 		return row.Row{}, false
 	}
@@ -386,7 +387,7 @@ func (ns *Notifications) loadSettings(v []row.Value) error {
 	if !a.isLiving() || !n.wellFormed() {
 		return fmt.Errorf("no living account %d, or a bad value in its settings for notifications", n.account)
 	}
-	a.editNotifying().settings = n.NotifySettings
+	a.mutableNotifications().settings = n.NotifySettings
 	return nil
 }
 
@@ -422,7 +423,7 @@ var notifyLevelState = &table{
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
-			for _, l := range a.notifying().levels {
+			for _, l := range a.notifications().levels {
 				each(rowOf(notifyLevelTable, &storedNotifyLevel{a.uid, l.Conversation, int64(l.Level)}))
 			}
 		}
@@ -434,20 +435,20 @@ func (ns *Notifications) loadLevel(v []row.Value) error {
 	var stored storedNotifyLevel
 	readRow(v, &stored)
 	l := ConversationLevel{stored.conversation, NotifyLevel(stored.level)}
-	in, ok := ns.s.livingMember(stored.account, l.Conversation)
+	in, ok := ns.s.memberViewByID(stored.account, l.Conversation)
 	if !ok || stored.level < int64(NotifyEverything) || stored.level > int64(NotifyNothing) ||
 		in.viewer.notifyLevel(l.Conversation) != NotifyDefault {
 		return fmt.Errorf("account %d cannot have the level %d in conversation %d",
 			stored.account, stored.level, stored.conversation)
 	}
-	n := in.viewer.editNotifying()
+	n := in.viewer.mutableNotifications()
 	n.levels = insert(n.levels, l, l.Conversation, compareConversationLevel)
 	return nil
 }
 
-// livingMember returns an account's view of a conversation, given their IDs. It reports false if the account is
+// memberViewByID returns an account's view of a conversation, given their IDs. It reports false if the account is
 // missing, deleted or not a member.
-func (s *State) livingMember(uid UID, id ConversationID) (view, bool) {
+func (s *State) memberViewByID(uid UID, id ConversationID) (view, bool) {
 	a := s.byUID(uid)
 	if a == nil || a.ended != 0 || id == 0 {
 		return view{}, false
@@ -508,7 +509,7 @@ var quietDaysState = &table{
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.accounts {
-			if days := a.notifying().settings.QuietDays; days != 0 {
+			if days := a.notifications().settings.QuietDays; days != 0 {
 				each(rowOf(quietDaysTable, &storedQuietDays{a.uid, int64(days)}))
 			}
 		}
@@ -524,6 +525,6 @@ func (ns *Notifications) loadQuietDays(v []row.Value) error {
 	if a == nil || a.ended != 0 || days < 1 || days > allDays {
 		return fmt.Errorf("account %d cannot have the quiet days %d", stored.account, days)
 	}
-	a.editNotifying().settings.QuietDays = uint8(days)
+	a.mutableNotifications().settings.QuietDays = uint8(days)
 	return nil
 }

@@ -107,7 +107,8 @@ func validOrigin(page string) bool {
 }
 
 func (ns *Notifications) subscribe(a *account, sub Subscription, out *Outcome) {
-	if old, ok := ns.SubscriptionOf(sub.Device); ok { // pending alerts go to the new endpoint
+	// Keep the delivery progress, so that pending notifications go to the new endpoint.
+	if old, ok := ns.SubscriptionOf(sub.Device); ok {
 		sub.Through = old.Through
 		old.ID = sub.ID
 		if sub == old {
@@ -127,7 +128,7 @@ func (ns *Notifications) subscribe(a *account, sub Subscription, out *Outcome) {
 func compareSubscription(sub Subscription, id uint64) int { return cmp.Compare(sub.ID, id) }
 
 func (ns *Notifications) addSubscription(a *account, sub Subscription) {
-	n := a.editNotifying()
+	n := a.mutableNotifications()
 	if len(n.subscriptions) == 0 {
 		ns.subscribers = insert(ns.subscribers, a, a.uid, compareUID)
 	}
@@ -135,7 +136,7 @@ func (ns *Notifications) addSubscription(a *account, sub Subscription) {
 }
 
 func (a *account) subscription(id uint64) *Subscription {
-	list := a.notifying().subscriptions
+	list := a.notifications().subscriptions
 	if i, found := slices.BinarySearchFunc(list, id, compareSubscription); found {
 		return &list[i]
 	}
@@ -145,7 +146,7 @@ func (a *account) subscription(id uint64) *Subscription {
 // endSubscriptions removes an account's subscriptions for which ends is true, and the alerts that were pending only for
 // them.
 func (ns *Notifications) endSubscriptions(a *account, out *Outcome, ends func(*Subscription) bool) {
-	n := a.notifying()
+	n := a.notifications()
 	for i := len(n.subscriptions) - 1; i >= 0; i-- {
 		if !ends(&n.subscriptions[i]) {
 			continue
@@ -220,7 +221,7 @@ func (c Notified) apply(s *State, x execution) {
 // SubscriptionOf finds the subscription of a device.
 func (ns *Notifications) SubscriptionOf(dev DeviceID) (Subscription, bool) {
 	if d := ns.s.devices[dev]; d != nil {
-		for _, sub := range d.owner.notifying().subscriptions {
+		for _, sub := range d.owner.notifications().subscriptions {
 			if sub.Device == dev {
 				return sub, true
 			}
@@ -231,7 +232,7 @@ func (ns *Notifications) SubscriptionOf(dev DeviceID) (Subscription, bool) {
 
 // Subscriptions returns an account's subscriptions by ID. The slice is valid only until the next entry is applied.
 func (ns *Notifications) Subscriptions(uid UID) []Subscription {
-	return ns.s.byUID(uid).notifying().subscriptions
+	return ns.s.byUID(uid).notifications().subscriptions
 }
 
 // Subscribers lists the accounts that have a subscription, by UID.
@@ -261,7 +262,7 @@ var subscriptionState = &table{
 	},
 	rows: func(s *State, each func(row.Row)) {
 		for _, a := range s.notifications.subscribers {
-			for _, sub := range a.notifying().subscriptions {
+			for _, sub := range a.notifications().subscriptions {
 				each(sub.row(a.uid))
 			}
 		}
@@ -308,7 +309,7 @@ func (ns *Notifications) loadSubscription(v []row.Value) error {
 
 func (ns *Notifications) checkSubscriptions() error {
 	for _, a := range ns.subscribers {
-		for _, sub := range a.notifying().subscriptions {
+		for _, sub := range a.notifications().subscriptions {
 			if d := ns.s.devices[sub.Device]; d == nil || d.owner != a {
 				return fmt.Errorf("the subscription of entry %d has outlived its device", sub.ID)
 			}

@@ -108,8 +108,8 @@ func (k PushKey) wellFormed() bool {
 	return k.Private != "" && k.Public != "" && len(k.Private+k.Public) <= 200 && chars.PrintableASCII(k.Private+k.Public)
 }
 
-// confirmWebPush allows a restored cluster to use the key and subscriptions that it inherited.
-func (ns *Notifications) confirmWebPush(epoch uint64, out *Outcome) {
+// confirmWebPushAfterRestore allows a restored cluster to use the key and subscriptions that it inherited.
+func (ns *Notifications) confirmWebPushAfterRestore(epoch uint64, out *Outcome) {
 	if w := ns.webPush; w.Key != (PushKey{}) && w.Epoch != epoch {
 		w.Epoch = epoch
 		ns.putWebPush(w)

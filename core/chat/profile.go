@@ -73,7 +73,8 @@ const (
 	MaxStatus      = 140
 )
 
-// SetProfile sets no Info.Bytes, because it adds no rows and the wire protocol bounds its strings like names.
+// info sets no Bytes for the daily write limit, because SetProfile adds no rows and the wire protocol limits the length
+// of its strings.
 func (c SetProfile) info() Info {
 	level := Teams
 	if c.Zone != "" {
@@ -112,7 +113,7 @@ func (c SetProfile) apply(s *State, x execution) {
 		s.profileZones.put(x.caller(), c.Zone)
 	}
 	if x.out.Result.Code == OK && c.Parts&ProfileStatus != 0 {
-		s.schedules.dropStatusEnd(x.caller(), x.out)
+		s.schedules.cancelStatusExpiry(x.caller(), x.out)
 	}
 }
 
@@ -171,7 +172,7 @@ func (s *State) ReadableSpans(uid UID) (list []Span) {
 		list = append(list, Span{c.id, 1})
 	}
 	for _, m := range a.rooms {
-		list = append(list, Span{m.room.thread.id, m.first()})
+		list = append(list, Span{m.room.thread.id, m.firstReadableSeq()})
 	}
 	return list
 }
@@ -196,7 +197,7 @@ type Person struct {
 func (s *State) directoryEntry(a *account) Person {
 	p := a.profile()
 	return Person{a.uid, a.name, p.displayName, p.title, p.status, a.holder() != nil, a.admin, p.guest, s.files.photo(a),
-		a.program, a.suspended, s.isUnclaimed(a), s.profileZones.of(a)}
+		a.program, a.suspended, s.isUnclaimed(a), s.profileZones.zoneOf(a)}
 }
 
 // People returns a page of the accounts that the viewer may see, sorted by name.
@@ -316,7 +317,7 @@ func validZoneName(zone string) bool {
 	return len(zone) <= maxZone && strings.TrimFunc(zone, inZone) == ""
 }
 
-func (pz *profileZones) of(a *account) string {
+func (pz *profileZones) zoneOf(a *account) string {
 	v, _ := findRow(pz.all, rowKey{uint64(a.uid)})
 	return v.zone
 }

@@ -80,7 +80,7 @@ func (s *State) Exportable() (e ExportCatalog) {
 		p := a.profile()
 		e.Accounts = append(e.Accounts,
 			ExportedAccount{a.uid, a.name, a.importRole(), p.displayName, p.title, a.admin, a.suspended,
-				s.profileZones.of(a)})
+				s.profileZones.zoneOf(a)})
 	}
 	for _, c := range s.conversations {
 		pair := c.uids()

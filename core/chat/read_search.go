@@ -55,7 +55,7 @@ func (s *State) PrivateRooms(uid UID) (list []Span) {
 	}
 	for _, m := range s.byUID(uid).rooms {
 		if m.room.private {
-			list = append(list, Span{m.room.thread.id, m.first()})
+			list = append(list, Span{m.room.thread.id, m.firstReadableSeq()})
 		}
 	}
 	return list
@@ -80,7 +80,7 @@ func (s *State) MatchingAuthors(viewer UID, name string) (list []UID) {
 	return slices.DeleteFunc(list, func(uid UID) bool { return !s.Sees(viewer, uid) && !s.isHookInRoomsOf(viewer, uid) })
 }
 
-// isHookInRoomsOf reports whether label is the author account of a webhook in one of member's rooms.
+// isHookInRoomsOf reports whether the account "label" is the author of a webhook in one of the member's rooms.
 func (s *State) isHookInRoomsOf(member, label UID) bool {
 	p := s.bots.find(label)
 	return p != nil && slices.ContainsFunc(s.byUID(member).rooms, func(m *membership) bool {

@@ -52,31 +52,31 @@ func (s *State) memberView(a *account, w Where) (view, Code) {
 // on the feature level.
 func (s *State) readView(a *account, w Where) (view, Code) {
 	v, code := s.view(a, w)
-	if code == OK && v.isOutsideBot() {
+	if code == OK && v.isNonMemberBot() {
 		return view{}, NotMember
 	}
 	return v, code
 }
 
-// isOutsideBot reports whether the viewer is a bot that has not joined the room. A bot's token is stored in other
+// isNonMemberBot reports whether the viewer is a bot that has not joined the room. A bot's token is stored in other
 // systems, so it reads a public room only as a member, whom the other members can see.
-func (v view) isOutsideBot() bool { return v.viewer.program && v.room != nil && v.member == nil }
+func (v view) isNonMemberBot() bool { return v.viewer.program && v.room != nil && v.member == nil }
 
 // ReadsOnlyOwnRooms reports whether an account reads a public room only as a member, as guests and bots do.
-func (s *State) ReadsOnlyOwnRooms(uid UID) bool { return s.IsGuest(uid) || s.bots.IsProgram(uid) }
+func (s *State) ReadsOnlyOwnRooms(uid UID) bool { return s.IsGuest(uid) || s.bots.IsIntegration(uid) }
 
-func (v view) first() uint64 {
+func (v view) firstReadableSeq() uint64 {
 	switch {
 	case v.member != nil:
-		return v.member.first()
+		return v.member.firstReadableSeq()
 	case v.room != nil && v.room.private: // an administrator who manages the room without being a member
 		return v.thread.last + 1
 	}
 	return v.thread.erasedPart().through + 1
 }
 
-// has reports whether message seq exists and the viewer may read it.
-func (v view) has(seq uint64) bool { return v.first() <= seq && seq <= v.thread.last }
+// canReadSeq reports whether message seq exists and the viewer may read it.
+func (v view) canReadSeq(seq uint64) bool { return v.firstReadableSeq() <= seq && seq <= v.thread.last }
 
 // firstUnread returns the lowest sequence number that can ever count as unread for the viewer, who must be a member.
 func (v view) firstUnread() uint64 {
@@ -86,22 +86,22 @@ func (v view) firstUnread() uint64 {
 	return 1
 }
 
-// clamp returns the valid read position that is closest to seq.
-func (v view) clamp(seq uint64) uint64 {
+// clampReadPosition returns the valid read position that is closest to seq.
+func (v view) clampReadPosition(seq uint64) uint64 {
 	return min(max(seq, v.firstUnread()-1, v.thread.erasedPart().through), v.thread.last)
 }
 
-// mark returns the viewer's read marker. The viewer must be a member.
-func (s *State) mark(v view) readMark {
+// readMarkerOf returns the viewer's read marker. The viewer must be a member.
+func (s *State) readMarkerOf(v view) readMark {
 	if v.room != nil {
 		return v.member.readMark
 	}
-	return v.thread.markOf(v.thread.sideOf(v.viewer), s.sizes.KeptNumbers)
+	return v.thread.readMarkerOf(v.thread.sideOf(v.viewer), s.sizes.KeptNumbers)
 }
 
 func (s *State) summary(v view) Summary {
 	t := v.thread
-	sum := Summary{ID: t.id, First: v.first(), Last: t.last, Erased: t.erasedPart().through,
+	sum := Summary{ID: t.id, First: v.firstReadableSeq(), Last: t.last, Erased: t.erasedPart().through,
 		RetentionSec: s.erasure.effectiveRetention(v.room)}
 	if sum.First <= t.last {
 		sum.LastIndex = t.lastIndex()
@@ -120,7 +120,7 @@ func (s *State) summary(v view) Summary {
 		sum.Guests = r.guests
 		if v.member != nil {
 			sum.Owner = v.member.owner
-			sum.setUnreadCounts(t, s.mark(v))
+			sum.setUnreadCounts(t, s.readMarkerOf(v))
 			sum.Added = v.member.isNewlyAdded()
 		}
 		return sum
@@ -128,16 +128,16 @@ func (s *State) summary(v view) Summary {
 	p := t.partner(v.viewer)
 	sum.Name = p.shownName()
 	sum.Partner = p.uid
-	sum.setUnreadCounts(t, s.mark(v))
+	sum.setUnreadCounts(t, s.readMarkerOf(v))
 	return sum
 }
 
 func (sum *Summary) setUnreadCounts(c *conversation, m readMark) {
 	sum.Member = true
-	sum.Read = m.read
+	sum.Read = m.lastReadSeq
 	sum.UnreadReplies = c.unreadReplies(m)
-	sum.Unread = m.unread(sum.Last)
-	sum.Mentions = m.mentions.countAfter(m.read)
+	sum.Unread = m.unreadCount(sum.Last)
+	sum.Mentions = m.mentions.countAfter(m.lastReadSeq)
 }
 
 func (a *account) shownName() string {
@@ -251,7 +251,7 @@ func (s *State) RoomMembers(uid UID, w Where) (Summary, []RoomMember, Code) {
 	if r == nil || (!r.readableBy(a) && !s.rooms.isManager(a, r)) {
 		return Summary{}, nil, NoSuchRoom
 	}
-	if r.view(a).isOutsideBot() && !s.rooms.isManager(a, r) {
+	if r.view(a).isNonMemberBot() && !s.rooms.isManager(a, r) {
 		return Summary{}, nil, NotMember
 	}
 	var list []RoomMember

@@ -47,7 +47,7 @@ func (c RemoveMessage) apply(s *State, x execution) {
 	s.edits.replaceMessageText(x, v, msg)
 	x.out.Effects = append(x.out.Effects, removalEffect(&msg, caller))
 	s.reports.closeWhere(func(r *report) bool {
-		return r.message == msg.Index && (x.at.Level < levelReportProtection || r.isHandledBy(x.at.Level, caller))
+		return r.message == msg.Index && (x.at.Level < levelReportProtection || r.mayBeClosedBy(x.at.Level, caller))
 	})
 	if caller.admin {
 		x.out.Name = s.describeMessage(msg.Conversation, msg.Seq, msg.Author)
@@ -59,7 +59,7 @@ func removalEffect(msg *Message, by *account) row.Effect {
 	return row.Effect{Op: row.Put, Row: rowOf(removalTable, &removal{msg.ref(), by.uid})}
 }
 
-// audit describes only removals by administrators.
+// audit returns the audit log text if an administrator removed the message, and otherwise "".
 func (RemoveMessage) audit(out *Outcome) string {
 	if out.Name == "" {
 		return ""
@@ -74,11 +74,11 @@ func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64)
 		in.ID = v.thread.id
 	}
 	switch {
-	case s.reports.find(in.ID, seq).isHandledBy(level, a):
+	case s.reports.find(in.ID, seq).mayBeClosedBy(level, a):
 		return view{viewer: a, thread: s.threadOf(in.ID), room: s.rooms.byID(in.ID)}, OK
 	case code != OK:
 		return v, code
-	case !v.has(seq):
+	case !v.canReadSeq(seq):
 		return v, NoSuchMessage
 	case v.room == nil || v.room.isGroupDM() || (!a.admin && !v.room.ownedBy(a)):
 		return v, NotAllowed
@@ -95,7 +95,7 @@ func (s *State) ConversationToRead(uid UID, in Where, seq uint64) ConversationID
 		return 0
 	}
 	v, code := s.view(a, in)
-	if code == OK && v.has(seq) {
+	if code == OK && v.canReadSeq(seq) {
 		return v.thread.id
 	}
 	if v, code = s.viewForModeration(s.level, a, in, seq); code == OK {

@@ -50,7 +50,7 @@ func TestSubjectDoesNotSeeAReport(t *testing.T) {
 		for name, want := range map[string]int{"bob": 0, "ada": 1} {
 			equal(t, name+" sees it", w.listed(name) != "", want == 1)
 			equal(t, name+" counts", w.s.reports.CountOpen(w.uid(name)), want)
-			b, _ := w.s.admin.Belongings(w.uid(name), "cy", w.at.Time)
+			b, _ := w.s.admin.PreviewOffboarding(w.uid(name), "cy", w.at.Time)
 			equal(t, name+" counts the reporter's", b.Reports, want)
 		}
 		equal(t, "an operator counts", w.s.reports.CountOpen(0), 1)

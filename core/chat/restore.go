@@ -48,8 +48,8 @@ func (ConfirmRestore) audit(*Outcome) string {
 
 func (c ConfirmRestore) apply(s *State, x execution) {
 	SetBucket{URL: s.files.Bucket().URL, Epoch: c.Epoch}.apply(s, x)
-	s.notifications.confirmWebPush(c.Epoch, x.out)
-	s.sso.confirmProvider(c.Epoch)
+	s.notifications.confirmWebPushAfterRestore(c.Epoch, x.out)
+	s.sso.confirmProviderAfterRestore(c.Epoch)
 	s.mail.confirmRestore(c.Epoch)
 	s.schedules.confirmRestore(x.at, c.Epoch)
 	if s.certificates.domain != nil {
@@ -59,9 +59,9 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 	}
 }
 
-// Whatever was pending in a backup may have happened since, and no later state reliably shows whether it has. A restore
-// therefore drops that work. Where someone may be waiting for it, a notice says so without claiming an outcome.
-// Scheduled messages are held instead (see Schedules.isHeld).
+// Work that was pending in a backup may have been done since, and no newer state reliably shows whether it was. A
+// restore therefore drops that work. If someone may be waiting for it, a notice tells them that the outcome is unknown.
+// Scheduled messages are held instead (see scheduled_fire.go).
 
 // hasPendingWork reports whether the state has work with effects outside the cluster.
 func (re *restores) hasPendingWork(now int64) bool {
@@ -79,7 +79,7 @@ func (re *restores) dropPendingWork(at Stamp) {
 }
 
 // A restore writes the first entries of the new cluster's log itself, so that they are applied before any client is
-// served. A HistoryDiff decides what they contain. They are operators' commands where those have exactly the right
+// served. A HistoryDiff decides what they contain. They are ordinary operator commands if those have exactly the right
 // effect, and otherwise AmendRestore and RestrictRestore.
 
 // RestorePlan builds the commands with which a restored cluster's log begins.
@@ -87,23 +87,23 @@ type RestorePlan struct {
 	// Commands is the result so far. Each command takes one log entry.
 	Commands []Command
 
-	state *State // the backup's state with Commands applied
-	at    Stamp  // of the last command
+	state     *State // the backup's state with Commands applied
+	lastStamp Stamp  // log index and time of the last command
 }
 
 // NewRestorePlan starts a plan for a backup that ends at the given log index and cluster time, and takes ownership of
 // its state. date is the time of the restore.
 func NewRestorePlan(restored *State, index uint64, timeNs, date int64) *RestorePlan {
-	p := &RestorePlan{state: restored, at: Stamp{Index: index, Time: timeNs, Date: date}}
+	p := &RestorePlan{state: restored, lastStamp: Stamp{Index: index, Time: timeNs, Date: date}}
 	if restored.Level() < levelAuditLog { // earlier levels have no audit log and no erasure
 		p.add(Raise{Level: levelAuditLog})
 	}
 	return p
 }
 
-// Keep adds the commands that repeat a later change, and reports whether all of them succeed.
-func (p *RestorePlan) Keep(change PostBackupChange) bool {
-	p.raiseToFloor()
+// Reapply adds the commands that reapply a change from after the backup, and reports whether all of them succeed.
+func (p *RestorePlan) Reapply(change PostBackupChange) bool {
+	p.raiseToMinimumLevel()
 	succeeded := true
 	for _, cmd := range change.commands {
 		succeeded = p.add(cmd) && succeeded
@@ -111,25 +111,27 @@ func (p *RestorePlan) Keep(change PostBackupChange) bool {
 	return succeeded
 }
 
-// raiseToFloor does what the first leader would do anyway, so that no restriction has to handle a lower level.
-func (p *RestorePlan) raiseToFloor() {
+// raiseToMinimumLevel raises the feature level to the minimum at which servers serve clients. The first leader would do
+// that anyway, and doing it first means that no restriction has to handle a lower level.
+func (p *RestorePlan) raiseToMinimumLevel() {
 	if p.state.Level() < FloorLevel {
 		p.add(Raise{Level: FloorLevel})
 	}
 }
 
-// SettlePending drops the work that was pending in the backup. See hasPendingWork.
-func (p *RestorePlan) SettlePending() {
-	if p.state.restores.hasPendingWork(p.at.Time) {
-		p.raiseToFloor()
+// DropPendingWork drops the work that was pending in the backup. See hasPendingWork.
+func (p *RestorePlan) DropPendingWork() {
+	if p.state.restores.hasPendingWork(p.lastStamp.Time) {
+		p.raiseToMinimumLevel()
 		p.add(RestrictRestore{Op: restrictPending})
 	}
 }
 
-// Record adds the restore's entry in the audit log.
-func (p *RestorePlan) Record(text string) { p.add(AmendRestore{Op: amendRecord, Body: text}) }
+// AddAuditEntry adds a command that describes the restore in the audit log.
+func (p *RestorePlan) AddAuditEntry(text string) { p.add(AmendRestore{Op: amendRecord, Body: text}) }
 
-// CanAdminSignIn reports whether an administrator has everything that it takes to sign in.
+// CanAdminSignIn reports whether at least one administrator has the credentials that are needed to sign in to the
+// restored cluster.
 func (p *RestorePlan) CanAdminSignIn() bool {
 	s := p.state
 	return slices.ContainsFunc(s.byKey, func(a *account) bool {
@@ -152,7 +154,8 @@ func (p *RestorePlan) ResetAdmin(code InviteHash) string {
 		if !s.admin.isActive(a) || s.sso.isLinked(a) {
 			continue
 		}
-		if a.hasLostFactors() { // the link would ask for a code, and without 2FA the password would be enough
+		// Remove 2FA, which would block the reset link, and the password, which would otherwise be enough on its own.
+		if a.hasLostFactors() {
 			p.add(RestrictRestore{Op: restrictPassword, Account: a.uid})
 			p.add(ResetFactors{a.name})
 		}
@@ -165,30 +168,30 @@ func (p *RestorePlan) ResetAdmin(code InviteHash) string {
 
 func (p *RestorePlan) add(cmd Command) bool {
 	if IsOperatorCommand(cmd) {
-		cmd = ByOperator{Seq: p.state.admin.operatorSeq + 1, Command: cmd, Date: p.at.Date}
+		cmd = ByOperator{Seq: p.state.admin.operatorSeq + 1, Command: cmd, Date: p.lastStamp.Date}
 	}
 	p.Commands = append(p.Commands, cmd)
-	p.at.Index++
-	p.at.Level = RestoreEntryLevel(p.state.Level(), cmd)
+	p.lastStamp.Index++
+	p.lastStamp.Level = RestoreEntryLevel(p.state.Level(), cmd)
 	var out Outcome
-	p.state.ApplyInternal(p.at, cmd, &out)
+	p.state.ApplyInternal(p.lastStamp, cmd, &out)
 	return out.Result.Code == OK
 }
 
-// RestoreEntryLevel returns the feature level of the entry that holds a command of a RestorePlan, given that of the
-// previous entry or the backup.
+// RestoreEntryLevel returns the feature level of the log entry for a command of a RestorePlan. previous is the level of
+// the preceding entry, or of the backup.
 func RestoreEntryLevel(previous uint8, cmd Command) uint8 {
 	raise, _ := cmd.(Raise)
 	return max(previous, raise.Level, FirstLevel)
 }
 
-// A restore can use neither a backup key or location that was replaced, nor its replacement, which may be an attacker's.
-// It therefore sets UnconfirmedRecipient. Servers then take no backups and report that as a problem, until an operator
-// sets backup-recipient.
+// If the backup key or location was changed after the backup, a restore can trust neither the old value nor the new
+// one, which may be an attacker's. It therefore sets UnconfirmedRecipient. Servers then take no backups and report that
+// as a problem, until an operator sets backup-recipient.
 
 func (c *historyComparison) compareBackups() {
 	was := c.restored
-	later := c.later
+	later := c.newer
 	keysOf := func(s *State) []string { return slices.Sorted(strings.SplitSeq(s.backupRecipient, ",")) }
 	// If encryption was only turned off, the backup's key is the stricter choice.
 	hasNewKey := later.backupRecipient != "" && !slices.Equal(keysOf(was), keysOf(later))
@@ -215,10 +218,10 @@ func (c *historyComparison) compareBackups() {
 	for _, r := range change.Remedies {
 		notice += " " + r.Purpose + ": `" + strings.Join(r.Command, " ") + "`."
 	}
-	c.note(change, RestrictRestore{Op: restrictBackups, Text: notice})
+	c.recordChange(change, RestrictRestore{Op: restrictBackups, Text: notice})
 }
 
-// suspendBackups makes backups wait, and tells the administrators.
+// suspendBackups stops backups until an operator sets backup-recipient, and notifies the administrators.
 func suspendBackups(s *State, at Stamp, notice string) {
 	backupRecipientText.set(s, at, UnconfirmedRecipient)
 	if notice != "" && validText(notice) {

@@ -8,21 +8,21 @@ import (
 	"parley/core/chat/internal/chars"
 )
 
-// This file has the restore rules for accounts and their credentials. In each, a is the account as it would be
-// restored, and b is its later self.
+// This file contains the restore rules for accounts and their credentials. In each rule, a is the account as it would
+// be restored, and b is the same account in the newer state.
 
 func (c *historyComparison) compareAccount(a, b *account) {
-	resume := toUndo("parleyd user resume %s", a.name)
+	resume := undoRemedy("parleyd user resume %s", a.name)
 	suspend := RestrictRestore{Op: restrictSuspension, Account: a.uid}
 	if !b.isLiving() {
 		if !a.suspended {
-			c.note(PostBackupChange{Kind: PostBackupDeparture, Name: a.name,
+			c.recordChange(PostBackupChange{Kind: PostBackupDeparture, Name: a.name,
 				Text: a.name + ": suspended, because the account was deleted", Remedies: []Remedy{resume}}, suspend)
 		}
 		return
 	}
-	before, _ := findRow(c.restored.sso.refusedAddresses, rowKey{uint64(a.uid)})
-	after, _ := findRow(c.later.sso.refusedAddresses, rowKey{uint64(a.uid)})
+	before, _ := findRow(c.restored.sso.blockedAddresses, rowKey{uint64(a.uid)})
+	after, _ := findRow(c.newer.sso.blockedAddresses, rowKey{uint64(a.uid)})
 	blocked := strings.FieldsFunc(before.list, func(r rune) bool { return r == ',' })
 	for address := range strings.SplitSeq(after.list, ",") {
 		if address != "" && !slices.Contains(blocked, address) {
@@ -31,40 +31,40 @@ func (c *historyComparison) compareAccount(a, b *account) {
 		}
 	}
 	if (b.suspended && !a.suspended) || suspend.Text != "" {
-		c.note(revokedAccess(a.name+": suspended", resume), suspend)
+		c.recordChange(revokedAccess(a.name+": suspended", resume), suspend)
 	}
-	undoRole := toUndo("parleyd user role %s %s", a.name, roleName(a.admin, false))
+	undoRole := undoRemedy("parleyd user role %s %s", a.name, roleName(a.admin, false))
 	if b.isGuest() && !a.isGuest() {
-		c.note(revokedAccess(a.name+": a guest", undoRole), RestrictRestore{Op: restrictToGuest, Account: a.uid})
+		c.recordChange(revokedAccess(a.name+": a guest", undoRole), RestrictRestore{Op: restrictToGuest, Account: a.uid})
 	} else if a.admin && !b.admin {
-		c.note(revokedAccess(a.name+": not an administrator", undoRole), RestrictRestore{Op: restrictToMember, Account: a.uid})
+		c.recordChange(revokedAccess(a.name+": not an administrator", undoRole), RestrictRestore{Op: restrictToMember, Account: a.uid})
 	}
 }
 
 func (c *historyComparison) compareDevices(a, b *account) {
 	var signOuts, stale []Command
 	for _, d := range a.devices {
-		after := c.later.devices[d.id]
-		isGone := after == nil || (c.later.fenced(after) && !c.restored.fenced(d))
+		after := c.newer.devices[d.id]
+		isGone := after == nil || (c.newer.fenced(after) && !c.restored.fenced(d))
 		if c.hasDiverged {
-			isGone = slices.ContainsFunc(c.later.ended, func(e endedDevice) bool { return e.id == d.id })
+			isGone = slices.ContainsFunc(c.newer.ended, func(e endedDevice) bool { return e.id == d.id })
 		}
 		in, _ := c.restored.auth.signInOf(d)
 		if isGone {
 			signOuts = append(signOuts, AmendRestore{Op: amendDevice, Device: d.id})
-		} else if c.backup.Time < in.freshUntil && after != nil && (!c.isStillFresh(after) || c.losesMandatorySSO(a, b)) {
+		} else if c.backup.Time < in.recentAuthUntil && after != nil && (!c.isRecentlyAuthenticated(after) || c.losesMandatorySSO(a, b)) {
 			stale = append(stale, RestrictRestore{Op: restrictRecentAuth, Account: a.uid, Text: string(d.id[:])})
 		}
 	}
-	c.note(revokedAccess(a.name+": signed out on "+formatCount(int64(len(signOuts)), "device"),
+	c.recordChange(revokedAccess(a.name+": signed out on "+formatCount(int64(len(signOuts)), "device"),
 		remedy("To sign in again", "parley login %s", b.name)), signOuts...)
-	c.note(PostBackupChange{Kind: PostBackupUnlisted}, stale...)
+	c.recordChange(PostBackupChange{Kind: PostBackupUnlisted}, stale...)
 }
 
-// isStillFresh reports whether a device of the later state has authenticated recently.
-func (c *historyComparison) isStillFresh(d *device) bool {
-	in, _ := c.later.auth.signInOf(d)
-	return c.laterTime < in.freshUntil && c.later.auth.checkMethod(d.owner, in.method) == OK
+// isRecentlyAuthenticated reports whether a device in the newer state has authenticated recently.
+func (c *historyComparison) isRecentlyAuthenticated(d *device) bool {
+	in, _ := c.newer.auth.signInOf(d)
+	return c.newerTime < in.recentAuthUntil && c.newer.auth.checkMethod(d.owner, in.method) == OK
 }
 
 func (c *historyComparison) compareFactors(a, b *account) {
@@ -73,7 +73,7 @@ func (c *historyComparison) compareFactors(a, b *account) {
 	var revoked, used []Command
 	compare := func(was, is factorMetadata) {
 		switch {
-		case was.id == 0 || was.id > c.shared:
+		case was.id == 0 || was.id > c.lastCommonIndex:
 		case is.id != was.id:
 			revoked = append(revoked, AmendRestore{Op: amendFactor, Account: a.uid, Number: was.id})
 		case is.counter > was.counter:
@@ -92,29 +92,30 @@ func (c *historyComparison) compareFactors(a, b *account) {
 	if unused != before.recoveryHashes && !c.hasDiverged {
 		revoked = append(revoked, AmendRestore{Op: amendRecoveryCodes, Account: a.uid, Body: unused})
 	}
-	c.note(revokedAccess(a.name+": 2FA methods and recovery codes that were removed or used don't work",
+	c.recordChange(revokedAccess(a.name+": 2FA methods and recovery codes that were removed or used don't work",
 		remedy("If none is left", "parleyd user reset-factors %s", a.name)), revoked...)
-	c.note(PostBackupChange{Kind: PostBackupUnlisted}, used...)
+	c.recordChange(PostBackupChange{Kind: PostBackupUnlisted}, used...)
 }
 
 // hasNewCredential reports whether an account's password, token or SSO link was replaced.
 func (c *historyComparison) hasNewCredential(a, b *account) bool {
-	return b.version > c.shared && b.hash != c.backup.State.byUID(a.uid).hash
+	return b.version > c.lastCommonIndex && b.hash != c.backup.State.byUID(a.uid).hash
 }
 
-// losesMandatorySSO reports whether an account must use SSO in either state, but the restored cluster can't require that.
+// losesMandatorySSO reports whether an account must use SSO in the backup or the newer state, but the restored cluster
+// would not enforce that.
 func (c *historyComparison) losesMandatorySSO(a, b *account) bool {
 	was := c.backup.State
-	return (c.later.auth.mustLink(b) || was.auth.mustLink(was.byUID(a.uid))) && !c.restored.auth.mustLink(a) &&
+	return (c.newer.auth.mustLink(b) || was.auth.mustLink(was.byUID(a.uid))) && !c.restored.auth.mustLink(a) &&
 		!c.restored.sso.isLinked(a)
 }
 
-// whyPasswordIsTooWeak explains why whatever replaces an account's password must not be enough to sign in either, such
-// as an emailed reset link. It returns "" if there is no such reason.
+// whyPasswordIsTooWeak returns the reason why a password alone must not give access to a restored account, or "" if
+// there is none. The reason also rules out anything that can replace the password, such as an emailed reset link.
 func (c *historyComparison) whyPasswordIsTooWeak(a, b *account) string {
 	f := b.factors()
-	isNew := f.app.id > c.shared || slices.ContainsFunc(f.passkeys, func(k *storedPasskey) bool { return k.id > c.shared })
-	usesSSO := c.later.sso.isLinked(b) || c.backup.State.sso.isLinked(c.backup.State.byUID(a.uid))
+	isNew := f.app.id > c.lastCommonIndex || slices.ContainsFunc(f.passkeys, func(k *storedPasskey) bool { return k.id > c.lastCommonIndex })
+	usesSSO := c.newer.sso.isLinked(b) || c.backup.State.sso.isLinked(c.backup.State.byUID(a.uid))
 	switch {
 	case b.hasFactors() && !a.hasFactors() && (isNew || !c.hasDiverged):
 		return "2FA was added"
@@ -130,64 +131,66 @@ func (c *historyComparison) comparePassword(a, b *account) {
 	reset := remedy("For a reset link", "parleyd user reset %s", a.name)
 	remove := RestrictRestore{Op: restrictPassword, Account: a.uid}
 	before, isLinked := c.restored.sso.storedLink(a.uid)
-	after, _ := c.later.sso.storedLink(a.uid)
-	isReplaced := b.version > c.shared && (after.subject != before.subject || after.issuer != before.issuer)
+	after, _ := c.newer.sso.storedLink(a.uid)
+	isReplaced := b.version > c.lastCommonIndex && (after.subject != before.subject || after.issuer != before.issuer)
 	switch why := c.whyPasswordIsTooWeak(a, b); {
 	case isLinked && isReplaced:
-		c.note(revokedAccess(a.name+": unlinked from SSO", reset), remove)
+		c.recordChange(revokedAccess(a.name+": unlinked from SSO", reset), remove)
 	case isLinked && after.subject == before.subject && !c.hasDiverged:
-		c.compareLink(before, after)
+		c.compareSSOLink(before, after)
 	case !a.hasPassword():
 	case why != "":
-		c.note(revokedAccess(a.name+": "+why+", so the password doesn't work", reset), remove)
+		c.recordChange(revokedAccess(a.name+": "+why+", so the password doesn't work", reset), remove)
 	case a.hash != revokedPassword && c.hasNewCredential(a, b):
-		c.note(revokedAccess(a.name+": the password was changed, so neither the old nor the new one works", reset),
+		c.recordChange(revokedAccess(a.name+": the password was changed, so neither the old nor the new one works", reset),
 			AmendRestore{Op: amendPassword, Account: a.uid})
 	}
 }
 
-// compareLink keeps what the provider has said about a user since. The user's next sign-in decides.
-func (c *historyComparison) compareLink(before, after providerLink) {
+// compareSSOLink carries over the restrictions that the identity provider has placed on a user since the backup. The
+// user's next SSO sign-in updates them.
+func (c *historyComparison) compareSSOLink(before, after providerLink) {
 	var commands []Command
 	if after.matchedRule && !before.matchedRule {
 		commands = append(commands, RestrictRestore{Op: restrictToRules, Account: before.account})
 	}
-	if after.removed && !before.removed {
+	if after.signedOutByProvider && !before.signedOutByProvider {
 		commands = append(commands,
-			RestrictRestore{Op: restrictRejected, Account: before.account, Value: bit(c.later.sso.isKnownRemoved(after))})
+			RestrictRestore{Op: restrictRejected, Account: before.account, Value: bit(c.newer.sso.isKnownRemoved(after))})
 	}
-	c.note(PostBackupChange{Kind: PostBackupUnlisted}, commands...)
+	c.recordChange(PostBackupChange{Kind: PostBackupUnlisted}, commands...)
 }
 
 func (c *historyComparison) compareAddresses(a, b *account) {
 	before := c.restored.mail.Email(a.uid)
-	after := c.later.mail.Email(a.uid)
+	after := c.newer.mail.Email(a.uid)
 	mayBeNewer := c.hasDiverged && !c.hasNewCredential(a, b)
 	switch {
 	case before.Address == "" || mayBeNewer:
 	case before.Address != after.Address && !before.FromSSO:
-		c.note(revokedAccess(a.name+": the email address is removed",
+		c.recordChange(revokedAccess(a.name+": the email address is removed",
 			remedy("The user can add it again with", "parley email set %s", before.Address)),
 			RestrictRestore{Op: restrictAddress, Account: a.uid})
 	case after.Off && !before.Off:
-		c.note(revokedAccess(a.name+": gets no emails about missed messages",
+		c.recordChange(revokedAccess(a.name+": gets no emails about missed messages",
 			remedy("The user can undo that with", "parley email notifications on")), StopMail{a.uid, before.Version})
 	}
 	claim, isClaimable := findRow(c.restored.sso.claimAddresses, rowKey{uint64(a.uid)})
-	kept, _ := findRow(c.later.sso.claimAddresses, rowKey{uint64(a.uid)})
-	link, _ := c.later.sso.storedLink(a.uid)
+	kept, _ := findRow(c.newer.sso.claimAddresses, rowKey{uint64(a.uid)})
+	link, _ := c.newer.sso.storedLink(a.uid)
 	hasClaimed := after.FromSSO && chars.Fold(after.Address) == claim.address &&
 		link.issuer == c.restored.sso.provider.Issuer
 	isKept := (kept == claim || hasClaimed) && !b.hasFactors()
 	if isClaimable && !isKept && !mayBeNewer {
-		c.note(revokedAccess(a.name+": the imported account can't be claimed by its address",
+		c.recordChange(revokedAccess(a.name+": the imported account can't be claimed by its address",
 			remedy("For a personal invite", "parleyd user reset %s", a.name)), SetClaimAddress{Account: a.uid})
 	}
 }
 
-// compareLinks also finds the links that have expired, because cluster time stands still from the backup to the restore.
-func (c *historyComparison) compareLinks(a, b *account) {
-	kept := c.later.signInLinks(b, c.laterTime)
+// compareSignInLinks revokes the sign-in and reset links that are no longer valid in the newer state. That includes
+// expired links, because cluster time does not advance between the backup and the restore.
+func (c *historyComparison) compareSignInLinks(a, b *account) {
+	kept := c.newer.signInLinks(b, c.newerTime)
 	isTooWeak := c.whyPasswordIsTooWeak(a, b) != "" && !c.restored.sso.isLinked(a)
 	var commands []Command
 	for _, hash := range c.restored.signInLinks(a, c.backup.Time) {
@@ -195,11 +198,11 @@ func (c *historyComparison) compareLinks(a, b *account) {
 			commands = append(commands, RestrictRestore{Op: restrictLink, Account: a.uid, Text: string(hash[:])})
 		}
 	}
-	c.note(revokedAccess(a.name+": "+formatCount(int64(len(commands)), "sign-in or reset link")+" revoked",
+	c.recordChange(revokedAccess(a.name+": "+formatCount(int64(len(commands)), "sign-in or reset link")+" revoked",
 		remedy("For a new one", "parleyd user reset %s", a.name)), commands...)
 }
 
-// signInLinks lists the single-use links and codes that lead into an account at a cluster time.
+// signInLinks lists the hashes of the single-use links and codes that give access to an account at a cluster time.
 func (s *State) signInLinks(a *account, now int64) (hashes []InviteHash) {
 	add := func(hash InviteHash, expires int64) {
 		if now < expires {
@@ -213,8 +216,8 @@ func (s *State) signInLinks(a *account, now int64) (hashes []InviteHash) {
 		add(g.hash, g.expires)
 	}
 	if e := a.email(); e != nil {
-		add(e.confirm.hash, e.confirm.expires)
-		add(e.reset.hash, e.reset.expires)
+		add(e.confirmLink.hash, e.confirmLink.expires)
+		add(e.resetLink.hash, e.resetLink.expires)
 	}
 	return hashes
 }
@@ -225,20 +228,20 @@ func (c *historyComparison) compareInvites() {
 	}
 	another := remedy("For a new one", "parleyd invite")
 	for _, v := range c.restored.invites.all {
-		after := c.later.invites.byHash(v.hash)
-		if after == nil || after.expires <= c.laterTime {
-			c.note(revokedAccess("the invite "+v.hash.ID()+" is revoked", another), RevokeInvite{v.hash})
+		after := c.newer.invites.byHash(v.hash)
+		if after == nil || after.expires <= c.newerTime {
+			c.recordChange(revokedAccess("the invite "+v.hash.ID()+" is revoked", another), RevokeInvite{v.hash})
 			continue
 		}
 		hash := string(v.hash[:])
-		admins := c.later.invites.adminUses(after, c.later.Level())
+		admins := c.newer.invites.adminUses(after, c.newer.Level())
 		if after.uses < v.uses || admins < c.restored.invites.adminUses(&v, c.restored.Level()) {
-			c.note(revokedAccess(fmt.Sprintf("the invite %s has %s left, %d for administrators",
+			c.recordChange(revokedAccess(fmt.Sprintf("the invite %s has %s left, %d for administrators",
 				v.hash.ID(), formatCount(int64(after.uses), "use"), admins), another),
 				RestrictRestore{Op: restrictInviteUses, ID: after.uses, Value: admins, Text: hash})
 		}
-		for _, id := range difference(c.restored.invites.roomIDs(&v), c.later.invites.roomIDs(after)) {
-			c.note(revokedAccess("the invite "+v.hash.ID()+" doesn't lead to "+c.restored.RoomName(ConversationID(id)), another),
+		for _, id := range difference(c.restored.invites.roomIDs(&v), c.newer.invites.roomIDs(after)) {
+			c.recordChange(revokedAccess("the invite "+v.hash.ID()+" doesn't lead to "+c.restored.RoomName(ConversationID(id)), another),
 				RestrictRestore{Op: restrictInviteRoom, ID: id, Text: hash})
 		}
 	}
@@ -247,26 +250,26 @@ func (c *historyComparison) compareInvites() {
 func (c *historyComparison) compareBlocks(a, b *account) {
 	var commands []Command
 	for _, blocked := range b.extras().blocked {
-		if other := c.restored.byUID(blocked.uid); other.isLiving() && c.laterSelf(other) != nil && !a.blocks(other) {
+		if other := c.restored.byUID(blocked.uid); other.isLiving() && c.newerVersionOf(other) != nil && !a.blocks(other) {
 			commands = append(commands, RestrictRestore{Op: restrictSender, Account: a.uid, ID: uint64(other.uid)})
 		}
 	}
-	c.note(revokedAccess(a.name+": blocks "+formatCount(int64(len(commands)), "more account"),
+	c.recordChange(revokedAccess(a.name+": blocks "+formatCount(int64(len(commands)), "more account"),
 		remedy("The user can undo that with", "parley unblock NAME")), commands...)
 }
 
 func (c *historyComparison) compareSchedules(a, _ *account) {
 	var commands []Command
-	for _, it := range c.restored.schedules.agenda(a.uid).due {
-		if !it.sends() || it.version > c.shared {
+	for _, it := range c.restored.schedules.scheduleOf(a.uid).due {
+		if !it.sendsMessage() || it.version > c.lastCommonIndex {
 			continue
 		}
-		after := c.later.schedules.find(a.uid, it.ID)
+		after := c.newer.schedules.find(a.uid, it.ID)
 		if after == nil || after.version != it.version || after.Due == 0 {
 			commands = append(commands, RestrictRestore{Op: restrictSchedule, Account: a.uid, ID: uint64(it.ID),
 				Value: bit(after != nil && after.isInReview())})
 		}
 	}
-	c.note(revokedAccess(a.name+": "+formatCount(int64(len(commands)), "scheduled message")+" held",
+	c.recordChange(revokedAccess(a.name+": "+formatCount(int64(len(commands)), "scheduled message")+" held",
 		remedy("The account can review them with", "parley later")), commands...)
 }

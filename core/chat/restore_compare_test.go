@@ -44,9 +44,9 @@ func (w *world) compareWith(later *world, shared uint64) []PostBackupChange {
 func (w *world) repeat(changes []PostBackupChange, keeps func(PostBackupKind) bool) {
 	w.t.Helper()
 	plan := NewRestorePlan(w.reload(), w.at.Index, w.at.Time, w.at.Date)
-	plan.SettlePending()
+	plan.DropPendingWork()
 	for _, c := range changes {
-		if keeps(c.Kind) && !plan.Keep(c) {
+		if keeps(c.Kind) && !plan.Reapply(c) {
 			w.t.Fatalf("cannot repeat %+v", c)
 		}
 	}
@@ -131,7 +131,7 @@ func TestRestoreRevokesAChangedPassword(t *testing.T) {
 	equal(t, "can sign in before", plan.CanAdminSignIn(), true)
 	changes := restored.compareWith(w, restored.at.Index)
 	equal(t, "changes", describeChanges(changes), "ada: the password was changed, so neither the old nor the new one works")
-	plan.Keep(changes[0])
+	plan.Reapply(changes[0])
 	equal(t, "password", plan.state.names["ada"].hash, revokedPassword)
 	equal(t, "devices", len(plan.state.names["ada"].devices), 1)
 	equal(t, "can sign in after", plan.CanAdminSignIn(), false)
@@ -204,17 +204,17 @@ func TestRestoreComparesWithADivergedHistory(t *testing.T) {
 
 // After a rollback, the same IDs can mean other accounts and rooms, so only the entries before it are compared.
 func TestRestoreFindsARollbackBetweenTheHistories(t *testing.T) {
-	first := stretch{first: 5, last: 20, sum: 1}
+	first := termRun{first: 5, last: 20, sum: 1}
 	const none = math.MaxUint64
 	for name, c := range map[string]struct {
-		old, later []stretch
+		old, later []termRun
 		want       uint64
 	}{
-		"continued":         {[]stretch{first}, []stretch{{first: 5, last: 30, sum: 1}, {first: 31, last: 40, sum: 2}}, none},
-		"dropped":           {[]stretch{first}, []stretch{{first: 900, last: 950, sum: 2}}, none},
-		"within a stretch":  {[]stretch{first}, []stretch{{first: 5, last: 12, sum: 1}, {first: 14, last: 40, sum: 2}}, 12},
-		"between stretches": {[]stretch{first, {first: 22, last: 25, sum: 3}}, []stretch{first, {first: 22, last: 40, sum: 2}}, 20},
-		"from the start":    {[]stretch{first}, []stretch{{first: 5, last: 40, sum: 2}}, 4},
+		"continued":         {[]termRun{first}, []termRun{{first: 5, last: 30, sum: 1}, {first: 31, last: 40, sum: 2}}, none},
+		"dropped":           {[]termRun{first}, []termRun{{first: 900, last: 950, sum: 2}}, none},
+		"within a stretch":  {[]termRun{first}, []termRun{{first: 5, last: 12, sum: 1}, {first: 14, last: 40, sum: 2}}, 12},
+		"between stretches": {[]termRun{first, {first: 22, last: 25, sum: 3}}, []termRun{first, {first: 22, last: 40, sum: 2}}, 20},
+		"from the start":    {[]termRun{first}, []termRun{{first: 5, last: 40, sum: 2}}, 4},
 	} {
 		equal(t, name, lastBeforeRollback(c.old, c.later), c.want)
 	}

@@ -42,104 +42,106 @@ func (scan RowScan) ConfirmsRestoreAfter(index uint64) (isConfirmed bool, err er
 	return isConfirmed, err
 }
 
-// compareErasures finds the deleted accounts and rooms. index is that of the later state.
+// compareErasures finds the accounts and rooms that were deleted after the backup. index is the log index of the newer
+// state.
 func (c *historyComparison) compareErasures(index uint64) {
 	old := c.backup.State
 	for _, a := range old.accounts {
-		b := c.laterSelf(a)
+		b := c.newerVersionOf(a)
 		if b == nil {
 			continue
 		}
 		deletion := RestrictRestore{Op: restrictDeletion, Account: a.uid, Value: uint64(b.extras().endedDate)}
-		if c.later.erasure.IsErased(a.uid) && !old.erasure.IsErased(a.uid) {
-			c.note(PostBackupChange{Kind: PostBackupErasure, Name: a.name}, deletion, EraseUser{a.name, a.uid})
+		if c.newer.erasure.IsErased(a.uid) && !old.erasure.IsErased(a.uid) {
+			c.recordChange(PostBackupChange{Kind: PostBackupErasure, Name: a.name}, deletion, EraseUser{a.name, a.uid})
 		} else if a.isLiving() && !b.isLiving() {
-			c.note(PostBackupChange{Kind: PostBackupDeletion, Name: a.name}, deletion)
+			c.recordChange(PostBackupChange{Kind: PostBackupDeletion, Name: a.name}, deletion)
 		}
 	}
 	forRooms(func(c *historyComparison, r, after *room) {
-		if id := r.thread.id; !after.isDeleted() && (c.only == 0 || c.only == id) {
+		if id := r.thread.id; !after.isDeleted() && (c.onlyRoom == 0 || c.onlyRoom == id) {
 			c.roomSeenAt[id] = max(c.roomSeenAt[id], index)
-		} else if _, isKnown := c.later.restores.accessTo(after, 0); after.isDeleted() && isKnown {
-			c.hasLastAccess[id] = true
+		} else if _, isKnown := c.newer.restores.accessTo(after, 0); after.isDeleted() && isKnown {
+			c.knowsLastMembers[id] = true
 		}
 	})(c)
 	c.compareConversations()
 }
 
-// compareConversations finds the deleted rooms, and the messages that a changed retention period has erased. A period
-// that the backup already has needs no choice, because it applies again when the cluster starts.
+// compareConversations finds the deleted rooms, and the messages that a changed retention period has erased. It ignores
+// a period that the backup already has, because that period applies again when the cluster starts.
 func (c *historyComparison) compareConversations() {
 	old := c.backup.State
-	expiry := PostBackupChange{Kind: PostBackupExpiry, Room: c.only}
+	expiry := PostBackupChange{Kind: PostBackupExpiry, Room: c.onlyRoom}
 	var commands []Command
-	for _, after := range c.later.erasure.conversations {
+	for _, after := range c.newer.erasure.conversations {
 		before := old.threadOf(after.id)
-		if before == nil || uint64(after.id) > c.shared || (c.only != 0 && c.only != after.id) {
+		if before == nil || uint64(after.id) > c.lastCommonIndex || (c.onlyRoom != 0 && c.onlyRoom != after.id) {
 			continue
 		}
 		r := old.rooms.byID(after.id)
 		through := min(after.erasedPart().through, before.last)
-		isSamePeriod := old.erasure.effectiveRetention(r) == c.later.erasure.effectiveRetention(c.later.rooms.byID(after.id))
+		isSamePeriod := old.erasure.effectiveRetention(r) == c.newer.erasure.effectiveRetention(c.newer.rooms.byID(after.id))
 		if after.erasedPart().isDeletedRoom {
 			if r != nil && !r.isDeleted() {
-				c.note(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Room: after.id, Count: int(before.kept()),
+				c.recordChange(PostBackupChange{Kind: PostBackupRoomDeletion, Name: r.name, Room: after.id, Count: int(before.unerasedCount()),
 					Index: after.erasedPart().changedIndex}, DeleteRoom{after.id, r.name})
 			}
-		} else if !isSamePeriod && !c.hasDiverged && before.keeps(through) && !r.isBeingImported() {
+		} else if !isSamePeriod && !c.hasDiverged && before.hasUnerasedMessage(through) && !r.isBeingImported() {
 			expiry.Count += int(through - before.erasedPart().through)
 			commands = append(commands, AmendRestore{Op: amendExpiry, Conversation: after.id, Number: through})
 		}
 	}
-	c.note(expiry, commands...)
+	c.recordChange(expiry, commands...)
 }
 
-// Unseen describes what may have happened in a room between the last state that shows it and its deletion, which is
-// the change. It returns "" if nothing can have.
-func (d *HistoryDiff) Unseen(change PostBackupChange) string {
+// DescribeUnknownChanges describes the changes that may have been missed in a deleted room, between the last state that
+// contains the room and its deletion (change). It returns "" if no change can have been missed.
+func (d *HistoryDiff) DescribeUnknownChanges(change PostBackupChange) string {
 	seen := max(d.roomSeenAt[change.Room], d.backup.Index)
 	if seen+1 >= change.Index {
 		return ""
 	}
 	text := fmt.Sprintf("Messages and files that were deleted or edited in %s after log entry %d may reappear", change.Name, seen)
-	if !d.hasLastAccess[change.Room] {
+	if !d.knowsLastMembers[change.Room] {
 		text += ", and so may members who were removed since then"
 	}
 	return text
 }
 
-// postBackupRevision is an edit or a deletion of a message that the backup has.
-type postBackupRevision struct {
-	index     uint64 // log index of the edit
-	body      string // empty for a deletion
-	moderator UID
-	restored  Evidence // the message as the backup has it
-	// isKnown is true if the message already has this text in the backup.
-	isKnown bool
+// postBackupEdit is an edit or deletion, made after the backup, of a message in the backup.
+type postBackupEdit struct {
+	index         uint64 // log index of the edit
+	body          string // empty for a deletion
+	moderator     UID
+	backupMessage Evidence // the message as it is in the backup
+	// isAlreadyInBackup is true if the message already has this text in the backup.
+	isAlreadyInBackup bool
 }
 
 // compareMessages finds the messages that were edited or deleted, and counts the new ones.
 func (c *historyComparison) compareMessages(later RowScan) (added int, err error) {
-	revisions := map[uint64]*postBackupRevision{} // by the message's log index
+	revisions := map[uint64]*postBackupEdit{} // by the message's log index
 	err = later(func(r row.Row) error {
-		added += int(bit(isMessageAfter(r, c.shared)))
-		c.takeLaterRow(r, revisions)
+		added += int(bit(isMessageAfter(r, c.lastCommonIndex)))
+		c.scanNewerRow(r, revisions)
 		return nil
 	})
 	if err != nil || len(revisions) == 0 {
 		return added, err
 	}
-	if err := c.backup.Rows(func(r row.Row) error { return takeRestoredRow(r, revisions) }); err != nil {
+	if err := c.backup.Rows(func(r row.Row) error { return scanBackupRow(r, revisions) }); err != nil {
 		return added, err
 	}
 	for _, index := range slices.Sorted(maps.Keys(revisions)) {
 		rev := revisions[index]
-		msg := rev.restored.Message
-		if msg == nil || rev.restored.Unsent || (c.only != 0 && c.only != msg.Conversation) {
+		msg := rev.backupMessage.Message
+		if msg == nil || rev.backupMessage.Unsent || (c.onlyRoom != 0 && c.onlyRoom != msg.Conversation) {
 			continue
 		}
-		// An account's erasure is a separate choice.
-		if c.later.erasure.IsErased(msg.Author) || !c.backup.State.threadOf(msg.Conversation).keeps(msg.Seq) {
+		// Skip the messages of erased accounts, because the operator decides separately whether to reapply an account's
+		// erasure.
+		if c.newer.erasure.IsErased(msg.Author) || !c.backup.State.threadOf(msg.Conversation).hasUnerasedMessage(msg.Seq) {
 			continue
 		}
 		// A deletion wins over any edit.
@@ -152,19 +154,19 @@ func (c *historyComparison) compareMessages(later RowScan) (added int, err error
 
 func (d *HistoryDiff) revisionCommands() (commands []Command) {
 	for _, index := range slices.Sorted(maps.Keys(d.revisions)) {
-		if rev := d.revisions[index]; !rev.isKnown {
-			msg := rev.restored.Message
+		if rev := d.revisions[index]; !rev.isAlreadyInBackup {
+			msg := rev.backupMessage.Message
 			commands = append(commands, AmendRestore{Op: amendMessage, Account: rev.moderator, Conversation: msg.Conversation,
-				Number: msg.Seq, Body: rev.body, Evidence: string(AppendEvidence(nil, rev.restored))})
+				Number: msg.Seq, Body: rev.body, Evidence: string(AppendEvidence(nil, rev.backupMessage))})
 		}
 	}
 	return commands
 }
 
-func (c *historyComparison) takeLaterRow(r row.Row, revisions map[uint64]*postBackupRevision) {
-	revisionOf := func(index uint64) *postBackupRevision {
+func (c *historyComparison) scanNewerRow(r row.Row, revisions map[uint64]*postBackupEdit) {
+	revisionOf := func(index uint64) *postBackupEdit {
 		if revisions[index] == nil {
-			revisions[index] = new(postBackupRevision)
+			revisions[index] = new(postBackupEdit)
 		}
 		return revisions[index]
 	}
@@ -172,41 +174,41 @@ func (c *historyComparison) takeLaterRow(r row.Row, revisions map[uint64]*postBa
 	case editTable:
 		var edit Revision
 		readRow(r.Values, &edit)
-		if edit.Index > c.shared && edit.Message <= c.shared {
+		if edit.Index > c.lastCommonIndex && edit.Message <= c.lastCommonIndex {
 			revisionOf(edit.Message).index = edit.Index
 			revisionOf(edit.Message).body = edit.Body
 		}
 	case removalTable:
-		if stored := removalOf(r); stored.message <= c.shared {
+		if stored := removalOf(r); stored.message <= c.lastCommonIndex {
 			rev := revisionOf(stored.message)
-			if uint64(stored.moderator) <= c.shared {
+			if uint64(stored.moderator) <= c.lastCommonIndex {
 				rev.moderator = stored.moderator
 			}
 		}
 	}
 }
 
-func takeRestoredRow(r row.Row, revisions map[uint64]*postBackupRevision) error {
+func scanBackupRow(r row.Row, revisions map[uint64]*postBackupEdit) error {
 	switch r.Table {
 	case messageTable:
 		msg, err := MessageOf(r)
 		if rev := revisions[msg.Index]; rev != nil && err == nil {
-			rev.restored.Unsent = msg.Unsent()
-			rev.restored.Message = new(msg)
-			rev.restored.Message.Body = ""
+			rev.backupMessage.Unsent = msg.Unsent()
+			rev.backupMessage.Message = new(msg)
+			rev.backupMessage.Message.Body = ""
 		}
 		return err
 	case editTable:
 		var edit Revision
 		readRow(r.Values, &edit)
 		if rev := revisions[edit.Message]; rev != nil {
-			rev.isKnown = edit.Body == rev.body
+			rev.isAlreadyInBackup = edit.Body == rev.body
 		}
 	case activityTable:
 		var stored StoredActivity
 		readRow(r.Values, &stored)
 		if rev := revisions[stored.Message]; rev != nil {
-			rev.restored.Activity = stored.Bytes
+			rev.backupMessage.Activity = stored.Bytes
 		}
 	}
 	return nil

@@ -6,11 +6,10 @@ import (
 	"parley/core/chat/internal/codec"
 )
 
-// RestrictRestore takes one right away in the state that a cluster was restored with, without the side effects that an
-// operator's command would have. It does nothing if its target doesn't exist.
-//
-// No running server proposes it, and the restore applies it before any server starts, so it needs no raise to its
-// feature level. It writes only rows that are valid at the state's level.
+// RestrictRestore removes one permission from the state that a cluster was restored with, without the side effects that
+// an operator's command would have. It does nothing if its target doesn't exist. No running server proposes it, and the
+// restore applies it before any server starts, so the cluster need not have reached the command's feature level. It
+// writes only rows that are valid at the state's level.
 type RestrictRestore struct {
 	Op        RestrictOp
 	Account   UID
@@ -23,15 +22,15 @@ type RestrictOp uint8
 
 const (
 	restrictPending RestrictOp = iota + 1 // drop the pending work
-	restrictBackups                       // make backups wait, and send Text to the administrators
+	restrictBackups                       // suspend backups, and send Text to the administrators
 	restrictToSSO                         // require SSO, even if no administrator is linked
 	restrictPause                         // pause the bot or webhook Account for the reasons in Text, or else the cause Value
 
-	// These apply to the invite with the hash Text.
+	// These operations apply to the invite whose hash is Text.
 	restrictInviteUses // leave at most ID uses, and at most Value for administrators
 	restrictInviteRoom // remove the room ID
 
-	// These apply to Account.
+	// These operations apply to Account.
 	restrictSuspension // suspend it, and block the addresses in Text from SSO
 	restrictDeletion   // delete it, with the date Value
 	restrictToMember
@@ -47,13 +46,13 @@ const (
 	restrictSchedule   // hold its scheduled item ID. Value is 1 for a review
 	restrictWatch      // watch the bot ID, whose token it knows
 
-	// These apply to the room ID.
+	// These operations apply to the room with this ID.
 	restrictToPrivate
 	restrictHistory // hide the history from new members
 	restrictToOwners
 	restrictToArchive
 
-	// These apply to Account in the room ID.
+	// These operations apply to the membership of Account in the room with this ID.
 	restrictMembership
 	restrictToNewMessages
 	restrictOwner
@@ -100,22 +99,22 @@ func (c RestrictRestore) restrictCluster(s *State, x execution) {
 	case c.Op == restrictBackups:
 		suspendBackups(s, x.at, c.Text)
 	case c.Op == restrictToSSO && s.sso.isOn():
-		s.settings.RequireProvider = true // which Set then accepts and stores
+		s.settings.RequireProvider = true // set it first, so that Set skips the check for a linked administrator
 		s.set(x.at, Set{requireProviderName, "required"}, x.out)
 		for _, a := range s.byKey {
-			s.auth.giveTimeToLink(x.at, a)
+			s.auth.startSSOLinkGracePeriod(x.at, a)
 		}
 	case c.Op == restrictPause && s.bots.HasToken(c.Account) && c.Value != 0:
 		c.pause(s, x, s.bots.find(c.Account))
 	}
 }
 
-func (c RestrictRestore) pause(s *State, x execution, p *program) {
+func (c RestrictRestore) pause(s *State, x execution, p *integration) {
 	cause := PauseReason(min(c.Value, uint64(PausedByDeparture)))
 	if s.level >= levelPauseReasons {
-		reasons := pauseReasons{reasons: c.Text}
+		reasons := pauseReasons{encodedReasons: c.Text}
 		if !reasons.isWellFormed() {
-			s.revocations.restorePause(x, p, cause)
+			s.revocations.pauseAfterRestore(x, p, cause)
 			return
 		}
 		for _, why := range reasons.list() {
@@ -149,7 +148,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		s.admin.setSuspended(a, true)
 		s.closeAll(a, nil, DeviceClosed, x.out)
 		if c.Text != "" && (Offboard{Refuse: c.Text}).CheckAddresses() == nil {
-			s.sso.refuseAddresses(a, c.Text)
+			s.sso.blockAddresses(a, c.Text)
 		}
 	case restrictDeletion:
 		s.admin.setSuspended(a, false)
@@ -161,7 +160,7 @@ func (c RestrictRestore) restrictAccount(s *State, x execution, a *account) {
 		s.forgetAccount(x.at, a, x.out)
 	case restrictToMember, restrictToGuest:
 		s.admin.setRole(a, false)
-		s.dismissFromWarningRooms(x)
+		s.removeNonAdminsFromWarningRooms(x)
 		s.setGuest(a, a.isGuest() || c.Op == restrictToGuest)
 	case restrictAddress:
 		s.mail.removeAddress(a, x.out)
@@ -192,11 +191,11 @@ func (c RestrictRestore) restrictCredential(s *State, x execution, a *account) {
 	case c.Op == restrictRejected && isLinked:
 		if c.Value == 0 {
 			s.sso.setSignOutState(s.sso.ruleStatusOf(link), unexplained)
-			s.revocations.startDoubt(a, x.at.Time)
+			s.revocations.recordSSORejection(a, x.at.Time)
 		}
-		link.removed = true
+		link.signedOutByProvider = true
 		s.sso.putLink(link)
-		s.sso.dropToken(a.uid)
+		s.sso.dropRefreshTokens(a.uid)
 	case c.Op == restrictRecentAuth:
 		s.auth.expireRecentAuth(a, c.Text)
 	case c.Op == restrictCounter && f.passkey(c.ID) != nil:
@@ -213,14 +212,14 @@ func (c RestrictRestore) revokeLink(s *State, a *account) {
 	isMeant := func(hash InviteHash) bool { return string(hash[:]) == c.Text }
 	s.auth.deleteResets(func(l *resetLink) bool { return l.account == a.uid && isMeant(l.hash) })
 	s.auth.deleteGrants(a, func(g signInGrant) bool { return isMeant(g.hash) })
-	if e := a.email(); e != nil && (isMeant(e.confirm.hash) || isMeant(e.reset.hash)) {
+	if e := a.email(); e != nil && (isMeant(e.confirmLink.hash) || isMeant(e.resetLink.hash)) {
 		s.mail.cancelLinks(a)
 	}
 }
 
 func (c RestrictRestore) holdScheduled(l *Schedules, a *account, out *Outcome) {
 	it := l.find(a.uid, ScheduledID(c.ID))
-	if it == nil || it.Due == 0 || !it.sends() {
+	if it == nil || it.Due == 0 || !it.sendsMessage() {
 		return
 	}
 	label := ""
@@ -236,7 +235,8 @@ func (c RestrictRestore) holdScheduled(l *Schedules, a *account, out *Outcome) {
 func (c RestrictRestore) restrictRoom(s *State, r *room) {
 	switch {
 	case r.isGroupDM():
-	case c.Op == restrictToPrivate && !r.private && s.imports.find(r.thread.id) != nil: // only an import does this
+	// Only an import can make a public room private.
+	case c.Op == restrictToPrivate && !r.private && s.imports.find(r.thread.id) != nil:
 		s.imports.makePrivate(r)
 		s.rooms.touch(r)
 	case c.Op == restrictHistory:

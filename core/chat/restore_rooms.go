@@ -8,38 +8,39 @@ import (
 	"parley/core/row"
 )
 
-// This file has the restore rules for rooms and user groups.
+// This file contains the restore rules for rooms and user groups.
 //
 // The operator may undo the deletion of a room, so a deleted room is compared with its last state before the deletion.
 // From feature level 14 on, DeleteRoom stores the part of that state which it destroys. Below that level, only another
-// backup can show it.
+// backup can provide it.
 
 func (c *historyComparison) compareRoom(r, after *room) {
 	restrict := func(op RestrictOp, text string, how Remedy) {
-		c.note(revokedAccess(r.name+": "+text, how).in(r), RestrictRestore{Op: op, ID: uint64(r.thread.id)})
+		c.recordChange(revokedAccess(r.name+": "+text, how).withRoom(r), RestrictRestore{Op: op, ID: uint64(r.thread.id)})
 	}
 	if after.private && !r.private {
 		restrict(restrictToPrivate, "private", remedy("To let someone in", "parley room invite %s NAME", r.name))
 	}
 	if after.private && !after.sharesHistory && (r.sharesHistory || !r.private) {
-		restrict(restrictHistory, "the history is hidden from new members", byOwner("parley room share %s", r.name))
+		restrict(restrictHistory, "the history is hidden from new members", ownerRemedy("parley room share %s", r.name))
 	}
 	if after.options[OwnersOnly] && !r.options[OwnersOnly] {
-		restrict(restrictToOwners, "only owners can post", byOwner("parley room owners-only %s off", r.name))
+		restrict(restrictToOwners, "only owners can post", ownerRemedy("parley room owners-only %s off", r.name))
 	}
-	canBeReopened := !r.isGroupDM() && r.key != WarningRoom // these close when members leave, which compareMembers repeats
-	if last, _ := c.later.restores.accessTo(after, 0); last.isArchived && canBeReopened && !r.archived {
-		restrict(restrictToArchive, "archived", byOwner("parley room unarchive %s", r.name))
+	// Group DMs and the warning room are archived when members leave, and compareMembers already reapplies that.
+	canBeReopened := !r.isGroupDM() && r.key != WarningRoom
+	if last, _ := c.newer.restores.accessTo(after, 0); last.isArchived && canBeReopened && !r.archived {
+		restrict(restrictToArchive, "archived", ownerRemedy("parley room unarchive %s", r.name))
 	}
 }
 
-func byOwner(command string, arguments ...string) Remedy {
+func ownerRemedy(command string, arguments ...string) Remedy {
 	return remedy("An owner can undo that with", command, arguments...)
 }
 
 func (c *historyComparison) compareMembers(r, after *room) {
 	for _, m := range r.members {
-		if b := c.laterSelf(m.account); b.isLiving() {
+		if b := c.newerVersionOf(m.account); b.isLiving() {
 			c.compareMember(m, b, after)
 		}
 	}
@@ -48,35 +49,36 @@ func (c *historyComparison) compareMembers(r, after *room) {
 func (c *historyComparison) compareMember(m *membership, b *account, after *room) {
 	r := m.room
 	restrict := func(op RestrictOp, text string, how ...Remedy) {
-		c.note(revokedAccess(b.name+": "+text+" "+r.name, how...).in(r),
+		c.recordChange(revokedAccess(b.name+": "+text+" "+r.name, how...).withRoom(r),
 			RestrictRestore{Op: op, Account: b.uid, ID: uint64(r.thread.id)})
 	}
-	last, isKnown := c.later.restores.accessTo(after, b.uid)
+	last, isKnown := c.newer.restores.accessTo(after, b.uid)
 	isNewGuest := b.isGuest() && !c.backup.State.IsGuest(b.uid)
-	// A new guest stays only in the rooms that were chosen for that, which a deleted room can't have been.
+	// A member who became a guest keeps only the rooms that were chosen for the guest, which cannot include a room that
+	// was already deleted.
 	if after.isDeleted() && isNewGuest && !last.isGuest {
 		last = roomAccess{}
 	} else if !isKnown || (c.hasDiverged && !isNewGuest) {
 		return
 	}
 	if !last.isMember && (r.private || b.isGuest() || b.program) {
-		restrict(restrictMembership, "not in", c.howToReturn(m, after)...)
+		restrict(restrictMembership, "not in", c.rejoinRemedies(m, after)...)
 		return
 	}
-	if first := m.firstUnread() - m.restoredHistory; r.private && last.first > first && first <= r.thread.last {
-		restrict(restrictToNewMessages, "left and returned, so reads only new messages in", byOwner("parley room share %s", r.name))
+	if first := m.firstUnread() - m.restoredHistory; r.private && last.firstReadableSeq > first && first <= r.thread.last {
+		restrict(restrictToNewMessages, "left and returned, so reads only new messages in", ownerRemedy("parley room share %s", r.name))
 	}
 	if m.owner && !last.isOwner {
-		restrict(restrictOwner, "not an owner of", byOwner("parley room role %s %s owner", r.name, b.name))
+		restrict(restrictOwner, "not an owner of", ownerRemedy("parley room role %s %s owner", r.name, b.name))
 	}
 }
 
-// howToReturn returns the remedies for a membership that ends. Nobody can be invited to a group DM, or to a private room
-// that has no members left.
-func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
+// rejoinRemedies returns the remedies for a membership that ends. Nobody can be invited to a group DM, or to a private
+// room that has no members left.
+func (c *historyComparison) rejoinRemedies(m *membership, after *room) []Remedy {
 	r := m.room
 	stays := func(other *membership) bool {
-		last, _ := c.later.restores.accessTo(after, other.account.uid)
+		last, _ := c.newer.restores.accessTo(after, other.account.uid)
 		return last.isMember
 	}
 	switch {
@@ -92,22 +94,23 @@ func (c *historyComparison) howToReturn(m *membership, after *room) []Remedy {
 	return []Remedy{remedy("A member can undo that with", "parley room invite %s %s", r.name, m.account.name)}
 }
 
-// compareUserGroups ignores a deleted group, which is content that the restore brings back.
+// compareUserGroups removes the members and managers that were removed from user groups after the backup. It ignores
+// deleted groups, which the restore brings back like other content.
 func (c *historyComparison) compareUserGroups() {
 	if c.hasDiverged {
 		return
 	}
 	for _, g := range c.restored.userGroups.all {
-		after := c.later.userGroups.find(g.id, "")
+		after := c.newer.userGroups.find(g.id, "")
 		if after == nil {
 			continue
 		}
-		if _, removed := c.splitByLaterSet(g.members, after.members); len(removed) > 0 {
-			c.note(revokedAccess("the user group "+g.name+": without "+strings.Join(removed, ", "),
-				toUndo("parley usergroup add %s %s", append([]string{g.name}, removed...)...)),
+		if _, removed := c.splitKeptAndRemoved(g.members, after.members); len(removed) > 0 {
+			c.recordChange(revokedAccess("the user group "+g.name+": without "+strings.Join(removed, ", "),
+				undoRemedy("parley usergroup add %s %s", append([]string{g.name}, removed...)...)),
 				ChangeUserGroup{Op: RemoveFromUserGroup, ID: g.id, People: strings.Join(removed, ",")})
 		}
-		kept, removed := c.splitByLaterSet(g.managers, after.managers)
+		kept, removed := c.splitKeptAndRemoved(g.managers, after.managers)
 		if len(removed) == 0 && (after.membersManage || !g.membersManage) {
 			continue
 		}
@@ -118,21 +121,21 @@ func (c *historyComparison) compareUserGroups() {
 		} else if g.membersManage {
 			command = "parley usergroup managers %s --members"
 		}
-		undo := toUndo(command, slices.Concat([]string{g.name}, kept, removed)...)
+		undo := undoRemedy(command, slices.Concat([]string{g.name}, kept, removed)...)
 		// The command rejects guests, who can't change a group anyway.
 		kept = slices.DeleteFunc(kept, func(name string) bool { return c.restored.recipient(name).isGuest() })
-		c.note(revokedAccess("the user group "+g.name+": fewer people can change it", undo),
+		c.recordChange(revokedAccess("the user group "+g.name+": fewer people can change it", undo),
 			ChangeUserGroup{Op: SetUserGroupManagers, ID: g.id, People: strings.Join(kept, ","),
 				MembersManage: g.membersManage && after.membersManage})
 	}
 }
 
-// splitByLaterSet returns the names of the accounts in a set that the later set has too, and of those that were removed
-// from it. A deleted account counts as kept.
-func (c *historyComparison) splitByLaterSet(set, later numberSet) (kept, removed []string) {
+// splitKeptAndRemoved splits the accounts in set into the names of those that are also in the newer set, and of those
+// that were removed from it. A deleted account counts as kept.
+func (c *historyComparison) splitKeptAndRemoved(set, later numberSet) (kept, removed []string) {
 	for _, uid := range set.list() {
 		name := c.restored.byUID(UID(uid)).name
-		if later.has(uid) || !c.later.byUID(UID(uid)).isLiving() {
+		if later.has(uid) || !c.newer.byUID(UID(uid)).isLiving() {
 			kept = append(kept, name)
 		} else {
 			removed = append(removed, name)
@@ -147,15 +150,15 @@ type roomAccess struct {
 	room    ConversationID
 
 	isMember, isOwner, isGuest bool
-	first                      uint64 // the first message that the member may read, unless the history is shared
+	firstReadableSeq           uint64 // the first message that the member may read, unless the history is shared
 
-	token uint64 // the tokenFingerprint of a webhook that isn't paused
+	tokenFingerprint uint64 // the tokenFingerprint of a webhook that isn't paused
 
 	isArchived bool
 	retention  int64
 }
 
-func tokenFingerprint(p *program) uint64 { return Fingerprint(p.hash[:]) >> 1 }
+func tokenFingerprint(p *integration) uint64 { return Fingerprint(p.hash[:]) >> 1 }
 
 // accessTo returns an account's access to a room. For a deleted room, it returns the access just before the deletion,
 // and reports whether that is known.
@@ -174,15 +177,16 @@ func (re *restores) accessTo(r *room, uid UID) (access roomAccess, isKnown bool)
 		access.isMember = true
 		access.isOwner = m.owner
 		access.isGuest = m.account.isGuest()
-		access.first = m.firstUnread() - m.restoredHistory
+		access.firstReadableSeq = m.firstUnread() - m.restoredHistory
 	case p != nil && r.hasHook(p) && re.s.revocations.pauseOf(uid) == 0:
-		access.token = tokenFingerprint(p)
+		access.tokenFingerprint = tokenFingerprint(p)
 	}
 	return access, true
 }
 
-// keepLastAccess stores the access to a room that is about to be deleted.
-func (re *restores) keepLastAccess(r *room) {
+// saveAccessBeforeDeletion stores who has access to a room that is about to be deleted, in case a restore brings the
+// room back.
+func (re *restores) saveAccessBeforeDeletion(r *room) {
 	keep := func(uid UID) {
 		access, _ := re.accessTo(r, uid)
 		putRow(re.s, &re.deletedRoomAccess, access)
@@ -204,8 +208,8 @@ func (v *roomAccess) columns(c *columnVisitor) {
 	c.flag("member", &v.isMember)
 	c.flag("owner", &v.isOwner)
 	c.flag("guest", &v.isGuest)
-	c.number("first_seq", &v.first)
-	c.number("token", &v.token)
+	c.number("first_seq", &v.firstReadableSeq)
+	c.number("token", &v.tokenFingerprint)
 	c.flag("archived", &v.isArchived)
 	c.number("retention", &v.retention)
 }

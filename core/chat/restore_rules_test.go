@@ -136,12 +136,12 @@ func TestRestoreDropsPendingWork(t *testing.T) {
 	id := w.must(dev("bob"), Interact{In: Where{Name: General}, Command: "/deploy", Date: w.at.Date}).Cursor
 	w.send("bob", "digest", "deploy v2")
 	length := w.s.byUID(bot).length
-	equal(t, "notifications in the backup", w.s.notifications.AlertCount() > 0 && w.s.mail.unsent > 0, true)
+	equal(t, "notifications in the backup", w.s.notifications.AlertCount() > 0 && w.s.mail.pendingMissedCount > 0, true)
 
 	w.repeat(nil, everyKind)
 	w.refused(dev("socket"), HandleInteraction{id, ClaimInteraction}, InteractionExpired)
 	equal(t, "delivered through", w.s.bots.Delivery(bot).Through, EnvelopePlace{After: length})
-	equal(t, "notifications", w.s.notifications.AlertCount()+w.s.mail.unsent, 0)
+	equal(t, "notifications", w.s.notifications.AlertCount()+w.s.mail.pendingMissedCount, 0)
 	w.at.Time += 2 * interactionRetentionNs
 	w.internal(ExpireInteractions{})
 	told := w.deliverNotices()
@@ -168,7 +168,7 @@ func TestRestoreComparesADeletedRoom(t *testing.T) {
 		}
 		changes := diff.Changes()
 		equal(t, "changes", describeChanges(changes), want)
-		equal(t, "warns about members", strings.Contains(diff.Unseen(changes[len(changes)-1]), "members"), level < Level14)
+		equal(t, "warns about members", strings.Contains(diff.DescribeUnknownChanges(changes[len(changes)-1]), "members"), level < Level14)
 		w.operateAll(DeleteUser{Name: "lea", UID: w.lea})
 		equal(t, "her rows", len(rowsWithPrefix(w.s.restores.deletedRoomAccess, uint64(w.lea))), 0)
 	}
@@ -195,7 +195,7 @@ func TestRestoreBlocksTheAddressesOfBothStates(t *testing.T) {
 	w.operateAll(Resume{"lea"}, Offboard{Name: "lea", UID: lea, Refuse: "new@example.org"})
 	restored.repeat(restored.compareWith(w, restored.at.Index), everyKind)
 	for _, address := range []string{"old@example.org", "new@example.org"} {
-		equal(t, address+" is blocked", restored.s.sso.leaverWithAddress(Claims{Address: address}) != nil, true)
+		equal(t, address+" is blocked", restored.s.sso.offboardedUserWithAddress(Claims{Address: address}) != nil, true)
 	}
 }
 
@@ -203,9 +203,9 @@ func TestRestoreBlocksTheAddressesOfBothStates(t *testing.T) {
 func TestRestoreDropsAnEmailAboutAChangedAddress(t *testing.T) {
 	w := withLeaver(t, Level13)
 	w.addEmail("lea", "thief@example.org")
-	equal(t, "queued in the backup", slices.ContainsFunc(w.s.mail.queue, queuedLetter.reportsChange), true)
+	equal(t, "queued in the backup", slices.ContainsFunc(w.s.mail.queue, queuedEmail.isAddressChangeNotice), true)
 	w.repeat(nil, everyKind)
-	equal(t, "queued after the restore", slices.ContainsFunc(w.s.mail.queue, queuedLetter.reportsChange), false)
+	equal(t, "queued after the restore", slices.ContainsFunc(w.s.mail.queue, queuedEmail.isAddressChangeNotice), false)
 	equal(t, "told", strings.Contains(w.deliverNotices(), "the former address of lea"), true)
 }
 
@@ -223,5 +223,5 @@ func TestRestoreListsWhatStops(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	equal(t, "stopped", describeChanges(diff.Stopped()), "the bot digest; the bot deploy; the webhook pager of #board")
+	equal(t, "stopped", describeChanges(diff.StoppedIntegrations()), "the bot digest; the bot deploy; the webhook pager of #board")
 }

@@ -10,15 +10,15 @@ import (
 	"parley/core/chat/internal/chars"
 )
 
-// This file has the restore rules for settings, SSO, email and retention. An operator can undo each restriction, but
-// can't recall what an intruder has read or bring back what retention has erased.
+// This file contains the restore rules for settings, SSO, email and retention. They choose the safer value, because an
+// operator can undo a restriction, but cannot undo a leak or bring back what retention has erased.
 
-// settingRule declares what a restore does with the later values of some settings.
+// settingRule declares what a restore does if some settings were changed after the backup.
 type settingRule struct {
 	names  string // separated by spaces
-	effect string // for the manual
-	// choose returns the value for the restored cluster, given those of the backup and the later state as
-	// DescribeSettings shows them. It is nil if the backup's value stays, or if another rule decides.
+	effect string // text for the manual
+	// choose returns the value for the restored cluster, given the values in the backup and in the newer state,
+	// formatted as by DescribeSettings. It is nil if the backup's value stays, or if another rule decides.
 	choose func(was, later string) string
 }
 
@@ -33,7 +33,7 @@ var settingRules = []settingRule{
 	{"min-password backup-keep", "The higher value", higherNumber},
 	{"session-max session-idle unconfirmed-max", "The shorter time", shorterPeriod},
 	{"hide-names backup-off-site backup-continuous", "On if it is on in either", stricterOf("off", "on")},
-	{"backup-every", "On if it is on in either", laterUnlessOn},
+	{"backup-every", "On if it is on in either", newerValueIfOff},
 	{requireProviderName, "Required if it is required in either. If SSO is off, members need reset links and " +
 		"registration is closed instead.", nil},
 	{"backup-recipient backup-location", "Backups wait", nil},
@@ -43,7 +43,7 @@ var settingRules = []settingRule{
 		"max-blocked max-logins daily-bytes max-reactions max-scheduled cluster-scheduled", "As in the backup", nil},
 }
 
-// settingRuleOf returns nil if a setting has no rule.
+// settingRuleOf returns the restore rule for a setting, or nil if it has none.
 func settingRuleOf(name string) *settingRule {
 	for i, r := range settingRules {
 		if slices.Contains(strings.Fields(r.names), name) {
@@ -53,7 +53,8 @@ func settingRuleOf(name string) *settingRule {
 	return nil
 }
 
-// stricterOf takes a setting's values from the least to the most restrictive.
+// stricterOf returns a function that chooses the more restrictive of two values. The arguments list the setting's
+// values from least to most restrictive.
 func stricterOf(values ...string) func(was, later string) string {
 	return func(was, later string) string {
 		return values[max(slices.Index(values, was), slices.Index(values, later))]
@@ -75,7 +76,7 @@ func shorterPeriod(was, later string) string {
 	return was
 }
 
-func laterUnlessOn(was, later string) string {
+func newerValueIfOff(was, later string) string {
 	if was == "off" {
 		return later
 	}
@@ -83,16 +84,16 @@ func laterUnlessOn(was, later string) string {
 }
 
 func commonHosts(was, later string) string {
-	return cmp.Or(strings.Join(common(strings.Split(was, ","), strings.Split(later, ",")), ","), "none")
+	return cmp.Or(strings.Join(intersection(strings.Split(was, ","), strings.Split(later, ",")), ","), "none")
 }
 
-// common returns the items of one list that another has too.
-func common(list, other []string) []string {
+// intersection returns the items of one list that another has too.
+func intersection(list, other []string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return !slices.Contains(other, item) })
 }
 
 func (c *historyComparison) compareSettings() {
-	after := c.later.DescribeSettings()
+	after := c.newer.DescribeSettings()
 	for i, was := range c.restored.DescribeSettings() {
 		rule := settingRuleOf(was.Name)
 		if rule == nil || rule.choose == nil {
@@ -106,33 +107,35 @@ func (c *historyComparison) compareSettings() {
 			value = "closed" // nothing else would stop sign-ups with a password
 		}
 		if value != was.Value {
-			c.note(saferSetting(was.Name+" is "+value, toUndo("parleyd set %s %s", was.Name, was.Value)), Set{was.Name, value})
+			c.recordChange(saferSetting(was.Name+" is "+value, undoRemedy("parleyd set %s %s", was.Name, was.Value)), Set{was.Name, value})
 		}
 	}
 	if c.requiresSSO() && c.restored.sso.isOn() && !c.restored.settings.RequireProvider {
-		c.note(saferSetting(requireProviderName+" is required", toUndo("parleyd set %s optional", requireProviderName)),
+		c.recordChange(saferSetting(requireProviderName+" is required", undoRemedy("parleyd set %s optional", requireProviderName)),
 			RestrictRestore{Op: restrictToSSO})
 	}
 }
 
-// hasDefaultSSOLimit reports whether either state limits SSO sessions because session-max is off.
+// hasDefaultSSOLimit reports whether the default limit for SSO sessions applies in the backup or the newer state,
+// because SSO is on and session-max is off.
 func (c *historyComparison) hasDefaultSSOLimit() bool {
 	hasLimit := func(s *State) bool { return s.sso.isOn() && s.settings.SessionMaxSec == 0 }
-	return hasLimit(c.backup.State) || hasLimit(c.later)
+	return hasLimit(c.backup.State) || hasLimit(c.newer)
 }
 
-// requiresSSO reports whether either state requires SSO.
+// requiresSSO reports whether the backup or the newer state requires SSO.
 func (c *historyComparison) requiresSSO() bool {
 	requires := func(s *State) bool { return s.sso.isOn() && s.settings.RequireProvider }
-	return requires(c.backup.State) || requires(c.later)
+	return requires(c.backup.State) || requires(c.newer)
 }
 
-// withOtherOptions is the purpose of a command that is incomplete, because only servers can interpret the stored options.
+// withOtherOptions introduces a suggested command that the operator must complete, because this package cannot
+// interpret the stored options.
 const withOtherOptions = "To undo, add your secret and any other options to"
 
 func (c *historyComparison) compareProvider() {
 	was := c.restored.sso.provider
-	later := c.later.sso.provider
+	later := c.newer.sso.provider
 	if !was.isOn() || c.hasDiverged {
 		return
 	}
@@ -144,10 +147,10 @@ func (c *historyComparison) compareProvider() {
 		next.Domains = later.Domains
 		next.Groups = later.Groups
 	default:
-		next.Domains = common(was.Domains, later.Domains)
-		next.Groups = common(was.Groups, later.Groups)
+		next.Domains = intersection(was.Domains, later.Domains)
+		next.Groups = intersection(was.Groups, later.Groups)
 	}
-	undo := toUndo("parleyd sso set --issuer %s --client-id %s", was.Issuer, was.ClientID)
+	undo := undoRemedy("parleyd sso set --issuer %s --client-id %s", was.Issuer, was.ClientID)
 	if was.Everybody {
 		undo.Command = append(undo.Command, "--allow-everybody")
 	}
@@ -162,50 +165,50 @@ func (c *historyComparison) compareProvider() {
 	switch {
 	case later.Issuer != was.Issuer, later.ClientID != was.ClientID, (limits(was) || limits(later)) && !limits(next):
 		undo.Purpose = withOtherOptions
-		c.note(saferSetting("SSO is off, because its provider, client or rules were replaced", undo), SetProvider{})
+		c.recordChange(saferSetting("SSO is off, because its provider, client or rules were replaced", undo), SetProvider{})
 	case next.Everybody != was.Everybody || len(next.allRules()) != len(was.allRules()):
-		c.note(saferSetting("SSO allows only: "+cmp.Or(strings.Join(next.allRules(), ", "), "invited users"), undo),
+		c.recordChange(saferSetting("SSO allows only: "+cmp.Or(strings.Join(next.allRules(), ", "), "invited users"), undo),
 			SetProvider{next})
 	}
 }
 
 func (c *historyComparison) compareRelay() {
 	was := c.restored.mail.Relay()
-	later := c.later.mail.Relay()
+	later := c.newer.mail.Relay()
 	switch {
 	case !was.IsOn() || c.hasDiverged:
 	case later.Server != was.Server || later.PublicURL != was.PublicURL:
-		c.note(saferSetting("email is off, because its relay or public URL was replaced",
+		c.recordChange(saferSetting("email is off, because its relay or public URL was replaced",
 			remedy(withOtherOptions, "parleyd mail set --relay %s --from %s --url %s", was.Server, was.From, was.PublicURL)),
 			SetMailRelay{Relay: MailRelay{NoResets: was.NoResets || later.NoResets}})
 	case later.NoResets && !was.NoResets:
 		was.NoResets = true
-		c.note(saferSetting("password resets by email are off", toUndo("parleyd mail set --password-resets=on")),
+		c.recordChange(saferSetting("password resets by email are off", undoRemedy("parleyd mail set --password-resets=on")),
 			SetMailRelay{Relay: was})
 	}
 }
 
 func (c *historyComparison) compareRetention() {
 	cluster := c.restored.erasure.retentionSec
-	laterCluster := c.later.erasure.retentionSec
+	laterCluster := c.newer.erasure.retentionSec
 	isLonger := func(was, later int64) bool { return was > 0 && (later <= 0 || later > was) }
 	if isLonger(cluster, laterCluster) {
-		c.note(saferSetting("the cluster has the longer retention", toUndo("parleyd retention %s", retentionDays(cluster))),
+		c.recordChange(saferSetting("the cluster has the longer retention", undoRemedy("parleyd retention %s", retentionDays(cluster))),
 			SetRetention{Cluster: true, Seconds: laterCluster})
 	}
 	forRooms(func(c *historyComparison, r, after *room) {
-		last, isKnown := c.later.restores.accessTo(after, 0)
+		last, isKnown := c.newer.restores.accessTo(after, 0)
 		if isKnown && last.retention != r.retention && isLonger(cmp.Or(r.retention, cluster), cmp.Or(last.retention, laterCluster)) {
-			c.note(saferSetting(r.name+" has the longer retention", toUndo("parleyd retention %s %s", r.name, retentionDays(r.retention))).in(r),
+			c.recordChange(saferSetting(r.name+" has the longer retention", undoRemedy("parleyd retention %s %s", r.name, retentionDays(r.retention))).withRoom(r),
 				SetRetention{Room: r.thread.id, Seconds: last.retention})
 		}
 	})(c)
-	if c.restored.erasure.calendar != (dateMapping{}) && c.later.erasure.calendar == (dateMapping{}) {
-		c.note(saferSetting("retention counts from the import", toUndo("parleyd retention --imported by-date")), AgeImports{})
+	if c.restored.erasure.importDateMapping != (dateMapping{}) && c.newer.erasure.importDateMapping == (dateMapping{}) {
+		c.recordChange(saferSetting("retention counts from the import", undoRemedy("parleyd retention --imported by-date")), AgeImports{})
 	}
 }
 
-// retentionDays formats a period that is not KeepForever as parleyd retention accepts it.
+// retentionDays formats a retention period as an argument for `parleyd retention`. The period must not be KeepForever.
 func retentionDays(seconds int64) string {
 	if seconds == 0 {
 		return "cluster"

@@ -10,14 +10,14 @@ type Revocations struct {
 	knowerRecords    rowSet[knowerRecord]
 	pauseReasons     rowSet[pauseReasons]
 	watchedBots      rowSet[watchedBot]
-	unconfirmedUsers rowSet[ssoDoubt]
+	unconfirmedUsers rowSet[unexplainedSSORejection]
 
 	// These fields describe the log entry that is being applied. The two lists are empty between entries.
 	now                    int64 // cluster time
 	stopped                []Stop
 	pendingRoomRevocations []revocation
 
-	pauses            rowSet[pausedProgram]
+	pauses            rowSet[pausedIntegration]
 	credentialDevices rowSet[credentialDevice]
 }
 
@@ -49,7 +49,7 @@ func (a *account) credential(kind CredentialKind, id uint64) credential {
 	return credential{kind: kind, account: a.uid, id: id, holder: a.uid}
 }
 
-func (p *program) credential() credential {
+func (p *integration) credential() credential {
 	c := credential{kind: BotCredential, id: uint64(p.account.uid), holder: p.responsible}
 	if p.room != 0 {
 		c.kind = HookCredential
@@ -65,7 +65,7 @@ func (v *invite) credential() credential {
 }
 
 func (l *resetLink) credential() credential {
-	return credential{kind: ResetCredential, id: uint64(l.account), holder: l.by}
+	return credential{kind: ResetCredential, id: uint64(l.account), holder: l.creator}
 }
 
 func (it *scheduledItem) credential() credential {
@@ -81,8 +81,8 @@ func (rv *Revocations) accountCredentials(a *account) (list []credential) {
 	if rv.s.mail.userAddedAddress(a) != "" {
 		list = append(list, a.credential(AddressCredential, addressID))
 	}
-	for _, it := range rv.s.schedules.agenda(a.uid).items {
-		if it.sends() && (it.Due != 0 || it.isInReview()) {
+	for _, it := range rv.s.schedules.scheduleOf(a.uid).items {
+		if it.sendsMessage() && (it.Due != 0 || it.isInReview()) {
 			list = append(list, it.credential())
 		}
 	}
@@ -111,7 +111,7 @@ func (rv *Revocations) beginEntry(at Stamp, out *Outcome) {
 	rv.now = at.Time
 	if len(rv.unconfirmedUsers) > 0 {
 		x := execution{at: at, out: out}
-		rv.expireDoubts(x)
+		rv.expireSSORejections(x)
 		out.Overdue = rv.takeStops(x)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // An email address can reset the password, and a passkey signs in without it, so a thief who adds either keeps access
 // after the password has changed. At feature level 13, the state records which device last added or used each of them,
 // and a password change keeps only those of the calling device. Level 14 replaces these records with those in
-// revocation_revocation_knowers.go.
+// revocation_knowers.go.
 
 // credentialDevice is the device that confirmed an account's email address, or that last added or used one of its
 // passkeys. The device may have signed out since.

@@ -29,7 +29,7 @@ type knower struct {
 	isApprover bool
 }
 
-func (p *program) asKnower() knower {
+func (p *integration) asKnower() knower {
 	return knower{account: p.account.uid, device: DeviceID(p.hash[:len(DeviceID{})])}
 }
 
@@ -252,8 +252,8 @@ func (rv *Revocations) backfillKnowers() {
 		rv.forgetCredentialDevice(a, known.credential)
 	}
 	for p := range s.bots.each {
-		rv.setReasons(p, rv.reasonsOf(p))
-		rv.watchEarlier(p)
+		rv.setPauseReasons(p, rv.pauseReasonsOf(p))
+		rv.watchExistingBot(p)
 	}
 }
 
@@ -332,12 +332,12 @@ func (rv *Revocations) recordResetLinkUse(a *account, hash InviteHash) {
 // listAccountsToReview adds to a revocation plan the accounts that the revoked user or their bots may control, for an
 // administrator to review. It takes those with the newest passwords and skips suspended ones, so repeating the
 // revocation after a clean-up lists the next ones.
-func (p *planner) listAccountsToReview() {
-	if p.rule.verdicts[AccountCredential] != listed || p.keep&KeepCreated != 0 {
+func (p *revocationPlanner) listAccountsToReview() {
+	if p.rule.actions[AccountCredential] != listed || p.keep&KeepCreated != 0 {
 		return
 	}
 	isDistrusted := func(k knower) bool {
-		return p.distrusts(k) || slices.ContainsFunc(p.bots, func(bot step) bool { return UID(bot.id) == k.account })
+		return p.distrusts(k) || slices.ContainsFunc(p.visitedBots, func(bot revocationStep) bool { return UID(bot.id) == k.account })
 	}
 	var list []*account
 	for _, v := range p.knowerRecordsOf(0, AccountCredential) {
@@ -349,6 +349,6 @@ func (p *planner) listAccountsToReview() {
 	}
 	slices.SortStableFunc(list, func(a, b *account) int { return cmp.Compare(b.version, a.version) })
 	for _, a := range list[:min(len(list), maxAccountsToReview)] {
-		p.steps = append(p.steps, step{credential: a.asCredential(), verdict: listed})
+		p.steps = append(p.steps, revocationStep{credential: a.asCredential(), action: listed})
 	}
 }

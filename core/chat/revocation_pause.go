@@ -9,9 +9,9 @@ import (
 	"parley/core/row"
 )
 
-// A bot or webhook is paused when the access of someone who knows its token ends (see revocation_plan.go). The token
-// then neither reads nor writes, but it stays valid, so that one command restores a team's alerts if the token is known
-// to be safe. pauseReasons records why, and revocation_stops.go tells those who can act.
+// A bot or webhook is paused when someone who knows its token loses access (see revocation_plan.go). The token can then
+// neither read nor write, but it stays valid, so that one command restores a team's alerts if the token is known to be
+// safe. pauseReasons records the reasons, and revocation_stops.go notifies the users who can end the pause.
 
 // Paused means that the bot or webhook is paused, because the access of someone who knew its token has ended.
 // Rejected: replace the token with `parley bot token NAME` or `parley hook take ROOM NAME --new-url`. If it is safe, keep it with
@@ -22,16 +22,18 @@ const Paused Code = "E_PAUSED"
 type PauseReason uint8
 
 const (
-	// PausedByRevocation follows a change of the holder's password or token, or a forced sign-out.
+	// PausedByRevocation means that the token holder's password or token was changed, or one of the holder's devices
+	// was signed out.
 	PausedByRevocation PauseReason = iota + 1
-	// PausedBySuspension lasts while the holder is suspended, or is rejected by the identity provider without a clear
-	// reason. It is the only pause that ends automatically.
+	// PausedBySuspension means that the token holder is suspended, or was rejected by the identity provider without a
+	// clear reason. It is the only pause that ends automatically.
 	PausedBySuspension
-	// PausedByDeparture follows the holder's departure from the team, from the webhook's room or from a role.
+	// PausedByDeparture means that the token holder has left the team or the webhook's room, or has lost a role.
 	PausedByDeparture
 )
 
-// Apply stores the reasons in notices, so they can change only at a new feature level.
+// pauseTexts holds the wording of each PauseReason. Apply stores it in notices, so it can change only at a new feature
+// level.
 var pauseTexts = [...]struct{ name, reason, reasonAtLevel13 string }{
 	PausedByRevocation: {"revoked", "a device or token that knew its secret was signed out or replaced",
 		"someone else may have had access to the account that holds its token"},
@@ -47,7 +49,7 @@ func (p PauseReason) IsValid() bool { return int(p) < len(pauseTexts) }
 // String returns one word for the reason, or "" if there is none. An unknown reason counts as a departure.
 func (p PauseReason) String() string { return pauseTexts[min(p, PausedByDeparture)].name }
 
-// Explanation completes the phrase "is paused, because".
+// Explanation returns the text that follows "is paused, because" in a notice.
 func (p PauseReason) Explanation() string { return pauseTexts[min(p, PausedByDeparture)].reason }
 
 // MarshalText encodes the reason as its String.
@@ -64,8 +66,8 @@ func (p *PauseReason) UnmarshalText(text []byte) error {
 	return fmt.Errorf("unknown reason for a pause: %.40q", text)
 }
 
-// pausedProgram records that a bot or webhook is paused. Invariant: it has a token.
-type pausedProgram struct {
+// pausedIntegration records that a bot or webhook is paused. Invariant: it has a token.
+type pausedIntegration struct {
 	account UID
 	cause   PauseReason
 }
@@ -77,13 +79,13 @@ func (rv *Revocations) pauseOf(uid UID) PauseReason {
 
 func (rv *Revocations) isPaused(a *account) bool { return a.program && rv.pauseOf(a.uid) != 0 }
 
-// hookArguments returns the room and name of a webhook as the parley command accepts them.
-func (rv *Revocations) hookArguments(hook *program) string {
+// hookCLIArguments returns the room and name of a webhook, formatted as arguments for the `parley hook` commands.
+func (rv *Revocations) hookCLIArguments(hook *integration) string {
 	return strings.TrimPrefix(rv.s.rooms.byID(hook.room).name, "#") + " " + hook.account.name
 }
 
 // postHookNotice posts a notice in a webhook's room, unless the room is archived.
-func (rv *Revocations) postHookNotice(x execution, hook *program, text string) {
+func (rv *Revocations) postHookNotice(x execution, hook *integration, text string) {
 	if r := rv.s.rooms.byID(hook.room); !r.archived {
 		rv.s.postToRoom(x.at, r, hook.account, Message{Notice: true, Body: text}, x.out)
 	}
@@ -122,9 +124,9 @@ func (c ResumeProgram) apply(s *State, x execution) {
 	}
 }
 
-func (rv *Revocations) refuseResume(x execution, p *program) Code {
+func (rv *Revocations) refuseResume(x execution, p *integration) Code {
 	switch {
-	case x.device != nil && x.caller().program: // the decision that a token is safe belongs to a person
+	case x.device != nil && x.caller().program: // only a person may decide that a token is safe, so reject bots
 		return NotAllowed
 	case p == nil || !p.hasToken():
 		return NoSuchHook
@@ -132,7 +134,7 @@ func (rv *Revocations) refuseResume(x execution, p *program) Code {
 		return OK
 	case !p.isHook() && !x.caller().admin:
 		return NotAdmin
-	case p.isHook() && rv.s.bots.managedHook(x.caller(), p.account.uid) == nil:
+	case p.isHook() && rv.s.bots.findManagedHook(x.caller(), p.account.uid) == nil:
 		return NoSuchHook
 	case x.caller().isGuest():
 		return NotAllowed
@@ -147,76 +149,80 @@ func (ResumeProgram) audit(out *Outcome) string {
 	return "resumed " + out.Name
 }
 
-func (v *pausedProgram) columns(c *columnVisitor) {
+func (v *pausedIntegration) columns(c *columnVisitor) {
 	c.number("account", &v.account)
 	c.number("cause", &v.cause)
 }
 
-func (v pausedProgram) key() rowKey  { return rowKey{uint64(v.account)} }
-func (v pausedProgram) row() row.Row { return rowOf(pausedProgramTable, &v) }
+func (v pausedIntegration) key() rowKey  { return rowKey{uint64(v.account)} }
+func (v pausedIntegration) row() row.Row { return rowOf(pausedIntegrationTable, &v) }
 
-var pausedProgramTable = &row.Table{
-	Name: "paused_program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(pausedProgram)),
+var pausedIntegrationTable = &row.Table{
+	Name: "paused_program", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(pausedIntegration)),
 }
 
 // Deleting a bot needs no work here, because setToken deletes the row.
-var pausedProgramState = unownedRowSetTable(pausedProgramTable, Level13,
-	func(s *State) *rowSet[pausedProgram] { return &s.revocations.pauses },
-	validatingDecoder(func(s *State, v pausedProgram) bool {
+var pausedProgramState = unownedRowSetTable(pausedIntegrationTable, Level13,
+	func(s *State) *rowSet[pausedIntegration] { return &s.revocations.pauses },
+	validatingDecoder(func(s *State, v pausedIntegration) bool {
 		return s.bots.HasToken(v.account) && v.cause != 0 && v.cause.IsValid()
 	})).onRestore(restoresTokens)
 
-// A bot or webhook can be paused for several reasons at once, and resuming must undo exactly what one of them stopped.
-// From feature level 14 on, each paused bot or webhook therefore lists its reasons, and works again when the list is
-// empty. A pause changes nothing else: a bot's devices stay signed in, and are refused until then.
+// A bot or webhook can be paused for several reasons at once, and ending one of them must not end the others. From
+// feature level 14 on, each paused bot or webhook therefore has a list of reasons, and works again when the list is
+// empty. A pause changes nothing else: a bot's devices stay signed in, but their calls are rejected until it ends.
 
-// pause is one reason why a bot or webhook is paused.
-type pause struct {
+// pauseRecord is one reason why a bot or webhook is paused.
+type pauseRecord struct {
 	event   RevocationEvent
-	account UID // whose access has ended
-	root    UID // the bot or webhook that the event stopped. This one is the same, or was created with its token
+	account UID // the account whose access has ended
+	// rootIntegration is the bot or webhook that the event paused directly. It is either this one, or the bot whose
+	// token was used to create this one.
+	rootIntegration UID
 }
 
-// pauseReasons holds the reasons of a bot or webhook. Invariant: it is paused.
+// pauseReasons is the stored list of reasons why a bot or webhook is paused. Invariant: the bot or webhook is paused.
 type pauseReasons struct {
-	program UID
-	reasons string
+	integrationUID UID
+	encodedReasons string
 }
 
-func (v pauseReasons) list() []pause { return codec.DecodeAll(v.reasons, (*pause).fields) }
+func (v pauseReasons) list() []pauseRecord {
+	return codec.DecodeAll(v.encodedReasons, (*pauseRecord).fields)
+}
 
 func (v pauseReasons) isWellFormed() bool {
 	list := v.list()
-	isInvalid := func(why pause) bool { return why.event >= onBotStop }
-	return list != nil && encodePauses(list) == v.reasons && !slices.ContainsFunc(list, isInvalid)
+	isInvalid := func(why pauseRecord) bool { return why.event >= onBotStop }
+	return list != nil && encodePauses(list) == v.encodedReasons && !slices.ContainsFunc(list, isInvalid)
 }
 
-func encodePauses(list []pause) string { return codec.EncodeAll(list, (*pause).fields) }
+func encodePauses(list []pauseRecord) string { return codec.EncodeAll(list, (*pauseRecord).fields) }
 
-func (p *pause) fields(v *codec.Visitor) {
+func (p *pauseRecord) fields(v *codec.Visitor) {
 	v.Byte(&p.event)
-	v.Number(&p.account, &p.root)
+	v.Number(&p.account, &p.rootIntegration)
 }
 
-func (rv *Revocations) reasonsOf(p *program) []pause {
+func (rv *Revocations) pauseReasonsOf(p *integration) []pauseRecord {
 	if v, found := findRow(rv.pauseReasons, rowKey{uint64(p.account.uid)}); found {
 		return v.list()
 	}
 	if cause := rv.pauseOf(p.account.uid); cause != 0 {
-		return []pause{rv.inferReason(p, cause)}
+		return []pauseRecord{rv.inferPauseReason(p, cause)}
 	}
 	return nil
 }
 
-// inferReason returns the reason for a pause of which only the cause is known, because it dates from level 13, a
-// restore or a salvage.
-func (rv *Revocations) inferReason(p *program, cause PauseReason) pause {
+// inferPauseReason reconstructs the details of a pause for which only the PauseReason is stored, because it comes from
+// feature level 13, a restore or a salvage.
+func (rv *Revocations) inferPauseReason(p *integration, cause PauseReason) pauseRecord {
 	s := rv.s
 	switch cause {
 	case PausedByRevocation:
-		return pause{event: OnNewPassword, root: p.account.uid}
+		return pauseRecord{event: OnNewPassword, rootIntegration: p.account.uid}
 	case PausedByDeparture:
-		return pause{event: OnDeparture, root: p.account.uid}
+		return pauseRecord{event: OnDeparture, rootIntegration: p.account.uid}
 	}
 	root := p
 	for range s.bots.each { // bots can hold each other's tokens, so bound the walk
@@ -225,13 +231,14 @@ func (rv *Revocations) inferReason(p *program, cause PauseReason) pause {
 		}
 	}
 	if holder := s.byUID(root.responsible); holder != nil && !holder.suspended && s.sso.isLinked(holder) {
-		return pause{OnSSODoubt, holder.uid, root.account.uid}
+		return pauseRecord{OnSSODoubt, holder.uid, root.account.uid}
 	}
-	return pause{OnSuspension, root.responsible, root.account.uid}
+	return pauseRecord{OnSuspension, root.responsible, root.account.uid}
 }
 
-// setReasons stores the reasons, and the one that lists show: the first that doesn't end automatically.
-func (rv *Revocations) setReasons(p *program, list []pause) {
+// setPauseReasons stores the reasons why a bot or webhook is paused, and resumes it if there are none. It also stores
+// the reason that clients display, which is the first one that doesn't end automatically.
+func (rv *Revocations) setPauseReasons(p *integration, list []pauseRecord) {
 	s := rv.s
 	uid := p.account.uid
 	if len(list) == 0 {
@@ -239,24 +246,24 @@ func (rv *Revocations) setReasons(p *program, list []pause) {
 		removeRow(s, &rv.pauseReasons, rowKey{uint64(uid)})
 		return
 	}
-	shown := max(0, slices.IndexFunc(list, func(why pause) bool { return revocationTable[why.event].reason != PausedBySuspension }))
-	putRow(s, &rv.pauses, pausedProgram{uid, revocationTable[list[shown].event].reason})
+	shown := max(0, slices.IndexFunc(list, func(why pauseRecord) bool { return revocationTable[why.event].reason != PausedBySuspension }))
+	putRow(s, &rv.pauses, pausedIntegration{uid, revocationTable[list[shown].event].reason})
 	putRow(s, &rv.pauseReasons, pauseReasons{uid, encodePauses(list)})
 }
 
-// pause adds a reason to a bot or webhook.
-func (rv *Revocations) pause(x execution, p *program, why pause) {
+// pause pauses a bot or webhook, or adds another reason if it is already paused.
+func (rv *Revocations) pause(x execution, p *integration, why pauseRecord) {
 	s := rv.s
-	earlier := rv.reasonsOf(p)
+	earlier := rv.pauseReasonsOf(p)
 	if !slices.Contains(earlier, why) {
-		rv.setReasons(p, append(earlier, why))
+		rv.setPauseReasons(p, append(earlier, why))
 	}
-	rv.noteProgram(p, StopPaused, earlier != nil)
+	rv.recordIntegrationChange(p, StopPaused, earlier != nil)
 	if earlier != nil {
 		return
 	}
 	a := p.account
-	if b := s.bots.record(a.uid); b.lastError.Error == PausedRefusal { // that was during an earlier pause
+	if b := s.bots.record(a.uid); b.lastError.Error == PausedRefusal { // the recorded rejection belongs to an earlier pause
 		b.lastError = BotRefusal{}
 		s.bots.putRecord(b)
 	}
@@ -265,67 +272,73 @@ func (rv *Revocations) pause(x execution, p *program, why pause) {
 			x.out.Endings = append(x.out.Endings, Ending{Device: d.id, Reason: BotPaused})
 		}
 	}
-	if a.holder() != nil { // it is running, and a refused feed never reaches the log
+	// Record the rejection now if the bot is connected, because its rejected feed request will never reach the log.
+	if a.holder() != nil {
 		rv.noteRefused(x.at, a, "feed")
 	}
 }
 
-// restorePause pauses a bot or webhook for a restore or a salvage.
-func (rv *Revocations) restorePause(x execution, p *program, cause PauseReason) {
-	if cause != PausedBySuspension || rv.reasonsOf(p) == nil {
-		rv.pause(x, p, rv.inferReason(p, cause))
+// pauseAfterRestore pauses a bot or webhook during a restore from a backup or the recovery of a corrupt store.
+func (rv *Revocations) pauseAfterRestore(x execution, p *integration, cause PauseReason) {
+	if cause != PausedBySuspension || rv.pauseReasonsOf(p) == nil {
+		rv.pause(x, p, rv.inferPauseReason(p, cause))
 	}
 }
 
-// dropReasons removes the matching reasons from a bot or webhook, and the same ones from whatever stopped with it.
-func (rv *Revocations) dropReasons(p *program, matches func(pause) bool) {
-	all := rv.reasonsOf(p)
+// dropPauseReasons removes the matching pause reasons from a bot or webhook, and from the bots and webhooks that were
+// paused along with it.
+func (rv *Revocations) dropPauseReasons(p *integration, matches func(pauseRecord) bool) {
+	all := rv.pauseReasonsOf(p)
 	left := slices.DeleteFunc(slices.Clone(all), matches)
 	if len(left) == len(all) {
 		return
 	}
-	rv.setReasons(p, left)
+	rv.setPauseReasons(p, left)
 	if len(left) == 0 {
-		rv.noteProgram(p, StopResumed, false)
+		rv.recordIntegrationChange(p, StopResumed, false)
 	} else {
-		rv.noteProgram(p, StopPaused, true)
+		rv.recordIntegrationChange(p, StopPaused, true)
 	}
 	for other := range rv.s.bots.each {
 		if !p.isHook() && other.hasToken() && rv.wasCreatedWith(p, other.credential()) {
-			rv.dropReasons(other, func(why pause) bool { return matches(why) && slices.Contains(all, why) })
+			rv.dropPauseReasons(other, func(why pauseRecord) bool { return matches(why) && slices.Contains(all, why) })
 		}
 	}
 }
 
 // resume ends the pause of a bot or webhook because the caller has decided that its token is safe.
-func (rv *Revocations) resume(x execution, p *program) {
+func (rv *Revocations) resume(x execution, p *integration) {
 	if rv.s.level < levelPauseReasons {
 		rv.endPause(p)
 		return
 	}
-	rv.dropReasons(p, func(pause) bool { return true })
+	rv.dropPauseReasons(p, func(pauseRecord) bool { return true })
 	rv.unwatch(p)
-	if x.callerUID() == p.responsible { // an intruder could otherwise resume what another stolen device knew
+	// Record that this device knows the token. Otherwise an intruder could resume it permanently from a second stolen
+	// device.
+	if x.callerUID() == p.responsible {
 		rv.addCallerAsKnower(x, p.credential())
 	}
 }
 
-// lift ends the pauses that these events of an account have caused, because the account has access again.
-func (rv *Revocations) lift(a *account, events ...RevocationEvent) {
+// endPausesCausedBy ends the pauses of bots and webhooks that the given events caused, because the account has regained
+// access.
+func (rv *Revocations) endPausesCausedBy(a *account, events ...RevocationEvent) {
 	if rv.s.level < levelPauseReasons {
 		rv.endSuspensionPauses(a)
 		return
 	}
 	for _, stopped := range slices.Clone(rv.pauses) {
-		rv.dropReasons(rv.s.bots.find(stopped.account), func(why pause) bool {
+		rv.dropPauseReasons(rv.s.bots.find(stopped.account), func(why pauseRecord) bool {
 			return why.account == a.uid && slices.Contains(events, why.event)
 		})
 	}
 }
 
-// entrust lets a departing user keep a bot or webhook working. Deleting that user later doesn't stop the webhook.
-func (rv *Revocations) entrust(p *program, leaver *account) {
-	rv.dropReasons(p, func(why pause) bool {
+// keepRunningAfterOffboarding keeps a bot or webhook working although a user who knows its token is being offboarded.
+// Deleting that user later doesn't pause the webhook.
+func (rv *Revocations) keepRunningAfterOffboarding(p *integration, leaver *account) {
+	rv.dropPauseReasons(p, func(why pauseRecord) bool {
 		return why.account == leaver.uid && revocationTable[why.event].reason == PausedBySuspension
 	})
 	rv.unwatch(p)
@@ -334,9 +347,10 @@ func (rv *Revocations) entrust(p *program, leaver *account) {
 	}
 }
 
-// tokenEnded is called when the token of a bot or webhook has been replaced or revoked.
-func (rv *Revocations) tokenEnded(p *program, old knower) {
-	rv.setReasons(p, nil)
+// onTokenEnded clears the pause and updates the records of who knows the token, after the token of a bot or webhook was
+// replaced or revoked.
+func (rv *Revocations) onTokenEnded(p *integration, old knower) {
+	rv.setPauseReasons(p, nil)
 	rv.unwatch(p)
 	if c := p.credential(); c.kind == BotCredential {
 		rv.passKnowledgeToApprovers(old, c)
@@ -346,11 +360,11 @@ func (rv *Revocations) tokenEnded(p *program, old knower) {
 }
 
 func (v *pauseReasons) columns(c *columnVisitor) {
-	c.number("account", &v.program)
-	c.blob("reasons", &v.reasons)
+	c.number("account", &v.integrationUID)
+	c.blob("reasons", &v.encodedReasons)
 }
 
-func (v pauseReasons) key() rowKey  { return rowKey{uint64(v.program)} }
+func (v pauseReasons) key() rowKey  { return rowKey{uint64(v.integrationUID)} }
 func (v pauseReasons) row() row.Row { return rowOf(pauseReasonsTable, &v) }
 
 var pauseReasonsTable = &row.Table{
@@ -361,12 +375,12 @@ var pauseReasonsTable = &row.Table{
 var pauseReasonsState = unownedRowSetTable(pauseReasonsTable, Level14,
 	func(s *State) *rowSet[pauseReasons] { return &s.revocations.pauseReasons },
 	validatingDecoder(func(s *State, v pauseReasons) bool {
-		return s.revocations.pauseOf(v.program) != 0 && v.isWellFormed()
+		return s.revocations.pauseOf(v.integrationUID) != 0 && v.isWellFormed()
 	})).onRestore(restoresTokens)
 
-// takeOver makes the caller the holder of a webhook and ends its pause. Unless hash is new, everyone who knew the URL
-// still knows it.
-func (rv *Revocations) takeOver(x execution, p *program, hash InviteHash) {
+// takeOver makes the caller responsible for a webhook and ends its pause. Unless hash is a new token, the record of who
+// knows the URL is kept.
+func (rv *Revocations) takeOver(x execution, p *integration, hash InviteHash) {
 	knowers := rv.knowersOf(p.credential())
 	if knowers == nil {
 		knowers = rv.pastAndCurrentDevices(rv.s.byUID(p.responsible))
@@ -380,17 +394,17 @@ func (rv *Revocations) takeOver(x execution, p *program, hash InviteHash) {
 	rv.setKnowers(p.credential(), append(knowers, rv.callerAsKnower(x, x.callerUID())...)...)
 }
 
-// Only administrators receive bot tokens, and they may read whatever a bot reads. Someone who loses that role still
-// knows the tokens, but must never read more through a bot than they could themselves. A bot that reads nothing more
-// keeps working, and is watched: the entry that gives it more to read pauses it. Resuming it ends the watch.
+// Only administrators receive bot tokens, and they may read whatever a bot reads. A former administrator still knows
+// the tokens, but must never be able to read more through a bot than directly. A bot that has no additional access
+// keeps working, but is watched: any log entry that gives it more access pauses it. Resuming the bot stops the watch.
 
 // watchedBot is a bot whose token is known to an account that is not an administrator.
-type watchedBot struct{ bot, knower UID }
+type watchedBot struct{ bot, tokenHolder UID }
 
-// readsMore reports whether a bot can read or do something that an account can't.
-func readsMore(bot, a *account) bool {
+// botHasMoreAccess reports whether a bot can read or do something that an account can't.
+func botHasMoreAccess(bot, a *account) bool {
 	isHidden := func(m *membership) bool {
-		return !m.room.readableBy(a) || (m.room.private && m.first() < m.room.member(a).first())
+		return !m.room.readableBy(a) || (m.room.private && m.firstReadableSeq() < m.room.member(a).firstReadableSeq())
 	}
 	isWithOthers := func(c *conversation) bool { return c.partner(bot) != a && c.partner(bot) != bot }
 	hasHigherRole := bot.admin || (a.isGuest() && !bot.isGuest())
@@ -401,52 +415,54 @@ func (rv *Revocations) checkWatchedBots(x execution) {
 	s := rv.s
 	for _, w := range slices.Clone(rv.watchedBots) {
 		bot := s.bots.find(w.bot)
-		a := s.byUID(w.knower)
-		if a.isLiving() && !a.admin && !readsMore(bot.account, a) {
+		a := s.byUID(w.tokenHolder)
+		if a.isLiving() && !a.admin && !botHasMoreAccess(bot.account, a) {
 			continue
 		}
 		removeRow(s, &rv.watchedBots, w.key())
 		if a.isLiving() && !a.admin {
-			p := planner{Revocations: rv, revocation: &revocation{event: OnDemotion, account: a},
+			p := revocationPlanner{Revocations: rv, revocation: &revocation{event: OnDemotion, account: a},
 				rule: &revocationTable[OnDemotion], shared: rv.transferableCredentials()}
-			p.decide(bot.credential(), 0)
-			rv.carryOut(x, *p.revocation)
+			p.addStepsFor(bot.credential(), 0)
+			rv.executeRevocation(x, *p.revocation)
 		}
 	}
 }
 
-func (rv *Revocations) unwatch(p *program) { removeRowsOf(rv.s, &rv.watchedBots, p.account) }
+func (rv *Revocations) unwatch(p *integration) { removeRowsOf(rv.s, &rv.watchedBots, p.account) }
 
 func (rv *Revocations) watch(w watchedBot) { putRow(rv.s, &rv.watchedBots, w) }
 
-// watchEarlier runs when feature level 14 is enabled. That must stop nothing, so the administrators are only told about
-// a working bot that already reads more than its holder. A paused one must not start again when its holder is resumed.
-func (rv *Revocations) watchEarlier(p *program) {
+// watchExistingBot starts watching an existing bot whose token holder is not an administrator. It runs when feature
+// level 14 is enabled, which must not pause anything, so the administrators are only warned about a working bot that
+// already has more access than its holder. If such a bot is already paused, it stays paused when its holder is resumed.
+func (rv *Revocations) watchExistingBot(p *integration) {
 	holder := rv.s.byUID(p.responsible)
 	isBot := p.hasToken() && !p.isHook()
 	switch {
 	case !isBot || !holder.isLiving() || holder.admin || holder.program:
-	case !readsMore(p.account, holder):
+	case !botHasMoreAccess(p.account, holder):
 		putRow(rv.s, &rv.watchedBots, watchedBot{p.account.uid, holder.uid})
 	case rv.isPaused(p.account):
-		rv.pause(execution{}, p, pause{OnDemotion, holder.uid, p.account.uid})
+		rv.pause(execution{}, p, pauseRecord{OnDemotion, holder.uid, p.account.uid})
 	default:
-		rv.noteProgram(p, StopContinues, false)
+		rv.recordIntegrationChange(p, StopContinues, false)
 	}
 }
 
 func (v *watchedBot) columns(c *columnVisitor) {
 	c.number("bot", &v.bot)
-	c.number("knower", &v.knower)
+	c.number("knower", &v.tokenHolder)
 }
 
-func (v watchedBot) key() rowKey  { return rowKey{uint64(v.bot), uint64(v.knower)} }
+func (v watchedBot) key() rowKey  { return rowKey{uint64(v.bot), uint64(v.tokenHolder)} }
 func (v watchedBot) row() row.Row { return rowOf(watchedBotTable, &v) }
 
 var watchedBotTable = &row.Table{Name: "watched_bot", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(watchedBot))}
 
-// The entry that deletes a knower deletes its rows, in checkWatchedBots.
+// Deleting a token holder's account needs no work here, because checkWatchedBots deletes its rows in the same log
+// entry.
 var watchedBotState = rowSetTableSince(watchedBotTable, Level14,
 	func(s *State) *rowSet[watchedBot] { return &s.revocations.watchedBots },
-	validatingDecoder(func(s *State, v watchedBot) bool { return s.bots.HasToken(v.bot) && s.byUID(v.knower) != nil }),
+	validatingDecoder(func(s *State, v watchedBot) bool { return s.bots.HasToken(v.bot) && s.byUID(v.tokenHolder) != nil }),
 ).onRestore(restoresWatches)

@@ -8,26 +8,27 @@ import (
 	"parley/core/chat/internal/chars"
 )
 
-// Whatever stops or resumes because someone's access has changed is noted in one list, at every feature level. The
-// response to the command carries the list, and every client renders it. The list is not replicated state.
+// Every credential that is paused, revoked or resumed because someone's access has changed is recorded in one list, at
+// every feature level. The response to the command contains the list, and every client displays it. The list is not
+// replicated state.
 
 // StopState says what has happened to a credential.
 type StopState uint8
 
 // The states. Clients refer to them by number, so only append.
 const (
-	StopPaused StopState = iota + 1 // a scheduled item is held for review
+	StopPaused StopState = iota + 1 // for a scheduled message, this means that it is held for review
 	StopRevoked
 	StopResumed
-	StopNarrowed  // an invite no longer leads to Stop.Room
-	StopContinues // the distrusted party knows it, but it keeps working
+	StopNarrowed  // the invite no longer adds users to Stop.Room
+	StopContinues // the credential keeps working, although a distrusted party knows it
 )
 
-// Stop describes what a change of access has done to one credential.
+// Stop describes how one credential was paused, revoked or resumed after a change of access.
 type Stop struct {
 	Kind  CredentialKind
 	State StopState
-	Again bool // it was already in this state
+	Again bool // the credential was already in this state
 
 	// ID is the UID of a bot or webhook, or the ID of a passkey or scheduled item.
 	ID uint64
@@ -42,25 +43,26 @@ type Stop struct {
 	Room   string
 	RoomID ConversationID
 
-	Reason PauseReason // of a paused bot or webhook
-	Count  uint64      // of scheduled items. A StopList has one Stop for all of an account's
-	Invite OpenInvite  // as it was before, so that an equivalent one can replace it
+	Reason PauseReason // why a bot or webhook is paused
+	Count  uint64      // number of scheduled items; a StopList combines those of one account
+	Invite OpenInvite  // the invite before the change, so that an equivalent one can be created
 	// NeedsMember is set if only a member of a private room can replace the credential, and the webhook's holder or the
 	// reader of an invite's Stop is not one.
 	NeedsMember bool
 }
 
-// StopList is what a command has stopped or resumed, as its caller may see it.
+// StopList lists the credentials that a command has paused, revoked or resumed, as far as its caller may see them.
 type StopList struct {
 	Stops []Stop
-	More  uint64 // the number of further stops
+	More  uint64 // number of items that were omitted from Stops
 }
 
 // MaxListedStops is the maximum length of a StopList.
 const MaxListedStops = 500
 
-// note adds to the current entry's list. A credential appears once, with its latest state.
-func (rv *Revocations) note(stop Stop) {
+// recordStop adds a credential to the list of those that the current log entry has paused, revoked or resumed. Each
+// credential appears once, with its latest state.
+func (rv *Revocations) recordStop(stop Stop) {
 	list := rv.stopped
 	for i := len(list) - 1; i >= 0 && (stop.Kind != ScheduledCredential || stop.Again); i-- {
 		old := list[i]
@@ -75,30 +77,31 @@ func (rv *Revocations) note(stop Stop) {
 	rv.stopped = append(list, stop)
 }
 
-// noteRevokedReset records that a reset link is being revoked, unless it has already expired.
-func (rv *Revocations) noteRevokedReset(l *resetLink) {
+// recordRevokedResetLink records that a reset link is being revoked, unless it has already expired.
+func (rv *Revocations) recordRevokedResetLink(l *resetLink) {
 	if rv.now < l.expires {
-		rv.note(rv.describe(step{credential: l.credential(), verdict: revoked}, nil))
+		rv.recordStop(rv.describeStep(revocationStep{credential: l.credential(), action: revoked}, nil))
 	}
 }
 
-func (rv *Revocations) noteProgram(p *program, state StopState, again bool) {
-	stop := rv.describeProgram(p, state)
+func (rv *Revocations) recordIntegrationChange(p *integration, state StopState, again bool) {
+	stop := rv.describeIntegration(p, state)
 	stop.Again = again
-	rv.note(stop)
+	rv.recordStop(stop)
 }
 
-// takeStops announces the stops that have been noted, and returns them.
+// takeStops returns and clears the list of credentials that the current log entry has paused, revoked or resumed, and
+// notifies the affected users.
 func (rv *Revocations) takeStops(x execution) []Stop {
 	list := rv.stopped
 	rv.stopped = nil
 	if rv.s.level >= levelPauseNotices {
-		rv.announce(x, list)
+		rv.announceChanges(x, list)
 	}
 	return list
 }
 
-func (rv *Revocations) describeProgram(p *program, state StopState) Stop {
+func (rv *Revocations) describeIntegration(p *integration, state StopState) Stop {
 	stop := Stop{Kind: p.credential().kind, State: state, ID: uint64(p.account.uid), Name: p.account.name}
 	if r := rv.s.rooms.byID(p.room); r != nil {
 		stop.Room = r.name
@@ -119,21 +122,21 @@ func (rv *Revocations) describeInvite(v *invite, lost *room) Stop {
 	stop.State = StopNarrowed
 	stop.Room = lost.name
 	stop.RoomID = lost.thread.id
-	if !mayInviteTo(rv.s.byUID(v.by), lost) { // the inviter is the one who has lost it
+	if !mayInviteTo(rv.s.byUID(v.by), lost) { // the invite's creator has lost the room, so it is missing from Rooms
 		stop.Invite.Rooms = strings.TrimPrefix(stop.Invite.Rooms+","+lost.name, ",")
 	}
 	return stop
 }
 
-func describeItem(a *account, it *scheduledItem, state StopState) Stop {
+func describeScheduledItem(a *account, it *scheduledItem, state StopState) Stop {
 	return Stop{Kind: ScheduledCredential, State: state, Again: it.Due == 0, ID: uint64(it.ID), Account: a.uid, Name: a.name,
 		Count: 1}
 }
 
-// describe returns the Stop of a step that has not been taken yet.
-func (rv *Revocations) describe(st step, r *revocation) Stop {
+// describeStep returns a description of what a planned revocation step will do to its credential.
+func (rv *Revocations) describeStep(st revocationStep, r *revocation) Stop {
 	s := rv.s
-	state := [...]StopState{listed: StopContinues, paused: StopPaused, revoked: StopRevoked, narrowed: StopNarrowed}[st.verdict]
+	state := [...]StopState{listed: StopContinues, paused: StopPaused, revoked: StopRevoked, narrowed: StopNarrowed}[st.action]
 	stop := Stop{Kind: st.kind, State: state, Account: st.account}
 	switch st.kind {
 	case DeviceCredential:
@@ -149,7 +152,7 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		if cause != 0 && state == StopContinues {
 			state = StopPaused
 		}
-		stop = rv.describeProgram(s.bots.find(UID(st.id)), state)
+		stop = rv.describeIntegration(s.bots.find(UID(st.id)), state)
 		stop.Again = cause != 0 && state == StopPaused
 	case InviteCredential:
 		stop = rv.describeInvite(rv.s.invites.byHash(st.credential.hash), nil)
@@ -161,12 +164,12 @@ func (rv *Revocations) describe(st step, r *revocation) Stop {
 		if it.isInReview() {
 			state = StopPaused
 		}
-		stop = describeItem(r.account, it, state)
+		stop = describeScheduledItem(r.account, it, state)
 	}
 	return stop
 }
 
-// ReportsStops reports whether the response to a command has a StopList.
+// ReportsStops reports whether the response to a command lists the credentials that it paused, revoked or resumed.
 func ReportsStops(cmd Command) bool {
 	switch c := cmd.(type) {
 	case EndDevices, Passwd, ResetPassword, SetPassword, UseReset, Unlink, SetBotToken, SetRole, Suspend, Resume,
@@ -178,11 +181,13 @@ func ReportsStops(cmd Command) bool {
 	return false
 }
 
-// ReportStops returns the list of the entry that was just applied, for its caller, who is 0 for an operator.
+// ReportStops returns the credentials that the last applied entry paused, revoked or resumed, as far as the caller may
+// see them. caller is 0 for an operator.
 func (rv *Revocations) ReportStops(caller UID, cmd Command, out *Outcome) *StopList {
 	viewer := rv.s.byUID(caller)
 	stops := slices.Clone(out.Stopped)
-	// Any other command of someone who isn't an administrator stops only what that person knows.
+	// Only RemoveMember lets a non-administrator affect credentials that someone else knows, so only its list needs
+	// filtering.
 	if c, _ := cmd.(ChangeRoom); c.Op == RemoveMember && !viewer.admin {
 		stops = slices.DeleteFunc(stops, func(stop Stop) bool {
 			return stop.Kind != BotCredential &&
@@ -192,7 +197,8 @@ func (rv *Revocations) ReportStops(caller UID, cmd Command, out *Outcome) *StopL
 	return rv.summarise(viewer, stops)
 }
 
-// summarise counts the scheduled items of each account, completes the stops, and limits their number.
+// summarise builds a StopList for a viewer. It combines the scheduled items of each account, sets NeedsMember and
+// limits the length of the list.
 func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
 	s := rv.s
 	list := &StopList{}
@@ -200,7 +206,7 @@ func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
 		switch stop.Kind {
 		case ScheduledCredential:
 			stop.ID = 0
-			if i := slices.IndexFunc(list.Stops, stop.isCountedWith); i >= 0 {
+			if i := slices.IndexFunc(list.Stops, stop.equalsExceptCount); i >= 0 {
 				list.Stops[i].Count++
 				continue
 			}
@@ -211,7 +217,7 @@ func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
 			_, refusal := s.invites.resolveRooms(viewer, stop.Invite.Rooms)
 			stop.NeedsMember = refusal.Code != OK
 		case AccountCredential:
-			if viewer != nil && !viewer.admin { // nobody else can suspend it
+			if viewer != nil && !viewer.admin { // only administrators and operators can suspend the account
 				continue
 			}
 		}
@@ -224,13 +230,14 @@ func (rv *Revocations) summarise(viewer *account, stops []Stop) *StopList {
 	return list
 }
 
-func (stop Stop) isCountedWith(other Stop) bool {
+func (stop Stop) equalsExceptCount(other Stop) bool {
 	other.Count = stop.Count
 	return other == stop
 }
 
-// PreviewStops sets b.AtRisk to what an event would stop at cluster time now, unless the caller kept it. asker is the
-// requesting device, or nil for an operator. For OnSignOut, lost is the device to sign out, or zero for all others.
+// PreviewStops sets b.AtRisk to the credentials that an event would pause or revoke at cluster time now, unless the
+// caller exempts them. asker is the requesting device, or nil for an operator. For OnSignOut, lost is the device to
+// sign out, or zero for all other devices.
 func (rv *Revocations) PreviewStops(b *Belongings, asker *DeviceID, event RevocationEvent, lost DeviceID, now int64) {
 	s := rv.s
 	var caller *device
@@ -252,11 +259,11 @@ func (rv *Revocations) PreviewStops(b *Belongings, asker *DeviceID, event Revoca
 	cs.plan(&r)
 	var stops []Stop
 	for _, st := range r.steps {
-		changes := st.verdict == paused || st.verdict == revoked
-		if !changes || (s.level < LevelRevocationTable && !r.isTakenAtLevel13(s, st)) || cs.hasExpired(st.credential, now) {
+		changes := st.action == paused || st.action == revoked
+		if !changes || (s.level < LevelRevocationTable && !r.appliesAtLevel13(s, st)) || cs.hasExpired(st.credential, now) {
 			continue
 		}
-		stop := cs.describe(st, &r)
+		stop := cs.describeStep(st, &r)
 		if stop.Kind == InviteCredential {
 			stop.Invite = s.invites.describe(cs.s.invites.byHash(st.credential.hash), now)
 		}
@@ -279,14 +286,14 @@ func (rv *Revocations) hasExpired(c credential, now int64) bool {
 	return false
 }
 
-// Nothing that a team relies on stops silently. From feature level 14 on, each stop is announced to the people who can
-// undo it. Notices are read in every client, so they name no commands. They don't name the person whose access has
-// ended either, because that account may be erased later.
+// From feature level 14 on, whenever a bot, webhook, invite or passkey is paused or revoked, the people who can restore
+// it are notified. Notices are read in every client, so they contain no command lines. They don't name the person who
+// lost access either, because that account may be erased later.
 
 // PausedRefusal is the BotRefusal.Error of a call that was rejected because its bot or webhook is paused.
 const PausedRefusal = "paused"
 
-func (rv *Revocations) announce(x execution, stops []Stop) {
+func (rv *Revocations) announceChanges(x execution, stops []Stop) {
 	s := rv.s
 	admins := s.successorOrAdmins(nil)
 	var passkeys []string
@@ -298,9 +305,9 @@ func (rv *Revocations) announce(x execution, stops []Stop) {
 		case stop.Kind == BotCredential:
 			to = admins
 		case stop.Kind == HookCredential && stop.State != StopContinues:
-			to = rv.stewardsOf(s.bots.find(UID(stop.ID)))
+			to = rv.hookNoticeRecipients(s.bots.find(UID(stop.ID)))
 		case stop.Kind == InviteCredential:
-			to = rv.replacersOf(x, stop, admins)
+			to = rv.inviteNoticeRecipients(x, stop, admins)
 		case stop.Kind == PasskeyCredential:
 			passkeys = append(passkeys, chars.Quote(stop.Name))
 			passkeyOwner = s.byUID(stop.Account)
@@ -317,9 +324,9 @@ func (rv *Revocations) announce(x execution, stops []Stop) {
 	}
 }
 
-// stewardsOf returns who is told about a webhook: its room's owners and its holder, or else the administrators. Nobody
-// is told if the room is archived.
-func (rv *Revocations) stewardsOf(hook *program) []*account {
+// hookNoticeRecipients returns the users to notify about a webhook: its room's owners and its token holder, or else the
+// administrators. It returns nil if the room is archived.
+func (rv *Revocations) hookNoticeRecipients(hook *integration) []*account {
 	s := rv.s
 	r := s.rooms.byID(hook.room)
 	if r.archived {
@@ -329,15 +336,15 @@ func (rv *Revocations) stewardsOf(hook *program) []*account {
 	if list == nil {
 		list = s.successorOrAdmins(nil)
 	}
-	if holder := s.byUID(hook.responsible); holder.isLiving() && holder.mayTakeOver() && r.readableBy(holder) {
+	if holder := s.byUID(hook.responsible); holder.isLiving() && holder.canBeSuccessor() && r.readableBy(holder) {
 		list = append(slices.DeleteFunc(list, func(a *account) bool { return a == holder }), holder)
 	}
 	return list
 }
 
-// replacersOf returns who is told about an invite: its creator, or else the administrators. A caller who is one of them
-// sees it in the response instead.
-func (rv *Revocations) replacersOf(x execution, stop Stop, admins []*account) []*account {
+// inviteNoticeRecipients returns the users to notify about a revoked invite: its creator, or else the administrators.
+// It returns nil if the caller is one of them, because the caller sees it in the response.
+func (rv *Revocations) inviteNoticeRecipients(x execution, stop Stop, admins []*account) []*account {
 	to := admins
 	if inviter := rv.s.byUID(stop.Account); inviter.isLiving() && rv.s.admin.isActive(inviter) {
 		to = []*account{inviter}
@@ -395,7 +402,7 @@ func passkeyNotice(a *account, names []string) string {
 	return text
 }
 
-// noteRefused records that a device of a paused bot was refused. It does nothing below feature level 14.
+// noteRefused records that a call from a paused bot was rejected. It does nothing below feature level 14.
 func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
 	if b := rv.s.bots.record(bot.uid); rv.s.level >= levelPauseNotices && b.lastError.Error != PausedRefusal {
 		b.lastError = BotRefusal{Error: PausedRefusal, Method: method, Date: at.Date}
@@ -403,13 +410,14 @@ func (rv *Revocations) noteRefused(at Stamp, bot *account, method string) {
 	}
 }
 
-// announceRefusal tells a paused webhook's stewards about the first post that it has lost.
-func (rv *Revocations) announceRefusal(before botRecord, refusal BotRefusal) {
+// announceRejectedPost notifies the users who are responsible for a paused webhook when one of its posts is rejected
+// for the first time.
+func (rv *Revocations) announceRejectedPost(before botRecord, refusal BotRefusal) {
 	p := rv.s.bots.find(before.account)
 	isFirst := refusal.Error == PausedRefusal && before.lastError.Error != PausedRefusal
 	if isFirst && p.isHook() && rv.isPaused(p.account) && rv.s.level >= levelPauseNotices {
-		rv.s.schedules.queueNotice(rv.stewardsOf(p),
-			rv.describeProgram(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
+		rv.s.schedules.queueNotice(rv.hookNoticeRecipients(p),
+			rv.describeIntegration(p, StopPaused).subject()+" is paused, and its posts are being rejected. "+hookRemedy)
 	}
 }
 
@@ -419,16 +427,17 @@ func (rv *Revocations) IsPausedToken(hash InviteHash) bool {
 	return p != nil && rv.isPaused(p.account)
 }
 
-// RefusedPrograms lists the paused bots and webhooks that something has tried to use during the pause.
-func (rv *Revocations) RefusedPrograms() (list []Stop) {
+// PausedIntegrationsInUse lists the paused bots and webhooks whose tokens have been used, and rejected, during the
+// pause.
+func (rv *Revocations) PausedIntegrationsInUse() (list []Stop) {
 	s := rv.s
 	for _, stopped := range rv.pauses {
 		p := s.bots.find(stopped.account)
 		last := s.bots.record(stopped.account).lastError
-		// Below level 14, a new pause doesn't clear the refusals of an earlier one.
+		// Below feature level 14, a new pause doesn't clear the rejection that was recorded during an earlier one.
 		isCurrent := last.Error == PausedRefusal && (s.level >= levelPauseNotices || last.Date >= p.lastDate)
 		if isCurrent && !(p.isHook() && s.rooms.byID(p.room).archived) {
-			list = append(list, rv.describeProgram(p, StopPaused))
+			list = append(list, rv.describeIntegration(p, StopPaused))
 		}
 	}
 	return list

@@ -28,7 +28,7 @@ func TestPreviewMatchesTheResponse(t *testing.T) {
 			w.operated(Set{"login-policy", "multi"}, OK)
 			w.login(dev("phone"), "lea")
 			w.login(dev("tablet"), "lea")
-			b, _ := w.s.admin.Belongings(w.lea, "lea", w.at.Time)
+			b, _ := w.s.admin.PreviewOffboarding(w.lea, "lea", w.at.Time)
 			w.s.revocations.PreviewStops(b, new(dev("phone")), OnSignOut, dev(lost), w.at.Time)
 			cmd := EndDevices{Device: dev(lost)}
 			w.must(dev("phone"), cmd)
@@ -63,12 +63,12 @@ func TestResumedBotKeepsItsDevice(t *testing.T) {
 	_, code := w.s.Attach(dev("digest"))
 	equal(t, "its feed", code, Paused)
 	equal(t, "its message", w.do(dev("digest"), Send{To: "bob", Body: "hello"}).Code, Paused)
-	equal(t, "refused", describeStops(w.s.revocations.RefusedPrograms()), "bot paused")
+	equal(t, "refused", describeStops(w.s.revocations.PausedIntegrationsInUse()), "bot paused")
 	w.operated(Resume{"lea"}, OK)
 	equal(t, "the response", describeStops(w.out.Stopped), "bot resumed, webhook resumed")
 	w.wantNotices("cy: ", "The bot digest works again.")
 	w.send("digest", "bob", "hello")
-	equal(t, "refused afterwards", describeStops(w.s.revocations.RefusedPrograms()), "")
+	equal(t, "refused afterwards", describeStops(w.s.revocations.PausedIntegrationsInUse()), "")
 }
 
 // The first post that a paused webhook loses is announced, once.
@@ -80,7 +80,7 @@ func TestRefusedWebhookIsAnnounced(t *testing.T) {
 		w.operated(NoteRefusal{hookHash, BotRefusal{Error: PausedRefusal, Method: "webhook", Date: w.at.Date}}, OK)
 		equal(t, "announced", strings.Contains(w.deliverNotices(), "its posts are being rejected"), isFirst)
 	}
-	equal(t, "refused", strings.Contains(describeStops(w.s.revocations.RefusedPrograms()), "webhook paused"), true)
+	equal(t, "refused", strings.Contains(describeStops(w.s.revocations.PausedIntegrationsInUse()), "webhook paused"), true)
 }
 
 // Taking over a webhook without a new URL doesn't make its creator forget the URL.

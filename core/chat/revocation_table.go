@@ -1,9 +1,11 @@
 package chat
 
-// This table decides what stops when access ends, from feature level 14 on. A row applies only to the credentials that
-// the distrusted party knows (revocation_knowers.go), and revocation_plan.go carries it out. The manual's table is generated from it.
+// This table decides which credentials are paused or revoked when someone loses access, from feature level 14 on. A row
+// applies only to the credentials that the distrusted account or device knows (revocation_knowers.go), and
+// revocation_plan.go executes it. The manual's table is generated from it.
 
-// CredentialKind is a kind of thing that lets someone in or acts for them.
+// CredentialKind classifies the things that give a user access or act on a user's behalf, such as devices, tokens and
+// invites.
 type CredentialKind uint8
 
 // The kinds of credential. Rows and clients refer to them by number, so only append. Each needs a cell in every row of
@@ -22,25 +24,25 @@ const (
 	credentialKinds
 )
 
-// kindSet is a set of kinds of credential.
-type kindSet uint16
+// credentialKindSet is a set of kinds of credential.
+type credentialKindSet uint16
 
-func kindsOf(kinds ...CredentialKind) (set kindSet) {
+func kindsOf(kinds ...CredentialKind) (set credentialKindSet) {
 	for _, k := range kinds {
 		set |= 1 << k
 	}
 	return set
 }
 
-func (set kindSet) has(k CredentialKind) bool { return set&(1<<k) != 0 }
+func (set credentialKindSet) has(k CredentialKind) bool { return set&(1<<k) != 0 }
 
 const (
-	allKinds     kindSet = 1<<credentialKinds - 1
-	programKinds kindSet = 1<<BotCredential | 1<<HookCredential
-	linkKinds    kindSet = 1<<InviteCredential | 1<<ResetCredential
+	allKinds         credentialKindSet = 1<<credentialKinds - 1
+	integrationKinds credentialKindSet = 1<<BotCredential | 1<<HookCredential
+	linkKinds        credentialKindSet = 1<<InviteCredential | 1<<ResetCredential
 )
 
-// RevocationEvent is a way in which access ends.
+// RevocationEvent is an event that takes access away, such as a sign-out or a suspension.
 type RevocationEvent uint8
 
 // The events. Rows and clients refer to them by number, so only append.
@@ -54,52 +56,52 @@ const (
 	OnGuestRole                          // a member becomes a guest
 	OnSuspension
 	OnSSODoubt   // the identity provider rejects a user without a clear reason
-	OnSSOOverdue // unconfirmed-max has passed since then
-	onBotStop    // any of the above has stopped the bot token with which the credential was created
+	OnSSOOverdue // the user has not signed in within unconfirmed-max of OnSSODoubt
+	onBotStop    // another event has paused or revoked the bot token that created the credential
 
 	revocationEvents
 )
 
-// verdict is what an event does to a credential that the distrusted party knows.
-type verdict uint8
+// revocationAction is what happens to a credential when someone who knows it loses access.
+type revocationAction uint8
 
 const (
-	continues verdict = iota + 1
-	listed            // continues, and the person is shown it
-	blocked           // stays as it is, but doesn't work while its account can't sign in
+	continues revocationAction = iota + 1
+	listed                     // keeps working, but is listed in the response
+	blocked                    // stays as it is, but doesn't work while its account can't sign in
 	paused
 	revoked
-	narrowed // an invite loses the room
-	optedOut // in no row: the caller has chosen to keep it
+	narrowed // one room is removed from an invite
+	optedOut // the caller has chosen to keep it; not used in revocationTable
 )
 
 // revocationRule is a row of revocationTable.
 type revocationRule struct {
-	verdicts [credentialKinds]verdict
-	reason   PauseReason
-	keepable kindSet // what the caller may choose to keep
+	actions     [credentialKinds]revocationAction
+	reason      PauseReason
+	optOutKinds credentialKindSet // the kinds of credential that the caller may choose to keep
 	// isAccountWide is set if the account itself is distrusted, instead of some of its devices. The row then also
 	// covers whatever the account holds, and the invites that it could have seen.
 	isAccountWide bool
 }
 
-type verdicts = [credentialKinds]verdict
+type revocationActions = [credentialKinds]revocationAction
 
 var revocationTable = [revocationEvents]revocationRule{
 	//                       device   passkey  address  bot     webhook invite   reset    scheduled account
-	OnSignOut:     {verdicts{revoked, revoked, revoked, paused, paused, revoked, revoked, paused, listed}, PausedByRevocation, allKinds, false},
-	OnNewPassword: {verdicts{revoked, revoked, revoked, paused, paused, revoked, revoked, paused, listed}, PausedByRevocation, allKinds &^ linkKinds, false},
-	OnReset:       {verdicts{revoked, revoked, revoked, paused, listed, revoked, revoked, listed, listed}, PausedByRevocation, 1 << AddressCredential, false},
+	OnSignOut:     {revocationActions{revoked, revoked, revoked, paused, paused, revoked, revoked, paused, listed}, PausedByRevocation, allKinds, false},
+	OnNewPassword: {revocationActions{revoked, revoked, revoked, paused, paused, revoked, revoked, paused, listed}, PausedByRevocation, allKinds &^ linkKinds, false},
+	OnReset:       {revocationActions{revoked, revoked, revoked, paused, listed, revoked, revoked, listed, listed}, PausedByRevocation, 1 << AddressCredential, false},
 
-	OnRoomLoss: {verdicts{continues, continues, continues, paused, paused, narrowed, continues, continues, continues}, PausedByDeparture, 0, true},
-	OnDemotion: {verdicts{continues, continues, continues, paused, paused, revoked, revoked, continues, continues}, PausedByDeparture, 0, true},
+	OnRoomLoss: {revocationActions{continues, continues, continues, paused, paused, narrowed, continues, continues, continues}, PausedByDeparture, 0, true},
+	OnDemotion: {revocationActions{continues, continues, continues, paused, paused, revoked, revoked, continues, continues}, PausedByDeparture, 0, true},
 
-	OnGuestRole:  {verdicts{continues, continues, continues, paused, paused, revoked, revoked, continues, continues}, PausedByDeparture, 0, true},
-	OnSuspension: {verdicts{revoked, blocked, blocked, paused, paused, revoked, revoked, blocked, listed}, PausedBySuspension, programKinds, true},
-	OnDeparture:  {verdicts{revoked, blocked, blocked, revoked, paused, revoked, revoked, blocked, listed}, PausedByDeparture, programKinds, true},
+	OnGuestRole:  {revocationActions{continues, continues, continues, paused, paused, revoked, revoked, continues, continues}, PausedByDeparture, 0, true},
+	OnSuspension: {revocationActions{revoked, blocked, blocked, paused, paused, revoked, revoked, blocked, listed}, PausedBySuspension, integrationKinds, true},
+	OnDeparture:  {revocationActions{revoked, blocked, blocked, revoked, paused, revoked, revoked, blocked, listed}, PausedByDeparture, integrationKinds, true},
 
-	OnSSODoubt:   {verdicts{revoked, continues, continues, paused, listed, revoked, revoked, blocked, continues}, PausedBySuspension, 1 << InviteCredential, true},
-	OnSSOOverdue: {verdicts{continues, continues, continues, continues, paused, continues, continues, blocked, continues}, PausedBySuspension, 0, true},
+	OnSSODoubt:   {revocationActions{revoked, continues, continues, paused, listed, revoked, revoked, blocked, continues}, PausedBySuspension, 1 << InviteCredential, true},
+	OnSSOOverdue: {revocationActions{continues, continues, continues, continues, paused, continues, continues, blocked, continues}, PausedBySuspension, 0, true},
 
-	onBotStop: {verdicts{blocked, continues, continues, paused, paused, revoked, revoked, blocked, listed}, 0, 0, false},
+	onBotStop: {revocationActions{blocked, continues, continues, paused, paused, revoked, revoked, blocked, listed}, 0, 0, false},
 }

@@ -13,12 +13,12 @@ import (
 // A new kind of credential or a new event fails this test until each of its cells is decided.
 func TestRevocationTableIsComplete(t *testing.T) {
 	for event, rule := range revocationTable {
-		for kind, v := range rule.verdicts {
+		for kind, v := range rule.actions {
 			if v == 0 || v == optedOut {
 				t.Errorf("event %d has no verdict on the credential kind %d", event, kind)
 			}
 		}
-		if slices.Contains(rule.verdicts[BotCredential:HookCredential+1], paused) && rule.reason == 0 && event != int(onBotStop) {
+		if slices.Contains(rule.actions[BotCredential:HookCredential+1], paused) && rule.reason == 0 && event != int(onBotStop) {
 			t.Errorf("event %d pauses without a reason", event)
 		}
 	}
@@ -57,12 +57,12 @@ func TestRevocationReference(t *testing.T) {
 		OnRoomLoss: "Room lost", OnDemotion: "Demoted", OnGuestRole: "Made a guest", OnSuspension: "Suspended",
 		OnDeparture: "Offboarded or deleted", OnSSODoubt: "Rejected by SSO", OnSSOOverdue: "After `unconfirmed-max`",
 	}
-	words := map[verdict]string{listed: "Listed", blocked: "Paused", paused: "Paused", revoked: "Revoked", narrowed: "Narrowed"}
+	words := map[revocationAction]string{listed: "Listed", blocked: "Paused", paused: "Paused", revoked: "Revoked", narrowed: "Narrowed"}
 	rows := [][]string{append([]string{"Event"}, header[:]...)}
 	for i := range onBotStop {
 		event := (i + 1) % onBotStop // a departure comes last
 		row := []string{events[event]}
-		for _, v := range revocationTable[event].verdicts {
+		for _, v := range revocationTable[event].actions {
 			row = append(row, words[v])
 		}
 		rows = append(rows, row)

@@ -31,7 +31,7 @@ func (w *leaver) wantNotices(parts ...string) {
 // working lists which of lea's webhook, bot, scheduled message, invite and email address still work.
 func (w *leaver) working() string {
 	w.s = w.reload()
-	b, _ := w.s.admin.Belongings(0, "lea", w.at.Time)
+	b, _ := w.s.admin.PreviewOffboarding(0, "lea", w.at.Time)
 	_, botReads := w.s.bots.ByToken(botHash)
 	var list []string
 	for _, it := range []struct {
@@ -146,7 +146,7 @@ func TestSuccessorGetsANewURL(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	w.must(dev("lea"), ChangeRoom{Op: InviteMember, Room: w.board, User: "cy"})
 	w.must(dev("lea"), ChangeRoom{Op: SetMemberRole, Room: w.board, User: "cy", Owner: true})
-	b, _ := w.s.admin.Belongings(0, "lea", w.at.Time)
+	b, _ := w.s.admin.PreviewOffboarding(0, "lea", w.at.Time)
 	equal(t, "proposed successor", b.Successor, "bob")
 	w.operated(Offboard{Name: "lea", UID: w.lea, To: "bob"}, OK)
 	w.wantNotices("bob: The webhook alerts in #board is paused")
@@ -192,7 +192,7 @@ func TestSharedInvitesEndWithAccess(t *testing.T) {
 func TestNewGuestKeepsOnlyNamedRooms(t *testing.T) {
 	w := withLeaver(t, NewestLevel)
 	rooms := func() string {
-		b, _ := w.s.admin.Belongings(0, "bob", w.at.Time)
+		b, _ := w.s.admin.PreviewOffboarding(0, "bob", w.at.Time)
 		return strings.Join(b.MemberOf, " ")
 	}
 	before := rooms()

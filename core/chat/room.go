@@ -11,8 +11,8 @@ import (
 
 // room is a conversation with a name and a list of members.
 type room struct {
-	// thread holds the sequence numbers, hash chain and message positions, as for a direct conversation. Its members
-	// and sides are unused.
+	// thread holds the sequence numbers, hash chain and log indexes of the room's messages, as for a direct
+	// conversation. Its fields members and sides are unused.
 	thread   conversation
 	name     string // including '#', in its original case
 	key      string // the case-folded name; unique among unarchived rooms
@@ -22,7 +22,7 @@ type room struct {
 	members  []*membership // sorted by UID
 	guests   int           // number of members who are guests
 
-	// creator is the account that created the room, or 0 if that is unknown (see findCreator).
+	// creator is the account that created the room, or 0 if that is unknown (see recomputeCreator).
 	creator UID
 	// hasCreatorRow is set if the creator is stored in roomCreatorTable, because it cannot be derived from the members.
 	hasCreatorRow bool
@@ -39,21 +39,22 @@ type room struct {
 
 // membership is an account's state in a room, from joining until leaving.
 type membership struct {
-	room    *room
-	account *account
-	joined  uint64 // the room's last sequence number when the member joined
-	// restoredHistory is the number of messages up to joined that the member may also read. It preserves the access
-	// that the member had before the room was restored from a backup.
+	room        *room
+	account     *account
+	joinedAtSeq uint64 // the room's last sequence number when the member joined
+	// restoredHistory is the number of messages from before the join that the member may also read. It preserves the
+	// access that the member had before the room was restored from a backup.
 	restoredHistory uint64
-	// deferred is the first message whose event has been held back from the member's event feed, or 0 if none has. All
-	// later messages are held back too. Invariant: joined < deferred ≤ last, or deferred = joined+1 while unannounced.
-	deferred uint64
-	// unannounced is set while the member's JoinedEvent is also held back from the feed.
-	unannounced bool
-	owner       bool
-	// by is the account that created the membership: the inviter, or the member for a self-join. It is 0 if that is not
-	// recorded, for example for a room's creator, for #general at sign-up, and below feature level Teams.
-	by UID
+	// firstDeferredSeq is the first message whose event has been held back from the member's event feed, or 0 if none
+	// has. All later messages are held back too. Invariant: it lies after joinedAtSeq and at or before the room's last
+	// message, or equals joinedAtSeq+1 while joinEventPending is set.
+	firstDeferredSeq uint64
+	// joinEventPending is set while the member's JoinedEvent is also held back from the feed.
+	joinEventPending bool
+	owner            bool
+	// addedBy is the account that created the membership: the inviter, or the member for a self-join. It is 0 if that
+	// is not recorded, for example for a room's creator, for #general at sign-up, and below feature level Teams.
+	addedBy UID
 	readMark
 	// onlyNoticesRead is set while only membership notices have moved the read marker of an added member
 	// (room_notices.go).
@@ -65,7 +66,7 @@ type RoomSet struct {
 	s *State
 
 	all         []*room    // sorted by ID
-	live        []*room    // unarchived rooms, sorted by key
+	unarchived  []*room    // unarchived rooms, sorted by key
 	oldNames    []*oldName // former names of the unarchived rooms, sorted by key
 	memberships int
 	tallies     map[UID]tally // never iterated, so map order cannot affect determinism
@@ -106,7 +107,7 @@ func (rs *RoomSet) byID(id ConversationID) *room { return lookup(rs.all, id, com
 func (rs *RoomSet) each(yield func(*room) bool) { slices.Values(rs.all)(yield) }
 
 // eachActive iterates over the unarchived rooms, by key.
-func (rs *RoomSet) eachActive(yield func(*room) bool) { slices.Values(rs.live)(yield) }
+func (rs *RoomSet) eachActive(yield func(*room) bool) { slices.Values(rs.unarchived)(yield) }
 
 // firstFrom returns the room with the lowest ID that is at least id, or nil.
 func (rs *RoomSet) firstFrom(id ConversationID) *room {
@@ -116,11 +117,13 @@ func (rs *RoomSet) firstFrom(id ConversationID) *room {
 	return nil
 }
 
-func (rs *RoomSet) activeCount() int     { return len(rs.live) }
+func (rs *RoomSet) activeCount() int     { return len(rs.unarchived) }
 func (rs *RoomSet) membershipCount() int { return rs.memberships }
 
 // addActive lists a room among the unarchived rooms, under its key.
-func (rs *RoomSet) addActive(r *room) { rs.live = insert(rs.live, r, r.key, compareRoomKey) }
+func (rs *RoomSet) addActive(r *room) {
+	rs.unarchived = insert(rs.unarchived, r, r.key, compareRoomKey)
+}
 
 // removeHidden removes the hidden room of an import, which has no members and is not listed as active.
 func (rs *RoomSet) removeHidden(r *room) {
@@ -145,7 +148,7 @@ func (rs *RoomSet) find(w Where) *room {
 	if old := lookup(rs.oldNames, key, compareOldName); old != nil {
 		return old.room
 	}
-	return lookup(rs.live, key, compareRoomKey)
+	return lookup(rs.unarchived, key, compareRoomKey)
 }
 
 func (r *room) member(a *account) *membership { return lookup(r.members, a.uid, compareMember) }
@@ -173,8 +176,8 @@ func (rs *RoomSet) countsAsOwner(m *membership) bool {
 
 func (r *room) ownedBy(a *account) bool { return r.member(a) != nil && r.member(a).owner }
 
-// first returns the first sequence number that the member may read.
-func (m *membership) first() uint64 {
+// firstReadableSeq returns the first sequence number that the member may read.
+func (m *membership) firstReadableSeq() uint64 {
 	kept := m.room.thread.erasedPart().through + 1
 	if m.room.sharesHistory {
 		return kept
@@ -186,7 +189,7 @@ func (m *membership) first() uint64 {
 // readable if a shared history is hidden again.
 func (m *membership) firstUnread() uint64 {
 	if m.room.private {
-		return m.joined + 1
+		return m.joinedAtSeq + 1
 	}
 	return 1
 }
@@ -299,7 +302,7 @@ func (rs *RoomSet) change(at Stamp, caller *account, c ChangeRoom, out *Outcome)
 			m.owner = c.Owner
 			rs.touchMembership(m)
 			s.emitRoleChange(at, m, out)
-			rs.signalOwners(at, r, m, out)
+			rs.notifyOwnerChange(at, r, m, out)
 		}
 	}
 	rs.postMembershipNotice(at, r, caller, user, wasMember, out)
@@ -376,7 +379,7 @@ func (rs *RoomSet) refuseCreate(at Stamp, caller *account, c ChangeRoom) Result 
 		return Result{Code: BadName}
 	case rs.find(Where{Name: name}) != nil:
 		return Result{Code: NameTaken}
-	case chars.Fold(name) == General && !caller.admin: // its owner would reach every new user
+	case chars.Fold(name) == General && !caller.admin: // otherwise the room's owner could post to every new user
 		return Result{Code: NotAllowed}
 	}
 	return cmp.Or(rs.checkCreateLimits(at, caller), Result{Code: refuseTopic(c.Topic)})
@@ -393,27 +396,27 @@ func (rs *RoomSet) createEmpty(at Stamp, name string) *room {
 func (rs *RoomSet) add(r *room) {
 	rs.all = append(rs.all, r)
 	if !r.archived {
-		rs.live = insert(rs.live, r, r.key, compareRoomKey)
+		rs.unarchived = insert(rs.unarchived, r, r.key, compareRoomKey)
 	}
 }
 
 func (rs *RoomSet) archive(r *room) {
-	rs.live = without(rs.live, r.key, compareRoomKey)
+	rs.unarchived = without(rs.unarchived, r.key, compareRoomKey)
 	rs.markArchived(r)
 }
 
-// markArchived is like archive, but leaves it to the caller to remove the room from rooms.live.
+// markArchived is like archive, but the caller must remove the room from the list of unarchived rooms.
 func (rs *RoomSet) markArchived(r *room) {
 	for len(r.oldNames) > 0 {
 		rs.freeOldName(r, r.oldNames[0].key)
 	}
 	r.archived = true
-	rs.addToTally(r.creator, tally{active: -1})
+	rs.addToTally(r.creator, tally{activeRooms: -1})
 	rs.touch(r)
 }
 
-// openGeneral creates #general and adds the live accounts to it. It runs when feature level Rooms is enabled.
-func (rs *RoomSet) openGeneral(at Stamp) {
+// createGeneralRoom creates #general and adds the live accounts to it. It runs when feature level Rooms is enabled.
+func (rs *RoomSet) createGeneralRoom(at Stamp) {
 	if rs.find(Where{Name: General}) == nil {
 		rs.createEmpty(at, General)
 	}
@@ -424,11 +427,11 @@ func (rs *RoomSet) openGeneral(at Stamp) {
 	}
 }
 
-func (rs *RoomSet) joinGeneral(a *account) { rs.joinIfOpen(rs.find(Where{Name: General}), a) }
+func (rs *RoomSet) joinGeneral(a *account) { rs.joinIfAllowed(rs.find(Where{Name: General}), a) }
 
-// joinIfOpen adds an account to a room without a feed event, unless a limit or the account's role forbids it. r may be
-// nil.
-func (rs *RoomSet) joinIfOpen(r *room, a *account) {
+// joinIfAllowed adds an account to a room without a feed event, unless a limit or the account's role forbids it. r may
+// be nil.
+func (rs *RoomSet) joinIfAllowed(r *room, a *account) {
 	mayJoin := r != nil && r.readableBy(a) && r.member(a) == nil
 	if mayJoin && !rs.s.isAtLimit(limitMembers, len(r.members)) &&
 		!rs.s.isAtLimit(limitClusterMemberships, rs.memberships) {
@@ -443,13 +446,13 @@ func (rs *RoomSet) join(r *room, a *account) *membership {
 }
 
 func (rs *RoomSet) addMembership(r *room, a *account, joined uint64) *membership {
-	m := &membership{room: r, account: a, joined: joined, readMark: readMark{read: joined}}
+	m := &membership{room: r, account: a, joinedAtSeq: joined, readMark: readMark{lastReadSeq: joined}}
 	r.members = insert(r.members, m, a.uid, compareMember)
 	a.rooms = insert(a.rooms, m, r.thread.id, compareMembershipRoom)
 	rs.memberships++
 	r.guests += int(bit(a.isGuest()))
 	if joined == 0 {
-		rs.findCreator(r)
+		rs.recomputeCreator(r)
 	}
 	return m
 }
@@ -459,7 +462,7 @@ func (rs *RoomSet) leave(at Stamp, m *membership, out *Outcome) {
 	a := m.account
 	rs.endMembership(at, m, out)
 	if r.private || a.isGuest() {
-		rs.s.revocations.noteRoomLoss(execution{at: at, out: out}, a, r, false)
+		rs.s.revocations.onRoomAccessLost(execution{at: at, out: out}, a, r, false)
 	}
 	rs.archiveIfAbandoned(r)
 }
@@ -468,7 +471,7 @@ func (rs *RoomSet) endMembership(at Stamp, m *membership, out *Outcome) {
 	s := rs.s
 	r := m.room
 	a := m.account
-	m.deferFrom(0)
+	m.deferEventsFrom(0)
 	r.members = without(r.members, a.uid, compareMember)
 	a.rooms = without(a.rooms, r.thread.id, compareMembershipRoom)
 	rs.memberships--
@@ -477,7 +480,7 @@ func (rs *RoomSet) endMembership(at Stamp, m *membership, out *Outcome) {
 	if m.restoredHistory != 0 {
 		s.touchRow(restoredMemberTable, m.key())
 	}
-	s.touchMark(a, r.thread.id)
+	s.touchReadMarker(a, r.thread.id)
 	rs.clearOnlyNoticesRead(m)
 	rs.recordMemberLeft(at, m)
 	s.notifications.clearNotifications(a, r.thread.id, out)

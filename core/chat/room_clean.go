@@ -165,11 +165,11 @@ func (r *room) createdBy(bearers []*account) bool {
 }
 
 // appendUnusedMemberships appends to list those memberships in "from" whose member was invited by one of the given
-// accounts (bearers) and has never written in the room. If the inviter is not recorded, the room's creator is assumed.
+// accounts and has never written in the room. If the inviter is not recorded, the room's creator is assumed.
 func appendUnusedMemberships(list, from []*membership, bearers []*account) []*membership {
 	for _, m := range from {
 		if !m.hasWritten() &&
-			(lookup(bearers, m.inviter(), compareUID) != nil || (m.by == 0 && m.room.createdBy(bearers))) {
+			(lookup(bearers, m.inviter(), compareUID) != nil || (m.addedBy == 0 && m.room.createdBy(bearers))) {
 			list = append(list, m)
 		}
 	}
@@ -190,7 +190,7 @@ func (rs *RoomSet) removeMemberships(x execution, list []*membership, most int, 
 // archiveWhere archives the active rooms for which due returns true, in name order and up to the given maximum. It
 // returns how many it archived.
 func (rs *RoomSet) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
-	rs.live = slices.DeleteFunc(rs.live, func(r *room) bool {
+	rs.unarchived = slices.DeleteFunc(rs.unarchived, func(r *room) bool {
 		if n == most || !due(r) {
 			return false
 		}
@@ -206,7 +206,7 @@ func (rs *RoomSet) archiveWhere(most uint64, due func(*room) bool) (n uint64) {
 // users can read them without joining.
 func (rs *RoomSet) archiveExcessRooms(d deletion) {
 	if uid := d.account.uid; d.at.Level >= levelAccountLimits &&
-		int64(rs.tallies[uid].active) > rs.s.limits.value(limitRooms) {
+		int64(rs.tallies[uid].activeRooms) > rs.s.limits.value(limitRooms) {
 		rs.archiveWhere(uint64(rs.s.sizes.ExcessRooms),
 			func(r *room) bool { return r.creator == uid && len(r.members) == 0 })
 	}

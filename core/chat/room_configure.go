@@ -137,14 +137,14 @@ func (rs *RoomSet) unarchive(r *room) (notice string, refusal Result) {
 		return "", Result{}
 	case rs.find(Where{Name: r.name}) != nil:
 		return "", Result{Code: NameTaken}
-	case s.isAtLimit(limitRooms, rs.tallies[r.creator].active):
+	case s.isAtLimit(limitRooms, rs.tallies[r.creator].activeRooms):
 		return "", s.limitError(limitRooms, TooManyRooms)
-	case s.isAtLimit(limitClusterRooms, len(rs.live)):
+	case s.isAtLimit(limitClusterRooms, len(rs.unarchived)):
 		return "", s.limitError(limitClusterRooms, TooManyRooms)
 	}
 	r.archived = false
 	rs.addActive(r)
-	rs.addToTally(r.creator, tally{active: 1})
+	rs.addToTally(r.creator, tally{activeRooms: 1})
 	rs.touch(r)
 	return noticeUnarchived, Result{}
 }
@@ -209,7 +209,7 @@ const (
 	noticeAllWrite   = "let all members begin messages"
 )
 
-func (o RoomOption) known() bool { return o == OwnersOnly || o == AutoJoin }
+func (o RoomOption) isValid() bool { return o == OwnersOnly || o == AutoJoin }
 
 func (c SetRoomOption) info() Info {
 	info := Info{Kind: 176, Name: "setroomoption", Level: Upkeep, From: FromAccounts | FromOperators, Rate: Writing,
@@ -285,16 +285,16 @@ func (rs *RoomSet) mayOnlyReply(a *account, r *room) bool {
 	return r.options[OwnersOnly] && !rs.isManager(a, r)
 }
 
-// joinAsNewcomer adds a new account to #general, and then to the rooms with AutoJoin, in name order.
-func (rs *RoomSet) joinAsNewcomer(a *account) {
+// joinDefaultRooms adds a new account to #general, and then to the rooms with AutoJoin, in name order.
+func (rs *RoomSet) joinDefaultRooms(a *account) {
 	rs.joinGeneral(a)
-	for _, r := range rs.live {
+	for _, r := range rs.unarchived {
 		if r.options[AutoJoin] {
-			rs.joinIfOpen(r, a)
+			rs.joinIfAllowed(r, a)
 			// Record a self-join. Otherwise the account would count as invited by the room's creator.
 			if m := r.member(a); m != nil {
-				m.by = a.uid
-				rs.touchMembershipMaker(m)
+				m.addedBy = a.uid
+				rs.touchAddedBy(m)
 			}
 		}
 	}
@@ -328,7 +328,7 @@ func (rs *RoomSet) loadOption(v []row.Value) error {
 	r := rs.byID(ConversationID(key[0]))
 	o := RoomOption(key[1])
 	takesOptions := r != nil && !r.importing && !r.isGroupDM()
-	isOption := uint64(o) == key[1] && o.known()
+	isOption := uint64(o) == key[1] && o.isValid()
 	if !takesOptions || !isOption || (o == AutoJoin && r.private) {
 		return fmt.Errorf("room %d cannot have the option %d", key[0], key[1])
 	}

@@ -28,14 +28,14 @@ func (s *State) refuseRoomSend(r *room, from *account, c *Send) Code {
 	if code := s.refuseBody(c.Body); code != OK {
 		return code
 	}
-	if c.ReplyTo != 0 && (c.ReplyTo < m.first() || c.ReplyTo > r.thread.last) {
+	if c.ReplyTo != 0 && (c.ReplyTo < m.firstReadableSeq() || c.ReplyTo > r.thread.last) {
 		return NoSuchMessage
 	}
 	return OK
 }
 
-// write appends msg to a conversation, assigning its sequence number and extending the hash chain.
-func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out *Outcome) {
+// appendMessage appends msg to a conversation, assigning its sequence number and extending the hash chain.
+func (s *State) appendMessage(at Stamp, t *conversation, from *account, msg Message, out *Outcome) {
 	t.last++
 	s.chained = appendLink(s.chained[:0], t.chain, t.last, from.uid, msg.Body)
 	t.chain = checksum.Of(s.chained).Bytes()
@@ -57,12 +57,12 @@ func (s *State) write(at Stamp, t *conversation, from *account, msg Message, out
 // too full.
 func (s *State) postToRoom(at Stamp, r *room, from *account, msg Message, out *Outcome) {
 	t := &r.thread
-	s.write(at, t, from, msg, out)
+	s.appendMessage(at, t, from, msg, out)
 	s.rooms.touch(r)
 	out.Result = Result{Conversation: t.id, Seq: t.last, Date: at.Date, Chain: t.chain, Sent: true}
 	if m := r.member(from); m != nil { // an administrator or webhook can post without being a member
-		m.recordOwn(s.sizes.KeptNumbers, t.last)
-		s.touchMark(from, t.id)
+		m.recordOwnMessages(s.sizes.KeptNumbers, t.last)
+		s.touchReadMarker(from, t.id)
 		s.rooms.clearOnlyNoticesRead(m)
 	}
 	e := r.event(at, MessageEvent, t.last, t.last)
@@ -70,8 +70,8 @@ func (s *State) postToRoom(at Stamp, r *room, from *account, msg Message, out *O
 		switch {
 		case s.receivesLiveEvents(m):
 			s.tell(m.account, e, out)
-		case m.deferred == 0:
-			m.deferFrom(t.last)
+		case m.firstDeferredSeq == 0:
+			m.deferEventsFrom(t.last)
 			s.rooms.touchMembership(m)
 		}
 	}
@@ -90,24 +90,24 @@ func (s *State) feedHasSpace(a *account) bool {
 // receivesLiveEvents reports whether a member receives the room's next event immediately, instead of in a later
 // catch-up.
 func (s *State) receivesLiveEvents(m *membership) bool {
-	return m.deferred == 0 && s.feedHasSpace(m.account)
+	return m.firstDeferredSeq == 0 && s.feedHasSpace(m.account)
 }
 
-// deferFrom records that the room's events from message seq on are held back from the member's feed, or that none are
-// if seq is 0. It also updates the account's count of rooms with held-back events.
-func (m *membership) deferFrom(seq uint64) {
-	if m.deferred != 0 {
+// deferEventsFrom records that the room's events from message seq on are held back from the member's feed, or that none
+// are if seq is 0. It also updates the account's count of rooms with held-back events.
+func (m *membership) deferEventsFrom(seq uint64) {
+	if m.firstDeferredSeq != 0 {
 		m.account.roomsDeferred--
 	}
-	m.deferred = seq
+	m.firstDeferredSeq = seq
 	if seq != 0 {
 		m.account.roomsDeferred++
 	}
 }
 
 func (s *State) emitJoined(at Stamp, m *membership, out *Outcome) {
-	m.unannounced = true
-	m.deferFrom(m.joined + 1)
+	m.joinEventPending = true
+	m.deferEventsFrom(m.joinedAtSeq + 1)
 	if s.feedHasSpace(m.account) {
 		s.emitDeferred(at, m, out)
 	}
@@ -117,7 +117,7 @@ func (s *State) emitJoined(at Stamp, m *membership, out *Outcome) {
 // to defer the event on. Repeatedly inviting and removing a user still cannot fill the queue, because no event is added
 // if the join was never announced.
 func (s *State) emitLeft(at Stamp, m *membership, removed bool, out *Outcome) {
-	if m.unannounced {
+	if m.joinEventPending {
 		return
 	}
 	s.emitDeferred(at, m, out)
@@ -139,17 +139,17 @@ func (s *State) emitRoleChange(at Stamp, m *membership, out *Outcome) {
 }
 
 func (s *State) emitDeferred(at Stamp, m *membership, out *Outcome) {
-	if m.deferred == 0 {
+	if m.firstDeferredSeq == 0 {
 		return
 	}
-	if m.unannounced {
-		s.tell(m.account, m.room.event(at, JoinedEvent, m.joined, m.joined), out)
+	if m.joinEventPending {
+		s.tell(m.account, m.room.event(at, JoinedEvent, m.joinedAtSeq, m.joinedAtSeq), out)
 	}
-	if last := m.room.thread.last; m.deferred <= last {
-		s.tell(m.account, m.room.event(at, CatchUpEvent, m.deferred, last), out)
+	if last := m.room.thread.last; m.firstDeferredSeq <= last {
+		s.tell(m.account, m.room.event(at, CatchUpEvent, m.firstDeferredSeq, last), out)
 	}
-	m.unannounced = false
-	m.deferFrom(0)
+	m.joinEventPending = false
+	m.deferEventsFrom(0)
 	s.rooms.touchMembership(m)
 }
 

@@ -119,7 +119,7 @@ func (rs *RoomSet) refuseNewGroupDM(at Stamp, from *account, people []*account, 
 	}
 	switch { // checkJoinLimits checked each membership separately, so check their sum
 	case refusal.Code != OK:
-	case s.isAtLimit(limitAdded, rs.tallies[from.uid].added+len(people)-2):
+	case s.isAtLimit(limitAdded, rs.tallies[from.uid].membersAdded+len(people)-2):
 		return s.limitError(limitAdded, TooManyRooms)
 	case s.isAtLimit(limitClusterMemberships, rs.memberships+len(people)-1):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
@@ -147,7 +147,7 @@ func (m *mender) salvageMemberships(rows []row.Row) {
 	for _, r := range rows {
 		_ = m.s.rooms.loadMembership(r.Values) // a membership of a lost room or account is dropped
 	}
-	m.s.rooms.archiveWhere(uint64(len(m.s.rooms.live)), func(r *room) bool {
+	m.s.rooms.archiveWhere(uint64(len(m.s.rooms.unarchived)), func(r *room) bool {
 		return r.isGroupDM() && len(r.members) != strings.Count(r.name, ",")+1
 	})
 }

@@ -13,14 +13,14 @@ import (
 // tally is an account's usage of the room limits. It is derived from the room and membership rows, at every feature
 // level.
 type tally struct {
-	created int // rooms created
-	active  int // created rooms that are not archived
-	added   int // current memberships that the account created for other users
+	roomsCreated int // rooms created
+	activeRooms  int // created rooms that are not archived
+	membersAdded int // current memberships that the account created for other users
 }
 
 func (rs *RoomSet) addToTally(uid UID, more tally) {
 	t := rs.tallies[uid]
-	t = tally{t.created + more.created, t.active + more.active, t.added + more.added}
+	t = tally{t.roomsCreated + more.roomsCreated, t.activeRooms + more.activeRooms, t.membersAdded + more.membersAdded}
 	if t == (tally{}) || uid == 0 {
 		delete(rs.tallies, uid)
 	} else {
@@ -40,14 +40,14 @@ func (rs *RoomSet) checkCreateLimits(at Stamp, caller *account) Result {
 	s := rs.s
 	switch t := rs.tallies[caller.uid]; {
 	case at.Level < levelAccountLimits:
-		if len(rs.live) >= MaxRooms {
+		if len(rs.unarchived) >= MaxRooms {
 			return Result{Code: TooManyRooms}
 		}
-	case s.isAtLimit(limitRooms, t.active):
+	case s.isAtLimit(limitRooms, t.activeRooms):
 		return s.limitError(limitRooms, TooManyRooms)
-	case s.isAtLimit(limitCreated, t.created):
+	case s.isAtLimit(limitCreated, t.roomsCreated):
 		return s.limitError(limitCreated, TooManyRooms)
-	case s.isAtLimit(limitClusterRooms, len(rs.live)):
+	case s.isAtLimit(limitClusterRooms, len(rs.unarchived)):
 		return s.limitError(limitClusterRooms, TooManyRooms)
 	}
 	return rs.checkJoinLimits(at, &room{}, caller, caller)
@@ -80,7 +80,7 @@ func (rs *RoomSet) checkJoinLimits(at Stamp, r *room, caller, user *account) Res
 		return s.limitError(limitAddedPerson, TooManyRooms)
 	case invites && full(limitAddedRoom, r.members, byCaller) && !rs.isManager(caller, r):
 		return s.limitError(limitAddedRoom, TooManyRooms)
-	case invites && s.isAtLimit(limitAdded, rs.tallies[caller.uid].added):
+	case invites && s.isAtLimit(limitAdded, rs.tallies[caller.uid].membersAdded):
 		return s.limitError(limitAdded, TooManyRooms)
 	case s.isAtLimit(limitClusterMemberships, rs.memberships):
 		return s.limitError(limitClusterMemberships, TooManyRooms)
@@ -90,13 +90,13 @@ func (rs *RoomSet) checkJoinLimits(at Stamp, r *room, caller, user *account) Res
 
 // inviter returns the account that invited the member, or 0 if there is none or it is unknown.
 func (m *membership) inviter() UID {
-	if m.by == m.account.uid {
+	if m.addedBy == m.account.uid {
 		return 0
 	}
-	return m.by
+	return m.addedBy
 }
 
-func (m *membership) hasWritten() bool { return m.own != "" }
+func (m *membership) hasWritten() bool { return m.ownSeqs != "" }
 
 // isSelfJoined reports whether a membership counts towards the member's own max-joined limit. If its origin is not
 // recorded, it counts once the member has written in the room, as every creator has.
@@ -104,16 +104,16 @@ func (m *membership) isSelfJoined() bool {
 	if m.room.archived {
 		return false
 	}
-	return m.by == m.account.uid || (m.by == 0 && !m.room.isSystemRoom() && m.hasWritten())
+	return m.addedBy == m.account.uid || (m.addedBy == 0 && !m.room.isSystemRoom() && m.hasWritten())
 }
 
 // A room's creator is the member who joined before its first message. A room therefore needs a creator row only after
 // its creator has left, and rooms from feature level Rooms need no migration. If the creator left below level Teams,
 // the room counts towards nobody's limits.
 
-// findCreator recomputes a room's creator, who is the member that joined before the first message, after such a member
-// has joined or left.
-func (rs *RoomSet) findCreator(r *room) {
+// recomputeCreator recomputes a room's creator, who is the member that joined before the first message, after such a
+// member has joined or left.
+func (rs *RoomSet) recomputeCreator(r *room) {
 	if r.hasCreatorRow || r.isSystemRoom() {
 		return
 	}
@@ -124,7 +124,7 @@ func (rs *RoomSet) findCreator(r *room) {
 func (r *room) isSystemRoom() bool { return r.key == General || r.key == WarningRoom }
 
 func (r *room) firstMember() UID {
-	if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.joined == 0 }); i >= 0 {
+	if i := slices.IndexFunc(r.members, func(m *membership) bool { return m.joinedAtSeq == 0 }); i >= 0 {
 		return r.members[i].account.uid
 	}
 	return 0
@@ -132,17 +132,17 @@ func (r *room) firstMember() UID {
 
 func (rs *RoomSet) setCreator(r *room, uid UID) {
 	active := int(bit(!r.archived))
-	rs.addToTally(r.creator, tally{created: -1, active: -active})
+	rs.addToTally(r.creator, tally{roomsCreated: -1, activeRooms: -active})
 	r.creator = uid
-	rs.addToTally(r.creator, tally{created: 1, active: active})
+	rs.addToTally(r.creator, tally{roomsCreated: 1, activeRooms: active})
 }
 
 // recordAddedBy records who created a new membership.
 func (rs *RoomSet) recordAddedBy(at Stamp, m *membership, by *account) {
 	if at.Level >= levelAccountLimits {
-		m.by = by.uid
-		rs.addToTally(m.inviter(), tally{added: 1})
-		rs.touchMembershipMaker(m)
+		m.addedBy = by.uid
+		rs.addToTally(m.inviter(), tally{membersAdded: 1})
+		rs.touchAddedBy(m)
 	}
 }
 
@@ -150,16 +150,16 @@ func (rs *RoomSet) recordAddedBy(at Stamp, m *membership, by *account) {
 // ended.
 func (rs *RoomSet) recordMemberLeft(at Stamp, m *membership) {
 	r := m.room
-	if m.by != 0 {
-		rs.addToTally(m.inviter(), tally{added: -1})
-		rs.touchMembershipMaker(m)
+	if m.addedBy != 0 {
+		rs.addToTally(m.inviter(), tally{membersAdded: -1})
+		rs.touchAddedBy(m)
 	}
 	if at.Level >= levelAccountLimits && r.creator == m.account.uid {
 		r.hasCreatorRow = true
 		rs.s.touchRow(roomCreatorTable, rowKey{uint64(r.thread.id)})
 	}
-	if m.joined == 0 {
-		rs.findCreator(r)
+	if m.joinedAtSeq == 0 {
+		rs.recomputeCreator(r)
 	}
 }
 
@@ -171,10 +171,10 @@ func (rs *RoomSet) checkTallies() error {
 			return fmt.Errorf("room %d has the creator %d, and the first member %d",
 				r.thread.id, r.creator, r.firstMember())
 		}
-		counted.addToTally(r.creator, tally{created: 1, active: int(bit(!r.archived))})
+		counted.addToTally(r.creator, tally{roomsCreated: 1, activeRooms: int(bit(!r.archived))})
 		for _, m := range r.members {
 			if m.inviter() != 0 {
-				counted.addToTally(m.inviter(), tally{added: 1})
+				counted.addToTally(m.inviter(), tally{membersAdded: 1})
 			}
 		}
 	}
@@ -225,60 +225,60 @@ func (rs *RoomSet) loadCreator(v []row.Value) error {
 	return nil
 }
 
-// membershipMakerTable has a row for each membership that a join or invitation created at feature level Teams or later.
-var membershipMakerTable = &row.Table{
-	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedMaker)),
+// addedByTable has a row for each membership that a join or invitation created at feature level Teams or later.
+var addedByTable = &row.Table{
+	Name: "membership_maker", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedAddedBy)),
 }
 
-// storedMaker is a row of membershipMakerTable.
-type storedMaker struct {
+// storedAddedBy is a row of addedByTable.
+type storedAddedBy struct {
 	memberKey
-	maker UID
+	addedBy UID
 }
 
-func (v *storedMaker) columns(c *columnVisitor) {
+func (v *storedAddedBy) columns(c *columnVisitor) {
 	v.memberKey.columns(c)
-	c.number("maker", &v.maker)
+	c.number("maker", &v.addedBy)
 }
 
 var membershipMakerState = &table{
-	Table: membershipMakerTable, check: checkedElsewhere, // validated by checkTallies
+	Table: addedByTable, check: checkedElsewhere, // validated by checkTallies
 	forget:  outlivesAccounts, // a row outlives the inviter, and is deleted with its membership
-	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadMembershipMaker(v) }, level: Teams,
+	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadAddedBy(v) }, level: Teams,
 	rows: func(s *State, each func(row.Row)) {
 		for _, r := range s.rooms.all {
 			for _, m := range r.members {
-				if m.by != 0 {
-					each(m.makerRow())
+				if m.addedBy != 0 {
+					each(m.addedByRow())
 				}
 			}
 		}
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
-		if m := s.rooms.membership(key); m != nil && m.by != 0 {
-			return m.makerRow(), true
+		if m := s.rooms.membership(key); m != nil && m.addedBy != 0 {
+			return m.addedByRow(), true
 		}
 		return row.Row{}, false
 	},
 	restore: restoresAsInBackup,
 }
 
-func (rs *RoomSet) touchMembershipMaker(m *membership) { rs.s.touchRow(membershipMakerTable, m.key()) }
+func (rs *RoomSet) touchAddedBy(m *membership) { rs.s.touchRow(addedByTable, m.key()) }
 
-func (m *membership) makerRow() row.Row {
-	return rowOf(membershipMakerTable, &storedMaker{m.memberKey(), m.by})
+func (m *membership) addedByRow() row.Row {
+	return rowOf(addedByTable, &storedAddedBy{m.memberKey(), m.addedBy})
 }
 
-func (rs *RoomSet) loadMembershipMaker(v []row.Value) error {
-	var stored storedMaker
+func (rs *RoomSet) loadAddedBy(v []row.Value) error {
+	var stored storedAddedBy
 	readRow(v, &stored)
 	m := rs.membership(stored.key())
-	by := rs.s.byUID(stored.maker)
-	if m == nil || m.by != 0 || by == nil {
+	by := rs.s.byUID(stored.addedBy)
+	if m == nil || m.addedBy != 0 || by == nil {
 		return fmt.Errorf("no membership of %d in room %d that account %d can have made",
-			stored.account, stored.room, stored.maker)
+			stored.account, stored.room, stored.addedBy)
 	}
-	m.by = by.uid
-	rs.addToTally(m.inviter(), tally{added: 1})
+	m.addedBy = by.uid
+	rs.addToTally(m.inviter(), tally{membersAdded: 1})
 	return nil
 }

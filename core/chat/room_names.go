@@ -41,9 +41,9 @@ func validRoomName(name string, level uint8) bool {
 
 // oldName is a former name that still resolves to a room, so that scripts and links keep working.
 type oldName struct {
-	room      *room
-	since     uint64 // log index of the rename
-	name, key string
+	room           *room
+	renamedAtIndex uint64 // log index of the rename
+	name, key      string
 }
 
 func compareOldName(n *oldName, key string) int { return strings.Compare(n.key, key) }
@@ -68,7 +68,7 @@ func (rs *RoomSet) rename(at Stamp, r *room, name string) (notice string, refusa
 	if key != r.key {
 		rs.touchOldName(rs.addOldName(r, at.Index, r.name))
 	}
-	rs.live = without(rs.live, r.key, compareRoomKey)
+	rs.unarchived = without(rs.unarchived, r.key, compareRoomKey)
 	r.name = strings.Clone(name)
 	r.key = chars.Fold(r.name)
 	rs.addActive(r)
@@ -121,14 +121,14 @@ var oldNameTable = &row.Table{
 
 // storedOldName is a row of oldNameTable.
 type storedOldName struct {
-	room  ConversationID
-	since uint64
-	name  string
+	room           ConversationID
+	renamedAtIndex uint64
+	name           string
 }
 
 func (v *storedOldName) columns(c *columnVisitor) {
 	c.number("room", &v.room)
-	c.number("since", &v.since)
+	c.number("since", &v.renamedAtIndex)
 	c.text("name", &v.name)
 }
 
@@ -145,7 +145,7 @@ var oldNameState = &table{
 	},
 	rowAt: func(s *State, key rowKey) (row.Row, bool) {
 		for _, n := range s.rooms.byID(ConversationID(key[0])).oldNames {
-			if n.since == key[1] {
+			if n.renamedAtIndex == key[1] {
 				return n.row(), true
 			}
 		}
@@ -155,11 +155,11 @@ var oldNameState = &table{
 }
 
 func (rs *RoomSet) touchOldName(n *oldName) {
-	rs.s.touchRow(oldNameTable, rowKey{uint64(n.room.thread.id), n.since})
+	rs.s.touchRow(oldNameTable, rowKey{uint64(n.room.thread.id), n.renamedAtIndex})
 }
 
 func (n *oldName) row() row.Row {
-	return rowOf(oldNameTable, &storedOldName{n.room.thread.id, n.since, n.name})
+	return rowOf(oldNameTable, &storedOldName{n.room.thread.id, n.renamedAtIndex, n.name})
 }
 
 func (rs *RoomSet) loadOldName(v []row.Value) error {
@@ -170,6 +170,6 @@ func (rs *RoomSet) loadOldName(v []row.Value) error {
 	if r == nil || r.archived || !validRoomName(name, levelLongRoomNames) || rs.find(Where{Name: name}) != nil {
 		return fmt.Errorf("no active room %d, or its old name %q is bad or taken", stored.room, name)
 	}
-	rs.addOldName(r, stored.since, name)
+	rs.addOldName(r, stored.renamedAtIndex, name)
 	return nil
 }

@@ -23,8 +23,8 @@ func (rs *RoomSet) postMembershipNotice(at Stamp, r *room, caller, user *account
 	if !isAnnounced || r.archived || wasMember == (r.member(user) != nil) {
 		return
 	}
-	// Below feature level 13, a notice needs a third member to inform. That left the first added member out of the
-	// room's history.
+	// Below feature level 13, the notice is posted only if the room has a third member to read it, so adding the first
+	// member left no trace in the room's history.
 	isThird := func(m *membership) bool { return m.account != caller && m.account != user }
 	if (at.Level < levelJoinNotices || !r.private) && !slices.ContainsFunc(r.members, isThird) {
 		return
@@ -38,8 +38,8 @@ func (rs *RoomSet) postMembershipNotice(at Stamp, r *room, caller, user *account
 		text = "removed " + user.name
 	}
 	for _, m := range r.members {
-		if m.unread(r.thread.last) == 0 { // the notice alone should not make the room unread
-			rs.skipNotice(at, m)
+		if m.unreadCount(r.thread.last) == 0 { // the notice alone should not make the room unread
+			rs.markMembershipNoticeRead(at, m)
 		}
 	}
 	result := out.Result
@@ -48,12 +48,12 @@ func (rs *RoomSet) postMembershipNotice(at Stamp, r *room, caller, user *account
 	out.Result = result
 }
 
-// announcementCost returns the bytes that an invitation to a private room counts towards the daily write limit: its own
-// notice and the notice that will end the membership. Leaving and removing are therefore free but still bounded.
+// membershipNoticeCost returns the bytes that an invitation to a private room counts towards the daily write limit: its
+// own notice and the notice that will end the membership. Leaving and removing are therefore free but still bounded.
 // Non-members are not charged, because a limit error would reveal the room. A bot pays for the notice about its join.
-func (s *State) announcementCost(d *device, cmd Command) int64 {
+func (s *State) membershipNoticeCost(d *device, cmd Command) int64 {
 	if c, ok := cmd.(ChangeRoom); ok && c.Op == JoinRoom && s.level >= levelJoinNotices {
-		if r := s.rooms.find(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isOutsideBot() {
+		if r := s.rooms.find(c.Room); r != nil && r.readableBy(d.owner) && r.view(d.owner).isNonMemberBot() {
 			return rowBytes
 		}
 	}
@@ -72,16 +72,16 @@ func (s *State) announcementCost(d *device, cmd Command) int64 {
 // isNewlyAdded reports whether another user added the member, who has read nothing since.
 func (m *membership) isNewlyAdded() bool {
 	// A private room also has a notice about the join (see postMembershipNotice).
-	isAtStart := m.read <= m.joined+bit(m.room.private)
+	isAtStart := m.lastReadSeq <= m.joinedAtSeq+bit(m.room.private)
 	return !m.room.isGroupDM() && m.inviter() != 0 && (isAtStart || m.onlyNoticesRead)
 }
 
-// skipNotice moves a member's read marker past the membership notice that is about to be posted.
-func (rs *RoomSet) skipNotice(at Stamp, m *membership) {
+// markMembershipNoticeRead moves a member's read marker past the membership notice that is about to be posted.
+func (rs *RoomSet) markMembershipNoticeRead(at Stamp, m *membership) {
 	wasNew := m.isNewlyAdded() && !m.hasWritten()
-	m.read = m.room.thread.last + 1
+	m.lastReadSeq = m.room.thread.last + 1
 	m.olderOwnCount = 0
-	rs.s.touchMark(m.account, m.room.thread.id)
+	rs.s.touchReadMarker(m.account, m.room.thread.id)
 	if at.Level >= levelAddedMembers && wasNew && !m.isNewlyAdded() {
 		m.onlyNoticesRead = true
 		rs.s.touchRow(addedMemberTable, m.key())
@@ -132,15 +132,15 @@ func (rs *RoomSet) loadAddedMember(v []row.Value) error {
 	return nil
 }
 
-// A role decides which actions a client offers, but no feed event tells every device that shows a role about a change.
-// From feature level 13, those devices get the signal that makes them refetch (Outcome.NotifyChanged).
+// A role determines which actions a client offers, but no feed event tells all affected devices when a role changes.
+// From feature level 13 on, those devices are therefore told to reload their data (Outcome.NotifyChanged).
 
-// maxSignalledMembers is the default of Sizes.SignalledMembers. Every device responds to the signal with several queries,
-// so a larger room tells only its owners.
+// maxSignalledMembers is the size of the largest room in which all members are told that its owners have changed. Each
+// device then sends several queries, so in a larger room only the owners are told.
 const maxSignalledMembers = 200
 
-// signalOwners tells a room's members that one of them has become or ceased to be an owner.
-func (rs *RoomSet) signalOwners(at Stamp, r *room, changed *membership, out *Outcome) {
+// notifyOwnerChange tells a room's members that one of them has become or ceased to be an owner.
+func (rs *RoomSet) notifyOwnerChange(at Stamp, r *room, changed *membership, out *Outcome) {
 	if at.Level < levelRoleSignals {
 		return
 	}

@@ -16,7 +16,7 @@ var roomState = &table{
 	loadRow: func(s *State, v []row.Value) error { return s.rooms.load(v) },
 	check:   func(s *State) error { return s.rooms.check() }, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds the rooms together with the direct conversations.
-	learn: (*mender).learnRoom, salvage: salvagedElsewhere,
+	learn: (*mender).learnFromRoomRow, salvage: salvagedElsewhere,
 	restore: restoresRooms,
 }
 
@@ -43,24 +43,24 @@ var membershipTable = &row.Table{
 // storedMembership is a row of membershipTable.
 type storedMembership struct {
 	memberKey
-	joined, deferred   uint64
-	unannounced, owner bool
+	joinedAtSeq, firstDeferredSeq uint64
+	joinEventPending, owner       bool
 }
 
 func (v *storedMembership) columns(c *columnVisitor) {
 	v.memberKey.columns(c)
-	c.number("joined", &v.joined)
-	c.number("deferred", &v.deferred)
-	c.flag("unannounced", &v.unannounced)
+	c.number("joined", &v.joinedAtSeq)
+	c.number("deferred", &v.firstDeferredSeq)
+	c.flag("unannounced", &v.joinEventPending)
 	c.flag("owner", &v.owner)
 }
 
 var membershipState = &table{
 	Table: membershipTable, rows: func(s *State, each func(row.Row)) { s.rooms.membershipRows(each) },
-	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membershipAt(key) },
+	rowAt:   func(s *State, key rowKey) (row.Row, bool) { return s.rooms.membershipRowAt(key) },
 	loadRow: func(s *State, v []row.Value) error { return s.rooms.loadMembership(v) },
 	check:   checkedElsewhere, // validated with their rooms
-	learn:   (*mender).learnMembership, salvage: (*mender).salvageMemberships,
+	learn:   (*mender).learnFromMembershipRow, salvage: (*mender).salvageMemberships,
 	forget:  func(s *State, d deletion) { s.rooms.leaveAll(d.at, d.account, d.out) },
 	restore: restoresMembers,
 }
@@ -100,7 +100,7 @@ func (rs *RoomSet) rowAt(key rowKey) (row.Row, bool) {
 	return row.Row{}, false // an import has turned the room into a direct conversation
 }
 
-func (rs *RoomSet) membershipAt(key rowKey) (row.Row, bool) {
+func (rs *RoomSet) membershipRowAt(key rowKey) (row.Row, bool) {
 	if m := rs.membership(key); m != nil {
 		return m.row(), true
 	}
@@ -122,7 +122,7 @@ func (r *room) columns(c *columnVisitor) {
 func (r *room) row() row.Row { return rowOf(roomTable, r) }
 
 func (m *membership) row() row.Row {
-	return rowOf(membershipTable, &storedMembership{m.memberKey(), m.joined, m.deferred, m.unannounced, m.owner})
+	return rowOf(membershipTable, &storedMembership{m.memberKey(), m.joinedAtSeq, m.firstDeferredSeq, m.joinEventPending, m.owner})
 }
 
 func (rs *RoomSet) load(v []row.Value) error {
@@ -149,9 +149,9 @@ func (rs *RoomSet) loadMembership(v []row.Value) error {
 	if r == nil || a == nil || a.ended != 0 {
 		return fmt.Errorf("no room %d, or no living account %d", stored.room, stored.account)
 	}
-	m := rs.addMembership(r, a, stored.joined)
-	m.deferFrom(stored.deferred)
-	m.unannounced = stored.unannounced
+	m := rs.addMembership(r, a, stored.joinedAtSeq)
+	m.deferEventsFrom(stored.firstDeferredSeq)
+	m.joinEventPending = stored.joinEventPending
 	m.owner = stored.owner
 	return nil
 }
@@ -175,16 +175,16 @@ func (rs *RoomSet) check() error {
 	for _, a := range rs.s.accounts {
 		deferred := 0
 		for _, m := range a.rooms {
-			deferred += int(bit(m.deferred != 0))
+			deferred += int(bit(m.firstDeferredSeq != 0))
 		}
 		ofAccounts += len(a.rooms)
 		if deferred != int(a.roomsDeferred) {
 			return fmt.Errorf("account %d has %d rooms deferred, counted were %d", a.uid, deferred, a.roomsDeferred)
 		}
 	}
-	if live != len(rs.live) || memberships != rs.memberships || memberships != ofAccounts {
+	if live != len(rs.unarchived) || memberships != rs.memberships || memberships != ofAccounts {
 		return fmt.Errorf("%d rooms with %d names; %d memberships by room, %d by account, %d counted",
-			live, len(rs.live), memberships, ofAccounts, rs.memberships)
+			live, len(rs.unarchived), memberships, ofAccounts, rs.memberships)
 	}
 	return nil
 }
@@ -218,9 +218,9 @@ func (m *membership) check() error {
 	switch {
 	case lookup(m.account.rooms, t.id, compareMembershipRoom) != m:
 		return errors.New("its account does not list the room")
-	case m.joined > t.last, m.unannounced && m.deferred != m.joined+1,
-		!m.unannounced && m.deferred != 0 && (m.deferred <= m.joined || m.deferred > t.last):
-		return fmt.Errorf("joined at %d, deferred from %d, last %d", m.joined, m.deferred, t.last)
+	case m.joinedAtSeq > t.last, m.joinEventPending && m.firstDeferredSeq != m.joinedAtSeq+1,
+		!m.joinEventPending && m.firstDeferredSeq != 0 && (m.firstDeferredSeq <= m.joinedAtSeq || m.firstDeferredSeq > t.last):
+		return fmt.Errorf("joined at %d, deferred from %d, last %d", m.joinedAtSeq, m.firstDeferredSeq, t.last)
 	}
 	return m.readMark.check(m.firstUnread(), t.last)
 }

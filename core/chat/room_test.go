@@ -210,7 +210,7 @@ func TestDirectMessageWritesNoFurtherRow(t *testing.T) {
 	w.send("ada", "bob", "new")
 	w.send("bob", "ada", "own")
 	equal(t, "unread", w.summary("bob", Where{Name: "ada"}).Unread, 1)
-	equal(t, "rows", len(w.store.rows(readMarkTable)), 0)
+	equal(t, "rows", len(w.store.rows(readMarkerTable)), 0)
 }
 
 // A mention is '@' and a whole name, and no part of an address. It counts once for each message.
@@ -281,8 +281,8 @@ func TestLoadRefusesBadRoomRows(t *testing.T) {
 		{roomTable, 7, row.S("short")},
 		{membershipTable, 1, row.I(1)}, {membershipTable, 2, row.I(9)}, {membershipTable, 3, row.I(9)},
 		{membershipTable, 4, row.I(1)},
-		{readMarkTable, 1, row.I(1)}, {readMarkTable, 2, row.I(9)}, {readMarkTable, 3, row.S("\x01\x00")},
-		{readMarkTable, 4, row.S("\x09")},
+		{readMarkerTable, 1, row.I(1)}, {readMarkerTable, 2, row.I(9)}, {readMarkerTable, 3, row.S("\x01\x00")},
+		{readMarkerTable, 4, row.S("\x09")},
 	} {
 		w := busyRooms(t)
 		w.store.rows(c.table)[0].Values[c.column] = c.value
@@ -308,7 +308,7 @@ func BenchmarkMillionMemberships(b *testing.B) {
 				}
 				for _, a := range s.accounts[1:] {
 					m := s.rooms.join(s.rooms.find(in), a)
-					m.own = encodeNumberSet(seqs, kept)
+					m.ownSeqs = encodeNumberSet(seqs, kept)
 					m.mentions = encodeNumberSet(seqs, kept)
 				}
 				s.Flush(nil)

@@ -163,7 +163,7 @@ type Span struct {
 
 // ListRooms returns a page of the unarchived rooms that an account may read, sorted by name.
 func (rs *RoomSet) ListRooms(uid UID, after string, limit int) (list []Summary, more bool) {
-	return rs.list(rs.s.byUID(uid), sortedAfter(rs.live, chars.Fold(after), compareRoomKey), limit)
+	return rs.list(rs.s.byUID(uid), sortedAfter(rs.unarchived, chars.Fold(after), compareRoomKey), limit)
 }
 
 // ListArchived is like ListRooms, but returns archived rooms, sorted by ID.

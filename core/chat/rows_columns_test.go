@@ -116,5 +116,5 @@ func TestWritingARowAllocatesOnce(t *testing.T) {
 	if testing.CoverMode() != "" {
 		t.Skip("coverage counters count towards the inlining budget")
 	}
-	equal(t, "allocations", testing.AllocsPerRun(10, func() { stretch{first: 1}.row() }), 1)
+	equal(t, "allocations", testing.AllocsPerRun(10, func() { termRun{first: 1}.row() }), 1)
 }

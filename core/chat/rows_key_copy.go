@@ -35,7 +35,7 @@ func (c keyCopy) state() *table {
 // cluster would treat any other key as corruption and stop.
 func (c keyCopy) salvage(m *mender, keys []row.Row) {
 	salvaged := map[rowKey]bool{}
-	for _, r := range m.cold {
+	for _, r := range m.diskRows {
 		if r.Table == c.original {
 			salvaged[keyOf(r)] = true
 		}

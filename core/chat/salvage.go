@@ -76,7 +76,7 @@ const (
 
 	LostRestriction  // a row that restricts an account may be lost, so it is suspended
 	LostBotPause     // a bot's pause may be lost, so it is paused
-	LostHookPause    // the same for a webhook
+	LostHookPause    // a webhook's pause may be lost, so it is paused
 	LostRegistration // the registration setting may be lost, so sign-ups need an invite
 	LostBackupKey    // the backup encryption key may be lost, so backups stop
 )
@@ -119,9 +119,10 @@ func (l LostData) String() string {
 // lostBody is the placeholder text of a lost message.
 const lostBody = "[This message was lost: the server's disk was damaged.]"
 
-// Salvage salvages a corrupt store. It returns a set of rows that loads successfully, sorted by table and key, and a list
-// of what was lost. Valid rows are kept unchanged. Missing accounts, conversations and messages that other rows refer
-// to are replaced by placeholders, so that sequence numbers have no gaps. A feed is kept only if it is complete.
+// Salvage recovers what it can from a corrupt store. It returns a set of rows that loads successfully, sorted by table
+// and key, and a list of what was lost. Valid rows are kept unchanged. Missing accounts, conversations and messages
+// that other rows refer to are replaced by placeholders, so that sequence numbers have no gaps. A feed is kept only if
+// it is complete.
 func Salvage(left SurvivingRows) ([]row.Row, []LostData) {
 	m := newMender(left)
 	for _, t := range tables {
@@ -146,7 +147,7 @@ func MinAppliedIndex(rows []row.Row) (at uint64) {
 	}
 	messages := uint64(0)
 	for _, id := range m.conversationIDs {
-		t := m.threads[id]
+		t := m.salvagedByID[id]
 		messages += t.last
 		at = max(at, uint64(id))
 		for _, uid := range t.members {
@@ -179,7 +180,7 @@ func MinAppliedIndex(rows []row.Row) (at uint64) {
 // newMender prepares to salvage a corrupt store. It sorts the surviving rows by table, and collects what they show
 // about conversations.
 func newMender(left SurvivingRows) *mender {
-	m := &mender{s: New(left.Settings), remains: left, threads: map[ConversationID]*salvagedConversation{},
+	m := &mender{s: New(left.Settings), surviving: left, salvagedByID: map[ConversationID]*salvagedConversation{},
 		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessedIndexes: map[uint64]bool{},
 		feeds: map[UID]map[uint64]row.Row{}, rowsByTable: map[*row.Table][]row.Row{}}
 	for _, r := range left.Rows {
@@ -192,27 +193,27 @@ func newMender(left SurvivingRows) *mender {
 			t.learn(m, rows[i])
 		}
 	}
-	m.conversationIDs = slices.Sorted(maps.Keys(m.threads))
+	m.conversationIDs = slices.Sorted(maps.Keys(m.salvagedByID))
 	return m
 }
 
 // mender rebuilds a valid state from the remains of a corrupt store.
 type mender struct {
-	s               *State
-	remains         SurvivingRows
-	rowsByTable     map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
-	lost            []LostData
-	threads         map[ConversationID]*salvagedConversation
-	conversationIDs []ConversationID    // sorted keys of threads
-	messages        map[uint64]*Message // by log index
-	feeds           map[UID]map[uint64]row.Row
-	leases          []leasesOf
-	brokenFeeds     []*account // accounts whose feeds are incomplete
-	cold            []row.Row
-	messageIndexes  map[uint64]bool // log indexes that are known to have created messages
-	guessedIndexes  map[uint64]bool // log indexes that were guessed for messages whose real index is lost
-	lastFileChange  uint64          // log index of the last change to a file
-	rebuiltMessage  bool            // at least one message had to be rebuilt
+	s                     *State
+	surviving             SurvivingRows
+	rowsByTable           map[*row.Table][]row.Row // the surviving rows of each table, sorted by key
+	lost                  []LostData
+	salvagedByID          map[ConversationID]*salvagedConversation
+	conversationIDs       []ConversationID    // sorted IDs of the salvaged conversations
+	messages              map[uint64]*Message // by log index
+	feeds                 map[UID]map[uint64]row.Row
+	leases                []leasesOf
+	accountsWithLostFeeds []*account // accounts whose feeds are incomplete
+	diskRows              []row.Row
+	messageIndexes        map[uint64]bool // log indexes that are known to have created messages
+	guessedIndexes        map[uint64]bool // log indexes that were guessed for messages whose real index is lost
+	lastFileChange        uint64          // log index of the last change to a file
+	hasRebuiltMessages    bool            // at least one message had to be rebuilt
 }
 
 // salvagedConversation is what the surviving rows show about one conversation.
@@ -221,12 +222,12 @@ type salvagedConversation struct {
 	last           uint64
 	messageIndexes map[uint64]uint64 // log index of each message, by sequence number
 	members        []UID             // accounts that wrote in it or have feed events for it
-	// authors is the bit mask from the conversation's row that records which member wrote each recent message.
-	authors uint64
-	edited  bool
-	erased  erasedPart
-	isRoom  bool
-	room    *room // decoded from the room's row; nil if there is none
+	// authorBits is the bit mask from the conversation's row that records which member wrote each recent message.
+	authorBits uint64
+	edited     bool
+	erased     erasedPart
+	isRoom     bool
+	room       *room // decoded from the room's row; nil if there is none
 
 	// mayHaveReminder means that the conversation has system messages, which are personal reminders or, in a room,
 	// warnings.
@@ -235,15 +236,16 @@ type salvagedConversation struct {
 
 func (m *mender) reportLoss(l LostData) { m.lost = append(m.lost, l) }
 
-func (m *mender) thread(id ConversationID) *salvagedConversation {
-	if m.threads[id] == nil {
-		m.threads[id] = &salvagedConversation{messageIndexes: map[uint64]uint64{}}
+func (m *mender) findOrAddConversation(id ConversationID) *salvagedConversation {
+	if m.salvagedByID[id] == nil {
+		m.salvagedByID[id] = &salvagedConversation{messageIndexes: map[uint64]uint64{}}
 	}
-	return m.threads[id]
+	return m.salvagedByID[id]
 }
 
-// noteMessage records that a conversation has message seq, created at this log index. An index of 0 means unknown.
-func (m *mender) noteMessage(t *salvagedConversation, seq, index uint64) {
+// recordMessageIndex records that a conversation has message seq, created at this log index. An index of 0 means
+// unknown.
+func (m *mender) recordMessageIndex(t *salvagedConversation, seq, index uint64) {
 	t.last = max(t.last, seq)
 	if index != 0 {
 		t.messageIndexes[seq] = index
@@ -251,21 +253,21 @@ func (m *mender) noteMessage(t *salvagedConversation, seq, index uint64) {
 	}
 }
 
-func (m *mender) learnConversation(r row.Row) {
+func (m *mender) learnFromConversationRow(r row.Row) {
 	id := ConversationID(keyOf(r)[0])
-	t := m.thread(id)
+	t := m.findOrAddConversation(id)
 	last := uint64(column(r, "last").Int)
 	t.row = &r
-	m.noteMessage(t, last, 0)
+	m.recordMessageIndex(t, last, 0)
 	start := placesStart(last)
 	c := conversation{id: id, last: last}
 	if c.loadPlaces(column(r, "places").Str) == nil {
-		t.authors = c.authors
+		t.authorBits = c.authors
 		t.edited = c.edited
 	}
 	places, err := c.decodePlaces()
 	for i := 0; i < len(places) && err == nil; i++ {
-		m.noteMessage(t, start+uint64(i)+1, places[i])
+		m.recordMessageIndex(t, start+uint64(i)+1, places[i])
 	}
 }
 
@@ -273,18 +275,18 @@ func (m *mender) learnFromIndexBlock(r row.Row) {
 	id := ConversationID(keyOf(r)[0])
 	places, err := decodePlaces(id, threadBlock, []byte(column(r, "places").Str))
 	for i := 0; i < len(places) && err == nil; i++ {
-		m.noteMessage(m.thread(id), keyOf(r)[1]*threadBlock+uint64(i)+1, places[i])
+		m.recordMessageIndex(m.findOrAddConversation(id), keyOf(r)[1]*threadBlock+uint64(i)+1, places[i])
 	}
 }
 
-func (m *mender) learnMessage(r row.Row) {
+func (m *mender) learnFromMessageRow(r row.Row) {
 	msg, err := MessageOf(r)
 	if err != nil {
 		return
 	}
 	m.messages[msg.Index] = &msg
-	t := m.thread(msg.Conversation)
-	m.noteMessage(t, msg.Seq, msg.Index)
+	t := m.findOrAddConversation(msg.Conversation)
+	m.recordMessageIndex(t, msg.Seq, msg.Index)
 	t.isRoom = t.isRoom || msg.Notice
 	if msg.Author != 0 {
 		t.members = append(t.members, msg.Author)
@@ -293,8 +295,8 @@ func (m *mender) learnMessage(r row.Row) {
 	}
 }
 
-// learnEvents collects what a feed block or a mailbox's tail shows about conversations.
-func (m *mender) learnEvents(r row.Row) {
+// learnFromFeedRow collects what a feed block or a mailbox's tail shows about conversations.
+func (m *mender) learnFromFeedRow(r row.Row) {
 	events, err := EventsOf(r)
 	if err != nil {
 		return
@@ -307,35 +309,35 @@ func (m *mender) learnEvents(r row.Row) {
 		m.feeds[uid][keyOf(r)[1]] = r
 	}
 	for _, e := range events {
-		t := m.thread(e.Conversation)
+		t := m.findOrAddConversation(e.Conversation)
 		t.members = append(t.members, uid)
 		t.isRoom = t.isRoom || e.Kind >= JoinedEvent
-		m.noteMessage(t, e.To, e.MessageIndex())
+		m.recordMessageIndex(t, e.To, e.MessageIndex())
 	}
 }
 
-// settings recovers the settings and the feature level from a corrupt store. Blocks and roles are recovered later,
-// after their accounts.
-func (m *mender) settings(rows []row.Row) {
+// salvageSettings recovers the settings and the feature level from a corrupt store. Blocks and roles are recovered
+// later, after their accounts.
+func (m *mender) salvageSettings(rows []row.Row) {
 	_, rows = splitBlocks(rows)
 	_, rows = splitAdmin(rows)
 	rows, err := m.s.loadLevel(rows)
 	if err != nil || len(rows) == 0 || m.s.loadSettings(rows) != nil {
 		m.reportLoss(LostData{Kind: LostSettings})
 	}
-	if m.remains.Level > m.s.Level() {
-		m.s.level = m.remains.Level
+	if m.surviving.Level > m.s.Level() {
+		m.s.level = m.surviving.Level
 	}
 }
 
-func (m *mender) blocksAndRoles() {
+func (m *mender) salvageBlocksAndRoles() {
 	blocks, rest := splitBlocks(m.rowsByTable[settingTable])
 	admin, _ := splitAdmin(rest)
 	for _, r := range blocks {
 		_ = m.s.loadBlocks([]row.Row{r}) // a block that involves a lost account is dropped
 	}
 	// A lost row must not open registration.
-	m.s.settings.InviteOnly = m.remains.Settings.InviteOnly && !m.s.settings.ClosedRegistration
+	m.s.settings.InviteOnly = m.surviving.Settings.InviteOnly && !m.s.settings.ClosedRegistration
 	// The roles and invites of lost accounts are dropped.
 	_ = m.s.loadAdmin(admin)
 	if len(admin) > 0 {
@@ -344,22 +346,22 @@ func (m *mender) blocksAndRoles() {
 	m.dropOrphanedInvitations()
 }
 
-// conversations rebuilds all conversations and rooms, including those whose row is lost.
-func (m *mender) conversations([]row.Row) {
+// salvageConversations rebuilds all conversations and rooms, including those whose row is lost.
+func (m *mender) salvageConversations([]row.Row) {
 	maps.DeleteFunc(m.messages, func(_ uint64, msg *Message) bool { return m.wereRowsDeleted(msg.Conversation, msg.Seq) })
 	for _, id := range m.conversationIDs {
-		m.conversation(id, m.threads[id])
+		m.salvageConversation(id, m.salvagedByID[id])
 	}
 }
 
-// conversation rebuilds one conversation and its messages.
-func (m *mender) conversation(id ConversationID, t *salvagedConversation) {
+// salvageConversation rebuilds one conversation and its messages.
+func (m *mender) salvageConversation(id ConversationID, t *salvagedConversation) {
 	if m.isRoom(id, t) {
-		m.room(id, t)
+		m.salvageRoom(id, t)
 		return
 	}
 	if len(t.members) == 0 || t.last == 0 {
-		return // nobody could read it
+		return // the conversation has no members or no messages
 	}
 	if len(t.members) > 1 && m.s.pairs[pairOf(t.members[0], t.members[1])] != nil {
 		t.members = t.members[:1]
@@ -379,13 +381,13 @@ func (m *mender) conversation(id ConversationID, t *salvagedConversation) {
 	if t.row != nil {
 		number := func(name string) uint64 { return uint64(column(*t.row, name).Int) }
 		c.chain = Chain([]byte(column(*t.row, "chain").Str))
-		c.authors = t.authors
+		c.authors = t.authorBits
 		c.edited = t.edited
 		c.sides = [2]side{
 			{number("low_delivered"), number("low_deferred")}, {number("high_delivered"), number("high_deferred")},
 		}
 		for i, a := range c.members {
-			if a.ended != 0 || slices.Contains(m.brokenFeeds, a) {
+			if a.ended != 0 || slices.Contains(m.accountsWithLostFeeds, a) {
 				c.sides[i].deferred = 0
 			}
 		}
@@ -404,7 +406,7 @@ func (m *mender) hasSelfConversation(uid UID) bool {
 // hasRowFor reports whether the row of a direct conversation between these sorted members has survived.
 func (m *mender) hasRowFor(members []UID) bool {
 	return slices.ContainsFunc(m.conversationIDs, func(id ConversationID) bool {
-		return m.threads[id].row != nil && slices.Equal(m.threads[id].members, members)
+		return m.salvagedByID[id].row != nil && slices.Equal(m.salvagedByID[id].members, members)
 	})
 }
 
@@ -432,7 +434,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 		if index == 0 {
 			index = m.unusedIndex(max(before.Index, uint64(c.id)))
 			m.guessedIndexes[index] = true
-			m.noteMessage(t, seq, index)
+			m.recordMessageIndex(t, seq, index)
 		}
 		msg := m.messages[index]
 		if msg == nil {
@@ -448,7 +450,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 		before = *msg
 		places = codec.AppendNumber(places, index-uint64(c.id))
 		if seq%threadBlock == 0 && seq <= placesStart(t.last) {
-			m.cold = append(m.cold, row.Row{Table: threadTable,
+			m.diskRows = append(m.diskRows, row.Row{Table: threadTable,
 				Values: []row.Value{row.I(int64(c.id)), row.I(int64(seq/threadBlock - 1)), row.S(string(places))}})
 			places = nil
 		}
@@ -463,7 +465,7 @@ func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 // message has left such a gap. It never returns an index that the cluster has yet to write.
 func (m *mender) unusedIndex(index uint64) uint64 {
 	for from := index; m.messageIndexes[index]; {
-		if index++; index > m.remains.Applied {
+		if index++; index > m.surviving.Applied {
 			index = from - 1
 			for index > 0 && m.messageIndexes[index] {
 				index--
@@ -479,12 +481,13 @@ func (m *mender) unusedIndex(index uint64) uint64 {
 // If the index is a guess, that entry may have been rejected or sent to another conversation, so only its text is used,
 // and only if the chain confirms it.
 func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next *Message, end Chain) *Message {
-	m.rebuiltMessage = true
-	if msg.Seq <= m.threads[c.id].erased.through { // the message is erased, so only the sweep will read it
+	m.hasRebuiltMessages = true
+	// The message is erased, so its row only needs to exist until it is deleted.
+	if msg.Seq <= m.salvagedByID[c.id].erased.through {
 		msg.Chain = before.Next(msg.Seq, 0, "")
 		return &msg
 	}
-	said, known := m.remains.LoggedMessages[msg.Index]
+	said, known := m.surviving.LoggedMessages[msg.Index]
 	isGuess := m.guessedIndexes[msg.Index]
 	if known && !isGuess {
 		msg.ReplyTo = said.Send.ReplyTo
@@ -519,21 +522,21 @@ func (m *mender) rebuildMessage(c *conversation, msg Message, before Chain, next
 	return &msg
 }
 
-// announceUndelivered adds catch-up events for the possibly undelivered messages of accounts whose feeds were
+// addCatchUpEvents adds catch-up events for the possibly undelivered messages of accounts whose feeds were
 // restarted.
-func (m *mender) announceUndelivered() {
+func (m *mender) addCatchUpEvents() {
 	var out Outcome
-	for _, a := range m.brokenFeeds {
-		m.announceRooms(a, &out)
+	for _, a := range m.accountsWithLostFeeds {
+		m.addRoomCatchUpEvents(a, &out)
 		for _, c := range a.conversations {
 			if had := c.side(a).delivered; had < c.last {
-				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.remains.Applied, Conversation: c.id,
+				m.s.tell(a, Event{Kind: CatchUpEvent, Index: m.surviving.Applied, Conversation: c.id,
 					From: had + 1, To: c.last}, &out)
 			}
 		}
 	}
 	for _, e := range out.Effects {
-		m.cold = append(m.cold, e.Row)
+		m.diskRows = append(m.diskRows, e.Row)
 	}
 }
 
@@ -545,13 +548,13 @@ func (m *mender) withSalvagedMessage(rows []row.Row) []row.Row {
 }
 
 func (m *mender) keepRowsWithMessage(rows []row.Row) {
-	m.keepAtTeams(m.withSalvagedMessage(rows))
+	m.keepRowsAndRaiseLevel(m.withSalvagedMessage(rows))
 }
 
-// keepAtTeams keeps the surviving rows of an on-disk table that was introduced at feature level Teams. Any such row
-// proves that the cluster had reached that level.
-func (m *mender) keepAtTeams(rows []row.Row) {
-	m.cold = append(m.cold, rows...)
+// keepRowsAndRaiseLevel keeps the surviving rows of an on-disk table that was introduced at feature level Teams. Any
+// such row proves that the cluster had reached that level.
+func (m *mender) keepRowsAndRaiseLevel(rows []row.Row) {
+	m.diskRows = append(m.diskRows, rows...)
 	if len(rows) > 0 {
 		m.s.level = max(m.s.level, Teams)
 	}
@@ -559,7 +562,7 @@ func (m *mender) keepAtTeams(rows []row.Row) {
 
 // rows returns all salvaged rows, sorted by table and key.
 func (m *mender) rows() []row.Row {
-	rows := m.cold
+	rows := m.diskRows
 	m.s.hotRows(func(r row.Row) { rows = append(rows, r) })
 	for _, index := range slices.Sorted(maps.Keys(m.messages)) {
 		if msg := m.messages[index]; m.s.threadOf(msg.Conversation) != nil {

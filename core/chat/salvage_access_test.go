@@ -47,7 +47,7 @@ func TestSalvageSuspendsDoubtfulAccounts(t *testing.T) {
 		{factorTable, "ada", "[ada cy gus root]"},
 		{providerLinkTable, "sam", "[sam]"},
 		{providerTable, "", "[sam]"},
-		{programTable, "ci", "[ci]"},
+		{integrationTable, "ci", "[ci]"},
 		{settingTable, "eve", "[ada ci cy eve gus root sam]"},
 		{messageTable, "", "[]"},
 	} {
@@ -75,7 +75,7 @@ func TestSalvageKeepsOtherRestrictions(t *testing.T) {
 	s, _ = w.salvage(profileTable, all)
 	equal(t, "intact key", s.BackupRecipient(), w.s.BackupRecipient())
 
-	s, lost := w.salvage(pausedProgramTable, all)
+	s, lost := w.salvage(pausedIntegrationTable, all)
 	equal(t, "paused", s.revocations.pauseOf(w.uid("ci")) != 0, true)
 	equal(t, "named", strings.Contains(fmt.Sprint(lost), "parleyd bot resume ci"), true)
 

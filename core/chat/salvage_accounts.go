@@ -1,6 +1,6 @@
 package chat
 
-// This file salvages accounts, feeds and devices. See Salvage.
+// This file recovers accounts, event feeds and devices from a corrupt store. See Salvage.
 
 import (
 	"cmp"
@@ -12,8 +12,9 @@ import (
 	"parley/core/row"
 )
 
-// accounts loads the surviving account rows, and creates placeholders for missing accounts that other rows refer to.
-func (m *mender) accounts(rows []row.Row) {
+// salvageAccounts loads the surviving account rows, and creates placeholders for missing accounts that other rows refer
+// to.
+func (m *mender) salvageAccounts(rows []row.Row) {
 	l := loader{s: m.s}
 	for _, r := range slices.Backward(rows) { // if two accounts share a name, the later one keeps it
 		if l.account(r.Values) != nil {
@@ -21,13 +22,13 @@ func (m *mender) accounts(rows []row.Row) {
 			column(r, "epoch").Int = 0
 			column(r, "version").Int = 0
 			column(r, "hash").Str = ""
-			column(r, "ended").Int = int64(m.remains.Applied)
+			column(r, "ended").Int = int64(m.surviving.Applied)
 			_ = l.account(r.Values) // loading a deleted account never fails
 		}
 	}
 	slices.SortFunc(m.s.accounts, byUID)
 	for _, id := range m.conversationIDs {
-		t := m.threads[id]
+		t := m.salvagedByID[id]
 		if t.row != nil {
 			t.members = []UID{UID(column(*t.row, "low").Int), UID(column(*t.row, "high").Int)}
 		}
@@ -52,16 +53,16 @@ func (m *mender) accountOrPlaceholder(uid UID) *account {
 	if a := m.s.byUID(uid); a != nil {
 		return a
 	}
-	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.remains.Applied, uint64(uid)+1)}
+	a := &account{uid: uid, name: fmt.Sprintf("lost-%d", uid), ended: max(m.surviving.Applied, uint64(uid)+1)}
 	a.key = chars.Fold(a.name)
 	m.s.accounts = insert(m.s.accounts, a, uid, compareUID)
 	m.reportLoss(LostData{Kind: LostAccount, Account: a.name})
 	return a
 }
 
-// mailboxes recovers the accounts' event feeds from a corrupt store. An incomplete feed restarts empty, above any event
-// number that it may have used.
-func (m *mender) mailboxes(rows []row.Row) {
+// salvageMailboxes recovers the accounts' event feeds from a corrupt store. An incomplete feed restarts empty, above
+// any event number that it may have used.
+func (m *mender) salvageMailboxes(rows []row.Row) {
 	slices.SortFunc(m.s.byKey, func(a, b *account) int { return compareKey(a, b.key) })
 	l := loader{s: m.s}
 	has := map[UID]bool{}
@@ -83,7 +84,7 @@ func (m *mender) mailboxes(rows []row.Row) {
 			continue
 		}
 		for b := a.floor / blockEvents; b < a.length/blockEvents; b++ {
-			m.cold = append(m.cold, blocks[b])
+			m.diskRows = append(m.diskRows, blocks[b])
 		}
 	}
 }
@@ -94,24 +95,24 @@ func (m *mender) restartFeed(a *account, blocks map[uint64]row.Row) {
 		n = max(n, (b+1)*blockEvents)
 	}
 	for _, id := range m.conversationIDs {
-		if t := m.threads[id]; slices.Contains(t.members, a.uid) {
+		if t := m.salvagedByID[id]; slices.Contains(t.members, a.uid) {
 			n += t.last // each message may have had its own event
 		}
 	}
 	if m.s.level >= Rooms { // joins and edits also produce events
-		n += m.remains.Applied
+		n += m.surviving.Applied
 	}
 	n = (n/feedBlock + 1) * feedBlock
 	a.length = n
 	a.cursor = n
 	a.floor = n
 	a.tail = nil
-	m.brokenFeeds = append(m.brokenFeeds, a)
+	m.accountsWithLostFeeds = append(m.accountsWithLostFeeds, a)
 	m.reportLoss(LostData{Kind: LostFeed, Account: a.name})
 }
 
-// devices salvages the devices of live accounts, and their leases.
-func (m *mender) devices(rows []row.Row) {
+// salvageDevices salvages the devices of live accounts, and their leases.
+func (m *mender) salvageDevices(rows []row.Row) {
 	s := m.s
 	l := loader{s: m.s}
 	for _, r := range rows {

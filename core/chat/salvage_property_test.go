@@ -125,7 +125,7 @@ func TestSoundKeepsErasures(t *testing.T) {
 			salvaged.wantOnlyTextsOf(g.messages())
 
 			// Salvage counts replies without those that are swept.
-			g.wantWholeBack(retentionTable, replyTable, runTable, activeTable).sweep(map[*row.Table]bool{})
+			g.wantWholeBack(retentionTable, replyTable, runTable, threadRunsTable).sweep(map[*row.Table]bool{})
 		}
 	})
 }

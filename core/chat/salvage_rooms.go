@@ -10,9 +10,9 @@ import (
 
 // This file salvages rooms and activities. See Salvage.
 
-func (m *mender) learnRoom(stored row.Row) {
+func (m *mender) learnFromRoomRow(stored row.Row) {
 	r := roomOf(stored.Values)
-	t := m.thread(r.thread.id)
+	t := m.findOrAddConversation(r.thread.id)
 	t.isRoom = true
 	if r.check() != nil {
 		return
@@ -20,19 +20,19 @@ func (m *mender) learnRoom(stored row.Row) {
 	t.room = r
 	places, _ := r.thread.decodePlaces() // already validated by check
 	for i, index := range places {
-		m.noteMessage(t, placesStart(r.thread.last)+uint64(i)+1, index)
+		m.recordMessageIndex(t, placesStart(r.thread.last)+uint64(i)+1, index)
 	}
 }
 
-func (m *mender) learnMembership(r row.Row) {
+func (m *mender) learnFromMembershipRow(r row.Row) {
 	var stored storedMembership
 	readRow(r.Values, &stored)
-	t := m.thread(stored.room)
+	t := m.findOrAddConversation(stored.room)
 	t.isRoom = true
 	t.members = append(t.members, stored.account)
 	// If the member's join event is still held back, the deferred column names a message that may not exist yet, so
 	// subtract one.
-	m.noteMessage(t, uint64(max(int64(stored.joined), int64(stored.deferred-bit(stored.unannounced)))), 0)
+	m.recordMessageIndex(t, uint64(max(int64(stored.joinedAtSeq), int64(stored.firstDeferredSeq-bit(stored.joinEventPending)))), 0)
 }
 
 // isRoom reports whether a conversation is known to be a room, or cannot be a valid direct conversation.
@@ -48,8 +48,8 @@ func (m *mender) isRoom(id ConversationID, t *salvagedConversation) bool {
 	return m.hasRowFor(t.members)
 }
 
-// room rebuilds a room. If its row is lost, it becomes private, because it may have been private.
-func (m *mender) room(id ConversationID, t *salvagedConversation) {
+// salvageRoom rebuilds a room. If its row is lost, it becomes private, because it may have been private.
+func (m *mender) salvageRoom(id ConversationID, t *salvagedConversation) {
 	r := t.room
 	if r == nil {
 		name := fmt.Sprintf("#lost-%d", id)
@@ -70,22 +70,22 @@ func (m *mender) room(id ConversationID, t *salvagedConversation) {
 	m.s.level = max(m.s.level, Rooms)
 }
 
-// announceRooms adds catch-up events for an account's unread room messages after its feed was restarted.
-func (m *mender) announceRooms(a *account, out *Outcome) {
+// addRoomCatchUpEvents adds catch-up events for an account's unread room messages after its feed was restarted.
+func (m *mender) addRoomCatchUpEvents(a *account, out *Outcome) {
 	for _, member := range a.rooms {
-		if !member.unannounced {
-			member.deferFrom(max(member.read, member.joined) + 1)
+		if !member.joinEventPending {
+			member.deferEventsFrom(max(member.lastReadSeq, member.joinedAtSeq) + 1)
 		}
-		m.s.emitDeferred(Stamp{Index: m.remains.Applied}, member, out)
+		m.s.emitDeferred(Stamp{Index: m.surviving.Applied}, member, out)
 	}
 }
 
 // Of an activity, only reactions, pins and followers are taken from the stored rows. Reply
 // counts and reply indexes are rebuilt from the messages, so they are consistent with them.
 
-func (m *mender) learnActivity(r row.Row) {
+func (m *mender) learnFromActivityRow(r row.Row) {
 	if a, err := activityOf(r); err == nil {
-		m.noteMessage(m.thread(a.Conversation), a.Seq, a.Message)
+		m.recordMessageIndex(m.findOrAddConversation(a.Conversation), a.Seq, a.Message)
 	}
 }
 
@@ -103,8 +103,8 @@ func (m *mender) salvageActivities(rows []row.Row) {
 		msg := m.messages[index]
 		stored := StoredActivity{Conversation: msg.Conversation, Seq: msg.Seq, Message: index,
 			Bytes: string(a.appendTo(nil))}
-		m.cold = append(append(m.cold, stored.row(), stored.keyRow()), a.indexRows(msg)...)
-		m.s.markActive(m.s.threadOf(msg.Conversation))
+		m.diskRows = append(append(m.diskRows, stored.row(), stored.keyRow()), a.indexRows(msg)...)
+		m.s.ensureThreadRuns(m.s.threadOf(msg.Conversation))
 		m.s.level = max(m.s.level, Teams)
 	}
 }
@@ -123,11 +123,11 @@ func (m *mender) salvagedMessage(index uint64) *Message {
 func (m *mender) countReplies(byMessage map[uint64]*activity) {
 	for _, id := range m.conversationIDs {
 		c := m.s.threadOf(id)
-		places := m.threads[id].messageIndexes
+		places := m.salvagedByID[id].messageIndexes
 		runs := map[uint64]threadOnlyRun{}
 		// orphans holds the thread summaries of root messages whose rows have been erased, by sequence number.
 		orphans := map[uint64]*activity{}
-		for seq := m.threads[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
+		for seq := m.salvagedByID[id].erased.swept + 1; c != nil && seq <= c.last; seq++ {
 			msg := m.messages[places[seq]]
 			if msg.Placement == InConversation {
 				continue
@@ -144,15 +144,15 @@ func (m *mender) countReplies(byMessage map[uint64]*activity) {
 			a := roots[root]
 			a.recordReply(msg, MaxRememberedSeqs)
 			a.changed = max(a.changed, msg.Index)
-			m.cold = append(m.cold, replyRow(msg, a.replies))
-			m.s.markActive(c)
+			m.diskRows = append(m.diskRows, replyRow(msg, a.replies))
+			m.s.ensureThreadRuns(c)
 			if msg.Placement == InThread {
 				r := c.active.add(seq, keptRuns)
 				runs[r.first] = r
 			}
 		}
 		for _, first := range slices.Sorted(maps.Keys(runs)) {
-			m.cold = append(m.cold, runs[first].row(id))
+			m.diskRows = append(m.diskRows, runs[first].row(id))
 		}
 	}
 }

@@ -280,7 +280,7 @@ func mustStand(r row.Row, gone map[string]bool) bool {
 		return !lacks("room") && !lacks("conversation")
 	case membershipTable:
 		return !lacks("account") && !lacks("mailbox") && !lacks("feed")
-	case readMarkTable:
+	case readMarkerTable:
 		return !lacks("account") && !lacks("membership") && !lacks("room") && !lacks("conversation")
 	case settingTable:
 		return !lacks("setting")

@@ -18,18 +18,18 @@ type Schedules struct {
 	s *State
 
 	all              []*accountSchedule // sorted by account
-	byDue            []*accountSchedule // those with a due time, by earliest due time and account
+	byDue            []*accountSchedule // schedules that have a due time, by earliest due time and account
 	accountsToNotify []UID              // sorted accounts with pending notices; see updateAccountsToNotify
 	totals           ScheduledTotals
 
 	roomReminders []*scheduledItem // reminders that belong to a room, by ID
-	// rewindable lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
-	rewindable []*scheduledItem
+	// clockJumpReminders lists the recurring reminders with a suspected clock jump, sorted by clockJumpKey.
+	clockJumpReminders []*scheduledItem
 
 	queuedNotices        rowSet[queuedNotice]
 	missedMentionNotices rowSet[missedMentionNotice]
 
-	confirmed restoreConfirmation
+	restoreConfirmation restoreConfirmation
 }
 
 // Schedules returns the scheduled messages, reminders and status expiries.
@@ -47,12 +47,12 @@ func (l *Schedules) DueAuthors(date int64) func(yield func(UID) bool) {
 	}
 }
 
-// DueOf iterates over an account's scheduled items that are due at a date, ordered by due time and ID, up to the given
-// maximum. For each, it yields the Fire command that sends it and its recurrence. The leader still has to set Next,
-// Fork and Evidence.
-func (l *Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
+// DueItemsOf iterates over an account's scheduled items that are due at a date, ordered by due time and ID, up to the
+// given maximum. For each, it yields the Fire command that sends it and its recurrence. The leader still has to set
+// Next, Fork and Evidence.
+func (l *Schedules) DueItemsOf(uid UID, date int64, most int) func(yield func(Fire, Repeat) bool) {
 	return func(yield func(Fire, Repeat) bool) {
-		for i, it := range l.agenda(uid).due {
+		for i, it := range l.scheduleOf(uid).due {
 			if i == most || it.Due > date ||
 				!yield(Fire{Account: uid, ID: it.ID, Version: it.version, Due: it.Due}, it.Repeat) {
 				return
@@ -63,7 +63,7 @@ func (l *Schedules) DueOf(uid UID, date int64, most int) func(yield func(Fire, R
 
 // HasDue reports whether an account has a scheduled message, reminder or status expiry that is due at a date.
 func (l *Schedules) HasDue(uid UID, date int64) bool {
-	due := l.agenda(uid).due
+	due := l.scheduleOf(uid).due
 	return len(due) > 0 && due[0].Due <= date
 }
 
@@ -90,7 +90,7 @@ func (l *Schedules) Untold() []UID { return l.accountsToNotify }
 // AwaitsConfirmation reports whether a cluster that was restored from a backup at log index fork has inherited
 // scheduled messages or reminders that it would withhold until a ConfirmRestore.
 func (l *Schedules) AwaitsConfirmation(fork uint64) bool {
-	if fork == 0 || l.confirmed.index > fork {
+	if fork == 0 || l.restoreConfirmation.index > fork {
 		return false
 	}
 	for _, g := range l.byDue {
@@ -103,9 +103,9 @@ func (l *Schedules) AwaitsConfirmation(fork uint64) bool {
 	return false
 }
 
-// SendOf returns the Send command that a scheduled message would submit now, without its files, so that the leader can
-// read the rows that it needs. It returns nil if nothing would be sent.
-func (l *Schedules) SendOf(uid UID, id ScheduledID) Command {
+// SendCommandOf returns the Send command that a scheduled message would submit now, without its files, so that the
+// leader can read the rows that it needs. It returns nil if nothing would be sent.
+func (l *Schedules) SendCommandOf(uid UID, id ScheduledID) Command {
 	if it := l.find(uid, id); it != nil && it.To != "" {
 		if c, code := l.currentSend(it); code == OK {
 			return c
@@ -143,14 +143,14 @@ type scheduledItem struct {
 	// scheduled. Otherwise it is empty.
 	groupMembers numberSet
 	files        FileIDs
-	// unreported is the outcome (Failed, Held or SentLate) that the author has yet to be told about, or 0 if there is
-	// none.
-	unreported    ScheduledState
-	suspectedJump clockJump
+	// unreportedOutcome is the outcome (Failed, Held or SentLate) that the author has yet to be told about, or 0 if
+	// there is none.
+	unreportedOutcome ScheduledState
+	suspectedJump     clockJump
 }
 
-func (it *scheduledItem) isOwnReminder() bool { return it.Kind == Reminder && it.To == "" }
-func (it *scheduledItem) repeats() bool       { return it.Repeat != Repeat{} }
+func (it *scheduledItem) isPersonalReminder() bool { return it.Kind == Reminder && it.To == "" }
+func (it *scheduledItem) repeats() bool            { return it.Repeat != Repeat{} }
 func (it *scheduledItem) targetsRoom() bool {
 	return it.ToUID != 0 && (IsRoom(it.To) || IsGroup(it.To))
 }
@@ -176,7 +176,7 @@ type accountSchedule struct {
 	bytes      int64            // total size of the items' texts
 }
 
-// dueKey orders items, or agendas, by time. id is the item's ID or the account's UID.
+// dueKey orders scheduled items, or whole accounts' schedules, by due time. id is the item's ID or the account's UID.
 type dueKey struct {
 	due int64
 	id  uint64
@@ -191,19 +191,19 @@ func (g *accountSchedule) dueKey() dueKey { return dueKey{g.due[0].Due, uint64(g
 
 func compareScheduledID(it *scheduledItem, id ScheduledID) int { return cmp.Compare(it.ID, id) }
 func compareDue(it *scheduledItem, key dueKey) int             { return it.dueKey().compare(key) }
-func compareAgenda(g *accountSchedule, uid UID) int            { return cmp.Compare(g.account, uid) }
+func compareScheduleAccount(g *accountSchedule, uid UID) int   { return cmp.Compare(g.account, uid) }
 func compareFirstDue(g *accountSchedule, k dueKey) int         { return g.dueKey().compare(k) }
 
-// agenda returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
-func (l *Schedules) agenda(uid UID) *accountSchedule {
-	if g := lookup(l.all, uid, compareAgenda); g != nil {
+// scheduleOf returns an account's scheduled messages and reminders. The result is never nil, but may be empty.
+func (l *Schedules) scheduleOf(uid UID) *accountSchedule {
+	if g := lookup(l.all, uid, compareScheduleAccount); g != nil {
 		return g
 	}
 	return &accountSchedule{account: uid}
 }
 
 func (l *Schedules) find(uid UID, id ScheduledID) *scheduledItem {
-	return lookup(l.agenda(uid).items, id, compareScheduledID)
+	return lookup(l.scheduleOf(uid).items, id, compareScheduledID)
 }
 
 // put adds or replaces a scheduled message, reminder or status expiry.
@@ -237,14 +237,14 @@ func (l *Schedules) index(it *scheduledItem) {
 		l.roomReminders = insert(l.roomReminders, it, it.ID, compareScheduledID)
 	}
 	if it.mayRewind() {
-		l.rewindable = insert(l.rewindable, it, it.clockJumpKey(), compareClockJump)
+		l.clockJumpReminders = insert(l.clockJumpReminders, it, it.clockJumpKey(), compareClockJump)
 	}
-	l.changeAgenda(it, 1, func(g *accountSchedule) {
+	l.updateSchedule(it, 1, func(g *accountSchedule) {
 		g.items = insert(g.items, it, it.ID, compareScheduledID)
 		if it.Due != 0 {
 			g.due = insert(g.due, it, it.dueKey(), compareDue)
 		}
-		if it.unreported != 0 {
+		if it.unreportedOutcome != 0 {
 			g.unreported = insert(g.unreported, it, it.ID, compareScheduledID)
 		}
 	})
@@ -255,25 +255,25 @@ func (l *Schedules) unindex(it *scheduledItem) {
 		l.roomReminders = without(l.roomReminders, it.ID, compareScheduledID)
 	}
 	if it.mayRewind() {
-		l.rewindable = without(l.rewindable, it.clockJumpKey(), compareClockJump)
+		l.clockJumpReminders = without(l.clockJumpReminders, it.clockJumpKey(), compareClockJump)
 	}
-	l.changeAgenda(it, -1, func(g *accountSchedule) {
+	l.updateSchedule(it, -1, func(g *accountSchedule) {
 		g.items = without(g.items, it.ID, compareScheduledID)
 		if it.Due != 0 {
 			g.due = without(g.due, it.dueKey(), compareDue)
 		}
-		if it.unreported != 0 {
+		if it.unreportedOutcome != 0 {
 			g.unreported = without(g.unreported, it.ID, compareScheduledID)
 		}
 	})
 }
 
-// changeAgenda calls change to add an item to its account's agenda (sign 1) or remove it (sign -1), and updates the
+// updateSchedule calls change to add an item to its account's schedule (sign 1) or remove it (sign -1), and updates the
 // other indexes and the totals.
-func (l *Schedules) changeAgenda(it *scheduledItem, sign int, change func(*accountSchedule)) {
-	g := l.agenda(it.account)
+func (l *Schedules) updateSchedule(it *scheduledItem, sign int, change func(*accountSchedule)) {
+	g := l.scheduleOf(it.account)
 	if len(g.items) == 0 {
-		l.all = insert(l.all, g, g.account, compareAgenda)
+		l.all = insert(l.all, g, g.account, compareScheduleAccount)
 	}
 	if len(g.due) > 0 {
 		l.byDue = without(l.byDue, g.dueKey(), compareFirstDue)
@@ -282,7 +282,7 @@ func (l *Schedules) changeAgenda(it *scheduledItem, sign int, change func(*accou
 	g.bytes += int64(sign * len(it.Body))
 	l.totals.count(it, sign)
 	if len(g.items) == 0 {
-		l.all = without(l.all, g.account, compareAgenda)
+		l.all = without(l.all, g.account, compareScheduleAccount)
 	}
 	if len(g.due) > 0 {
 		l.byDue = insert(l.byDue, g, g.dueKey(), compareFirstDue)
@@ -319,7 +319,7 @@ func (it *scheduledItem) columns(c *columnVisitor) {
 	c.number("version", &it.version)
 	c.number("kind", &it.Kind)
 	c.number("state", &it.State)
-	c.number("untold", &it.unreported)
+	c.number("untold", &it.unreportedOutcome)
 	c.number("created", &it.Created)
 	c.number("due", &it.Due)
 	c.number("minute", &it.Repeat.Minute)
@@ -358,7 +358,7 @@ func (it *scheduledItem) wellFormed() bool {
 		Kind: it.Kind, To: it.To, ToUID: it.ToUID, ReplyTo: it.ReplyTo, Placement: it.Placement, Files: it.files,
 		About: it.About, AboutSeq: it.AboutSeq,
 	}
-	validState := Pending <= it.State && it.State <= SentLate && it.unreported <= SentLate && it.version >= uint64(it.ID)
+	validState := Pending <= it.State && it.State <= SentLate && it.unreportedOutcome <= SentLate && it.version >= uint64(it.ID)
 	validTime := it.Due >= 0 && (!it.repeats() || (it.Kind == Reminder && it.Repeat.isValid()))
 	validTexts := validText(it.Body) && validText(it.To) && validText(it.Label) &&
 		FileIDsOf(it.files.List()...) == it.files
@@ -412,7 +412,7 @@ func (l *Schedules) check() error {
 
 // forget erases the scheduled messages and reminders of a deleted account.
 func (l *Schedules) forget(d deletion) {
-	items := slices.Clone(l.agenda(d.account.uid).items)
+	items := slices.Clone(l.scheduleOf(d.account.uid).items)
 	if len(items) == 0 {
 		return
 	}
@@ -453,7 +453,7 @@ var confirmationState = &table{
 }
 
 func confirmationRow(s *State, _ rowKey) (row.Row, bool) {
-	return rowOf(confirmationTable, &s.schedules.confirmed), s.schedules.confirmed.index != 0
+	return rowOf(confirmationTable, &s.schedules.restoreConfirmation), s.schedules.restoreConfirmation.index != 0
 }
 
 func loadConfirmation(s *State, v []row.Value) error {
@@ -462,6 +462,6 @@ func loadConfirmation(s *State, v []row.Value) error {
 	if c.id != 0 || c.index == 0 {
 		return fmt.Errorf("row %d has no confirmation of a restore", c.id)
 	}
-	s.schedules.confirmed = c
+	s.schedules.restoreConfirmation = c
 	return nil
 }

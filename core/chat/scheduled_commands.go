@@ -131,7 +131,7 @@ type Schedule struct {
 }
 
 func (c Schedule) info() Info {
-	info := Info{Kind: 226, Name: "schedule", Level: c.Repeat.level(), From: FromAccounts, Rate: Writing,
+	info := Info{Kind: 226, Name: "schedule", Level: c.Repeat.requiredLevel(), From: FromAccounts, Rate: Writing,
 		Bytes: len(c.Body), Account: c.To}
 	info.In = c.About
 	info.Quiet = true
@@ -202,12 +202,12 @@ func (c Schedule) apply(s *State, x execution) {
 		return
 	}
 	if c.Kind == StatusExpiry {
-		l.dropStatusEnd(a, x.out)
+		l.cancelStatusExpiry(a, x.out)
 		l.setStatus(a, it.Body)
 	}
 	l.retainFiles(&it, "", x.out)
 	l.put(it, x.out)
-	if it.sends() {
+	if it.sendsMessage() {
 		s.revocations.recordCreator(x, it.credential())
 	}
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}
@@ -245,7 +245,7 @@ func (l *Schedules) resolveItem(x execution, it *scheduledItem) Result {
 	}
 	if it.AboutSeq != 0 {
 		v, code := l.s.view(x.caller(), it.About)
-		if code != OK || !v.has(it.AboutSeq) {
+		if code != OK || !v.canReadSeq(it.AboutSeq) {
 			return Result{Code: cmp.Or(code, NoSuchMessage)}
 		}
 		it.About = Where{ID: v.thread.id}
@@ -264,7 +264,7 @@ func (l *Schedules) resolveTarget(x execution, it *scheduledItem) Result {
 		return Result{Code: code}
 	}
 	if c.Placement != InConversation {
-		if _, refusal := s.root(x, Where{Name: c.To}, c.ReplyTo); refusal.Code != OK {
+		if _, refusal := s.findThreadRoot(x, Where{Name: c.To}, c.ReplyTo); refusal.Code != OK {
 			return refusal
 		}
 	}
@@ -317,7 +317,7 @@ func (l *Schedules) refuseText(it *scheduledItem) Result {
 	switch {
 	case it.Kind == StatusExpiry && it.Body != "":
 		return profile{status: it.Body}.refusal()
-	case !it.isOwnReminder():
+	case !it.isPersonalReminder():
 		return Result{Code: l.s.refuseBody(it.originalSend().Body)}
 	case it.Body == "" && it.AboutSeq != 0:
 		return Result{}
@@ -330,7 +330,7 @@ func (l *Schedules) refuseText(it *scheduledItem) Result {
 
 func (l *Schedules) checkItemLimits(a *account) Result {
 	switch {
-	case l.s.isAtLimit(limitScheduled, len(l.agenda(a.uid).items)):
+	case l.s.isAtLimit(limitScheduled, len(l.scheduleOf(a.uid).items)):
 		return l.s.limitError(limitScheduled, TooManyScheduled)
 	case l.s.isAtLimit(limitClusterScheduled, l.totals.all):
 		return l.s.limitError(limitClusterScheduled, TooManyScheduled)
@@ -339,7 +339,7 @@ func (l *Schedules) checkItemLimits(a *account) Result {
 }
 
 func (l *Schedules) checkByteLimit(a *account, more int) Result {
-	if most := bytesPerItem * l.s.limit(limitScheduled); more > 0 && l.agenda(a.uid).bytes+int64(more) > most {
+	if most := bytesPerItem * l.s.limit(limitScheduled); more > 0 && l.scheduleOf(a.uid).bytes+int64(more) > most {
 		return Result{Code: TooManyScheduled, Label: fmt.Sprint("scheduled-bytes=", most)}
 	}
 	return Result{}
@@ -375,16 +375,16 @@ func (l *Schedules) attachedFile(it *scheduledItem, id FileID) *file {
 }
 
 func (l *Schedules) findStatusExpiry(a *account) *scheduledItem {
-	due := l.agenda(a.uid).due
+	due := l.scheduleOf(a.uid).due
 	if i := slices.IndexFunc(due, func(it *scheduledItem) bool { return it.Kind == StatusExpiry }); i >= 0 {
 		return due[i]
 	}
 	return nil
 }
 
-// dropStatusEnd cancels the status expiry when an account sets its status, so that the new status does not expire at
-// the old time.
-func (l *Schedules) dropStatusEnd(a *account, out *Outcome) {
+// cancelStatusExpiry cancels the status expiry when an account sets its status, so that the new status does not expire
+// at the old time.
+func (l *Schedules) cancelStatusExpiry(a *account, out *Outcome) {
 	if it := l.findStatusExpiry(a); it != nil {
 		l.remove(it, out)
 	}
@@ -419,7 +419,7 @@ const (
 )
 
 func (c ChangeScheduled) info() Info {
-	return Info{Kind: 227, Name: "changescheduled", Level: c.Repeat.level(), From: FromAccounts,
+	return Info{Kind: 227, Name: "changescheduled", Level: c.Repeat.requiredLevel(), From: FromAccounts,
 		Rate: Writing, Bytes: len(c.Body)}
 }
 
@@ -481,7 +481,7 @@ func (c ChangeScheduled) change(l *Schedules, x execution, it *scheduledItem) Re
 // Fire for the old one that is still in flight.
 func (l *Schedules) reschedule(x execution, it scheduledItem) {
 	it.version = x.at.Index
-	it.unreported = 0
+	it.unreportedOutcome = 0
 	l.put(it, x.out)
 	l.s.revocations.addCallerAsKnower(x, it.credential())
 	x.out.Result = Result{Seq: uint64(it.ID), Date: it.Due}

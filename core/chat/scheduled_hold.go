@@ -46,16 +46,17 @@ func (c HoldScheduled) apply(s *State, x execution) {
 	}
 }
 
-// holdAndAnnounce is holdForReview, and also tells the holder of a bot's token, unless that is the caller.
+// holdAndAnnounce withholds an account's scheduled messages for review. For a bot, it also notifies the holder of the
+// bot's token, unless that is the caller.
 func (l *Schedules) holdAndAnnounce(x execution, a *account) (held uint64) {
 	held = l.holdForReview(a, x.out)
 	if held > 0 {
-		l.announceBotsHold(x, a)
+		l.notifyBotOwnerOfHold(x, a)
 	}
 	return held
 }
 
-func (l *Schedules) announceBotsHold(x execution, a *account) {
+func (l *Schedules) notifyBotOwnerOfHold(x execution, a *account) {
 	if a.program {
 		others := slices.DeleteFunc(l.s.responsibleUsers(a), func(holder *account) bool { return holder.uid == x.callerUID() })
 		l.announceHold(x.at, others, a, "someone else may have had access to the bot")
@@ -72,8 +73,8 @@ func (HoldScheduled) audit(out *Outcome) string {
 // holdForReview withholds an account's scheduled messages and reminders by clearing their due times, which also
 // invalidates any Fire in flight. It skips a status expiry, because that sends nothing.
 func (l *Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
-	for _, waiting := range slices.Clone(l.agenda(a.uid).due) {
-		if waiting.sends() {
+	for _, waiting := range slices.Clone(l.scheduleOf(a.uid).due) {
+		if waiting.sendsMessage() {
 			l.holdItemForReview(a, waiting, out)
 			held++
 		}
@@ -83,7 +84,7 @@ func (l *Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 
 // holdItemForReview withholds one item for review, unless it is already held.
 func (l *Schedules) holdItemForReview(a *account, it *scheduledItem, out *Outcome) {
-	l.s.revocations.note(describeItem(a, it, StopPaused))
+	l.s.revocations.recordStop(describeScheduledItem(a, it, StopPaused))
 	if it.Due != 0 {
 		l.hold(*it, ReviewLabel, out)
 	}
@@ -98,9 +99,9 @@ func (l *Schedules) hold(it scheduledItem, label string, out *Outcome) {
 	l.put(it, out)
 }
 
-// holdLeaversBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing user,
-// even if that token is already revoked. Otherwise they would be sent once the bot has a new token.
-func (l *Schedules) holdLeaversBotItems(x execution, leaver, successor *account) (held uint64) {
+// holdDepartedUsersBotItems withholds the scheduled messages of the bots whose latest token was issued to a departing
+// user, even if that token is already revoked. Otherwise they would be sent once the bot has a new token.
+func (l *Schedules) holdDepartedUsersBotItems(x execution, leaver, successor *account) (held uint64) {
 	for p := range l.s.bots.each {
 		if !p.wasIssuedTo(leaver) {
 			continue
@@ -115,7 +116,7 @@ func (l *Schedules) holdLeaversBotItems(x execution, leaver, successor *account)
 
 // wasIssuedTo reports whether the given account, other than the bot itself, received this bot's latest token. Unlike
 // isHeldBy, it ignores whether that token has been revoked since.
-func (p *program) wasIssuedTo(a *account) bool { return p.responsible == a.uid && p.account != a }
+func (p *integration) wasIssuedTo(a *account) bool { return p.responsible == a.uid && p.account != a }
 
 // successorOrAdmins returns the users who are responsible for a departing user's bots until those have new tokens.
 // successor may be nil.
@@ -137,13 +138,13 @@ func (l *Schedules) announceHold(at Stamp, to []*account, bot *account, why stri
 	if at.Level < levelHoldNotices {
 		return
 	}
-	if held := count(l.agenda(bot.uid).items, (*scheduledItem).isInReview); held > 0 {
+	if held := count(l.scheduleOf(bot.uid).items, (*scheduledItem).isInReview); held > 0 {
 		l.queueNotice(to, fmt.Sprintf("Scheduled messages of the bot %s are held for review (%d in total), because %s. "+
 			"To resume or cancel them, sign in with the bot's token and run `parley later`.", bot.name, held, why))
 	}
 }
 
-func (it *scheduledItem) sends() bool { return it.Kind != StatusExpiry }
+func (it *scheduledItem) sendsMessage() bool { return it.Kind != StatusExpiry }
 
 func (it *scheduledItem) isInReview() bool { return it.State == Held && it.Label == ReviewLabel }
 
@@ -160,7 +161,7 @@ func (l *Schedules) botItemsOf(leaver *account) (list []BotItems) {
 		if !p.wasIssuedTo(leaver) {
 			continue
 		}
-		if n := count(l.agenda(p.account.uid).due, (*scheduledItem).sends); n > 0 {
+		if n := count(l.scheduleOf(p.account.uid).due, (*scheduledItem).sendsMessage); n > 0 {
 			list = append(list, BotItems{p.account.name, uint64(n)})
 		}
 	}

@@ -137,9 +137,9 @@ func TestBelongingsPredictTheHold(t *testing.T) {
 	w := withBotItems(t, Level12)
 	w.must(dev("digest"), Schedule{Kind: StatusExpiry, Due: w.at.Date + hourMs, Body: "busy"})
 	w.must(dev("lea"), SetBotToken{Name: "digest"})
-	before, _ := w.s.admin.Belongings(0, "lea", w.at.Time)
+	before, _ := w.s.admin.PreviewOffboarding(0, "lea", w.at.Time)
 	held := w.operated(Offboard{Name: "lea", UID: w.lea}, OK).Discarded
 	equal(t, "predicted and held", fmt.Sprint(before.BotItems, held), "[{digest 2}] 2")
-	after, _ := w.s.admin.Belongings(0, "lea", w.at.Time)
+	after, _ := w.s.admin.PreviewOffboarding(0, "lea", w.at.Time)
 	equal(t, "left", len(after.BotItems), 0)
 }

@@ -44,7 +44,7 @@ func (c ManageScheduled) apply(s *State, x execution) {
 		return
 	}
 	it := *found
-	it.unreported = 0
+	it.unreportedOutcome = 0
 	switch {
 	case c.Op == SendScheduledNow:
 		l.deliver(x, &it)
@@ -81,9 +81,9 @@ func (c ManageScheduled) refusal(it *scheduledItem) Code {
 		}
 		fits = c.Op == CancelScheduled || it.Kind != StatusExpiry
 	case PutOffReminder:
-		fits = it.isOwnReminder()
+		fits = it.isPersonalReminder()
 	case ReminderDone:
-		fits = it.isOwnReminder() || it.repeats()
+		fits = it.isPersonalReminder() || it.repeats()
 	}
 	if !fits {
 		return BadSchedule
@@ -111,7 +111,7 @@ const MaxScheduledPage = 256 << 10
 func (sc *Schedules) ScheduledOf(uid UID, after ScheduledID, limit int) (list []Scheduled, more bool) {
 	l := sc
 	bytes := 0
-	for _, it := range sortedAfter(l.agenda(uid).items, after, compareScheduledID) {
+	for _, it := range sortedAfter(l.scheduleOf(uid).items, after, compareScheduledID) {
 		if len(list) == limit || bytes >= sc.s.sizes.ListedScheduledBytes {
 			return list, true
 		}
@@ -128,7 +128,7 @@ func (l *Schedules) authorView(it *scheduledItem) Scheduled {
 		shown.To = r.name
 	}
 	if it.AboutSeq != 0 {
-		if v, code := l.s.view(a, it.About); code == OK && v.has(it.AboutSeq) {
+		if v, code := l.s.view(a, it.About); code == OK && v.canReadSeq(it.AboutSeq) {
 			shown.About.Name = l.s.summary(v).Name
 		}
 	}
@@ -178,7 +178,7 @@ func (l *Schedules) managerView(it *scheduledItem, a *account) Scheduled {
 	if it.Due == 0 {
 		shown.State = Failed
 	}
-	if r.readableBy(a) && r.view(a).has(it.SentSeq) {
+	if r.readableBy(a) && r.view(a).canReadSeq(it.SentSeq) {
 		shown.SentIn = it.SentIn
 		shown.SentSeq = it.SentSeq
 	}
@@ -198,7 +198,7 @@ type LeftReminder struct {
 // roomRemindersOf lists the recurring room reminders that would stop if an account left, for the offboarding preview.
 // asker is nil for an operator.
 func (l *Schedules) roomRemindersOf(a, asker *account) (list []LeftReminder) {
-	for _, it := range l.agenda(a.uid).items {
+	for _, it := range l.scheduleOf(a.uid).items {
 		r := l.targetRoom(it)
 		if !it.repeatsInRoom() || r == nil || r.archived {
 			continue

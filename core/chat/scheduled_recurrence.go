@@ -69,8 +69,8 @@ func (r Repeat) AlignedTo(day time.Time) Repeat {
 	return r
 }
 
-// level returns the feature level required by a command that contains this recurrence.
-func (r Repeat) level() uint8 {
+// requiredLevel returns the feature level required by a command that contains this recurrence.
+func (r Repeat) requiredLevel() uint8 {
 	if r.Interval != 0 || r.Phase != 0 {
 		return Level11
 	}
@@ -90,7 +90,7 @@ func (r Repeat) Next(after int64, offsetSec func(date int64) int) int64 {
 		if !r.fallsOn(time.UnixMilli(day * dayMs).UTC()) {
 			continue
 		}
-		if date := firstDateAt(day*dayMs+int64(r.Minute)*minuteMs, offsetMs); date > after {
+		if date := firstInstantAtLocalTime(day*dayMs+int64(r.Minute)*minuteMs, offsetMs); date > after {
 			return date
 		}
 	}
@@ -108,9 +108,9 @@ func (r Repeat) fallsOn(day time.Time) bool {
 	return day.Day() == r.MonthDay || (isLast && day.Day() < r.MonthDay)
 }
 
-// firstDateAt returns the first Unix time, in milliseconds, at which a zone's local time is at least local. It assumes
-// that a zone's offset changes at most once in two days.
-func firstDateAt(local int64, offsetMs func(date int64) int64) int64 {
+// firstInstantAtLocalTime returns the first Unix time, in milliseconds, at which a zone's local time is at least local.
+// It assumes that a zone's offset changes at most once in two days.
+func firstInstantAtLocalTime(local int64, offsetMs func(date int64) int64) int64 {
 	early := local - dayMs // no zone is a day ahead of UTC
 	before := offsetMs(early)
 	late := local - before

@@ -23,8 +23,8 @@ const clockJumpMs = dayMs / 2
 // clockJump records a suspected clock jump for a recurring reminder. It is zero unless an occurrence was at least
 // clockJumpMs late since the author last set the time.
 type clockJump struct {
-	before int64 // a date that the clocks had reached before the first such occurrence
-	latest int64 // date of the last Fire
+	dateBeforeJump int64 // a date that the clocks had reached before the first such occurrence
+	lastFiredDate  int64 // date of the last Fire
 }
 
 // clockJumpAfter returns the suspected clock jump that a reminder should record after it has been sent at the given
@@ -32,7 +32,7 @@ type clockJump struct {
 func (it *scheduledItem) clockJumpAfter(at Stamp) clockJump {
 	switch {
 	case it.suspectedJump != clockJump{}:
-		return clockJump{it.suspectedJump.before, at.Date}
+		return clockJump{it.suspectedJump.dateBeforeJump, at.Date}
 	case at.Level < levelClockRewind || !it.repeats() || at.Date-it.Due < clockJumpMs:
 		return clockJump{}
 	case it.LastDue < it.Due:
@@ -42,11 +42,13 @@ func (it *scheduledItem) clockJumpAfter(at Stamp) clockJump {
 }
 
 func (v clockJump) isUndoneAt(date int64) bool {
-	return v.before-clockJumpMs <= date && date <= v.latest-clockJumpMs
+	return v.dateBeforeJump-clockJumpMs <= date && date <= v.lastFiredDate-clockJumpMs
 }
 
-func (it *scheduledItem) mayRewind() bool              { return it.suspectedJump != clockJump{} && it.Due != 0 }
-func (it *scheduledItem) clockJumpKey() dueKey         { return dueKey{it.suspectedJump.latest, uint64(it.ID)} }
+func (it *scheduledItem) mayRewind() bool { return it.suspectedJump != clockJump{} && it.Due != 0 }
+func (it *scheduledItem) clockJumpKey() dueKey {
+	return dueKey{it.suspectedJump.lastFiredDate, uint64(it.ID)}
+}
 func compareClockJump(it *scheduledItem, k dueKey) int { return it.clockJumpKey().compare(k) }
 
 // Rewind is the leader command that moves a recurring reminder back to its first occurrence after the entry's date. It
@@ -92,7 +94,7 @@ func (c Rewind) apply(s *State, x execution) {
 // has to set Next.
 func (l *Schedules) Rewinds(date int64) func(yield func(Rewind, Repeat) bool) {
 	return func(yield func(Rewind, Repeat) bool) {
-		for _, it := range sortedAfter(l.rewindable, dueKey{date + clockJumpMs, 0}, compareClockJump) {
+		for _, it := range sortedAfter(l.clockJumpReminders, dueKey{date + clockJumpMs, 0}, compareClockJump) {
 			c := Rewind{Account: it.account, ID: it.ID, Version: it.version, Due: it.Due}
 			if it.suspectedJump.isUndoneAt(date) && !yield(c, it.Repeat) {
 				return
@@ -112,8 +114,8 @@ type storedClockJump struct {
 func (v *storedClockJump) columns(c *columnVisitor) {
 	c.number("account", &v.account)
 	c.number("id", &v.id)
-	c.number("earlier", &v.before)
-	c.number("latest", &v.latest)
+	c.number("earlier", &v.dateBeforeJump)
+	c.number("latest", &v.lastFiredDate)
 }
 
 var clockJumpTable = &row.Table{Name: "scheduled_leap", Key: 2, Hot: true, Later: true, Columns: columnsOf(new(storedClockJump))}

@@ -121,7 +121,7 @@ func TestBelongingsListRemindersAndEmptiedGroups(t *testing.T) {
 	w.userGroup("pager", "ada")
 	w.userGroup("dev", "ada,bob")
 	for _, asker := range []UID{0, w.uid("eve")} {
-		b, _ := w.s.admin.Belongings(asker, "ada", w.at.Time)
+		b, _ := w.s.admin.PreviewOffboarding(asker, "ada", w.at.Time)
 		equal(t, "belongings", fmt.Sprint(b.Reminders, b.EmptiedGroups),
 			fmt.Sprint([]LeftReminder{{private, ""}, {public, "#pay"}, {0, General}}, []string{"pager"}))
 	}

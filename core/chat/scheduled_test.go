@@ -40,7 +40,7 @@ func (w *world) fireOf(uid UID, id ScheduledID) Fire {
 	w.at.Date = max(w.at.Date, it.Due-1000)
 	c := Fire{Account: uid, ID: id, Version: it.version, Due: it.Due,
 		Next: it.Repeat.Next(w.at.Date+1000, func(int64) int { return 0 })}
-	if send, devices := l.SendOf(uid, id), w.s.byUID(uid).devices; len(devices) > 0 {
+	if send, devices := l.SendCommandOf(uid, id), w.s.byUID(uid).devices; len(devices) > 0 {
 		c.Evidence = string(AppendEvidence(nil, w.evidence(devices[0].id, send)))
 	}
 	return c
@@ -178,7 +178,7 @@ func TestNothingIsSentForWhoHasLeft(t *testing.T) {
 	for _, issuer := range []string{"", "https://former.example"} {
 		w := withSchedules(t)
 		id := w.schedule(Schedule{To: "bob", Body: "hi"})
-		putRow(w.s, &w.s.sso.links, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", removed: true})
+		putRow(w.s, &w.s.sso.links, providerLink{account: w.uid("ada"), issuer: issuer, subject: "ada", signedOutByProvider: true})
 		w.s.ApplyInternal(Stamp{Index: 99, Date: w.at.Date + dayMs, Level: Level10},
 			w.fireOf(w.uid("ada"), id), &w.out)
 		equal(t, "removed", w.out.Result, Result{Code: Suspended, Label: "provider"})

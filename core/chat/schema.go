@@ -17,14 +17,14 @@ func settingValue(r row.Row) int64 { return r.Values[1].Int }
 
 var settingState = &table{
 	Table: settingTable, rows: (*State).settingRows, check: func(s *State) error { return s.invites.checkInvites() },
-	salvage: (*mender).settings,
+	salvage: (*mender).salvageSettings,
 	forget: func(s *State, d deletion) {
 		s.admin.setRole(d.account, false)
 		s.forgetBlocks(d.account)
 	},
 	fast: &fastPath{
 		flush: (*State).flushSettings, load: (*loader).settings, clone: (*State).cloneSettings,
-		finishLoad: (*loader).blocksAndRoles, finishSalvage: (*mender).blocksAndRoles,
+		finishLoad: (*loader).blocksAndRoles, finishSalvage: (*mender).salvageBlocksAndRoles,
 	},
 	restore: restoresAccounts | restoresSettings | restoresInvites | restoresBlocks,
 }
@@ -43,7 +43,7 @@ var accountTable = &row.Table{
 
 var accountState = &table{
 	Table: accountTable, rows: (*State).accountRows, check: (*State).checkAccounts,
-	salvage: (*mender).accounts, forget: (*State).freeName,
+	salvage: (*mender).salvageAccounts, forget: (*State).freeName,
 	fast:    &fastPath{flush: (*State).flushAccounts, load: (*loader).accounts, clone: (*State).cloneAccounts},
 	restore: restoresPasswords | restoresDevices | restoresErasures,
 }
@@ -62,12 +62,12 @@ var mailboxTable = &row.Table{
 
 var mailboxState = &table{
 	Table: mailboxTable, rows: (*State).mailboxRows, check: (*State).checkLeases,
-	learn: (*mender).learnEvents, salvage: (*mender).mailboxes,
+	learn: (*mender).learnFromFeedRow, salvage: (*mender).salvageMailboxes,
 	forget: func(s *State, d deletion) { s.touchMailbox(d.account) },
 	fast: &fastPath{
 		flush: (*State).flushMailboxes, clone: (*State).cloneMailboxes,
 		load:       func(l *loader, rows []row.Row) error { return loadAll(rows, mailboxTable, l.mailbox) },
-		finishLoad: (*loader).settle, finishSalvage: (*mender).announceUndelivered,
+		finishLoad: (*loader).settle, finishSalvage: (*mender).addCatchUpEvents,
 	},
 	restore: restoresAsInBackup,
 }
@@ -86,7 +86,7 @@ var deviceTable = &row.Table{
 var deviceState = &table{
 	// Devices are validated together with their accounts.
 	Table: deviceTable, rows: (*State).deviceRows, check: checkedElsewhere,
-	salvage: (*mender).devices,
+	salvage: (*mender).salvageDevices,
 	forget:  func(s *State, d deletion) { s.closeAll(d.account, nil, AccountDeleted, d.out) },
 	fast: &fastPath{
 		flush: (*State).flushDevices, clone: (*State).cloneDevices,
@@ -111,7 +111,7 @@ var conversationTable = &row.Table{
 
 var conversationState = &table{
 	Table: conversationTable, rows: (*State).conversationRows, check: (*State).checkConversations,
-	learn: (*mender).learnConversation, salvage: (*mender).conversations, forget: (*State).tellUndelivered,
+	learn: (*mender).learnFromConversationRow, salvage: (*mender).salvageConversations, forget: (*State).tellUndelivered,
 	fast: &fastPath{
 		flush: (*State).flushConversations, clone: (*State).cloneConversations,
 		load: func(l *loader, rows []row.Row) error { return loadAll(rows, conversationTable, l.conversation) },
@@ -133,7 +133,7 @@ var messageTable = &row.Table{
 var messageState = &table{
 	Table: messageTable, forget: outlivesAccounts,
 	// Recovery from a corrupt store rebuilds the messages together with their conversations.
-	learn: (*mender).learnMessage, salvage: salvagedElsewhere,
+	learn: (*mender).learnFromMessageRow, salvage: salvagedElsewhere,
 	restore: restoresErasures,
 }
 
@@ -165,6 +165,6 @@ var feedTable = &row.Table{
 var feedState = &table{
 	Table: feedTable, forget: func(s *State, d deletion) { s.drop(d.account, d.account.length, d.out) },
 	// Recovery from a corrupt store handles these rows together with the accounts' mailbox rows.
-	learn: (*mender).learnEvents, salvage: salvagedElsewhere,
+	learn: (*mender).learnFromFeedRow, salvage: salvagedElsewhere,
 	restore: restoresAsInBackup,
 }

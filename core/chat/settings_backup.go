@@ -25,16 +25,16 @@ const (
 var (
 	backupLocationSetting = &textSetting{
 		name: BackupLocationName, meaning: "S3 URL or directory for each server's backups; only operators set it",
-		allowed: "default, an S3 URL or an absolute path", unset: defaultBackupLocation, isForOperators: true,
-		maxBytes: 1000, level: Level13, checkForm: checkBackupLocation,
+		allowed: "default, an S3 URL or an absolute path", defaultText: defaultBackupLocation, isForOperators: true,
+		maxBytes: 1000, level: Level13, checkFormat: checkBackupLocation,
 		value: func(s *State) *string { return &s.backupLocation },
 		table: &row.Table{Name: "backup_location", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 	offSiteBackupSetting = &textSetting{
 		name:    OffSiteBackupName,
 		meaning: "whether status expects a backup outside the default folders; only operators set it",
-		allowed: "off or on", unset: "off", isForOperators: true,
-		maxBytes: 1000, level: Level13, checkForm: checkOffSiteBackup,
+		allowed: "off or on", defaultText: "off", isForOperators: true,
+		maxBytes: 1000, level: Level13, checkFormat: checkOffSiteBackup,
 		value: func(s *State) *string { return &s.offSiteBackup },
 		table: &row.Table{Name: "backup_off_site", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
@@ -152,9 +152,9 @@ var (
 	backupRecipientState = backupRecipientText.state().onRestore(restoresBackups)
 )
 
-// WithoutBackupChange replaces a device's change of backup-every or backup-keep with a command that Apply rejects with
-// NotAllowed. Together, those settings would let an administrator's account delete every backup within seconds. The
-// leader does this when it admits a command, because the rules of a closed level cannot change.
+// WithoutBackupChange replaces a client's change of backup-every or backup-keep with a command that Apply rejects with
+// NotAllowed. Together, those settings would let a stolen administrator account delete every backup within seconds. The
+// leader does this before it proposes the command, because the rules of a released feature level cannot change.
 func WithoutBackupChange(cmd Command) (_ Command, changed bool) {
 	if c, ok := cmd.(Set); ok && (c.Name == "backup-every" || c.Name == "backup-keep") {
 		return Set{Name: ContinuousBackupName, Value: "off"}, true

@@ -46,9 +46,9 @@ func (c Set) Check() (err error) {
 	return err
 }
 
-// LimitsWriting reports whether the command changes one of the limits that apply only while rate limiting is on, that
-// is, while Settings.SendPerSec is not 0.
-func (c Set) LimitsWriting() bool {
+// ChangesWriteLimit reports whether the command changes one of the limits that apply only while rate limiting is on,
+// that is, while Settings.SendPerSec is not 0.
+func (c Set) ChangesWriteLimit() bool {
 	l, ok := findLimitByName(c.Name)
 	return ok && limitRules[l].onWriting
 }
@@ -105,10 +105,10 @@ type Setting struct {
 type settingOption struct {
 	name, meaning string
 
-	// words lists the allowed values of an enumerated setting. Choosing words[0] clears all flags, and words[i] sets
-	// only flags[i-1].
-	words []string
-	flags []*bool
+	// allowedValues lists the allowed values of an enumerated setting. Choosing words[0] clears all flags, and words[i]
+	// sets only flags[i-1].
+	allowedValues []string
+	flags         []*bool
 
 	number       setting
 	unit         int64 // stored value per displayed unit
@@ -131,12 +131,12 @@ func (s *Settings) options() []settingOption {
 	lease.unit = second
 	lease.number.min = minLeaseNs
 	return append([]settingOption{
-		{name: "auth", meaning: "whether a login needs a password; fixed", words: []string{"password", "open"},
+		{name: "auth", meaning: "whether a login needs a password; fixed", allowedValues: []string{"password", "open"},
 			flags: []*bool{&s.OpenAuth}},
 		{name: "login-policy", meaning: "whether an account uses one device at a time, or several",
-			words: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
+			allowedValues: []string{"exclusive", "multi"}, flags: []*bool{&s.MultiLogin}},
 		{name: "registration", meaning: "who can sign up: anybody, people with an invite, or nobody",
-			words: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
+			allowedValues: []string{"open", "invite", "closed"}, flags: []*bool{&s.InviteOnly, &s.ClosedRegistration}},
 		number("send-rate", "send_per_sec", "messages that one account may send per second; 0 means no limit"),
 		number("send-burst", "send_burst",
 			"messages that one account may send at once, before send-rate slows it down"),
@@ -151,9 +151,9 @@ func (s *Settings) options() []settingOption {
 
 func (o *settingOption) describe() Setting {
 	d := Setting{Name: o.name, Meaning: o.meaning}
-	if last := len(o.words) - 1; last > 0 {
-		d.Value = o.words[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
-		d.Allowed = strings.Join(o.words[:last], ", ") + " or " + o.words[last]
+	if last := len(o.allowedValues) - 1; last > 0 {
+		d.Value = o.allowedValues[1+slices.IndexFunc(o.flags, func(f *bool) bool { return *f })]
+		d.Allowed = strings.Join(o.allowedValues[:last], ", ") + " or " + o.allowedValues[last]
 	} else if o.isPeriod && o.defaultValue != 0 {
 		d.Value = formatPeriod(cmp.Or(o.number.value(), o.defaultValue))
 		d.Allowed = formatPeriod(o.number.min) + " to " + formatPeriod(o.number.max)
@@ -175,7 +175,7 @@ func (o *settingOption) describe() Setting {
 
 // set stores a value if it is valid, and reports whether it was.
 func (o *settingOption) set(value string) bool {
-	if chosen := slices.Index(o.words, value); chosen >= 0 {
+	if chosen := slices.Index(o.allowedValues, value); chosen >= 0 {
 		for i, flag := range o.flags {
 			*flag = i+1 == chosen
 		}
@@ -187,7 +187,7 @@ func (o *settingOption) set(value string) bool {
 	} else if o.isSize {
 		n, err = parseSize(value)
 	}
-	if o.words != nil || err != nil {
+	if o.allowedValues != nil || err != nil {
 		return false
 	}
 	turnsOff := o.isPeriod && n == 0 && o.defaultValue == 0
@@ -295,10 +295,11 @@ func (s *State) fenceAllDevices(a *account, out *Outcome) {
 }
 
 // Some settings have a stored default that suits only a trial on one machine, such as open registration and no backups.
-// A server that is reachable from a network overrides those values unless someone has chosen them. From feature level
-// 13 on, the state records that choice.
+// A server that is reachable from a network overrides those values unless someone has set them explicitly. From feature
+// level 13 on, the state records which settings were set explicitly.
 
-// choosableSettings lists the settings whose choice is recorded. Rows refer to them by position, so only append.
+// choosableSettings lists the settings for which the state records whether they were set explicitly. Rows refer to them
+// by position, so only append.
 var choosableSettings = []string{"registration", "backup-every", "login-policy", "min-password", "hide-names", "guest-daily-files"}
 
 // choosableAtLevel13 is how many of choosableSettings are recorded below feature level 14.

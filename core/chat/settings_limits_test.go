@@ -34,7 +34,7 @@ func (w *world) inRoom(who, room string, ops ...RoomOp) {
 
 func (w *world) activeRooms() string {
 	var names []string
-	for _, r := range w.s.rooms.live {
+	for _, r := range w.s.rooms.unarchived {
 		names = append(names, r.name)
 	}
 	return strings.Join(names, " ")

@@ -31,8 +31,8 @@ type Sizes struct {
 	ShownRepliers int `json:"shown_repliers,omitempty"`
 	ShownOwners   int `json:"shown_owners,omitempty"`
 
-	// These limit the work of one step.
-	// TrimmedBlocks is how many blocks of events are dropped from an event feed at a time.
+	// These fields limit the work of one step. TrimmedBlocks is how many blocks of events are dropped from an event
+	// feed at a time.
 	TrimmedBlocks int `json:"trimmed_blocks,omitempty"`
 	SweptMessages int `json:"swept_messages,omitempty"`
 	SweptRows     int `json:"swept_rows,omitempty"`
@@ -73,27 +73,28 @@ type Sizes struct {
 	// TotalReactions is the number of reactions on one message at which users can add no more. Imports ignore it.
 	TotalReactions      int `json:"total_reactions,omitempty"`
 	UserGroupManagers   int `json:"user_group_managers,omitempty"`
-	MentionedUserGroups int `json:"mentioned_user_groups,omitempty"` // per text
-	ExcessRooms         int `json:"excess_rooms,omitempty"`          // archived when an account is deleted
+	MentionedUserGroups int `json:"mentioned_user_groups,omitempty"` // user groups that one text can mention
+	ExcessRooms         int `json:"excess_rooms,omitempty"`          // rooms that are archived when an account is deleted
 	ClusterFiles        int `json:"cluster_files,omitempty"`
 	WaitingImports      int `json:"waiting_imports,omitempty"` // unattached uploads of operators
 	QueuedEmails        int `json:"queued_emails,omitempty"`
-	FailedEmails        int `json:"failed_emails,omitempty"`   // remembered delivery failures
-	EmailedResets       int `json:"emailed_resets,omitempty"`  // open reset links in the cluster
-	NamedPrograms       int `json:"named_programs,omitempty"`  // in the notices about one departure
-	NamedUnreached      int `json:"named_unreached,omitempty"` // in Result.Unreached
+	FailedEmails        int `json:"failed_emails,omitempty"`  // remembered delivery failures
+	EmailedResets       int `json:"emailed_resets,omitempty"` // open reset links in the cluster
+	// Bots and webhooks listed in the notices about a departing user.
+	NamedPrograms  int `json:"named_programs,omitempty"`
+	NamedUnreached int `json:"named_unreached,omitempty"` // names listed in Result.Unreached
 
 	// These limit the length of a response.
 	// ListedItems is the size of a page of conversations, rooms, people or accounts.
 	ListedItems int `json:"listed_items,omitempty"`
 	// ListedIndexRows is roughly how many index rows one page of a message list reads across all of its ranges.
 	ListedIndexRows       int `json:"listed_index_rows,omitempty"`
-	ListedBelongings      int `json:"listed_belongings,omitempty"` // of each kind
+	ListedBelongings      int `json:"listed_belongings,omitempty"` // items in each list of an offboarding preview
 	ListedPersonalInvites int `json:"listed_personal_invites,omitempty"`
 	ListedHooks           int `json:"listed_hooks,omitempty"`
 	ListedMailFailures    int `json:"listed_mail_failures,omitempty"`
 	ListedReports         int `json:"listed_reports,omitempty"`
-	ListedScheduledBytes  int `json:"listed_scheduled_bytes,omitempty"` // the last text may exceed it
+	ListedScheduledBytes  int `json:"listed_scheduled_bytes,omitempty"` // text bytes per page; the last text may exceed it
 	// A page of user groups ends when it reaches either ListedUserGroups or ListedGroupMembers, which counts their
 	// members and managers.
 	ListedUserGroups   int `json:"listed_user_groups,omitempty"`
@@ -121,9 +122,9 @@ func (s *State) Sizes() Sizes { return s.sizes }
 
 // sizeField associates a field of Sizes with its name and default.
 type sizeField struct {
-	name  string
-	value *int
-	most  int
+	name         string
+	value        *int
+	defaultValue int
 }
 
 func (z *Sizes) fields() []sizeField {
@@ -132,7 +133,7 @@ func (z *Sizes) fields() []sizeField {
 		{"kept_numbers", &z.KeptNumbers, MaxRememberedSeqs},
 		{"kept_mentions", &z.KeptMentions, keptMentions},
 		{"kept_runs", &z.KeptRuns, keptRuns},
-		{"kept_stretches", &z.KeptStretches, maxStretches},
+		{"kept_stretches", &z.KeptStretches, maxTermRuns},
 		{"kept_endings", &z.KeptEndings, maxEndedDevices},
 		{"noted_authors", &z.NotedAuthors, maxAuthors},
 		{"alerts", &z.Alerts, MaxAlerts},
@@ -172,14 +173,14 @@ func (z *Sizes) fields() []sizeField {
 		{"excess_rooms", &z.ExcessRooms, excessBatch},
 		{"cluster_files", &z.ClusterFiles, maxClusterFiles},
 		{"waiting_imports", &z.WaitingImports, maxUnattachedImportFiles},
-		{"queued_emails", &z.QueuedEmails, maxQueuedLetters},
-		{"failed_emails", &z.FailedEmails, maxFailedLetters},
+		{"queued_emails", &z.QueuedEmails, maxQueuedEmails},
+		{"failed_emails", &z.FailedEmails, maxFailedEmails},
 		{"emailed_resets", &z.EmailedResets, maxMailResets},
-		{"named_programs", &z.NamedPrograms, maxNamedPrograms},
+		{"named_programs", &z.NamedPrograms, maxNamedIntegrations},
 		{"named_unreached", &z.NamedUnreached, maxUnreached},
 		{"listed_items", &z.ListedItems, MaxListItems},
 		{"listed_index_rows", &z.ListedIndexRows, maxListRows},
-		{"listed_belongings", &z.ListedBelongings, maxBelongings},
+		{"listed_belongings", &z.ListedBelongings, maxOffboardListItems},
 		{"listed_personal_invites", &z.ListedPersonalInvites, maxPersonalInvites},
 		{"listed_hooks", &z.ListedHooks, maxListedHooks},
 		{"listed_mail_failures", &z.ListedMailFailures, maxMailFailures},
@@ -194,8 +195,8 @@ func (z *Sizes) fields() []sizeField {
 // Check returns an error if a size is out of range.
 func (z Sizes) Check() error {
 	for _, f := range z.fields() {
-		if *f.value < 0 || *f.value > f.most {
-			return fmt.Errorf("size %s is %d, want 1 to %d, or 0 for the default", f.name, *f.value, f.most)
+		if *f.value < 0 || *f.value > f.defaultValue {
+			return fmt.Errorf("size %s is %d, want 1 to %d, or 0 for the default", f.name, *f.value, f.defaultValue)
 		}
 	}
 	// A list of pending notifications needs room for at least three, because alertToEvict protects two of them from
@@ -209,7 +210,7 @@ func (z Sizes) Check() error {
 func (z Sizes) withDefaults() Sizes {
 	for _, f := range z.fields() {
 		if *f.value == 0 {
-			*f.value = f.most
+			*f.value = f.defaultValue
 		}
 	}
 	return z

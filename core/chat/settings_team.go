@@ -78,32 +78,32 @@ func (s *Settings) teamOptions() []settingOption {
 		{name: own.name, meaning: "size that one person's files may have together", number: own, unit: 1, isSize: true},
 		{name: all.name, meaning: "size that all files may have together", number: all, unit: 1, isSize: true},
 		{name: takeBackName, meaning: "how long authors can take a message back; only operators set it",
-			words: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
+			allowedValues: []string{"day", "always"}, flags: []*bool{&s.UnsendAlways}},
 		{name: editName, meaning: "how long authors can edit a message; only operators set it",
-			words: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
+			allowedValues: []string{"day", "always"}, flags: []*bool{&s.EditAlways}},
 		{name: names.name, meaning: "whether an unknown name gets the same answer as a wrong password",
-			words: []string{"off", "on"}, flags: []*bool{names.flag}},
+			allowedValues: []string{"off", "on"}, flags: []*bool{names.flag}},
 		{name: guests.name, meaning: "size of the files that one guest may upload per day", number: guests,
 			unit: 1, isSize: true},
 		{name: requireProviderName,
-			meaning: "whether members must sign in through the identity provider; guests and bots never must",
-			words:   []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
+			meaning:       "whether members must sign in through the identity provider; guests and bots never must",
+			allowedValues: []string{"optional", "required"}, flags: []*bool{&s.RequireProvider}},
 		{name: idle.name, meaning: "time after which a person's unused device is signed out; off means 90 days",
 			number: idle, unit: 1, isPeriod: true},
 		{name: age.name,
 			meaning: "time after which a person must sign in again; off means never, or 30 days with company sign-in",
 			number:  age, unit: 1, isPeriod: true},
 		{name: "second-factor",
-			meaning: "whether people without company sign-in need a one-time code or a passkey to sign in",
-			words:   []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
+			meaning:       "whether people without company sign-in need a one-time code or a passkey to sign in",
+			allowedValues: []string{"optional", "required"}, flags: []*bool{&s.RequireFactor}},
 		{name: doubt.name,
 			meaning: "time for which people stay signed in while the identity provider does not confirm them",
 			number:  doubt, unit: 1, isPeriod: true, defaultValue: defaultUnconfirmedSec},
 		{name: addEmojiName, meaning: "who can add custom emoji; guests never can",
-			words: []string{"members", "admins"},
-			flags: []*bool{&s.AdminsAddEmoji}},
+			allowedValues: []string{"members", "admins"},
+			flags:         []*bool{&s.AdminsAddEmoji}},
 		{name: ContinuousBackupName, meaning: "whether each change is backed up within seconds; operators only",
-			words: []string{"off", "on"}, flags: []*bool{&s.ContinuousBackup}},
+			allowedValues: []string{"off", "on"}, flags: []*bool{&s.ContinuousBackup}},
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *State) setTeamSetting(at Stamp, id int, c Set) Code {
 	s.settings = next
 	if next.RequireProvider && !wasRequired {
 		for _, a := range s.byKey {
-			s.auth.giveTimeToLink(at, a)
+			s.auth.startSSOLinkGracePeriod(at, a)
 		}
 	}
 	s.auth.initSessionAges(at)
@@ -268,7 +268,8 @@ func parseSize(text string) (bytes int64, err error) {
 		}
 	}
 	n, err := strconv.ParseUint(text, 10, 63)
-	if err == nil && (n == 0 || int64(n) > maxFileQuota/unit) { // 0 could mean "none allowed" as well as "no limit"
+	// Reject 0, which could mean either "none allowed" or "no limit".
+	if err == nil && (n == 0 || int64(n) > maxFileQuota/unit) {
 		err = strconv.ErrRange
 	}
 	return int64(n) * unit, err

@@ -19,10 +19,10 @@ type textSetting struct {
 	level         uint8
 	table         *row.Table // has one row, unless the value is empty
 	value         func(*State) *string
-	checkForm     func(string) error // nil if any line of text is valid
+	checkFormat   func(string) error // nil if any line of text is valid
 
 	allowed        string // describes the valid values; empty for any text up to maxBytes
-	unset          string // the value that is stored as empty
+	defaultText    string // the value that is stored as empty
 	isForOperators bool
 }
 
@@ -70,8 +70,8 @@ func (t *textSetting) check(text string) error {
 	if len(text) > t.maxBytes || !utf8.ValidString(text) || strings.ContainsFunc(text, controls) {
 		return fmt.Errorf("invalid value %.40q for %s; expected one line of at most %d bytes", text, t.name, t.maxBytes)
 	}
-	if t.checkForm != nil {
-		return t.checkForm(text)
+	if t.checkFormat != nil {
+		return t.checkFormat(text)
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (t *textSetting) set(s *State, at Stamp, text string) Code {
 	if at.Level < t.level || t.check(text) != nil {
 		return BadSetting
 	}
-	if text == t.unset {
+	if text == t.defaultText {
 		text = ""
 	}
 	*t.value(s) = strings.Clone(text)
@@ -90,7 +90,7 @@ func (t *textSetting) set(s *State, at Stamp, text string) Code {
 
 func (t *textSetting) describe(s *State) Setting {
 	allowed := cmp.Or(t.allowed, fmt.Sprintf("up to %d bytes", t.maxBytes))
-	return Setting{t.name, cmp.Or(*t.value(s), t.unset), allowed, t.meaning}
+	return Setting{t.name, cmp.Or(*t.value(s), t.defaultText), allowed, t.meaning}
 }
 
 // storedTextSetting is the only row of a textSetting's table.
@@ -134,7 +134,7 @@ var (
 	callURLSetting = &textSetting{
 		name:     "call-url",
 		meaning:  "HTTPS pattern for meeting links, such as https://meet.example.com/{id}; visible before sign-in",
-		maxBytes: 200, level: Level11, value: func(s *State) *string { return &s.callURL }, checkForm: checkCallURL,
+		maxBytes: 200, level: Level11, value: func(s *State) *string { return &s.callURL }, checkFormat: checkCallURL,
 		table: &row.Table{Name: "call_url", Key: 1, Hot: true, Later: true, Columns: textColumns},
 	}
 	callURLState = callURLSetting.state().onRestore(restoresSettings)

@@ -20,8 +20,8 @@ type SSO struct {
 	links            rowSet[providerLink]
 	tokens           rowSet[sessionToken]
 	claimAddresses   rowSet[claimAddress]
-	refusedAddresses rowSet[refusedAddresses]
-	ruleStatuses     rowSet[standing]
+	blockedAddresses rowSet[blockedAddresses]
+	ruleStatuses     rowSet[ssoRuleStatus]
 }
 
 // SSO returns the state of single sign-on.
@@ -142,8 +142,8 @@ func (p Provider) MatchesRules(c Claims) bool {
 	return len(p.Domains)+len(p.Groups) == 0 || p.matches(c)
 }
 
-// notAdmitted returns a NotAdmitted result, labelled with the cause if the user could not guess it.
-func (p *Provider) notAdmitted(c Claims) Result {
+// notAdmittedResult returns a NotAdmitted result, labelled with the cause if the user could not guess it.
+func (p *Provider) notAdmittedResult(c Claims) Result {
 	switch {
 	case len(p.Groups) > 0 && c.GroupsOmitted:
 		return Result{Code: NotAdmitted, Label: "groups-omitted"}
@@ -153,9 +153,9 @@ func (p *Provider) notAdmitted(c Claims) Result {
 	return Result{Code: NotAdmitted}
 }
 
-// Trim reduces claims to what the log needs. It keeps only the groups that a rule names, and drops strings that are too
-// long.
-func (p Provider) Trim(c Claims) Claims {
+// TrimClaims reduces claims to what the log needs. It keeps only the groups that a rule names, and drops strings that
+// are too long.
+func (p Provider) TrimClaims(c Claims) Claims {
 	all := c.Groups
 	c.Groups = nil
 	for _, g := range p.Groups {
@@ -237,7 +237,7 @@ func (sso *SSO) setProvider(x execution, next Provider, linksMove bool) {
 	}
 	if !sameClient {
 		for _, l := range sso.links {
-			sso.dropToken(l.account)
+			sso.dropRefreshTokens(l.account)
 			if l.issuer == next.Issuer {
 				s.auth.resetSessionAges(x.at, s.byUID(l.account))
 			}
@@ -269,8 +269,8 @@ func (c SetProvider) audit(out *Outcome) string {
 	return "set company sign-in to " + out.Name
 }
 
-// confirmProvider allows a restored cluster to use the refresh tokens that it inherited.
-func (sso *SSO) confirmProvider(epoch uint64) {
+// confirmProviderAfterRestore allows a restored cluster to use the refresh tokens that it inherited.
+func (sso *SSO) confirmProviderAfterRestore(epoch uint64) {
 	if sso.provider.isOn() {
 		sso.provider.Epoch = epoch
 		sso.s.touchRow(providerTable, rowKey{})
@@ -283,7 +283,7 @@ const requireProviderName = "company-sign-in"
 func (sso *SSO) refuseMandatory(next Settings) Code {
 	hasUsedIt := func(a *account) bool {
 		l, linked := sso.linkOf(a)
-		return a.admin && !a.suspended && linked && !l.removed
+		return a.admin && !a.suspended && linked && !l.signedOutByProvider
 	}
 	switch {
 	case !next.RequireProvider || sso.s.settings.RequireProvider:

@@ -86,10 +86,10 @@ func (c claimAddress) key() rowKey { return rowKey{uint64(c.account)} }
 
 func (c claimAddress) row() row.Row { return rowOf(claimAddressTable, &c) }
 
-// NeedsAddress reports whether a first sign-in must wait for a verified address that the provider failed to supply.
-// unverified is the known address, if any. The address matters if it might be blocked, or might claim an imported
-// account. Only the first reason delays an invited user, because an invite is the fallback if the provider never
-// verifies the address.
+// NeedsAddress reports whether a first SSO sign-in must wait because the provider sent no verified email address.
+// unverified is the address that it did send, if any. The address is needed if it might be blocked, or might identify
+// an imported account. An invited user waits only for the first reason, because an invite is the fallback if the
+// provider never verifies the address.
 func (sso *SSO) NeedsAddress(c Claims, unverified string, invited bool) bool {
 	if c.Address != "" || sso.accountOfSubject(c.Subject) != nil {
 		return false
@@ -97,6 +97,6 @@ func (sso *SSO) NeedsAddress(c Claims, unverified string, invited bool) bool {
 	mayClaim := slices.ContainsFunc(sso.claimAddresses, func(a claimAddress) bool {
 		return (unverified == "" || a.address == chars.Fold(unverified)) && sso.accountClaimableBy(a.address) != nil
 	})
-	mayBeRefused := unverified == "" && len(sso.refusedAddresses) > 0 // Apply checks a known address through Claims.Aliases
+	mayBeRefused := unverified == "" && len(sso.blockedAddresses) > 0 // Apply checks a known address through Claims.Aliases
 	return mayBeRefused || (mayClaim && !invited)
 }

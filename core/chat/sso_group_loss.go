@@ -16,30 +16,31 @@ import (
 // cannot show whether the user was removed from the group or the group was renamed. Treating a rename as a departure
 // would revoke the invites of everyone in the group and report them all as removed.
 //
-// From feature level 10 on, the report therefore waits for witnesses, which are other accounts that the same
-// rules admitted. Apply makes their tokens due, so that the leader refreshes them, and evaluates the losses again after
-// each result. If enough witnesses still pass, the users have left. If several users lost the rule and the witnesses
-// that pass are too few, administrators receive a single warning about the rule instead. See classifyLosses for the
-// thresholds.
+// From feature level 10 on, the report therefore waits until other accounts that the same rules admitted have been
+// checked. Apply makes their tokens due, so that the leader refreshes them, and evaluates the situation again after
+// each result. If enough of those accounts are still admitted, the signed-out users have left. If several users no
+// longer match and too few others do, administrators receive a single warning about the rule instead. See
+// classifyRuleMismatches for the thresholds.
 //
-// A witness counts only if its refresh was requested after the latest loss, because an earlier response may predate the
-// change at the provider. All of this state is replicated, so a new leader continues the inquiry. The verdict is a
-// heuristic, but it affects only invites and reports: the sign-out never waits for it.
+// A check counts only if its refresh was requested after the latest sign-out, because an earlier response may predate
+// the change at the provider. All of this state is replicated, so a new leader continues the checks. The conclusion is
+// a heuristic, but it affects only invites and reports: the sign-out never waits for it.
 
 // RuleWarningTopic is the topic of the warning that an SSO rule has stopped admitting its users.
 const RuleWarningTopic = "cluster provider rules"
 
 const (
-	// minWitnesses is how many other users of an SSO rule (witnesses) should pass a token refresh before Apply trusts
-	// that the rule still admits people. If more accounts than that have lost the rule, it seeks one witness for each.
-	// If too few exist, it decides with those that it has.
-	minWitnesses = 3
-	// minLossesForRuleChange is how many users must have lost an SSO rule before that counts as a change to the rule,
-	// although it still admits some users. They must also outnumber the users who were checked and still pass.
+	// minConfirmingUsers is how many other users of an SSO rule should pass a token refresh before Apply trusts that
+	// the rule still admits people. If more accounts than that have stopped matching the rule, it checks as many other
+	// users as that. If too few exist, it decides with those that it has.
+	minConfirmingUsers = 3
+	// minLossesForRuleChange is how many users must have stopped matching an SSO rule before Apply assumes that the
+	// rule changed, although it still admits some users. They must also outnumber the users who were checked and still
+	// match.
 	minLossesForRuleChange = 3
 
-	maxConcurrentWitnesses = 4 // the number of tokens that the leader refreshes concurrently
-	maxNamedAccounts       = 10
+	maxConcurrentRuleChecks = 4 // the number of tokens that the leader refreshes concurrently
+	maxNamedAccounts        = 10
 )
 
 // signOutState is what is known about why the provider signed an account out.
@@ -47,9 +48,9 @@ type signOutState uint8
 
 const (
 	noPendingSignOut signOutState = iota // not signed out, or known to be removed
-	awaitsWitnesses                      // no rule admits the user any more, and administrators have not been told
-	// lostWithOthers means that the sign-out was reported as part of a change to an SSO rule, and no affected user has
-	// signed in since.
+	awaitsRuleCheck                      // no rule admits the user any more, and administrators have not been told
+	// lostWithOthers means that the user stopped matching an SSO rule together with other users, this was reported as a
+	// change to the rule, and none of those users has signed in since.
 	lostWithOthers
 	unexplained // signed out without evidence that the user has left
 	// notSignedInAgain follows lostWithOthers once another affected user has signed in. The warning's resolution lists
@@ -57,17 +58,17 @@ const (
 	notSignedInAgain
 )
 
-// standing records which SSO admission rules (allowed domains and groups) last admitted an account, and whether it has
-// since lost them.
-type standing struct {
-	account UID
-	state   signOutState
-	rules   string // the rules that last admitted the user, one per line; see rulesMatching
+// ssoRuleStatus records which SSO admission rules (allowed domains and groups) last admitted an account, and whether it
+// has since lost them.
+type ssoRuleStatus struct {
+	account      UID
+	state        signOutState
+	matchedRules string // the rules that last admitted the user, one per line; see rulesMatching
 
-	// after is the log index at which the account stopped matching the rules. If it still matches, its last token
-	// refresh was requested after this index.
-	after uint64
-	cause string // the likely cause, reported if other users have the same loss
+	// checkedAfterIndex is the log index at which the account stopped matching the rules. If it still matches, its last
+	// token refresh was requested after this index.
+	checkedAfterIndex uint64
+	likelyCause       string // the likely reason for the mismatch, reported if other users are affected too
 }
 
 // placeholderRule returns the rule name to record for an SSO user who is admitted without matching a domain or group.
@@ -108,19 +109,19 @@ func (p *Provider) allRules() (rules []string) {
 
 // ruleStatusOf returns which SSO rules last admitted a linked account. An account that was last confirmed below feature
 // level 10 may have matched any rule.
-func (sso *SSO) ruleStatusOf(l providerLink) standing {
+func (sso *SSO) ruleStatusOf(l providerLink) ssoRuleStatus {
 	if st, found := findRow(sso.ruleStatuses, l.key()); found {
 		return st
 	}
 	if all := sso.provider.allRules(); l.matchedRule && all != nil {
-		return standing{account: l.account, rules: strings.Join(all, "\n")}
+		return ssoRuleStatus{account: l.account, matchedRules: strings.Join(all, "\n")}
 	}
-	return standing{account: l.account, rules: l.placeholderRule()}
+	return ssoRuleStatus{account: l.account, matchedRules: l.placeholderRule()}
 }
 
-func (st standing) sharesRule(other standing) bool {
-	for rule := range strings.SplitSeq(st.rules, "\n") {
-		for theirs := range strings.SplitSeq(other.rules, "\n") {
+func (st ssoRuleStatus) sharesRule(other ssoRuleStatus) bool {
+	for rule := range strings.SplitSeq(st.matchedRules, "\n") {
+		for theirs := range strings.SplitSeq(other.matchedRules, "\n") {
 			if rule == theirs {
 				return true
 			}
@@ -131,7 +132,7 @@ func (st standing) sharesRule(other standing) bool {
 
 // ruleStatusesIn returns the SSO-linked accounts that are in the given sign-out state, which must not be
 // noPendingSignOut.
-func (sso *SSO) ruleStatusesIn(state signOutState) (list []standing) {
+func (sso *SSO) ruleStatusesIn(state signOutState) (list []ssoRuleStatus) {
 	for _, st := range sso.ruleStatuses {
 		if st.state == state && sso.isLinked(sso.s.byUID(st.account)) {
 			list = append(list, st)
@@ -155,38 +156,39 @@ func (sso *SSO) recordAdmittingRules(a *account, c Claims, askedAfter uint64) {
 	}
 	l, _ := sso.linkOf(a)
 	putRow(sso.s, &sso.ruleStatuses,
-		standing{account: a.uid, rules: cmp.Or(sso.provider.rulesMatching(c), l.placeholderRule()),
-			after: askedAfter})
+		ssoRuleStatus{account: a.uid, matchedRules: cmp.Or(sso.provider.rulesMatching(c), l.placeholderRule()),
+			checkedAfterIndex: askedAfter})
 }
 
-func (sso *SSO) setSignOutState(st standing, state signOutState) {
+func (sso *SSO) setSignOutState(st ssoRuleStatus, state signOutState) {
 	st.state = state
 	putRow(sso.s, &sso.ruleStatuses, st)
 }
 
-// isKnownRemoved reports whether administrators are to see an account as removed at the provider.
+// isKnownRemoved reports whether the identity provider is known to have removed a user, as opposed to rejecting the
+// user for an unknown reason.
 func (sso *SSO) isKnownRemoved(l providerLink) bool {
 	st, _ := findRow(sso.ruleStatuses, l.key())
-	return l.removed && st.state == noPendingSignOut
+	return l.signedOutByProvider && st.state == noPendingSignOut
 }
 
 // signOutForLostRules immediately signs out an SSO user who is no longer in an allowed domain or group, and pauses the
-// user's bots until the next sign-in. Revoking tokens and invites is left to reportRuleLosses.
+// user's bots until the next sign-in. Revoking tokens and invites is left to reportRuleMismatches.
 func (sso *SSO) signOutForLostRules(x execution, a *account, c Claims) {
 	l, _ := sso.linkOf(a)
 	st := sso.ruleStatusOf(l)
-	st.after = x.at.Index
-	st.cause = sso.likelyCause(l, st, c)
-	sso.setSignOutState(st, awaitsWitnesses)
+	st.checkedAfterIndex = x.at.Index
+	st.likelyCause = sso.likelyMismatchCause(l, st, c)
+	sso.setSignOutState(st, awaitsRuleCheck)
 	sso.signOutByProvider(x, a)
 	sso.s.auth.endResets(a, true)
-	sso.s.revocations.doubt(x, a, x.at.Time, kindsOf(InviteCredential))
+	sso.s.revocations.handleUnexplainedRejection(x, a, x.at.Time, kindsOf(InviteCredential))
 }
 
 const groupsLeftOut = "the provider leaves the groups out, because there are too many"
 
-func (sso *SSO) likelyCause(l providerLink, st standing, c Claims) string {
-	rule, _, _ := strings.Cut(st.rules, "\n")
+func (sso *SSO) likelyMismatchCause(l providerLink, st ssoRuleStatus, c Claims) string {
+	rule, _, _ := strings.Cut(st.matchedRules, "\n")
 	kind, name, _ := strings.Cut(rule, " ")
 	switch {
 	case c.Subject != l.subject:
@@ -218,22 +220,22 @@ func quoteName(name string) string {
 // ruleMatchSummary summarises the other accounts that the same SSO rules last admitted and that have a refresh token.
 // Refreshing them shows whether those rules still admit anyone.
 type ruleMatchSummary struct {
-	// passed counts the accounts that passed a refresh requested after a user last lost the rules.
-	passed    int
-	inDoubt   int        // have not passed, and their last refresh failed
-	unchecked []*account // still have to be refreshed
+	// stillAdmitted counts the accounts that passed a refresh requested after a user last lost the rules.
+	stillAdmitted  int
+	refreshFailing int        // accounts that have not passed, and whose last refresh failed
+	unchecked      []*account // still have to be refreshed
 }
 
-func (sso *SSO) witnessesFor(of standing, lastLoss uint64) (w ruleMatchSummary) {
+func (sso *SSO) summariseRuleMatches(of ssoRuleStatus, lastLoss uint64) (w ruleMatchSummary) {
 	for _, l := range sso.links {
 		a := sso.s.byUID(l.account)
 		hasToken := l.token != "" || len(rowsOf(sso.tokens, a)) > 0
 		switch st := sso.ruleStatusOf(l); {
 		case l.issuer != sso.provider.Issuer || !hasToken || !st.sharesRule(of):
-		case st.after >= lastLoss:
-			w.passed++
-		case sso.isUnconfirmed(a):
-			w.inDoubt++
+		case st.checkedAfterIndex >= lastLoss:
+			w.stillAdmitted++
+		case sso.hasFailingRefresh(a):
+			w.refreshFailing++
 		default:
 			w.unchecked = append(w.unchecked, a)
 		}
@@ -244,67 +246,67 @@ func (sso *SSO) witnessesFor(of standing, lastLoss uint64) (w ruleMatchSummary) 
 // nextToRefresh returns the next accounts whose SSO tokens should be refreshed, so that the wanted number of them can
 // confirm that a rule still admits users.
 func (w ruleMatchSummary) nextToRefresh(wanted int) []*account {
-	return w.unchecked[:max(0, min(wanted-w.passed, maxConcurrentWitnesses, len(w.unchecked)))]
+	return w.unchecked[:max(0, min(wanted-w.stillAdmitted, maxConcurrentRuleChecks, len(w.unchecked)))]
 }
 
 // ruleMismatchCause says, for users who stopped matching the SSO rules, whether they left or the rule changed. It is final
 // only if no more accounts need refreshing (toRefresh is empty).
 type ruleMismatchCause struct {
 	toRefresh       []*account
-	leavers         []standing // departed users: their rules still admit others
-	ruleChanges     []standing // a rule change: the rules admit nobody, or fewer users than have lost them
-	alreadyReported []standing // part of a rule change that was already reported
+	departedUsers   []ssoRuleStatus // departed users: their rules still admit others
+	ruleChanges     []ssoRuleStatus // a rule change: the rules admit nobody, or fewer users than have lost them
+	alreadyReported []ssoRuleStatus // part of a rule change that was already reported
 }
 
-func (sso *SSO) classifyLosses(rest []standing) (v ruleMismatchCause) {
-	lastLoss := slices.MaxFunc(rest, func(a, b standing) int { return cmp.Compare(a.after, b.after) }).after
+func (sso *SSO) classifyRuleMismatches(rest []ssoRuleStatus) (v ruleMismatchCause) {
+	lastLoss := slices.MaxFunc(rest, func(a, b ssoRuleStatus) int { return cmp.Compare(a.checkedAfterIndex, b.checkedAfterIndex) }).checkedAfterIndex
 	warned := sso.ruleStatusesIn(lostWithOthers)
 	inDoubt := 0
 	for len(rest) > 0 {
 		first := rest[0]
-		lost := slices.DeleteFunc(slices.Clone(rest), func(st standing) bool { return !st.sharesRule(first) })
+		lost := slices.DeleteFunc(slices.Clone(rest), func(st ssoRuleStatus) bool { return !st.sharesRule(first) })
 		rest = slices.DeleteFunc(rest, first.sharesRule)
-		w := sso.witnessesFor(first, lastLoss)
-		v.toRefresh = append(v.toRefresh, w.nextToRefresh(max(minWitnesses, len(lost)))...)
-		switch outnumbered := len(lost) > w.passed && len(lost) >= minLossesForRuleChange; {
-		case w.passed == 0 && slices.ContainsFunc(warned, first.sharesRule):
+		w := sso.summariseRuleMatches(first, lastLoss)
+		v.toRefresh = append(v.toRefresh, w.nextToRefresh(max(minConfirmingUsers, len(lost)))...)
+		switch outnumbered := len(lost) > w.stillAdmitted && len(lost) >= minLossesForRuleChange; {
+		case w.stillAdmitted == 0 && slices.ContainsFunc(warned, first.sharesRule):
 			v.alreadyReported = append(v.alreadyReported, lost...)
-		case w.passed == 0 || outnumbered:
+		case w.stillAdmitted == 0 || outnumbered:
 			v.ruleChanges = append(v.ruleChanges, lost...)
-			inDoubt += w.inDoubt
+			inDoubt += w.refreshFailing
 		default:
-			v.leavers = append(v.leavers, lost...)
+			v.departedUsers = append(v.departedUsers, lost...)
 		}
 	}
 	if v.toRefresh != nil || v.ruleChanges == nil {
 		return v
 	}
-	// Check the other rules too, because a claim that the provider has dropped breaks several and should produce one
-	// warning.
+	// Check the other rules too, because several rules break if the provider stops sending a claim, and that should
+	// produce one warning.
 	for _, rule := range sso.provider.allRules() {
-		v.toRefresh = append(v.toRefresh, sso.witnessesFor(standing{rules: rule}, lastLoss).nextToRefresh(1)...)
+		v.toRefresh = append(v.toRefresh, sso.summariseRuleMatches(ssoRuleStatus{matchedRules: rule}, lastLoss).nextToRefresh(1)...)
 	}
 	// If only one user lost the rule, treat that as a departure, but only once no failing refresh of another user could
 	// contradict it.
 	if len(v.ruleChanges) == 1 {
 		if inDoubt == 0 {
-			v.leavers = append(v.leavers, v.ruleChanges[0])
+			v.departedUsers = append(v.departedUsers, v.ruleChanges[0])
 		}
 		v.ruleChanges = nil
 	}
 	return v
 }
 
-// reportRuleLosses tells administrators about users who stopped matching the SSO rules, once enough other users' tokens
-// have been refreshed to explain why. It runs after each response from the provider. If mayAsk is set, it schedules the
-// refreshes that are still needed. A log entry writes at most one message, so if it already has one, the report waits
-// for the next response.
-func (sso *SSO) reportRuleLosses(x execution, mayAsk bool) {
-	lost := sso.ruleStatusesIn(awaitsWitnesses)
+// reportRuleMismatches tells administrators about users who stopped matching the SSO rules, once enough other users'
+// tokens have been refreshed to explain why. It runs after each response from the provider. If mayAsk is set, it
+// schedules the refreshes that are still needed. A log entry writes at most one message, so if it already has one, the
+// report waits for the next response.
+func (sso *SSO) reportRuleMismatches(x execution, mayAsk bool) {
+	lost := sso.ruleStatusesIn(awaitsRuleCheck)
 	if lost == nil {
 		return
 	}
-	v := sso.classifyLosses(lost)
+	v := sso.classifyRuleMismatches(lost)
 	if mayAsk {
 		sso.scheduleRefreshes(x.at, v.toRefresh)
 	}
@@ -314,7 +316,7 @@ func (sso *SSO) reportRuleLosses(x execution, mayAsk bool) {
 	for _, st := range slices.Concat(v.ruleChanges, v.alreadyReported) {
 		sso.setSignOutState(st, lostWithOthers)
 	}
-	reports := sso.reportLeavers(x, v.leavers)
+	reports := sso.reportDepartedUsers(x, v.departedUsers)
 	if v.ruleChanges != nil {
 		reports = append(reports, sso.openRuleWarning(x.at, v.ruleChanges))
 	}
@@ -327,27 +329,27 @@ func (sso *SSO) reportRuleLosses(x execution, mayAsk bool) {
 // 9 keep their normal interval.
 func (sso *SSO) scheduleRefreshes(at Stamp, accounts []*account) {
 	for _, a := range accounts {
-		if t := sso.newestToken(a); t.text != "" && (t.renewBy == 0 || t.renewBy > at.Time) {
+		if t := sso.newestToken(a); t.refreshToken != "" && (t.renewBy == 0 || t.renewBy > at.Time) {
 			t.renewBy = at.Time
 			putRow(sso.s, &sso.tokens, t)
 		}
 	}
 }
 
-// reportLeavers revokes the invites of users who have left a group that still admits others, and returns the messages
-// for administrators.
-func (sso *SSO) reportLeavers(x execution, lost []standing) (reports []string) {
-	var leavers []standing
+// reportDepartedUsers revokes the invites of users who have left a group that still admits others, and returns the
+// messages for administrators.
+func (sso *SSO) reportDepartedUsers(x execution, lost []ssoRuleStatus) (reports []string) {
+	var leavers []ssoRuleStatus
 	for _, st := range lost {
 		a := sso.s.byUID(st.account)
-		if st.cause == groupsLeftOut {
+		if st.likelyCause == groupsLeftOut {
 			sso.setSignOutState(st, unexplained)
 			reports = append(reports, fmt.Sprintf("The identity provider has signed %s out on all devices: %s. "+
 				"Admit by a role instead.", a.name, groupsLeftOut))
 			continue
 		}
 		removeRow(sso.s, &sso.ruleStatuses, st.key())
-		sso.markRemoved(x, a)
+		sso.revokeRemovedUser(x, a)
 		leavers = append(leavers, st)
 	}
 	for _, st := range leavers[:min(len(leavers), maxNamedAccounts)] {
@@ -362,9 +364,9 @@ func (sso *SSO) reportLeavers(x execution, lost []standing) (reports []string) {
 
 // openRuleWarning returns the warning that an SSO rule has stopped admitting several users. It also stores the warning
 // as open, so that WarningDebouncer reports only its resolution.
-func (sso *SSO) openRuleWarning(at Stamp, lost []standing) string {
+func (sso *SSO) openRuleWarning(at Stamp, lost []ssoRuleStatus) string {
 	s := sso.s
-	w := warning{at.Index, RuleWarningTopic, sso.describeLoss(lost)}
+	w := warning{at.Index, RuleWarningTopic, sso.describeRuleMismatch(lost)}
 	if s.warnings.find(w.topic) < 0 && s.warnings.refuse(w) == OK &&
 		slices.ContainsFunc(s.byKey, (*account).receivesWarnings) {
 		s.warnings.add(w)
@@ -375,19 +377,19 @@ func (sso *SSO) openRuleWarning(at Stamp, lost []standing) string {
 // RuleWarning returns the warning that an SSO rule has stopped admitting several users, or "" if there is none. The
 // warning lasts until one of those users signs in again, or all of them are suspended.
 func (sso *SSO) RuleWarning() string {
-	lost := slices.DeleteFunc(sso.ruleStatusesIn(lostWithOthers), func(st standing) bool {
+	lost := slices.DeleteFunc(sso.ruleStatusesIn(lostWithOthers), func(st ssoRuleStatus) bool {
 		return sso.s.byUID(st.account).suspended
 	})
 	if len(lost) == 0 {
 		return ""
 	}
-	return sso.describeLoss(lost)
+	return sso.describeRuleMismatch(lost)
 }
 
 // closeRuleWarning returns the text to append when the warning about a broken SSO rule is resolved. It lists the users
 // who have not signed in again, because one user's return does not show that the others still belong to the team.
 func (sso *SSO) closeRuleWarning() string {
-	var absent []standing
+	var absent []ssoRuleStatus
 	for _, st := range sso.ruleStatusesIn(notSignedInAgain) {
 		sso.setSignOutState(st, unexplained)
 		if !sso.s.byUID(st.account).suspended {
@@ -401,7 +403,7 @@ func (sso *SSO) closeRuleWarning() string {
 		". Their invites still work, so offboard those who have left."
 }
 
-func (sso *SSO) listNames(lost []standing) string {
+func (sso *SSO) listNames(lost []ssoRuleStatus) string {
 	var names []string
 	for _, st := range lost[:min(len(lost), maxNamedAccounts)] {
 		names = append(names, sso.s.byUID(st.account).name)
@@ -412,31 +414,31 @@ func (sso *SSO) listNames(lost []standing) string {
 	return strings.Join(names, ", ")
 }
 
-func (sso *SSO) describeLoss(lost []standing) string {
+func (sso *SSO) describeRuleMismatch(lost []ssoRuleStatus) string {
 	return fmt.Sprintf("company sign-in has stopped admitting several people at once, and has signed them out: %s. Probably %s. "+
 		"`parleyd sso test` shows what the provider sends, and `parleyd sso set` changes the rules. Then they can sign in again. "+
-		"If they are to stay out, suspend them", sso.listNames(lost), lost[0].cause)
+		"If they are to stay out, suspend them", sso.listNames(lost), lost[0].likelyCause)
 }
 
 var ruleStatusTable = &row.Table{
-	Name: "provider_standing", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(standing)),
+	Name: "provider_standing", Key: 1, Hot: true, Later: true, Columns: columnsOf(new(ssoRuleStatus)),
 }
 
 var standingState = func() *table {
-	t := rowSetTable(ruleStatusTable, func(s *State) *rowSet[standing] { return &s.sso.ruleStatuses },
-		validatingDecoder(func(_ *State, st standing) bool { return st.state <= notSignedInAgain && st.rules != "" }))
+	t := rowSetTable(ruleStatusTable, func(s *State) *rowSet[ssoRuleStatus] { return &s.sso.ruleStatuses },
+		validatingDecoder(func(_ *State, st ssoRuleStatus) bool { return st.state <= notSignedInAgain && st.matchedRules != "" }))
 	t.salvage = salvagedAt(Level10, t.loadRow)
 	return t.onRestore(restoresPasswords)
 }()
 
-func (st standing) key() rowKey { return rowKey{uint64(st.account)} }
+func (st ssoRuleStatus) key() rowKey { return rowKey{uint64(st.account)} }
 
-func (st *standing) columns(c *columnVisitor) {
+func (st *ssoRuleStatus) columns(c *columnVisitor) {
 	c.number("account", &st.account)
 	c.number("state", &st.state)
-	c.number("after_entry", &st.after)
-	c.blob("rules", &st.rules)
-	c.blob("cause", &st.cause)
+	c.number("after_entry", &st.checkedAfterIndex)
+	c.blob("rules", &st.matchedRules)
+	c.blob("cause", &st.likelyCause)
 }
 
-func (st standing) row() row.Row { return rowOf(ruleStatusTable, &st) }
+func (st ssoRuleStatus) row() row.Row { return rowOf(ruleStatusTable, &st) }

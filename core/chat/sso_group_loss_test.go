@@ -135,7 +135,7 @@ func TestDepartureAsksFewWitnesses(t *testing.T) {
 	w.claims[0].Groups = nil
 	w.renew(0)
 	w.wantTold("afterwards", 0, 1)
-	equal(t, "renewals", w.asked, 1+2*minWitnesses)
+	equal(t, "renewals", w.asked, 1+2*minConfirmingUsers)
 }
 
 // An answer that was on its way during the change is no witness, and a doubt delays the verdict on a single loss.

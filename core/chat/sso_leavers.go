@@ -10,17 +10,17 @@ import (
 )
 
 // An account that is not linked has no known identity at the provider, so its departed user could sign up again with
-// SSO. From feature level 9 on, Offboard can therefore block addresses, and administrators are notified of new
+// SSO. From feature level 9 on, Offboard can therefore block email addresses, and administrators are notified of new
 // accounts that may belong to a departed user.
 
 const (
-	refusedAddress      = "refused-address" // a Result.Label for NotAdmitted
+	blockedAddressLabel = "refused-address" // a Result.Label for NotAdmitted
 	maxRefusedAddresses = 10
 )
 
-// refusedAddresses lists the addresses of an offboarded account, which no newly linked identity may have. Resuming the
+// blockedAddresses lists the addresses of an offboarded account, which no newly linked identity may have. Resuming the
 // account removes the list.
-type refusedAddresses struct {
+type blockedAddresses struct {
 	account UID
 	list    string // case-folded and comma-separated
 }
@@ -47,10 +47,10 @@ func (c Claims) allIdentifiers() []string {
 	return append([]string{c.Address, c.Username}, c.Aliases...)
 }
 
-// leaverWithAddress returns the offboarded account that has blocked one of the addresses in the claims, or nil.
-func (sso *SSO) leaverWithAddress(c Claims) *account {
+// offboardedUserWithAddress returns the offboarded account that has blocked one of the addresses in the claims, or nil.
+func (sso *SSO) offboardedUserWithAddress(c Claims) *account {
 	for _, address := range c.allIdentifiers() {
-		for _, r := range sso.refusedAddresses {
+		for _, r := range sso.blockedAddresses {
 			if slices.Contains(strings.Split(r.list, ","), chars.Fold(address)) {
 				return sso.s.byUID(r.account)
 			}
@@ -59,13 +59,13 @@ func (sso *SSO) leaverWithAddress(c Claims) *account {
 	return nil
 }
 
-// refuseAddresses records the email addresses with which a leaver could otherwise sign up again.
-func (sso *SSO) refuseAddresses(leaver *account, list string) {
-	putRow(sso.s, &sso.refusedAddresses, refusedAddresses{leaver.uid, strings.Clone(list)})
+// blockAddresses records the email addresses with which a leaver could otherwise sign up again.
+func (sso *SSO) blockAddresses(leaver *account, list string) {
+	putRow(sso.s, &sso.blockedAddresses, blockedAddresses{leaver.uid, strings.Clone(list)})
 }
 
-// allowAddresses undoes refuseAddresses.
-func (sso *SSO) allowAddresses(a *account) { removeRowsOf(sso.s, &sso.refusedAddresses, a) }
+// unblockAddresses undoes blockAddresses.
+func (sso *SSO) unblockAddresses(a *account) { removeRowsOf(sso.s, &sso.blockedAddresses, a) }
 
 // ResetEvadesRules reports whether an SSO sign-in with this reset code would link an identity that LinkProvider would
 // reject. Removing the user's company account would then not revoke access.
@@ -74,16 +74,17 @@ func (sso *SSO) ResetEvadesRules(c Claims, code InviteHash, now int64) bool {
 		sso.s.auth.findOpenReset(code, now) != nil
 }
 
-// announceAdmission records a new account in the audit log, and notifies administrators if the newly linked identity
+// announceSignUp records a new account in the audit log, and notifies administrators if the newly linked identity
 // needs review.
-func (sso *SSO) announceAdmission(x execution, a *account, who signInTarget) {
+func (sso *SSO) announceSignUp(x execution, a *account, who signInTarget) {
 	if sso.s.level < levelAdmissionReview {
 		return
 	}
 	if who.account == nil {
 		x.out.Name = "joined with company sign-in"
 	}
-	// An entry writes at most one message, and it may already have repeated the open warnings for a new administrator.
+	// A log entry writes at most one message, so skip the notification if this entry has already reposted the open
+	// warnings for a new administrator.
 	if why := sso.reviewReason(a, who, x.evidence.Proof.Claims); why != "" && x.out.Message == nil {
 		sso.s.notifyAdmins(x.at, fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.name, why), x.out)
@@ -106,42 +107,43 @@ func (sso *SSO) reviewReason(a *account, who signInTarget, c Claims) string {
 	case !sso.provider.MatchesRules(c) && !a.isGuest():
 		return "An invite has admitted an identity outside the allowed domains and groups."
 	case who.account != nil:
-	case len(leavers) > 0 && (!who.invited || sso.suspendedNamesake(c) != nil):
+	case len(leavers) > 0 && (!who.invited || sso.suspendedUserWithSameName(c) != nil):
 		return "It may be somebody who is suspended and not linked: " + strings.Join(leavers, ", ") + "."
 	case a.recreated != 0 && !who.invited:
 		return "A deleted account had that name."
-	case sso.s.level >= levelReservedNames && sso.numbersDeletedName(a.key) && !who.invited:
+	case sso.s.level >= levelReservedNames && sso.isDeletedNameWithNumber(a.key) && !who.invited:
 		return "A deleted account had that name, without the number."
 	}
 	return ""
 }
 
-// numbersDeletedName reports whether a key is what pickAccountName gives to someone whose deleted account holds the name.
-func (sso *SSO) numbersDeletedName(key string) bool {
+// isDeletedNameWithNumber reports whether a case-folded name is the name of a deleted account followed by digits.
+// pickAccountName chooses such a name when the deleted account's user signs up again.
+func (sso *SSO) isDeletedNameWithNumber(key string) bool {
 	base := strings.TrimRight(key, "0123456789")
 	_, wasDeleted := sso.s.deleted[base]
 	return base != key && wasDeleted
 }
 
-var refusedAddressTable = &row.Table{
+var blockedAddressTable = &row.Table{
 	Name: "refused_address", Key: 1, Hot: true, Later: true,
-	Columns: columnsOf(new(refusedAddresses)),
+	Columns: columnsOf(new(blockedAddresses)),
 }
 
-func (r *refusedAddresses) columns(c *columnVisitor) {
+func (r *blockedAddresses) columns(c *columnVisitor) {
 	c.number("account", &r.account)
 	c.blob("addresses", &r.list)
 }
 
 var refusedAddressState = func() *table {
-	t := rowSetTable(refusedAddressTable, func(s *State) *rowSet[refusedAddresses] { return &s.sso.refusedAddresses },
-		validatingDecoder(func(_ *State, r refusedAddresses) bool {
+	t := rowSetTable(blockedAddressTable, func(s *State) *rowSet[blockedAddresses] { return &s.sso.blockedAddresses },
+		validatingDecoder(func(_ *State, r blockedAddresses) bool {
 			return r.list != "" && Offboard{Refuse: r.list}.CheckAddresses() == nil
 		}))
 	t.salvage = salvagedAt(Level9, t.loadRow)
 	return t.onRestore(restoresAccounts)
 }()
 
-func (r refusedAddresses) key() rowKey { return rowKey{uint64(r.account)} }
+func (r blockedAddresses) key() rowKey { return rowKey{uint64(r.account)} }
 
-func (r refusedAddresses) row() row.Row { return rowOf(refusedAddressTable, &r) }
+func (r blockedAddresses) row() row.Row { return rowOf(blockedAddressTable, &r) }

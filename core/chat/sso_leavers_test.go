@@ -63,12 +63,12 @@ func TestOffboardingRefusesAddresses(t *testing.T) {
 			Offboard{Name: "lea", UID: uid},
 			CreateInvite{Hash: invite, Uses: 1, LifeNs: dayNs}, CreateReset{"twin", reset, dayNs})
 		for _, code := range []InviteHash{{}, invite, reset} {
-			equal(t, "label", w.shows("new", SignIn{}, w.vouched(her, code), NotAdmitted).Label, refusedAddress)
+			equal(t, "label", w.shows("new", SignIn{}, w.vouched(her, code), NotAdmitted).Label, blockedAddressLabel)
 		}
 		w.signIn("new", Claims{Subject: "x", Groups: []string{"chat"}, Username: "LB@corp"}, NotAdmitted)
 		unverified := Claims{Subject: "x", Groups: []string{"chat"}, TokenLifeSec: 600,
 			Aliases: []string{"x", "LB@corp"}}
-		equal(t, "by an alias", w.signIn("new", unverified, NotAdmitted).Label, refusedAddress)
+		equal(t, "by an alias", w.signIn("new", unverified, NotAdmitted).Label, blockedAddressLabel)
 		w.provePassword("twin")
 		w.shows("twin", LinkProvider{}, w.vouched(her, InviteHash{}), NotAdmitted)
 		equal(t, "verdict", w.s.sso.PreviewSignIn(her).Account, "lea")
@@ -139,7 +139,7 @@ func TestHandoverNamesRooms(t *testing.T) {
 		{"cy", "cy", "[] [#board #open]"},
 		{"lea", "bob", "[#board] [#open]"}, {"cy", "nobody", "[] []"}} {
 		asker, _ := w.s.Lookup(c[0])
-		b, _ := w.s.admin.Belongings(asker, "lea", w.at.Time)
+		b, _ := w.s.admin.PreviewOffboarding(asker, "lea", w.at.Time)
 		w.s.admin.CheckHandover(b, asker, c[1])
 		equal(t, c[0]+" about "+c[1], fmt.Sprint(b.WithTo, b.WithoutTo), c[2])
 	}
@@ -151,7 +151,7 @@ func TestAliasesOnlyKeepOut(t *testing.T) {
 	w.operateAll(SetProvider{acme}, Suspend{"lea"})
 	w.imported("ivy", "ivy@example.org")
 	c := Claims{Subject: "x", Groups: []string{"chat"}, Username: "l.ea", Aliases: []string{"L ea"}}
-	equal(t, "label", w.signIn("new", c, NotAdmitted).Label, suspendedName)
+	equal(t, "label", w.signIn("new", c, NotAdmitted).Label, suspendedNameLabel)
 	c.Aliases = []string{"ivy@example.org"}
 	equal(t, "account", w.signIn("new", c, OK).Label, "l.ea")
 }

@@ -21,15 +21,15 @@ type providerLink struct {
 
 	// matchedRule is true if an allowed domain or group once admitted the user, in which case the rules keep applying.
 	// It is false for users who were admitted only by an invite.
-	matchedRule bool
-	removed     bool // the provider signed the user out, and the user has not signed in since
+	matchedRule         bool
+	signedOutByProvider bool // the provider signed the user out, and the user has not signed in since
 
 	// token is the SSO refresh token, if any. From feature level 9 on, tokens are stored per session in
 	// sessionToken instead.
 	token   string
 	version uint64 // log index of the entry that stored or refreshed the token
-	// checked is the cluster time at which the token was last stored or refreshed.
-	checked int64
+	// lastRefreshedAt is the cluster time at which the token was last stored or refreshed.
+	lastRefreshedAt int64
 }
 
 // linkOf returns the SSO identity that an account is linked to, if it belongs to the current identity provider.
@@ -93,18 +93,19 @@ func (sso *SSO) linkIdentity(at Stamp, a *account, subject string) {
 // renewLink records that the provider has just accepted the user. Claims without a subject only update the token.
 func (sso *SSO) renewLink(at Stamp, l providerLink, c Claims) {
 	l.matchedRule = l.matchedRule || (c.Subject != "" && sso.provider.matches(c))
-	l.removed = false
-	if c.RefreshToken != "" { // otherwise keep the version, so that an in-flight refresh of the old token still counts
+	l.signedOutByProvider = false
+	// Without a new token, keep the version, so that an in-flight refresh of the old token still applies.
+	if c.RefreshToken != "" {
 		l.token = strings.Clone(c.RefreshToken)
 		l.version = at.Index
-		l.checked = at.Time
+		l.lastRefreshedAt = at.Time
 	}
 	putRow(sso.s, &sso.links, l)
 	sso.s.mail.adoptSSOAddress(at, sso.s.byUID(l.account), c.Address)
 }
 
-// dropToken removes all of an account's refresh tokens.
-func (sso *SSO) dropToken(uid UID) {
+// dropRefreshTokens removes all of an account's refresh tokens.
+func (sso *SSO) dropRefreshTokens(uid UID) {
 	removeRowsOf(sso.s, &sso.tokens, sso.s.byUID(uid))
 	if l, _ := findRow(sso.links, rowKey{uint64(uid)}); l.token != "" {
 		l.token = ""
@@ -130,7 +131,7 @@ func (LinkProvider) apply(s *State, x execution) {
 	switch in, _ := s.auth.signInOf(x.device); {
 	case a.program:
 		x.out.Result.Code = IsBot
-	case x.at.Time >= in.freshUntil || s.auth.checkMethodBeforeLinking(a, in.method) != OK:
+	case x.at.Time >= in.recentAuthUntil || s.auth.checkMethodBeforeLinking(a, in.method) != OK:
 		x.out.Result.Code = ProofNeeded
 	case s.sso.refuseClaims(p) != OK:
 		x.out.Result.Code = s.sso.refuseClaims(p)
@@ -138,14 +139,15 @@ func (LinkProvider) apply(s *State, x execution) {
 		Prove{}.apply(s, x)
 	case s.sso.accountOfSubject(p.Claims.Subject) != nil:
 		x.out.Result.Code = OtherIdentity
-	case s.sso.leaverWithAddress(p.Claims) != nil:
-		x.out.Result = Result{Code: NotAdmitted, Label: refusedAddress}
+	case s.sso.offboardedUserWithAddress(p.Claims) != nil:
+		x.out.Result = Result{Code: NotAdmitted, Label: blockedAddressLabel}
 	case !s.sso.provider.MatchesRules(p.Claims):
-		x.out.Result = s.sso.provider.notAdmitted(p.Claims)
+		x.out.Result = s.sso.provider.notAdmittedResult(p.Claims)
 	default:
 		s.sso.linkIdentity(x.at, a, p.Claims.Subject)
 		s.auth.entered(x, a)
-		s.signOutOtherDevices(x, a, "the link to SSO") // they would outlast a removal at the provider
+		// Otherwise they would stay signed in if the provider removed the user.
+		s.signOutOtherDevices(x, a, "the link to SSO")
 		x.out.Name = "linked the account to company sign-in"
 	}
 }
@@ -200,9 +202,9 @@ func (l providerLink) key() rowKey { return rowKey{uint64(l.account)} }
 func (l *providerLink) columns(c *columnVisitor) {
 	c.number("account", &l.account)
 	c.flag("rule_matched", &l.matchedRule)
-	c.flag("removed", &l.removed)
+	c.flag("removed", &l.signedOutByProvider)
 	c.number("version", &l.version)
-	c.number("checked", &l.checked)
+	c.number("checked", &l.lastRefreshedAt)
 	c.blob("issuer", &l.issuer)
 	c.blob("subject", &l.subject)
 	c.blob("token", &l.token)

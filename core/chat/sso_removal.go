@@ -70,7 +70,7 @@ func (c Refreshed) apply(s *State, x execution) {
 		c.applyToSession(s, x)
 		// Request further refreshes only if this one returned claims. Otherwise the same account could be refreshed
 		// endlessly.
-		s.sso.reportRuleLosses(x, c.Claims.Subject != "")
+		s.sso.reportRuleMismatches(x, c.Claims.Subject != "")
 	}
 }
 
@@ -97,7 +97,7 @@ func (c Refreshed) applyToSession(s *State, x execution) {
 	switch a := s.byUID(c.Account); {
 	case !found:
 	case c.admits(s, a):
-		t.accept(x.at, c.Claims)
+		t.recordAccepted(x.at, c.Claims)
 		putRow(s, &s.sso.tokens, t)
 		l, _ := s.sso.linkOf(a)
 		c.Claims.RefreshToken = ""
@@ -106,7 +106,7 @@ func (c Refreshed) applyToSession(s *State, x execution) {
 			s.sso.recordAdmittingRules(a, c.Claims, c.TokenVersion)
 		}
 	case t.signInIndex != s.sso.newestToken(a).signInIndex: // an older token may have outdated scopes or claims
-		s.sso.retireToken(x.at, a, t)
+		s.sso.dropSessionToken(x.at, a, t)
 	case s.level >= levelGroupLoss:
 		s.sso.signOutForLostRules(x, a, c.Claims)
 	default:
@@ -125,22 +125,23 @@ func (Refreshed) audit(out *Outcome) string {
 	return "ended all devices of " + out.Name
 }
 
-// removeByProvider revokes everything that would let a user back in, and notifies the administrators. It does not
-// suspend the account, because the provider may send the same error for a token that has merely expired.
+// removeByProvider signs out a user whom the identity provider has removed, revokes the user's other means of access,
+// and notifies the administrators. It does not suspend the account, because the provider may send the same error for a
+// token that has merely expired.
 func (sso *SSO) removeByProvider(x execution, a *account, why string) {
 	sso.signOutByProvider(x, a)
-	sso.markRemoved(x, a)
+	sso.revokeRemovedUser(x, a)
 	sso.s.notifyAdmins(x.at, removalNotice(a, why), x.out)
 }
 
 // signOutByProvider revokes an account's refresh tokens, devices and grants, except a rescue link. It also sets
-// providerLink.removed.
+// providerLink.signedOutByProvider.
 func (sso *SSO) signOutByProvider(x execution, a *account) {
-	sso.dropToken(a.uid)
+	sso.dropRefreshTokens(a.uid)
 	sso.s.signOutAllDevices(x.at, a, signedOutByProvider, x.out)
-	sso.s.auth.endGrants(a)
+	sso.s.auth.revokeSignInGrants(a)
 	l, _ := sso.linkOf(a)
-	l.removed = true
+	l.signedOutByProvider = true
 	putRow(sso.s, &sso.links, l)
 	x.out.Name = a.name
 }
@@ -151,21 +152,22 @@ func removalNotice(a *account, why string) string {
 		"Otherwise %[1]s can sign in again.", a.name, why)
 }
 
-// markRemoved revokes what would let a user who has left the identity provider back in.
-func (sso *SSO) markRemoved(x execution, a *account) {
-	sso.markRejected(a)
-	sso.s.revocations.depart(x, revocation{event: OnDeparture, account: a})
+// revokeRemovedUser revokes the invites, links and tokens with which a user who was removed at the identity provider
+// could regain access.
+func (sso *SSO) revokeRemovedUser(x execution, a *account) {
+	sso.revokeRejectedUser(a)
+	sso.s.revocations.revokeForDeparture(x, revocation{event: OnDeparture, account: a})
 	sso.s.revocations.announceSharedInvites(x, a)
-	sso.s.revocations.endSharedInvites(a)
+	sso.s.revocations.revokeSharedInvites(a)
 }
 
-// markRejected revokes the grants, invites and reset links of a user whom the identity provider rejects.
-func (sso *SSO) markRejected(a *account) {
+// revokeRejectedUser revokes the grants, invites and reset links of a user whom the identity provider rejects.
+func (sso *SSO) revokeRejectedUser(a *account) {
 	s := sso.s
 	l, _ := findRow(sso.links, rowKey{uint64(a.uid)})
-	l.removed = true
+	l.signedOutByProvider = true
 	putRow(s, &sso.links, l)
-	s.auth.endGrants(a)
+	s.auth.revokeSignInGrants(a)
 	s.invites.endInvitesOf(a)
 	s.auth.endResets(a, true)
 }
@@ -215,12 +217,12 @@ func (c EndProviderSession) logOutAccount(s *State, x execution, a *account) {
 	if s.level >= levelSessionTokens && c.Session != "" {
 		s.sso.logOutToken(x.at, a, ends)
 	}
-	s.sso.endSignIns(x, a, ends)
+	s.sso.signOutMatching(x, a, ends)
 }
 
-// endSignIns signs out an account's devices, and revokes its pending approvals and single-use passwords, if ends
+// signOutMatching signs out an account's devices, and revokes its pending approvals and single-use passwords, if ends
 // returns true for the authentication that they derive from.
-func (sso *SSO) endSignIns(x execution, a *account, ends func(authOrigin) bool) {
+func (sso *SSO) signOutMatching(x execution, a *account, ends func(authOrigin) bool) {
 	s := sso.s
 	for _, d := range slices.Clone(a.devices) {
 		if in, _ := s.auth.signInOf(d); ends(in.authOrigin) {

@@ -48,8 +48,8 @@ func (c SignIn) apply(s *State, x execution) {
 	a := who.account
 	address := s.mail.invitedAddress(x.evidence.Invite)
 	if who.needsLink {
-		a = s.sso.admitIdentity(x, c, who)
-		s.sso.announceAdmission(x, a, who)
+		a = s.sso.linkOrCreateAccount(x, c, who)
+		s.sso.announceSignUp(x, a, who)
 	}
 	s.enter(x, a, c.Label)
 	if s.mail.findInvitation(x.evidence.Invite) == nil { // the link was used
@@ -79,7 +79,7 @@ func (sso *SSO) identifySignIn(c SignIn, ev Evidence, now int64) (signInTarget, 
 	switch p.Way {
 	case ByProvider:
 		if refusal = sso.refuseClaims(p); refusal == OK {
-			return sso.admissionOf(p.Claims, ev.Invite, now)
+			return sso.resolveSignIn(p.Claims, ev.Invite, now)
 		}
 	case ByPasskey:
 		a = sso.s.byUID(p.Account)
@@ -104,22 +104,22 @@ func (sso *SSO) AccountFor(c SignIn, ev Evidence, now int64) UID {
 	return 0
 }
 
-// admissionOf decides which account, if any, verified claims give access to. code is the hash of an invite or reset
+// resolveSignIn decides which account, if any, verified claims give access to. code is the hash of an invite or reset
 // link, or zero.
-func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget, Result) {
+func (sso *SSO) resolveSignIn(c Claims, code InviteHash, now int64) (signInTarget, Result) {
 	s := sso.s
 	p := &sso.provider
 	if a := sso.accountOfSubject(c.Subject); a != nil {
 		if sso.refuseIdentity(a, c) != OK {
-			return signInTarget{}, p.notAdmitted(c)
+			return signInTarget{}, p.notAdmittedResult(c)
 		}
 		return signInTarget{account: a}, Result{}
 	}
-	if sso.leaverWithAddress(c) != nil {
-		return signInTarget{}, Result{Code: NotAdmitted, Label: refusedAddress}
+	if sso.offboardedUserWithAddress(c) != nil {
+		return signInTarget{}, Result{Code: NotAdmitted, Label: blockedAddressLabel}
 	}
 	if s.level >= levelResetsObeySSORules && sso.ResetEvadesRules(c, code, now) {
-		return signInTarget{}, p.notAdmitted(c)
+		return signInTarget{}, p.notAdmittedResult(c)
 	}
 	if l := s.auth.findOpenReset(code, now); l != nil {
 		a := s.byUID(l.account) // a reset link is only as strong as a password
@@ -133,20 +133,20 @@ func (sso *SSO) admissionOf(c Claims, code InviteHash, now int64) (signInTarget,
 		return signInTarget{account: a, needsLink: true, invited: !p.MatchesRules(c) ||
 			s.invites.hasRooms(code)}, Result{}
 	case !invited && !p.matches(c):
-		return signInTarget{}, p.notAdmitted(c)
+		return signInTarget{}, p.notAdmittedResult(c)
 	case s.settings.ClosedRegistration:
 		return signInTarget{}, Result{Code: RegistrationClosed}
-	case !invited && sso.suspendedNamesake(c) != nil:
-		return signInTarget{}, Result{Code: NotAdmitted, Label: suspendedName}
+	case !invited && sso.suspendedUserWithSameName(c) != nil:
+		return signInTarget{}, Result{Code: NotAdmitted, Label: suspendedNameLabel}
 	}
 	return signInTarget{needsLink: true, invited: invited}, Result{}
 }
 
-const suspendedName = "suspended-name" // a Result.Label for NotAdmitted
+const suspendedNameLabel = "suspended-name" // a Result.Label for NotAdmitted
 
-// suspendedNamesake returns a suspended, unlinked user whose name matches the claims, or nil. Names prove nothing, so a
-// match never grants access. It only defers the decision to an administrator, who can invite the user.
-func (sso *SSO) suspendedNamesake(c Claims) *account {
+// suspendedUserWithSameName returns a suspended, unlinked user whose name matches the claims, or nil. Names prove
+// nothing, so a match never grants access. It only defers the decision to an administrator, who can invite the user.
+func (sso *SSO) suspendedUserWithSameName(c Claims) *account {
 	names := c.allIdentifiers()
 	shown := chars.Fold(c.DisplayName)
 	for i, text := range names {
@@ -175,8 +175,8 @@ func (sso *SSO) refuseSignIn(x execution, c SignIn, who signInTarget) Result {
 	return sso.s.refuseDevice(x, who.account, c.Takeover)
 }
 
-// admitIdentity links an account to the caller's SSO identity, creating the account if necessary.
-func (sso *SSO) admitIdentity(x execution, c SignIn, who signInTarget) *account {
+// linkOrCreateAccount links an account to the caller's SSO identity, creating the account if necessary.
+func (sso *SSO) linkOrCreateAccount(x execution, c SignIn, who signInTarget) *account {
 	s := sso.s
 	a := who.account
 	claims := x.evidence.Proof.Claims
@@ -206,7 +206,7 @@ func (sso *SSO) admitIdentity(x execution, c SignIn, who signInTarget) *account 
 func (sso *SSO) pickAccountName(level uint8, wish string, c Claims) string {
 	base := cmp.Or(accountNameFrom(wish), accountNameFrom(c.Username), accountNameFrom(c.Address), "user")
 	name := base
-	for n := 2; sso.s.nameReuse.refuseNewcomersName(level, name).Code != OK; n++ {
+	for n := 2; sso.s.nameReuse.refuseInvitedUserName(level, name).Code != OK; n++ {
 		number := strconv.Itoa(n)
 		name = base[:min(len(base), maxName-len(number))] + number
 	}
@@ -236,14 +236,14 @@ type SignInPreview struct {
 
 // PreviewSignIn evaluates the claims of a test sign-in without changing the state.
 func (sso *SSO) PreviewSignIn(c Claims) SignInPreview {
-	c = sso.provider.Trim(c)
+	c = sso.provider.TrimClaims(c)
 	switch who, refusal := sso.identifySignIn(
 		SignIn{}, Evidence{Proof: &Proof{Way: ByProvider, Version: sso.provider.Version, Claims: c}}, 0,
 	); {
-	case refusal.Label == refusedAddress:
-		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: sso.leaverWithAddress(c).name}
-	case refusal.Label == suspendedName:
-		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: sso.suspendedNamesake(c).name}
+	case refusal.Label == blockedAddressLabel:
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: sso.offboardedUserWithAddress(c).name}
+	case refusal.Label == suspendedNameLabel:
+		return SignInPreview{Code: refusal.Code, Why: refusal.Label, Account: sso.suspendedUserWithSameName(c).name}
 	case refusal.Code != OK:
 		return SignInPreview{Code: refusal.Code, Why: refusal.Label}
 	case who.account == nil:

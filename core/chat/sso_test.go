@@ -253,7 +253,7 @@ func TestRotationSurvivesASignInWithoutToken(t *testing.T) {
 	c.RefreshToken = ""
 	w.signIn("phone", c, OK)
 	w.internal(rotation)
-	equal(t, "token", w.s.sso.tokens[0].text, "next")
+	equal(t, "token", w.s.sso.tokens[0].refreshToken, "next")
 }
 
 // A logout ends the devices of its session, with the terminals that they approved, and none that came later.

@@ -10,9 +10,9 @@ import (
 	"parley/core/row"
 )
 
-// From feature level 9 on, an account has one refresh token for each of its sessions at the provider, because
-// a token may expire with its session. The newest token determines the user's status. The others are spares that take
-// over if it is rejected.
+// From feature level 9 on, an account has one refresh token for each of its sessions at the provider, because a token
+// may expire with its session. The newest token determines the user's status. The others are fallbacks in case it is
+// rejected.
 
 // sessionToken is the refresh token of one session at the provider. Except for issuedAt, its times are cluster times,
 // and 0 means unset.
@@ -20,9 +20,9 @@ type sessionToken struct {
 	account UID
 	// signInIndex is the log index of the sign-in that issued the token. It is 0 for a token from before feature level
 	// 9.
-	signInIndex uint64
-	version     uint64 // log index of the sign-in, or of the provider's last response
-	text        string
+	signInIndex  uint64
+	version      uint64 // log index of the sign-in, or of the provider's last response
+	refreshToken string
 
 	// session and issuedAt identify the sign-in at the provider. The devices of that session have the same values in
 	// their authOrigin.
@@ -36,8 +36,8 @@ type sessionToken struct {
 
 	// failingSince is the time of the first failed refresh since the provider last accepted the token.
 	failingSince int64
-	// refusedSince is the time of the first rejected refresh since the provider last accepted the token.
-	refusedSince int64
+	// rejectedSince is the time of the first rejected refresh since the provider last accepted the token.
+	rejectedSince int64
 }
 
 // RefreshToken contains what the leader needs to confirm a user with the provider.
@@ -77,9 +77,9 @@ func (sso *SSO) RefreshTokens(yield func(RefreshToken) bool) {
 				due = min(due, t.renewBy)
 			}
 			if !yield(RefreshToken{
-				Account: l.account, Subject: l.subject, Token: t.text, Version: t.version, Due: due, Name: a.name,
+				Account: l.account, Subject: l.subject, Token: t.refreshToken, Version: t.version, Due: due, Name: a.name,
 				Place: t.signInIndex, IsSuperseded: i < len(list)-1, LoggedOut: t.loggedOut,
-				Expires: t.expires, FailingSince: t.failingSince, RejectedSince: t.refusedSince,
+				Expires: t.expires, FailingSince: t.failingSince, RejectedSince: t.rejectedSince,
 			}) {
 				return
 			}
@@ -103,17 +103,17 @@ func (c Claims) RenewWithinNs() int64 {
 
 func (c Claims) tokenLifeNs() int64 { return int64(min(c.TokenLifeSec, maxTokenLifeSec)) * second }
 
-// accept records that the provider has just issued or renewed the token.
-func (t *sessionToken) accept(at Stamp, c Claims) {
+// recordAccepted records that the provider has just issued or renewed the token.
+func (t *sessionToken) recordAccepted(at Stamp, c Claims) {
 	if c.RefreshToken != "" {
-		t.text = strings.Clone(c.RefreshToken)
+		t.refreshToken = strings.Clone(c.RefreshToken)
 	}
 	t.version = at.Index
 	t.lastAccepted = at.Time
 	t.renewBy = 0
 	t.loggedOut = false
 	t.failingSince = 0
-	t.refusedSince = 0
+	t.rejectedSince = 0
 	if c.TokenLifeSec != 0 {
 		t.renewBy = at.Time + c.RenewWithinNs()
 		t.expires = at.Time + c.tokenLifeNs()
@@ -134,7 +134,7 @@ func (t sessionToken) origin() authOrigin {
 }
 
 func (l providerLink) sessionToken() sessionToken {
-	return sessionToken{account: l.account, version: l.version, text: l.token, lastAccepted: l.checked}
+	return sessionToken{account: l.account, version: l.version, refreshToken: l.token, lastAccepted: l.lastRefreshedAt}
 }
 
 // migrateAndListTokens returns a copy of an account's SSO refresh tokens, oldest first. If the account's SSO link still
@@ -144,12 +144,12 @@ func (sso *SSO) migrateAndListTokens(a *account) []sessionToken {
 	if l, _ := sso.linkOf(a); l.token != "" {
 		t := l.sessionToken()
 		for _, in := range sso.s.auth.signInsOf(a) {
-			if in.method == ByProvider && in.since <= l.checked && in.issuedAt > t.issuedAt {
+			if in.method == ByProvider && in.sessionStart <= l.lastRefreshedAt && in.issuedAt > t.issuedAt {
 				t.session = in.session
 				t.issuedAt = in.issuedAt
 			}
 		}
-		sso.dropToken(a.uid)
+		sso.dropRefreshTokens(a.uid)
 		putRow(sso.s, &sso.tokens, t)
 	}
 	return slices.Clone(rowsOf(sso.tokens, a))
@@ -178,25 +178,25 @@ func (sso *SSO) newestToken(a *account) sessionToken {
 // hasSessionTokens reports whether an account has a refresh token other than the one in its link.
 func (sso *SSO) hasSessionTokens(a *account) bool { return len(rowsOf(sso.tokens, a)) > 0 }
 
-// signedInAtProvider marks an account as confirmed and stores the sign-in's refresh token. Older tokens are kept only
+// recordSignIn marks an account as confirmed and stores the sign-in's refresh token. Older tokens are kept only
 // for other sessions that still have a device.
-func (sso *SSO) signedInAtProvider(at Stamp, a *account, c Claims) {
+func (sso *SSO) recordSignIn(at Stamp, a *account, c Claims) {
 	s := sso.s
 	if s.level >= levelSessionTokens {
 		next := sessionToken{account: a.uid, signInIndex: at.Index, session: strings.Clone(c.Session), issuedAt: c.IssuedAt}
-		next.accept(at, c)
+		next.recordAccepted(at, c)
 		for _, t := range sso.migrateAndListTokens(a) {
 			inUse := slices.ContainsFunc(s.auth.signInsOf(a),
 				func(in deviceSignIn) bool { return t.coversSignIn(in.authOrigin) })
-			if next.text != "" && (!inUse || t.coversSignIn(next.origin()) || t.text == next.text) {
+			if next.refreshToken != "" && (!inUse || t.coversSignIn(next.origin()) || t.refreshToken == next.refreshToken) {
 				removeRow(s, &sso.tokens, t.key())
 			} else if t.failingSince != 0 {
 				t.failingSince = 0
-				t.refusedSince = 0
+				t.rejectedSince = 0
 				putRow(s, &sso.tokens, t)
 			}
 		}
-		if next.text != "" {
+		if next.refreshToken != "" {
 			putRow(s, &sso.tokens, next)
 		}
 		c.RefreshToken = ""
@@ -204,12 +204,12 @@ func (sso *SSO) signedInAtProvider(at Stamp, a *account, c Claims) {
 	l, _ := sso.linkOf(a)
 	sso.renewLink(at, l, c)
 	sso.recordAdmittingRules(a, c, 0)
-	s.revocations.endDoubt(a)
+	s.revocations.clearSSORejection(a)
 }
 
-// retireToken drops one of an account's several SSO refresh tokens. The user may have left, so the newest remaining
-// token is refreshed immediately.
-func (sso *SSO) retireToken(at Stamp, a *account, t sessionToken) {
+// dropSessionToken drops one of an account's several SSO refresh tokens. The user may have left, so the newest
+// remaining token is refreshed immediately.
+func (sso *SSO) dropSessionToken(at Stamp, a *account, t sessionToken) {
 	removeRow(sso.s, &sso.tokens, t.key())
 	next := sso.newestToken(a)
 	next.renewBy = at.Time
@@ -222,7 +222,7 @@ func (sso *SSO) logOutToken(at Stamp, a *account, ends func(authOrigin) bool) {
 	switch i := slices.IndexFunc(list, func(t sessionToken) bool { return ends(t.origin()) }); {
 	case i < 0:
 	case len(list) > 1:
-		sso.retireToken(at, a, list[i])
+		sso.dropSessionToken(at, a, list[i])
 	default:
 		list[i].loggedOut = true
 		putRow(sso.s, &sso.tokens, list[i])
@@ -235,14 +235,14 @@ var sessionTokenTable = &row.Table{
 
 var sessionTokenState = func() *table {
 	t := rowSetTable(sessionTokenTable, func(s *State) *rowSet[sessionToken] { return &s.sso.tokens },
-		validatingDecoder(func(s *State, t sessionToken) bool { return s.sso.canHaveSessionToken(t) }))
+		validatingDecoder(func(s *State, t sessionToken) bool { return s.sso.isValidSessionToken(t) }))
 	t.salvage = salvagedAt(Level9, t.loadRow)
 	return t.onRestore(restoresPasswords)
 }()
 
-func (sso *SSO) canHaveSessionToken(t sessionToken) bool {
+func (sso *SSO) isValidSessionToken(t sessionToken) bool {
 	l, linked := findRow(sso.links, rowKey{uint64(t.account)})
-	return linked && l.token == "" && t.text != ""
+	return linked && l.token == "" && t.refreshToken != ""
 }
 
 func (t sessionToken) key() rowKey { return rowKey{uint64(t.account), t.signInIndex} }
@@ -257,16 +257,16 @@ func (t *sessionToken) columns(c *columnVisitor) {
 	c.number("renew_by", &t.renewBy)
 	c.number("expires", &t.expires)
 	c.number("doubt_since", &t.failingSince)
-	c.number("refused_since", &t.refusedSince)
+	c.number("refused_since", &t.rejectedSince)
 	c.blob("session", &t.session)
-	c.blob("token", &t.text)
+	c.blob("token", &t.refreshToken)
 }
 
 func (t sessionToken) row() row.Row { return rowOf(sessionTokenTable, &t) }
 
-// A failed token refresh makes an account unconfirmed ("in doubt"). That state ends when the provider confirms the
-// user, when the leader concludes that the rejection is not an outage (core/replica/internal/refresh), or after the
-// unconfirmed-max setting has elapsed.
+// A failed token refresh makes an account unconfirmed. That state ends when the provider confirms the user, when the
+// leader concludes that the rejection is not an outage (core/replica/internal/refresh), or after the unconfirmed-max
+// setting has elapsed.
 
 // TokenFailure is the reason why a token refresh failed, or 0 if it did not fail.
 type TokenFailure uint8
@@ -290,7 +290,7 @@ func (s Settings) UnconfirmedNs() int64 {
 	return int64(cmp.Or(s.UnconfirmedMaxSec, defaultUnconfirmedSec)) * second
 }
 
-func (sso *SSO) isUnconfirmed(a *account) bool { return sso.newestToken(a).failingSince != 0 }
+func (sso *SSO) hasFailingRefresh(a *account) bool { return sso.newestToken(a).failingSince != 0 }
 
 // RefreshFailed is the leader command that records a token refresh that did not confirm the user. It does nothing if
 // the token has changed since.
@@ -329,50 +329,51 @@ func (c RefreshFailed) apply(s *State, x execution) {
 	now := x.at.Time
 	x.at.Date = cmp.Or(c.Date, x.at.Date)
 	t.version = x.at.Index
-	t.text = cmp.Or(strings.Clone(c.Token), t.text)
+	t.refreshToken = cmp.Or(strings.Clone(c.Token), t.refreshToken)
 	t.failingSince = cmp.Or(t.failingSince, now)
 	if c.Failure.IsRejection() {
-		t.refusedSince = cmp.Or(t.refusedSince, now)
+		t.rejectedSince = cmp.Or(t.rejectedSince, now)
 	}
 	putRow(s, &s.sso.tokens, t)
 	switch overdue := now-t.failingSince >= s.settings.UnconfirmedNs(); {
 	case t.signInIndex != s.sso.newestToken(a).signInIndex:
-		if c.Final || overdue { // sign out no devices, because some providers keep only a user's newest token
-			s.sso.retireToken(x.at, a, t)
+		if c.Final || overdue { // do not sign out any device, because some providers keep only a user's newest token
+			s.sso.dropSessionToken(x.at, a, t)
 		}
 	case c.Final:
-		c.endToken(s, x, a, t)
+		c.handleFinalRejection(s, x, a, t)
 	case overdue:
 		c.expireUnconfirmed(s, x, a, t)
 	default:
-		s.auth.endGrants(a)
+		s.auth.revokeSignInGrants(a)
 	}
-	s.sso.reportRuleLosses(x, true)
+	s.sso.reportRuleMismatches(x, true)
 }
 
-// endToken handles the final rejection of an account's newest token.
-func (c RefreshFailed) endToken(s *State, x execution, a *account, t sessionToken) {
+// handleFinalRejection handles the final rejection of an account's newest token.
+func (c RefreshFailed) handleFinalRejection(s *State, x execution, a *account, t sessionToken) {
 	switch {
 	case len(rowsOf(s.sso.tokens, a)) > 1:
-		s.sso.retireToken(x.at, a, t)
-		s.sso.endSignIns(x, a, t.coversSignIn)
-	case t.loggedOut: // the session's devices are signed out. Any others now have no token, so they expire in a day
-		s.sso.dropToken(a.uid)
+		s.sso.dropSessionToken(x.at, a, t)
+		s.sso.signOutMatching(x, a, t.coversSignIn)
+	// The session's devices are already signed out. Dropping the token makes any other devices expire within a day.
+	case t.loggedOut:
+		s.sso.dropRefreshTokens(a.uid)
 		s.auth.resetSessionAges(x.at, a)
 	case s.sso.isDeparture(c.Failure):
 		s.sso.removeByProvider(x, a, reasonDisabled+quoteReason(c.Reason))
 	case c.isExpiry(t, x.at.Time):
-		s.sso.askForSignIn(x, a)
+		s.sso.forceNewSignIn(x, a)
 	case s.level < levelDisabledAccounts:
 		s.sso.removeByProvider(x, a, reasonRemoved+quoteReason(c.Reason))
 	default:
 		s.sso.signOutByProvider(x, a)
-		s.sso.markUnexplained(x, a, t)
+		s.sso.handleUnexplainedSignOut(x, a, t)
 		s.notifyAdmins(x.at, fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
 			"and does not renew the sign-in%[2]s. "+
 			"That can follow a new password, a new policy or the end of a session, so %[1]s may only need to sign in again. "+
 			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.",
-			a.name, quoteReason(c.Reason))+s.revocations.describeSparedHooks(a), x.out)
+			a.name, quoteReason(c.Reason))+s.revocations.describeStillActiveHooks(a), x.out)
 	}
 }
 
@@ -382,12 +383,12 @@ func (sso *SSO) isDeparture(f TokenFailure) bool {
 	return sso.s.level >= levelDisabledAccounts && f == TokenAccountDisabled
 }
 
-// markUnexplained revokes the invites, reset links and grants of a user whom the identity provider rejected without a
-// clear reason, because many providers use the same error for a departed user and an expired token. From feature level
-// 10 on, the account is not shown as removed. The user's bots are paused until the next sign-in.
-func (sso *SSO) markUnexplained(x execution, a *account, t sessionToken) {
-	sso.markRejected(a)
-	sso.s.revocations.doubt(x, a, t.failingSince, 0)
+// handleUnexplainedSignOut revokes the invites, reset links and grants of a user whom the identity provider rejected
+// without a clear reason, because many providers use the same error for a departed user and an expired token. From
+// feature level 10 on, the account is not shown as removed. The user's bots are paused until the next sign-in.
+func (sso *SSO) handleUnexplainedSignOut(x execution, a *account, t sessionToken) {
+	sso.revokeRejectedUser(a)
+	sso.s.revocations.handleUnexplainedRejection(x, a, t.failingSince, 0)
 	if l, _ := sso.linkOf(a); sso.s.level >= levelDisabledAccounts {
 		sso.setSignOutState(sso.ruleStatusOf(l), unexplained)
 	}
@@ -397,11 +398,11 @@ func (sso *SSO) markUnexplained(x execution, a *account, t sessionToken) {
 // already warned once for all such accounts. A user whom the provider rejected may have left, so that user's invites
 // are revoked too.
 func (c RefreshFailed) expireUnconfirmed(s *State, x execution, a *account, t sessionToken) {
-	s.sso.askForSignIn(x, a)
+	s.sso.forceNewSignIn(x, a)
 	if s.sso.isDeparture(c.Failure) {
-		s.sso.markRemoved(x, a)
-	} else if t.refusedSince != 0 && !c.isExpiry(t, t.refusedSince) {
-		s.sso.markUnexplained(x, a, t)
+		s.sso.revokeRemovedUser(x, a)
+	} else if t.rejectedSince != 0 && !c.isExpiry(t, t.rejectedSince) {
+		s.sso.handleUnexplainedSignOut(x, a, t)
 	}
 }
 
@@ -409,11 +410,11 @@ func (c RefreshFailed) isExpiry(t sessionToken, refusedAt int64) bool {
 	return c.Failure == TokenExpired || (t.expires != 0 && refusedAt >= t.expires)
 }
 
-// askForSignIn drops an account's tokens and signs out its devices. It spares devices that used a rescue link, because
-// those links are meant for outages.
-func (sso *SSO) askForSignIn(x execution, a *account) {
-	sso.dropToken(a.uid)
-	sso.endSignIns(x, a, func(o authOrigin) bool { return o.method != ByRescue })
+// forceNewSignIn drops an account's tokens and signs out its devices. It spares devices that used a rescue link,
+// because those links are meant for outages.
+func (sso *SSO) forceNewSignIn(x execution, a *account) {
+	sso.dropRefreshTokens(a.uid)
+	sso.signOutMatching(x, a, func(o authOrigin) bool { return o.method != ByRescue })
 	sso.s.auth.scheduleExpiryCheck(a)
 }
 

@@ -93,7 +93,7 @@ func TestLogoutSparesOtherSessions(t *testing.T) {
 		w.operated(EndProviderSession{w.s.sso.provider.Version, "", "laptop", 3}, OK)
 		equal(t, "closed", w.closed(), "laptop")
 		if level == Level9 {
-			equal(t, "token", w.s.sso.newestToken(w.s.recipient("ada")).text, "token of phone")
+			equal(t, "token", w.s.sso.newestToken(w.s.recipient("ada")).refreshToken, "token of phone")
 			continue
 		}
 		shown := w.failRefresh("ada", RefreshFailed{Failure: TokenInvalid, Final: true})

@@ -10,7 +10,7 @@ import (
 // nextIndexStep builds the command that a leader would propose now.
 func (w *world) nextIndexStep() IndexThreads {
 	w.flush()
-	step, err := w.s.threadIndex.Step(w.store.sorted().read(w.s.threadIndex.NextWindow()...))
+	step, err := w.s.threadIndex.NextIndexCommand(w.store.sorted().read(w.s.threadIndex.NextWindow()...))
 	if err != nil {
 		w.t.Fatalf("index step: %v", err)
 	}

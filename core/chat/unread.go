@@ -13,10 +13,10 @@ import (
 // readMark is an account's read position in a conversation. It stores the user's latest own messages and mentions on
 // both sides of the position, because the position can move back.
 type readMark struct {
-	read          uint64
-	own, mentions numberSet
+	lastReadSeq       uint64
+	ownSeqs, mentions numberSet
 	// olderOwnCount is the number of the user's own messages after the read position that are too old to be listed in
-	// own (see OwnCount). If it is not 0, all of own is after the read position.
+	// ownSeqs (see OwnCount). If it is not 0, all of ownSeqs is after the read position.
 	olderOwnCount uint64
 }
 
@@ -24,23 +24,23 @@ type readMark struct {
 // KeptNumbers, even if many of the newest mentions are deleted.
 const keptMentions = 4 * MaxRememberedSeqs
 
-// unread counts other users' messages after the read position, up to sequence number last.
-func (m *readMark) unread(last uint64) uint64 {
-	return last - m.read - m.own.countAfter(m.read) - m.olderOwnCount
+// unreadCount counts other users' messages after the read position, up to sequence number last.
+func (m *readMark) unreadCount(last uint64) uint64 {
+	return last - m.lastReadSeq - m.ownSeqs.countAfter(m.lastReadSeq) - m.olderOwnCount
 }
 
-// recordOwn records the user's own messages, so that they do not count as unread. Only the last few are remembered, so
-// the read position advances past those that are evicted. If olderOwnCount is already in use, the evicted ones are
-// added to it instead and the position does not move.
-func (m *readMark) recordOwn(kept int, seqs ...uint64) {
-	list := append(m.own.list(), seqs...)
+// recordOwnMessages records the user's own messages, so that they do not count as unread. Only the last few are
+// remembered, so the read position advances past those that are evicted. If olderOwnCount is already in use, the
+// evicted ones are added to it instead and the position does not move.
+func (m *readMark) recordOwnMessages(kept int, seqs ...uint64) {
+	list := append(m.ownSeqs.list(), seqs...)
 	switch dropped := len(list) - kept; {
 	case dropped > 0 && m.olderOwnCount > 0:
 		m.olderOwnCount += uint64(dropped)
 	case dropped > 0:
-		m.read = max(m.read, list[dropped-1])
+		m.lastReadSeq = max(m.lastReadSeq, list[dropped-1])
 	}
-	m.own = encodeNumberSet(list, kept)
+	m.ownSeqs = encodeNumberSet(list, kept)
 }
 
 // Sending a direct message must not write an extra row. Its author is therefore recorded as one bit in the
@@ -64,11 +64,11 @@ func (c *conversation) sideOf(a *account) int {
 	return 1
 }
 
-// markOf returns the current read marker of one member, including the buffered author bits. Messages from before
+// readMarkerOf returns the current read marker of one member, including the buffered author bits. Messages from before
 // feature level Rooms count as read.
-func (c *conversation) markOf(side, kept int) readMark {
+func (c *conversation) readMarkerOf(side, kept int) readMark {
 	settled := c.last - c.notedAuthors()
-	m := readMark{read: settled}
+	m := readMark{lastReadSeq: settled}
 	if c.marks != nil {
 		m = c.marks[side]
 	}
@@ -78,20 +78,20 @@ func (c *conversation) markOf(side, kept int) readMark {
 			own = append(own, seq)
 		}
 	}
-	m.recordOwn(kept, own...)
+	m.recordOwnMessages(kept, own...)
 	return m
 }
 
 func (s *State) flushAuthorBits(c *conversation) {
-	c.marks = &[2]readMark{c.markOf(0, s.sizes.KeptNumbers), c.markOf(1, s.sizes.KeptNumbers)}
+	c.marks = &[2]readMark{c.readMarkerOf(0, s.sizes.KeptNumbers), c.readMarkerOf(1, s.sizes.KeptNumbers)}
 	c.authors = 0
 	s.touchConversation(c)
 	for _, a := range c.members {
-		s.touchMark(a, c.id)
+		s.touchReadMarker(a, c.id)
 	}
 }
 
-// MarkRead advances the caller's read marker to Seq. If Back is set, it moves the mark back to Seq instead ("mark as
+// MarkRead advances the caller's read marker to Seq. If Back is set, it moves the marker back to Seq instead ("mark as
 // unread").
 type MarkRead struct {
 	In   Where
@@ -128,19 +128,19 @@ func (s *State) markRead(at Stamp, a *account, c MarkRead, own OwnCount, out *Ou
 		s.flushAuthorBits(v.thread)
 		m = &v.thread.marks[v.thread.sideOf(a)]
 	}
-	if seq := v.clamp(c.Seq); c.Back == (seq < m.read) {
+	if seq := v.clampReadPosition(c.Seq); c.Back == (seq < m.lastReadSeq) {
 		if at.Level < levelOwnMessageCounts {
-			m.read = seq
-		} else if seq != m.read && !s.moveReadMark(v, m, seq, c.Back, own) {
+			m.lastReadSeq = seq
+		} else if seq != m.lastReadSeq && !s.moveReadMarker(v, m, seq, c.Back, own) {
 			out.Result.Code = Retry
 			return
 		}
-		s.touchMark(a, v.thread.id)
+		s.touchReadMarker(a, v.thread.id)
 	}
 	if v.room != nil {
 		s.rooms.clearOnlyNoticesRead(v.member)
 	}
-	out.Result = Result{Conversation: v.thread.id, Seq: m.read}
+	out.Result = Result{Conversation: v.thread.id, Seq: m.lastReadSeq}
 	out.Reader = a.uid
 }
 
@@ -161,20 +161,20 @@ func (s *State) recordMentions(at Stamp, r *room, from *account, out *Outcome) {
 	saveRoomMentions(at, out.Message, changes, groups, out)
 }
 
-// reviseMentions updates the mentions of an edited or deleted message. earlier contains the user groups of the previous
-// text.
-func (s *State) reviseMentions(
+// updateMentionsAfterEdit updates the mentions of an edited or deleted message. earlier contains the user groups of the
+// previous text.
+func (s *State) updateMentionsAfterEdit(
 	at Stamp, r *room, from *account, msg *Message, earlier groupMentions, out *Outcome,
 ) (changes []mentionChange) {
 	groups := s.userGroups.mentionedIn(at, r.view(from), msg.Body, earlier, &out.Result)
 	named := s.mentionedMembers(at, r, from, msg.Body, groups)
-	keeps := keepsMentions(msg, at.Level)
+	keeps := editKeepsMentions(msg, at.Level)
 	for _, m := range r.members {
 		switch isNamed := lookup(named, m.account.uid, compareMember) != nil; {
 		case m.mentions.has(msg.Seq):
 			changes = append(changes,
 				mentionChange{m, isNamed || keeps, s.setMention(at, m, msg.Seq, isNamed || keeps)})
-		case isNamed && m.joined < msg.Seq && !m.account.blocks(from):
+		case isNamed && m.joinedAtSeq < msg.Seq && !m.account.blocks(from):
 			changes = append(changes, mentionChange{m, true, s.setMention(at, m, msg.Seq, true)})
 		}
 	}
@@ -209,86 +209,89 @@ func (s *State) setMention(at Stamp, m *membership, seq uint64, mentions bool) b
 	default:
 		m.mentions = encodeNumberSet(slices.Delete(list, i, i+1), kept)
 	}
-	s.touchMark(m.account, m.room.thread.id)
+	s.touchReadMarker(m.account, m.room.thread.id)
 	return true
 }
 
-// readMarkTable stores how far each member has read each conversation. It has no row for a room member whose marker is
-// unchanged since joining. A direct conversation has rows for all of its members or for none. If readMark.olderOwnCount
-// is not 0, the own column starts with a 0, which is never a valid delta, followed by that count.
-var readMarkTable = &row.Table{
+// readMarkerTable stores how far each member has read each conversation. It has no row for a room member whose marker
+// is unchanged since joining. A direct conversation has rows for all of its members or for none. If
+// readMark.olderOwnCount is not 0, the own column starts with a 0, which is never a valid delta, followed by that
+// count.
+var readMarkerTable = &row.Table{
 	Name: "read_mark", Key: 2, Hot: true, Later: true,
-	Columns: columnsOf(new(storedReadMark)),
+	Columns: columnsOf(new(storedReadMarker)),
 }
 
-// storedReadMark is a row of readMarkTable.
-type storedReadMark struct {
-	account       UID
-	conversation  ConversationID
-	read          uint64
-	own, mentions string
+// storedReadMarker is a row of readMarkerTable.
+type storedReadMarker struct {
+	account           UID
+	conversation      ConversationID
+	lastReadSeq       uint64
+	ownSeqs, mentions string
 }
 
-func (v *storedReadMark) columns(c *columnVisitor) {
+func (v *storedReadMarker) columns(c *columnVisitor) {
 	c.number("account", &v.account)
 	c.number("conversation", &v.conversation)
-	c.number("read", &v.read)
-	c.blob("own", &v.own)
+	c.number("read", &v.lastReadSeq)
+	c.blob("own", &v.ownSeqs)
 	c.blob("mentions", &v.mentions)
 }
 
 var readMarkState = &table{
-	Table: readMarkTable, rows: (*State).markRows, rowAt: (*State).markAt, loadRow: (*State).loadMark,
+	Table: readMarkerTable, rows: (*State).readMarkerRows, rowAt: (*State).readMarkerRowAt, loadRow: (*State).loadReadMarker,
 	check:   checkedElsewhere, // validated with their memberships, and on load
-	forget:  outlivesAccounts, // direct conversations keep their marks; a room's are deleted with the membership
+	forget:  outlivesAccounts, // direct conversations keep their read markers; a room's are deleted with the membership
 	restore: restoresAsInBackup,
 }
 
-func (s *State) touchMark(a *account, id ConversationID) {
-	s.touchRow(readMarkTable, rowKey{uint64(a.uid), uint64(id)})
+func (s *State) touchReadMarker(a *account, id ConversationID) {
+	s.touchRow(readMarkerTable, rowKey{uint64(a.uid), uint64(id)})
 }
 
-func (s *State) markRows(each func(row.Row)) {
+func (s *State) readMarkerRows(each func(row.Row)) {
 	for r := range s.rooms.each {
 		for _, m := range r.members {
-			if m.hasMarkRow() {
-				each(markRow(m.account, r.thread.id, m.readMark))
+			if m.hasReadMarkerRow() {
+				each(readMarkerRow(m.account, r.thread.id, m.readMark))
 			}
 		}
 	}
 	for _, c := range s.conversations {
 		for i, a := range c.members {
 			if c.marks != nil && c.sideOf(a) == i {
-				each(markRow(a, c.id, c.marks[i]))
+				each(readMarkerRow(a, c.id, c.marks[i]))
 			}
 		}
 	}
 }
 
-func (s *State) markAt(key rowKey) (row.Row, bool) {
+func (s *State) readMarkerRowAt(key rowKey) (row.Row, bool) {
 	a := s.byUID(UID(key[0]))
 	id := ConversationID(key[1])
 	if c := s.byID[id]; c != nil {
-		return markRow(a, id, c.marks[c.sideOf(a)]), true
+		return readMarkerRow(a, id, c.marks[c.sideOf(a)]), true
 	}
-	if m := lookup(a.rooms, id, compareMembershipRoom); m != nil && m.hasMarkRow() {
-		return markRow(a, id, m.readMark), true
+	if m := lookup(a.rooms, id, compareMembershipRoom); m != nil && m.hasReadMarkerRow() {
+		return readMarkerRow(a, id, m.readMark), true
 	}
 	return row.Row{}, false
 }
 
-func (m *membership) hasMarkRow() bool { return m.readMark != readMark{read: m.joined} }
+func (m *membership) hasReadMarkerRow() bool {
+	return m.readMark != readMark{lastReadSeq: m.joinedAtSeq}
+}
 
-func markRow(a *account, id ConversationID, m readMark) row.Row {
-	own := string(m.own)
+func readMarkerRow(a *account, id ConversationID, m readMark) row.Row {
+	own := string(m.ownSeqs)
 	if m.olderOwnCount > 0 {
 		own = string(codec.AppendNumber([]byte{0}, m.olderOwnCount)) + own
 	}
-	return rowOf(readMarkTable, &storedReadMark{a.uid, id, m.read, own, string(m.mentions)})
+	return rowOf(readMarkerTable, &storedReadMarker{a.uid, id, m.lastReadSeq, own, string(m.mentions)})
 }
 
-func (s *State) loadMark(v []row.Value) error {
-	var stored storedReadMark
+func (s *State) loadReadMarker(v []row.Value) error {
+	var stored storedReadMarker
 	readRow(v, &stored)
 	a := s.byUID(stored.account)
 	id := stored.conversation
@@ -299,14 +302,14 @@ func (s *State) loadMark(v []row.Value) error {
 	if code != OK {
 		return fmt.Errorf("account %d is no member of conversation %d", a.uid, id)
 	}
-	m := readMark{read: stored.read, own: numberSet(stored.own), mentions: numberSet(stored.mentions)}
+	m := readMark{lastReadSeq: stored.lastReadSeq, ownSeqs: numberSet(stored.ownSeqs), mentions: numberSet(stored.mentions)}
 	t := in.thread
-	if rest, counts := strings.CutPrefix(stored.own, "\x00"); counts {
+	if rest, counts := strings.CutPrefix(stored.ownSeqs, "\x00"); counts {
 		r := codec.Reader{Rest: []byte(rest)}
 		if m.olderOwnCount = r.Number(); m.olderOwnCount == 0 {
-			return fmt.Errorf("kept numbers %x begin with no count", stored.own)
+			return fmt.Errorf("kept numbers %x begin with no count", stored.ownSeqs)
 		}
-		m.own = numberSet(r.Rest)
+		m.ownSeqs = numberSet(r.Rest)
 	}
 	if err := m.check(in.firstUnread(), t.last-t.notedAuthors()); err != nil {
 		return err
@@ -323,10 +326,10 @@ func (s *State) loadMark(v []row.Value) error {
 }
 
 func (m *readMark) check(first, last uint64) error {
-	if m.read < first-1 || m.read > last {
-		return fmt.Errorf("read mark %d, messages %d to %d", m.read, first, last)
+	if m.lastReadSeq < first-1 || m.lastReadSeq > last {
+		return fmt.Errorf("read mark %d, messages %d to %d", m.lastReadSeq, first, last)
 	}
-	for i, set := range []numberSet{m.own, m.mentions} {
+	for i, set := range []numberSet{m.ownSeqs, m.mentions} {
 		if set == "" {
 			continue
 		}
@@ -339,16 +342,16 @@ func (m *readMark) check(first, last uint64) error {
 	if m.olderOwnCount == 0 {
 		return nil
 	}
-	if kept := m.own.countAfter(0); m.own.countAfter(m.read) != kept || m.olderOwnCount > last-m.read-kept {
+	if kept := m.ownSeqs.countAfter(0); m.ownSeqs.countAfter(m.lastReadSeq) != kept || m.olderOwnCount > last-m.lastReadSeq-kept {
 		return fmt.Errorf("%d older own messages and %d kept ones behind read mark %d, last %d",
-			m.olderOwnCount, kept, m.read, last)
+			m.olderOwnCount, kept, m.lastReadSeq, last)
 	}
 	return nil
 }
 
 // A read marker stores the sequence numbers of only the user's last KeptNumbers own messages, and none from before the
-// user joined. When the mark is moved to before those, the leader counts the user's own messages after it in the store,
-// and the mark keeps that count.
+// user joined. When the marker is moved to an earlier position, the leader counts the user's own messages after that
+// position in the store, and the marker keeps that count.
 
 // maxCountedMessages is the maximum number of messages that the leader reads to count a user's own messages for one
 // MarkRead. A read marker that needs this count cannot be moved back further than that from the last message.
@@ -371,21 +374,21 @@ func (s *State) OwnCountRange(uid UID, c MarkRead) OwnCount {
 		return OwnCount{}
 	}
 	v, code := s.memberView(a, c.In)
-	if code != OK || (!c.Back && s.mark(v).olderOwnCount == 0) {
+	if code != OK || (!c.Back && s.readMarkerOf(v).olderOwnCount == 0) {
 		return OwnCount{}
 	}
 	last := v.thread.last
 	return OwnCount{Conversation: v.thread.id,
-		After: max(v.clamp(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
+		After: max(v.clampReadPosition(c.Seq), last-min(last, uint64(s.sizes.Counted))), To: last}
 }
 
-// moveReadMark moves a read marker to seq. It uses the leader's count for those of the user's own later messages that
+// moveReadMarker moves a read marker to seq. It uses the leader's count for those of the user's own later messages that
 // the marker does not remember. It returns false if that count is unusable because too much has changed since the
 // leader read the store.
-func (s *State) moveReadMark(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
+func (s *State) moveReadMarker(v view, m *readMark, seq uint64, back bool, ev OwnCount) bool {
 	last := v.thread.last
 	if (!back && m.olderOwnCount == 0) || s.knowsOwnMessagesAfter(v, m, seq) {
-		m.read = seq
+		m.lastReadSeq = seq
 		m.olderOwnCount = 0
 		return true
 	}
@@ -393,16 +396,16 @@ func (s *State) moveReadMark(v view, m *readMark, seq uint64, back bool, ev OwnC
 	if ev.Conversation != v.thread.id || !inRange || !s.knowsOwnMessagesSince(v, m, ev.To) {
 		return false
 	}
-	kept := m.own.countAfter(ev.After) - m.own.countAfter(ev.To)
+	kept := m.ownSeqs.countAfter(ev.After) - m.ownSeqs.countAfter(ev.To)
 	if ev.Own < kept || ev.Own > ev.To-ev.After {
 		return false
 	}
 	// The user's own messages that the marker does not remember must all precede those that it does.
-	if ev.Own > kept && m.own.countAfter(ev.After) < m.own.countAfter(0) {
+	if ev.Own > kept && m.ownSeqs.countAfter(ev.After) < m.ownSeqs.countAfter(0) {
 		return false
 	}
-	if !back || ev.After <= m.read {
-		m.read = ev.After
+	if !back || ev.After <= m.lastReadSeq {
+		m.lastReadSeq = ev.After
 		m.olderOwnCount = ev.Own - kept
 	}
 	return true
@@ -411,7 +414,7 @@ func (s *State) moveReadMark(v view, m *readMark, seq uint64, back bool, ev OwnC
 // knowsOwnMessagesAfter reports whether a read marker remembers the sequence numbers of all the user's own messages
 // after seq. A direct conversation may contain an unknown number of messages from before read markers existed.
 func (s *State) knowsOwnMessagesAfter(v view, m *readMark, seq uint64) bool {
-	own := m.own.list()
+	own := m.ownSeqs.list()
 	keptReachBack := len(own) > 0 && own[0] <= seq+1
 	return seq == v.thread.last || keptReachBack || (v.room != nil && s.knowsOwnMessagesSince(v, m, seq))
 }
@@ -419,8 +422,8 @@ func (s *State) knowsOwnMessagesAfter(v view, m *readMark, seq uint64) bool {
 // knowsOwnMessagesSince is like knowsOwnMessagesAfter, for a seq that was the conversation's last message at some time
 // after read markers were introduced.
 func (s *State) knowsOwnMessagesSince(v view, m *readMark, seq uint64) bool {
-	own := m.own.list()
-	return (v.room == nil || seq >= v.member.joined) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)
+	own := m.ownSeqs.list()
+	return (v.room == nil || seq >= v.member.joinedAtSeq) && (len(own) < s.sizes.KeptNumbers || own[0] <= seq+1)
 }
 
 func (c *OwnCount) fields(v *codec.Visitor) {

@@ -262,8 +262,8 @@ func (g *userGroup) mayBeChangedBy(a *account) bool {
 	return manages && !a.isGuest()
 }
 
-// isTaken reports whether a live account or a user group has a name.
-func (s *State) isTaken(name string) bool {
+// isNameTaken reports whether a live account or a user group has a name.
+func (s *State) isNameTaken(name string) bool {
 	return s.recipient(name) != nil || s.userGroups.findByKey(chars.Fold(name)) != nil
 }
 

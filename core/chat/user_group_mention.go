@@ -9,8 +9,8 @@ import (
 )
 
 // Mentioning a user group reaches the group's members who are in the conversation at that time. The message's
-// StoredMentions records them, and the leader passes that record to an edit as evidence. Correcting a typo in an old
-// message therefore does not mention the group's current members.
+// StoredMentions records them, and the leader attaches that record to an edit. Correcting a typo in an old message
+// therefore does not mention the group's current members.
 
 const (
 	// maxMentionedUserGroups is the maximum number of different user groups that one text can mention. Further groups
@@ -23,8 +23,8 @@ const (
 
 // groupMention is a user group's case-folded name in a text, with the ascending UIDs of the members that it reaches.
 type groupMention struct {
-	name    string
-	reached []uint64
+	name         string
+	notifiedUIDs []uint64
 }
 
 // groupMentions lists the user groups in one text, in order of appearance.
@@ -34,10 +34,10 @@ func (l groupMentions) index(name string) int {
 	return slices.IndexFunc(l, func(g groupMention) bool { return g.name == name })
 }
 
-// reached returns the ascending UIDs of all members that the groups reach.
-func (l groupMentions) reached() (uids []uint64) {
+// notifiedUIDs returns the ascending UIDs of all members that the groups reach.
+func (l groupMentions) notifiedUIDs() (uids []uint64) {
 	for _, g := range l {
-		uids = append(uids, g.reached...)
+		uids = append(uids, g.notifiedUIDs...)
 	}
 	return sortedSet(uids)
 }
@@ -63,7 +63,7 @@ func (u *UserGroups) mentionedIn(
 			unreached = append(unreached, missed...)
 		}
 	}
-	u.noteUnreached(newUserGroupViewer(u.s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
+	u.recordUnreachedMembers(newUserGroupViewer(u.s, v.viewer.uid).visibleMembers(sortedSet(unreached)), result)
 	return list
 }
 
@@ -84,7 +84,7 @@ func (g *userGroup) splitByReach(s *State, v view) (reached, missed []uint64) {
 	return reached, missed
 }
 
-func (u *UserGroups) noteUnreached(people []UserGroupMember, result *Result) {
+func (u *UserGroups) recordUnreachedMembers(people []UserGroupMember, result *Result) {
 	var names []string
 	for _, p := range people[:min(len(people), u.s.sizes.NamedUnreached)] {
 		names = append(names, p.Name)
@@ -93,10 +93,10 @@ func (u *UserGroups) noteUnreached(people []UserGroupMember, result *Result) {
 	result.UnreachedCount = uint64(len(people))
 }
 
-// addMatchingMembers adds to a list the members of the room whom these user group mentions reach. The list is sorted by
+// addReachedMembers adds to a list the members of the room whom these user group mentions reach. The list is sorted by
 // UID.
-func (l groupMentions) addTo(list []*membership, r *room) []*membership {
-	for _, uid := range l.reached() {
+func (l groupMentions) addReachedMembers(list []*membership, r *room) []*membership {
+	for _, uid := range l.notifiedUIDs() {
 		if m := lookup(r.members, UID(uid), compareMember); m != nil && lookup(list, UID(uid), compareMember) == nil {
 			list = insert(list, m, UID(uid), compareMember)
 		}
@@ -109,7 +109,7 @@ func (l groupMentions) addTo(list []*membership, r *room) []*membership {
 func (l groupMentions) encode() string {
 	var b []byte
 	for _, g := range l {
-		b = codec.AppendText(codec.AppendText(b, g.name), string(encodeNumberSet(g.reached, len(g.reached))))
+		b = codec.AppendText(codec.AppendText(b, g.name), string(encodeNumberSet(g.notifiedUIDs, len(g.notifiedUIDs))))
 	}
 	return string(b)
 }

@@ -17,7 +17,7 @@ type userGroup struct {
 	members       numberSet // UIDs of live accounts
 	managers      numberSet // UIDs of live accounts
 	membersManage bool
-	changed       uint64 // log index of the last change
+	changedIndex  uint64 // log index of the last change
 	created       int64  // created and updated are Unix milliseconds
 	updated       int64
 }
@@ -42,7 +42,7 @@ func (u *UserGroups) find(id UserGroupID, name string) *userGroup {
 
 // put adds a group, or replaces the one with its ID.
 func (u *UserGroups) put(at Stamp, g userGroup, out *Outcome) {
-	g.changed = at.Index
+	g.changedIndex = at.Index
 	g.updated = at.Date
 	u.remove(&g, out)
 	u.all = insert(u.all, &g, g.key, compareUserGroup)
@@ -54,8 +54,8 @@ func (u *UserGroups) remove(g *userGroup, out *Outcome) {
 	out.UserGroupsChanged = true
 }
 
-// of returns the groups in which an account is a member or manager.
-func (u *UserGroups) of(a *account) []*userGroup {
+// groupsOf returns the groups in which an account is a member or manager.
+func (u *UserGroups) groupsOf(a *account) []*userGroup {
 	return slices.DeleteFunc(slices.Clone(u.all), func(g *userGroup) bool {
 		return !g.members.has(uint64(a.uid)) && !g.managers.has(uint64(a.uid))
 	})
@@ -63,7 +63,7 @@ func (u *UserGroups) of(a *account) []*userGroup {
 
 // removeAccount removes a departing account from all user groups.
 func (u *UserGroups) removeAccount(at Stamp, a *account, out *Outcome) {
-	for _, g := range u.of(a) {
+	for _, g := range u.groupsOf(a) {
 		u.put(at, g.filtered(func(uid UID) bool { return uid != a.uid }), out)
 	}
 }
@@ -136,29 +136,29 @@ func (u *UserGroups) Identify(viewer UID, id UserGroupID, name string) (UserGrou
 type userGroupViewer struct {
 	s       *State
 	account *account // nil for an operator
-	// seen caches which accounts a guest may see, by UID, and is nil for other viewers. It is never iterated, so map
-	// order cannot affect determinism.
-	seen map[uint64]bool
+	// visibilityCache caches which accounts a guest may see, by UID, and is nil for other viewers. It is never
+	// iterated, so map order cannot affect determinism.
+	visibilityCache map[uint64]bool
 }
 
 func newUserGroupViewer(s *State, uid UID) userGroupViewer {
 	v := userGroupViewer{s: s, account: s.byUID(uid)}
 	if v.account != nil && v.account.isGuest() {
-		v.seen = map[uint64]bool{}
+		v.visibilityCache = map[uint64]bool{}
 	}
 	return v
 }
 
-func (v userGroupViewer) isGuest() bool { return v.seen != nil }
+func (v userGroupViewer) isGuest() bool { return v.visibilityCache != nil }
 
 func (v userGroupViewer) seesAccount(uid uint64) bool {
 	if !v.isGuest() {
 		return true
 	}
-	sees, known := v.seen[uid]
+	sees, known := v.visibilityCache[uid]
 	if !known {
 		sees = v.s.sees(v.account, v.s.byUID(UID(uid)))
-		v.seen[uid] = sees
+		v.visibilityCache[uid] = sees
 	}
 	return sees
 }
@@ -174,7 +174,7 @@ func (v userGroupViewer) show(g *userGroup) UserGroup {
 		MembersManage: g.membersManage, MayChange: g.mayBeChangedBy(v.account), Created: g.created,
 	}
 	if !v.isGuest() {
-		shown.Changed = g.changed
+		shown.Changed = g.changedIndex
 		shown.Updated = g.updated
 	}
 	return shown
@@ -202,7 +202,7 @@ func (g *userGroup) columns(c *columnVisitor) {
 	c.blob("members", (*string)(&g.members))
 	c.blob("managers", (*string)(&g.managers))
 	c.flag("members_manage", &g.membersManage)
-	c.number("changed", &g.changed)
+	c.number("changed", &g.changedIndex)
 	c.number("created", &g.created)
 	c.number("updated", &g.updated)
 }
@@ -233,7 +233,7 @@ func loadUserGroup(s *State, values []row.Value) error {
 	readRow(values, &g)
 	g.key = chars.Fold(g.name)
 	g = g.filtered(func(uid UID) bool { return s.byUID(uid).isLiving() })
-	if int64(g.id) < 1 || s.isTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
+	if int64(g.id) < 1 || s.isNameTaken(g.name) || g.refuseName(s) != OK || g.refuseDescription().Code != OK {
 		return fmt.Errorf("user group %d cannot have the name %q, or its description", g.id, g.name)
 	}
 	s.userGroups.all = insert(s.userGroups.all, &g, g.key, compareUserGroup)

@@ -37,7 +37,7 @@ const WarningRoom = "#parley"
 const MaxWarning = 1000
 
 const (
-	maxWarnings      = 100 // open at the same time
+	maxWarnings      = 100 // warnings that can be open at the same time
 	warningRoomTopic = "Warnings of the servers, for administrators"
 )
 
@@ -72,9 +72,9 @@ func (c Warn) apply(s *State, x execution) {
 	x.at.Date = c.Date
 	switch i := s.warnings.find(c.Topic); {
 	case c.Text == "" && i >= 0:
-		s.warnings.end(x.at, i, x.out)
+		s.warnings.resolve(x.at, i, x.out)
 	case c.Text != "" && i < 0:
-		s.warnings.begin(x.at, warning{x.at.Index, strings.Clone(c.Topic), strings.Clone(c.Text)}, x.out)
+		s.warnings.open(x.at, warning{x.at.Index, strings.Clone(c.Topic), strings.Clone(c.Text)}, x.out)
 	}
 }
 
@@ -107,7 +107,7 @@ func (ws *Warnings) refuse(w warning) Code {
 	return OK
 }
 
-func (ws *Warnings) begin(at Stamp, w warning, out *Outcome) {
+func (ws *Warnings) open(at Stamp, w warning, out *Outcome) {
 	if out.Result.Code = ws.refuse(w); out.Result.Code != OK {
 		return
 	}
@@ -123,7 +123,7 @@ func (ws *Warnings) add(w warning) {
 	ws.s.touchRow(warningTable, rowKey{w.index})
 }
 
-func (ws *Warnings) end(at Stamp, i int, out *Outcome) {
+func (ws *Warnings) resolve(at Stamp, i int, out *Outcome) {
 	w := ws.active[i]
 	ws.active = slices.Delete(ws.active, i, i+1)
 	ws.s.touchRow(warningTable, rowKey{w.index})
@@ -188,9 +188,9 @@ func (s *State) notifyAdmins(at Stamp, text string, out *Outcome) bool {
 	return true
 }
 
-// dismissFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from feature
-// level 9 on. It removes all of them because a demoted user may have invited a second account or a bot.
-func (s *State) dismissFromWarningRooms(x execution) {
+// removeNonAdminsFromWarningRooms removes all non-administrators from WarningRoom and its archived predecessors, from
+// feature level 9 on. It removes all of them because a demoted user may have invited a second account or a bot.
+func (s *State) removeNonAdminsFromWarningRooms(x execution) {
 	if s.level < levelWarningsForAdmins {
 		return
 	}
@@ -252,23 +252,23 @@ func (ws *Warnings) load(v []row.Value) error {
 	return nil
 }
 
-// WarningDebouncer debounces warnings and their resolutions. Every server has one and passes it the cluster's status once
-// per Interval, so a new leader knows how long a problem has lasted. Only the leader submits the resulting commands,
-// except for the report after an outage.
+// WarningDebouncer debounces warnings and their resolutions. Every server has one and passes it the cluster's status
+// once per Interval, so a new leader knows how long a problem has lasted. Only the leader submits the resulting
+// commands, except for the report after an outage.
 //
-// A warning is posted once its problem has lasted for After, and is resolved once the problem has been absent for a
+// A warning is posted once its problem has lasted for Threshold, and is resolved once the problem has been absent for a
 // tenth of that. Shorter gaps are ignored, so a flapping server produces a single warning.
 type WarningDebouncer struct {
-	After time.Duration
+	Threshold time.Duration
 
-	watching       bool
-	lastLook       time.Duration
+	hasObserved    bool
+	lastObservedAt time.Duration
 	problems       []observedProblem
 	outageDuration time.Duration // how long the latest calls to Observe have seen no majority
 }
 
-// maxLookGap is the longest gap between calls to Observe across which a problem counts as continuous.
-const maxLookGap = time.Minute
+// maxObservationGap is the longest gap between calls to Observe across which a problem counts as continuous.
+const maxObservationGap = time.Minute
 
 // observedProblem records when a problem that may still exist was first and last observed.
 type observedProblem struct {
@@ -280,46 +280,46 @@ type observedProblem struct {
 type HealthSample struct {
 	Now      time.Duration // read from this server's monotonic clock
 	Problems []Warn        // current problems. A topic starts with its server's name and a space, if it has a server
-	// Silent lists the servers that did not respond, or that are still catching up or crashing repeatedly. Their
-	// warnings stay open, because a server's crash does not resolve a problem such as a full disk.
-	Silent     []string
-	OpenTopics []string // topics of the open warnings, from Warnings.Warnings
-	IsLeader   bool     // this server leads, and a majority follows it
+	// UnresponsiveServers lists the servers that did not respond, or that are still catching up or crashing repeatedly.
+	// Their warnings stay open, because a server's crash does not resolve a problem such as a full disk.
+	UnresponsiveServers []string
+	OpenTopics          []string // topics of the open warnings, from Warnings.Warnings
+	IsLeader            bool     // this server leads, and a majority follows it
 
 	NoMajority bool          // no leader has a majority
 	LeaderFor  time.Duration // how long the current leader has led, unless NoMajority is set
 }
 
 // Interval returns how often Observe should be called.
-func (w *WarningDebouncer) Interval() time.Duration { return min(w.After/40, maxLookGap/4) }
+func (w *WarningDebouncer) Interval() time.Duration { return min(w.Threshold/40, maxObservationGap/4) }
 
 // Observe takes one observation of the cluster's status, and returns the Warn commands that should now be submitted to
-// post or resolve warnings. A command that has no effect is returned again: a warning after another period of After,
-// and a resolution at the next call.
+// post or resolve warnings. A command that has no effect is returned again: a warning after another period of
+// Threshold, and a resolution at the next call.
 func (w *WarningDebouncer) Observe(l HealthSample) (due []Warn) {
-	if !w.watching || l.Now-w.lastLook > maxLookGap { // earlier observations are missing or too old
+	if !w.hasObserved || l.Now-w.lastObservedAt > maxObservationGap { // earlier observations are missing or too old
 		w.problems = nil
-		w.lastLook = l.Now
+		w.lastObservedAt = l.Now
 		for _, topic := range l.OpenTopics {
 			w.observe(topic, l.Now)
 		}
 	}
 	due = w.reportOutage(l)
-	w.watching = true
-	w.lastLook = l.Now
+	w.hasObserved = true
+	w.lastObservedAt = l.Now
 	for _, topic := range l.OpenTopics {
-		if server, _, _ := strings.Cut(topic, " "); slices.Contains(l.Silent, server) {
+		if server, _, _ := strings.Cut(topic, " "); slices.Contains(l.UnresponsiveServers, server) {
 			w.observe(topic, l.Now)
 		}
 	}
 	for _, seen := range l.Problems {
-		if s := w.observe(seen.Topic, l.Now); l.IsLeader && l.Now-s.since >= w.After &&
+		if s := w.observe(seen.Topic, l.Now); l.IsLeader && l.Now-s.since >= w.Threshold &&
 			!slices.Contains(l.OpenTopics, seen.Topic) {
 			due = append(due, seen)
 			s.since = l.Now
 		}
 	}
-	w.problems = slices.DeleteFunc(w.problems, func(s observedProblem) bool { return l.Now-s.last >= w.After/10 })
+	w.problems = slices.DeleteFunc(w.problems, func(s observedProblem) bool { return l.Now-s.last >= w.Threshold/10 })
 	for _, topic := range l.OpenTopics {
 		if l.IsLeader && w.find(topic) == nil {
 			due = append(due, Warn{Topic: topic})
@@ -337,11 +337,11 @@ const minReportedOutage = 10 * time.Second
 func (w *WarningDebouncer) reportOutage(l HealthSample) []Warn {
 	lasted := w.outageDuration
 	if l.NoMajority {
-		w.outageDuration += l.Now - w.lastLook
+		w.outageDuration += l.Now - w.lastObservedAt
 		return nil
 	}
 	w.outageDuration = 0
-	if lasted < max(w.After, minReportedOutage) || l.LeaderFor > lasted/2 {
+	if lasted < max(w.Threshold, minReportedOutage) || l.LeaderFor > lasted/2 {
 		return nil
 	}
 	return []Warn{{Topic: "cluster outage",

@@ -108,26 +108,26 @@ func TestWarningWatch(t *testing.T) {
 		"wwwwwwwwwww--..":          "10m15s begins; 14m15s ends; ",
 		"wwwww-----wwwww":          "",
 	} {
-		watch := WarningDebouncer{After: 10 * time.Minute}
+		watch := WarningDebouncer{Threshold: 10 * time.Minute}
 		got := ""
 		var l HealthSample
 		for _, minute := range script {
 			if minute == 'r' {
-				watch = WarningDebouncer{After: watch.After}
+				watch = WarningDebouncer{Threshold: watch.Threshold}
 				continue
 			}
 			for range time.Minute / watch.Interval() {
 				l.Now += watch.Interval()
 				l.IsLeader = minute != 'W'
 				l.Problems = nil
-				l.Silent = nil
+				l.UnresponsiveServers = nil
 				switch minute {
 				case '-':
 					continue
 				case 'w', 'W':
 					l.Problems = []Warn{{Topic: "n3 disk", Text: "full"}}
 				case 's':
-					l.Silent = []string{"n3"}
+					l.UnresponsiveServers = []string{"n3"}
 				}
 				for _, warn := range watch.Observe(l) {
 					l.OpenTopics = nil
@@ -151,7 +151,7 @@ func TestOutageIsToldAfterwards(t *testing.T) {
 		outage, leaderFor time.Duration
 		want              int
 	}{{time.Hour, time.Second, 1}, {time.Minute, time.Second, 0}, {time.Hour, time.Hour, 0}} {
-		watch := WarningDebouncer{After: 10 * time.Minute}
+		watch := WarningDebouncer{Threshold: 10 * time.Minute}
 		told := 0
 		for now := time.Duration(0); now < 2*time.Hour; now += watch.Interval() {
 			told += len(watch.Observe(HealthSample{Now: now, NoMajority: now < c.outage, LeaderFor: c.leaderFor}))

@@ -166,7 +166,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	m.door.proofs = slices.Delete(m.door.proofs, i, i+1)
 	if proof.Way = asked.Way; proof.Way == chat.ByProvider {
 		proof.Version = asked.Provider.Version
-		proof.Claims = asked.Provider.Trim(proof.Claims)
+		proof.Claims = asked.Provider.TrimClaims(proof.Claims)
 		m.refresher.SignedIn(m.refreshHost(), proof.Claims)
 	}
 	w.evidence.Proof = &proof
@@ -225,7 +225,7 @@ func (m *Machine) signInAccount(w *waiting) chat.UID {
 // false if there is no such password or the login uses another method.
 func (m *Machine) trySinglePassword(w waiting, out *Output) bool {
 	login, _ := w.call.Command.(chat.Login)
-	credential, version, ok := m.chat.Auth().SinglePassword(login.Name, m.clusterNow(m.now))
+	credential, version, ok := m.chat.Auth().SingleUsePassword(login.Name, m.clusterNow(m.now))
 	if !ok || w.call.Way != chat.ByPassword {
 		return false
 	}

@@ -126,11 +126,11 @@ func (v *survey) isFinished() bool {
 // nextCommand removes as many results as one entry should erase, and returns the command that erases them. It returns
 // nil if there are no results.
 func (v *survey) nextCommand(s *chat.State) chat.Command {
-	if items := s.Erasure().FirstExpiries(v.expiries); len(items) > 0 {
+	if items := s.Erasure().ExpiriesForOneEntry(v.expiries); len(items) > 0 {
 		v.expiries = v.expiries[len(items):]
 		return chat.ExpireMessages{Items: items}
 	}
-	if items := s.Erasure().FirstExpiries(v.importedExpiries); len(items) > 0 {
+	if items := s.Erasure().ExpiriesForOneEntry(v.importedExpiries); len(items) > 0 {
 		v.importedExpiries = v.importedExpiries[len(items):]
 		return chat.ExpireImported{Items: items}
 	}

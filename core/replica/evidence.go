@@ -62,7 +62,7 @@ func (m *Machine) lookupFor(c *Call) lookup {
 		uid, _ = m.access(c)
 	}
 	if sendsNow {
-		return m.lookupOfMessage(uid, m.chat.Schedules().SendOf(uid, manage.ID))
+		return m.lookupOfMessage(uid, m.chat.Schedules().SendCommandOf(uid, manage.ID))
 	}
 	return m.lookupOfMessage(uid, c.Command)
 }

@@ -126,7 +126,7 @@ func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 	}
 	room, _ := m.chat.Describe(uid, info.In)
 	// Private rooms announce membership changes, and public rooms announce a bot's join.
-	isBotJoining := !room.Member && m.chat.Bots().IsProgram(uid)
+	isBotJoining := !room.Member && m.chat.Bots().IsIntegration(uid)
 	if info.Quiet && !room.Private && !isBotJoining {
 		return 0
 	}

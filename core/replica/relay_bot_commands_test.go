@@ -84,7 +84,7 @@ func TestRepeatsUnderWayAreOnePost(t *testing.T) {
 	c.wait(time.Second)
 	var calls []replica.Call
 	for i := range uint64(3) {
-		post := replica.Post{Hash: hookHash, Key: chat.DerivedKey(1, i, 1000), Command: chat.Send{To: "u0", Body: "hi"}}
+		post := replica.Post{Hash: hookHash, Key: chat.DeriveIdempotencyKey(1, i, 1000), Command: chat.Send{To: "u0", Body: "hi"}}
 		calls = append(calls, replica.Call{Conn: 9, ID: i + 1, Query: post})
 	}
 	c.step((leader+1)%3, replica.Calls{List: calls})

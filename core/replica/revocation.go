@@ -82,7 +82,7 @@ func (ListBelongings) price(*Machine) (messages, bytes int) {
 func (q ListBelongings) answer(m *Machine, a asking) {
 	// Charge the caller's read quota for every account, because the query scans them all.
 	m.shares.chargeRead(m, a.fetch.place, time.Duration(m.chat.Len())*costOfName)
-	b, code := m.chat.Admin().Belongings(a.uid, q.Name, m.clusterNow(m.now))
+	b, code := m.chat.Admin().PreviewOffboarding(a.uid, q.Name, m.clusterNow(m.now))
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return
@@ -95,7 +95,7 @@ func (q ListBelongings) answer(m *Machine, a asking) {
 // Belongings returns the rooms, bots and other resources that an account would leave behind if it were offboarded. It
 // is the operator's version of ListBelongings, and reflects the state after the last Step.
 func (m *Machine) Belongings(q ListBelongings) (*chat.Belongings, chat.Code) {
-	b, code := m.chat.Admin().Belongings(0, q.Name, m.clusterNow(m.now))
+	b, code := m.chat.Admin().PreviewOffboarding(0, q.Name, m.clusterNow(m.now))
 	if code == chat.OK {
 		m.chat.Admin().CheckHandover(b, 0, q.To)
 		m.chat.Revocations().PreviewStops(b, nil, q.Event, q.Device, m.clusterNow(m.now))

@@ -191,7 +191,7 @@ func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool
 // limit and the in-flight budget allow.
 func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, budget *deliveryBudget) {
 	l := m.chat.Schedules()
-	for c, repeat := range l.DueOf(uid, date, m.cfg.Limits.ScheduledPerAccount) {
+	for c, repeat := range l.DueItemsOf(uid, date, m.cfg.Limits.ScheduledPerAccount) {
 		c.Fork = m.cfg.Fork
 		if repeat != (chat.Repeat{}) {
 			zone, known := m.wall.Zone(repeat.Zone, date)
@@ -202,7 +202,7 @@ func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, budg
 				c.Next = repeat.Next(date, func(at int64) int { return wallclock.OffsetSec(zone, at) })
 			}
 		}
-		send := l.SendOf(uid, c.ID)
+		send := l.SendCommandOf(uid, c.ID)
 		info := chat.InfoOf(send)
 		members := m.fanOut(uid, &info) / perEvent
 		if budget.isFull() || (send != nil && !s.admitSend(m, uid, m.broadcastPause(members, info.Bytes))) {

@@ -61,7 +61,7 @@ func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 		x.delayNextWindow(m.now)
 		return
 	}
-	step, err := index.Step(v.current())
+	step, err := index.NextIndexCommand(v.current())
 	if err != nil {
 		m.stop("read activities: %v; verify the store", err)
 		return

@@ -27,7 +27,7 @@ type Health struct {
 // watchHealth checks the cluster until ctx ends. chat.WarningDebouncer decides when to warn.
 func (c *Config) watchHealth(ctx context.Context, listen string) {
 	defer c.Health.Publish(nil)
-	watch := chat.WarningDebouncer{After: c.Health.WarnAfter}
+	watch := chat.WarningDebouncer{Threshold: c.Health.WarnAfter}
 	var lostBackups []chat.Warn // at the previous check
 	began := time.Now()
 	looks := time.NewTicker(cmp.Or(watch.Interval(), healthCheckInterval))
@@ -40,7 +40,7 @@ func (c *Config) watchHealth(ctx context.Context, listen string) {
 		}
 		verdict, look := c.Health.Inspect(ctx, c.DataDir, listen)
 		c.Health.Publish(verdict)
-		if verdict == nil || watch.After == 0 {
+		if verdict == nil || watch.Threshold == 0 {
 			continue
 		}
 		look.Now = time.Since(began)

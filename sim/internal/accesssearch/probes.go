@@ -137,7 +137,7 @@ func (p *secretProber) try(x *secret) (rights, bool) {
 		}
 		return maySignIn, code == chat.OK
 	case singlePassword:
-		credential, _, _ := state.Auth().SinglePassword(x.user.name, p.stamp.Time)
+		credential, _, _ := state.Auth().SingleUsePassword(x.user.name, p.stamp.Time)
 		return maySignIn, credential == chat.TokenCredential(x.hash)
 	case passkey:
 		proof := &chat.Proof{Way: chat.ByPasskey, Account: x.user.uid, Version: x.id, Challenge: p.stamp.Index}

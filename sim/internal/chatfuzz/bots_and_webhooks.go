@@ -121,7 +121,7 @@ func (c *fuzzer) configureBot(name, bot string) {
 			Date: int64(c.nextSerial())}})
 	for range 3 {
 		for range 2 {
-			key := chat.DerivedKey(pick[uint64](c, 100, 100, 101), c.nextSerial(), int64(1+c.randIntn(4))*1000)
+			key := chat.DeriveIdempotencyKey(pick[uint64](c, 100, 100, 101), c.nextSerial(), int64(1+c.randIntn(4))*1000)
 			c.addCommand(Request{Query: replica.Post{Hash: token, Key: key, To: name, Body: c.uniqueText()}})
 		}
 		c.commitRound()

@@ -52,7 +52,7 @@ func (s *swarm) sendAsButtonBot(cmd chat.Command) {
 		s.sendAs(buttonBot, cmd)
 		return
 	}
-	s.addCommand(Request{Query: replica.Post{Hash: token, Key: chat.DerivedKey(s.nextSerial(), 0, 0), Command: cmd}})
+	s.addCommand(Request{Query: replica.Post{Hash: token, Key: chat.DeriveIdempotencyKey(s.nextSerial(), 0, 0), Command: cmd}})
 }
 
 // openSocket signs the bot in twice as Socket Mode does. Only the first sign-in starts its backlog.
@@ -73,7 +73,7 @@ func (s *swarm) postFile() {
 	for _, f := range s.jobs.filesWhere(func(f *chatmodel.File) bool { return f.Owner == bot && f.IsPending(chatmodel.Now) }) {
 		file := f.At(chatmodel.Now)
 		for _, hash := range []chat.InviteHash{pick(s.fuzzer, token, s.recentToken()), token} {
-			s.addCommand(Request{Query: replica.Post{Hash: hash, Key: chat.DerivedKey(s.nextSerial(), 0, 0), To: s.room.Name,
+			s.addCommand(Request{Query: replica.Post{Hash: hash, Key: chat.DeriveIdempotencyKey(s.nextSerial(), 0, 0), To: s.room.Name,
 				Body: chat.WithFiles(s.uniqueText(), file.Name), Files: chat.FileIDsOf(file.ID)}})
 		}
 	}

@@ -100,10 +100,10 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	isPaused := p.pausedAt(Now) != 0
 	r.expect("IsPausedToken", a.Name, r.state.Revocations().IsPausedToken(token), isPaused)
 	if r.state.Level() >= levelPauseNotices {
-		isListed := slices.ContainsFunc(r.state.Revocations().RefusedPrograms(),
+		isListed := slices.ContainsFunc(r.state.Revocations().PausedIntegrationsInUse(),
 			func(s chat.Stop) bool { return s.ID == uint64(a.UID) })
 		isInUse := last.Error == chat.PausedRefusal && (p.Room == nil || p.Room.Active(Now))
-		r.expect("RefusedPrograms", a.Name, isListed, isPaused && isInUse)
+		r.expect("PausedIntegrationsInUse", a.Name, isListed, isPaused && isInUse)
 	}
 	ageMs := oneOf[int64](r, 1, 9_999, 10_000, 59_999, 60_000)
 	next := last

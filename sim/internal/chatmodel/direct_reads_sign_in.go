@@ -22,8 +22,8 @@ func (r directReadCheck) compareCredentials() {
 	if a := firstMatch(r.accounts, hasPasskey); a != nil {
 		host = oneOf(r, host, a.Factors().Passkeys[0].Passkey.Host)
 	}
-	stranded, _ := s.Auth().StrandedPasskeys([]string{host})
-	r.expect("StrandedPasskeys", host, stranded, r.sortedNames(func(a *Account) bool {
+	stranded, _ := s.Auth().UsersWithUnusablePasskeys([]string{host})
+	r.expect("UsersWithUnusablePasskeys", host, stranded, r.sortedNames(func(a *Account) bool {
 		works := slices.ContainsFunc(a.Factors().Passkeys, func(f Factor) bool { return f.Passkey.Host == host })
 		return hasPasskey(a) && !works && !a.Suspended
 	}))

@@ -116,7 +116,7 @@ func (k *Checks) fuzzPacing(upTo func(n int) int) {
 // long, and not at all if it is short. No warning may outlast a healthy period.
 func (k *Checks) fuzzWarningDebouncer(upTo func(n int) int) {
 	const topic = "n1 disk"
-	w := chat.WarningDebouncer{After: 20 * time.Second}
+	w := chat.WarningDebouncer{Threshold: 20 * time.Second}
 	var sample chat.HealthSample
 	pass := func(period time.Duration) (posted int) {
 		for end := sample.Now + period; sample.Now < end; sample.Now += w.Interval() {
@@ -132,10 +132,10 @@ func (k *Checks) fuzzWarningDebouncer(upTo func(n int) int) {
 	}
 	for range 3 {
 		isLong := upTo(2) == 0
-		period := w.After - time.Second
+		period := w.Threshold - time.Second
 		want := 0
 		if isLong {
-			period = w.After + time.Second
+			period = w.Threshold + time.Second
 			want = 1
 		}
 		sample.NoMajority = upTo(2) == 0
@@ -147,14 +147,14 @@ func (k *Checks) fuzzWarningDebouncer(upTo func(n int) int) {
 		isSilent := sample.IsLeader && isLong && upTo(2) == 0
 		sample = chat.HealthSample{Now: sample.Now, OpenTopics: sample.OpenTopics, IsLeader: true}
 		if isSilent {
-			sample.Silent = []string{"n1"}
-			posted += pass(w.After / 5)
+			sample.UnresponsiveServers = []string{"n1"}
+			posted += pass(w.Threshold / 5)
 			if len(sample.OpenTopics) == 0 {
 				k.fail(ofLimits, "a warning was resolved although its server did not respond")
 			}
-			sample.Silent = nil
+			sample.UnresponsiveServers = nil
 		}
-		posted += pass(w.After / 5)
+		posted += pass(w.Threshold / 5)
 		if posted != want || len(sample.OpenTopics) > 0 {
 			k.fail(ofLimits, "warnings were not debounced correctly\n%v of trouble caused %d warnings, not %d; still open: %q",
 				period, posted, want, sample.OpenTopics)

@@ -119,7 +119,7 @@ func (s *signInCheck) checkTokenRefreshed(cmd chat.Refreshed, out *chat.Outcome)
 		s.require(slices.ContainsFunc(claims, s.rulesExclude),
 			"devices were signed out, although the SSO provider confirmed the user")
 		s.checkRemoval(cmd.Account, out)
-		left, code := s.k.Ledger.Chat.Admin().Belongings(0, s.k.Ledger.Model.Account(cmd.Account).Name,
+		left, code := s.k.Ledger.Chat.Admin().PreviewOffboarding(0, s.k.Ledger.Model.Account(cmd.Account).Name,
 			int64(s.entry.Time))
 		s.require(code == chat.OK && left.ResetLinks == 0, "somebody whom no SSO rule admits still has a reset link")
 	}

@@ -370,6 +370,6 @@ func (l *attemptList) addPendingWork() {
 		}).laterState = nil
 	}
 	l.add("email the backup's missed messages", "the cluster", func(c *cluster) bool {
-		return len(c.state.Mail().Due(c.stamp.Time+int64(2*time.Hour))) > 0
+		return len(c.state.Mail().AccountsDueForDigest(c.stamp.Time+int64(2*time.Hour))) > 0
 	}).laterState = nil
 }

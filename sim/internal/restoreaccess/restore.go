@@ -45,14 +45,14 @@ func (w *simulation) restore() (restoredCluster, error) {
 	if err != nil {
 		return r, err
 	}
-	r.plan.SettlePending()
+	r.plan.DropPendingWork()
 	for _, c := range changes {
 		isUndone := c.Kind.IsErasure() && w.undoesErasures
 		if isUndone || (c.Kind == chat.PostBackupDeparture && !w.undoesErasures) {
 			continue
 		}
 		w.trace = append(w.trace, fmt.Sprint("the restore keeps a change of kind ", c.Kind, ": ", cmp.Or(c.Text, c.Name)))
-		if !r.plan.Keep(c) {
+		if !r.plan.Reapply(c) {
 			return r, fmt.Errorf("cannot keep %+v", c)
 		} else if c.Text != "" && len(c.Remedies) == 0 {
 			return r, fmt.Errorf("no command undoes %+v", c)

@@ -212,7 +212,7 @@ func postWithDedupWindow(c *client.Client, r *plan.Roll, op plan.Op) {
 	sum := r.Next()
 	for i := range 3 { // the texts differ, so that checkers can tell which is stored
 		send := chat.Send{To: client.AccountName(op.To), Body: fmt.Sprintf("p%d.%d.w%d;", c.Number, op.ID, i)}
-		c.PostWithKey(r, replica.Post{Hash: token, Key: chat.DerivedKey(sum, r.Next(), int64(1+r.UpTo(3))*1000),
+		c.PostWithKey(r, replica.Post{Hash: token, Key: chat.DeriveIdempotencyKey(sum, r.Next(), int64(1+r.UpTo(3))*1000),
 			Command: send})
 	}
 }

@@ -214,7 +214,7 @@ func (f *setFlags) effectiveValue(ctx context.Context, set chat.Set) string {
 // warnIfLimitInactive warns if a limit that was just set has no effect because send-rate is 0. The change has already
 // been made, so a failed query is not an error.
 func (f *setFlags) warnIfLimitInactive(ctx context.Context, io cli.Stdio, set chat.Set) {
-	if !set.LimitsWriting() {
+	if !set.ChangesWriteLimit() {
 		return
 	}
 	list, _ := cli.ReadSettings(ctx, f.data)

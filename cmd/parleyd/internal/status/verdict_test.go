@@ -58,7 +58,7 @@ func TestServerThatIsBehindResolvesNoWarning(t *testing.T) {
 		replies[1].ToldWarnings = []string{"n3 down"}
 		replies[1].Members[2].Snapshot = isBehind
 		look, _ := judgeReplies(replies).warningLook("n1")
-		watch := chat.WarningDebouncer{After: 10 * time.Minute}
+		watch := chat.WarningDebouncer{Threshold: 10 * time.Minute}
 		resolved := false
 		for ; look.Now < time.Hour; look.Now += watch.Interval() {
 			resolved = resolved || slices.Contains(watch.Observe(look), chat.Warn{Topic: "n3 down"})

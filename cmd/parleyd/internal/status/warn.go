@@ -60,7 +60,7 @@ func (v *View) warningLook(self string) (l chat.HealthSample, ok bool) {
 	l.LeaderFor = v.leaderDuration()
 	for _, m := range v.Members {
 		if m.State == "down" {
-			l.Silent = append(l.Silent, m.ID)
+			l.UnresponsiveServers = append(l.UnresponsiveServers, m.ID)
 		} else if m.ID == self {
 			l.OpenTopics = m.toldWarnings
 			ok = true
@@ -76,7 +76,7 @@ func (v *View) warningLook(self string) (l chat.HealthSample, ok bool) {
 	for _, f := range v.Verdict.Findings {
 		if f.Cause == health.CatchingUp || f.Cause == health.CrashLoop {
 			// The warning that the server is down is resolved only when the cluster can rely on the server again.
-			l.Silent = append(l.Silent, f.Servers...)
+			l.UnresponsiveServers = append(l.UnresponsiveServers, f.Servers...)
 		}
 		isNew := !slices.ContainsFunc(l.Problems, func(w chat.Warn) bool { return w.Topic == f.topic() })
 		if !f.InProblems && isNew {

@@ -209,7 +209,7 @@ func (r *restoration) followFirstFounder(birth *serverdir.Birth) error {
 		}
 		// A token from 0.9 stands for a log that only records the restore, and leaves the pending work.
 		plan := chat.NewRestorePlan(r.history.State.Clone(), r.history.Index, r.history.Time, int64(birth.Epoch))
-		plan.Record(restoredBackup(b))
+		plan.AddAuditEntry(restoredBackup(b))
 		b.Amend(plan.Commands)
 		if b.Founds(birth) {
 			return nil

@@ -172,12 +172,12 @@ func (r *review) roomFindings() (found RoomFindings) {
 	for _, c := range r.diff.Changes() {
 		switch {
 		case c.Kind == chat.PostBackupRoomDeletion:
-			if unseen := r.diff.Unseen(c); unseen != "" {
+			if unseen := r.diff.DescribeUnknownChanges(c); unseen != "" {
 				found.Text = append(found.Text, cli.OneLine(unseen)+".")
 			}
 		case !r.isKept(c):
 			found.Text = append(found.Text, "Brought back, although it was erased after the backup: "+describeErasure(c)+".")
-		case !plan.Keep(c):
+		case !plan.Reapply(c):
 			found.Text = append(found.Text, "warning: this could not be repeated: "+describeChange(c, cli.DirOf("DIR")))
 		case c.Kind.IsErasure():
 			found.Text = append(found.Text, "Left out: "+describeErasure(c)+". To bring it back, pass --erasures undo.")

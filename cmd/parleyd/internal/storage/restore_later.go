@@ -97,7 +97,7 @@ func exportDatabase(ctx context.Context, data, scratch, file string) error {
 // readExport compares the backup with the file that exportDatabase has written, unless that has failed with err.
 func (r *review) readExport(ctx context.Context, data, file string, err error) {
 	name := "the database in " + data
-	var found chat.Additions
+	var found chat.PostBackupAdditions
 	if err == nil {
 		err = withOneBackup(ctx, file, r.scratch, func(later *backup.Backup) (err error) {
 			found, err = r.compare(later, name)
@@ -120,7 +120,7 @@ func isExactPoint(ctx context.Context) bool {
 	return p != nil && (!p.target.IsLatest() || p.target.Branch != "")
 }
 
-func describeAdded(found chat.Additions) string {
+func describeAdded(found chat.PostBackupAdditions) string {
 	var parts []string
 	add := func(n int, noun string) {
 		if n > 0 {
@@ -134,7 +134,7 @@ func describeAdded(found chat.Additions) string {
 }
 
 // compare adds what later shows to the review. It does nothing unless later continues or replaces the backup's cluster.
-func (r *review) compare(later *backup.Backup, name string) (found chat.Additions, err error) {
+func (r *review) compare(later *backup.Backup, name string) (found chat.PostBackupAdditions, err error) {
 	shared, isLater := r.backup.LastCommonIndex(later)
 	if !isLater {
 		return found, nil

@@ -200,10 +200,10 @@ func (r *review) amend(birth *serverdir.Birth, did string) {
 	mark := r.backup.Snapshot.Mark
 	plan := chat.NewRestorePlan(r.history.State, uint64(mark.Index), int64(mark.Time), int64(birth.Epoch))
 	hadAdmin := plan.CanAdminSignIn()
-	plan.Record(did + r.summarise())
-	plan.SettlePending()
+	plan.AddAuditEntry(did + r.summarise())
+	plan.DropPendingWork()
 	for _, c := range r.changes(r.isKept) {
-		if !plan.Keep(c) {
+		if !plan.Reapply(c) {
 			r.failed = append(r.failed, c)
 		}
 	}
@@ -252,12 +252,12 @@ func (r *review) report(w io.Writer, dir string) {
 	}
 	text += r.listChanges("\nAccess that was revoked after the backup stays revoked:", r.revocations(), describe)
 	text += r.listChanges("\nSettings that became safer after the backup stay that way:", r.settings(), describe)
-	text += r.listChanges("\nThese don't work, because they were created or resumed after the backup:", r.diff.Stopped(), describe)
+	text += r.listChanges("\nThese don't work, because they were created or resumed after the backup:", r.diff.StoppedIntegrations(), describe)
 	text += r.listChanges("\nErased again:", r.keptErasures(), describeErasure)
 	text += r.listChanges("\nBrought back, although it was erased after the backup:", r.undoneErasures(), describeErasure)
 	text += r.listChanges("\nwarning: these could not be repeated, so repeat them once the server is running:", r.failed, describe)
 	for _, c := range r.undoneRooms() {
-		if unseen := r.diff.Unseen(c); unseen != "" {
+		if unseen := r.diff.DescribeUnknownChanges(c); unseen != "" {
 			text += "\nwarning: " + cli.OneLine(unseen)
 		}
 	}

@@ -172,7 +172,7 @@ func (m *Mailer) scanQueue(h Host) (p scanResults) {
 		return cmp.Compare(previous[a].lastFailedAt, previous[b].lastFailedAt)
 	})
 	m.readyEmails = append(m.readyEmails, retries...)
-	due := slices.DeleteFunc(mail.Due(h.ClusterNow()), h.IsSilent)
+	due := slices.DeleteFunc(mail.AccountsDueForDigest(h.ClusterNow()), h.IsSilent)
 	p.mailed.Due = due[:min(len(due), chat.MaxItems)]
 	return p
 }
@@ -248,7 +248,7 @@ func (m *Mailer) activeAttempts(now time.Duration) (active int) {
 
 // startAttempt sends an email, unless it has to wait. It returns false if the email is obsolete.
 func (m *Mailer) startAttempt(h Host, id chat.LetterID) bool {
-	switch letter, isCurrent := h.Chat().Mail().Letter(id, h.ClusterNow()); {
+	switch letter, isCurrent := h.Chat().Mail().EmailToSend(id, h.ClusterNow()); {
 	case !isCurrent:
 		return false
 	case letter.Kind == chat.MissedMail && h.IsSilent(id.Account):

@@ -15,7 +15,7 @@ import (
 )
 
 // derivedKey computes an idempotency key from the token and the message's content, for a message whose sender supplied
-// no key. See chat.DerivedKey.
+// no key. See chat.DeriveIdempotencyKey.
 func derivedKey(token string, send chat.Send) chat.PostKey {
 	// Sort the names, because a group's names are in canonical order only after its first message.
 	names := strings.Split(chat.Key(send.To), ",")
@@ -24,7 +24,7 @@ func derivedKey(token string, send chat.Send) chat.PostKey {
 	send.ToUID = 0
 	mac := hmac.New(sha256.New, []byte(token))
 	mac.Write(chat.EncodeCommand(send))
-	return chat.DerivedKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
+	return chat.DeriveIdempotencyKey(binary.LittleEndian.Uint64(mac.Sum(nil)), rand.Uint64(), time.Now().UnixMilli())
 }
 
 // keyOfChange returns the idempotency key for a state change. The key of the subject's previous post is returned if that

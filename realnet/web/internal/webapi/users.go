@@ -95,7 +95,7 @@ func (c *apiCall) findAccount(id string) (p chat.Person, _ error) {
 		p, found = v.findAccount(uint64(uid))
 		if !found && v.state.Sees(v.bot, uid) && !v.state.IsGuest(v.bot) && !v.state.Erasure().IsErased(uid) {
 			name, _ := v.state.Name(uid)
-			p = chat.Person{UID: uid, Name: name, Bot: v.state.Bots().IsProgram(uid),
+			p = chat.Person{UID: uid, Name: name, Bot: v.state.Bots().IsIntegration(uid),
 				Suspended: !v.state.Bots().HasToken(uid)}
 			found = true
 		}
