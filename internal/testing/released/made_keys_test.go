@@ -71,7 +71,7 @@ func postWithoutKeys(bot *visitor, root string) {
 	bot.request(200, "POST", bot.page+"/hooks/"+token, `{"channel":"#ops","text":"by webhook"}`)
 }
 
-// derivedKeySums returns the distinct parts of the stored keys that depend on the message, as chat.DerivedKey
+// derivedKeySums returns the distinct parts of the stored keys that depend on the message, as chat.DeriveIdempotencyKey
 // describes. The repeat window follows the real date, so the test can't observe it on archived posts.
 func (s site) derivedKeySums() (sums []string) {
 	dir := s.t.TempDir()
