@@ -56,12 +56,20 @@ func TestMain(m *testing.M) {
 			tier.IncludeSlow()
 		}
 	})
+	var ballast []byte
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(800)
+		// The live heap varies between 2 and 10 MB. Without a ballast, the runtime keeps releasing memory that it then
+		// has to fault in again.
+		ballast = make([]byte, 8<<20)
+	}
+	if flag.Lookup("test.memprofile").Value.String() == "" {
+		runtime.MemProfileRate = 0
 	}
 	stopWatchdog := runs.Start()
 	code := m.Run()
 	stopWatchdog()
+	runtime.KeepAlive(ballast)
 	os.Exit(code)
 }
 
