@@ -338,10 +338,14 @@ type ErasedText struct {
 // ErasedTexts returns all erased texts except notices, whose texts are not unique.
 func (m *Model) ErasedTexts() (list []ErasedText) {
 	for _, v := range m.conversations {
-		for _, msg := range filter(v.Messages, func(msg *Message) bool { return !msg.Notice && msg.Author != 0 }) {
+		erasedThrough := v.ErasedThrough(Now)
+		for _, msg := range v.Messages {
+			if msg.Notice || msg.Author == 0 || (len(msg.Edits) == 0 && msg.Seq > erasedThrough) {
+				continue
+			}
 			versions := msg.versions()
 			for i, e := range versions {
-				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.ErasedThrough(Now)) {
+				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= erasedThrough) {
 					gone := min(m.overwrittenAt(versions[i+1:]), cmp.Or(msg.sweptAt, Now))
 					kept := m.textRetainedUntil(e.Body)
 					list = append(list, ErasedText{Text: e.Body, Gone: max(gone, kept), Reported: kept == Now})

@@ -175,7 +175,10 @@ func join(texts ...string) string {
 // unlessZero formats a value, unless it is the zero value.
 func unlessZero[T comparable](format string, value T) string {
 	var zero T
-	return valueIf(value != zero, fmt.Sprintf(format, value))
+	if value == zero {
+		return ""
+	}
+	return fmt.Sprintf(format, value)
 }
 
 func (m *Model) messageText(msg *chat.Message) string {

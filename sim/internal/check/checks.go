@@ -25,6 +25,8 @@ type Checks struct {
 	Counts   *Counts
 	names    []string // checker names, in the order of Counts.Evaluations
 	hooks    hookLists
+	// defaultLimits holds the values that a replica uses for the limits that the plan leaves at zero.
+	defaultLimits replica.Limits
 
 	Log []raft.Entry // the committed log; each entry is written only once
 	// The term in which each entry of Log was first known to be committed.
@@ -99,7 +101,7 @@ func New(w view.World, found Reporter) *Checks {
 func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, reporter: k.reporter, Counts: k.Counts, names: k.names, importedWorkspaces: k.importedWorkspaces,
-		posts: k.posts, presentedProofs: k.presentedProofs,
+		posts: k.posts, presentedProofs: k.presentedProofs, defaultLimits: replica.Limits{}.WithDefaults(),
 		Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
 		Owners:  map[session.DeviceID]chat.UID{},
 		Ledger:  newLedger(k), attempts: map[commandID]commandAttempts{}, liveCallsByIntent: map[intent]int{},

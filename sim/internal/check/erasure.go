@@ -3,6 +3,7 @@ package check
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -202,16 +203,21 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool {
 		return t.Gone > upTo || t.Reported || k.erasure.textCounts[t.Text] != 1 || len(t.Text) < minSearchedLength
 	})
-	erased := map[string]bool{}
+	if len(texts) == 0 {
+		return ""
+	}
+	erased := make(map[string]bool, len(texts))
+	var hasLength [256]bool // by length modulo 256, which rules out most values without a map lookup
 	for _, t := range texts {
 		erased[t.Text] = true
+		hasLength[uint8(len(t.Text))] = true
 	}
-	k.markOn(len(texts) > 0, purgeChecked, s.Name)
+	k.reporter.Mark(purgeChecked, s.Name)
 	d := s.Disk
-	for i, rows := range [][]row.Row{d.AllRows(), d.Freed.Rows} {
-		for _, r := range rows {
+	for i, rows := range []iter.Seq[row.Row]{d.EachRow, slices.Values(d.Freed.Rows)} {
+		for r := range rows {
 			if at := slices.IndexFunc(r.Values, func(v row.Value) bool {
-				return len(v.Str) >= minSearchedLength && erased[v.Str]
+				return hasLength[uint8(len(v.Str))] && erased[v.Str]
 			}); at >= 0 {
 				return fmt.Sprintf("%s\nthe text is %q, in table %s",
 					[...]string{"a row", "a deleted row's free space"}[i], r.Values[at].Str, r.Table.Name)

@@ -19,7 +19,7 @@ import (
 // The rest of its capacity may be taken by an old comparison without a majority, and by comparisons that the checker
 // has not seen it receive.
 func (k *Checks) minRememberedComparisons() int {
-	return max(0, k.w.Plan().Knobs.Limits.WithDefaults().ComparedDigests-4)
+	return max(0, cmp.Or(k.w.Plan().Knobs.Limits.ComparedDigests, k.defaultLimits.ComparedDigests)-4)
 }
 
 // rememberComparison records that a replica has learned of a comparison, and keeps the most recent ones.

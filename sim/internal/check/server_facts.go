@@ -176,7 +176,7 @@ func (k *Checks) minUnsavedEntryAllowance() int {
 	if l.SealedBytes != 0 {
 		return 0
 	}
-	return l.WithDefaults().SealedBatches
+	return cmp.Or(l.SealedBatches, k.defaultLimits.SealedBatches)
 }
 
 // recordInput updates a server's facts from an input.

@@ -7,6 +7,7 @@ import (
 	"parley/core/session"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
+	"parley/sim/plan"
 )
 
 const ofStalledDisk = "stalled-disk"
@@ -16,13 +17,13 @@ func stalledDiskChecker() Checker {
 		Name:   ofStalledDisk,
 		Demand: "a server stops leading and serving when its disk stalls, no earlier, and resumes when the disk responds",
 		Begin: func(k *Checks) Hooks {
-			waits := map[*view.Server]*pendingSaveTimer{}
+			var waits [plan.MaxMachines + 1]pendingSaveTimer
 			return Hooks{Stepped: func(step view.Step) {
 				s := step.Server
-				if waits[s] == nil || waits[s].incarnation != s.Life {
-					waits[s] = &pendingSaveTimer{incarnation: s.Life}
+				if waits[s.ID].incarnation != s.Life {
+					waits[s.ID] = pendingSaveTimer{incarnation: s.Life}
 				}
-				waits[s].check(k, step)
+				waits[s.ID].check(k, step)
 			}}
 		},
 	}
@@ -83,7 +84,7 @@ func (v *pendingSaveTimer) check(k *Checks, step view.Step) {
 		v.runningTime = 0
 		v.pauses = 0
 	}
-	if v.limit != 0 && s.Machine.Deadline() > v.steppedAt+slack {
+	if v.limit != 0 && s.Deadline > v.steppedAt+slack {
 		k.fail(ofStalledDisk, "n%d is waiting for its disk, but set no timer to detect a stall within %v", s.ID, slack)
 	}
 }

@@ -218,13 +218,18 @@ func (cl *Cluster) lose(p *packet, shut bool) {
 }
 
 func copyMessage(msg *replica.PeerMessage) *replica.PeerMessage {
+	if msg.Raft != nil { // most packets, so both parts share one allocation
+		c := &struct {
+			peer replica.PeerMessage
+			raft raft.Message
+		}{*msg, *msg.Raft}
+		c.raft.Entries = copyEntries(c.raft.Entries)
+		c.raft.Order = slices.Clone(c.raft.Order)
+		c.peer.Raft = &c.raft
+		return &c.peer
+	}
 	c := *msg
 	switch {
-	case msg.Raft != nil:
-		m := *msg.Raft
-		m.Entries = copyEntries(m.Entries)
-		m.Order = slices.Clone(m.Order)
-		c.Raft = &m
 	case msg.Presence != nil:
 		p := *msg.Presence
 		p.Items, p.Lost = slices.Clone(p.Items), slices.Clone(p.Lost)

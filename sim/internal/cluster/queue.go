@@ -20,8 +20,8 @@ type event struct {
 type act struct {
 	do    func()
 	name  string
-	who   uint64
-	cause int // step of the tape
+	id    uint64 // see Trace.Event
+	cause int    // step of the tape
 }
 
 // queue is a heap of events, earliest first.
@@ -86,7 +86,8 @@ func (q *queue) pop() (time.Duration, act) {
 // After makes something happen in the future, to whom and called what, for the trace.
 func (cl *Cluster) After(d time.Duration, name string, who uint64, do func()) {
 	at := cl.now + d
-	cl.queue.push(at, cl.Dice.Draw(tiePurpose, who, plan.HashText(name)^uint64(at)), act{do, name, who, cl.Tape.Here()})
+	hash := plan.HashText(name)
+	cl.queue.push(at, cl.Dice.Draw(tiePurpose, who, hash^uint64(at)), act{do, name, hash + who, cl.Tape.Here()})
 }
 
 // Run lets the world go on until the time, the end of all events, or a failure.
@@ -150,7 +151,7 @@ func (cl *Cluster) execute() {
 		cl.Fail("budget", "the run did not finish within %d events (at %v)", cl.budget, cl.now)
 		return
 	}
-	cl.Trace.Event(cl.now, e.name, e.who)
+	cl.Trace.Event(cl.now, e.id)
 	cl.BeginStep(e.name, e.cause)
 	cl.ReportProgress(cl.Stats.Events)
 	e.do()

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"maps"
 	"slices"
 
 	"parley/core/replica"
@@ -68,9 +67,12 @@ type MachineImage struct {
 // Snapshot copies the server's persistent state.
 func (s *Server) Snapshot() MachineImage {
 	m := MachineImage{disk: s.Disk.Copy(), boot: s.Disk.Boot, lives: slices.Clone(s.Disk.Lives),
-		known: known{}, files: s.Files}
-	for _, id := range slices.Sorted(maps.Keys(s.known)) {
-		k := *s.known[id]
+		known: make(known, plan.MaxMachines+1), files: s.Files}
+	for id, seen := range s.known {
+		if seen == nil {
+			continue
+		}
+		k := *seen
 		k.refused = slices.Clone(k.refused)
 		m.known[id] = &k
 	}

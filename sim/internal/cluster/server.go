@@ -31,7 +31,6 @@ type Server struct {
 	inbox             []replica.Input // inputs that arrived during a pause
 	clock             Clock
 	wall              wallClock
-	deadline          time.Duration // the replica's next deadline, as of its last step
 	tickAt            time.Duration // local time of the currently scheduled tick
 	tickGeneration    uint64        // generation of the scheduled tick, which invalidates earlier ones
 	steps             uint64        // steps taken by all incarnations
@@ -224,8 +223,8 @@ func (s *Server) Step(in replica.Input) {
 	s.Machine.Step(s.clock.Local(cl.now), in, &s.Out)
 	cl.steppingServer = nil
 	s.Status = s.Machine.Status()
-	s.deadline = s.Machine.Deadline()
-	cl.Trace.Step(&s.Server, s.deadline)
+	s.Deadline = s.Machine.Deadline()
+	cl.Trace.Step(&s.Server)
 	cl.tape.stepped(s, in, step.Before, applied)
 	s.recordSnapshotInstalls(applied)
 	s.releaseBallast()
@@ -349,7 +348,7 @@ func peerConnKey(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 const NoTick = time.Duration(-1)
 
 func (s *Server) scheduleTick() {
-	d := s.deadline
+	d := s.Deadline
 	if d == s.tickAt {
 		return
 	}

@@ -9,14 +9,15 @@ import (
 	"parley/core/replica"
 	"parley/core/store"
 	"parley/sim/internal/coverage"
+	"parley/sim/plan"
 )
 
 // What the shells of replicas do on both ends of a link, before anything else: they tell each other in
 // which life they are and what they have seen of the other. core/replica decides what follows. Like a real
 // shell, this one saves the lives that it has seen immediately, and their promises up to ten seconds later.
 
-// known is what a replica's shell remembers of its peers.
-type known map[raft.ID]*sighting
+// known is what a replica's shell remembers of its peers, by their IDs.
+type known []*sighting
 
 // sighting is what was seen of a peer.
 type sighting struct {
@@ -74,13 +75,12 @@ func (s *Server) drawLife() {
 }
 
 func (s *Server) Knows(peer raft.ID) *sighting {
-	if k := s.known[peer]; k != nil {
-		return k
-	}
 	if s.known == nil {
-		s.known = known{}
+		s.known = make(known, plan.MaxMachines+1)
 	}
-	s.known[peer] = &sighting{}
+	if s.known[peer] == nil {
+		s.known[peer] = &sighting{}
+	}
 	return s.known[peer]
 }
 

@@ -14,3 +14,14 @@ func (d *Disk) AllRows() []row.Row {
 	}
 	return slices.Concat(runs...)
 }
+
+// EachRow iterates over the rows that AllRows returns, without copying them into a list.
+func (d *Disk) EachRow(yield func(row.Row) bool) {
+	for _, t := range d.Tables {
+		for r := range d.table(t).all() {
+			if !yield(r) {
+				return
+			}
+		}
+	}
+}

@@ -36,6 +36,7 @@ type Disk struct {
 	InFlight *store.Save
 	fatalErr error          // the failure after which the store rejects all operations
 	Unsynced *UnsyncedState // nil if all visible data is durable
+	lastUndo undo           // reverts the last save; the next save reuses its memory
 	Torn     bool           // the last save is half written
 	Wiped    bool           // the directory is empty
 	Foreign  raft.ID        // if not 0, the directory is a copy of that server's
@@ -260,9 +261,9 @@ func (d *Disk) Finish() (store.Saved, error) {
 // visible but not durable.
 func (d *Disk) applySave(s *store.Save, visible bool) error {
 	was := d.Image
-	var undo undo
-	if err := d.Apply(s, &undo); err != nil {
-		undo.run()
+	d.lastUndo = d.lastUndo[:0]
+	if err := d.Apply(s, &d.lastUndo); err != nil {
+		d.lastUndo.run(d)
 		d.Image = was
 		return err
 	}
@@ -270,7 +271,7 @@ func (d *Disk) applySave(s *store.Save, visible bool) error {
 		d.Unsynced = &UnsyncedState{durable: was}
 	}
 	if d.Unsynced != nil {
-		d.Unsynced.undo = append(d.Unsynced.undo, undo...)
+		d.Unsynced.undo = append(d.Unsynced.undo, d.lastUndo...)
 	}
 	return nil
 }
@@ -296,7 +297,7 @@ func (d *Disk) LosePower() bool {
 	if u == nil {
 		return false
 	}
-	u.undo.run()
+	u.undo.run(d)
 	d.Image = u.durable
 	d.Unsynced = nil
 	return true

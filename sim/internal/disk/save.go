@@ -12,11 +12,25 @@ import (
 )
 
 // undo takes back changes to rows, the last one first.
-type undo []func()
+type undo []undoStep
 
-func (u undo) run() {
-	for i := len(u) - 1; i >= 0; i-- {
-		u[i]()
+// undoStep reverts the installation of a snapshot if tables is set, and otherwise the change of one row.
+type undoStep struct {
+	row     row.Row
+	existed bool // the row is put back instead of removed
+	tables  map[*row.Table]*rows
+}
+
+func (u undo) run(d *Disk) {
+	for _, step := range slices.Backward(u) {
+		switch {
+		case step.tables != nil:
+			d.rows = step.tables
+		case step.existed:
+			d.Put(step.row, nil)
+		default:
+			d.Remove(step.row, nil)
+		}
 	}
 }
 
@@ -214,8 +228,7 @@ func (d *Disk) install(s *store.Snapshot, cutFrom raft.Index, u *undo) error {
 	if d.Freed.Kept {
 		d.Freed.Rows = append(d.Freed.Rows, d.AllRows()...)
 	}
-	old := d.rows
-	u.add(func() { d.rows = old })
+	u.add(undoStep{tables: d.rows})
 	d.rows, d.Digest, d.Compact, d.Log, d.Applied, d.Condemned, d.Copied = rows, s.Digest, s.Mark, kept, at, false, true
 	d.forget(func(s *Scar) bool { return s.Index <= at })
 	return nil
@@ -238,9 +251,9 @@ func (d *Disk) Put(r row.Row, u *undo) {
 	r.Values = slices.Clone(r.Values)
 	if old, replaced := d.table(r.Table).put(r); replaced {
 		d.Digest.Remove(old)
-		u.add(func() { d.Put(old, nil) })
+		u.add(undoStep{row: old, existed: true})
 	} else {
-		u.add(func() { d.Remove(r, nil) })
+		u.add(undoStep{row: r})
 	}
 	d.Digest.Add(r)
 }
@@ -250,12 +263,12 @@ func (d *Disk) Remove(r row.Row, u *undo) {
 	if old, ok := d.find(r); ok {
 		d.Digest.Remove(old)
 		d.table(r.Table).remove(old)
-		u.add(func() { d.Put(old, nil) })
+		u.add(undoStep{row: old, existed: true})
 	}
 }
 
-func (u *undo) add(f func()) {
+func (u *undo) add(step undoStep) {
 	if u != nil {
-		*u = append(*u, f)
+		*u = append(*u, step)
 	}
 }

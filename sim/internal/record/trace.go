@@ -24,14 +24,13 @@ func (t *Trace) Add(values ...uint64) {
 
 func (t *Trace) text(s string) { t.Add(uint64(len(s)), plan.HashText(s)) }
 
-func (t *Trace) Event(at time.Duration, name string, who uint64) {
-	t.Add(uint64(at), plan.HashText(name)+who)
-}
+// Event adds an event, whose ID is the hash of its name plus its target.
+func (t *Trace) Event(at time.Duration, id uint64) { t.Add(uint64(at), id) }
 
-func (t *Trace) Step(s *view.Server, deadline time.Duration) {
+func (t *Trace) Step(s *view.Server) {
 	st, o := &s.Status, &s.Out
 	t.Add(uint64(st.Applied)<<32|uint64(st.Raft.Commit), uint64(st.Raft.Role.Term)<<8|uint64(st.Raft.Role.Kind),
-		uint64(deadline))
+		uint64(s.Deadline))
 	// What there is nothing of needs no word: the counts tell.
 	t.Add(uint64(len(o.Sends))<<48|uint64(len(o.Replies))<<32|uint64(len(o.Pushes))<<16|uint64(len(o.Closings)),
 		uint64(len(o.Attached))<<48|uint64(len(o.Fetches))<<32|uint64(len(o.Exports))<<16|uint64(len(o.Notes)),

@@ -64,11 +64,12 @@ type Server struct {
 	Paused bool
 	Halted string // why it has halted and needs an operator; empty if it has not
 
-	Machine *replica.Machine // nil while it is down
-	Status  replica.Status   // the status after the last step
-	Out     replica.Output   // the output of the last step
-	Disk    *disk.Disk
-	Files   disk.Folder
+	Machine  *replica.Machine // nil while it is down
+	Status   replica.Status   // the status after the last step
+	Out      replica.Output   // the output of the last step
+	Deadline time.Duration    // when the replica wants its next tick, as of the last step
+	Disk     *disk.Disk
+	Files    disk.Folder
 
 	Self        raft.Server     // its address and key
 	Moved       bool            // it has moved from its first address
