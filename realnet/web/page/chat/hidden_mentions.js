@@ -5,7 +5,6 @@
 // read mark stops before it and the banner links to it. The banner also links to a mention among many unread messages,
 // which jumping to the end would skip.
 
-/** @import { Conversation } from './conversations.js' */
 import { $, button, el, reconcile } from '../lib/dom.js';
 import { emit, on, state } from '../lib/state.js';
 import { ask } from '../net/connection.js';
@@ -51,7 +50,7 @@ const isHidden = (m) =>
 /**
  * fetchUnread fetches a conversation's unread mentions, oldest first. It filters the server's list of mentions, which
  * covers all conversations.
- * @param {Conversation} c
+ * @param {Received.Summary} c
  */
 async function fetchUnread(c) {
   /** @type {Mention[]} */
@@ -68,7 +67,7 @@ async function fetchUnread(c) {
 /**
  * unreadMentions returns a conversation's unread mentions, oldest first. It reuses the previous result if the read
  * marker and mention count are unchanged.
- * @param {Conversation} c
+ * @param {Received.Summary} c
  */
 async function unreadMentions(c) {
   if (!c.member || !c.mentions) return [];
@@ -77,8 +76,17 @@ async function unreadMentions(c) {
   return asked.unread;
 }
 
-/** @param {Conversation} c */
-export const hiddenMentions = async (c) => (await unreadMentions(c)).filter(({ m }) => isHidden(m));
+/**
+ * hiddenMentions returns a conversation's hidden mentions, oldest first. Offline, it waits for a connection unless it
+ * can rule them out.
+ * @param {Received.Summary} c
+ * @param {Received.Message[]} loaded some of the conversation's messages outside threads
+ */
+export async function hiddenMentions(c, loaded = []) {
+  const known = loaded.filter((m) => m.seq > c.read && m.mention === 'MENTION_YES' && !m.edited).length;
+  const areAllKnown = !state.online && c.mentions < COUNTED && known >= c.mentions;
+  return !c.unreadReplies || areAllKnown ? [] : (await unreadMentions(c)).filter(({ m }) => isHidden(m));
+}
 
 async function render() {
   const c = state.open;

@@ -11,7 +11,7 @@ import { update } from '../net/sender.js';
 import { NO_CONVERSATION, findConversation, isWritable } from './conversations.js';
 import { admit } from './guests.js';
 import { mentionedNames } from './markup.js';
-import { isBroadcast } from './names.js';
+import { isBroadcast } from './mentions.js';
 import { askAbout, labelOf, personOf, titleOf } from './people.js';
 import { changeRoom } from './rooms.js';
 import { whoCannotRead } from './suspended.js';

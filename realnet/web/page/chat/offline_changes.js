@@ -53,8 +53,18 @@ export function withOfflineThreadMarks(t) {
   return t;
 }
 
-on('outbox', (box) => {
+/** @type {Line[]} */
+let queued = [];
+
+function update() {
   const before = lines.map(({ id }) => id);
-  lines = box.lines.filter((line) => !line.text && !line.givenUp && (!state.online || before.includes(line.id)));
+  lines = queued.filter((line) => !line.text && !line.givenUp && (!state.online || before.includes(line.id)));
   if (`${before}` !== `${lines.map(({ id }) => id)}`) emit('chosen');
+}
+
+on('outbox', (box) => {
+  queued = box.lines;
+  update();
 });
+// A command that was in flight when the connection broke waits just as long as one that is queued afterwards.
+on('offline', update);

@@ -17,7 +17,7 @@ import { isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
 import { isOnlyEmoji } from './lone_emoji.js';
 import { mentionsReader } from './markup.js';
-import { markMentions } from './names.js';
+import { markMentions } from './mentions.js';
 import { renderNotice } from './notices.js';
 import { scheduling, withRichViews } from './on_demand.js';
 import { REMINDER_AUTHOR, authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';

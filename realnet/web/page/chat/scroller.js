@@ -145,12 +145,9 @@ export class Scroller {
     else if (moved) this.#scrollBy(moved + this.#restPx);
   }
 
-  /**
-   * scrolled records the current scroll position.
-   * @param {boolean} hasEnd whether the view contains the conversation's last message
-   */
-  scrolled(hasEnd) {
-    if (this.below() < 30 && hasEnd) this.#reachedEnd();
+  // scrolled records the current scroll position.
+  scrolled() {
+    if (this.below() < 30 && this.view.hasEnd()) this.#reachedEnd();
     else if (this.#hasLeftEnd()) this.view.atEnd = false;
     this.view.place = this.currentPlace();
   }
@@ -171,9 +168,8 @@ export class Scroller {
   /**
    * keyPressed handles the arrow keys, which move between messages and open their threads.
    * @param {KeyboardEvent} event
-   * @param {number} root the root of the displayed thread, or 0
    */
-  keyPressed(event, root) {
+  keyPressed(event) {
     const { key } = event;
     if (event.defaultPrevented || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
     const target = /** @type {Element} */ (event.target);
@@ -183,7 +179,7 @@ export class Scroller {
     const i = messages.findIndex((m) => m.seq === seq);
     const step = { ArrowUp: -1, ArrowDown: 1 }[key];
     if (step) this.nodeOf((i < 0 ? this.lastVisible() : messages[i + step])?.seq)?.focus();
-    else if (key === 'ArrowRight' && target.matches('article') && !root && !messages[i].notice) {
+    else if (key === 'ArrowRight' && target.matches('article') && !this.view.root && !messages[i].notice) {
       goTo(linkToThread(messages[i].conversation, rootOf(messages[i]) || messages[i].seq));
     } else return;
     event.preventDefault();

@@ -8,7 +8,7 @@ import { emit, on, sleep, state } from '../lib/state.js';
 import { blocksOf, isBlank } from './blocks.js';
 import { asCustom, customKey } from './custom_emoji.js';
 import { emojiNamed, loadEmoji } from './emoji.js';
-import { isBroadcast, renderName } from './names.js';
+import { isBroadcast, renderName } from './mentions.js';
 import { withRichViews } from './on_demand.js';
 import { forwardIn, ownHash } from './own_links.js';
 import { labelOf, nameOf } from './people.js';

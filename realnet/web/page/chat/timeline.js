@@ -1,45 +1,40 @@
 // Displays the messages of a conversation or thread. A timeline holds a sliding window of messages (a span), which
-// moves as the user scrolls.
+// moves as the user scrolls. This file opens and renders it, and delegates the other jobs:
+//
+//   view.js              the state of the displayed range
+//   scroller.js          the scroll position
+//   timeline_loader.js   fetching messages
+//   timeline_reading.js  deciding when messages have been read
+//   timeline_jumps.js    the date label and the "Jump to latest" button
 
 /** @import { EventPush, IsErased } from '../lib/state.js' */
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Place } from './places.js' */
 /** @import { TimelineAction } from './row.js' */
-/** @import { Range, Span } from './span.js' */
+/** @import { Span } from './span.js' */
 import { button, el, fill, reconcile, speak, toast } from '../lib/dom.js';
 import { on, sleep, state } from '../lib/state.js';
-import { ask } from '../net/connection.js';
 import { outage } from '../net/outage.js';
-import { activityOf, onActivity } from './activity.js';
+import { onActivity } from './activity.js';
 import { summaryOf } from './attachments.js';
 import { cache, cached, offlineSpan } from './cache.js';
-import {
-  NO_CONVERSATION,
-  findConversation,
-  isNewsOf,
-  pushedMessage,
-  threadMessages,
-  unreadIn,
-} from './conversations.js';
-import { hiddenMentions } from './hidden_mentions.js';
+import { isNewsOf, pushedMessage } from './conversations.js';
 import { LinkedMessages } from './linked.js';
-import { finding } from './on_demand.js';
 import { PendingRows } from './pending_rows.js';
 import { labelOf, onPeople, titleOf } from './people.js';
 import { keepPlace, placeFor } from './places.js';
 import { onReturn } from './presence.js';
-import { keepUnread, markUnread, readConversation, readThread, staysUnread } from './read_marks.js';
+import { keepUnread, staysUnread } from './read_marks.js';
 import { choosePeopleToAdd } from './rooms.js';
 import { isEditable, isMine, renderRow } from './row.js';
 import { Scroller } from './scroller.js';
-import { covers, emptySpan, fetchSpan, firstOf, isShownIn, join, rootOf, spanOf, within } from './span.js';
-import { dayTitle, plainText, timeOf } from './text.js';
+import { covers, emptySpan, isShownIn, spanOf } from './span.js';
+import { plainText } from './text.js';
+import { JumpButtons } from './timeline_jumps.js';
+import { MessageLoader } from './timeline_loader.js';
+import { ReadTracker } from './timeline_reading.js';
 import { describeBeginning, describeRows } from './timeline_rows.js';
-import { PAGE, PHONE_PAGE, SCREENFUL, View, rangesAround } from './view.js';
-
-const DAY_PX = 8; // the height of a row's margin, which doesn't count as visible
-// More messages are fetched when the user scrolls within this distance of either end of the loaded messages.
-const AHEAD_PX = 2000;
+import { PHONE_PAGE, View } from './view.js';
 
 // A Timeline lives as long as the tab. Its owner adds element to the document and calls show for each conversation.
 export class Timeline {
@@ -47,9 +42,16 @@ export class Timeline {
   #list = el('ol.messages');
   #pending = new PendingRows(this);
   #scroller = new Scroller(this.#beginning, this.#list, this.#pending.element);
-  #latest = el('button.latest', { hidden: true });
-  #day = el('button.day-in-sight', { hidden: true, title: 'Jump to a date', ariaHasPopup: 'dialog' });
-  element = el('div.timeline', this.#day, this.#scroller.element, this.#latest);
+  #loader = new MessageLoader(
+    this.#scroller,
+    () => this.#render(),
+    () => this.#renderSoon(),
+  );
+  #reading = new ReadTracker(this.#scroller);
+  #jumps = new JumpButtons(this.#scroller, this.#pending, (seq) =>
+    seq ? this.#open(this.#conversation, seq) : this.showLatest(),
+  );
+  element = el('div.timeline', this.#jumps.day, this.#scroller.element, this.#jumps.latest);
 
   /**
    * The timeline's composer, which the Composer constructor sets.
@@ -58,11 +60,6 @@ export class Timeline {
   composer = null;
   onrender = () => {};
 
-  #conversation = NO_CONVERSATION;
-  #root = 0; // the root of the displayed thread, or 0 for the conversation itself
-  // The user's read marker and unread count for these messages, as last seen by the timeline. It is kept to detect
-  // changes.
-  #mark = { read: 0, unread: 0 };
   #visit = ''; // the ID of the history entry that shows the conversation
   #changeTimer = 0;
   #willRender = false;
@@ -72,10 +69,10 @@ export class Timeline {
     this.#scroller.element.ariaLabel = `${label}. Use Up and Down to select a message, then Tab to reach its actions.`;
     if (this.#scroller.element.id) this.#pending.element.id = 'pending';
     on('pending', () => this.#scroller.keepStill(() => this.#showPending()));
-    on('pending', () => this.#offerLatest());
+    on('pending', () => this.#showJumps());
     on('push', (push, live) => this.#pushed(push, live));
     on('changed', (c) => isNewsOf(c, this.#conversation) && this.#changed(c));
-    on('reconnected', () => this.#refresh());
+    on('reconnected', () => this.#loader.refresh());
     on('erased', (isErased, accounts) => accounts && this.#blank(isErased));
     on('offline', () => this.#openFromCache());
     on('typed', () => (this.#view.wasTypedIn = true));
@@ -85,10 +82,10 @@ export class Timeline {
     on('zoneChanged', () => this.#renderSoon());
     on('chosen', () => this.#renderSoon());
     this.#list.onfullscreenchange = () => this.#renderSoon();
-    on('seen', () => this.#root || this.#markRead());
+    on('seen', () => this.#root || this.#reading.markSoon());
     this.#scroller.element.onscroll = () => this.#scrolled();
     this.#scroller.element.onkeydown = (event) =>
-      void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event, this.#root));
+      void (event.key === 'Escape' ? this.composer?.focus() : this.#scroller.keyPressed(event));
     const observer = new ResizeObserver(() => {
       if (this.#view.opening) this.#showPending();
       return this.#scroller.resized() ? this.#cameBack() : this.#scrolled();
@@ -102,7 +99,6 @@ export class Timeline {
       this.#keepPlace();
       if (this.#view.keepUnread && this.#view.isMarkedUnread) keepUnread(this.#conversation.id, this.#root);
     });
-    setInterval(() => this.#poll(), 5000);
   }
 
   /**
@@ -126,8 +122,7 @@ export class Timeline {
    */
   async #open(c, seq, place, root = this.#root) {
     cache(this.#conversation, this.#root, this.#view.span, this.#view.place?.seq ?? Infinity);
-    [this.#conversation, this.#root] = [c, root];
-    const v = (this.#scroller.view = new View());
+    const v = (this.#scroller.view = new View(c, root));
     if (place !== undefined) seq = undefined;
     v.opening = { seq, place };
     v.keepUnread = v.isMarkedUnread = staysUnread(c.id, root);
@@ -135,8 +130,7 @@ export class Timeline {
     fill(this.#list);
     fill(this.#beginning);
     this.#showPending();
-    this.#showDay();
-    this.#offerLatest();
+    this.#showJumps();
     const known = cached(c, root);
     const wanted = this.#wanted();
     // Use the cached messages only if they include a screenful after the target message, so that it can be scrolled to
@@ -144,31 +138,23 @@ export class Timeline {
     const hasRest = known && (!seq || covers(known, Math.min(wanted + PHONE_PAGE, c.last)));
     if (c.gone || !c.id || (hasRest && covers(known, wanted === Infinity ? c.last : wanted))) {
       this.#present(known ?? emptySpan(c.first));
-      return this.#refresh();
+      return this.#loader.refresh();
     }
     if (!state.online) this.#openFromCache();
-    let span = v.opening && (await this.#fetchAround(wanted));
+    let span = v.opening && (await this.#loader.fetchAround(wanted));
     // The message to open at may have changed during the fetch. A thread's read marker arrives with its messages, and
     // any read marker may have moved while the app was offline.
     const hasMoved = v.waited && this.#wanted() !== wanted;
     if (span && this.#view === v && (hasMoved || this.#wanted() < Math.min(wanted, span.from)))
-      span = await this.#fetchAround(this.#wanted());
+      span = await this.#loader.fetchAround(this.#wanted());
     if (span && this.#view === v && v.opening) this.#present(span);
   }
 
   // wanted returns the sequence number at which the view should open.
   #wanted() {
     const { seq, place } = this.#view.opening ?? {};
-    const { read, unread } = this.#currentMark();
-    return Math.max(this.#first(), place?.seq ?? seq ?? (unread ? read + 1 : Infinity));
-  }
-
-  /** @param {number} seq */
-  async #fetchAround(seq) {
-    const [rest, before] = await Promise.all(
-      rangesAround(seq, this.#first(), this.#conversation.last).map((range) => this.#fetch(range)),
-    );
-    return before && rest ? join(before, rest) : rest;
+    const { read, unread } = this.#reading.currentMark();
+    return Math.max(this.#view.first(), place?.seq ?? seq ?? (unread ? read + 1 : Infinity));
   }
 
   // openFromCache shows cached messages if the app is offline while a conversation is opening.
@@ -181,8 +167,8 @@ export class Timeline {
     // If the cache lacks the requested message during a failover, wait for the next server instead of showing other
     // messages.
     if ((place || Number.isFinite(seq)) && known && !covers(known, wanted) && !outage()) return;
-    // If older unread messages are missing from the cache, don't advance the read marker, because it would skip them.
-    if (known && known.from > wanted) this.#view.keepUnread ||= this.#currentMark().unread > known.messages.length;
+    if (known && known.from > wanted)
+      this.#view.lacksUnread = this.#reading.currentMark().unread > known.messages.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
     if (this.#view.waited) return;
     this.#view.waited = true;
@@ -200,12 +186,11 @@ export class Timeline {
   #present(span) {
     const v = this.#view;
     const { seq, place } = v.opening ?? {};
-    this.#mark = this.#currentMark();
-    if (this.#mark.unread) v.readUpTo = this.#mark.read;
+    this.#reading.begin();
     v.opening = null;
     v.loading = false;
     v.span = span;
-    this.#merge(span);
+    this.#loader.merge(span);
     if (place && this.held(place.seq)?.time === place.time) this.#scroller.goTo(place);
     // After a cluster restore, the stored reading position may refer to another message, so reopen without it.
     else if (place && state.online) return void this.#open(this.#conversation);
@@ -244,7 +229,7 @@ export class Timeline {
     const v = this.#view;
     v.atEnd = true;
     v.endTop = 0;
-    v.keepUnread = false;
+    v.keepUnread = v.lacksUnread = false;
     v.readUpTo = Infinity;
     if (this.#conversation.last - v.span.to > 5 || v.opening) this.#open(this.#conversation, Infinity);
     else this.#render();
@@ -268,23 +253,13 @@ export class Timeline {
 
   // lastEditable returns the user's last editable message. Delivered messages count only if the span reaches the end.
   lastEditable() {
-    return this.#pending.lastEditable(this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined);
+    return this.#pending.lastEditable(this.#view.hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined);
   }
 
   // lastMessage returns the newest message that can take a reaction, if the span reaches the end.
   lastMessage() {
     const { messages, root } = this.#view.span;
-    return this.#hasEnd() ? (messages.findLast((m) => m.body && !m.notice) ?? root) : undefined;
-  }
-
-  /**
-   * held returns the loaded message with a sequence number, which may be the thread's root, or undefined if it isn't
-   * loaded.
-   * @param {number} seq
-   */
-  held(seq) {
-    const v = this.#view;
-    return v.span.messages.find((m) => m.seq === seq) ?? (v.span.root?.seq === seq ? v.newest(v.span.root) : undefined);
+    return this.#view.hasEnd() ? (messages.findLast((m) => m.body && !m.notice) ?? root) : undefined;
   }
 
   /**
@@ -303,6 +278,8 @@ export class Timeline {
     return Boolean(m);
   }
 
+  /** @param {number} seq */
+  held = (seq) => this.#view.held(seq);
   isInSight = this.#scroller.isInSight;
   nodeOf = this.#scroller.nodeOf;
 
@@ -310,117 +287,22 @@ export class Timeline {
     return this.#scroller.view;
   }
 
-  #first = () => firstOf(this.#conversation, this.#root);
-  #hasEnd = () => this.#view.span.to >= this.#conversation.last;
-
-  // currentMark returns the read mark and unread count for the messages that this timeline shows. A thread has a read
-  // mark only if the user follows it.
-  #currentMark() {
-    const c = this.#conversation;
-    const { read, unread } = this.#root
-      ? activityOf({ conversation: c.id, seq: this.#root })
-      : { read: c.read, unread: unreadIn(c) };
-    return { read, unread };
+  get #conversation() {
+    return this.#view.conversation;
   }
 
-  // isConnected waits for a connection while the current view is shown, and reports whether its messages can be
-  // fetched.
-  async #isConnected() {
-    const v = this.#view;
-    const { id, gone } = this.#conversation;
-    while (id && !state.online && this.#view === v) await sleep(100);
-    return id > 0 && !gone && this.#view === v;
-  }
-
-  /** @param {Range} range */
-  async #fetch(range) {
-    const { id, gone } = this.#conversation;
-    // Avoid await when online, so that the query is sent before the caller renders.
-    const mayAsk = (state.online && id && !gone) || (await this.#isConnected());
-    return mayAsk ? fetchSpan(this.#conversation, this.#root, range) : null;
-  }
-
-  /** @param {Span} page */
-  #merge(page) {
-    const v = this.#view;
-    const span = join(v.span, page);
-    v.span = {
-      ...span,
-      messages: v.fold(span.messages.map((m) => v.newest(m))),
-      root: span.root && v.newest(span.root),
-    };
-    this.#render();
-  }
-
-  // extend fetches more messages when the user has scrolled near either end of the loaded ones and more exist beyond
-  // it.
-  async #extend() {
-    const v = this.#view;
-    if (!state.online) this.#extendFromCache();
-    const { from, to } = v.span;
-    if (v.loading || this.#conversation.gone) return;
-    let range;
-    if (!this.#hasEnd() && this.#scroller.below() < AHEAD_PX) range = { after: to };
-    else if (from > this.#first() && this.#scroller.element.scrollTop < AHEAD_PX) range = { before: from };
-    if (!range || !this.#scroller.element.clientHeight) return;
-    v.loading = true;
-    // Wait for momentum scrolling to stop, because inserting rows above the viewport requires setting scrollTop.
-    while (range.before && this.#scroller.isFlicked()) await sleep(50);
-    // Use full pages, because much of the cost of adding rows doesn't depend on their number.
-    const page =
-      this.#view === v &&
-      (await this.#fetch({ ...range, limit: PAGE }).finally(() => {
-        v.loading = false;
-      }));
-    if (this.#view !== v || !page || page.to < page.from) return;
-    // If scrolling has resumed, discard the page and refetch, because a page that is held back could miss an erasure.
-    if (range.before && this.#scroller.isFlicked()) return void this.#extend();
-    // Stop auto-scrolling to the newest message, because this many messages would scroll past unseen.
-    if (range.after !== undefined && page.messages.length > 5) v.atEnd = false;
-    this.#merge(page);
-    this.#extend();
-  }
-
-  // extendFromCache appends cached messages that arrived while the user was reading further up.
-  #extendFromCache() {
-    const v = this.#view;
-    const next = v.span.to + 1;
-    if (v.opening || this.#hasEnd() || this.#scroller.below() >= AHEAD_PX) return;
-    const known = offlineSpan(this.#conversation, this.#root, next);
-    if (!known || !covers(known, next)) return;
-    const rest = known.messages.filter((m) => m.seq >= next);
-    // Stop auto-scrolling to the newest message, because this many messages would scroll past unseen.
-    if (rest.length > 5) v.atEnd = false;
-    this.#merge(within(known, next, rest[PAGE]?.seq ?? Infinity));
-  }
-
-  // refresh refetches all loaded messages, because the tab may have missed edits, reactions and replies.
-  async #refresh() {
-    const v = this.#view;
-    if (!state.online) return; // refresh runs again after the next reconnect
-    v.quotes.clear();
-    for (let after = v.span.from - 1; this.#view === v && after < v.span.to;) {
-      const page = await this.#reread({ after, limit: PAGE });
-      after = page && page.to > after ? page.to : Infinity;
-    }
-  }
-
-  /**
-   * reread fetches a range and updates the messages in it that are already loaded.
-   * @param {Range} range
-   */
-  async #reread(range) {
-    const v = this.#view;
-    const page = await this.#fetch(range);
-    if (page && this.#view === v) this.#merge(within(page, v.span.from, v.span.to));
-    return page;
+  get #root() {
+    return this.#view.root;
   }
 
   #render() {
     const [c, root, v] = [this.#conversation, this.#root, this.#view];
     // Don't render during full-screen playback, because replacing a video's row would exit full screen.
     if (!c.name || v.opening || this.#list.contains(document.fullscreenElement)) return;
-    const rows = describeRows(c, root, v, (m) => ({ quoted: this.#quotedBy(m), linked: this.#linked.of(m.body) }));
+    const rows = describeRows(c, root, v, (m) => ({
+      quoted: this.#loader.quotedBy(m),
+      linked: this.#linked.of(m.body),
+    }));
     this.#scroller.keepStill(() => {
       reconcile(
         this.#list,
@@ -432,16 +314,15 @@ export class Timeline {
             : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq), old),
         (row) => (typeof row === 'string' ? row : row.seq),
       );
-      if (v.span.from > this.#first())
+      if (v.span.from > this.#view.first())
         fill(this.#beginning, !state.online && el('p', 'Earlier messages will load when you reconnect.'));
       else if (c.gone || root >= c.first) fill(this.#beginning);
       else this.showHeading(...describeBeginning(c, root));
       this.#showPending();
       this.onrender();
     });
-    this.#showDay();
-    this.#offerLatest();
-    this.#markRead();
+    this.#showJumps();
+    this.#reading.markSoon();
   }
 
   // showPending renders the unsent messages, even in a view that hasn't loaded any messages yet.
@@ -463,98 +344,31 @@ export class Timeline {
     });
   }
 
-  /** @param {Message} reply */
-  #quotedBy(reply) {
-    const v = this.#view;
-    const seq = reply.replyTo;
-    if (!seq || !reply.body || (this.#root && rootOf(reply))) return undefined;
-    const quoted = this.held(seq) ?? v.quotes.get(seq);
-    if (!quoted && !v.quotes.has(seq) && seq >= this.#conversation.first) this.#fetchQuoted(seq);
-    return quoted && v.newest(quoted);
-  }
-
-  /**
-   * fetchQuoted fetches a quoted message, even one that this timeline doesn't display.
-   * @param {number} seq
-   */
-  async #fetchQuoted(seq) {
-    const v = this.#view;
-    v.quotes.set(seq, undefined);
-    if (!(await this.#isConnected())) return;
-    const [m] = threadMessages(
-      (await ask({ history: { conversation: this.#conversation.id, after: seq - 1, limit: 1 } })).thread,
-    );
-    if (m?.seq === seq) v.quotes.set(seq, m);
-    if (this.#view === v) this.#renderSoon();
-  }
-
   /** @param {TimelineAction} action @param {number} seq */
   #act(action, seq) {
     const m = this.held(seq);
     if (!m) return;
-    if (action === 'markUnread') return this.#markUnread(m);
+    if (action === 'markUnread') {
+      const marked = this.#reading.markUnread(m);
+      this.#render();
+      return marked;
+    }
     // When the user expands a long message, stop auto-scrolling to the newest one, so that they can keep reading where
     // the text was cut off.
     if (action === 'unfold') this.#view.atEnd = false;
     else this.composer?.compose(action, m);
   }
 
-  // markRead advances the account's read mark to the messages on screen. It is debounced during scrolling, because each
-  // update is a log entry.
-  async #markRead() {
-    const v = this.#view;
-    if (v.marking || !(this.#root || this.#conversation.unread)) return;
-    v.marking = true;
-    await sleep(400);
-    const c = this.#conversation;
-    const [hidden] = this.#root ? [] : await hiddenMentions(c);
-    const isReading = this.#view === v && !v.keepUnread && this.#scroller.isLooking() && this.#conversation.member;
-    const moved =
-      isReading &&
-      (await (
-        this.#root
-          ? readThread(this.#scroller, c, this.#root)
-          : readConversation(this.#scroller, this.#conversation, hidden ? hidden.m.seq - 1 : c.last)
-      )?.catch(() => false));
-    v.marking = false;
-    if ((moved || c !== this.#conversation) && this.#view === v) this.#markRead();
-  }
-
-  /** @param {Message} m */
-  #markUnread(m) {
-    this.#view.keepUnread = this.#view.isMarkedUnread = true;
-    this.#view.readUpTo = m.seq - 1;
-    this.#render();
-    return markUnread(m, this.#root);
-  }
-
-  // showDay updates the date label to the day of the first visible message.
-  #showDay() {
-    const m = this.#scroller.firstBelow(DAY_PX);
-    this.#day.hidden = !m;
-    if (!m) return;
-    const { date } = m;
-    if (this.#day.firstChild?.textContent !== dayTitle(date))
-      fill(this.#day, timeOf(date, dayTitle), el('span.unseen', '. Jump to a date'));
-    this.#day.onclick = async () => (await finding()).offerDates(this.#conversation, this.#root, date);
-  }
-
-  #offerLatest() {
-    const v = this.#view;
-    const isNear = this.#hasEnd() && this.#scroller.below() < (this.#mark.unread ? 30 : 200);
-    this.#latest.hidden = v.atEnd || v.span.messages.length === 0 || isNear;
-    const { label, seq } = this.#pending.jumpTarget(this.#scroller.element);
-    if (this.#latest.textContent !== label) fill(this.#latest, label);
-    this.#latest.onclick = () => (seq ? this.#open(this.#conversation, seq) : this.showLatest());
+  #showJumps() {
+    this.#jumps.render(this.#reading.hasUnread());
   }
 
   #scrolled() {
     if (this.#view.opening || !this.#scroller.isLaidOut()) return;
-    this.#scroller.scrolled(this.#hasEnd());
-    this.#showDay();
-    this.#offerLatest();
-    this.#extend();
-    this.#markRead();
+    this.#scroller.scrolled();
+    this.#showJumps();
+    this.#loader.extend();
+    this.#reading.markSoon();
   }
 
   /** @param {EventPush} push @param {boolean} live */
@@ -562,38 +376,25 @@ export class Timeline {
     const v = this.#view;
     const { kind, conversation } = push.event;
     if (conversation !== this.#conversation.id) return;
-    if (kind === 'EVENT_KIND_CATCH_UP') this.#refresh();
+    if (kind === 'EVENT_KIND_CATCH_UP') this.#loader.refresh();
     const m = pushedMessage(push);
     if (!m) return;
     if (kind === 'EVENT_KIND_EDIT') {
       v.edits.set(m.seq, v.newest(m));
-      return this.#merge(v.span);
+      return this.#loader.merge(v.span);
     }
     const isShown = isShownIn(this.#root, m);
     if (live && isShown && !isMine(m) && !(this.#root && isShownIn(0, m)))
       speak(`${labelOf(m.name)}: ${plainText(summaryOf(m))}`);
     if (v.opening || m.seq !== v.span.to + 1) return;
     if (!isShown) v.span = { ...v.span, to: m.seq };
-    else if (v.atEnd) this.#merge(spanOf(this.#root, m));
+    else if (v.atEnd) this.#loader.merge(spanOf(this.#root, m));
   }
 
   /** @param {number} seq */
   #activityChanged(seq) {
-    if (seq === this.#root) this.#markChanged();
+    if (seq === this.#root) this.#reading.markChanged();
     if (this.held(seq)) this.#renderSoon();
-  }
-
-  #markChanged() {
-    const v = this.#view;
-    const was = this.#mark;
-    const { read, unread } = (this.#mark = this.#currentMark());
-    if (v.opening) return;
-    // A read marker that moved back means that the user chose "Mark unread" on another device. The exception is
-    // unfollowing a thread, which also resets its marker.
-    if (read < was.read && (unread || !this.#root)) v.keepUnread = true;
-    if (unread && !was.unread && (!this.#scroller.isLooking() || !v.atEnd || unread > 1 || v.keepUnread))
-      v.readUpTo = read;
-    if (unread > was.unread && !this.#scroller.isLooking()) v.missed = true;
   }
 
   /**
@@ -607,8 +408,8 @@ export class Timeline {
     if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place);
     // Blank the messages locally until refresh has refetched them.
     v.blank(isErased);
-    this.#merge(v.span);
-    return this.#refresh();
+    this.#loader.merge(v.span);
+    return this.#loader.refresh();
   }
 
   /** @param {Conversation} c */
@@ -620,19 +421,19 @@ export class Timeline {
     // Reopen if the visible history has changed: the user left or rejoined a private room, or it now shares its
     // history.
     if (c.first !== was.first && !hasExpired) return this.#open(c);
-    this.#conversation = c;
+    v.conversation = c;
     if (hasExpired) {
       if (v.opening) return this.#open(c, v.opening.seq, v.opening.place);
-      v.dropBefore(c.first, this.#root);
+      v.dropBefore(c.first);
       this.#renderSoon();
     }
-    this.#markChanged();
+    this.#reading.markChanged();
     if (this.#changeTimer) return;
     // Wait briefly before fetching, because the account's event feed usually delivers the new message first.
     this.#changeTimer = setTimeout(() => {
       this.#changeTimer = 0;
       if (!this.#view.loading) this.#renderSoon();
-      this.#extend();
+      this.#loader.extend();
     }, 50);
   }
 
@@ -641,28 +442,9 @@ export class Timeline {
   #cameBack() {
     const v = this.#view;
     if (!this.#scroller.isLooking()) return this.#scrolled();
-    const { read, unread } = this.#mark;
-    const firstNew = read + 1 >= v.span.from && v.span.messages.find((m) => m.seq > read);
-    const scrolledBy =
-      v.missed &&
-      v.atEnd &&
-      unread > 0 &&
-      !v.keepUnread &&
-      (!firstNew || (this.#scroller.bottomOf(firstNew.seq) ?? 0) <= 0);
+    const hasScrolledPast = v.missed && v.atEnd && !v.keepUnread && this.#reading.isFirstUnreadAbove();
     v.missed = false;
-    if (scrolledBy) this.#open(this.#conversation);
+    if (hasScrolledPast) this.#open(this.#conversation);
     else this.#scrolled();
-  }
-
-  // poll refreshes a room that the user is previewing without having joined, because the server pushes new messages and
-  // reactions only to members.
-  #poll() {
-    const c = this.#conversation;
-    if (!c.id || c.member || c.gone || !state.online || document.hidden) return;
-    const m = this.#scroller.lastVisible();
-    Promise.all([
-      this.#root || findConversation(c.id),
-      m && this.#reread({ before: m.seq + 1, limit: SCREENFUL }),
-    ]).catch(() => {});
   }
 }

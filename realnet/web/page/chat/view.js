@@ -2,11 +2,12 @@
 // to another range, and discards responses for earlier views.
 
 /** @import { IsErased } from '../lib/state.js' */
-/** @import { Message } from './conversations.js' */
+/** @import { Conversation, Message } from './conversations.js' */
 /** @import { Place } from './places.js' */
 /** @import { Range } from './span.js' */
 import { activityOf } from './activity.js';
-import { emptySpan, within } from './span.js';
+import { NO_CONVERSATION } from './conversations.js';
+import { emptySpan, firstOf, within } from './span.js';
 
 export const PAGE = 50;
 export const PHONE_PAGE = 30; // fills a phone's screen, and loads and renders faster
@@ -49,11 +50,43 @@ export class View {
   loading = true;
   atEnd = false; // whether the view scrolls to follow new messages
   endTop = 0; // scrollTop when the view was last at the end
-  marking = false;
+  isDwelling = false; // whether the read tracker is waiting before it checks what is on screen
   missed = false; // whether messages arrived while the user wasn't looking
   // Set when the user has marked messages as unread, so that viewing them doesn't advance the read mark.
   keepUnread = false;
   isMarkedUnread = false; // whether the user did so in this tab, in which case keepUnread survives a reload
+  // Set if the view opened offline without its first unread messages. The read mark would skip them, so it stays until
+  // the user has scrolled to them.
+  lacksUnread = false;
+
+  /**
+   * @param {Conversation} conversation the timeline replaces it with each newer summary
+   * @param {number} root the root of the displayed thread, or 0 for the conversation itself
+   */
+  constructor(conversation = NO_CONVERSATION, root = 0) {
+    this.conversation = conversation;
+    this.root = root;
+  }
+
+  // first returns the lowest sequence number that the user can see here.
+  first() {
+    return firstOf(this.conversation, this.root);
+  }
+
+  // hasEnd reports whether the loaded messages reach the end of the conversation.
+  hasEnd() {
+    return this.span.to >= this.conversation.last;
+  }
+
+  /**
+   * held returns the loaded message with a sequence number, which may be the thread's root, or undefined if it isn't
+   * loaded.
+   * @param {number} seq
+   */
+  held(seq) {
+    const { messages, root } = this.span;
+    return messages.find((m) => m.seq === seq) ?? (root?.seq === seq ? this.newest(root) : undefined);
+  }
 
   /** @param {Message} m */
   newest(m) {
@@ -76,10 +109,9 @@ export class View {
   /**
    * dropBefore drops the loaded messages before sequence number first, which the retention policy has erased.
    * @param {number} first
-   * @param {number} root the thread's root, or 0
    */
-  dropBefore(first, root) {
-    this.span = { ...within(this.span, first, Infinity), root: root < first ? undefined : this.span.root };
+  dropBefore(first) {
+    this.span = { ...within(this.span, first, Infinity), root: this.root < first ? undefined : this.span.root };
     for (const map of [this.edits, this.quotes]) for (const seq of map.keys()) if (seq < first) map.delete(seq);
   }
 

@@ -6,19 +6,17 @@ import { $, button, el, fill, reconcile, showError, theDialog } from '../../lib/
 import { count } from '../../lib/numbers.js';
 import { on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
-import { aboutMessage, run } from '../../net/sender.js';
 import { activityOf, follow, isFollowing, onActivity, takeActivity } from '../../chat/activity.js';
 import { renderBrief } from '../../chat/attachments.js';
 import { Composer } from '../../chat/composer.js';
 import { NO_CONVERSATION, threadMessages } from '../../chat/conversations.js';
 import { loadDraft, noteRoot } from '../../chat/drafts.js';
-import { markSeen } from '../../chat/hidden_mentions.js';
 import { LinkedMessages } from '../../chat/linked.js';
 import { PendingRows } from '../../chat/pending_rows.js';
 import { audienceOf, authorOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { isPresent } from '../../chat/presence.js';
-import { markUnread } from '../../chat/read_marks.js';
+import { markUnread, readReplies } from '../../chat/read_marks.js';
 import { panes } from '../../chat/routes.js';
 import { describeRow, isEditable, isMine, renderRow } from '../../chat/row.js';
 import { timeOf, when } from '../../chat/text.js';
@@ -54,7 +52,7 @@ class Card {
   #after; // the card shows the replies after this sequence number
   // The read mark when the card was created. Replies that were unread then stay labelled as new.
   #read;
-  #marked = 0;
+  #keepsUnread = false; // set by "Mark unread", which reading the card would undo
   #loads = 0;
   #linked;
 
@@ -170,8 +168,7 @@ class Card {
   /** @param {number} seq */
   #markUnread(seq) {
     const m = this.replies.find((reply) => reply.seq === seq);
-    // Stop advancing the read marker while this card is on screen, which would undo "Mark unread".
-    this.#marked = Infinity;
+    this.#keepsUnread = true;
     this.#read = Math.min(this.#read, seq - 1);
     return m && markUnread(m, this.seq);
   }
@@ -185,18 +182,7 @@ class Card {
       const box = document.getElementById(`reply${m.index}`)?.getBoundingClientRect();
       return box && box.bottom > top && Math.min(box.bottom, box.top + 100) <= bottom;
     });
-    const last = inSight.at(-1);
-    const { read, unread } = activityOf(this);
-    markSeen(inSight);
-    if (!last || !unread || last.seq <= Math.max(read, this.#marked)) return;
-    this.#marked = last.seq;
-    run(
-      { markThread: { in: { id: this.conversation }, root: this.seq, seq: last.seq } },
-      null,
-      aboutMessage(last),
-    ).catch(() => {
-      this.#marked = 0;
-    });
+    if (!this.#keepsUnread) readReplies(inSight, this.seq);
   }
 }
 
@@ -368,7 +354,7 @@ export class ThreadsView {
 
   #markRead() {
     if (!isPresent()) return;
-    if (!this.#isReady || !state.online || document.hidden || !document.hasFocus() || theDialog().open) return;
+    if (!this.#isReady || document.hidden || !document.hasFocus() || theDialog().open) return;
     for (const card of this.#cards) card.markRead(this.#element.getBoundingClientRect());
   }
 }

@@ -10,10 +10,10 @@ import { endsName } from './typed_names.js';
 import { userGroupOf } from './usergroups.js';
 
 const FRESH_MS = 300000;
-const PER_LOOK = 20; // rooms looked up per batch; each costs a query
+const LOOKUP_BATCH = 20; // rooms looked up per batch; each costs a query
 const MAX_ROOM_NAME = 80;
 // The maximum number of prefixes that are tried as the room name when no space follows a #name.
-const MAX_ENDS = 4;
+const MAX_PREFIXES = 4;
 
 /**
  * Cached room lookups by current or former name. An id of 0 means that the account can't see such a room.
@@ -24,7 +24,7 @@ const rooms = new Map();
  * The candidate room names for each link, longest first.
  * @type {WeakMap<Element, string[]>}
  */
-const readings = new WeakMap();
+const candidates = new WeakMap();
 /**
  * The rendered @group mentions that mention the current user as a member of that group.
  * @type {WeakSet<Element>}
@@ -68,9 +68,9 @@ export function renderName(typed, word) {
   node.dataset.name = keyOf(typed);
   if (word) node.dataset.word = keyOf(word);
   const shorter = typed[0] === '#' ? shorterNames(typed) : [];
-  if (shorter.length > 0) readings.set(node, [typed, ...shorter]);
+  if (shorter.length > 0) candidates.set(node, [typed, ...shorter]);
   const whole = shorter.length > 0 ? el('span', node, el('span')) : node;
-  if (typed[0] === '#') lookSoon();
+  if (typed[0] === '#') lookUpRoomsSoon();
   mark(node);
   return whole;
 }
@@ -83,7 +83,7 @@ export function renderName(typed, word) {
 export function markMentions(body, { author, mention, mentionedAs }) {
   body.classList.toggle('unmentioned', mention === 'MENTION_NO' && author !== state.me.uid);
   const names = mentionedAs ? mentionedAs.split(',').map((name) => `@${name}`) : [];
-  for (const node of names.length > 0 ? shown(body) : [])
+  for (const node of names.length > 0 ? nameLinks(body) : [])
     if (names.includes(node.dataset.name ?? '') || names.includes(`@${node.dataset.word ?? ''}`)) {
       mine.add(node);
       mark(node);
@@ -100,7 +100,7 @@ const shorterNames = (typed) =>
   [...typed.slice(0, MAX_ROOM_NAME + 2).matchAll(/(?<=\p{L}.*)(?<![._-])\p{L}/gu)]
     .map(({ index }) => typed.slice(0, index))
     .filter((name) => endsName(name.replace(/[\d._-]+$/, ''), typed.slice(name.length)))
-    .slice(0, MAX_ENDS)
+    .slice(0, MAX_PREFIXES)
     .reverse();
 
 /**
@@ -108,7 +108,7 @@ const shorterNames = (typed) =>
  * @param {HTMLElement} node
  */
 function endAtRoom(node) {
-  const names = readings.get(node) ?? [];
+  const names = candidates.get(node) ?? [];
   const name = names.find((typed) => rooms.get(keyOf(typed))?.id) ?? names[0];
   if (!name || name === node.textContent || !node.nextSibling) return;
   node.dataset.name = keyOf(name);
@@ -129,20 +129,20 @@ function mark(node) {
 }
 
 /** @param {ParentNode} parent */
-const shown = (parent = document) => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll('a[data-name]')]);
+const nameLinks = (parent = document) => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll('a[data-name]')]);
 
-// lookSoon schedules a batched lookup of the rooms that displayed messages name, starting with the last ones.
-function lookSoon() {
+// lookUpRoomsSoon schedules a batched lookup of the rooms that displayed messages name, starting with the last ones.
+function lookUpRoomsSoon() {
   timer ||= setTimeout(async () => {
     timer = 0;
     const at = Date.now();
     const names = new Set(
-      shown()
-        .flatMap((node) => readings.get(node)?.map(keyOf) ?? node.dataset.name ?? '')
+      nameLinks()
+        .flatMap((node) => candidates.get(node)?.map(keyOf) ?? node.dataset.name ?? '')
         .filter((name) => name[0] === '#' && at - (rooms.get(name)?.at ?? 0) > FRESH_MS),
     );
     await Promise.all(
-      [...names].slice(-PER_LOOK).map(async (name) => {
+      [...names].slice(-LOOKUP_BATCH).map(async (name) => {
         const room = { id: 0, ...rooms.get(name), at };
         rooms.set(name, room);
         Object.assign(
@@ -154,8 +154,8 @@ function lookSoon() {
         );
       }),
     );
-    shown().forEach(mark);
-    if (names.size > PER_LOOK && state.online) setTimeout(lookSoon, 3000);
+    nameLinks().forEach(mark);
+    if (names.size > LOOKUP_BATCH && state.online) setTimeout(lookUpRoomsSoon, 3000);
   }, 50);
 }
 
@@ -174,12 +174,12 @@ function openCard(event, name) {
   else showPerson(name);
 }
 
-onPeople(() => shown().forEach(mark));
-on('userGroups', () => shown().forEach(mark));
-on('listed', lookSoon);
+onPeople(() => nameLinks().forEach(mark));
+on('userGroups', () => nameLinks().forEach(mark));
+on('listed', lookUpRoomsSoon);
 on('changed', (c) => {
   const name = c.name.toLowerCase();
-  if (c.gone || c.archived || rooms.get(name)?.id !== c.id) lookSoon();
+  if (c.gone || c.archived || rooms.get(name)?.id !== c.id) lookUpRoomsSoon();
   if (c.gone || c.archived) rooms.delete(name);
   else rooms.set(name, { id: c.id, at: Date.now() });
 });
