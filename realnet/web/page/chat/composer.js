@@ -1,47 +1,54 @@
-// The composer: the text field for new messages, replies and edits.
+// The composer: the text field for new messages, replies and edits. This file edits the draft, and delegates the other
+// jobs:
+//
+//   drafts.js           storing drafts
+//   composer_target.js  the message that the draft quotes or edits
+//   submission.js       sending a text or running it as a command, once Enter has taken it
+//   returned_texts.js   giving back a text that could not be sent
 
+/** @import { Events } from '../lib/state.js' */
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
+/** @import { Submission } from './submission.js' */
 /** @import { Timeline } from './timeline.js' */
 import { directed } from '../lib/direction.js';
-import { utf8 } from '../lib/bytes.js';
-import { button, confirm, el, fill, icon, reconcile, showError, toast, typeInto } from '../lib/dom.js';
+import { button, confirm, el, fill, icon, showError, theDialog, toast, typeInto } from '../lib/dom.js';
 import { emit, isGroup, isRoom, on, state } from '../lib/state.js';
 import { isTouchScreen } from '../lib/touch.js';
-import { correct, textsIn } from '../net/sender.js';
-import { filesOf, renderBrief, textOf, withFiles } from './attachments.js';
+import { textsIn } from '../net/sender.js';
+import { textOf, withFiles } from './attachments.js';
+import { ORIGINAL_OFFLINE, showTarget, whyRetargeted } from './composer_target.js';
 import { NO_CONVERSATION, isNewsOf, isWritable, pushedMessage } from './conversations.js';
-import { postDraft, recoverDrafts } from './draft_backup.js';
+import { recoverDrafts } from './draft_backup.js';
 import {
   confirmTarget,
   fetchAgain,
   isConfirmed,
   isDraftKey,
-  joinDrafts,
   loadDraft,
   retarget,
   saveDraft,
   targetOf,
 } from './drafts.js';
 import { LazySuggestions } from './lazy_suggestions.js';
-import { leadingEmoji } from './lone_emoji.js';
 import { endsInBlock } from './markup.js';
 import { showGuests } from './guests.js';
 import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
-import { commanding, picking, richViews, showHelp } from './on_demand.js';
-import { finished, outboxEntry } from './outgoing.js';
+import { picking, richViews, showHelp } from './on_demand.js';
+import { fileNamesOf, finished } from './outgoing.js';
 import { deletePending } from './pending_rows.js';
-import { labelOf, onPeople, titleOf } from './people.js';
-import { SLASH_COMMAND, mayPost, offerChoice, withAccountNames } from './questions.js';
+import { onPeople, titleOf } from './people.js';
 import { showReadOnly, whyReadOnly } from './read_only.js';
+import { giveBack, showReturned, withReturned } from './returned_texts.js';
 import { takeBack } from './row_actions.js';
+import { looksLikeCommand, submissions, submit, whyTooLong, writtenIn } from './submission.js';
 
 // IME is the keyCode of a key that an input method has handled. Safari sends it after the composition has ended.
 const IME = 229;
-const CHANGED_MEANWHILE =
-  'The command did not run, because the draft changed before it had loaded. Your text was kept.';
+// A user who types within this time after a text has come back is starting the next message, and hasn't noticed yet.
+const NOTICE_MS = 1500;
 
 /**
  * tool creates a toolbar button with a circled icon.
@@ -62,6 +69,7 @@ let composers = 0;
 // document and calls show for each conversation or thread.
 export class Composer {
   #hint = new MentionHint();
+  #returned = el('div.returned', { role: 'status' });
   #quote = el('div.context');
   #readOnly = el('div.readonly');
   #guests = el('div.guests', { role: 'status' });
@@ -84,6 +92,7 @@ export class Composer {
   element = el(
     'div.composer',
     this.#hint.element,
+    this.#returned,
     this.#guests,
     this.#quote,
     this.#namesake,
@@ -118,6 +127,12 @@ export class Composer {
   );
   // The value of #shown while a command that opens another conversation is running, and otherwise 0.
   #leaving = 0;
+  #inputs = 0; // counts the changes to the field, so that a late question can detect that the user is typing
+  /**
+   * The text that has come back to the field since the last input, and when.
+   * @type {Events['returned'][0] & {at: number} | undefined}
+   */
+  #justReturned;
 
   /**
    * @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'lastMessage' | 'showLatest' |
@@ -141,12 +156,14 @@ export class Composer {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
     });
+    on('returned', (inField) => this.#showReturn(inField));
+    on('submitting', () => this.#render());
     // Reload the draft when another tab changes it.
     addEventListener('storage', ({ key }) => this.#conversation.name && isDraftKey(key) && this.load());
     addEventListener('resize', () => this.#render());
     on('opened', () => this.#render()); // an open thread narrows the composer
     onPeople(() => this.#render());
-    this.#input.oninput = () => this.#edited();
+    this.#input.oninput = (event) => this.#edited(/** @type {InputEvent} */ (event).data);
     this.element.onkeydown = (event) => this.#keyPressed(event);
     this.#form.onsubmit = (event) => {
       event.preventDefault();
@@ -171,7 +188,7 @@ export class Composer {
     showSuspended(this.#suspended, c);
     this.#refreshTarget();
     this.offerFocus();
-    if (c.name) recoverDrafts().then((hadBackups) => hadBackups && this.load());
+    if (c.name) recoverDrafts();
   }
 
   get conversation() {
@@ -244,12 +261,35 @@ export class Composer {
     saveDraft(this.#conversation, this.#root, draft);
   }
 
-  #edited() {
-    const { edit } = this.#draft;
+  /** @param {string | null} [inserted] */
+  #edited(inserted) {
     const text = this.#input.value;
-    this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
-    if (!edit && text) emit('typed', this.#conversation, this.#root);
+    const back = this.#justReturned;
+    this.#justReturned = undefined;
+    this.#inputs++;
+    const isUnnoticed = back && performance.now() - back.at < NOTICE_MS;
+    if (isUnnoticed && inserted && text === writtenIn(back.unsent) + inserted) {
+      const rest = withoutText(this.#draft);
+      this.#set(withReturned({ ...rest, text: rest.text + inserted }, back.unsent, back.why, back.wasEarly));
+    } else {
+      const { edit } = this.#draft;
+      this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
+    }
+    if (!this.#draft.edit && text) emit('typed', this.#conversation, this.#root);
     this.#suggestions.load().catch(() => {}); // retried at the next keystroke
+  }
+
+  /**
+   * showReturn shows a text that may have come back to this composer's draft.
+   * @param {Events['returned'][0]} inField
+   */
+  #showReturn(inField) {
+    if (!this.#conversation.name) return;
+    const before = this.#input.value;
+    this.#draft.replyTo ??= inField?.unsent.replyTo; // for load, because the stored draft omits the quoted text
+    this.load();
+    const isNew = inField?.why && !inField.unsent.files && this.#input.value !== before;
+    if (isNew) this.#justReturned = { ...inField, at: performance.now() };
   }
 
   // render updates the composer from its draft. It pins the composer's height while measuring the field, because the
@@ -257,13 +297,13 @@ export class Composer {
   #render() {
     if (!this.#conversation.name) return this.#renderTarget(); // clear the quote of a closed thread
     const input = this.#input;
-    const { edit, text } = this.#draft;
-    const written = edit?.text ?? text;
+    const written = writtenIn(this.#draft);
     this.element.style.minHeight = `${this.element.getBoundingClientRect().height}px`;
     this.#hint.show(this.#conversation);
     showGuests(this.#guests, this.#conversation);
     this.#renderRights(Boolean(written || this.#draft.files));
     this.#renderTarget();
+    this.#renderReturned();
     this.#inBlock.hidden = this.#form.hidden || isTouchScreen() || !endsInBlock(written);
     this.tray?.show(this.#conversation, this.#root, this.#draft);
     this.later?.show(this.#conversation, this.#root, this.#draft);
@@ -274,6 +314,16 @@ export class Composer {
     directed(input, written);
     if (input.clientWidth) this.#fitField();
     this.element.style.minHeight = '';
+  }
+
+  #renderReturned() {
+    const pending = [...submissions]
+      .filter((s) => s.isSlow && s.c.name === this.#conversation.name && s.root === this.#root)
+      .map(({ id, draft }) => ({ id, text: writtenIn(draft) }));
+    showReturned(this.#returned, [...(this.#draft.returned ?? []), ...pending], (change) => {
+      this.#set(change(this.#draft));
+      this.focus();
+    });
   }
 
   #fitField() {
@@ -308,27 +358,25 @@ export class Composer {
 
   // showDraft shows the draft of a read-only conversation in a dialog and offers to discard it.
   #showDraft() {
-    const { edit, text } = this.#draft;
-    confirm('Your draft', withFiles([text, edit?.text].filter(Boolean).join('\n'), this.#names()), 'Discard', () => {
-      this.tray?.clear();
-      this.#set({ text: '' });
-    });
+    const { edit, text, returned } = this.#draft;
+    confirm(
+      'Your draft',
+      withFiles([text, edit?.text].filter(Boolean).join('\n'), fileNamesOf(this.#draft)),
+      'Discard',
+      () => {
+        this.tray?.clear();
+        this.#set({ text: '', returned });
+      },
+    );
   }
 
   #renderTarget() {
-    let target = isWritable(this.#conversation) && targetOf(this.#draft);
+    let target = isWritable(this.#conversation) ? targetOf(this.#draft) : undefined;
     const held = target && !target.body && this.#timeline.held(target.seq);
     if (target && held && held.index === target.index) target = held;
     const label = this.#draft.edit ? 'Save' : 'Send';
     if (this.#send.textContent !== label) fill(this.#send, label);
-    const parts = target
-      ? [[this.#draft.edit ? 'Editing' : `Replying to ${labelOf(target.name)}`, target.body], []]
-      : [];
-    reconcile(this.#quote, parts, String, ([title]) =>
-      title && target
-        ? el('p.quote', el('b', title), ' ', target.body && renderBrief(target))
-        : button('Cancel', () => this.cancel(), '.quiet'),
-    );
+    showTarget(this.#quote, target, Boolean(this.#draft.edit), () => this.cancel());
   }
 
   /** @param {Message} old @param {Message | undefined} today */
@@ -336,11 +384,8 @@ export class Composer {
     const was = this.#draft;
     const draft = retarget(was, old, today);
     if (JSON.stringify([draft.replyTo, draft.edit]) === JSON.stringify([was.replyTo, was.edit])) return;
-    if (was.edit && !draft.edit) toast('The message you were editing no longer exists. Your text was kept as a draft.');
-    else if (was.edit?.message.pending && !draft.edit?.message.pending)
-      toast('Your message has already been sent. Saving now edits it for everyone.');
-    else if (was.replyTo && !draft.replyTo)
-      toast('The message you were replying to no longer exists. Your draft was kept.');
+    const why = whyRetargeted(was, draft);
+    if (why) toast(why);
     this.#set(draft);
   }
 
@@ -353,12 +398,6 @@ export class Composer {
       const today = target && (await fetchAgain(c.id, target).catch(() => null));
       if (target && today !== null && this.#shown === shown) this.#retarget(target, today);
     }
-  }
-
-  // names returns the names of the attachments that the message will have. An edit keeps the existing ones.
-  #names() {
-    const { edit, files = [] } = this.#draft;
-    return (edit ? filesOf(edit.message) : files).map((f) => f.name);
   }
 
   async #pickEmoji() {
@@ -374,171 +413,81 @@ export class Composer {
     );
   }
 
-  // unchanged returns a function that reports whether the composer still shows the same draft.
-  #unchanged() {
-    const now = () => [this.#shown, this.#input.value, this.#names()].join();
-    const before = now();
-    return () => now() === before;
-  }
-
-  /** submit sends the draft. If due is set, it schedules the message for that time instead. */
+  /**
+   * submit takes the draft out of the field and sends it. If due is set, it schedules the message for that time
+   * instead. It must not wait for anything before it has taken the draft.
+   */
   async submit(due = 0) {
-    const { edit } = this.#draft;
-    const target = targetOf(this.#draft);
-    const typed = finished(this.#input.value);
-    const isEmpty = !withFiles(typed, this.#names());
-    if ((isEmpty && !edit) || this.#lacksRecipient() || this.tray?.blocksSending()) return;
-    if (target && !isConfirmed(target)) return this.#submitOnceConfirmed(target, due);
-    const pending = edit?.message.pending;
-    const endEdit = () => this.#draft.edit && this.cancel();
-    if (isEmpty && pending) return deletePending(pending, endEdit);
-    if (isEmpty && edit) return takeBack(edit.message, endEdit);
+    const { returned, ...draft } = this.#draft;
+    const typed = finished(writtenIn(draft));
+    if (!withFiles(typed, fileNamesOf(draft))) return draft.edit && this.#deleteEdited(draft.edit.message);
+    if (!this.#conversation.name || this.tray?.blocksSending()) return;
+    const isCommand = looksLikeCommand(draft, due);
+    const whyEarly =
+      this.#leaving === this.#shown ? 'The direct message is still opening.' : this.#conversation.awaited?.why;
+    const tooLong = !isCommand && !whyEarly && whyTooLong(typed, draft);
+    if (tooLong) return this.tray ? this.tray.offerForText(this.#input, tooLong) : toast(tooLong);
 
-    const isSame = this.#unchanged();
-    const mayBeCommand = !edit && !due && this.#names().length === 0;
-    const emoji = leadingEmoji(typed.slice(1));
-    if (mayBeCommand && emoji && typed === `+${emoji}`) return this.#react(emoji);
-    // The name of a bot's command may have no letters, as in /911.
-    const isCommand = mayBeCommand && (SLASH_COMMAND.test(typed) || /^\/[\d_-]+(\s|$)/.test(typed));
-    const command =
-      isCommand && (await (await commanding()).commandIn(typed, this.#conversation, this.#root, this.#placement()));
-    if (command) return isSame() ? this.#runSlashCommand(command) : toast(CHANGED_MEANWHILE);
-    const body = await withAccountNames(typed, edit?.message.body);
-    if (body === null || !isSame()) return;
-    const bytes = utf8(withFiles(body, this.#names())).length;
-    if (bytes > state.hello.policy.maxBody) return this.#offerFile(bytes);
-    /** @type {Parameters<typeof mayPost>[2]} */
-    const correctCommand = (name, length) => isSame() && typeInto(this.#input, name, 0, length);
-    const isWanted = (edit && !pending) || (await mayPost(this.#conversation, body, correctCommand));
-    if (isWanted && isSame()) await (pending ? this.#correct(pending, body) : this.#post(body, due));
+    const s = this.#submissionOf(draft, due);
+    this.#justReturned = undefined;
+    // A command leaves the quote for the next message.
+    this.#set(isCommand ? { ...this.#draft, text: '' } : { ...withoutText(draft), returned });
+    if (whyEarly) {
+      giveBack(s.c, s.root, draft, `Not sent. ${whyEarly}`, true);
+      return toast(`Not sent. ${whyEarly} Your text was kept.`);
+    }
+    const [shown, wasAlsoChecked] = [this.#shown, this.#also.checked];
+    // What the user types after /dm is meant for that direct message.
+    const leaves = isCommand && /^\/dm(\s|$)/i.test(typed);
+    if (leaves) this.#leaving = shown;
+    if (!draft.edit) this.#also.checked = false;
+    const isSent = await submit(s);
+    if (leaves && this.#leaving === shown) this.#leaving = 0;
+    if (!isSent && s.isShown() && this.#input.value === writtenIn(s.draft)) this.#also.checked = wasAlsoChecked;
   }
 
-  /** @returns {Sent.Placement} where a reply in this composer's thread appears */
-  #placement() {
-    return this.#also.checked && !this.#conversation.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD';
-  }
-
-  // lacksRecipient reports whether the conversation that the user addressed isn't open yet, and says so.
-  #lacksRecipient() {
-    const { awaited, name } = this.#conversation;
-    const why = this.#leaving === this.#shown ? 'The direct message is still opening.' : awaited?.why;
-    if (why) toast(`Not sent. ${why} Your text was kept.`);
-    return Boolean(why) || !name;
-  }
-
-  /** @param {{run: () => Promise<unknown>, opensConversation?: boolean, posts?: boolean}} command */
-  async #runSlashCommand({ run, opensConversation, posts }) {
-    const shown = this.#shown;
-    if (opensConversation) this.#leaving = shown;
-    await this.#runCommand(async () => {
-      await run();
-      if (posts && this.#shown === shown) this.#also.checked = false;
-    });
-    if (opensConversation && this.#leaving === shown) this.#leaving = 0;
-  }
-
-  /**
-   * react adds a reaction to the quoted message, or else to the last one.
-   * @param {string} emoji
-   */
-  #react(emoji) {
-    const [c, root] = [this.#conversation, this.#root];
-    const m = this.#draft.replyTo ?? this.#timeline.lastMessage();
-    return this.#runCommand(async () => (await commanding()).reactWith(emoji, c, root, m), true);
-  }
-
-  /**
-   * runCommand runs a slash command. It clears the field first, because the command may open another conversation, and
-   * restores the text if the command fails.
-   * @param {() => Promise<unknown>} command
-   * @param {boolean} [usesQuote] whether to clear and restore the quote as well
-   */
-  async #runCommand(command, usesQuote) {
-    const [c, root, { text, replyTo }] = [this.#conversation, this.#root, this.#draft];
-    this.#set({ ...this.#draft, text: '', replyTo: usesQuote ? undefined : replyTo });
-    await command().catch((error) => {
-      const since = loadDraft(c, root);
-      saveDraft(c, root, joinDrafts({ ...since, text, replyTo: since.replyTo ?? replyTo }, since));
-      if (usesQuote) this.#draft.replyTo ??= replyTo; // for load, because the stored draft omits the quoted text
-      this.load();
-      showError(error);
-    });
-  }
-
-  /**
-   * correct edits a message that is still in the outbox. If the message has meanwhile been delivered, it posts an
-   * ordinary edit.
-   * @param {string} id
-   * @param {string} body
-   */
-  async #correct(id, body) {
-    const isSame = this.#unchanged();
-    if (await correct(id, body)) return isSame() && this.#draft.edit && this.cancel();
-    await this.#refreshTarget();
-    const { edit } = this.#draft;
-    if (!edit || !isSame()) return;
-    if (edit.message.pending)
-      toast('Not saved, because this message may already have been delivered. Save again once it is sent.');
-    else await this.#post(body);
-  }
-
-  /**
-   * offerFile offers to attach an oversized message as a text file. It clears the field only after the file has been
-   * added to the draft.
-   * @param {number} bytes
-   */
-  async #offerFile(bytes) {
-    const why = `This message is ${bytes.toLocaleString()} bytes long. The limit is ${state.hello.policy.maxBody.toLocaleString()}.`;
-    const [isSame, text, files] = [this.#unchanged(), this.#input.value, this.#names().length];
-    if (!text || !this.tray || this.tray.whyClosed()) return toast(why);
-    if (
-      !(await offerChoice(
-        'Attach this text as a file?',
-        `${why} Mentions in a file do not notify anyone.`,
-        'Attach as a file',
-      )) ||
-      !isSame()
-    )
-      return;
-    await this.tray.add([new File([text], 'message.txt', { type: 'text/plain' })]);
-    if (this.#input.value === text && this.#names().length > files) typeInto(this.#input, '', 0, text.length);
-  }
-
-  /** @param {string} body */
-  async #post(body, due = 0) {
-    const [c, root] = [this.#conversation, this.#root];
-    const { text, files, replyTo, edit } = this.#draft;
-    const draft = { text: body, files, replyTo, edit };
-    const entry = outboxEntry(c, root, draft, {
-      whole: withFiles(body, this.#names()),
+  /** @param {Draft} draft @param {number} due @returns {Submission} */
+  #submissionOf(draft, due) {
+    const [c, root, shown, inputs] = [this.#conversation, this.#root, this.#shown, this.#inputs];
+    const isShown = () => this.#shown === shown;
+    return {
+      id: crypto.randomUUID(),
+      c,
+      root,
+      draft,
       due,
-      placement: this.#placement(),
-      // For a thread root that isn't loaded, state.index serves as an upper bound for its log index.
-      target: targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined),
-    });
-    this.#set(edit ? { text, files, replyTo } : { text: '' });
-    if (!edit) {
-      this.#also.checked = false;
-      // Don't scroll for a scheduled message, because that would mark unseen messages as read.
-      if (!due) this.#timeline.showLatest();
-    }
-    try {
-      await postDraft(c, root, draft, entry);
-    } catch (error) {
-      this.load();
-      throw error;
-    }
+      placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD',
+      thread: root ? (this.#timeline.held(root) ?? state) : undefined,
+      last: this.#timeline.lastMessage(),
+      isShown,
+      beforeAsking: () => {
+        if (!isShown() || this.#inputs !== inputs || theDialog().open)
+          throw new Error(
+            'Not sent, because Parley has a question about this text. Send it again to see the question.',
+          );
+      },
+      onPost: () => {
+        if (!isShown()) return;
+        const hasKeptQuote =
+          looksLikeCommand(draft, due) && draft.replyTo && draft.replyTo.seq === this.#draft.replyTo?.seq;
+        if (hasKeptQuote) this.#set({ ...this.#draft, replyTo: undefined });
+        // Don't scroll for a scheduled message, because that would mark unseen messages as read.
+        if (!due) this.#timeline.showLatest();
+      },
+    };
   }
 
-  /** @param {Message} target @param {number} due @returns {Promise<void>} */
-  async #submitOnceConfirmed(target, due) {
-    const [shown, text] = [this.#shown, this.#input.value];
-    await this.#refreshTarget();
-    if (this.#shown !== shown || this.#input.value !== text) return;
-    // The message being quoted or edited no longer exists, and refreshTarget has already told the user.
-    if (targetOf(this.#draft)?.index !== target.index) return;
-    if (isConfirmed(target)) return this.submit(due);
-    toast('Not sent, because the original message cannot be loaded while you are offline. Your draft was kept.');
+  /**
+   * deleteEdited offers to delete a message whose text the user has removed.
+   * @param {Message} message
+   */
+  async #deleteEdited(message) {
+    const endEdit = () => this.#draft.edit && this.cancel();
+    if (message.pending) return deletePending(message.pending, endEdit);
+    const inputs = this.#inputs;
+    if (!isConfirmed(message)) await this.#refreshTarget();
+    if (this.#draft.edit?.message.index !== message.index || this.#inputs !== inputs) return;
+    return isConfirmed(message) ? takeBack(message, endEdit) : toast(ORIGINAL_OFFLINE);
   }
 
   /** @param {Conversation} c */
@@ -568,6 +517,14 @@ export class Composer {
     event.preventDefault();
   }
 }
+
+/**
+ * withoutText returns what remains of a draft when the text in its field is taken. After an edit, that is the new
+ * message which the edit had displaced.
+ * @param {Draft} draft
+ * @returns {Draft}
+ */
+const withoutText = ({ edit, ...rest }) => (edit ? rest : { text: '', returned: rest.returned });
 
 /** @param {Conversation} c */
 const placeholderFor = (c) =>

@@ -1,25 +1,24 @@
-// Sending clears the draft immediately, but the outbox stores the message asynchronously, and its database can hang.
-// The tab keeps a backup in the meantime, so that a reload does not lose the text.
+// Enter clears the draft immediately, but the text reaches the outbox later, and the outbox's database can hang. The tab
+// keeps a backup in the meantime, so that a reload does not lose the text.
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
 import { position, remember, remembered } from '../lib/state.js';
-import { post, readBox, textsIn } from '../net/sender.js';
+import { readBox, textsIn } from '../net/sender.js';
 import { hasSurvived } from '../net/survival.js';
 import { NO_CONVERSATION, joined } from './conversations.js';
-import { encodeTargets, hasID, joinDrafts, loadDraft, saveDraft } from './drafts.js';
+import { encodeTargets, hasID } from './drafts.js';
+import { giveBack, setAside } from './returned_texts.js';
 
 /**
- * A backup of a draft that is being sent. id is its outbox ID.
- * @typedef {{id: string, conversation: number, to: string, root: number, at: ReturnType<typeof position>, draft: Draft}}
+ * A backup of a draft that is being sent. id is its outbox ID, and isCommand is set once it runs as a slash command.
+ * @typedef {{id: string, conversation: number, to: string, root: number, at: Anchor, draft: Draft, isCommand?: boolean}}
  *   Backup
  */
 
 const BACKUPS = 'draft backups';
 
-/**
- * @returns {Backup[]} the backups of drafts that are being sent, newest first, because restoreDraft prepends each text
- */
+/** @returns {Backup[]} the backups of drafts that are being sent, oldest first */
 const backups = () => JSON.parse(remembered(BACKUPS) || '[]');
 
 /** @param {Backup[]} list */
@@ -32,65 +31,44 @@ function setBackups(list) {
 }
 
 /** @param {string} id */
-const dropBackup = (id) => setBackups(backups().filter((backup) => backup.id !== id));
+export const dropBackup = (id) => setBackups(backups().filter((backup) => backup.id !== id));
 
 /**
- * postDraft queues a message in the outbox. If that fails, it restores the draft that the message came from.
- * @param {Conversation} c
- * @param {number} root
- * @param {Draft} draft
- * @param {Omit<NewLine, 'id'>} line
+ * backUp creates or replaces a backup.
+ * @param {{id: string, c: Conversation, root: number, draft: Draft}} submission
+ * @param {boolean} [isCommand]
  */
-export async function postDraft(c, root, draft, line) {
-  const id = crypto.randomUUID();
+export function backUp({ id, c, root, draft }, isCommand) {
+  dropBackup(id);
   // Strip the quoted text, because an erasure couldn't remove it from this storage.
   const stripped = JSON.parse(encodeTargets(draft));
-  setBackups([{ id, conversation: c.id, to: c.name, root, at: position(), draft: stripped }, ...backups()]);
-  try {
-    await post(line, id);
-  } catch (error) {
-    restoreDraft(c, root, draft);
-    throw error;
-  } finally {
-    dropBackup(id);
-  }
+  setBackups([...backups(), { id, conversation: c.id, to: c.name, root, at: position(), draft: stripped, isCommand }]);
 }
 
-/**
- * restoreDraft puts a draft back, merged with anything that the user has typed since.
- * @param {Conversation} c
- * @param {number} root
- * @param {Draft} draft
- */
-function restoreDraft(c, root, { text, files, replyTo, edit }) {
-  const since = loadDraft(c, root);
-  saveDraft(c, root, edit ? { ...since, edit } : joinDrafts({ ...since, replyTo, text, files }, since));
-}
+export const backedUpFiles = () => backups().flatMap(({ draft }) => draft.files ?? []);
 
-/** @type {Promise<boolean> | undefined} */
+/** @type {Promise<void> | undefined} */
 let recovery;
 
-/**
- * recoverDrafts restores the drafts that had not reached the outbox before the reload, and reports whether there were
- * any backups. It must be called before the first postDraft.
- */
+// recoverDrafts gives back the texts that had not reached the outbox before the reload. It must be called before the
+// first backUp.
 export const recoverDrafts = () => (recovery ??= recover(backups()));
 
 /** @param {Backup[]} list */
 async function recover(list) {
-  if (list.length === 0) return false;
+  if (list.length === 0) return;
   const box = await readBox().catch(() => null);
   // The outbox can't be read, so it is unknown whether these drafts were queued. Keep the backups for the next page
   // load.
-  if (!box) return false;
+  if (!box) return;
   const lines = [...textsIn(box), ...box.receipts];
-  for (const { id, conversation, to, root, at, draft } of list) {
+  for (const { id, conversation, to, root, at, draft, isCommand } of list) {
     // After the cluster is restored from a backup, the stored conversation ID may belong to another conversation.
     let c = joined().find((other) => other.id === conversation);
     if (c && c.name !== to && !(await hasSurvived(at).catch(() => false))) c = undefined;
-    if (!lines.some((line) => hasID(line, id)))
-      restoreDraft(c ?? { ...NO_CONVERSATION, name: to }, c ? root : 0, draft);
+    const where = /** @type {const} */ ([c ?? { ...NO_CONVERSATION, name: to }, c ? root : 0, draft]);
+    if (isCommand) setAside(...where, 'The page was reloaded before this command finished. It may have run.');
+    else if (!lines.some((line) => hasID(line, id))) giveBack(...where, '');
     dropBackup(id);
   }
-  return true;
 }

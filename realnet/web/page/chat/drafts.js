@@ -18,6 +18,15 @@ import { titleOf } from './people.js';
  * @property {Message} [replyTo] the quoted message, which is stored without its text
  * @property {{message: Message, text: string}} [edit] an edit in progress. While it is set, the field shows the edit
  *   and the new message is kept aside
+ * @property {Returned[]} [returned] earlier texts that could not be sent (see returned_texts.js). Never an empty list
+ */
+/**
+ * @typedef {object} Returned
+ * @property {string} id
+ * @property {string} text
+ * @property {string} why
+ * @property {Message} [replyTo] the quoted message, without its text
+ * @property {boolean} [wasEarly] whether the text was meant for a conversation that was still opening
  */
 
 /**
@@ -133,7 +142,7 @@ export const encodeTargets = ({ replyTo, ...rest }) =>
  */
 export function saveDraft(c, root, { text, ...targets }) {
   const name = nameOf(c, root);
-  const hasTarget = Boolean(targets.replyTo ?? targets.edit ?? targets.files);
+  const hasTarget = Boolean(targets.replyTo ?? targets.edit ?? targets.files ?? targets.returned);
   if (Boolean(text || hasTarget) !== Boolean(stored(`draft ${name}`) || stored(`target ${name}`)))
     queueMicrotask(() => emit('drafted'));
   store(`draft ${name}`, text);
@@ -148,19 +157,24 @@ export function saveDraft(c, root, { text, ...targets }) {
 }
 
 /**
- * moveDraft appends the text and attachments of one draft to another, and reports whether there were any.
+ * moveDraft appends what the user wrote while a conversation was opening to that conversation's draft, and reports
+ * whether there was anything.
  * @param {Conversation} from
  * @param {number} fromRoot
  * @param {Conversation} to
  * @param {number} root
  */
 export function moveDraft(from, fromRoot, to, root) {
-  const { text, files, ...targets } = loadDraft(from, fromRoot);
-  if (!text && !files) return false;
-  saveDraft(from, fromRoot, { ...targets, text: '' });
-  saveDraft(to, root, joinDrafts(loadDraft(to, root), { text, files }));
+  const { text, files, returned = [], ...targets } = loadDraft(from, fromRoot);
+  const early = returned.filter((r) => r.wasEarly).map((r) => ({ ...r, wasEarly: false }));
+  if (!text && !files && early.length === 0) return false;
+  saveDraft(from, fromRoot, { ...targets, text: '', returned: orNone(returned.filter((r) => !r.wasEarly)) });
+  saveDraft(to, root, joinDrafts(loadDraft(to, root), { text, files, returned: orNone(early) }));
   return true;
 }
+
+/** @template T @param {T[]} list */
+export const orNone = (list) => (list.length > 0 ? list : undefined);
 
 const draftNames = () => [
   ...new Set(
@@ -219,10 +233,10 @@ export async function checkDrafts() {
     if (intact[i]) setOrigin(key, { ...origin, at: position() });
     else lost.push({ ...origin, ...takeDraft(origin) });
   }
-  for (const { to, root, text, files } of lost) {
+  for (const { to, root, text, files, returned } of lost) {
     const c = joined().find((o) => o.name === to && !o.archived) ?? { ...NO_CONVERSATION, name: to };
     const draft = loadDraft(c, 0);
-    saveDraft(c, 0, joinDrafts(draft, { text, files }));
+    saveDraft(c, 0, joinDrafts(draft, { text, files, returned }));
     if (root && (text || files))
       toast(`The thread you were replying in no longer exists. Your reply was kept as a draft in ${titleOf(c)}.`);
   }
@@ -240,6 +254,7 @@ export const joinDrafts = (a, b) => ({
   ...a,
   text: [a.text, b.text].filter(Boolean).join('\n'),
   files: a.files?.concat(b.files ?? []) ?? b.files,
+  returned: a.returned?.concat(b.returned ?? []) ?? b.returned,
 });
 
 /**
@@ -299,12 +314,12 @@ async function fetchPending(id) {
  * @param {Message | undefined} today
  * @returns {Draft}
  */
-export function retarget({ text, files, replyTo, edit }, old, today) {
+export function retarget({ text, replyTo, edit, ...rest }, old, today) {
   const message = today?.body ? today : undefined;
   if (replyTo && identity(replyTo) === identity(old)) replyTo = message;
   if (edit && identity(edit.message) === identity(old)) {
     if (!message && edit.text !== textOf(edit.message)) text = [text, edit.text].filter(Boolean).join('\n');
     edit = message && { message, text: edit.text };
   }
-  return { text, files, replyTo, edit };
+  return { ...rest, text, replyTo, edit };
 }

@@ -4,6 +4,7 @@
 /** @import { Draft } from './drafts.js' */
 import { isRoom } from '../lib/state.js';
 import { aboutMessage } from '../net/sender.js';
+import { filesOf, withFiles } from './attachments.js';
 import { endsInBlock } from './markup.js';
 import { mentionsIn } from './mention_hint.js';
 
@@ -21,15 +22,23 @@ export function finished(typed) {
 }
 
 /**
+ * fileNamesOf returns the names of the attachments that a draft's message will have. An edit keeps the existing ones.
+ * @param {Draft} draft
+ */
+export const fileNamesOf = ({ edit, files = [] }) => (edit ? filesOf(edit.message) : files).map((f) => f.name);
+
+/**
  * outboxEntry returns the entry that sends, schedules or saves a draft.
  * @param {Conversation} c
  * @param {number} root
  * @param {Draft} draft its text is the body without the lines that name attachments
- * @param {{whole: string, due: number, placement: Sent.Placement, target?: Parameters<typeof aboutMessage>[0]}} options
- *   whole is the body with those lines, and target is the message that the command refers to
+ * @param {{due: number, placement: Sent.Placement, target?: Parameters<typeof aboutMessage>[0]}} options
+ *   target is the message that the command refers to
  * @returns {Omit<NewLine, 'id'>}
  */
-export function outboxEntry(c, root, { text: body, files, replyTo, edit }, { whole, due, placement, target }) {
+export function outboxEntry(c, root, draft, { due, placement, target }) {
+  const { text: body, files, replyTo, edit } = draft;
+  const whole = withFiles(body, fileNamesOf(draft));
   /** @type {Sent.Send} */
   const send = { to: c.name, toUid: isRoom(c) || c.group ? c.id : c.partner, body };
   /** @type {Sent.Send} */

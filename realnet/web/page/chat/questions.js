@@ -56,27 +56,32 @@ export const offerChoice = (title, text, ...labels) =>
  * truthy value if the message should be sent.
  * @param {Conversation} c
  * @param {string} text
- * @param {(command: string, length: number) => unknown} [correct] replaces the first length characters of the draft
+ * @param {() => void} [beforeAsking] is called before each dialog, which it can prevent by throwing
+ * @param {false | ((command: string, length: number) => unknown)} [correct] replaces the first length characters of the draft
  *   with the command that the user meant
  */
-export async function mayPost(c, text, correct) {
-  if (SLASH_COMMAND.test(text) && !(await (await commanding()).isMeantAsText(text, c, correct))) return false;
+export async function mayPost(c, text, beforeAsking = () => {}, correct = false) {
+  if (SLASH_COMMAND.test(text) && !(await (await commanding()).isMeantAsText(text, c, beforeAsking, correct)))
+    return false;
   const name = c.members > SMALL_ROOM && broadcastIn(text);
   const others = `${(c.members - 1).toLocaleString()} other members of ${titleOf(c)}`;
+  /** @param {string} title @param {string} consequence */
+  function confirmSend(title, consequence) {
+    beforeAsking();
+    return offerChoice(title, consequence, 'Send');
+  }
   if (name)
-    return offerChoice(
+    return confirmSend(
       `Send with @${name}?`,
       `This will notify ${name === 'here' ? `anyone online among the ${others}` : `all ${others}`}.`,
-      'Send',
     );
   const groups = userGroupsIn(text);
   const most = Math.min(new Set(groups.flatMap((group) => group.members.map((m) => m.uid))).size, c.members);
   return (
     most <= SMALL_ROOM ||
-    offerChoice(
+    confirmSend(
       `Send with ${listed(groups.slice(0, MAX_CHOICES).map((group) => `@${group.name}`))}?`,
       `This will notify up to ${most.toLocaleString()} members of ${titleOf(c)}.`,
-      'Send',
     )
   );
 }
@@ -86,10 +91,13 @@ export async function mayPost(c, text, correct) {
  * user about ambiguous names, and returns null if the user cancels.
  * @param {string} text
  * @param {string} [earlier] the text before an edit
+ * @param {() => void} [beforeAsking] as for mayPost
  */
-export async function withAccountNames(text, earlier) {
+export async function withAccountNames(text, earlier, beforeAsking) {
   for (const name of typedNames(text, everybody(), earlier, userGroupNames()).reverse()) {
-    const meant = name.account || name.fits.length === 0 ? name : await askWhom(name);
+    const isAmbiguous = !name.account && name.fits.length > 0;
+    if (isAmbiguous) beforeAsking?.();
+    const meant = isAmbiguous ? await askWhom(name) : name;
     if (!meant) return null;
     text = withAccount(text, meant);
   }

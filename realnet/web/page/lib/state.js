@@ -1,6 +1,7 @@
 // The web app's global state, the event bus that connects its modules, and per-account browser storage.
 
 /** @import { Conversation } from '../chat/conversations.js' */
+/** @import { Draft } from '../chat/drafts.js' */
 
 /** @typedef {Required<Received.ServerHello>} Hello */
 /** @typedef {Received.Push & {event: Received.Event}} EventPush */
@@ -66,6 +67,9 @@ export const state = {
  * @property {[]} counted the unread indicators were recomputed
  * @property {[]} chosen a preference in chat/choices.js may have changed
  * @property {[]} drafted a draft was created or cleared
+ * @property {[inField?: {unsent: Draft, why: string, wasEarly?: boolean}]} returned a text that could not be sent is
+ *   back in its draft. inField is set unless the text was set aside
+ * @property {[]} submitting the texts that are on their way from a composer to the outbox have changed
  * @property {[]} notifyChanged the cluster's notification settings, the device's subscription or the account's
  *   notification preferences have changed, or a role that this tab may show has
  * @property {[]} userGroupsChanged a server reports that the user groups have changed
@@ -116,6 +120,8 @@ const listeners = {
   erased: [],
   chosen: [],
   drafted: [],
+  returned: [],
+  submitting: [],
   returning: [],
   resumed: [],
   zoneChanged: [],

@@ -186,6 +186,7 @@ function add(line) {
 /**
  * post queues a command that contains the user's text. chat/pending.js displays its progress.
  * @param {Omit<NewLine, 'id'>} line
+ * @param {string} [id]
  */
 export const post = (line, id = crypto.randomUUID()) => add({ ...line, id, at: position() });
 

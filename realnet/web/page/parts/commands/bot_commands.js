@@ -5,10 +5,12 @@
 import { el, toast } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { awaitFailover } from '../../net/outage.js';
 import { aboutMessage } from '../../net/sender.js';
 import { isWritable } from '../../chat/conversations.js';
 import { richViews } from '../../chat/on_demand.js';
 import { labelOf } from '../../chat/people.js';
+import { setAside } from '../../chat/returned_texts.js';
 
 const REFRESH_MS = 5000;
 // Completion shows the commands that it knows if the servers take longer than this.
@@ -42,10 +44,13 @@ export const botCommands = () =>
     name,
     help: [hint, description, labelOf(bot)].filter(Boolean).join(' · '),
     isOffered: isWritable,
-    async run(text, c) {
+    // In an outage, run reports the error.
+    getReady: () => Promise.all([richViews(), awaitFailover().catch(() => {})]),
+    async run(text, { c, root, draft }) {
       const where = c.id ? { id: c.id } : { name: c.name };
       const { interact } = await richViews();
-      const { label } = await interact({ in: where, command: name, text }, aboutMessage(state));
+      const fields = { in: where, command: name, text };
+      const { label } = await interact(fields, aboutMessage(state), (why) => setAside(c, root, draft, why));
       toast([`Sent ${name} to `, el('bdi', labelOf(label)), '.']);
     },
   }));

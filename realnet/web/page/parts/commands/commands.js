@@ -1,6 +1,7 @@
 // Slash commands. The composer runs them, and parts/find lists them.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
+/** @import { Submission } from '../../chat/submission.js' */
 import { $, closeDialog, el, fill, toast } from '../../lib/dom.js';
 import { isRoom, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
@@ -9,9 +10,8 @@ import { findPerson, isWritable, linkTo } from '../../chat/conversations.js';
 import { showAccount } from '../../chat/account.js';
 import { moveDraft } from '../../chat/drafts.js';
 import { notifying, richViews, scheduling, showHelp } from '../../chat/on_demand.js';
-import { directory, labelOf, personOf, titleOf, updateDirectory } from '../../chat/people.js';
+import { directory, labelOf, personOf, titleOf } from '../../chat/people.js';
 import { goTo } from '../../chat/places.js';
-import { withAccountNames } from '../../chat/questions.js';
 import { changeRoom, choosePerson } from '../../chat/rooms.js';
 import { listed, renderPlain } from '../../chat/text.js';
 import { userGroupOf } from '../../chat/usergroups.js';
@@ -19,7 +19,7 @@ import { botCommands, knowsBotCommands, refreshBotCommands, refreshForCompletion
 import { startCall } from './call.js';
 import { askAboutCommand } from './mistakes.js';
 import { postTo } from './post.js';
-import { splitRecipients } from './recipients.js';
+import { accountNames, readRecipients, refreshPeople } from './recipients.js';
 
 export { reactWith } from './reaction.js';
 export { startCall };
@@ -29,11 +29,10 @@ export { startCall };
  * @property {string} name
  * @property {string} help
  * @property {(c: Conversation) => boolean} isOffered
- * @property {(words: string, c: Conversation, root: number, placement: Sent.Placement) => Promise<unknown>} run runs
- *   the command with the text after its name. root is the composer's thread or 0, and placement applies to a thread
- * @property {boolean} [posts] whether the command posts a message in this conversation or thread
- * @property {boolean} [opensConversation] whether text that is typed while the command runs is meant for another
- *   conversation
+ * @property {(words: string, s: Submission) => Promise<unknown>} run runs the command with the text after its name. If
+ *   it throws, the text returns to the composer
+ * @property {() => Promise<unknown>} [getReady] waits until run can act immediately, so that the next text can't
+ *   overtake the command
  */
 
 // The confirmation after /invite lists at most this many users by name, and otherwise gives their number.
@@ -51,7 +50,7 @@ const COMMANDS = [
     name: '/remind',
     help: 'Set a reminder: “me to … at 3pm”',
     isOffered: () => true,
-    run: async (words, c) => (await scheduling()).remind(words, c),
+    run: async (words, { c, beforeAsking }) => (await scheduling()).remind(words, c, beforeAsking),
   },
   {
     name: '/status',
@@ -72,23 +71,24 @@ const COMMANDS = [
     help: 'Send a direct message to @people',
     isOffered: () => true,
     run: openDM,
-    opensConversation: true,
   },
   {
     name: '/poll',
     help: 'Ask a question and let people vote',
     isOffered: () => true,
-    run: async (words, c, root, placement) =>
-      (await richViews()).askForPoll(words, c, (body) => postTo(c, root, body, placement)),
-    posts: true,
+    async run(words, { c, root, placement, beforeAsking }) {
+      const { askForPoll } = await richViews();
+      beforeAsking();
+      askForPoll(words, c, (body) => postTo(c, root, body, placement));
+    },
   },
   {
     name: '/call',
     help: 'Start a call',
     isOffered: hasCalls,
-    posts: true,
-    async run(words, c, root, placement) {
+    async run(words, { c, root, placement, beforeAsking }) {
       if (words) throw new Error('Type /call on its own to start a call here.');
+      beforeAsking();
       return startCall(c, root, placement);
     },
   },
@@ -124,24 +124,24 @@ export async function commandOptions(letters, c) {
 }
 
 /**
- * commandIn parses a typed slash command. It returns the command, ready to run, or null if there is no such command in
- * this conversation.
+ * commandIn parses a typed slash command. It returns the function that runs it, or null if there is no such command in
+ * the conversation.
  * @param {string} typed
- * @param {Conversation} c
- * @param {number} root
- * @param {Sent.Placement} placement
+ * @param {Submission} s
  */
-export async function commandIn(typed, c, root, placement) {
+export async function commandIn(typed, s) {
   const [name] = typed.toLowerCase().split(/\s/, 1);
-  if (name[0] === '/' && !isBuiltIn(name)) await refreshBotCommands();
-  const command = allCommands().find((other) => other.name === name && other.isOffered(c));
-  if (!command) return null;
-  const run = () => {
+  const find = () => allCommands().find((other) => other.name === name);
+  // A known command needs no query, because the servers reject one that no longer exists.
+  if (name[0] === '/' && !find()) await refreshBotCommands();
+  const command = find();
+  if (!command?.isOffered(s.c)) return null;
+  await command.getReady?.();
+  return () => {
     // Clear any earlier command's error, which would appear to be about this command.
     fill($('toast'));
-    return command.run(typed.slice(name.length).trim(), c, root, placement);
+    return command.run(typed.slice(name.length).trim(), s);
   };
-  return { run, opensConversation: command.opensConversation, posts: command.posts };
 }
 
 /**
@@ -149,11 +149,13 @@ export async function commandIn(typed, c, root, placement) {
  * that is obvious.
  * @param {string} text
  * @param {Conversation} c
- * @param {(command: string, length: number) => unknown} [correct] as for mayPost
+ * @param {() => void} beforeAsking as for mayPost
+ * @param {false | ((command: string, length: number) => unknown)} correct as for mayPost
  */
-export async function isMeantAsText(text, c, correct) {
+export async function isMeantAsText(text, c, beforeAsking, correct) {
   if (!knowsBotCommands()) await refreshBotCommands();
-  return askAboutCommand(text, c, new Map(allCommands().map(({ name, isOffered }) => [name, isOffered(c)])), correct);
+  const commands = new Map(allCommands().map(({ name, isOffered }) => [name, isOffered(c)]));
+  return askAboutCommand(text, c, commands, beforeAsking, correct);
 }
 
 /** @param {string} words */
@@ -219,22 +221,10 @@ async function endOfPause(words) {
   }
 }
 
-/**
- * accountNames replaces the typed display names in a command's arguments with account names, asking the user about
- * ambiguous ones. It throws if the user cancels, so that the command stays in the composer.
- * @param {string} words
- */
-async function accountNames(words) {
-  // Refresh the user directory, because no event announces new accounts.
-  if (state.online) await updateDirectory(askNow);
-  const text = await withAccountNames(words);
-  if (text === null) throw new Error('The command was cancelled.');
-  return text;
-}
-
-/** @param {string} words @param {Conversation} room */
-async function invite(words, room) {
-  const typed = (await accountNames(words)).replace(/\sand\s/g, ' ').match(/[^\s,@]+/g) ?? [];
+/** @param {string} words @param {Submission} s */
+async function invite(words, { c: room, beforeAsking }) {
+  await refreshPeople();
+  const typed = (await accountNames(words, beforeAsking)).replace(/\sand\s/g, ' ').match(/[^\s,@]+/g) ?? [];
   const names = typed.flatMap((name) => {
     const group = userGroupOf(name);
     return group ? group.members.filter((m) => !m.suspended).map((m) => m.name) : (personOf(name)?.name ?? name);
@@ -253,26 +243,27 @@ async function invite(words, room) {
   return addPeople(room, listing.members, done, missing);
 }
 
-/** @param {string} topic @param {Conversation} room */
-async function setTopic(topic, room) {
+/** @param {string} topic @param {Submission} s */
+async function setTopic(topic, { c: room }) {
   if (!topic) throw new Error('Type the new topic after /topic.');
   return changeRoom('TOPIC', room, { topic }).catch((error) => {
     throw error.code === 'E_NOT_ALLOWED' ? new Error('Only this room’s owners can set its topic.') : error;
   });
 }
 
-/** @param {string} words @param {Conversation} from @param {number} root */
-async function openDM(words, from, root) {
+/** @param {string} words @param {Submission} s */
+async function openDM(words, { c: from, root, isShown, beforeAsking }) {
   if (!words) return choosePerson();
   const { hash } = location;
-  const { names, body } = splitRecipients(await accountNames(words));
+  const { names, body } = await readRecipients(words, beforeAsking);
   const c = await findPerson(names.join()).catch((error) => {
     const unknown = error.code === 'E_NO_SUCH_USER' && names.find((name) => !personOf(name));
     throw unknown ? new Error(`Not sent. No one has the account name ${unknown}.`) : error;
   });
   if (!c || !isWritable(c)) throw new Error(`You can’t send messages to ${listed(names)}.`);
   if (body) await postTo(c, 0, body);
-  moveDraft(from, root, c, 0); // anything that the user has typed since the command
   // If the user has moved on, they may be writing to someone else.
-  if (location.hash === hash) goTo(c.id ? linkTo(c.id) : `#/to/${c.name}`);
+  if (!isShown() || location.hash !== hash) return;
+  moveDraft(from, root, c, 0); // anything that the user has typed since the command
+  goTo(c.id ? linkTo(c.id) : `#/to/${c.name}`);
 }

@@ -68,10 +68,11 @@ function nearest(word, commands) {
  * @param {string} text
  * @param {Conversation} c
  * @param {Map<string, boolean>} commands maps each command to whether it is available in c
- * @param {(command: string, length: number) => unknown} [correct] as for mayPost
+ * @param {() => void} beforeAsking as for mayPost
+ * @param {false | ((command: string, length: number) => unknown)} correct as for mayPost
  * @returns {Promise<boolean> | boolean}
  */
-export function askAboutCommand(text, c, commands, correct) {
+export function askAboutCommand(text, c, commands, beforeAsking, correct) {
   const [typed = '', letters = ''] = text.match(SLASH_COMMAND) ?? [];
   const word = letters.toLowerCase();
   const hint = HINTS.find(([pattern]) => pattern.test(word))?.[1];
@@ -88,6 +89,7 @@ export function askAboutCommand(text, c, commands, correct) {
   else if (commands.get(meant)) reason = `${meant} works only in a new message without attachments that you send now.`;
   else if (meant) reason = `${isExact ? meant : `The nearest command is ${meant}, but it`} isn’t available here.`;
   const shown = (typed + punctuation.trim()).slice(0, 40);
+  beforeAsking();
   return ask(
     isExact ? `Send ${shown} as text?` : `${shown} is not a command`,
     [reason, `If you send this as text, ${isRoom(c) ? `everyone in ${titleOf(c)}` : 'everyone here'} can read it.`],
@@ -99,7 +101,7 @@ export function askAboutCommand(text, c, commands, correct) {
  * ask shows the question. Sending is never its primary button.
  * @param {string} title
  * @param {string[]} sentences
- * @param {[label: string, action: () => unknown] | '' | undefined} correction
+ * @param {[label: string, action: () => unknown] | '' | false} correction
  * @returns {Promise<boolean>}
  */
 const ask = (title, sentences, correction) =>

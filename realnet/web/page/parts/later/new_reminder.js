@@ -83,7 +83,10 @@ class ReminderForm {
     this.#text.oninput = this.#time.refresh;
     const fields = [text, el('label.field', 'For', this.#whom), this.#time.element, this.#time.examples()];
     this.#node = form(fields, 'Set reminder', () => this.submit());
+    this.#node.classList.toggle('unsaved', line !== '');
   }
+
+  isShown = () => Boolean(this.#node.closest('dialog[open]'));
 
   show() {
     dialog('New reminder', this.#node);
@@ -181,7 +184,7 @@ class ReminderForm {
     if (!body) throw new Error('Enter a description for the reminder.');
     checkSize(body, !target);
     await postReminder(when, { body }, target);
-    if (this.#node.closest('dialog[open]')) this.#end();
+    if (this.isShown()) this.#end();
     return true;
   }
 }
@@ -193,15 +196,20 @@ export const newReminder = () => new ReminderForm('').show();
  * lost. "here" and "channel" may also start an ordinary sentence, so they always open the form.
  * @param {string} line
  * @param {Conversation} c the conversation in which the line was typed
+ * @param {() => void} beforeAsking throws if the form would interrupt the user's next message
  */
-export async function remind(line, c) {
+export async function remind(line, c, beforeAsking) {
   const typed = withoutCommand(line);
   if (typed === 'list') return showLater();
-  if (HERE.test(typed)) return new ReminderForm(typed.replace(HERE, '')).offerFor(c);
+  if (HERE.test(typed)) {
+    beforeAsking();
+    return new ReminderForm(typed.replace(HERE, '')).offerFor(c);
+  }
   const reminder = new ReminderForm(typed);
   try {
     if (!typed || !(await reminder.submit())) reminder.show();
   } catch (error) {
+    if (!reminder.isShown()) beforeAsking();
     reminder.show();
     showError(/** @type {Error} */ (error));
   }

@@ -7,6 +7,7 @@ import { el, isolated } from '../../lib/dom.js';
 import { accountKey, on, sleep } from '../../lib/state.js';
 import { messagesOf, textsIn, unsentTexts, update } from '../../net/sender.js';
 import { withFiles } from '../../chat/attachments.js';
+import { backedUpFiles } from '../../chat/draft_backup.js';
 import { forget, uploadOf } from './queue.js';
 import { keptIDs } from './store.js';
 import { idOf } from './transfer.js';
@@ -149,7 +150,7 @@ const inDrafts = () =>
 
 async function unneeded() {
   const kept = await keptIDs();
-  const needed = [...inDrafts().map((f) => f.id), ...idsIn(await unsentTexts())];
+  const needed = [...[...inDrafts(), ...backedUpFiles()].map((f) => f.id), ...idsIn(await unsentTexts())];
   return kept.filter((id) => !needed.includes(id));
 }
 

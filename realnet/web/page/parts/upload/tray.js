@@ -3,13 +3,14 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { button, el, fill, icon, isolated, reconcile, speak, toast } from '../../lib/dom.js';
+import { button, el, fill, icon, isolated, reconcile, speak, toast, typeInto } from '../../lib/dom.js';
 import { count, size } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { request } from '../../net/servers.js';
 import { CLIP } from '../../chat/attachments.js';
 import { NO_CONVERSATION, isNewsOf } from '../../chat/conversations.js';
 import { loadDraft, saveDraft } from '../../chat/drafts.js';
+import { offerChoice } from '../../chat/questions.js';
 import { listed } from '../../chat/text.js';
 import { mayBePicture } from './picture.js';
 import { attach, forget, onUploads, uploadOf } from './queue.js';
@@ -201,6 +202,22 @@ export class Tray {
     this.#save(c, root, draft, all);
     if (all.length > (draft.files?.length ?? 0)) speak(`${count(all.length, 'file')} attached.`);
     this.#list.lastElementChild?.scrollIntoView({ block: 'nearest' });
+  }
+
+  /**
+   * offerForText offers to attach an oversized message as a text file. It clears the field only after the file has been
+   * added to the draft.
+   * @param {HTMLTextAreaElement} input
+   * @param {string} why
+   */
+  async offerForText(input, why) {
+    const [text, files] = [input.value, this.#uploads().length];
+    if (!text || this.whyClosed()) return toast(why);
+    const consequence = `${why} Mentions in a file do not notify anyone.`;
+    if (!(await offerChoice('Attach this text as a file?', consequence, 'Attach as a file')) || input.value !== text)
+      return;
+    await this.add([new File([text], 'message.txt', { type: 'text/plain' })]);
+    if (input.value === text && this.#uploads().length > files) typeInto(input, '', 0, text.length);
   }
 
   // blocksSending reports whether the attachments prevent sending the draft, and shows the reason if so.

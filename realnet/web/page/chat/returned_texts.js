@@ -1,0 +1,91 @@
+// Gives a text back to its author when it could not be sent. It must never be mixed with later typing, which would send
+// both as one message or command. The text therefore returns to the field only if the user hasn't started another
+// message. Otherwise it is set aside in the draft, and listed above the field.
+
+/** @import { Conversation } from './conversations.js' */
+/** @import { Draft } from './drafts.js' */
+import { button, el, reconcile } from '../lib/dom.js';
+import { emit } from '../lib/state.js';
+import { encodeTargets, joinDrafts, loadDraft, orNone, saveDraft } from './drafts.js';
+
+const SHOWN_LENGTH = 200;
+
+/**
+ * withReturned returns a draft with one more text set aside.
+ * @param {Draft} draft
+ * @param {Draft} unsent
+ * @param {string} why
+ * @param {boolean} [wasEarly]
+ */
+export function withReturned(draft, { text, edit, replyTo }, why, wasEarly) {
+  const quote = edit ? {} : JSON.parse(encodeTargets({ replyTo }));
+  const returned = [{ id: crypto.randomUUID(), text: edit?.text ?? text, why, wasEarly, ...quote }];
+  return joinDrafts(draft, { text: '', returned });
+}
+
+/**
+ * setAside lists a text above the field of a conversation or thread.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {Draft} unsent
+ * @param {string} why
+ */
+export function setAside(c, root, unsent, why) {
+  saveDraft(c, root, withReturned(loadDraft(c, root), unsent, why));
+  emit('returned');
+}
+
+/**
+ * giveBack returns a text to the field that it was taken from if that is free, and otherwise sets it aside.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {Draft} unsent for an edit, its text is that of the new message that the edit had displaced
+ * @param {string} why empty if the user has cancelled
+ * @param {boolean} [wasEarly] whether the text was meant for a conversation that was still opening
+ */
+export function giveBack(c, root, unsent, why, wasEarly) {
+  const { text, files, replyTo, edit } = unsent;
+  const since = loadDraft(c, root);
+  const isFree = !since.edit && (edit ? since.text === text : !since.text && !since.files);
+  // Only a draft can hold attachments, so a text that has some always returns there.
+  if (!isFree && (edit || !files)) return setAside(c, root, unsent, why || 'Not sent.');
+  const joined = () => joinDrafts({ text, files, replyTo: since.replyTo ?? replyTo, edit: since.edit }, since);
+  saveDraft(c, root, edit ? { ...since, edit } : joined());
+  emit('returned', { unsent, why, wasEarly });
+}
+
+/**
+ * showReturned lists the texts that are set aside in a draft, and those that are on their way to the outbox.
+ * @param {HTMLElement} node
+ * @param {{id: string, text: string, why?: string}[]} texts
+ * @param {(change: (draft: Draft) => Draft) => void} changeDraft
+ */
+export function showReturned(node, texts, changeDraft) {
+  /** @param {string} id @param {boolean} isKept whether the text moves into the field */
+  const take = (id, isKept) =>
+    changeDraft(({ returned = [], ...rest }) => {
+      const draft = { ...rest, returned: orNone(returned.filter((r) => r.id !== id)) };
+      const { text = '', replyTo } = (isKept && returned.find((r) => r.id === id)) || {};
+      return joinDrafts({ text, replyTo: replyTo ?? draft.replyTo, edit: draft.edit }, draft);
+    });
+  reconcile(
+    node,
+    texts,
+    ({ id, why }) => id + why,
+    ({ id, text, why }) =>
+      el(
+        'div.absent',
+        el(
+          'p',
+          el('bdi', text.slice(0, SHOWN_LENGTH), text.length > SHOWN_LENGTH && '…'),
+          el('small', why ?? 'Pending'),
+        ),
+        why &&
+          el(
+            'div.buttons',
+            button('Edit', () => take(id, true), '.quiet'),
+            button('Discard', () => take(id, false), '.quiet'),
+          ),
+      ),
+  );
+}
