@@ -24,7 +24,8 @@ import (
 const (
 	sharedScript = "shared.js"
 	sharedStyle  = "page.css"
-	// sharedModule exports window.Shared as a module, for the browser's console and for tests. Bundles don't load it.
+	// sharedModule exports window.Shared as a module, for the browser's console and for tests. index.html names it
+	// only in the import map, so the web app neither loads nor caches it.
 	sharedModule = partsFolder + "shared/exports.js"
 
 	// The first line makes V8 compile all functions immediately. Its code cache would otherwise be missing the functions

@@ -130,7 +130,7 @@ func linkPage(sources map[string]string) webAppBuild {
 		switch {
 		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
-		case strings.HasPrefix(name, partsFolder):
+		case strings.HasPrefix(name, partsFolder) && name != sharedModule:
 			onDemand.WriteString(tag)
 		}
 	}

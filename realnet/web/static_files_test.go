@@ -16,7 +16,7 @@ func TestPageNamesItsFiles(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
 	answer, index := v.request("GET", "/join", "")
 	for at := range staticFiles() {
-		if strings.HasPrefix(at, versionsPath) {
+		if strings.HasPrefix(at, versionsPath) && !strings.HasSuffix(at, sharedModule) {
 			contains(t, index, `"`+at+`" integrity="`+integrityHash(v.want(http.StatusOK, "GET", at, ""))+`"`)
 		}
 	}
@@ -37,12 +37,14 @@ func TestPageNamesItsFiles(t *testing.T) {
 	}
 }
 
-// index.html links to the files of parts only in its template, so a browser starts without them.
+// index.html links to the files of parts only in its template, so a browser starts without them. It never links to
+// the module for the console, so a browser doesn't fetch that in the background either.
 func TestPartsLoadOnDemand(t *testing.T) {
 	first, template, _ := strings.Cut(currentWebApp().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for at := range currentWebApp().texts {
-		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart ||
-			(isPart && strings.Contains(first, at+`" integrity`)) {
+		isPart := strings.Contains(at, "/parts/")
+		isListed := isPart && !strings.HasSuffix(at, sharedModule)
+		if strings.Contains(template, at) != isListed || (isPart && strings.Contains(first, at+`" integrity`)) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
 		}
 	}

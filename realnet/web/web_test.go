@@ -113,6 +113,9 @@ func TestPageSize(t *testing.T) {
 	total := 0
 	byPart := map[string]int{}
 	for path := range currentWebApp().texts {
+		if strings.HasSuffix(path, sharedModule) { // TestPartsLoadOnDemand checks that no browser fetches it
+			continue
+		}
 		answer, body := v.request("GET", path, "")
 		_, inParts, _ := strings.Cut(path, partsFolder)
 		part, _, _ := strings.Cut(inParts, "/")

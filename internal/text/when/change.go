@@ -46,10 +46,12 @@ func (t Time) KeepSkips(text string, was chat.Scheduled, now time.Time) Time {
 		return t
 	}
 	next := func(r chat.Repeat, zone *time.Location, after int64) int64 {
-		return r.Next(max(after, now.UnixMilli()), func(date int64) int { return offsetAt(time.UnixMilli(date), zone) })
+		return r.Next(after, func(date int64) int { return offsetAt(time.UnixMilli(date), zone) })
 	}
 	var skipped int64
-	for at := next(was.Repeat, oldZone, 0); 0 < at && at < was.Due; at = next(was.Repeat, oldZone, at) {
+	// An occurrence whose time has passed was also skipped, if the reminder existed then and wasn't sent.
+	from := max(now.AddDate(0, 0, -1).UnixMilli(), was.Created, was.LastDue)
+	for at := next(was.Repeat, oldZone, from); 0 < at && at < was.Due; at = next(was.Repeat, oldZone, at) {
 		skipped = at
 	}
 	year, month, day := time.UnixMilli(skipped).In(oldZone).Date()

@@ -30,6 +30,26 @@ func TestKeepSkips(t *testing.T) {
 	}
 }
 
+// An occurrence earlier today stays skipped, unless it was sent or the reminder is newer.
+func TestKeepSkipsAfterTheSkippedTime(t *testing.T) {
+	now := nowOf(t, whentest.CaseGroups[0]) // Wednesday, 6 January, 10:15
+	was, _ := Parse("every day 10:00", now)
+	const text = "every day 11:00"
+	for want, items := range map[string][]chat.Scheduled{
+		"7 Jan 11:00": {{}, {LastDue: now.AddDate(0, 0, -1).UnixMilli()}},
+		"6 Jan 11:00": {{Created: now.UnixMilli()}, {LastDue: was.At.AddDate(0, 0, -1).UnixMilli()}},
+	} {
+		for _, item := range items {
+			item.Due = was.DueMs()
+			item.Repeat = was.Every
+			got, err := ParseChange(text, now, was.Every)
+			if got = got.KeepSkips(text, item, now); err != nil || got.At.Format("2 Jan 15:04") != want {
+				t.Errorf("%+v: got %v, %v, want %s", item, got.At, err, want)
+			}
+		}
+	}
+}
+
 // The end of a status can be written as it would be in a sentence.
 func TestOfStatusEnd(t *testing.T) {
 	now := nowOf(t, whentest.CaseGroups[0])

@@ -145,11 +145,12 @@ func (p *tab) beginReload() {
 const hasReloaded = "!window.isOld"
 
 // prelude is known to the expressions of tests. all finds what a user can see and reach. importFile is import for a
-// file that is bundled: it imports the bundle.
+// file that is bundled: it imports the bundle. It needs no server for a shared module, unlike import.
 const prelude = `const all = (css) => [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(css)]
 		.filter((e) => (e.matches('.lists > ul') ? e.parentNode : e).checkVisibility()); // in releases, those lists have no box
 	const texts = (css) => all(css).map((e) => e.textContent);
 	const importFile = (path) => {
+		if (!path.startsWith('parts/') && window.Shared) return Promise.resolve(Shared);
 		const root = document.querySelector('script[src$="/main.js"]').src;
 		if (!path.startsWith('parts/')) path = 'parts/shared/exports.js';
 		const isOwnFile = document.querySelector('#on-demand')?.content.querySelector('[href$="/' + path + '"]');
@@ -157,10 +158,11 @@ const prelude = `const all = (css) => [...(document.querySelector('dialog[open]'
 		return import(new URL(path, root));
 	};`
 
-// evaluate runs an expression in which $ is args.
+// evaluate runs an expression in which $ is args, and in which import('/PATH') also works offline.
 func evaluate[T any](p *tab, expression string, args ...any) (T, error) {
 	var v T
 	list, _ := json.Marshal(args)
+	expression = strings.ReplaceAll(expression, "import('/", "importFile('")
 	text, err := p.window.evaluate(fmt.Sprintf("(async ($) => { %s return JSON.stringify(await (%s) ?? null); })(%s)",
 		prelude, expression, list))
 	if err == nil {
@@ -217,11 +219,14 @@ func (p *tab) click(label string) {
 }
 
 // clickAmong returns once the page has heard of a new address, or of a closed dialog. A browser tells of both later,
-// and the next step would meet the old controls, or open a dialog that gets the old one's event.
+// and the next step would meet the old controls, or open a dialog that gets the old one's event. If Close warns about
+// unsaved changes, it clicks again.
 func (p *tab) clickAmong(css, label string) {
 	p.t.Helper()
 	p.until(`((controls, name, dialog) => {
-		(controls.find((e) => name(e) === $[0]) ?? controls.find((e) => name(e).includes($[0]))).click();
+		const control = controls.find((e) => name(e) === $[0]) ?? controls.find((e) => name(e).includes($[0]));
+		control.click();
+		if (dialog?.open && control.isConnected && control.matches('.close, .back') && dialog.querySelector('.unsaved')) control.click();
 		const closed = dialog && !dialog.open && new Promise((done) => dialog.addEventListener('close', done, { once: true }));
 		return window.clickHeard = Promise.all([closed, new Promise((done) => setTimeout(done))]), true;
 	})(all($[1]), (e) => e.ariaLabel ?? e.textContent, document.querySelector('dialog[open]'))`, label, css)

@@ -69,7 +69,7 @@ func (p *tab) opensEveryPart(text string) {
 	if draft != "" {
 		p.write("textarea", draft)
 	}
-	// The app never loads exports.js, which is for the console and for tests.
+	// Releases also list exports.js, which is only for the console and for tests.
 	p.until(`[...document.getElementById('on-demand').content.children].map((link) => link.getAttribute('href'))
 		.every((href) => href.endsWith('/shared/exports.js') || document.head.querySelector('[href="' + href + '"]'))`)
 }

@@ -26,12 +26,12 @@ import {
   writing,
 } from './chat/on_demand.js';
 import './chat/pending.js';
-import { avatarOf, nameOf, onPeople, showFromDirectory } from './chat/people.js';
+import { avatarOf, directory, nameOf, onPeople, showFromDirectory } from './chat/people.js';
 import './chat/persist.js';
 import { goTo } from './chat/places.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
 import { adminSection, closeAdministration, listenForAddress, panes, route } from './chat/routes.js';
-import { signIn } from './chat/signin.js';
+import { JOINED, signIn } from './chat/signin.js';
 import { statusEmojiOf } from './chat/status.js';
 import { recount } from './chat/waiting.js';
 
@@ -281,7 +281,11 @@ setTimeout(() => state.device || resume(NO_ANSWER), RESUME_MS);
 const session = await awaitSession();
 if (session) {
   Object.assign(state, { me: session.identity, device: session.device, url: session.url || location.origin });
-  if (location.pathname === '/join') history.replaceState(null, '', '/');
+  if (location.pathname === '/join') {
+    if (location.hash && !sessionStorage.getItem(JOINED))
+      firstScreen.then(directory).then((loaded) => loaded.explainUnusedInvite(), showError);
+    history.replaceState(null, '', '/');
+  }
   connect();
   showApp();
   // The cluster status page must open even without a quorum.

@@ -58,6 +58,13 @@ export function textOf(m) {
 }
 
 /**
+ * copyOf returns a message's text for use anywhere but in the message itself. It omits a poll's line on how to vote,
+ * because a reaction counts only on the original.
+ * @param {Text} m
+ */
+export const copyOf = (m) => textOf(m).replace(/^(Poll: .*\r?\n1\. [^]*?)\r?\nTo vote, react with .*\s*$/, '$1');
+
+/**
  * inPlainWords rewrites a reminder or notice for display, without IDs or error codes and in local time. The servers
  * write the same text for all clients and scripts. The terminal client does the same in render/plain_words.go.
  * @param {string} body
@@ -74,7 +81,7 @@ export const inPlainWords = (body) =>
  * summaryOf returns a message's text and attachment names as one plain string.
  * @param {Text} m
  */
-export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim();
+export const summaryOf = (m) => [copyOf(m), ...namesOf(m)].join(' 📎 ').trim();
 
 /**
  * whyNoText returns the placeholder text for a deleted, removed or erased message.
@@ -96,7 +103,7 @@ export const whyNoText = ({ removedBy, authorErased }, several) =>
  */
 export function renderBrief(m, more = '') {
   if (!m.body) return el('bdi', whyNoText(m));
-  return [renderPlain(textOf(m), 200, more), filesOf(m).length && el('span', namesOf(m).map(renderClip))];
+  return [renderPlain(copyOf(m), 200, more), filesOf(m).length && el('span', namesOf(m).map(renderClip))];
 }
 
 /** @param {import('../lib/dom.js').Child} name the attachment's name */

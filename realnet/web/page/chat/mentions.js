@@ -76,6 +76,13 @@ export function renderName(typed, word) {
 }
 
 /**
+ * keywordHits.describe names the user's keywords in a message that mentions the user. parts/notifications/keywords.js
+ * replaces the function once it knows the keywords.
+ * @type {{describe(m: Received.Message): string}}
+ */
+export const keywordHits = { describe: () => '' };
+
+/**
  * markMentions highlights the names in a message that mention the user, according to the server's decision.
  * @param {HTMLElement} body
  * @param {{author: number, mention?: Received.Mention, mentionedAs?: string}} m

@@ -8,7 +8,7 @@
 
 /** @import { Conversation } from './conversations.js' */
 import { $, confirm, showError } from '../lib/dom.js';
-import { emit, on, state, store, stored, teamName } from '../lib/state.js';
+import { emit, isRoom, on, state, store, stored, teamName } from '../lib/state.js';
 import { askAhead, askNow } from '../net/connection.js';
 import { isLoss } from '../net/outage.js';
 import { Refusal } from '../net/refusals.js';
@@ -22,6 +22,7 @@ import { renderHeader, renderPlainHeader } from './header.js';
 import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
 import { onPeople, titleOf } from './people.js';
 import { THREADS, address, beginVisit, goTo } from './places.js';
+import { JOINED } from './signin.js';
 import { Timeline } from './timeline.js';
 import { recount } from './waiting.js';
 
@@ -141,7 +142,8 @@ async function openConversation() {
   const wasWriting = (isCurrent || !isAwaiting(hash)) && handOver(hash, found);
   if (!isCurrent) return;
   hideOtherViews();
-  const { c = state.open ?? joined().find((o) => `${o.id}` === stored('open')) ?? joined().at(0), root = 0 } = found;
+  const { c = state.open ?? defaultConversation(), root = 0 } = found;
+  sessionStorage.removeItem(JOINED);
   hasNothing = !c;
   if (!c) return showWelcome();
   const showing = show(c, root, found.seq);
@@ -150,6 +152,16 @@ async function openConversation() {
     emit('typed', c, root);
   }
   return showing;
+}
+
+// defaultConversation returns the conversation to open if the URL names none. A new user starts in the first room that
+// the invite named.
+function defaultConversation() {
+  const isFromInvite = (/** @type {Conversation} */ c) =>
+    isRoom(c) && !c.autoJoin && !/^#(general|parley)$/i.test(c.name);
+  const all = joined();
+  const last = all.find((c) => `${c.id}` === stored('open'));
+  return last ?? (sessionStorage.getItem(JOINED) ? all.find(isFromInvite) : undefined) ?? all.at(0);
 }
 
 /** @param {string} hash */

@@ -11,13 +11,13 @@ import { count } from '../lib/numbers.js';
 import { isRoom, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
-import { filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
+import { copyOf, filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
 import { callLinkIn, renderCall } from './calls.js';
 import { isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
 import { isOnlyEmoji } from './lone_emoji.js';
 import { mentionsReader } from './markup.js';
-import { markMentions } from './mentions.js';
+import { keywordHits, markMentions } from './mentions.js';
 import { renderNotice } from './notices.js';
 import { scheduling, withRichViews } from './on_demand.js';
 import { REMINDER_AUTHOR, authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
@@ -119,6 +119,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     edited: m.edited > 0,
     mention: m.mention,
     mentionedAs: m.mentionedAs,
+    keywords: keywordHits.describe(m),
     mentioned: (isRoom(c) || c.group) && mentionsReader(m, state.me, true, quotesMe),
     quote: quoted && describeQuote(quoted, root ? `${thread}/${seq}` : linkToMessage(quoted)),
     linked,
@@ -266,6 +267,7 @@ function renderSaid(keep, row, id, act) {
     body &&
       (edited || alsoIn) &&
       el('small', edited && 'edited', edited && alsoIn && ' · ', alsoIn && ['Also sent to ', el('bdi', alsoIn)]),
+    row.keywords && el('small.keywords', row.keywords),
     row.actions.includes('unsave') && el('small.saved', icon(ACTIONS.save.lines), 'Saved'),
   ];
 }
@@ -348,7 +350,7 @@ const drawLinked = (card, { m, place, isForward, linked }, id, act) =>
     if (!m) return el('p.notice', sign, 'This message is private or was erased.');
     // A reaction to this message would not count in the poll, so a link replaces the poll's line on how to vote.
     const isPoll = /^Poll: .*\n1\. .*\n2\. /.test(m.body);
-    const shown = isPoll ? { ...m, body: m.body.replace(/\nTo vote, react with .*/, '') } : m;
+    const shown = isPoll ? { ...m, body: copyOf(m) } : m;
     return [
       keep(['origin', m.name, place, isForward], () =>
         el('a', { id, href: linkToMessage(m) }, sign, renderOrigin({ in: place, author: m.name }, m)),

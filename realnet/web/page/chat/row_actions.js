@@ -20,7 +20,7 @@ import { isTouchScreen } from '../lib/touch.js';
 import { aboutMessage, runNow } from '../net/sender.js';
 import { emojiKey, isCustom, pin, react, recentEmoji } from './activity.js';
 import { ALARM } from './activity_lists.js';
-import { renderBrief, textOf } from './attachments.js';
+import { copyOf, renderBrief } from './attachments.js';
 import { setSaved } from './choices.js';
 import { copyLink, copyText } from './copy_link.js';
 import { asCustom } from './custom_emoji.js';
@@ -75,7 +75,7 @@ function perform(row, action, act) {
   if (action === 'unsend') return takeBack(row);
   if (action === 'thread') return goTo(row.thread);
   if (action === 'copyLink') return copyLink(row.link);
-  if (action === 'copyText') return copyText(textOf(row));
+  if (action === 'copyText') return copyText(copyOf(row));
   if (action === 'forward') return finding().then((loaded) => loaded.offerForward(row));
   if (action === 'remind') return scheduling().then((loaded) => loaded.remindOf(row));
   if (action === 'save' || action === 'unsave') return void setSaved(row, action === 'save').catch(showError);

@@ -33,6 +33,8 @@ export const RECOVERED = 'recovered';
 // INVITED is the localStorage key that is set after joining with a link that may have been emailed, until the user has
 // answered whether its address is theirs.
 export const INVITED = 'invited';
+// JOINED is the sessionStorage key that is set after a sign-up with an invite, until the first conversation has opened.
+export const JOINED = 'joined';
 // WAS_RESET is the localStorage key that is set after a sign-in with a reset link, until the user has reviewed the
 // account.
 export const WAS_RESET = 'was reset';
@@ -199,6 +201,7 @@ export async function openDevice(call, flow) {
     localStorage.setItem(RECOVERED, call.way === 'WAY_RECOVERY_CODE' ? '1' : '');
     const isReset = call.useReset || (call.signIn?.code && call.way !== 'WAY_RESCUE');
     localStorage.setItem(WAS_RESET, isReset ? '1' : '');
+    if (call.signup?.invite || call.signIn?.code) sessionStorage.setItem(JOINED, '1');
     const usedLink = call.signup?.invite || call.useReset || call.signIn?.code;
     if (usedLink && state.hello.policy.mail) localStorage.setItem(INVITED, '1');
     return flow.done(reply, call);

@@ -12,12 +12,17 @@ import { describeRow, isMine } from './row.js';
 /**
  * describeRows returns the view models of a timeline's rows. The divider between a thread's root and its replies is a
  * string.
- * @param {Conversation} c
- * @param {number} root
  * @param {View} view
  * @param {(m: Message) => {quoted?: Message, linked: import('./linked.js').Linked[]}} referredBy
  */
-export function describeRows(c, root, { readUpTo, runs, span: { messages, from } }, referredBy) {
+export function describeRows(view, referredBy) {
+  const {
+    conversation: c,
+    root,
+    readUpTo,
+    runs,
+    span: { messages, from },
+  } = view;
   const firstNew = readUpTo + 1 >= from && messages.find((m) => m.seq > readUpTo && m.body && !isMine(m));
   const rows = messages.flatMap((m, i) => {
     const row = describeRow(c, m, {
@@ -28,7 +33,8 @@ export function describeRows(c, root, { readUpTo, runs, span: { messages, from }
       several: runs.has(m.seq),
     });
     if (m.seq !== root) return [row];
-    const replies = Math.max(activityOf(m).replies, messages.length - 1);
+    const loaded = messages.filter((other) => other !== m && other.body).length;
+    const replies = view.hasEnd() ? loaded : Math.max(activityOf(m).replies, loaded);
     return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
   });
   mergeNotices(rows.filter((row) => typeof row !== 'string'));

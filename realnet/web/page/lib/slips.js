@@ -44,7 +44,10 @@ addEventListener(
     const wasHidden = actions && !actions.contains(press.target) && !press.selected?.contains(actions);
     // The second tap of a double tap can hit a control that the first tap revealed, such as a confirmation button.
     const isSecond = time - lastClick.time < DOUBLE_MS && Math.hypot(x - lastClick.x, y - lastClick.y) <= press.reach;
-    const slipped = wasHidden || (isSecond && control && control !== lastClick.control);
+    // A double click on a vote or reaction would also undo it. Some touch screens don't count taps in event.detail.
+    const isDouble = event.detail > 1 || (isSecond && press.reach === FINGER_PX);
+    const undoes = isDouble && control?.matches('article [aria-pressed]');
+    const slipped = wasHidden || undoes || (isSecond && control && control !== lastClick.control);
     lastClick = { control: slipped ? null : control, x, y, time };
     if (slipped) drop(event);
   },

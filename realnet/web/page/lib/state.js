@@ -65,7 +65,7 @@ export const state = {
  * @property {[c: Conversation, root: number]} typed the user has changed the text of a new message
  * @property {[replies: Received.Message[]]} seen the user has seen these replies in threads for the first time
  * @property {[]} counted the unread indicators were recomputed
- * @property {[]} chosen a preference in chat/choices.js may have changed
+ * @property {[]} chosen a preference in chat/choices.js, or the keywords, may have changed
  * @property {[]} drafted a draft was created or cleared
  * @property {[inField?: {unsent: Draft, why: string, wasEarly?: boolean}]} returned a text that could not be sent is
  *   back in its draft. inField is set unless the text was set aside

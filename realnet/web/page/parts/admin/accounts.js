@@ -17,6 +17,7 @@ import { renderSlashCommands } from './slash_commands.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
 import { drawCode, nanoseconds, row, searchList, showLink, tag } from './elements.js';
 import { offerPersonalInvite, renderAddress } from './email.js';
+import { showInvite } from './invites.js';
 import { offboard, offboardDeleted } from './offboard.js';
 import { confirmRestriction } from './restrictions.js';
 
@@ -119,7 +120,8 @@ export function accountsSection() {
     button('Erase a deleted account', eraseDeleted, '.destructive'),
     button('Release a deleted name', releaseName),
   );
-  return { content: [button('Create a bot', createBot), content, forDeleted], update };
+  const forNew = el('div.buttons', button('Invite people', showInvite, '.primary'), button('Create a bot', createBot));
+  return { content: [forNew, content, forDeleted], update };
 }
 
 function releaseName() {

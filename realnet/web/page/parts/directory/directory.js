@@ -20,4 +20,5 @@ export { dangerZone, renderErasure, renderRoomSettings, setting } from './room_s
 export { browseRooms, createRoom } from './rooms.js';
 export { setStatus } from './status_presets.js';
 export { findStopped, refreshStopped, renderPaused, showStopped } from './stopped.js';
+export { explainUnusedInvite } from './unused_invite.js';
 export { editUserGroup, showUserGroup, showUserGroups } from './usergroup_dialogs.js';

@@ -28,7 +28,7 @@ import { isTouchScreen } from '../../lib/touch.js';
 import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
 import { post } from '../../net/sender.js';
-import { filesOf, renderClip, textOf, withFiles } from '../../chat/attachments.js';
+import { copyOf, filesOf, renderClip, withFiles } from '../../chat/attachments.js';
 import { blocksOf } from '../../chat/blocks.js';
 import {
   findConversation,
@@ -199,7 +199,7 @@ class Forwarding {
     fill(
       this.#preview,
       el('small', el('b', authorOf(m.name, m.program)), ` · ${dayAndTime(m.date)}`),
-      m.body ? renderText(textOf(m)) : el('p.notice', 'This message no longer exists.'),
+      m.body ? renderText(copyOf(m)) : el('p.notice', 'This message no longer exists.'),
       filesOf(m).map((f) => el('p.name', renderClip(f.name))),
     );
   }
@@ -305,7 +305,7 @@ const excessOf = (body) => utf8(body).length - state.hello.policy.maxBody;
  * @param {File[]} files the attachments. If the text is too long, it is appended here as a file
  */
 function withCopy(comment, m, files) {
-  const text = textOf(m);
+  const text = copyOf(m);
   const author = labelOf(m.name).replace(/[[\]`*_~]+/g, ' '); // strip markup, or a display name could become a link
   const lead = `${comment}\n> _Copy of a message from ${author.trim()}, ${shortDay(m.date)}_`.trim();
   const isQuotable = blocksOf(text).every(({ kind }) => kind === 'text'); // a quote can't contain code, lists or tables

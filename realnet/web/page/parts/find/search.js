@@ -7,7 +7,7 @@ import { count } from '../../lib/numbers.js';
 import { isRoom, on, sleep, state } from '../../lib/state.js';
 import { request } from '../../net/connection.js';
 import { awaitFailover } from '../../net/outage.js';
-import { filesOf, renderClip, textOf, whyNoText, withFiles } from '../../chat/attachments.js';
+import { copyOf, filesOf, renderClip, whyNoText, withFiles } from '../../chat/attachments.js';
 import { joined, pushedMessage } from '../../chat/conversations.js';
 import { asCustom } from '../../chat/custom_emoji.js';
 import { fetchAgain } from '../../chat/drafts.js';
@@ -242,7 +242,7 @@ function textOfHit({ in: where, message }) {
  * @param {import('../../chat/attachments.js').Text} m
  */
 function asShown(m) {
-  const spans = shownSpans(textOf(m)).map((span) => ({ ...span, text: span.text.replace(/[\p{Bidi_C}\u2029]/gu, '') }));
+  const spans = shownSpans(copyOf(m)).map((span) => ({ ...span, text: span.text.replace(/[\p{Bidi_C}\u2029]/gu, '') }));
   return { spans, text: spans.map((span) => span.text).join(''), names: filesOf(m).map((f) => f.name) };
 }
 

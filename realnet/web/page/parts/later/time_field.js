@@ -3,11 +3,15 @@
 /** @import { Context, Zone } from './times.js' */
 import { button, el, field, fill, reconcile, textFields } from '../../lib/dom.js';
 import { explain } from '../../net/refusals.js';
+import { modernZone } from '../../chat/local_time.js';
 import { dateFormat } from '../../chat/text.js';
 import { MONTHS, WEEKDAYS } from './time_words.js';
 import { EVERY_DAY, WORK_DAYS, ofEnd, parseTime, readTime, readingsOf } from './times.js';
 
-/** @typedef {{due: number, repeat?: Received.Repeat | null}} When */
+/**
+ * A time or recurrence. created and lastDue are set for an existing reminder.
+ * @typedef {{due: number, repeat?: Received.Repeat | null, created?: number, lastDue?: number}} When
+ */
 
 const DAY_MS = 86400000;
 // How far ahead a message or reminder can be scheduled. It matches the server's limit in core/chat.
@@ -95,14 +99,14 @@ function daysText({ days, monthDay, interval, phase }) {
  * @param {Received.Repeat} repeat
  */
 export const repeatText = (repeat) =>
-  `Every ${daysText(repeat)} at ${wallClock(repeat.minute * 60000)} (${repeat.zone})`;
+  `Every ${daysText(repeat)} at ${wallClock(repeat.minute * 60000)} (${modernZone(repeat.zone)})`;
 
 /**
  * whenText fully describes a time or recurrence, so that the user can confirm it.
  * @param {When} when
  */
 export function whenText({ due, repeat }) {
-  const local = repeat?.zone === zone() ? withYear(due) : `${withYear(due)} (${zone()})`;
+  const local = repeat?.zone === zone() ? withYear(due) : `${withYear(due)} (${modernZone(zone())})`;
   return repeat ? `${repeatText(repeat)}, next on ${local}` : local;
 }
 
@@ -155,13 +159,14 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
  * @param {When} before
  * @param {Received.Repeat} repeat
  */
-function afterSkipped({ due, repeat: was }, repeat) {
+function afterSkipped({ due, repeat: was, created = 0, lastDue = 0 }, repeat) {
   if (!was || !findZone(was.zone)) return 0;
   let skipped = 0;
-  for (let at = nextOccurrence({ due: 0, repeat: was }); at < due; at = nextOccurrence({ due: at, repeat: was }))
-    skipped = at;
+  // An occurrence whose time has passed was also skipped, if the reminder existed then and wasn't sent.
+  const from = Math.max(Date.now() - DAY_MS, created, lastDue);
+  for (let at = occurrenceAfter(from, was); at < due; at = occurrenceAfter(at, was)) skipped = at;
   const dayStart = skipped - was.minute * 60000;
-  const firstFrom = (/** @type {number} */ date) => nextOccurrence({ due: date - 1, repeat });
+  const firstFrom = (/** @type {number} */ date) => occurrenceAfter(date - 1, repeat);
   return skipped && firstFrom(dayStart) < dayStart + DAY_MS ? firstFrom(dayStart + DAY_MS) : 0;
 }
 
@@ -169,10 +174,13 @@ function afterSkipped({ due, repeat: was }, repeat) {
  * nextOccurrence returns the first occurrence of a recurring reminder that is later than both its due time and now.
  * @param {When} item
  */
-export function nextOccurrence(item) {
-  const there = findZone(item.repeat?.zone ?? '');
+export const nextOccurrence = ({ due, repeat }) => occurrenceAfter(Math.max(due, Date.now()), repeat);
+
+/** @param {number} date @param {When['repeat']} repeat */
+function occurrenceAfter(date, repeat) {
+  const there = findZone(repeat?.zone ?? '');
   if (!there) throw new Error('This browser does not know the time zone of this reminder.');
-  return parseTime(asTyped(item), { now: Math.max(item.due, Date.now()), zone: there, findZone, was: item.repeat }).due;
+  return parseTime(asTyped({ due: 0, repeat }), { now: date, zone: there, findZone, was: repeat }).due;
 }
 
 /**
@@ -308,5 +316,5 @@ export function presetsOf(texts, choose) {
     });
     return node;
   });
-  return el('div.presets', rows, el('small', `Times are in ${zone()}.`));
+  return el('div.presets', rows, el('small', `Times are in ${modernZone(zone())}.`));
 }

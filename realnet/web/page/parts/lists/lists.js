@@ -12,6 +12,7 @@ import { filesOf, renderBrief } from '../../chat/attachments.js';
 import { isSaved, savedMessages, setSaved } from '../../chat/choices.js';
 import { isWritable, joined, threadMessages } from '../../chat/conversations.js';
 import { renderForwarded } from '../../chat/forward_previews.js';
+import { keywordHits } from '../../chat/mentions.js';
 import { fileViews } from '../../chat/on_demand.js';
 import { closePanel, isOnScreen } from '../../chat/panel.js';
 import { nameOf, titleOf } from '../../chat/people.js';
@@ -73,7 +74,10 @@ export function showMentions(part) {
     },
     mayHave: (m) => m.mention === 'MENTION_YES' || m.body.includes('@') || (m.replyTo > 0 && !rootOf(m)) || !m.author,
     render: (item) =>
-      renderItem(item, linkToMessage(item.m), isUnseen(item.m) && el('span.replies', el('span.badge.mention', 'new'))),
+      renderItem(item, linkToMessage(item.m), [
+        keywordHits.describe(item.m) && el('small.keywords', keywordHits.describe(item.m)),
+        isUnseen(item.m) && el('span.replies', el('span.badge.mention', 'new')),
+      ]),
     lacks: (items) => unlistedMentions(rooms, items),
     empty:
       'No mentions yet. Replies to you, your keywords, and mentions of you, your user groups, @channel or @here will appear here.',

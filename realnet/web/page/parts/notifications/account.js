@@ -36,6 +36,7 @@ const DEFAULTS = {
   keywords: '',
 };
 const TICK_MS = 15000;
+const DAY_MINUTES = 24 * 60;
 
 /**
  * The account's notification settings and push subscription, as last fetched. It is null until they have arrived.
@@ -194,13 +195,25 @@ function localTime({ zone, offsetMin }) {
   }
 }
 
-// isSilent reports whether a pause or quiet hours are in effect. It mirrors NotifySettings.Silent in core/chat.
-export function isSilent() {
+/**
+ * endOfQuietHours returns when the current quiet hours and days end, or 0 if none are in effect. It mirrors
+ * NotifySettings.Silent in core/chat.
+ */
+export function endOfQuietHours() {
   const { quietFrom: from, quietTo: to, quietDays } = settings();
-  if (isPaused() || (from === to && !quietDays)) return isPaused();
-  const [day, now] = localTime(settings());
-  return Boolean(quietDays & (1 << day)) || (from <= to ? from <= now && now < to : from <= now || now < to);
+  if (from === to && !quietDays) return 0;
+  const [today, now] = localTime(settings());
+  for (let minutes = 0; minutes < 7 * DAY_MINUTES; minutes++) {
+    const day = (today + Math.floor((now + minutes) / DAY_MINUTES)) % 7;
+    const time = (now + minutes) % DAY_MINUTES;
+    const isQuietTime = from <= to ? from <= time && time < to : from <= time || time < to;
+    if (!isQuietTime && !(quietDays & (1 << day))) return minutes && (Math.floor(Date.now() / 60000) + minutes) * 60000;
+  }
+  return PAUSED_FOR_EVER;
 }
+
+// isSilent reports whether a pause or quiet hours are in effect.
+export const isSilent = () => isPaused() || endOfQuietHours() > 0;
 
 for (const event of /** @type {const} */ (['online', 'notifyChanged'])) on(event, refresh);
 setInterval(settingsChanged, TICK_MS);

@@ -1,5 +1,5 @@
-// The Notifications dialog, the offer to turn on notifications after a first message, and the sidebar's pause
-// indicator.
+// The Notifications dialog, the offer to turn on notifications after a first message, and the sidebar's indicator
+// for a pause or quiet hours.
 
 /** @import { Child } from '../../lib/dom.js' */
 import {
@@ -21,12 +21,14 @@ import { count } from '../../lib/numbers.js';
 import { on, state, store, stored } from '../../lib/state.js';
 import { Refusal, explain } from '../../net/refusals.js';
 import { callOnce, textsIn } from '../../net/sender.js';
+import { modernZone } from '../../chat/local_time.js';
 import { signingIn } from '../../chat/on_demand.js';
 import { clock, dateAndTime } from '../../chat/text.js';
 import {
   PAUSED_FOR_EVER,
   notifyState,
   changeSettings,
+  endOfQuietHours,
   isPaused,
   isSilent,
   onSettings,
@@ -310,9 +312,10 @@ function describeQuiet() {
   if (quietFrom === quietTo) return '';
   const written = (/** @type {number} */ minutes) => clock(new Date(2000, 0, 1, 0, minutes));
   return [
-    `Quiet hours are from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${zone}`}.`,
+    `Quiet hours are from ${written(quietFrom)} to ${written(quietTo)}${zone && `, in the time zone ${modernZone(zone)}`}.`,
     isSilent() && !isPaused() && 'Quiet hours are active now.',
-    zone !== ownZone() && `Saving switches to this device’s time zone, ${ownZone()}.`,
+    modernZone(zone) !== modernZone(ownZone()) &&
+      `Saving switches to this device’s time zone, ${modernZone(ownZone())}.`,
   ]
     .filter(Boolean)
     .join(' ');
@@ -385,6 +388,7 @@ function renderHours([quietFrom, quietTo]) {
       if (from === to)
         throw Object.assign(new Error('Quiet hours must start and end at different times.'), { field: 'to' });
       await setQuiet(minutesOf(from), minutesOf(to));
+      hours.classList.remove('unsaved');
     },
     '',
   );
@@ -421,14 +425,13 @@ const paused = el('button.quiet', { id: 'paused', hidden: true, onclick: showNot
 $('account').before(paused);
 
 function renderPaused() {
-  const until = describePause();
+  const quietEnd = endOfQuietHours();
+  const isQuiet = quietEnd > settings().pausedUntil;
+  const until = isQuiet ? describeEnd(quietEnd) : describePause();
+  const label = isQuiet ? 'Quiet hours ' : 'Notifications paused ';
   paused.hidden = !until;
-  if (paused.title !== until)
-    fill(
-      Object.assign(paused, { title: until }),
-      icon(BELL_OFF),
-      el('span', 'Notifications paused ', el('small', until)),
-    );
+  if (paused.textContent !== label + until)
+    fill(Object.assign(paused, { title: until }), icon(BELL_OFF), el('span', label, el('small', until)));
 }
 
 const offer = el('div', { role: 'status' });

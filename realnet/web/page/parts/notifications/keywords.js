@@ -1,9 +1,15 @@
-// The form for the account's keywords. The servers treat a message that contains one as a mention.
+// The account's keywords: their form, and the line that names them below a message. The servers treat a message that
+// contains a keyword as a mention, but don't say which keyword it was.
 
-import { field, form } from '../../lib/dom.js';
+import { RIGHT_TO_LEFT, field, form, isolated } from '../../lib/dom.js';
+import { fold } from '../../lib/fold.js';
 import { count } from '../../lib/numbers.js';
+import { emit } from '../../lib/state.js';
+import { textOf } from '../../chat/attachments.js';
+import { keywordHits } from '../../chat/mentions.js';
 import { oneLine } from '../../chat/people.js';
-import { changeSettings } from './account.js';
+import { shownSpans } from '../../chat/text.js';
+import { changeSettings, onSettings, settings } from './account.js';
 
 // The limits of chat.CheckKeywords.
 const MAX_KEYWORDS = 20;
@@ -47,9 +53,40 @@ export function renderKeywords(keywords) {
       const problem = problemWith(words);
       if (problem) throw Object.assign(new Error(problem), { field: 'keywords' });
       await changeSettings('keywords', { keywords: words.join() });
+      node.classList.remove('unsaved');
     },
     '',
   );
   /** @type {HTMLElement} */ (node.lastChild).id = 'notify-save-words'; // keeps the focus when the form is re-rendered
   return node;
 }
+
+/**
+ * tokensOf returns a text's words and other characters, with a space around each. Scripts from Thai onwards in Unicode
+ * mostly have no spaces, so each of their letters counts as a word.
+ * @param {string} text
+ */
+const tokensOf = (text) =>
+  ` ${fold(text)
+    .match(/(?:(?=[\0-\u0dff\u10a0-\u10ff])[\p{L}\p{M}\p{N}])+|\S/gu)
+    ?.join(' ')} `;
+
+keywordHits.describe = (m) => {
+  const { keywords } = settings();
+  if (!keywords || m.mention !== 'MENTION_YES') return '';
+  const text = tokensOf(
+    shownSpans(textOf(m))
+      .map((span) => (span.kind === 'link' ? ' ' : span.text))
+      .join(''),
+  );
+  const found = keywords.split(',').filter((word) => text.includes(tokensOf(word)));
+  const names = found.map((word) => (RIGHT_TO_LEFT.test(word) ? isolated(word) : word)).join(', ');
+  return names && `Your ${found.length > 1 ? 'keywords' : 'keyword'}: ${names}`;
+};
+
+let shownKeywords = '';
+onSettings(() => {
+  if (settings().keywords === shownKeywords) return;
+  shownKeywords = settings().keywords;
+  emit('chosen');
+});

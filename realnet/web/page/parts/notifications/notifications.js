@@ -6,8 +6,8 @@
 //   shown.js      showing a notification, and closing it when its message is read
 //   sound.js      the notification sound and the ringtone
 //   ring.js       incoming calls
-//   dialog.js     the dialog, the offer to turn on notifications, and the pause indicator
-//   keywords.js   the form for keywords
+//   dialog.js     the dialog, the offer to turn on notifications, and the indicator for a pause or quiet hours
+//   keywords.js   the form for keywords, and the line that names them below a message
 //   travel.js     the offer to move quiet hours and the profile to this device's time zone
 //   refusals.js   error messages
 

@@ -4,6 +4,7 @@
 import { $, button, el, fill } from '../../lib/dom.js';
 import { on, state, store, stored } from '../../lib/state.js';
 import { runNow } from '../../net/sender.js';
+import { modernZone } from '../../chat/local_time.js';
 import { askAbout, onPeople, personOf } from '../../chat/people.js';
 import { changeSettings, onSettings, settings } from './account.js';
 
@@ -38,7 +39,7 @@ function addOffer({ key, subject, zoneInUse, move }) {
     const wanted = zone && stored(key) !== zones && hasOtherTime(zone) ? zones : '';
     if (wanted === shown) return;
     shown = wanted;
-    const [from, to] = [zone, here].map((name) => name?.replaceAll('_', ' '));
+    const [from, to] = [zone, here].map((name) => modernZone(name ?? '').replaceAll('_', ' '));
     const keep = () => {
       store(key, zones);
       render();

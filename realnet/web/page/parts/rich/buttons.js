@@ -2,11 +2,35 @@
 // if the bot has changed the message since.
 
 /** @import { Row } from '../../chat/row.js' */
-import { addToFooter, button, closeDialog, el, fill, formDialog, showError, speak } from '../../lib/dom.js';
+import {
+  addToFooter,
+  button,
+  closeDialog,
+  el,
+  fill,
+  formDialog,
+  isolated,
+  showError,
+  speak,
+  toast,
+} from '../../lib/dom.js';
 import { aboutMessage } from '../../net/sender.js';
 import { labelOf } from '../../chat/people.js';
 import { interact } from './interaction.js';
 import { asControl } from './roving.js';
+
+/**
+ * The lines that report clicks, by the log index of the message's version. They outlive a message's element, because a
+ * click can fail after the user has left the conversation.
+ * @type {Map<number, {text: string, sending?: number}>}
+ */
+const statuses = new Map();
+
+/** @param {number} version @param {string} text @param {number} [sending] the index of the button being sent */
+function setStatus(version, text, sending) {
+  statuses.set(version, { text, sending });
+  for (const node of document.querySelectorAll(`.bot-buttons [data-version="${version}"]`)) fill(node, text);
+}
 
 /** @param {Received.Button} b */
 const styleOf = ({ style }) =>
@@ -26,15 +50,12 @@ const asksFirst = (b) => Boolean(b.confirmTitle || b.confirmText || b.confirmYes
  */
 export function drawButtons(node, row, id) {
   const mayClick = row.actions.includes('react');
-  const status = el('small');
+  const status = el('small', statuses.get(row.version)?.text);
+  status.dataset.version = `${row.version}`;
   /** @type {HTMLElement[]} */
   const lines = [];
   row.buttons.forEach((b, i) => {
-    const click = async () => {
-      if (node.ariaBusy || !mayClick) return;
-      node.ariaBusy = 'true';
-      await send(row, i, status).finally(() => (node.ariaBusy = null));
-    };
+    const click = () => mayClick && send(row, i);
     if (b.blockId !== row.buttons[i - 1]?.blockId) lines.push(el('div'));
     // The ID contains the version, so that the focus doesn't pass to another button when the bot replaces this one.
     const control = Object.assign(renderButton(b, mayClick, click), { id: `${id}-button${row.version}-${i}` });
@@ -82,22 +103,32 @@ function askFirst(b, click) {
 }
 
 /**
- * send sends a click and reports its outcome. An error is also shown as a toast, because an edit removes status.
+ * send sends a click and reports its outcome. An error is also shown as a toast, because an edit removes the status.
  * @param {Row} row
  * @param {number} index
- * @param {HTMLElement} status
  */
-async function send(row, index, status) {
+async function send(row, index) {
   const { conversation, seq, version, buttons } = row;
-  const what = ['“', el('bdi', buttons[index].label), '”'];
-  fill(status, 'Sending ', what, '…');
+  const what = `“${contain(buttons[index].label)}”`;
+  const { sending } = statuses.get(version) ?? {};
+  if (sending === index) return;
+  if (sending !== undefined) return toast(`${what} was not sent, because your previous click is still on its way.`);
+  setStatus(version, `Sending ${what}…`, index);
   try {
-    const { sent } = await interact({ in: { id: conversation }, seq, version, button: index }, aboutMessage(row));
-    fill(status, sent ? 'Sent ' : 'Already sent ', what, ' to ', el('bdi', labelOf(row.name)), '.');
-    speak(status.textContent);
+    const fields = { in: { id: conversation }, seq, version, button: index };
+    const { sent } = await interact(fields, aboutMessage(row), (why) => setStatus(version, `${what}: ${why}`));
+    const text = `${sent ? 'Sent' : 'Already sent'} ${what} to ${labelOf(row.name)}.`;
+    setStatus(version, text);
+    speak(text);
   } catch (thrown) {
     const error = /** @type {Error} */ (thrown);
-    fill(status, error.message);
+    setStatus(version, error.message);
     showError(error);
   }
 }
+
+/**
+ * contain keeps a label that isn't plain left-to-right text from reordering the sentence around it.
+ * @param {string} label
+ */
+const contain = (label) => (/^[ -~]*$/.test(label) ? label : isolated(label));

@@ -3,7 +3,7 @@
 import { button, el, fill, icon } from '../../lib/dom.js';
 import { copyText } from '../../chat/copy_link.js';
 import { ACTIONS } from '../../chat/row_actions.js';
-import { tokensOf } from './highlight.js';
+import { isLanguage, tokensOf } from './highlight.js';
 import { asControl } from './roving.js';
 
 // The maximum number of coloured tokens in one message, because each costs an element. The rest stays plain.
@@ -17,15 +17,18 @@ export function drawCode(body) {
   let budget = MAX_TOKENS;
   for (const block of body.querySelectorAll('pre')) {
     const code = block.textContent;
+    const { language = '' } = block.dataset;
     /** @type {(Node | string)[]} */
     const nodes = [];
     let done = 0;
-    for (const { kind, start, end } of tokensOf(code, block.dataset.language ?? '')) {
+    for (const { kind, start, end } of tokensOf(code, language)) {
       if (budget-- <= 0) break;
       nodes.push(code.slice(done, start), el('span', { className: `code-${kind}` }, code.slice(start, end)));
       done = end;
     }
-    const copy = button(icon(ACTIONS.copyText.lines), () => copyText(code), '.icon.copy');
+    // A first line of one word, such as AssertionError, is parsed as the language although it may belong to the code.
+    const whole = language && !isLanguage(language) ? `${language}\n${code}` : code;
+    const copy = button(icon(ACTIONS.copyText.lines), () => copyText(whole), '.icon.copy');
     Object.assign(copy, { ariaLabel: 'Copy code', title: 'Copy code' });
     fill(block, nodes, code.slice(done), asControl(copy, body)).classList.add('code');
   }

@@ -90,6 +90,10 @@ const LANGUAGES = [
   ['html svg xml', [MARKUP], [/(?<==)"[^"]*"?/], ''],
 ];
 
+// Common names of languages that get no colours.
+const PLAIN =
+  'clojure csv elixir erlang graphql groovy haskell http julia latex log lua markdown md nix perl plaintext powershell r text txt vue zig';
+
 // A whole word is consumed even if it is no keyword, so that the 8 in utf8 is no number.
 const NUMBER_OR_WORD = /(?<number>\d\w*(?:\.\d\w*)*)|(?<keyword>[\p{L}_$][\p{L}\p{N}_$]*)/u;
 const DIFF = /^(?:(?<comment>(?:@@|diff |index |\+\+\+ |--- ).*)|(?<added>\+.*)|(?<removed>-.*))/gm;
@@ -109,6 +113,10 @@ function grammarOf(language) {
   const source = `(?<comment>${anyOf(comments)})|(?<string>${anyOf(strings)})|${NUMBER_OR_WORD.source}`;
   return { pattern: new RegExp(source, 'gu'), keywords: new Set(keywords.split(' ')) };
 }
+
+/** @param {string} word */
+export const isLanguage = (word) =>
+  PLAIN.split(' ').includes(word.toLowerCase()) || Boolean(grammarOf(word.toLowerCase()));
 
 /**
  * tokensOf yields the tokens to colour, in order. An unknown language has none, because the text may be a log or prose.

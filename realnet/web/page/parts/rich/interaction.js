@@ -1,12 +1,29 @@
 // Sends a click or a slash command to a bot. The servers reject one that is more than a minute old, so one that waits in
 // the outbox never runs late.
+//
+// If the bot doesn't take an interaction, the servers say so about a minute later, in the user's DM with themselves. This
+// file passes that notice on to whatever has told the user that the interaction was sent.
 
 /** @import { Refusal } from '../../net/refusals.js' */
+import { toast } from '../../lib/dom.js';
+import { isRoom, on } from '../../lib/state.js';
 import { addRefusals } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
+import { joined } from '../../chat/conversations.js';
 
 // An interaction that is rejected as expired sooner than this was dated by a wrong clock.
 const FRESH_MS = 30000;
+// The servers post a notice between these times after they have accepted the interaction.
+const NOTICE_FROM_MS = 60000;
+const NOTICE_UNTIL_MS = 75000;
+const MAX_SENT = 200;
+
+/**
+ * The interactions that may still fail. phrases identify its notices, as written by core/chat/interaction_records.go.
+ * The servers accepted it between the dates from and until.
+ * @type {{phrases: string[], from: number, until: number, onFailure(why: string): void}[]}
+ */
+let sent = [];
 
 addRefusals({
   E_BOT_UNAVAILABLE: 'This bot is not available. It may be paused, suspended or no longer in this room.',
@@ -22,8 +39,9 @@ addRefusals({
  * interact sends an interaction and returns its result. It throws an error that says whether it was sent.
  * @param {Sent.Interact} fields
  * @param {About} about
+ * @param {(why: string) => void} onFailure is called if the bot doesn't take the interaction after it was sent
  */
-export async function interact(fields, about) {
+export async function interact(fields, about, onFailure) {
   const [date, start] = [Date.now(), performance.now()];
   const send = (/** @type {number} */ at) => runNow({ interact: { ...fields, date: at } }, null, about);
   const { result } = await send(date)
@@ -36,5 +54,34 @@ export async function interact(fields, about) {
     .catch((/** @type {Refusal} */ error) => {
       throw error.code === 'E_UNKNOWN' ? error : new Error(`Not sent. ${error.message}`);
     });
+  const { label } = /** @type {Received.Result} */ (result);
+  const c = joined().find(({ id }) => id === fields.in?.id);
+  const what = (fields.command ? `command ${fields.command}` : 'click') + (c && isRoom(c) ? ` in ${c.name}` : '');
+  const phrases = [`Your ${what} did not reach ${label} `, `${label} did not answer your ${what}.`];
+  if (result?.sent) sent = [...sent, { phrases, from: date, until: Date.now(), onFailure }].slice(-MAX_SENT);
   return /** @type {Received.Result} */ (result);
 }
+
+/**
+ * reportFailure finds the interactions that a line of a notice may be about. A notice names no particular click, so
+ * several may fit.
+ * @param {string} line
+ * @param {boolean} isLive whether the notice was posted just now
+ */
+function reportFailure(line, isLive) {
+  const now = Date.now();
+  const expired = sent.filter(
+    (s) => s.phrases.some((phrase) => line.includes(phrase)) && now - s.from > NOTICE_FROM_MS,
+  );
+  const justExpired = expired.filter((s) => isLive && now - s.until < NOTICE_UNTIL_MS);
+  const failed = justExpired.length > 0 ? justExpired : expired;
+  if (failed.length === 0) return;
+  sent = sent.filter((s) => !failed.includes(s));
+  for (const s of failed) s.onFailure(failed.length > 1 ? `This one may have failed: ${line}` : line);
+  toast(line);
+}
+
+on('push', ({ event, message, memberA, memberB, room }, isLive) => {
+  const isNotice = event.kind === 'EVENT_KIND_MESSAGE' && !message?.author && !room && memberA === memberB;
+  for (const line of (isNotice && message?.body.split('\n')) || []) reportFailure(line, isLive);
+});

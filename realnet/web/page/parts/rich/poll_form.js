@@ -90,6 +90,7 @@ function showForm(poll, c, { title, label, hint, earlier, check, send }) {
     if (node.isConnected) closeDialog();
   });
   node.classList.add('poll-form');
+  node.classList.toggle('unsaved', !earlier); // a new poll may have come with text from the composer
   dialog(title, node);
   offerCancel();
   (textFields(node).find((input) => !input.value) ?? textFields(node)[0]).focus();

@@ -132,6 +132,9 @@ addEventListener('paste', (event) => {
   if (data.types.includes('Files') && (isAddress || !html)) return;
   if (plain.includes('\n')) prepareForLines(input);
   const isCode = endsInCode(input.value.slice(0, input.selectionStart));
+  // Directly after the opening backticks, a first line of one word would become the block's language.
+  const startsBlock = isCode && input.value.slice(0, input.selectionStart).endsWith('```');
+  if (startsBlock && /^[\w+-]+\r?\n/.test(plain)) typeInto(input, '\n');
   if (!isCode && isAddress && linkSelection(input, plain)) return event.preventDefault();
   // Normalise the special line breaks and bullets that Office programs use.
   const text = isCode
