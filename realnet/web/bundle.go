@@ -24,9 +24,6 @@ import (
 const (
 	sharedScript = "shared.js"
 	sharedStyle  = "page.css"
-	// sharedModule exports window.Shared as a module, for the browser's console and for tests. index.html names it
-	// only in the import map, so the web app neither loads nor caches it.
-	sharedModule = partsFolder + "shared/exports.js"
 
 	// The first line makes V8 compile all functions immediately. Its code cache would otherwise be missing the functions
 	// that render messages.
@@ -109,7 +106,7 @@ func (b *bundler) exportShared() (code string) {
 	return code
 }
 
-// buildShared writes sharedScript and sharedModule, and returns the names that they export.
+// buildShared writes sharedScript, and returns the names that it exports.
 func (b *bundler) buildShared() (exports []string) {
 	b.writeBundle(sharedScript, b.entryImports()+b.exportShared(), "", sharedBanner)
 	// esbuild lists the exported names only in a module's last statement: export{a as name,b as other};
@@ -127,7 +124,6 @@ func (b *bundler) buildShared() (exports []string) {
 		fields = append(fields, words[len(words)-1]+":"+words[0])
 	}
 	b.files[sharedScript] = fmt.Sprintf("%sreturn{%s}})();\n", code[:last], strings.Join(fields, ","))
-	b.files[sharedModule] = fmt.Sprintf("export const {%s}=Shared;\n", strings.Join(exports, ","))
 	return exports
 }
 

@@ -35,8 +35,7 @@ func TestBundle(t *testing.T) {
 	got, err := bundle(smallApp(), api.SourceMapNone)
 	check(t, err)
 	want := []string{
-		"chat/update.js", "main.js", sharedStyle, "parts/find/find.css", "parts/find/find.js", sharedModule,
-		sharedScript,
+		"chat/update.js", "main.js", sharedStyle, "parts/find/find.css", "parts/find/find.js", sharedScript,
 	}
 	if names := slices.Sorted(maps.Keys(got)); !slices.Equal(names, want) {
 		t.Fatalf("got %q, want %q", names, want)

@@ -69,7 +69,7 @@ const partsFolder = "parts/"
 // webAppBuild is one built version of the web app, as the server sends it.
 type webAppBuild struct {
 	texts map[string]string // file contents by URL path
-	// scriptPolicy is the Content Security Policy directive that allows the two inline scripts of index.html by hash.
+	// scriptPolicy is the Content Security Policy directive that allows the inline script of index.html by hash.
 	scriptPolicy string
 }
 
@@ -111,7 +111,6 @@ func linkPage(sources map[string]string) webAppBuild {
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
 	index := sources["index.html"]
-	imports := map[string]string{}
 	var onDemand strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
 		text := sources[name]
@@ -130,25 +129,16 @@ func linkPage(sources map[string]string) webAppBuild {
 		switch {
 		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
-		case strings.HasPrefix(name, partsFolder) && name != sharedModule:
+		case strings.HasPrefix(name, partsFolder):
 			onDemand.WriteString(tag)
 		}
 	}
-	for name := range webAppSources() {
-		if isSharedModule(name) {
-			imports["/"+name] = versionsPath + version + "/" + sharedModule
-		}
-	}
-	// The import map lets tests and the browser's console import a shared module by its source path.
-	importMap, _ := json.Marshal(map[string]any{"imports": imports})
 	texts["/index.html"] = strings.NewReplacer(
 		"{{version}}", version,
 		"<!-- start.js -->", "<script>"+sources["start.js"]+"</script>",
-		"<!-- modules -->", `<script type="importmap">`+string(importMap)+"</script>",
 		"<!-- on demand -->", onDemand.String(),
 	).Replace(index)
-	return webAppBuild{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'",
-		integrityHash(sources["start.js"]), integrityHash(string(importMap)))}
+	return webAppBuild{texts, fmt.Sprintf("script-src-elem 'self' '%s'", integrityHash(sources["start.js"]))}
 }
 
 // integrityHash returns the SHA-256 of text in the form that integrity attributes and Content Security Policies use.

@@ -10,22 +10,22 @@ import (
 	"parley/realnet/realnettest"
 )
 
-// index.html names every script and style with its version and hash, and the content policy allows its inline scripts.
+// index.html names every script and style with its version and hash, and the content policy allows its inline script.
 func TestPageNamesItsFiles(t *testing.T) {
 	t.Parallel()
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
 	answer, index := v.request("GET", "/join", "")
 	for at := range staticFiles() {
-		if strings.HasPrefix(at, versionsPath) && !strings.HasSuffix(at, sharedModule) {
+		if strings.HasPrefix(at, versionsPath) {
 			contains(t, index, `"`+at+`" integrity="`+integrityHash(v.want(http.StatusOK, "GET", at, ""))+`"`)
 		}
 	}
-	inline := regexp.MustCompile(`(?s)<script(?: type="importmap")?>(.*?)</script>`).FindAllStringSubmatch(index, -1)
-	if len(inline) != 2 {
-		t.Fatalf("%d inline scripts, want 2", len(inline))
+	inline := regexp.MustCompile(`(?s)<script>(.*?)</script>`).FindAllStringSubmatch(index, -1)
+	if len(inline) != 1 {
+		t.Fatalf("%d inline scripts, want 1", len(inline))
 	}
 	contains(t, answer.Header.Get("Content-Security-Policy"),
-		"script-src-elem 'self' '"+integrityHash(inline[0][1])+"' '"+integrityHash(inline[1][1])+"'",
+		"script-src-elem 'self' '"+integrityHash(inline[0][1])+"'",
 		"worker-src 'self'", "trusted-types service-worker")
 
 	// Pages of other versions get none of these files, and no cache remembers that.
@@ -37,14 +37,12 @@ func TestPageNamesItsFiles(t *testing.T) {
 	}
 }
 
-// index.html links to the files of parts only in its template, so a browser starts without them. It never links to
-// the module for the console, so a browser doesn't fetch that in the background either.
+// index.html links to the files of parts only in its template, so a browser starts without them.
 func TestPartsLoadOnDemand(t *testing.T) {
 	first, template, _ := strings.Cut(currentWebApp().texts["/index.html"], `<template id="on-demand">`+"\n")
 	for at := range currentWebApp().texts {
-		isPart := strings.Contains(at, "/parts/")
-		isListed := isPart && !strings.HasSuffix(at, sharedModule)
-		if strings.Contains(template, at) != isListed || (isPart && strings.Contains(first, at+`" integrity`)) {
+		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart ||
+			(isPart && strings.Contains(first, at+`" integrity`)) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
 		}
 	}

@@ -113,9 +113,6 @@ func TestPageSize(t *testing.T) {
 	total := 0
 	byPart := map[string]int{}
 	for path := range currentWebApp().texts {
-		if strings.HasSuffix(path, sharedModule) { // TestPartsLoadOnDemand checks that no browser fetches it
-			continue
-		}
 		answer, body := v.request("GET", path, "")
 		_, inParts, _ := strings.Cut(path, partsFolder)
 		part, _, _ := strings.Cut(inParts, "/")
@@ -134,7 +131,7 @@ func TestPageSize(t *testing.T) {
 		}
 	}
 	within("until the page runs", byPart[""], 120_000)
-	within("with the background fetches", total-byPart["admin"], 265_000)
+	within("with the background fetches", total-byPart["admin"]-byPart["admin_dialogs"], 265_000)
 	delete(byPart, "")
 	for _, part := range slices.Sorted(maps.Keys(byPart)) {
 		within("the part "+part, byPart[part], 32_000)

@@ -23,9 +23,7 @@ func missingPageFiles(text string) (missing []string) {
 			continue
 		}
 		for _, m := range pagePath.FindAllStringSubmatch(line, -1) {
-			// the server writes that one
-			if _, err := os.Stat("realnet/web/page/" + m[1] + m[2]); err != nil &&
-				m[1]+m[2] != "parts/shared/exports.js" {
+			if _, err := os.Stat("realnet/web/page/" + m[1] + m[2]); err != nil {
 				missing = append(missing, m[1]+m[2])
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 // addSecond puts a second timeline and composer beside the page's own. window.showSecond opens a room in them.
 const addSecond = `await (async () => {
-	const [{ Timeline }, { Composer }, { joined }] = await Promise.all(['/chat/timeline.js', '/chat/composer.js', '/chat/conversations.js'].map((path) => import(path)));
+	const { Timeline, Composer, joined } = Shared;
 	const timeline = new Timeline(), composer = new Composer(timeline), panel = document.createElement('aside');
 	panel.style.flex = 1;
 	panel.append(timeline.element, composer.element);

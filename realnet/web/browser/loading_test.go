@@ -90,9 +90,8 @@ func (f *fileProxy) edited(edit func([]byte) []byte) http.HandlerFunc {
 // version answers as a server with another version does: the same files under other paths.
 func (f *fileProxy) version(name string) http.HandlerFunc {
 	ours := regexp.MustCompile(`data-version="(\w+)"`).FindStringSubmatch(f.index())[1]
-	importMap := regexp.MustCompile(`<script type="importmap">.*?</script>`)
 	renamed := f.edited(func(body []byte) []byte {
-		return bytes.ReplaceAll(importMap.ReplaceAll(body, nil), []byte(ours), []byte(name))
+		return bytes.ReplaceAll(body, []byte(ours), []byte(name))
 	})
 	return func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/v/") && !strings.HasPrefix(r.URL.Path, "/v/"+name+"/") {

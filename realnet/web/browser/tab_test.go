@@ -145,20 +145,19 @@ func (p *tab) beginReload() {
 const hasReloaded = "!window.isOld"
 
 // prelude is known to the expressions of tests. all finds what a user can see and reach. importFile is import for a
-// file that is bundled: it imports the bundle. It needs no server for a shared module, unlike import.
+// file that is bundled: it imports the bundle. For a module in lib, net or chat, that is window.Shared.
 const prelude = `const all = (css) => [...(document.querySelector('dialog[open]') ?? document).querySelectorAll(css)]
 		.filter((e) => (e.matches('.lists > ul') ? e.parentNode : e).checkVisibility()); // in releases, those lists have no box
 	const texts = (css) => all(css).map((e) => e.textContent);
 	const importFile = (path) => {
-		if (!path.startsWith('parts/') && window.Shared) return Promise.resolve(Shared);
+		if (!path.startsWith('parts/')) return window.Shared ? Promise.resolve(Shared) : Promise.reject(new Error('not loaded yet'));
 		const root = document.querySelector('script[src$="/main.js"]').src;
-		if (!path.startsWith('parts/')) path = 'parts/shared/exports.js';
 		const isOwnFile = document.querySelector('#on-demand')?.content.querySelector('[href$="/' + path + '"]');
 		if (!isOwnFile) path = path.replace(/^(parts\/(\w+)\/).*/, '$1$2.js');
 		return import(new URL(path, root));
 	};`
 
-// evaluate runs an expression in which $ is args, and in which import('/PATH') also works offline.
+// evaluate runs an expression in which $ is args, and in which import('/PATH') means importFile('PATH').
 func evaluate[T any](p *tab, expression string, args ...any) (T, error) {
 	var v T
 	list, _ := json.Marshal(args)

@@ -33,7 +33,6 @@ import {
 import { LazySuggestions } from './lazy_suggestions.js';
 import { endsInBlock } from './markup.js';
 import { showGuests } from './guests.js';
-import { MentionHint } from './mention_hint.js';
 import { showNamesake } from './namesake.js';
 import { showSuspended } from './suspended.js';
 import { picking, richViews, showHelp } from './on_demand.js';
@@ -68,7 +67,6 @@ let composers = 0;
 // A Composer is the message input for one timeline, and lives as long as the tab. Its owner adds element to the
 // document and calls show for each conversation or thread.
 export class Composer {
-  #hint = new MentionHint();
   #returned = el('div.returned', { role: 'status' });
   #quote = el('div.context');
   #readOnly = el('div.readonly');
@@ -91,7 +89,6 @@ export class Composer {
   #typing = el('div.typing');
   element = el(
     'div.composer',
-    this.#hint.element,
     this.#returned,
     this.#guests,
     this.#quote,
@@ -112,6 +109,11 @@ export class Composer {
    * @type {import('../parts/later/send_later.js').SendLater | undefined}
    */
   later;
+  /**
+   * The hint about mentioned users who aren't members, set by parts/writing/mention_hint.js.
+   * @type {import('../parts/writing/mention_hint.js').MentionHint | undefined}
+   */
+  hint;
 
   #timeline;
   #conversation = NO_CONVERSATION;
@@ -151,7 +153,6 @@ export class Composer {
       const id = this.#draft.edit?.message.pending;
       if (id && !textsIn(box).some((line) => line.id === id)) this.#refreshTarget();
     });
-    on('unreached', (root) => (root === this.#root || (!this.#root && root !== state.thread)) && this.#hint.render());
     on('push', (push) => {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
@@ -299,7 +300,7 @@ export class Composer {
     const input = this.#input;
     const written = writtenIn(this.#draft);
     this.element.style.minHeight = `${this.element.getBoundingClientRect().height}px`;
-    this.#hint.show(this.#conversation);
+    this.hint?.show(this.#conversation, this.#root);
     showGuests(this.#guests, this.#conversation);
     this.#renderRights(Boolean(written || this.#draft.files));
     this.#renderTarget();

@@ -59,6 +59,7 @@ export function loader(part, start) {
 }
 
 export const administration = loader('admin', () => import('../parts/admin/admin.js'));
+export const adminDialogs = loader('admin_dialogs', () => import('../parts/admin_dialogs/admin_dialogs.js'));
 export const commanding = loader('commands', () => import('../parts/commands/commands.js'));
 export const erasing = loader('erasure', () => import('../parts/erasure/erasure.js'));
 export const finding = loader('find', () => import('../parts/find/find.js'));
@@ -133,7 +134,7 @@ export const prefetch = () =>
       'sections',
       'commands',
       'rich',
-      ...(state.me.admin ? ['admin'] : []),
+      ...(state.me.admin ? ['admin', 'admin_dialogs'] : []),
     ]
       .flatMap(linksOf)
       .map(fetchFile),

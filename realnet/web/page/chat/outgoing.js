@@ -5,8 +5,11 @@
 import { isRoom } from '../lib/state.js';
 import { aboutMessage } from '../net/sender.js';
 import { filesOf, withFiles } from './attachments.js';
-import { endsInBlock } from './markup.js';
-import { mentionsIn } from './mention_hint.js';
+import { endsInBlock, mentionedNames } from './markup.js';
+import { isBroadcast } from './mentions.js';
+import { personOf } from './people.js';
+import { typedNames } from './typed_names.js';
+import { userGroupOf } from './usergroups.js';
 
 // The marker of a last line in which nothing was typed. A number above 1 counts only if it continues a list.
 const UNUSED_MARKER = /\n(?:(?<=(?:^|\n) *\d\d?\. .*\n) *\d\d?\.| *[-*•>]|1\.) \s*$/;
@@ -20,6 +23,20 @@ export function finished(typed) {
   const text = typed.trimEnd();
   return text.endsWith('```') ? text : `${text}\n\`\`\``;
 }
+
+/** @param {string} name */
+export const isKnownName = (name) => personOf(name) || userGroupOf(name) || isBroadcast(name);
+
+/** @param {string} text */
+export const namesMentionedIn = (text) => mentionedNames(text, isKnownName);
+
+/**
+ * mentionsIn returns only the mentions in a text, one per line. It is stored for the text before an edit, so that the
+ * app can tell which mentions the edit added.
+ * @param {string} text
+ */
+const mentionsIn = (text) =>
+  [...namesMentionedIn(text).map((name) => `@${name}`), ...typedNames(text, []).map(({ typed }) => typed)].join('\n');
 
 /**
  * fileNamesOf returns the names of the attachments that a draft's message will have. An edit keeps the existing ones.

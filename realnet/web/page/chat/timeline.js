@@ -299,10 +299,7 @@ export class Timeline {
     const [c, root, v] = [this.#conversation, this.#root, this.#view];
     // Don't render during full-screen playback, because replacing a video's row would exit full screen.
     if (!c.name || v.opening || this.#list.contains(document.fullscreenElement)) return;
-    const rows = describeRows(v, (m) => ({
-      quoted: this.#loader.quotedBy(m),
-      linked: this.#linked.of(m.body),
-    }));
+    const rows = describeRows(v, (m) => ({ quoted: this.#loader.quotedBy(m), linked: this.#linked.of(m.body) }));
     this.#scroller.keepStill(() => {
       reconcile(
         this.#list,

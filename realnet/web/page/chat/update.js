@@ -75,8 +75,8 @@ async function keep(page, replace) {
   const before = await versionOf(await cache.match('/', { ignoreVary: true }));
   if (before && before !== page.version && !replace) return;
   const kept = (await cache.keys()).map(({ url }) => new URL(url).pathname);
-  // Only administrators cache the administration UI, which they need most when the origin server is down. page may be
-  // from another version, so in every version '/admin' must match exactly those files.
+  // Only administrators cache the parts for administration, which they need most when the origin server is down. page
+  // may be from another version, so in every version '/admin' must match exactly those files.
   const missing = page.files.filter(({ url }) => !kept.includes(url) && (!url.includes('/admin') || state.me.admin));
   const responses = await Promise.all(missing.map((file) => Start.download(file)));
   try {

@@ -6,7 +6,6 @@ export { addPeople } from './adding.js';
 export { nameAfterDeletion, renderConsequences, stepsElsewhere, tryBelongings } from './belongings.js';
 export { showCard } from './card.js';
 export { chooseRecipients, showDirectory } from './choosing.js';
-export { cleanRooms } from './cleanup.js';
 export { afterLeaving } from './consequences.js';
 export { renderDetails } from './details.js';
 export { listDevices, showDevices } from './devices.js';

@@ -19,10 +19,10 @@ import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { linkTo } from '../../chat/conversations.js';
+import { adminDialogs } from '../../chat/on_demand.js';
 import { headingOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 import { renderPlain } from '../../chat/text.js';
-import { cleanRooms, leaveRooms } from './cleanup.js';
 import { explainName, roomName, roomNameField, topicField } from './room_settings.js';
 
 const ROOMS_AT_ONCE = 100;
@@ -100,8 +100,8 @@ function listRooms(archived) {
   });
   const actions = [
     !state.me.guest && button('Create a room', () => createRoom(typed.trim()), '.primary'),
-    button('Leave multiple', leaveRooms),
-    state.me.admin && button('Clean up', cleanRooms),
+    button('Leave multiple', async () => (await adminDialogs()).leaveRooms()),
+    state.me.admin && button('Clean up', async () => (await adminDialogs()).cleanRooms()),
   ];
   const others = button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
   dialog(

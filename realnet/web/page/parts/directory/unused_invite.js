@@ -6,6 +6,7 @@ import { browseRooms } from './rooms.js';
 
 export function explainUnusedInvite() {
   const { name, guest } = state.me;
+  /** @type {HTMLElement} */
   const notice = el(
     'div.absent',
     { role: 'status' },

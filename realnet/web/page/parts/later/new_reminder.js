@@ -196,9 +196,9 @@ export const newReminder = () => new ReminderForm('').show();
  * lost. "here" and "channel" may also start an ordinary sentence, so they always open the form.
  * @param {string} line
  * @param {Conversation} c the conversation in which the line was typed
- * @param {() => void} beforeAsking throws if the form would interrupt the user's next message
+ * @param {() => void} [beforeAsking] throws if the form would interrupt the user's next message
  */
-export async function remind(line, c, beforeAsking) {
+export async function remind(line, c, beforeAsking = () => {}) {
   const typed = withoutCommand(line);
   if (typed === 'list') return showLater();
   if (HERE.test(typed)) {

@@ -6,11 +6,12 @@ import { count } from '../../lib/numbers.js';
 import { state, store, stored } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { recentEmoji } from '../../chat/activity.js';
-import { showTeamEmoji } from './manage.js';
+import { adminDialogs } from '../../chat/on_demand.js';
 import { entryOf, loadCategories, search, withTone } from './table.js';
 import { renderAnyEmoji } from './team.js';
 
-export { loadCategories, renderAnyEmoji, search, showTeamEmoji };
+export { askForEmoji } from './team.js';
+export { loadCategories, renderAnyEmoji, search };
 
 // The number of emoji in each row of the grid. It must match picker.css.
 const COLUMNS = 8;
@@ -267,7 +268,7 @@ class Picker {
 
 const addButton = () =>
   Object.assign(
-    button(icon('M10 4v12M4 10h12'), () => showTeamEmoji(), '.icon'),
+    button(icon('M10 4v12M4 10h12'), async () => (await adminDialogs()).manageEmoji(), '.icon'),
     { ariaLabel: 'Custom emoji', title: 'Add or remove custom emoji' },
   );
 

@@ -29,7 +29,14 @@ const statuses = new Map();
 /** @param {number} version @param {string} text @param {number} [sending] the index of the button being sent */
 function setStatus(version, text, sending) {
   statuses.set(version, { text, sending });
-  for (const node of document.querySelectorAll(`.bot-buttons [data-version="${version}"]`)) fill(node, text);
+  for (const node of document.querySelectorAll(`.bot-buttons[data-version="${version}"]`)) showStatus(node, version);
+}
+
+/** @param {Element} node the element that contains a message's buttons @param {number} version */
+function showStatus(node, version) {
+  const { text = '', sending } = statuses.get(version) ?? {};
+  node.ariaBusy = sending === undefined ? null : 'true';
+  node.querySelector('small')?.replaceChildren(...(text ? [text] : []));
 }
 
 /** @param {Received.Button} b */
@@ -50,8 +57,6 @@ const asksFirst = (b) => Boolean(b.confirmTitle || b.confirmText || b.confirmYes
  */
 export function drawButtons(node, row, id) {
   const mayClick = row.actions.includes('react');
-  const status = el('small', statuses.get(row.version)?.text);
-  status.dataset.version = `${row.version}`;
   /** @type {HTMLElement[]} */
   const lines = [];
   row.buttons.forEach((b, i) => {
@@ -61,7 +66,8 @@ export function drawButtons(node, row, id) {
     const control = Object.assign(renderButton(b, mayClick, click), { id: `${id}-button${row.version}-${i}` });
     lines.at(-1)?.append(asControl(control, node));
   });
-  fill(node, lines, status);
+  fill(node, lines, el('small')).dataset.version = `${row.version}`;
+  showStatus(node, row.version);
 }
 
 /** @param {Received.Button} b @param {boolean} mayClick @param {() => unknown} click */

@@ -1,5 +1,5 @@
 // Tells an author which mentions didn't notify anyone. The check runs once the message has been delivered, which may be
-// long after it was written and in another tab. chat/mention_hint.js then offers to add those users to the room.
+// long after it was written and in another tab. mention_hint.js then offers to add those users to the room.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { $, isolated, toast } from '../../lib/dom.js';
@@ -8,13 +8,14 @@ import { ask } from '../../net/connection.js';
 import { isLoss } from '../../net/outage.js';
 import { update } from '../../net/sender.js';
 import { findConversation } from '../../chat/conversations.js';
-import { absentFrom, isKnownName, namesMentionedIn, notMembers, setAbsent } from '../../chat/mention_hint.js';
 import { isBroadcast } from '../../chat/mentions.js';
+import { isKnownName, namesMentionedIn } from '../../chat/outgoing.js';
 import { askAbout, labelOf, personOf, titleOf } from '../../chat/people.js';
 import { whoCannotRead } from '../../chat/suspended.js';
 import { listed } from '../../chat/text.js';
 import { typedNames } from '../../chat/typed_names.js';
 import { readUserGroups, userGroupOf } from '../../chat/usergroups.js';
+import { absentFrom, notMembers, setAbsent } from './mention_hint.js';
 
 const MAX_NAMES = 10; // names checked per message; each costs a query
 // If delivery took longer than this, the hint names the conversation, because the user may have moved on.

@@ -5,16 +5,21 @@ import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { Refusal, addRefusals } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
-import { uploading } from '../../chat/on_demand.js';
+import { picking, uploading } from '../../chat/on_demand.js';
 import { labelOf } from '../../chat/people.js';
 import { emojiNameOfFile, typedEmojiName } from './emoji_names.js';
-import { askForEmoji, renderAnyEmoji } from './team.js';
 
 const MAX_ROWS = 50;
 const RULE = 'PNG, GIF, JPEG or WebP. Images over 256 KiB or 1024×1024 pixels are resized and lose any animation.';
 const HIDDEN = /^\.|^(thumbs\.db|desktop\.ini)$/i;
 // The error codes that concern a single file. Any other error would also affect the remaining files.
 const ABOUT_FILE = ['E_BAD_EMOJI_NAME', 'E_EMOJI_TAKEN', 'E_BAD_FILE', 'E_EMPTY', 'E_TOO_LARGE'];
+
+/**
+ * The emoji picker's module, which manageEmoji loads.
+ * @type {Awaited<ReturnType<typeof picking>>}
+ */
+let picker;
 
 /** @param {string} why */
 const sentence = (why) => `${why[0].toUpperCase()}${why.slice(1)}.`;
@@ -181,7 +186,7 @@ function renderRow({ name, by, mayRemove }) {
     'li',
     el(
       'div',
-      el('span.sample', { ariaHidden: 'true' }, renderAnyEmoji(code)),
+      el('span.sample', { ariaHidden: 'true' }, picker.renderAnyEmoji(code)),
       el('div.stack', el('bdi.name', code), by && el('small.name', 'Added by ', el('bdi', labelOf(by)))),
     ),
     mayRemove && button(['Remove', el('span.unseen', ` ${code}`)], remove, '.quiet'),
@@ -212,12 +217,12 @@ function renderList(list, typed = '') {
 }
 
 /** @param {string} [added] the name of a newly added emoji that must be visible */
-export function showTeamEmoji(added = '') {
+function showTeamEmoji(added = '') {
   if (running) return dialog('Add emoji', running);
   const part = el('div.parts.team-emoji');
   dialog('Custom emoji', part);
   load(part, async () => {
-    const { list, mayAdd } = await askForEmoji();
+    const { list, mayAdd } = await picker.askForEmoji();
     return [
       mayAdd && el('div.buttons', chooser('Add images', false, list), chooser('Add a folder', true, list)),
       el(
@@ -231,4 +236,9 @@ export function showTeamEmoji(added = '') {
       list.length > 0 ? renderList(list, list.length > MAX_ROWS ? added : '') : el('p', 'No custom emoji yet.'),
     ];
   });
+}
+
+export async function manageEmoji() {
+  picker = await picking();
+  showTeamEmoji();
 }

@@ -1,33 +1,16 @@
 // A mention notifies only a room's members. This module lists the mentioned users who aren't members above the composer,
-// and offers to add them. parts/writing/mention_check.js finds them.
+// and offers to add them. mention_check.js finds them.
 
-/** @import { Conversation } from './conversations.js' */
-import { button, el, fill, toast } from '../lib/dom.js';
-import { isRoom, remember, remembered, state } from '../lib/state.js';
-import { ask } from '../net/connection.js';
-import { NO_CONVERSATION, isWritable } from './conversations.js';
-import { admit } from './guests.js';
-import { mentionedNames } from './markup.js';
-import { isBroadcast } from './mentions.js';
-import { labelOf, personOf } from './people.js';
-import { changeRoom } from './rooms.js';
-import { listed } from './text.js';
-import { typedNames } from './typed_names.js';
-import { userGroupOf } from './usergroups.js';
-
-/** @param {string} name */
-export const isKnownName = (name) => personOf(name) || userGroupOf(name) || isBroadcast(name);
-
-/** @param {string} text */
-export const namesMentionedIn = (text) => mentionedNames(text, isKnownName);
-
-/**
- * mentionsIn returns only the mentions in a text, one per line. It is stored for the text before an edit, so that the
- * app can tell which mentions the edit added.
- * @param {string} text
- */
-export const mentionsIn = (text) =>
-  [...namesMentionedIn(text).map((name) => `@${name}`), ...typedNames(text, []).map(({ typed }) => typed)].join('\n');
+/** @import { Conversation } from '../../chat/conversations.js' */
+import { button, el, fill, toast } from '../../lib/dom.js';
+import { isRoom, on, remember, remembered, state } from '../../lib/state.js';
+import { ask } from '../../net/connection.js';
+import { NO_CONVERSATION, isWritable } from '../../chat/conversations.js';
+import { admit } from '../../chat/guests.js';
+import { labelOf } from '../../chat/people.js';
+import { changeRoom } from '../../chat/rooms.js';
+import { panes } from '../../chat/routes.js';
+import { listed } from '../../chat/text.js';
 
 /** @param {Conversation} room @param {string[]} names */
 export async function notMembers(room, names) {
@@ -47,9 +30,19 @@ export const setAbsent = (room, names) => remember(`absent ${room.name}`, names.
 export class MentionHint {
   element = el('div.absent', { role: 'status' });
   #room = NO_CONVERSATION;
+  #root = 0;
 
-  /** @param {Conversation} c the open conversation, or an updated summary of it */
-  show(c) {
+  constructor() {
+    // The conversation's composer also shows the hint for a thread that isn't open.
+    on('unreached', (root) => (root === this.#root || (!this.#root && root !== state.thread)) && this.render());
+  }
+
+  /**
+   * @param {Conversation} c the composer's conversation, or an updated summary of it
+   * @param {number} root
+   */
+  show(c, root) {
+    this.#root = root;
     const was = this.#room;
     this.#room = c;
     if (c.id === was.id && c.members === was.members && isWritable(c) === isWritable(was)) return;
@@ -111,3 +104,15 @@ export class MentionHint {
     );
   }
 }
+
+function addHints() {
+  for (const composer of [panes.composer, panes.thread?.composer, panes.threads?.composer]) {
+    if (!composer || composer.hint) continue;
+    composer.hint = new MentionHint();
+    composer.element.querySelector('.returned')?.before(composer.hint.element);
+    if (composer.conversation.name) composer.load();
+  }
+}
+
+on('opened', addHints);
+addHints();
