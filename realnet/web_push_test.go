@@ -138,6 +138,19 @@ func (c *pushCluster) settle() {
 	})
 }
 
+// A room message is pushed if it contains a keyword as a whole word.
+func TestKeywordIsPushed(t *testing.T) {
+	tier.Slow(t)
+	c := startPush(t, memory(realnettest.Options{Size: 1}))
+	c.Until("keywords are available", func() bool { return c.Status(0).GetLevel() >= uint32(chat.Level13) })
+	d := c.subscribe(c.bob)
+	c.do(c.bob, chat.SetNotify{Parts: chat.NotifyKeywords, Settings: chat.NotifySettings{Keywords: "outage"}}, chat.OK)
+	c.do(c.ada, chat.Send{To: chat.General, Body: "The OUTAGE is over"}, chat.OK)
+	c.do(c.ada, chat.Send{To: chat.General, Body: "No outages today"}, chat.OK)
+	c.release(0)
+	c.wantOnly(d, "The OUTAGE is over")
+}
+
 // A subscription with a bad part is refused with the name of that part, and the server contacts nobody for it.
 func TestBadSubscriptionsAreRefused(t *testing.T) {
 	c := startPush(t, memory(realnettest.Options{Size: 1}))

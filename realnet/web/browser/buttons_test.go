@@ -6,6 +6,9 @@ import (
 	"crypto/sha256"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp/kb"
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
@@ -68,6 +71,11 @@ func TestButtonsAndBotCommands(t *testing.T) {
 	ada.sees(".bot-buttons [aria-disabled]", "Region")
 	ada.look("buttons")
 	ada.clicks("<i>Deny</i>", "Back")
+	ada.click("<i>Deny</i>")
+	ada.sees(".bot-question", "Why?")
+	ada.lookIfAsked("button-confirmation")
+	ada.keys("\r" + kb.Escape) // the title has the focus, so Enter confirms nothing
+	ada.seesNo(".bot-question")
 	ada.until("all('.bot-buttons .primary').map((b) => [b.click(), b.click()])")
 	ada.sees(".bot-buttons small", "Sent “Approve” to deploy")
 	ada.click("Approve")
@@ -82,9 +90,36 @@ func TestButtonsAndBotCommands(t *testing.T) {
 
 	// A wrong clock doesn't prevent a click.
 	ada.until("(Date.now = ((now) => () => now() - 3600000)(Date.now))")
-	ada.clicks("<i>Deny</i>", "Do it")
+	ada.click("<i>Deny</i>")
+	ada.tabTo("Do it")
+	ada.keys("\r")
 	receives("no")
+	ada.sees(".bot-buttons small", "Sent “<i>Deny</i>” to deploy")
 
 	ada.say("/ship-3 secret")
 	ada.sees("dialog p", "Did you mean /ship-2?")
+}
+
+// When a bot is down, the line below its button changes and its command comes back, also in a conversation that the user
+// has left in the meantime.
+func TestDroppedClickAndCommandAreShown(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	bot := c.bot("deploy")
+	c.give(chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/ship", Bot: "deploy"}})
+	bot.do(chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: "#general"}})
+	bot.do(chat.Send{To: "#general", Body: "Deploy?", Blocks: chat.Blocks{Buttons: []chat.Button{{Label: "Approve"}}}.Encode()})
+	ada.click("Approve")
+	ada.sees(".bot-buttons small", "Sent “Approve”")
+	ada.say("/ship v2")
+	ada.sees("#toast", "Sent /ship")
+	ada.visit("#/to/ada")
+
+	defer func(usual time.Duration) { *patience = usual }(*patience)
+	*patience += chat.InteractionLifeMs * time.Millisecond
+	ada.sees(".body", "Your command /ship")
+	ada.openConversation("#general")
+	ada.sees(".bot-buttons small", "“Approve”: Your click in #general did not reach deploy")
+	ada.sees(".returned", "/ship v2Your command /ship in #general did not reach deploy")
+	ada.look("dropped-click")
 }

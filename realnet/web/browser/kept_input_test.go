@@ -29,13 +29,13 @@ func TestReadingAndStarringOffline(t *testing.T) {
 	ada.openConversation("bob")
 	ada.until(unreadOnServer, "bob", 0)
 	ada.openConversation("#general")
-	bob.say("ada", "news")
+	bob.say("ada", "news, @ada")
 	ada.sees("#people .badge", "1")
 	ada.hasKept()
 	c.goesOffline(ada, "#general")
 
 	ada.clickAmong("#people a", "bob")
-	ada.shows("hello", "news")
+	ada.shows("hello", "news, @ada")
 	ada.until("(await (await importFile('net/sender.js')).readBox()).lines.some((line) => line.command.markRead)")
 	ada.click("Star")
 	ada.openConversation("#general")
@@ -115,6 +115,20 @@ func TestSkipSurvivesANewTime(t *testing.T) {
 	ada.write("[name=text]", "stand up")
 	ada.submit("when", "every "+day+" 11:00")
 	ada.until(scheduledItems+"[0].due === $[0]", skipped+time.Hour.Milliseconds())
+}
+
+// A skipped occurrence stays skipped when its time has passed. One that was sent, or predates the reminder, was not
+// skipped.
+func TestSkipSurvivesItsTime(t *testing.T) {
+	tier.Nightly(t, "page")
+	ada := open(t, startCluster(t, 1).url).signUp("ada")
+	// It is about noon in the browser.
+	const daysAhead = `await (async ({ understand }, ago = (hours) => Date.now() - hours * 3600e3) => new Date(understand('every day 18:00', {
+		mayRepeat: true, initial: { ...understand('every day 10:00', { mayRepeat: true }), created: ago($[0]), lastDue: ago($[1]) },
+	}).due).getDate() === new Date().getDate() ? 0 : 1)(await (await importFile('chat/on_demand.js')).scheduling())`
+	ada.is(daysAhead+" === 1", 100, 26)
+	ada.is(daysAhead+" === 0", 100, 1)
+	ada.is(daysAhead+" === 0", 1, 100)
 }
 
 // A message that reaches a room after it was archived says so, and offers no resend.

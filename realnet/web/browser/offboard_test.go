@@ -115,3 +115,43 @@ func TestSearchInDeletedPartner(t *testing.T) {
 	ada.submit("words", "contract in:@lea")
 	ada.sees(".hits", "the contract")
 }
+
+// Offboarding a guest's inviter leaves the guest's account and rooms alone, and revokes the inviter's unused invite. The
+// guest learns that the inviter can't read messages. Accounts leads with inviting, and the audit log has a filter.
+func TestOffboardingGuestsInviter(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	lea := c.named("lea", "Lea Brandt")
+	c.give(chat.SetRole{Name: "lea", Admin: true})
+	lea.createRoom("#launch", "ada")
+	code, hash := newLinkCode()
+	lea.do(chat.CreateInvite{Hash: hash, Uses: 2, LifeNs: 3600e9, Guest: true, Rooms: "#launch"})
+	link := c.url + "/join#" + code
+	gus := open(t, link)
+	gus.submit("name", "gus", "password", password)
+	gus.sees("#title", "#launch")
+
+	ada.click("Administration")
+	ada.sees(".row", "gus")
+	ada.is("texts('#admin .sheet button')[0] === 'Invite people'")
+	ada.look("accounts")
+	ada.clicks("Lea Brandt", "Offboard")
+	ada.sees("p", "will be suspended")
+	ada.click("Offboard")
+	ada.sees("#dialog-title", "lea was offboarded")
+	ada.sees("dialog li", "For 1 guest")
+	ada.click("Done")
+	open(t, link).sees("h1", "no longer works")
+
+	gus.say("still here")
+	gus.shows("still here")
+	gus.visit("#/to/lea")
+	gus.sees(".composer", "is suspended and cannot read")
+
+	ada.click("Audit log")
+	ada.until("all('.record li').length > 2")
+	ada.write("[name=find]", "OFFBOARD @lea")
+	ada.sees("#admin .hint", "1 matching entry")
+	ada.until("all('.record li').length === 1")
+	ada.look("audit-log-filter")
+}

@@ -33,6 +33,19 @@ func TestInviteWithRooms(t *testing.T) {
 	gus.submit("name", "gus", "password", password)
 	gus.sees("#title", "#launch")
 
+	// A member starts in the invite's room too. Someone who has an account is told why the invite does nothing.
+	ada.clicks("New invite", "#launch", "Create a link")
+	link = ada.shownLink()
+	ivy := open(t, link)
+	ivy.submit("name", "ivy", "password", password)
+	ivy.sees("#title", "#launch")
+	ivy.seesNo(".absent p")
+	again := ivy.another(link)
+	again.sees(".absent", "already signed in as ivy")
+	again.look("unused-invite")
+	again.click("Browse rooms")
+	again.sees("dialog", "launch")
+
 	ada.clicks("New invite", "Guests", "Create a link")
 	hal := open(t, ada.shownLink())
 	hal.submit("name", "hal", "password", password)
@@ -76,7 +89,17 @@ func TestKeywordNotifications(t *testing.T) {
 	ada.until("!texts('#panel')[0].includes('No outages')")
 	bob.say("#ops", "The outage is over")
 	ada.sees("#panel", "The outage is over")
+	ada.sees("#panel .keywords", "Your keyword: outage")
 	ada.look("keyword-mentions")
+	ada.click("Close")
+	ada.openConversation("#ops")
+	ada.hasTexts("#talk .keywords", "Your keyword: On call,Your keyword: outage")
+
+	// Quiet hours show in the sidebar while they last. It is about noon in the browser.
+	ada.is(`await (await (await importFile('chat/on_demand.js')).notifying()).changeSettings('quiet',
+		{ quietFrom: 600, quietTo: 900, zone: Intl.DateTimeFormat().resolvedOptions().timeZone, offsetMin: -new Date().getTimezoneOffset() }) ?? true`)
+	ada.until("/^Quiet hours until 3:00.PM$/.test(texts('#paused'))")
+	ada.look("keywords-and-quiet-hours")
 }
 
 // A colleague's local time is shown in a DM and on their card. After travel, the app offers to update the profile.
@@ -100,6 +123,8 @@ func TestLocalTime(t *testing.T) {
 
 	ada.clicks("Close", "Settings", "Edit profile")
 	ada.until("all('[name=zone]')[0].focus(), true")
+	ada.is("['UTC', 'Asia/Kolkata', 'Europe/Kyiv', 'Asia/Ho Chi Minh'].every((zone) => document.querySelector('[name=zone]').textContent.includes(zone))")
+	ada.is("!/Calcutta|Kiev|Saigon/.test(document.querySelector('[name=zone]').textContent)")
 	ada.keys("Europe/Berlin")
 	ada.hasValue("zone", "Europe/Berlin")
 	ada.look("profile-zone")

@@ -121,8 +121,11 @@ func TestPollVotesKeepTheirMeaning(t *testing.T) {
 	ada.sees(".poll .total", "Choose one")
 	ada.clickAmong(".vote", "1")
 	ada.hasVotes("1* 0 0")
-	ada.clickAmong(".vote", "2")
-	ada.hasVotes("0 1* 0")
+	for _, detail := range []int{1, 2} { // a double click
+		ada.is("all('.vote')[1].dispatchEvent(new MouseEvent('click', { detail: $[0], bubbles: true, cancelable: true })), true", detail)
+		ada.outboxIsEmpty()
+		ada.hasVotes("0 1* 0")
+	}
 
 	ada.is("all('#text')[0].focus(), true")
 	ada.keys(kb.ArrowUp)
@@ -139,7 +142,12 @@ func TestPollVotesKeepTheirMeaning(t *testing.T) {
 	ada.hasVotes("0 1*")
 
 	body := value[string](ada, "texts('.poll')[0]")
+	ada.act(body, "Quote")
+	ada.sees(".context", "Sushi")
+	ada.is("!texts('.context')[0].includes('react')")
+	ada.click("Cancel")
 	ada.beginForward(body, "ops")
+	ada.is("!texts('.linked')[0].includes('react')")
 	ada.click("Forward")
 	ada.openConversation("#ops")
 	ada.sees(".linked", "Sushi")
