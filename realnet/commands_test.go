@@ -295,7 +295,8 @@ func replayed(t *testing.T, dir string) *diary.Player {
 	return p
 }
 
-// wantGolden holds each command to its level, senders, rate and bytes: old logs must stay readable.
+// wantGolden checks that each recorded command keeps its level, senders, rate and bytes, so that old logs stay readable.
+// New commands need no line until a release, which records them.
 func wantGolden(t *testing.T) {
 	const path = "testdata/commands.golden"
 	var lines []string
@@ -306,16 +307,19 @@ func wantGolden(t *testing.T) {
 			info.Name, info.Level, info.From, info.Rate, chat.EncodeCommand(cmd)))
 	}
 	slices.Sort(lines)
-	got := strings.Join(lines, "")
 	if *rewrite {
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+		if err := os.WriteFile(path, []byte(strings.Join(lines, "")), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	want, err := os.ReadFile(path)
-	if diff := cmp.Diff(string(want), got); err != nil || diff != "" {
-		t.Errorf("%s differs (error: %v). If lines are only added, run go test ./realnet -run TestEveryCommand -rewrite\n%s",
-			path, err, diff)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(want)) {
+		if !slices.Contains(lines, line) {
+			t.Errorf("a command in %s is gone or has changed. Clear a new field in withoutLaterFields.\n%s", path, line)
+		}
 	}
 }
 

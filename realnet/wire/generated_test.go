@@ -59,7 +59,7 @@ func TestGeneratorVersions(t *testing.T) {
 	}
 }
 
-// A field's number and type, once given, stay. Lines may only be added to the golden file.
+// A recorded field keeps its number and type. New fields need no line until a release, which records them.
 func TestFieldNumbersStay(t *testing.T) {
 	const golden = "testdata/fields.golden"
 	got := strings.Join(fields(File_parley_proto), "\n") + "\n"
@@ -72,9 +72,10 @@ func TestFieldNumbersStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got != string(want) {
-		t.Errorf("fields differ from %s; if nothing was changed or reused, only added: go test -rewrite\n%s",
-			golden, lostLines(string(want), got))
+	for line := range strings.Lines(string(want)) {
+		if !strings.Contains("\n"+got, "\n"+line) {
+			t.Errorf("a field in %s is gone or has changed: %s", golden, line)
+		}
 	}
 }
 
@@ -113,14 +114,4 @@ func typeOf(f protoreflect.FieldDescriptor) string {
 		return string(f.Enum().Name())
 	}
 	return f.Kind().String()
-}
-
-func lostLines(want, got string) string {
-	var lost []string
-	for line := range strings.Lines(want) {
-		if !strings.Contains(got, line) {
-			lost = append(lost, "gone or changed: "+line)
-		}
-	}
-	return strings.Join(lost, "")
 }
