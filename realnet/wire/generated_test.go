@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bufio"
 	"crypto/sha256"
 	"flag"
 	"fmt"
@@ -18,24 +17,19 @@ var rewrite = flag.Bool("rewrite", false, "rewrite golden files")
 
 // The committed code was made from the committed .proto, and nobody edited it by hand.
 func TestGeneratedCodeIsFresh(t *testing.T) {
-	sums, err := os.Open("generated.sums")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer sums.Close()
-	files := 0
-	for lines := bufio.NewScanner(sums); lines.Scan(); files++ {
-		want, name, _ := strings.Cut(lines.Text(), "  ")
+	hash := sha256.New()
+	recorded := ""
+	for _, name := range []string{"parley.proto", "parley.pb.go", "parley_grpc.pb.go"} {
 		content, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprintf("%x", sha256.Sum256(content)); got != want {
-			t.Errorf("%s is not what generated.sums records: run go generate ./realnet/wire", name)
-		}
+		code, sum, _ := strings.Cut(string(content), "\n// protogen sum: ")
+		hash.Write([]byte(code))
+		recorded += sum
 	}
-	if files != 3 {
-		t.Errorf("generated.sums names %d files, want the .proto and two made from it", files)
+	if fmt.Sprintf("%x\n", hash.Sum(nil)) != recorded {
+		t.Error("the .proto or its code has changed since the code was generated: run go generate ./...")
 	}
 }
 

@@ -3,8 +3,8 @@
 //
 //	go run -C ../../tools ./protogen -import parley/realnet/wire -dir ../realnet/wire parley.proto
 //
-// Beside the code it leaves generated.sums: the hash of the .proto and of each file made from it, by
-// which a plain test tells whether the code is fresh.
+// The last line of the messages' file has a hash of the .proto and of all code made from it, by which a
+// plain test tells whether the code is fresh.
 //
 // With -types instead of -import it writes the TypeScript types of the JSON that the page exchanges with a server:
 //
@@ -23,7 +23,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/protoutil"
@@ -80,7 +79,7 @@ func generate(dir, importPath, types, json, file string) error {
 		}
 		made = append(made, names...)
 	}
-	return writeSums(dir, made)
+	return appendSum(dir, made)
 }
 
 func compile(dir, file string) (protoreflect.FileDescriptor, error) {
@@ -124,14 +123,15 @@ func run(plugin, dir string, request *pluginpb.CodeGeneratorRequest) ([]string, 
 	return names, nil
 }
 
-func writeSums(dir string, names []string) error {
-	var b strings.Builder
-	for _, name := range names {
-		content, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
+// appendSum adds the hash of the .proto and the generated files, in that order, to the first generated file.
+func appendSum(dir string, names []string) error {
+	contents := make([][]byte, len(names))
+	for i, name := range names {
+		var err error
+		if contents[i], err = os.ReadFile(filepath.Join(dir, name)); err != nil {
 			return err
 		}
-		fmt.Fprintf(&b, "%x  %s\n", sha256.Sum256(content), name)
 	}
-	return os.WriteFile(filepath.Join(dir, "generated.sums"), []byte(b.String()), 0o644)
+	code := fmt.Appendf(contents[1], "\n// protogen sum: %x\n", sha256.Sum256(bytes.Join(contents, nil)))
+	return os.WriteFile(filepath.Join(dir, names[1]), code, 0o644)
 }
