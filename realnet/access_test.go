@@ -13,162 +13,115 @@ import (
 	"parley/realnet/wire"
 )
 
-// everyCall has a call of each kind, by its name on the wire. Those of administrators name the account "victim",
-// but for a reset link, which a suspension of that account would refuse.
-var everyCall = map[string]struct {
+// accessCall is a command or a query for the access tests.
+type accessCall struct {
 	command chat.Command
 	query   replica.Query
 	admin   bool
 	code    string // that an administrator gets, because the command needs an id or a fresh proof
-}{
-	"signup":         {command: chat.Signup{Name: "new"}},
+}
+
+// everyCall has a call of each kind, by its name on the wire. A command that any member may send gets a generated
+// example unless it is listed. The calls of administrators name the account "victim", except for a reset link, which a
+// suspension of that account would refuse.
+var everyCall = withMembersCommands(map[string]accessCall{
 	"login":          {command: chat.Login{Name: "victim", Takeover: true}},
-	"logout":         {command: chat.Logout{}},
-	"passwd":         {command: chat.Passwd{}},
 	"delete_account": {command: chat.DeleteAccount{}},
 	"send":           {command: chat.Send{To: "victim", Body: "hi"}},
-	"void":           {command: chat.Void{}},
-	"block":          {command: chat.Block{Name: "victim"}},
-	"unblock":        {command: chat.Unblock{Name: "victim"}},
+
 	"create_invite":  {command: chat.CreateInvite{Hash: chat.InviteHash{1}, Uses: 1, LifeNs: 1}, admin: true},
 	"revoke_invite":  {command: chat.RevokeInvite{Hash: chat.InviteHash{1}}, admin: true},
-	"list_invites":   {query: replica.ListInvites{}, admin: true},
 	"set":            {command: chat.Set{Name: "max-devices", Value: "9"}, admin: true},
-	"search":         {query: replica.Search{Words: "hi"}},
 	"set_role":       {command: chat.SetRole{Name: "victim", Admin: true}, admin: true},
 	"suspend":        {command: chat.Suspend{Name: "victim"}, admin: true},
 	"resume":         {command: chat.Resume{Name: "victim"}, admin: true},
 	"reset_password": {command: chat.ResetPassword{Name: "victim"}, admin: true},
-	"list":           {query: replica.List{}},
-	"history":        {query: replica.History{With: "victim"}},
-	"whoami":         {query: replica.Whoami{}},
-	"list_blocked":   {query: replica.ListBlocked{}},
-
-	"change_room":        {command: chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}}},
-	"edit":               {command: chat.Edit{In: chat.Where{Name: "victim"}, Seq: 1, Body: "ho"}},
-	"unsend":             {command: chat.Unsend{In: chat.Where{Name: "victim"}, Seq: 1}},
-	"mark_read":          {command: chat.MarkRead{In: chat.Where{Name: chat.General}}},
-	"list_conversations": {query: replica.ListConversations{}},
-	"list_rooms":         {query: replica.ListRooms{}},
-	"leave_rooms":        {command: chat.LeaveRooms{}},
-	"clean_rooms":        {command: chat.CleanRooms{Name: "victim"}, admin: true},
-	"list_members":       {query: replica.ListMembers{Room: chat.Where{Name: chat.General}}},
-
-	"list_devices":   {query: replica.ListDevices{Name: "victim"}, admin: true},
+	"clean_rooms":    {command: chat.CleanRooms{Name: "victim"}, admin: true},
 	"end_devices":    {command: chat.EndDevices{Name: "victim", All: true}, admin: true},
 	"create_reset":   {command: chat.CreateReset{Name: "member", Hash: chat.InviteHash{2}, LifeNs: 1}, admin: true},
-	"use_reset":      {command: chat.UseReset{Name: "victim"}},
-	"list_accounts":  {query: replica.ListAccounts{}, admin: true},
-	"list_all_rooms": {query: replica.ListAllRooms{}, admin: true},
-	"list_settings":  {query: replica.ListSettings{}, admin: true},
-
-	"sign_in":                {command: chat.SignIn{Name: "victim"}},
-	"prove":                  {command: chat.Prove{}},
-	"link_provider":          {command: chat.LinkProvider{}},
-	"unlink":                 {command: chat.Unlink{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
-	"approve_device":         {command: chat.ApproveDevice{Code: chat.ApprovalCode{1}}},
-	"create_single_password": {command: chat.CreateSinglePassword{Hash: chat.InviteHash{6}}},
-
-	"react":          {command: chat.React{In: chat.Where{Name: "victim"}, Seq: 1, Emoji: "👍"}},
-	"pin":            {command: chat.Pin{In: chat.Where{Name: "victim"}, Seq: 1}},
-	"follow":         {command: chat.Follow{In: chat.Where{Name: "victim"}, Seq: 1}},
-	"mark_thread":    {command: chat.MarkThread{In: chat.Where{Name: "victim"}, Root: 1, Seq: 2}},
-	"set_profile":    {command: chat.SetProfile{Parts: chat.ProfileName, DisplayName: "Victim"}},
-	"configure_room": {command: chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{Name: chat.General}}},
-	"list_messages":  {query: replica.ListMessages{Kind: replica.Mentions}},
-	"list_people":    {query: replica.ListPeople{}},
-	"drop_file":      {command: chat.DropFile{File: 1}},
-	"set_photo":      {command: chat.SetPhoto{}},
-	"add_emoji":      {command: chat.AddEmoji{Name: "party", File: 1}},
-	"remove_emoji":   {command: chat.RemoveEmoji{Name: "party"}},
-	"list_emoji":     {query: replica.ListEmoji{}},
-	"typing":         {query: replica.Typing{In: chat.Where{Name: chat.General}}},
-
-	"set_notify":       {command: chat.SetNotify{Parts: chat.NotifyText}},
-	"set_notify_level": {command: chat.SetNotifyLevel{In: chat.Where{Name: chat.General}, Level: chat.NotifyNothing}},
-	"add_factor":       {command: chat.AddFactor{}},
-	"remove_factor":    {command: chat.RemoveFactor{ID: 1}},
-	"reset_factors":    {command: chat.ResetFactors{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
-	"list_factors":     {query: replica.ListFactors{}},
-	"set_choice":       {command: chat.SetChoice{Key: "star:1", Value: "1"}},
-	"list_choices":     {query: replica.ListChoices{}},
-	"change_sidebar":   {command: chat.ChangeSidebar{Op: chat.CollapseSection, Section: chat.RoomsSection}},
-	"schedule":         {command: chat.Schedule{Kind: chat.Reminder, Due: 1, Body: "x"}},
-	"change_scheduled": {command: chat.ChangeScheduled{ID: 1, Parts: chat.ScheduledText, Body: "x"}},
-	"manage_scheduled": {command: chat.ManageScheduled{ID: 1, Op: chat.CancelScheduled}},
-	"list_scheduled":   {query: replica.ListScheduled{}},
-	"set_room_option": {command: chat.SetRoomOption{Room: chat.Where{Name: chat.General},
-		Option: chat.AutoJoin, On: true}},
-	"ask_push_key": {command: chat.AskPushKey{}},
-	"subscribe":    {command: chat.Subscribe{Endpoint: "http://127.0.0.1:1/push"}},
-	"unsubscribe":  {command: chat.Unsubscribe{}},
-	"show_notify":  {query: replica.ShowNotify{}},
-	"try_notify":   {query: replica.TryNotify{}},
-
-	"remove_message": {command: chat.RemoveMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
-	"report_message": {command: chat.ReportMessage{In: chat.Where{Name: chat.General}, Seq: 1}},
-	"erase_account":  {command: chat.DeleteAccount{Erase: true}},
-	"list_erased":    {query: replica.ListErased{}},
+	"unlink":         {command: chat.Unlink{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
+	"reset_factors":  {command: chat.ResetFactors{Name: "victim"}, admin: true, code: "E_PROOF_NEEDED"},
 	"dismiss_report": {command: chat.DismissReport{In: chat.Where{ID: 1}, Seq: 1}, admin: true,
 		code: "E_NO_SUCH_REPORT"},
-	"delete_room":     {command: chat.DeleteRoom{Room: 1, Name: "#none"}, admin: true, code: "E_NO_SUCH_ROOM"},
-	"erase_user":      {command: chat.EraseUser{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
-	"release_name":    {command: chat.ReleaseName{Name: "nobody"}, admin: true, code: "E_NO_SUCH_USER"},
-	"set_retention":   {command: chat.SetRetention{Cluster: true, Seconds: 86400}, admin: true},
-	"preview_erasure": {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
-	"list_reports":    {query: replica.ListReports{}, admin: true},
-	"list_actions":    {query: replica.ListActions{}, admin: true},
-
-	"set_email":        {command: chat.SetEmail{Address: "ada@example.org"}},
-	"confirm_email":    {command: chat.ConfirmEmail{Hash: chat.InviteHash{1}}},
-	"remove_email":     {command: chat.RemoveEmail{Name: "root"}, admin: true},
-	"set_email_notify": {command: chat.SetEmailNotify{On: true}},
-	"mail_invite":      {command: chat.MailInvite{Address: "ada@example.org", LifeNs: 1}, admin: true, code: "E_MAIL_OFF"},
+	"delete_room":   {command: chat.DeleteRoom{Room: 1, Name: "#none"}, admin: true, code: "E_NO_SUCH_ROOM"},
+	"erase_user":    {command: chat.EraseUser{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
+	"release_name":  {command: chat.ReleaseName{Name: "nobody"}, admin: true, code: "E_NO_SUCH_USER"},
+	"set_retention": {command: chat.SetRetention{Cluster: true, Seconds: 86400}, admin: true},
+	"remove_email":  {command: chat.RemoveEmail{Name: "root"}, admin: true},
+	"mail_invite":   {command: chat.MailInvite{Address: "ada@example.org", LifeNs: 1}, admin: true, code: "E_MAIL_OFF"},
 	"resend_invite": {command: chat.ResendInvite{Hash: chat.InviteHash{1}, Address: "ada@example.org"}, admin: true,
 		code: "E_MAIL_OFF"},
-	"answer_email_offer": {command: chat.AnswerEmailOffer{}},
-	"show_email":         {query: replica.ShowEmail{}},
-
-	"interact":            {command: chat.Interact{In: chat.Where{Name: "#general"}, Command: "/deploy"}},
-	"handle_interaction":  {command: chat.HandleInteraction{ID: 1, Step: chat.ClaimInteraction}},
-	"set_slash_command":   {command: chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy"}, Remove: true}, admin: true},
-	"list_slash_commands": {query: replica.ListSlashCommands{}},
-	"list_mail_failures":  {query: replica.ListMailFailures{}, admin: true},
-
+	"set_slash_command": {command: chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/deploy"}, Remove: true}, admin: true},
 	"change_user_group": {command: chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: "oncall"}, admin: true},
-	"list_user_groups":  {query: replica.ListUserGroups{}},
-
-	"offboard":            {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
-	"take_hook":           {command: chat.TakeHook{ID: 1}},
-	"resume_program":      {command: chat.ResumeProgram{ID: 1}},
-	"set_hook_option":     {command: chat.SetHookOption{ID: 1}},
-	"manage_reminder":     {command: chat.ManageReminder{ID: 1, Op: chat.CancelReminder}},
-	"list_room_reminders": {query: replica.ListRoomReminders{}},
-	"hold_scheduled":      {command: chat.HoldScheduled{}},
-	"list_belongings":     {query: replica.ListBelongings{Name: "root"}, admin: true},
-
-	"create_hook": {command: chat.CreateHook{Room: chat.Where{Name: chat.General}, Name: "alerts",
-		Hash: chat.InviteHash{3}}},
-	"revoke_hook": {command: chat.RevokeHook{ID: 1}},
-	"list_hooks":  {query: replica.ListHooks{}, admin: true},
-	"create_bot":  {command: chat.CreateBot{Name: "robot", Hash: chat.InviteHash{4}}, admin: true},
+	"offboard":          {command: chat.Offboard{Name: "victim", UID: 1 << 40}, admin: true, code: "E_NO_SUCH_USER"},
+	"create_bot":        {command: chat.CreateBot{Name: "robot", Hash: chat.InviteHash{4}}, admin: true},
 	"set_bot_option": {command: chat.SetBotOption{Name: "victim", Option: chat.BotEditEvents}, admin: true,
 		code: "E_NOT_A_BOT"},
 	"set_bot_token": {command: chat.SetBotToken{Name: "victim", Hash: chat.InviteHash{5}}, admin: true,
 		code: "E_NOT_A_BOT"},
+
+	"list_invites":        {query: replica.ListInvites{}, admin: true},
+	"search":              {query: replica.Search{Words: "hi"}},
+	"list":                {query: replica.List{}},
+	"history":             {query: replica.History{With: "victim"}},
+	"whoami":              {query: replica.Whoami{}},
+	"list_blocked":        {query: replica.ListBlocked{}},
+	"list_conversations":  {query: replica.ListConversations{}},
+	"list_rooms":          {query: replica.ListRooms{}},
+	"list_members":        {query: replica.ListMembers{Room: chat.Where{Name: chat.General}}},
+	"list_devices":        {query: replica.ListDevices{Name: "victim"}, admin: true},
+	"list_accounts":       {query: replica.ListAccounts{}, admin: true},
+	"list_all_rooms":      {query: replica.ListAllRooms{}, admin: true},
+	"list_settings":       {query: replica.ListSettings{}, admin: true},
+	"list_messages":       {query: replica.ListMessages{Kind: replica.Mentions}},
+	"list_people":         {query: replica.ListPeople{}},
+	"list_emoji":          {query: replica.ListEmoji{}},
+	"typing":              {query: replica.Typing{In: chat.Where{Name: chat.General}}},
+	"list_factors":        {query: replica.ListFactors{}},
+	"list_choices":        {query: replica.ListChoices{}},
+	"list_scheduled":      {query: replica.ListScheduled{}},
+	"show_notify":         {query: replica.ShowNotify{}},
+	"try_notify":          {query: replica.TryNotify{}},
+	"list_erased":         {query: replica.ListErased{}},
+	"preview_erasure":     {query: replica.PreviewErasure{Kind: replica.PreviewAccount, Name: "victim"}, admin: true},
+	"list_reports":        {query: replica.ListReports{}, admin: true},
+	"list_actions":        {query: replica.ListActions{}, admin: true},
+	"show_email":          {query: replica.ShowEmail{}},
+	"list_slash_commands": {query: replica.ListSlashCommands{}},
+	"list_mail_failures":  {query: replica.ListMailFailures{}, admin: true},
+	"list_user_groups":    {query: replica.ListUserGroups{}},
+	"list_room_reminders": {query: replica.ListRoomReminders{}},
+	"list_belongings":     {query: replica.ListBelongings{Name: "root"}, admin: true},
+	"list_hooks":          {query: replica.ListHooks{}, admin: true},
+})
+
+func withMembersCommands(calls map[string]accessCall) map[string]accessCall {
+	for _, cmd := range examples(chat.Commands()) {
+		c := accessCall{command: cmd}
+		if chat.InfoOf(cmd).From.Any(chat.FromAccounts) && calls[kindOnWire(c)].command == nil {
+			calls[kindOnWire(c)] = c
+		}
+	}
+	return calls
 }
+
+// kindOnWire returns the name of the field of wire.Call that carries a call, or "" if there is none.
+func kindOnWire(c accessCall) string {
+	w, err := wire.EncodeCall(&replica.Call{Command: c.command, Query: c.query}, &exampleSecrets)
+	if err != nil {
+		return ""
+	}
+	return string(w.ProtoReflect().WhichOneof(callKinds).Name())
+}
+
+var callKinds = new(wire.Call).ProtoReflect().Descriptor().Oneofs().ByName("what")
 
 // A new kind of call, part of a frame or method of the service needs a place in these tests. Hello is public, and so is
 // Status without its details.
 func TestAccessTestsKnowEveryCall(t *testing.T) {
-	kinds := new(wire.Call).ProtoReflect().Descriptor().Oneofs().ByName("what")
-	for i := range kinds.Fields().Len() {
-		kind := kinds.Fields().Get(i)
-		c := everyCall[string(kind.Name())]
-		w, err := wire.EncodeCall(&replica.Call{Command: c.command, Query: c.query}, &wire.Secrets{})
-		if err != nil || w.ProtoReflect().WhichOneof(kinds) != kind {
-			t.Errorf("everyCall needs the key %q, with a command or query that realnet/wire/calls.go encodes as that field",
-				kind.Name())
+	for i := range callKinds.Fields().Len() {
+		if kind := string(callKinds.Fields().Get(i).Name()); kindOnWire(everyCall[kind]) != kind {
+			t.Errorf("the call %q needs a codec in realnet/wire, and a line in everyCall unless it is a member's command", kind)
 		}
 	}
 	if n := new(wire.ClientFrame).ProtoReflect().Descriptor().Fields().Len(); n != 7 {
