@@ -46,12 +46,7 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "sim/internal/chatfuzz", "chat.%s{", `SignIn Subscribe`}, // the next two rows cover these
 		{[]string{"SignIn"}, "sim/internal/chatfuzz", "Command: chat.%s(", ``},
 		{[]string{"Subscription"}, "sim/internal/chatfuzz", ".%s()", ``},
-		{ofClients, "cmd/parleystorm", "chat.%s{", `Login Logout Passwd Void Block Unblock CreateInvite Suspend Offboard Resume ResetPassword Set CleanRooms
-			LeaveRooms RevokeInvite SetProfile EndDevices CreateReset UseReset SetPhoto AskPushKey Subscribe Unsubscribe
-			ResumeProgram ReleaseName CreateBot SetBotToken SetBotOption SetHookOption HoldScheduled ChangeSidebar ManageReminder
-			SetEmail ConfirmEmail RemoveEmail SetEmailNotify MailInvite ResendInvite AnswerEmailOffer
-			SignIn Prove LinkProvider Unlink ApproveDevice CreateSinglePassword AddFactor RemoveFactor ResetFactors
-			Interact HandleInteraction SetSlashCommand`},
+		{inChaosTest, "cmd/parleystorm", "chat.%s{", ``},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand holdScheduled`},
@@ -83,6 +78,13 @@ func wantPlaces(t *testing.T) {
 		}
 	}
 }
+
+// inChaosTest lists the commands that the chaos test must keep sending. It tests the shells, which treat most commands
+// alike, so a new command needs only the simulator.
+var inChaosTest = strings.Fields(`AddEmoji ChangeRoom ChangeScheduled ChangeUserGroup ConfigureRoom CreateHook
+	DeleteAccount DeleteRoom DismissReport DropFile Edit EraseUser Follow ManageScheduled MarkRead MarkThread Pin
+	React RemoveEmoji RemoveMessage ReportMessage RevokeHook Schedule Send SetChoice SetNotify SetNotifyLevel
+	SetRetention SetRole SetRoomOption Signup TakeHook Unsend`)
 
 // jsonNames returns the spelling that the web app uses for each command, such as setProfile.
 func jsonNames(commands []string) (names []string) {
