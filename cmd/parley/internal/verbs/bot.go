@@ -22,24 +22,27 @@ var botVerbs = []verb{
 		line: `\bot WHAT [NAME]`, help: "manage bots: create, list, set, token, resume, revoke, command",
 		section: linemode.ForAdministrators,
 		words:   []string{"create", "list", "set", "token", "resume", "revoke", "command"}, typed: handleBotLine},
-	{use: "bot create NAME", short: "Create a bot and print its token", command: createBotCommand},
+	{use: "bot create NAME", short: "Create a bot and print its token", command: createBotCommand,
+		examples: []string{"parley bot create deploy", "parley bot create deploy --manifest manifest.json"}},
 	{use: "bot list", short: "List bots, their token holders and their latest errors", command: listBotsCommand},
 	{use: "bot set NAME SETTING VALUE", short: "Change a bot's setting, such as repeat-window",
 		arguments: []argument{argPerson},
-		command:   setBotCommand},
+		command:   setBotCommand,
+		examples:  []string{"parley bot set deploy backlog 1h", "parley bot set deploy edit-events on"}},
 	{use: "bot token NAME", short: "Replace a bot's token and print the new token", arguments: []argument{argPerson},
 		command: tokenCommand(replaceToken,
 			`Replace a bot's token and print the new token. The old token stops working, and
-the bot is signed out everywhere.`)},
+the bot is signed out everywhere.`), examples: []string{"parley bot token deploy"}},
 	{use: "bot resume NAME", short: "Resume a paused bot with its old token", arguments: []argument{argPerson},
 		command: botCommand(resumeBot,
 			`Resume a bot that was paused when the holder of its token lost access. Anyone
 who knows the token can use it again, so we recommend parley bot token NAME
-instead.`)},
+instead.`), examples: []string{"parley bot resume deploy"}},
 	{use: "bot revoke NAME", short: "Revoke a bot's token and sign the bot out everywhere",
 		arguments: []argument{argPerson}, command: tokenCommand(revokeToken,
 			`Revoke a bot's token and sign the bot out everywhere. Its account, rooms and
-messages are kept. To issue a new token, run parley bot token NAME.`)},
+messages are kept. To issue a new token, run parley bot token NAME.`),
+		examples: []string{"parley bot revoke deploy"}},
 }
 
 type botJSON struct {

@@ -21,12 +21,16 @@ import (
 var emailVerbs = []verb{
 	{use: "email", short: "Show or change your email address and email notifications", group: groupAccount,
 		command: emailCommand},
-	{use: "email set ADDRESS", short: "Add or change your email address", command: setEmailCommand},
-	{use: "email confirm [LINK]", short: "Confirm your address with the emailed link", command: confirmEmailCommand},
+	{use: "email set ADDRESS", short: "Add or change your email address", command: setEmailCommand,
+		examples: []string{"parley email set ada@example.com"}},
+	{use: "email confirm [LINK]", short: "Confirm your address with the emailed link", command: confirmEmailCommand,
+		examples: []string{"parley email confirm", "parley email confirm < email.txt"}},
 	{use: "email remove [NAME]", short: "Remove your email address, or another user's (admin)",
-		arguments: []argument{argPerson}, command: removeEmailCommand},
+		arguments: []argument{argPerson}, command: removeEmailCommand,
+		examples: []string{"parley email remove", "parley email remove bob"}},
 	{use: "email notifications on|off", short: "Turn emails about missed messages on or off",
-		arguments: []argument{argWord}, words: []string{"on", "off"}, command: emailNotificationsCommand},
+		arguments: []argument{argWord}, words: []string{"on", "off"}, command: emailNotificationsCommand,
+		examples: []string{"parley email notifications off"}},
 	{use: "email failures", short: "List failed emails and bounced addresses (admin)", command: emailFailuresCommand},
 }
 

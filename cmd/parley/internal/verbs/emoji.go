@@ -36,10 +36,11 @@ import (
 var emojiVerbs = []verb{
 	{use: "emoji", short: "Manage custom emoji", group: groupMessages, command: parentCommand},
 	{use: "emoji add [NAME] FILE|FOLDER", short: "Add custom emoji from an image or a folder of images",
-		command: addEmojiCommand},
+		command:  addEmojiCommand,
+		examples: []string{"parley emoji add shipit squirrel.png", "parley emoji add ~/slack-emoji"}},
 	{use: "emoji list", short: "List custom emoji and who added them", command: listEmojiCommand},
 	{use: "emoji remove NAME", short: "Remove a custom emoji", arguments: []argument{argCustomEmoji},
-		command: removeEmojiCommand},
+		command: removeEmojiCommand, examples: []string{"parley emoji remove shipit"}},
 	{line: `\emoji [WHAT …]`, help: "list custom emoji, add NAME FILE, or remove NAME", section: linemode.Anywhere,
 		arguments: []argument{argPaths, argEmoji}, words: []string{"add", "list", "remove"}, typed: handleEmojiLine},
 }

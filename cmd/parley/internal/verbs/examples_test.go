@@ -45,20 +45,15 @@ func parseExample(path, line string) error {
 func TestExamples(t *testing.T) {
 	tier.Slow(t)
 	for _, v := range table {
-		if v.use == v.path() {
-			continue
+		if v.use != v.path() && len(v.examples) == 0 && !v.command(&app.App{}).Hidden {
+			t.Errorf("the row of %s has no examples", v.path())
 		}
-		if cmd := v.singleCommand(&app.App{}); !cmd.Hidden && cmd.Example == "" {
-			t.Errorf("examples.go has no example for %s", v.path())
-		}
-	}
-	for path, lines := range exampleUsage {
-		for _, line := range lines {
+		for _, line := range v.examples {
 			if strings.HasPrefix(line, "curl ") { // it uses the output of the previous line
 				continue
 			}
-			if err := parseExample(path, line); err != nil {
-				t.Errorf("example for %s: %s: %v", path, line, err)
+			if err := parseExample(v.path(), line); err != nil {
+				t.Errorf("example for %s: %s: %v", v.path(), line, err)
 			}
 		}
 	}

@@ -35,15 +35,17 @@ var hookVerbs = []verb{
 		line: `\hook WHAT [NAME]`, help: "manage webhooks: create, list, take, resume, revoke", section: linemode.InRoom,
 		words: []string{"create", "list", "take", "resume", "revoke"}, typed: handleHookLine},
 	{use: "hook create ROOM [NAME]", short: "Create a webhook and print its URL", arguments: []argument{argRoom},
-		command: createHookCommand},
+		command:  createHookCommand,
+		examples: []string{"url=$(parley hook create ops alerts)", `curl -d '{"text": "the backup is done"}' "$url"`}},
 	{use: "hook list [ROOM]", short: "List a room's webhooks, or all webhooks (admin)", arguments: []argument{argRoom},
-		command: listHooksCommand},
+		command: listHooksCommand, examples: []string{"parley hook list ops"}},
 	{use: "hook take ROOM [ID|NAME]", short: "Take ownership of a webhook, optionally replacing its URL",
-		arguments: []argument{argRoom}, command: takeHookCommand},
+		arguments: []argument{argRoom}, command: takeHookCommand,
+		examples: []string{"parley hook take ops alerts", "url=$(parley hook take ops alerts --new-url)"}},
 	{use: "hook resume ROOM [ID|NAME]", short: "Resume a paused webhook with its old URL", arguments: []argument{argRoom},
-		command: resumeHookCommand},
+		command: resumeHookCommand, examples: []string{"parley hook resume ops alerts"}},
 	{use: "hook revoke ROOM [ID|NAME]", short: "Revoke a webhook and keep its messages", arguments: []argument{argRoom},
-		command: revokeHookCommand},
+		command: revokeHookCommand, examples: []string{"parley hook revoke ops", "parley hook revoke ops alerts"}},
 }
 
 // defaultHookName is the author name on a webhook's messages unless its creator chooses another.

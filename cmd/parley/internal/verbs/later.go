@@ -33,7 +33,13 @@ var laterVerbs = append([]verb{
 		arguments: []argument{argNewRoom, argText}, command: remindCommand,
 		line: `\remind TIME TEXT`, help: "remind yourself, or put #ROOM first to remind a room",
 		section: linemode.ForLater,
-		typed:   handleRemindLine, multiline: true},
+		typed:   handleRemindLine, multiline: true,
+		examples: []string{
+			"parley remind in 20 minutes tea is ready",
+			"parley remind me to water the plants every other friday",
+			"parley remind '#ops' 'every weekday 9:45' stand-up",
+			"parley remind --about '#ops' --message 12 tomorrow",
+		}},
 	{line: `\remind-about N TIME`, help: "remind yourself of message N", section: linemode.ForLater,
 		typed: handleRemindAboutLine},
 	{line: `\status-until TIME`, help: "clear your status at TIME; add text to set it too", section: linemode.ForLater,
@@ -41,14 +47,20 @@ var laterVerbs = append([]verb{
 	{use: "later", short: "Manage scheduled messages and reminders", group: groupMessages, command: laterCommand,
 		line: `\later [ACTION ID]`, help: "list or change items; --rooms lists those of rooms", section: linemode.ForLater,
 		words: []string{"edit", "move", "send", "cancel", "put-off", "done", "hold", "resume", "skip", "take"},
-		typed: handleLaterLine, multiline: true},
+		typed: handleLaterLine, multiline: true,
+		examples: []string{
+			"parley later",
+			"parley later move 57 friday 16:00",
+			"parley later put-off last 20m",
+			"parley later --rooms",
+		}},
 }, laterSubcommands()...)
 
 // laterAction is a subcommand of "later" that takes an ID and at most a time or a text. "later edit" is in
 // later_edit.go.
 type laterAction struct {
 	word, argUsage, short string // argUsage describes the arguments after the ID
-	aliases               []string
+	examples, aliases     []string
 	do                    scheduledItemStep
 }
 
@@ -59,26 +71,39 @@ type scheduledItemStep func(
 ) (c chat.Command, state string, _ error)
 
 var laterActions = []laterAction{
-	{"move", " TIME", "Reschedule an item, including one that failed or is held", nil, moveScheduled},
-	{"send", "", "Send a scheduled item now", nil, sendNow},
-	{"cancel", "", "Cancel a scheduled item so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
-	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, snoozeReminder},
-	{"done", "", "Mark a reminder as done; a recurring reminder continues", nil, markDone},
-	{"resume", "", "Release an item that is held for review, keeping its schedule", nil, resumeScheduled},
-	{"skip", "", "Skip the next occurrence of a recurring reminder", nil, skipOccurrence},
-	{"take", " [TEXT…]", "Take over a recurring reminder in a room you manage", []string{"take-over"}, takeOver},
+	{"move", " TIME", "Reschedule an item, including one that failed or is held",
+		[]string{"parley later move 57 friday 16:00"}, nil, moveScheduled},
+	{"send", "", "Send a scheduled item now",
+		[]string{"parley later send 57"}, nil, sendNow},
+	{"cancel", "", "Cancel a scheduled item so that it is never sent",
+		[]string{"parley later cancel 57"}, []string{"delete", "remove"}, cancelScheduled},
+	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour",
+		[]string{"parley later put-off last 20m"}, []string{"snooze"}, snoozeReminder},
+	{"done", "", "Mark a reminder as done; a recurring reminder continues",
+		[]string{"parley later done last"}, nil, markDone},
+	{"resume", "", "Release an item that is held for review, keeping its schedule",
+		[]string{"parley later resume 57"}, nil, resumeScheduled},
+	{"skip", "", "Skip the next occurrence of a recurring reminder",
+		[]string{"parley later skip 57"}, nil, skipOccurrence},
+	{"take", " [TEXT…]", "Take over a recurring reminder in a room you manage",
+		[]string{"parley later take 57", "parley later take 57 @oncall Time for stand-up"}, []string{"take-over"}, takeOver},
 }
 
 func laterSubcommands() []verb {
 	id := []argument{argScheduled}
 	rows := []verb{{use: "later edit ID [TEXT…]", short: "Edit the text or attachments of a scheduled item",
-		arguments: id, command: laterEditCommand}}
+		arguments: id, command: laterEditCommand,
+		examples: []string{
+			"parley later edit 57 see you at ten",
+			"parley later edit 57 --remove-file plan.pdf --file plan.pdf",
+		}}}
 	for _, action := range laterActions {
 		rows = append(rows, verb{use: "later " + action.word + " ID" + action.argUsage, short: action.short, arguments: id,
-			command: action.command})
+			command: action.command, examples: action.examples})
 	}
 	return append(rows, verb{use: "later hold [NAME]", short: "Hold all scheduled items for review",
-		arguments: []argument{argPerson}, command: laterHoldCommand})
+		arguments: []argument{argPerson}, command: laterHoldCommand,
+		examples: []string{"parley later hold", "parley later hold deploybot"}})
 }
 
 func laterCommand(a *app.App) *cobra.Command {

@@ -32,33 +32,42 @@ var notifyVerbs = []verb{
 		arguments: []argument{argConversation, argWord}, words: render.NotifyLevels, command: notificationsCommand,
 		line:    `\notifications [WHAT]`,
 		help:    "show settings, or set this conversation to everything, mentions, nothing or default",
-		section: linemode.ForNotifications, typed: handleNotificationsLine},
+		section: linemode.ForNotifications, typed: handleNotificationsLine,
+		examples: []string{"parley notifications", "parley notifications '#ops' everything"}},
 	{use: "mute CONV", short: "Turn off notifications for a conversation", group: groupNotifications,
 		arguments: []argument{argConversation}, command: muteCommand(mute, muteHelp),
 		line: `\mute [#ROOM|@NAME]`, help: "mute the current or named conversation", section: linemode.ForNotifications,
-		typed: muteLineHandler(mute)},
+		typed: muteLineHandler(mute), examples: []string{"parley mute '#ops'"}},
 	{use: "unmute CONV", short: "Turn notifications for a conversation back on", group: groupNotifications,
 		arguments: []argument{argConversation}, command: muteCommand(unmute, unmuteHelp),
 		line: `\unmute [#ROOM|@NAME]`, help: "unmute the conversation", section: linemode.ForNotifications,
-		typed: muteLineHandler(unmute)},
+		typed: muteLineHandler(unmute), examples: []string{"parley unmute '#ops'"}},
 	notifySettingVerb(parsePause, pauseHelp, verb{
 		use: "pause [TIME]", short: "Pause all notifications (do not disturb)",
 		words: []string{"30m", "1h", "2h", "1d"},
-		line:  `\pause [TIME]`, help: `pause for 30m, 2h or 1d, or until \resume`}),
+		line:  `\pause [TIME]`, help: `pause for 30m, 2h or 1d, or until \resume`,
+		examples: []string{"parley pause 2h"}}),
 	notifySettingVerb(parseResume, "", verb{
 		use: "resume", short: "Resume paused notifications",
 		line: `\resume`, help: "resume notifications"}),
 	notifySettingVerb(parseQuiet, quietHelp, verb{
 		use: "quiet [[FROM-TO] [DAYS] [ZONE]|off]", short: "Set quiet hours and days",
 		words: []string{"22:00-07:00", "off"},
-		line:  `\quiet [FROM-TO|off]`, help: "set quiet hours: 22:00-07:00 [sat,sun] [ZONE]"}),
+		line:  `\quiet [FROM-TO|off]`, help: "set quiet hours: 22:00-07:00 [sat,sun] [ZONE]",
+		examples: []string{
+			"parley quiet 22:00-07:00",
+			"parley quiet 22:00-07:00 sat,sun Europe/Berlin",
+			"parley quiet off",
+		}}),
 	notifySettingVerb(parsePreviews, "", verb{
 		use: "previews [on|off]", short: "Show or hide message text in notifications", words: []string{"on", "off"},
-		line: `\previews [on|off]`, help: "show or hide message text in notifications"}),
+		line: `\previews [on|off]`, help: "show or hide message text in notifications",
+		examples: []string{"parley previews off"}}),
 	notifySettingVerb(parseKeywords, keywordsHelp, verb{
 		use: "keywords [add|remove WORD…|off]", short: "Be notified about words in your rooms",
 		words: []string{"add", "remove", "off"},
-		line:  `\keywords [add WORD…]`, help: "show, add or remove words that count as mentions"}),
+		line:  `\keywords [add WORD…]`, help: "show, add or remove words that count as mentions",
+		examples: []string{"parley keywords add outage 'on call'", "parley keywords remove outage"}}),
 }
 
 // notifyLevelJSON is the JSON output for one conversation's notification level.

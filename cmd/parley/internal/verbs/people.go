@@ -27,40 +27,56 @@ var peopleVerbs = []verb{
 	{use: "me", short: "Show or change your display name, title, status, time zone and photo", group: groupAccount,
 		command: meCommand,
 		line:    `\me [PART TEXT]`, help: "show your profile, or set name, title, status, zone or photo",
-		section: linemode.ForAccount, typed: handleMeLine},
+		section: linemode.ForAccount, typed: handleMeLine,
+		examples: []string{
+			"parley me --name 'Zoë Müller' --title Operations",
+			"parley me --status 'at lunch' --until 14:00",
+			"parley me --status ''",
+			"parley me --photo me.jpg",
+			"parley me --zone Asia/Tokyo",
+		}},
 	{use: "people [WORDS…]", short: "List people, their titles and who is online", group: groupMessages,
 		arguments: []argument{argPerson}, command: peopleCommand,
-		line: `\people [WORDS]`, help: "list people and who is online", section: linemode.Anywhere, typed: handlePeopleLine},
+		line: `\people [WORDS]`, help: "list people and who is online", section: linemode.Anywhere, typed: handlePeopleLine,
+		examples: []string{"parley people", "parley people muller", "parley people --online"}},
 
 	configureTableEntry(chat.UnarchiveRoom, verb{
 		use: "room unarchive ROOM", short: "Unarchive a room if its name is still available (owner)",
 		arguments: []argument{argNewRoom},
-		line:      `\unarchive #ROOM`, help: "unarchive a room", section: linemode.Anywhere}),
+		line:      `\unarchive #ROOM`, help: "unarchive a room", section: linemode.Anywhere,
+		examples: []string{"parley room unarchive ops"}}),
 	configureTableEntry(chat.FreeRoomName, verb{
 		use: "room free OLD", short: "Release a renamed room's former name (owner)", arguments: []argument{argNewRoom},
-		line: `\free #OLD`, help: "release a room's former name", section: linemode.Anywhere}),
+		line: `\free #OLD`, help: "release a room's former name", section: linemode.Anywhere,
+		examples: []string{"parley room free ops"}}),
 	configureTableEntry(0, verb{
 		use: "room info ROOM", short: "Show a room's details, former names and history visibility",
 		arguments: []argument{argRoom},
-		line:      `\info`, help: "show owners, former names and history visibility", section: linemode.InRoom}),
+		line:      `\info`, help: "show owners, former names and history visibility", section: linemode.InRoom,
+		examples: []string{"parley room info ops"}}),
 	configureTableEntry(chat.RenameRoom, verb{
 		use: "room rename ROOM NEW", short: "Rename a room; the old name keeps working (owner)",
 		arguments: []argument{argRoom, argNewRoom},
-		line:      `\rename NEW`, help: "rename the room; the old name keeps working", section: linemode.InRoom}),
+		line:      `\rename NEW`, help: "rename the room; the old name keeps working", section: linemode.InRoom,
+		examples: []string{"parley room rename ops operations"}}),
 	configureTableEntry(chat.ShareHistory, verb{
 		use: "room share ROOM", short: "Let all members read a private room's full history (owner)",
 		arguments: []argument{argRoom},
-		line:      `\share`, help: "let new members read a private room's history", section: linemode.InRoom}),
+		line:      `\share`, help: "let new members read a private room's history", section: linemode.InRoom,
+		examples: []string{"parley room share legal"}}),
 	configureTableEntry(chat.HideHistory, verb{
 		use: "room unshare ROOM", short: "Hide messages sent before each member joined a private room (owner)",
 		arguments: []argument{argRoom},
-		line:      `\unshare`, help: "hide messages sent before each member joined", section: linemode.InRoom}),
+		line:      `\unshare`, help: "hide messages sent before each member joined", section: linemode.InRoom,
+		examples: []string{"parley room unshare legal"}}),
 	optionTableEntry(chat.OwnersOnly, verb{
 		use: "room owners-only ROOM on|off", short: "Allow only owners to post; others can reply in threads (owner)",
-		line: `\ownersonly on|off`, help: "allow only owners to post outside threads", section: linemode.InRoom}),
+		line: `\ownersonly on|off`, help: "allow only owners to post outside threads", section: linemode.InRoom,
+		examples: []string{"parley room owners-only announcements on"}}),
 	optionTableEntry(chat.AutoJoin, verb{
 		use: "room auto-join ROOM on|off", short: "Add new users to a public room automatically (admin)",
-		line: `\autojoin on|off`, help: "add new users to the room automatically", section: linemode.InRoom}),
+		line: `\autojoin on|off`, help: "add new users to the room automatically", section: linemode.InRoom,
+		examples: []string{"parley room auto-join announcements on"}}),
 }
 
 // personJSON is the JSON output for a directory entry or the user's own profile.

@@ -24,6 +24,8 @@ type verb struct {
 	// number of values.
 	arguments []argument
 	words     []string // completions for argWord and for line mode
+	// examples are the command lines in --help. TestExamples requires one if the command takes arguments, and parses each.
+	examples []string
 	// command creates the cobra command with its flags, long help, argument validation and handler.
 	command func(*app.App) *cobra.Command
 
@@ -107,8 +109,8 @@ func (v verb) singleCommand(a *app.App) *cobra.Command {
 	cmd := v.command(a)
 	cmd.Use = strings.TrimSpace(strings.TrimPrefix(v.use, v.parent()))
 	cmd.Short = v.short
-	if lines := exampleUsage[v.path()]; len(lines) > 0 {
-		cmd.Example = "  " + strings.Join(lines, "\n  ")
+	if len(v.examples) > 0 {
+		cmd.Example = "  " + strings.Join(v.examples, "\n  ")
 	}
 	if v.group != groupOther {
 		cmd.GroupID = string(v.group)

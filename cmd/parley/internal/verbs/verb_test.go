@@ -40,7 +40,7 @@ func lacks(v verb, rows []verb) (faults []string) {
 	if v.command != nil {
 		cmd := v.command(&app.App{})
 		want(v.short != "" || cmd.Hidden, "short is missing")
-		want(cmd.Example == "", "its command sets Example, which comes from examples.go")
+		want(cmd.Example == "", "its command sets Example, which comes from the row")
 		want(cmd.RunE != nil, "its command has no RunE")
 		want(cmd.Use == "" && cmd.Short == "" && cmd.ValidArgsFunction == nil,
 			"its command sets Use, Short or ValidArgsFunction, which come from the row")
