@@ -12,6 +12,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/testing/tier"
+	"parley/sim/internal/chatfuzz"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/coverage"
 	"parley/sim/internal/scenario"
@@ -113,87 +114,6 @@ var beyondTheCrowd = strings.Fields(`ReserveFile StoreFiles LoseFiles ExpireFile
 	AddEmoji RemoveEmoji
 	SetDomain BeginOrder UpdateOrder RenewCertificates ConfirmRestore AmendRestore RestrictRestore CloseIdle Rewind`)
 
-// wantedRefusals are those that the crowd must meet, by command.
-var wantedRefusals = map[string][]chat.Code{
-	"Send": {chat.NoSuchUser, chat.BadGroup, chat.Blocked, chat.Empty, chat.NoSuchMessage,
-		chat.IsReply, chat.QueueFull},
-	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent, chat.PollHasVotes},
-	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
-	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
-	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
-	"SetChoice":     {chat.BadChoice},
-	"ChangeSidebar": {chat.NoSuchSection, chat.NotAllowed, chat.BadText, chat.NoSuchRoom},
-	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},
-	"RemoveEmoji":   {chat.NoSuchEmoji},
-	"React": {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji,
-		chat.TooManyReactions, chat.Unsent},
-	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
-	"Follow":        {chat.NoSuchMessage, chat.IsReply},
-	"MarkThread":    {chat.NoSuchMessage, chat.IsReply},
-	"CreateInvite":  {chat.NoSuchRoom},
-	"SetProfile":    {chat.TooLarge, chat.BadText},
-	"EndDevices":    {chat.NotAdmin, chat.NoSuchUser},
-	"CreateReset":   {chat.NoPasswords, chat.BadReset},
-	"Subscribe":     {chat.BadSubscription},
-	"RemoveMessage": {chat.NoSuchRoom, chat.NoSuchMessage, chat.NotAllowed, chat.Unsent},
-	"ReportMessage": {chat.NoSuchMessage, chat.Yourself, chat.Unsent, chat.BadText, chat.TooLarge},
-	"DismissReport": {chat.NotAdmin, chat.NoSuchReport},
-	"DeleteRoom":    {chat.NotAdmin, chat.NoSuchRoom, chat.NotConfirmed, chat.NotAllowed},
-	"EraseUser":     {chat.NotAdmin, chat.NoSuchUser, chat.Yourself},
-	"SetRetention":  {chat.NotAdmin, chat.NoSuchRoom, chat.BadRetention},
-	"CreateHook":    {chat.NoSuchRoom, chat.NotAllowed, chat.BadName, chat.BadToken},
-	"Offboard":      {chat.NoSuchUser, chat.Yourself, chat.BadHandover},
-	"TakeHook":      {chat.NoSuchHook},
-	"SetHookOption": {chat.NoSuchHook, chat.BadSetting},
-	"RevokeHook":    {chat.NoSuchHook},
-	"CreateBot":     {chat.NotAdmin, chat.NameTaken},
-	"SetBotToken":   {chat.NoSuchUser, chat.NotBot, chat.BadToken},
-	"SetBotOption":  {chat.NoSuchUser, chat.NotBot, chat.BadSetting},
-	"NoteRefusal":   {chat.NoSuchHook, chat.BadText},
-	"NoteDelivery":  {chat.NotBot, chat.BadText},
-	"FinishRestore": {chat.Suspended},
-	"Post":          {chat.NoSuchHook, chat.Suspended, chat.Paused, chat.NoSuchRoom, chat.Empty},
-	"ResumeProgram": {chat.NoSuchHook, chat.NotAdmin},
-	"ReleaseName":   {chat.NotAdmin, chat.NameTaken, chat.NoSuchUser},
-	"SetRole":       {chat.NoSuchRoom},
-	"ImportAccount": {chat.BadImport, chat.BadName, chat.NameTaken, chat.NoSuchUser},
-	"BeginImport":   {chat.BadName},
-	"ImportMessage": {chat.NoSuchRoom, chat.NotAllowed, chat.NotMember, chat.NoSuchMessage},
-	"AdjustImport":  {chat.NoSuchRoom},
-	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
-	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
-
-	"FinishLimitedImport": {chat.BadImport},
-
-	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken,
-		chat.TooLarge, chat.BadText,
-		chat.NoSuchUser},
-	"Schedule": {chat.BadSchedule, chat.BadTime, chat.TooManyScheduled, chat.NoSuchUser, chat.NoSuchRoom,
-		chat.NoSuchMessage, chat.Empty,
-		chat.TooLarge},
-	"ChangeScheduled": {chat.Gone, chat.BadSchedule, chat.BadTime},
-	"HoldScheduled":   {chat.NotAdmin, chat.NoSuchUser},
-	"ManageScheduled": {chat.Gone, chat.BadSchedule, chat.NoSuchRoom},
-	"ManageReminder":  {chat.Gone, chat.BadSchedule, chat.BadTime},
-	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
-
-	"SetEmail":         {chat.MailOff, chat.BadEmail, chat.ProofNeeded},
-	"ConfirmEmail":     {chat.NoSuchConfirmation},
-	"MailInvite":       {chat.MailOff, chat.BadEmail, chat.NotAdmin, chat.NotAllowed},
-	"ResendInvite":     {chat.NotAdmin, chat.NoSuchInvite},
-	"AnswerEmailOffer": {chat.NoSuchConfirmation},
-
-	"Signup":   {chat.FactorNeeded, chat.CompanySignIn},
-	"Login":    {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof, chat.Paused},
-	"UseReset": {chat.CodeNeeded},
-	"SignIn": {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted,
-		chat.NoSuchReset, chat.CodeNeeded},
-	"LinkProvider":  {chat.ProofNeeded, chat.OtherIdentity},
-	"ApproveDevice": {chat.ProofNeeded},
-	"AddFactor":     {chat.ProofNeeded, chat.CompanySignIn, chat.BadProof},
-	"RemoveFactor":  {chat.ProofNeeded, chat.NoSuchFactor},
-}
-
 // unmet lists what some world must meet, and none has.
 func unmet(met map[string]int) []string {
 	wanted := strings.Fields(`daily-bytes max-rooms max-created max-joined max-added max-added-person max-added-room max-members
@@ -203,7 +123,7 @@ func unmet(met map[string]int) []string {
 		if !slices.Contains(beyondTheCrowd, name) && !slices.Contains(onlyForOldData, name) {
 			wanted = append(wanted, outcomeName(name, chat.OK))
 		}
-		for _, code := range wantedRefusals[name] {
+		for _, code := range chatfuzz.WantedErrors[name] {
 			wanted = append(wanted, outcomeName(name, code))
 		}
 	}

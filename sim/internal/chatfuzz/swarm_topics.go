@@ -9,8 +9,8 @@ import (
 )
 
 // topics lists everything that the swarm can do, and that clients can send during the faults. To generate a new
-// command, add a function to its topic's moves, and add the query that shows its effect to the topic's stateQueries. A
-// new feature gets its own topic.
+// command, add a function to its topic's moves, the query that shows its effect to the topic's stateQueries, and its
+// errors to WantedErrors. A new feature gets its own topic.
 func (s *swarm) topics() []topic {
 	return slices.Concat(s.conversationTopics(), s.personalTopics(), s.administrationTopics(), s.signInTopics(),
 		[]topic{s.interactionTopic(), s.inviteRoomsTopic(), s.keywordTopic()})
@@ -227,6 +227,88 @@ func (s *swarm) signInTopics() []topic {
 			stateQueries: reads, cleanUp: s.relaxSignInPolicy,
 		},
 	}
+}
+
+// WantedErrors lists, by command, the errors that the moves and scenarios must trigger. TestRules in package sim fails if
+// one of them never occurs.
+var WantedErrors = map[string][]chat.Code{
+	"Send": {chat.NoSuchUser, chat.BadGroup, chat.Blocked, chat.Empty, chat.NoSuchMessage,
+		chat.IsReply, chat.QueueFull},
+	"Edit":          {chat.NoSuchMessage, chat.NotAllowed, chat.TooLate, chat.Unsent, chat.PollHasVotes},
+	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
+	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
+	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
+	"SetChoice":     {chat.BadChoice},
+	"ChangeSidebar": {chat.NoSuchSection, chat.NotAllowed, chat.BadText, chat.NoSuchRoom},
+	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},
+	"RemoveEmoji":   {chat.NoSuchEmoji},
+	"React": {chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NoSuchMessage, chat.Blocked, chat.BadEmoji,
+		chat.TooManyReactions, chat.Unsent},
+	"Pin":           {chat.NoSuchRoom, chat.NoSuchMessage},
+	"Follow":        {chat.NoSuchMessage, chat.IsReply},
+	"MarkThread":    {chat.NoSuchMessage, chat.IsReply},
+	"CreateInvite":  {chat.NoSuchRoom},
+	"SetProfile":    {chat.TooLarge, chat.BadText},
+	"EndDevices":    {chat.NotAdmin, chat.NoSuchUser},
+	"CreateReset":   {chat.NoPasswords, chat.BadReset},
+	"Subscribe":     {chat.BadSubscription},
+	"RemoveMessage": {chat.NoSuchRoom, chat.NoSuchMessage, chat.NotAllowed, chat.Unsent},
+	"ReportMessage": {chat.NoSuchMessage, chat.Yourself, chat.Unsent, chat.BadText, chat.TooLarge},
+	"DismissReport": {chat.NotAdmin, chat.NoSuchReport},
+	"DeleteRoom":    {chat.NotAdmin, chat.NoSuchRoom, chat.NotConfirmed, chat.NotAllowed},
+	"EraseUser":     {chat.NotAdmin, chat.NoSuchUser, chat.Yourself},
+	"SetRetention":  {chat.NotAdmin, chat.NoSuchRoom, chat.BadRetention},
+	"CreateHook":    {chat.NoSuchRoom, chat.NotAllowed, chat.BadName, chat.BadToken},
+	"Offboard":      {chat.NoSuchUser, chat.Yourself, chat.BadHandover},
+	"TakeHook":      {chat.NoSuchHook},
+	"SetHookOption": {chat.NoSuchHook, chat.BadSetting},
+	"RevokeHook":    {chat.NoSuchHook},
+	"CreateBot":     {chat.NotAdmin, chat.NameTaken},
+	"SetBotToken":   {chat.NoSuchUser, chat.NotBot, chat.BadToken},
+	"SetBotOption":  {chat.NoSuchUser, chat.NotBot, chat.BadSetting},
+	"NoteRefusal":   {chat.NoSuchHook, chat.BadText},
+	"NoteDelivery":  {chat.NotBot, chat.BadText},
+	"FinishRestore": {chat.Suspended},
+	"Post":          {chat.NoSuchHook, chat.Suspended, chat.Paused, chat.NoSuchRoom, chat.Empty},
+	"ResumeProgram": {chat.NoSuchHook, chat.NotAdmin},
+	"ReleaseName":   {chat.NotAdmin, chat.NameTaken, chat.NoSuchUser},
+	"SetRole":       {chat.NoSuchRoom},
+	"ImportAccount": {chat.BadImport, chat.BadName, chat.NameTaken, chat.NoSuchUser},
+	"BeginImport":   {chat.BadName},
+	"ImportMessage": {chat.NoSuchRoom, chat.NotAllowed, chat.NotMember, chat.NoSuchMessage},
+	"AdjustImport":  {chat.NoSuchRoom},
+	"RematchImport": {chat.NoSuchUser, chat.NotAllowed},
+	"FinishImport":  {chat.NoSuchRoom, chat.NameTaken, chat.Empty, chat.BadGroup},
+
+	"FinishLimitedImport": {chat.BadImport},
+
+	"ChangeUserGroup": {chat.NotAdmin, chat.NotAllowed, chat.NoSuchUserGroup, chat.BadName, chat.NameTaken,
+		chat.TooLarge, chat.BadText,
+		chat.NoSuchUser},
+	"Schedule": {chat.BadSchedule, chat.BadTime, chat.TooManyScheduled, chat.NoSuchUser, chat.NoSuchRoom,
+		chat.NoSuchMessage, chat.Empty,
+		chat.TooLarge},
+	"ChangeScheduled": {chat.Gone, chat.BadSchedule, chat.BadTime},
+	"HoldScheduled":   {chat.NotAdmin, chat.NoSuchUser},
+	"ManageScheduled": {chat.Gone, chat.BadSchedule, chat.NoSuchRoom},
+	"ManageReminder":  {chat.Gone, chat.BadSchedule, chat.BadTime},
+	"Fire":            {chat.Suspended, chat.NoSuchUser, chat.NoSuchRoom, chat.Blocked, chat.NotAllowed},
+
+	"SetEmail":         {chat.MailOff, chat.BadEmail, chat.ProofNeeded},
+	"ConfirmEmail":     {chat.NoSuchConfirmation},
+	"MailInvite":       {chat.MailOff, chat.BadEmail, chat.NotAdmin, chat.NotAllowed},
+	"ResendInvite":     {chat.NotAdmin, chat.NoSuchInvite},
+	"AnswerEmailOffer": {chat.NoSuchConfirmation},
+
+	"Signup":   {chat.FactorNeeded, chat.CompanySignIn},
+	"Login":    {chat.CodeNeeded, chat.FactorNeeded, chat.BadCode, chat.CodeUsed, chat.BadProof, chat.Paused},
+	"UseReset": {chat.CodeNeeded},
+	"SignIn": {chat.BadProof, chat.ProofSpent, chat.ProviderAway, chat.NotAdmitted,
+		chat.NoSuchReset, chat.CodeNeeded},
+	"LinkProvider":  {chat.ProofNeeded, chat.OtherIdentity},
+	"ApproveDevice": {chat.ProofNeeded},
+	"AddFactor":     {chat.ProofNeeded, chat.CompanySignIn, chat.BadProof},
+	"RemoveFactor":  {chat.ProofNeeded, chat.NoSuchFactor},
 }
 
 // relaxSignInPolicy lifts the requirements that would lock the users out.
