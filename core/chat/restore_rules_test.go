@@ -40,6 +40,9 @@ func TestRestoreReference(t *testing.T) {
 		if names == nil {
 			t.Errorf("no table declares the rule %q", r.subject)
 		}
+		if r.rule == restoresAsInBackup { // most new tables have this rule, and then don't change the page
+			names = []string{"All others"}
+		}
 		listed |= r.rule
 		data = append(data, []string{r.subject, r.effect})
 		byRule = append(byRule, []string{r.subject, strings.Join(names, ", ")})
