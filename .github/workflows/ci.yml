@@ -72,6 +72,8 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
+      - run: go test ./realnet ./realnet/wire -run 'TestEveryCommand$|TestFieldNumbersStay' -rewrite
+      - run: git diff --exit-code # the release must have recorded all its commands and fields
       - run: go run -C tools ./package
       - run: .ci/publish "$GITHUB_REF_NAME" dist
         env:
