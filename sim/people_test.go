@@ -14,33 +14,29 @@ import (
 
 var peopleWorlds = flag.Uint64("people-worlds", 0, "how many worlds TestRulesWithTinySizesAndOldValues runs; 0: a few")
 
-// peoplePlan is a short rulesPlan with tiny sizes and old values. The seeds take the five kinds of crowds in turn.
+// peoplePlan is a short rulesPlan with tiny sizes and old values. The seeds alternate between the two kinds of crowds.
 func peoplePlan(seed uint64) Plan {
-	p := rulesPlan(seed / 5)
+	p := rulesPlan(seed / 2)
 	p.Seed = seed
 	p.Knobs.Sizes = workload.TinySizes(plan.Dice(seed).Roll(0, 0))
 	p.Faults = []Fault{{ID: 1, Kind: "old-values"}}
 	p.Ops = nil
-	kind := []string{"one-account", "one-room", "one-message", "crowd", "sign-in-crowd"}[seed%5]
-	if strings.HasPrefix(kind, "one-") {
-		p.Faults = append(p.Faults, Fault{ID: 2, Kind: FaultKind(kind), Arg: 600})
-		return p
-	}
+	kind := []string{"crowd", "sign-in-crowd"}[seed%2]
 	for id := range uint64(4) {
 		p.Ops = append(p.Ops, Op{ID: id + 1, Kind: OpKind(kind)})
 	}
 	return p
 }
 
-// core/chat and the model also agree when sizes are tiny, people show old values, and commands are about one thing.
+// core/chat and the model also agree when sizes are tiny and people reuse old values.
 func TestRulesWithTinySizesAndOldValues(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	for seed := range cmp.Or(*peopleWorlds, tier.Size[uint64](5, 100)) {
+	for seed := range cmp.Or(*peopleWorlds, tier.Size[uint64](3, 40)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := peoplePlan(seed)
-			if seed%4 == 3 {
-				p.Knobs.Sizes.Cleaned = 1 + int(seed%3)
+			if seed%3 == 2 {
+				p.Knobs.Sizes.Cleaned = 1 + int(seed/3%3)
 				p.Knobs.Sizes.ExcessRooms = 1
 			}
 			r := Run(p)

@@ -112,7 +112,7 @@ func (e *episode) messageMoves() []func() {
 	}
 }
 
-// createInitialState gives the account, room or message under test some state that commands can remove or replace. An
+// createInitialState gives the account or message under test some state that commands can remove or replace. An
 // episode (a short random sequence of commands on it) has too few kinds of commands to build that state itself.
 func (e *episode) createInitialState(focus Focus) {
 	in := e.messageLocation()
@@ -123,10 +123,6 @@ func (e *episode) createInitialState(focus Focus) {
 		e.promoteAndSend(chat.CreateInvite{Hash: e.secrets[0], Uses: 2, LifeNs: hour})
 		e.sendWithAdminRights(chat.CreateReset{Name: e.user, Hash: e.pickSecret(), LifeNs: hour})
 		e.sendAs(e.user, chat.CreateHook{Room: room, Name: "alerts", Hash: e.secrets[1]})
-	case OneRoom:
-		e.sendAs(e.user, chat.CreateHook{Room: room, Name: "alerts", Hash: e.pickSecret()})
-		e.sendMessage()
-		e.replyInThread()
 	case OneMessage:
 		for _, emoji := range chatmodel.Emoji()[1:3] {
 			e.sendAs(e.eitherUser(), chat.React{In: in, Seq: e.messageSeq, Emoji: emoji})

@@ -41,59 +41,6 @@ type episode struct {
 	delayedCommands    []Request          // commands that were generated but not yet sent
 }
 
-// RunFocused runs episodes, which are random command sequences about one object, for approximately the given number of
-// commands.
-func RunFocused(
-	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
-) {
-	c := &fuzzer{cluster: cluster, model: model, randIntn: upTo, commandsLeft: commands, serial: 1 << 40,
-		names:         []string{"Fay", "gus", "hal"},
-		fuzzesThreads: true, fuzzesErasure: erasing, awaitsLevel: true, feeds: map[string]*feed{}}
-	c.beginSegment("episode", 0)
-	c.requireLevel(pick(c, chat.FloorLevel, chat.NewestLevel, chat.NewestLevel))
-	for _, set := range []chat.Set{
-		{Name: "registration", Value: "open"}, {Name: "send-rate", Value: "0"}, {Name: "max-body", Value: "600"},
-	} {
-		c.commitAsOperator(set)
-	}
-	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
-		c.commandsLeft--
-		if c.beginSegment("episode", n) {
-			c.runEpisode(focus, n)
-		}
-	}
-	c.beginSegment("end of episodes", 0)
-	cluster.Settle()
-	c.restartAndRead()
-}
-
-func (c *fuzzer) runEpisode(focus Focus, n int) {
-	e := c.newEpisode(focus)
-	if e == nil {
-		return
-	}
-	if !c.oneIn(3) {
-		e.createInitialState(focus)
-	}
-	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
-	// The first action may be of any kind, so it can affect what the object belongs to or contains.
-	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)}
-	for range 2 + c.randIntn(6) {
-		moves = append(moves, pick(c, all[focus]...))
-	}
-	for i := 0; i < episodeSteps && !c.cluster.Failed(); i++ {
-		if c.beginSegment("step", n*episodeSteps+i) {
-			e.step(pick(c, moves...))
-		}
-	}
-	c.beginSegment("end of episode", n)
-	c.pendingCommands = append(c.pendingCommands, e.delayedCommands...)
-	c.commitRound()
-	c.queryAs(c.administrator(), e.adminQueries()...)
-	c.readEveryWay(e.eitherUser(), e.messageLocation())
-	c.drainFeeds(c.names...)
-}
-
 // newEpisode picks two users and creates the room and message on which a random sequence of commands will work. It
 // returns nil if creating the room was rejected.
 func (c *fuzzer) newEpisode(focus Focus) *episode {

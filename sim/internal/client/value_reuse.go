@@ -21,7 +21,6 @@ const (
 // sharedUserState is the state that all clients and operators share. It survives a restore.
 type sharedUserState struct {
 	focus                 chatfuzz.Focus
-	focusCommands         int
 	operatorsStalledUntil time.Duration // operator commands are delayed until this time
 
 	reusesValues bool
@@ -128,16 +127,7 @@ func (c *Client) maybeReuseCode(code chat.InviteHash) chat.InviteHash {
 func (pool *Pool) BeginReusingValues() { pool.userState.reusesValues = true }
 
 // SetFocus directs most later commands at one account, room or message.
-func (pool *Pool) SetFocus(focus chatfuzz.Focus, fuzzerCommands int) {
-	pool.userState.focus = focus
-	pool.userState.focusCommands = fuzzerCommands
-}
-
-// Focus returns what most commands are directed at.
-func (pool *Pool) Focus() chatfuzz.Focus { return pool.userState.focus }
-
-// FocusCommands returns how many commands the chat fuzzer directs at the focus in the epilogue.
-func (pool *Pool) FocusCommands() int { return pool.userState.focusCommands }
+func (pool *Pool) SetFocus(focus chatfuzz.Focus) { pool.userState.focus = focus }
 
 // Focused randomly decides whether a command should target the run's focus of this kind. The focused message is in the
 // focused room.

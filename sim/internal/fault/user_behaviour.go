@@ -44,8 +44,7 @@ func IdentifierCollisions() world.Feature {
 	}
 }
 
-// These pseudo-faults make clients direct most later commands at one account, room or message. In the epilogue,
-// simulated users send Arg more such commands.
+// These pseudo-faults make clients direct most later commands at one account, room or message.
 const (
 	oneAccount plan.FaultKind = "one-account"
 	oneRoom    plan.FaultKind = "one-room"
@@ -61,15 +60,15 @@ func CommandFocus() world.Feature {
 	feature := world.Feature{Name: "focus", Mix: addFocus}
 	for focus := chatfuzz.OneAccount; focus <= chatfuzz.OneMessage; focus++ {
 		spec := plan.FaultSpec{Kind: focusFaults()[focus], Aim: Nobody, ByHand: true, AddedByMutator: true}
-		feature.Faults = append(feature.Faults, world.FaultType{Spec: spec, Inject: func(w *world.World, f plan.Fault) {
-			w.Pool.SetFocus(focus, int(min(f.Arg, 100_000)))
+		feature.Faults = append(feature.Faults, world.FaultType{Spec: spec, Inject: func(w *world.World, _ plan.Fault) {
+			w.Pool.SetFocus(focus)
 		}})
 	}
 	return feature
 }
 
-// addFocus gives two plans in five a focus. It never sets Arg, because the swarm epilogue makes the same moves. Larger
-// profiles drop a quarter of the client operations, which makes up for some of the swarm's cost.
+// addFocus gives two plans in five a focus. Larger profiles then drop a quarter of the client operations, which makes
+// up for some of the swarm's cost.
 func addFocus(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) >= 2 {
 		return

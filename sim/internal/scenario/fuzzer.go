@@ -324,21 +324,6 @@ func defaultKnobsFrom(k *plan.Knobs) plan.Knobs {
 	return plain
 }
 
-// FocusedFuzz returns the epilogue for runs with a focus. It is a separate feature because it must run before the
-// epilogues that replace the cluster.
-func FocusedFuzz() world.Feature {
-	return world.Feature{Name: "focused crowd", Epilogue: &world.Epilogue{
-		Due: func(w *world.World) bool { return w.Pool.FocusCommands() > 0 },
-		Run: func(w *world.World) {
-			withFuzzer(w, "a crowd gives many commands about one thing", func(fuzzer *fuzzCluster) {
-				fuzzer.comparesState = true
-				chatfuzz.RunFocused(fuzzer, w.Model(), fuzzer.r.UpTo, w.Pool.FocusCommands(), w.Pool.Focus(),
-					w.Plan.HasErasure())
-			})
-		},
-	}}
-}
-
 // beginFuzzing returns an adapter that draws from the named random stream. The fuzzer sends many calls at once, so servers
 // use production's limits until the caller calls end.
 func beginFuzzing(w *world.World, stream string) *fuzzCluster {

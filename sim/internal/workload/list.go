@@ -47,7 +47,6 @@ func Features() []world.Feature {
 		continuousBackupFeature(),
 		scenario.RepeatedRestores(),
 		chatFuzzFeature(),
-		scenario.FocusedFuzz(),
 		conversationFeature(),
 		filesFeature(),
 		fault.FileFaults(),
