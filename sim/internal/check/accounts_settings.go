@@ -60,14 +60,9 @@ func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: e.Index, Result: result})
 }
 
-// checkSettingsAfterCommand verifies that a Set command has changed its setting, and that settings changed earlier keep
-// their values.
+// checkSettingsAfterCommand verifies that a Set command leaves every setting with the value that the chat model
+// expects.
 func (k *Checks) checkSettingsAfterCommand(a AppliedCommand) {
-	l := &k.Ledger
-	switch unwrapOperatorCommand(a.Command).(type) {
-	case chat.SetProvider, chat.MoveProvider:
-		l.Settings["company-sign-in"] = l.Model.Setting("company-sign-in")
-	}
 	c, ok := unwrapOperatorCommand(a.Command).(chat.Set)
 	if !ok || a.Outcome.Result.Code != chat.OK {
 		return
@@ -78,10 +73,8 @@ func (k *Checks) checkSettingsAfterCommand(a AppliedCommand) {
 			a.Entry.Index, describe.Command(c), err)
 	}
 	k.markIf(len(a.Outcome.Endings)+len(a.Outcome.Closed) > 0, coverage.PolicyEndedDevice)
-	l.Settings["backup-off-site"] = l.Model.Setting("backup-off-site") // other settings can turn it off
-	l.Settings[c.Name] = c.Value
-	for _, s := range l.Chat.DescribeSettings() {
-		if want, set := l.Settings[s.Name]; set && s.Value != want {
+	for _, s := range k.Ledger.Chat.DescribeSettings() {
+		if want := k.Ledger.Model.Setting(s.Name); s.Value != want {
 			k.fail(ofAccounts, "after entry %d (%s), the setting %s is %s, expected %s",
 				a.Entry.Index, describe.Command(c), s.Name, s.Value, want)
 		}

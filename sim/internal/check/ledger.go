@@ -21,7 +21,6 @@ type Ledger struct {
 	Devices map[session.DeviceID]*Device
 	// DevicesInOrder lists every device, in the order of their first commands in the log.
 	DevicesInOrder          []*Device
-	Settings                map[string]string // only the settings that have been changed
 	Executed                []ExecutedCommand // in log order
 	passwords               map[chat.UID][]Password
 	appliedOperatorCommands []appliedOperatorCommand
@@ -66,8 +65,8 @@ func newLedger(k *Checks) Ledger {
 	sizes := k.w.Plan().Knobs.Sizes
 	model := chatmodel.New(settings, sizes, modelObserver{k})
 	return Ledger{Chat: chat.NewSized(settings, sizes), Model: model,
-		Devices:  map[session.DeviceID]*Device{},
-		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
+		Devices:   map[session.DeviceID]*Device{},
+		passwords: map[chat.UID][]Password{}}
 }
 
 // Decided returns the committed outcome of the device's command with the given sequence number, or nil if there is none
