@@ -87,7 +87,8 @@ func buildInstrumented(ctx context.Context, program, prefix string) (probes []co
 	}
 	names, _ := filepath.Glob(filepath.Join(root, "core", "*", "*.go"))
 	parts, _ := filepath.Glob(filepath.Join(root, "core", "*", "internal", "*", "*.go"))
-	names = append(names, parts...)
+	domain, _ := filepath.Glob(filepath.Join(root, "core", "chat", "tlsdomain", "*.go"))
+	names = slices.Concat(names, parts, domain)
 	files := map[string]string{"internal/probed/run/main.go": fmt.Sprintf(probeProgram, module)}
 	for _, path := range names {
 		name := filepath.ToSlash(path[len(root)+1:])

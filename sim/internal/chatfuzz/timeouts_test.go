@@ -25,7 +25,7 @@ import (
 const longTimeout = 3 * time.Second
 
 // leaderClockPackages measure their timeouts on the leader's clock, so the swarm can skip to either side of them.
-var leaderClockPackages = []string{"chat", "mailer", "notify", "refresh"}
+var leaderClockPackages = []string{"chat", "mailer", "notify", "refresh", "tlsdomain"}
 
 // otherTimeouts lists the long timeouts that are not in expiryPeriods, by what the generator draws for them.
 var otherTimeouts = map[string][]string{
@@ -35,7 +35,7 @@ var otherTimeouts = map[string][]string{
 		"replica.DefaultAbsentAfter", "replica.DefaultRaiseAfter", "replica.DefaultStaleFor", "replica.DefaultSurveyWait",
 		"replica.SaveLimit"},
 	"swarm.jumpClocksAhead":                               {"chat.clockJumpMs"},
-	"swarm.skipToInteractionDeadline and interactionDate": {"chat.interactionKeptNs", "chat.maxClockLeadMs"},
+	"swarm.skipToInteractionDeadline and interactionDate": {"chat.interactionRetentionNs", "chat.maxClockLeadMs"},
 	"fuzzer.anyDueTime":                                   {"chat.maxAheadMs"},
 	"nothing, because these are units and bounds on values": {
 		"chat.maxDateMs", "chat.maxSkipMs", "chat.minLeaseNs", "part.Never", "raft.Noon", "raft.never", "session.Never",
@@ -46,9 +46,9 @@ var otherTimeouts = map[string][]string{
 	"nearExpiryPeriod, because the leader measures these on the clock that the swarm skips": {
 		"replica.maxSurveyInterval", "replica.pushTestInterval", "wallclock.readingLifetime"},
 	"scenario.ageCluster, which skips days between the requests of different accounts": {"replica.activeAccountTimeout"},
-	"restores.scenario, whose restored clocks are five minutes or an hour ahead":    {"session.maxClockSkew"},
+	"restores.scenario, whose restored clocks are five minutes or an hour ahead":       {"session.maxClockSkew"},
 	"successorScenario.restoreBesideMinority, and then checkEnd":                       {"successor.maxElectionTime"},
-	"the load profile's graceful shutdowns, which must end within it":               {"replica.DrainWithin"},
+	"the load profile's graceful shutdowns, which must end within it":                  {"replica.DrainWithin"},
 	// One such fault in eight lasts until the fault phase ends, which is after 40 s in a std run.
 	"FaultSpec.Lasting, for read errors": {"files.recheckAfter", "store.maxRestartDelay"},
 	"FaultSpec.Lasting, for crashes and partitions": {

@@ -29,27 +29,30 @@ var constantLimits = map[string]string{
 		chat.MaxEmojiSide chat.MaxFiles chat.MaxGroupDMMembers chat.MaxImportedEmoji chat.MaxInviteUses
 		chat.MaxMonthsApart chat.MaxPixels chat.MaxReason chat.MaxRefusalText chat.MaxRoomName chat.MaxSlashText
 		chat.MaxStatus chat.MaxTitle chat.MaxTopic chat.MaxUserGroupDescription chat.MaxWarning chat.MaxWeeksApart
-		chat.MinGroupDMMembers chat.maxBackupRecipients chat.maxBucketURL chat.maxChoiceKey chat.maxChoiceValue
-		chat.maxClaim chat.maxDomainName chat.maxEndpointBytes chat.maxFailureBytes chat.maxFileName chat.maxFileQuota
-		chat.maxFileSize chat.maxFileType chat.maxImportNote chat.maxLabel chat.maxMailOptions chat.maxMailURL
-		chat.maxMembersBound chat.maxMessageNote chat.maxName chat.maxOptions chat.maxPEM chat.maxPageOriginBytes
-		chat.maxPushHosts chat.maxPushHostsBytes chat.maxReactionBytes chat.maxRefreshToken chat.maxRefusedAddresses
-		chat.maxReminder chat.maxRules chat.maxSectionName chat.maxSlashHelpBytes chat.maxSlashNameBytes
-		chat.maxSource chat.maxZone chat.MaxOpenEnvelopes notify.maxNotifiedText raft.MaxAddress raft.MaxServers
-		raft.MaxTickets raft.MaxVoters replica.MaxImportBytes replica.MaxImportMessages replica.maxBotCommandBytes
-		replica.maxExcluded replica.maxPostRecipientBytes store.maxRow replica.maxSnapshot
-		chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords chat.MaxKeywordLength`,
+		chat.MinGroupDMMembers chat.maxBackupRecipients chat.maxBucketURL chat.maxPreferenceKeyBytes
+		chat.maxPreferenceValueBytes chat.maxClaim chat.maxDomainName chat.maxEndpointBytes chat.maxFailureBytes
+		chat.maxFileName chat.maxFileQuota chat.maxFileSize chat.maxFileType chat.maxImportNote chat.maxLabel
+		chat.maxMailOptions chat.maxMailURL chat.maxMembersUpperBound chat.maxMessageNote chat.maxName chat.maxOptions
+		chat.maxPEM chat.maxPageOriginBytes chat.maxPushHosts chat.maxPushHostsBytes chat.maxReactionBytes
+		chat.maxRefreshToken chat.maxRefusedAddresses chat.maxReminder chat.maxRules chat.maxSectionName
+		chat.maxSlashHelpBytes chat.maxSlashNameBytes chat.maxSourceIDBytes chat.maxZone chat.MaxOpenEnvelopes
+		notify.maxNotifiedText raft.MaxAddress raft.MaxServers raft.MaxTickets raft.MaxVoters replica.MaxImportBytes
+		replica.MaxImportMessages replica.maxBotCommandBytes replica.maxExcluded replica.maxPostRecipientBytes
+		store.maxRow replica.maxSnapshot chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords
+		chat.MaxKeywordLength`,
 	"they are part of a stored format or of the protocol": `
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block store.SnapshotPiece store.pieceBody
-		replica.maxSummaryOffset session.MaxAhead chat.ballotEntryBytes chat.maxPollOptions chat.firstDeviceRecord`,
+		replica.maxSummaryOffset session.MaxAhead chat.pollChecksumBytes chat.maxPollOptions chat.firstDeviceRecordID`,
 	"they only limit what a response lists, and unit tests cover both sides": `
-		chat.MaxListedStops chat.maxListedAccounts replica.maxRecentStopLists`,
+		chat.MaxListedStops chat.maxAccountsToReview replica.maxRecentStopLists`,
+	"they are local constants that only shorten a text or a list of names": `
+		chat.most`,
 	"they are the defaults of settings that runs lower": `
 		chat.MaxMembers chat.MaxMemberships chat.MaxRooms chat.MaxRoomsPerAccount chat.maxBlocked feed.Page
 		replica.maxEmojiPage`,
 	"they are units, ranges of values, or factors of another limit or a timeout": `
 		chat.PausedForEver chat.allDays chat.allEvents chat.knownEvents chat.day chat.second chat.size chat.little
-		chat.maxHold chat.maxGuestUploads logsurvey.uncommittedTailWaitFactor notify.failureExpiry
+		chat.maxGuestUploads logsurvey.uncommittedTailWaitFactor notify.failureExpiry
 		notify.summaryAfterDelays raft.highestRate raft.lowestRate raft.limit raft.longestCampaign
 		raft.longestQuorumWait raft.longestReadWait raft.longestSaveWait raft.mostPatience raft.paceWindow
 		raft.receiptsPerWindow raft.skipFailedLeaderFor replica.attemptsPerAddress replica.batchOfRoom
@@ -59,7 +62,7 @@ var constantLimits = map[string]string{
 		replica.smallestChunk replica.surveysPerRetention replica.totalCallsFactor replica.transferRetryTimeouts
 		successor.callRoundTrips`,
 	"they are small already, at most 16": `
-		chat.confirmBurst chat.failuresBeforeLock chat.mailResetBurst chat.maxConcurrentWitnesses
+		chat.confirmBurst chat.failuresBeforeLock chat.mailResetBurst chat.maxConcurrentRuleChecks
 		chat.maxMissedReasons chat.maxNamedAccounts chat.maxNoticeItems chat.maxNotifiedManagers chat.maxResetRequests
 		chat.minLossesForRuleChange files.maxRecheckDoublings mailer.MaxInFlight mailer.maxEagerResets
 		mailer.maxSoleFailures mailer.suspectWeight notify.maxSeparateConversations refresh.maxFailedCanaries
@@ -167,7 +170,7 @@ func coreLimits(t *testing.T) map[string]bool {
 				addNames(bounds, pkg, node)
 			}
 		}
-		if filepath.Base(path) == "sizes.go" {
+		if filepath.Base(path) == "settings_sizes.go" {
 			addNames(sizes, pkg, file)
 		}
 		return nil

@@ -29,14 +29,15 @@ func (m *machine) memoryHoldings() holdings {
 var uncounted = strings.Fields(
 	"Server.cfg Server.home Server.machine " + // configuration and replicated state
 		"conn known Store.readers checksumCache.byKey Server.zones erasures Index.erasureVersions " + // caches and pools
-		"witness View serverKeys lineage " + // what is known about present and former members
+		"witness View ServerKeys lineage " + // what is known about present and former members
 		"News warnings Watch Server.rollbacks Worker.logCounts", // what was logged
 )
 
 // gauges lists the numbers that count something in use.
 var gauges = strings.Fields(`
-	Server.joining Service.pendingUploadBytes guests.evictingConns ConnLimiter.total Index.numWaiters Store.pendingRemovalCount peer.linked peer.detoured
-	sender.queued diskState.runningJobs gate.inside Monitor.overdue Worker.pendingSignIns
+	Server.joining Service.pendingUploadBytes guests.connsInGracePeriod ConnLimiter.total Index.numWaiters
+	Store.pendingRemovalCount peer.linked peer.detoured sender.queued diskState.runningJobs gate.inside
+	DiskMonitor.overdueOps Worker.pendingSignIns
 `)
 
 type census struct {
