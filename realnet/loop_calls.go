@@ -50,7 +50,7 @@ func (s *Server) queryUntilFinal(ctx context.Context, q replica.Query) (replica.
 		case r.Class == session.Applied || r.Class == session.Rejected || r.Code == string(replica.NoSpace):
 			return r, nil
 		case r.Code == string(replica.OlderServer):
-			return r, status.Error(codes.OutOfRange, r.Why) // see LevelError
+			return r, status.Error(codes.OutOfRange, r.Why) // see operator.LevelError
 		case r.Code == string(replica.Differ):
 			return r, status.Error(codes.FailedPrecondition,
 				"the servers' data differs, and it is not known which copy is correct. See parleyd condemn --help")

@@ -217,9 +217,9 @@ func TestNamesOfUserGroupsCostNoPeople(t *testing.T) {
 	w := withOncall(t)
 	many := w.signUpMany(50)
 	for name, read := range map[string]func(){
-		"Belongings":        func() { w.s.admin.PreviewOffboarding(0, "cy", 0) },
-		"ImportSite":        func() { w.s.imports.ImportSite() },
-		"IdentifyUserGroup": func() { w.s.userGroups.Identify(0, 0, "oncall") },
+		"PreviewOffboarding": func() { w.s.admin.PreviewOffboarding(0, "cy", 0) },
+		"ImportSite":         func() { w.s.imports.ImportSite() },
+		"Identify":           func() { w.s.userGroups.Identify(0, 0, "oncall") },
 	} {
 		w.must(dev("root"), oncall(SetUserGroupMembers, "cy"))
 		withOne := testing.AllocsPerRun(1, read)

@@ -10,7 +10,7 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// A stalled disk returns no error, so blob.Monitor times each operation. While an operation is overdue, the server
+// A stalled disk returns no error, so blob.DiskMonitor times each operation. While an operation is overdue, the server
 // shows a warning and rejects the transfers that need the disk, so that clients retry on another server. The replica's
 // jobs keep waiting.
 

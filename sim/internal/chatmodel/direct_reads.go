@@ -94,7 +94,7 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 	}
 	uid, code := r.state.Bots().AuthenticateUploader(token)
 	mayUpload := p.pausedAt(Now) == 0 && !a.Suspended
-	r.expect("UploaderOf", a.Name, []any{uid, code == chat.OK}, []any{valueIf(mayUpload, a.UID), mayUpload})
+	r.expect("AuthenticateUploader", a.Name, []any{uid, code == chat.OK}, []any{valueIf(mayUpload, a.UID), mayUpload})
 
 	last := p.lastRejection.now()
 	isPaused := p.pausedAt(Now) != 0
@@ -117,7 +117,8 @@ func (r directReadCheck) compareIntegration(p *Integration) {
 
 	if _, isCreated := r.commandOf(uint64(a.UID)).(chat.CreateBot); isCreated {
 		isLimited := p.options.now().BacklogSec != 0
-		r.expect("SocketStart", a.Name, r.state.Bots().SocketStartIndex(a.UID), valueIf(isLimited, r.firstSocketSignIn(a)))
+		r.expect("SocketStartIndex", a.Name, r.state.Bots().SocketStartIndex(a.UID),
+			valueIf(isLimited, r.firstSocketSignIn(a)))
 	}
 }
 
@@ -147,13 +148,13 @@ func (r directReadCheck) compareFile(f *File) {
 		isPhotoOrEmoji := !f.IsPending(Now) && f.Message == nil && f.scheduledItem == nil
 		visible := !isPhotoOrEmoji && f.State(Now) != chat.FileReserved && r.MayReadFile(a, f, Now)
 		found, _ := r.state.Files().FindAttached(a.UID, id)
-		r.expect("FindFile", []any{a.Name, id}, found.File, valueIf(visible, f.At(Now)))
+		r.expect("FindAttached", []any{a.Name, id}, found.File, valueIf(visible, f.At(Now)))
 	}
 	isSent := f.Message != nil && r.UploadKey(f) != 0
 	if f.upload.Owner != 0 && (isSent || f.UsableBy(f.Owner)) {
 		// Several uploads may have the same key.
 		found := cmp.Or(r.File(r.state.Files().IDOfUpload(f.upload.Owner, f.upload.Key)), &File{}).upload
-		r.expect("FileOfUpload", id, []any{found.Owner, found.Key}, []any{f.upload.Owner, f.upload.Key})
+		r.expect("IDOfUpload", id, []any{found.Owner, found.Key}, []any{f.upload.Owner, f.upload.Key})
 	}
 	name := f.Key().String()
 	key, _ := chat.ParseFileKey(name)
@@ -178,6 +179,6 @@ func (r directReadCheck) compareUserGroups() {
 	for _, g := range valueIf(a != nil, r.UserGroups(Now)) {
 		want := cmp.Or(r.shownGroup(a, g, Now), &chat.UserGroup{})
 		id, name := r.state.UserGroups().Identify(a.UID, g.ID, "")
-		r.expect("IdentifyUserGroup", []any{a.Name, g.ID}, []any{id, name}, []any{want.ID, want.Name})
+		r.expect("Identify", []any{a.Name, g.ID}, []any{id, name}, []any{want.ID, want.Name})
 	}
 }

@@ -52,8 +52,8 @@ func (r directReadCheck) compareExportIDs() {
 	for _, v := range filter(r.conversations, func(v *Conversation) bool { return !v.Deleted(Now) }) {
 		add(v.importOriginAt(Now).Source, uint64(v.ID), valueIf(!v.Private && !v.archived.now(), v.Name))
 	}
-	r.expect("ImportedIDs", nil, r.state.Imports().IDsBySource(wanted), numbers)
-	r.expect("ImportedNames", nil, r.state.Imports().AccountNames(wanted), names)
+	r.expect("IDsBySource", nil, r.state.Imports().IDsBySource(wanted), numbers)
+	r.expect("AccountNames", nil, r.state.Imports().AccountNames(wanted), names)
 }
 
 // originalRoomOf follows a chain of restores back to the room that was deleted first.
@@ -76,7 +76,7 @@ func (r directReadCheck) compareRestoredAs(deleted *Conversation) {
 			want = append(want, v.ID)
 		}
 	}
-	r.expect("RestoredAs", deleted.ID, got, want)
+	r.expect("RestoredCopies", deleted.ID, got, want)
 }
 
 func (r directReadCheck) compareOutOfOrderRanges(v *Conversation) {

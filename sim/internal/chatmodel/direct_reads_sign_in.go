@@ -14,7 +14,7 @@ func (r directReadCheck) compareCredentials() {
 	s := r.state
 	hasPasskey := func(a *Account) bool { return a.Exists() && len(a.Factors().Passkeys) > 0 }
 	r.expect("HasPasskeys", nil, s.Auth().HasPasskeys(), slices.ContainsFunc(r.accounts, hasPasskey))
-	r.expect("LockedOut", nil, s.Auth().UsersDependentOnSSO(), r.sortedNames(func(a *Account) bool {
+	r.expect("UsersDependentOnSSO", nil, s.Auth().UsersDependentOnSSO(), r.sortedNames(func(a *Account) bool {
 		needsSSO := a.Exists() && a.noPassword.now() && !hasPasskey(a)
 		return needsSSO && !a.Suspended && !a.ssoIdentity.now().removed
 	}))

@@ -116,7 +116,8 @@ func (ex *Explainer) entriesSharingValues(text string) (list []tape.RelatedEntry
 }
 
 // valuesOf returns the distinct strings and hashes in an entry's command and evidence, formatted as in failure reports.
-// It uses reflection, so a new command needs no code here. Account and room names are left to chatmodel.Model.History.
+// It uses reflection, so a new command needs no code here. Account and room names are left to
+// chatmodel.Model.RelatedEntries.
 func (ex *Explainer) valuesOf(e raft.Entry) (values []string) {
 	req, ok := ex.Checks.RequestAt(e.Index)
 	if !ok {

@@ -28,7 +28,7 @@ func (a *API) userGroupNumbers(s *chat.State, ids ...string) map[string]uint64 {
 			foreign[id] = true
 		}
 	}
-	// ImportedIDs scans everything that was imported, so call it only once.
+	// IDsBySource scans everything that was imported, so call it only once.
 	if len(foreign) > 0 {
 		maps.Copy(numbers, s.Imports().IDsBySource(foreign))
 	}

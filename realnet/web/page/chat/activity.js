@@ -77,7 +77,7 @@ export const tell = ({ conversation, seq }) => listeners.forEach((listener) => l
 const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;
 
 /**
- * emojiKey returns the normalised form by which reactions are compared, as in core/chat/reaction.go.
+ * emojiKey returns the normalised form by which reactions are compared, as in core/chat/activity_reaction.go.
  * @param {string} emoji
  */
 export const emojiKey = (emoji) => emoji.replaceAll('\ufe0f', '');

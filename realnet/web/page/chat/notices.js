@@ -12,7 +12,7 @@ import { renderLine } from './text.js';
 
 const MEMBERSHIP = /^(added|removed) ([\w.-]+)$/;
 const LEFT = 'left the room';
-// Notices that were stored before feature level 13, as in core/chat/stored_text.go.
+// Notices that were stored before feature level 13, as in core/chat/level_notice_text.go.
 const REWORDED = new Map([
   ['let only owners begin messages', 'allowed only owners to post'],
   ['let all members begin messages', 'allowed all members to post'],

@@ -19,7 +19,7 @@ const NOTICE_UNTIL_MS = 75000;
 const MAX_SENT = 200;
 
 /**
- * The interactions that may still fail. phrases identify its notices, as written by core/chat/interaction_records.go.
+ * The interactions that may still fail. phrases identify its notices, as written by core/chat/interaction.go.
  * The servers accepted it between the dates from and until.
  * @type {{phrases: string[], from: number, until: number, onFailure(why: string): void}[]}
  */

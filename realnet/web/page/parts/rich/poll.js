@@ -1,6 +1,6 @@
 // A poll is an ordinary message with a question and a numbered list, and a vote is a number reaction. Every client can
 // therefore show a poll and vote in it. This file turns the rendered list into a card with bars. The servers parse the
-// same format in core/chat/poll.go, and reject an edit that would change the meaning of a vote.
+// same format in core/chat/activity_reaction.go, and reject an edit that would change the meaning of a vote.
 
 /** @import { Row } from '../../chat/row.js' */
 import { el, fill, showError, toast } from '../../lib/dom.js';
