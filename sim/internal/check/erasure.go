@@ -3,7 +3,6 @@ package check
 import (
 	"bytes"
 	"fmt"
-	"iter"
 	"slices"
 	"time"
 
@@ -214,7 +213,7 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	}
 	k.reporter.Mark(purgeChecked, s.Name)
 	d := s.Disk
-	for i, rows := range []iter.Seq[row.Row]{d.EachRow, slices.Values(d.Freed.Rows)} {
+	for i, rows := range []func(func(row.Row) bool){d.EachRow, slices.Values(d.Freed.Rows)} {
 		for r := range rows {
 			if at := slices.IndexFunc(r.Values, func(v row.Value) bool {
 				return hasLength[uint8(len(v.Str))] && erased[v.Str]
