@@ -92,7 +92,7 @@ func (p Program) checkFlagsAndDocPaths(t Text) (faults []string) {
 
 // otherCommand matches a command together with its flags, so that they aren't checked as standalone flags. checkCommand
 // covers those of parley and parleyd.
-var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq)( [a-z-]+){0,2}( (--[a-z-]+|[A-Z]\S*|%\S+|\{\S+|admin))+` +
+var otherCommand = regexp.MustCompile(`\b(parleyd?|parleysim|systemctl|jq|mmctl)( [a-z-]+){0,2}( (--[a-z-]+|[A-Z]\S*|%\S+|\{\S+|admin))+` +
 	`|annotate --overwrite|debug -it POD( --\S+)+|sudo --preserve-env`) // commands of kubectl and sudo
 
 func hasFlag(cmd *cobra.Command, name string) bool {

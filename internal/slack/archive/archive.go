@@ -42,6 +42,8 @@ const (
 
 // Archive is an open export.
 type Archive struct {
+	Converted *Converted // nil for a Slack export
+
 	close   func() error
 	lists   map[string]*File    // top-level JSON files such as users.json, by name
 	days    map[string][]*File  // per-day message files, by folder
@@ -58,8 +60,18 @@ type File struct {
 	Name string // path within the zip or folder
 	Size int64
 
-	zipped *zip.File // set if the export is a zip
-	folder fs.FS     // set if the export is a folder
+	path    string            // the path within folder, if it isn't Name
+	zipped  *zip.File         // set if the export is a zip
+	folder  fs.FS             // set if the export is a folder
+	section *io.SectionReader // set by NewFile
+}
+
+// Renamed returns a file with the same contents and another name.
+func (f *File) Renamed(name string) *File {
+	renamed := *f
+	renamed.Name = name
+	renamed.path = cmp.Or(f.path, f.Name)
+	return &renamed
 }
 
 // Error describes a problem with an export and how to fix it.
@@ -117,15 +129,26 @@ func (a *Archive) Close() error {
 
 // FromFolder is like Open, but for an unpacked export.
 func FromFolder(folder fs.FS) (*Archive, error) {
-	var files []*File
-	err := fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
+	files, err := ListFolder(folder, isIgnorableJunk)
+	if err != nil {
+		return nil, err
+	}
+	return indexFiles(files)
+}
+
+// Filter reports whether to skip a file or folder.
+type Filter func(name string, mode fs.FileMode) bool
+
+// ListFolder returns the files in a folder and its subfolders. It rejects symbolic links and special files.
+func ListFolder(folder fs.FS, skip Filter) (files []*File, err error) {
+	err = fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
-		case entry != nil && entry.IsDir() && junkfiles.InFolder(name):
+		case entry != nil && entry.IsDir() && skip(name, entry.Type()):
 			// Skip junk folders before reading them, because some are readable only by root.
 			return fs.SkipDir
 		case err != nil:
 			return readError(name, err)
-		case !entry.IsDir() && isIgnorableJunk(name, entry.Type()):
+		case !entry.IsDir() && skip(name, entry.Type()):
 			return nil
 		case !utf8.ValidString(name):
 			return newError("rename it, or import the zip file instead", "the name %q is not UTF-8", name)
@@ -141,10 +164,7 @@ func FromFolder(folder fs.FS) (*Archive, error) {
 		files = append(files, &File{Name: name, Size: info.Size(), folder: folder})
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return indexFiles(files)
+	return files, err
 }
 
 // readError reports an unreadable file. It quotes the name, which may contain terminal control characters, and unwraps
@@ -163,6 +183,15 @@ func notRegularError(name string) error {
 
 // FromZip is like Open, but for a zip that is already open.
 func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
+	files, err := ListZip(r, size, isIgnorableJunk)
+	if err != nil {
+		return nil, err
+	}
+	return indexFiles(files)
+}
+
+// ListZip returns the files in a zip. It rejects paths that point outside it, special files and zip bombs.
+func ListZip(r io.ReaderAt, size int64, skip Filter) ([]*File, error) {
 	z, err := zip.NewReader(r, size)
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
 		return nil, notZipError(r, err)
@@ -173,17 +202,17 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 	for _, f := range z.File {
 		name := strings.ReplaceAll(f.Name, `\`, "/") // some Windows programs write backslashes
 		if escapesRoot(name) {
-			return nil, newError("Slack never writes such paths, so check where this zip came from",
+			return nil, newError("real exports have no such paths, so check where this zip came from",
 				"the path %q points outside the export", f.Name)
 		}
-		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || isIgnorableJunk(name, f.Mode()) {
+		if strings.HasSuffix(name, "/") || f.Mode().IsDir() || skip(name, f.Mode()) {
 			continue
 		}
 		if err := checkEntry(f, size); err != nil {
 			return nil, err
 		}
 		packed += f.CompressedSize64
-		if path.Ext(name) == ".json" {
+		if isJSON(name) {
 			json += f.UncompressedSize64
 		}
 		if packed > uint64(size) || json > jsonSizeAllowance+maxExpansion*uint64(size) {
@@ -193,10 +222,15 @@ func FromZip(r io.ReaderAt, size int64) (*Archive, error) {
 		}
 		files = append(files, &File{Name: path.Clean(name), Size: int64(f.UncompressedSize64), zipped: f})
 	}
-	return indexFiles(files)
+	return files, nil
 }
 
-const bombHint = "Slack's exports never do that. If you trust this zip, unpack it and import the folder"
+func isJSON(name string) bool {
+	extension := strings.ToLower(path.Ext(name))
+	return extension == ".json" || extension == ".jsonl"
+}
+
+const bombHint = "real exports never do that. If you trust this zip, unpack it and import the folder"
 
 func notZipError(r io.ReaderAt, err error) error {
 	if errors.As(err, new(*fs.PathError)) {
@@ -216,7 +250,7 @@ func notZipError(r io.ReaderAt, err error) error {
 // zip fails as soon as a file exceeds its declared size.
 func checkEntry(f *zip.File, zipSize int64) error {
 	small := uint64(uploadSizeAllowance)
-	if path.Ext(f.Name) == ".json" {
+	if isJSON(f.Name) {
 		small = jsonSizeAllowance
 	}
 	switch {
@@ -233,8 +267,8 @@ func checkEntry(f *zip.File, zipSize int64) error {
 	return nil
 }
 
-// checkRecordCount fails if a zipped file has more records than its compressed size can explain.
-func (f *File) checkRecordCount(count int) error {
+// CheckRecordCount fails if a zipped file has more records than its compressed size can explain.
+func (f *File) CheckRecordCount(count int) error {
 	if f.zipped == nil || uint64(count) <= recordAllowance+f.zipped.CompressedSize64 {
 		return nil
 	}
@@ -250,6 +284,9 @@ func escapesRoot(name string) bool {
 
 // isIgnorableJunk reports whether a file is junk and can't be an attachment that happens to have a junk name.
 func isIgnorableJunk(name string, mode fs.FileMode) bool {
+	if mode.IsDir() {
+		return junkfiles.InFolder(name)
+	}
 	if !junkfiles.Is(name) {
 		return false
 	}
@@ -260,10 +297,13 @@ func isIgnorableJunk(name string, mode fs.FileMode) bool {
 func (f *File) Open() (io.ReadCloser, error) {
 	var r io.ReadCloser
 	var err error
-	if f.zipped != nil {
+	switch {
+	case f.zipped != nil:
 		r, err = f.zipped.Open()
-	} else {
-		r, err = f.folder.Open(f.Name)
+	case f.section != nil:
+		r = io.NopCloser(io.NewSectionReader(f.section, 0, f.Size))
+	default:
+		r, err = f.folder.Open(cmp.Or(f.path, f.Name))
 	}
 	if err != nil {
 		return nil, f.explainReadError(err)

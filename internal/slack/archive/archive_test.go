@@ -146,7 +146,7 @@ func TestBadExportsAreNamed(t *testing.T) {
 		{"unexpected data after", day("[][]")},
 		{"the limit is 200 levels", day(strings.Repeat("[", 300) + strings.Repeat("]", 300))},
 		{"the limit is 200 levels", day(strings.Repeat("[", 20_000))},
-		{"the limit is 8 MiB", day("[" + strings.Repeat(" ", maxRecordBytes+9) + "]")},
+		{"the limit is 8 MiB", day("[" + strings.Repeat(" ", MaxRecordBytes+9) + "]")},
 	} {
 		if _, err := texts(c.zip, "ops"); !errors.As(err, new(*Error)) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)

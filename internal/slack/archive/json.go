@@ -16,10 +16,10 @@ import (
 // Each JSON file in an export is a list of records. Records are streamed one at a time, so a file may be larger than
 // memory. These are the limits for one record.
 
-const (
-	maxRecordBytes = 8 << 20 // Slack limits a message to 40,000 characters
-	maxDepth       = 200     // Slack's blocks nest about 12 deep
-)
+// MaxRecordBytes is generous, because Slack limits a message to 40,000 characters.
+const MaxRecordBytes = 8 << 20
+
+const maxDepth = 200 // Slack's blocks nest about 12 deep
 
 var lenientJSON = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 
@@ -73,8 +73,10 @@ func (c *Cursor) Passed(p RecordSpan) bool { return p.Offset < c.offset }
 
 // Record reads the record at p into b, whose length must be p.Size. The cursor must not have passed p.
 func (c *Cursor) Record(p RecordSpan, b []byte) error {
-	_, err := io.CopyN(io.Discard, c, p.Offset-c.offset)
-	if err == nil {
+	var err error
+	if c.file.section != nil { // converted records are in no order, and their file is UTF-8 without a byte-order mark
+		_, err = c.file.section.ReadAt(b, p.Offset)
+	} else if _, err = io.CopyN(io.Discard, c, p.Offset-c.offset); err == nil {
 		_, err = io.ReadFull(c, b)
 	}
 	if err != nil {
@@ -91,7 +93,7 @@ func (f *File) Records(each func(record []byte, at RecordSpan) error) error {
 		return err
 	}
 	defer c.Close()
-	c.limit = maxRecordBytes
+	c.limit = MaxRecordBytes
 	d := jsontext.NewDecoder(c, lenientJSON)
 	first, err := d.ReadToken()
 	switch kind := first.Kind(); {
@@ -114,7 +116,7 @@ func (f *File) Records(each func(record []byte, at RecordSpan) error) error {
 func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, RecordSpan) error) error {
 	for count := 1; ; count++ {
 		start := d.InputOffset()
-		c.limit = start + maxRecordBytes
+		c.limit = start + MaxRecordBytes
 		if d.PeekKind() == ']' {
 			if _, err := d.ReadToken(); err != nil {
 				return c.explainDecodeError(err, start)
@@ -125,7 +127,7 @@ func (c *Cursor) forEachElement(d *jsontext.Decoder, each func([]byte, RecordSpa
 		if err != nil {
 			return c.explainDecodeError(err, start)
 		}
-		if err := c.file.checkRecordCount(count); err != nil {
+		if err := c.file.CheckRecordCount(count); err != nil {
 			return err
 		}
 		at := RecordSpan{d.InputOffset() - int64(len(record)), int32(len(record))}
@@ -159,7 +161,7 @@ func (c *Cursor) explainDecodeError(err error, start int64) error {
 	var syntax *jsontext.SyntacticError
 	switch {
 	case errors.Is(err, errLongRecord):
-		return c.syntaxError(start, fmt.Sprintf("a record is too long: the limit is %d MiB", maxRecordBytes>>20))
+		return c.syntaxError(start, fmt.Sprintf("a record is too long: the limit is %d MiB", MaxRecordBytes>>20))
 	case err == io.EOF:
 		return c.syntaxError(0, "the file is empty")
 	case errors.Is(err, io.ErrUnexpectedEOF):

@@ -96,6 +96,10 @@ func findRoot(files []*File) (string, error) {
 	}
 	switch len(tops) {
 	case 0:
+		if i := slices.IndexFunc(files, func(f *File) bool { return path.Ext(f.Name) == ".jsonl" }); i >= 0 {
+			return "", newError("if it is from Mattermost, run parleyd import mattermost EXPORT",
+				"it is not a Slack export: it contains %q instead of %s", files[i].Name, Users)
+		}
 		return "", newError("an export contains these two files at its top level, or in one folder. If it is from slackdump, "+
 			convertHint, "it is not a Slack export: it contains neither %s nor %s", Users, Channels)
 	case 1:

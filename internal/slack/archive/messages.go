@@ -55,7 +55,7 @@ func (f *File) scanOnce(each func(*Message, []byte, RecordSpan) error) (given in
 	count := 0
 	for given = d.InputOffset(); d.PeekKind() != ']'; given = d.InputOffset() {
 		count++
-		if err := f.checkRecordCount(count); err != nil {
+		if err := f.CheckRecordCount(count); err != nil {
 			return given, err
 		}
 		var m Object[Message]

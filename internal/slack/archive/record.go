@@ -61,7 +61,8 @@ type Conversation struct {
 	ID         String       `json:"id"`
 	Name       String       `json:"name"`
 	Creator    String       `json:"creator"`
-	User       String       `json:"user"` // the other member of a DM, in Slack's API format
+	Admins     List[String] `json:"channel_admins"` // only in a converted export
+	User       String       `json:"user"`           // the other member of a DM, in Slack's API format
 	Members    List[String] `json:"members"`
 	Archived   Flag         `json:"is_archived"`
 	General    Flag         `json:"is_general"`

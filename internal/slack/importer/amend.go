@@ -73,7 +73,9 @@ type amendment struct {
 func (c *comparison) newAmendment(e *entry, have []*storedMessage, want convertedMessage) *amendment {
 	a := &amendment{comparison: c, entry: e, storedParts: have, firstPart: have[0], want: want, note: have[0].note}
 	a.revised = slices.ContainsFunc(have, (*storedMessage).isRevised)
-	a.note.ts = e.ts
+	if c.converted == nil || a.note.ts == 0 { // otherwise another stored message may have the entry's ts
+		a.note.ts = e.ts
+	}
 	return a
 }
 

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -29,6 +30,9 @@ func (p *plan) buildReport() *Report {
 	return &p.report
 }
 
+// numberedName matches an account name from takeSimilar.
+var numberedName = regexp.MustCompile(`-\d+$`)
+
 func (p *plan) describePerson(who *person) {
 	line := func(text string) string { return slack.Redact(chat.SanitizeLine(text, 320)) }
 	p.report.Accounts = append(p.report.Accounts, Account{
@@ -39,17 +43,19 @@ func (p *plan) describePerson(who *person) {
 	case who.matchedExisting:
 		return
 	case !who.inUserList && who.role == chat.AsDeleted:
-		p.report.addAdaptation("account", "%q is not in users.json: shown as %s (deleted)", who.id, who.name)
+		p.report.addAdaptation("account", "%q is not in the list of users: shown as %s (deleted)", who.id, who.name)
 	case who.name == who.slackName:
-	case who.name == accountName(who):
+	case who.name == p.accountName(who):
 		p.report.addAdaptation("account", "%q is imported as %s, because the original name is not valid in Parley",
 			who.slackName, who.name)
-	case p.userGroupByName(accountName(who)) != 0:
+	case who.alreadyImported && !numberedName.MatchString(who.name):
+		p.report.addAdaptation("account", "%q keeps the account name %s", who.slackName, who.name)
+	case p.userGroupByName(p.accountName(who)) != 0:
 		p.report.addAdaptation("account", "%q (%s) is imported as %s, because a user group is named %s",
-			who.slackName, line(who.id), who.name, accountName(who))
+			who.slackName, line(who.id), who.name, p.accountName(who))
 	default:
 		p.report.addAdaptation("account", "%q (%s) is imported as %s, because the name %s is taken",
-			who.slackName, line(who.id), who.name, accountName(who))
+			who.slackName, line(who.id), who.name, p.accountName(who))
 	}
 	if who.fromOtherWorkspace {
 		p.report.addAdaptation("account", "%s belongs to another workspace and is imported as a guest", who.name)
@@ -76,7 +82,7 @@ func (p *plan) describeName(t *target) {
 	case t.roomFallbackReason != "":
 		p.report.addAdaptation("room", "%s is imported as the private room %s, because %s", title, t.name, t.roomFallbackReason)
 	case t.kind <= group:
-	case t.name != t.preferredName && !strings.Contains(t.name, "-slack"):
+	case t.name != t.preferredName && !strings.Contains(t.name, p.nameSuffix()):
 		p.report.addAdaptation("room", "%s keeps its name in Parley, %s", title, t.name)
 	case t.name != t.preferredName:
 		p.report.addAdaptation("room", "%s is imported as %s, because %s already exists", title, t.name, t.preferredName)
@@ -163,7 +169,7 @@ func (p *plan) describeMessages(t *target) {
 	tell("reaction", counts.lostReactions, "reaction",
 		"skipped, because the export doesn't say who reacted, or a message has more than %d", chat.MaxImportedReactions)
 	tell("reaction", counts.uncertainReactions, "reaction", "or pin skipped, which may have been removed in Parley")
-	tell("edit", counts.editConflicts, "message", "edited in both Slack and Parley; Parley's text is kept")
+	tell("edit", counts.editConflicts, "message", "edited in both %s and Parley; Parley's text is kept", p.product())
 	tell("missing", lacking, "message", "not in the cluster")
 	tell("missing", counts.files.Missing, "file", "not in the cluster")
 	tell("missing", counts.outdated, "message", "without the edits, reactions or pins of this export")
@@ -186,6 +192,8 @@ func (p *plan) describeLosses() {
 	}
 	lost := appendCount([]string{}, r.Reasons[missingFromCluster], "message", "")
 	lost = appendCount(lost, r.Reasons[noTS]-p.blankRecords, "record", " without a date")
+	lost = appendCount(lost, r.Reasons[unsupported], "message", " that Parley can't show")
+	lost = appendCount(lost, r.Reasons[unplaced], "message", " without a conversation")
 	lost = appendCount(lost, changes, "changed message", "")
 	lost = appendCount(lost, r.Files.AtSlack+r.Files.Missing+failed, "file", "")
 	lost = appendCount(lost, hidden, "file", " that its free plan hides")

@@ -95,14 +95,16 @@ type comparison struct {
 	target      *target
 	first, last int64 // ts range of the first import
 
-	parts           map[int][]*storedMessage   // paired messages, by entry index
-	sameMillisecond []*storedMessage           // the current run of messages without notes that share a date
-	unresolved      map[int64][]*storedMessage // runs that must be paired by text, by date
+	parts           map[int][]*storedMessage      // paired messages, by entry index
+	sameMillisecond []*storedMessage              // the current run of messages without notes that share a date
+	unresolved      map[int64][]*storedMessage    // runs that must be paired by text, by date
+	laterParts      map[partsKey][]*storedMessage // see pairWithoutID
 }
 
 // compare sets the presence of each of a target's entries, counts them and amends the messages that differ.
 func (b *batchBuilder) compare(t *target) error {
 	c := comparison{batchBuilder: b, target: t, parts: map[int][]*storedMessage{}, unresolved: map[int64][]*storedMessage{}}
+	c.laterParts = map[partsKey][]*storedMessage{}
 	c.first, c.last = decodeMark(t.imported.Mark)
 	ordinals := c.resetUnsettled()
 	if err := b.readBack(t, ordinals, c.addStored); err != nil {

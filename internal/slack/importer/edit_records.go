@@ -14,9 +14,9 @@ import (
 // in the cluster. It never creates a message, because Slack also exports the edits of deleted messages.
 
 // indexEdit adds an entry for the edited message, marked as missing, that points to the edit record.
-func (c *exportedConversation) indexEdit(m decodedMessage, day int32) {
+func (x *Export) indexEdit(c *exportedConversation, m decodedMessage, day int32) {
 	changed := m.Changed()
-	if skipReason(changed) != "" || changed.Subtype == "tombstone" {
+	if x.skipReason(c, changed) != "" || changed.Subtype == "tombstone" {
 		return
 	}
 	e := entry{ts: changed.TS.Time(), dayIndex: day, offset: m.at.Offset, size: m.at.Size, author: noAuthor,

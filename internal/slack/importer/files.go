@@ -137,6 +137,8 @@ func (b *batchBuilder) findSource(f *importFile, shared *archive.Attachment) {
 		f.failure = savedPageReason
 	case f.upload != nil:
 		f.size = f.upload.Size
+	case b.converted != nil:
+		f.failure = "it is not in the export"
 	case err != nil || link.Host == "":
 		return
 	case b.Download == nil:

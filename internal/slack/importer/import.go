@@ -28,7 +28,10 @@ type Cluster interface {
 
 // Options configures an import.
 type Options struct {
-	Matches  []Match
+	Matches []Match
+	// Renamed and Removed say what became of users and channels of an earlier import. Only a converted export needs them.
+	Renamed  []Rename
+	Removed  []string
 	Download http.RoundTripper // downloads attachments from Slack; nil disables downloads
 	// Erased, if set, reports whether all deleted accounts with this name have been erased. Their attachments are then
 	// skipped.
@@ -173,7 +176,7 @@ func (r *importRun) operate(cmd chat.Command) (chat.Result, error) {
 }
 
 func (r *importRun) confirmWarnings() error {
-	var lines []string
+	lines := r.conversionWarnings()
 	for _, t := range r.targets {
 		exposed, err := r.planLateMembers(t)
 		if err != nil {
@@ -191,8 +194,8 @@ func (r *importRun) confirmWarnings() error {
 				return e.presence == absent
 			}) {
 				lines = append(lines,
-					fmt.Sprintf("%s is private in Slack, but here its new messages can also be read by %s",
-						t.shownName(), strings.Join(names, ", ")))
+					fmt.Sprintf("%s is private in %s, but here its new messages can also be read by %s",
+						t.shownName(), r.product(), strings.Join(names, ", ")))
 				r.report.addAdaptation("readers", "%s", lines[len(lines)-1])
 			}
 		}
@@ -206,9 +209,8 @@ func (r *importRun) confirmWarnings() error {
 	for _, who := range r.people.all {
 		if who.conflictingAccount != "" {
 			lines = append(lines,
-				fmt.Sprintf("The account %s already exists, so the Slack user %q is imported as %s. If they are the same person, pass --match now, because a later match doesn't change the author of messages in rooms",
-					who.conflictingAccount,
-					who.slackName, who.name))
+				fmt.Sprintf("The account %s already exists, so the %s user %q is imported as %s. If they are the same person, pass --match now, because a later match doesn't change the author of messages in rooms",
+					who.conflictingAccount, r.product(), who.slackName, who.name))
 		}
 	}
 	if len(lines) == 0 || r.mode != importing || r.Confirm == nil {
@@ -222,6 +224,9 @@ func (r *importRun) recordImport() error {
 		chat.RecordImport{Accounts: uint64(len(r.people.all)), Conversations: uint64(len(r.targets))},
 	); err != nil {
 		return fmt.Errorf("record the import: %w", err)
+	}
+	if err := r.writeIdentityNotes(); err != nil {
+		return err
 	}
 	return r.writeNote(r.workspaceKey(),
 		workspaceNote{max(r.latestTime, r.workspaceState.Newest), r.workspaceState.Followed, r.workspaceState.Unnoted})
@@ -416,7 +421,7 @@ func (r *importRun) finishConversation(t *target) error {
 			t.kind = private
 			t.roomFallbackReason = duplicateDMReason
 		}
-		t.name = r.roomNames.takeSimilar(t.preferredName)
+		t.name = r.roomNames.takeSimilar(t.preferredName, r.nameSuffix())
 	}
 }
 

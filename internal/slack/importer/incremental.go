@@ -22,7 +22,7 @@ func zeroIfFuture(ns int64) int64 {
 }
 
 // classifyExport determines whether the export is older or newer than those imported before, or from another workspace.
-func (p *plan) classifyExport() error {
+func (p *plan) classifyExport() {
 	ours := p.people.sourceKey("")
 	known := false
 	lastMark := int64(0)
@@ -56,7 +56,6 @@ func (p *plan) classifyExport() error {
 	default:
 		*export = SameAge
 	}
-	return p.checkSameWorkspace()
 }
 
 // checkSameWorkspace rejects an export without a workspace ID that shares a conversation ID with an earlier import, but
@@ -80,7 +79,7 @@ func (p *plan) checkSameWorkspace() error {
 // newTarget returns a target for c, including any state that the cluster already has for it. suffix distinguishes
 // several targets of one conversation.
 func (p *plan) newTarget(c *exportedConversation, suffix string) *target {
-	t := &target{exported: c, source: p.people.sourceKey(c.id + suffix), kind: c.kind, archived: bool(c.record.Archived)}
+	t := &target{exported: c, source: p.people.sourceKey(c.sourceID() + suffix), kind: c.kind, archived: bool(c.record.Archived)}
 	p.loadTargetState(t)
 	p.resumed = p.resumed || t.id != 0
 	p.readNote(t.restoreKey(), &t.restored)

@@ -29,8 +29,8 @@ var (
 	matchComment = regexp.MustCompile(`(^|[\s,;])"?#.*`)
 	// matchSeparator matches the "sep=" first line that tells Excel which separator a file uses.
 	matchSeparator = regexp.MustCompile(`(?i)^"?sep=([^\w\s"]?)"?[\s,;]*$`)
-	matchHeader    = regexp.MustCompile(`(?i)^\W*slack([\s_-]?(id|name|user|email))?\W+(parley|account)(\b|_)`)
-	swappedHeader  = regexp.MustCompile(`(?i)^(parley|account).*\bslack`)
+	matchHeader    = regexp.MustCompile(`(?i)^\W*(slack|mattermost)([\s_-]?(id|name|user|email))?\W+(parley|account)(\b|_)`)
+	swappedHeader  = regexp.MustCompile(`(?i)^(parley|account).*\b(slack|mattermost)`)
 	matchColumns   = regexp.MustCompile(`(?:->|[\s,;=])+`)
 )
 
@@ -94,7 +94,7 @@ func unquote(field string) string {
 	return strings.TrimPrefix(strings.Trim(field, "\"'‘’“”„ "), "@")
 }
 
-const matchHint = "each line must contain a Slack ID, name or email address, followed by the name of a Parley account"
+const matchHint = "each line must contain an ID, name or email address from the export, followed by the name of a Parley account"
 
 // resolveMatch returns the user that a match refers to, or nil. An ID takes precedence over a name or email address,
 // which is an error if several users share it.
@@ -111,7 +111,7 @@ func (p *people) resolveMatch(m Match) (*person, error) {
 	case 1:
 		return found[0], nil
 	default:
-		return nil, m.lineError("use the Slack ID instead", "%q matches both %q and %q in the export",
+		return nil, m.lineError("use the user's ID instead", "%q matches both %q and %q in the export",
 			m.Slack, found[0].id, found[1].id)
 	}
 }

@@ -232,6 +232,9 @@ func (b *batchBuilder) noteFor(t *target, e *entry, want *convertedMessage) mess
 	if e.is(isMissing) || e.presence == erased {
 		note.flags |= noteStandIn
 	}
+	if b.converted != nil && e.is(sharesMillisecond) {
+		note.flags |= noteSharesMillisecond
+	}
 	isPlain := note.flags == 0 && note.parts == 1 && e.editedAt == 0 && e.reactionsSum == 0
 	if isPlain && !e.is(sharesMillisecond) && len(t.exported.overriddenDates) == 0 {
 		return messageNote{}
@@ -296,7 +299,7 @@ func (b *batchBuilder) convert(t *target, e *entry, m *archive.Message) converte
 	}
 	msg.Edited = e.is(isEdited)
 	msg.PinnedBy = b.pinnedBy(t, e, m, msg.Author)
-	text, files := b.withFiles(t, e, m, textOf(m, b.names, fromProgram))
+	text, files := b.withFiles(t, e, m, b.textIn(t.exported, m, b.names, fromProgram))
 	return convertedMessage{msg, splitIntoParts(text, files, b.site.MaxBody), lost, len(filesOf(m)) - len(files)}
 }
 

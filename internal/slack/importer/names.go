@@ -15,26 +15,26 @@ import (
 const maxAccountName = accountname.MaxLen
 
 // accountName returns the valid account name closest to a user's Slack name.
-func accountName(p *person) string {
+func (x *Export) accountName(p *person) string {
 	mailbox, _, _ := strings.Cut(p.email, "@")
 	name := accountname.Choose(accountname.Imported, p.slackName, mailbox)
 	if name == "" && p.isBotOrLabel() {
 		return "bot"
 	}
 	if name = cmp.Or(name, accountname.Imported(p.id), "user"); !chat.ValidName(name) || chat.IsMentionWord(name) {
-		return name + "-slack" // the name is reserved
+		return name + x.nameSuffix() // the name is reserved
 	}
 	return name
 }
 
 // roomName returns the valid room name closest to wanted. The result starts with '#', and wanted does not.
-func roomName(wanted string) string {
+func roomName(wanted, suffix string) string {
 	if name := wire.NormalizeRoomName("#" + wanted); chat.ValidRoomName(name) {
 		return name
 	}
 	name := wire.NormalizeRoomName("#" + cmp.Or(accountname.Dashed(wanted, chat.MaxRoomName), "room"))
 	if !chat.ValidRoomName(name) {
-		return withSuffix(name, "-slack", 1+chat.MaxRoomName) // the name is reserved
+		return withSuffix(name, suffix, 1+chat.MaxRoomName) // the name is reserved
 	}
 	return name
 }
@@ -63,7 +63,7 @@ func (t takenNames) take(name string) bool {
 
 // takeSimilar reserves and returns name or, if it is taken, the first free variant: ada-2, ada-3 and so on for
 // accounts, or #ops-slack, #ops-slack-2 and so on for rooms.
-func (t takenNames) takeSimilar(name string) string {
+func (t takenNames) takeSimilar(name, roomSuffix string) string {
 	for like := name; ; {
 		if t.take(like) {
 			return like
@@ -73,9 +73,9 @@ func (t takenNames) takeSimilar(name string) string {
 		case !chat.IsRoom(name):
 			like = withSuffix(name, fmt.Sprint("-", n+1), maxAccountName)
 		case n == 1:
-			like = wire.NormalizeRoomName(withSuffix(name, "-slack", 1+chat.MaxRoomName))
+			like = wire.NormalizeRoomName(withSuffix(name, roomSuffix, 1+chat.MaxRoomName))
 		default:
-			like = wire.NormalizeRoomName(withSuffix(name, fmt.Sprint("-slack-", n), 1+chat.MaxRoomName))
+			like = wire.NormalizeRoomName(withSuffix(name, fmt.Sprint(roomSuffix, "-", n), 1+chat.MaxRoomName))
 		}
 	}
 }

@@ -27,9 +27,10 @@ type messageNote struct {
 type noteFlags uint8
 
 const (
-	noteLate       noteFlags = 1 << iota // added by an update, so preceding messages may be newer
-	noteStandIn                          // placeholder for a missing or erased thread root
-	noteNoBaseline                       // imported without a note, so the baseline is unknown
+	noteLate              noteFlags = 1 << iota // added by an update, so preceding messages may be newer
+	noteStandIn                                 // placeholder for a missing or erased thread root
+	noteNoBaseline                              // imported without a note, so the baseline is unknown
+	noteSharesMillisecond                       // set only for a converted export; see pairWithoutID
 )
 
 func (n *messageNote) encode() string {

@@ -27,6 +27,8 @@ func (c *comparison) addStored(read *chat.ImportedMessage) {
 	if m.note.ts == 0 {
 		c.inferNote(m)
 		c.sameMillisecond = append(c.sameMillisecond, m)
+	} else if c.converted != nil {
+		c.pairWithoutID(m)
 	} else if i, found := slices.BinarySearchFunc(t.entries, m.note.ts, compareTS); found {
 		c.pair(i, m)
 	}
@@ -92,9 +94,10 @@ func (c *comparison) pairByDate() {
 func (c *comparison) entriesAt(date int64) (list []int) {
 	entries := c.target.entries
 	i, _ := slices.BinarySearchFunc(entries, date*1e6, compareTS)
-	for ; i < len(entries) && entries[i].ts/1e6 == date && entries[i].ts <= c.last; i++ {
+	for ; i < len(entries) && entries[i].ts/1e6 == date; i++ {
 		mayHaveStandIn := date < c.first/1e6 || entries[i].is(isMissing)
-		if entries[i].ts >= c.first || mayHaveStandIn {
+		isInRange := entries[i].ts <= c.last && (entries[i].ts >= c.first || mayHaveStandIn)
+		if isInRange || c.converted != nil { // in a converted export, updates are paired by date too
 			list = append(list, i)
 		}
 	}
@@ -166,8 +169,11 @@ func (c *comparison) pairByText(i int, want *convertedMessage, onlyCertain bool)
 			m.guessed = true
 		}
 	}
-	to := from + c.numberParts(messages[from:], len(want.parts), foundText)
-	c.parts[i] = append(c.parts[i], messages[from:to]...)
+	to := from + 1
+	if messages[from].note.ts == 0 {
+		to = from + c.numberParts(messages[from:], len(want.parts), foundText)
+	}
+	c.parts[i] = slices.Concat(c.parts[i], messages[from:to], c.laterParts[messages[from].partsKey()])
 	c.unresolved[want.Date] = slices.Delete(messages, from, to)
 }
 

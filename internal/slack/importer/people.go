@@ -15,6 +15,7 @@ import (
 // person is a user from users.json, or an author who is missing from that file.
 type person struct {
 	id         string
+	stableID   string // replaces id in source keys, if set; see identities.go
 	slackName  string // empty while only the ID is known
 	inUserList bool   // appears in users.json
 	role       chat.ImportRole
@@ -226,7 +227,7 @@ func (p *people) userSourceKey(who *person) string {
 	if p.team == "" && who.inUserList {
 		return p.sourceKey(who.id + "/" + who.slackName)
 	}
-	return p.sourceKey(who.id)
+	return p.sourceKey(cmp.Or(who.stableID, who.id))
 }
 
 func (p *person) isBotOrLabel() bool { return p.role == chat.AsBot || p.role == chat.AsLabel }

@@ -29,6 +29,8 @@ type plan struct {
 	resumed     bool // an earlier run began a conversation, so it created all accounts
 	withDeleted bool // Options.WithDeletedRooms
 
+	identityNotes map[string]identityNote // by stable ID; see identify
+
 	// The following maps index site.
 	conversationBySource map[string]int // index into site.Conversations
 	notes                map[string]string
@@ -106,7 +108,11 @@ const provisionalUID = chat.UID(1) << 62
 func newPlan(x *Export, site chat.ImportSite, o Options) (*plan, error) {
 	p := &plan{Export: x, roomNames: takenNames{}, withDeleted: o.WithDeletedRooms, rematched: map[chat.UID]chat.UID{}}
 	p.setSite(site)
-	if err := cmp.Or(p.planAccounts(o.Matches), p.classifyExport()); err != nil {
+	p.classifyExport()
+	if err := p.identify(o); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(p.planAccounts(o.Matches), p.checkSameWorkspace()); err != nil {
 		return nil, err
 	}
 
@@ -216,10 +222,10 @@ func (p *plan) assignFreeNames() takenNames {
 	for _, who := range p.people.all {
 		switch {
 		case who.name != "": // from an earlier import or a match
-		case who.role == chat.AsDeleted && p.userGroupByName(accountName(who)) != 0:
+		case who.role == chat.AsDeleted && p.userGroupByName(p.accountName(who)) != 0:
 			// Leave this to the second round, or mentions of the user would resolve to the group.
 		case !who.role.IsRealAccount(): // deleted accounts don't need unique names
-			who.name = accountName(who)
+			who.name = p.accountName(who)
 		case chat.ValidName(who.slackName) && !chat.IsMentionWord(who.slackName):
 			wasFree := taken.take(who.slackName)
 			if wasFree {
@@ -236,8 +242,8 @@ func (p *plan) assignSimilarNames(taken takenNames, living map[string]chat.Accou
 		if who.name != "" {
 			continue
 		}
-		name := accountName(who)
-		who.name = taken.takeSimilar(name)
+		name := p.accountName(who)
+		who.name = taken.takeSimilar(name, p.nameSuffix())
 		other := living[chat.Key(name)]
 		mayBeSamePerson := !other.Unclaimed && !other.Bot && !who.isBotOrLabel()
 		if mayBeSamePerson { // the operator may have forgotten a match
@@ -438,7 +444,7 @@ func (p *plan) planNames() {
 	generalIsFree := p.site.EmptyGeneral || !p.roomNames.has(chat.General)
 	p.roomNames.take(chat.General)
 	for _, t := range p.targets {
-		t.preferredName = t.wantedName()
+		t.preferredName = roomName(t.wantedName(), p.nameSuffix())
 		if t.imported.Done && chat.IsRoom(t.imported.Name) {
 			t.name = t.imported.Name
 			if !t.mayShareName() {
@@ -462,7 +468,7 @@ func (p *plan) planNames() {
 	}
 	for _, t := range publicFirst {
 		if t.kind > group && t.name == "" {
-			t.name = p.roomNames.takeSimilar(t.preferredName)
+			t.name = p.roomNames.takeSimilar(t.preferredName, p.nameSuffix())
 		}
 	}
 }
@@ -496,15 +502,15 @@ func (t *target) mayShareName() bool {
 	return t.archived && t.exported.record.Parley.Present && t.wantsOwnName()
 }
 
-// wantedName returns the preferred room name for t.
+// wantedName returns the name from which t's preferred room name is derived.
 func (t *target) wantedName() string {
 	switch t.exported.kind {
 	case direct:
-		return roomName("dm-" + t.memberNames("-"))
+		return "dm-" + t.memberNames("-")
 	case group:
-		return roomName("group-" + t.memberNames("-"))
+		return "group-" + t.memberNames("-")
 	}
-	return roomName(t.exported.wantedName())
+	return t.exported.wantedName()
 }
 
 func (t *target) memberNames(between string) string {
@@ -531,7 +537,11 @@ func (p *plan) topicOf(t *target) (topic, whole string) {
 	case r.Parley.Present:
 		whole = strings.ReplaceAll(string(r.Parley.Is.Topic), "\x00", "")
 	default:
-		lines := []string{convertMrkdwn(r.Topic, p.names), convertMrkdwn(r.Purpose, p.names)}
+		var lines []string
+		for _, text := range []archive.Topic{r.Topic, r.Purpose} {
+			m := &archive.Message{Content: slack.Content{Body: slack.String(text)}}
+			lines = append(lines, p.textIn(t.exported, m, p.names, false))
+		}
 		whole = strings.Join(slices.DeleteFunc(slices.Compact(lines), func(line string) bool { return line == "" }),
 			" · ")
 	}
@@ -548,7 +558,7 @@ func (p *plan) topicOf(t *target) (topic, whole string) {
 func (p *plan) ownersOf(t *target) (owners []chat.UID) {
 	ids := t.exported.record.Parley.Is.Owners
 	if !t.exported.record.Parley.Present {
-		ids = append(ids, t.exported.record.Creator)
+		ids = append(slices.Clip(t.exported.record.Admins), t.exported.record.Creator)
 	}
 	for _, id := range ids {
 		if who := p.people.find(id); who != nil && (who.role == chat.AsMember || t.exported.record.Parley.Present) {

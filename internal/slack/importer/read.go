@@ -1,5 +1,5 @@
 // Package importer imports a Slack export into a cluster, for parleyd import. docs/reference/slack-mapping.md describes the
-// result.
+// result. Exports of other products are first converted to Slack's records (archive.Converted).
 //
 // Read is the first pass: it validates all files and builds an index of the messages without their text. Import
 // computes a plan from that index and the cluster's current contents, then reads the messages again in chronological
@@ -28,6 +28,7 @@ import (
 // Export is a validated and indexed export. It can be imported only once.
 type Export struct {
 	archive       *archive.Archive
+	converted     *archive.Converted // nil for a Slack export
 	days          []*archive.File
 	people        *people
 	conversations []*exportedConversation
@@ -46,15 +47,19 @@ type Export struct {
 type exportedConversation struct {
 	record          *archive.Conversation
 	id              string
+	stableID        string // replaces id in source keys, if set; see identities.go
 	kind            conversationKind
 	days            []*archive.File
 	entries         []entry                  // sorted by ts, which is unique
+	systemPosts     []entry                  // the ts and author of each archive.SystemPost
 	edits           []entry                  // see indexEdit
 	leftAt          map[string]int64         // each user's last leave time; nil if there is a member list
 	joinedAt        map[string]int64         // each user's last join time
 	pins            map[int64]archive.String // who pinned each ts, from the conversation's record
 	overriddenDates map[int64][]int64        // date -> ts of messages whose date differs from their ts
 }
+
+func (c *exportedConversation) sourceID() string { return cmp.Or(c.stableID, c.id) }
 
 type conversationKind uint8
 
@@ -122,12 +127,14 @@ var skippedSubtypes = map[archive.String]SkipReason{
 	"group_unarchive": archiveNotice,
 	"pinned_item":     pinNotice, "unpinned_item": pinNotice,
 	"message_changed": changeNotice, "message_deleted": changeNotice, "message_replied": changeNotice,
+	archive.SystemPost: systemNotice, archive.UnsupportedPost: unsupported, archive.UnplacedPost: unplaced,
 }
 
 // Read validates and indexes everything that an import will read. Problems with the export are returned as
 // *archive.Error.
 func Read(ctx context.Context, files *archive.Archive) (*Export, error) {
 	x := &Export{archive: files, report: newReport()}
+	x.adoptConverted()
 	var err error
 	if x.people, err = readPeople(files.List(archive.Users)); err != nil {
 		return nil, err
@@ -147,7 +154,7 @@ func Read(ctx context.Context, files *archive.Archive) (*Export, error) {
 	defer stop()
 	shared := map[string]bool{} // IDs of the attachments that messages refer to
 	next := int32(0)
-	x.latestTime = x.people.lastProfileUpdate
+	x.latestTime = max(x.latestTime, x.people.lastProfileUpdate)
 	for _, c := range x.conversations {
 		c.initIndexes()
 		for range c.days {
@@ -241,6 +248,10 @@ func (x *Export) addListed(r *archive.Conversation, listed conversationKind,
 // takeFolders assigns each conversation without a folder the one that matches its name, or else its ID.
 func (x *Export) takeFolders(exact bool) {
 	for _, c := range x.conversations {
+		if x.converted != nil {
+			c.days = x.converted.Messages[c.id]
+			continue
+		}
 		if c.days == nil {
 			c.days = x.archive.TakeDays(string(c.record.Name), exact)
 		}
@@ -284,7 +295,7 @@ func (x *Export) readDay(
 		for _, m := range piece {
 			line.Add(m.at.Offset - shown)
 			if m.Subtype == "message_changed" {
-				c.indexEdit(m, number)
+				x.indexEdit(c, m, number)
 			}
 			shown = m.at.Offset
 			if x.countAndSkip(c, m) {
@@ -297,7 +308,7 @@ func (x *Export) readDay(
 			e.dayIndex = number
 			e.offset = m.at.Offset
 			e.size = m.at.Size
-			c.summarize(&e, m.Message)
+			c.summarize(&e, m.Message, x.referenceMarks())
 			c.entries = append(c.entries, e)
 			if !e.is(needsRecord) {
 				continue
@@ -317,7 +328,7 @@ func (x *Export) readDay(
 
 // countAndSkip counts a record and reports whether it should be skipped because it isn't a message.
 func (x *Export) countAndSkip(c *exportedConversation, m decodedMessage) bool {
-	reason := skipReason(m.Message)
+	reason := x.skipReason(c, m.Message)
 	ts := m.TS.Time()
 	user := string(m.User)
 	x.report.Read++
@@ -327,6 +338,12 @@ func (x *Export) countAndSkip(c *exportedConversation, m decodedMessage) bool {
 		return false
 	case m.blank:
 		x.blankRecords++
+	case reason == systemNotice && ts != 0:
+		author, isKnown := x.people.byID[user]
+		if !isKnown {
+			author = noAuthor
+		}
+		c.systemPosts = append(c.systemPosts, entry{ts: ts, author: author})
 	case reason == joinNotice:
 		c.joinedAt[user] = max(c.joinedAt[user], ts)
 	case reason == leaveNotice && c.leftAt != nil:
@@ -338,7 +355,7 @@ func (x *Export) countAndSkip(c *exportedConversation, m decodedMessage) bool {
 
 // summarize stores the checksums and flags that a comparison needs in the entry, so that most records don't have to be
 // read again.
-func (c *exportedConversation) summarize(e *entry, m *archive.Message) {
+func (c *exportedConversation) summarize(e *entry, m *archive.Message, referenceMarks string) {
 	if e.is(isEdited) {
 		e.setEdited(m.Edited.Time)
 	}
@@ -361,19 +378,19 @@ func (c *exportedConversation) summarize(e *entry, m *archive.Message) {
 	}
 	if len(filesOf(m)) > 0 || reactions > chat.MaxImportedEmoji {
 		e.flags |= needsRecord
-	} else if len(m.Attachments) == 0 && m.BotID == "" && !strings.ContainsAny(string(m.Body), "<&") {
+	} else if len(m.Attachments) == 0 && m.BotID == "" && !strings.ContainsAny(string(m.Body), referenceMarks) {
 		e.textSum = checksum(strings.TrimSpace(string(m.Body)))
 	}
 }
 
-func skipReason(m *archive.Message) SkipReason {
+func (x *Export) skipReason(c *exportedConversation, m *archive.Message) SkipReason {
 	switch {
 	case skippedSubtypes[m.Subtype] != "":
 		return skippedSubtypes[m.Subtype]
 	case m.TS.Time() == 0:
 		return noTS
 	case m.Subtype == "tombstone" || bool(m.Parley.Is.Deleted) || len(filesOf(m)) > 0:
-	case strings.TrimSpace(string(m.Body)) == "" && textOf(m, slack.Names{}, true) == "":
+	case strings.TrimSpace(string(m.Body)) == "" && x.textIn(c, m, slack.Names{}, true) == "":
 		return empty
 	}
 	return ""

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -35,7 +36,8 @@ type Report struct {
 	UserGroups int `json:"user_groups,omitempty"` // the export's user groups that the cluster has
 	Emoji      int `json:"emoji,omitempty"`       // the export's custom emoji that the cluster has
 
-	Outdated int `json:"-"` // messages, user groups and emoji that an import would amend or add
+	Product  string `json:"-"` // where the export comes from
+	Outdated int    `json:"-"` // messages, user groups and emoji that an import would amend or add
 }
 
 // Changes counts what this run added to the cluster.
@@ -73,17 +75,20 @@ func (c *Changes) count(b batch) {
 	}
 }
 
-// Verdict returns one sentence that says what closing the Slack workspace would lose.
+// Verdict returns one sentence that says what closing the exported workspace would lose.
 func (r *Report) Verdict() string {
 	end := "."
 	// The channel of a room deleted in Parley may still have been in use in Slack.
 	if n := r.Reasons[erasedInParley]; n > 0 {
 		end = ", apart from " + english.Plural(n, "message", "") + " left out because of deletions or retention in Parley."
 	}
-	if len(r.Lost) == 0 {
-		return "Nothing in this export would be lost by closing Slack" + end
+	if slices.ContainsFunc(r.Adaptations, func(a Adaptation) bool { return a.Kind == Omitted }) {
+		end += ` See also "Left out" above.`
 	}
-	return "Closing Slack would lose " + strings.Join(r.Lost, ", ") + end
+	if len(r.Lost) == 0 {
+		return "Nothing in this export would be lost by closing " + r.Product + end
+	}
+	return "Closing " + r.Product + " would lose " + strings.Join(r.Lost, ", ") + end
 }
 
 // Advice says what to do about the losses that Verify found. It suggests an import only if that would add something.
@@ -94,7 +99,7 @@ func (r *Report) Advice() string {
 	case r.Reasons[missingFromCluster]+r.Files.Missing+r.Outdated > 0:
 		return "To add it, run the import without --verify"
 	}
-	return "Parley cannot import it from this export, so save it from Slack"
+	return "Parley cannot import it from this export, so save it from " + r.Product
 }
 
 func appendCount(list []string, n int, noun, rest string) []string {
@@ -114,6 +119,9 @@ const (
 	archiveNotice      SkipReason = "archive"
 	pinNotice          SkipReason = "pin"
 	changeNotice       SkipReason = "change"
+	systemNotice       SkipReason = "system"
+	unsupported        SkipReason = "unsupported"
+	unplaced           SkipReason = "no_conversation"
 	deleted            SkipReason = "deleted"
 	duplicate          SkipReason = "duplicate"
 	empty              SkipReason = "empty"
@@ -129,8 +137,11 @@ func (r SkipReason) Description() string {
 		topicNotice:   "topic and purpose changes",
 		archiveNotice: "archive notices",
 		pinNotice:     "pin notices", changeNotice: "edit and deletion notices",
-		deleted:   "deleted messages without replies",
-		duplicate: "duplicates with the same timestamp", empty: "empty messages",
+		systemNotice: "system messages, such as join notices",
+		unsupported:  "posts whose content Parley can't show",
+		unplaced:     "posts that don't name their conversation",
+		deleted:      "deleted messages without replies",
+		duplicate:    "duplicates with the same timestamp", empty: "empty messages",
 		noTS:               "messages without a valid timestamp",
 		erasedInParley:     "deleted in Parley, or past its retention period",
 		missingFromCluster: "messages that are missing from the cluster",
@@ -179,8 +190,11 @@ type Adaptation struct {
 	Text string `json:"text"`
 }
 
+// Omitted is the kind of adaptation that describes what a converted export, or its import, leaves out.
+const Omitted = "omitted"
+
 func newReport() Report {
-	return Report{Reasons: map[SkipReason]int{}, Accounts: []Account{}, Conversations: []Conversation{},
+	return Report{Product: "Slack", Reasons: map[SkipReason]int{}, Accounts: []Account{}, Conversations: []Conversation{},
 		Adaptations: []Adaptation{}}
 }
 

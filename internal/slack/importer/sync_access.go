@@ -74,7 +74,7 @@ func (r *importRun) syncAccess() error {
 func (r *importRun) absentChannels() (absent []chat.ImportedConversation) {
 	listed := map[string]bool{}
 	for _, c := range r.conversations {
-		listed[r.people.sourceKey(c.id)] = true
+		listed[r.people.sourceKey(c.sourceID())] = true
 	}
 	for _, c := range r.site.Conversations {
 		channel, _, _ := strings.Cut(c.Source, "+")
@@ -113,7 +113,7 @@ func (r *importRun) syncAbsentChannels() {
 				"%s is not in this export, and becomes private", c.Name)
 		} else {
 			r.report.addAdaptation("access",
-				"%s is not in this export, and stays public. In Slack it may be private or deleted by now", c.Name)
+				"%s is not in this export, and stays public. In %s it may be private or deleted by now", c.Name, r.product())
 		}
 	}
 }
@@ -158,24 +158,26 @@ func (r *importRun) syncAccount(who *person) {
 	case !who.role.IsRealAccount():
 		if who.mayRematch && !now.Deactivated {
 			r.report.addAdaptation("access",
-				"%s is active in Slack now, but was imported as a deleted user. Invite them, and import again with --match", who.name)
+				"%s is active in %s now, but was imported as a deleted user. Invite them, and import again with --match",
+				who.name, r.product())
 		}
 		return
 	case !who.alreadyImported || !lives:
 	case now.Deactivated && account.Suspended:
 	case now.Deactivated && (was.Deactivated || !ours):
 		r.report.addAdaptation("access",
-			"%s is deactivated in Slack, but keeps the access that was granted in Parley. To revoke it: parleyd user suspend %[1]s", who.name)
+			"%s is deactivated in %s, but keeps the access that was granted in Parley. To revoke it: parleyd user suspend %[1]s",
+			who.name, r.product())
 	case now.Deactivated:
 		// Write the note first, so that a crash can't lose the fact that the import caused the suspension.
 		r.saveNoteIfOK(r.accountKey(who), accountNote{Guest: was.Guest, Suspended: true})
 		now.Suspended = r.applyChange(chat.Suspend{Name: who.name},
-			"%s is suspended, because the user is deactivated in Slack", who.name)
+			"%s is suspended, because the user is deactivated in %s", who.name, r.product())
 	case account.Suspended && was.Suspended && r.isNewerExport:
 		now.Suspended = !r.applyChange(chat.Resume{Name: who.name},
-			"%s is resumed, because the user is active in Slack again", who.name)
+			"%s is resumed, because the user is active in %s again", who.name, r.product())
 	case account.Suspended:
-		r.report.addAdaptation("access", "%s is active in Slack, but stays suspended", who.name)
+		r.report.addAdaptation("access", "%s is active in %s, but stays suspended", who.name, r.product())
 	default:
 		now.Suspended = false
 	}
@@ -186,13 +188,13 @@ func (r *importRun) syncAccount(who *person) {
 		now.Guest = now.Guest || was.Guest
 	case !isImportedPerson || now.Guest == account.Guest:
 	case ours && roleIsNews && (now.Guest || r.isNewerExport):
-		if r.applyChange(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in Slack",
-			who.name, roleWords[who.exportRole]) {
+		if r.applyChange(chat.SetRole{Name: who.name, Guest: now.Guest}, "%s becomes a %s, as in %s",
+			who.name, roleWords[who.exportRole], r.product()) {
 			who.role = who.exportRole
 		}
 	default:
-		r.report.addAdaptation("access", "%s is a %s in Slack, but stays a %s",
-			who.name, roleWords[who.exportRole], roleWords[who.role])
+		r.report.addAdaptation("access", "%s is a %s in %s, but stays a %s",
+			who.name, roleWords[who.exportRole], r.product(), roleWords[who.role])
 		now.Guest = now.Guest || was.Guest
 	}
 	r.saveNoteIfOK(r.accountKey(who), now)
@@ -218,7 +220,7 @@ func (p *plan) inferRoomNote(t *target) roomNote {
 	if !t.current.Used {
 		note.Topic = checksum(t.current.Topic)
 		note.Archived = t.current.Archived && (note.Archived || p.isNewerExport)
-		if !strings.HasPrefix(t.name, t.preferredName+"-slack") {
+		if !strings.HasPrefix(t.name, t.preferredName+p.nameSuffix()) {
 			note.Name = t.name
 		}
 	}
@@ -252,8 +254,8 @@ func (r *importRun) syncRoom(t *target) {
 		isMember := r.currentMembers(t)
 		for _, who := range t.members {
 			if !isMember[who.uid] && who.role.IsRealAccount() {
-				r.report.addAdaptation("access", "%s is in %s in Slack, but cannot be added to the group %s",
-					who.name, t.exported.title(), t.imported.Name)
+				r.report.addAdaptation("access", "%s is in %s in %s, but cannot be added to the group %s",
+					who.name, t.exported.title(), r.product(), t.imported.Name)
 			}
 		}
 	}
@@ -307,7 +309,7 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		switch {
 		case isMember[who.uid] || !who.role.IsRealAccount() || who.isDeactivated() || joinsOnCreation:
 		case known[who.uid]:
-			r.report.addAdaptation("access", "%s: %s is a member in Slack, but is not added here", t.name, who.name)
+			r.report.addAdaptation("access", "%s: %s is a member in %s, but is not added here", t.name, who.name, r.product())
 		case removed[who.uid] && !r.isNewerExport:
 			r.report.addAdaptation("access", "%s: %s is not added, because another export of the same date doesn't list them",
 				t.name, who.name)
@@ -315,7 +317,7 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		case joinsLast[who]:
 			t.postponed = append(t.postponed, who)
 			delete(listed, who.uid)
-		case !r.adjustRoom(t, chat.AdjustAddMember, who.uid, "", who.name+" is added, as in Slack"):
+		case !r.adjustRoom(t, chat.AdjustAddMember, who.uid, "", who.name+" is added, as in "+r.product()):
 			delete(listed, who.uid)
 		}
 	}
@@ -330,10 +332,10 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		switch name := r.livingAccounts[uid].Name; {
 		case listed[uid]:
 		case !t.addedInParley(m) && (known[uid] || closed):
-			r.adjustRoom(t, chat.AdjustRemoveMember, uid, "", name+" is removed, as in Slack")
+			r.adjustRoom(t, chat.AdjustRemoveMember, uid, "", name+" is removed, as in "+r.product())
 		case closed:
-			r.report.addAdaptation("access", "%s: %s is not a member in Slack, but was added in Parley and stays",
-				t.name, name)
+			r.report.addAdaptation("access", "%s: %s is not a member in %s, but was added in Parley and stays",
+				t.name, name, r.product())
 		}
 	}
 	for _, uid := range t.note.Members {
@@ -348,38 +350,40 @@ func (r *importRun) syncSettings(t *target, now *roomNote) {
 	was := &t.note
 	switch {
 	case t.exported.kind == public && t.kind != public:
-		r.report.addAdaptation("access", "%s is public in Slack, but stays private", t.name)
+		r.report.addAdaptation("access", "%s is public in %s, but stays private", t.name, r.product())
 	case t.exported.kind != public && t.kind == public &&
-		r.adjustRoom(t, chat.AdjustMakePrivate, 0, "", "it becomes private, as in Slack"):
+		r.adjustRoom(t, chat.AdjustMakePrivate, 0, "", "it becomes private, as in "+r.product()):
 		t.kind = private
 	}
 	reopenedInSlack := was.Archived && !now.Archived
 	if reopenedInSlack && t.current.Archived &&
-		!(r.isNewerExport && r.adjustRoom(t, chat.AdjustReopen, 0, "", "it is reopened, as in Slack")) {
+		!(r.isNewerExport && r.adjustRoom(t, chat.AdjustReopen, 0, "", "it is reopened, as in "+r.product())) {
 		t.archived = true
 		now.Archived = true
 	}
 	renamedInSlack := now.Name != was.Name && t.exported.kind > group
 	if renamedInSlack && !t.isExtra && t.name == was.Name &&
-		r.adjustRoom(t, chat.AdjustName, 0, now.Name, "it is renamed to "+now.Name+", as in Slack") {
+		r.adjustRoom(t, chat.AdjustName, 0, now.Name, "it is renamed to "+now.Name+", as in "+r.product()) {
 		t.name = now.Name
 	}
 	switch topic, _ := r.topicOf(t); {
 	case topic == t.current.Topic:
 	case checksum(t.current.Topic) == was.Topic:
-		r.adjustRoom(t, chat.AdjustTopic, 0, topic, "its topic is updated from Slack")
+		r.adjustRoom(t, chat.AdjustTopic, 0, topic, "its topic is updated from "+r.product())
 	case topic != "":
-		r.report.addAdaptation("topic", "%s keeps the topic that it has in Parley. In Slack it is %q", t.name, topic)
+		r.report.addAdaptation("topic", "%s keeps the topic that it has in Parley. In %s it is %q",
+			t.name, r.product(), topic)
 	}
 	stayedOpenInSlack := !now.Archived && !was.Archived
 	switch {
 	case now.Archived && !t.current.Archived && (was.Archived || t.current.Used):
-		r.report.addAdaptation("access", "%s is archived in Slack, but stays open because it is in use in Parley", t.name)
+		r.report.addAdaptation("access", "%s is archived in %s, but stays open because it is in use in Parley",
+			t.name, r.product())
 		t.archived = false
 	case now.Archived && !t.current.Archived:
-		t.archived = r.adjustRoom(t, chat.AdjustArchive, 0, "", "it is archived, as in Slack")
+		t.archived = r.adjustRoom(t, chat.AdjustArchive, 0, "", "it is archived, as in "+r.product())
 	case stayedOpenInSlack && t.current.Archived && (t.imported.Public || len(t.current.Members) > 0):
-		r.report.addAdaptation("access", "%s is open in Slack, but stays archived", t.name)
+		r.report.addAdaptation("access", "%s is open in %s, but stays archived", t.name, r.product())
 		t.archived = true
 	}
 }
@@ -392,7 +396,7 @@ func (r *importRun) enableAutoJoin() error {
 		isOpenMain := bool(t.exported.record.General) && t.kind == public && !t.isExtra && !t.archived
 		if isOpenMain && t.name != chat.General && !t.note.AutoJoin && isCurrentExport {
 			t.note.AutoJoin = r.applyChange(chat.SetRoomOption{Room: chat.Where{ID: t.id}, Option: chat.AutoJoin, On: true},
-				"%s: new users join it automatically, as in Slack", t.name)
+				"%s: new users join it automatically, as in %s", t.name, r.product())
 			r.saveNoteIfOK(t.key(), t.note)
 		}
 	}
@@ -407,10 +411,12 @@ func (p *plan) staleAccessWarning(t *target) string {
 		return ""
 	case t.kind == public:
 		return fmt.Sprintf(
-			"%s comes from this older export as a public room. In Slack it may be private or deleted by now", t.name,
+			"%s comes from this older export as a public room. In %s it may be private or deleted by now",
+			t.name, p.product(),
 		)
 	}
-	return fmt.Sprintf("%s gets its members from this older export. In Slack some may have been removed by now", t.name)
+	return fmt.Sprintf("%s gets its members from this older export. In %s some may have been removed by now",
+		t.name, p.product())
 }
 
 // extraReaders returns the users who could read a private conversation in Parley but can't in Slack.

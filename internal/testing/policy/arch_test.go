@@ -326,7 +326,10 @@ var rooms = []room{
 		modules: "github.com/dustin/go-humanize github.com/klauspost/compress golang.org/x/text"},
 	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
 		"internal/slack/exporter core/chat core/replica internal/text/emojiname realnet/operator realnet/emoji " +
-		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/testing/slacktest core/row " + goCmp},
+		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/slack/mattermost internal/testing/slacktest core/row " + goCmp},
+	{name: "internal/slack/mattermost", ours: "internal/slack/archive internal/sys/junkfiles internal/text/markup " +
+		"internal/text/textfile realnet/progress realnet/slack",
+		modules: "github.com/dustin/go-humanize github.com/yuin/goldmark golang.org/x/text"},
 	{name: "internal/slack/exporter", ours: "internal/text/slackid internal/text/safename internal/slack/archive core/chat realnet/slack",
 		modules: "github.com/dustin/go-humanize golang.org/x/text"},
 	{name: "internal/backup/backupcrypt", ours: "internal/text/textfile", modules: "filippo.io/age"},
@@ -442,7 +445,7 @@ var rooms = []room{
 	{name: "cmd/parleyd/internal/slack", ours: inParleyd("cli status admin storage") +
 		"internal/terminal/overview internal/terminal/shell internal/slack/archive internal/slack/exporter internal/slack/importer core/chat " +
 		"core/replica core/store core/row core/session realnet realnet/operator realnet/offline realnet/serverdir realnet/progress realnet/sqlite realnet/trust " +
-		"internal/backup/backupfiles realnet/backup realnet/wire",
+		"internal/backup/backupfiles internal/slack/mattermost realnet/backup realnet/wire",
 		modules: "github.com/spf13 golang.org/x/term"},
 	{name: "cmd/parleyd/internal/sample", ours: "core/chat realnet realnet/client realnet/operator realnet/progress " +
 		"realnet/serverdir"},

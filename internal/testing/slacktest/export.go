@@ -1,6 +1,6 @@
 // Package slacktest generates Slack exports for tests and benchmarks. Each export contains every known quirk of real
-// exports (oddities.go) and the requested number of ordinary messages (ordinary.go). It shares no code with the
-// importer.
+// exports (oddities.go) and the requested number of ordinary messages (ordinary.go). It can also write ordinary
+// messages in Mattermost's format (mattermost.go). It shares no code with the importer.
 package slacktest
 
 import (

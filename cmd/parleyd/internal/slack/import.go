@@ -1,5 +1,5 @@
 // Package slack implements parleyd import and parleyd export, which read and write Slack's export format, and parleyd
-// room restore.
+// room restore. A Mattermost export is converted to that format first.
 package slack
 
 import (
@@ -32,6 +32,8 @@ import (
 )
 
 type importFlags struct {
+	product                           string // "Slack" or "Mattermost"
+	renamed, removed                  []string
 	absent                            string
 	io                                cli.Stdio
 	data, match, scratch              string
@@ -43,7 +45,7 @@ type importFlags struct {
 
 // ImportCommand returns parleyd import.
 func ImportCommand(io cli.Stdio) *cobra.Command {
-	f := &importFlags{io: io}
+	var data string
 	from := &cobra.Command{
 		Use: "import", Short: "Import users and history from another chat system", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -68,43 +70,49 @@ Pass - as EXPORT to read a zip file from standard input. The command cannot prom
 any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 		Example: "  parleyd import slack export.zip --dry-run\n  parleyd import slack export.zip --match people.txt --download-files\n" +
 			"  parleyd import slack export.zip --verify\n  cat people.txt export.zip | parleyd import slack - --match - --download-files",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 1 || (f.data == "" && !f.dryRun) {
-				return cli.BadArguments(cmd)
-			}
-			if f.verify && (f.dryRun || f.download) {
-				return cli.Usage("--verify cannot be combined with --dry-run or --download-files")
-			}
-			if f.download && f.skipFiles {
-				return cli.Usage("--download-files cannot be combined with --skip-files")
-			}
-			if cmd.Flags().Changed("match") && f.match == "" {
-				return cli.Usage("--match requires a file name")
-			}
-			if f.verify && f.claimByEmail {
-				return cli.Usage("--verify cannot be combined with --claim-by-email")
-			}
-			if f.emailInvites && (f.verify || f.noInvites) {
-				return cli.Usage("--email-invites cannot be combined with --verify or --no-invites")
-			}
-			return f.run(cmd.Context(), args[0])
-		},
 	}
-	cli.DataFlag(from.PersistentFlags(), &f.data, cli.RunningServer)
-	flags := slack.Flags()
+	f := addImportFlags(slack, io, &data, "Slack", "a Slack ID, name or email address", "a piped zip file")
+	slack.Flags().BoolVar(&f.download, "download-files", false, "download linked files from Slack's servers")
+	slack.Flags().BoolVar(&f.skipFiles, "skip-files", false, "leave linked files at Slack, and import only their names")
+	cli.DataFlag(from.PersistentFlags(), &data, cli.RunningServer)
+	from.AddCommand(slack, mattermostCommand(io, &data))
+	return from
+}
+
+// addImportFlags makes cmd import a product's export. matchKeys and scratchUse complete the help of two flags.
+func addImportFlags(cmd *cobra.Command, io cli.Stdio, data *string, product, matchKeys, scratchUse string) *importFlags {
+	f := &importFlags{io: io, product: product}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		f.data = *data
+		switch {
+		case len(args) != 1 || (f.data == "" && !f.dryRun):
+			return cli.BadArguments(cmd)
+		case f.verify && f.dryRun:
+			return cli.Usage("--verify cannot be combined with --dry-run")
+		case f.verify && f.download:
+			return cli.Usage("--verify cannot be combined with --download-files")
+		case f.download && f.skipFiles:
+			return cli.Usage("--download-files cannot be combined with --skip-files")
+		case cmd.Flags().Changed("match") && f.match == "":
+			return cli.Usage("--match requires a file name")
+		case f.verify && f.claimByEmail:
+			return cli.Usage("--verify cannot be combined with --claim-by-email")
+		case f.emailInvites && (f.verify || f.noInvites):
+			return cli.Usage("--email-invites cannot be combined with --verify or --no-invites")
+		}
+		return f.run(cmd.Context(), args[0])
+	}
+	flags := cmd.Flags()
 	flags.StringVar(&f.absent, "absent-channels", "",
 		"`WHAT` rooms become if their channels are missing from a later export: private or public")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "show what would be imported without making changes")
 	cli.JSONFlag(flags, &f.json)
 	flags.StringVar(&f.match, "match", "",
-		"`FILE` that maps Slack users to existing accounts; each line contains a Slack ID, name or "+
-			"email address, then the account name")
+		"`FILE` that maps "+product+" users to existing accounts; each line contains "+matchKeys+", then the account name")
 	flags.Lookup("match").Usage += "; pass - for standard input (before the zip file, if both are piped)"
 	flags.StringVar(&f.scratch, "scratch", "",
-		"temporary `DIR` for a piped zip file (default: the system's temporary directory or the data "+
+		"temporary `DIR` for "+scratchUse+" (default: the system's temporary directory or the data "+
 			"directory, whichever has more space)")
-	flags.BoolVar(&f.download, "download-files", false, "download linked files from Slack's servers")
-	flags.BoolVar(&f.skipFiles, "skip-files", false, "leave linked files at Slack, and import only their names")
 	flags.BoolVar(&f.noInvites, "no-invites", false,
 		"don't create personal invites, so that invites from an earlier run remain valid")
 	flags.BoolVar(&f.emailInvites, "email-invites", false,
@@ -112,13 +120,12 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 	flags.BoolVar(&f.claimByEmail, "claim-by-email", false,
 		"store email addresses so that users can claim their accounts through SSO without an invite")
 	flags.BoolVar(&f.verify, "verify", false,
-		"only compare the cluster with the export; exit with 1 if closing Slack would lose data")
+		"only compare the cluster with the export; exit with 1 if closing "+product+" would lose data")
 	flags.BoolVar(&f.withDeleted, "with-deleted-rooms", false,
 		"also import channels whose Parley rooms have been deleted")
 	flags.BoolVar(&f.yes, "yes", false,
-		"skip the confirmation prompt, even if a private conversation has more readers here than in Slack")
-	from.AddCommand(slack)
-	return from
+		"skip the confirmation prompt, even if a private conversation has more readers here than in "+product)
+	return f
 }
 
 // importResult is the output of --json.
@@ -163,11 +170,11 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		return confirm(ctx, f.io, q.Text, f.yes)
 	}
 	options.MakesPrivate = func(room string) (bool, error) { return f.makesPrivate(ctx, room) }
-	archive, done, err := f.openExport(ctx, path)
+	source, err := f.openExport(ctx, path)
 	if err != nil {
 		return err
 	}
-	defer done()
+	defer source.close()
 	cluster, site, err := f.connect(ctx)
 	if err != nil {
 		return err
@@ -183,7 +190,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err := f.checkEmailInvites(ctx, site); err != nil {
 		return err
 	}
-	export, err := importer.Read(ctx, archive)
+	export, err := source.read(ctx)
 	if err != nil {
 		return exportReadError(ctx, path, err)
 	}
@@ -258,7 +265,7 @@ func (f *importFlags) makesPrivate(ctx context.Context, room string) (bool, erro
 	if f.absent != "" || f.dryRun {
 		return f.absent == "private", nil
 	}
-	problem := "the channel of the public room " + room + " is not in this export, so it may be private in Slack by now"
+	problem := "the channel of the public room " + room + " is not in this export, so it may be private in " + f.product + " by now"
 	if _, terminal := cli.TerminalOf(f.io); !terminal {
 		return false, cli.Fail(cli.ExitUsage, errors.New(problem+"; nothing was changed"),
 			"add --absent-channels private to make such rooms private, or --absent-channels public to leave them")
@@ -276,6 +283,9 @@ func (f *importFlags) makesPrivate(ctx context.Context, room string) (bool, erro
 func (f *importFlags) options(ctx context.Context, export string) (o importer.Options, err error) {
 	if f.absent != "" && f.absent != "private" && f.absent != "public" {
 		return o, cli.Usage("--absent-channels must be private or public, not %q", f.absent)
+	}
+	if err := f.parseAnswers(&o); err != nil {
+		return o, err
 	}
 	o.Erased = f.allErased
 	o.WithDeletedRooms = f.withDeleted
@@ -347,6 +357,9 @@ func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, sit
 func exportReadError(ctx context.Context, path string, err error) error {
 	if ctx.Err() != nil {
 		return errors.New("interrupted: nothing was imported")
+	}
+	if errors.As(err, new(*cli.Error)) {
+		return err
 	}
 	if path == "-" {
 		path = "from standard input"

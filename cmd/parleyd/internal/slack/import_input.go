@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"parley/cmd/parleyd/internal/cli"
 	"parley/cmd/parleyd/internal/storage"
 	"parley/internal/slack/archive"
+	"parley/internal/slack/importer"
+	"parley/internal/slack/mattermost"
 	"parley/internal/sys/bounded"
 )
 
@@ -19,7 +22,7 @@ import (
 
 const (
 	zipMagic       = "PK\x03\x04"
-	bothInputsHint = "send the matches first, and then the zip:  cat people.txt export.zip | parleyd import slack - --match -"
+	bothInputsHint = "send the matches first, and then the zip:  cat people.txt export.zip | parleyd import %s - --match -"
 )
 
 // openMatches opens the --match list. If the export follows it on standard input, f.io.In is left at the start of the
@@ -38,7 +41,8 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 	case len(text) == 0 && rest == nil:
 		return nil, errors.New("standard input is empty: " + storage.StreamHint)
 	case both && (len(text) == 0 || rest == nil):
-		return nil, errors.New("standard input must contain both the matches and the export: " + bothInputsHint)
+		return nil, fmt.Errorf("standard input must contain both the matches and the export: "+bothInputsHint,
+			strings.ToLower(f.product))
 	case both:
 		f.io.In = rest
 	case rest != nil:
@@ -47,38 +51,85 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 	return io.NopCloser(bytes.NewReader(text)), nil
 }
 
-// openExport opens a zip, a folder or a stream. done closes it.
-func (f *importFlags) openExport(
-	ctx context.Context, path string,
-) (source *archive.Archive, done func() error, err error) {
-	if !cli.IsStandardInput(path) && !cli.IsPipe(path) {
-		if source, err = archive.Open(path); err != nil {
-			return nil, nil, exportReadError(ctx, path, err)
-		}
-		return source, source.Close, nil
+// exportSource is an open export.
+type exportSource struct {
+	slack      *archive.Archive
+	mattermost *mattermost.Export // set instead of slack
+	buffer     storage.StreamBuffer
+	closers    []io.Closer
+}
+
+// openExport opens a file, a folder or a stream.
+func (f *importFlags) openExport(ctx context.Context, path string) (*exportSource, error) {
+	s := &exportSource{buffer: storage.StreamBuffer{Dirs: []string{storage.TempDir(f.scratch)}, Data: f.data}}
+	if f.data != "" && f.scratch == "" {
+		s.buffer.Dirs = append(s.buffer.Dirs, f.data)
 	}
-	spool := storage.StreamBuffer{Dirs: []string{storage.TempDir(f.scratch)}, Data: f.data}
+	if cli.IsStandardInput(path) || cli.IsPipe(path) {
+		return s, f.openStream(ctx, path, s)
+	}
+	var err error
+	if f.product == mattermostProduct {
+		s.mattermost, err = mattermost.Open(path)
+		s.closers = append(s.closers, s.mattermost)
+	} else {
+		s.slack, err = archive.Open(path)
+		s.closers = append(s.closers, s.slack)
+	}
+	if err != nil {
+		return nil, exportReadError(ctx, path, err)
+	}
+	return s, nil
+}
+
+func (f *importFlags) openStream(ctx context.Context, path string, s *exportSource) error {
 	if f.data != "" {
 		if _, err := cli.ReadSettings(ctx, f.data); err != nil { // check the server before gigabytes are transferred
-			return nil, nil, err
-		}
-		if f.scratch == "" {
-			spool.Dirs = append(spool.Dirs, f.data)
+			return err
 		}
 	}
-	file, err := spool.Save(ctx, path, f.io.In)
+	file, err := s.buffer.Save(ctx, path, f.io.In)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	info, err := file.Stat()
 	if err != nil {
-		return nil, nil, errors.Join(err, file.Close())
+		return errors.Join(err, file.Close())
 	}
-	if source, err = archive.FromZip(file, info.Size()); err != nil {
+	if f.product == mattermostProduct && info.Size() > 0 {
+		s.mattermost, err = mattermost.FromFile(file, info.Size())
+	} else {
+		s.slack, err = archive.FromZip(file, info.Size())
+	}
+	if err != nil {
 		defer file.Close()
-		return nil, nil, streamReadError(ctx, path, file, info.Size(), err)
+		return streamReadError(ctx, path, file, info.Size(), err)
 	}
-	return source, file.Close, nil
+	s.closers = append(s.closers, file)
+	return nil
+}
+
+// read validates and indexes the export.
+func (s *exportSource) read(ctx context.Context) (*importer.Export, error) {
+	if s.mattermost == nil {
+		return importer.Read(ctx, s.slack)
+	}
+	scratch, err := s.buffer.Create(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.closers = append(s.closers, scratch)
+	converted, err := s.mattermost.Convert(ctx, scratch)
+	if err != nil {
+		return nil, err
+	}
+	return importer.Read(ctx, converted)
+}
+
+func (s *exportSource) close() {
+	for _, c := range s.closers {
+		_ = c.Close() // the files were only read, or are temporary
+	}
 }
 
 // streamReadError explains why a piped export can't be read. It blames the transfer if the stream is empty, or starts

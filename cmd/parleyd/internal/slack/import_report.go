@@ -30,11 +30,19 @@ func (r importResult) print(to io.Writer, openAuth bool) error {
 		rows = append(rows, []string{c.Name, c.Kind, fmt.Sprint(c.Messages)})
 	}
 	fmt.Fprintf(w, "%s\n\n", strings.Join(overview.Table(rows), "\n"))
-	if len(r.Adaptations) > 0 {
-		fmt.Fprintln(w, "Adjustments:")
-		for _, a := range r.Adaptations {
-			fmt.Fprintln(w, " ", a.Text)
+	var adjusted, omitted strings.Builder
+	for _, a := range r.Adaptations {
+		if a.Kind == importer.Omitted {
+			fmt.Fprintln(&omitted, " ", a.Text)
+		} else {
+			fmt.Fprintln(&adjusted, " ", a.Text)
 		}
+	}
+	if omitted.Len() > 0 {
+		fmt.Fprintf(w, "Left out:\n%s\n", &omitted)
+	}
+	if adjusted.Len() > 0 {
+		fmt.Fprintf(w, "Adjustments:\n%s", &adjusted)
 		lacksRoots := slices.ContainsFunc(r.Adaptations, func(a importer.Adaptation) bool {
 			return a.Kind == "thread"
 		})
@@ -125,8 +133,8 @@ func (r importResult) printAccounts(w io.Writer) {
 		labelledCount{roles["deleted"], "deleted"}, programs))
 	if len(admins) > 0 {
 		fmt.Fprintf(w,
-			"  Slack administrators become regular members: %s. To promote one: parleyd user role NAME admin\n",
-			strings.Join(admins, ", "))
+			"  %s administrators become regular members: %s. To promote one: parleyd user role NAME admin\n",
+			r.Product, strings.Join(admins, ", "))
 	}
 }
 

@@ -80,6 +80,21 @@ func openPipe(ctx context.Context, name string) (*os.File, error) {
 	}
 }
 
+// TempFile is a temporary file that is written in order, and read in any order.
+type TempFile interface {
+	io.WriteCloser
+	io.ReaderAt
+}
+
+// Create returns an empty temporary file. The caller must close it.
+func (s StreamBuffer) Create(ctx context.Context) (TempFile, error) {
+	w, err := s.create(ctx)
+	if err != nil {
+		return nil, cli.Misconfigured(fmt.Errorf("create a temporary file: %w", err), ScratchRemedy)
+	}
+	return w, nil
+}
+
 func (s StreamBuffer) create(ctx context.Context) (w *bufferWriter, err error) {
 	serves := s.Data != "" && adminsocket.IsOpen(ctx, s.Data)
 	var choices []*bufferWriter
@@ -117,6 +132,10 @@ func (w *bufferWriter) capacity() int64 {
 	}
 	return free
 }
+
+func (w *bufferWriter) ReadAt(p []byte, offset int64) (int, error) { return w.file.ReadAt(p, offset) }
+
+func (w *bufferWriter) Close() error { return w.file.Close() }
 
 func (w *bufferWriter) Write(p []byte) (int, error) {
 	if free, known := w.free(w.dir); w.onServerDisk && known && free-int64(len(p)) < bufferReserve {
