@@ -2,13 +2,20 @@ package e2e
 
 import (
 	"archive/zip"
+	"bytes"
+	"cmp"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
+	"parley/cmd/parleybench/gauge"
 	"parley/cmd/parleyd/internal/cli"
+	"parley/internal/testing/slacktest"
 	"parley/realnet/realnettest"
 )
 
@@ -31,6 +38,62 @@ func BenchmarkImportLargeTeam(b *testing.B) {
 			}
 		})
 	}
+}
+
+var importPosts = flag.Int("import-posts", 50_000, "the number of messages for BenchmarkImportProducts")
+
+// BenchmarkImportProducts imports a Slack export and a Mattermost export with the same number of messages, each into a
+// new server. It also reports the importer's CPU time and, on Linux, its peak memory.
+func BenchmarkImportProducts(b *testing.B) {
+	for _, product := range []struct {
+		name  string
+		write func(string, int) (slacktest.Counts, error)
+		flags []string
+	}{{"slack", slacktest.WriteFile, []string{"--skip-files"}}, {"mattermost", slacktest.WriteMattermost, nil}} {
+		b.Run(product.name, func(b *testing.B) {
+			export := filepath.Join(b.TempDir(), "export.zip")
+			counts, err := product.write(export, *importPosts)
+			if err != nil {
+				b.Fatal(err)
+			}
+			for b.Loop() {
+				b.StopTimer()
+				servers := cluster(b, 1)
+				servers.leader()
+				cmd := parleyd(append([]string{"import", product.name, export, "--json", "--data", servers.Dirs[0]},
+					product.flags...)...)
+				b.StartTimer()
+				if got := measureImport(b, cmd); got != counts.Messages {
+					b.Fatalf("%d of %d messages were imported", got, counts.Messages)
+				}
+			}
+		})
+	}
+}
+
+// measureImport runs an import, reports its use of resources, and returns the number of imported messages.
+func measureImport(b *testing.B, cmd *exec.Cmd) int {
+	b.Helper()
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	if err := cmd.Start(); err != nil {
+		b.Fatal(err)
+	}
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	// Sample the peak, because the value in the exit status would include this process's memory.
+	peakMB := 0.0
+	for samples := time.Tick(20 * time.Millisecond); len(exited) == 0; <-samples {
+		peakMB = max(peakMB, gauge.PeakMB(cmd.Process.Pid))
+	}
+	var report struct{ Imported int }
+	if err := cmp.Or(<-exited, json.Unmarshal(stdout.Bytes(), &report)); err != nil {
+		b.Fatalf("%v: %s", err, &stderr)
+	}
+	b.ReportMetric((cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), "cpu-s")
+	b.ReportMetric(peakMB, "peak-MB")
+	return report.Imported
 }
 
 // writeLargeTeam writes an export with size users and channels, and returns its path. Everyone is in #general, the other

@@ -24,7 +24,7 @@ func TestImportMattermostThroughAServer(t *testing.T) {
 `
 	c := realnettest.Start(t, realnettest.Options{Size: 1})
 	c.Upgraded()
-	o := operator{t: t, dir: c.Dir(0)}
+	o := operatorCLI{t: t, dir: c.Dir(0)}
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{"x/import.jsonl": {Data: []byte(lines)}, "x/data/a/plan.txt": {Data: []byte("move in")},
 		"cut.jsonl": {Data: []byte(lines[:len(lines)-9])}})
