@@ -4,6 +4,8 @@
 //
 // The token is the only credential, so cookies and origins are ignored. API calls have no device: queries are
 // authorized by the token, and commands are wrapped in a chat.Post whose idempotency key makes them take effect once.
+// A device would not work, because servers can't share its command numbers and a bot may be limited to one device. Only
+// Socket Mode signs in, to get a feed position.
 //
 //	api.go               handling of one call
 //	methods.go           the method table, unsupported arguments and warnings
