@@ -1,4 +1,5 @@
-// Package realnet is the server: it connects a replica of the core to sockets, disks and clocks, and decides nothing.
+// Package realnet is the server: it connects a replica of the core to sockets, disks and clocks. The few decisions
+// that it makes itself are listed in docs/internals/testing.md.
 //
 // The client is in package realnet/client, and keys and invitations are in realnet/trust. realnet/serverdir creates a
 // server's data directory, realnet/operator administers a running server, and realnet/offline reads a stopped one.

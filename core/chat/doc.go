@@ -11,11 +11,18 @@
 // Apply changes hot data in memory immediately. Flush later reports which hot rows differ, so a row that changes many
 // times in a batch is written only once.
 //
+// Start with State and Apply in state.go, the Command interface in command.go and the list of tables in tables.go. Then
+// read one small feature, such as sidebar.go.
+//
 // # Terms
 //
 //   - An entry is identified by its log index, which some names call a position. Within its conversation, a message is
 //     identified by its sequence number.
 //   - A time is cluster time, which is replicated and stops while there is no leader. A date is wall-clock time.
+//   - A device is one signed-in client of an account. It holds a lease while it is online, which the leader renews and
+//     expires through the log.
+//   - A feed is the numbered sequence of events, such as new messages, that an account's devices receive.
+//   - A feature level is a version of the rules (level.go). level_rules.go names each rule that depends on one.
 //   - Evidence is data that the leader adds to an entry because Apply cannot compute or read it, such as a cold row.
 //   - A live account is one that has not been deleted. An integration, which older names call a program, is a bot or
 //     the placeholder account of a webhook or an imported app.
@@ -35,7 +42,7 @@
 //
 // To add a feature, declare its type in a file with the feature's name, add a field to State and set its pointer in
 // State.empty. Its commands are listed in command.go and its tables in tables.go, which is how encoding, storage,
-// salvage and the deletion of an account reach them.
+// salvage and the deletion of an account reach them. docs/internals/extending.md has a complete example.
 //
 // These prefixes need an explanation:
 //
@@ -46,6 +53,7 @@
 //   - erase: message removal, retention and sweeps.
 //   - read: what an account, the search index or an export may see. Commands find their conversation with
 //     read_view.go.
+//   - restore: comparing a backup with later states, so that restoring it returns no access that has since ended.
 //   - revocation: stopping the credentials that someone knows once their access has ended.
 //   - rows: converting values to rows and back.
 //   - salvage: building a valid state from what remains of a corrupt store. No command depends on it.

@@ -77,7 +77,7 @@
 //   - quarantine.go, mend.go, repair_backup.go: repairing the rows and the log from peers.
 //   - offline.go: building rows and a log for a salvage or a restore, without a running replica.
 //   - witness.go, rollback.go: detecting that one server or the whole cluster was rolled back to an older copy.
-//   - rejoin.go, rejoin_absent_voters.go: surviving a rollback that no peer can prove.
+//   - rejoin.go, rejoin_absent_voters.go: surviving a rollback that no peer can prove, with internal/logsurvey.
 //
 // # Membership and versions
 //
@@ -89,9 +89,9 @@
 // # Parts in internal packages
 //
 // A part is a type that owns its state and is stored in one field of Machine. Only the part's own files access its
-// fields. A part in an internal package also sees the replica only through a host interface, as described in package
-// internal/part. Write every new background task as such a package. Each package comment explains the part's protocol,
-// and these files connect the parts to the replica:
+// fields, which TestFeaturesOwnTheirFields checks. A part in an internal package also sees the replica only through a
+// host interface, as described in package internal/part. Write every new background task as such a package. Each package
+// comment explains the part's protocol, and these files connect the parts to the replica:
 //
 //   - files_host.go, files_shell.go, files_queries.go: internal/files, which replicates attachments.
 //   - notify_host.go, notify_queries.go: internal/notify, which sends push notifications.
