@@ -19,8 +19,8 @@
 //   - An entry is identified by its log index, which some names call a position. Within its conversation, a message is
 //     identified by its sequence number.
 //   - A time is cluster time, which is replicated and stops while there is no leader. A date is wall-clock time.
-//   - A device is one signed-in client of an account. It holds a lease while it is online, which the leader renews and
-//     expires through the log.
+//   - A device is one signed-in client of an account. It holds a lease while it is in use, which is renewed and
+//     ended only by log entries.
 //   - A feed is the numbered sequence of events, such as new messages, that an account's devices receive.
 //   - A feature level is a version of the rules (level.go). level_rules.go names each rule that depends on one.
 //   - Evidence is data that the leader adds to an entry because Apply cannot compute or read it, such as a cold row.
