@@ -40,9 +40,9 @@ import { fileNamesOf, finished } from './outgoing.js';
 import { deletePending } from './pending_rows.js';
 import { onPeople, titleOf } from './people.js';
 import { showReadOnly, whyReadOnly } from './read_only.js';
-import { giveBack, showReturned, withReturned } from './returned_texts.js';
+import { giveBack, withReturned } from './returned_texts.js';
 import { takeBack } from './row_actions.js';
-import { looksLikeCommand, submissions, submit, whyTooLong, writtenIn } from './submission.js';
+import { looksLikeCommand, submit, whyTooLong, writtenIn } from './submission.js';
 
 // IME is the keyCode of a key that an input method has handled. Safari sends it after the composition has ended.
 const IME = 229;
@@ -67,7 +67,6 @@ let composers = 0;
 // A Composer is the message input for one timeline, and lives as long as the tab. Its owner adds element to the
 // document and calls show for each conversation or thread.
 export class Composer {
-  #returned = el('div.returned', { role: 'status' });
   #quote = el('div.context');
   #readOnly = el('div.readonly');
   #guests = el('div.guests', { role: 'status' });
@@ -89,7 +88,6 @@ export class Composer {
   #typing = el('div.typing');
   element = el(
     'div.composer',
-    this.#returned,
     this.#guests,
     this.#quote,
     this.#namesake,
@@ -110,10 +108,10 @@ export class Composer {
    */
   later;
   /**
-   * The hint about mentioned users who aren't members, set by parts/writing/mention_hint.js.
-   * @type {import('../parts/writing/mention_hint.js').MentionHint | undefined}
+   * The notices above the field, set by parts/writing/notices.js.
+   * @type {{show(c: Conversation, root: number, draft: Draft): void}[]}
    */
-  hint;
+  notices = [];
 
   #timeline;
   #conversation = NO_CONVERSATION;
@@ -158,7 +156,6 @@ export class Composer {
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
     });
     on('returned', (inField) => this.#showReturn(inField));
-    on('submitting', () => this.#render());
     // Reload the draft when another tab changes it.
     addEventListener('storage', ({ key }) => this.#conversation.name && isDraftKey(key) && this.load());
     addEventListener('resize', () => this.#render());
@@ -300,11 +297,10 @@ export class Composer {
     const input = this.#input;
     const written = writtenIn(this.#draft);
     this.element.style.minHeight = `${this.element.getBoundingClientRect().height}px`;
-    this.hint?.show(this.#conversation, this.#root);
+    for (const notice of this.notices) notice.show(this.#conversation, this.#root, this.#draft);
     showGuests(this.#guests, this.#conversation);
     this.#renderRights(Boolean(written || this.#draft.files));
     this.#renderTarget();
-    this.#renderReturned();
     this.#inBlock.hidden = this.#form.hidden || isTouchScreen() || !endsInBlock(written);
     this.tray?.show(this.#conversation, this.#root, this.#draft);
     this.later?.show(this.#conversation, this.#root, this.#draft);
@@ -315,16 +311,6 @@ export class Composer {
     directed(input, written);
     if (input.clientWidth) this.#fitField();
     this.element.style.minHeight = '';
-  }
-
-  #renderReturned() {
-    const pending = [...submissions]
-      .filter((s) => s.isSlow && s.c.name === this.#conversation.name && s.root === this.#root)
-      .map(({ id, draft }) => ({ id, text: writtenIn(draft) }));
-    showReturned(this.#returned, [...(this.#draft.returned ?? []), ...pending], (change) => {
-      this.#set(change(this.#draft));
-      this.focus();
-    });
   }
 
   #fitField() {

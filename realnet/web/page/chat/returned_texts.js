@@ -1,14 +1,11 @@
 // Gives a text back to its author when it could not be sent. It must never be mixed with later typing, which would send
 // both as one message or command. The text therefore returns to the field only if the user hasn't started another
-// message. Otherwise it is set aside in the draft, and listed above the field.
+// message. Otherwise it is set aside in the draft, and listed above the field (parts/writing/unsent_texts.js).
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
-import { button, el, reconcile } from '../lib/dom.js';
 import { emit } from '../lib/state.js';
-import { encodeTargets, joinDrafts, loadDraft, orNone, saveDraft } from './drafts.js';
-
-const SHOWN_LENGTH = 200;
+import { encodeTargets, joinDrafts, loadDraft, saveDraft } from './drafts.js';
 
 /**
  * withReturned returns a draft with one more text set aside.
@@ -52,40 +49,4 @@ export function giveBack(c, root, unsent, why, wasEarly) {
   const joined = () => joinDrafts({ text, files, replyTo: since.replyTo ?? replyTo, edit: since.edit }, since);
   saveDraft(c, root, edit ? { ...since, edit } : joined());
   emit('returned', { unsent, why, wasEarly });
-}
-
-/**
- * showReturned lists the texts that are set aside in a draft, and those that are on their way to the outbox.
- * @param {HTMLElement} node
- * @param {{id: string, text: string, why?: string}[]} texts
- * @param {(change: (draft: Draft) => Draft) => void} changeDraft
- */
-export function showReturned(node, texts, changeDraft) {
-  /** @param {string} id @param {boolean} isKept whether the text moves into the field */
-  const take = (id, isKept) =>
-    changeDraft(({ returned = [], ...rest }) => {
-      const draft = { ...rest, returned: orNone(returned.filter((r) => r.id !== id)) };
-      const { text = '', replyTo } = (isKept && returned.find((r) => r.id === id)) || {};
-      return joinDrafts({ text, replyTo: replyTo ?? draft.replyTo, edit: draft.edit }, draft);
-    });
-  reconcile(
-    node,
-    texts,
-    ({ id, why }) => id + why,
-    ({ id, text, why }) =>
-      el(
-        'div.absent',
-        el(
-          'p',
-          el('bdi', text.slice(0, SHOWN_LENGTH), text.length > SHOWN_LENGTH && '…'),
-          el('small', why ?? 'Pending'),
-        ),
-        why &&
-          el(
-            'div.buttons',
-            button('Edit', () => take(id, true), '.quiet'),
-            button('Discard', () => take(id, false), '.quiet'),
-          ),
-      ),
-  );
 }

@@ -2,7 +2,7 @@
 
 /** @import { Child, Values } from '../lib/dom.js' */
 import { base64 } from '../lib/bytes.js';
-import { $, button, checkbox, el, errorLine, field, fill, form, inputOf, showError, textFields } from '../lib/dom.js';
+import { $, button, el, errorLine, field, fill, form, inputOf, showError, textFields } from '../lib/dom.js';
 import { forgetVisit, sleep, state, teamName } from '../lib/state.js';
 import { request } from '../net/connection.js';
 import { Refusal, explain } from '../net/refusals.js';
@@ -10,7 +10,6 @@ import { clearNotifications } from './installed.js';
 import { inviteCode, personalCode } from './invite.js';
 import { signingIn } from './on_demand.js';
 import { isAccountName, propose, signupNames } from './people_signup.js';
-import { dateAndTime } from './text.js';
 
 /**
  * Flow is the state and callbacks of one sign-in, which may span several screens ("cards").
@@ -153,35 +152,6 @@ function renderUnsent(unsent) {
 }
 
 /**
- * askToTakeOver offers to sign out another device when the account has reached its device limit.
- * @param {Received.Reply} reply
- * @param {() => unknown} takeOver
- * @param {() => unknown} back
- */
-function askToTakeOver({ code, result }, takeOver, back) {
-  const other = code === 'E_LOGGED_IN_ELSEWHERE' && result;
-  showCard(
-    other ? 'You are signed in on another device' : 'You have reached your device limit',
-    other
-      ? [
-          'This team allows one device at a time. Signing in here will sign you out of ',
-          el('bdi', other.label || 'another device'),
-          `, signed in since ${dateAndTime(other.since)}.`,
-        ]
-      : 'Signing in here will sign out your least recently used device. A browser counts until it signs out, even if it was a private window.',
-    form(
-      other && checkbox('Allow multiple devices from now on (administrators only)', 'several'),
-      'Sign in here',
-      ({ several = '' }) => {
-        sessionStorage.setItem('several', several);
-        return takeOver();
-      },
-    ),
-    el('p.hint', button('Back', back, '.link')),
-  );
-}
-
-/**
  * openDevice makes one sign-in attempt, with any authentication method. It completes the flow, shows its next screen or
  * throws.
  * @param {Sent.Call} call
@@ -209,7 +179,7 @@ export async function openDevice(call, flow) {
   const who = call.login ?? call.signIn;
   if (who && !who.takeover && (code === 'E_LOGGED_IN_ELSEWHERE' || code === 'E_TOO_MANY_DEVICES')) {
     const card = $('signin').firstChild;
-    return askToTakeOver(
+    return (await signingIn()).askToTakeOver(
       reply,
       () => {
         who.takeover = true;

@@ -11,6 +11,7 @@ import { checkSame, grant } from '../../chat/namesake.js';
 import { signingIn } from '../../chat/on_demand.js';
 import { askAbout, authorOf, avatarOf, directory, labelOf, personOf, showFromDirectory } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
+import { countWays, wordsOf } from './auth_methods.js';
 import { offerBotSettings } from './bot_settings.js';
 import { renderGivenUp, renderRefusal, renderSkipped } from './bots.js';
 import { renderSlashCommands } from './slash_commands.js';
@@ -84,7 +85,7 @@ export function accountsSection() {
       a.online ? 'online' : '',
       a.bot ? 'bot' : '',
       isUnclaimed(a) ? 'unclaimed' : '',
-      ...(ways?.wordsOf(a) ?? []),
+      ...(ways ? wordsOf(a, ways) : []),
     ],
     summary(all) {
       const [admins, guests, suspended] = [
@@ -100,7 +101,7 @@ export function accountsSection() {
         bots && count(bots, 'bot'),
         unclaimed && `${unclaimed} unclaimed`,
         suspended && `${suspended} suspended`,
-        ways?.countWays(all),
+        ways && countWays(all, ways),
       ]
         .filter(Boolean)
         .join(' · ');

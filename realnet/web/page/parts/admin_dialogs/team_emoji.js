@@ -239,6 +239,7 @@ function showTeamEmoji(added = '') {
 }
 
 export async function manageEmoji() {
+  const isShown = thisDialog();
   picker = await picking();
-  showTeamEmoji();
+  if (isShown()) showTeamEmoji();
 }

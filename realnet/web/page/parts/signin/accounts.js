@@ -29,40 +29,11 @@ export const waysOf = (a) =>
 /** @param {Account} a */
 const isActive = (a) => !a.bot && !a.unclaimed && !a.suspended;
 
-/**
- * wordsOf returns the keywords by which the account search matches an account's authentication methods.
- * @param {Account} a
- */
-export const wordsOf = (a) =>
-  Object.entries({
-    linked: a.linked,
-    unlinked: isActive(a) && !a.linked && !a.guest,
-    app: a.app,
-    passkeys: a.passkeys,
-    password: isActive(a) && !waysOf(a),
-    removed: a.removed && !a.suspended,
-    doubt: a.inDoubt,
-    'not confirmed': a.inDoubt,
-  }).flatMap(([word, holds]) => (holds ? [word] : []));
+/** isUnlinked reports whether an account has yet to be linked to the SSO provider. @param {Account} a */
+export const isUnlinked = (a) => isActive(a) && !a.linked && !a.guest;
 
-/**
- * countWays summarises the accounts by authentication method. It returns an empty string for a team that uses only
- * passwords.
- * @param {Account[]} all
- */
-export function countWays(all) {
-  const { providerPage, factorRequired } = state.hello.policy;
-  if (!providerPage && !factorRequired && !all.some(waysOf)) return '';
-  const words = all.flatMap(wordsOf);
-  return Object.entries({
-    linked: 'linked',
-    password: 'with only a password',
-    removed: 'removed at the SSO provider',
-    doubt: 'not confirmed',
-  })
-    .flatMap(([word, text]) => (words.includes(word) ? `${words.filter((w) => w === word).length} ${text}` : []))
-    .join(' · ');
-}
+/** @param {Account} a */
+export const hasOnlyPassword = (a) => isActive(a) && !waysOf(a);
 
 /** @param {Account} a @param {() => unknown} offboard @param {() => unknown} offerReset */
 export function renderWays(a, offboard, offerReset) {
@@ -94,7 +65,7 @@ export function renderWays(a, offboard, offerReset) {
         ),
       ),
     state.hello.policy.providerRequired &&
-      wordsOf(a).includes('unlinked') &&
+      isUnlinked(a) &&
       el(
         'p.hint',
         `${name} has not linked an SSO account. They can link one from a device that is still signed in, or with a reset link.`,

@@ -23,13 +23,14 @@ import './refusals.js';
 import { approveTerminal, createSinglePassword } from './terminal.js';
 import { showWays } from './ways.js';
 
-export { countWays, renderWays, waysOf, wordsOf } from './accounts.js';
+export { hasOnlyPassword, isUnlinked, renderWays, waysOf } from './accounts.js';
 export { helpWithLostPhone };
 export { addressField, renderEmailNotifications, showEmail } from './email.js';
 export { needFreshProof, runFresh } from './fresh.js';
 export { showForgotten } from './links.js';
 export { remindOfSignIn } from './reminders.js';
 export { showChoice, showStep, signInWithPasskey } from './steps.js';
+export { askToTakeOver } from './takeover.js';
 export { showWays } from './ways.js';
 
 /**

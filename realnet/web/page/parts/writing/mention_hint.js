@@ -9,7 +9,6 @@ import { NO_CONVERSATION, isWritable } from '../../chat/conversations.js';
 import { admit } from '../../chat/guests.js';
 import { labelOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
-import { panes } from '../../chat/routes.js';
 import { listed } from '../../chat/text.js';
 
 /** @param {Conversation} room @param {string[]} names */
@@ -104,15 +103,3 @@ export class MentionHint {
     );
   }
 }
-
-function addHints() {
-  for (const composer of [panes.composer, panes.thread?.composer, panes.threads?.composer]) {
-    if (!composer || composer.hint) continue;
-    composer.hint = new MentionHint();
-    composer.element.querySelector('.returned')?.before(composer.hint.element);
-    if (composer.conversation.name) composer.load();
-  }
-}
-
-on('opened', addHints);
-addHints();

@@ -12,7 +12,7 @@ import { isApple, showHelp } from './help.js';
 import { askForLink } from './link.js';
 import './list_copy.js';
 import { continueList, toggleMarker } from './list_items.js';
-import './mention_check.js';
+import './notices.js';
 import { noteCaret, prepareForLines, splitStyles } from './open_style.js';
 import { BOLD, CODE, ITALIC, STRIKE } from './styled_line.js';
 import { linkIn, setLink, stylesAtCaret, toggleStyle } from './styles.js';
