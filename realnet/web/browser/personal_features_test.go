@@ -44,7 +44,7 @@ func TestInviteWithRooms(t *testing.T) {
 	again.sees(".absent", "already signed in as ivy")
 	again.look("unused-invite")
 	again.click("Browse rooms")
-	again.sees("dialog", "launch")
+	again.sees("dialog a", "launch")
 
 	ada.clicks("New invite", "Guests", "Create a link")
 	hal := open(t, ada.shownLink())

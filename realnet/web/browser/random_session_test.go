@@ -39,11 +39,17 @@ func TestRandomSession(t *testing.T) {
 	for seed := range tier.Size[uint64](1, 30) {
 		t.Run(fmt.Sprint("seed_", seed+1), func(t *testing.T) {
 			s := startSession(t, seed+1)
-			for range 40 {
-				s.act()
+			// A later visit would hide a lost read mark, so reading is checked after each of several short rounds.
+			for round := 0; round < 4 && !t.Failed(); round++ {
+				s.post(s.anyPlace())
+				s.post(s.anyPlace())
+				s.changeLink()
+				for range 7 {
+					s.act()
+				}
+				s.reconnect()
+				s.checkReading()
 			}
-			s.reconnect()
-			s.checkReading()
 			s.checkTexts()
 		})
 	}
@@ -88,6 +94,7 @@ func startSession(t *testing.T, seed uint64) *randomSession {
 		"#general": s.bob.say("#general", "hello"), "#ops": s.bob.say("#ops", "@ada follows this thread"),
 		"bob": s.bob.say("ada", "hello"),
 	}
+	s.roots["#quiet"] = s.bob.say("#quiet", "nothing more is said here")
 	s.roots["thread"] = s.roots["#ops"]
 	for _, place := range places {
 		s.post(place)
@@ -127,13 +134,13 @@ func (s *randomSession) newText() string {
 
 // act takes one random step.
 func (s *randomSession) act() {
-	place := places[s.random.IntN(len(places))]
+	place := s.anyPlace()
 	switch n := s.random.IntN(20); {
 	case n < 5:
 		for range 1 + s.random.IntN(3) {
 			s.enter()
 		}
-	case n < 9:
+	case n < 7:
 		s.post(place)
 	case n < 13:
 		s.open(place)
@@ -142,14 +149,20 @@ func (s *randomSession) act() {
 		s.open(place)
 	case n < 15:
 		s.read()
-	case n < 16:
+	case n < 17:
 		s.click()
 	default:
-		isUp := s.random.IntN(5) < 3
-		delayMs := []int{0, 150, 400}[s.random.IntN(3)]
-		s.t.Logf("the link is up: %v, and takes %d ms", isUp, delayMs)
-		s.ada.is("setLink($[0], $[1])", isUp, delayMs)
+		s.changeLink()
 	}
+}
+
+func (s *randomSession) anyPlace() string { return places[s.random.IntN(len(places))] }
+
+func (s *randomSession) changeLink() {
+	isUp := s.random.IntN(5) < 3
+	delayMs := []int{0, 150, 400}[s.random.IntN(3)]
+	s.t.Logf("the link is up: %v, and takes %d ms", isUp, delayMs)
+	s.ada.is("setLink($[0], $[1])", isUp, delayMs)
 }
 
 // enter types a text without waiting for the previous one.
@@ -228,7 +241,7 @@ func (s *randomSession) read() {
 		Seqs  []uint64
 	}](s.ada, "await user.read()")
 	s.t.Logf("sees %v in %s", seen.Seqs, seen.Place)
-	if len(seen.Seqs) == 0 {
+	if len(seen.Seqs) == 0 || !slices.Contains(places, seen.Place) {
 		return
 	}
 	known := max(s.readUpTo[seen.Place], value[uint64](s.ada, `$[1] ? Shared.activityOf({ conversation: $[0], seq: $[1] }).read
@@ -248,9 +261,9 @@ func (s *randomSession) rootOf(place string) uint64 {
 	return 0
 }
 
-// reconnect repairs the link in a room without messages, so that nothing more is read.
+// reconnect repairs the link in a room without new messages, so that nothing more is read.
 func (s *randomSession) reconnect() {
-	s.ada.is("await user.open([...document.querySelectorAll('#rooms a')].find((a) => a.textContent.includes('quiet')).hash)")
+	s.ada.is("await user.open($[0])", s.hashOf("#quiet"))
 	s.ada.is("setLink(true, 0)")
 	s.ada.isOnline(true)
 }
@@ -309,7 +322,7 @@ func (s *randomSession) arrivals() []delivery {
 
 // cameBack visits every place, and returns the texts that have come back and the buttons whose click was not sent.
 func (s *randomSession) cameBack() (texts []string) {
-	for _, place := range places {
+	for _, place := range append([]string{"#quiet"}, places...) {
 		s.ada.is("await user.open($[0])", s.hashOf(place))
 		texts = value[[]string](s.ada, "await user.collect()")
 	}
