@@ -377,5 +377,5 @@ func messageListRange(t *row.Table, owner, from uint64) row.Range {
 // DecodeListRow decodes a row of PinList, FileList, MentionList or FollowedList. It returns the position in the list
 // and the message's log index.
 func DecodeListRow(r row.Row) (place, message uint64) {
-	return keyOf(r)[1], uint64(column(r, "message").Int)
+	return keyOf(r)[1], uint64(r.Column("message").Int)
 }

@@ -275,7 +275,7 @@ func BlocksOf(rows []row.Row) (fetched FetchedBlocks, others []row.Row, err erro
 		}
 	}
 	for _, r := range keys {
-		if fetched.find(uint64(column(r, "message").Int)).encoded == "" {
+		if fetched.find(uint64(r.Column("message").Int)).encoded == "" {
 			key := keyOf(r)
 			return FetchedBlocks{}, nil, fmt.Errorf("the blocks of message %d of conversation %d are missing", key[1], key[0])
 		}

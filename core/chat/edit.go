@@ -504,7 +504,7 @@ func RevisionsOf(rows []row.Row) ([]Revision, error) {
 			return nil, err
 		case r.Table == editedTable:
 			wanted = append(wanted, rev)
-			if column(r, "index").Int < 0 {
+			if r.Column("index").Int < 0 {
 				removed = append(removed, rev)
 			}
 		default:

@@ -224,7 +224,7 @@ func LastErasureOf(rows []row.Row) uint64 {
 	if len(rows) == 0 {
 		return 0
 	}
-	return uint64(column(rows[0], "last_entry").Int)
+	return uint64(rows[0].Column("last_entry").Int)
 }
 
 var erasedTable = &row.Table{
@@ -383,7 +383,7 @@ func (m *mender) salvageErasureProgress(rows []row.Row) {
 // because the background pass that removes it may not have finished.
 func (m *mender) mayContainErasedAuthors() bool {
 	rows := m.rowsByTable[erasureTable]
-	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || column(rows[0], "walk").Int != 0)
+	return len(m.rowsByTable[erasedAccountTable]) > 0 && (len(rows) == 0 || rows[0].Column("walk").Int != 0)
 }
 
 func (er *Erasure) hasEditedMessages() bool {

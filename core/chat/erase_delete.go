@@ -312,7 +312,7 @@ func (d *deletionBatch) addRelatedRows(r row.Row) error {
 			d.addRow(a.Message, listed)
 		}
 	case messageNoteTable, layoutTable, mentionedTable, layoutKeyTable, mentionedKeyTable, blocksTable, blocksKeyTable:
-		d.addRow(uint64(column(r, "message").Int), r)
+		d.addRow(uint64(r.Column("message").Int), r)
 	case runTable:
 		if last := max(runOf(r).last, first) - first; last < uint64(len(d.messages)) {
 			d.addRow(d.messages[last].Index, r)

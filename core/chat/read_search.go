@@ -42,7 +42,7 @@ func AudienceOf(r row.Row) (ConversationID, Audience) {
 		stored := roomOf(r.Values)
 		return stored.thread.id, Audience{Public: !stored.private}
 	}
-	return ConversationID(keyOf(r)[0]), Audience{Pair: [2]UID{UID(column(r, "low").Int), UID(column(r, "high").Int)}}
+	return ConversationID(keyOf(r)[0]), Audience{Pair: [2]UID{UID(r.Column("low").Int), UID(r.Column("high").Int)}}
 }
 
 // PrivateRooms returns the ranges of private rooms that an account may read. It includes the account's imported direct

@@ -72,12 +72,6 @@ func readRow(values []row.Value, v storedValue) bool {
 	return !c.isMalformed
 }
 
-// column returns a row's value in the named column, which must exist. It is for code that handles rows of several
-// tables, and for the tables in schema.go, which have no columns method.
-func column(r row.Row, name string) *row.Value {
-	return &r.Values[slices.IndexFunc(r.Table.Columns, func(c row.Column) bool { return c.Name == name })]
-}
-
 // keyOfValues returns the key of a row in a table that has only key columns.
 func keyOfValues(values []row.Value) (key rowKey) {
 	for i, v := range values {

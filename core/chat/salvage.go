@@ -167,7 +167,7 @@ func MinAppliedIndex(rows []row.Row) (at uint64) {
 		{confirmationTable, "entry"}, {scheduledTable, "version"},
 	} {
 		for _, r := range by[c.table] {
-			at = max(at, uint64(column(r, c.name).Int))
+			at = max(at, uint64(r.Column(c.name).Int))
 		}
 	}
 	for _, r := range by[activityTable] {
@@ -256,12 +256,12 @@ func (m *mender) recordMessageIndex(t *salvagedConversation, seq, index uint64) 
 func (m *mender) learnFromConversationRow(r row.Row) {
 	id := ConversationID(keyOf(r)[0])
 	t := m.findOrAddConversation(id)
-	last := uint64(column(r, "last").Int)
+	last := uint64(r.Column("last").Int)
 	t.row = &r
 	m.recordMessageIndex(t, last, 0)
 	start := placesStart(last)
 	c := conversation{id: id, last: last}
-	if c.loadPlaces(column(r, "places").Str) == nil {
+	if c.loadPlaces(r.Column("places").Str) == nil {
 		t.authorBits = c.authors
 		t.edited = c.edited
 	}
@@ -273,7 +273,7 @@ func (m *mender) learnFromConversationRow(r row.Row) {
 
 func (m *mender) learnFromIndexBlock(r row.Row) {
 	id := ConversationID(keyOf(r)[0])
-	places, err := decodePlaces(id, threadBlock, []byte(column(r, "places").Str))
+	places, err := decodePlaces(id, threadBlock, []byte(r.Column("places").Str))
 	for i := 0; i < len(places) && err == nil; i++ {
 		m.recordMessageIndex(m.findOrAddConversation(id), keyOf(r)[1]*threadBlock+uint64(i)+1, places[i])
 	}
@@ -379,8 +379,8 @@ func (m *mender) salvageConversation(id ConversationID, t *salvagedConversation)
 	}
 	c := &conversation{id: id, members: [2]*account{m.s.byUID(t.members[0]), m.s.byUID(t.members[1])}, last: t.last}
 	if t.row != nil {
-		number := func(name string) uint64 { return uint64(column(*t.row, name).Int) }
-		c.chain = Chain([]byte(column(*t.row, "chain").Str))
+		number := func(name string) uint64 { return uint64(t.row.Column(name).Int) }
+		c.chain = Chain([]byte(t.row.Column("chain").Str))
 		c.authors = t.authorBits
 		c.edited = t.edited
 		c.sides = [2]side{
@@ -415,7 +415,7 @@ func (c *conversation) names() [2]string { return [2]string{c.members[0].name, c
 // rebuildMessages rebuilds a conversation's messages and their log indexes.
 func (m *mender) rebuildMessages(c *conversation, t *salvagedConversation) {
 	end := c.chain // known only if the row survived and is up to date
-	if t.row == nil || uint64(column(*t.row, "last").Int) != t.last {
+	if t.row == nil || uint64(t.row.Column("last").Int) != t.last {
 		end = Chain{}
 	}
 	var before Message
@@ -543,7 +543,7 @@ func (m *mender) addCatchUpEvents() {
 // withSalvagedMessage returns the rows whose message was salvaged. Their table must have a message column.
 func (m *mender) withSalvagedMessage(rows []row.Row) []row.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool {
-		return m.salvagedMessage(uint64(column(r, "message").Int)) == nil
+		return m.salvagedMessage(uint64(r.Column("message").Int)) == nil
 	})
 }
 

@@ -19,10 +19,10 @@ func (m *mender) salvageAccounts(rows []row.Row) {
 	for _, r := range slices.Backward(rows) { // if two accounts share a name, the later one keeps it
 		if l.account(r.Values) != nil {
 			r.Values = slices.Clone(r.Values)
-			column(r, "epoch").Int = 0
-			column(r, "version").Int = 0
-			column(r, "hash").Str = ""
-			column(r, "ended").Int = int64(m.surviving.Applied)
+			r.Column("epoch").Int = 0
+			r.Column("version").Int = 0
+			r.Column("hash").Str = ""
+			r.Column("ended").Int = int64(m.surviving.Applied)
 			_ = l.account(r.Values) // loading a deleted account never fails
 		}
 	}
@@ -30,7 +30,7 @@ func (m *mender) salvageAccounts(rows []row.Row) {
 	for _, id := range m.conversationIDs {
 		t := m.salvagedByID[id]
 		if t.row != nil {
-			t.members = []UID{UID(column(*t.row, "low").Int), UID(column(*t.row, "high").Int)}
+			t.members = []UID{UID(t.row.Column("low").Int), UID(t.row.Column("high").Int)}
 		}
 		slices.Sort(t.members)
 		if t.row == nil {
@@ -44,7 +44,7 @@ func (m *mender) salvageAccounts(rows []row.Row) {
 		m.accountOrPlaceholder(UID(keyOf(r)[0]))
 	}
 	for _, r := range m.rowsByTable[deviceTable] {
-		m.accountOrPlaceholder(UID(column(r, "account").Int))
+		m.accountOrPlaceholder(UID(r.Column("account").Int))
 	}
 }
 

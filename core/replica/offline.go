@@ -135,7 +135,7 @@ func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 		}
 		t := session.NewTable()
 		if err := t.Load([]row.Row{r}); err == nil {
-			dev := session.DeviceID([]byte(r.Values[0].Str))
+			dev := session.DeviceID([]byte(r.Column("device").Str))
 			last[dev], _ = t.Last(dev)
 		}
 	}

@@ -129,7 +129,7 @@ func (m *Machine) placesFound(f fetch, blocks []row.Row, out *Output) {
 	f.places = slices.Clone(f.places)
 	for _, seq := range f.seqs {
 		block := chat.ThreadRange(id, seq, seq).From
-		for len(blocks) > 0 && blocks[0].Values[1].Int < block {
+		for len(blocks) > 0 && blocks[0].Column("block").Int < block {
 			blocks = blocks[1:]
 		}
 		place, err := chat.PlacesOf(blocks[:min(len(blocks), 1)], id, seq, seq)

@@ -16,6 +16,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 
 	"parley/core/checksum"
@@ -89,6 +90,11 @@ type Effect struct {
 
 // Key returns the key columns.
 func (r Row) Key() []Value { return r.Values[:r.Table.Key] }
+
+// Column returns the value in the named column, which must exist.
+func (r Row) Column(name string) *Value {
+	return &r.Values[slices.IndexFunc(r.Table.Columns, func(c Column) bool { return c.Name == name })]
+}
 
 // CompareKeys orders rows of one table by key: integers by value, the rest byte by byte.
 func CompareKeys(t *Table, a, b []Value) int {
